@@ -15,4 +15,5 @@ export {
 export { type CrashExploration, type CrashPoint, exploreCrashes } from './world/explore-crashes.ts';
 export type { Environment, Machine } from './world/machine.ts';
 export { Scheduler } from './world/scheduler.ts';
+export { runLengthCodec } from './world/run-length-codec.ts';
 export { SimDisk, ssdDelayMs } from './world/sim-disk.ts';

@@ -8,6 +8,7 @@ export {
 export { bootstrapRanges, DEFAULT_KEYSPACE, DEFAULT_SPLITS, META_RANGE } from './membership/bootstrap.ts';
 export { decodeHardStates } from './log/hard-state-format.ts';
 export { LogRecordType, readEntriesRecord } from './log/log-records.ts';
+export { expandRecord } from './log/record-compression.ts';
 export type { KeyHeat, NodeActivity } from './activity/activity.ts';
 export type { Member } from './membership/roster.ts';
 export type { DataCall } from './request/data-call.ts';

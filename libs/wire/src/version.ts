@@ -3,7 +3,7 @@
  * `schema.spec.ts` fails until it is recorded. See docs/formats/frame.md, "Evolution".
  */
 export const PROTOCOL_VERSION_MIN = 1;
-export const PROTOCOL_VERSION_MAX = 4;
+export const PROTOCOL_VERSION_MAX = 5;
 
 /** What a connection can do besides its version, as bits of the handshake: both sides use what both have. */
 export const Feature = {

@@ -59,6 +59,8 @@ export class SegmentedLog {
   #offset: number;
   /** The segment continues an earlier one and has no checkpoint yet. The next group writes it first. */
   #checkpointDue: boolean;
+  /** The segment that should get no further records; 0: none. */
+  #ended = 0;
   #group: number;
   #queue: PendingRecord[] = [];
   /** The commits of the group that is being written, and those of the group that collects. */
@@ -182,6 +184,11 @@ export class SegmentedLog {
     this.#writing ??= Promise.resolve().then(() => this.#writeGroups());
   }
 
+  /** Continues in the next segment, as soon as that needs no further space. No effect unless `segment` is the current one. */
+  endSegment(segment: number): void {
+    this.#ended = segment;
+  }
+
   /** Drops segments before `segment` and reuses their files. Never the current one. */
   truncateBefore(segment: number): Promise<void> {
     return this.#files.dropBefore(Math.min(segment, this.#segment));
@@ -241,7 +248,7 @@ export class SegmentedLog {
     const firstSegment = this.#segment;
     let next = 0;
     while (next < records.length) {
-      const full = this.#offset > SEGMENT_HEADER_BYTES && this.#buggify('segment-full');
+      const full = this.#offset > SEGMENT_HEADER_BYTES && (this.#isEnded || this.#buggify('segment-full'));
       const fitting = full ? 0 : this.#fitting(records, next);
       const count = fitting > 1 && this.#buggify('segment-full') ? 1 : fitting;
       if (count > 0) {
@@ -252,6 +259,10 @@ export class SegmentedLog {
       if (next < records.length) await this.#rotate(payloadBytes(records[next]!));
     }
     return { firstSegment, lastSegment: this.#segment };
+  }
+
+  get #isEnded(): boolean {
+    return this.#ended === this.#segment && this.#files.ready.length > 0;
   }
 
   /** Number of records from `from` that fit into the rest of the segment with a seal. */

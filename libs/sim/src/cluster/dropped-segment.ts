@@ -1,7 +1,8 @@
 import { pureKernels } from '@holdfast/io';
 import { recordsOf, segmentOf } from '@holdfast/lsm';
-import { LogRecordType, type Node, readEntriesRecord } from '@holdfast/store';
+import { expandRecord, LogRecordType, type Node, readEntriesRecord } from '@holdfast/store';
 import type { FoundFile } from '../world/disk-image.ts';
+import { runLengthCodec } from '../world/run-length-codec.ts';
 
 /**
  * An entry in a segment of the log that a replica of the node still has in its own log, as text: after a restart it
@@ -10,7 +11,8 @@ import type { FoundFile } from '../world/disk-image.ts';
 export function neededEntryIn({ path, inode }: FoundFile, { ranges }: Node): string | undefined {
   const segment = segmentOf(path.slice(path.lastIndexOf('/') + 1));
   if (segment === undefined) return undefined;
-  for (const { type, payload } of recordsOf(pureKernels, segment, inode.content())) {
+  const records = [...recordsOf(pureKernels, segment, inode.content())];
+  for (const { type, payload } of records.flatMap((record) => expandRecord(record, runLengthCodec))) {
     if (type !== LogRecordType.entries) continue;
     const { group, entries } = readEntriesRecord(payload);
     const log = ranges.get(group)?.log;

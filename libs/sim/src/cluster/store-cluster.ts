@@ -24,6 +24,7 @@ import { CorruptionError, type TreeOptions } from '@holdfast/lsm';
 import { confStateOf, MessageKind, type Ready } from '@holdfast/raft';
 import { RaftInvariants } from '../checkers/raft-invariants.ts';
 import { type Coverage, type Report, Violation } from '../checkers/violation.ts';
+import { runLengthCodec } from '../world/run-length-codec.ts';
 import type { Incarnation } from '../world/incarnation.ts';
 import { type Death, type Environment, Machine } from '../world/machine.ts';
 import type { LatencyModel } from '../world/network-link.ts';
@@ -280,7 +281,7 @@ export class StoreCluster {
       zone: zoneOf(server.id),
       join: server.joins,
       observer: this.#observer(server, process),
-      tree: { options: tree },
+      tree: { options: { codecs: [runLengthCodec], ...tree } },
       settings: { ...settings, ...(canary !== undefined && { canary }) },
     });
     opening

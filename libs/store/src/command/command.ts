@@ -47,12 +47,12 @@ import { viewOf, writeU53 } from '@holdfast/io';
  * Op `i` gets revision `base + i`, so two writes of one batch never have the same ETag. All steps of a transaction get
  * the revision of the transaction. Bit 0x80 of the kind: report whether the key had a value.
  */
-export const COMMAND_VERSION_MAX = 4;
+export const COMMAND_VERSION_MAX = 5;
 /**
  * Versions of the format. Logs still have entries of version 1, the first release, so their meaning never changes. A
  * range changes to a new version when all its members can read it, and never back: see `Proposals.upgrade`.
  */
-export type CommandVersion = 1 | 2 | 3 | typeof COMMAND_VERSION_MAX;
+export type CommandVersion = 1 | 2 | 3 | 4 | typeof COMMAND_VERSION_MAX;
 
 /**
  * A newer release has written this, and its effect is unknown here. Other replicas have applied it, so the node ends instead
@@ -83,8 +83,10 @@ export const SPLIT_VERSION = 3;
 export const MERGE_VERSION = 4;
 /** Since this version, transactions have more steps, and more kinds of steps: `StepKind`. */
 export const STEPS_VERSION = 4;
+/** Since this version, the log of a node can have compressed records. Its commands are those of version 4. */
+export const COMPRESSED_LOG_VERSION = 5;
 
-export const HEAD_BYTES: Readonly<Record<CommandVersion, number>> = { 1: 16, 2: 24, 3: 24, 4: 24 };
+export const HEAD_BYTES: Readonly<Record<CommandVersion, number>> = { 1: 16, 2: 24, 3: 24, 4: 24, 5: 24 };
 export const OP_HEAD_BYTES = 16;
 export const RETURN_EXISTED_BIT = 0x80;
 export const DELTA_BYTES = 8;

@@ -57,9 +57,9 @@ export class LogCompaction implements Service {
     const { tree, settings } = this.#context;
     const { isResting } = this.#rest;
     const limits = this.#room.isShort || isResting ? { ...settings, ...SHORT_LOG_LIMITS } : settings;
-    const isLarge = log.diskBytes > limits.logDiskBytesKeep;
+    const isLarge = log.uncompressedBytes > limits.logDiskBytesKeep;
     const pinned = new Map(isLarge ? log.pinning() : []);
-    const isFull = log.diskBytes > limits.logDiskBytesMax;
+    const isFull = log.uncompressedBytes > limits.logDiskBytesMax;
     for (const replica of replicas) {
       if (replica.log.firstIndex() > replica.log.lastIndex()) continue;
       const durable = tree.durableMark(appliedMarkOf(replica.id));

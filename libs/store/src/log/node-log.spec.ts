@@ -1,9 +1,9 @@
 import { nodeId, Prng, pureKernels, randomInteger, type RangeId, rangeId } from '@holdfast/io';
 import { type Entry, EntryKind, type HardState, type Ready } from '@holdfast/raft';
-import { SimDisk } from '@holdfast/sim';
+import { runLengthCodec, SimDisk } from '@holdfast/sim';
 import { describe, expect, it } from 'vitest';
 import type { NodeLogCanary } from '../node/canary.ts';
-import { NodeLog } from './node-log.ts';
+import { NodeLog, type NodeLogOptions } from './node-log.ts';
 import { RecoveredGroup } from './recovered-group.ts';
 
 function readyOf(work: { readonly hardState?: HardState; readonly entries?: readonly Entry[] }): Ready {
@@ -22,14 +22,16 @@ function readyOf(work: { readonly hardState?: HardState; readonly entries?: read
   };
 }
 
-function open(disk: SimDisk, canary?: NodeLogCanary) {
+function open(disk: SimDisk, canary?: NodeLogCanary, options: Partial<NodeLogOptions> = {}) {
   return NodeLog.open({
     disk,
     directory: '/log',
     hardStateDirectory: '/hard-state',
     kernels: pureKernels,
     segmentBytes: 2048,
+    codec: runLengthCodec,
     ...(canary !== undefined && { canary }),
+    ...options,
   });
 }
 
@@ -142,7 +144,7 @@ describe('NodeLog', () => {
   });
 
   it('recovers every group as acknowledged, after a power loss at any moment, with segments dropped', async () => {
-    for (let seed = 1; seed <= 150; seed++) {
+    for (let seed = 1; seed <= 210; seed++) {
       const random = new Prng(seed);
       const disk = new SimDisk({ seed, crashAfter: randomInteger(random, 1, 150) });
       const groups: RangeId[] = [rangeId(1), rangeId(2), rangeId(3)];
@@ -154,7 +156,9 @@ describe('NodeLog', () => {
         written.set(group, empty());
       }
       try {
-        const { log } = await open(disk);
+        const buggify = (point: string): boolean => point === 'compress-now' && random.nextU32() % 4 > 0;
+        const { log } = await open(disk, undefined, { buggify });
+        if (seed > 150) log.enableCompression();
         for (let step = 0; step < 80; step++) {
           for (const group of groups) {
             if (randomInteger(random, 0, 2) === 0) continue;
@@ -274,5 +278,63 @@ describe('NodeLog', () => {
     expect(groups.get(group)?.entries.map(({ index }) => index)).toEqual(
       Array.from({ length: 12 }, (_, i) => i + 2),
     );
+  });
+});
+
+describe('a compressed NodeLog', () => {
+  const SEGMENT_BYTES = 64 * 1024;
+  const GROUPS = [rangeId(1), rangeId(2)];
+  const random = new Prng(1);
+  const sparse = (): Uint8Array =>
+    Uint8Array.from({ length: 3000 }, (_, i) => (i % 500 === 0 ? random.nextU32() : 0));
+  const noise = (): Uint8Array => Uint8Array.from({ length: 3000 }, () => random.nextU32());
+
+  /** Each commit has one entry of both groups. */
+  async function written(commits: number, dataOf: (index: number) => Uint8Array, isEnabled = true) {
+    const disk = new SimDisk({ seed: 1 });
+    const { log } = await open(disk, undefined, { segmentBytes: SEGMENT_BYTES });
+    if (isEnabled) log.enableCompression();
+    const entries: Entry[] = [];
+    for (let index = 1; index <= commits; index++) {
+      const entry = { index, term: 1, kind: EntryKind.normal, data: dataOf(index) };
+      entries.push(entry);
+      for (const group of GROUPS) log.append(group, readyOf({ entries: [entry] }));
+      await commit(log);
+    }
+    await log.close();
+    const again = await open(disk, undefined, { segmentBytes: SEGMENT_BYTES });
+    await again.log.close();
+    for (const group of GROUPS) expect(again.groups.get(group)?.entries).toEqual(entries);
+    return { disk, log, recovered: again.log };
+  }
+
+  it('needs fewer segments, and counts the original bytes, also after a restart', async () => {
+    const plain = await written(20, sparse, false);
+    const { log, recovered } = await written(20, sparse);
+    expect([plain.log.diskBytes, log.diskBytes]).toEqual([2 * SEGMENT_BYTES, SEGMENT_BYTES]);
+    for (const { uncompressedBytes } of [log, recovered]) {
+      expect(uncompressedBytes - SEGMENT_BYTES).toBeGreaterThan(20 * 2 * 2900);
+    }
+  });
+
+  it('ends a segment that stands for four times its size', async () => {
+    const { log } = await written(100, sparse);
+    expect(log.diskBytes).toBeGreaterThanOrEqual(
+      Math.ceil((100 * 2 * 3000) / (4 * SEGMENT_BYTES)) * SEGMENT_BYTES,
+    );
+  });
+
+  it('keeps the order around values that do not compress, and around large ones', async () => {
+    const { log } = await written(40, (index) => {
+      if (index === 30) return new Uint8Array(300 * 1024);
+      return index <= 3 ? noise() : sparse();
+    });
+    expect(log.uncompressedBytes).toBeGreaterThan(log.diskBytes);
+  });
+
+  it('stays readable without a codec until compression is enabled, and names the codec afterwards', async () => {
+    const without = { segmentBytes: SEGMENT_BYTES, codec: undefined };
+    await expect(open((await written(2, sparse, false)).disk, undefined, without)).resolves.toBeDefined();
+    await expect(open((await written(2, sparse)).disk, undefined, without)).rejects.toThrow('LZ4');
   });
 });

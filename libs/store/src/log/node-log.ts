@@ -1,8 +1,8 @@
-import type { Buggify, Disk, Kernels, RangeId } from '@holdfast/io';
+import { type Buggify, type Disk, type Kernels, neverBuggify, type RangeId } from '@holdfast/io';
 import {
+  type BlockCodec,
   CorruptionError,
   type LogCanary,
-  type LogRecord,
   type LsmBuggifyPoint,
   type PendingRecord,
   SEGMENT_BYTES_DEFAULT,
@@ -11,19 +11,16 @@ import {
 import type { Entry, HardState, Ready } from '@holdfast/raft';
 import type { NodeLogCanary } from '../node/canary.ts';
 import { HardStateCopies, laterPromise } from './hard-state-copies.ts';
-import {
-  baseRecord,
-  entriesRecord,
-  hardStateRecord,
-  LogRecordType,
-  readBaseRecord,
-  readEntriesRecord,
-  readHardStateRecord,
-} from './log-records.ts';
+import { baseRecord, entriesRecord, hardStateRecord, LogRecordType } from './log-records.ts';
+import { RecordCompressor } from './record-compression.ts';
 import { RecoveredGroup } from './recovered-group.ts';
+import { replay } from './replay.ts';
+import { SegmentContents } from './segment-contents.ts';
 
 /** Bytes of entries in one record. A larger entry has a record of its own. */
 const RECORD_BYTES_TARGET = 1024 * 1024;
+/** A segment ends early when compression has saved this many times its size, which bounds the work of a recovery. */
+const SAVED_SEGMENTS_MAX = 3;
 
 export interface NodeLogOptions {
   readonly disk: Disk;
@@ -35,7 +32,9 @@ export interface NodeLogOptions {
   readonly segmentBytes?: number;
   /** Called with the position of a torn or damaged end of the log, before it is overwritten. */
   readonly onCut?: (path: string, offset: number) => void;
-  readonly buggify?: Buggify<LsmBuggifyPoint>;
+  /** LZ4. Without it, the log is not compressed, and a compressed one cannot be read. */
+  readonly codec?: BlockCodec | undefined;
+  readonly buggify?: Buggify<LsmBuggifyPoint | 'compress-now'>;
   readonly canary?: NodeLogCanary;
 }
 
@@ -71,12 +70,12 @@ interface GroupState {
  */
 export class NodeLog {
   readonly #log: SegmentedLog;
+  readonly #records: RecordCompressor;
   readonly #copies: HardStateCopies;
   readonly segmentBytes: number;
   readonly #groups: Map<RangeId, GroupState>;
   readonly #canary: NodeLogCanary | undefined;
-  /** For each segment: the highest index of each group in it. */
-  readonly #contents: Map<number, Map<RangeId, number>>;
+  readonly #contents: SegmentContents;
   /** Highest index of each group in the records of the next commit. */
   #collecting = new Map<RangeId, number>();
   #dropping: Promise<void> | undefined;
@@ -98,7 +97,7 @@ export class NodeLog {
       canary,
     } = options;
     const recovered = new Map<RangeId, RecoveredGroup>();
-    const contents = new Map<number, Map<RangeId, number>>();
+    const contents = new SegmentContents();
     const states = new Map<RangeId, GroupState>();
     const unread = canary === 'hard-state-copy-unread';
     const copies = await HardStateCopies.read(disk, hardStateDirectory, kernels, unread);
@@ -107,7 +106,7 @@ export class NodeLog {
       directory,
       kernels,
       segmentBytes,
-      onRecord: (record) => replay(record, recovered, contents, canary),
+      onRecord: (record) => replay(record, recovered, contents, options),
       checkpoint: () => checkpointOf(states),
       onFull: 'wait',
       mayCut: (path, offset) => {
@@ -129,7 +128,7 @@ export class NodeLog {
       copies.note(range, hardState);
     }
     await copies.rewrite();
-    const log = new NodeLog(segmentedLog, copies, segmentBytes, states, contents, canary);
+    const log = new NodeLog(segmentedLog, copies, states, contents, { ...options, segmentBytes });
     if (restored.length > 0) await log.#restore(restored);
     return { log, groups: recovered };
   }
@@ -137,12 +136,17 @@ export class NodeLog {
   private constructor(
     log: SegmentedLog,
     copies: HardStateCopies,
-    segmentBytes: number,
     groups: Map<RangeId, GroupState>,
-    contents: Map<number, Map<RangeId, number>>,
-    canary: NodeLogCanary | undefined,
+    contents: SegmentContents,
+    {
+      segmentBytes,
+      codec,
+      buggify = neverBuggify,
+      canary,
+    }: NodeLogOptions & { readonly segmentBytes: number },
   ) {
     this.#log = log;
+    this.#records = new RecordCompressor(log, codec, buggify);
     this.#canary = canary;
     this.#copies = copies;
     this.segmentBytes = segmentBytes;
@@ -156,13 +160,18 @@ export class NodeLog {
     for (const group of groups) {
       const { hardState, isFirstReplica } = this.#state(group);
       if (isFirstReplica)
-        this.#log.append(LogRecordType.base, [baseRecord({ group, index: 0, term: 0, isFirstReplica })]);
+        this.#records.append(LogRecordType.base, [baseRecord({ group, index: 0, term: 0, isFirstReplica })]);
       if (hardState !== undefined)
-        this.#log.append(LogRecordType.hardState, [hardStateRecord(group, hardState)]);
+        this.#records.append(LogRecordType.hardState, [hardStateRecord(group, hardState)]);
     }
     return new Promise((resolve, reject) => {
       this.commit((error) => (error === undefined ? resolve() : reject(error)));
     });
+  }
+
+  /** Compresses later records. Releases without `COMPRESSED_LOG_VERSION` cannot read the log afterwards. */
+  enableCompression(): void {
+    this.#records.enable();
   }
 
   /** Appends the entries and hard state of a Ready. */
@@ -171,13 +180,13 @@ export class NodeLog {
     if (ready.hardState !== undefined) {
       this.#state(group).hardState = ready.hardState;
       this.#copies.note(group, ready.hardState);
-      this.#log.append(LogRecordType.hardState, [hardStateRecord(group, ready.hardState)]);
+      this.#records.append(LogRecordType.hardState, [hardStateRecord(group, ready.hardState)]);
     }
     const last = ready.entries.at(-1);
     if (last === undefined) return;
     this.#state(group).isFirstReplica = false;
     for (const entries of recordSized(ready.entries)) {
-      this.#log.append(LogRecordType.entries, entriesRecord(group, entries));
+      this.#records.append(LogRecordType.entries, entriesRecord(group, entries));
     }
     this.#collecting.set(group, last.index);
   }
@@ -187,11 +196,14 @@ export class NodeLog {
     const collected = this.#collecting;
     this.#collecting = new Map();
     const ended = this.#copies.settled ? done : this.#alsoCopied(done);
+    const savedBytes = this.#records.flush();
     this.#log.commit((error, place) => {
       if (place !== undefined) {
         for (let segment = place.firstSegment; segment <= place.lastSegment; segment++) {
-          note(this.#contents, segment, collected);
+          for (const [group, index] of collected) this.#contents.addEntry(segment, group, index);
         }
+        const saved = this.#contents.addSavedBytes(place.lastSegment, savedBytes);
+        if (saved > SAVED_SEGMENTS_MAX * this.segmentBytes) this.#log.endSegment(place.lastSegment);
       }
       ended(error);
     });
@@ -226,12 +238,12 @@ export class NodeLog {
     state.baseIndex = 0;
     state.baseTerm = 0;
     state.isFirstReplica = false;
-    this.#log.append(LogRecordType.base, [baseRecord({ group, index: 0, term: 0, isNew: true })]);
+    this.#records.append(LogRecordType.base, [baseRecord({ group, index: 0, term: 0, isNew: true })]);
     if (state.hardState !== undefined) {
       state.hardState = { ...state.hardState, commit: 0 };
-      this.#log.append(LogRecordType.hardState, [hardStateRecord(group, state.hardState)]);
+      this.#records.append(LogRecordType.hardState, [hardStateRecord(group, state.hardState)]);
     }
-    for (const contents of this.#contents.values()) contents.delete(group);
+    this.#contents.forgetGroup(group);
   }
 
   /**
@@ -241,7 +253,9 @@ export class NodeLog {
   blankGroup(group: RangeId): RecoveredGroup {
     if (!this.#groups.has(group)) {
       this.#state(group).isFirstReplica = true;
-      this.#log.append(LogRecordType.base, [baseRecord({ group, index: 0, term: 0, isFirstReplica: true })]);
+      this.#records.append(LogRecordType.base, [
+        baseRecord({ group, index: 0, term: 0, isFirstReplica: true }),
+      ]);
     }
     const blank = new RecoveredGroup();
     const { hardState, isFirstReplica } = this.#state(group);
@@ -272,7 +286,7 @@ export class NodeLog {
   }
 
   #holds(bytes: number, size: keyof typeof KEPT_SHARE): boolean {
-    return this.#log.canHold(bytes + this.segmentBytes / KEPT_SHARE[size]);
+    return this.#log.canHold(this.#records.heldBytes + bytes + this.segmentBytes / KEPT_SHARE[size]);
   }
 
   /** Retries the allocation of another segment. */
@@ -284,6 +298,11 @@ export class NodeLog {
   /** Bytes of the segments in use. */
   get diskBytes(): number {
     return (this.#log.segment - this.#log.firstSegment + 1) * this.segmentBytes;
+  }
+
+  /** Bytes that these segments would have without compression: a bound for the memory of all entries. */
+  get uncompressedBytes(): number {
+    return this.diskBytes + this.#contents.savedBytes;
   }
 
   /** Bytes of files that are kept for later segments. */
@@ -300,7 +319,7 @@ export class NodeLog {
   pinning(): readonly (readonly [group: RangeId, index: number])[] {
     const oldest = this.#log.firstSegment;
     if (oldest === this.#log.segment) return [];
-    return [...(this.#contents.get(oldest) ?? [])].filter(
+    return [...this.#contents.lastIndexes(oldest)].filter(
       ([group, index]) => index > this.#state(group).baseIndex,
     );
   }
@@ -313,7 +332,7 @@ export class NodeLog {
     const { segment, settledSegment } = this.#log;
     const end = this.#canary === 'segment-dropped-early' ? segment : settledSegment;
     while (first < end && this.#dispensable(first)) {
-      this.#contents.delete(first);
+      this.#contents.forgetSegment(first);
       first++;
     }
     if (first === this.#log.firstSegment) return;
@@ -340,7 +359,7 @@ export class NodeLog {
   }
 
   #dispensable(segment: number): boolean {
-    for (const [group, index] of this.#contents.get(segment) ?? []) {
+    for (const [group, index] of this.#contents.lastIndexes(segment)) {
       if (index > this.#state(group).baseIndex) return false;
     }
     return true;
@@ -351,7 +370,7 @@ export class NodeLog {
     state.baseIndex = index;
     state.baseTerm = term;
     state.isFirstReplica = false;
-    this.#log.append(LogRecordType.base, [baseRecord({ group, index, term })]);
+    this.#records.append(LogRecordType.base, [baseRecord({ group, index, term })]);
   }
 
   #state(group: RangeId): GroupState {
@@ -399,59 +418,6 @@ function logCanary(canary: NodeLogCanary | undefined): LogCanary | undefined {
     default:
       return canary;
   }
-}
-
-function replay(
-  record: LogRecord,
-  groups: Map<RangeId, RecoveredGroup>,
-  contents: Map<number, Map<RangeId, number>>,
-  canary: NodeLogCanary | undefined,
-): void {
-  const groupOf = (id: RangeId): RecoveredGroup => {
-    let group = groups.get(id);
-    if (group === undefined) {
-      group = new RecoveredGroup();
-      groups.set(id, group);
-    }
-    return group;
-  };
-  switch (record.type) {
-    case LogRecordType.entries: {
-      const { group, entries } = readEntriesRecord(record.payload);
-      groupOf(group).append(entries, canary === 'replaced-suffix-recovered');
-      note(contents, record.segment, new Map([[group, entries.at(-1)!.index]]));
-      break;
-    }
-    case LogRecordType.hardState: {
-      const { group, hardState } = readHardStateRecord(record.payload);
-      groupOf(group).hardState = hardState;
-      break;
-    }
-    case LogRecordType.base: {
-      const { group, index, term, isNew, isFirstReplica } = readBaseRecord(record.payload);
-      if (isNew === true) {
-        groupOf(group).clear();
-        for (const indexes of contents.values()) indexes.delete(group);
-      } else groupOf(group).rebase(index, term);
-      groupOf(group).isFirstReplica = isFirstReplica === true;
-      break;
-    }
-    default:
-      throw new Error(`record type ${record.type} is of a later version`);
-  }
-}
-
-function note(
-  contents: Map<number, Map<RangeId, number>>,
-  segment: number,
-  indexes: ReadonlyMap<RangeId, number>,
-): void {
-  let known = contents.get(segment);
-  if (known === undefined) {
-    known = new Map();
-    contents.set(segment, known);
-  }
-  for (const [group, index] of indexes) known.set(group, Math.max(index, known.get(group) ?? 0));
 }
 
 function checkpointOf(groups: ReadonlyMap<RangeId, GroupState>): readonly PendingRecord[] {

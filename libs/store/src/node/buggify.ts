@@ -9,6 +9,7 @@ import { RAFT_BUGGIFY_POINTS, type RaftBuggifyPoint } from '@holdfast/raft';
  * - `propose-late`: collected proposals wait for another turn.
  * - `apply-late`: committed entries wait for another turn.
  * - `compact-log-now`: a range drops all log entries that are in tables, so lagging followers need a snapshot.
+ * - `compress-now`: the few records of a small commit are compressed.
  * - `hand-over`: a leader transfers its range to another voter, which may be down.
  * - `sleep-now`: a leader without work puts its range to sleep at once.
  * - `messages-dropped`: a frame of messages to a peer is dropped, as if its queue were full.
@@ -27,6 +28,7 @@ const NODE_BUGGIFY_POINTS = [
   'propose-late',
   'apply-late',
   'compact-log-now',
+  'compress-now',
   'hand-over',
   'sleep-now',
   'messages-dropped',

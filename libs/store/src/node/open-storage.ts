@@ -57,6 +57,7 @@ export async function openStorage(
     directory: joinPath(directory, 'log'),
     hardStateDirectory: joinPath(directory, 'hard-state'),
     kernels,
+    codec: options.tree?.options?.codecs?.find(({ name }) => name === 'lz4'),
     onCut: (path, offset) => options.observer?.logCut?.(path, offset),
     buggify,
     segmentBytes: segmentBytes ?? logSizes(totalBytes).segmentBytes,

@@ -32,7 +32,7 @@ export interface NodeSettings {
   readonly logKeepBytes: number;
   /** Above this, entries are dropped although a member still needs them: it will get a snapshot. Per range. */
   readonly logBytesMax: number;
-  /** Above this, ranges whose entries are in the oldest segment drop them. Bytes on disk, per node. */
+  /** Above this, ranges whose entries are in the oldest segment drop them. Bytes without compression, per node. */
   readonly logDiskBytesKeep: number;
   /** Above this they do so even if a member lags. Bytes, per node. */
   readonly logDiskBytesMax: number;

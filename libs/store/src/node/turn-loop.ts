@@ -1,5 +1,6 @@
 import { asError, type Cancel, Latencies, type NodeId, type RangeId } from '@holdfast/io';
 import type { Message, Ready } from '@holdfast/raft';
+import { COMPRESSED_LOG_VERSION } from '../command/command.ts';
 import type { NodeLog } from '../log/node-log.ts';
 import type { EndedRanges } from '../merge/ended-ranges.ts';
 import type { Merges } from '../merge/merges.ts';
@@ -109,7 +110,10 @@ export class TurnLoop implements TurnOutput, Service {
   }
 
   persist(replica: Replica, ready: Ready): void {
-    this.#parts.log.append(replica.id, ready);
+    const { log } = this.#parts;
+    // Earlier releases cannot start with a range of this version anyway.
+    if (replica.proposals.version >= COMPRESSED_LOG_VERSION) log.enableCompression();
+    log.append(replica.id, ready);
     this.#collecting.push({ replica, ready });
   }
 

@@ -1,0 +1,56 @@
+import type { RangeId } from '@holdfast/io';
+import type { BlockCodec, LogRecord } from '@holdfast/lsm';
+import type { NodeLogCanary } from '../node/canary.ts';
+import { LogRecordType, readBaseRecord, readEntriesRecord, readHardStateRecord } from './log-records.ts';
+import { expandRecord } from './record-compression.ts';
+import { RecoveredGroup } from './recovered-group.ts';
+import type { SegmentContents } from './segment-contents.ts';
+
+/**
+ * Adds the next record of a log that is being recovered to its groups, and to the contents of its segment.
+ * @throws Error for a record of a later release
+ */
+export function replay(
+  record: LogRecord,
+  groups: Map<RangeId, RecoveredGroup>,
+  contents: SegmentContents,
+  { codec, canary }: { readonly codec?: BlockCodec | undefined; readonly canary?: NodeLogCanary },
+): void {
+  const groupOf = (id: RangeId): RecoveredGroup => {
+    let group = groups.get(id);
+    if (group === undefined) {
+      group = new RecoveredGroup();
+      groups.set(id, group);
+    }
+    return group;
+  };
+  let originalBytes = 0;
+  for (const { type, payload } of expandRecord(record, codec)) {
+    originalBytes += payload.length;
+    switch (type) {
+      case LogRecordType.entries: {
+        const { group, entries } = readEntriesRecord(payload);
+        groupOf(group).append(entries, canary === 'replaced-suffix-recovered');
+        contents.addEntry(record.segment, group, entries.at(-1)!.index);
+        break;
+      }
+      case LogRecordType.hardState: {
+        const { group, hardState } = readHardStateRecord(payload);
+        groupOf(group).hardState = hardState;
+        break;
+      }
+      case LogRecordType.base: {
+        const { group, index, term, isNew, isFirstReplica } = readBaseRecord(payload);
+        if (isNew === true) {
+          groupOf(group).clear();
+          contents.forgetGroup(group);
+        } else groupOf(group).rebase(index, term);
+        groupOf(group).isFirstReplica = isFirstReplica === true;
+        break;
+      }
+      default:
+        throw new Error(`record type ${type} is of a later version`);
+    }
+  }
+  contents.addSavedBytes(record.segment, Math.max(0, originalBytes - record.payload.length));
+}

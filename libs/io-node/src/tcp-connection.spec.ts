@@ -43,6 +43,19 @@ describe('TcpConnection', () => {
     expect(chunk.length).toBeGreaterThanOrEqual(100);
   });
 
+  it('sends at once what it is asked to flush, and keeps the order', async () => {
+    const { end, peer } = await open();
+    const { connection } = end;
+    const first = Uint8Array.of(1, 2);
+    connection.write(first);
+    connection.flush?.();
+    // The system has its copy, so this has no effect any more.
+    first.fill(0);
+    connection.write(Uint8Array.of(3));
+    connection.close();
+    expect([...Buffer.concat(await peer.toArray())]).toEqual([1, 2, 3]);
+  });
+
   it('frees large buffers after their last use, when a slow peer has all of their bytes', async () => {
     const { end, peer } = await open();
     const [kept, ...freed] = [1, 2, 3].map((byte) => new Uint8Array(2 * 1024 * 1024).fill(byte));

@@ -109,6 +109,10 @@ export class TcpConnection implements Connection {
     return false;
   }
 
+  flush(): void {
+    if (this.#state === 'open') this.#flush();
+  }
+
   free(bytes: Uint8Array): void {
     freeMemory(bytes);
   }

@@ -40,6 +40,8 @@ export interface Connection {
    * @param isLastUse nothing else refers to `bytes`, so their memory can be freed as soon as the system has them
    */
   write(bytes: Uint8Array, isLastUse?: boolean): boolean;
+  /** Sends what is queued now instead of at the end of the turn. Absent where `write` does not wait for that. */
+  flush?(): void;
   /**
    * Frees the memory of `bytes` now instead of at the next garbage collection. They are empty afterwards, so nothing may
    * use them: neither a received chunk that was copied, nor written bytes that the peer has acknowledged. Absent where

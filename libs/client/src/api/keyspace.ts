@@ -1,4 +1,4 @@
-import { compareBytes, EMPTY_BYTES, prefixEnd, type Revision } from '@holdfast/io';
+import { asError, compareBytes, EMPTY_BYTES, prefixEnd, type Revision } from '@holdfast/io';
 import { type ElementChange, HoldfastError, keyBehind } from '@holdfast/wire';
 import type { Transport } from '../transport.ts';
 import { Atomic } from './atomic.ts';
@@ -105,9 +105,14 @@ export class Keyspace<T> {
   }
 
   /** Returns the value, or undefined if the key has none. */
-  async get(key: Key, options: GetOptions = NO_OPTIONS): Promise<Item<T> | undefined> {
+  get(key: Key, options: GetOptions = NO_OPTIONS): Promise<Item<T> | undefined> {
     const { get, item } = this.#requests;
-    return execute(this.#transport, get(keyBytes(key), options, options.revision), item, options.signal);
+    // Not `async`, like `set`: that would add two promises to the most frequent calls.
+    try {
+      return execute(this.#transport, get(keyBytes(key), options, options.revision), item, options.signal);
+    } catch (error) {
+      return Promise.reject(asError(error));
+    }
   }
 
   /**
@@ -133,10 +138,14 @@ export class Keyspace<T> {
     });
   }
 
-  async set(key: Key, value: T, options: SetOptions = NO_OPTIONS): Promise<Written> {
+  set(key: Key, value: T, options: SetOptions = NO_OPTIONS): Promise<Written> {
     const { set, written, writtenUnseen } = this.#requests;
-    const map = options.returnExisted === true ? written : writtenUnseen;
-    return execute(this.#transport, set(keyBytes(key), value, options), map, options.signal);
+    try {
+      const map = options.returnExisted === true ? written : writtenUnseen;
+      return execute(this.#transport, set(keyBytes(key), value, options), map, options.signal);
+    } catch (error) {
+      return Promise.reject(asError(error));
+    }
   }
 
   /**

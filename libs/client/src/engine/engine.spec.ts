@@ -48,6 +48,28 @@ describe('routing and batching', () => {
     await client.close();
   });
 
+  it.each([
+    ['many reads', get, 200, 2],
+    ['few reads', get, 100, 1],
+    ['many writes', put, 200, 1],
+  ])(
+    'after a frame with %s, divides the next one so that both sides work, or not',
+    async (_, op, count, frames) => {
+      const cluster = await FakeCluster.start(3);
+      const client = await cluster.readyClient();
+      const round = (): Promise<unknown> =>
+        cluster.clock.settle(
+          Promise.all(Array.from({ length: count }, (_, i) => client.execute(op(`k${i}`)))),
+        );
+      await round();
+      expect(cluster.node(1).requests).toBe(1);
+      await round();
+      expect(cluster.node(1).requests).toBe(1 + frames);
+      expect(cluster.node(1).ops).toBe(2 * count);
+      await client.close();
+    },
+  );
+
   it('uses settings of a keyspace that changed while the client was idle', async () => {
     const cluster = await FakeCluster.start(3);
     const client = await cluster.readyClient();

@@ -22,6 +22,7 @@ import { Batcher } from './batcher.ts';
 import { Channel, type ChannelUser } from './channel.ts';
 import { freeReceived } from './free-received.ts';
 import type { LinkOwner } from './link-owner.ts';
+import { Overlap } from './overlap.ts';
 import { type Sendable, SendQueue } from './send-queue.ts';
 import type { SentBatch } from './sent-batch.ts';
 
@@ -43,6 +44,7 @@ export class NodeLink implements ChannelUser {
   readonly #queue = new SendQueue();
   readonly #sent = new Map<number, SentBatch>();
   readonly #batcher = new Batcher();
+  readonly #overlap = new Overlap();
   #state: LinkState = 'idle';
   #expected: NodeId | 0;
   #nodeId: NodeId | 0;
@@ -124,8 +126,13 @@ export class NodeLink implements ChannelUser {
     return this.breaker.closed || this.breaker.allow(nowMs);
   }
 
-  /** Queues an operation after {@link admit} has returned true. It is sent at the end of the turn. */
+  /** Queues an operation after {@link admit} has returned true. It is sent at the end of the turn at the latest. */
   enqueue(op: PendingOp): void {
+    // Not for writes, whose leader forms two batches itself. And without `op`, which its caller can still cancel.
+    if (!op.isWrite && this.#inFlightOps === 0 && this.#queue.length === this.#overlap.earlyOps) {
+      this.pump(this.#owner.clock.monotonicMs());
+      this.#channel?.connection.flush?.();
+    }
     this.#queue.push(op);
     this.#owner.linkDirty(this);
   }
@@ -359,6 +366,7 @@ export class NodeLink implements ChannelUser {
       nowMs,
       kernels,
     );
+    this.#overlap.sent(this.#inFlightOps, sent.batch.live);
     this.#inFlightOps += sent.batch.live;
     this.#sent.set(requestId, sent.batch);
     sent.batch.sent(sent.frame);

@@ -65,13 +65,12 @@ export function encodeStoredValue(
   return bytes;
 }
 
-export function readStoredValue(bytes: Uint8Array): StoredValue {
-  const contentTypeEnd = HEAD_BYTES + bytes[1];
-  const hasExpiry = (bytes[0] & FLAG_EXPIRY) !== 0;
+/** The stored value in `bytes[start .. end)`. */
+export function readStoredValue(bytes: Uint8Array, start = 0, end: number = bytes.length): StoredValue {
   return {
-    contentType: bytes.subarray(HEAD_BYTES, contentTypeEnd),
-    expiresAtMs: hasExpiry ? loadMoment(bytes, contentTypeEnd) : 0,
-    value: bytes.subarray(contentTypeEnd + (hasExpiry ? 8 : 0)),
+    contentType: bytes.subarray(start + HEAD_BYTES, start + HEAD_BYTES + bytes[start + 1]),
+    expiresAtMs: expiryOf(bytes, start),
+    value: bytes.subarray(valueStartOf(bytes, start), end),
   };
 }
 

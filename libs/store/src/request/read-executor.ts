@@ -1,5 +1,5 @@
 import { asError, EMPTY_BYTES, type RangeId, Slots } from '@holdfast/io';
-import { READS_MIN, type Tree } from '@holdfast/lsm';
+import { READS_MIN, type Tree, type ValueView } from '@holdfast/lsm';
 import { isJointQuestion } from '@holdfast/query';
 import {
   AnswerFlag,
@@ -252,32 +252,67 @@ export class ReadExecutor {
       kind === OpKind.lookup
         ? idempotencyKeyOf(replica.id, reader.key(op))
         : dataKey(reader.keyspaceId(op), reader.key(op));
-    const { revision, served, stalenessMs, nowMs, flags } = view;
-    const lookup = this.#lookup(key, revision === 0 ? undefined : revision);
-    const answer = (version: Awaited<typeof lookup>): Promise<void> | undefined => {
-      const dueMs = version === undefined ? 0 : expiryOf(version.value);
-      if (version === undefined || (dueMs !== 0 && dueMs <= nowMs)) {
-        const absent = (): void => call.absent(op, served, stalenessMs, flags);
-        if (version === undefined || this.#expired.isHidden(replica, view.served, dueMs)) {
-          absent();
-          return undefined;
-        }
-        const due = { key, dueMs, revision: version.revision };
-        return this.#expired.hide(call, op, replica, due).then((hidden) => (hidden ? absent() : undefined));
-      }
-      const part = partOf(call, kind, version.value);
-      const { length } = part.value;
-      if (length >= LARGE_VALUE_BYTES && !this.#hasTurn(call, op, replica, view, length)) return undefined;
-      call.found(op, version.revision, part, served, stalenessMs, flags);
-      return undefined;
-    };
-    if (lookup instanceof Promise) call.awaits(op, OpWait.node);
+    const found = this.#find(key, view.revision === 0 ? undefined : view.revision);
     const pending =
-      lookup instanceof Promise
-        ? // One call can contain thousands of reads, so check again whether the client accepts responses.
-          lookup.then((version) => (call.takesAnswer(op) ? answer(version) : undefined))
-        : answer(lookup);
+      found instanceof Promise
+        ? this.#returnLater(call, op, replica, view, key, found)
+        : this.#return(call, op, replica, view, key, found);
     if (pending !== undefined) refuseWhatFails(this.#ranges, call, op, replica, pending);
+  }
+
+  #returnLater(
+    call: DataCall,
+    op: number,
+    replica: Replica,
+    view: ReadView,
+    key: Uint8Array,
+    found: Promise<ValueView | undefined>,
+  ): Promise<void> {
+    call.awaits(op, OpWait.node);
+    // One call can contain thousands of reads, so check again whether the client accepts responses.
+    return found.then((version) =>
+      call.takesAnswer(op) ? this.#return(call, op, replica, view, key, version) : undefined,
+    );
+  }
+
+  /** Responds with the version of one key. Returns a promise when its expiry must be recorded first. */
+  #return(
+    call: DataCall,
+    op: number,
+    replica: Replica,
+    view: ReadView,
+    key: Uint8Array,
+    version: ValueView | undefined,
+  ): Promise<void> | undefined {
+    const { served, stalenessMs, nowMs, flags } = view;
+    if (version === undefined) {
+      call.absent(op, served, stalenessMs, flags);
+      return undefined;
+    }
+    const { revision } = version;
+    const dueMs = expiryOf(version.value, version.valueStart);
+    if (dueMs !== 0 && dueMs <= nowMs)
+      return this.#returnExpired(call, op, replica, view, { key, dueMs, revision });
+    const part = partOf(call, call.reader.kind(op), version);
+    const { length } = part.value;
+    if (length >= LARGE_VALUE_BYTES && !this.#hasTurn(call, op, replica, view, length)) return undefined;
+    call.found(op, revision, part, served, stalenessMs, flags);
+    return undefined;
+  }
+
+  #returnExpired(
+    call: DataCall,
+    op: number,
+    replica: Replica,
+    { served, stalenessMs, flags }: ReadView,
+    due: DueVersion,
+  ): Promise<void> | undefined {
+    const absent = (): void => call.absent(op, served, stalenessMs, flags);
+    if (this.#expired.isHidden(replica, served, due.dueMs)) {
+      absent();
+      return undefined;
+    }
+    return this.#expired.hide(call, op, replica, due).then((hidden) => (hidden ? absent() : undefined));
   }
 
   /** Continues a strong read later, when a transaction that may be complete has written its keys. */
@@ -315,9 +350,9 @@ export class ReadExecutor {
   }
 
   /** Never throws: damaged data are always reported by a rejection. */
-  #lookup(key: Uint8Array, revision: number | undefined): ReturnType<Tree['get']> {
+  #find(key: Uint8Array, revision: number | undefined): ReturnType<Tree['find']> {
     try {
-      return this.#context.tree.get(key, revision);
+      return this.#context.tree.find(key, revision);
     } catch (error) {
       return Promise.reject(asError(error));
     }
@@ -401,9 +436,12 @@ export class ReadExecutor {
 }
 
 /** The part of a stored value that this kind of read returns, as a view. */
-function partOf(call: DataCall, kind: OpKind, stored: Uint8Array): StoredValue {
-  const whole = readStoredValue(stored);
-  if (kind === OpKind.lookup) return { ...whole, contentType: EMPTY_BYTES, value: recordFor(call, stored) };
+function partOf(call: DataCall, kind: OpKind, { value, valueStart, valueEnd }: ValueView): StoredValue {
+  const whole = readStoredValue(value, valueStart, valueEnd);
+  if (kind === OpKind.lookup) {
+    const record = recordFor(call, value.subarray(valueStart, valueEnd));
+    return { ...whole, contentType: EMPTY_BYTES, value: record };
+  }
   return kind === OpKind.getRevision ? { ...whole, value: EMPTY_BYTES } : whole;
 }
 

@@ -1,5 +1,5 @@
 import type { Operation, OpResult } from '@holdfast/client';
-import { viewOf } from '@holdfast/io';
+import { copyBytes, EMPTY_BYTES, equalBytes, viewOf } from '@holdfast/io';
 import { freeMemory } from '@holdfast/io-node';
 import { replyProblem } from '@holdfast/service';
 import { Consistency, HoldfastError, isLeaderlessLevel } from '@holdfast/wire';
@@ -72,7 +72,8 @@ export function respondToRead(
     responder.sendProblem(new HoldfastError('HF_KEY_NOT_FOUND', { revision }), fields);
     return;
   }
-  const fields = ['Holdfast-Consistency', served, ...versionFields(revision), ...contextFields(result)];
+  const fields = versionFields(served, revision);
+  fields.push(...contextFields(result));
   if (expiresAtMs > 0) fields.push('Holdfast-Expires-At', new Date(expiresAtMs).toISOString());
   // Where values merge, two states can have the same last write.
   const isTagged = !isLeaderlessLevel(result.servedLevel);
@@ -97,10 +98,15 @@ export function respondToWrite(
   );
 }
 
+/** Most values have the type of the previous one. */
+let lastType = { bytes: EMPTY_BYTES, text: DEFAULT_CONTENT_TYPE };
+
 function mediaTypeOf(contentType: Uint8Array): string {
-  if (contentType.length === 0) return DEFAULT_CONTENT_TYPE;
-  const text = Buffer.from(contentType).toString('latin1');
-  return MEDIA_TYPE.test(text) ? text : DEFAULT_CONTENT_TYPE;
+  if (!equalBytes(contentType, lastType.bytes)) {
+    const text = Buffer.from(contentType).toString('latin1');
+    lastType = { bytes: copyBytes(contentType), text: MEDIA_TYPE.test(text) ? text : DEFAULT_CONTENT_TYPE };
+  }
+  return lastType.text;
 }
 
 /** The level of every write to a range: the logs of the leader and of a majority contain it. */
@@ -215,18 +221,13 @@ export function replyWritten(reply: FastifyReply, result: OpResult, json: Uint8A
 /** @param more names and values of header fields, alternating */
 function writtenFields(result: OpResult, more: readonly string[], asked?: Consistency): readonly string[] {
   const { revision, replayed, servedLevel } = result;
-  const fields = [
-    'Holdfast-Consistency',
-    servedLevel === Consistency.strong ? WRITTEN_TEXT : servedText(asked, result),
-    ...versionFields(revision),
-    'Content-Type',
-    JSON_CONTENT_TYPE,
-    ...more,
-  ];
+  const served = servedLevel === Consistency.strong ? WRITTEN_TEXT : servedText(asked, result);
+  const fields = versionFields(served, revision);
+  fields.push('Content-Type', JSON_CONTENT_TYPE, ...more);
   if (replayed) fields.push('Idempotent-Replayed', 'true');
   return fields;
 }
 
-function versionFields(revision: number): string[] {
-  return ['ETag', entityTag(revision), 'Holdfast-Revision', String(revision)];
+function versionFields(served: string, revision: number): string[] {
+  return ['Holdfast-Consistency', served, 'ETag', entityTag(revision), 'Holdfast-Revision', String(revision)];
 }

@@ -1,6 +1,6 @@
 import { decodeUtf8 } from '@holdfast/io';
 import { HoldfastError, KEY_BYTES_MAX, KEYSPACE_NAME_BYTES_MAX } from '@holdfast/wire';
-import { percentDecoded } from './percent-encoding.ts';
+import { isPlainAscii, percentDecoded } from './percent-encoding.ts';
 
 export interface KeyTarget {
   readonly keyspace: string;
@@ -54,6 +54,8 @@ export function pathEndsWith(target: string, suffix: string): boolean {
 }
 
 function readKeyspace(target: string, start: number, end: number): string {
+  if (end - start <= KEYSPACE_NAME_BYTES_MAX && isPlainAscii(target, start, end))
+    return target.slice(start, end);
   const bytes = percentDecoded(target, start, end, KEYSPACE_NAME_BYTES_MAX);
   const name = typeof bytes === 'string' ? undefined : decodeUtf8(bytes);
   // No keyspace has an invalid name.
@@ -75,7 +77,7 @@ function readKey(target: string, start: number, end: number, encoding: string | 
   if (bytes === 'malformed') {
     throw new HoldfastError('HF_KEY_INVALID', { detail: '% must be followed by two hexadecimal digits' });
   }
-  if (decodeUtf8(bytes) === undefined) {
+  if (!isPlainAscii(target, start, end) && decodeUtf8(bytes) === undefined) {
     throw new HoldfastError('HF_KEY_INVALID', { detail: 'the key is not valid UTF-8' });
   }
   return bytes;

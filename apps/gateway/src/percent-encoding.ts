@@ -26,6 +26,15 @@ export function percentDecoded(
   return length === bytes.length ? bytes : bytes.subarray(0, length);
 }
 
+/** Whether `target[start .. end)` is ASCII without escapes, so that it is its own decoding, and valid UTF-8. */
+export function isPlainAscii(target: string, start: number, end: number): boolean {
+  for (let i = start; i < end; i++) {
+    const code = target.charCodeAt(i);
+    if (code === PERCENT || code > 0x7f) return false;
+  }
+  return true;
+}
+
 function hexDigit(code: number): number {
   if (code >= 0x30 && code <= 0x39) return code - 0x30;
   const lower = code | 0x20;

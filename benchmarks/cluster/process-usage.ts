@@ -1,5 +1,6 @@
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { loadavg } from 'node:os';
+import { join } from 'node:path';
 
 /** Clock ticks of the kernel's process times; 100 on every Linux that Node runs on. */
 const TICKS_PER_SECOND = 100;
@@ -10,6 +11,23 @@ export function cpuSeconds(pid: number): number {
   // The name stands in parentheses and may hold anything; what follows is numbers: utime and stime are 14 and 15.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   return (Number(fields[11] ?? 0) + Number(fields[12] ?? 0)) / TICKS_PER_SECOND;
+}
+
+/** Resident memory of a process, and the part of it that is mapped files, which the system can reclaim. */
+export function residentBytes(pid: number): { readonly total: number; readonly files: number } {
+  const status = readProc(pid, 'status');
+  const field = (name: string): number =>
+    Number(new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(status)?.[1]) * 1024;
+  return { total: field('VmRSS'), files: field('RssFile') };
+}
+
+/** Sum of the sizes of all files below a directory, while its process may be removing some. */
+export function directoryBytes(directory: string): number {
+  const files = readdirSync(directory, { recursive: true, encoding: 'utf8' });
+  return files.reduce(
+    (sum, file) => sum + (statSync(join(directory, file), { throwIfNoEntry: false })?.size ?? 0),
+    0,
+  );
 }
 
 function readProc(pid: number, file: string): string {

@@ -1,7 +1,6 @@
 /**
- * What it costs that data is in many ranges: `npm run measure:ranges [-- --only queries|writes|keys] [--keys 200000]`. A query
- * for one row by index while its keyspace is divided, writes of rows whose values are unique over all ranges, and puts and
- * gets of the same keys in 4 and in 100 ranges.
+ * What it costs that data is in many ranges: `npm run measure:ranges [-- --only queries|writes]`. A query for one row by
+ * index while its keyspace is divided, and writes of rows whose values are unique over all ranges.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,15 +10,13 @@ import { connect } from '@holdfast/client/node';
 import { CLUSTER_ID } from '../systems/cluster-id.ts';
 import { holdfast } from '../systems/holdfast.ts';
 import { timesByRanges } from './ranges.ts';
-import { costsBySpread } from './spread.ts';
 import { timesOfWrites } from './unique.ts';
 
 const RANGES = [1, 10, 30, 100];
-const SPREADS = [4, 100];
 const PHASE_MS = 3000;
 
 const { values: options } = parseArgs({
-  options: { only: { type: 'string' }, keys: { type: 'string', default: '200000' } },
+  options: { only: { type: 'string' } },
 });
 const isWanted = (part: string): boolean => options.only === undefined || options.only === part;
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
@@ -42,15 +39,6 @@ try {
     const [first] = queries;
     const ratios = `${(ms / first.ms).toFixed(2)} x, processor time ${cpuMs.toFixed(2)} ms  ${(cpuMs / first.cpuMs).toFixed(2)} x`;
     print(`query over ${String(ranges).padEnd(4)} ranges ${ms.toFixed(2)} ms  ${ratios}`);
-  }
-  const keys = Number(options.keys);
-  const costs = isWanted('keys') ? await costsBySpread(db, nodes, keys, SPREADS) : [];
-  for (const { ranges, putUs, getUs } of costs) {
-    const [first] = costs;
-    const ratios = `${(putUs / first.putUs).toFixed(2)} x and ${(getUs / first.getUs).toFixed(2)} x`;
-    print(
-      `${keys} keys over ${ranges} ranges: put ${putUs.toFixed(1)} µs, get ${getUs.toFixed(1)} µs, ${ratios}`,
-    );
   }
 } finally {
   await system.stop();

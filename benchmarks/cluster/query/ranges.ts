@@ -46,7 +46,7 @@ export async function timesByRanges(
 }
 
 /** An order in which each split copies half of a range, instead of all that is behind it. */
-function middleFirst(keys: readonly string[]): readonly string[] {
+export function middleFirst(keys: readonly string[]): readonly string[] {
   if (keys.length < 2) return keys;
   const middle = keys.length >> 1;
   return [keys[middle]!, ...middleFirst(keys.slice(0, middle)), ...middleFirst(keys.slice(middle + 1))];

@@ -266,7 +266,7 @@ export class Keyspaces {
   async #leaderless(name: string, options: CallOptions): Promise<LeaderlessReplicas> {
     const { record } = await this.#active(name, options);
     if (record.replication !== 'raft')
-      return new LeaderlessReplicas(this.#transport, record.id as KeyspaceId, record.replication);
+      return new LeaderlessReplicas(this.#transport, name, record.replication);
     throw new HoldfastError('HF_UNSUPPORTED', { detail: 'a strong keyspace has no replicas of its own' });
   }
 

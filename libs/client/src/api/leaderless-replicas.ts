@@ -1,4 +1,4 @@
-import { decodeUtf8, EMPTY_BYTES, type KeyspaceId, type NodeId } from '@holdfast/io';
+import { decodeUtf8, EMPTY_BYTES, type NodeId } from '@holdfast/io';
 import { encodeQuestion, type Question } from '@holdfast/query';
 import {
   Consistency,
@@ -33,10 +33,11 @@ export interface KeyspaceRepair {
 /** Questions to the replicas of a leaderless keyspace. */
 export class LeaderlessReplicas {
   readonly #transport: Transport;
-  readonly #keyspace: KeyspaceId;
+  readonly #keyspace: string;
   readonly #nodes: readonly NodeId[];
 
-  constructor(transport: Transport, keyspace: KeyspaceId, { replicas }: LeaderlessReplication) {
+  /** @param keyspace its name: with an id that the map lacks, a question would go to a range */
+  constructor(transport: Transport, keyspace: string, { replicas }: LeaderlessReplication) {
     this.#transport = transport;
     this.#keyspace = keyspace;
     this.#nodes = replicas.map(({ node }) => node);

@@ -28,7 +28,7 @@ export const nodeReportSchema = z.object({
     .optional(),
   requestsInFlight: z.number(),
   revision: z.number(),
-  /** Absent from nodes of the first release. */
+  /** Absent from nodes of the first build. */
   clock: z
     .object({
       /** Wall clock of the machine minus the time of the node. */

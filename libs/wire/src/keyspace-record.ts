@@ -95,7 +95,7 @@ export function decodeKeyspaceRecord(bytes: Uint8Array): KeyspaceRecord | undefi
   const replication = readReplication(json.replication);
   if (typeof id !== 'number' || typeof name !== 'string' || replication === undefined) return undefined;
   const limits = {
-    // The first release accepted any number here.
+    // The first build accepted any number here.
     defaultTtlMs: Math.min(defaultTtlMs, TTL_MS_MAX),
     keyBytesMax,
     valueBytesMax,

@@ -49,7 +49,7 @@ import { viewOf, writeU53 } from '@holdfast/io';
  */
 export const COMMAND_VERSION_MAX = 5;
 /**
- * Versions of the format. Logs still have entries of version 1, the first release, so their meaning never changes. A
+ * Versions of the format. Logs still have entries of version 1, the first build, so their meaning never changes. A
  * range changes to a new version when all its members can read it, and never back: see `Proposals.upgrade`.
  */
 export type CommandVersion = 1 | 2 | 3 | 4 | typeof COMMAND_VERSION_MAX;

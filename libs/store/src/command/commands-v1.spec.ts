@@ -8,7 +8,7 @@ import { CommandReader } from './command-reader.ts';
 import { fromHex, toHex } from '../range/hex.ts';
 import { StateMachine } from '../range/state-machine.ts';
 
-/** Commands as the first release wrote them, each with what its state machine had in the tree afterwards. */
+/** Commands as the first build wrote them, each with what its state machine had in the tree afterwards. */
 const RELEASED = JSON.parse(
   readFileSync(join(import.meta.dirname, '../../testdata/commands-v1.json'), 'utf8'),
 ) as readonly { readonly command: string; readonly tree: readonly string[] }[];

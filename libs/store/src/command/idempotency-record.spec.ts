@@ -82,7 +82,7 @@ describe('the record of a write that happens once', () => {
     expect((await recorded('op-2')).keys).toEqual([{ keyspace: 1, key: EMPTY_BYTES, endKey: EMPTY_BYTES }]);
   });
 
-  it('has the bytes of the first release when the command is of that release', async () => {
+  it('has the bytes of the first build when the command is of that build', async () => {
     await once(1, 1, increment);
     const found = await tree.get(idempotencyKeyOf(RANGE, utf8(NAME)));
     expect(text(found!.value.subarray(0, 2))).toBe('\u0001\u0000');
@@ -107,7 +107,7 @@ describe('the record of a write that happens once', () => {
       builder.increment(1, utf8('n'), 1);
       builder.get(1, utf8('big'));
     };
-    // The first release refused it, and its entries go on doing what they did.
+    // The first build refused it, and its entries go on doing what they did.
     expect(await once(1, 1, large, 'first')).toEqual(['answer-too-large 0 false']);
     expect(await tree.get(dataKey(1, utf8('n')))).toBeUndefined();
     expect(await once(2, 1, large)).toEqual(['applied 0 false']);

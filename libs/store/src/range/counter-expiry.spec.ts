@@ -37,7 +37,7 @@ it('a value whose moment is no date lives for ever', () => {
     const bytes = new Uint8Array(storedValueBytes(0, 1, expiresAtMs));
     writeStoredValue(bytes, 0, EMPTY_BYTES, utf8('x'), expiresAtMs);
     expect(readStoredValue(bytes)).toMatchObject({ expiresAtMs: 0, value: utf8('x') });
-    // As the first release could write it: beyond 2^53.
+    // As the first build could write it: beyond 2^53.
     viewOf(bytes).setBigUint64(2, 2n ** 60n, true);
     expect(readStoredValue(bytes).expiresAtMs).toBe(0);
   }

@@ -47,7 +47,7 @@ export class RequestFingerprints {
   }
 }
 
-/** The fingerprint that nodes of the first release compute. */
+/** The fingerprint that nodes of the first build compute. */
 export function firstFingerprintOf(reader: DataRequestReader, op: number): Uint8Array {
   return new FirstFingerprint()
     .number(reader.kind(op))

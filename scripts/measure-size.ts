@@ -1,6 +1,6 @@
 /**
- * `node --conditions=source scripts/measure-size.ts [keys …]`: what a data node and a gateway need for a number of keys:
- * memory, disk, and processor time. Values have 256 bytes of random JSON text, keys 16. The table of docs/operations/size.md.
+ * `node --conditions=source scripts/measure-size.ts [keys …]`: what a data node needs for a number of keys:
+ * memory, disk, and processor time. Values have 256 bytes of random JSON text, keys 16. The table of docs/operations/README.md.
  */
 import { randomBytes } from 'node:crypto';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
@@ -13,6 +13,9 @@ import { describeMachine, withCluster } from './cluster/measured-cluster.ts';
 const BATCH = 1000;
 const READS = 20_000;
 const counts = process.argv.slice(2).map(Number);
+if (!counts.every((count, i) => count % BATCH === 0 && count > (counts[i - 1] ?? 0))) {
+  throw new Error(`the numbers of keys must be increasing multiples of ${BATCH}`);
+}
 
 interface Usage {
   readonly peakMiB: number;
@@ -35,7 +38,7 @@ function megabytesOf(directory: string): number {
 
 console.log(`${describeMachine()}\n`);
 console.log(
-  '| keys | data, MB | disk of a node, MB | memory of a node, MiB | CPU of all nodes per 1,000 keys written, ms |',
+  '| keys | data, MB | disk of a node, MB | memory of a node, MiB | processor time of all nodes per 1,000 keys written, ms |',
 );
 console.log('| --- | --- | --- | --- | --- |');
 await withCluster(async (cluster) => {

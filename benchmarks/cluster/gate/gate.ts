@@ -3,7 +3,7 @@
  * their ratios against the stored ones. Only ratios are compared: a slower machine slows both. Exits with 1 when one
  * is worse than its stored value by more than the tolerance.
  *
- * `npm run bench:gate -- --update` stores the ratios of this run.
+ * `npm run bench:gate -- --update` stores the ratios of this run; `--json FILE` writes them to a file.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -29,7 +29,7 @@ const SETTLE_SECONDS = 3;
 const TIMES = { warmUp: 0.7, measured: 1.5 };
 
 /** Ours over the reference's. */
-interface Ratios {
+export interface Ratios {
   /** Throughput: less is worse. */
   readonly throughput: number;
   /** CPU time of all processes per operation: more is worse. It wavers less than throughput on a busy machine. */
@@ -79,7 +79,9 @@ function ratiosOf(measurements: readonly Measurement[]): Readonly<Record<string,
 }
 
 async function main(): Promise<void> {
-  const { values } = parseArgs({ options: { update: { type: 'boolean', default: false } } });
+  const { values } = parseArgs({
+    options: { update: { type: 'boolean', default: false }, json: { type: 'string' } },
+  });
   const baseline = JSON.parse(readFileSync(BASELINE_FILE, 'utf8')) as Baseline;
   const measurements = await measureAll();
   const failed = measurements.filter(({ errors }) => errors > 0);
@@ -87,6 +89,7 @@ async function main(): Promise<void> {
     console.log(`${system} ${workload}:${clients} had errors, the first: ${error}`);
   }
   const ratios = ratiosOf(measurements);
+  if (values.json !== undefined) writeFileSync(values.json, `${JSON.stringify(ratios, undefined, 2)}\n`);
   let worse = failed.length;
   console.log('point     throughput  stored   CPU per op  stored   (ours / reference)');
   for (const [point, now] of Object.entries(ratios)) {

@@ -1,4 +1,3 @@
-/** `node packages/check-versions.ts v1.2.3`: fails unless every published package has the version of the tag. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PUBLISHED } from './pack-all.ts';
@@ -10,10 +9,4 @@ export function checkVersions(tag: string): readonly string[] {
     const { name, version } = JSON.parse(manifest) as { readonly name: string; readonly version: string };
     return `v${version}` === tag ? [] : [`${name} is ${version}, the tag is ${tag}`];
   });
-}
-
-if (import.meta.main) {
-  const problems = checkVersions(process.argv[2] ?? '');
-  for (const problem of problems) console.error(problem);
-  process.exitCode = problems.length > 0 ? 1 : 0;
 }

@@ -41,12 +41,7 @@ jobs:
       - uses: docker/setup-qemu-action@v3
       - uses: docker/setup-buildx-action@v3
       - id: base
-        run: |
-          {
-            echo 'images<<END'
-            node infra/docker/base-images.ts
-            echo END
-          } >> "$GITHUB_OUTPUT"
+        run: node infra/docker/base-images.ts >> "$GITHUB_OUTPUT"
       - if: github.event_name != 'pull_request'
         uses: docker/login-action@v3
         with:
@@ -61,7 +56,8 @@ jobs:
           target: ${{ matrix.target }}
           platforms: ${{ github.event_name == 'pull_request' && 'linux/amd64' || 'linux/amd64,linux/arm64' }}
           build-args: |
-            ${{ steps.base.outputs.images }}
+            BUILD_IMAGE=${{ steps.base.outputs.BUILD_IMAGE }}
+            RUNTIME_IMAGE=${{ steps.base.outputs.RUNTIME_IMAGE }}
             VERSION=${{ env.TAG }}
             REVISION=${{ github.sha }}
           tags: ${{ env.REGISTRY }}/${{ matrix.target }}:${{ env.TAG }}

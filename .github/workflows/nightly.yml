@@ -60,4 +60,4 @@ jobs:
           node-version-file: .nvmrc
           cache: npm
       - run: npm ci --ignore-scripts
-      - run: npm run chaos -- --minutes 30 --seed $GITHUB_RUN_NUMBER
+      - run: npm run chaos -- --minutes 30 --seed "$GITHUB_RUN_NUMBER"

@@ -11,7 +11,22 @@ permissions:
   contents: read
 
 jobs:
+  # Nothing is published under a tag that packages, chart and changelog do not agree with.
+  version:
+    runs-on: ubuntu-latest
+    timeout-minutes: 5
+    outputs:
+      version: ${{ steps.version.outputs.version }}
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version-file: .nvmrc
+      - id: version
+        run: node scripts/release/version.ts "$GITHUB_REF_NAME" >> "$GITHUB_OUTPUT"
+
   evidence:
+    needs: version
     runs-on: ubuntu-latest
     timeout-minutes: 300
     steps:
@@ -26,14 +41,6 @@ jobs:
         with:
           name: evidence
           path: evidence
-
-  version:
-    runs-on: ubuntu-latest
-    outputs:
-      version: ${{ steps.version.outputs.version }}
-    steps:
-      - id: version
-        run: echo "version=${GITHUB_REF_NAME#v}" >> "$GITHUB_OUTPUT"
 
   images:
     needs: [evidence, version]
@@ -60,15 +67,15 @@ jobs:
         with:
           node-version-file: .nvmrc
       - run: npm ci --ignore-scripts
-      - run: node packages/check-versions.ts "$GITHUB_REF_NAME"
       - run: npm run build
       - run: npx vitest run --project long-integration --project night-integration tests/packages
       - run: npm run release
-      - run: for package in .holdfast/release/*.tgz; do npm publish "$package" --provenance; done
+      - run: node scripts/release/publish.ts .holdfast/release
       - uses: actions/upload-artifact@v4
         with:
           name: packages
           path: .holdfast/release
+          include-hidden-files: true
 
   page:
     needs: [images, publish]
@@ -86,14 +93,13 @@ jobs:
         with:
           version: v4.2.0
       - uses: actions/download-artifact@v4
+        with:
+          name: evidence
+          path: .holdfast/page/evidence
+      - uses: actions/download-artifact@v4
+        with:
+          name: packages
+          path: .holdfast/page/packages
       - env:
           GH_TOKEN: ${{ github.token }}
-        run: |
-          version="${GITHUB_REF_NAME#v}"
-          helm package infra/helm/holdfast --version "$version" --app-version "$version"
-          echo "$GH_TOKEN" | helm registry login ghcr.io --username "$GITHUB_ACTOR" --password-stdin
-          helm push "holdfast-$version.tgz" "oci://ghcr.io/$GITHUB_REPOSITORY_OWNER/charts"
-          node scripts/release/notes.ts "$GITHUB_REF_NAME" > notes.md
-          cat evidence/evidence.md >> notes.md
-          tar -czf evidence.tgz evidence
-          gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file notes.md evidence.tgz packages/*
+        run: node scripts/release/page.ts "$GITHUB_REF_NAME" .holdfast/page

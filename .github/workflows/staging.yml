@@ -36,8 +36,4 @@ jobs:
           KUBECONFIG_CONTENT: ${{ secrets.KUBECONFIG }}
           TAG: ${{ github.event.workflow_run.head_sha }}
           REGISTRY: ghcr.io/${{ github.repository_owner }}
-        run: |
-          umask 077
-          export KUBECONFIG="$RUNNER_TEMP/kubeconfig"
-          printf '%s' "$KUBECONFIG_CONTENT" > "$KUBECONFIG"
-          node infra/helm/deploy.ts --namespace staging -- --set "image.registry=$REGISTRY,image.tag=$TAG"
+        run: node infra/helm/deploy.ts --namespace staging -- --set "image.registry=$REGISTRY,image.tag=$TAG"

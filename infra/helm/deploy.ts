@@ -2,8 +2,12 @@
  * `node infra/helm/deploy.ts --namespace staging [--release holdfast] [-- <arguments of helm upgrade>]`: installs or
  * upgrades the chart, writes and reads a key in the cluster (`helm test`), and runs the shortest load test. When one of
  * them fails, the release goes back to its last revision. Needs helm, kubectl and k6.
+ *
+ * `KUBECONFIG_CONTENT` has the text of a kubeconfig, for a secret that exists only as a variable.
  */
 import { execFileSync, spawn } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
 
@@ -26,6 +30,19 @@ function run(program: string, ...args: readonly string[]): void {
 
 function read(program: string, ...args: readonly string[]): string {
   return execFileSync(program, args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] });
+}
+
+/** Makes `KUBECONFIG_CONTENT` the kubeconfig of the programs: a private file, until this process ends. */
+function useGivenKubeconfig(): void {
+  const content = process.env['KUBECONFIG_CONTENT'];
+  if (content === undefined) return;
+  if (content === '') throw new Error('KUBECONFIG_CONTENT is empty: its secret is not set');
+  const directory = mkdtempSync(join(tmpdir(), 'holdfast-kubeconfig-'));
+  process.once('exit', () => rmSync(directory, { recursive: true }));
+  const file = join(directory, 'config');
+  writeFileSync(file, content, { mode: 0o600 });
+  process.env['KUBECONFIG'] = file;
+  delete process.env['KUBECONFIG_CONTENT'];
 }
 
 /** The revision that serves now; undefined before the first installation. */
@@ -61,6 +78,7 @@ async function smokeLoad(): Promise<void> {
   }
 }
 
+useGivenKubeconfig();
 const before = deployedRevision();
 const upgrade = ['upgrade', '--install', release, CHART, ...inNamespace, '--create-namespace'];
 // Goes back by itself when a process does not become ready.

@@ -1,8 +1,9 @@
 import { spawnSync } from 'node:child_process';
-import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { StandIns } from '../scripts/stand-ins.ts';
 
 const DEPLOY = join(import.meta.dirname, '..', '..', 'infra', 'helm', 'deploy.ts');
 /** A call that blocks the process escapes the limit of its test. */
@@ -66,4 +67,13 @@ it('has nothing to go back to after a first installation', () => {
   const { status, calls } = deploy(false, 'helm test');
   expect(calls.at(-1)).toBe('helm test holdfast --namespace');
   expect(status).toBe(1);
+});
+
+it('gives the programs a kubeconfig from a variable as a private file, and removes it also after a failure', () => {
+  using standIns = new StandIns({ helm: '{ cat "$KUBECONFIG"; ls -l "$KUBECONFIG"; } > seen; exit 1' });
+  const variables = { KUBECONFIG_CONTENT: 'kind: Config\n' };
+  expect(standIns.run('infra/helm/deploy.ts', ['--namespace', 'staging'], variables).status).toBe(1);
+  const seen = readFileSync(join(standIns.directory, 'seen'), 'utf8');
+  expect(seen).toMatch(/^kind: Config\n-rw-------.* \/.+\n$/);
+  expect(existsSync(seen.slice(seen.indexOf('/')).trim())).toBe(false);
 });

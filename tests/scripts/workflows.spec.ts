@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
 import { checkVersions } from '../../packages/check-versions.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
@@ -16,6 +17,15 @@ describe('the workflows', () => {
       timeout: 50_000,
     });
     expect({ status, stdout }).toEqual({ status: 0, stdout: '' });
+  });
+
+  it.each(workflows)('%s leaves logic to scripts: every step is one command', (path) => {
+    const { jobs } = parse(readFileSync(join(ROOT, path), 'utf8')) as {
+      readonly jobs: Readonly<Record<string, { readonly steps?: readonly { readonly run?: string }[] }>>;
+    };
+    const commands = Object.values(jobs).flatMap(({ steps = [] }) => steps.flatMap(({ run }) => run ?? []));
+    expect(commands).not.toEqual([]);
+    expect(commands.filter((command) => /[\n;|&]/.test(command))).toEqual([]);
   });
 
   it.each(workflows)('%s runs scripts that exist', (path) => {

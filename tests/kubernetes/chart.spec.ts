@@ -100,5 +100,9 @@ describe.skipIf(!has('helm'))('the chart', () => {
       timeout: PROGRAM_MS_MAX,
     });
     expect(status, stdout + stderr).toBe(0);
+    // An object without a schema is only a warning.
+    expect(stdout.match(/ passed for resource /g)?.length).toBe(
+      readFileSync(file, 'utf8').match(/^kind: /gm)?.length,
+    );
   });
 });

@@ -79,6 +79,9 @@ export {
   TRACE_CONTEXT_BYTES,
 } from './frame.ts';
 export { FrameDecoder, type FrameDecoderOptions } from './frame-decoder.ts';
+export { FramedChannel } from './framed-channel.ts';
+export type { Acceptor, Initiator } from './channel-owner.ts';
+export type { LivenessLimits } from './liveness.ts';
 export {
   HoldfastError,
   type UniqueValueConflict,

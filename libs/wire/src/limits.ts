@@ -7,6 +7,8 @@
 export const FRAME_BYTES_MAX = 16 * 1024 * 1024;
 /** A frame before the end of the handshake, in bytes. Limits the memory for unknown peers. */
 export const HANDSHAKE_FRAME_BYTES_MAX = 16 * 1024;
+/** From the start of a connection to the end of its handshake, in milliseconds. A peer can vanish silently. */
+export const HANDSHAKE_MS_MAX = 5000;
 /** Operations in one batch. Indexes are sent as u16. */
 export const BATCH_OPS_MAX = 4096;
 /** A key, in bytes of UTF-8. */

@@ -1,14 +1,23 @@
-import { type Address, assert, type Cancel, type NodeId } from '@holdfast/io';
+import {
+  type Address,
+  assert,
+  type Cancel,
+  type Connection,
+  type ConnectionHandler,
+  type NodeId,
+} from '@holdfast/io';
 import {
   DataResponseReader,
   encodeExplainCall,
   encodeRangeMapRequest,
   EXPLAIN_VERSION,
   type Frame,
+  FramedChannel,
   FrameType,
   type Hello,
   type HelloAck,
   HoldfastError,
+  type Initiator,
   ProtocolError,
   readError,
   readGoAway,
@@ -19,7 +28,8 @@ import type { PendingOp } from '../engine/pending-op.ts';
 import { BREAKER_FAILURES_MAX, BREAKER_OPEN_MS, BREAKER_PROBE_MS, IN_FLIGHT_OPS_MAX } from '../limits.ts';
 import { CircuitBreaker } from '../retry/circuit-breaker.ts';
 import { Batcher } from './batcher.ts';
-import { Channel, type ChannelUser } from './channel.ts';
+import { ChannelWatchdog, type WatchedLink } from './channel-watchdog.ts';
+import { checkFrameSize, endReason } from './end-reason.ts';
 import { freeReceived } from './free-received.ts';
 import type { LinkOwner } from './link-owner.ts';
 import { Overlap } from './overlap.ts';
@@ -30,14 +40,14 @@ import type { SentBatch } from './sent-batch.ts';
 export type LinkState = 'idle' | 'connecting' | 'ready' | 'draining' | 'closed';
 
 /**
- * The way to one node, over one {@link Channel} after another. It connects when needed, sends queued operations in batches,
+ * The way to one node, over one {@link FramedChannel} after another. It connects when needed, sends queued operations in batches,
  * and assigns responses to operations. Only the link decides when to write, so back-pressure and the re-routing of unsent
  * operations are based on its queue.
  *
  * Every operation that enters is returned exactly once: `answered`, `refused`, `lost` or `unsent`. The exception is an
  * operation that the owner removes when its deadline passes.
  */
-export class NodeLink implements ChannelUser {
+export class NodeLink implements Initiator, WatchedLink {
   readonly address: Address;
   readonly breaker: CircuitBreaker;
   readonly #owner: LinkOwner;
@@ -51,7 +61,8 @@ export class NodeLink implements ChannelUser {
   /** Whether it is in the owner's list of links to pump. */
   dirty = false;
   /** Undefined in the states `idle` and `closed`. */
-  #channel: Channel | undefined;
+  #channel: FramedChannel | undefined;
+  #watchdog: ChannelWatchdog | undefined;
   /** Cancels the timer for the end of a lane's pause. */
   #cancelRest: Cancel | undefined;
   #version = 0;
@@ -146,7 +157,9 @@ export class NodeLink implements ChannelUser {
   connect(): void {
     if (this.#state !== 'idle') return;
     this.#state = 'connecting';
-    this.#channel = new Channel(this, this.#owner, this.address);
+    const owner = this.#owner;
+    this.#channel = new FramedChannel(owner, owner.network.connect(this.address), this);
+    this.#watchdog = new ChannelWatchdog(owner.clock, this.#channel, this);
     this.#channel.start();
   }
 
@@ -227,7 +240,7 @@ export class NodeLink implements ChannelUser {
     this.#state = 'closed';
   }
 
-  // Called by the channel.
+  // Called by the channel and its watchdog.
 
   hello(): Hello {
     return this.#owner.hello(this);
@@ -244,6 +257,12 @@ export class NodeLink implements ChannelUser {
   }
 
   accepted(ack: HelloAck): void {
+    const refusal = checkFrameSize(ack.frameBytesMax);
+    if (refusal !== undefined) {
+      this.failed(refusal);
+      return;
+    }
+    this.#watchdog?.opened();
     this.#state = 'ready';
     this.#version = ack.version;
     this.#frameBytesMax = ack.frameBytesMax;
@@ -251,6 +270,20 @@ export class NodeLink implements ChannelUser {
     this.breaker.succeeded();
     this.#owner.linkReady(this, ack.clusterId);
     this.drained();
+  }
+
+  rejected(reason: HoldfastError): void {
+    this.failed(reason);
+  }
+
+  broke(error: unknown, channel: ConnectionHandler): void {
+    const reason = endReason(error, this.#owner.observer);
+    if (channel === this.#channel) this.failed(reason);
+  }
+
+  closed(cause: Error | undefined): void {
+    const detail = `connection to ${this.address} ended${cause === undefined ? '' : `: ${cause.message}`}`;
+    this.failed(new HoldfastError('HF_CONNECTION_LOST', { detail, cause }));
   }
 
   drained(): void {
@@ -275,6 +308,8 @@ export class NodeLink implements ChannelUser {
       case FrameType.watchEvents:
       case FrameType.watchEnd:
         this.#owner.watchFrame(this, frame);
+        break;
+      case FrameType.pong:
         break;
       case FrameType.goAway: {
         const { detail, reason } = readGoAway(frame.payload);
@@ -377,7 +412,7 @@ export class NodeLink implements ChannelUser {
   #drain(reason: HoldfastError): void {
     if (this.#state !== 'ready') return;
     this.#state = 'draining';
-    this.#channel?.drain();
+    this.#watchdog?.drain();
     this.#owner.linkDown(this, reason);
     this.#returnQueue(reason);
   }
@@ -405,14 +440,16 @@ export class NodeLink implements ChannelUser {
     this.#returnQueue(reason);
   }
 
-  /** Detaches the channel and returns it, so that the caller can close it. */
-  #reset(): Channel | undefined {
-    const channel = this.#channel;
+  /** Detaches the channel. Returns its connection if the caller must end it. */
+  #reset(): Connection | undefined {
+    const connection = this.#channel?.detach();
+    this.#watchdog?.stop();
     this.#channel = undefined;
+    this.#watchdog = undefined;
     this.#state = 'idle';
     this.#cancelRest?.();
     this.#cancelRest = undefined;
-    return channel;
+    return connection;
   }
 
   #returnQueue(reason: HoldfastError): void {

@@ -3,22 +3,19 @@ import type { Admit } from '../membership/admission.ts';
 import type { NodeContext } from '../node/node-context.ts';
 import type { Service } from '../node/service.ts';
 import type { Services } from '../node/services.ts';
-import { HANDSHAKE_MS_MAX, Session, type SessionParts } from './session.ts';
+import { Session, type SessionParts } from './session.ts';
 
 /** Number of connections above which clients are rejected. Nodes are always accepted. */
 export const SESSIONS_MAX = 10_000;
 /** Most connections without a finished handshake. A further one replaces the oldest. */
 export const STRANGERS_MAX = 1_000;
-/** A node pings its peers every second. After this silence, in milliseconds, a peer counts as dead. */
-const PEER_SILENCE_MS_MAX = 8_000;
 
 /** The accepted connections of a node. Limits their number and closes silent ones. */
 export class Sessions implements Service {
   readonly #context: NodeContext;
   readonly #services: Services;
   readonly #parts: SessionParts;
-  /** With the time of their acceptance, monotonic milliseconds. */
-  readonly #sessions = new Map<Session, number>();
+  readonly #sessions = new Set<Session>();
   /** Sessions without a handshake at the last check, oldest first. */
   readonly #strangers = new Set<Session>();
   #listener: Listener | undefined;
@@ -42,25 +39,18 @@ export class Sessions implements Service {
   }
 
   tick(): void {
-    const now = this.#context.clock.monotonicMs();
-    for (const [session, openedMs] of this.#sessions) {
-      if (session.version === 0) {
-        if (now - openedMs > HANDSHAKE_MS_MAX) session.destroy(new Error('no handshake in time'));
-      } else if (session.peer !== 0 && now - session.heardMs > PEER_SILENCE_MS_MAX) {
-        session.destroy(new Error(`no sign of life for ${Math.round(now - session.heardMs)} ms`));
-      }
-    }
+    for (const session of this.#sessions) session.tick();
   }
 
   /** Stops accepting connections, and asks clients to use another node. */
   async drain(drainMs: number): Promise<void> {
     await this.#listener?.close();
-    for (const session of this.#sessions.keys()) if (session.peer === 0) session.goAway(drainMs);
+    for (const session of this.#sessions) if (session.peer === 0) session.goAway(drainMs);
   }
 
   /** Ends the sessions of nodes that are no longer admitted. */
   dropPeers(admits: (node: NodeId) => boolean): void {
-    for (const session of this.#sessions.keys()) {
+    for (const session of this.#sessions) {
       if (session.peer !== 0 && !admits(session.peer)) {
         session.destroy(new Error(`node ${session.peer} has left the cluster`));
       }
@@ -69,24 +59,24 @@ export class Sessions implements Service {
 
   /** Ends the sessions of clients. */
   dropClients(reason: Error): void {
-    for (const session of this.#sessions.keys()) if (session.peer === 0) session.destroy(reason);
+    for (const session of this.#sessions) if (session.peer === 0) session.destroy(reason);
   }
 
   stop(): void {
-    for (const session of this.#sessions.keys()) session.close();
+    for (const session of this.#sessions) session.close();
   }
 
   failed(error: Error): void {
     void this.#listener?.close();
-    for (const session of this.#sessions.keys()) session.destroy(error);
+    for (const session of this.#sessions) session.destroy(error);
   }
 
   #accept(connection: Connection): void {
     const session = new Session(this.#context, this.#parts, connection);
     this.#makeRoom();
-    this.#sessions.set(session, this.#context.clock.monotonicMs());
+    this.#sessions.add(session);
     this.#strangers.add(session);
-    connection.start(session);
+    session.start();
   }
 
   /** Closes the oldest connection without a handshake if there are too many. Members shake hands at once. */
@@ -105,7 +95,7 @@ export class Sessions implements Service {
     for (const service of this.#services) service.disconnected?.(session);
     const { peer } = session;
     this.#context.observer.disconnected?.(session.remoteAddress, peer, reason);
-    if (peer === 0 || [...this.#sessions.keys()].some((other) => other.peer === peer)) return;
+    if (peer === 0 || [...this.#sessions].some((other) => other.peer === peer)) return;
     for (const service of this.#services) service.linkLost?.(peer);
   }
 }

@@ -26,6 +26,7 @@ const CORES = [
   'index',
   'query',
   'wire',
+  'catalog',
   'store',
   'client',
   'backup',
@@ -55,12 +56,17 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   'libs/index': { core: true, imports: libs('io') },
   'libs/query': { core: true, imports: libs('io', 'index') },
   'libs/wire': { core: true, imports: [...libs('io'), 'flatbuffers'], typeImports: libs('raft', 'gossip') },
+  'libs/catalog': { core: true, imports: libs('io', 'wire') },
   'libs/store': {
     core: true,
-    imports: libs('io', 'raft', 'lsm', 'gossip', 'eventual', 'index', 'query', 'wire'),
+    imports: libs('io', 'raft', 'lsm', 'gossip', 'eventual', 'index', 'query', 'wire', 'catalog'),
   },
   // Its `src/platform/` joins the client to Node.
-  'libs/client': { core: true, imports: libs('io', 'wire', 'index', 'query'), nodeUnder: 'src/platform/' },
+  'libs/client': {
+    core: true,
+    imports: libs('io', 'wire', 'catalog', 'index', 'query'),
+    nodeUnder: 'src/platform/',
+  },
   'libs/adapters': {
     imports: [...libs('client'), 'express-session', 'keyv', 'unstorage'],
     nodeUnder: 'src/',
@@ -69,7 +75,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   'libs/testing': { imports: libs('io', 'client', 'sim', 'gateway'), nodeUnder: 'src/' },
   'libs/deno-kv': { imports: libs('io', 'wire', 'client'), nodeUnder: 'src/' },
   'libs/nest': { imports: [...libs('client'), '@nestjs/common'], nodeUnder: 'src/' },
-  'libs/backup': { core: true, imports: libs('io', 'wire', 'client'), nodeUnder: 'src/platform/' },
+  'libs/backup': { core: true, imports: libs('io', 'wire', 'catalog', 'client'), nodeUnder: 'src/platform/' },
   'libs/io-node': { imports: libs('io'), nodeUnder: 'src/' },
   'libs/lsm-node': { imports: [...libs('io', 'lsm', 'io-node'), 'lz4-napi'], nodeUnder: 'src/' },
   'libs/level': {
@@ -82,7 +88,12 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   },
   'libs/service': { imports: [...libs('io', 'telemetry', 'wire'), 'fastify', 'zod'], nodeUnder: 'src/' },
   'libs/access': {
-    imports: [...libs('io', 'io-node', 'wire', 'client', 'telemetry', 'service'), 'fastify', 'jose', 'zod'],
+    imports: [
+      ...libs('io', 'io-node', 'wire', 'catalog', 'client', 'telemetry', 'service'),
+      'fastify',
+      'jose',
+      'zod',
+    ],
     nodeUnder: 'src/',
   },
   // What a run takes from its host: V8's queue of microtasks is emptied between two events; native checksums.

@@ -1,4 +1,5 @@
-import { HoldfastError, keyspaceRecordKey } from '@holdfast/wire';
+import { keyspaceRecordKey } from '@holdfast/catalog';
+import { HoldfastError } from '@holdfast/wire';
 import { z } from 'zod';
 import { ANY_NAME, type GrantJson, type StoredGrant } from './principal.ts';
 import type { SystemRecords } from './system-records.ts';

@@ -1,4 +1,4 @@
-import { endedKeyspaceKey, keyspaceRecordKey } from '@holdfast/wire';
+import { endedKeyspaceKey, keyspaceRecordKey } from '@holdfast/catalog';
 import { keyspaceId } from '@holdfast/io';
 import { z } from 'zod';
 import { ANY_NAME, type Grant } from './principal.ts';

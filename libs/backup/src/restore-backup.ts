@@ -1,13 +1,7 @@
+import type { IndexRecord, KeyspaceRecord, KeyspaceValues } from '@holdfast/catalog';
 import type { IndexFieldOption, KeyspaceInfo } from '@holdfast/client';
 import { compareBytes, EMPTY_BYTES, type KeyspaceId, utf8 } from '@holdfast/io';
-import {
-  HoldfastError,
-  type IndexRecord,
-  type KeyspaceRecord,
-  type KeyspaceValues,
-  RestoreFlag,
-  StoredRowsReader,
-} from '@holdfast/wire';
+import { HoldfastError, RestoreFlag, StoredRowsReader } from '@holdfast/wire';
 import { bytesOf, hexOf } from './backup-checkpoint.ts';
 import type { BackupInfo } from './backup-info.ts';
 import { backupAt, latestBackup } from './choose-backup.ts';

@@ -79,6 +79,7 @@ export type { OperationTrace, SentFrame } from './trace.ts';
 export type { ClusterSight, Ticket, Transport } from './transport.ts';
 export type { Change, ChangeRecord, WatchHandle, WatchQuery, WatchSink } from './watch/watch-query.ts';
 export type { WatchEvent } from './watch/watch-stream.ts';
+export type { MembershipChange } from '@holdfast/catalog';
 export {
   ChangeKind,
   Condition,
@@ -87,7 +88,6 @@ export {
   type ErrorCode,
   ERRORS,
   HoldfastError,
-  type MembershipChange,
   type OperationRecord,
   OpKind,
   type Outcome,

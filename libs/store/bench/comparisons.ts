@@ -6,10 +6,11 @@
  * Two replicas in this process, with trees in memory. Times are processor time of this thread and of the garbage collector.
  */
 import { parseArgs } from 'node:util';
+import type { LeaderlessReplication } from '@holdfast/catalog';
 import { EMPTY_BYTES, type KeyspaceId, Prng, randomInteger, utf8 } from '@holdfast/io';
 import { Tree, type WriteBatch } from '@holdfast/lsm';
 import { SimDisk } from '@holdfast/sim';
-import { LeaderlessKind, type LeaderlessReplication, StoredRowsBuilder } from '@holdfast/wire';
+import { LeaderlessKind, StoredRowsBuilder } from '@holdfast/wire';
 import { encodeStoredValue } from '../src/command/stored-value.ts';
 import { compareVersions, exchangeVersions, repairVersions } from '../src/eventual/comparison-answers.ts';
 import type { LeaderlessKeyspace } from '../src/eventual/keyspace-replicas.ts';

@@ -2,8 +2,8 @@
  * A model of a large cluster over the real planner: how many moves the loss of a zone causes, and how long they take. No
  * node runs; a copy takes as long as its bytes need. `npm run measure:placement -- --nodes 1000 --ranges 1000000`.
  */
+import { encodePlacementRecord, type PlacementOrder, type RangeRecord } from '@holdfast/catalog';
 import { type NodeId, nodeId, Prng, randomInteger, type RangeId, rangeId } from '@holdfast/io';
-import { encodePlacementRecord, type PlacementOrder, type RangeRecord } from '@holdfast/wire';
 import { parseArgs } from 'node:util';
 import type { Move, NodeView, RangeView } from '../src/placement/cluster-view.ts';
 import { planMoves } from '../src/placement/plan-moves.ts';

@@ -100,22 +100,6 @@ export {
   encodeSetChange,
 } from './set-change.ts';
 export {
-  beginChange,
-  cancelChange,
-  decodeMembership,
-  encodeMembership,
-  finishChange,
-  isChanging,
-  isPlaced,
-  MEMBERSHIP_KEY,
-  MEMBERSHIP_KEYSPACE,
-  type Membership,
-  type MembershipChange,
-  type MemberRecord,
-  REPLICAS_DEFAULT,
-  wantedVoters,
-} from './membership.ts';
-export {
   encodeRangeReports,
   encodeReplicaDismissal,
   encodeReplicaQuestion,
@@ -126,64 +110,7 @@ export {
   readReplicaQuestion,
   type ReplicaDismissal,
 } from './placement-messages.ts';
-export {
-  decodePlacementOrders,
-  decodeRangeRecord,
-  encodePlacementRecord,
-  PLACEMENT_ORDERS_KEY,
-  type PlacementOrder,
-  RANGE_CHANGES_KEY,
-  RANGE_RECORDS,
-  type RangeRecord,
-  rangeRecordKey,
-} from './placement-records.ts';
 export { encodeNodeState, NODE_STATE_VERSION, type NodeState, readNodeState } from './node-state.ts';
-export {
-  decodeIndexRecord,
-  decodeIndexRequest,
-  encodeIndexRecord,
-  encodeIndexRequest,
-  INDEX_COUNTER_KEY,
-  INDEX_NAME_BYTES_MAX,
-  type IndexRecordState,
-  INDEX_RECORDS,
-  type IndexRecord,
-  indexRecordKey,
-  indexRecordsOf,
-  type IndexRequest,
-  isIndexName,
-  KEYSPACE_INDEXES_MAX,
-} from './index-record.ts';
-export {
-  decodeKeyspaceRecord,
-  DROPPED_KEYSPACE_RECORDS,
-  droppedKeyspaceRecordKey,
-  encodeKeyspaceEnd,
-  encodeKeyspaceRecord,
-  endedKeyspaceKey,
-  isKeyspaceName,
-  KEYSPACE_CHANGES_KEY,
-  KEYSPACE_END_KNOWN_MS,
-  KEYSPACE_COUNTER_KEY,
-  KEYSPACE_RECORDS,
-  type KeyspaceEnd,
-  type KeyspaceRecord,
-  keyspaceRecordKey,
-  RETENTION_MS_MAX,
-  SYSTEM_KEYSPACE_ID,
-} from './keyspace-record.ts';
-export {
-  type KeyspaceValues,
-  LEADERLESS_REPLICAS_MAX,
-  LEADERLESS_VERSION,
-  type LeaderlessReplica,
-  type LeaderlessReplication,
-  type LeaderlessSettings,
-  placeKeyspace,
-  replaceReplicas,
-  REPLICA_PLACES,
-  type Replication,
-} from './replication.ts';
 export {
   type Comparison,
   type ComparisonVerdict,
@@ -227,13 +154,6 @@ export {
   type RestoreState,
   type RestoreStep,
 } from './restore-step.ts';
-export {
-  decodeRetentionHold,
-  encodeRetentionHold,
-  RETENTION_HOLDS,
-  type RetentionHold,
-  retentionHoldKey,
-} from './retention-hold.ts';
 export { type RowSpan, ScanRowsBuilder, ScanRowsReader } from './scan-rows.ts';
 export {
   encodeSnapshotAck,
@@ -314,6 +234,7 @@ export {
   ALL_FEATURES,
   commonVersion,
   Feature,
+  LEADERLESS_VERSION,
   PROTOCOL_VERSION_MAX,
   PROTOCOL_VERSION_MIN,
 } from './version.ts';

@@ -68,6 +68,8 @@ export const WATCHES_PER_FRAME_MAX = 1024;
 export const RAFT_MESSAGES_MAX = 65_536;
 /** Members of one range, voters and learners together. In `meta`, every node of the cluster is one. */
 export const REPLICAS_MAX = 1000;
+/** Most replicas of a leaderless keyspace. */
+export const LEADERLESS_REPLICAS_MAX = 7;
 /** Nodes of a cluster in which every node votes in every range. */
 export const VOTERS_MAX = 32;
 /** The name of a zone, in bytes. */

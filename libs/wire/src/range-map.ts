@@ -18,8 +18,12 @@ import { RangeDescriptor as RangeDescriptorTable } from './generated/range-descr
 import { RangeMapRequest as RangeMapRequestTable } from './generated/range-map-request.ts';
 import { RangeMap as RangeMapTable } from './generated/range-map.ts';
 import { ProtocolError } from './holdfast-error.ts';
-import { LEADERLESS_REPLICAS_MAX } from './replication.ts';
-import { ADDRESS_BYTES_MAX, KEYSPACE_NAME_BYTES_MAX, REPLICAS_MAX } from './limits.ts';
+import {
+  ADDRESS_BYTES_MAX,
+  KEYSPACE_NAME_BYTES_MAX,
+  LEADERLESS_REPLICAS_MAX,
+  REPLICAS_MAX,
+} from './limits.ts';
 
 export interface NodeAddress {
   readonly nodeId: NodeId;

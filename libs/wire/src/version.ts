@@ -4,6 +4,8 @@
  */
 export const PROTOCOL_VERSION_MIN = 1;
 export const PROTOCOL_VERSION_MAX = 5;
+/** Version of the protocol and of the formats since which there are leaderless keyspaces. */
+export const LEADERLESS_VERSION = 4;
 
 /** What a connection can do besides its version, as bits of the handshake: both sides use what both have. */
 export const Feature = {

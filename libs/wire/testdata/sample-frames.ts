@@ -1,3 +1,4 @@
+import { encodeIndexRequest } from '@holdfast/catalog';
 import { type KeyspaceId, type NodeId, pureKernels, type RangeId, type Revision, utf8 } from '@holdfast/io';
 import {
   AnswerFlag,
@@ -16,7 +17,6 @@ import {
   encodeGoAway,
   encodeHello,
   encodeHelloAck,
-  encodeIndexRequest,
   encodePing,
   encodeRangeMap,
   encodeRangeMapRequest,

@@ -1,10 +1,10 @@
+import { RETENTION_MS_MAX } from '@holdfast/catalog';
 import type { KeyspaceInfo, KeyspaceSettings } from '@holdfast/client';
 import {
   HoldfastError,
   KEY_BYTES_MAX,
   KEYSPACE_NAME_BYTES_MAX,
   LEADERLESS_REPLICAS_MAX,
-  RETENTION_MS_MAX,
   VALUE_BYTES_MAX,
   TTL_MS_MAX,
 } from '@holdfast/wire';

@@ -1,6 +1,7 @@
+import { encodeRetentionHold, retentionHoldKey, SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
 import type { AbortSignalLike } from '@holdfast/client';
 import { type Cancel, concatBytes, type KeyspaceId, utf8 } from '@holdfast/io';
-import { encodeRetentionHold, OpKind, retentionHoldKey, SYSTEM_KEYSPACE_ID } from '@holdfast/wire';
+import { OpKind } from '@holdfast/wire';
 import type { BackupWorld } from '../task.ts';
 import { execute } from './patience.ts';
 

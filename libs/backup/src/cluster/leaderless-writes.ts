@@ -1,3 +1,4 @@
+import type { KeyspaceValues } from '@holdfast/catalog';
 import type { AbortSignalLike, Operation } from '@holdfast/client';
 import { decodeUtf8, equalBytes, type KeyspaceId, viewOf } from '@holdfast/io';
 import {
@@ -5,7 +6,6 @@ import {
   Consistency,
   encodeSetChange,
   HoldfastError,
-  type KeyspaceValues,
   OpKind,
   readJoinedRecords,
 } from '@holdfast/wire';

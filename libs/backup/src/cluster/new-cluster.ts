@@ -1,18 +1,20 @@
-import type { AbortSignalLike } from '@holdfast/client';
-import { EMPTY_BYTES, type KeyspaceId, type RangeId, utf8 } from '@holdfast/io';
 import {
   encodeIndexRecord,
   encodeKeyspaceRecord,
-  encodeRestoreRequest,
-  HoldfastError,
   indexRecordKey,
   KEYSPACE_CHANGES_KEY,
   keyspaceRecordKey,
+  SYSTEM_KEYSPACE_ID,
+} from '@holdfast/catalog';
+import type { AbortSignalLike } from '@holdfast/client';
+import { EMPTY_BYTES, type KeyspaceId, type RangeId, utf8 } from '@holdfast/io';
+import {
+  encodeRestoreRequest,
+  HoldfastError,
   OpKind,
   RESTORE_STATES,
   type RestoreState,
   type RestoreStep,
-  SYSTEM_KEYSPACE_ID,
 } from '@holdfast/wire';
 import type { SystemRow, SystemRows } from '../format/system-rows.ts';
 import type { BackupWorld } from '../task.ts';

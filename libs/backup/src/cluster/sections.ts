@@ -1,12 +1,7 @@
+import { decodeKeyspaceRecord, KEYSPACE_RECORDS, SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
 import type { AbortSignalLike } from '@holdfast/client';
 import { copyBytes, EMPTY_BYTES, type KeyspaceId, type RangeId } from '@holdfast/io';
-import {
-  decodeKeyspaceRecord,
-  KEYSPACE_RECORDS,
-  OpKind,
-  StoredRowsReader,
-  SYSTEM_KEYSPACE_ID,
-} from '@holdfast/wire';
+import { OpKind, StoredRowsReader } from '@holdfast/wire';
 import { readStoredValue } from '../format/stored-value.ts';
 import type { BackupWorld } from '../task.ts';
 import { exported, type RowSection, type Section, type Versions } from './exported.ts';

@@ -1,5 +1,3 @@
-import type { AbortSignalLike } from '@holdfast/client';
-import { decodeUtf8, utf8 } from '@holdfast/io';
 import {
   decodeIndexRecord,
   decodeKeyspaceRecord,
@@ -8,7 +6,9 @@ import {
   KEYSPACE_COUNTER_KEY,
   type KeyspaceRecord,
   SYSTEM_KEYSPACE_ID,
-} from '@holdfast/wire';
+} from '@holdfast/catalog';
+import type { AbortSignalLike } from '@holdfast/client';
+import { decodeUtf8, utf8 } from '@holdfast/io';
 import type { Manifest } from './manifest.ts';
 import { type PartSource, rowsAt } from './row-stream.ts';
 import { readStoredValue, type StoredValue } from './stored-value.ts';

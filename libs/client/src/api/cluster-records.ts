@@ -1,5 +1,6 @@
+import { SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
 import { type KeyspaceId, type Revision, viewOf } from '@holdfast/io';
-import { Condition, OpKind, SYSTEM_KEYSPACE_ID } from '@holdfast/wire';
+import { Condition, OpKind } from '@holdfast/wire';
 import type { Operation, OpResult, RequestedStep } from '../operation.ts';
 import type { Transport } from '../transport.ts';
 import { readInterval, type RowInterval } from './interval-rows.ts';

@@ -1,4 +1,17 @@
 import {
+  beginChange,
+  cancelChange,
+  decodeMembership,
+  decodeRangeRecord,
+  encodeMembership,
+  isChanging,
+  type Membership,
+  MEMBERSHIP_KEY,
+  MEMBERSHIP_KEYSPACE,
+  type MembershipChange,
+  rangeRecordKey,
+} from '@holdfast/catalog';
+import {
   type Address,
   type Clock,
   type KeyspaceId,
@@ -7,23 +20,7 @@ import {
   type Revision,
   utf8,
 } from '@holdfast/io';
-import {
-  beginChange,
-  cancelChange,
-  Condition,
-  Consistency,
-  decodeMembership,
-  decodeRangeRecord,
-  encodeMembership,
-  HoldfastError,
-  isChanging,
-  type Membership,
-  MEMBERSHIP_KEY,
-  MEMBERSHIP_KEYSPACE,
-  type MembershipChange,
-  OpKind,
-  rangeRecordKey,
-} from '@holdfast/wire';
+import { Condition, Consistency, HoldfastError, OpKind } from '@holdfast/wire';
 import type { Operation, OpResult } from '../operation.ts';
 import { readRangeKey } from '../routing/range-key.ts';
 import type { Transport } from '../transport.ts';

@@ -1,35 +1,37 @@
-import { EMPTY_BYTES, type KeyspaceId, type Revision } from '@holdfast/io';
 import {
   decodeKeyspaceRecord,
   decodeMembership,
-  DELETE_RANGE_KEYS_MAX,
   DROPPED_KEYSPACE_RECORDS,
   droppedKeyspaceRecordKey,
   encodeKeyspaceEnd,
   encodeKeyspaceRecord,
   endedKeyspaceKey,
-  HoldfastError,
   isKeyspaceName,
-  KEY_BYTES_MAX,
   KEYSPACE_CHANGES_KEY,
   KEYSPACE_END_KNOWN_MS,
-  KEYSPACE_NAME_BYTES_MAX,
   KEYSPACE_COUNTER_KEY,
   KEYSPACE_RECORDS,
   type KeyspaceRecord,
   keyspaceRecordKey,
-  LEADERLESS_REPLICAS_MAX,
-  LEADERLESS_VERSION,
   type KeyspaceValues,
   type LeaderlessSettings,
   MEMBERSHIP_KEY,
-  OpKind,
   placeKeyspace,
   type Replication,
   RETENTION_MS_MAX,
+  wantedVoters,
+} from '@holdfast/catalog';
+import { EMPTY_BYTES, type KeyspaceId, type Revision } from '@holdfast/io';
+import {
+  DELETE_RANGE_KEYS_MAX,
+  HoldfastError,
+  KEY_BYTES_MAX,
+  KEYSPACE_NAME_BYTES_MAX,
+  LEADERLESS_REPLICAS_MAX,
+  LEADERLESS_VERSION,
+  OpKind,
   TTL_MS_MAX,
   VALUE_BYTES_MAX,
-  wantedVoters,
 } from '@holdfast/wire';
 import type { RequestedStep } from '../operation.ts';
 import type { Transport } from '../transport.ts';

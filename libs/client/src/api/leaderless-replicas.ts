@@ -1,13 +1,7 @@
+import type { LeaderlessReplication } from '@holdfast/catalog';
 import { decodeUtf8, EMPTY_BYTES, type NodeId } from '@holdfast/io';
 import { encodeQuestion, type Question } from '@holdfast/query';
-import {
-  Consistency,
-  decodeReplicaReport,
-  HoldfastError,
-  type LeaderlessReplication,
-  OpKind,
-  type ReplicaReport,
-} from '@holdfast/wire';
+import { Consistency, decodeReplicaReport, HoldfastError, OpKind, type ReplicaReport } from '@holdfast/wire';
 import type { Transport } from '../transport.ts';
 import type { CallOptions } from './options.ts';
 import { execute } from './promise-sink.ts';

@@ -1,17 +1,15 @@
-import { type NodeId, type RangeId, utf8 } from '@holdfast/io';
 import {
-  Condition,
   decodePlacementOrders,
   decodeRangeRecord,
   encodePlacementRecord,
-  HoldfastError,
   isPlaced,
   type Membership,
-  OpKind,
   PLACEMENT_ORDERS_KEY,
   type PlacementOrder,
   rangeRecordKey,
-} from '@holdfast/wire';
+} from '@holdfast/catalog';
+import { type NodeId, type RangeId, utf8 } from '@holdfast/io';
+import { Condition, HoldfastError, OpKind } from '@holdfast/wire';
 import type { Operation, OpResult, RequestedStep } from '../operation.ts';
 
 /** Why the cluster has a range on these nodes, for `explain`. */

@@ -1,5 +1,6 @@
+import type { IndexRecord } from '@holdfast/catalog';
 import { checkFields, DefinitionError, type IndexFields, parsePath, PathError } from '@holdfast/index';
-import { HoldfastError, type IndexRecord } from '@holdfast/wire';
+import { HoldfastError } from '@holdfast/wire';
 import type { CallOptions } from '../api/options.ts';
 
 /**

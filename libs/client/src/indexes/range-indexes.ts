@@ -1,12 +1,9 @@
-import { copyBytes, decodeUtf8, EMPTY_BYTES, type KeyspaceId, keyText, type Revision } from '@holdfast/io';
-import { bytesOf, encodeQuestion, type Question } from '@holdfast/query';
 import {
   decodeIndexRecord,
   droppedKeyspaceRecordKey,
   encodeIndexRecord,
   encodeIndexRequest,
   encodeKeyspaceRecord,
-  HoldfastError,
   INDEX_COUNTER_KEY,
   INDEX_NAME_BYTES_MAX,
   INDEX_RECORDS,
@@ -17,8 +14,10 @@ import {
   isIndexName,
   KEYSPACE_COUNTER_KEY,
   KEYSPACE_INDEXES_MAX,
-  OpKind,
-} from '@holdfast/wire';
+} from '@holdfast/catalog';
+import { copyBytes, decodeUtf8, EMPTY_BYTES, type KeyspaceId, keyText, type Revision } from '@holdfast/io';
+import { bytesOf, encodeQuestion, type Question } from '@holdfast/query';
+import { HoldfastError, OpKind } from '@holdfast/wire';
 import type { Keyspaces } from '../api/keyspaces.ts';
 import type { CallOptions } from '../api/options.ts';
 import { execute } from '../api/promise-sink.ts';

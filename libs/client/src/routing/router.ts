@@ -1,3 +1,4 @@
+import { SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
 import {
   compareBytes,
   EMPTY_BYTES,
@@ -17,7 +18,6 @@ import {
   KEY_BYTES_MAX,
   LEADERLESS_RANGE,
   OpKind,
-  SYSTEM_KEYSPACE_ID,
   type Transaction,
   type TransactionStep,
   writesValue,

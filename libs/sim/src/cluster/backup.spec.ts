@@ -6,10 +6,11 @@ import {
   restoreBackup,
   verifyBackup,
 } from '@holdfast/backup';
+import { SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
 import { json } from '@holdfast/client';
 import { concatBytes, type KeyspaceId, randomPick, utf8 } from '@holdfast/io';
 import { META_RANGE } from '@holdfast/store';
-import { OpKind, SYSTEM_KEYSPACE_ID } from '@holdfast/wire';
+import { OpKind } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
 import { BackupCluster } from '../../testing/backup-cluster.ts';
 import { leaderFrom, separate } from '../../testing/range-leader.ts';

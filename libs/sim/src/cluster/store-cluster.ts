@@ -1,3 +1,4 @@
+import type { Membership } from '@holdfast/catalog';
 import {
   AssertionError,
   type Address,
@@ -19,7 +20,6 @@ import {
   PlantedError,
   type StoreCanary,
 } from '@holdfast/store';
-import type { Membership } from '@holdfast/wire';
 import { CorruptionError, type TreeOptions } from '@holdfast/lsm';
 import { confStateOf, MessageKind, type Ready } from '@holdfast/raft';
 import { RaftInvariants } from '../checkers/raft-invariants.ts';

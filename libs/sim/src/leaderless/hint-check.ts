@@ -1,5 +1,5 @@
+import type { KeyspaceValues } from '@holdfast/catalog';
 import type { Keyspace } from '@holdfast/client';
-import type { KeyspaceValues } from '@holdfast/wire';
 import { Violation } from '../checkers/violation.ts';
 import { settled } from '../cluster/final-state.ts';
 import type { StoreCluster } from '../cluster/store-cluster.ts';

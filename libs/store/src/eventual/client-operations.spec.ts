@@ -1,3 +1,4 @@
+import { REPLICA_PLACES } from '@holdfast/catalog';
 import { type KeyspaceId, nodeId, utf8 } from '@holdfast/io';
 import {
   addToCounter,
@@ -9,7 +10,7 @@ import {
 } from '@holdfast/eventual';
 import { Tree, WriteBatch } from '@holdfast/lsm';
 import { SimDisk } from '@holdfast/sim';
-import { Condition, OpKind, REPLICA_PLACES, type ScanRowsBuilder } from '@holdfast/wire';
+import { Condition, OpKind, type ScanRowsBuilder } from '@holdfast/wire';
 import { expect, it } from 'vitest';
 import type { StoredValue } from '../command/stored-value.ts';
 import type { DataCall } from '../request/data-call.ts';

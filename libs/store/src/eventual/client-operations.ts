@@ -1,10 +1,10 @@
+import type { KeyspaceValues } from '@holdfast/catalog';
 import { replicasOf } from '@holdfast/eventual';
 import {
   AnswerFlag,
   Condition,
   Consistency,
   isWrite,
-  type KeyspaceValues,
   OpKind,
   SCAN_BYTES_MAX,
   SCAN_READS_MAX,

@@ -1,6 +1,7 @@
+import { REPLICA_PLACES } from '@holdfast/catalog';
 import { EMPTY_BYTES } from '@holdfast/io';
 import { clearDotted } from '@holdfast/eventual';
-import { Consistency, DELETE_RANGE_KEYS_MAX, REPLICA_PLACES, SCAN_READS_MAX } from '@holdfast/wire';
+import { Consistency, DELETE_RANGE_KEYS_MAX, SCAN_READS_MAX } from '@holdfast/wire';
 import { encodeStoredValue } from '../command/stored-value.ts';
 import type { DataCall } from '../request/data-call.ts';
 import type { LeaderlessKeyspace } from './keyspace-replicas.ts';

@@ -1,5 +1,5 @@
+import type { LeaderlessReplication } from '@holdfast/catalog';
 import type { KeyspaceId, NodeId } from '@holdfast/io';
-import type { LeaderlessReplication } from '@holdfast/wire';
 import type { KeyspaceVersions } from './keyspace-versions.ts';
 
 /** A leaderless keyspace as this node sees it. */

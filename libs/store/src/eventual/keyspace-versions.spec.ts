@@ -1,8 +1,9 @@
+import { type KeyspaceValues, REPLICA_PLACES } from '@holdfast/catalog';
 import { EMPTY_BYTES, type KeyspaceId, utf8 } from '@holdfast/io';
 import { addToCounter, counterOf, NO_VALUES } from '@holdfast/eventual';
 import { CorruptionError, Tree, type WriteBatch } from '@holdfast/lsm';
 import { SimDisk } from '@holdfast/sim';
-import { type KeyspaceValues, REPLICA_PLACES, StoredRowsBuilder, StoredRowsReader } from '@holdfast/wire';
+import { StoredRowsBuilder, StoredRowsReader } from '@holdfast/wire';
 import { expect, it } from 'vitest';
 import { encodeStoredValue } from '../command/stored-value.ts';
 import { type KeyVersion, KeyspaceVersions } from './keyspace-versions.ts';

@@ -1,3 +1,4 @@
+import { type KeyspaceValues, REPLICA_PLACES } from '@holdfast/catalog';
 import { decodeUtf8, EMPTY_BYTES, keyText, type KeyspaceId, utf8, viewOf } from '@holdfast/io';
 import {
   DigestTree,
@@ -11,7 +12,7 @@ import {
   withoutReplaced,
 } from '@holdfast/eventual';
 import { CorruptionError, WriteBatch } from '@holdfast/lsm';
-import { type KeyspaceValues, REPLICA_PLACES, StoredRowsBuilder, StoredRowsReader } from '@holdfast/wire';
+import { StoredRowsBuilder, StoredRowsReader } from '@holdfast/wire';
 import { expiryOf } from '../command/stored-value.ts';
 import { hasNext } from '../request/cursor.ts';
 import { revisionOfWallMs } from '../time/hybrid-clock.ts';

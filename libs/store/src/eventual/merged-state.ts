@@ -1,3 +1,4 @@
+import { type KeyspaceValues, REPLICA_PLACES } from '@holdfast/catalog';
 import { decodeUtf8, EMPTY_BYTES, equalBytes, utf8 } from '@holdfast/io';
 import {
   type Content,
@@ -12,7 +13,7 @@ import {
   NO_VALUES,
   withoutRepeated,
 } from '@holdfast/eventual';
-import { type KeyspaceValues, REPLICA_PLACES, type RowSpan, ScanRowsBuilder } from '@holdfast/wire';
+import { type RowSpan, ScanRowsBuilder } from '@holdfast/wire';
 import { encodeCounter } from '../command/counter.ts';
 import { encodeStoredValue, expiryOf, readStoredValue, type StoredValue } from '../command/stored-value.ts';
 import type { KeyVersion } from './keyspace-versions.ts';

@@ -1,5 +1,6 @@
+import { REPLICA_PLACES } from '@holdfast/catalog';
 import { type KeyspaceId, utf8 } from '@holdfast/io';
-import { CHANGED_ELEMENTS_MAX, encodeSetChange, OpKind, REPLICA_PLACES } from '@holdfast/wire';
+import { CHANGED_ELEMENTS_MAX, encodeSetChange, OpKind } from '@holdfast/wire';
 import { expect, it } from 'vitest';
 import { REVISIONS_PER_MS } from '../time/hybrid-clock.ts';
 import { MergingWrites } from './merging-writes.ts';

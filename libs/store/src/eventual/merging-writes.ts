@@ -1,12 +1,7 @@
+import { REPLICA_PLACES } from '@holdfast/catalog';
 import { copyBytes, EMPTY_BYTES } from '@holdfast/io';
 import { CONCURRENT_BYTES_MAX } from '@holdfast/eventual';
-import {
-  decodeSetChange,
-  ELEMENT_CHANGE_RULE,
-  OpKind,
-  REPLICA_PLACES,
-  StoredRowsBuilder,
-} from '@holdfast/wire';
+import { decodeSetChange, ELEMENT_CHANGE_RULE, OpKind, StoredRowsBuilder } from '@holdfast/wire';
 import type { NodeContext } from '../node/node-context.ts';
 import type { DataCall } from '../request/data-call.ts';
 import { RETRY_AFTER_MS } from '../request/write-waiter.ts';

@@ -1,7 +1,8 @@
+import { REPLICA_PLACES } from '@holdfast/catalog';
 import { copyBytes, EMPTY_BYTES, type KeyspaceId, utf8 } from '@holdfast/io';
 import { Tree, type WriteBatch } from '@holdfast/lsm';
 import { SimDisk } from '@holdfast/sim';
-import { LeaderlessKind, REPLICA_PLACES, StoredRowsBuilder } from '@holdfast/wire';
+import { LeaderlessKind, StoredRowsBuilder } from '@holdfast/wire';
 import { expect, it } from 'vitest';
 import { compareVersions, exchangeVersions, repairVersions } from './comparison-answers.ts';
 import type { LeaderlessKeyspace } from './keyspace-replicas.ts';

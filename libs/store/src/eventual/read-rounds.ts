@@ -1,13 +1,7 @@
+import { type LeaderlessReplication, REPLICA_PLACES } from '@holdfast/catalog';
 import { copyBytes, EMPTY_BYTES, type KeyspaceId, type NodeId } from '@holdfast/io';
 import { levelOf } from '@holdfast/eventual';
-import {
-  Consistency,
-  type LeaderlessReplication,
-  LeaderlessKind,
-  REPLICA_PLACES,
-  StoredRowsBuilder,
-  StoredRowsReader,
-} from '@holdfast/wire';
+import { Consistency, LeaderlessKind, StoredRowsBuilder, StoredRowsReader } from '@holdfast/wire';
 import type { NodeContext } from '../node/node-context.ts';
 import { type LeaderlessKeyspace, othersOf } from './keyspace-replicas.ts';
 import { type KeyVersion, NO_VERSION } from './keyspace-versions.ts';

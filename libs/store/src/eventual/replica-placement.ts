@@ -1,4 +1,3 @@
-import { EMPTY_BYTES, utf8 } from '@holdfast/io';
 import {
   decodeKeyspaceRecord,
   encodeKeyspaceRecord,
@@ -7,7 +6,8 @@ import {
   type LeaderlessReplication,
   type Membership,
   replaceReplicas,
-} from '@holdfast/wire';
+} from '@holdfast/catalog';
+import { EMPTY_BYTES, utf8 } from '@holdfast/io';
 import { ConditionKind } from '../command/command.ts';
 import { readStoredValue } from '../command/stored-value.ts';
 import { META_RANGE, SYSTEM_KEYSPACE } from '../membership/bootstrap.ts';

@@ -1,7 +1,7 @@
+import { REPLICA_PLACES } from '@holdfast/catalog';
 import { loadU53, storeU53 } from '@holdfast/io';
 import { stampAfter } from '@holdfast/eventual';
 import { CorruptionError, WriteBatch } from '@holdfast/lsm';
-import { REPLICA_PLACES } from '@holdfast/wire';
 import type { NodeContext } from '../node/node-context.ts';
 import { REVISIONS_PER_MS, revisionOfWallMs } from '../time/hybrid-clock.ts';
 import type { LeaderlessTree } from './leaderless-tree.ts';

@@ -1,6 +1,6 @@
+import { REPLICA_PLACES } from '@holdfast/catalog';
 import { EMPTY_BYTES, type KeyspaceId, utf8 } from '@holdfast/io';
 import { CONCURRENT_VALUES_MAX, type DottedValues } from '@holdfast/eventual';
-import { REPLICA_PLACES } from '@holdfast/wire';
 import { expect, it } from 'vitest';
 import { encodeStoredValue } from '../command/stored-value.ts';
 import { clearingOf, replacementOf } from './state-changes.ts';

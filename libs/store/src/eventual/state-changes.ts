@@ -1,3 +1,4 @@
+import { type KeyspaceValues, REPLICA_PLACES } from '@holdfast/catalog';
 import { EMPTY_BYTES } from '@holdfast/io';
 import {
   addToCounter,
@@ -16,7 +17,7 @@ import {
   withoutRepeated,
   writeConcurrent,
 } from '@holdfast/eventual';
-import { AnswerFlag, type KeyspaceValues, REPLICA_PLACES } from '@holdfast/wire';
+import { AnswerFlag } from '@holdfast/wire';
 import { contextFor } from './contexts.ts';
 import type { StateChange } from './keyspace-versions.ts';
 import { contentOf, liveDots } from './merged-state.ts';

@@ -1,3 +1,4 @@
+import { decodeIndexRequest } from '@holdfast/catalog';
 import {
   assert,
   compareBytes,
@@ -9,7 +10,6 @@ import {
   utf8,
 } from '@holdfast/io';
 import { checkFields, DefinitionError, type IndexFields, PathError } from '@holdfast/index';
-import { decodeIndexRequest } from '@holdfast/wire';
 import { decodeFields, encodeFields, newIndex, type RangeIndex } from './range-index.ts';
 
 /**

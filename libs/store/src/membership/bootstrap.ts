@@ -1,5 +1,10 @@
+import {
+  type KeyspaceRecord,
+  type Membership,
+  REPLICAS_DEFAULT,
+  SYSTEM_KEYSPACE_ID,
+} from '@holdfast/catalog';
 import { assert, compareBytes, type KeyspaceId, keyspaceId, rangeId, utf8 } from '@holdfast/io';
-import { type KeyspaceRecord, type Membership, REPLICAS_DEFAULT, SYSTEM_KEYSPACE_ID } from '@holdfast/wire';
 import type { Member } from './roster.ts';
 import { COMMAND_VERSION_MAX } from '../command/command.ts';
 import { ClosedKeyspaces } from '../range/closed-keyspaces.ts';

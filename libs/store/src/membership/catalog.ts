@@ -1,25 +1,27 @@
-import { type KeyspaceId, keyspaceId, type NodeId, utf8 } from '@holdfast/io';
-import { isStorageError } from '@holdfast/lsm';
 import {
   decodeKeyspaceRecord,
   decodeRetentionHold,
-  encodeError,
   encodeKeyspaceRecord,
+  KEYSPACE_CHANGES_KEY,
+  KEYSPACE_RECORDS,
+  type KeyspaceRecord,
+  type LeaderlessReplication,
+  keyspaceRecordKey,
+  type Replication,
+  RETENTION_HOLDS,
+} from '@holdfast/catalog';
+import { type KeyspaceId, keyspaceId, type NodeId, utf8 } from '@holdfast/io';
+import { isStorageError } from '@holdfast/lsm';
+import {
+  encodeError,
   encodeRangeMap,
   type Frame,
   FrameType,
   HoldfastError,
   type Keyspace,
-  KEYSPACE_CHANGES_KEY,
-  KEYSPACE_RECORDS,
-  type KeyspaceRecord,
   LEADERLESS_VERSION,
-  type LeaderlessReplication,
-  keyspaceRecordKey,
   readRangeMapRequest,
   takesMapChanges,
-  type Replication,
-  RETENTION_HOLDS,
 } from '@holdfast/wire';
 import { encodeStoredValue, readStoredValue } from '../command/stored-value.ts';
 import { dataKey } from '../tree-keys.ts';

@@ -1,3 +1,11 @@
+import {
+  cancelChange,
+  decodeMembership,
+  finishChange,
+  type Membership,
+  type MemberRecord,
+  type PlacementOrder,
+} from '@holdfast/catalog';
 import { EMPTY_BYTES, nodeId, type RangeId, rangeId } from '@holdfast/io';
 import {
   changeConfiguration,
@@ -7,14 +15,6 @@ import {
   isJoint,
   LEAVE_JOINT,
 } from '@holdfast/raft';
-import {
-  cancelChange,
-  decodeMembership,
-  finishChange,
-  type Membership,
-  type MemberRecord,
-  type PlacementOrder,
-} from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
 import { COMMAND_VERSION_MAX } from '../command/command.ts';
 import { encodeAppliedMark } from '../range/applied-mark.ts';

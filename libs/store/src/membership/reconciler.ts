@@ -1,5 +1,3 @@
-import type { NodeId } from '@holdfast/io';
-import type { Tree } from '@holdfast/lsm';
 import {
   finishChange,
   isChanging,
@@ -11,7 +9,9 @@ import {
   encodeMembership,
   REPLICAS_DEFAULT,
   wantedVoters,
-} from '@holdfast/wire';
+} from '@holdfast/catalog';
+import type { NodeId } from '@holdfast/io';
+import type { Tree } from '@holdfast/lsm';
 import { META_RANGE } from './bootstrap.ts';
 import { COMMAND_VERSION_MAX, type CommandVersion, ConditionKind } from '../command/command.ts';
 import type { NodeSettings } from '../node/settings.ts';

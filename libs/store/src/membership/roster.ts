@@ -1,5 +1,3 @@
-import { type Address, type NodeId, utf8 } from '@holdfast/io';
-import { CorruptionError, type Tree } from '@holdfast/lsm';
 import {
   decodeMembership,
   encodeMembership,
@@ -7,7 +5,9 @@ import {
   MEMBERSHIP_KEY,
   MEMBERSHIP_KEYSPACE,
   type MemberRecord,
-} from '@holdfast/wire';
+} from '@holdfast/catalog';
+import { type Address, type NodeId, utf8 } from '@holdfast/io';
+import { CorruptionError, type Tree } from '@holdfast/lsm';
 import { encodeStoredValue, readStoredValue } from '../command/stored-value.ts';
 import { dataKey } from '../tree-keys.ts';
 

@@ -1,6 +1,7 @@
+import type { Membership, PlacementOrder } from '@holdfast/catalog';
 import { asError, type NodeId, type RangeId } from '@holdfast/io';
 import type { Verdict } from '@holdfast/gossip';
-import type { EntryPlace, ErrorCode, Membership, OpKind, PlacementOrder } from '@holdfast/wire';
+import type { EntryPlace, ErrorCode, OpKind } from '@holdfast/wire';
 import type { TreeEvent } from '@holdfast/lsm';
 import type { ConfState, Entry, HardState, Message, Ready, Role, SnapshotMeta } from '@holdfast/raft';
 

@@ -1,5 +1,5 @@
+import type { RangeRecord } from '@holdfast/catalog';
 import { compareBytes, type NodeId, type RangeId } from '@holdfast/io';
-import type { RangeRecord } from '@holdfast/wire';
 import { fromHex } from '../range/hex.ts';
 import type { Replica } from '../range/replica.ts';
 import { absorbedAmong, newestOf } from './known-ranges.ts';

@@ -1,5 +1,3 @@
-import { compareBytes, type RangeId } from '@holdfast/io';
-import type { Tree } from '@holdfast/lsm';
 import {
   decodePlacementOrders,
   decodeRangeRecord,
@@ -8,7 +6,9 @@ import {
   RANGE_CHANGES_KEY,
   RANGE_RECORDS,
   type RangeRecord,
-} from '@holdfast/wire';
+} from '@holdfast/catalog';
+import { compareBytes, type RangeId } from '@holdfast/io';
+import type { Tree } from '@holdfast/lsm';
 import { readStoredValue } from '../command/stored-value.ts';
 import { SYSTEM_KEYSPACE } from '../membership/bootstrap.ts';
 import { fromHex } from '../range/hex.ts';

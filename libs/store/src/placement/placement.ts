@@ -1,19 +1,21 @@
-import { EMPTY_BYTES, type NodeId, type RangeId, utf8 } from '@holdfast/io';
 import {
   encodePlacementRecord,
-  encodeRangeReports,
-  type Frame,
-  FrameType,
   isChanging,
   isPlaced,
   type Membership,
   PLACEMENT_ORDERS_KEY,
-  PLACEMENT_VERSION,
   type PlacementOrder,
   RANGE_CHANGES_KEY,
   type RangeRecord,
-  type RangeReport,
   rangeRecordKey,
+} from '@holdfast/catalog';
+import { EMPTY_BYTES, type NodeId, type RangeId, utf8 } from '@holdfast/io';
+import {
+  encodeRangeReports,
+  type Frame,
+  FrameType,
+  PLACEMENT_VERSION,
+  type RangeReport,
   readRangeReports,
 } from '@holdfast/wire';
 import { ConditionKind } from '../command/command.ts';

@@ -1,5 +1,6 @@
+import { SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
 import { compareBytes, EMPTY_BYTES } from '@holdfast/io';
-import { type DataRequestReader, SYSTEM_KEYSPACE_ID } from '@holdfast/wire';
+import type { DataRequestReader } from '@holdfast/wire';
 import type { Replica } from '../range/replica.ts';
 import { dataKey } from '../tree-keys.ts';
 import { blockerOfRead } from './lock-wait.ts';

@@ -1,8 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Caller } from '@holdfast/access';
+import { INDEX_NAME_BYTES_MAX } from '@holdfast/catalog';
 import type { Client, IndexInfo, Indexes } from '@holdfast/client';
 import type { KeyspaceId } from '@holdfast/io';
-import { HoldfastError, INDEX_NAME_BYTES_MAX, KEYSPACE_NAME_BYTES_MAX } from '@holdfast/wire';
+import { HoldfastError, KEYSPACE_NAME_BYTES_MAX } from '@holdfast/wire';
 import { z } from 'zod';
 import type { JobContext, JobKind } from './job-kind.ts';
 

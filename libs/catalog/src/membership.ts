@@ -1,7 +1,11 @@
 import { type Address, decodeUtf8, type NodeId, nodeId, type RangeId, rangeId, utf8 } from '@holdfast/io';
-import { HoldfastError } from './holdfast-error.ts';
-import { ADDRESS_BYTES_MAX, REPLICAS_MAX, VOTERS_MAX } from './limits.ts';
-import { PROTOCOL_VERSION_MAX } from './version.ts';
+import {
+  ADDRESS_BYTES_MAX,
+  HoldfastError,
+  PROTOCOL_VERSION_MAX,
+  REPLICAS_MAX,
+  VOTERS_MAX,
+} from '@holdfast/wire';
 
 /**
  * The members of a cluster: one record, in the `meta` range, under {@link MEMBERSHIP_KEY} of the keyspace with the

@@ -1,14 +1,10 @@
 import type { NodeId } from '@holdfast/io';
 
-/** Most replicas of a leaderless keyspace. */
-export const LEADERLESS_REPLICAS_MAX = 7;
 /**
  * Revisions have the place of the replica that assigns them in their lowest bits, so that no two replicas assign the same
  * one. A place is given again only after all others, and never while a replica has it.
  */
 export const REPLICA_PLACES = 32;
-/** Version of the protocol and of the formats since which there are leaderless keyspaces. */
-export const LEADERLESS_VERSION = 4;
 
 /**
  * What becomes of the writes to a key of a leaderless keyspace. `latest`: the latest one counts. `counter`: values are integers,

@@ -1,5 +1,5 @@
 import { decodeUtf8, type NodeId, type RangeId, utf8 } from '@holdfast/io';
-import { HoldfastError } from './holdfast-error.ts';
+import { HoldfastError } from '@holdfast/wire';
 
 /**
  * Records of the system keyspace about ranges that live on some of the nodes only. The leader of `meta` writes them, and

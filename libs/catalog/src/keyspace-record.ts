@@ -1,5 +1,5 @@
 import { decodeUtf8, encodeUtf8, utf8 } from '@holdfast/io';
-import { KEYSPACE_NAME_BYTES_MAX, TTL_MS_MAX } from './limits.ts';
+import { KEYSPACE_NAME_BYTES_MAX, TTL_MS_MAX } from '@holdfast/wire';
 import { readReplication, type Replication } from './replication.ts';
 
 /**

@@ -1,4 +1,4 @@
-import { compareBytes, type KeyspaceId } from '@holdfast/io';
+import { compareBytes, type KeyInterval, type KeyspaceId } from '@holdfast/io';
 import { KEY_BYTES_MAX } from '@holdfast/wire';
 import { ANY_NAME, type Grant, type Principal, type Role, ROLES } from './principal.ts';
 
@@ -9,7 +9,7 @@ export interface NamedKeyspace {
 }
 
 /** The keys of an operation: one key, or an interval (an empty `end` is the end of the keyspace). */
-export type Span = { readonly key: Uint8Array } | { readonly start: Uint8Array; readonly end: Uint8Array };
+export type Span = { readonly key: Uint8Array } | KeyInterval;
 
 /**
  * `keyspace_hidden`: the principal has no rights in the keyspace, so it seems not to exist. `key_hidden`: the principal
@@ -57,7 +57,7 @@ export function grantedSpans(
   { grants }: Pick<Principal, 'grants'>,
   role: Role,
   keyspace: string,
-): readonly { readonly start: Uint8Array; readonly end: Uint8Array }[] {
+): readonly KeyInterval[] {
   const rank = ROLES.indexOf(role);
   return grants
     .filter((grant) => matches(grant, { name: keyspace }) && ROLES.indexOf(grant.role) >= rank)

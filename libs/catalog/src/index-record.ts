@@ -1,4 +1,4 @@
-import { decodeUtf8, encodeUtf8, utf8 } from '@holdfast/io';
+import { decodeUtf8, encodeUtf8, type KeyInterval, utf8 } from '@holdfast/io';
 
 /** Bytes of the name of an index, all ASCII. */
 export const INDEX_NAME_BYTES_MAX = 64;
@@ -39,7 +39,7 @@ export const INDEX_COUNTER_KEY = utf8('index-ids');
 /** Interval of the records, by keyspace and name: `[start, end)`. */
 export const INDEX_RECORDS = { start: utf8(PREFIX), end: utf8('index0') } as const;
 
-export function indexRecordsOf(keyspace: number): { readonly start: Uint8Array; readonly end: Uint8Array } {
+export function indexRecordsOf(keyspace: number): KeyInterval {
   return { start: utf8(`${PREFIX}${keyspace}/`), end: utf8(`${PREFIX}${keyspace}0`) };
 }
 

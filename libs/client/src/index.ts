@@ -66,7 +66,6 @@ export {
 } from '@holdfast/query';
 export {
   type ChangedRows,
-  type KeySpan,
   STATEMENT_ROWS_MAX,
   sumOfChanges,
   type StatementPage,
@@ -95,3 +94,4 @@ export {
   type TransactionAnswer,
   ScanRowsReader,
 } from '@holdfast/wire';
+export type { KeyInterval as KeySpan } from '@holdfast/io';

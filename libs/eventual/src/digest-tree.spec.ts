@@ -1,6 +1,6 @@
-import { EMPTY_BYTES, Prng, randomInteger, utf8 } from '@holdfast/io';
+import { EMPTY_BYTES, type KeyInterval, Prng, randomInteger, utf8 } from '@holdfast/io';
 import { expect, it } from 'vitest';
-import { DigestTree, type KeyInterval, LeafScan } from './digest-tree.ts';
+import { DigestTree, LeafScan } from './digest-tree.ts';
 
 const EVERYTHING: KeyInterval = { start: EMPTY_BYTES, end: EMPTY_BYTES };
 const ALIVE = Number.POSITIVE_INFINITY;

@@ -1,4 +1,4 @@
-import { compareBytes, EMPTY_BYTES } from '@holdfast/io';
+import { compareBytes, EMPTY_BYTES, type KeyInterval } from '@holdfast/io';
 import { KeyHash, VersionSum } from './version-hash.ts';
 
 /** Average number of keys of a leaf: a power of two. */
@@ -56,17 +56,13 @@ export class LeafScan {
   }
 }
 
-/** Keys `[start, end)`; an empty end is after all keys. */
-export interface KeyInterval {
-  readonly start: Uint8Array;
-  readonly end: Uint8Array;
-}
-
 /**
  * Sums over all versions of a keyspace at one replica. Two replicas compare the sum of everything, then of parts, down to
  * leaves of about a thousand keys: a Merkle tree whose inner nodes are computed when they are asked for.
  *
  * A write only marks its leaf. Leaves are read again before a comparison, not with each write.
+ *
+ * In its intervals, an empty end is after all keys.
  */
 export class DigestTree {
   /** By start; the first one starts before all keys. */

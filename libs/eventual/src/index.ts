@@ -1,4 +1,4 @@
-export { DigestTree, type KeyInterval, LEAF_KEYS, LeafScan, type ScannedVersion } from './digest-tree.ts';
+export { DigestTree, LEAF_KEYS, LeafScan, type ScannedVersion } from './digest-tree.ts';
 export { type HintLimits, keepsHints } from './hint-window.ts';
 export { type Level, levelOf, quorumOf, replicasOf } from './levels.ts';
 export { SettlingWatch } from './settling-watch.ts';

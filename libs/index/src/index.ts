@@ -31,7 +31,6 @@ export {
   MISSING,
   NOT_NULL,
   rowsIn,
-  type Span,
   spanFrom,
   spanOfPrefix,
   spanOfType,

@@ -1,4 +1,4 @@
-import { compareBytes, concatBytes, utf8 } from '@holdfast/io';
+import { compareBytes, concatBytes, type KeyInterval, utf8 } from '@holdfast/io';
 import { expect, it } from 'vitest';
 import { ORDERED_BYTES_MAX, OrderedWriter } from './ordered-writer.ts';
 import {
@@ -9,7 +9,6 @@ import {
   keysIn,
   MISSING,
   NOT_NULL,
-  type Span,
   spanFrom,
   spanOfPrefix,
   spanOfType,
@@ -28,7 +27,7 @@ function written(json: string, descending = false): Uint8Array {
 }
 
 /** The values in a span, as an index returns them. */
-function found(span: Span | undefined, descending: boolean): readonly string[] {
+function found(span: KeyInterval | undefined, descending: boolean): readonly string[] {
   if (span === undefined) return [];
   const { start, end } = keysIn(PREFIX, span, descending);
   return VALUES.filter((json) => {
@@ -37,8 +36,8 @@ function found(span: Span | undefined, descending: boolean): readonly string[] {
   });
 }
 
-const one = (json: string): Span => spanOfPrefix(written(json));
-const typed = (json: string, span: Span): Span | undefined =>
+const one = (json: string): KeyInterval => spanOfPrefix(written(json));
+const typed = (json: string, span: KeyInterval): KeyInterval | undefined =>
   intersectSpans(spanOfTypeOf(written(json)), span);
 
 it.each([false, true])('finds the values of a span, descending: %s', (descending) => {

@@ -46,6 +46,7 @@ export {
 } from './ids.ts';
 export { BLOOM_LINE_BYTES } from './fill-bloom.ts';
 export { type Kernels, pureKernels } from './kernels.ts';
+export { intersection, isWithin, type KeyInterval } from './key-interval.ts';
 export { Latencies, type LatencyBucket } from './latencies.ts';
 export {
   type Address,

@@ -1,4 +1,11 @@
-import { compareBytes, EMPTY_BYTES, type KeyspaceId, keyspaceId, type RangeId, viewOf } from '@holdfast/io';
+import {
+  EMPTY_BYTES,
+  type KeyInterval,
+  type KeyspaceId,
+  keyspaceId,
+  type RangeId,
+  viewOf,
+} from '@holdfast/io';
 
 /**
  * All keys of a node are in one tree. The first byte is the family:
@@ -148,18 +155,8 @@ export function indexOfEntryKey(entryKey: Uint8Array): number {
 }
 
 /** All keys that are local to a range: `[start, end)`. */
-export function localKeys(range: RangeId): { readonly start: Uint8Array; readonly end: Uint8Array } {
+export function localKeys(range: RangeId): KeyInterval {
   return { start: localHead(range, 0, 0), end: localHead(range, 0xff, 0) };
-}
-
-/** Keys `[start, end)`. */
-export interface KeySpan {
-  readonly start: Uint8Array;
-  readonly end: Uint8Array;
-}
-
-export function isWithin({ start, end }: KeySpan, key: Uint8Array): boolean {
-  return compareBytes(key, start) >= 0 && compareBytes(key, end) < 0;
 }
 
 /** Most spans of one range. */
@@ -174,7 +171,7 @@ export function spansOf(range: {
   readonly start: Uint8Array;
   readonly end: Uint8Array;
   readonly splitting?: { readonly right: RangeId } | undefined;
-}): readonly KeySpan[] {
+}): readonly KeyInterval[] {
   const { id, start, end, splitting } = range;
   const spans = [{ start, end }, localKeys(id)];
   return splitting === undefined ? spans : [...spans, localKeys(splitting.right)];
@@ -227,10 +224,7 @@ export function endOfEntryKeys(range: RangeId): Uint8Array {
 }
 
 /** All entries of an index in a range: `[start, end)`. */
-export function entryKeys(
-  range: RangeId,
-  index: number,
-): { readonly start: Uint8Array; readonly end: Uint8Array } {
+export function entryKeys(range: RangeId, index: number): KeyInterval {
   return { start: entryKeyOf(range, index, EMPTY_BYTES), end: entryKeyOf(range, index + 1, EMPTY_BYTES) };
 }
 
@@ -260,7 +254,7 @@ export function leftValueKeyOf(range: RangeId, name: Uint8Array): Uint8Array {
 }
 
 /** All keys of {@link leftValueKeyOf}: `[start, end)`. */
-export function leftValueKeys(range: RangeId): KeySpan {
+export function leftValueKeys(range: RangeId): KeyInterval {
   return {
     start: localHead(range, LocalKind.leftValue, 0),
     end: localHead(range, LocalKind.leftValue + 1, 0),

@@ -1,4 +1,4 @@
-import { loadU16, loadU32, loadU53, storeU16, storeU32, storeU53 } from '@holdfast/io';
+import { type KeyInterval, loadU16, loadU32, loadU53, storeU16, storeU32, storeU53 } from '@holdfast/io';
 import { GrowableBytes } from './growable-bytes.ts';
 import { ProtocolError } from './holdfast-error.ts';
 import { KEY_BYTES_MAX } from './limits.ts';
@@ -7,9 +7,7 @@ import { KEY_BYTES_MAX } from './limits.ts';
 const INTERVALS_MAX = 1024;
 
 /** Keys `[start, end)` of a leaderless keyspace, and the sum over their versions at the sender. An empty end: to the last. */
-export interface SummedInterval {
-  readonly start: Uint8Array;
-  readonly end: Uint8Array;
+export interface SummedInterval extends KeyInterval {
   readonly sum: { readonly low: number; readonly high: number; readonly keys: number };
 }
 

@@ -5,6 +5,7 @@ import {
   type Clock,
   EMPTY_BYTES,
   type Kernels,
+  type KeyInterval,
   type KeyspaceId,
   type Network,
   pureKernels,
@@ -150,9 +151,7 @@ export class Client {
   }
 
   /** The parts of a keyspace by range, in order; undefined while they are unknown, and over a gateway. */
-  parts(
-    keyspace: string | KeyspaceId,
-  ): readonly { readonly start: Uint8Array; readonly end: Uint8Array }[] | undefined {
+  parts(keyspace: string | KeyspaceId): readonly KeyInterval[] | undefined {
     return this.#transport.parts(keyspace, EMPTY_BYTES, EMPTY_BYTES);
   }
 

@@ -1,4 +1,12 @@
-import { type Clock, concatBytes, decodeUtf8, type KeyspaceId, pureKernels, utf8 } from '@holdfast/io';
+import {
+  type Clock,
+  concatBytes,
+  decodeUtf8,
+  type KeyInterval,
+  type KeyspaceId,
+  pureKernels,
+  utf8,
+} from '@holdfast/io';
 import {
   FieldError,
   type FoundRow,
@@ -148,6 +156,6 @@ class RowChange {
 }
 
 /** The interval that contains only this key. */
-export function spanOfKey(key: Uint8Array): { readonly start: Uint8Array; readonly end: Uint8Array } {
+export function spanOfKey(key: Uint8Array): KeyInterval {
   return { start: key, end: concatBytes([key, Uint8Array.of(0)]) };
 }

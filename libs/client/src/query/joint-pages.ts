@@ -1,4 +1,4 @@
-import type { NodeId } from '@holdfast/io';
+import type { KeyInterval, NodeId } from '@holdfast/io';
 import {
   decodeJointAnswer,
   encodeQuestion,
@@ -12,7 +12,6 @@ import { execute } from '../api/promise-sink.ts';
 import type { OpResult } from '../operation.ts';
 import type { RangePart } from '../transport.ts';
 import type { Asking, PlaceAnswer } from './range-place.ts';
-import type { KeySpan } from './statement.ts';
 
 const asIs = (result: OpResult): OpResult => result;
 
@@ -44,10 +43,10 @@ export interface FirstPages {
 export class JointPages {
   readonly #asking: Asking;
   /** The interval of the whole query. */
-  readonly #within: KeySpan;
+  readonly #within: KeyInterval;
   #waiting: Waiting[] = [];
 
-  constructor(asking: Asking, within: KeySpan) {
+  constructor(asking: Asking, within: KeyInterval) {
     this.#asking = asking;
     this.#within = within;
   }

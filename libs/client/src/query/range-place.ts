@@ -1,4 +1,4 @@
-import { copyBytes } from '@holdfast/io';
+import { copyBytes, type KeyInterval } from '@holdfast/io';
 import {
   decodePageAnswer,
   encodeQuestion,
@@ -14,7 +14,6 @@ import { HoldfastError, OpKind } from '@holdfast/wire';
 import { execute } from '../api/promise-sink.ts';
 import type { Operation, OpResult } from '../operation.ts';
 import type { Transport } from '../transport.ts';
-import type { KeySpan } from './statement.ts';
 
 const asIs = (result: OpResult): OpResult => result;
 
@@ -47,7 +46,7 @@ export interface PlaceAnswer extends PageAnswer {
 /** Requests a page from the range in which `[start, end)` begins. */
 export async function askForPage(
   asking: Asking,
-  { start, end }: KeySpan,
+  { start, end }: KeyInterval,
   request: PlaceRequest,
 ): Promise<PlaceAnswer> {
   const { transport, keyspace } = asking;
@@ -85,7 +84,7 @@ type AskJointly = (request: PlaceRequest) => Promise<PlaceAnswer | undefined>;
 
 /** The rows of a statement in one range, and the state for a cursor. */
 export class RangePlace implements Place {
-  readonly span: KeySpan;
+  readonly span: KeyInterval;
   readonly #asking: Asking;
   /** Start of the current page. */
   opened: ResumePoint | undefined;
@@ -113,7 +112,7 @@ export class RangePlace implements Place {
    */
   constructor(
     asking: Asking,
-    span: KeySpan,
+    span: KeyInterval,
     onOpen: (place: RangePlace) => void,
     {
       first,

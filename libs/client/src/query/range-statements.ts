@@ -1,4 +1,4 @@
-import { type Clock, copyBytes, decodeUtf8, type Revision } from '@holdfast/io';
+import { type Clock, copyBytes, decodeUtf8, type KeyInterval, type Revision } from '@holdfast/io';
 import {
   encodeQuestion,
   givensOf,
@@ -18,7 +18,6 @@ import { changePage, spanOfKey } from './change-page.ts';
 import { type ReadAt, SelectRun, spanOfResult } from './select-page.ts';
 import {
   type GrantedRows,
-  type KeySpan,
   STATEMENT_ROWS_MAX,
   type StatementPage,
   type StatementRequest,
@@ -125,7 +124,7 @@ class StatementRun {
     return { rows: [], revision: page.revision, changes, reads: page.reads, ...next };
   }
 
-  #select(keys: readonly KeySpan[] | undefined): SelectRun {
+  #select(keys: readonly KeyInterval[] | undefined): SelectRun {
     const { plan, explain } = this.#planned;
     const { text, parameters } = this.#request;
     const asking = {

@@ -1,4 +1,11 @@
-import { compareBytes, EMPTY_BYTES, equalBytes, type RangeId, type Revision } from '@holdfast/io';
+import {
+  compareBytes,
+  EMPTY_BYTES,
+  equalBytes,
+  type KeyInterval,
+  type RangeId,
+  type Revision,
+} from '@holdfast/io';
 import {
   encodeQuestion,
   gather,
@@ -15,7 +22,6 @@ import { execute } from '../api/promise-sink.ts';
 import type { RangePart } from '../transport.ts';
 import { JointPages } from './joint-pages.ts';
 import { type Asking, askForPage, type PlaceAnswer, RangePlace, RangeSplitError } from './range-place.ts';
-import type { KeySpan } from './statement.ts';
 import type { StatementCursor } from './statement-cursor.ts';
 
 /** Returns the options for a read at a revision; 0 = the latest one, which the response contains. */
@@ -185,7 +191,7 @@ export class SelectRun {
    */
   async #everywhere(
     asking: Asking,
-    whole: KeySpan,
+    whole: KeyInterval,
     rowsMax: number,
     onOpen: (place: RangePlace) => void,
   ): Promise<{ readonly all: readonly RangePlace[]; readonly revision: number } | undefined> {
@@ -237,7 +243,7 @@ export class SelectRun {
 /** Places that ask for their first pages together. */
 function jointPlaces(
   asking: Asking,
-  whole: KeySpan,
+  whole: KeyInterval,
   onOpen: (place: RangePlace) => void,
 ): (part: RangePart) => RangePlace {
   const joint = new JointPages(asking, whole);
@@ -248,7 +254,7 @@ function jointPlaces(
 }
 
 /** The smallest interval with all possible keys of the result. @param keys those that exist for the caller */
-export function spanOfResult(plan: SelectPlan, keys: readonly KeySpan[] | undefined): KeySpan {
+export function spanOfResult(plan: SelectPlan, keys: readonly KeyInterval[] | undefined): KeyInterval {
   const spans = rowKeysOf(plan, keys);
   const [first] = spans;
   // No row can match, so any range can return the empty result.
@@ -262,7 +268,7 @@ export function spanOfResult(plan: SelectPlan, keys: readonly KeySpan[] | undefi
 const SPLITS_MAX = 8;
 
 /** The parts, divided where other ranges began on the last page: each continues by itself, also after a merge. */
-function cutAt(bounds: readonly Uint8Array[], parts: readonly KeySpan[]): readonly KeySpan[] {
+function cutAt(bounds: readonly Uint8Array[], parts: readonly KeyInterval[]): readonly KeyInterval[] {
   const sorted = bounds.filter(({ length }) => length > 0).toSorted(compareBytes);
   return parts.flatMap(({ start, end }) => {
     const inside = sorted.filter(

@@ -1,12 +1,6 @@
-import type { KeyspaceId, Revision } from '@holdfast/io';
+import type { KeyInterval, KeyspaceId, Revision } from '@holdfast/io';
 import type { PlanStep, StatementKind } from '@holdfast/query';
 import type { Consistency } from '@holdfast/wire';
-
-/** Keys from `start` up to `end` (excluded). */
-export interface KeySpan {
-  readonly start: Uint8Array;
-  readonly end: Uint8Array;
-}
 
 export interface StatementRequest {
   readonly text: string;
@@ -44,7 +38,7 @@ export interface GrantedRows {
   /** The id where a later keyspace with the same name must not be accessed. */
   readonly keyspace: string | KeyspaceId;
   /** Undefined = all keys. */
-  readonly keys: readonly KeySpan[] | undefined;
+  readonly keys: readonly KeyInterval[] | undefined;
 }
 
 /** Maximum number of rows per page. */

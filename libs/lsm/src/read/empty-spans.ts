@@ -1,11 +1,9 @@
-import { compareBytes, equalBytes } from '@holdfast/io';
+import { compareBytes, equalBytes, type KeyInterval } from '@holdfast/io';
 import type { Canary } from '../tree/options.ts';
 import { compareRanges } from './compare.ts';
 
 /** Keys `[start, end)` without a value. */
-interface EmptySpan {
-  readonly start: Uint8Array;
-  readonly end: Uint8Array;
+interface EmptySpan extends KeyInterval {
   /** Readers at this revision or a later one find no value. */
   readonly revision: number;
   /** Applies to readers at this time or later, see `CursorOptions.expiry`; 0: at any time. */

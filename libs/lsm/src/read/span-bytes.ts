@@ -1,4 +1,4 @@
-import { compareBytes } from '@holdfast/io';
+import { compareBytes, type KeyInterval } from '@holdfast/io';
 import type { Table } from '../cache/table-cache.ts';
 import { RECORD_HEAD_BYTES } from '../memtable/record.ts';
 import type { Memtable } from '../memtable/memtable.ts';
@@ -7,17 +7,11 @@ import type { View } from './view.ts';
 /** Places of one table or memtable that are looked at. */
 const POINTS_MAX = 64;
 
-/** The keys in `[start, end)`. */
-export interface Span {
-  readonly start: Uint8Array;
-  readonly end: Uint8Array;
-}
-
 /**
  * About how many bytes each span takes, in tables and in memory, old versions included. Nothing is read from the disk.
  * @param spans in the order of their keys, without overlap
  */
-export function spanBytes(view: View, spans: readonly Span[]): Float64Array {
+export function spanBytes(view: View, spans: readonly KeyInterval[]): Float64Array {
   const bytes = new Float64Array(spans.length);
   const add = (key: Uint8Array, amount: number): void => {
     const span = spanOf(spans, key);
@@ -36,7 +30,7 @@ export function spanBytes(view: View, spans: readonly Span[]): Float64Array {
 }
 
 /** The span that holds the key, or -1. */
-function spanOf(spans: readonly Span[], key: Uint8Array): number {
+function spanOf(spans: readonly KeyInterval[], key: Uint8Array): number {
   let low = 0;
   let high = spans.length;
   while (low < high) {
@@ -71,7 +65,7 @@ function addMemtable({ arena, tree, top }: Memtable, add: Add): void {
 /** Where its keys lie is not known before it is opened: every span that it touches gets the same part. */
 function addClosed(
   bytes: Float64Array,
-  spans: readonly Span[],
+  spans: readonly KeyInterval[],
   { smallestKey, largestKey, fileBytes }: Table['meta'],
 ): void {
   const touched = [...spans.keys()].filter((i) => {

@@ -1,4 +1,4 @@
-import type { Disk, DiskLock, Kernels } from '@holdfast/io';
+import type { Disk, DiskLock, Kernels, KeyInterval } from '@holdfast/io';
 import type { BlockCache } from '../cache/block-cache.ts';
 import type { TableCache } from '../cache/table-cache.ts';
 import { CompactionDriver } from '../compaction/compaction-driver.ts';
@@ -8,7 +8,7 @@ import { copiedEntries, type CopiedEntry } from '../read/copied-entries.ts';
 import type { Cursor, CursorOptions } from '../read/cursor.ts';
 import { EmptySpans } from '../read/empty-spans.ts';
 import { type OutlinePoint, outlineOf } from '../read/outline.ts';
-import { type Span, spanBytes } from '../read/span-bytes.ts';
+import { spanBytes } from '../read/span-bytes.ts';
 import { ViewReader } from '../read/view-reader.ts';
 import type { DamagedSpan } from '../version/damaged-spans.ts';
 import type { VersionSet } from '../version/version-set.ts';
@@ -330,7 +330,7 @@ export class Tree implements Reads {
   }
 
   /** About how many bytes each span takes, on disk and in memory: see {@link spanBytes}. Reads nothing from the disk. */
-  spanBytes(spans: readonly Span[]): Float64Array {
+  spanBytes(spans: readonly KeyInterval[]): Float64Array {
     this.#checkOpen();
     return spanBytes(this.#memtables.view, spans);
   }

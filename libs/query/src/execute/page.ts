@@ -1,5 +1,11 @@
-import { compareBytes, EMPTY_BYTES, type Kernels, keyText, pureKernels } from '@holdfast/io';
-import type { Span } from '@holdfast/index';
+import {
+  compareBytes,
+  EMPTY_BYTES,
+  type Kernels,
+  type KeyInterval,
+  keyText,
+  pureKernels,
+} from '@holdfast/io';
 import { Compiler, type Evaluate, type Test, type Write } from '../evaluate/compiler.ts';
 import { RawFilter } from '../evaluate/raw-filter.ts';
 import { FieldList, RowView } from '../evaluate/row-view.ts';
@@ -85,7 +91,7 @@ export class AccessGoneError extends Error {
 /** A compiled statement, which runs in one place over many pages. */
 export class SelectRunner {
   readonly #plan: SelectPlan;
-  readonly #keys: readonly Span[] | undefined;
+  readonly #keys: readonly KeyInterval[] | undefined;
   readonly #fields = new FieldList();
   readonly #view: RowView;
   readonly #where: Test;
@@ -98,7 +104,11 @@ export class SelectRunner {
   readonly #rowBytesMax: number;
 
   /** @param keys only rows with these keys exist for the statement; undefined = all */
-  constructor(plan: SelectPlan, keys?: readonly Span[], kernels: Pick<Kernels, 'indexOf'> = pureKernels) {
+  constructor(
+    plan: SelectPlan,
+    keys?: readonly KeyInterval[],
+    kernels: Pick<Kernels, 'indexOf'> = pureKernels,
+  ) {
     this.#plan = plan;
     this.#keys = keys;
     this.#kernels = kernels;
@@ -290,7 +300,7 @@ function workOf(plan: SelectPlan): number {
   );
 }
 
-function wantedOf(plan: SelectPlan, keys: readonly Span[] | undefined): Wanted {
+function wantedOf(plan: SelectPlan, keys: readonly KeyInterval[] | undefined): Wanted {
   const { where } = plan;
   const condition = where === undefined ? [] : [where];
   if (plan.kind === 'groups') {

@@ -1,5 +1,13 @@
-import { compareBytes, Prng, randomChance, randomInteger, randomPick, utf8 } from '@holdfast/io';
-import { parsePath, type Span } from '@holdfast/index';
+import {
+  compareBytes,
+  type KeyInterval,
+  Prng,
+  randomChance,
+  randomInteger,
+  randomPick,
+  utf8,
+} from '@holdfast/io';
+import { parsePath } from '@holdfast/index';
 import { expect, it } from 'vitest';
 import { MemorySource } from '../../testing/memory-source.ts';
 import { randomCondition, randomDocument, randomOrder } from '../../testing/random-query.ts';
@@ -21,7 +29,7 @@ function randomStatement(random: Prng): string {
   return `SELECT ${columns}${where}${order}${randomChance(random, 0.5) ? ' LIMIT 4' : ''}`;
 }
 
-function randomGrants(random: Prng): readonly Span[] {
+function randomGrants(random: Prng): readonly KeyInterval[] {
   return Array.from({ length: randomInteger(random, 1, 2) }, () => {
     const first = randomInteger(random, 10, 45);
     return { start: utf8(`k${first}`), end: utf8(`k${first + randomInteger(random, 1, 15)}`) };
@@ -29,7 +37,7 @@ function randomGrants(random: Prng): readonly Span[] {
 }
 
 /** Everything that a range returns to a caller with these keys: rows, ends of pages, costs, the plan. */
-async function seen(text: string, source: MemorySource, keys: readonly Span[]): Promise<string> {
+async function seen(text: string, source: MemorySource, keys: readonly KeyInterval[]): Promise<string> {
   const { statement } = parseQuery(text, { parameters: [], nowMs: NOW_MS });
   if (statement.kind !== 'select') throw new Error('a SELECT');
   const plan = planSelect(text, statement);

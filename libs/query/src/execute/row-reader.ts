@@ -1,12 +1,5 @@
-import { compareBytes, concatBytes, EMPTY_BYTES, keyText } from '@holdfast/io';
-import {
-  EntryMaker,
-  EntryValue,
-  formatPath,
-  intersectSpans,
-  OrderedReader,
-  type Span,
-} from '@holdfast/index';
+import { compareBytes, concatBytes, EMPTY_BYTES, type KeyInterval, keyText } from '@holdfast/io';
+import { EntryMaker, EntryValue, formatPath, intersectSpans, OrderedReader } from '@holdfast/index';
 import type { Test } from '../evaluate/compiler.ts';
 import type { RawFilter } from '../evaluate/raw-filter.ts';
 import type { FieldList, Row, RowView } from '../evaluate/row-view.ts';
@@ -226,7 +219,7 @@ export class RowReader {
 }
 
 /** The part of a span after a key. The key comes from a cursor, so it can be outside of the span. */
-function rest(span: Span, key: Uint8Array | undefined, reverse: boolean): Span {
+function rest(span: KeyInterval, key: Uint8Array | undefined, reverse: boolean): KeyInterval {
   if (key === undefined) return span;
   const behind = reverse
     ? { start: EMPTY_BYTES, end: key }

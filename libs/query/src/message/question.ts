@@ -1,6 +1,5 @@
 import { QUERY_CHARS_MAX } from '../language/token-stream.ts';
-import { decodeUtf8, keyText, utf8 } from '@holdfast/io';
-import type { Span } from '@holdfast/index';
+import { decodeUtf8, type KeyInterval, keyText, utf8 } from '@holdfast/io';
 import type { ResumePoint } from '../execute/page.ts';
 import { valueOfJson } from '../value/value.ts';
 import type { Givens } from '../language/expression-parser.ts';
@@ -13,7 +12,7 @@ export interface SentStatement {
   /** The time for all time functions, equal for all ranges: milliseconds since 1970. */
   readonly nowMs: number;
   /** Only rows with these keys exist for the statement; undefined = all. */
-  readonly keys: readonly Span[] | undefined;
+  readonly keys: readonly KeyInterval[] | undefined;
 }
 
 /** A range in the state that the asking side knows. With another generation, it has other keys or members. */
@@ -39,7 +38,7 @@ export type Question =
       readonly after: Uint8Array | undefined;
       readonly rowsMax: number;
       /** Only rows in this interval; an empty end is that of the keyspace. */
-      readonly within: Span;
+      readonly within: KeyInterval;
       readonly ranges: readonly AskedRange[];
       /** The node chooses the revision, and reads only ranges that can be read by an index: see `JointAnswer`. */
       readonly isFirst: boolean;
@@ -116,7 +115,7 @@ function jsonOfQuestion(question: Question): object {
   }
 }
 
-function jsonOfSpan({ start, end }: Span): object {
+function jsonOfSpan({ start, end }: KeyInterval): object {
   return { start: keyText(start), end: keyText(end) };
 }
 
@@ -195,7 +194,7 @@ function statementOf({ text, parameters, nowMs, keys }: Json): SentStatement {
   };
 }
 
-function spanOf(json: unknown): Span {
+function spanOf(json: unknown): KeyInterval {
   const { start, end } = objectOf(json);
   return { start: bytesOf(start), end: bytesOf(end) };
 }

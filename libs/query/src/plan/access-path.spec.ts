@@ -1,5 +1,5 @@
-import { utf8 } from '@holdfast/io';
-import { parsePath, type Span } from '@holdfast/index';
+import { type KeyInterval, utf8 } from '@holdfast/io';
+import { parsePath } from '@holdfast/index';
 import { describe, expect, it } from 'vitest';
 import { MemorySource } from '../../testing/memory-source.ts';
 import { rowOf } from '../../testing/run-query.ts';
@@ -19,7 +19,7 @@ const source = new MemorySource(
 );
 
 /** The innermost step of the plan. */
-function accessOf(condition: string, keys?: readonly Span[]): string {
+function accessOf(condition: string, keys?: readonly KeyInterval[]): string {
   const text = `SELECT * FROM u ${condition}`;
   const { statement } = parseQuery(text, { parameters: [], nowMs: 0 });
   if (statement.kind !== 'select') throw new Error('a SELECT');

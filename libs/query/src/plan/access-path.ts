@@ -1,4 +1,5 @@
-import type { IndexFields, Span } from '@holdfast/index';
+import type { IndexFields } from '@holdfast/index';
+import type { KeyInterval } from '@holdfast/io';
 import type { Expression, OrderItem } from '../language/ast.ts';
 import { constraintsOf } from './constraints.ts';
 import { ENTRY_COST, ROW_LOOKUP_COST, singlePaths } from './single-paths.ts';
@@ -35,7 +36,7 @@ export interface ReadOrder {
 
 export interface KeyPath extends Estimated {
   readonly kind: 'keys';
-  readonly spans: readonly Span[];
+  readonly spans: readonly KeyInterval[];
   readonly order: ReadOrder;
 }
 
@@ -43,7 +44,7 @@ export interface IndexPath extends Estimated {
   readonly kind: 'index';
   readonly index: UsableIndex;
   /** Intervals of entry keys. */
-  readonly spans: readonly Span[];
+  readonly spans: readonly KeyInterval[];
   readonly order: ReadOrder;
   /** Whether the entries contain all fields of the statement. */
   readonly covering: boolean;
@@ -74,7 +75,7 @@ export interface Wanted {
   /** The fields of the statement as text; undefined when it needs more of a row than its key and fields. */
   readonly fields: ReadonlySet<string> | undefined;
   /** Only rows with these keys exist for the caller, and no others are read; undefined = all. */
-  readonly keys: readonly Span[] | undefined;
+  readonly keys: readonly KeyInterval[] | undefined;
 }
 
 /** Maximum number of keys in memory for an intersection of two indexes. */

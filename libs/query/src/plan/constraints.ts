@@ -1,4 +1,4 @@
-import { concatBytes, encodeUtf8, prefixEnd, utf8 } from '@holdfast/io';
+import { concatBytes, encodeUtf8, type KeyInterval, prefixEnd, utf8 } from '@holdfast/io';
 import {
   EVERYTHING,
   formatPath,
@@ -6,7 +6,6 @@ import {
   joinSpans,
   MISSING,
   NOT_NULL,
-  type Span,
   spanFrom,
   spanOfPrefix,
   spanOfType,
@@ -25,14 +24,14 @@ import { isNull, orderedOf, type Value } from '../value/value.ts';
  */
 export interface Constraints {
   /** Intervals of field values, by the text of the path. */
-  readonly fields: ReadonlyMap<string, readonly Span[]>;
+  readonly fields: ReadonlyMap<string, readonly KeyInterval[]>;
   /** For arrays, by the text of the path: at least one element is in these intervals. */
-  readonly elements: ReadonlyMap<string, readonly Span[]>;
+  readonly elements: ReadonlyMap<string, readonly KeyInterval[]>;
   /** Intervals of user keys; undefined = all. */
-  readonly keys: readonly Span[] | undefined;
+  readonly keys: readonly KeyInterval[] | undefined;
 }
 
-const NONE: ReadonlyMap<string, readonly Span[]> = new Map();
+const NONE: ReadonlyMap<string, readonly KeyInterval[]> = new Map();
 const ANY: Constraints = { fields: NONE, elements: NONE, keys: undefined };
 const NOTHING: Constraints = { ...ANY, keys: [] };
 
@@ -88,7 +87,7 @@ export function constraintsOf(condition: Expression | undefined, holds = true): 
   }
 }
 
-function ofField(operand: Expression, spans: readonly Span[]): Constraints {
+function ofField(operand: Expression, spans: readonly KeyInterval[]): Constraints {
   if (operand.kind !== 'path' || operand.path.length === 0) return ANY;
   return { ...ANY, fields: new Map([[formatPath(operand.path), spans]]) };
 }
@@ -98,7 +97,7 @@ function comparison(operand: Expression, operator: ComparisonOperator, value: Va
   return ofField(operand, valueSpans(operator, orderedOf(value)));
 }
 
-function valueSpans(operator: ComparisonOperator, value: Uint8Array): readonly Span[] {
+function valueSpans(operator: ComparisonOperator, value: Uint8Array): readonly KeyInterval[] {
   if (operator === '=') return [spanOfPrefix(value)];
   if (operator === '<>') {
     return [intersectSpans(NOT_NULL, spanUpTo(value, false)), spanFrom(value, false)].filter(
@@ -113,7 +112,7 @@ function valueSpans(operator: ComparisonOperator, value: Uint8Array): readonly S
 }
 
 /** Keys are compared as UTF-8 bytes. The next key after `a` is `a` followed by a zero byte. */
-function keySpans(operator: ComparisonOperator, value: Value): readonly Span[] | undefined {
+function keySpans(operator: ComparisonOperator, value: Value): readonly KeyInterval[] | undefined {
   if (typeof value !== 'string') return operator === '<>' ? undefined : [];
   const key = encodeUtf8(value);
   if (key === undefined) return operator === '=' ? [] : undefined;
@@ -158,7 +157,7 @@ function both(a: Constraints, b: Constraints): Constraints {
 }
 
 /** Restricts the constraints to rows with these keys. */
-export function inKeys(constraints: Constraints, keys: readonly Span[]): Constraints {
+export function inKeys(constraints: Constraints, keys: readonly KeyInterval[]): Constraints {
   return both(constraints, { ...ANY, keys: joinSpans(keys) });
 }
 
@@ -174,8 +173,10 @@ function anyOf(parts: readonly Constraints[]): Constraints {
 }
 
 /** Keeps the constraints that all alternatives have. */
-function unions(all: readonly ReadonlyMap<string, readonly Span[]>[]): ReadonlyMap<string, readonly Span[]> {
-  const shared = new Map<string, readonly Span[]>();
+function unions(
+  all: readonly ReadonlyMap<string, readonly KeyInterval[]>[],
+): ReadonlyMap<string, readonly KeyInterval[]> {
+  const shared = new Map<string, readonly KeyInterval[]>();
   for (const path of all[0].keys()) {
     const spans = all.map((constrained) => constrained.get(path));
     if (!spans.includes(undefined)) shared.set(path, joinSpans(spans.flatMap((some) => some ?? [])));
@@ -186,13 +187,13 @@ function unions(all: readonly ReadonlyMap<string, readonly Span[]>[]): ReadonlyM
 /** Maximum number of pairs of spans to intersect. Beyond it, only the shorter list is used, which matches more rows. */
 const PAIRS_MAX = 10_000;
 
-function narrower(a: readonly Span[], b: readonly Span[]): readonly Span[] {
+function narrower(a: readonly KeyInterval[], b: readonly KeyInterval[]): readonly KeyInterval[] {
   if (a.length * b.length > PAIRS_MAX) return a.length < b.length ? a : b;
   return common(a, b);
 }
 
 /** Always complete for keys, because it excludes keys that the caller must not read. */
-function common(a: readonly Span[], b: readonly Span[]): readonly Span[] {
+function common(a: readonly KeyInterval[], b: readonly KeyInterval[]): readonly KeyInterval[] {
   return joinSpans(
     a.flatMap((one) => b.map((other) => intersectSpans(one, other)).filter((span) => span !== undefined)),
   );

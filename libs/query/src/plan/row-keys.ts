@@ -1,4 +1,5 @@
-import { EVERYTHING, type Span } from '@holdfast/index';
+import { EVERYTHING } from '@holdfast/index';
+import type { KeyInterval } from '@holdfast/io';
 import { constraintsOf, inKeys } from './constraints.ts';
 import type { Expression } from '../language/ast.ts';
 import { operandsOf, type SelectPlan } from './select-plan.ts';
@@ -8,7 +9,10 @@ import { operandsOf, type SelectPlan } from './select-plan.ts';
  *
  * @param keys only rows with these keys exist for the statement; undefined = all
  */
-export function rowKeysOf({ where }: SelectPlan, keys: readonly Span[] | undefined): readonly Span[] {
+export function rowKeysOf(
+  { where }: SelectPlan,
+  keys: readonly KeyInterval[] | undefined,
+): readonly KeyInterval[] {
   // Constraints on fields are not needed here, and take longer to compute.
   const constraints = constraintsOf(where !== undefined && hasKey(where) ? where : undefined);
   return inKeys(constraints, keys ?? [EVERYTHING]).keys ?? [EVERYTHING];

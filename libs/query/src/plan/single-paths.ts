@@ -1,4 +1,4 @@
-import { concatBytes } from '@holdfast/io';
+import { concatBytes, type KeyInterval } from '@holdfast/io';
 import {
   elementSpace,
   EVERYTHING,
@@ -8,7 +8,6 @@ import {
   isOneValue,
   keysIn,
   rowsIn,
-  type Span,
   VALUE_SPACE,
 } from '@holdfast/index';
 import type { OrderItem } from '../language/ast.ts';
@@ -105,7 +104,7 @@ function indexPath(
 ): Unpriced<IndexPath> | undefined {
   const space = element === undefined ? VALUE_SPACE : elementSpace(element);
   let prefixes: readonly Uint8Array[] = [Uint8Array.of(space)];
-  let spans: readonly Span[] | undefined;
+  let spans: readonly KeyInterval[] | undefined;
   let equalFields = 0;
   // Whether the entries of one interval differ only in the keys of their rows.
   let isExact = false;
@@ -152,20 +151,20 @@ function indexPath(
 
 /** Restricts the ranges to rows with these keys. */
 function rangesInKeys(
-  ranges: readonly Span[],
-  keys: readonly Span[] | undefined,
+  ranges: readonly KeyInterval[],
+  keys: readonly KeyInterval[] | undefined,
   fields: IndexFields,
-): readonly Span[] | undefined {
+): readonly KeyInterval[] | undefined {
   if (keys === undefined || ranges.length * keys.length > SPANS_MAX) return undefined;
   const { descending } = fields[fields.length - 1];
   return ranges.flatMap(({ start }) => keys.map((span) => rowsIn(start, span, descending)));
 }
 
-function rangeOf(prefix: Uint8Array): Span {
+function rangeOf(prefix: Uint8Array): KeyInterval {
   return keysIn(prefix, EVERYTHING, false);
 }
 
-function compareStarts(a: Span, b: Span): number {
+function compareStarts(a: KeyInterval, b: KeyInterval): number {
   for (let i = 0; i < a.start.length && i < b.start.length; i++) {
     if (a.start[i] !== b.start[i]) return a.start[i] - b.start[i];
   }

@@ -1,5 +1,5 @@
-import { compareBytes, equalBytes } from '@holdfast/io';
-import { INDEX_FIELDS_MAX, type Span } from '@holdfast/index';
+import { compareBytes, equalBytes, type KeyInterval } from '@holdfast/io';
+import { INDEX_FIELDS_MAX } from '@holdfast/index';
 
 /** Statistics of a sorted set of keys: the rows of a keyspace, or the entries of an index. */
 export interface KeyStatistics {
@@ -21,7 +21,7 @@ export const UNKNOWN: KeyStatistics = {
 /** Estimates the number of keys in the spans. @param equalFields fields of the index with a single value in each span */
 export function estimateKeys(
   { count, sample, perValue }: KeyStatistics,
-  spans: readonly Span[],
+  spans: readonly KeyInterval[],
   equalFields = 0,
 ): number {
   if (count === 0) return 0;

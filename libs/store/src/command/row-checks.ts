@@ -1,7 +1,6 @@
-import { EMPTY_BYTES, equalBytes } from '@holdfast/io';
+import { EMPTY_BYTES, equalBytes, type KeyInterval } from '@holdfast/io';
 import type { Tree } from '@holdfast/lsm';
 import { readSeenRows, SeenRowsBuilder } from '@holdfast/wire';
-import type { KeyInterval } from '../transactions/lock-table.ts';
 import { dataKey, keyspaceOf, userKeyOf } from '../tree-keys.ts';
 import { ConditionKind } from './command.ts';
 import { expiryOf } from './stored-value.ts';

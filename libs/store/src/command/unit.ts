@@ -1,8 +1,7 @@
-import { assert } from '@holdfast/io';
+import { assert, type KeyInterval } from '@holdfast/io';
 import type { CommandReader } from './command-reader.ts';
 import { ConditionKind, MutationKind, STEPS_VERSION } from './command.ts';
 import type { MutationOutcome } from './outcome.ts';
-import type { KeyInterval } from '../transactions/lock-table.ts';
 import { decodeVotes, type Votes } from '../transactions/votes.ts';
 
 /** One op of a unit. Its bytes are views of the command. */

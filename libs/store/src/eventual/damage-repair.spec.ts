@@ -1,10 +1,9 @@
-import { compareBytes, EMPTY_BYTES, type KeyspaceId, nodeId } from '@holdfast/io';
+import { compareBytes, EMPTY_BYTES, type KeyInterval, type KeyspaceId, nodeId } from '@holdfast/io';
 import { LeaderlessKind } from '@holdfast/wire';
 import { expect, it } from 'vitest';
 import { DamageRepair } from './damage-repair.ts';
 import type { LeaderlessKeyspace } from './keyspace-replicas.ts';
 import type { ReplicaRequests } from './replica-requests.ts';
-import type { Span } from './spans.ts';
 
 const CARTS = 2;
 /** A keyspace with a single replica, on node 1. */
@@ -36,7 +35,7 @@ async function repairWith(
   const keyspaces = [CARTS, SINGLE].map(keyspaceOf);
   let isDamaged = true;
   const tree = {
-    isDamaged: ({ start, end }: Span) => {
+    isDamaged: ({ start, end }: KeyInterval) => {
       const isBetween = (key: Uint8Array): boolean =>
         compareBytes(start, key) <= 0 && compareBytes(key, end) < 0;
       return isDamaged && damaged.some((id) => isBetween(Uint8Array.of(id)));

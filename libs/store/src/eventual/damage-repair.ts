@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, type NodeId } from '@holdfast/io';
+import { EMPTY_BYTES, type KeyInterval, type NodeId } from '@holdfast/io';
 import { HoldfastError, LeaderlessKind } from '@holdfast/wire';
 import type { NodeContext } from '../node/node-context.ts';
 import { DATA_KEYS_END } from '../tree-keys.ts';
@@ -8,14 +8,13 @@ import type { LeaderlessTree } from './leaderless-tree.ts';
 import type { OpenKeyspaces } from './open-keyspaces.ts';
 import type { ReplicaRequests } from './replica-requests.ts';
 import type { RevisionStamps } from './revision-stamps.ts';
-import type { Span } from './spans.ts';
 
 /** Between two attempts, in milliseconds. */
 const RETRY_MS = 250;
 /** The keys and values of keyspaces, and the records of this node. */
-const DATA: Span = { start: EMPTY_BYTES, end: DATA_KEYS_END };
-const RECORDS: Span = { start: DATA_KEYS_END, end: Uint8Array.of(0xff) };
-const EVERYTHING: Span = { start: DATA.start, end: RECORDS.end };
+const DATA: KeyInterval = { start: EMPTY_BYTES, end: DATA_KEYS_END };
+const RECORDS: KeyInterval = { start: DATA_KEYS_END, end: Uint8Array.of(0xff) };
+const EVERYTHING: KeyInterval = { start: DATA.start, end: RECORDS.end };
 
 interface Parts {
   readonly tree: Pick<LeaderlessTree, 'isDamaged' | 'isolateDamaged' | 'removeDamaged' | 'write'>;
@@ -105,7 +104,7 @@ export class DamageRepair {
     for (const keyspace of affected) comparisons.forget(keyspace);
   }
 
-  async #rescue(keyspaces: readonly LeaderlessKeyspace[], spans: readonly Span[]): Promise<void> {
+  async #rescue(keyspaces: readonly LeaderlessKeyspace[], spans: readonly KeyInterval[]): Promise<void> {
     for (const keyspace of keyspaces) {
       const node = await this.#wholeReplica(keyspace);
       const send = (rows: Uint8Array): Promise<void> => this.#ask(keyspace, node, LeaderlessKind.write, rows);

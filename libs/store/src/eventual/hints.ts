@@ -1,4 +1,12 @@
-import { EMPTY_BYTES, type KeyspaceId, loadU53, type NodeId, storeU53, viewOf } from '@holdfast/io';
+import {
+  EMPTY_BYTES,
+  type KeyInterval,
+  type KeyspaceId,
+  loadU53,
+  type NodeId,
+  storeU53,
+  viewOf,
+} from '@holdfast/io';
 import { type HintLimits, keepsHints } from '@holdfast/eventual';
 import { WriteBatch } from '@holdfast/lsm';
 import { LeaderlessKind, StoredRowsBuilder, StoredRowsReader } from '@holdfast/wire';
@@ -231,7 +239,7 @@ function hintKey(node: number, keyspace: number, key: Uint8Array): Uint8Array {
   return bytes;
 }
 
-function spanOf(node: NodeId): { readonly start: Uint8Array; readonly end: Uint8Array } {
+function spanOf(node: NodeId): KeyInterval {
   return { start: hintKey(node, 0, EMPTY_BYTES), end: hintKey(node + 1, 0, EMPTY_BYTES) };
 }
 

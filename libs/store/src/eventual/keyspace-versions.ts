@@ -1,11 +1,18 @@
 import { type KeyspaceValues, REPLICA_PLACES } from '@holdfast/catalog';
-import { decodeUtf8, EMPTY_BYTES, keyText, type KeyspaceId, utf8, viewOf } from '@holdfast/io';
+import {
+  decodeUtf8,
+  EMPTY_BYTES,
+  type KeyInterval,
+  keyText,
+  type KeyspaceId,
+  utf8,
+  viewOf,
+} from '@holdfast/io';
 import {
   DigestTree,
   type DottedValues,
   hashBytes,
   includes,
-  type KeyInterval,
   latestOf,
   LeafScan,
   SettlingWatch,
@@ -18,7 +25,7 @@ import { hasNext } from '../request/cursor.ts';
 import { revisionOfWallMs } from '../time/hybrid-clock.ts';
 import { DATA_KEY_PREFIX_BYTES, dataKey } from '../tree-keys.ts';
 import type { LeaderlessTree } from './leaderless-tree.ts';
-import { partsBetween, type Span } from './spans.ts';
+import { partsBetween } from './spans.ts';
 import { mergeStates, stateOf, VERSION_RULES, type VersionRule, versionOfState } from './merged-state.ts';
 
 /** Expected size of the changed states of a turn. */
@@ -133,7 +140,7 @@ export class KeyspaceVersions {
   }
 
   /** All its keys in the tree. */
-  get span(): Span {
+  get span(): KeyInterval {
     return this.#bounds(EMPTY_BYTES, EMPTY_BYTES);
   }
 
@@ -246,7 +253,7 @@ export class KeyspaceVersions {
    * Sends what is left in damaged spans and may not be at all other replicas, as stored rows in pages.
    * @param send can reject, and ends the pass
    */
-  async rescue(damaged: readonly Span[], send: (rows: Uint8Array) => Promise<void>): Promise<void> {
+  async rescue(damaged: readonly KeyInterval[], send: (rows: Uint8Array) => Promise<void>): Promise<void> {
     const { tree } = this.#tree;
     if (tree === undefined) return;
     const rows = new StoredRowsBuilder();
@@ -308,7 +315,7 @@ export class KeyspaceVersions {
     if (ended.count > 0) await this.#tree.write(ended);
   }
 
-  #bounds(start: Uint8Array, end: Uint8Array): Span {
+  #bounds(start: Uint8Array, end: Uint8Array): KeyInterval {
     return {
       start: dataKey(this.id, start),
       end: end.length === 0 ? dataKey(this.id + 1, EMPTY_BYTES) : dataKey(this.id, end),

@@ -1,9 +1,9 @@
-import { asError, copyBytes, isDiskFull, joinPath } from '@holdfast/io';
+import { asError, copyBytes, isDiskFull, joinPath, type KeyInterval } from '@holdfast/io';
 import { REVISION_MAX, Tree, type TreeEvent, type WriteBatch } from '@holdfast/lsm';
 import type { NodeContext } from '../node/node-context.ts';
 import type { NodeOptions } from '../node/node-options.ts';
 import { treeOptions } from '../node/settings.ts';
-import { partsBetween, type Span } from './spans.ts';
+import { partsBetween } from './spans.ts';
 
 const DIRECTORY = 'leaderless';
 /** Smaller than that of the ranges, because both exist at the same time. */
@@ -25,7 +25,7 @@ export class LeaderlessTree {
   #tree: Tree | undefined;
   #opening: Promise<void> | undefined;
   /** Damaged tables that are still in the tree, by number, with their keys. */
-  readonly #damaged = new Map<number, Span>();
+  readonly #damaged = new Map<number, KeyInterval>();
   readonly #writing = new Set<Promise<void>>();
   /** Writes wait for it while damaged parts are removed. */
   #removing: Promise<void> | undefined;
@@ -83,7 +83,7 @@ export class LeaderlessTree {
   }
 
   /** Whether a damaged table can have keys between these. */
-  isDamaged(between: Span): boolean {
+  isDamaged(between: KeyInterval): boolean {
     const spans = [...this.#damaged.values(), ...(this.#tree?.damagedSpans() ?? [])];
     return spans.length > 0 && partsBetween(spans, between).length > 0;
   }
@@ -105,7 +105,10 @@ export class LeaderlessTree {
    * @param before called with these spans when no write is on its way. When it fails, nothing is removed
    * @throws CorruptionError when a neighbouring table is damaged as well; DiskError, BrokenError, ClosedError
    */
-  async removeDamaged(between: Span, before?: (spans: readonly Span[]) => Promise<void>): Promise<void> {
+  async removeDamaged(
+    between: KeyInterval,
+    before?: (spans: readonly KeyInterval[]) => Promise<void>,
+  ): Promise<void> {
     const removing = this.#removeDamaged(between, before);
     this.#removing = removing.then(
       () => undefined,
@@ -119,8 +122,8 @@ export class LeaderlessTree {
   }
 
   async #removeDamaged(
-    between: Span,
-    before: ((spans: readonly Span[]) => Promise<void>) | undefined,
+    between: KeyInterval,
+    before: ((spans: readonly KeyInterval[]) => Promise<void>) | undefined,
   ): Promise<void> {
     const tree = this.#tree;
     if (tree === undefined) return;

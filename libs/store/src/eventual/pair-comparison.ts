@@ -1,5 +1,4 @@
-import { EMPTY_BYTES } from '@holdfast/io';
-import type { KeyInterval } from '@holdfast/eventual';
+import { EMPTY_BYTES, type KeyInterval } from '@holdfast/io';
 import {
   decodeExchange,
   decodeVerdict,

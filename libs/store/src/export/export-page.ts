@@ -1,4 +1,4 @@
-import { equalBytes, type RangeId } from '@holdfast/io';
+import { equalBytes, type KeyInterval, type RangeId } from '@holdfast/io';
 import type { Cursor, Tree } from '@holdfast/lsm';
 import {
   encodeExportPage,
@@ -31,7 +31,7 @@ interface Exported extends ExportedVersions {
 export function exportRows(
   rows: StoredRowsBuilder,
   tree: Pick<Tree, 'iterator'>,
-  { start, end }: { readonly start: Uint8Array; readonly end: Uint8Array },
+  { start, end }: KeyInterval,
   exported: Exported,
 ): Promise<Uint8Array> {
   return pageOf(rows, tree, start, end, exported, DATA_KEY_PREFIX_BYTES);

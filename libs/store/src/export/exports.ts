@@ -1,6 +1,6 @@
-import { EMPTY_BYTES, Slots } from '@holdfast/io';
+import { EMPTY_BYTES, intersection, Slots } from '@holdfast/io';
 import { IDEMPOTENCY_BRIEF_WINDOW_MS, OpKind, readExportedVersions, StoredRowsBuilder } from '@holdfast/wire';
-import { intersection, rowBoundsOf } from '../indexes/row-bounds.ts';
+import { rowBoundsOf } from '../indexes/row-bounds.ts';
 import type { NodeContext } from '../node/node-context.ts';
 import type { Ranges } from '../range/ranges.ts';
 import type { Replica } from '../range/replica.ts';

@@ -1,13 +1,17 @@
-import { EMPTY_BYTES, type RangeId } from '@holdfast/io';
+import { EMPTY_BYTES, intersection, type KeyInterval, type RangeId } from '@holdfast/io';
 import type { Tree, WriteBatch } from '@holdfast/lsm';
 import { dataKey, entryKeyOf, entryKeys, userKeyOf } from '../tree-keys.ts';
 import type { RightLocals } from '../split/right-locals.ts';
 import type { RangeIndex } from './range-index.ts';
-import { intersection, type RowBounds } from './row-bounds.ts';
 import { RowEntries } from './row-entries.ts';
 
 /** The rows from `next` to `to`, user keys, inside the bounds. An empty end: all. */
-export function rowsFrom(bounds: RowBounds, keyspace: number, next: Uint8Array, to: Uint8Array): RowBounds {
+export function rowsFrom(
+  bounds: KeyInterval,
+  keyspace: number,
+  next: Uint8Array,
+  to: Uint8Array,
+): KeyInterval {
   const end = to.length === 0 ? bounds.end : dataKey(keyspace, to);
   return intersection(bounds, { start: dataKey(keyspace, next), end });
 }
@@ -22,7 +26,7 @@ export function rowsFrom(bounds: RowBounds, keyspace: number, next: Uint8Array, 
 export async function fillEntries(
   tree: Tree,
   range: RangeId,
-  bounds: RowBounds,
+  bounds: KeyInterval,
   index: RangeIndex,
   end: Uint8Array,
   revision: number | undefined,
@@ -82,7 +86,7 @@ const STEP_BYTES_MAX = 1024 * 1024;
 /** The end of the next step of a build. Determined by the leader and stored in the entry. */
 export async function nextFill(
   tree: Tree,
-  bounds: RowBounds,
+  bounds: KeyInterval,
   index: RangeIndex,
   rowsMax: number,
 ): Promise<StepBounds> {
@@ -99,7 +103,7 @@ export async function nextClear(tree: Tree, range: RangeId, { id, next }: RangeI
 
 async function stepOf(
   tree: Tree,
-  keys: RowBounds,
+  keys: KeyInterval,
   countMax: number,
   name: (key: Uint8Array) => Uint8Array,
 ): Promise<StepBounds> {

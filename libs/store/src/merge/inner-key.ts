@@ -1,13 +1,12 @@
-import { compareBytes, concatBytes } from '@holdfast/io';
+import { compareBytes, concatBytes, type KeyInterval } from '@holdfast/io';
 import type { Tree } from '@holdfast/lsm';
 import { middleKey } from '../placement/middle-key.ts';
 import { hasNext } from '../request/cursor.ts';
-import type { KeySpan } from '../tree-keys.ts';
 
 /** A key at which a range can be divided, near the middle of its data. Undefined: it has fewer than two keys. */
 export async function innerKey(
   tree: Pick<Tree, 'spanBytes' | 'iterator'>,
-  { start, end }: KeySpan,
+  { start, end }: KeyInterval,
 ): Promise<Uint8Array | undefined> {
   const middle = await middleKey(tree, { start, end });
   if (middle !== undefined && compareBytes(start, middle) < 0) return middle;

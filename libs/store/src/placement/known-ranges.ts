@@ -1,4 +1,4 @@
-import { compareBytes, type RangeId } from '@holdfast/io';
+import { compareBytes, type KeyInterval, type RangeId } from '@holdfast/io';
 
 interface Known {
   readonly id: RangeId;
@@ -17,11 +17,7 @@ export function newestOf<T extends Known>(...sources: readonly Iterable<T>[]): M
 }
 
 /** Whether the ranges include every key from the lowest start to the highest end. */
-export function coverKeys(
-  ranges: Iterable<{ readonly start: Uint8Array; readonly end: Uint8Array }>,
-  first: Uint8Array,
-  last: Uint8Array,
-): boolean {
+export function coverKeys(ranges: Iterable<KeyInterval>, first: Uint8Array, last: Uint8Array): boolean {
   let reached = first;
   for (const { start, end } of [...ranges].sort((a, b) => compareBytes(a.start, b.start))) {
     if (compareBytes(start, reached) > 0) return false;

@@ -1,6 +1,6 @@
+import type { KeyInterval } from '@holdfast/io';
 import type { Tree } from '@holdfast/lsm';
 import { hasNext } from '../request/cursor.ts';
-import type { KeySpan } from '../tree-keys.ts';
 
 /** Bytes after the common beginning of all keys that the search looks at. */
 const DEPTH = 24;
@@ -12,7 +12,7 @@ const ALIKE_SHARE = 1 / 8;
 type MeasuredTree = Pick<Tree, 'spanBytes' | 'iterator'>;
 
 /** Keys that are equal up to the depth of the search. */
-interface Place extends KeySpan {
+interface Place extends KeyInterval {
   readonly bytes: number;
   /** Bytes from its start to the middle. */
   readonly before: number;
@@ -22,7 +22,7 @@ interface Place extends KeySpan {
  * A key of the tree with about half of the bytes of the span before it. The search narrows an interval of possible keys
  * by the sizes that the tree knows without reading.
  */
-export async function middleKey(tree: MeasuredTree, span: KeySpan): Promise<Uint8Array | undefined> {
+export async function middleKey(tree: MeasuredTree, span: KeyInterval): Promise<Uint8Array | undefined> {
   const [bytes = 0] = tree.spanBytes([span]);
   let place: Place = { ...span, bytes, before: bytes / 2 };
   do {
@@ -67,7 +67,7 @@ function placeBetween(tree: MeasuredTree, first: Uint8Array, last: Uint8Array, w
 /** The first key of the tree in a span, or the last one. */
 async function edgeOf(
   tree: MeasuredTree,
-  { start, end }: KeySpan,
+  { start, end }: KeyInterval,
   reverse: boolean,
 ): Promise<Uint8Array | undefined> {
   const cursor = tree.iterator({ start, end, reverse });

@@ -1,6 +1,5 @@
-import type { Clock } from '@holdfast/io';
+import type { Clock, KeyInterval } from '@holdfast/io';
 import type { Tree } from '@holdfast/lsm';
-import type { RowBounds } from '../indexes/row-bounds.ts';
 
 /** Longest wait of a request for the end of a compaction, in milliseconds. */
 const ANSWER_MS = 1000;
@@ -24,7 +23,7 @@ export class AskedCompactions {
    * @param spans are compacted one after the other
    * @returns whether it has ended. @throws its error; the next call starts it again
    */
-  async run(name: string, spans: readonly RowBounds[]): Promise<boolean> {
+  async run(name: string, spans: readonly KeyInterval[]): Promise<boolean> {
     let compaction = this.#asked.get(name);
     if (compaction === undefined) {
       compaction = this.#compact(spans);
@@ -42,7 +41,7 @@ export class AskedCompactions {
     }
   }
 
-  async #compact(spans: readonly RowBounds[]): Promise<void> {
+  async #compact(spans: readonly KeyInterval[]): Promise<void> {
     for (const { start, end } of spans) await this.#tree.compactRange(start, end);
   }
 }

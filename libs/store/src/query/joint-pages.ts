@@ -1,4 +1,11 @@
-import { compareBytes, EMPTY_BYTES, type Kernels, type RangeId } from '@holdfast/io';
+import {
+  compareBytes,
+  EMPTY_BYTES,
+  intersection,
+  type Kernels,
+  type KeyInterval,
+  type RangeId,
+} from '@holdfast/io';
 import type { Reads } from '@holdfast/lsm';
 import {
   type AccessPath,
@@ -10,7 +17,7 @@ import {
   SelectRunner,
   type Surroundings,
 } from '@holdfast/query';
-import { intersection, type RowBounds, rowBoundsOf } from '../indexes/row-bounds.ts';
+import { rowBoundsOf } from '../indexes/row-bounds.ts';
 import type { ConfirmedRanges } from '../range/leaderships.ts';
 import type { Replica } from '../range/replica.ts';
 import { dataKey } from '../tree-keys.ts';
@@ -36,7 +43,7 @@ type JointQuestion = Question & { readonly ask: 'pages' };
 export interface JointHost {
   readonly kernels: Kernels;
   surroundings(replica: Replica, keyspace: number, revision: number): Promise<Surroundings>;
-  entrySpaceAt(replica: Replica, revision: number, rows: RowBounds): RangeId | undefined;
+  entrySpaceAt(replica: Replica, revision: number, rows: KeyInterval): RangeId | undefined;
 }
 
 /** How the ranges of a question are read. */

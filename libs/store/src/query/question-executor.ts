@@ -1,4 +1,14 @@
-import { assert, type Clock, EMPTY_BYTES, equalBytes, type Kernels, type RangeId, utf8 } from '@holdfast/io';
+import {
+  assert,
+  type Clock,
+  EMPTY_BYTES,
+  equalBytes,
+  intersection,
+  type Kernels,
+  type KeyInterval,
+  type RangeId,
+  utf8,
+} from '@holdfast/io';
 import type { Reads, Tree } from '@holdfast/lsm';
 import {
   AccessGoneError,
@@ -17,7 +27,7 @@ import {
 } from '@holdfast/query';
 import type { DataRequestReader, ErrorCode } from '@holdfast/wire';
 import { encodeRangeIndex } from '../indexes/range-index.ts';
-import { intersection, type RowBounds, rowBoundsOf } from '../indexes/row-bounds.ts';
+import { rowBoundsOf } from '../indexes/row-bounds.ts';
 import type { Replica } from '../range/replica.ts';
 import { appliedMarkOf } from '../range/applied-mark.ts';
 import { entrySpaceAt } from '../split/entry-space.ts';
@@ -162,7 +172,7 @@ export class QuestionExecutor {
       case 'plan':
       case 'page': {
         const endKey = reader.endKey(op);
-        const asked: RowBounds = {
+        const asked: KeyInterval = {
           start: dataKey(keyspace, reader.key(op)),
           end: endKey.length === 0 ? dataKey(keyspace + 1, EMPTY_BYTES) : dataKey(keyspace, endKey),
         };
@@ -178,7 +188,7 @@ export class QuestionExecutor {
     return this.#last;
   }
 
-  #entrySpaceAt({ descriptor }: Replica, revision: number, rows: RowBounds): RangeId | undefined {
+  #entrySpaceAt({ descriptor }: Replica, revision: number, rows: KeyInterval): RangeId | undefined {
     const { tree } = this.#host;
     return entrySpaceAt(descriptor, revision, rows, (range) => tree.mark(appliedMarkOf(range)) !== undefined);
   }
@@ -188,7 +198,7 @@ export class QuestionExecutor {
     plan: SelectPlan,
     replica: Replica,
     keyspace: number,
-    bounds: RowBounds,
+    bounds: KeyInterval,
     view: SourceView,
     rows: Reads,
   ): Promise<Uint8Array> {

@@ -1,6 +1,5 @@
-import { crc32, keyText, viewOf } from '@holdfast/io';
+import { crc32, type KeyInterval, keyText, viewOf } from '@holdfast/io';
 import type { Reads } from '@holdfast/lsm';
-import type { RowBounds } from '../indexes/row-bounds.ts';
 import { userKeyOf } from '../tree-keys.ts';
 
 /** Limits for one digest: rows, and their bytes. The caller continues after them. */
@@ -19,7 +18,7 @@ export interface RowDigest {
   readonly next: string | undefined;
 }
 
-export async function digestRows(tree: Reads, bounds: RowBounds, revision: number): Promise<RowDigest> {
+export async function digestRows(tree: Reads, bounds: KeyInterval, revision: number): Promise<RowDigest> {
   const head = new Uint8Array(HEAD_BYTES);
   const view = viewOf(head);
   let [rows, bytes, checksum] = [0, 0, 0];

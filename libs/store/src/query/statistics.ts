@@ -1,9 +1,9 @@
-import { type Clock, prefixEnd, type RangeId } from '@holdfast/io';
+import { type Clock, type KeyInterval, prefixEnd, type RangeId } from '@holdfast/io';
 import { type IndexFields, OrderedReader, VALUE_SPACE } from '@holdfast/index';
 import type { OutlinePoint, Tree } from '@holdfast/lsm';
 import type { KeyStatistics, Surroundings } from '@holdfast/query';
 import type { RangeIndex } from '../indexes/range-index.ts';
-import { type RowBounds, rowBoundsOf } from '../indexes/row-bounds.ts';
+import { rowBoundsOf } from '../indexes/row-bounds.ts';
 import type { Replica } from '../range/replica.ts';
 import { ENTRY_PREFIX_BYTES, entryKeyOf, entryKeys, userKeyOf } from '../tree-keys.ts';
 
@@ -79,7 +79,7 @@ export class QueryStatistics {
     if (this.#known.size > KNOWN_MAX) this.#known.delete(oldest);
   }
 
-  async #take(range: RangeId, bounds: RowBounds, indexes: readonly RangeIndex[]): Promise<Surroundings> {
+  async #take(range: RangeId, bounds: KeyInterval, indexes: readonly RangeIndex[]): Promise<Surroundings> {
     const rows = await this.#keys(bounds, userKeyOf);
     const usable = indexes.map(async ({ id, name, fields }) => {
       const all = entryKeys(range, id);
@@ -95,7 +95,7 @@ export class QueryStatistics {
     return { rows, indexes: await Promise.all(usable) };
   }
 
-  async #keys(bounds: RowBounds, nameOf: (key: Uint8Array) => Uint8Array): Promise<KeyStatistics> {
+  async #keys(bounds: KeyInterval, nameOf: (key: Uint8Array) => Uint8Array): Promise<KeyStatistics> {
     const counted: OutlinePoint[] = [];
     const cursor = this.#tree.iterator(bounds);
     try {
@@ -116,7 +116,7 @@ export class QueryStatistics {
     id: number,
     fields: IndexFields,
     { sample, count }: KeyStatistics,
-    space: RowBounds,
+    space: KeyInterval,
   ): Promise<readonly number[]> {
     const keys = sample.filter((key) => key[0] === VALUE_SPACE);
     const step = Math.max(1, Math.floor(keys.length / PROBES));
@@ -133,7 +133,7 @@ export class QueryStatistics {
     return perValue;
   }
 
-  async #count(bounds: RowBounds, most: number): Promise<number> {
+  async #count(bounds: KeyInterval, most: number): Promise<number> {
     let count = 0;
     const cursor = this.#tree.iterator(bounds);
     try {

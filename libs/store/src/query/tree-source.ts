@@ -1,12 +1,20 @@
-import { compareBytes, EMPTY_BYTES, equalBytes, type RangeId, utf8 } from '@holdfast/io';
+import {
+  compareBytes,
+  EMPTY_BYTES,
+  equalBytes,
+  intersection,
+  isWithin,
+  type KeyInterval,
+  type RangeId,
+  utf8,
+} from '@holdfast/io';
 import { EVERYTHING } from '@holdfast/index';
 import type { Cursor, Lookup, Reads } from '@holdfast/lsm';
 import type { EntryCursor, Row, RowCursor, Source } from '@holdfast/query';
 import { EntryRowKeys } from '../indexes/entry-row-key.ts';
 import type { RangeIndex } from '../indexes/range-index.ts';
-import { intersection, type RowBounds } from '../indexes/row-bounds.ts';
 import { expiryOf, STORED_HEAD_BYTES, valueStartOf } from '../command/stored-value.ts';
-import { dataKey, entryKeyOf, ENTRY_PREFIX_BYTES, isWithin, userKeyOf } from '../tree-keys.ts';
+import { dataKey, entryKeyOf, ENTRY_PREFIX_BYTES, userKeyOf } from '../tree-keys.ts';
 
 const JSON_TYPE = utf8('application/json');
 
@@ -84,7 +92,7 @@ export class TreeSource implements Source {
   readonly #tree: Reads;
   readonly #range: RangeId;
   readonly #keyspace: number;
-  readonly #bounds: RowBounds;
+  readonly #bounds: KeyInterval;
   readonly #view: SourceView;
   readonly #shared: readonly RangeIndex[];
   readonly #pace: Pace;
@@ -98,7 +106,7 @@ export class TreeSource implements Source {
     tree: Reads,
     range: RangeId,
     keyspace: number,
-    bounds: RowBounds,
+    bounds: KeyInterval,
     view: SourceView,
     shared: readonly RangeIndex[] = [],
   ) {

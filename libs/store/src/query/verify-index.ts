@@ -1,8 +1,14 @@
-import { compareBytes, EMPTY_BYTES, keyText, type RangeId } from '@holdfast/io';
+import {
+  compareBytes,
+  EMPTY_BYTES,
+  intersection,
+  type KeyInterval,
+  keyText,
+  type RangeId,
+} from '@holdfast/io';
 import type { Reads } from '@holdfast/lsm';
 import { EntryRowKeys } from '../indexes/entry-row-key.ts';
 import type { RangeIndex } from '../indexes/range-index.ts';
-import { intersection, type RowBounds } from '../indexes/row-bounds.ts';
 import { RowEntries } from '../indexes/row-entries.ts';
 import { dataKey, ENTRY_PREFIX_BYTES, entryKeyOf, entryKeys, userKeyOf } from '../tree-keys.ts';
 
@@ -34,7 +40,7 @@ const ENTRIES_MARK = 0;
 export async function verifyIndex(
   tree: Reads,
   range: RangeId,
-  bounds: RowBounds,
+  bounds: KeyInterval,
   index: RangeIndex,
   from: Uint8Array,
   revision: number,
@@ -48,7 +54,7 @@ export async function verifyIndex(
 async function missingEntries(
   tree: Reads,
   range: RangeId,
-  bounds: RowBounds,
+  bounds: KeyInterval,
   index: RangeIndex,
   from: Uint8Array,
   revision: number,
@@ -81,7 +87,7 @@ async function missingEntries(
 async function foreignEntries(
   tree: Reads,
   range: RangeId,
-  bounds: RowBounds,
+  bounds: KeyInterval,
   index: RangeIndex,
   from: Uint8Array,
   revision: number,

@@ -1,4 +1,4 @@
-import type { KeyspaceId } from '@holdfast/io';
+import type { KeyInterval, KeyspaceId } from '@holdfast/io';
 import type { ChangeKind } from '@holdfast/wire';
 
 /**
@@ -19,7 +19,7 @@ export interface ChangeTap {
   /** Everything up to `revision` is applied, and nothing will be written at or below it: the closed revision. */
   advanced(revision: number): void;
   /** A split has given the keys outside of `bounds` to another range. Follows `advanced` with its revision. */
-  narrowed(bounds: { readonly start: Uint8Array; readonly end: Uint8Array }): void;
+  narrowed(bounds: KeyInterval): void;
   /** The range has taken over another one, whose changes up to `revision` were not reported here. */
   widened(revision: number): void;
   /** A snapshot has replaced the state. Changes may be missing. */

@@ -1,4 +1,4 @@
-import type { RangeId } from '@holdfast/io';
+import type { KeyInterval, RangeId } from '@holdfast/io';
 import { type Tree, WriteBatch } from '@holdfast/lsm';
 import type { ReplicaCanary } from '../node/canary.ts';
 import { wallMsOfRevision } from '../time/hybrid-clock.ts';
@@ -15,9 +15,7 @@ import { WriteRules } from './write-rules.ts';
 export type WroteListener = (index: number, records: Uint8Array) => void;
 
 /** An interval `[start, end)` of tree keys that a command has deleted completely. */
-interface EmptiedInterval {
-  readonly start: Uint8Array;
-  readonly end: Uint8Array;
+interface EmptiedInterval extends KeyInterval {
   readonly revision: number;
   readonly keys: number;
 }

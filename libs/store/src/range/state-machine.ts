@@ -1,4 +1,4 @@
-import { assert, compareBytes, EMPTY_BYTES, type RangeId } from '@holdfast/io';
+import { assert, compareBytes, EMPTY_BYTES, type KeyInterval, type RangeId } from '@holdfast/io';
 import { CorruptionError, type Tree } from '@holdfast/lsm';
 import { CommandOverlay } from '../command/command-overlay.ts';
 import type { CommandReader } from '../command/command-reader.ts';
@@ -14,7 +14,7 @@ import type { StagedSnapshot } from '../snapshot/snapshot-receiver.ts';
 import { applySplitStep } from '../split/apply-step.ts';
 import { PartApplier } from '../transactions/part-applier.ts';
 import type { RangeTransactions, TransactionState } from '../transactions/range-transactions.ts';
-import { type KeySpan, localKeys, spansOf } from '../tree-keys.ts';
+import { localKeys, spansOf } from '../tree-keys.ts';
 import { type LeftValues, removeLeftValues } from '../unique/left-values.ts';
 import type { UniqueRows } from '../unique/unique-rows.ts';
 import {
@@ -37,7 +37,7 @@ import { UnitApplier } from './unit-applier.ts';
 export interface AbsorbedRanges {
   readonly ranges: readonly RangeId[];
   /** Their keys on this node, except those of other ranges. */
-  readonly spans: readonly KeySpan[];
+  readonly spans: readonly KeyInterval[];
 }
 
 /**
@@ -273,7 +273,7 @@ export class StateMachine {
  * The keys that a snapshot replaces: also those that the range has given away with a split since the old state. The
  * other range, if it has a replica here, gets a snapshot too.
  */
-function replacedSpans(before: RangeDescriptor | undefined, after: RangeDescriptor): readonly KeySpan[] {
+function replacedSpans(before: RangeDescriptor | undefined, after: RangeDescriptor): readonly KeyInterval[] {
   const [data, ...locals] = spansOf(after);
   if (before === undefined || before.generation === 0) return [data, ...locals];
   const end = compareBytes(before.end, data.end) > 0 ? before.end : data.end;

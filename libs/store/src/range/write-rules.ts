@@ -1,11 +1,10 @@
-import { compareBytes, EMPTY_BYTES } from '@holdfast/io';
+import { compareBytes, EMPTY_BYTES, type KeyInterval } from '@holdfast/io';
 import { RestoreFlag } from '@holdfast/wire';
 import type { CommandReader } from '../command/command-reader.ts';
 import { deleteEndOf, MutationKind } from '../command/command.ts';
 import { keyAtRevision } from '../command/planned-write.ts';
 import type { Unit } from '../command/unit.ts';
 import type { ReplicaCanary } from '../node/canary.ts';
-import type { KeyInterval } from '../transactions/lock-table.ts';
 import { usedKeys } from '../transactions/prepare.ts';
 import type { RangeLocks } from '../transactions/range-locks.ts';
 import { dataKey, keyspaceOf } from '../tree-keys.ts';

@@ -1,8 +1,7 @@
-import { nodeId, utf8 } from '@holdfast/io';
+import { type KeyInterval, nodeId, utf8 } from '@holdfast/io';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { nextRepairStep, REPAIR_RETRY_TICKS, touches, unclaimed } from './repair-plan.ts';
-import type { KeySpan } from '../tree-keys.ts';
 
 const LEADER = nodeId(2);
 const DUE = REPAIR_RETRY_TICKS;
@@ -31,7 +30,7 @@ const letter = fc.integer({ min: 0, max: 25 });
 const span = fc
   .tuple(letter, letter)
   .filter(([a, b]) => a !== b)
-  .map(([a, b]): KeySpan => ({ start: at(Math.min(a, b)), end: at(Math.max(a, b)) }));
+  .map(([a, b]): KeyInterval => ({ start: at(Math.min(a, b)), end: at(Math.max(a, b)) }));
 
 function at(position: number): Uint8Array {
   return utf8(String.fromCharCode(97 + position));
@@ -44,7 +43,7 @@ describe('keys of a span that no range claims', () => {
         const left = unclaimed(spans, held);
         for (let position = 0; position < 26; position++) {
           const key = { start: at(position), end: utf8(`${String.fromCharCode(97 + position)}\0`) };
-          const has = (parts: readonly KeySpan[]): boolean => parts.some((part) => touches(part, key));
+          const has = (parts: readonly KeyInterval[]): boolean => parts.some((part) => touches(part, key));
           expect(has(left)).toBe(has(spans) && !has(held));
         }
       }),

@@ -1,5 +1,4 @@
-import { compareBytes, type NodeId } from '@holdfast/io';
-import type { KeySpan } from '../tree-keys.ts';
+import { compareBytes, type KeyInterval, type NodeId } from '@holdfast/io';
 
 /** The state that determines the next step of a repair. */
 export interface DamagedReplica {
@@ -29,18 +28,21 @@ export function nextRepairStep({ isLeader, leader, ticksWaited }: DamagedReplica
 }
 
 /** The parts of `spans` outside of all `held`. No range reads them, so they can be dropped. */
-export function unclaimed(spans: readonly KeySpan[], held: readonly KeySpan[]): readonly KeySpan[] {
-  return spans.flatMap((span) => held.reduce<readonly KeySpan[]>(without, [span]));
+export function unclaimed(
+  spans: readonly KeyInterval[],
+  held: readonly KeyInterval[],
+): readonly KeyInterval[] {
+  return spans.flatMap((span) => held.reduce<readonly KeyInterval[]>(without, [span]));
 }
 
-export function touches(a: KeySpan, b: KeySpan): boolean {
+export function touches(a: KeyInterval, b: KeyInterval): boolean {
   return compareBytes(a.start, b.end) < 0 && compareBytes(b.start, a.end) < 0;
 }
 
-function without(parts: readonly KeySpan[], hole: KeySpan): readonly KeySpan[] {
+function without(parts: readonly KeyInterval[], hole: KeyInterval): readonly KeyInterval[] {
   return parts.flatMap((part) => {
     if (!touches(part, hole)) return [part];
-    const rest: KeySpan[] = [];
+    const rest: KeyInterval[] = [];
     if (compareBytes(part.start, hole.start) < 0) rest.push({ start: part.start, end: hole.start });
     if (compareBytes(hole.end, part.end) < 0) rest.push({ start: hole.end, end: part.end });
     return rest;

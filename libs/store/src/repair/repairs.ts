@@ -1,10 +1,10 @@
-import { asError, isDiskFull, type NodeId, type RangeId } from '@holdfast/io';
+import { asError, isDiskFull, type KeyInterval, type NodeId, type RangeId } from '@holdfast/io';
 import { ClosedError, CorruptionError, type DamagedSpan, type TreeEvent } from '@holdfast/lsm';
 import type { NodeContext } from '../node/node-context.ts';
 import type { Service } from '../node/service.ts';
 import type { Ranges } from '../range/ranges.ts';
 import type { Replica } from '../range/replica.ts';
-import { type KeySpan, spansOf } from '../tree-keys.ts';
+import { spansOf } from '../tree-keys.ts';
 import { nextRepairStep, REPAIR_RETRY_TICKS, touches, unclaimed } from './repair-plan.ts';
 
 /** Provides undamaged copies. */
@@ -135,6 +135,6 @@ export class Repairs implements Service {
   }
 }
 
-function touchesAny(replica: Replica, spans: readonly KeySpan[]): boolean {
+function touchesAny(replica: Replica, spans: readonly KeyInterval[]): boolean {
   return spansOf(replica.descriptor).some((keys) => spans.some((span) => touches(keys, span)));
 }

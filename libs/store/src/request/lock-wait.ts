@@ -1,8 +1,8 @@
-import { compareBytes, EMPTY_BYTES } from '@holdfast/io';
+import { compareBytes, EMPTY_BYTES, type KeyInterval } from '@holdfast/io';
 import { type DataRequestReader, OpKind } from '@holdfast/wire';
 import { rangeContains } from '../range/descriptor.ts';
 import type { Replica } from '../range/replica.ts';
-import type { KeyInterval, Lock } from '../transactions/lock-table.ts';
+import type { Lock } from '../transactions/lock-table.ts';
 import { partition, usedKeysOf } from '../transactions/partition.ts';
 import { dataKey } from '../tree-keys.ts';
 import { transactionOf } from './transaction-of.ts';

@@ -1,4 +1,4 @@
-import { compareBytes } from '@holdfast/io';
+import { compareBytes, type KeyInterval } from '@holdfast/io';
 import type { Tree } from '@holdfast/lsm';
 import { AnswerFlag, COUNT_ROWS_MAX, type ScanRowsBuilder } from '@holdfast/wire';
 import type { RangeDescriptor } from '../range/descriptor.ts';
@@ -126,7 +126,7 @@ export async function scanRange(
 /** The key from which the interval continues after this range; undefined when the range contains the rest of it. */
 function behindRange(
   range: Pick<RangeDescriptor, 'start' | 'end'>,
-  wanted: { readonly start: Uint8Array; readonly end: Uint8Array },
+  wanted: KeyInterval,
   reverse: boolean,
 ): Uint8Array | undefined {
   if (reverse)

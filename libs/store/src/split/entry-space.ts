@@ -1,7 +1,6 @@
-import { compareBytes, type RangeId } from '@holdfast/io';
+import { compareBytes, type KeyInterval, type RangeId } from '@holdfast/io';
 import type { RangeDescriptor } from '../range/descriptor.ts';
 import type { RangeIndex } from '../indexes/range-index.ts';
-import type { RowBounds } from '../indexes/row-bounds.ts';
 
 /** Most origins of a range. Pages of a query take minutes at most, and so many splits in a row hours. */
 const ORIGINS_MAX = 8;
@@ -43,7 +42,7 @@ export function originsAfterMerge(
   indexes: readonly RangeIndex[],
   until: number,
 ): Origins {
-  const within = ({ origins = [] }: RangeDescriptor, { start, end }: RowBounds): readonly Origin[] =>
+  const within = ({ origins = [] }: RangeDescriptor, { start, end }: KeyInterval): readonly Origin[] =>
     origins.map((origin) => ({ start, end, ...origin }));
   const { start, end } = right;
   const all = [{ range: right.id, until, start, end }, ...within(right, right), ...within(left, left)];
@@ -72,7 +71,7 @@ function newest(all: readonly Origin[], indexes: readonly RangeIndex[]): Origins
 export function entrySpaceAt(
   { id, origins = [] }: Pick<RangeDescriptor, 'id' | 'origins'>,
   revision: number,
-  rows: RowBounds,
+  rows: KeyInterval,
   isHere: (range: RangeId) => boolean,
 ): RangeId | undefined {
   const origin = origins.findLast(

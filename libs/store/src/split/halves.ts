@@ -1,6 +1,6 @@
-import { compareBytes, EMPTY_BYTES, equalBytes, type RangeId } from '@holdfast/io';
+import { compareBytes, EMPTY_BYTES, equalBytes, type KeyInterval, type RangeId } from '@holdfast/io';
 import type { RangeIndex } from '../indexes/range-index.ts';
-import { type RowBounds, rowBoundsOf } from '../indexes/row-bounds.ts';
+import { rowBoundsOf } from '../indexes/row-bounds.ts';
 import type { RangeDescriptor } from '../range/descriptor.ts';
 import { endOfExpiryKeys, isDataKey, keyspaceOf, localKeys, userKeyOf } from '../tree-keys.ts';
 import { originsAfter } from './entry-space.ts';
@@ -78,7 +78,7 @@ export function rightHalf(
 }
 
 /** The indexes of the keyspaces in `bounds`. The progress of a build stays inside them. */
-function indexesWithin(indexes: readonly RangeIndex[], bounds: RowBounds): readonly RangeIndex[] {
+function indexesWithin(indexes: readonly RangeIndex[], bounds: KeyInterval): readonly RangeIndex[] {
   return indexes.flatMap((index) => {
     const { keyspace, state, next } = index;
     const { start, end } = rowBoundsOf(bounds, keyspace);

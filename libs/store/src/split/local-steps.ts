@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, type RangeId } from '@holdfast/io';
+import { EMPTY_BYTES, isWithin, type RangeId } from '@holdfast/io';
 import type { Tree, WriteBatch } from '@holdfast/lsm';
 import { readOperationRecord } from '@holdfast/wire';
 import { recordsIn } from '../command/idempotency-record.ts';
@@ -15,7 +15,6 @@ import {
   isEntryKey,
   isExpiryKey,
   isIdempotencyKey,
-  isWithin,
   localKeys,
   readExpiryKey,
 } from '../tree-keys.ts';

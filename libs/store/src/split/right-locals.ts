@@ -1,4 +1,4 @@
-import { compareBytes, EMPTY_BYTES, type RangeId } from '@holdfast/io';
+import { compareBytes, EMPTY_BYTES, isWithin, type KeyInterval, type RangeId } from '@holdfast/io';
 import type { WriteBatch } from '@holdfast/lsm';
 import { readOperationRecord, type TouchedKey } from '@holdfast/wire';
 import { recordsIn } from '../command/idempotency-record.ts';
@@ -17,8 +17,6 @@ import {
   isEntryKey,
   isExpiryKey,
   isIdempotencyKey,
-  isWithin,
-  type KeySpan,
   LOCAL_HEAD_BYTES,
   readExpiryKey,
 } from '../tree-keys.ts';
@@ -41,7 +39,7 @@ export class RightLocals {
   readonly #canary: ReplicaCanary | undefined;
   readonly #left: RangeId;
   /** Of the right half. */
-  readonly #rows: KeySpan;
+  readonly #rows: KeyInterval;
   readonly #indexes: ReadonlyMap<number, IndexOfRows>;
 
   constructor(

@@ -1,9 +1,9 @@
-import { compareBytes } from '@holdfast/io';
+import { compareBytes, isWithin, type KeyInterval } from '@holdfast/io';
 import type { TouchedKey } from '@holdfast/wire';
-import { dataKey, isWithin, type KeySpan } from '../tree-keys.ts';
+import { dataKey } from '../tree-keys.ts';
 
 /** Whether the record of a write with these keys belongs to a range. Records of the first build name no keys. */
-export function isRecordOf(range: KeySpan, keys: readonly TouchedKey[]): boolean {
+export function isRecordOf(range: KeyInterval, keys: readonly TouchedKey[]): boolean {
   return (
     keys.length === 0 ||
     keys.some(({ keyspace, key, endKey }) => {

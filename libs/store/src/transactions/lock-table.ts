@@ -1,11 +1,4 @@
-import { compareBytes, keyText } from '@holdfast/io';
-import { isWithin } from '../tree-keys.ts';
-
-/** Tree keys `[start, end)`. */
-export interface KeyInterval {
-  readonly start: Uint8Array;
-  readonly end: Uint8Array;
-}
+import { compareBytes, isWithin, type KeyInterval, keyText } from '@holdfast/io';
 
 /** What a transaction uses in one range, and therefore locks until it is decided. */
 export interface UsedKeys {

@@ -1,8 +1,8 @@
-import { compareBytes, EMPTY_BYTES, keyText, type RangeId } from '@holdfast/io';
+import { compareBytes, EMPTY_BYTES, type KeyInterval, keyText, type RangeId } from '@holdfast/io';
 import { type CheckStep, Condition, OpKind, readSeenRows, type Transaction } from '@holdfast/wire';
 import type { RangeDescriptor } from '../range/descriptor.ts';
 import { dataKey } from '../tree-keys.ts';
-import type { KeyInterval, UsedKeys } from './lock-table.ts';
+import type { UsedKeys } from './lock-table.ts';
 import type { OtherKey } from './votes.ts';
 
 /** The checks and steps of a transaction in one range. */

@@ -1,6 +1,6 @@
-import { keyText } from '@holdfast/io';
+import { type KeyInterval, keyText } from '@holdfast/io';
 import { keyspaceOf } from '../tree-keys.ts';
-import { type KeyInterval, type Lock, LockTable, type UsedKeys } from './lock-table.ts';
+import { type Lock, LockTable, type UsedKeys } from './lock-table.ts';
 import type { PreparedPart } from './records.ts';
 
 /** The locks of a range, and the requests on this node that wait for them. */

@@ -1,8 +1,7 @@
-import { keyText } from '@holdfast/io';
+import { intersection, type KeyInterval, keyText } from '@holdfast/io';
 import type { Reads } from '@holdfast/lsm';
 import { expiryOf } from '../command/stored-value.ts';
 import type { RangeIndex } from '../indexes/range-index.ts';
-import { intersection, type RowBounds } from '../indexes/row-bounds.ts';
 import { dataKey, userKeyOf } from '../tree-keys.ts';
 import { UniqueRows } from './unique-rows.ts';
 
@@ -20,7 +19,7 @@ export interface ReadClaims {
 /** The claims that the rows of a unique index need at a revision. @param from `next` of the page before; empty at first */
 export async function readClaims(
   tree: Reads,
-  bounds: RowBounds,
+  bounds: KeyInterval,
   index: RangeIndex,
   from: Uint8Array,
   { revision, nowMs }: { readonly revision: number; readonly nowMs: number },

@@ -1,11 +1,10 @@
-import { EMPTY_BYTES } from '@holdfast/io';
+import { EMPTY_BYTES, type KeyInterval } from '@holdfast/io';
 import type { Cursor, CursorOptions } from '@holdfast/lsm';
 import { ChangeKind, encodeChange } from '@holdfast/wire';
 import { hasNext } from '../request/cursor.ts';
 import { readStoredValue } from '../command/stored-value.ts';
 import { userKeyOf } from '../tree-keys.ts';
 import type { Change } from './change-ring.ts';
-import type { Interval } from './interval-index.ts';
 
 /** Versions that are read before other work can run. */
 const VERSIONS_PER_TURN = 1024;
@@ -33,7 +32,7 @@ export interface Piece {
  */
 export async function readPiece(
   world: CatchUpWorld,
-  interval: Interval,
+  interval: KeyInterval,
   after: number,
   head: number,
   bytesMax: number,

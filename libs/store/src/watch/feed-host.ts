@@ -1,6 +1,5 @@
-import type { Kernels } from '@holdfast/io';
+import type { Kernels, KeyInterval } from '@holdfast/io';
 import type { Piece } from './catch-up.ts';
-import type { Interval } from './interval-index.ts';
 
 export interface FeedLimits {
   /** Bytes of recent changes in memory per range, while there are watches. */
@@ -40,9 +39,9 @@ export interface FeedHost {
   /** The log has no changes above this revision yet, and all later ones are above it. */
   present(): number;
   /** Changes of the interval at or below this revision may be missing in the tree. */
-  horizon(interval: Interval): number;
+  horizon(interval: KeyInterval): number;
   /** Reads a piece of `interval` from the tree; undefined when no watch waits for it any more. */
-  read(interval: Interval, pass: HistoryPass): Promise<Piece | undefined>;
+  read(interval: KeyInterval, pass: HistoryPass): Promise<Piece | undefined>;
   /** Calls `task` after `delayMs`; with 0, at the end of this turn. */
   later(delayMs: number, task: () => void): void;
   /** A callback of the feed threw an exception. The feed must not be used any more. */

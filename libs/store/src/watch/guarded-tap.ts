@@ -1,7 +1,6 @@
-import type { KeyspaceId } from '@holdfast/io';
+import type { KeyInterval, KeyspaceId } from '@holdfast/io';
 import type { ChangeKind } from '@holdfast/wire';
 import type { ChangeTap } from '../range/change-tap.ts';
-import type { Interval } from './interval-index.ts';
 
 /**
  * Passes on the changes of a range, and catches exceptions of the receiver so that they never reach the state machine.
@@ -40,7 +39,7 @@ export class GuardedTap implements ChangeTap {
     }
   }
 
-  narrowed(bounds: Interval): void {
+  narrowed(bounds: KeyInterval): void {
     try {
       this.#tap.narrowed(bounds);
     } catch (error) {

@@ -1,7 +1,7 @@
-import { compareBytes } from '@holdfast/io';
+import { compareBytes, type KeyInterval } from '@holdfast/io';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { type Interval, IntervalIndex } from './interval-index.ts';
+import { IntervalIndex } from './interval-index.ts';
 
 const key = fc.uint8Array({ maxLength: 3, max: 3 });
 const interval = fc.record({ start: key, end: key });
@@ -15,8 +15,8 @@ describe('IntervalIndex', () => {
   it('finds what a look at every interval finds', () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
-        const index = new IntervalIndex<Interval>();
-        const all: Interval[] = [];
+        const index = new IntervalIndex<KeyInterval>();
+        const all: KeyInterval[] = [];
         for (const one of steps) {
           if (one.kind === 'add') {
             all.push(one.interval);
@@ -25,7 +25,7 @@ describe('IntervalIndex', () => {
             const [gone] = all.splice(one.which % Math.max(1, all.length), 1);
             if (gone !== undefined) index.delete(gone);
           } else {
-            const found = new Set<Interval>();
+            const found = new Set<KeyInterval>();
             index.stab(one.key, (item) => found.add(item));
             const wanted = all.filter(
               ({ start, end }) => compareBytes(start, one.key) <= 0 && compareBytes(one.key, end) < 0,
@@ -39,7 +39,7 @@ describe('IntervalIndex', () => {
   });
 
   it('looks at few of the bytes that many intervals share, whenever one comes or goes', () => {
-    const index = new IntervalIndex<Interval>();
+    const index = new IntervalIndex<KeyInterval>();
     let looked = 0;
     /** A key with a long beginning that all have, which counts how often it is compared. */
     const counted = (number: number): Uint8Array => {

@@ -1,12 +1,6 @@
-import { compareBytes } from '@holdfast/io';
+import { compareBytes, type KeyInterval } from '@holdfast/io';
 
-/** Keys `start <= key < end`. */
-export interface Interval {
-  readonly start: Uint8Array;
-  readonly end: Uint8Array;
-}
-
-interface Node<T extends Interval> {
+interface Node<T extends KeyInterval> {
   readonly item: T;
   /** Distinguishes items with the same start. */
   readonly number: number;
@@ -23,7 +17,7 @@ interface Node<T extends Interval> {
  * has the largest end of its subtree (interval tree; Cormen et al., 14.3), balanced as a treap (Seidel and Aragon,
  * 1996). This matters because clients choose the number of intervals and the length of their common prefixes.
  */
-export class IntervalIndex<T extends Interval> {
+export class IntervalIndex<T extends KeyInterval> {
   readonly #numbers = new Map<T, number>();
   #root: Node<T> | undefined;
   #next = 1;
@@ -66,7 +60,7 @@ export class IntervalIndex<T extends Interval> {
   }
 }
 
-function search<T extends Interval>(
+function search<T extends KeyInterval>(
   node: Node<T> | undefined,
   key: Uint8Array,
   visit: (item: T) => void,
@@ -81,12 +75,12 @@ function search<T extends Interval>(
 }
 
 /** Whether the item with this number is before that of the node. */
-function isBefore<T extends Interval>({ start }: Interval, number: number, node: Node<T>): boolean {
+function isBefore<T extends KeyInterval>({ start }: KeyInterval, number: number, node: Node<T>): boolean {
   const order = compareBytes(start, node.item.start);
   return order < 0 || (order === 0 && number < node.number);
 }
 
-function insert<T extends Interval>(root: Node<T> | undefined, node: Node<T>): Node<T> {
+function insert<T extends KeyInterval>(root: Node<T> | undefined, node: Node<T>): Node<T> {
   if (root === undefined) return node;
   if (node.priority > root.priority) {
     [node.left, node.right] = split(root, node);
@@ -98,7 +92,7 @@ function insert<T extends Interval>(root: Node<T> | undefined, node: Node<T>): N
 }
 
 /** The items before `at`, and the others. */
-function split<T extends Interval>(
+function split<T extends KeyInterval>(
   root: Node<T> | undefined,
   at: Node<T>,
 ): [Node<T> | undefined, Node<T> | undefined] {
@@ -113,9 +107,9 @@ function split<T extends Interval>(
   return [measured(root), behind];
 }
 
-function remove<T extends Interval>(
+function remove<T extends KeyInterval>(
   root: Node<T> | undefined,
-  item: Interval,
+  item: KeyInterval,
   number: number,
 ): Node<T> | undefined {
   if (root === undefined) return undefined;
@@ -126,7 +120,7 @@ function remove<T extends Interval>(
 }
 
 /** Joins two trees. All items of the first are before those of the second. */
-function joined<T extends Interval>(
+function joined<T extends KeyInterval>(
   before: Node<T> | undefined,
   behind: Node<T> | undefined,
 ): Node<T> | undefined {
@@ -140,7 +134,7 @@ function joined<T extends Interval>(
   return measured(behind);
 }
 
-function measured<T extends Interval>(node: Node<T>): Node<T> {
+function measured<T extends KeyInterval>(node: Node<T>): Node<T> {
   const { item, left, right } = node;
   let endMax = item.end;
   if (left !== undefined) endMax = larger(endMax, left.endMax);

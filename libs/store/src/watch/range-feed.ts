@@ -1,4 +1,12 @@
-import { asError, assert, compareBytes, EMPTY_BYTES, type KeyspaceId } from '@holdfast/io';
+import {
+  asError,
+  assert,
+  compareBytes,
+  EMPTY_BYTES,
+  isWithin,
+  type KeyInterval,
+  type KeyspaceId,
+} from '@holdfast/io';
 import {
   type ChangeKind,
   encodeChange,
@@ -9,13 +17,12 @@ import {
 import type { ChangeTap } from '../range/change-tap.ts';
 import { readStoredValue } from '../command/stored-value.ts';
 import { REVISIONS_PER_MS } from '../time/hybrid-clock.ts';
-import { isWithin, keyspaceOf, userKeyOf } from '../tree-keys.ts';
+import { keyspaceOf, userKeyOf } from '../tree-keys.ts';
 import { ChangeRing } from './change-ring.ts';
 import type { Piece } from './catch-up.ts';
 import { framesOf } from './cut-frames.ts';
 import { OpenChanges } from './open-changes.ts';
 import type { FeedHost } from './feed-host.ts';
-import type { Interval } from './interval-index.ts';
 import type { EndReason, Shape, Watcher, WatchPort, WatchQuery } from './watcher.ts';
 import { Watchers } from './watchers.ts';
 
@@ -150,7 +157,7 @@ export class RangeFeed implements ChangeTap {
   }
 
   /** They get all changes up to the split, and continue in both ranges after it. */
-  narrowed(bounds: Interval): void {
+  narrowed(bounds: KeyInterval): void {
     this.#deliver();
     this.keepInside(bounds, { reason: 'HF_WRONG_RANGE' });
   }
@@ -206,7 +213,7 @@ export class RangeFeed implements ChangeTap {
   }
 
   /** Ends watches that are partly outside of `bounds`. */
-  keepInside(bounds: Interval, reason: EndReason): void {
+  keepInside(bounds: KeyInterval, reason: EndReason): void {
     for (const shape of this.#watchers.shapes()) {
       if (isInside(shape, bounds)) continue;
       for (const watcher of shape.watchers) this.#end(watcher, reason);
@@ -499,6 +506,6 @@ export class RangeFeed implements ChangeTap {
 
 const NOTHING = { contentType: EMPTY_BYTES, value: EMPTY_BYTES } as const;
 
-function isInside(inner: Interval, outer: Interval): boolean {
+function isInside(inner: KeyInterval, outer: KeyInterval): boolean {
   return compareBytes(inner.start, outer.start) >= 0 && compareBytes(inner.end, outer.end) <= 0;
 }

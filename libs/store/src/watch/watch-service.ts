@@ -1,4 +1,4 @@
-import { compareBytes, EMPTY_BYTES, type RangeId } from '@holdfast/io';
+import { compareBytes, EMPTY_BYTES, type KeyInterval, type RangeId } from '@holdfast/io';
 import {
   encodeWatchEnd,
   type Frame,
@@ -20,7 +20,6 @@ import type { Replica } from '../range/replica.ts';
 import { dataKey, keyspaceOf } from '../tree-keys.ts';
 import { type Piece, readPiece } from './catch-up.ts';
 import { GuardedTap } from './guarded-tap.ts';
-import type { Interval } from './interval-index.ts';
 import type { FeedHost, FeedLimits, HistoryPass } from './feed-host.ts';
 import { type HistoryLimits, HistoryReads } from './history-reads.ts';
 import { RangeFeed } from './range-feed.ts';
@@ -217,7 +216,7 @@ export class WatchService implements Service {
     });
   }
 
-  #refusal(range: RangeId, interval: Interval): EndReason | undefined {
+  #refusal(range: RangeId, interval: KeyInterval): EndReason | undefined {
     if (this.#stopped) return { reason: 'HF_UNAVAILABLE', detail: 'draining' };
     const replica = this.#ranges.get(range);
     if (replica === undefined) return { reason: 'HF_WRONG_RANGE' };
@@ -319,7 +318,7 @@ export class WatchService implements Service {
     };
   }
 
-  #read(interval: Interval, pass: HistoryPass): Promise<Piece | undefined> {
+  #read(interval: KeyInterval, pass: HistoryPass): Promise<Piece | undefined> {
     const { tree } = this.#context;
     return this.#history.run(pass.tenant, (pause) => {
       const world = {
@@ -335,7 +334,7 @@ export class WatchService implements Service {
   }
 }
 
-function intervalOf({ keyspace, start, end }: WatchStart): Interval {
+function intervalOf({ keyspace, start, end }: WatchStart): KeyInterval {
   return {
     start: dataKey(keyspace, start),
     end: end.length === 0 ? dataKey(keyspace + 1, EMPTY_BYTES) : dataKey(keyspace, end),

@@ -1,5 +1,5 @@
+import type { KeyInterval } from '@holdfast/io';
 import type { WatchEnd } from '@holdfast/wire';
-import type { Interval } from './interval-index.ts';
 
 /** The connection of a watch. */
 export interface WatchPort {
@@ -11,7 +11,7 @@ export interface WatchPort {
 }
 
 /** A watch request. Bounds are tree keys inside the range. */
-export interface WatchQuery extends Interval {
+export interface WatchQuery extends KeyInterval {
   /** Changes above this revision; 0: from now on. */
   readonly after: number;
   /** Bytes of changes that can be sent. */
@@ -21,7 +21,7 @@ export interface WatchQuery extends Interval {
 }
 
 /** All watches of one interval: a change is matched once for all of them, and encoded once per connection. */
-export interface Shape extends Interval {
+export interface Shape extends KeyInterval {
   readonly name: string;
   readonly watchers: Set<Watcher>;
   /** Encoded changes of this turn, in order. */

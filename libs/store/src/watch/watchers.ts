@@ -1,5 +1,5 @@
-import { keyText } from '@holdfast/io';
-import { type Interval, IntervalIndex } from './interval-index.ts';
+import { type KeyInterval, keyText } from '@holdfast/io';
+import { IntervalIndex } from './interval-index.ts';
 import type { Shape, Watcher, WatchPort } from './watcher.ts';
 
 /** The watches of one range, by connection and by interval. Watches of the same interval share a {@link Shape}. */
@@ -47,7 +47,7 @@ export class Watchers {
   }
 
   /** The shape of an interval. It must get a watcher in the same turn. */
-  shapeOf({ start, end }: Interval): Shape {
+  shapeOf({ start, end }: KeyInterval): Shape {
     const name = `${start.length}:${keyText(start)}${keyText(end)}`;
     const known = this.#shapes.get(name);
     if (known !== undefined) return known;

@@ -1,4 +1,12 @@
-import { compareBytes, type KeyspaceId, type NodeId, Prng, rangeId, utf8 } from '@holdfast/io';
+import {
+  compareBytes,
+  compareToBound,
+  type KeyspaceId,
+  type NodeId,
+  Prng,
+  rangeId,
+  utf8,
+} from '@holdfast/io';
 import {
   type DataRequestReader,
   type DataResponseBuilder,
@@ -12,7 +20,7 @@ import {
   ScanRowsBuilder,
 } from '@holdfast/wire';
 import { Client, type ClientOptions } from '../src/index.ts';
-import { compareToBound, rangeKey } from '../src/routing/range-key.ts';
+import { rangeKey } from '../src/routing/range-key.ts';
 import { FakeNode } from './fake-node.ts';
 import { MemoryNetwork } from './memory-network.ts';
 import { VirtualClock } from './virtual-clock.ts';

@@ -47,6 +47,7 @@ export {
 export { BLOOM_LINE_BYTES } from './fill-bloom.ts';
 export { type Kernels, pureKernels } from './kernels.ts';
 export { intersection, isWithin, type KeyInterval } from './key-interval.ts';
+export { compareToBound, KEYSPACE_ID_BYTES } from './key-order.ts';
 export { Latencies, type LatencyBucket } from './latencies.ts';
 export {
   type Address,

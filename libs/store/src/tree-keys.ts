@@ -1,4 +1,5 @@
 import {
+  compareToBound,
   EMPTY_BYTES,
   type KeyInterval,
   type KeyspaceId,
@@ -64,21 +65,8 @@ export function dataKey(keyspace: KeyspaceId | number, userKey: Uint8Array): Uin
 
 /** Compares the data key of (keyspace, user key) with a tree key: negative, zero or positive. */
 export function compareDataKey(keyspace: number, userKey: Uint8Array, key: Uint8Array): number {
-  const { length } = key;
-  if (length === 0) return 1;
-  if (key[0] !== DATA_FAMILY) return DATA_FAMILY - key[0];
-  for (let i = 1; i < DATA_KEY_PREFIX_BYTES; i++) {
-    if (i === length) return 1;
-    const difference = ((keyspace >>> (32 - 8 * i)) & 0xff) - key[i];
-    if (difference !== 0) return difference;
-  }
-  const rest = length - DATA_KEY_PREFIX_BYTES;
-  const common = userKey.length < rest ? userKey.length : rest;
-  for (let i = 0; i < common; i++) {
-    const difference = userKey[i] - key[i + DATA_KEY_PREFIX_BYTES];
-    if (difference !== 0) return difference;
-  }
-  return userKey.length - rest;
+  if (key.length === 0) return 1;
+  return key[0] === DATA_FAMILY ? compareToBound(keyspace, userKey, key, 1) : DATA_FAMILY - key[0];
 }
 
 /** Whether this is a key of a user, not an internal one of a range. */

@@ -1,7 +1,7 @@
 import { compareBytes, type KeyspaceId, type NodeId, rangeId, utf8 } from '@holdfast/io';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { boundInKeyspace, compareToBound, rangeKey } from './range-key.ts';
+import { boundInKeyspace, rangeKey } from './range-key.ts';
 import { clipScan, type RangeEntry, RangeMap, withChanges } from './range-map.ts';
 
 const KEYSPACE = 7 as KeyspaceId;
@@ -37,25 +37,6 @@ const contains = (entry: RangeEntry, id: KeyspaceId, bytes: Uint8Array): boolean
     compareBytes(whole, entry.start) >= 0 && (entry.end.length === 0 || compareBytes(whole, entry.end) < 0)
   );
 };
-
-describe('compareToBound', () => {
-  it('agrees with comparing the joined bytes', () => {
-    fc.assert(
-      fc.property(keyspace, key, fc.uint8Array({ maxLength: 9 }), (id, bytes, bound) => {
-        expect(Math.sign(compareToBound(id, bytes, bound))).toBe(
-          Math.sign(compareBytes(rangeKey(id, bytes), bound)),
-        );
-      }),
-      { numRuns: 2000 },
-    );
-  });
-
-  it('orders a keyspace above 2^31 behind the others', () => {
-    expect(
-      compareToBound((2 ** 31) as KeyspaceId, NO_BYTES, rangeKey(7 as KeyspaceId, utf8('z'))),
-    ).toBeGreaterThan(0);
-  });
-});
 
 describe('RangeMap.find', () => {
   it('gives the range that a linear search gives, or a hole', () => {

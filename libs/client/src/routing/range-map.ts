@@ -1,5 +1,12 @@
-import { type Address, compareBytes, type KeyspaceId, type NodeId, type RangeId } from '@holdfast/io';
-import { boundInKeyspace, compareToBound } from './range-key.ts';
+import {
+  type Address,
+  compareBytes,
+  compareToBound,
+  type KeyspaceId,
+  type NodeId,
+  type RangeId,
+} from '@holdfast/io';
+import { boundInKeyspace } from './range-key.ts';
 
 /** One range in a map. */
 export interface RangeEntry {

@@ -2,7 +2,7 @@ import { compareBytes, type DiskSpace, type Latencies, type LatencyBucket, type 
 import type { TreeEvent } from '@holdfast/lsm';
 import type { ErrorCode } from '@holdfast/wire';
 import type { NodeLog } from '../log/node-log.ts';
-import type { DiskRoom } from '../node/disk-room.ts';
+import type { DiskRoom } from '../space/disk-room.ts';
 import type { NodeContext } from '../node/node-context.ts';
 import type { Service } from '../node/service.ts';
 import type { TurnLoop } from '../node/turn-loop.ts';

@@ -6,7 +6,7 @@ import {
   TRANSACTION_ANSWER_HEAD_BYTES,
   TRANSACTION_BYTES_MAX,
 } from '@holdfast/wire';
-import type { ReplicaCanary } from '../node/canary.ts';
+import type { ReplicaCanary } from '../faults/canary.ts';
 import { firstFailedCheck, mergeResults } from '../transactions/votes.ts';
 import { combined, isArithmetic } from './arithmetic.ts';
 import { ABSENT, type LiveVersion } from './command-overlay.ts';

@@ -1,4 +1,4 @@
-import type { ReplicaCanary } from '../node/canary.ts';
+import type { ReplicaCanary } from '../faults/canary.ts';
 import { ABSENT, type LiveVersion } from './command-overlay.ts';
 import { MutationKind } from './command.ts';
 import { DecidingTransaction } from './decide-transaction.ts';

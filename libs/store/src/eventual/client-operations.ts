@@ -12,7 +12,7 @@ import {
   ScanRowsBuilder,
 } from '@holdfast/wire';
 import { encodeStoredValue, expiryOf } from '../command/stored-value.ts';
-import type { DiskRoom } from '../node/disk-room.ts';
+import type { DiskRoom } from '../space/disk-room.ts';
 import type { NodeContext } from '../node/node-context.ts';
 import { type DataCall, OpWait } from '../request/data-call.ts';
 import { refuseFuture } from '../request/future-revision.ts';

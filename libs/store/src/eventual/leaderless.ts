@@ -2,7 +2,7 @@ import type { KeyspaceId, NodeId } from '@holdfast/io';
 import { type Frame, FrameType } from '@holdfast/wire';
 import type { Catalog } from '../membership/catalog.ts';
 import type { Roster } from '../membership/roster.ts';
-import type { DiskRoom } from '../node/disk-room.ts';
+import type { DiskRoom } from '../space/disk-room.ts';
 import type { NodeContext } from '../node/node-context.ts';
 import type { NodeOptions } from '../node/node-options.ts';
 import type { Service } from '../node/service.ts';

@@ -2,7 +2,7 @@ import { compareBytes, keyText, type RangeId } from '@holdfast/io';
 import { changesOf } from '@holdfast/index';
 import type { Tree, WriteBatch } from '@holdfast/lsm';
 import { entryKeyOf, isDataKey, keyspaceOf, userKeyOf } from '../tree-keys.ts';
-import type { ReplicaCanary } from '../node/canary.ts';
+import type { ReplicaCanary } from '../faults/canary.ts';
 import { hasRow, type Origin } from '../split/entry-space.ts';
 import type { RightLocals } from '../split/right-locals.ts';
 import { LeftValues } from '../unique/left-values.ts';

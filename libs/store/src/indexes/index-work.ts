@@ -1,6 +1,6 @@
 import { EMPTY_BYTES, type RangeId } from '@holdfast/io';
 import { MutationKind } from '../command/command.ts';
-import type { DiskRoom } from '../node/disk-room.ts';
+import type { DiskRoom } from '../space/disk-room.ts';
 import type { NodeContext } from '../node/node-context.ts';
 import type { Service } from '../node/service.ts';
 import type { WriteWaiter } from '../range/proposals.ts';

@@ -1,7 +1,7 @@
 import type { TreeEvent } from '@holdfast/lsm';
 import { SHORT_LOG_LIMITS } from '../node/settings.ts';
-import type { DiskRoom } from '../node/disk-room.ts';
-import type { Rest } from '../node/rest.ts';
+import type { DiskRoom } from '../space/disk-room.ts';
+import type { Rest } from '../space/rest.ts';
 import type { NodeContext } from '../node/node-context.ts';
 import type { Service } from '../node/service.ts';
 import { appliedMarkOf, decodeAppliedMark } from '../range/applied-mark.ts';

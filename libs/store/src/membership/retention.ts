@@ -1,5 +1,5 @@
 import type { KeyspaceId } from '@holdfast/io';
-import type { DiskRoom } from '../node/disk-room.ts';
+import type { DiskRoom } from '../space/disk-room.ts';
 import type { NodeContext } from '../node/node-context.ts';
 import type { Service } from '../node/service.ts';
 import { revisionOfWallMs } from '../time/hybrid-clock.ts';

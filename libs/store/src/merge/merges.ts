@@ -2,7 +2,7 @@ import { compareBytes, decodeUtf8, equalBytes, type NodeId, type RangeId } from 
 import { MERGE_VERSION } from '../command/command.ts';
 import { META_RANGE } from '../membership/bootstrap.ts';
 import { isSettled } from '../membership/next-change.ts';
-import type { ReplicaCanary } from '../node/canary.ts';
+import type { ReplicaCanary } from '../faults/canary.ts';
 import type { NodeContext } from '../node/node-context.ts';
 import type { Service } from '../node/service.ts';
 import type { PlacementRecords } from '../placement/placement-records.ts';

@@ -1,4 +1,4 @@
-import type { NodeState } from './status.ts';
+import type { NodeState } from '../monitoring/status.ts';
 
 /** The state of a node between its start and its end. */
 export class NodeLife {

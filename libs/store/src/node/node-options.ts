@@ -3,7 +3,7 @@ import type { TreeOpenOptions } from '@holdfast/lsm';
 import type { Member } from '../membership/roster.ts';
 import type { DataCall } from '../request/data-call.ts';
 import type { MachineLoad } from '../liveness/node-facts.ts';
-import type { NodeObserver } from './observer.ts';
+import type { NodeObserver } from '../monitoring/observer.ts';
 import type { NodeSettings } from './settings.ts';
 
 export interface NodeOptions {

@@ -3,8 +3,8 @@ import { SEGMENT_BYTES_DEFAULT, type TreeOptions } from '@holdfast/lsm';
 import { COMMAND_VERSION_MAX, type CommandVersion } from '../command/command.ts';
 import type { SplitLimits } from '../placement/plan-split.ts';
 import type { WatchLimits } from '../watch/watch-service.ts';
-import type { StoreBuggifyPoint } from './buggify.ts';
-import type { StoreCanary } from './canary.ts';
+import type { StoreBuggifyPoint } from '../faults/buggify.ts';
+import type { StoreCanary } from '../faults/canary.ts';
 
 const MIB = 2 ** 20;
 /** Length of a tick in milliseconds: the time unit of elections and heartbeats. */

@@ -17,7 +17,7 @@ import {
 } from '@holdfast/wire';
 import type { Admit } from '../membership/admission.ts';
 import type { NodeContext } from '../node/node-context.ts';
-import { reportException } from '../node/observer.ts';
+import { reportException } from '../monitoring/observer.ts';
 import type { Services } from '../node/services.ts';
 import type { ReplyPort } from '../request/data-call.ts';
 

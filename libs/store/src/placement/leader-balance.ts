@@ -1,7 +1,7 @@
 import type { NodeId } from '@holdfast/io';
 import type { Liveness } from '../liveness/liveness.ts';
 import type { Roster } from '../membership/roster.ts';
-import type { DiskRoom } from '../node/disk-room.ts';
+import type { DiskRoom } from '../space/disk-room.ts';
 import type { NodeContext } from '../node/node-context.ts';
 import type { Service } from '../node/service.ts';
 import type { Peers } from '../peers/peers.ts';

@@ -22,7 +22,7 @@ import { ConditionKind } from '../command/command.ts';
 import type { Liveness } from '../liveness/liveness.ts';
 import { META_RANGE, SYSTEM_KEYSPACE } from '../membership/bootstrap.ts';
 import type { Roster } from '../membership/roster.ts';
-import type { DiskRoom } from '../node/disk-room.ts';
+import type { DiskRoom } from '../space/disk-room.ts';
 import type { NodeContext } from '../node/node-context.ts';
 import type { Service } from '../node/service.ts';
 import type { Peers } from '../peers/peers.ts';

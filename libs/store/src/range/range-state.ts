@@ -1,6 +1,6 @@
 import type { KeyInterval, RangeId } from '@holdfast/io';
 import { type Tree, WriteBatch } from '@holdfast/lsm';
-import type { ReplicaCanary } from '../node/canary.ts';
+import type { ReplicaCanary } from '../faults/canary.ts';
 import { wallMsOfRevision } from '../time/hybrid-clock.ts';
 import { RangeTransactions, type TransactionState } from '../transactions/range-transactions.ts';
 import { type AppliedMark, appliedMarkOf, descriptorMarkOf, encodeAppliedMark } from './applied-mark.ts';

@@ -2,17 +2,17 @@ import { equalBytes, type NodeId, type RangeId } from '@holdfast/io';
 import type { Message } from '@holdfast/raft';
 import type { CommandVersion } from '../command/command.ts';
 import type { Roster } from '../membership/roster.ts';
-import { campaignWherePreferred } from '../node/leadership.ts';
 import type { NodeContext } from '../node/node-context.ts';
 import type { Service } from '../node/service.ts';
 import type { Turn } from '../node/turn.ts';
-import { upgradeCommands, usableVersion } from '../node/upgrade-commands.ts';
+import { upgradeCommands, usableVersion } from '../membership/upgrade-commands.ts';
 import type { Peers } from '../peers/peers.ts';
 import { descriptorMarkOf, isAbsorbedMark } from './applied-mark.ts';
 import { haveCommonKeys, isAbsorbedBy, type RangeDescriptor } from './descriptor.ts';
 import type { RangeLayout } from './range-layout.ts';
 import type { Replica } from './replica.ts';
 import { Rounds } from './rounds.ts';
+import { campaignWherePreferred } from '../leadership/preferred-leader.ts';
 
 /** What {@link Ranges} needs of its node. */
 type RangesContext = Pick<NodeContext, 'life' | 'self' | 'settings' | 'tree'>;

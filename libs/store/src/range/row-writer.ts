@@ -8,7 +8,7 @@ import { expiryOf } from '../command/stored-value.ts';
 import { touchedKeys } from '../command/touched-keys.ts';
 import type { Once, Unit } from '../command/unit.ts';
 import { EntryWriter } from '../indexes/entry-writer.ts';
-import type { ReplicaCanary } from '../node/canary.ts';
+import type { ReplicaCanary } from '../faults/canary.ts';
 import { RightLocals } from '../split/right-locals.ts';
 import { expiryKeyOf, idempotencyKeyOf, isDataKey } from '../tree-keys.ts';
 import { UniqueRows } from '../unique/unique-rows.ts';

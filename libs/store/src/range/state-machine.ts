@@ -7,7 +7,7 @@ import type { MutationSink } from '../command/mutation-sink.ts';
 import { APPLIED, refused } from '../command/outcome.ts';
 import { applyIndexChange } from '../indexes/apply-change.ts';
 import { applyMergeStep } from '../merge/apply-step.ts';
-import type { ReplicaCanary } from '../node/canary.ts';
+import type { ReplicaCanary } from '../faults/canary.ts';
 import { applyRestoreStep } from '../restore/restore-steps.ts';
 import { unclaimed } from '../repair/repair-plan.ts';
 import type { StagedSnapshot } from '../snapshot/snapshot-receiver.ts';

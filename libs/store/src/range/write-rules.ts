@@ -4,7 +4,7 @@ import type { CommandReader } from '../command/command-reader.ts';
 import { deleteEndOf, MutationKind } from '../command/command.ts';
 import { keyAtRevision } from '../command/planned-write.ts';
 import type { Unit } from '../command/unit.ts';
-import type { ReplicaCanary } from '../node/canary.ts';
+import type { ReplicaCanary } from '../faults/canary.ts';
 import { usedKeys } from '../transactions/prepare.ts';
 import type { RangeLocks } from '../transactions/range-locks.ts';
 import { dataKey, keyspaceOf } from '../tree-keys.ts';

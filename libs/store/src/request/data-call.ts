@@ -12,7 +12,7 @@ import {
   type RefusalOptions,
 } from '@holdfast/wire';
 import type { StoredValue } from '../command/stored-value.ts';
-import type { AnsweredCall, AnswerStep } from '../node/observer.ts';
+import type { AnsweredCall, AnswerStep } from '../monitoring/observer.ts';
 import type { Share, Work } from './work-shares.ts';
 
 /** The connection for the responses of a call. */

@@ -1,5 +1,5 @@
 import { Consistency } from '@holdfast/wire';
-import type { DiskRoom } from '../node/disk-room.ts';
+import type { DiskRoom } from '../space/disk-room.ts';
 import type { WriteWaiter } from '../range/proposals.ts';
 import type { Ranges } from '../range/ranges.ts';
 import type { Replica } from '../range/replica.ts';

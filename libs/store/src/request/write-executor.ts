@@ -14,7 +14,7 @@ import type { CommandBuilder } from '../command/command-builder.ts';
 import type { CommandVersion } from '../command/command.ts';
 import { endOfDeletion } from '../command/delete-range.ts';
 import type { Catalog } from '../membership/catalog.ts';
-import type { DiskRoom } from '../node/disk-room.ts';
+import type { DiskRoom } from '../space/disk-room.ts';
 import type { NodeContext } from '../node/node-context.ts';
 import type { WriteWaiter } from '../range/proposals.ts';
 import type { Ranges } from '../range/ranges.ts';

@@ -2,7 +2,7 @@ import type { Buggify, NodeId } from '@holdfast/io';
 import type { ErrorCode } from '@holdfast/wire';
 import { RECORD_PAYLOAD_BYTES_MAX } from '../command/idempotency-record.ts';
 import { type MutationOutcome, VERDICT_CODE } from '../command/outcome.ts';
-import { mayBreak, type NodeBuggifyPoint } from '../node/buggify.ts';
+import { mayBreak, type NodeBuggifyPoint } from '../faults/buggify.ts';
 import type { WriteFailure, WriteWaiter } from '../range/proposals.ts';
 import type { DataCall } from './data-call.ts';
 import { flagsOf, writeKindOf } from './write-kinds.ts';

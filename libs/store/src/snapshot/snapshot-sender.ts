@@ -19,7 +19,7 @@ import {
   descriptorMarkOf,
 } from '../range/applied-mark.ts';
 import { decodeDescriptor, type RangeDescriptor } from '../range/descriptor.ts';
-import type { NodeBuggifyPoint } from '../node/buggify.ts';
+import type { NodeBuggifyPoint } from '../faults/buggify.ts';
 import type { Replica } from '../range/replica.ts';
 import { SPANS_MAX, spansOf } from '../tree-keys.ts';
 import { ScratchDirectories } from './scratch-directory.ts';

@@ -4,7 +4,7 @@ import { readOperationRecord, type TouchedKey } from '@holdfast/wire';
 import { recordsIn } from '../command/idempotency-record.ts';
 import { expiryOf } from '../command/stored-value.ts';
 import { EntryRowKeys } from '../indexes/entry-row-key.ts';
-import type { ReplicaCanary } from '../node/canary.ts';
+import type { ReplicaCanary } from '../faults/canary.ts';
 import type { RangeDescriptor } from '../range/descriptor.ts';
 import {
   dataKey,

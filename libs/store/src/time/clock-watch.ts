@@ -1,5 +1,5 @@
 import { META_RANGE } from '../membership/bootstrap.ts';
-import { RoomWatch } from '../node/leadership.ts';
+import { RoomWatch } from '../leadership/hand-over.ts';
 import type { NodeContext } from '../node/node-context.ts';
 import type { Service } from '../node/service.ts';
 import type { Ranges } from '../range/ranges.ts';

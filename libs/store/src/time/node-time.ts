@@ -1,6 +1,6 @@
 import type { MachineClock, NodeId } from '@holdfast/io';
 import { ClockStanding } from '@holdfast/wire';
-import type { ClockCanary } from '../node/canary.ts';
+import type { ClockCanary } from '../faults/canary.ts';
 import { ElapsedTime } from './elapsed-time.ts';
 import { agreement, lowerMedian, PeerTimes, type TimeOpinion } from './peer-times.ts';
 

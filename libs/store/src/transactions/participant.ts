@@ -7,7 +7,7 @@ import {
 } from '@holdfast/wire';
 import { MutationKind, Resolution } from '../command/command.ts';
 import { type MutationOutcome, VERDICT_CODE } from '../command/outcome.ts';
-import type { DiskRoom } from '../node/disk-room.ts';
+import type { DiskRoom } from '../space/disk-room.ts';
 import type { NodeContext } from '../node/node-context.ts';
 import type { WriteWaiter } from '../range/proposals.ts';
 import type { Ranges } from '../range/ranges.ts';

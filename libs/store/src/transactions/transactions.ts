@@ -1,7 +1,7 @@
 import { TransactionMessageKind } from '@holdfast/wire';
-import type { DiskRoom } from '../node/disk-room.ts';
+import type { DiskRoom } from '../space/disk-room.ts';
 import type { NodeContext } from '../node/node-context.ts';
-import { reportException } from '../node/observer.ts';
+import { reportException } from '../monitoring/observer.ts';
 import type { Service } from '../node/service.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { PlacementRecords } from '../placement/placement-records.ts';

@@ -2,7 +2,7 @@ import { assert, type Clock, decodeUtf8, equalBytes, keyText, type RangeId } fro
 import type { Tree } from '@holdfast/lsm';
 import { EMPTY_TRANSACTION_MESSAGE, type ErrorCode, TransactionMessageKind } from '@holdfast/wire';
 import { Resolution } from '../command/command.ts';
-import type { StoreCanary } from '../node/canary.ts';
+import type { StoreCanary } from '../faults/canary.ts';
 import type { Replica } from '../range/replica.ts';
 import type { RangeAnswer, RangeCalls, RangeRequest } from '../transactions/range-calls.ts';
 import type { RangeLocator } from '../transactions/range-locator.ts';

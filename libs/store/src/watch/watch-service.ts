@@ -10,9 +10,9 @@ import {
 } from '@holdfast/wire';
 import type { Catalog } from '../membership/catalog.ts';
 import type { Retention } from '../membership/retention.ts';
-import { mayBreak } from '../node/buggify.ts';
+import { mayBreak } from '../faults/buggify.ts';
 import type { NodeContext } from '../node/node-context.ts';
-import { reportException } from '../node/observer.ts';
+import { reportException } from '../monitoring/observer.ts';
 import type { Service } from '../node/service.ts';
 import type { Session } from '../peers/session.ts';
 import type { Ranges } from '../range/ranges.ts';

@@ -32,9 +32,9 @@ import {
   DEFAULT_KEYSPACE,
   META_RANGE,
 } from '../membership/bootstrap.ts';
-import { canaryOf } from './canary.ts';
+import { canaryOf } from '../faults/canary.ts';
 import { encodeKeyspace, keyspaceKey } from '../membership/catalog.ts';
-import type { NodeContext } from './node-context.ts';
+import type { NodeContext } from '../node/node-context.ts';
 
 /** The state of a range before its first entry, equal on all replicas. */
 const INITIAL_MARK: AppliedMark = { index: 0, term: 0, revision: 1 };

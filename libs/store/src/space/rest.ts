@@ -1,5 +1,5 @@
-import type { NodeContext } from './node-context.ts';
-import type { Service } from './service.ts';
+import type { NodeContext } from '../node/node-context.ts';
+import type { Service } from '../node/service.ts';
 
 /** Ticks between two looks: 5 seconds. */
 const LOOK_TICKS = 100;

@@ -5,12 +5,12 @@ import type { NodeLog } from '../log/node-log.ts';
 import type { Replica } from '../range/replica.ts';
 import { META_RANGE } from '../membership/bootstrap.ts';
 import { FlushRetry } from './flush-retry.ts';
-import { RoomWatch } from './leadership.ts';
-import type { NodeContext } from './node-context.ts';
+import { RoomWatch } from '../leadership/hand-over.ts';
+import type { NodeContext } from '../node/node-context.ts';
 import type { PeerLink } from '../peers/peer-link.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { Ranges } from '../range/ranges.ts';
-import type { Service } from './service.ts';
+import type { Service } from '../node/service.ts';
 
 /** Interval between checks of the free space, unless there is more than enough. */
 const LOOK_MS = 100;

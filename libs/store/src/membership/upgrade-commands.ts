@@ -1,8 +1,8 @@
 import { COMMAND_VERSION_MAX, type CommandVersion, commandVersionOf } from '../command/command.ts';
-import type { Roster } from '../membership/roster.ts';
+import type { Roster } from './roster.ts';
 import type { Replica } from '../range/replica.ts';
 import type { Peers } from '../peers/peers.ts';
-import type { NodeSettings } from './settings.ts';
+import type { NodeSettings } from '../node/settings.ts';
 
 /**
  * Changes the ranges that this node leads to the newest format of commands that all their members can read: a node with

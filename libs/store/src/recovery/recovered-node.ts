@@ -4,10 +4,10 @@ import type { RecoveredGroup } from '../log/recovered-group.ts';
 import type { DirectoryIdentity } from '../membership/identity.ts';
 import type { Roster } from '../membership/roster.ts';
 import type { Replica } from '../range/replica.ts';
-import type { NodeContext } from './node-context.ts';
-import type { NodeOptions } from './node-options.ts';
+import type { NodeContext } from '../node/node-context.ts';
+import type { NodeOptions } from '../node/node-options.ts';
 import type { ReplicaParts } from './recovery.ts';
-import type { Services } from './services.ts';
+import type { Services } from '../node/services.ts';
 
 /** The recovered state of a node, from which its services are built. */
 export interface RecoveredNode {

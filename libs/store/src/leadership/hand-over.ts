@@ -3,32 +3,10 @@ import type { Peers } from '../peers/peers.ts';
 import type { Ranges } from '../range/ranges.ts';
 import type { Replica } from '../range/replica.ts';
 import type { DataExecutor } from '../request/data-executor.ts';
-import type { DiskRoom } from './disk-room.ts';
-import type { NodeContext } from './node-context.ts';
+import type { DiskRoom } from '../space/disk-room.ts';
+import type { NodeContext } from '../node/node-context.ts';
 import { rankHeirs } from './pick-heir.ts';
-import type { Service } from './service.ts';
-
-/**
- * Starts an election in every range in which this node is the preferred voter, so that a new cluster need not wait for
- * an election timeout. Has no effect where a leader exists, because of pre-votes and stickiness.
- *
- * @param leaders `together`: the first voter of every range; `spread`: the voters in turn.
- * @returns whether it started one
- */
-export function campaignWherePreferred(
-  replica: Replica,
-  self: NodeId,
-  leaders: 'together' | 'spread',
-  peers: { connected(node: NodeId): boolean },
-): boolean {
-  if (replica.leader !== 0) return false;
-  const { voters } = replica.descriptor.conf;
-  const reachable = voters.filter((voter) => voter === self || peers.connected(voter)).length;
-  const turn = leaders === 'spread' ? replica.id % voters.length : 0;
-  // The requests of a campaign in progress may have been lost with a connection.
-  const mayWin = voters[turn] === self || replica.raft.role === 'pre-candidate';
-  return mayWin && reachable > voters.length / 2 && replica.raft.campaign();
-}
+import type { Service } from '../node/service.ts';
 
 /** Ticks between two offers of a node without space, because the receiver may be busy or run out of space as well. */
 const OFFER_TICKS = 100;

@@ -2,9 +2,9 @@ import { joinPath, type Kernels, type RangeId } from '@holdfast/io';
 import { Tree, type TreeListener } from '@holdfast/lsm';
 import { NodeLog } from '../log/node-log.ts';
 import type { RecoveredGroup } from '../log/recovered-group.ts';
-import { canaryOf } from './canary.ts';
-import type { NodeOptions } from './node-options.ts';
-import { logSizes, type NodeSettings, treeOptions } from './settings.ts';
+import { canaryOf } from '../faults/canary.ts';
+import type { NodeOptions } from '../node/node-options.ts';
+import { logSizes, type NodeSettings, treeOptions } from '../node/settings.ts';
 import { clearScratch, SCRATCH_DIRECTORY } from '../snapshot/scratch-directory.ts';
 
 /** The reserve has at most this fraction of the disk: one byte in 16. */

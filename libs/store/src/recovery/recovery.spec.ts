@@ -13,7 +13,7 @@ import { NodeTime } from '../time/node-time.ts';
 import { RangeLayout } from '../range/range-layout.ts';
 import { META_RANGE } from '../membership/bootstrap.ts';
 import { handshakeSelf } from '../peers/handshake-self.ts';
-import { DEFAULT_SETTINGS } from './settings.ts';
+import { DEFAULT_SETTINGS } from '../node/settings.ts';
 import { alignWithTree, keepBases, type OpenedReplicas, openReplicas } from './recovery.ts';
 import { lockKeyOf } from '../tree-keys.ts';
 

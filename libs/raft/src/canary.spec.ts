@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { CALM, Chaos, type ChaosOptions } from '../testing/chaos.ts';
-import { Cluster } from '../testing/cluster.ts';
+import { RaftGroup } from '../testing/raft-group.ts';
 import { entriesAfter, messageOf, Solo } from '../testing/solo.ts';
 import { type ConfChange, type Message, MessageKind, type RaftCanary } from './index.ts';
 
@@ -23,7 +23,7 @@ function chaosFinds(options: ChaosOptions, seeds: number): Run {
   };
 }
 
-function removal(cluster: Cluster, id: number): ConfChange {
+function removal(cluster: RaftGroup, id: number): ConfChange {
   return {
     steps: [{ action: 'remove', node: cluster.at(id).id }],
     transition: 'auto',
@@ -58,7 +58,7 @@ const checks: Record<Exclude<RaftCanary, 'lease-over-clock-jump'>, Run> = {
 
   /** A disconnected leader, which does not know it yet, serves a read. */
   'read-without-quorum': (canary) => {
-    const cluster = new Cluster([1, 2, 3], withCanary(canary));
+    const cluster = new RaftGroup([1, 2, 3], withCanary(canary));
     cluster.elect(1);
     cluster.isolate(1);
     cluster.elect(2);
@@ -100,7 +100,7 @@ const checks: Record<Exclude<RaftCanary, 'lease-over-clock-jump'>, Run> = {
 
   /** A candidate counts the vote of a node that is not in its configuration. */
   'removed-node-votes': (canary) => {
-    const cluster = new Cluster([1, 2, 3, 4, 5], withCanary(canary));
+    const cluster = new RaftGroup([1, 2, 3, 4, 5], withCanary(canary));
     cluster.elect(1);
     for (const id of [5, 4]) {
       cluster.at(1).raft.proposeConfChange(removal(cluster, id));

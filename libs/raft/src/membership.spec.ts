@@ -1,6 +1,6 @@
 import { nodeId } from '@holdfast/io';
 import { describe, expect, test } from 'vitest';
-import { Cluster } from '../testing/cluster.ts';
+import { RaftGroup } from '../testing/raft-group.ts';
 import { describeConf } from '../testing/describe.ts';
 import { ids } from '../testing/memory-storage.ts';
 import { Solo } from '../testing/solo.ts';
@@ -21,9 +21,9 @@ function change(text: string, transition: ConfChangeTransition = 'auto'): ConfCh
   return { steps, transition, context: new Uint8Array() };
 }
 
-const confAt = (cluster: Cluster, id: number) => describeConf(cluster.at(id).raft.status().conf);
+const confAt = (cluster: RaftGroup, id: number) => describeConf(cluster.at(id).raft.status().conf);
 
-function apply(cluster: Cluster, text: string, transition: ConfChangeTransition = 'auto'): void {
+function apply(cluster: RaftGroup, text: string, transition: ConfChangeTransition = 'auto'): void {
   const result = cluster.leader!.raft.proposeConfChange(change(text, transition));
   if (!result.ok) throw new Error(result.reason);
   cluster.settle();
@@ -32,7 +32,7 @@ function apply(cluster: Cluster, text: string, transition: ConfChangeTransition 
 
 describe('membership', () => {
   test('1 to 3 to 5 to 3: learners first, then voters; new members start from a snapshot', () => {
-    const cluster = new Cluster([1]);
+    const cluster = new RaftGroup([1]);
     for (const id of [2, 3, 4, 5]) cluster.add(id);
     cluster.elect(1);
     cluster.propose(1, 'a');
@@ -94,7 +94,7 @@ describe('membership', () => {
   });
 
   test('a learner that is down does not hold anything up', () => {
-    const cluster = new Cluster([1, 2, 3]);
+    const cluster = new RaftGroup([1, 2, 3]);
     cluster.elect(1);
     cluster.at(1).raft.proposeConfChange(change('~4'));
     cluster.settle();
@@ -119,7 +119,7 @@ describe('membership', () => {
   });
 
   test('a joint configuration that stays needs both halves, until it is left', () => {
-    const cluster = new Cluster([1, 2, 3]);
+    const cluster = new RaftGroup([1, 2, 3]);
     cluster.elect(1);
     apply(cluster, '-2', 'joint-stay');
     expect(confAt(cluster, 1)).toBe('(1 3) && (1 2 3)');
@@ -136,7 +136,7 @@ describe('membership', () => {
   });
 
   test('a leader that dies in a joint configuration is replaced, and its heir leaves it', () => {
-    const cluster = new Cluster([1, 2, 3, 4]);
+    const cluster = new RaftGroup([1, 2, 3, 4]);
     cluster.elect(1);
     cluster.passes = ({ kind, entries }) =>
       kind !== MessageKind.appendRequest || entries.every(({ index }) => index < 3);
@@ -152,7 +152,7 @@ describe('membership', () => {
   });
 
   test('a removed leader leads until the others know, then hands over at once', () => {
-    const cluster = new Cluster([1, 2, 3]);
+    const cluster = new RaftGroup([1, 2, 3]);
     cluster.elect(1);
     cluster.at(1).raft.proposeConfChange(change('-1'));
     cluster.settle();
@@ -162,7 +162,7 @@ describe('membership', () => {
   });
 
   test('the last one left learns from a vote that the other was removed', () => {
-    const cluster = new Cluster([1, 2]);
+    const cluster = new RaftGroup([1, 2]);
     cluster.elect(1);
     // 2 gets the change that removes 1, but never learns that it is committed.
     cluster.passes = ({ to, commit }) => to !== 2 || commit < 2;
@@ -178,7 +178,7 @@ describe('membership', () => {
   });
 
   test('a removed node that keeps running does not disturb the group', () => {
-    const cluster = new Cluster([1, 2, 3]);
+    const cluster = new RaftGroup([1, 2, 3]);
     cluster.elect(1);
     cluster.passes = ({ to, commit }) => to !== 3 || commit < 2;
     cluster.at(1).raft.proposeConfChange(change('-3'));
@@ -190,7 +190,7 @@ describe('membership', () => {
   });
 
   test('a node does not campaign before it has applied a committed change', () => {
-    const cluster = new Cluster([1, 2, 3]);
+    const cluster = new RaftGroup([1, 2, 3]);
     cluster.elect(1);
     cluster.at(1).raft.proposeConfChange(change('-1'));
     cluster.settle();
@@ -232,7 +232,7 @@ describe('membership', () => {
   });
 
   test('a leader does not step down because a new voter has not responded yet', () => {
-    const cluster = new Cluster([1, 2]);
+    const cluster = new RaftGroup([1, 2]);
     cluster.add(3);
     cluster.elect(1);
     cluster.tick(50);

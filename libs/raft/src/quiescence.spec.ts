@@ -1,10 +1,10 @@
 import { nodeId } from '@holdfast/io';
 import { describe, expect, test } from 'vitest';
-import { Cluster } from '../testing/cluster.ts';
+import { RaftGroup } from '../testing/raft-group.ts';
 import { Solo } from '../testing/solo.ts';
 
-function asleep(): Cluster {
-  const cluster = new Cluster([1, 2, 3]);
+function asleep(): RaftGroup {
+  const cluster = new RaftGroup([1, 2, 3]);
   cluster.elect(1);
   cluster.tick(3);
   expect(cluster.at(1).raft.quiesce()).toBe(true);
@@ -12,7 +12,7 @@ function asleep(): Cluster {
   return cluster;
 }
 
-const quiet = (cluster: Cluster) => [1, 2, 3].map((id) => cluster.at(id).raft.quiet);
+const quiet = (cluster: RaftGroup) => [1, 2, 3].map((id) => cluster.at(id).raft.quiet);
 
 describe('quiescence', () => {
   test('an idle group sleeps for as long as it likes', () => {
@@ -54,7 +54,7 @@ describe('quiescence', () => {
   });
 
   test('a group sleeps while a member is away, and the member catches up when it returns', () => {
-    const cluster = new Cluster([1, 2, 3]);
+    const cluster = new RaftGroup([1, 2, 3]);
     cluster.elect(1);
     cluster.passes = ({ from, to }) => from !== 3 && to !== 3;
     cluster.propose(1, 'a');
@@ -84,7 +84,7 @@ describe('quiescence', () => {
   });
 
   test('a learner whose link broke still reads in a group that sleeps', () => {
-    const cluster = new Cluster([1, 2, 3]);
+    const cluster = new RaftGroup([1, 2, 3]);
     cluster.add(4);
     cluster.elect(1);
     const steps = [{ action: 'add-learner', node: nodeId(4) }] as const;
@@ -102,7 +102,7 @@ describe('quiescence', () => {
   });
 
   test('a follower that missed the message wakes the leader, and nothing else changes', () => {
-    const cluster = new Cluster([1, 2, 3]);
+    const cluster = new RaftGroup([1, 2, 3]);
     cluster.elect(1);
     cluster.tick(3);
     cluster.passes = ({ to, reject }) => !(to === 3 && reject);

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { Cluster } from '../testing/cluster.ts';
+import { RaftGroup } from '../testing/raft-group.ts';
 import { entriesAfter, leaderOfLaggard, messageOf, Solo } from '../testing/solo.ts';
 import { type Message, MessageKind } from './index.ts';
 
@@ -129,7 +129,7 @@ describe('5.2 Leader election', () => {
   test('few elections split: replicas of one group draw different timeouts', () => {
     let split = 0;
     for (let seed = 1; seed <= 100; seed++) {
-      const cluster = new Cluster([seed * 3 + 1, seed * 3 + 2, seed * 3 + 3], plain);
+      const cluster = new RaftGroup([seed * 3 + 1, seed * 3 + 2, seed * 3 + 3], plain);
       cluster.tick(20);
       if ((cluster.leader?.raft.term ?? 2) > 1) split++;
     }
@@ -319,7 +319,7 @@ describe('6, 7, 8 and the thesis', () => {
   });
 
   test('thesis 3.10 leadership moves to the heir', () => {
-    const cluster = new Cluster([1, 2, 3]);
+    const cluster = new RaftGroup([1, 2, 3]);
     cluster.elect(1);
     expect(cluster.at(1).raft.transferLeadership(cluster.at(3).id)).toEqual({ ok: true, to: 3 });
     expect(cluster.at(1).raft.propose([new Uint8Array(1)])).toMatchObject({
@@ -398,7 +398,7 @@ describe('6, 7, 8 and the thesis', () => {
   });
 
   test('thesis 9.6 an isolated follower does not raise its term, and does not disturb the leader when it returns', () => {
-    const cluster = new Cluster([1, 2, 3]);
+    const cluster = new RaftGroup([1, 2, 3]);
     cluster.elect(1);
     cluster.isolate(3);
     cluster.tick(200);
@@ -411,7 +411,7 @@ describe('6, 7, 8 and the thesis', () => {
   });
 
   test('an isolated leader steps down within one election timeout; the others elect one', () => {
-    const cluster = new Cluster([1, 2, 3]);
+    const cluster = new RaftGroup([1, 2, 3]);
     cluster.elect(1);
     cluster.tick(5);
     cluster.isolate(1);

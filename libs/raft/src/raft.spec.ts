@@ -1,12 +1,12 @@
 import { nodeId, rangeId } from '@holdfast/io';
 import { describe, expect, test } from 'vitest';
-import { Cluster, textOf } from '../testing/cluster.ts';
+import { RaftGroup, textOf } from '../testing/raft-group.ts';
 import { entriesAfter, leaderOfLaggard, messageOf, Solo } from '../testing/solo.ts';
 import { type Message, MessageKind } from './index.ts';
 
 describe('a group of three', () => {
   test('elects, replicates, commits, serves reads', () => {
-    const cluster = new Cluster([1, 2, 3]);
+    const cluster = new RaftGroup([1, 2, 3]);
     const leader = cluster.elect(1);
     expect(leader.raft.isLeader).toBe(true);
     cluster.propose(1, 'a', 'b');
@@ -25,7 +25,7 @@ describe('a group of three', () => {
   });
 
   test('elects by ticks alone, and again when the leader is gone', () => {
-    const cluster = new Cluster([1, 2, 3]);
+    const cluster = new RaftGroup([1, 2, 3]);
     cluster.tick(25);
     const first = cluster.leader!;
     expect(first).toBeDefined();
@@ -43,7 +43,7 @@ describe('a group of three', () => {
 
   test('is never led by a node that must not lead', () => {
     let mayLead = false;
-    const cluster = new Cluster([1, 2, 3], { mayLead: () => mayLead });
+    const cluster = new RaftGroup([1, 2, 3], { mayLead: () => mayLead });
     expect(cluster.at(1).raft.campaign()).toBe(false);
     cluster.tick(45);
     expect(cluster.leader).toBeUndefined();
@@ -315,7 +315,7 @@ describe('the contract with the driver', () => {
 
 describe('evidence that the leader is gone (D9)', () => {
   test('elects a new leader without a tick, although all nodes notice the loss at once', () => {
-    const cluster = new Cluster([1, 2, 3, 4, 5]);
+    const cluster = new RaftGroup([1, 2, 3, 4, 5]);
     cluster.elect(1);
     cluster.at(1).crash();
     for (const id of [5, 4, 3, 2]) cluster.at(id).raft.leaderUnreachable(nodeId(1));
@@ -329,7 +329,7 @@ describe('evidence that the leader is gone (D9)', () => {
       [2, 3],
       [3, 2],
     ]) {
-      const cluster = new Cluster([1, 2, 3]);
+      const cluster = new RaftGroup([1, 2, 3]);
       cluster.elect(1);
       cluster.at(1).crash();
       for (const id of order) {
@@ -346,7 +346,7 @@ describe('evidence that the leader is gone (D9)', () => {
       [2, 4, 3, 5],
       [5, 4, 2, 3],
     ]) {
-      const cluster = new Cluster([1, 2, 3, 4, 5]);
+      const cluster = new RaftGroup([1, 2, 3, 4, 5]);
       cluster.elect(1);
       cluster.passes = ({ to }) => to === 1 || to === 3;
       cluster.propose(1, 'only 3 has this');
@@ -362,7 +362,7 @@ describe('evidence that the leader is gone (D9)', () => {
   });
 
   test('a false alarm costs nothing', () => {
-    const cluster = new Cluster([1, 2, 3]);
+    const cluster = new RaftGroup([1, 2, 3]);
     cluster.elect(1);
     cluster.tick(3);
     cluster.at(2).raft.leaderUnreachable(nodeId(1));

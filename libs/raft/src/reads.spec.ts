@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { Cluster } from '../testing/cluster.ts';
+import { RaftGroup } from '../testing/raft-group.ts';
 import { Solo } from '../testing/solo.ts';
 import { type Message, MessageKind } from './index.ts';
 
@@ -128,7 +128,7 @@ describe('ReadIndex', () => {
   });
 
   test('a learner reads through the leader', () => {
-    const cluster = new Cluster([1, 2, 3]);
+    const cluster = new RaftGroup([1, 2, 3]);
     cluster.add(4);
     cluster.elect(1);
     const add = {

@@ -9,7 +9,7 @@ import {
   type ReadState,
   type SnapshotMeta,
 } from '../src/index.ts';
-import { bytesOf } from './cluster.ts';
+import { bytesOf } from './raft-group.ts';
 import { ids } from './memory-storage.ts';
 import { Replica, type ReplicaObserver } from './replica.ts';
 

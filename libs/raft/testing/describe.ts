@@ -7,7 +7,7 @@ import {
   MessageKind,
   type Ready,
 } from '../src/index.ts';
-import { textOf } from './cluster.ts';
+import { textOf } from './raft-group.ts';
 
 const names = new Map(Object.entries(MessageKind).map(([name, kind]) => [kind, name]));
 

@@ -8,7 +8,7 @@ import {
   type RaftConfig,
   type ReadState,
 } from '../src/index.ts';
-import { bytesOf } from './cluster.ts';
+import { bytesOf } from './raft-group.ts';
 import { ids, MemoryStorage } from './memory-storage.ts';
 import { GROUP, Replica, type ReplicaObserver } from './replica.ts';
 

@@ -22,7 +22,7 @@ import { META_RANGE } from '../membership/bootstrap.ts';
 import { EndedRanges } from '../merge/ended-ranges.ts';
 import { Merges } from '../merge/merges.ts';
 import { Catalog } from '../membership/catalog.ts';
-import { Cluster } from '../membership/cluster.ts';
+import { NodeMembership } from '../membership/node-membership.ts';
 import { claimDirectory } from '../membership/identity.ts';
 import { Retention } from '../membership/retention.ts';
 import { Roster } from '../membership/roster.ts';
@@ -93,7 +93,7 @@ export class Node {
   readonly #watches: WatchService;
   readonly #transactions: Transactions;
   readonly #catalog: Catalog;
-  readonly #cluster: Cluster;
+  readonly #membership: NodeMembership;
   readonly #activity: Activity;
   readonly #explanations: Explanations;
   #tick: Cancel | undefined;
@@ -211,7 +211,7 @@ export class Node {
     };
     const requests = new DataExecutor(context, turn, parts, options.onData);
     const snapshots = new Snapshots(context, ranges, peers, endedRanges);
-    const sessions = new Sessions(context, services, (...hello) => cluster.helloRefusal(...hello));
+    const sessions = new Sessions(context, services, (...hello) => membership.helloRefusal(...hello));
     const liveness = new Liveness(context, roster, peers, () =>
       measureFacts(options, room.space, ranges.values()),
     );
@@ -227,7 +227,7 @@ export class Node {
       bytesOf,
       isSmall,
     });
-    const cluster = new Cluster(context, { roster, identity, ranges, peers, sessions, placement });
+    const membership = new NodeMembership(context, { roster, identity, ranges, peers, sessions, placement });
     const watches = new WatchService(context, ranges, retention, catalog);
     const handOver = new HandOver(context, ranges, peers, room, requests);
     const births = new Births(replicaParts, log, ranges, unborn);
@@ -255,7 +255,7 @@ export class Node {
       peers,
       liveness,
       placement,
-      cluster,
+      membership,
       new Leftovers(context, { log, ranges, peers, records }),
       new SplitDecisions(context, ranges, activity, splits),
       smallRanges,
@@ -300,7 +300,7 @@ export class Node {
     this.#watches = watches;
     this.#transactions = transactions;
     this.#catalog = catalog;
-    this.#cluster = cluster;
+    this.#membership = membership;
     this.#activity = activity;
     this.#explanations = explanations;
   }
@@ -397,7 +397,7 @@ export class Node {
 
   /** The caller has read in the record of the cluster that this node was removed: it will not start again. */
   recordRemoval(): Promise<void> {
-    return this.#cluster.recordRemoval();
+    return this.#membership.recordRemoval();
   }
 
   /**

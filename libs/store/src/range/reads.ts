@@ -4,7 +4,7 @@ import type { ReadState } from '@holdfast/raft';
 export type ReadFailure = 'not-leader' | 'moved' | 'stopped';
 
 /** Waits until the range may be read. `readable` or `failed` is called once. */
-export interface ReadWaiter {
+export interface RangeReadWaiter {
   /** Besides, this index must be applied; 0 = none. */
   readonly minIndex: number;
   /** A majority has confirmed the leader, and the state machine is still behind. */
@@ -16,7 +16,7 @@ export interface ReadWaiter {
 
 interface ConfirmedRound {
   readonly index: number;
-  readonly waiters: readonly ReadWaiter[];
+  readonly waiters: readonly RangeReadWaiter[];
 }
 
 /**
@@ -30,9 +30,9 @@ const COLLECTED_SHARE = 1 / 4;
  * its index is applied.
  */
 export class Reads {
-  #collected: ReadWaiter[] = [];
+  #collected: RangeReadWaiter[] = [];
   #nextToken = 1;
-  readonly #asked = new Map<number, readonly ReadWaiter[]>();
+  readonly #asked = new Map<number, readonly RangeReadWaiter[]>();
   /** Number of reads in `#asked`. */
   #askedReads = 0;
   /** In order of confirmation. */
@@ -47,7 +47,7 @@ export class Reads {
     return this.hasCollected && this.#collected.length >= this.#askedReads * COLLECTED_SHARE;
   }
 
-  add(waiter: ReadWaiter): void {
+  add(waiter: RangeReadWaiter): void {
     this.#collected.push(waiter);
   }
 
@@ -76,7 +76,7 @@ export class Reads {
     for (const waiter of this.#take(token)) waiter.failed('not-leader');
   }
 
-  #take(token: number): readonly ReadWaiter[] {
+  #take(token: number): readonly RangeReadWaiter[] {
     const waiters = this.#asked.get(token) ?? [];
     this.#asked.delete(token);
     this.#askedReads -= waiters.length;

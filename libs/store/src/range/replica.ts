@@ -21,7 +21,7 @@ import type { ExpiryBound } from './expiry-bound.ts';
 import type { LogLimits } from './log-limits.ts';
 import type { RangeLayout } from './range-layout.ts';
 import { Proposals, type ProposeResult, type WriteWaiter } from './proposals.ts';
-import { type ReadWaiter, Reads } from './reads.ts';
+import { type RangeReadWaiter, Reads } from './reads.ts';
 import { SleepPolicy } from './sleep-policy.ts';
 import type { StateMachine } from './state-machine.ts';
 import type { TurnOutput } from './turn-output.ts';
@@ -221,7 +221,7 @@ export class Replica {
   }
 
   /** Adds a read to the next linearizable round. */
-  read(waiter: ReadWaiter): void {
+  read(waiter: RangeReadWaiter): void {
     this.#reads.add(waiter);
   }
 

@@ -20,7 +20,7 @@ import { describe, expect, it } from 'vitest';
 import { SetClock } from '../../testing/set-clock.ts';
 import { HybridClock, REVISION_EPOCH_MS, revisionOfWallMs } from '../time/hybrid-clock.ts';
 import { ClosedKeyspaces } from '../range/closed-keyspaces.ts';
-import type { ReadWaiter } from '../range/reads.ts';
+import type { RangeReadWaiter } from '../range/reads.ts';
 import type { Replica } from '../range/replica.ts';
 import { DEFAULT_SETTINGS } from '../node/settings.ts';
 import { RangeLocks } from '../transactions/range-locks.ts';
@@ -152,14 +152,14 @@ describe('a read at a revision of the future', () => {
   /** @param told the clock that the quorum returns when it confirms the read */
   const readAhead = (aheadMs: number, told = 0): { readonly heard: string; readonly clock: number } => {
     const hybridClock = new HybridClock(CLOCK_TIME);
-    const rounds: ReadWaiter[] = [];
+    const rounds: RangeReadWaiter[] = [];
     const replica = {
       id: range,
       isLeader: true,
       descriptor: { closed: ClosedKeyspaces.NONE },
       locks: new RangeLocks(),
       raft: { last: 5 },
-      read: (round: ReadWaiter) => rounds.push(round),
+      read: (round: RangeReadWaiter) => rounds.push(round),
     } as unknown as Replica;
     const { call, heard } = readCall(revisionOfWallMs(CLOCK_TIME.nowMs() + aheadMs));
     executorOf({ get: () => undefined }, 0, hybridClock).execute(call, 0, replica, new ReadRounds());

@@ -1,6 +1,6 @@
 import { AnswerFlag, Consistency, type ErrorCode } from '@holdfast/wire';
 import type { RangeDescriptor } from '../range/descriptor.ts';
-import type { ReadFailure, ReadWaiter } from '../range/reads.ts';
+import type { ReadFailure, RangeReadWaiter } from '../range/reads.ts';
 import type { Replica } from '../range/replica.ts';
 import { type DataCall, OpWait } from './data-call.ts';
 import type { ReadExecutor } from './read-executor.ts';
@@ -25,7 +25,7 @@ export class ReadRounds {
 }
 
 /** The strong reads of one call in one range, which share a ReadIndex round. */
-class RangeRead implements ReadWaiter {
+class RangeRead implements RangeReadWaiter {
   readonly replica: Replica;
   readonly ops: number[] = [];
   readonly #executor: ReadExecutor;

@@ -1,17 +1,17 @@
 import { utf8 } from '@holdfast/io';
 import { EMPTY_TRANSACTION_MESSAGE, type ErrorCode, TransactionMessageKind } from '@holdfast/wire';
 import { expect, it } from 'vitest';
-import type { ReadWaiter } from '../range/reads.ts';
+import type { RangeReadWaiter } from '../range/reads.ts';
 import { dataKey } from '../tree-keys.ts';
 import { Coordinator } from './coordinator.ts';
 import { encodeTransactionId } from './transaction-id.ts';
 
 it('does not call a transaction undecided whose decision a split has moved during the question', () => {
-  let waiter: ReadWaiter | undefined;
+  let waiter: RangeReadWaiter | undefined;
   const replica = {
     isLeader: true,
     transactions: { decided: new Map() },
-    read: (one: ReadWaiter) => (waiter = one),
+    read: (one: RangeReadWaiter) => (waiter = one),
   };
   let located: object | undefined = replica;
   const parts = [

@@ -4,7 +4,7 @@ import { ids } from './memory-storage.ts';
 import { Replica, type ReplicaObserver } from './replica.ts';
 
 /** A group on a reliable network that delivers on request. Paths can be cut. */
-export class Cluster implements ReplicaObserver {
+export class RaftGroup implements ReplicaObserver {
   readonly replicas = new Map<number, Replica>();
   /** Messages in flight, in order. */
   readonly network: Message[] = [];

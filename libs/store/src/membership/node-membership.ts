@@ -19,7 +19,7 @@ const FIRST_FORMAT_MAX = 2;
  * The membership of this node: it decides which nodes to accept, moves the ranges that it leads to the wanted members,
  * and detects its own removal.
  */
-export class Cluster implements Service {
+export class NodeMembership implements Service {
   readonly #context: NodeContext;
   readonly #roster: Roster;
   #identity: DirectoryIdentity;

@@ -71,6 +71,27 @@ export function writesValue(kind: number): boolean {
   return kind === OpKind.put || isStepKind(kind);
 }
 
+/** True for writes that can give a key its first value. The limits and the time to live of the keyspace apply to them. */
+export function mayCreateKey(kind: number): boolean {
+  return writesValue(kind) || kind === OpKind.increment;
+}
+
+/** True for writes that can have an idempotency key. */
+export function takesIdempotencyKey(kind: number): boolean {
+  return (
+    kind === OpKind.put ||
+    kind === OpKind.delete ||
+    kind === OpKind.increment ||
+    kind === OpKind.transaction ||
+    kind === OpKind.deleteRange
+  );
+}
+
+/** True for operations on the data of a keyspace. The others can also name deleted keyspaces, which no map has. */
+export function isOfData(kind: number): boolean {
+  return kind <= OpKind.deleteRange || kind === OpKind.changeSet;
+}
+
 /** True for operations that go through the log. */
 export function isWrite(kind: number): boolean {
   return (

@@ -1,5 +1,5 @@
 import { type Cancel, type Clock, type Random, storeU32, utf8 } from '@holdfast/io';
-import { type HoldfastError, isWrite, OpKind } from '@holdfast/wire';
+import { type HoldfastError, isWrite, takesIdempotencyKey } from '@holdfast/wire';
 import type { ReadyCallback } from '../engine/readiness.ts';
 import { BRIEF_CALL_MS_MAX } from '../limits.ts';
 import type { Operation, OpSink } from '../operation.ts';
@@ -9,14 +9,6 @@ import type { WatchHandle, WatchQuery, WatchSink } from '../watch/watch-query.ts
 
 /** Size of the random part of the keys, in bytes. */
 const ID_BYTES = 16;
-/** Writes that can have an idempotency key. */
-const NAMED: ReadonlySet<OpKind> = new Set<OpKind>([
-  OpKind.put,
-  OpKind.delete,
-  OpKind.increment,
-  OpKind.transaction,
-  OpKind.deleteRange,
-]);
 
 /**
  * Gives every write without an idempotency key a generated one for all its attempts. The write is then applied once and
@@ -81,7 +73,8 @@ export class NamedWrites implements Transport {
 
   /** A transaction without writes can be repeated anyway, and its response may be too large to be stored. */
   #isUnnamed({ kind, idempotencyKey, transaction }: Operation): boolean {
-    if (!NAMED.has(kind) || (idempotencyKey !== undefined && idempotencyKey.length > 0)) return false;
+    if (!takesIdempotencyKey(kind) || (idempotencyKey !== undefined && idempotencyKey.length > 0))
+      return false;
     if (transaction === undefined) return true;
     return [...transaction.success, ...transaction.failure].some((step) => isWrite(step.kind));
   }

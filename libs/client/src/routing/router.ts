@@ -13,10 +13,12 @@ import {
   encodeTransaction,
   type ErrorCode,
   isLeaderlessLevel,
+  isOfData,
   isOfInterval,
   isOfRange,
   KEY_BYTES_MAX,
   LEADERLESS_RANGE,
+  mayCreateKey,
   OpKind,
   type Transaction,
   type TransactionStep,
@@ -131,7 +133,7 @@ export class Router {
     } else if (op.keyspaceName === '' && op.route === undefined) {
       // Maps contain only keyspaces with a name.
       const entry = map.keyspace(op.keyspace);
-      if (isOfCaller(op) && isNewer(map, op.keyspace, op.mapAsks)) return 'range';
+      if (isOfData(op.kind) && isNewer(map, op.keyspace, op.mapAsks)) return 'range';
       const excess = entry === undefined ? undefined : applySettings(map, entry, op);
       if (excess !== undefined) return excess;
     }
@@ -229,11 +231,6 @@ export class Router {
   }
 }
 
-/** Whether it is for the data of a keyspace. Other operations also name deleted keyspaces, which no map has. */
-function isOfCaller({ kind }: PendingOp): boolean {
-  return kind <= OpKind.deleteRange || kind === OpKind.changeSet;
-}
-
 /**
  * Whether a keyspace can be newer than the map. It can be leaderless: a range would acknowledge its writes for a moment, and
  * no read would find them.
@@ -280,7 +277,7 @@ function excessOf(
   { keyBytesMax, valueBytesMax }: KeyspaceEntry,
   { kind, key, value }: Pick<Operation | RequestedStep, 'kind' | 'key' | 'value'>,
 ): RoutingMiss | undefined {
-  if (!writesValue(kind) && kind !== OpKind.increment) return undefined;
+  if (!mayCreateKey(kind)) return undefined;
   if (keyBytesMax > 0 && key.length > keyBytesMax) return 'HF_KEY_TOO_LARGE';
   const isTooLong = writesValue(kind) && valueBytesMax > 0 && (value?.length ?? 0) > valueBytesMax;
   return isTooLong ? 'HF_VALUE_TOO_LARGE' : undefined;
@@ -318,7 +315,7 @@ function resolveTransaction(
   const defaultOf = (name: string | KeyspaceId | undefined): number =>
     name === undefined ? defaultTtlMs : (map.keyspace(name)?.defaultTtlMs ?? 0);
   const step = ({ kind, key, value, contentType, ttlMs = 0, ...rest }: RequestedStep): TransactionStep => {
-    const mayExpire = writesValue(kind) || kind === OpKind.increment;
+    const mayExpire = mayCreateKey(kind);
     const ownTtlMs = mayExpire && ttlMs === 0 ? defaultOf(rest.keyspace) : 0;
     return {
       kind,

@@ -2,6 +2,7 @@ import {
   type DataRequestReader,
   type ErrorCode,
   type Keyspace,
+  mayCreateKey,
   OpKind,
   type StepKind,
   writesValue,
@@ -52,7 +53,7 @@ function excessOfStep(
   { kind, keyspace, key, value }: Written,
   limitsOf: (keyspace: number) => Limits | undefined,
 ): Excess | undefined {
-  if (!writesValue(kind) && kind !== OpKind.increment) return undefined;
+  if (!mayCreateKey(kind)) return undefined;
   const { keyBytesMax = 0, valueBytesMax = 0 } = limitsOf(keyspace) ?? {};
   if (keyBytesMax > 0 && key.length > keyBytesMax)
     return { code: 'HF_KEY_TOO_LARGE', detail: tooLong('key', key, keyBytesMax) };

@@ -86,7 +86,7 @@ describe('an exception while an answer is made', () => {
       key: new Uint8Array(1),
     }));
     const answered = await ask((reply) => {
-      const sink = new BatchReply(reply, operations, Consistency.strong);
+      const sink = new BatchReply(reply, operations, Consistency.strong, false);
       const odd = {
         ...WRITTEN,
         get revision(): never {

@@ -1,14 +1,14 @@
 import { callerOf } from '@holdfast/access';
 import type { Operation, OpResult, ReplicaRole } from '@holdfast/client';
 import { freeMemory } from '@holdfast/io-node';
-import { type Problem, problemOf } from '@holdfast/service';
+import { problemOf, retryAfterSeconds } from '@holdfast/service';
 import { Consistency, HoldfastError, OpKind, type Outcome } from '@holdfast/wire';
 import type { FastifyReply } from 'fastify';
-import { counterOf, servedText } from '../key-reply.ts';
+import { servedText } from '../key-reply.ts';
 import { readableBy, ReplySink } from '../reply-sink.ts';
 import { weakerOf } from '../request-options.ts';
-import { valueMembers } from '../values/json-value.ts';
 import { replyWhole } from '../whole-reply.ts';
+import { detailedText, detailMembers, failureText, resultText } from './result-text.ts';
 import type { BatchSink } from './waves.ts';
 
 /** Limit of the response to one batch, in characters; a result that does not fit is replaced by an error. */
@@ -24,6 +24,7 @@ const HELD_BYTES_STEP = 64 * 1024;
 export class BatchReply extends ReplySink implements BatchSink {
   readonly #operations: readonly Operation[];
   readonly #asked: Consistency | undefined;
+  readonly #hasDetails: boolean;
   readonly #texts: string[];
   #left: number;
   #chars = 0;
@@ -38,11 +39,18 @@ export class BatchReply extends ReplySink implements BatchSink {
 
   /**
    * @param asked level of the reads in the batch
+   * @param hasDetails the request has `details`
    * @throws HoldfastError HF_OVERLOADED when the gateway has no memory for another response.
    */
-  constructor(reply: FastifyReply, operations: readonly Operation[], asked: Consistency | undefined) {
+  constructor(
+    reply: FastifyReply,
+    operations: readonly Operation[],
+    asked: Consistency | undefined,
+    hasDetails: boolean,
+  ) {
     super(reply);
     this.#asked = asked;
+    this.#hasDetails = hasDetails;
     this.#operations = operations;
     this.#texts = new Array<string>(operations.length).fill('');
     this.#left = operations.length;
@@ -62,10 +70,12 @@ export class BatchReply extends ReplySink implements BatchSink {
   }
 
   protected answer(result: OpResult, tag: number): void {
-    const { kind } = this.#operations[tag];
+    const operation = this.#operations[tag];
+    const { kind } = operation;
     this.#serve(result);
     if (kind === OpKind.get && !result.found) {
-      this.refuse(new HoldfastError('HF_KEY_NOT_FOUND', { revision: result.revision }), tag);
+      const details = this.#hasDetails ? detailMembers(operation, result) : '';
+      this.#fail(new HoldfastError('HF_KEY_NOT_FOUND', { revision: result.revision }), details, tag);
       return;
     }
     if (kind === OpKind.get && result.rowCount > 1) {
@@ -74,7 +84,7 @@ export class BatchReply extends ReplySink implements BatchSink {
       return;
     }
     if (kind === OpKind.get) this.#makeRoom(result.value.length);
-    const text = resultText(kind, result);
+    const text = this.#hasDetails ? detailedText(operation, result) : resultText(operation, result);
     if (this.#chars + text.length > ANSWER_CHARS_MAX) {
       const detail = 'the responses together are too large: request fewer values';
       this.#refusal ??= new HoldfastError('HF_BATCH_TOO_LARGE', { detail, outcome: 'not_applied' });
@@ -85,11 +95,17 @@ export class BatchReply extends ReplySink implements BatchSink {
   }
 
   protected override refuse(error: HoldfastError, tag: number): void {
+    const seconds = this.#hasDetails ? retryAfterSeconds(error) : undefined;
+    this.#fail(error, seconds === undefined ? '' : `,"retry_after":${seconds}`, tag);
+  }
+
+  /** @param details further members of the result, each after a comma */
+  #fail(error: HoldfastError, details: string, tag: number): void {
     const { request, raw } = this.reply;
     this.#failed = true;
     const text = raw.destroyed
       ? ''
-      : failureText(problemOf(error, request.id, readableBy(callerOf(request))));
+      : failureText(problemOf(error, request.id, readableBy(callerOf(request))), details);
     this.#ended(text, tag);
   }
 
@@ -169,17 +185,4 @@ export class BatchReply extends ReplySink implements BatchSink {
     body.write(tail, at);
     return body;
   }
-}
-
-/** The result of a successful operation as a JSON object. */
-function resultText(kind: OpKind, result: OpResult): string {
-  const { revision, replayed } = result;
-  const head = `{"status":200,"revision":${revision}${replayed ? ',"replayed":true' : ''}`;
-  if (kind === OpKind.get) return `${head},${valueMembers(result.value, result.contentType)}}`;
-  if (kind === OpKind.increment) return `${head},"value":${counterOf(result)}}`;
-  return `${head}}`;
-}
-
-function failureText(problem: Problem): string {
-  return `{"status":${problem.status},"problem":${JSON.stringify(problem)}}`;
 }

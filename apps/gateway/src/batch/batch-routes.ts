@@ -18,13 +18,22 @@ const BATCH_OPERATIONS_MAX = 1000;
 /** Largest body of a batch, in bytes. */
 export const BATCH_BYTES_MAX = 8 * 1024 * 1024;
 
+const detailsSchema = z
+  .boolean()
+  .optional()
+  .describe(
+    'Each result also has what the header fields of a single response contain, and values are `base64`, byte for byte.',
+  );
+
 export const batchSchema = z.strictObject({
   operations: z.array(operationSchema).min(1).max(BATCH_OPERATIONS_MAX),
+  details: detailsSchema,
 });
 
 /** The operations are validated later, one per step. */
 const envelopeSchema = z.strictObject({
   operations: z.array(z.unknown()).min(1).max(BATCH_OPERATIONS_MAX),
+  details: detailsSchema,
 });
 
 interface Part {
@@ -61,11 +70,12 @@ function* executeInSteps(
 ): Generator<undefined, void, undefined> {
   const { headers, query, server } = request;
   const { longWork } = server;
-  const { operations } = readJsonBody(request, envelopeSchema, {
+  const { operations, details = false } = readJsonBody(request, envelopeSchema, {
     bytesMax: BATCH_BYTES_MAX,
     rawMembers: RAW_MEMBERS,
   });
   const level = readLevel(query, headers['holdfast-min-revision']);
+  const { consistency, minRevision } = level;
   const named = idempotencyKeyText(headers['idempotency-key']);
   const briefRecord = isBrief(headers);
   const caller = callerOf(request);
@@ -79,13 +89,14 @@ function* executeInSteps(
     // `value` was already parsed as JSON; text and bytes were not.
     const typeToCheck =
       written.op === 'put' && written.value === undefined ? written.content_type : undefined;
+    const ownKey = written.op === 'get' ? undefined : written.idempotency_key;
     const asked = isWrite(operation.kind)
       ? {
           ...operation,
           deadlineMs: waitMs,
-          idempotencyKey: scopedKey(caller, named === undefined ? undefined : `${named}#${i}`),
+          idempotencyKey: scopedKey(caller, ownKey ?? (named === undefined ? undefined : `${named}#${i}`)),
           briefRecord,
-          ...(level.consistency !== undefined && isLeaderlessLevel(level.consistency) && level),
+          ...(consistency !== undefined && isLeaderlessLevel(consistency) && { consistency, minRevision }),
         }
       : { ...level, ...operation, revision: operation.revision ?? level.revision, deadlineMs: waitMs };
     parts.push({ operation: asked, typeToCheck });
@@ -94,7 +105,8 @@ function* executeInSteps(
   const sink = new BatchReply(
     reply,
     parts.map(({ operation }) => operation),
-    level.consistency,
+    consistency,
+    details,
   );
   const waves = new Waves(client.inOrder(), sink);
   const leave = (): void => void longWork.run(waves.leave()).catch(() => undefined);

@@ -3,6 +3,7 @@ import { encodeUtf8, viewOf } from '@holdfast/io';
 import {
   Condition,
   HoldfastError,
+  IDEMPOTENCY_KEY_BYTES_MAX,
   KEY_BYTES_MAX,
   KEYSPACE_NAME_BYTES_MAX,
   OpKind,
@@ -25,6 +26,20 @@ const conditionSchema = {
   if_revision: z.int().min(0).optional().describe('Only when this is the current revision; 0: no value.'),
   if_absent: z.literal(true).optional().describe('Only when the key has no value.'),
   if_exists: z.literal(true).optional().describe('Only when the key has a value.'),
+};
+
+const writeSchema = {
+  ...conditionSchema,
+  idempotency_key: z
+    .string()
+    .regex(/^[\u0021-\u007e]+$/)
+    .max(IDEMPOTENCY_KEY_BYTES_MAX)
+    .optional()
+    .describe('As `Idempotency-Key` of a single request, in place of the key that the batch gives it.'),
+};
+
+const existedSchema = {
+  return_existed: z.literal(true).optional().describe('The result has `existed`. Costs a read.'),
 };
 
 const ttlSchema = z.int().min(1).max(TTL_MS_MAX).optional();
@@ -54,9 +69,9 @@ export const getSchema = z.strictObject({ op: z.literal('get'), ...placeSchema }
 /** An operation of a batch. */
 export const operationSchema = z.discriminatedUnion('op', [
   getSchema.extend({ revision: revision.optional().describe('Read as it was at this revision.') }),
-  putSchema.extend(conditionSchema),
-  deleteSchema.extend(conditionSchema),
-  incrementOpSchema.extend(conditionSchema),
+  putSchema.extend({ ...writeSchema, ...existedSchema }),
+  deleteSchema.extend({ ...writeSchema, ...existedSchema }),
+  incrementOpSchema.extend(writeSchema),
 ]);
 
 type Place = Readonly<Pick<z.output<typeof getSchema>, 'keyspace' | 'key' | 'key_base64url'>>;
@@ -82,10 +97,17 @@ export function operationOf(
         key,
         ...storedOf(request),
         ttlMs: request.ttl_ms,
+        returnExisted: request.return_existed,
         ...conditionOf(request),
       };
     case 'delete':
-      return { kind: OpKind.delete, keyspace, key, ...conditionOf(request) };
+      return {
+        kind: OpKind.delete,
+        keyspace,
+        key,
+        returnExisted: request.return_existed,
+        ...conditionOf(request),
+      };
     case 'increment':
       return {
         kind: OpKind.increment,

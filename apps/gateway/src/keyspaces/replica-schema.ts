@@ -22,6 +22,7 @@ export const replicasSchema = z.object({
             connected: z.boolean(),
             owed_ms: ago('Since when writes wait for this node.'),
             compared_ms: ago('The last comparison of all versions.'),
+            comparison_took_ms: z.int().optional().describe('Its duration.'),
             differences: z.int().optional().describe('What it has found, and repaired.'),
           }),
         )
@@ -52,6 +53,7 @@ export function replicasJson(states: readonly ReplicaState[]): ReplicasJson {
           connected: isConnected,
           owed_ms: owedMs,
           compared_ms: compared?.agoMs,
+          comparison_took_ms: compared?.tookMs,
           differences: compared?.differences,
         })),
       };

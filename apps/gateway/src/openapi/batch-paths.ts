@@ -22,6 +22,11 @@ export const BATCH_SCHEMAS: Readonly<Record<string, Json>> = {
       value: { description: 'JSON, as it was written; after an increment, the counter.' },
       text: { type: 'string' },
       base64: { type: 'string' },
+      existed: { type: 'boolean', description: 'With `return_existed`: the key had a value before.' },
+      consistency: { type: 'string', description: 'With `details`: as `Holdfast-Consistency`.' },
+      context: { type: 'string', description: 'With `details`: as `Holdfast-Context`.' },
+      expires_at: { type: 'string', description: 'With `details`: as `Holdfast-Expires-At`.' },
+      retry_after: { type: 'integer', description: 'With `details`: as `Retry-After`, in seconds.' },
       problem: ref('Problem'),
     },
     additionalProperties: false,
@@ -35,7 +40,8 @@ export const BATCH_PATHS: Paths = {
       summary: 'Execute independent operations',
       description:
         'Each operation is executed by itself, in no order: this saves round trips, it is not a transaction. Results ' +
-        'are in the order of the operations. With an `Idempotency-Key`, operation i has the key `<key>#<i>`.',
+        'are in the order of the operations. With an `Idempotency-Key`, operation i has the key `<key>#<i>`, ' +
+        'unless it has an `idempotency_key`.',
       tags: ['Batch'],
       parameters: [DEADLINE, REQUEST_ID, ...IDEMPOTENCY, ...READ_LEVEL],
       requestBody: { required: true, content: json(schemaOf(batchSchema, 'input')) },

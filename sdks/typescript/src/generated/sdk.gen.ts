@@ -115,7 +115,7 @@ export const listKeys = <ThrowOnError extends boolean = false>(options: Options<
 /**
  * Execute independent operations
  *
- * Each operation is executed by itself, in no order: this saves round trips, it is not a transaction. Results are in the order of the operations. With an `Idempotency-Key`, operation i has the key `<key>#<i>`.
+ * Each operation is executed by itself, in no order: this saves round trips, it is not a transaction. Results are in the order of the operations. With an `Idempotency-Key`, operation i has the key `<key>#<i>`, unless it has an `idempotency_key`.
  */
 export const executeBatch = <ThrowOnError extends boolean = false>(options: Options<ExecuteBatchData, ThrowOnError>): RequestResult<ExecuteBatchResponses, ExecuteBatchErrors, ThrowOnError> => (options.client ?? client).post<ExecuteBatchResponses, ExecuteBatchErrors, ThrowOnError>({
     security: [{ scheme: 'bearer', type: 'http' }],

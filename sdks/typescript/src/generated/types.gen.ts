@@ -98,6 +98,26 @@ export type Result = {
     value?: unknown;
     text?: string;
     base64?: string;
+    /**
+     * With `return_existed`: the key had a value before.
+     */
+    existed?: boolean;
+    /**
+     * With `details`: as `Holdfast-Consistency`.
+     */
+    consistency?: string;
+    /**
+     * With `details`: as `Holdfast-Context`.
+     */
+    context?: string;
+    /**
+     * With `details`: as `Holdfast-Expires-At`.
+     */
+    expires_at?: string;
+    /**
+     * With `details`: as `Retry-After`, in seconds.
+     */
+    retry_after?: number;
     problem?: Problem;
 };
 
@@ -1426,6 +1446,14 @@ export type ExecuteBatchData = {
              * Only when the key has a value.
              */
             if_exists?: true;
+            /**
+             * As `Idempotency-Key` of a single request, in place of the key that the batch gives it.
+             */
+            idempotency_key?: string;
+            /**
+             * The result has `existed`. Costs a read.
+             */
+            return_existed?: true;
         } | {
             op: 'delete';
             keyspace?: string;
@@ -1449,6 +1477,14 @@ export type ExecuteBatchData = {
              * Only when the key has a value.
              */
             if_exists?: true;
+            /**
+             * As `Idempotency-Key` of a single request, in place of the key that the batch gives it.
+             */
+            idempotency_key?: string;
+            /**
+             * The result has `existed`. Costs a read.
+             */
+            return_existed?: true;
         } | {
             op: 'increment';
             keyspace?: string;
@@ -1477,7 +1513,15 @@ export type ExecuteBatchData = {
              * Only when the key has a value.
              */
             if_exists?: true;
+            /**
+             * As `Idempotency-Key` of a single request, in place of the key that the batch gives it.
+             */
+            idempotency_key?: string;
         }>;
+        /**
+         * Each result also has what the header fields of a single response contain, and values are `base64`, byte for byte.
+         */
+        details?: boolean;
     };
     headers?: {
         /**
@@ -2523,6 +2567,10 @@ export type GetKeyspaceReplicasResponses = {
                  * The last comparison of all versions. Milliseconds ago.
                  */
                 compared_ms?: number;
+                /**
+                 * Its duration.
+                 */
+                comparison_took_ms?: number;
                 /**
                  * What it has found, and repaired.
                  */

@@ -1,0 +1,47 @@
+import type { Operation, OpResult } from '@holdfast/client';
+import type { Problem } from '@holdfast/service';
+import { OpKind } from '@holdfast/wire';
+import { counterOf, servedText } from '../key-reply.ts';
+import { valueMembers } from '../values/json-value.ts';
+
+/** The result of a successful operation of a batch as a JSON object. */
+export function resultText(operation: Operation, result: OpResult): string {
+  const head = headOf(operation, result);
+  return operation.kind === OpKind.get
+    ? `${head},${valueMembers(result.value, result.contentType)}}`
+    : `${head}}`;
+}
+
+/** {@link resultText} for a batch with `details`. */
+export function detailedText(operation: Operation, result: OpResult): string {
+  const head = headOf(operation, result) + detailMembers(operation, result);
+  if (operation.kind !== OpKind.get) return `${head}}`;
+  const { value, contentType, expiresAtMs } = result;
+  const expiry = expiresAtMs === 0 ? '' : `,"expires_at":"${new Date(expiresAtMs).toISOString()}"`;
+  const type = JSON.stringify(encoded(contentType, 'latin1'));
+  return `${head}${expiry},"content_type":${type},"base64":"${encoded(value, 'base64')}"}`;
+}
+
+/** The details that a key without a value has too, each after a comma. */
+export function detailMembers({ consistency }: Operation, result: OpResult): string {
+  const { context } = result;
+  const served = `,"consistency":"${servedText(consistency, result)}"`;
+  return context.length === 0 ? served : `${served},"context":"${encoded(context, 'base64url')}"`;
+}
+
+/** @param details further members, each after a comma */
+export function failureText(problem: Problem, details: string): string {
+  return `{"status":${problem.status},"problem":${JSON.stringify(problem)}${details}}`;
+}
+
+/** Everything but a value that was read and the closing brace. */
+function headOf({ kind, returnExisted }: Operation, result: OpResult): string {
+  const { revision, replayed, found } = result;
+  const head = `{"status":200,"revision":${revision}${replayed ? ',"replayed":true' : ''}`;
+  if (kind === OpKind.increment) return `${head},"value":${counterOf(result)}`;
+  return returnExisted === true ? `${head},"existed":${found}` : head;
+}
+
+function encoded({ buffer, byteOffset, byteLength }: Uint8Array, encoding: BufferEncoding): string {
+  return Buffer.from(buffer, byteOffset, byteLength).toString(encoding);
+}

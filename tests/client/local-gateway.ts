@@ -22,7 +22,18 @@ export class LocalGateway {
   static async start(target: string, port = 0): Promise<LocalGateway> {
     const client = await connect(target);
     const log = createLogger({ app: 'gateway', level: 'silent' });
-    const app = await createGatewayApp(client, new Readiness(client), log, new OpenAccess());
+    const { keyspaces, indexes, statements, cluster } = client;
+    // Deleted keyspaces keep their data, until a test purges them.
+    const management = { keyspaces, indexes, statements, purger: { wake: () => undefined } };
+    const app = await createGatewayApp(
+      client,
+      new Readiness(client),
+      log,
+      new OpenAccess(),
+      undefined,
+      management,
+      cluster,
+    );
     await app.listen(port, '127.0.0.1');
     return new LocalGateway(await app.getUrl(), app, client);
   }

@@ -369,7 +369,7 @@ function extentOf(block: Uint8Array): {
 }
 
 /** What becomes of several writes to one key. */
-export function valuesOf({ replication }: Pick<KeyspaceRecord, 'replication'>): KeyspaceValues {
+export function valuesOf({ replication }: Pick<KeyspaceInfo, 'replication'>): KeyspaceValues {
   return replication === 'raft' ? 'latest' : (replication.values ?? 'latest');
 }
 

@@ -1,4 +1,5 @@
 export type { AbortSignalLike } from './api/abort.ts';
+export type { Access, ApiKey, ApiKeyLimits, Grant, NewApiKey, Usage, UsageQuery } from './api/access.ts';
 export { Atomic, type AtomicResult, type Check } from './api/atomic.ts';
 export { Batch } from './api/batch.ts';
 export { BatchError, BatchWriteError } from './api/batch-error.ts';
@@ -73,9 +74,10 @@ export {
   type StatementRequest,
   type StatementRunner,
 } from './query/statement.ts';
+export { GatewayError } from './rest/gateway-error.ts';
 export type { Traceparent } from './caller-trace.ts';
 export type { OperationTrace, SentFrame } from './trace.ts';
-export type { ClusterSight, Ticket, Transport } from './transport.ts';
+export type { ClusterSight, Submitter, Ticket, Transport } from './transport.ts';
 export type { Change, ChangeRecord, WatchHandle, WatchQuery, WatchSink } from './watch/watch-query.ts';
 export type { WatchEvent } from './watch/watch-stream.ts';
 export type { MembershipChange } from '@holdfast/catalog';

@@ -92,6 +92,16 @@ export const WARM_NODES_MAX = 16;
 export const MANY_WINDOW_OPS = 8192;
 /** Most operations in one explicit batch. */
 export const BATCH_ENTRIES_MAX = 65_536;
+/** Most operations in one request to a gateway, which accepts no more. */
+export const REST_BATCH_OPS_MAX = 1000;
+/** Most bytes of such a request: below the 1 MB that proxies accept by default. */
+export const REST_BATCH_BYTES_MAX = 768 * 1024;
+/** A larger value has its own request, where it needs no encoding. In bytes. */
+export const REST_BATCH_VALUE_BYTES_MAX = 16 * 1024;
+/** The deadline at a gateway is earlier by this share, at most `msMax`, so that its error arrives in time. */
+export const REST_RETURN = { share: 0.1, msMax: 250 } as const;
+/** Time for the first probe of a gateway's readiness; each further one gets as much more. */
+export const READY_PROBE_MS = 1500;
 /** Most bytes of changes of one range that are sent to a watch and not consumed yet. */
 export const WATCH_WINDOW_BYTES = 1024 * 1024;
 /** Interval of the progress reports of a watch. A watch over several ranges delivers changes at this interval. */

@@ -70,6 +70,12 @@ export interface Transport {
    */
   submit(operation: Operation, sink: OpSink, tag: number): Ticket | undefined;
 
+  /**
+   * For the operations of one call that ends when all have ended. They can share a request, so that the result of each
+   * waits for the others. Absent where {@link submit} batches without such a wait.
+   */
+  together?(): Submitter;
+
   /** Gives up an operation of this transport, if its ticket still has this serial. */
   cancel(ticket: Ticket, serial: number, cause: unknown): void;
 
@@ -85,3 +91,6 @@ export interface Transport {
   /** Fails everything under way and closes every connection. */
   close(): void;
 }
+
+/** The part of a transport that runs operations. */
+export type Submitter = Pick<Transport, 'submit' | 'cancel' | 'clock' | 'deadlineMs'>;

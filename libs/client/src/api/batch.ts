@@ -34,7 +34,7 @@ interface Entry {
 }
 
 /**
- * Operations that are sent together: one frame per leader, one promise for all.
+ * Operations that are sent together: one frame per leader or few requests to a gateway, one promise for all.
  *
  * ```ts
  * const [ada, saved] = await db.batch().get(users, '42').set(users, '43', { name: 'Grace' }).send();

@@ -34,6 +34,7 @@ import type { OperationTrace } from '../trace.ts';
 import type { ClusterSight, Transport } from '../transport.ts';
 import type { WatchHandle, WatchQuery, WatchSink } from '../watch/watch-query.ts';
 import type { AbortSignalLike } from './abort.ts';
+import { Access } from './access.ts';
 import { Batch } from './batch.ts';
 import { Cluster } from './cluster.ts';
 import { type Codec, json } from './codec.ts';
@@ -101,6 +102,12 @@ export interface TransportOptions {
   readonly statements?: StatementRunner | undefined;
   /** Default: those that the ranges have, by the same way. */
   readonly indexes?: Indexes | undefined;
+  /** Default: the records of the cluster, by the same way. */
+  readonly keyspaces?: Keyspaces | undefined;
+  /** Default: likewise. */
+  readonly cluster?: Cluster | undefined;
+  /** Default: not supported. */
+  readonly access?: Access | undefined;
   readonly clock: Clock;
   readonly deadlineMs?: number | undefined;
 }
@@ -125,6 +132,8 @@ export class Client {
   readonly keyspaces: Keyspaces;
   /** The indexes of keyspaces. */
   readonly indexes: Indexes;
+  /** API keys and usage. */
+  readonly access: Access;
   /** The replicas of rows, one by one. */
   readonly replicas: Replicas;
   /** Runs statements page by page; see {@link query} for all rows at once. */
@@ -134,15 +143,13 @@ export class Client {
     this.#clock = options.clock;
     this.#deadlineMs = options.deadlineMs ?? DEADLINE_MS_DEFAULT;
     this.#transport = 'transport' in options ? options.transport : engineTransport(options, this.#deadlineMs);
-    this.cluster = new Cluster(this.#transport, this.#clock);
-    this.keyspaces = new Keyspaces(this.#transport);
-    this.indexes =
-      ('transport' in options ? options.indexes : undefined) ??
-      new RangeIndexes(this.#transport, this.keyspaces);
+    const given: Partial<TransportOptions> = 'transport' in options ? options : {};
+    this.cluster = given.cluster ?? new Cluster(this.#transport, this.#clock);
+    this.keyspaces = given.keyspaces ?? new Keyspaces(this.#transport);
+    this.indexes = given.indexes ?? new RangeIndexes(this.#transport, this.keyspaces);
+    this.access = given.access ?? new Access(undefined);
     this.replicas = new Replicas(this.#transport);
-    this.statements =
-      ('transport' in options ? options.statements : undefined) ??
-      new RangeStatements(this.#transport, options.clock);
+    this.statements = given.statements ?? new RangeStatements(this.#transport, options.clock);
   }
 
   /** The state of the cluster as seen over the connections to its nodes; undefined over a gateway. */

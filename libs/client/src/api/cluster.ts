@@ -4,7 +4,6 @@ import {
   decodeMembership,
   decodeRangeRecord,
   encodeMembership,
-  isChanging,
   type Membership,
   MEMBERSHIP_KEY,
   MEMBERSHIP_KEYSPACE,
@@ -75,7 +74,7 @@ export interface ClusterRecord {
 
 /** The current state of the cluster, as seen by a client. */
 export interface ClusterStatus {
-  /** By id. `connected`: this client has a connection to the node. */
+  /** By id. `connected`: this client, or its gateway, has a connection to the node. */
   readonly members: readonly (ClusterMember & { readonly connected: boolean })[];
   /** By id. The leader of each range; 0 = none was found. */
   readonly ranges: readonly { readonly id: RangeId; readonly leader: NodeId | 0 }[];
@@ -86,7 +85,7 @@ export interface ClusterStatus {
 }
 
 /** Version 2 or older. */
-const FORMATS_BEFORE_RECORD = 2;
+export const FORMATS_BEFORE_RECORD = 2;
 const KEYSPACE = MEMBERSHIP_KEYSPACE as KeyspaceId;
 const TYPE = utf8('application/json');
 /** The cluster updates the record too: it adds the disk ids of nodes. */
@@ -102,8 +101,9 @@ const asIs = (result: OpResult): OpResult => result;
  * vote when they have caught up; leaving nodes are replaced in every range before they are removed. One change runs at
  * a time; requesting the same change again has no effect.
  *
- * Start a new node with an empty directory and `join`, before or after it is added. Ids are never reused. Only over
- * `holdfast://`; a gateway has `/v1/cluster` for this.
+ * Start a new node with an empty directory and `join`, before or after it is added. Ids are never reused.
+ *
+ * Over a gateway, {@link record} and the methods for ranges fail with `HF_UNSUPPORTED`.
  */
 export class Cluster {
   readonly #transport: Transport;
@@ -269,10 +269,9 @@ export class Cluster {
   async settled(patienceMs: number = SETTLED_MS_DEFAULT): Promise<void> {
     const deadlineMs = this.#clock.monotonicMs() + patienceMs;
     for (;;) {
-      const { membership } = await this.#read();
-      if (!isChanging(membership)) return;
+      const under = (await this.members()).filter(({ state }) => state !== 'voter');
+      if (under.length === 0) return;
       if (this.#clock.monotonicMs() > deadlineMs) {
-        const under = membership.nodes.filter(({ state }) => state !== 'voter');
         const detail = under.map(({ id, state }) => `node ${id} is ${state}`).join(', ');
         throw new HoldfastError('HF_TIMEOUT', { detail: `the change has not finished: ${detail}` });
       }

@@ -1,9 +1,7 @@
 import { keyText } from '@holdfast/io';
 import { Consistency, HoldfastError, isWrite } from '@holdfast/wire';
 import type { Operation, OpResult, OpSink } from '../operation.ts';
-import type { Ticket, Transport } from '../transport.ts';
-
-type Submitter = Pick<Transport, 'submit' | 'cancel' | 'clock' | 'deadlineMs'>;
+import type { Submitter, Ticket, Transport } from '../transport.ts';
 
 /** The effect of earlier operations on the same key. */
 interface Before {

@@ -21,7 +21,7 @@ import {
   RETENTION_MS_MAX,
   wantedVoters,
 } from '@holdfast/catalog';
-import { EMPTY_BYTES, type KeyspaceId, type Revision } from '@holdfast/io';
+import { EMPTY_BYTES, type KeyspaceId, type NodeId, type Revision } from '@holdfast/io';
 import {
   DELETE_RANGE_KEYS_MAX,
   HoldfastError,
@@ -79,7 +79,9 @@ export interface KeyspaceSettings {
 /** A keyspace and its state. */
 export interface KeyspaceInfo extends Required<Omit<KeyspaceSettings, 'replication'>> {
   /** With the nodes of a leaderless keyspace. */
-  readonly replication: Replication;
+  readonly replication:
+    | 'raft'
+    | (LeaderlessSettings & { readonly replicas: readonly { readonly node: NodeId }[] });
   readonly name: string;
   readonly id: number;
   /** `deleting`: not usable any more; see {@link Keyspaces.deleted}. */
@@ -96,7 +98,7 @@ const CHANGED: RequestedStep = { kind: OpKind.put, key: KEYSPACE_CHANGES_KEY, va
 
 /**
  * The keyspaces of a cluster. Clients receive changes with their next map, and request one when they use an unknown
- * name. Only over `holdfast://`; a gateway has its own routes for this.
+ * name. Over a gateway, {@link deleted} and {@link purge} fail with `HF_UNSUPPORTED`: gateways purge by themselves.
  *
  * When two callers change the same keyspace concurrently, one gets `HF_CONFLICT`.
  */
@@ -120,8 +122,8 @@ export class Keyspaces {
     settings: KeyspaceSettings = {},
     options: CallOptions = {},
   ): Promise<KeyspaceInfo> {
-    if (!isKeyspaceName(name)) throw new HoldfastError('HF_KEYSPACE_INVALID', { detail: NAME_RULE });
-    const wanted = checked(settings);
+    checkKeyspaceName(name);
+    const wanted = checkedSettings(settings);
     const existing = await this.#read(name, options);
     if (existing?.record.state === 'active') return sameOrThrow(existing, wanted);
     if (existing !== undefined) await this.#close(existing, options);
@@ -159,7 +161,8 @@ export class Keyspaces {
    */
   async update(name: string, settings: KeyspaceSettings, options: CallOptions = {}): Promise<KeyspaceInfo> {
     const stored = await this.#active(name, options);
-    const wanted = checked({ ...stored.record, ...settings });
+    const given = Object.entries(settings).filter(([, value]) => value !== undefined);
+    const wanted = checkedSettings({ ...stored.record, ...Object.fromEntries(given) });
     const replication = changedReplication(stored.record.replication, wanted.replication);
     const record = { ...stored.record, ...wanted, replication };
     const revision = await this.#change(record, stored.revision, options);
@@ -310,7 +313,13 @@ interface Chosen extends Pick<
   readonly replication: 'raft' | LeaderlessSettings;
 }
 
-function checked(settings: KeyspaceSettings): Chosen {
+/** @throws HoldfastError `HF_KEYSPACE_INVALID` */
+export function checkKeyspaceName(name: string): void {
+  if (!isKeyspaceName(name)) throw new HoldfastError('HF_KEYSPACE_INVALID', { detail: NAME_RULE });
+}
+
+/** The settings with their defaults. @throws HoldfastError `HF_KEYSPACE_INVALID` */
+export function checkedSettings(settings: KeyspaceSettings): Chosen {
   const { defaultTtlMs = 0, keyBytesMax = 0, valueBytesMax = 0 } = settings;
   const { retentionMs = 0 } = settings;
   const replication = checkedReplication(settings.replication);

@@ -22,7 +22,8 @@ export function executeMany<T extends object | undefined>(
 ): Promise<ManyResults<T>> {
   return new Promise((resolve, reject) => {
     const writes = operations.some(({ kind }) => isWrite(kind));
-    const way = writes ? new KeyOrder(transport) : transport;
+    const together = transport.together?.() ?? transport;
+    const way = writes ? new KeyOrder(together) : together;
     new ManySink(way, operations, map, signal, resolve, reject).fill();
   });
 }

@@ -1,6 +1,6 @@
 import { HoldfastError } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
-import { isGatewayTarget, parseTarget } from './target.ts';
+import { parseGateways, parseTarget } from './target.ts';
 
 describe('parseTarget', () => {
   it('reads one address and many, without duplicates', () => {
@@ -25,18 +25,31 @@ describe('parseTarget', () => {
   });
 });
 
-describe('isGatewayTarget', () => {
+describe('parseGateways', () => {
   it('recognizes gateways', () => {
     for (const target of ['http://127.0.0.1:7700', 'https://db.example', 'http://[::1]:7700/']) {
-      expect(isGatewayTarget(target)).toBe(true);
+      expect(parseGateways(target)).toEqual([target.replace(/\/$/, '')]);
     }
-    expect(isGatewayTarget('holdfast://127.0.0.1:7711')).toBe(false);
+    expect(parseGateways('holdfast://127.0.0.1:7711')).toBeUndefined();
   });
 
-  it.each(['http://', 'http://host:0', 'https://user:secret@host', 'http://host/path', 'http://host?a=b'])(
-    'refuses %s',
-    (target) => {
-      expect(() => isGatewayTarget(target)).toThrow(HoldfastError);
-    },
-  );
+  it('reads several, with or without their scheme, without duplicates', () => {
+    expect(parseGateways('https://a:1,b,https://[::1]:3/,a:1')).toEqual([
+      'https://a:1',
+      'https://b',
+      'https://[::1]:3',
+    ]);
+  });
+
+  it.each([
+    'http://',
+    'http://host:0',
+    'https://user:secret@host',
+    'http://host/path',
+    'http://host?a=b',
+    'http://a:1,',
+    'https://a:1,http://b:2',
+  ])('refuses %s', (target) => {
+    expect(() => parseGateways(target)).toThrow(HoldfastError);
+  });
 });

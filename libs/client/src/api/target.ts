@@ -19,14 +19,24 @@ export function parseTarget(target: string): readonly Address[] {
   return [...new Set(addresses)];
 }
 
-/** True for `http://host[:port]` and `https://host[:port]`: a gateway. @throws HoldfastError `HF_BAD_REQUEST`. */
-export function isGatewayTarget(target: string): boolean {
-  if (!/^https?:/.test(target)) return false;
-  const match = GATEWAY.exec(target);
-  // Credentials, paths and queries are not supported. Ignoring them would hide a mistake.
-  if (match === null) throw bad('a gateway is http://host:port or https://host:port');
-  checkPort(target, match[1] ?? '80');
-  return true;
+/**
+ * The origins of `http://host[:port][,host[:port] …]`, without duplicates; likewise for `https://`. Each address can
+ * repeat the scheme. Undefined for any other scheme.
+ *
+ * @throws HoldfastError `HF_BAD_REQUEST`.
+ */
+export function parseGateways(target: string): readonly string[] | undefined {
+  if (!/^https?:/.test(target)) return undefined;
+  const scheme = target.startsWith('https') ? 'https://' : 'http://';
+  const origins = target.split(',').map((address, i) => {
+    const origin = i === 0 || address.startsWith(scheme) ? address : scheme + address;
+    const match = GATEWAY.exec(origin);
+    // Credentials, paths and queries are not supported. Ignoring them would hide a mistake.
+    if (match === null) throw bad('gateways are http://host:port[,host:port …], or all https://');
+    checkPort(origin, match[1] ?? '80');
+    return origin.replace(/\/$/, '');
+  });
+  return [...new Set(origins)];
 }
 
 function checkPort(address: string, digits: string): void {

@@ -1,8 +1,13 @@
 import { env } from 'node:process';
 import { DEADLINE_MS_DEFAULT } from '@holdfast/wire';
+import { Access } from '../api/access.ts';
 import { Client, type ClientOptions } from '../api/client.ts';
-import { isGatewayTarget, parseTarget } from '../api/target.ts';
+import { parseGateways, parseTarget } from '../api/target.ts';
+import { AdminRoutes } from '../rest/admin-routes.ts';
+import { GatewayList } from '../rest/gateway-list.ts';
+import { RestCluster } from '../rest/rest-cluster.ts';
 import { RestIndexes } from '../rest/rest-indexes.ts';
+import { RestKeyspaces } from '../rest/rest-keyspaces.ts';
 import { RestStatements } from '../rest/rest-statements.ts';
 import { RestTransport } from '../rest/rest-transport.ts';
 import { NamedWrites } from '../retry/named-writes.ts';
@@ -30,9 +35,11 @@ export interface ConnectOptions extends Partial<Omit<ClientOptions, 'seeds'>> {
  * ```
  *
  * Both have the same interface, including watches, transactions and lookups of idempotency keys. Over HTTP:
- * - `HF_UNSUPPORTED` is thrown, before anything is sent, by {@link Client.keyspaces} and {@link Client.cluster} (a
- *   gateway has its own routes for keyspaces), and for idempotency keys beyond printable ASCII, increments beyond 2^53
- *   and counts beyond a million.
+ * - `HF_UNSUPPORTED` is thrown, before anything is sent, for ranges and replicas, the purge of keyspaces, idempotency keys
+ *   beyond printable ASCII, increments beyond 2^53 and counts beyond a million. {@link Client.access} needs HTTP.
+ * - `getMany`, `setMany` and batches share requests; every other call has its own.
+ * - Of several gateways, one is used until it fails, then the next. A write that may have arrived is repeated there under
+ *   its idempotency key.
  * - Idempotency keys belong to the tenant of the token: {@link Client.operation} finds writes over a gateway. Its
  *   record has no `payload`.
  * - In scans, transactions and watches, line breaks between the tokens of a JSON value become blanks.
@@ -42,7 +49,8 @@ export interface ConnectOptions extends Partial<Omit<ClientOptions, 'seeds'>> {
  * Every write has an idempotency key, so the failure of a node does not end it: see {@link ClientOptions.exactlyOnce}.
  *
  * @param target `holdfast://host:port[,host:port …]`: nodes to contact first, of which one must respond; or
- *   `http://host:port`, `https://host:port`: a gateway. Default: `HOLDFAST_URL`, with the token in `HOLDFAST_TOKEN` or in
+ *   `http://host:port[,host:port …]`, likewise `https://`: gateways.
+ *   Default: `HOLDFAST_URL`, with the token in `HOLDFAST_TOKEN` or in
  *   the file that `HOLDFAST_TOKEN_FILE` names, unless `options` has one.
  * @throws HoldfastError `HF_BAD_REQUEST` when the target is not understood, and what {@link Client.ready} throws; Error
  *   when certificate and key do not fit together.
@@ -69,17 +77,30 @@ export function open(target?: string, options: ConnectOptions = {}): Client {
   }
   const { tls, ...others } = options;
   const platform = { ...realPlatform(tls), ...others };
-  return isGatewayTarget(target)
-    ? overGateway(new URL(target), options, platform)
-    : new Client({ ...platform, seeds: parseTarget(target), exactlyOnce: options.exactlyOnce ?? true });
+  const gateways = parseGateways(target);
+  if (gateways !== undefined) return overGateways(gateways, options, platform);
+  return new Client({ ...platform, seeds: parseTarget(target), exactlyOnce: options.exactlyOnce ?? true });
 }
 
-function overGateway(origin: URL, options: ConnectOptions, { clock, random }: Platform): Client {
+function overGateways(
+  origins: readonly string[],
+  options: ConnectOptions,
+  { clock, random }: Platform,
+): Client {
   const { deadlineMs = DEADLINE_MS_DEFAULT, token = '', observer = {} } = options;
-  const http = new NodeHttpExchange(origin, clock, options.traceparent);
+  const each = origins.map((origin) => new NodeHttpExchange(new URL(origin), clock, options.traceparent));
+  const http = each.length === 1 ? each[0] : new GatewayList(each);
   const rest = new RestTransport({ http, clock, random, observer, token, deadlineMs });
-  // Proxies may repeat any write when its connection ends.
-  const statements = new RestStatements(rest, random);
-  const indexes = new RestIndexes({ http, clock, token, deadlineMs });
-  return new Client({ transport: new NamedWrites(rest, random), statements, indexes, clock, deadlineMs });
+  const routes = new AdminRoutes({ http, clock, token, deadlineMs });
+  return new Client({
+    // Proxies may repeat any write when its connection ends.
+    transport: new NamedWrites(rest, random),
+    statements: new RestStatements(rest, random),
+    indexes: new RestIndexes(routes),
+    keyspaces: new RestKeyspaces(rest, routes),
+    cluster: new RestCluster(rest, routes),
+    access: new Access(routes),
+    clock,
+    deadlineMs,
+  });
 }

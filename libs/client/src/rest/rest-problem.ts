@@ -2,10 +2,11 @@ import { decodeUtf8, type Revision, utf8 } from '@holdfast/io';
 import {
   type ErrorCode,
   ERRORS,
-  HoldfastError,
+  type HoldfastError,
   type Outcome,
   type UniqueValueConflict,
 } from '@holdfast/wire';
+import { GatewayError, NO_RESPONSE } from './gateway-error.ts';
 import type { HttpAnswer, HttpFailure } from './http-exchange.ts';
 
 export type JsonObject = Readonly<Record<string, unknown>>;
@@ -36,14 +37,19 @@ export function errorOfProblem(
 ): HoldfastError | undefined {
   const { code, outcome, detail, revision, conflict } = problem ?? {};
   if (typeof code !== 'string' || !isErrorCode(code)) return undefined;
-  return new HoldfastError(code, {
-    outcome: OUTCOMES.find((known) => known === outcome) ?? 'unknown',
-    ...(typeof detail === 'string' && { detail }),
-    ...(Number.isSafeInteger(revision) && { revision: revision as Revision }),
-    ...(retryAfterMs > 0 && { retryAfterMs }),
-    ...(typeof conflict === 'object' &&
-      conflict !== null && { conflict: conflictOf(conflict as JsonObject) }),
-  });
+  const status = ERRORS[code].status;
+  return new GatewayError(
+    code,
+    { status, problem },
+    {
+      outcome: OUTCOMES.find((known) => known === outcome) ?? 'unknown',
+      ...(typeof detail === 'string' && { detail }),
+      ...(Number.isSafeInteger(revision) && { revision: revision as Revision }),
+      ...(retryAfterMs > 0 && { retryAfterMs }),
+      ...(typeof conflict === 'object' &&
+        conflict !== null && { conflict: conflictOf(conflict as JsonObject) }),
+    },
+  );
 }
 
 function conflictOf({ index, keyspace, key }: JsonObject): UniqueValueConflict {
@@ -61,7 +67,7 @@ export function strangerError({ status }: HttpAnswer, writes: boolean): Holdfast
   const refused = status >= 400 && status < 500;
   const code = CODE_OF_STATUS[status] ?? (refused ? 'HF_BAD_REQUEST' : 'HF_PROTOCOL');
   const outcome = refused || !writes ? 'not_applied' : 'unknown';
-  return new HoldfastError(code, { outcome, detail: `HTTP ${status} without a problem document` });
+  return new GatewayError(code, { status }, { outcome, detail: `HTTP ${status} without a problem document` });
 }
 
 /**
@@ -70,13 +76,13 @@ export function strangerError({ status }: HttpAnswer, writes: boolean): Holdfast
  */
 export function errorOfFailure({ sent, reason }: HttpFailure, writes: boolean): HoldfastError {
   if (!sent) {
-    return new HoldfastError('HF_UNAVAILABLE', {
+    return new GatewayError('HF_UNAVAILABLE', NO_RESPONSE, {
       outcome: 'not_applied',
       detail: `the gateway cannot be reached: ${reason.message}`,
       cause: reason,
     });
   }
-  return new HoldfastError('HF_CONNECTION_LOST', {
+  return new GatewayError('HF_CONNECTION_LOST', NO_RESPONSE, {
     outcome: writes ? 'unknown' : 'not_applied',
     detail: `the connection to the gateway ended: ${reason.message}`,
     cause: reason,

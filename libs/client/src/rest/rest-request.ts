@@ -8,6 +8,7 @@ import {
   isWrite,
   OpKind,
 } from '@holdfast/wire';
+import { REST_RETURN } from '../limits.ts';
 import type { Operation } from '../operation.ts';
 import { base64Url } from './base64-url.ts';
 import { rangeQuery } from './rest-range.ts';
@@ -18,7 +19,7 @@ const JSON_TYPE = 'application/json';
 /** Longest deadline that a gateway accepts, in milliseconds. The client itself can wait longer. */
 const REST_DEADLINE_MS_MAX = 60_000;
 /** Most bytes of a page or a transaction result: 4 MiB and a row, times six for text of only escaped characters. */
-const PAGE_BYTES_MAX = 32 * 1024 * 1024;
+export const PAGE_BYTES_MAX = 32 * 1024 * 1024;
 /** Keys that no proxy changes in a path. */
 const PLAIN_KEY = /^[A-Za-z0-9_~-][A-Za-z0-9._~-]*$/;
 
@@ -97,9 +98,7 @@ export function restRequest(
   maybeApplied = false,
 ): HttpRequest {
   const { kind, keyspace, key, value, contentType, idempotencyKey, ttlMs = 0 } = operation;
-  const deadlineMs = Math.min(REST_DEADLINE_MS_MAX, Math.max(1, Math.ceil(leftMs)));
-  const headers: Record<string, string> = { 'holdfast-deadline-ms': String(deadlineMs) };
-  if (authorization !== '') headers['authorization'] = authorization;
+  const headers = commonHeaders(leftMs, authorization);
   if (idempotencyKey !== undefined && idempotencyKey.length > 0) {
     headers['idempotency-key'] = String.fromCharCode(...idempotencyKey);
     if (operation.briefRecord === true) headers['holdfast-idempotency-window'] = '5m';
@@ -158,13 +157,26 @@ export function restRequest(
   };
 }
 
+/** The part of the remaining time that the gateway gets, in milliseconds. */
+export function gatewayMs(leftMs: number): number {
+  return leftMs - Math.min(REST_RETURN.msMax, leftMs * REST_RETURN.share);
+}
+
+/** The header fields of every request. @param leftMs time for the gateway, in milliseconds */
+export function commonHeaders(leftMs: number, authorization: string): Record<string, string> {
+  const deadlineMs = Math.min(REST_DEADLINE_MS_MAX, Math.max(1, Math.ceil(leftMs)));
+  const headers: Record<string, string> = { 'holdfast-deadline-ms': String(deadlineMs) };
+  if (authorization !== '') headers['authorization'] = authorization;
+  return headers;
+}
+
 /** Whether the operation is on an interval of keys. */
 export function isRange({ kind }: Operation): boolean {
   return kind === OpKind.scan || kind === OpKind.deleteRange;
 }
 
 /** Adds the consistency and the revision of a read. */
-function addLevel(query: string[], headers: Record<string, string>, operation: Operation): void {
+export function addLevel(query: string[], headers: Record<string, string>, operation: Operation): void {
   const { kind, revision = 0, minRevision = 0, maxStalenessMs = 0, consistency } = operation;
   if (isWrite(kind)) {
     if (consistency !== undefined && isLeaderlessLevel(consistency))

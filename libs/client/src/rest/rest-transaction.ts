@@ -1,7 +1,7 @@
 import { decodeUtf8, EMPTY_BYTES, viewOf } from '@holdfast/io';
 import { Condition, isStepKind, OpKind, type StepResult, type TransactionAnswer } from '@holdfast/wire';
 import type { Operation, RequestedCheck, RequestedStep, TransactionRequest } from '../operation.ts';
-import { base64Url } from './base64-url.ts';
+import { base64, base64Url } from './base64-url.ts';
 import { JsonReader } from './json-reader.ts';
 import { jsonIn, type JsonObject } from './rest-problem.ts';
 import { readShownValue } from './rest-value.ts';
@@ -42,12 +42,13 @@ function checkJson({ condition, revision = 0, value = EMPTY_BYTES }: RequestedCh
   return condition === Condition.absent || revision === 0 ? { exists: false } : { revision };
 }
 
-function stepJson({
+/** A step without its key, as a transaction and a batch have it. */
+export function stepJson({
   kind,
   value = EMPTY_BYTES,
   contentType = EMPTY_BYTES,
   ttlMs = 0,
-}: RequestedStep): JsonObject {
+}: RequestedStep | Operation): JsonObject {
   if (kind === OpKind.delete) return { op: 'delete' };
   const ttl = ttlMs > 0 ? { ttl_ms: ttlMs } : {};
   if (kind === OpKind.increment) return { op: 'increment', delta: deltaOf(value), ...ttl };
@@ -130,10 +131,4 @@ export function counterBytes(value: number): Uint8Array {
   const bytes = new Uint8Array(8);
   viewOf(bytes).setBigInt64(0, BigInt(Math.trunc(value) || 0), true);
   return bytes;
-}
-
-/** RFC 4648, section 4. */
-function base64(bytes: Uint8Array): string {
-  const text = base64Url(bytes).replaceAll('-', '+').replaceAll('_', '/');
-  return text.padEnd(Math.ceil(text.length / 4) * 4, '=');
 }

@@ -1,10 +1,11 @@
-import { Prng, utf8 } from '@holdfast/io';
+import { decodeUtf8, Prng, utf8 } from '@holdfast/io';
 import { Consistency, type HoldfastError, OpKind } from '@holdfast/wire';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { get, put } from '../../testing/ops.ts';
 import { VirtualClock } from '../../testing/virtual-clock.ts';
+import type { BatchError } from '../api/batch-error.ts';
 import { Client } from '../api/client.ts';
-import { STREAMS_MAX } from '../limits.ts';
+import { READY_PROBE_MS, REST_BATCH_BYTES_MAX, STREAMS_MAX } from '../limits.ts';
 import type { Operation } from '../operation.ts';
 import type { HttpAnswer, HttpExchange, HttpFailure, HttpRequest, HttpStream } from './http-exchange.ts';
 import { RestTransport } from './rest-transport.ts';
@@ -254,6 +255,105 @@ describe('every call', () => {
   });
 });
 
+describe('many operations in one call', () => {
+  const results = (...each: readonly object[]): HttpAnswer =>
+    answer(207, {}, JSON.stringify({ results: each }));
+  const done = (revision: number): object => ({ status: 200, revision });
+  const refused = (code: string, outcome: string): object => ({ status: 503, problem: { code, outcome } });
+  const operationsOf = ({ body }: HttpRequest): readonly Record<string, unknown>[] =>
+    (JSON.parse(decodeUtf8(body!)!) as { operations: Record<string, unknown>[] }).operations;
+  const named = (keys: string, options = {}): Promise<unknown> => {
+    const batch = client.batch();
+    for (const key of keys) batch.set(client.keyspace('users'), key, 1, { idempotencyKey: key });
+    return batch.send(options);
+  };
+  const keysSent = (): readonly string[] =>
+    http.seen.map(
+      (request) =>
+        request.headers['idempotency-key'] ??
+        operationsOf(request)
+          .map((one) => one['idempotency_key'])
+          .join(''),
+    );
+
+  it('are divided at the limits of a request', async () => {
+    http.answers = [undefined];
+    const users = client.keyspace<string>('users');
+    await failing(users.getMany(Array.from({ length: 2002 }, (_, i) => `${i}`)));
+    expect(http.seen.splice(0).map((request) => operationsOf(request).length)).toEqual([1000, 1000, 2]);
+    await failing(
+      users.setMany(Array.from({ length: 100 }, (_, i) => [`${i}`, 'v'.repeat(10_000)] as const)),
+    );
+    expect(http.seen.map(({ body }) => body!.length <= REST_BATCH_BYTES_MAX)).toEqual([true, true]);
+    expect(http.cancelled).toBe(5);
+  });
+
+  it('share a request only with the same level, and never with other calls', async () => {
+    http.answers = [undefined];
+    const users = client.keyspace('users');
+    const weak = { consistency: 'eventual', minRevision: 7 } as const;
+    const batch = client.batch().get(users, 'a').get(users, 'b', weak).get(users, 'c').get(users, 'd', weak);
+    await clock.settle(Promise.allSettled([batch.send(), users.get('e')]));
+    expect(http.seen.map(({ target, headers }) => [target, headers['holdfast-min-revision']])).toEqual([
+      ['/v1/keyspaces/users/keys/e', undefined],
+      ['/v1/batch', undefined],
+      ['/v1/batch?consistency=eventual', '7'],
+    ]);
+  });
+
+  it('are repeated under their own keys, and only those that have failed', async () => {
+    http.answers = [
+      failure(true),
+      results(refused('HF_TIMEOUT', 'unknown'), done(2), refused('HF_NO_QUORUM', 'not_applied')),
+      results(refused('HF_NO_QUORUM', 'not_applied'), done(3)),
+      written(1),
+    ];
+    expect(await clock.settle(named('abc'))).toMatchObject([
+      { revision: 1 },
+      { revision: 2 },
+      { revision: 3 },
+    ]);
+    expect(keysSent()).toEqual(['abc', 'abc', 'ac', 'a']);
+  });
+
+  it('use one retry of the budget for one request', async () => {
+    const keys = Array.from({ length: 1000 }, (_, i) => `${i}`);
+    http.answers = [failure(true), results(...keys.map(() => ({ ...done(1), base64: 'MQ==' })))];
+    expect(await clock.settle(client.keyspace('users').getMany(keys))).toMatchObject(
+      keys.map(() => ({ value: 1 })),
+    );
+  });
+
+  it('are sent one by one when their batch is rejected, but not when their token is', async () => {
+    http.answers = [answer(413, {}, '<html>'), written(1)];
+    await clock.settle(named('ab'));
+    http.answers = [problem('HF_UNAUTHENTICATED', 'not_applied')];
+    expect(await failing(named('cd'))).toMatchObject({ code: 'HF_UNAUTHENTICATED', outcome: 'not_applied' });
+    expect(keysSent()).toEqual(['ab', 'a', 'b', 'cd']);
+  });
+
+  it.each([
+    ['no response', undefined],
+    ['too few results', results(done(1))],
+    ['results without revisions', results({ status: 200 }, {})],
+  ])('are unknown after %s', async (_, response) => {
+    http.answers = [response];
+    const error = (await failing(named('ab'))) as BatchError;
+    expect(error.results).toMatchObject([{ outcome: 'unknown' }, { outcome: 'unknown' }]);
+    expect(client.pendingOps).toBe(0);
+  });
+
+  it('leave the gateway less time than they have, and are not sent after an abort', async () => {
+    http.answers = [results(done(1), done(2))];
+    await clock.settle(named('ab', { deadlineMs: 1000 }));
+    expect(http.seen[0].headers['holdfast-deadline-ms']).toBe('900');
+    expect(await failing(named('cd', { signal: AbortSignal.abort() }))).toMatchObject({
+      outcome: 'not_applied',
+    });
+    expect(http.seen).toHaveLength(1);
+  });
+});
+
 describe('a lookup', () => {
   const told = (more: object): HttpAnswer =>
     answer(
@@ -399,6 +499,12 @@ describe('ready', () => {
     http.answers = [failure(false), problem('HF_UNAVAILABLE', 'not_applied'), answer(200, {}, '{}')];
     await clock.settle(client.ready());
     expect(http.seen.map(({ target }) => target)).toEqual(['/readyz', '/readyz', '/readyz']);
+  });
+
+  it('gives up a probe without a response', async () => {
+    http.answers = [undefined];
+    await failing(client.ready(READY_PROBE_MS + 1));
+    expect(http.cancelled).toBe(1);
   });
 
   it('fails at once for a rejected token, and at the deadline without an answer', async () => {

@@ -1,20 +1,30 @@
 import { type Cancel, type Clock, type Random, utf8 } from '@holdfast/io';
-import { DEADLINE_MS_MAX, HoldfastError, isWrite, OpKind } from '@holdfast/wire';
+import { DEADLINE_MS_MAX, HoldfastError, OpKind } from '@holdfast/wire';
 import { closedError, FATAL, finalError } from '../engine/judgement.ts';
 import { Readiness, type ReadyCallback } from '../engine/readiness.ts';
 import { overload, refusalOf } from '../engine/refusal.ts';
-import { ATTEMPTS_MAX, MAP_RETRY_MS, RETRY_BUDGET, RETRY_MS, STREAMS_MAX } from '../limits.ts';
+import {
+  ATTEMPTS_MAX,
+  MAP_RETRY_MS,
+  READY_PROBE_MS,
+  RETRY_BUDGET,
+  RETRY_MS,
+  STREAMS_MAX,
+} from '../limits.ts';
 import type { ClientObserver } from '../observer.ts';
 import type { Operation, OpSink } from '../operation.ts';
 import { equalJitterMs, fullJitterMs } from '../retry/backoff.ts';
 import { RetryBudget } from '../retry/retry-budget.ts';
 import { chooseRetry } from '../retry/retry-policy.ts';
-import type { Ticket, Transport } from '../transport.ts';
+import type { Submitter, Ticket, Transport } from '../transport.ts';
 import type { WatchHandle, WatchQuery, WatchSink } from '../watch/watch-query.ts';
+import { GatewayError, NO_RESPONSE } from './gateway-error.ts';
 import type { HttpAnswer, HttpExchange, HttpFailure, HttpRequest } from './http-exchange.ts';
 import { readRestAnswer } from './rest-answer.ts';
+import { batchRequest, type BatchResult, divideIntoRequests, readBatchAnswer } from './rest-batch.ts';
+import { RestCall } from './rest-call.ts';
 import { errorOfFailure } from './rest-problem.ts';
-import { restRequest, unsupportedOverRest } from './rest-request.ts';
+import { gatewayMs, restRequest, unsupportedOverRest } from './rest-request.ts';
 import { RestWatch } from './rest-watch.ts';
 
 export interface RestTransportOptions {
@@ -26,11 +36,19 @@ export interface RestTransportOptions {
   readonly deadlineMs: number;
 }
 
+interface Failure {
+  readonly call: RestCall;
+  readonly error: HoldfastError;
+}
+
 const READY_PROBE: Operation = { kind: OpKind.get, keyspace: 'readyz', key: utf8('-') };
 
 /**
- * Sends each operation as a request to a gateway, which handles batching, routing and leaders. This side handles
- * deadlines, retries that never apply a write twice, limits, and outcomes.
+ * Sends operations to a gateway, which handles routing and leaders. This side handles deadlines, retries that never
+ * apply a write twice, limits, and outcomes.
+ *
+ * Only operations that are submitted {@link together} share requests. A batch has one response, so independent calls
+ * would wait for the slowest range, and share one trace.
  */
 export class RestTransport implements Transport {
   readonly sight = undefined;
@@ -75,27 +93,29 @@ export class RestTransport implements Transport {
   }
 
   submit(operation: Operation, sink: OpSink, tag: number): Ticket | undefined {
-    const { clock } = this.#options;
-    const refusal = this.#closed
-      ? closedError()
-      : (refusalOf(operation) ??
-        unsupportedOverRest(operation) ??
-        overload(this.#calls.size, this.#pendingBytes));
-    if (refusal !== undefined) {
-      clock.defer(() => sink.failed(refusal, tag));
-      return undefined;
-    }
-    const call = new RestCall(operation, sink, tag);
-    const deadlineMs = Math.min(
-      Math.max(0, operation.deadlineMs ?? this.#options.deadlineMs),
-      DEADLINE_MS_MAX,
-    );
-    call.deadlineAtMs = clock.monotonicMs() + deadlineMs;
-    call.cancelDeadline = clock.schedule(deadlineMs, () => this.#expire(call));
-    this.#calls.add(call);
-    this.#pendingBytes += call.bytes;
-    this.#send(call);
+    const call = this.#admit(operation, sink, tag);
+    if (call !== undefined) this.#request([call]);
     return call;
+  }
+
+  together(): Submitter {
+    let gathered: RestCall[] = [];
+    const send = (): void => {
+      const calls = gathered;
+      gathered = [];
+      this.#send(calls);
+    };
+    return {
+      clock: this.clock,
+      deadlineMs: this.deadlineMs,
+      submit: (operation, sink, tag) => {
+        const call = this.#admit(operation, sink, tag);
+        // A microtask keeps the asynchronous context of the caller, which has its trace.
+        if (call !== undefined && gathered.push(call) === 1) void Promise.resolve().then(send);
+        return call;
+      },
+      cancel: (ticket, serial, cause) => this.cancel(ticket, serial, cause),
+    };
   }
 
   watch(query: WatchQuery, sink: WatchSink): WatchHandle {
@@ -134,60 +154,135 @@ export class RestTransport implements Transport {
     this.#readiness.settle(closedError());
   }
 
-  #send(call: RestCall): void {
-    const { http, clock } = this.#options;
-    const leftMs = call.deadlineAtMs - clock.monotonicMs();
-    const request = restRequest(call.operation, leftMs, this.#authorization, call.maybeApplied);
-    call.cancelRetry = undefined;
-    call.underWay = http.send(request, (outcome) => this.#answered(call, outcome));
+  /** Undefined when the operation is rejected. */
+  #admit(operation: Operation, sink: OpSink, tag: number): RestCall | undefined {
+    const { clock } = this.#options;
+    const refusal = this.#closed
+      ? closedError()
+      : (refusalOf(operation) ??
+        unsupportedOverRest(operation) ??
+        overload(this.#calls.size, this.#pendingBytes));
+    if (refusal !== undefined) {
+      clock.defer(() => sink.failed(refusal, tag));
+      return undefined;
+    }
+    const call = new RestCall(operation, sink, tag);
+    const deadlineMs = Math.min(
+      Math.max(0, operation.deadlineMs ?? this.#options.deadlineMs),
+      DEADLINE_MS_MAX,
+    );
+    call.deadlineAtMs = clock.monotonicMs() + deadlineMs;
+    call.cancelDeadline = clock.schedule(deadlineMs, () => this.#expire(call));
+    this.#calls.add(call);
+    this.#pendingBytes += call.bytes;
+    return call;
   }
 
-  #answered(call: RestCall, outcome: HttpAnswer | HttpFailure): void {
-    call.underWay = undefined;
-    if (!this.#calls.has(call)) return;
-    const result =
-      outcome.kind === 'answer'
-        ? readRestAnswer(call.operation, outcome)
-        : errorOfFailure(outcome, call.isWrite);
-    if (!(result instanceof HoldfastError)) {
-      this.#budget.succeeded();
-      const { sink, tag } = call;
-      this.#finish(call);
-      sink.done(result, tag);
-      return;
+  /** Sends those that have not ended meanwhile, in as few requests as possible. */
+  #send(calls: readonly RestCall[]): void {
+    for (const group of divideIntoRequests(calls.filter((call) => this.#calls.has(call))))
+      this.#request(group);
+  }
+
+  #request(calls: readonly RestCall[]): void {
+    const { http, clock } = this.#options;
+    const [first] = calls;
+    let deadlineAtMs = first.deadlineAtMs;
+    for (const call of calls) deadlineAtMs = Math.min(deadlineAtMs, call.deadlineAtMs);
+    const leftMs = gatewayMs(deadlineAtMs - clock.monotonicMs());
+    const request =
+      calls.length === 1
+        ? restRequest(first.operation, leftMs, this.#authorization, first.maybeApplied)
+        : batchRequest(calls.map(operationOf), leftMs, this.#authorization);
+    const cancel = http.send(request, (outcome) => this.#answered(calls, outcome));
+    const leave = byTheLast(calls.length, cancel);
+    for (const call of calls) {
+      call.cancelRetry = undefined;
+      call.underWay = leave;
     }
+  }
+
+  #answered(calls: readonly RestCall[], outcome: HttpAnswer | HttpFailure): void {
+    const results = resultsOf(calls, outcome);
+    // Before any sink runs: it can cancel the other operations, whose outcomes must be right by then.
+    for (const [i, call] of calls.entries()) {
+      const result = results[i];
+      call.underWay = undefined;
+      if (call.isWrite && result !== 'alone' && result.outcome !== 'not_applied') call.maybeApplied = true;
+    }
+    const failures: Failure[] = [];
+    for (const [i, call] of calls.entries()) {
+      const result = results[i];
+      if (!this.#calls.has(call)) continue;
+      if (result === 'alone') {
+        this.#request([call]);
+      } else if (result instanceof HoldfastError) {
+        failures.push({ call, error: result });
+      } else {
+        this.#budget.succeeded();
+        this.#finish(call);
+        call.sink.done(result, call.tag);
+      }
+    }
+    if (failures.length > 0) this.#retry(failures);
+  }
+
+  /** Ends the failed operations of one request, or repeats them together, which counts as one retry. */
+  #retry(failures: readonly Failure[]): void {
     const { clock, random, observer } = this.#options;
-    if (call.isWrite && result.outcome !== 'not_applied') call.maybeApplied = true;
-    const choice = chooseRetry({
-      code: result.code,
-      outcome: call.isWrite ? result.outcome : 'not_applied',
-      write: call.isWrite,
-      idempotent: call.idempotent,
-      attempts: ++call.attempts,
-      attemptsMax: ATTEMPTS_MAX,
-      remainingMs: call.deadlineAtMs - clock.monotonicMs(),
-      backoffMs: fullJitterMs(RETRY_MS, call.attempts - 1, random),
-      retryAfterMs: result.retryAfterMs ?? 0,
-    });
-    if (choice.kind === 'give-up' || !this.#budget.spend()) {
-      this.#fail(call, finalError(call, result, false));
-      return;
+    const backoffMs = fullJitterMs(RETRY_MS, failures[0].call.attempts, random);
+    const again: RestCall[] = [];
+    const ended: Failure[] = [];
+    let delayMs = 0;
+    for (const { call, error } of failures) {
+      const choice = chooseRetry({
+        code: error.code,
+        outcome: call.isWrite ? error.outcome : 'not_applied',
+        write: call.isWrite,
+        idempotent: call.idempotent,
+        attempts: ++call.attempts,
+        attemptsMax: ATTEMPTS_MAX,
+        remainingMs: call.deadlineAtMs - clock.monotonicMs(),
+        backoffMs,
+        retryAfterMs: error.retryAfterMs ?? 0,
+      });
+      if (!this.#calls.has(call)) continue;
+      if (choice.kind === 'give-up' || (again.length === 0 && !this.#budget.spend())) {
+        ended.push({ call, error });
+        continue;
+      }
+      call.lastTrouble = error.message;
+      observer.retried?.(error.code, choice.delayMs);
+      delayMs = Math.max(delayMs, choice.delayMs);
+      again.push(call);
     }
-    call.lastTrouble = result.message;
-    observer.retried?.(result.code, choice.delayMs);
-    call.cancelRetry = clock.schedule(choice.delayMs, () => this.#send(call));
+    if (again.length > 0) {
+      const cancel = clock.schedule(delayMs, () => this.#send(again));
+      const leave = byTheLast(again.length, cancel);
+      for (const call of again) call.cancelRetry = leave;
+    }
+    for (const { call, error } of ended) {
+      if (this.#calls.has(call)) this.#fail(call, finalError(call, error, false));
+    }
   }
 
   #expire(call: RestCall): void {
     const before = call.lastTrouble === '' ? '' : `; before: ${call.lastTrouble}`;
-    const sent = call.underWay !== undefined || call.maybeApplied;
-    const error = sent
-      ? new HoldfastError('HF_TIMEOUT', {
-          outcome: call.isWrite ? 'unknown' : 'not_applied',
-          detail: `no response from the gateway in time${before}`,
-        })
-      : new HoldfastError('HF_DEADLINE_EXCEEDED', { detail: `the request was not sent in time${before}` });
-    this.#fail(call, error);
+    if (call.underWay === undefined && !call.maybeApplied) {
+      const detail = `the request was not sent in time${before}`;
+      this.#fail(call, new HoldfastError('HF_DEADLINE_EXCEEDED', { detail }));
+      return;
+    }
+    const outcome = call.isWrite ? 'unknown' : 'not_applied';
+    const options = { outcome, detail: `no response from the gateway in time${before}` } as const;
+    // A later attempt can be too short for a response.
+    const isSilent = call.attempts === 0;
+    this.#fail(
+      call,
+      isSilent
+        ? new GatewayError('HF_TIMEOUT', NO_RESPONSE, options)
+        : new HoldfastError('HF_TIMEOUT', options),
+    );
   }
 
   #fail(call: RestCall, error: HoldfastError): void {
@@ -210,7 +305,8 @@ export class RestTransport implements Transport {
     const headers: Record<string, string> = {};
     if (this.#authorization !== '') headers['authorization'] = this.#authorization;
     const request: HttpRequest = { method: 'GET', target: '/readyz', headers, body: undefined };
-    this.#probing = http.send(request, (outcome) => {
+    const cancel = http.send(request, (outcome) => {
+      forget();
       if (this.#closed) return;
       this.#probing = undefined;
       if (outcome.kind === 'answer' && outcome.status === 200) {
@@ -222,7 +318,7 @@ export class RestTransport implements Transport {
       const trouble =
         outcome.kind === 'answer'
           ? (readRestAnswer(READY_PROBE, outcome) as HoldfastError)
-          : new HoldfastError('HF_UNAVAILABLE', { detail: outcome.reason.message, cause: outcome.reason });
+          : errorOfFailure({ ...outcome, sent: false }, false);
       this.#lastTrouble = trouble;
       if (FATAL.has(trouble.code)) this.#readiness.settle(trouble);
       else
@@ -230,37 +326,33 @@ export class RestTransport implements Transport {
           this.#probe(),
         );
     });
+    // A silent gateway must not hide the others.
+    const forget = clock.schedule(READY_PROBE_MS * (this.#probes + 1), cancel);
+    this.#probing = () => {
+      forget();
+      cancel();
+    };
   }
 }
 
-/** One operation in progress through a gateway. */
-class RestCall implements Ticket {
-  readonly serial = 0;
-  readonly operation: Operation;
-  readonly sink: OpSink;
-  readonly tag: number;
-  readonly isWrite: boolean;
-  readonly idempotent: boolean;
-  /** Its size for the limits of the client. */
-  readonly bytes: number;
-  deadlineAtMs = 0;
-  attempts = 0;
-  /** An attempt ended without a known outcome. */
-  maybeApplied = false;
-  lastTrouble = '';
-  /** Cancels the current request. */
-  underWay: Cancel | undefined = undefined;
-  cancelRetry: Cancel | undefined = undefined;
-  cancelDeadline: Cancel | undefined = undefined;
+const operationOf = ({ operation }: RestCall): Operation => operation;
 
-  constructor(operation: Operation, sink: OpSink, tag: number) {
-    this.operation = operation;
-    this.sink = sink;
-    this.tag = tag;
-    this.isWrite = isWrite(operation.kind);
-    this.idempotent = (operation.idempotencyKey?.length ?? 0) > 0;
-    this.bytes = 64 + operation.key.length + (operation.value?.length ?? 0);
-  }
+function resultsOf(calls: readonly RestCall[], outcome: HttpAnswer | HttpFailure): readonly BatchResult[] {
+  const [{ operation, isWrite }] = calls;
+  if (outcome.kind === 'failure')
+    return new Array<BatchResult>(calls.length).fill(errorOfFailure(outcome, isWrite));
+  return calls.length === 1
+    ? [readRestAnswer(operation, outcome)]
+    : readBatchAnswer(calls.map(operationOf), outcome);
+}
+
+/** Cancels when each of `count` operations has called the result, once. */
+function byTheLast(count: number, cancel: Cancel): Cancel {
+  if (count === 1) return cancel;
+  let left = count;
+  return () => {
+    if (--left === 0) cancel();
+  };
 }
 
 function watchRefusal({ keyspace }: WatchQuery, watches: number): HoldfastError | undefined {

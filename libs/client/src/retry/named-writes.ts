@@ -4,7 +4,7 @@ import type { ReadyCallback } from '../engine/readiness.ts';
 import { BRIEF_CALL_MS_MAX } from '../limits.ts';
 import type { Operation, OpSink } from '../operation.ts';
 import { base64Url } from '../rest/base64-url.ts';
-import type { ClusterSight, Ticket, Transport } from '../transport.ts';
+import type { ClusterSight, Submitter, Ticket, Transport } from '../transport.ts';
 import type { WatchHandle, WatchQuery, WatchSink } from '../watch/watch-query.ts';
 
 /** Size of the random part of the keys, in bytes. */
@@ -53,6 +53,18 @@ export class NamedWrites implements Transport {
 
   submit(operation: Operation, sink: OpSink, tag: number): Ticket | undefined {
     return this.#transport.submit(this.#isUnnamed(operation) ? this.#named(operation) : operation, sink, tag);
+  }
+
+  together(): Submitter {
+    const inner = this.#transport.together?.();
+    if (inner === undefined) return this;
+    return {
+      clock: inner.clock,
+      deadlineMs: inner.deadlineMs,
+      submit: (operation, sink, tag) =>
+        inner.submit(this.#isUnnamed(operation) ? this.#named(operation) : operation, sink, tag),
+      cancel: (ticket, serial, cause) => inner.cancel(ticket, serial, cause),
+    };
   }
 
   cancel(ticket: Ticket, serial: number, cause: unknown): void {

@@ -1,6 +1,15 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { type Client, type Counted, type HoldfastError, OpKind } from '@holdfast/client';
+import {
+  type BatchError,
+  bytes,
+  type Client,
+  type Counted,
+  type HoldfastError,
+  OpKind,
+} from '@holdfast/client';
 import { connect } from '@holdfast/client/node';
+import { nodeId } from '@holdfast/io';
+import { PROTOCOL_VERSION_MAX } from '@holdfast/wire';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { StoreNodes } from './store-nodes.ts';
 import { LocalGateway, WAYS } from './local-gateway.ts';
@@ -20,6 +29,7 @@ afterAll(async () => {
   await cluster.stop();
 });
 
+/** What the client does, in the same cases over both transports. */
 describe.each(WAYS)('over %s', (way) => {
   let db: Client;
   let target: string;
@@ -296,66 +306,264 @@ describe.each(WAYS)('over %s', (way) => {
       expect((await numbers.delete('asked')).existed).toBe(false);
     });
   });
-});
 
-describe('keyspaces', () => {
-  let db: Client;
-  beforeAll(async () => {
-    db = await connect(cluster.target);
+  describe('single keys', () => {
+    it('counts, lets values expire, and reads the past and weaker levels', async () => {
+      const numbers = db.keyspace<number>('default');
+      expect((await numbers.increment('n', 5)).value).toBe(5);
+      const { value, revision } = await numbers.increment('n', -7);
+      expect(value).toBe(-2);
+      await numbers.set('n', 9);
+      expect((await numbers.get('n', { revision }))?.revision).toBe(revision);
+      const { revision: newest } = await numbers.set('weak', 1);
+      const weak = { consistency: 'eventual', minRevision: newest } as const;
+      expect((await numbers.get('weak', weak))?.value).toBe(1);
+      const bounded = { consistency: 'bounded', maxStalenessMs: 60_000, minRevision: newest } as const;
+      expect((await numbers.get('weak', bounded))?.value).toBe(1);
+      await numbers.set('brief', 1, { ttlMs: 1 });
+      await expect.poll(() => numbers.get('brief')).toBeUndefined();
+    });
+
+    it('writes once with an idempotency key', async () => {
+      const numbers = db.keyspace<number>('default');
+      const once = { idempotencyKey: `once-${way}` };
+      expect(await numbers.increment('once', 3, once)).toMatchObject({ value: 3, replayed: false });
+      expect(await numbers.increment('once', 3, once)).toMatchObject({ value: 3, replayed: true });
+      await expect(numbers.increment('once', 4, once)).rejects.toMatchObject({
+        code: 'HF_IDEMPOTENCY_MISMATCH',
+      });
+    });
+
+    it('takes keys of any bytes', async () => {
+      const keyspace = db.keyspace('default', bytes);
+      const key = Uint8Array.of(0xff, 0, 0x2f);
+      await keyspace.set(key, Uint8Array.of(1, 2));
+      expect((await keyspace.get(key))?.value).toEqual(Uint8Array.of(1, 2));
+    });
+
+    it('does all of a transaction or nothing', async () => {
+      const texts = db.keyspace<string>('default');
+      const open = (): Promise<{ committed: boolean; failedCheck: number | undefined }> =>
+        texts
+          .atomic()
+          .check('account/1', { exists: false })
+          .set('account/1', 'open')
+          .increment('accounts', 1)
+          .commit();
+      expect(await open()).toMatchObject({ committed: true });
+      expect((await texts.get('account/1'))?.value).toBe('open');
+      expect(await open()).toMatchObject({ committed: false, failedCheck: 0 });
+      const closed = await texts.atomic().check('account/1', { value: 'open' }).delete('account/1').commit();
+      expect(closed.committed).toBe(true);
+      expect(await texts.get('account/1')).toBeUndefined();
+    });
   });
-  afterAll(() => db.close());
 
-  it('are made, used, changed and deleted, and every client learns of it', async () => {
-    const other = await connect(cluster.target);
-    const made = await db.keyspaces.create('orders', { defaultTtlMs: 60_000, valueBytesMax: 100 });
-    expect(made).toMatchObject({ name: 'orders', state: 'active', replication: 'raft' });
-    expect(await db.keyspaces.create('orders', { defaultTtlMs: 60_000, valueBytesMax: 100 })).toEqual(made);
-    await expect(db.keyspaces.create('orders')).rejects.toMatchObject({ code: 'HF_KEYSPACE_EXISTS' });
-    const orders = other.keyspace<string>('orders');
-    await orders.set('1', 'book');
-    expect((await orders.get('1'))?.expiresAtMs).toBeGreaterThan(Date.now());
-    expect(await other.keyspace<string>('default').get('1')).toBeUndefined();
-    await expect(orders.set('2', 'x'.repeat(200))).rejects.toMatchObject({ code: 'HF_VALUE_TOO_LARGE' });
-    const changed = await db.keyspaces.update('orders', { valueBytesMax: 0 });
-    expect(changed).toMatchObject({ valueBytesMax: 0, defaultTtlMs: 60_000 });
-    // A client has the limits of its map, and the node that gives it may hear of the change a little later.
-    const codeOfFresh = async (): Promise<string> => {
-      await using fresh = await connect(cluster.target);
-      const write = fresh.keyspace<string>('orders').set('2', 'x'.repeat(200));
-      return await write.then(
-        () => 'written',
-        (error: HoldfastError) => error.code,
+  describe('many operations in one call', () => {
+    it('write and read more keys than one request holds, with the results of single calls', async () => {
+      const numbers = db.keyspace<number>('default');
+      const keys = Array.from({ length: 1100 }, (_, i) => `many/${i}`);
+      const written = await numbers.setMany(
+        keys.map((key, i) => [key, i] as const),
+        { ttlMs: 600_000 },
       );
-    };
-    await expect.poll(codeOfFresh).toBe('written');
-    expect((await db.keyspaces.list()).map(({ name }) => name)).toEqual(['default', 'orders']);
-    expect(await db.keyspaces.delete('orders')).toMatchObject({ id: made.id, state: 'deleting' });
-    expect(await db.keyspaces.describe('orders')).toBeUndefined();
-    expect(await db.keyspaces.deleted()).toMatchObject([{ name: 'orders', id: made.id }]);
-    expect(await db.keyspaces.purge('orders')).toBe(2);
-    expect(await db.keyspaces.purge('orders')).toBe(0);
-    expect(await db.keyspaces.deleted()).toEqual([]);
-    expect(await db.keyspaces.describe('orders')).toBeUndefined();
-    const late = await connect(cluster.target);
-    await expect(late.keyspace('orders').get('1')).rejects.toMatchObject({ code: 'HF_KEYSPACE_NOT_FOUND' });
-    const again = await db.keyspaces.create('orders');
-    expect(again.id).toBeGreaterThan(made.id);
-    await Promise.all([other.close(), late.close()]);
+      const items = await numbers.getMany([...keys, 'many/absent']);
+      expect(items.map((item) => item?.value)).toEqual([...keys.keys(), undefined]);
+      expect(items.slice(0, -1).map((item) => item?.revision)).toEqual(
+        written.map(({ revision }) => revision),
+      );
+      expect(items[7]).toEqual(await numbers.get('many/7'));
+      expect(items[7]?.expiresAtMs).toBeGreaterThan(Date.now());
+      await numbers.deleteRange({ prefix: 'many/' });
+    });
+
+    it('keep every byte of keys and values, and their types', async () => {
+      const raw = db.keyspace('default', bytes);
+      const entries = [
+        [Uint8Array.of(0xff, 1), Buffer.from(' {\n"n": 1.0 }\n'), 'application/json'],
+        [Uint8Array.of(0xff, 2), Buffer.from('\ufeffé\r\n'), 'text/plain'],
+        [Uint8Array.of(0xff, 3), Buffer.alloc(0), ''],
+        [Uint8Array.of(0xff, 4), Buffer.alloc(100_000, 0xfe), 'image/png'],
+      ] as const;
+      const batch = db.batch();
+      for (const [key, value, contentType] of entries) batch.set(raw, key, value, { contentType });
+      await batch.send();
+      const items = await raw.getMany(entries.map(([key]) => key));
+      expect(
+        items.map((item) => [Buffer.from(item?.value ?? 'absent').toString('hex'), item?.contentType]),
+      ).toEqual(entries.map(([, value, contentType]) => [value.toString('hex'), contentType]));
+    });
+
+    it('read more than one response holds', async () => {
+      const raw = db.keyspace('default', bytes);
+      await raw.set('large', new Uint8Array(1024 * 1024));
+      const items = await raw.getMany(new Array<string>(14).fill('large'));
+      expect(items.map((item) => item?.value.length)).toEqual(new Array<number>(14).fill(1024 * 1024));
+      await raw.delete('large');
+    });
+
+    it('have their own conditions, levels and failures', async () => {
+      const numbers = db.keyspace<number>('default');
+      const { revision } = await numbers.set('own/a', 1);
+      const { revision: newer } = await numbers.set('own/a', 2);
+      await numbers.setMany([
+        ['own/b', 1],
+        ['own/c', 1],
+      ]);
+      const failure: unknown = await db
+        .batch()
+        .get(numbers, 'own/a', { revision })
+        .get(numbers, 'own/b')
+        .compareAndSet(numbers, 'own/a', 3, { ifRevision: revision })
+        .compareAndSet(numbers, 'own/b', 3, { ifAbsent: true })
+        .compareAndSet(numbers, 'own/new', 3, { ifAbsent: true })
+        .delete(numbers, 'own/c')
+        .delete(numbers, 'own/never')
+        .set(db.keyspace('nowhere'), 'k', 1)
+        .send()
+        .catch((error: unknown) => error);
+      expect((failure as BatchError).results).toMatchObject([
+        { value: 1, revision, servedLevel: 'strong' },
+        { value: 1 },
+        { swapped: false, revision: newer },
+        { swapped: false },
+        { swapped: true },
+        { existed: true },
+        { existed: false },
+        { code: 'HF_KEYSPACE_NOT_FOUND', outcome: 'not_applied' },
+      ]);
+      const weak = await numbers.getMany(['own/a', 'own/never'], {
+        consistency: 'eventual',
+        minRevision: newer,
+      });
+      expect(weak).toMatchObject([{ value: 2, servedLevel: 'eventual' }, undefined]);
+    });
+
+    it('share their idempotency keys with single calls', async () => {
+      const numbers = db.keyspace<number>('default');
+      const [a, b] = ['a', 'b'].map((name) => ({ idempotencyKey: `shared-${name}-${way}` }));
+      const single = await numbers.increment('shared/a', 5, a);
+      const [again, put] = await db
+        .batch()
+        .increment(numbers, 'shared/a', 5, a)
+        .set(numbers, 'shared/b', 1, b)
+        .send();
+      expect(again).toEqual({ ...single, replayed: true });
+      expect(await numbers.set('shared/b', 1, b)).toEqual({ revision: put.revision, replayed: true });
+      expect(await db.operation(b.idempotencyKey)).toMatchObject({ revision: put.revision });
+    });
   });
 
-  it('refuse what cannot be', async () => {
-    for (const name of ['', '.hidden', 'a/b', 'ключ', 'x'.repeat(200)]) {
-      await expect(db.keyspaces.create(name)).rejects.toMatchObject({ code: 'HF_KEYSPACE_INVALID' });
-    }
-    await expect(
-      db.keyspaces.create('later', { replication: { mode: 'async', factor: 3, write: 4 } }),
-    ).rejects.toMatchObject({
-      code: 'HF_KEYSPACE_INVALID',
+  describe('keyspaces', () => {
+    it('are made, used, changed and deleted, and every client learns of it', async () => {
+      await using direct = await connect(cluster.target);
+      const other = await connect(target);
+      const made = await db.keyspaces.create('orders', { defaultTtlMs: 60_000, valueBytesMax: 100 });
+      expect(made).toMatchObject({ name: 'orders', state: 'active', replication: 'raft' });
+      expect(await db.keyspaces.create('orders', { defaultTtlMs: 60_000, valueBytesMax: 100 })).toEqual(made);
+      await expect(db.keyspaces.create('orders')).rejects.toMatchObject({ code: 'HF_KEYSPACE_EXISTS' });
+      const orders = other.keyspace<string>('orders');
+      await orders.set('1', 'book');
+      expect((await orders.get('1'))?.expiresAtMs).toBeGreaterThan(Date.now());
+      expect(await other.keyspace<string>('default').get('1')).toBeUndefined();
+      await expect(orders.set('2', 'x'.repeat(200))).rejects.toMatchObject({ code: 'HF_VALUE_TOO_LARGE' });
+      const changed = await db.keyspaces.update('orders', { valueBytesMax: 0, defaultTtlMs: undefined });
+      expect(changed).toMatchObject({ valueBytesMax: 0, defaultTtlMs: 60_000 });
+      // A client has the limits of its map, and the node that gives it may hear of the change a little later.
+      const codeOfFresh = async (): Promise<string> => {
+        await using fresh = await connect(cluster.target);
+        const write = fresh.keyspace<string>('orders').set('2', 'x'.repeat(200));
+        return await write.then(
+          () => 'written',
+          (error: HoldfastError) => error.code,
+        );
+      };
+      await expect.poll(codeOfFresh).toBe('written');
+      expect((await db.keyspaces.list()).map(({ name }) => name)).toEqual(['default', 'orders']);
+      expect(await db.keyspaces.delete('orders')).toMatchObject({ id: made.id, state: 'deleting' });
+      expect(await db.keyspaces.describe('orders')).toBeUndefined();
+      expect(await direct.keyspaces.deleted()).toMatchObject([{ name: 'orders', id: made.id }]);
+      expect(await direct.keyspaces.purge('orders')).toBe(2);
+      expect(await direct.keyspaces.purge('orders')).toBe(0);
+      expect(await direct.keyspaces.deleted()).toEqual([]);
+      expect(await db.keyspaces.describe('orders')).toBeUndefined();
+      const late = await connect(target);
+      await expect(late.keyspace('orders').get('1')).rejects.toMatchObject({ code: 'HF_KEYSPACE_NOT_FOUND' });
+      const again = await db.keyspaces.create('orders');
+      expect(again.id).toBeGreaterThan(made.id);
+      await db.keyspaces.delete('orders');
+      await direct.keyspaces.purge('orders');
+      await Promise.all([other.close(), late.close()]);
     });
-    await expect(db.keyspaces.create('odd', { keyBytesMax: -1 })).rejects.toMatchObject({
-      code: 'HF_KEYSPACE_INVALID',
+
+    it('refuse what cannot be', async () => {
+      for (const name of ['', '.hidden', 'a/b', 'ключ', 'x'.repeat(200)]) {
+        await expect(db.keyspaces.create(name)).rejects.toMatchObject({ code: 'HF_KEYSPACE_INVALID' });
+      }
+      await expect(
+        db.keyspaces.create('later', { replication: { mode: 'async', factor: 3, write: 4 } }),
+      ).rejects.toMatchObject({
+        code: 'HF_KEYSPACE_INVALID',
+      });
+      await expect(db.keyspaces.create('odd', { keyBytesMax: -1 })).rejects.toMatchObject({
+        code: 'HF_KEYSPACE_INVALID',
+      });
+      await expect(db.keyspaces.delete('default')).rejects.toMatchObject({ code: 'HF_KEYSPACE_INVALID' });
+      await expect(db.keyspaces.update('nobody', {})).rejects.toMatchObject({
+        code: 'HF_KEYSPACE_NOT_FOUND',
+      });
     });
-    await expect(db.keyspaces.delete('default')).rejects.toMatchObject({ code: 'HF_KEYSPACE_INVALID' });
-    await expect(db.keyspaces.update('nobody', {})).rejects.toMatchObject({ code: 'HF_KEYSPACE_NOT_FOUND' });
+
+    it('without a leader have replicas, which are repaired, and concurrent values', async () => {
+      await using direct = await connect(cluster.target);
+      const name = `carts-${way.slice(0, 4)}`;
+      const replication = { mode: 'async', factor: 3, write: 3, read: 1, values: 'concurrent' } as const;
+      const made = await db.keyspaces.create(name, { replication });
+      expect(made.replication).toMatchObject({ ...replication, replicas: [{}, {}, {}] });
+      expect(await direct.keyspaces.describe(name)).toMatchObject(made);
+      const carts = db.keyspace<string>(name);
+      const [first] = await carts.setMany([
+        ['a', 'one'],
+        ['b', 'one'],
+      ]);
+      await carts.set('a', 'two', { context: first.context! });
+      expect(await carts.getMany(['a', 'b'], { consistency: 'all' })).toMatchObject([
+        { value: 'two', servedLevel: 'all' },
+        { value: 'one' },
+      ]);
+      await carts.set('b', 'two');
+      await expect(carts.getMany(['a', 'b'], { consistency: 'all' })).rejects.toMatchObject({
+        code: 'HF_CONCURRENT_VALUES',
+      });
+      expect(await db.keyspaces.repair(name)).toEqual({ differences: 0, unreachable: [] });
+      const other = { isConnected: true, compared: { differences: 0, tookMs: expect.any(Number) as number } };
+      const state = { failure: undefined, report: { isComplete: true, keys: 2, others: [other, other] } };
+      expect(await db.keyspaces.replicas(name)).toMatchObject([state, state, state]);
+      await expect(db.keyspaces.replicas('default')).rejects.toMatchObject({ code: 'HF_UNSUPPORTED' });
+      await db.keyspaces.delete(name);
+      await direct.keyspaces.purge(name);
+    });
+  });
+
+  describe('the cluster', () => {
+    it('shows its members and leaders, and changes them', async () => {
+      const members = cluster.members.map((member) => ({ ...member, state: 'voter' }));
+      expect(await db.cluster.members()).toEqual(members);
+      const status = await db.cluster.status();
+      expect(status).toMatchObject({ members, formats: PROTOCOL_VERSION_MAX });
+      expect(status.ranges.length).toBeGreaterThan(0);
+      const { id } = members[2];
+      await db.cluster.change({ drain: [id] });
+      expect((await db.cluster.members())[2]).toMatchObject({ id, drained: true });
+      await db.cluster.change({ undrain: [id] });
+      await db.cluster.settled();
+      expect(await db.cluster.members()).toEqual(members);
+    });
+
+    it('rejects changes that cannot be', async () => {
+      const refusal = { code: 'HF_BAD_REQUEST', outcome: 'not_applied' };
+      await expect(db.cluster.removeNode(nodeId(9))).rejects.toMatchObject(refusal);
+      await expect(db.cluster.cancelChange()).rejects.toMatchObject(refusal);
+    });
   });
 });

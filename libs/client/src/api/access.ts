@@ -1,0 +1,104 @@
+import { HoldfastError } from '@holdfast/wire';
+import type { AdminRoutes } from '../rest/admin-routes.ts';
+import type { CallOptions } from './options.ts';
+
+/** A role in a keyspace (`*`: in all), for the keys with a prefix. */
+export interface Grant {
+  readonly role: string;
+  readonly keyspace: string;
+  readonly prefix?: string | undefined;
+}
+
+/** Absent: no limit. */
+export interface ApiKeyLimits {
+  readonly requestsPerSecond?: number | undefined;
+  readonly bytesPerSecond?: number | undefined;
+  readonly watchers?: number | undefined;
+}
+
+export interface NewApiKey {
+  /** Its usage is counted for this tenant. */
+  readonly tenant: string;
+  readonly name?: string | undefined;
+  readonly grants: readonly Grant[];
+  readonly limits?: ApiKeyLimits | undefined;
+  /** Default: it does not expire. */
+  readonly expiresInSeconds?: number | undefined;
+}
+
+/** An API key without its secret, as in the HTTP API. Times are in ISO 8601. */
+export interface ApiKey {
+  readonly id: string;
+  /** The beginning of its secret. */
+  readonly prefix: string;
+  readonly name: string;
+  readonly tenant: string;
+  readonly state: 'active' | 'expired' | 'revoked';
+  readonly grants: readonly Grant[];
+  readonly limits: ApiKeyLimits;
+  readonly created_at: string;
+  readonly expires_at?: string;
+  readonly revoked_at?: string;
+}
+
+/** Days are in UTC, as `2026-11-01`, and both are included. */
+export interface UsageQuery {
+  /** Default: that of the token. Others are for administrators of the cluster. */
+  readonly tenant?: string | undefined;
+  readonly from?: string | undefined;
+  /** Default: today. */
+  readonly to?: string | undefined;
+}
+
+/** The usage of a tenant, as in the HTTP API. */
+export interface Usage {
+  readonly tenant: string;
+  readonly from: string;
+  readonly to: string;
+  /** Counts by their name. */
+  readonly total: Readonly<Record<string, number>>;
+  /** The same counts, and `day`. */
+  readonly days: readonly Readonly<Record<string, string | number>>[];
+}
+
+const KEYS = '/v1/api-keys';
+
+/**
+ * API keys, for administrators of the cluster, and the usage of tenants. Both belong to gateways: over `holdfast://`,
+ * every method fails with `HF_UNSUPPORTED`.
+ */
+export class Access {
+  readonly #gateway: AdminRoutes | undefined;
+
+  /** @internal */
+  constructor(gateway: AdminRoutes | undefined) {
+    this.#gateway = gateway;
+  }
+
+  /** Creates a key. `key` is its secret, which no other call returns. */
+  async createKey(key: NewApiKey, options: CallOptions = {}): Promise<ApiKey & { readonly key: string }> {
+    return await this.#routes.ask({ method: 'POST', target: KEYS, body: key }, options);
+  }
+
+  /** All keys by id, including expired and revoked ones. */
+  async listKeys(options: CallOptions = {}): Promise<readonly ApiKey[]> {
+    return await this.#routes.list(KEYS, 'keys', options);
+  }
+
+  /** Every gateway rejects the key within seconds. @throws HoldfastError `HF_NOT_FOUND` */
+  async revokeKey(id: string, options: CallOptions = {}): Promise<ApiKey> {
+    return await this.#routes.ask({ method: 'DELETE', target: `${KEYS}/${encodeURIComponent(id)}` }, options);
+  }
+
+  async usage({ tenant, from, to }: UsageQuery = {}, options: CallOptions = {}): Promise<Usage> {
+    const query = Object.entries({ tenant, from, to }).flatMap(([name, value]) =>
+      value === undefined ? [] : [`${name}=${encodeURIComponent(value)}`],
+    );
+    return await this.#routes.ask({ method: 'GET', target: `/v1/usage?${query.join('&')}` }, options);
+  }
+
+  get #routes(): AdminRoutes {
+    if (this.#gateway !== undefined) return this.#gateway;
+    throw new HoldfastError('HF_UNSUPPORTED', { detail: 'API keys and usage need a gateway; use http://' });
+  }
+}

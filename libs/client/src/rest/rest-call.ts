@@ -1,0 +1,35 @@
+import type { Cancel } from '@holdfast/io';
+import { isWrite } from '@holdfast/wire';
+import type { Operation, OpSink } from '../operation.ts';
+import type { Ticket } from '../transport.ts';
+
+/** One operation in progress through a gateway. */
+export class RestCall implements Ticket {
+  readonly serial = 0;
+  readonly operation: Operation;
+  readonly sink: OpSink;
+  readonly tag: number;
+  readonly isWrite: boolean;
+  readonly idempotent: boolean;
+  /** Its size for the limits of the client. */
+  readonly bytes: number;
+  deadlineAtMs = 0;
+  attempts = 0;
+  /** An attempt ended without a known outcome. */
+  maybeApplied = false;
+  lastTrouble = '';
+  /** Leaves the current request, which is cancelled when no other operation shares it. */
+  underWay: Cancel | undefined = undefined;
+  /** Leaves the wait for the next attempt. */
+  cancelRetry: Cancel | undefined = undefined;
+  cancelDeadline: Cancel | undefined = undefined;
+
+  constructor(operation: Operation, sink: OpSink, tag: number) {
+    this.operation = operation;
+    this.sink = sink;
+    this.tag = tag;
+    this.isWrite = isWrite(operation.kind);
+    this.idempotent = (operation.idempotencyKey?.length ?? 0) > 0;
+    this.bytes = 64 + operation.key.length + (operation.value?.length ?? 0);
+  }
+}

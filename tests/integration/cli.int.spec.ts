@@ -196,6 +196,22 @@ describe.each([
     expect(JSON.parse(await done('index', 'list', keyspace, '--json'))).toEqual([]);
   });
 
+  it('administers keyspaces, and prints them as the HTTP API does', async () => {
+    const name = `spare-${scheme.slice(0, 4)}`;
+    const ofApi = async (path: string): Promise<string> => {
+      const headers = { authorization: `Bearer ${cluster.rootKey}` };
+      return `${await (await fetch(`${cluster.gatewayUrl}/v1/keyspaces/${name}${path}`, { headers })).text()}\n`;
+    };
+    await done('keyspace', 'create', name, '--leaderless', '--write', '2', '--default-ttl', '1h');
+    const updated = await done('keyspace', 'update', name, '--key-bytes-max', '99', '--json');
+    expect(updated).toBe(await ofApi('?settings'));
+    expect(JSON.parse(updated)).toMatchObject({ default_ttl_ms: 3_600_000, key_bytes_max: 99 });
+    expect(await done('keyspace', 'list')).toMatch(new RegExp(`${name} +active +3600000 +99 +none +default`));
+    expect(await done('keyspace', 'status', name)).toMatch(/^NODE .*(\n\d .*){3}\n$/);
+    expect(await done('keyspace', 'delete', name)).toContain('deleting');
+    expect((await holdfast('keyspace', 'describe', name)).code).toBe(3);
+  });
+
   it('measures', async () => {
     const args = ['bench', '--seconds', '1', '--clients', '8', '--keys', '100', '--json'];
     const put = JSON.parse(await done(...args, '--workload', 'put')) as { operations: number };
@@ -243,6 +259,17 @@ describe('an import', () => {
     // A key that no cluster takes makes its whole batch a bad request, or is refused by itself.
     expect(large.code).toBe(1);
     expect(large.err).toContain('HF_KEY_TOO_LARGE');
+  });
+
+  it('stops when its token is rejected, and counts no row as done', async () => {
+    writeFileSync(file('token.ndjson'), '{"key":"token/1","text":"x"}\n{"key":"token/2","text":"y"}\n');
+    const refused = await holdfast('import', file('token.ndjson'), '--token', 'wrong', '--json');
+    expect(refused.code).toBe(4);
+    expect(JSON.parse(refused.err)).toMatchObject({
+      code: 'HF_UNAUTHENTICATED',
+      request_id: expect.any(String) as string,
+    });
+    expect((await holdfast('import', file('token.ndjson'), '--resume')).out).toBe('2 rows written\n');
   });
 });
 
@@ -328,6 +355,33 @@ describe('the command', () => {
     const asWriter = { ...overHttp(), HOLDFAST_TOKEN: token.trim() };
     expect((await command(stranger, asWriter)).code).toBe(4);
     expect((await command(['status'], asWriter)).code).toBe(0);
+  });
+
+  it('compacts a keyspace on every node, and keeps its values', async () => {
+    const environment = { ...overHttp(), HOLDFAST_ADMIN: cluster.adminUrl };
+    const holdfast = (...args: readonly string[]): Promise<Ended> => command(args, environment);
+    await holdfast('keyspace', 'create', 'compacted');
+    for (const args of [
+      ['put', 'kept', 'old'],
+      ['put', 'kept', 'new'],
+      ['put', 'gone', 'x'],
+      ['del', 'gone'],
+    ])
+      await holdfast(...args, '-k', 'compacted');
+    const { code, out } = await holdfast('compact', 'compacted', '--json');
+    expect(code).toBe(0);
+    expect(JSON.parse(out)).toMatchObject({
+      target: 'compaction/compacted',
+      state: 'done',
+      result: { nodes: 3 },
+    });
+    expect((await holdfast('scan', '-k', 'compacted')).out).toBe('kept\tnew\n');
+  });
+
+  it('finds nothing wrong with a gateway without a proxy', async () => {
+    const { code, out } = await command(['doctor'], overHttp());
+    expect(out).toMatch(/^(ok .*\n){4}$/);
+    expect(code).toBe(0);
   });
 
   it('ends with 2 when it is used wrongly, and with 0 when it is asked for help', async () => {

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import { connectionOptions, type ConnectionOptions, openGateway } from './connection.ts';
-import type { GatewayStore } from './store/gateway-store.ts';
+import { connectionOptions, type ConnectionOptions, httpTargetOf } from './connection.ts';
+import type { HttpConnection } from './http-connection.ts';
 
 const ADMIN_URL_DEFAULT = 'http://127.0.0.1:7800';
 
@@ -19,6 +19,8 @@ export function adminOptions(command: Command): Command {
 }
 
 /** Connects to the admin app with the token of the command line. The caller must dispose of the connection. */
-export function openAdmin(options: AdminOptions): Promise<GatewayStore> {
-  return openGateway({ ...options, url: options.admin });
+export async function openAdmin(options: AdminOptions): Promise<HttpConnection> {
+  // Loaded on demand, because `status` and `backup` mostly do without it.
+  const http = await import('./http-connection.ts');
+  return new http.HttpConnection(httpTargetOf({ ...options, url: options.admin }));
 }

@@ -1,10 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ConnectOptions, TlsIdentity } from '@holdfast/client/node';
+import type { Client } from '@holdfast/client';
+import type { TlsIdentity } from '@holdfast/client/node';
 import type { Command } from 'commander';
 import { homeDirectory } from './home-directory.ts';
-import type { GatewayStore } from './store/gateway-store.ts';
-import type { Store } from './store/store.ts';
 import { UsageError, wholeNumber } from './usage-error.ts';
 
 export const URL_DEFAULT = 'http://127.0.0.1:7700';
@@ -38,7 +37,7 @@ interface Profile {
 
 export function connectionOptions(command: Command): Command {
   return command
-    .option('-u, --url <url>', 'http://host:port of a gateway, or holdfast://host:port[,…] of data nodes')
+    .option('-u, --url <url>', 'http://host:port[,…] of gateways, or holdfast://host:port[,…] of data nodes')
     .option(
       '--token <token>',
       'bearer token; other users can see it here, so prefer HOLDFAST_TOKEN or a file',
@@ -74,16 +73,6 @@ export function targetOf(options: ConnectionOptions, environment: Environment): 
   };
 }
 
-/** The options for a connection to data nodes. */
-export function nodeOptions({ token, tls, deadlineMs }: Target): ConnectOptions {
-  return {
-    deadlineMs,
-    agent: 'holdfast-cli',
-    ...(token === undefined ? {} : { token }),
-    ...(tls === undefined ? {} : { tls }),
-  };
-}
-
 /** @throws UsageError when one of certificate and key is missing. */
 function tlsOf(environment: Environment): TlsIdentity | undefined {
   const [cert, key, ca] = ['CERT', 'KEY', 'CA'].map((part) => set(environment[`HOLDFAST_TLS_${part}_FILE`]));
@@ -96,25 +85,40 @@ function tlsOf(environment: Environment): TlsIdentity | undefined {
   return { cert: readText(cert), key: readText(key), ca: readText(ca) };
 }
 
-/** Connects to a cluster. The caller must dispose of the connection. @throws UsageError, ClusterError. */
-export async function openStore(options: ConnectionOptions): Promise<Store> {
-  const target = targetOf(options, process.env);
-  if (isGateway(target)) return await gatewayStore(target);
-  // Loaded on demand, because each kind of connection needs another library.
-  const { NodeStore } = await import('./store/node-store.ts');
-  return await NodeStore.open(target.url, nodeOptions(target));
+/** Connects to a cluster. The caller must dispose of the client. @throws UsageError, HoldfastError. */
+export async function openClient(options: ConnectionOptions): Promise<Client> {
+  return await connectTo(targetOf(options, process.env));
 }
 
-/** For commands that need a gateway. @throws UsageError. */
-export async function openGateway(options: ConnectionOptions): Promise<GatewayStore> {
+/** Runs `work` with a client, and closes it. */
+export async function withClient(
+  options: ConnectionOptions,
+  work: (client: Client) => Promise<void>,
+): Promise<void> {
+  await using client = await openClient(options);
+  await work(client);
+}
+
+/** {@link openClient} for commands that need a gateway. */
+export async function openGateway(options: ConnectionOptions): Promise<Client> {
+  return await connectTo(httpTargetOf(options));
+}
+
+/** @throws UsageError for the address of data nodes. */
+export function httpTargetOf(options: ConnectionOptions): Target {
   const target = targetOf(options, process.env);
   if (!isGateway(target)) throw new UsageError('this command needs a gateway: --url http://host:port');
-  return await gatewayStore(target);
+  return target;
 }
 
-async function gatewayStore(target: Target): Promise<GatewayStore> {
-  const store = await import('./store/gateway-store.ts');
-  return new store.GatewayStore(target);
+/** @throws HoldfastError. */
+export async function connectTo(target: Target): Promise<Client> {
+  // Loaded on demand, because some commands need no cluster.
+  const { connect, open } = await import('@holdfast/client/node');
+  const { url, token, tls, deadlineMs } = target;
+  const options = { token, tls, deadlineMs, agent: 'holdfast-cli' };
+  // A gateway without a majority is not ready, and still serves weak reads and the status.
+  return isGateway(target) ? open(url, options) : await connect(url, options);
 }
 
 export function isGateway({ url }: Target): boolean {

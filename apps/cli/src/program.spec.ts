@@ -6,9 +6,10 @@ import { describe, expect, it } from 'vitest';
 import { ClusterError, exitCodeOf } from './cluster-error.ts';
 import { completionScript } from './commands/completion-command.ts';
 import { targetOf, URL_DEFAULT } from './connection.ts';
+import { HttpConnection } from './http-connection.ts';
 import type { Output } from './output.ts';
 import { createProgram } from './program.ts';
-import { GatewayStore } from './store/gateway-store.ts';
+import { runCommand } from './run-command.ts';
 import { UsageError } from './usage-error.ts';
 
 const silent: Output = {
@@ -79,12 +80,26 @@ describe('one command', async () => {
 });
 
 it('an address without a process has the outcome not_applied: nothing was sent', async () => {
-  await using store = new GatewayStore(targetOf({ url: 'http://127.0.0.1:1' }, NOWHERE));
+  await using store = new HttpConnection(targetOf({ url: 'http://127.0.0.1:1' }, NOWHERE));
   await expect(store.json({ method: 'POST', path: '/v1/batch' })).rejects.toMatchObject({
     status: 0,
     outcome: 'not_applied',
   });
 });
+
+it.each([['put', 'k', 'v'], ['keyspace', 'create', 'k'], ['status'], ['watch'], ['usage']])(
+  '%s ends with 69 and not_applied when no gateway has a process',
+  async (...args) => {
+    const notes: string[] = [];
+    const nowhere = ['--url', 'http://127.0.0.1:1,127.0.0.1:2', '--deadline-ms', '300', '--json'];
+    const code = await runCommand([...args, ...nowhere], {
+      ...silent,
+      note: (text) => void notes.push(text),
+    });
+    expect(JSON.parse(notes[0])).toMatchObject({ status: 0, code: 'unreachable', outcome: 'not_applied' });
+    expect(code).toBe(69);
+  },
+);
 
 it('a misspelled directory has no empty list of backups', async () => {
   const program = await createProgram(silent, 'backup');

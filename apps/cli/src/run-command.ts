@@ -16,9 +16,11 @@ export async function runCommand(args: readonly string[], output: Output): Promi
     const program = await createProgram(output, args[0]);
     await program.parseAsync(args, { from: 'user' });
     return process.exitCode;
-  } catch (error) {
+  } catch (thrown) {
     // Commander has already printed the error or the help.
-    if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.done : EXIT.usage;
+    if (thrown instanceof CommanderError) return thrown.exitCode === 0 ? EXIT.done : EXIT.usage;
+    // Loaded on demand, so that the help needs no client library.
+    const error = (await import('./client-error.ts')).printable(thrown);
     const asJson = args.includes('--json') && error instanceof ClusterError;
     const text = error instanceof Error ? error.message : String(error);
     output.note(asJson ? JSON.stringify(error.problem) : `holdfast: ${text}`);

@@ -1,22 +1,10 @@
+import type { ApiKey, Grant } from '@holdfast/client';
 import { type Command, InvalidArgumentError } from 'commander';
 import { columns } from '../columns.ts';
 import { connectionOptions, type ConnectionOptions, openGateway } from '../connection.ts';
 import type { Output } from '../output.ts';
 import { duration, wholeNumber } from '../usage-error.ts';
 
-interface Grant {
-  readonly role: string;
-  readonly keyspace: string;
-  readonly prefix?: string;
-}
-interface ApiKey {
-  readonly id: string;
-  readonly name: string;
-  readonly tenant: string;
-  readonly state: string;
-  readonly grants: readonly Grant[];
-  readonly expires_at?: string;
-}
 interface NewKeyOptions extends ConnectionOptions {
   readonly tenant: string;
   readonly name?: string;
@@ -37,7 +25,6 @@ const many = wholeNumber(0, 1e9);
 /** `api-key` and `usage`, which need a gateway. */
 export function addAccessCommands(program: Command, output: Output): void {
   const keys = program.command('api-key').description('make, list and revoke API keys (administrators)');
-  const path = (id = ''): string => `/v1/api-keys${id === '' ? '' : `/${encodeURIComponent(id)}`}`;
 
   connectionOptions(keys.command('create'))
     .description('create a key; it is shown only once')
@@ -51,18 +38,13 @@ export function addAccessCommands(program: Command, output: Output): void {
     .action(async (options: NewKeyOptions) => {
       const { tenant, name, grant = [], expiresIn, requestsPerSecond, bytesPerSecond, watchers } = options;
       await using gateway = await openGateway(options);
-      const made = (await gateway.json({
-        method: 'POST',
-        path: path(),
-        headers: { 'content-type': 'application/json' },
-        body: JSON.stringify({
-          tenant,
-          name,
-          grants: grant,
-          limits: { requestsPerSecond, bytesPerSecond, watchers },
-          ...(expiresIn === undefined ? {} : { expiresInSeconds: Math.max(1, Math.floor(expiresIn / 1000)) }),
-        }),
-      })) as ApiKey & { readonly key: string };
+      const made = await gateway.access.createKey({
+        tenant,
+        name,
+        grants: grant,
+        limits: { requestsPerSecond, bytesPerSecond, watchers },
+        expiresInSeconds: expiresIn === undefined ? undefined : Math.max(1, Math.floor(expiresIn / 1000)),
+      });
       if (options.json === true) output.json(made);
       else output.line(made.key);
     });
@@ -71,16 +53,7 @@ export function addAccessCommands(program: Command, output: Output): void {
     .description('list the keys, without their secrets')
     .action(async (options: ConnectionOptions) => {
       await using gateway = await openGateway(options);
-      const all: ApiKey[] = [];
-      for (let after: string | undefined = ''; after !== undefined;) {
-        const query: string = after === '' ? '' : `&after=${after}`;
-        const page = (await gateway.json({ method: 'GET', path: `${path()}?limit=1000${query}` })) as {
-          readonly keys: readonly ApiKey[];
-          readonly next?: string;
-        };
-        all.push(...page.keys);
-        after = page.next;
-      }
+      const all = await gateway.access.listKeys();
       if (options.json === true) output.json(all);
       else output.line(tableOf(all));
     });
@@ -91,7 +64,7 @@ export function addAccessCommands(program: Command, output: Output): void {
     .action(async (id: string, options: ConnectionOptions) => {
       const [, bare = id] = /^hf_([0-9a-f]{16})_/.exec(id) ?? [];
       await using gateway = await openGateway(options);
-      const revoked = (await gateway.json({ method: 'DELETE', path: path(bare) })) as ApiKey;
+      const revoked = await gateway.access.revokeKey(bare);
       if (options.json === true) output.json(revoked);
       else output.line(`${revoked.id} ${revoked.state}`);
     });
@@ -102,15 +75,8 @@ export function addAccessCommands(program: Command, output: Output): void {
     .option('--from <day>', 'first day, as in 2026-11-01')
     .option('--to <day>', 'last day')
     .action(async (options: UsageOptions) => {
-      const { tenant, from, to } = options;
-      const query = new URLSearchParams();
-      for (const [name, value] of Object.entries({ tenant, from, to }))
-        if (value !== undefined) query.set(name, value);
       await using gateway = await openGateway(options);
-      const usage = (await gateway.json({ method: 'GET', path: `/v1/usage?${query.toString()}` })) as {
-        readonly total: Readonly<Record<string, number>>;
-        readonly days: readonly Readonly<Record<string, string | number>>[];
-      };
+      const usage = await gateway.access.usage(options);
       if (options.json === true) {
         output.json(usage);
         return;

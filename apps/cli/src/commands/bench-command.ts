@@ -1,8 +1,10 @@
+import { HoldfastError } from '@holdfast/client';
 import { type Command, Option } from 'commander';
-import { ClusterError } from '../cluster-error.ts';
-import { connectionOptions, type ConnectionOptions, openStore } from '../connection.ts';
+import { clusterErrorOf } from '../client-error.ts';
+import { connectionOptions, type ConnectionOptions } from '../connection.ts';
 import type { Output } from '../output.ts';
 import { Progress } from '../progress.ts';
+import { ClientStore } from '../store/client-store.ts';
 import { wholeNumber } from '../usage-error.ts';
 
 interface BenchOptions extends ConnectionOptions {
@@ -37,7 +39,7 @@ export function addBenchCommand(program: Command, output: Output): void {
 
 async function bench(options: BenchOptions, output: Output): Promise<void> {
   const { keyspace, workload, clients, seconds, valueBytes, keys, json = false } = options;
-  await using store = await openStore(options);
+  await using store = await ClientStore.open(options);
   const value = Buffer.alloc(valueBytes, 'v');
   const contentType = 'application/octet-stream';
   const keyOf = (i: number): Buffer => Buffer.from(`${PREFIX}${String(i % keys).padStart(8, '0')}`);
@@ -47,7 +49,6 @@ async function bench(options: BenchOptions, output: Output): Promise<void> {
   const countFromMs = startMs + seconds * WARM_UP_SHARE * 1000;
   const endMs = countFromMs + seconds * 1000;
   let next = 0;
-  let first: ClusterError | undefined;
 
   const client = async (): Promise<void> => {
     for (let fromMs = startMs; fromMs < endMs;) {
@@ -61,9 +62,9 @@ async function bench(options: BenchOptions, output: Output): Promise<void> {
         const nowMs = performance.now();
         if (fromMs >= countFromMs) latenciesMs.push(nowMs - fromMs);
         fromMs = nowMs;
-      } catch (error) {
-        if (!(error instanceof ClusterError)) throw error;
-        first ??= error;
+      } catch (thrown) {
+        if (!(thrown instanceof HoldfastError)) throw thrown;
+        const error = clusterErrorOf(thrown);
         failures.set(error.code, (failures.get(error.code) ?? 0) + 1);
         if (!error.retryable || error.status === 0) throw error;
         fromMs = performance.now();

@@ -1,10 +1,9 @@
-import type { MembershipChange } from '@holdfast/client';
+import type { Cluster, ClusterStatus, MembershipChange } from '@holdfast/client';
 import { nodeId } from '@holdfast/io';
 import { PROTOCOL_VERSION_MAX } from '@holdfast/wire';
 import { type Command, InvalidArgumentError } from 'commander';
-import { connectionOptions, type ConnectionOptions } from '../connection.ts';
+import { connectionOptions, type ConnectionOptions, withClient } from '../connection.ts';
 import type { Output } from '../output.ts';
-import { type ClusterNodes, type ClusterStatus, openClusterNodes } from '../store/cluster-nodes.ts';
 import { duration, wholeNumber } from '../usage-error.ts';
 import { members } from './status-command.ts';
 
@@ -28,7 +27,7 @@ export function addClusterCommand(program: Command, output: Output): void {
   connectionOptions(cluster.command('members').alias('status'))
     .description('show the nodes')
     .action((options: ConnectionOptions) =>
-      withNodes(options, async (nodes) => show(await nodes.status(), options, output)),
+      withClient(options, async ({ cluster: nodes }) => show(await nodes.status(), options, output)),
     );
 
   changeOptions(cluster.command('add'))
@@ -68,7 +67,7 @@ export function addClusterCommand(program: Command, output: Output): void {
   changeOptions(cluster.command('cancel'))
     .description('revert a change that is in progress')
     .action((options: ChangeOptions) =>
-      withNodes(options, async (nodes) => {
+      withClient(options, async ({ cluster: nodes }) => {
         await nodes.cancelChange();
         await seeThrough(nodes, options, output);
       }),
@@ -85,13 +84,13 @@ function changeOptions(command: Command): Command {
 }
 
 async function change(wanted: MembershipChange, options: ChangeOptions, output: Output): Promise<void> {
-  await withNodes(options, async (nodes) => {
+  await withClient(options, async ({ cluster: nodes }) => {
     await nodes.change(wanted);
     await seeThrough(nodes, options, output);
   });
 }
 
-async function seeThrough(nodes: ClusterNodes, options: ChangeOptions, output: Output): Promise<void> {
+async function seeThrough(nodes: Cluster, options: ChangeOptions, output: Output): Promise<void> {
   if (options.wait > 0) await nodes.settled(options.wait);
   show(await nodes.status(), options, output);
 }
@@ -102,17 +101,9 @@ function show(status: ClusterStatus, { json }: ConnectionOptions, output: Output
   if (status.lacksMajority === true) {
     output.note('no majority of the nodes answers: writes wait, and the list can be old');
   }
-  if (status.formats !== undefined && status.formats < PROTOCOL_VERSION_MAX) {
+  if (status.formats < PROTOCOL_VERSION_MAX) {
     output.note('the upgrade is not finalized: new features wait for `holdfast cluster finalize`');
   }
-}
-
-async function withNodes(
-  options: ConnectionOptions,
-  work: (nodes: ClusterNodes) => Promise<void>,
-): Promise<void> {
-  await using nodes = await openClusterNodes(options);
-  await work(nodes);
 }
 
 function idsOf(node: number | undefined): MembershipChange['remove'] {

@@ -1,7 +1,8 @@
 import type { Command } from 'commander';
 import { ClusterError } from '../cluster-error.ts';
-import { connectionOptions, type ConnectionOptions, openGateway } from '../connection.ts';
+import { connectionOptions, type ConnectionOptions, httpTargetOf } from '../connection.ts';
 import { type Finding, findings } from '../doctor/findings.ts';
+import { HttpConnection } from '../http-connection.ts';
 import type { Output } from '../output.ts';
 import { duration } from '../usage-error.ts';
 
@@ -19,7 +20,9 @@ export function addDoctorCommand(program: Command, output: Output): void {
     .argument('[url]', 'the address that applications use')
     .option('--hold <time>', 'hold a watch open for this long, to find time limits', duration, 0)
     .action(async (url: string | undefined, options: DoctorOptions) => {
-      await using gateway = await openGateway(url === undefined ? options : { ...options, url });
+      await using gateway = new HttpConnection(
+        httpTargetOf(url === undefined ? options : { ...options, url }),
+      );
       const all: Finding[] = [];
       for await (const finding of findings(gateway, options.hold)) {
         all.push(finding);

@@ -1,12 +1,17 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Indexes, IndexInfo } from '@holdfast/client';
 import { type Command, InvalidArgumentError } from 'commander';
 import { ClusterError, EXIT } from '../cluster-error.ts';
 import { columns } from '../columns.ts';
-import { connectionOptions, type ConnectionOptions } from '../connection.ts';
+import { connectionOptions, type ConnectionOptions, withClient } from '../connection.ts';
 import type { Output } from '../output.ts';
 import { Progress } from '../progress.ts';
-import { ClusterIndexes, type IndexField, type IndexRow } from '../store/cluster-indexes.ts';
 import { duration } from '../usage-error.ts';
+
+interface IndexField {
+  readonly path: string;
+  readonly order: 'asc' | 'desc';
+}
 
 interface BuildOptions extends ConnectionOptions {
   /** Longest wait until the index is complete, in milliseconds; 0 = do not wait. */
@@ -25,8 +30,8 @@ export function addIndexCommands(program: Command, output: Output): void {
   const indexes = program
     .command('index')
     .description('make, list, check and delete indexes over JSON values');
-  const show = ({ json }: ConnectionOptions, row: IndexRow): void => {
-    if (json === true) output.json(row);
+  const show = ({ json }: ConnectionOptions, row: IndexInfo): void => {
+    if (json === true) output.json(jsonOf(row));
     else output.line(tableOf([row]));
   };
 
@@ -34,9 +39,9 @@ export function addIndexCommands(program: Command, output: Output): void {
     .description('the indexes of a keyspace')
     .argument('<keyspace>')
     .action((keyspace: string, options: ConnectionOptions) =>
-      withIndexes(options, async (all) => {
+      withClient(options, async ({ indexes: all }) => {
         const rows = await all.list(keyspace);
-        if (options.json === true) output.json(rows);
+        if (options.json === true) output.json(rows.map(jsonOf));
         else output.line(tableOf(rows));
       }),
     );
@@ -44,7 +49,7 @@ export function addIndexCommands(program: Command, output: Output): void {
   named(indexes.command('show'))
     .description('one index, and how far it is built')
     .action((keyspace: string, name: string, options: ConnectionOptions) =>
-      withIndexes(options, async (all) => show(options, await all.describe(keyspace, name))),
+      withClient(options, async ({ indexes: all }) => show(options, await all.describe(keyspace, name))),
     );
 
   building(named(indexes.command('create')))
@@ -52,8 +57,8 @@ export function addIndexCommands(program: Command, output: Output): void {
     .argument('<fields...>', 'paths into the documents: city, address.zip, age:desc', fieldsOf)
     .option('--unique', 'no two rows have the same values; fails when some do', false)
     .action((keyspace: string, name: string, fields: readonly IndexField[], options: CreateOptions) =>
-      withIndexes(options, async (all) => {
-        await all.create(keyspace, name, fields, options.unique);
+      withClient(options, async ({ indexes: all }) => {
+        await all.create(keyspace, name, fields, { unique: options.unique });
         show(options, await built(all, keyspace, name, options, output));
       }),
     );
@@ -61,7 +66,7 @@ export function addIndexCommands(program: Command, output: Output): void {
   building(named(indexes.command('rebuild')))
     .description('rebuild an index; no query uses it until it is complete')
     .action((keyspace: string, name: string, options: BuildOptions) =>
-      withIndexes(options, async (all) => {
+      withClient(options, async ({ indexes: all }) => {
         await all.rebuild(keyspace, name);
         show(options, await built(all, keyspace, name, options, output));
       }),
@@ -70,7 +75,7 @@ export function addIndexCommands(program: Command, output: Output): void {
   named(indexes.command('delete'))
     .description('delete an index, but not the rows')
     .action((keyspace: string, name: string, options: ConnectionOptions) =>
-      withIndexes(options, async (all) => {
+      withClient(options, async ({ indexes: all }) => {
         await all.delete(keyspace, name);
         if (options.json === true) output.json({ name, state: 'dropping' });
         else output.line(`${name} deleted`);
@@ -80,7 +85,7 @@ export function addIndexCommands(program: Command, output: Output): void {
   named(indexes.command('verify'))
     .description('compare an index with the rows; exits with 1 when they differ')
     .action((keyspace: string, name: string, options: ConnectionOptions) =>
-      withIndexes(options, async (all) => {
+      withClient(options, async ({ indexes: all }) => {
         const found = await all.verify(keyspace, name);
         const { rows, entries, missing, foreign } = found;
         if (missing.length + foreign.length > 0) process.exitCode = EXIT.refused;
@@ -105,22 +110,14 @@ function building(command: Command): Command {
   );
 }
 
-async function withIndexes(
-  options: ConnectionOptions,
-  work: (indexes: ClusterIndexes) => Promise<void>,
-): Promise<void> {
-  await using indexes = await ClusterIndexes.open(options);
-  await work(indexes);
-}
-
 /** @throws ClusterError when the build fails or takes longer than the wait */
 async function built(
-  indexes: ClusterIndexes,
+  indexes: Indexes,
   keyspace: string,
   name: string,
   { wait }: BuildOptions,
   output: Output,
-): Promise<IndexRow> {
+): Promise<IndexInfo> {
   const endMs = performance.now() + wait;
   using progress = new Progress(output, `building ${name}`, 0, 'rows');
   for (;;) {
@@ -150,10 +147,15 @@ function fieldsOf(text: string, before: readonly IndexField[] = []): readonly In
   return [...before, { path, order: order as IndexField['order'] }];
 }
 
-function tableOf(rows: readonly IndexRow[]): string {
+/** An index with the members of the HTTP API. */
+function jsonOf({ rangesReady, ...info }: IndexInfo): object {
+  return { ...info, ranges_ready: rangesReady };
+}
+
+function tableOf(rows: readonly IndexInfo[]): string {
   return columns(
     ['name', 'state', 'rows', 'ranges', 'fields'],
-    rows.map(({ name, state, rows: count, ranges, ranges_ready: ready, fields, unique }) => [
+    rows.map(({ name, state, rows: count, ranges, rangesReady: ready, fields, unique }) => [
       name,
       unique ? `${state}, unique` : state,
       count,

@@ -5,7 +5,7 @@ import { ClusterError } from '../cluster-error.ts';
 import { columns } from '../columns.ts';
 import type { Output } from '../output.ts';
 import { Progress } from '../progress.ts';
-import type { GatewayStore } from '../store/gateway-store.ts';
+import type { HttpConnection } from '../http-connection.ts';
 import { parametersOf, wholeNumber } from '../usage-error.ts';
 
 const POLL_MS = 300;
@@ -138,12 +138,12 @@ function startOptions(command: Command): Command {
   return adminOptions(command).option('--no-wait', 'do not wait; the job runs in any case');
 }
 
-async function jobOf(admin: GatewayStore, id: string): Promise<Job> {
+async function jobOf(admin: HttpConnection, id: string): Promise<Job> {
   return (await admin.json({ method: 'GET', path: `/v1/jobs/${encodeURIComponent(id)}` })) as Job;
 }
 
 /** @throws ClusterError when the job has not succeeded */
-async function ended(admin: GatewayStore, begun: Job, output: Output): Promise<Job> {
+async function ended(admin: HttpConnection, begun: Job, output: Output): Promise<Job> {
   let job = begun;
   const { id, kind } = begun;
   let bar: Progress | undefined;

@@ -2,9 +2,10 @@ import { readFileSync } from 'node:fs';
 import { randomUUID } from 'node:crypto';
 import { type Command, Option } from 'commander';
 import { ClusterError } from '../cluster-error.ts';
-import { connectionOptions, type ConnectionOptions, openStore } from '../connection.ts';
+import { connectionOptions, type ConnectionOptions } from '../connection.ts';
 import type { Output } from '../output.ts';
 import { jsonRow, valueLine } from '../rows/json-row.ts';
+import { ClientStore } from '../store/client-store.ts';
 import { READ_LEVELS, type ReadLevel } from '../store/store.ts';
 import { duration, wholeNumber } from '../usage-error.ts';
 
@@ -36,7 +37,7 @@ export function addKeyCommands(program: Command, output: Output): void {
   reads(keys(program.command('get')).argument('<key>', 'the key'))
     .description('print the value of a key')
     .action(async (key: string, options: KeyOptions & ReadOptions) => {
-      await using store = await openStore(options);
+      await using store = await ClientStore.open(options);
       const value = await store.get(options.keyspace, Buffer.from(key), options);
       if (value === undefined) throw keyNotFound();
       if (options.json === true) output.json(jsonRow({ key: Buffer.from(key), ...value }));
@@ -61,7 +62,7 @@ export function addKeyCommands(program: Command, output: Output): void {
       ) => {
         const { keyspace, file, ttl: ttlMs } = options;
         const bytes = value === undefined ? readFileSync(file ?? 0) : Buffer.from(value);
-        await using store = await openStore(options);
+        await using store = await ClientStore.open(options);
         const written = await store.put(keyspace, Buffer.from(key), bytes, { ...options, ttlMs });
         printRevision(output, options, { key, revision: written });
       },
@@ -70,7 +71,7 @@ export function addKeyCommands(program: Command, output: Output): void {
   writes(keys(program.command('del')).alias('delete').argument('<key>', 'the key'))
     .description('remove a key')
     .action(async (key: string, options: WriteOptions) => {
-      await using store = await openStore(options);
+      await using store = await ClientStore.open(options);
       printRevision(output, options, {
         key,
         revision: await store.delete(options.keyspace, Buffer.from(key), options),
@@ -93,7 +94,7 @@ export function addKeyCommands(program: Command, output: Output): void {
         options: KeyOptions & { readonly idempotencyKey?: string; readonly ttl?: number },
       ) => {
         const idempotencyKey = options.idempotencyKey === 'new' ? randomUUID() : options.idempotencyKey;
-        await using store = await openStore(options);
+        await using store = await ClientStore.open(options);
         const { keyspace, ttl: ttlMs } = options;
         const counted = await store.increment(keyspace, Buffer.from(key), delta, { idempotencyKey, ttlMs });
         if (options.json === true) output.json({ key, ...counted });
@@ -110,7 +111,7 @@ export function addKeyCommands(program: Command, output: Output): void {
     .option('-n, --limit <rows>', 'rows at most', wholeNumber(1, Number.MAX_SAFE_INTEGER))
     .description('print keys and values in order, one a line; with --json, one object a line')
     .action(async (prefix: string | undefined, options: ScanOptions) => {
-      await using store = await openStore(options);
+      await using store = await ClientStore.open(options);
       const { keyspace, start, end } = options;
       const bounds = { prefix: bytesOf(prefix), start: bytesOf(start), end: bytesOf(end) };
       for await (const row of store.scan(keyspace, { ...options, ...bounds })) {

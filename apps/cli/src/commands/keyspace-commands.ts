@@ -1,18 +1,11 @@
+import { HoldfastError, type KeyspaceInfo, type KeyspaceSettings, type ReplicaState } from '@holdfast/client';
 import { type Command, Option } from 'commander';
 import { columns } from '../columns.ts';
-import { connectionOptions, type ConnectionOptions, openGateway } from '../connection.ts';
+import { connectionOptions, type ConnectionOptions, openClient } from '../connection.ts';
 import type { Output } from '../output.ts';
-import type { GatewayStore } from '../store/gateway-store.ts';
 import { duration, UsageError, wholeNumber } from '../usage-error.ts';
+import { keyspaceJson, replicaJson } from './keyspace-json.ts';
 
-interface KeyspaceRow {
-  readonly name: string;
-  readonly state: string;
-  readonly default_ttl_ms: number;
-  readonly key_bytes_max: number;
-  readonly value_bytes_max: number;
-  readonly retention_ms: number;
-}
 interface SettingsOptions extends ConnectionOptions {
   readonly defaultTtl?: number;
   readonly keyBytesMax?: number;
@@ -25,21 +18,7 @@ interface CreateOptions extends SettingsOptions {
   readonly factor?: number;
   readonly write?: number;
   readonly read?: number;
-  readonly values?: string;
-}
-
-interface ReplicaRow {
-  readonly node: number;
-  readonly error?: string;
-  readonly complete?: boolean;
-  readonly keys?: number;
-  readonly settled_ms?: number;
-  readonly others?: readonly {
-    readonly node: number;
-    readonly owed_ms?: number;
-    readonly compared_ms?: number;
-    readonly differences?: number;
-  }[];
+  readonly values?: 'latest' | 'counter' | 'set' | 'concurrent';
 }
 
 const BYTES_MAX = 2 ** 31;
@@ -51,8 +30,8 @@ const FACTOR_MAX = 7;
 /** `keyspace`: lists and changes keyspaces. */
 export function addKeyspaceCommands(program: Command, output: Output): void {
   const keyspaces = program.command('keyspace').description('make, list, change and delete keyspaces');
-  const show = ({ json }: ConnectionOptions, row: KeyspaceRow): void => {
-    if (json === true) output.json(row);
+  const show = ({ json }: ConnectionOptions, row: KeyspaceInfo): void => {
+    if (json === true) output.json(keyspaceJson(row));
     else output.line(tableOf([row]));
   };
 
@@ -76,27 +55,18 @@ export function addKeyspaceCommands(program: Command, output: Output): void {
       const { leaderless, factor, write, read, values } = options;
       if (leaderless !== true && (factor ?? write ?? read ?? values) !== undefined)
         throw new UsageError('--factor, --write, --read and --values belong to --leaderless');
-      const replication = leaderless === true ? { mode: 'async', factor, write, read, values } : undefined;
-      await using gateway = await openGateway(options);
-      const body = { name, replication, ...settingsOf(options) };
-      show(options, await send(gateway, 'POST', '/v1/keyspaces', body));
+      const replication =
+        leaderless === true ? ({ mode: 'async', factor, write, read, values } as const) : undefined;
+      await using client = await openClient(options);
+      show(options, await client.keyspaces.create(name, { replication, ...settingsOf(options) }));
     });
 
   connectionOptions(keyspaces.command('list'))
     .description('the keyspaces in which the token has a right')
     .action(async (options: ConnectionOptions) => {
-      await using gateway = await openGateway(options);
-      const all: KeyspaceRow[] = [];
-      for (let after: string | undefined = ''; after !== undefined;) {
-        const path: string = `/v1/keyspaces?limit=1000&after=${encodeURIComponent(after)}`;
-        const page = (await gateway.json({ method: 'GET', path })) as {
-          readonly keyspaces: readonly KeyspaceRow[];
-          readonly next?: string;
-        };
-        all.push(...page.keyspaces);
-        after = page.next;
-      }
-      if (options.json === true) output.json(all);
+      await using client = await openClient(options);
+      const all = await client.keyspaces.list();
+      if (options.json === true) output.json(all.map(keyspaceJson));
       else output.line(tableOf(all));
     });
 
@@ -104,20 +74,19 @@ export function addKeyspaceCommands(program: Command, output: Output): void {
     .description('one keyspace')
     .argument('<name>')
     .action(async (name: string, options: ConnectionOptions) => {
-      await using gateway = await openGateway(options);
-      show(options, await send(gateway, 'GET', `${pathOf(name)}?settings`));
+      await using client = await openClient(options);
+      const info = await client.keyspaces.describe(name);
+      if (info === undefined) throw new HoldfastError('HF_KEYSPACE_NOT_FOUND');
+      show(options, info);
     });
 
   connectionOptions(keyspaces.command('status'))
     .description('the replicas of a leaderless keyspace, and their differences')
     .argument('<name>')
     .action(async (name: string, options: ConnectionOptions) => {
-      await using gateway = await openGateway(options);
-      const path = `${pathOf(name)}/replicas`;
-      const { replicas } = (await gateway.json({ method: 'GET', path })) as {
-        readonly replicas: readonly ReplicaRow[];
-      };
-      if (options.json === true) output.json(replicas);
+      await using client = await openClient(options);
+      const replicas = await client.keyspaces.replicas(name);
+      if (options.json === true) output.json(replicas.map(replicaJson));
       else
         output.line(
           columns(
@@ -131,12 +100,8 @@ export function addKeyspaceCommands(program: Command, output: Output): void {
     .description('make the replicas of a leaderless keyspace equal now (administrators)')
     .argument('<name>')
     .action(async (name: string, options: ConnectionOptions) => {
-      await using gateway = await openGateway(options);
-      const headers = { 'holdfast-deadline-ms': String(REPAIR_MS) };
-      const repair = (await gateway.json({ method: 'POST', path: `${pathOf(name)}/repair`, headers })) as {
-        readonly differences: number;
-        readonly unreachable: readonly number[];
-      };
+      await using client = await openClient(options);
+      const repair = await client.keyspaces.repair(name, { deadlineMs: REPAIR_MS });
       if (options.json === true) {
         output.json(repair);
         return;
@@ -150,16 +115,16 @@ export function addKeyspaceCommands(program: Command, output: Output): void {
     .description('change the given settings (administrators)')
     .argument('<name>')
     .action(async (name: string, options: SettingsOptions) => {
-      await using gateway = await openGateway(options);
-      show(options, await send(gateway, 'PATCH', pathOf(name), settingsOf(options)));
+      await using client = await openClient(options);
+      show(options, await client.keyspaces.update(name, settingsOf(options)));
     });
 
   connectionOptions(keyspaces.command('delete'))
     .description('delete a keyspace with all its values; its name is free at once (administrators)')
     .argument('<name>')
     .action(async (name: string, options: ConnectionOptions) => {
-      await using gateway = await openGateway(options);
-      show(options, await send(gateway, 'DELETE', `${pathOf(name)}?confirm=${encodeURIComponent(name)}`));
+      await using client = await openClient(options);
+      show(options, await client.keyspaces.delete(name));
     });
 }
 
@@ -171,51 +136,38 @@ function settingsOptions(command: Command): Command {
     .option('--retention <time>', 'how long old versions stay readable: 1h, 7d', duration);
 }
 
-function settingsOf({ defaultTtl, keyBytesMax, valueBytesMax, retention }: SettingsOptions): object {
-  return {
-    default_ttl_ms: defaultTtl,
-    key_bytes_max: keyBytesMax,
-    value_bytes_max: valueBytesMax,
-    retention_ms: retention,
-  };
+function settingsOf({
+  defaultTtl,
+  keyBytesMax,
+  valueBytesMax,
+  retention,
+}: SettingsOptions): KeyspaceSettings {
+  return { defaultTtlMs: defaultTtl, keyBytesMax, valueBytesMax, retentionMs: retention };
 }
 
-const pathOf = (name: string): string => `/v1/keyspaces/${encodeURIComponent(name)}`;
-
-async function send(
-  gateway: GatewayStore,
-  method: 'GET' | 'POST' | 'PATCH' | 'DELETE',
-  path: string,
-  body?: object,
-): Promise<KeyspaceRow> {
-  const content =
-    body === undefined ? {} : { headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) };
-  return (await gateway.json({ method, path, ...content })) as KeyspaceRow;
-}
-
-function tableOf(rows: readonly KeyspaceRow[]): string {
+function tableOf(rows: readonly KeyspaceInfo[]): string {
   return columns(
     ['name', 'state', 'default ttl ms', 'key bytes', 'value bytes', 'retention ms'],
-    rows.map((row) => [
-      row.name,
-      row.state,
-      ...[row.default_ttl_ms, row.key_bytes_max, row.value_bytes_max].map((n) => n || 'none'),
-      row.retention_ms || 'default',
+    rows.map(({ name, state, defaultTtlMs, keyBytesMax, valueBytesMax, retentionMs }) => [
+      name,
+      state,
+      ...[defaultTtlMs, keyBytesMax, valueBytesMax].map((n) => n || 'none'),
+      retentionMs || 'default',
     ]),
   );
 }
 
 /** One line for a replica: its own state, and the reports of the others about it. */
 const replicaCells =
-  (all: readonly ReplicaRow[]) =>
-  ({ node, error, complete, keys = 0 }: ReplicaRow): readonly (string | number)[] => {
-    const seen = all.flatMap(({ others = [] }) => others.filter((other) => other.node === node));
-    const owedMs = Math.max(0, ...seen.map(({ owed_ms: owed = 0 }) => owed));
-    const differences = seen.map(({ differences: found }) => found).filter((found) => found !== undefined);
+  (all: readonly ReplicaState[]) =>
+  ({ node, report, failure }: ReplicaState): readonly (string | number)[] => {
+    const seen = all.flatMap((one) => one.report?.others ?? []).filter((other) => other.node === node);
+    const owedMs = Math.max(0, ...seen.map(({ owedMs: owed = 0 }) => owed));
+    const differences = seen.flatMap(({ compared }) => compared?.differences ?? []);
     return [
       node,
-      error ?? (complete === true ? 'complete' : 'being filled'),
-      error === undefined ? keys : '?',
+      failure?.code ?? (report?.isComplete === true ? 'complete' : 'being filled'),
+      report?.keys ?? '?',
       owedMs === 0 ? '-' : `${Math.ceil(owedMs / 1000)} s`,
       differences.length === 0 ? '?' : Math.max(...differences),
     ];

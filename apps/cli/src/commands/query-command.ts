@@ -2,17 +2,17 @@ import {
   type ChangedRows,
   type Client,
   Consistency,
+  HoldfastError,
   type StatementPage,
   sumOfChanges,
 } from '@holdfast/client';
-import { connect } from '@holdfast/client/node';
 import type { Command } from 'commander';
-import { ClusterError, EXIT } from '../cluster-error.ts';
-import { connectionOptions, type ConnectionOptions, nodeOptions, targetOf } from '../connection.ts';
+import { clusterErrorOf } from '../client-error.ts';
+import { EXIT } from '../cluster-error.ts';
+import { connectionOptions, type ConnectionOptions, openClient } from '../connection.ts';
 import type { Output } from '../output.ts';
 import { planText, ResultTable } from '../query/result-table.ts';
 import { historyFileOf, StatementReader } from '../query/statement-reader.ts';
-import { withClusterErrors } from '../store/node-store.ts';
 import { type ReadOptions, reads } from './key-commands.ts';
 
 interface QueryOptions extends ConnectionOptions, ReadOptions {
@@ -27,8 +27,7 @@ export function addQueryCommand(program: Command, output: Output): void {
     .argument('[parameters...]', 'values of $1, $2 and so on: JSON, and what is no JSON is text')
     .option('--idempotency-key <key>', 'change each row once, however often this is sent')
     .action(async (text: string | undefined, parameters: readonly string[], options: QueryOptions) => {
-      const target = targetOf(options, process.env);
-      await using client = await withClusterErrors(connect(target.url, nodeOptions(target)));
+      await using client = await openClient(options);
       const runner = new StatementPrinter(client, options, output);
       if (text === undefined) await prompt(runner, output);
       else await runner.run(text, parameters.map(jsonOf));
@@ -48,8 +47,8 @@ async function prompt(runner: StatementPrinter, output: Output): Promise<void> {
     try {
       await runner.run(text, [], signal);
     } catch (error) {
-      if (!isTerminal || !(error instanceof ClusterError)) throw error;
-      output.note(error.message);
+      if (!isTerminal || !(error instanceof HoldfastError)) throw error;
+      output.note(clusterErrorOf(error).message);
     }
   }
 }
@@ -66,7 +65,7 @@ class StatementPrinter {
     this.#output = output;
   }
 
-  /** @param parameters JSON texts @throws ClusterError */
+  /** @param parameters JSON texts @throws HoldfastError */
   async run(text: string, parameters: readonly string[], signal?: AbortSignal): Promise<void> {
     const { consistency, revision, deadlineMs, idempotencyKey } = this.#options;
     const options = {
@@ -80,9 +79,7 @@ class StatementPrinter {
     let cursor: string | undefined;
     let rows = 0;
     do {
-      const page = await withClusterErrors(
-        this.#client.statements.page({ ...options, text, parameters, cursor }),
-      );
+      const page = await this.#client.statements.page({ ...options, text, parameters, cursor });
       if (page.plan !== undefined) return this.#plan(page.plan);
       rows += page.rows.length;
       if (page.changes === undefined) this.#rows(page.rows, table);

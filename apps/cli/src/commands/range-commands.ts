@@ -1,12 +1,10 @@
 import type { Client, ClusterRange } from '@holdfast/client';
-import { connect } from '@holdfast/client/node';
 import { type NodeId, nodeId } from '@holdfast/io';
 import { type Command, InvalidArgumentError } from 'commander';
 import { ClusterError } from '../cluster-error.ts';
 import { columns } from '../columns.ts';
-import { connectionOptions, type ConnectionOptions, nodeOptions, targetOf } from '../connection.ts';
+import { connectionOptions, type ConnectionOptions, withClient } from '../connection.ts';
 import type { Output } from '../output.ts';
-import { withClusterErrors } from '../store/node-store.ts';
 
 /** A range with the names of its keyspaces. */
 interface RangeRow {
@@ -40,7 +38,7 @@ export function addRangeCommands(program: Command, output: Output): void {
     .description('split a range at this key; ranges also split by themselves')
     .action((keyspace: string, key: string, options: ConnectionOptions) =>
       withClient(options, async (client) => {
-        await withClusterErrors(client.cluster.split(keyspace, key));
+        await client.cluster.split(keyspace, key);
         if (options.json === true) output.json({ keyspace, key });
         else output.line(`a range begins at ${keyspace}/${key}`);
       }),
@@ -50,7 +48,7 @@ export function addRangeCommands(program: Command, output: Output): void {
     .description('merge the range that begins at this key into the one before it')
     .action((keyspace: string, key: string, options: ConnectionOptions) =>
       withClient(options, async (client) => {
-        await withClusterErrors(client.cluster.merge(keyspace, key));
+        await client.cluster.merge(keyspace, key);
         if (options.json === true) output.json({ keyspace, key });
         else output.line(`no range begins at ${keyspace}/${key}`);
       }),
@@ -62,7 +60,7 @@ export function addRangeCommands(program: Command, output: Output): void {
     .action((keyspace: string, key: string, nodes: readonly NodeId[], options: ConnectionOptions) =>
       withClient(options, async (client) => {
         const { id } = await rangeOf(client, keyspace, key);
-        await withClusterErrors(client.cluster.move(id, nodes));
+        await client.cluster.move(id, nodes);
         if (options.json === true) output.json({ range: id, nodes });
         else output.line(`range ${id} moves to nodes ${nodes.join(', ')}: see 'holdfast range explain'`);
       }),
@@ -74,7 +72,7 @@ export function addRangeCommands(program: Command, output: Output): void {
       withClient(options, async (client) => {
         const range = await rangeOf(client, keyspace, key);
         const [row] = await rowsOf(client, [range]);
-        const reason = (await withClusterErrors(client.cluster.placementOf(range.id)))?.decision?.reason;
+        const reason = (await client.cluster.placementOf(range.id))?.decision?.reason;
         if (options.json === true) output.json({ ...row, reason });
         else output.line(`${tableOf([row])}\n${reason ?? 'It was never moved.'}`);
       }),
@@ -92,7 +90,7 @@ function keyOptions(command: Command): Command {
 }
 
 async function rangeOf(client: Client, name: string, key: string): Promise<ClusterRange> {
-  const keyspace = (await withClusterErrors(client.keyspaces.list())).find((one) => one.name === name);
+  const keyspace = (await client.keyspaces.list()).find((one) => one.name === name);
   if (keyspace === undefined) throw new ClusterError({ status: 404, code: 'HF_KEYSPACE_NOT_FOUND' });
   const wanted = { keyspace: keyspace.id, key: new TextEncoder().encode(key) };
   // The last range that does not begin after the key.
@@ -109,7 +107,7 @@ function compare(a: Place, b: Place): number {
 }
 
 async function rowsOf(client: Client, ranges: readonly ClusterRange[]): Promise<readonly RangeRow[]> {
-  const names = new Map((await withClusterErrors(client.keyspaces.list())).map(({ id, name }) => [id, name]));
+  const names = new Map((await client.keyspaces.list()).map(({ id, name }) => [id, name]));
   const text = ({ keyspace, key }: ClusterRange['start']): string =>
     `${names.get(keyspace) ?? `#${keyspace}`}/${Buffer.from(key).toString()}`;
   return ranges.map(({ id, start, end, leader, nodes }) => ({
@@ -126,17 +124,4 @@ function tableOf(rows: readonly RangeRow[]): string {
     ['range', 'from', 'leader', 'nodes'],
     rows.map(({ id, start, leader, nodes }) => [id, start, leader, nodes.join(',')]),
   );
-}
-
-async function withClient(
-  options: ConnectionOptions,
-  work: (client: Client) => Promise<void>,
-): Promise<void> {
-  const target = targetOf(options, process.env);
-  const client = await withClusterErrors(connect(target.url, nodeOptions(target)));
-  try {
-    await work(client);
-  } finally {
-    await client.close();
-  }
 }

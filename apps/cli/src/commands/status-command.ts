@@ -1,8 +1,9 @@
+import type { ClusterStatus } from '@holdfast/client';
 import type { Command } from 'commander';
+import { openAdmin } from '../admin-connection.ts';
 import { columns } from '../columns.ts';
-import { connectionOptions, type ConnectionOptions, openGateway } from '../connection.ts';
+import { connectionOptions, type ConnectionOptions, openClient } from '../connection.ts';
 import type { Output } from '../output.ts';
-import { type ClusterStatus, openClusterNodes } from '../store/cluster-nodes.ts';
 
 /** The displayed fields of the admin app's `GET /v1/cluster`. */
 interface AdminView {
@@ -33,14 +34,14 @@ export function addStatusCommand(program: Command, output: Output): void {
     .action(async (options: StatusOptions) => {
       const { admin, json } = options;
       if (admin !== undefined) {
-        await using app = await openGateway({ ...options, url: admin });
+        await using app = await openAdmin({ ...options, admin });
         const view = (await app.json({ method: 'GET', path: '/v1/cluster' })) as AdminView;
         if (json === true) output.json(view);
         else output.line(`${processes(view)}\n\n${leaders(view)}`);
         return;
       }
-      await using nodes = await openClusterNodes(options);
-      const status = await nodes.status();
+      await using client = await openClient(options);
+      const status = await client.cluster.status();
       if (json === true) output.json(status);
       else output.line(`${members(status)}\n\n${leaders(status)}`);
     });

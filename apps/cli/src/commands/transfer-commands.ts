@@ -10,13 +10,14 @@ import {
 } from 'node:fs';
 import { type Command, Option } from 'commander';
 import { EXIT } from '../cluster-error.ts';
-import { connectionOptions, type ConnectionOptions, openStore } from '../connection.ts';
+import { connectionOptions, type ConnectionOptions } from '../connection.ts';
 import type { Output } from '../output.ts';
 import { Progress } from '../progress.ts';
 import { lastRowOf } from '../rows/export-tail.ts';
 import { ImportCheckpoint } from '../rows/import-checkpoint.ts';
 import { importRows } from '../rows/import-rows.ts';
 import { type Format, FORMATS, formatOf, headOf, lineOf, readEntries } from '../rows/row-format.ts';
+import { ClientStore } from '../store/client-store.ts';
 import { READ_LEVELS, type ReadLevel } from '../store/store.ts';
 import { UsageError, wholeNumber } from '../usage-error.ts';
 import { addDenoKvCommand } from './deno-kv-command.ts';
@@ -84,7 +85,7 @@ async function importFile(file: string, options: ImportOptions, output: Output):
   const checkpoint = standard ? undefined : new ImportCheckpoint(file, keyspace);
   const skip = resume ? (checkpoint?.read() ?? 0) : 0;
   const input = standard ? process.stdin : createReadStream(file);
-  await using store = await openStore(options);
+  await using store = await ClientStore.open(options);
   using progress = new Progress(output, 'import', standard ? 0 : statSync(file).size, 'rows');
   let refused = 0;
   let savedMs = 0;
@@ -138,7 +139,7 @@ async function exportFile(file: string, options: ExportOptions, output: Output):
   if (tail !== undefined) truncateSync(file, tail.bytes);
   const whole = { prefix: prefix === undefined ? undefined : Buffer.from(prefix) };
   const bounds = tail?.key === undefined ? whole : rest(tail.key, whole.prefix);
-  await using store = await openStore(options);
+  await using store = await ClientStore.open(options);
   const target = standard ? undefined : openSync(file, 'a');
   using progress = new Progress(output, 'export', 0, 'rows');
   let text = tail === undefined ? headOf(format) : '';

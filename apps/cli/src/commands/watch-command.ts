@@ -1,7 +1,8 @@
 import type { Command } from 'commander';
-import { connectionOptions, type ConnectionOptions, openStore } from '../connection.ts';
+import { connectionOptions, type ConnectionOptions } from '../connection.ts';
 import type { Output } from '../output.ts';
 import { keyMember, valueLine, valueMember } from '../rows/json-row.ts';
+import { ClientStore } from '../store/client-store.ts';
 import { wholeNumber } from '../usage-error.ts';
 
 interface Options extends ConnectionOptions {
@@ -20,7 +21,7 @@ export function addWatchCommand(program: Command, output: Output): void {
     .description('print changes as they happen, one a line; with --json, one object a line')
     .action(async (prefix: string | undefined, options: Options) => {
       const { keyspace, from, limit = Number.POSITIVE_INFINITY, json = false } = options;
-      await using store = await openStore(options);
+      await using store = await ClientStore.open(options);
       const stop = new AbortController();
       const interrupt = (): void => stop.abort();
       process.once('SIGINT', interrupt);

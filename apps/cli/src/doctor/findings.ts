@@ -1,7 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ClusterError } from '../cluster-error.ts';
-import type { GatewayStore } from '../store/gateway-store.ts';
+import { type HttpConnection, unreachable } from '../http-connection.ts';
+import { entryOf, type JsonRow } from '../rows/json-row.ts';
+import { readEvents } from './event-stream.ts';
 
 /** The result of one check. */
 export interface Finding {
@@ -34,9 +36,11 @@ const BODY_BYTES = 8_000_000;
 const EVENT_MS_MAX = 150;
 const EVENTS = 5;
 const WATCH_MS_MAX = 10_000;
+/** A watch without any data for this long has failed, because gateways send heartbeats. In milliseconds. */
+const WATCH_SILENCE_MS = 60_000;
 
 /** Sends typical requests of applications, and checks the results. */
-export async function* findings(gateway: GatewayStore, holdMs: number): AsyncGenerator<Finding> {
+export async function* findings(gateway: HttpConnection, holdMs: number): AsyncGenerator<Finding> {
   const folder = `holdfast-doctor/${randomBytes(6).toString('hex')}/`;
   const plain = `${KEYSPACE}/keys/${folder}`;
   try {
@@ -49,7 +53,7 @@ export async function* findings(gateway: GatewayStore, holdMs: number): AsyncGen
   }
 }
 
-async function* keys(gateway: GatewayStore, plain: string, folder: string): AsyncGenerator<Finding> {
+async function* keys(gateway: HttpConnection, plain: string, folder: string): AsyncGenerator<Finding> {
   const refused = new Map<string, string>();
   for (const [path, key] of KEYS) {
     try {
@@ -60,11 +64,16 @@ async function* keys(gateway: GatewayStore, plain: string, folder: string): Asyn
   }
   // No proxy changes this query, so it shows the keys that were really written.
   const stored = new Map<string, string>();
-  for await (const { key, bytes } of gateway.scan('default', {
-    prefix: Buffer.from(folder),
-    consistency: 'strong',
-  })) {
-    stored.set(bytes.toString(), key.toString().slice(folder.length));
+  const listing = `${KEYSPACE}/keys?consistency=strong&${prefixQuery(folder)}`;
+  for (let more: string | undefined = ''; more !== undefined;) {
+    const { rows, cursor } = (await gateway.json({ method: 'GET', path: listing + more })) as {
+      readonly rows: readonly JsonRow[];
+      readonly cursor?: string;
+    };
+    for (const entry of rows.map(entryOf)) {
+      if (entry !== undefined) stored.set(entry.bytes.toString(), entry.key.toString().slice(folder.length));
+    }
+    more = cursor === undefined ? undefined : `&cursor=${cursor}`;
   }
   let unchanged = 0;
   for (const [, key] of KEYS) {
@@ -79,7 +88,7 @@ async function* keys(gateway: GatewayStore, plain: string, folder: string): Asyn
     yield { ok: true, text: `${unchanged} keys with special characters are unchanged` };
 }
 
-async function* tags(gateway: GatewayStore, path: string): AsyncGenerator<Finding> {
+async function* tags(gateway: HttpConnection, path: string): AsyncGenerator<Finding> {
   await gateway.request({ method: 'PUT', path, headers: { 'content-type': 'text/plain' }, body: TEXT });
   const { headers } = await gateway.request({ method: 'GET', path, headers: { 'accept-encoding': 'gzip' } });
   const { etag } = headers;
@@ -95,7 +104,7 @@ async function* tags(gateway: GatewayStore, path: string): AsyncGenerator<Findin
   }
 }
 
-async function* body(gateway: GatewayStore): AsyncGenerator<Finding> {
+async function* body(gateway: HttpConnection): AsyncGenerator<Finding> {
   const operations = JSON.stringify({ operations: [{ op: 'get', key: 'holdfast-doctor' }] });
   const request = {
     method: 'POST',
@@ -113,19 +122,14 @@ async function* body(gateway: GatewayStore): AsyncGenerator<Finding> {
 }
 
 async function* watch(
-  gateway: GatewayStore,
+  gateway: HttpConnection,
   plain: string,
   folder: string,
   holdMs: number,
 ): AsyncGenerator<Finding> {
   const from = await gateway.request({ method: 'PUT', path: `${plain}watch`, body: '0' });
   const stop = AbortSignal.timeout(WATCH_MS_MAX + holdMs);
-  const wanted = {
-    prefix: Buffer.from(`${folder}watch`),
-    from: Number(from.headers['holdfast-revision']) - 1,
-    signal: stop,
-  };
-  const changes = gateway.watch('default', wanted, true);
+  const changes = putsOf(gateway, `${folder}watch`, Number(from.headers['holdfast-revision']) - 1, stop);
   const delays: number[] = [];
   try {
     await changes.next();
@@ -149,6 +153,37 @@ async function* watch(
   } catch (error) {
     yield { ok: false, text: `a watch ends: ${reasonOf(error)}` };
   }
+}
+
+/** Yields for each put in one stream, which is not opened again. Ends normally only by the signal. */
+async function* putsOf(
+  gateway: HttpConnection,
+  prefix: string,
+  from: number,
+  signal: AbortSignal,
+): AsyncGenerator<void> {
+  try {
+    const { body: stream } = await gateway.open({
+      method: 'GET',
+      path: `${KEYSPACE}/watch?${prefixQuery(prefix)}`,
+      headers: { 'last-event-id': String(from) },
+      signal,
+      bodyTimeout: WATCH_SILENCE_MS,
+    });
+    for await (const { type, data } of readEvents(stream)) {
+      if (type === 'end') throw new ClusterError(JSON.parse(data) as Record<string, unknown>);
+      if (type === 'put') yield;
+    }
+    throw new Error('the response ended');
+  } catch (error) {
+    if (signal.aborted) return;
+    if (error instanceof ClusterError) throw error;
+    unreachable(error);
+  }
+}
+
+function prefixQuery(prefix: string): string {
+  return `key_encoding=base64url&prefix=${Buffer.from(prefix).toString('base64url')}`;
 }
 
 function reasonOf(error: unknown): string {

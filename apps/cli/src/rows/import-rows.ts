@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ClusterError } from '../cluster-error.ts';
-import { type Entry, hasExpired, PUT_MANY_MAX, type Store, type WriteFailure } from '../store/store.ts';
+import type { ClientStore } from '../store/client-store.ts';
+import { type Entry, hasExpired, PUT_MANY_MAX, type WriteFailure } from '../store/store.ts';
 
 /** Maximum size of the values in one batch, in bytes, unless a single value is larger. */
 const BATCH_BYTES_MAX = 2 * 1024 * 1024;
@@ -15,7 +16,7 @@ export interface Numbered {
 }
 
 export interface ImportOptions {
-  readonly store: Store;
+  readonly store: ClientStore;
   readonly keyspace: string;
   /** Number of rows to skip. */
   readonly skip: number;
@@ -98,7 +99,7 @@ export async function importRows(rows: AsyncIterable<Numbered>, options: ImportO
 
 /** @returns the number of written rows. */
 async function writeBatch(
-  store: Store,
+  store: ClientStore,
   keyspace: string,
   batch: readonly Numbered[],
   onRefused: (line: number, failure: WriteFailure) => void,

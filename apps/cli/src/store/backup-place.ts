@@ -1,13 +1,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { type BackupWorld, DamagedObjectError, type ListedBackups, listBackups } from '@holdfast/backup';
 import { backupWorld, openDirectory, openManifests } from '@holdfast/backup/node';
-import { connect } from '@holdfast/client/node';
 import { ClusterError } from '../cluster-error.ts';
-import { type ConnectionOptions, isGateway, nodeOptions, targetOf } from '../connection.ts';
+import { type ConnectionOptions, connectTo, isGateway, type Target, targetOf } from '../connection.ts';
 import { UsageError } from '../usage-error.ts';
-import { GatewayStore } from './gateway-store.ts';
-import { withClusterErrors } from './node-store.ts';
-import type { ClusterStatus } from './cluster-nodes.ts';
 
 export interface BackupOptions extends ConnectionOptions {
   /** File with the key for encrypted backups. */
@@ -28,13 +24,11 @@ export async function withBackups<T>(
 ): Promise<T> {
   const target = targetOf(options, process.env);
   const [url, token] = isGateway(target)
-    ? [await nodesOf(new GatewayStore(target)), clientToken()]
+    ? [await nodesOf(target), clientToken()]
     : [target.url, target.token];
-  const client = await withClusterErrors(connect(url, nodeOptions({ ...target, token })));
+  const client = await connectTo({ ...target, url, token });
   try {
-    return await withClusterErrors(
-      work(backupWorld(client, openDirectory(directory), keyOf(options.keyFile))),
-    );
+    return await work(backupWorld(client, openDirectory(directory), keyOf(options.keyFile)));
   } catch (error) {
     throw damageOf(error);
   } finally {
@@ -55,9 +49,9 @@ function damageOf(error: unknown): unknown {
   return new ClusterError({ status: 500, code: 'HF_CORRUPTION', detail, outcome: 'not_applied' });
 }
 
-async function nodesOf(gateway: GatewayStore): Promise<string> {
-  await using closing = gateway;
-  const { members } = (await closing.json({ method: 'GET', path: '/v1/cluster' })) as ClusterStatus;
+async function nodesOf(gateway: Target): Promise<string> {
+  await using client = await connectTo(gateway);
+  const members = await client.cluster.members();
   return `holdfast://${members.map(({ address }) => address).join(',')}`;
 }
 

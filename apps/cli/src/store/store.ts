@@ -96,23 +96,5 @@ export function hasExpired({ expiresAtMs = Number.POSITIVE_INFINITY }: Entry): b
   return expiresAtMs <= Date.now();
 }
 
-/** A cluster, through a gateway or with direct connections to its nodes. Failures are `ClusterError`s. */
-export interface Store extends AsyncDisposable {
-  /** Undefined when the key has no value. */
-  get(keyspace: string, key: Buffer, options: ReadOptions): Promise<StoredValue | undefined>;
-  put(keyspace: string, key: Buffer, bytes: Buffer, options: PutOptions): Promise<number>;
-  delete(keyspace: string, key: Buffer, options: WriteOptions): Promise<number>;
-  increment(
-    keyspace: string,
-    key: Buffer,
-    delta: number,
-    options: IncrementOptions,
-  ): Promise<{ readonly value: number; readonly revision: number }>;
-  scan(keyspace: string, options: ScanOptions): AsyncIterable<Row>;
-  /** Changes in the order of their revisions, each exactly once. Reconnects when necessary. */
-  watch(keyspace: string, options: WatchOptions): AsyncIterable<Change>;
-  /** Writes entries independently, at most {@link PUT_MANY_MAX}. Returns the result of each, in order. */
-  putMany(keyspace: string, entries: readonly Entry[]): Promise<readonly (WriteFailure | undefined)[]>;
-}
-
+/** Most entries that are written together. */
 export const PUT_MANY_MAX = 500;

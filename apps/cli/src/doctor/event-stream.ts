@@ -4,21 +4,17 @@ import { linesOf } from '../rows/lines-of.ts';
 export interface ServerEvent {
   readonly type: string;
   readonly data: string;
-  /** The `id:` of the event if it is a revision. */
-  readonly id: number | undefined;
 }
 
 /** The events of a `text/event-stream`, without comments. */
 export async function* readEvents(input: AsyncIterable<Uint8Array>): AsyncGenerator<ServerEvent> {
   let type = 'message';
   let data: string[] = [];
-  let id: number | undefined;
   for await (const line of linesOf(input)) {
     if (line === '') {
-      if (data.length > 0) yield { type, data: data.join('\n'), id };
+      if (data.length > 0) yield { type, data: data.join('\n') };
       type = 'message';
       data = [];
-      id = undefined;
       continue;
     }
     const colon = line.indexOf(':');
@@ -26,6 +22,5 @@ export async function* readEvents(input: AsyncIterable<Uint8Array>): AsyncGenera
       colon < 0 ? [line, ''] : [line.slice(0, colon), line.slice(colon + 1).replace(/^ /, '')];
     if (name === 'event') type = text;
     else if (name === 'data') data.push(text);
-    else if (name === 'id' && /^\d{1,16}$/.test(text)) id = Number(text);
   }
 }

@@ -1,4 +1,5 @@
 import {
+  BatchError,
   bytes as asBytes,
   type Client,
   Condition,
@@ -6,11 +7,10 @@ import {
   HoldfastError,
   type Operation,
   OpKind,
-  type OpResult,
 } from '@holdfast/client';
-import { connect, type ConnectOptions } from '@holdfast/client/node';
 import { EMPTY_BYTES, prefixEnd, viewOf } from '@holdfast/io';
-import { ClusterError } from '../cluster-error.ts';
+import { clusterErrorOf, isOfConnection } from '../client-error.ts';
+import { type ConnectionOptions, openClient } from '../connection.ts';
 import {
   type Change,
   type Entry,
@@ -18,7 +18,6 @@ import {
   type ReadOptions,
   type Row,
   type ScanOptions,
-  type Store,
   type StoredValue,
   type WatchOptions,
   type WriteFailure,
@@ -29,29 +28,30 @@ import {
 
 const PAGE_ROWS = 1000;
 
-/** A store with direct connections to the data nodes. */
-export class NodeStore implements Store {
+/** The keys of a cluster as commands use them: bytes with a media type. Failures are `HoldfastError`s. */
+export class ClientStore implements AsyncDisposable {
   readonly #client: Client;
 
-  /** @param url `holdfast://host:port[,host:port …]`. @throws ClusterError. */
-  static async open(url: string, options: ConnectOptions): Promise<NodeStore> {
-    return new NodeStore(await withClusterErrors(connect(url, options)));
+  /** The caller must dispose of it. @throws as {@link openClient} */
+  static async open(options: ConnectionOptions): Promise<ClientStore> {
+    return new ClientStore(await openClient(options));
   }
 
   private constructor(client: Client) {
     this.#client = client;
   }
 
+  /** Undefined when the key has no value. */
   async get(keyspace: string, key: Buffer, options: ReadOptions): Promise<StoredValue | undefined> {
-    const result = await this.#execute({ kind: OpKind.get, keyspace, key, ...read(options) });
+    const result = await this.#client.execute({ kind: OpKind.get, keyspace, key, ...read(options) });
     if (!result.found) return undefined;
-    if (result.rowCount > 1) throw clusterErrorOf(new HoldfastError('HF_CONCURRENT_VALUES'));
+    if (result.rowCount > 1) throw new HoldfastError('HF_CONCURRENT_VALUES');
     return { bytes: copy(result.value), contentType: latin1(result.contentType), revision: result.revision };
   }
 
   async put(keyspace: string, key: Buffer, value: Buffer, options: PutOptions): Promise<number> {
     const { contentType, ttlMs } = options;
-    const result = await this.#execute({
+    const result = await this.#client.execute({
       kind: OpKind.put,
       keyspace,
       key,
@@ -64,13 +64,13 @@ export class NodeStore implements Store {
   }
 
   async delete(keyspace: string, key: Buffer, options: WriteOptions): Promise<number> {
-    return (await this.#execute({ kind: OpKind.delete, keyspace, key, ...write(options) })).revision;
+    return (await this.#client.execute({ kind: OpKind.delete, keyspace, key, ...write(options) })).revision;
   }
 
   async increment(keyspace: string, key: Buffer, delta: number, options: IncrementOptions) {
     const operand = new Uint8Array(8);
     viewOf(operand).setBigInt64(0, BigInt(delta), true);
-    const { value, revision } = await this.#execute({
+    const { value, revision } = await this.#client.execute({
       kind: OpKind.increment,
       keyspace,
       key,
@@ -83,11 +83,14 @@ export class NodeStore implements Store {
 
   async *scan(keyspace: string, options: ScanOptions): AsyncGenerator<Row> {
     const { prefix, reverse = false, keysOnly = false, limit = Number.POSITIVE_INFINITY } = options;
+    if (prefix !== undefined && (options.start ?? options.end) !== undefined) {
+      throw new HoldfastError('HF_BAD_REQUEST', { detail: 'prefix cannot be combined with start or end' });
+    }
     let key: Uint8Array = prefix ?? options.start ?? EMPTY_BYTES;
     let endKey: Uint8Array = (prefix === undefined ? options.end : prefixEnd(prefix)) ?? EMPTY_BYTES;
     let { revision } = options;
     for (let left = limit; left > 0;) {
-      const page = await this.#execute({
+      const page = await this.#client.execute({
         kind: OpKind.scan,
         keyspace,
         key,
@@ -116,41 +119,56 @@ export class NodeStore implements Store {
     }
   }
 
-  putMany(keyspace: string, entries: readonly Entry[]): Promise<readonly (WriteFailure | undefined)[]> {
-    return Promise.all(
-      entries.map(async (entry) => {
-        const { key, bytes, contentType } = entry;
-        try {
-          await this.put(keyspace, key, bytes, { contentType, ttlMs: ttlMsOf(entry) });
-          return undefined;
-        } catch (error) {
-          if (!(error instanceof ClusterError)) throw error;
-          return { code: error.code, message: error.message, retryable: error.retryable };
-        }
-      }),
-    );
+  /**
+   * Writes entries independently, and returns the failure of each, in order.
+   *
+   * @throws ClusterError for a failure that any other entry would have too.
+   */
+  async putMany(keyspace: string, entries: readonly Entry[]): Promise<readonly (WriteFailure | undefined)[]> {
+    const values = this.#client.keyspace(keyspace, asBytes);
+    const batch = this.#client.batch();
+    const invalid = entries.map((entry) => {
+      const ttlMs = ttlMsOf(entry);
+      try {
+        batch.set(values, entry.key, entry.bytes, {
+          contentType: entry.contentType,
+          ...(ttlMs !== undefined && { ttlMs }),
+        });
+        return undefined;
+      } catch (error) {
+        if (error instanceof HoldfastError) return error;
+        throw error;
+      }
+    });
+    const results: readonly unknown[] = await batch.send().catch((error: unknown) => {
+      if (error instanceof BatchError) return error.results;
+      throw error;
+    });
+    let next = 0;
+    return invalid.map((refusal) => {
+      const result = refusal ?? results[next++];
+      if (!(result instanceof HoldfastError)) return undefined;
+      const failure = clusterErrorOf(result);
+      if (isOfConnection(result)) throw failure;
+      return failure;
+    });
   }
 
+  /** Changes in the order of their revisions, each exactly once. Reconnects when necessary. */
   async *watch(keyspace: string, { prefix, from, signal }: WatchOptions): AsyncGenerator<Change> {
+    // A watch tries to connect for ever, so a wrong address must fail here.
+    await this.#client.ready();
     const options = { prefix, signal, ...(from === undefined ? {} : { from }) };
-    try {
-      for await (const event of this.#client.keyspace(keyspace, asBytes).watch(options)) {
-        if (event.type === 'progress') continue;
-        const { type, revision, resume } = event;
-        const [value, contentType] = type === 'put' ? [event.value, event.contentType] : [EMPTY_BYTES, ''];
-        yield { type, revision, resume, key: copy(event.keyBytes), bytes: copy(value), contentType };
-      }
-    } catch (error) {
-      throw clusterErrorOf(error);
+    for await (const event of this.#client.keyspace(keyspace, asBytes).watch(options)) {
+      if (event.type === 'progress') continue;
+      const { type, revision, resume } = event;
+      const [value, contentType] = type === 'put' ? [event.value, event.contentType] : [EMPTY_BYTES, ''];
+      yield { type, revision, resume, key: copy(event.keyBytes), bytes: copy(value), contentType };
     }
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#client.close();
-  }
-
-  #execute(operation: Operation): Promise<OpResult> {
-    return withClusterErrors(this.#client.execute(operation));
   }
 }
 
@@ -164,29 +182,6 @@ function write({ ifRevision, ifAbsent = false, idempotencyKey }: WriteOptions): 
     ...(ifAbsent ? { condition: Condition.absent } : {}),
     ...(idempotencyKey === undefined ? {} : { idempotencyKey: Buffer.from(idempotencyKey) }),
   };
-}
-
-/** Converts errors of the client for the output of commands. @throws ClusterError */
-export async function withClusterErrors<T>(work: Promise<T>): Promise<T> {
-  try {
-    return await work;
-  } catch (error) {
-    throw clusterErrorOf(error);
-  }
-}
-
-function clusterErrorOf(error: unknown): unknown {
-  if (!(error instanceof HoldfastError)) return error;
-  const { code, detail, outcome, retryable, revision, info } = error;
-  return new ClusterError({
-    status: info.status,
-    title: info.title,
-    detail,
-    code,
-    retryable,
-    outcome,
-    revision,
-  });
 }
 
 function copy(bytes: Uint8Array): Buffer {

@@ -177,6 +177,56 @@ describe('the planner', () => {
     }
   });
 
+  it.each([1, 5, 7])(
+    'goes from 3 to %i replicas, spread over the zones, and replaces a lost one',
+    (replicas) => {
+      const zones = 'abcabcabcabc';
+      let ranges = Array.from({ length: 24 }, (_, i) => range(i + 1, [1, 2, 3]));
+      // The only replica of a range can leave its node, but cannot be replaced after a failure.
+      const lost = replicas === 1 ? LEAVING : DEAD;
+      for (const nodes of [nodesIn(zones), nodesIn(zones, { 1: lost })]) {
+        for (let round = 0; round < 100; round++) {
+          for (const { range: id, voters } of planMoves({ nodes, ranges, running: new Map(), replicas }))
+            ranges = ranges.with(id - 1, range(id, voters));
+        }
+        expect(plan(nodes, ranges, replicas)).toEqual([]);
+        for (const { voters } of ranges) {
+          expect(voters).toHaveLength(replicas);
+          const inZones = ['a', 'b', 'c'].map(
+            (zone) => voters.filter((node) => zones[node - 1] === zone).length,
+          );
+          expect(Math.max(...inZones)).toBe(Math.ceil(replicas / 3));
+        }
+        const used = new Set(ranges.flatMap(({ voters }) => voters));
+        expect(used).toEqual(new Set(nodes.flatMap(({ id, takes }) => (takes ? [id] : []))));
+      }
+    },
+  );
+
+  it.each([5, 7])('repairs %i replicas while a majority of them is up', (replicas) => {
+    const voters = Array.from({ length: replicas }, (_, i) => i + 1);
+    const planWith = (dead: number): readonly string[] => {
+      const last = Object.fromEntries(voters.slice(-dead).map((node) => [node, DEAD]));
+      return plan(nodesIn('-'.repeat(12), last), [range(1, voters)], replicas);
+    };
+    const minority = (replicas - 1) / 2;
+    expect(planWith(minority)).toEqual([expect.stringContaining('is dead')]);
+    expect(planWith(minority + 1)).toEqual([]);
+  });
+
+  it('gives up replicas on nodes that are down first, when there are too many', () => {
+    const down = { isUp: false, takes: false };
+    expect(plan(nodesIn('------', { 4: down, 5: down }), [range(1, [1, 2, 3, 4, 5])])).toEqual([
+      '1: 1,2,3, 5 replicas, 3 wanted',
+    ]);
+  });
+
+  it('does not keep most of five replicas in one zone, where its loss would end the majority', () => {
+    expect(plan(nodesIn('aaabcbc'), [range(1, [1, 2, 3, 4, 5])], 5)).toEqual([
+      '1: 2,3,4,5,6, three replicas in zone a, one in zone b',
+    ]);
+  });
+
   it('spreads ranges evenly over new nodes', () => {
     const nodes = nodesIn('------');
     let ranges = Array.from({ length: 120 }, (_, i) => range(i + 1, [1, 2, 3], { bytes: 0 }));

@@ -8,6 +8,8 @@ export const COPIES_PER_NODE = 2;
 const BALANCE_SLACK = 0.05;
 /** Nodes that are compared for a new replica: among so many, the emptiest is nearly the emptiest of all. */
 const CANDIDATES_MAX = 64;
+/** Numbers in the reasons of moves. */
+const COUNTS = ['none', 'one', 'two', 'three', 'four', 'five', 'six', 'seven'];
 
 export interface PlanInput {
   readonly nodes: readonly NodeView[];
@@ -24,7 +26,7 @@ export interface PlanInput {
  * The next moves of replicas. Pure: any node with the same view decides the same, so a new planner continues where the
  * last one stopped.
  *
- * Repairs come first: replicas on dead and leaving nodes, a wrong number of replicas, two in one zone. Only when
+ * Repairs come first: replicas on dead and leaving nodes, a wrong number of replicas, too many in one zone. Only when
  * nothing is to be repaired, small neighbours come together, and full nodes give ranges to emptier ones. A range without a majority is left alone, since it
  * cannot change its members.
  */
@@ -120,19 +122,20 @@ class Plan {
     return this.#input.isChanging === true ? undefined : this.#spread(range);
   }
 
-  /** Moves one of two replicas in the same zone to a zone without any. */
+  /** Moves a replica from the zone with the most to one with at least two fewer. */
   #spread(range: RangeView): Move | undefined {
     const { id, voters } = range;
     const zones = voters.map((node) => this.#zoneOf(node));
-    const at = zones.findIndex((zone, i) => zone !== '' && zones.indexOf(zone) !== i);
-    if (at === -1) return undefined;
-    const zone = zones[at];
-    const twins = voters.filter((_, i) => zones[i] === zone);
-    const given = this.#fullest(twins);
+    if (zones.every((zone, i) => zone === '' || zones.indexOf(zone) === i)) return undefined;
+    const given = this.#fullest(this.#crowded(voters, voters));
     const kept = voters.filter((node) => node !== given);
     const target = this.#best(range, kept);
-    if (target === undefined || target.zone === '' || zones.includes(target.zone)) return undefined;
-    return moveOf(id, [...kept, target.id], `two replicas in zone ${zone}, none in zone ${target.zone}`);
+    if (target === undefined || target.zone === '') return undefined;
+    const zone = this.#zoneOf(given);
+    const [most, fewest] = [this.#twins(voters, zone), this.#twins(voters, target.zone)];
+    if (most - fewest < 2) return undefined;
+    const reason = `${COUNTS[most] ?? most} replicas in zone ${zone}, ${COUNTS[fewest] ?? fewest} in zone ${target.zone}`;
+    return moveOf(id, [...kept, target.id], reason);
   }
 
   /** Brings small neighbours onto the same nodes, so that they can merge. */
@@ -252,12 +255,18 @@ class Plan {
     return best;
   }
 
-  /** The replica that is missed least: in a zone with another one, then on the fullest node. Not the leader. */
+  /** The replica that is missed least: down, then in a zone with others, then on the fullest node. Not a leader that is up. */
   #worst(voters: readonly NodeId[], leader: NodeId | 0): NodeId {
-    const others = voters.filter((node) => node !== leader);
+    const down = voters.filter((node) => this.#nodes.get(node)?.isUp !== true);
+    const candidates = down.length > 0 ? down : voters.filter((node) => node !== leader);
+    return this.#fullest(this.#crowded(candidates, voters));
+  }
+
+  /** The candidates whose zones have the most voters. */
+  #crowded(candidates: readonly NodeId[], voters: readonly NodeId[]): readonly NodeId[] {
     const twins = (node: NodeId): number => this.#twins(voters, this.#zoneOf(node));
-    const most = Math.max(...others.map(twins));
-    return this.#fullest(others.filter((node) => twins(node) === most));
+    const most = Math.max(...candidates.map(twins));
+    return candidates.filter((node) => twins(node) === most);
   }
 
   #fullest(nodes: readonly NodeId[]): NodeId {

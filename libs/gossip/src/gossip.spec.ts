@@ -27,6 +27,12 @@ describe('gossip', () => {
     expect([...added.members()]).toHaveLength(10);
   });
 
+  it('finds 150 members that start at once, whose claims are more than the news can carry', () => {
+    const group = new GossipGroup(1, 150);
+    group.pass(3_000);
+    expect(group.isWhole).toBe(true);
+  });
+
   it('spreads changed facts', () => {
     const group = settledGroup(2);
     group.hosts.get(LAST)!.gossip.publish(utf8('news'));

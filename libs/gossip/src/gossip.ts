@@ -246,6 +246,8 @@ export class Gossip {
       return;
     }
     if (member === undefined && this.#members.size >= MEMBERS_MAX) return;
+    // When many members join at once, their claims are more than the news can carry, and comparisons spread them.
+    if (member === undefined) this.#compareDueMs = Math.min(this.#compareDueMs, this.#nowMs + SPREAD_MS);
     this.#store(node, { incarnation, verdict, facts: facts ?? member?.facts });
     if (verdict === 'suspect') this.#suspects.set(node, new Suspicion(accuser, this.#nowMs));
     this.#broadcasts.add(claim);

@@ -5,7 +5,7 @@ export const RELAYS = 3;
 /** While there is news, it is sent to this many members each `SPREAD_MS`, in addition to what probes carry. */
 export const SPREAD_TO = 3;
 export const SPREAD_MS = 200;
-/** Between two comparisons of all claims with another member, in milliseconds. */
+/** Between two comparisons of all claims with another member, in milliseconds. `SPREAD_MS` after a new member. */
 export const COMPARE_MS = 10_000;
 /** Facts of one member, in bytes. */
 export const FACTS_BYTES_MAX = 1024;

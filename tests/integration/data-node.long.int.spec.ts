@@ -2,11 +2,13 @@ import { spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { connect } from '@holdfast/client/node';
 import { afterAll, expect, it } from 'vitest';
 import { until } from '../../scripts/cluster/deadline.ts';
-import { freeClusterPorts } from '../../scripts/cluster/free-ports.ts';
+import { freeClusterPorts, freePorts } from '../../scripts/cluster/free-ports.ts';
 import { TestAuthority } from '../../libs/io-node/testing/certificates.ts';
 import { PATIENCE_MS, ROOT } from './cluster.ts';
+import { MemberProcesses } from './member-processes.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'holdfast-node-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
@@ -78,6 +80,23 @@ it('rejects a directory that is in use, and one of another node', async () => {
   const foreign = start(settings(0, { HOLDFAST_CLUSTER_ID: 'b'.repeat(32) }));
   expect(await foreign.ended).toBe(1);
   expect(foreign.said.at(-1)).toMatch(/could not start: .* belongs to cluster a+/);
+});
+
+it('joins a cluster by the DNS name of a member, although another seed is gone', async () => {
+  await using processes = new MemberProcesses();
+  const founder = await processes.start(1);
+  const [gone] = await freePorts(1);
+  const seeds = `127.0.0.1:${gone},${founder.address.replace('127.0.0.1', 'localhost')}`;
+  await processes.start(2, { HOLDFAST_SEEDS: seeds });
+  await until('node 2 joins', PATIENCE_MS, () =>
+    processes.log.some((line) => line.includes('joins the cluster')),
+  );
+  await using db = await connect(`holdfast://${founder.address}`);
+  await db.cluster.settled();
+  expect(await db.cluster.members()).toMatchObject([
+    { id: 1, state: 'voter' },
+    { id: 2, state: 'voter' },
+  ]);
 });
 
 it('requires TLS and a token when configured, and accepts a gateway that has both', async () => {

@@ -53,6 +53,16 @@ describe('the membership of a cluster', () => {
     expect(() => cancelChange(THREE)).toThrow('no change');
   });
 
+  it('takes up to 1,000 nodes where ranges have a number of replicas, and 32 where every node has every range', () => {
+    const upTo = (count: number) => ({ add: Array.from({ length: count - 3 }, (_, i) => newcomer(10 + i)) });
+    const placed = { ...THREE, replicas: 3 };
+    const large = finishChange(beginChange(placed, upTo(1000)));
+    expect(wantedVoters(decodeMembership(encodeMembership(large)))).toHaveLength(1000);
+    expect(() => beginChange(placed, upTo(1001))).toThrow('at most 1000 nodes');
+    expect(beginChange(THREE, upTo(32)).nodes).toHaveLength(32);
+    expect(() => beginChange(THREE, upTo(33))).toThrow('at most 32 nodes');
+  });
+
   it('refuses a second change while one runs', () => {
     const begun = beginChange(THREE, { remove: [nodeId(2)] });
     expect(() => beginChange(begun, { remove: [nodeId(3)] })).toThrow('HF_CONFLICT');

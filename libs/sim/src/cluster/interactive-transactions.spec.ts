@@ -120,3 +120,44 @@ describe('an interactive transaction', () => {
     expect(outcomes.filter(Boolean)).toHaveLength(1);
   });
 });
+
+describe('an interactive transaction that lasts longer than the retention', () => {
+  /** Lets the default retention pass after the first run has read `ant`, and returns what each run has read. */
+  async function outlast(meanwhile: () => Promise<unknown>, later?: string): Promise<readonly unknown[]> {
+    const runs: unknown[][] = [];
+    const [paused, resumed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const done = db.transaction(
+      async (tx) => {
+        const keys = tx.in(numbers);
+        const seen = [(await keys.get('ant'))?.value];
+        runs.push(seen);
+        paused.resolve();
+        await resumed.promise;
+        if (later !== undefined) seen.push((await keys.get(later))?.value);
+        keys.set('zoo', runs.length);
+      },
+      { deadlineMs: 60_000 },
+    );
+    await calm.within(paused.promise);
+    await calm.within(meanwhile());
+    calm.cluster.sleep(11 * 60_000);
+    await calm.within(numbers.set('owl', 0));
+    await calm.pass(3_000);
+    resumed.resolve();
+    await calm.within(done);
+    expect((await calm.within(numbers.get('zoo')))?.value).toBe(runs.length);
+    return runs;
+  }
+
+  it('runs again when it reads a state that is gone', async () => {
+    expect(await outlast(() => numbers.set('fox', 20), 'fox')).toEqual([[1], [1, 20]]);
+  });
+
+  it('fails its check of a key that was deleted so long ago', async () => {
+    expect(await outlast(() => numbers.delete('ant'))).toEqual([[1], [undefined]]);
+  });
+
+  it('commits when all that it has read is still current', async () => {
+    expect(await outlast(() => numbers.set('fox', 20))).toEqual([[1]]);
+  });
+});

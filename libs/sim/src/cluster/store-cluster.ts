@@ -13,6 +13,7 @@ import {
 import {
   ExpelledError,
   IdentityError,
+  type MachineLoad,
   type Member,
   Node,
   type NodeObserver,
@@ -57,6 +58,8 @@ export interface StoreClusterOptions {
   readonly canary: StoreCanary | undefined;
   /** The fewest voters that a range may ever have. Default 1. */
   readonly votersMin?: number;
+  /** What a node measures of its machine. Default: nothing. */
+  readonly loadOf?: (server: Server) => MachineLoad;
 }
 
 /** A machine for a node. */
@@ -270,7 +273,7 @@ export class StoreCluster {
     const environment = server.machine.start();
     const { process } = environment;
     server.diskFaults = 0;
-    const { canary, settings, tree = {} } = this.options;
+    const { canary, loadOf, settings, tree = {} } = this.options;
     const opening = Node.open({
       ...environment,
       directory: DATA_DIRECTORY,
@@ -280,6 +283,7 @@ export class StoreCluster {
       members: this.#members,
       zone: zoneOf(server.id),
       join: server.joins,
+      ...(loadOf !== undefined && { load: () => loadOf(server) }),
       observer: this.#observer(server, process),
       tree: { options: { codecs: [runLengthCodec], ...tree } },
       settings: { ...settings, ...(canary !== undefined && { canary }) },

@@ -2,6 +2,7 @@ import { json, type Keyspace } from '@holdfast/client';
 import { rangeId } from '@holdfast/io';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
+import { separate } from '../../testing/range-leader.ts';
 
 /** Keys in four ranges of the default keyspace. */
 const KEYS = ['ant', 'fox', 'owl', 'yak'] as const;
@@ -111,6 +112,25 @@ describe('a transaction over several ranges', () => {
     await calm.within(Promise.all(transfers));
     expect(done).toBe(80);
     expect((await values()).reduce((sum: number, value) => sum + (value ?? 0), 0)).toBe(6);
+  });
+
+  it('has an age of its locks that rises while it cannot be decided, and is 0 afterwards', async () => {
+    const { cluster, scheduler } = calm;
+    const ageMs = (): number =>
+      Math.max(...cluster.servers.map(({ node }) => node?.status().oldestLockMs ?? 0));
+    expect(ageMs()).toBe(0);
+    const committed = numbers.atomic().increment('ant').increment('yak').commit();
+    await scheduler.runUntil(scheduler.nowUs + 1_000_000, () => locks() > 0);
+    separate(cluster, ...cluster.servers);
+    await calm.pass(100);
+    const earlierMs = ageMs();
+    expect(earlierMs).toBeGreaterThanOrEqual(100);
+    await calm.pass(200);
+    expect(ageMs() - earlierMs).toBeCloseTo(200, -1);
+    cluster.network.healAll();
+    await calm.within(committed);
+    await calm.pass(1000);
+    expect([locks(), ageMs()]).toEqual([0, 0]);
   });
 
   it('leaves nothing behind when the node that coordinates it ends', async () => {

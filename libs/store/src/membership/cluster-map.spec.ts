@@ -1,8 +1,9 @@
-import { EMPTY_BYTES, nodeId, type NodeId, rangeId, utf8 } from '@holdfast/io';
+import { EMPTY_BYTES, nodeId, type NodeId, type RangeId, rangeId, utf8 } from '@holdfast/io';
 import { confStateOf } from '@holdfast/raft';
-import { readRangeMap } from '@holdfast/wire';
+import { type RangeRecord, readRangeMap } from '@holdfast/wire';
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { RangeDescriptor } from '../range/descriptor.ts';
+import { toHex } from '../range/hex.ts';
 import type { Replica } from '../range/replica.ts';
 import { DATA_KEYS_END, dataKey } from '../tree-keys.ts';
 import { ClusterMap } from './cluster-map.ts';
@@ -17,6 +18,8 @@ describe('ClusterMap', () => {
   }[];
   let changes: number;
   let nowMs: number;
+  let dead: readonly number[];
+  let recorded: Map<RangeId, RangeRecord>;
   let map: ClusterMap;
 
   const range = (
@@ -36,6 +39,8 @@ describe('ClusterMap', () => {
     replicas = [range(1, first, key('a')), range(2, key('a'), key('m')), range(3, key('m'), DATA_KEYS_END)];
     changes = 0;
     nowMs = 0;
+    dead = [];
+    recorded = new Map();
     const ranges = {
       values: () => (replicas as unknown as Replica[]).values(),
       get changes() {
@@ -48,8 +53,8 @@ describe('ClusterMap', () => {
       {
         ranges,
         roster: { members, revision: 10 },
-        records: { ranges: new Map(), rangesRevision: 0 },
-        isDead: () => false,
+        records: { ranges: recorded, rangesRevision: 0 },
+        isDead: (node) => dead.includes(node),
       },
     );
   });
@@ -74,6 +79,36 @@ describe('ClusterMap', () => {
     replicas[2]!.leader = NODES[1]!;
     changes++;
     expect(ask(18)).toMatchObject({ generation: 18, base: 18, ranges: [{ rangeId: 3, leaderHint: 2 }] });
+  });
+
+  it('lists a dead node last within a second, and in its place again when it returns', () => {
+    const orders = (known: number): readonly string[] =>
+      ask(known).ranges.map((listed) => listed.replicas.join());
+    expect(orders(0)).toEqual(['1,2,3', '1,2,3', '1,2,3']);
+    dead = [1];
+    nowMs += 1000;
+    expect(orders(18)).toEqual(['2,3,1', '2,3,1', '2,3,1']);
+    dead = [];
+    nowMs += 1000;
+    expect(orders(0)).toEqual(['1,2,3', '1,2,3', '1,2,3']);
+  });
+
+  it('has the recorded leader of a range on other nodes, and its dead voters after the learners', () => {
+    const { id, start, end } = replicas.pop()!.descriptor;
+    const members = { leader: nodeId(6), voters: [4, 5, 6].map(nodeId), learners: [nodeId(7)] };
+    recorded.set(id, {
+      id,
+      start: toHex(start),
+      end: toHex(end),
+      generation: 1,
+      confRevision: 0,
+      ...members,
+    });
+    dead = [4];
+    expect(ask(0).ranges.find((listed) => listed.rangeId === id)).toMatchObject({
+      leaderHint: 6,
+      replicas: [5, 6, 7, 4],
+    });
   });
 
   it('refuses while it does not know all ranges', () => {

@@ -1,5 +1,5 @@
 import { holdfastDriver } from '@holdfast/adapters/unstorage';
-import { createStorage, type Storage } from 'unstorage';
+import { createStorage, restoreSnapshot, type Storage } from 'unstorage';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { BothWays } from '../client/both-ways.ts';
 import { WAYS } from '../client/local-gateway.ts';
@@ -28,6 +28,44 @@ describe.each(WAYS)('unstorage over %s', (way) => {
     expect([await storage.hasItem('v:zero'), await storage.hasItem('v:missing')]).toEqual([true, false]);
   });
 
+  it('stores what `toJSON` returns, and rejects other instances of classes', async () => {
+    await storage.setItem('/dates/epoch.json', new Date(0));
+    await storage.setItem(
+      '/places/home.json',
+      new (class {
+        toJSON = () => ({ x: 1 });
+      })(),
+    );
+    await storage.setItem('/flags/on.json', true);
+    expect(await storage.getItem('dates:epoch.json')).toBe('1970-01-01T00:00:00.000Z');
+    expect(await storage.getItem('places:home.json')).toEqual({ x: 1 });
+    expect(await storage.getItem('flags:on.json')).toBe(true);
+    await expect(storage.setItem('map', new Map())).rejects.toThrow('Cannot stringify');
+    expect(await storage.hasItem('map')).toBe(false);
+  });
+
+  it('ignores the query of a key', async () => {
+    await storage.setItem('page:home?lang=en', 'welcome');
+    expect(await storage.getItem('page:home?lang=de')).toBe('welcome');
+    expect(await storage.getKeys()).toEqual(['page:home']);
+    expect(await storage.getItems([{ key: 'page:home?lang=fr' }, 'page:none'])).toEqual([
+      { key: 'page:home', value: 'welcome' },
+      { key: 'page:none', value: null },
+    ]);
+  });
+
+  it('takes a snapshot, removes one item, and clears the rest, also twice', async () => {
+    expect(await storage.getKeys()).toEqual([]);
+    await restoreSnapshot(storage, { first: 'one', second: 'two' });
+    await storage.removeItem('first');
+    await storage.removeItem('never');
+    expect([await storage.hasItem('first'), await storage.getItem('first')]).toEqual([false, null]);
+    expect(await storage.getItem('second')).toBe('two');
+    await storage.clear();
+    await storage.clear();
+    expect(await storage.getKeys()).toEqual([]);
+  });
+
   it('keeps bytes', async () => {
     const bytes = Uint8Array.of(0, 255, 128, 10);
     await storage.setItemRaw('image.png', bytes);
@@ -49,6 +87,8 @@ describe.each(WAYS)('unstorage over %s', (way) => {
       'users2:bob',
       'users:ada',
     ]);
+    expect(await storage.getKeys(undefined, { maxDepth: 0 })).toEqual(['top']);
+    expect(await storage.getKeys(undefined, { maxDepth: 2 })).toHaveLength(4);
   });
 
   it('lets the store expire items, with the time to live in seconds', async () => {

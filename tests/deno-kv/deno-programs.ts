@@ -29,8 +29,7 @@ export type RunProgram = (
   token: string,
 ) => AsyncIterable<string>;
 
-/** Deno, if an earlier test has installed it. */
-export function denoBinary(): string | undefined {
+function installedDeno(): string | undefined {
   const binary = join(DIRECTORY, 'node_modules', 'deno', 'deno');
   return existsSync(binary) ? binary : undefined;
 }
@@ -46,12 +45,17 @@ async function installDeno(): Promise<string | undefined> {
   } catch {
     return undefined;
   }
-  return denoBinary();
+  return installedDeno();
+}
+
+/** The path of Deno, which is installed on first use. Undefined where it cannot be installed from npm. */
+export async function denoBinary(): Promise<string | undefined> {
+  return installedDeno() ?? installDeno();
 }
 
 /** Undefined where Deno and `@deno/kv` cannot be installed from npm. */
 export async function denoPrograms(): Promise<RunProgram | undefined> {
-  const binary = denoBinary() ?? (await installDeno());
+  const binary = await denoBinary();
   if (binary === undefined) return undefined;
   return async function* (client, file, args, token) {
     // Beside the installed packages, where Node.js finds them.

@@ -5,7 +5,6 @@ import { createInterface } from 'node:readline';
 import { startTestCluster, type TestCluster } from '@holdfast/testing';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { startApi } from '../../examples/nest-api/app.ts';
-import { denoBinary } from '../deno-kv/deno-programs.ts';
 
 const EXAMPLES = join(import.meta.dirname, '..', '..', 'examples');
 
@@ -33,17 +32,23 @@ it('nest-api: two processes share a cache and a rate limit, also after the failu
   expect([statuses[0], statuses.at(-1)]).toEqual([200, 429]);
 });
 
-it('watch-page: shows the present notes and every change', async () => {
-  const notes = cluster.connect().keyspace('default');
-  await notes.set('board/lunch', 'noon');
+/** Starts an example in a process that ends with the test, and returns the URL that it prints. */
+async function serve(example: string): Promise<string> {
   const env = { ...process.env, HOLDFAST_URL: gateway, HOLDFAST_TOKEN: 'any', PORT: '0' };
   const flags = ['--conditions=source', '--disable-warning=ExperimentalWarning'];
-  const server = spawn(process.execPath, [...flags, join(EXAMPLES, 'watch-page', 'server.js')], {
+  const server = spawn(process.execPath, [...flags, join(EXAMPLES, example, 'server.js')], {
     env,
     stdio: ['ignore', 'pipe', 'ignore'],
   });
   onTestFinished(() => void server.kill('SIGKILL'));
   const [url] = (await once(createInterface(server.stdout), 'line')) as [string];
+  return url;
+}
+
+it('watch-page: shows the present notes and every change', async () => {
+  const notes = cluster.connect().keyspace('default');
+  await notes.set('board/lunch', 'noon');
+  const url = await serve('watch-page');
   expect(await (await fetch(url)).text()).toContain('<h1>Board</h1>');
   const { body } = await fetch(`${url}/changes`);
   const seen = body?.pipeThrough(new TextDecoderStream()).getReader();
@@ -53,25 +58,14 @@ it('watch-page: shows the present notes and every change', async () => {
   await seen?.cancel();
 });
 
-const deno = denoBinary();
-it.skipIf(deno === undefined)('deno-sessions: users log in, and out', async () => {
-  const env = { ...process.env, KV_URL: `${gateway}/kv/default`, DENO_KV_ACCESS_TOKEN: 'any', PORT: '0' };
-  const service = spawn(
-    deno ?? '',
-    ['run', '-A', '--unstable-kv', join(EXAMPLES, 'deno-sessions', 'main.js')],
-    {
-      env: { ...env, NO_COLOR: '1' },
-      stdio: ['ignore', 'ignore', 'pipe'],
-    },
-  );
-  onTestFinished(() => void service.kill('SIGKILL'));
-  const [line] = (await once(createInterface(service.stderr), 'line')) as [string];
-  const [url = ''] = /http:\S+/.exec(line) ?? [];
-  expect((await fetch(url)).status).toBe(401);
-  const welcome = await fetch(`${url}login?user=ada`, { method: 'POST' });
-  const cookie = (welcome.headers.get('set-cookie') ?? '').replace(/;.*/s, '');
-  const get = async (): Promise<string> => (await fetch(url, { headers: { cookie } })).text();
-  expect(await get()).toBe('hello, ada: login 1\n');
-  await fetch(`${url}logout`, { method: 'POST', headers: { cookie } });
-  expect(await get()).toBe('log in first\n');
+it('shopping-cart: two processes share the session of a visitor, and the prices', async () => {
+  const [first, second] = await Promise.all([serve('shopping-cart'), serve('shopping-cart')]);
+  expect((await fetch(`${first}/cart/tea`, { method: 'POST' })).status).toBe(404);
+  expect((await fetch(`${first}/prices/tea?cents=250`, { method: 'PUT' })).status).toBe(204);
+  const added = await fetch(`${second}/cart/tea`, { method: 'POST' });
+  expect(await added.json()).toEqual({ items: ['tea'], cents: 250 });
+  const cookie = (added.headers.get('set-cookie') ?? '').replace(/;.*/s, '');
+  cluster.fail('leader-dies');
+  const again = await fetch(`${first}/cart/tea`, { method: 'POST', headers: { cookie } });
+  expect(await again.json()).toEqual({ items: ['tea', 'tea'], cents: 500 });
 });

@@ -113,6 +113,11 @@ const isServer = name === 'holdfast';
 const isOwn = (id: string): boolean => id.startsWith('@holdfast/');
 /** Modules that only define things, so that unused ones can be left out. */
 const DEFINITIONS = /\/libs\/[^/]+\/src\/|\/node_modules\/zod\//;
+const NODE_20 = join(ROOT, 'packages', 'node-20.ts');
+const FOR_NODE_20: Record<string, [string, string]> = {
+  'Promise.withResolvers': [NODE_20, 'withResolvers'],
+  'Map.groupBy': [NODE_20, 'groupBy'],
+};
 const modules = new Set<string>();
 
 await build({
@@ -129,6 +134,7 @@ await build({
   logLevel: 'warn',
   inputOptions: {
     resolve: { conditionNames: ['source', 'node', 'import', 'default'] },
+    ...(oldestNode === '20' && { transform: { inject: FOR_NODE_20 } }),
     checks: { pluginTimings: false, eval: !isServer },
     ...(isServer && {
       // Frameworks import optional packages, and find out at run time that these are missing.

@@ -11,6 +11,11 @@ import { Stranger } from './stranger.ts';
 
 /** The published packages on every Node that they name: `engines` promises no version that has not run here. */
 const VERSIONS = ['20.19.0', '22.19.0', '24.11.0', '26.10.0'];
+const RUNNERS = ['vitest@5.1.1', 'jest@30.5.2'];
+
+/** The test that the page of `@holdfast/testing` shows for Vitest. */
+const page = await readFile(join(import.meta.dirname, '..', '..', 'libs', 'testing', 'README.md'), 'utf8');
+const [, RECIPE = ''] = /^## Test runners\s+```ts\n([\s\S]*?)^```/m.exec(page) ?? [];
 
 let cluster: StoreNodes;
 let gateway: LocalGateway;
@@ -19,8 +24,8 @@ let stranger: Stranger;
 beforeAll(async () => {
   cluster = await StoreNodes.start();
   gateway = await LocalGateway.start(cluster.target);
-  stranger = await Stranger.create();
-}, 180_000);
+  stranger = await Stranger.create(RUNNERS);
+}, 300_000);
 afterAll(async () => {
   await gateway.stop();
   await cluster.stop();
@@ -59,9 +64,9 @@ it.each([
   ['@holdfast/keyv', '>=20.19'],
   ['@holdfast/nest', '>=20.19'],
   ['@holdfast/session', '>=20.19'],
+  ['@holdfast/testing', '>=20.19'],
   ['@holdfast/unstorage', '>=20.19'],
   ['@holdfast/level', '>=22.19'],
-  ['@holdfast/testing', '>=22.19'],
   ['@holdfast/cli', '>=22.19'],
   ['holdfast', '>=22.19'],
 ])('%s names the oldest Node of this page: %s', async (name, range) => {
@@ -132,7 +137,7 @@ describe.each(VERSIONS)('Node %s', (version) => {
     expect((await stranger.run('adapters.js', code, node)).stdout).toBe('1 2 3\n');
   });
 
-  it.skipIf(version.startsWith('20.'))('runs a cluster inside a test', async () => {
+  it('runs a cluster inside a test', async () => {
     const code = `
       import assert from 'node:assert/strict';
       import { test } from 'node:test';
@@ -145,6 +150,7 @@ describe.each(VERSIONS)('Node %s', (version) => {
         await keys.set('a', 1, { ttlMs: 60_000 });
         await cluster.advance('1h');
         assert.equal(await keys.get('a'), undefined);
+        assert.equal((await keys.atomic().set('ant', 1).set('yak', 2).commit()).committed, true);
         cluster.fail('lost-answers');
         await assert.rejects(keys.set('a', 1), (error) => error instanceof HoldfastError && error.outcome === 'unknown');
         assert.equal((await fetch(await cluster.listen() + '/healthz')).status, 200);
@@ -152,6 +158,27 @@ describe.each(VERSIONS)('Node %s', (version) => {
       });
     `;
     expect((await stranger.run('cluster.test.js', code, node)).stdout).toMatch(/# fail 0|ℹ fail 0/);
+  });
+
+  // Vitest 5 needs Node 22.12.
+  it.skipIf(version.startsWith('20.'))('runs the recipe for Vitest', async () => {
+    const vitest = [join(stranger.installed('vitest'), 'vitest.mjs'), 'run', '--no-color'];
+    expect((await stranger.run('vitest.test.ts', RECIPE, node, vitest)).stdout).toMatch(/Tests +1 passed/);
+  });
+
+  const inJest = async (file: string, code: string): Promise<string> => {
+    const jest = [join(stranger.installed('jest'), 'bin', 'jest.js'), '--no-colors', '--no-cache'];
+    return (await stranger.run(file, code, node, ['--experimental-vm-modules', ...jest])).stderr;
+  };
+  const forJest = RECIPE.replace("'vitest'", "'@jest/globals'");
+
+  it('runs the recipe for Jest', async () => {
+    expect(await inJest('jest-module.test.js', forJest)).toMatch(/Tests: +1 passed/);
+  });
+
+  it.skipIf(Number.parseInt(version) < 24)('runs the recipe for Jest in CommonJS', async () => {
+    const code = forJest.replaceAll(/^import (.+) from (.+);/gm, 'const $1 = require($2);');
+    expect(await inJest('jest-common.test.cjs', code)).toMatch(/Tests: +1 passed/);
   });
 
   it.skipIf(version.startsWith('20.'))('runs a whole cluster', async () => {

@@ -25,12 +25,13 @@ export class Stranger implements AsyncDisposable {
     this.directory = directory;
   }
 
-  static async create(): Promise<Stranger> {
+  /** @param others packages from the registry, as `name@version` */
+  static async create(others: readonly string[] = []): Promise<Stranger> {
     const directory = await mkdtemp(join(tmpdir(), 'holdfast-stranger-'));
     const packed = packAll(join(directory, 'packed'));
     await writeFile(join(directory, 'package.json'), JSON.stringify({ name: 'stranger', type: 'module' }));
     const flags = ['--prefer-offline', '--no-audit', '--no-fund', '--ignore-scripts'];
-    await run('npm', ['install', ...flags, ...packed], { cwd: directory });
+    await run('npm', ['install', ...flags, ...packed, ...others], { cwd: directory });
     return new Stranger(directory);
   }
 
@@ -39,10 +40,15 @@ export class Stranger implements AsyncDisposable {
     return join(this.directory, 'node_modules', ...name.split('/'));
   }
 
-  /** Writes a program and runs it. @param node binary of the Node that runs it */
-  async run(file: string, code: string, node: string): Promise<Printed> {
+  /**
+   * Writes a program and runs it.
+   *
+   * @param node binary of the Node that runs it
+   * @param before arguments before the name of the file, such as a test runner
+   */
+  async run(file: string, code: string, node: string, before: readonly string[] = []): Promise<Printed> {
     await writeFile(join(this.directory, file), code);
-    return run(node, [file], { cwd: this.directory, timeout: RUN_MS_MAX });
+    return run(node, [...before, file], { cwd: this.directory, timeout: RUN_MS_MAX });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -20,8 +20,11 @@ const BYTES_TYPE = utf8('application/octet-stream');
 /** Anything else, such as a `Date` or a `Map`: as V8 has serialized it. */
 const V8_TYPE = utf8('application/octet-stream; type=v8');
 
-/** Integers that a number can't hold become `bigint` instead of another number. */
-const exactJson = json({ bigint: true });
+/**
+ * Integers that a number can't hold become `bigint` instead of another number. Node.js 20, on which `@holdfast/testing`
+ * runs a gateway, cannot parse them so: there, a value with such an integer is returned as bytes.
+ */
+const exactJson = json({ bigint: 'rawJSON' in JSON });
 
 /** The form in which a value of Deno KV is stored. */
 export function storedFormOf({ encoding, data }: KvValue): StoredForm {

@@ -1,6 +1,7 @@
+import type { RangeRecord } from '@holdfast/catalog';
 import { EMPTY_BYTES, nodeId, type NodeId, type RangeId, rangeId, utf8 } from '@holdfast/io';
 import { confStateOf } from '@holdfast/raft';
-import { type RangeRecord, readRangeMap } from '@holdfast/wire';
+import { readRangeMap } from '@holdfast/wire';
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { RangeDescriptor } from '../range/descriptor.ts';
 import { toHex } from '../range/hex.ts';

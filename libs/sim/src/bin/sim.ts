@@ -1,10 +1,11 @@
 import { createWriteStream } from 'node:fs';
-import { CANARIES, type Canary } from '../runs/canaries.ts';
+import { CANARIES } from '../runs/canaries.ts';
 import { maskOf } from '../runs/mask.ts';
 import type { RunOptions, RunReport } from '../runs/report.ts';
 import { shrink } from '../runs/shrink.ts';
 import { type Arguments, readArguments, USAGE } from './arguments.ts';
 import { optionsOf, runBatch } from './batch.ts';
+import { findCanaries, findCanary, SEARCHED } from './canary-search.ts';
 import { printBatch, printRun } from './print.ts';
 import { runWatched } from './seed-runner.ts';
 
@@ -30,13 +31,16 @@ async function main(argv: readonly string[]): Promise<number> {
         console.error(`canary ${args.canary} is not planted in world ${args.world}`);
         return 2;
       }
-      return (await findCanary({ ...known, seedsMax: args.seeds }, args)) ? 0 : 1;
+      const { isFound, text } = await findCanary({ ...known, seedsMax: args.seeds }, args.from, args.jobs);
+      console.log(text);
+      return isFound ? 0 : 1;
     }
     case 'canaries': {
-      let missed = 0;
-      for (const canary of CANARIES.filter(({ isRare }) => isRare !== true)) {
-        if (!(await findCanary(canary, args))) missed++;
-      }
+      let missed = SEARCHED.length;
+      await findCanaries(args.from, args.jobs, ({ isFound, text }) => {
+        console.log(text);
+        if (isFound) missed--;
+      });
       console.log(
         missed === 0
           ? 'every planted bug that was looked for was found'
@@ -97,33 +101,6 @@ async function runMany(args: Arguments): Promise<number> {
   const missing = printBatch(world, batch, (performance.now() - start) / 1000);
   for (const { seed, failure } of batch.failures) console.log(`  seed ${seed}: ${failure?.invariant ?? ''}`);
   return batch.failures.length === 0 && missing.length === 0 ? 0 : 1;
-}
-
-/** A seed finds a planted bug when it fails with the bug and holds without it. */
-async function findCanary({ name, world, seedsMax }: Canary, args: Arguments): Promise<boolean> {
-  const title = `${name} (${world})`.padEnd(46);
-  const end = args.from + seedsMax;
-  for (let from = args.from; from < end;) {
-    const batch = await runBatch({
-      ...args,
-      world,
-      from,
-      seeds: end - from,
-      canary: name,
-      untilFailure: true,
-      onReport: () => undefined,
-    });
-    const [suspect] = batch.failures;
-    if (suspect === undefined) break;
-    const { failure } = await runWatched(world, suspect.seed, {}, 'once');
-    if (failure === undefined) {
-      console.log(`${title} found by seed ${suspect.seed}: ${suspect.failure?.invariant ?? ''}`);
-      return true;
-    }
-    from = suspect.seed + 1;
-  }
-  console.log(`${title} NOT FOUND in ${seedsMax} seeds`);
-  return false;
 }
 
 process.exitCode = await main(process.argv.slice(2));

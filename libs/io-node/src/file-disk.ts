@@ -1,5 +1,6 @@
-import { close as closeFd, constants, fstat, open as openFd } from 'node:fs';
-import { link, mkdir, open, readdir, rename, stat, statfs, unlink } from 'node:fs/promises';
+import { closeSync, constants, fstatSync, fsync, open as openFd } from 'node:fs';
+import { link, mkdir, readdir, rename, stat, statfs, unlink } from 'node:fs/promises';
+import { promisify } from 'node:util';
 import {
   type Disk,
   DiskError,
@@ -14,6 +15,9 @@ import { FileStates } from './file-state.ts';
 import { OpenFile } from './open-file.ts';
 import { PRIVATE_DIRECTORY_MODE, PRIVATE_FILE_MODE } from './private-files.ts';
 import type { SyncedWriter } from './synced-writer.ts';
+
+const openDescriptor = promisify(openFd);
+const syncDescriptor = promisify(fsync);
 
 const FLAGS = {
   never: constants.O_RDWR,
@@ -38,25 +42,18 @@ export class FileDisk implements Disk {
     this.#writer = writer;
   }
 
-  open(path: string, create: 'never' | 'if-missing' | 'exclusive'): Promise<DiskFile> {
-    return new Promise((resolve, reject) => {
-      openFd(path, FLAGS[create], PRIVATE_FILE_MODE, (error, fd) => {
-        if (error !== null) return reject(diskError(error, 'open', path));
-        fstat(fd, (statError, stats) => {
-          if (statError === null && stats.isFile()) {
-            const { state, release } = this.#states.acquire(`${stats.dev}:${stats.ino}`, stats.size);
-            return resolve(new OpenFile(path, fd, state, release, this.#writer));
-          }
-          closeFd(fd, () =>
-            reject(
-              statError === null
-                ? new DiskError('EINVAL', 'open', path, { detail: 'not a regular file' })
-                : diskError(statError, 'open', path),
-            ),
-          );
-        });
-      });
-    });
+  async open(path: string, create: 'never' | 'if-missing' | 'exclusive'): Promise<DiskFile> {
+    const fd = await translated('open', path, openDescriptor(path, FLAGS[create], PRIVATE_FILE_MODE));
+    try {
+      // The inode of an open file is in memory, so this needs no trip to another thread.
+      const stats = fstatSync(fd);
+      if (!stats.isFile()) throw new DiskError('EINVAL', 'open', path, { detail: 'not a regular file' });
+      const { state, release } = this.#states.acquire(`${stats.dev}:${stats.ino}`, stats.size);
+      return new OpenFile(path, fd, state, release, this.#writer);
+    } catch (error) {
+      closeSync(fd);
+      throw diskError(error, 'open', path);
+    }
   }
 
   async list(directory: string): Promise<readonly string[]> {
@@ -102,15 +99,13 @@ export class FileDisk implements Disk {
   }
 
   async syncDirectory(directory: string): Promise<void> {
-    const handle = await translated(
-      'sync-directory',
-      directory,
-      open(directory, constants.O_RDONLY | constants.O_DIRECTORY),
-    );
+    const flags = constants.O_RDONLY | constants.O_DIRECTORY;
+    const fd = await translated('sync-directory', directory, openDescriptor(directory, flags));
     try {
-      await translated('sync-directory', directory, handle.sync());
+      await translated('sync-directory', directory, syncDescriptor(fd));
     } finally {
-      await handle.close();
+      // Closing a directory writes nothing.
+      closeSync(fd);
     }
   }
 

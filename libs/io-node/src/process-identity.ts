@@ -2,13 +2,16 @@ import { readFileSync } from 'node:fs';
 import { kill, pid } from 'node:process';
 import { codeOf } from './disk-errors.ts';
 
+let own: string | undefined;
+
 /**
  * `pid start boot`: identifies a process uniquely. The start time (clock ticks since boot) distinguishes it from a
  * later process with the same pid, which is common in containers, where the pid is always 1. Without `/proc` both are
  * `0`, and only the pid is left.
  */
 export function ownIdentity(): string {
-  return `${pid} ${startOf(pid)} ${bootId()}`;
+  own ??= `${pid} ${startOf(pid)} ${bootId()}`;
+  return own;
 }
 
 /** True while the process runs, and when its state cannot be read. */

@@ -1,4 +1,5 @@
 import { type DiskFile, joinPath, type Kernels, pureKernels } from '@holdfast/io';
+import { CREATED_TAIL } from './create-log.ts';
 import { SEGMENT_HEADER_BYTES, segmentName } from './log-format.ts';
 import type { LogPlace } from './log-options.ts';
 import { listSegments, recoverLog } from './log-recovery.ts';
@@ -32,11 +33,12 @@ export interface LogEnd {
  */
 export async function openLogEnd(place: LogPlace, firstBytes?: number): Promise<LogEnd> {
   const { disk, directory, kernels = pureKernels, segmentBytes = SEGMENT_BYTES_DEFAULT, canary } = place;
-  await disk.makeDirectory(directory);
-  const segments = await listSegments(disk, directory);
+  const { condition = 'unknown' } = place;
+  if (condition === 'unknown') await disk.makeDirectory(directory);
+  const segments = condition === 'created' ? [CREATED_TAIL.segment] : await listSegments(disk, directory);
   const truncateOnDamage = canary === 'truncate-on-middle-damage';
   const recovery = { disk, directory, kernels, onRecord: place.onRecord, truncateOnDamage };
-  const tail = await recoverLog(recovery, segments);
+  const tail = condition === 'created' ? CREATED_TAIL : await recoverLog(recovery, segments);
   if (tail?.torn === true) place.mayCut?.(joinPath(directory, segmentName(tail.segment)), tail.offset);
   const firstSegment = segments[0] ?? 1;
   const forgetDirectory = canary === 'directory-not-synced';
@@ -49,7 +51,7 @@ export async function openLogEnd(place: LogPlace, firstBytes?: number): Promise<
     isGrowing: firstBytes !== undefined,
     forgetDirectory,
   });
-  if (tail !== undefined) await makeDurable(disk, directory, tail);
+  if (tail !== undefined && (tail.torn || condition === 'unknown')) await makeDurable(disk, directory, tail);
   const common = { kernels, segmentBytes, files, group: tail?.group ?? 0 };
   if (tail === undefined || tail.sealed) {
     const segment = tail === undefined ? firstSegment : tail.segment + 1;

@@ -5,6 +5,12 @@ import type { LogRecord } from './log-recovery.ts';
 /** Planted bugs, which the simulator must find. */
 export type LogCanary = 'forget-sync' | 'truncate-on-middle-damage' | 'directory-not-synced';
 
+/**
+ * What is known about a log before it is opened. `clean`: it exists and is durable as it is read, so its last segment
+ * need not be written again. `created`: `createLog` has just made it, so it need not be read either.
+ */
+export type LogCondition = 'unknown' | 'clean' | 'created';
+
 /** The directory of a log, and the options of its recovery. */
 export interface LogPlace {
   readonly disk: Disk;
@@ -16,6 +22,8 @@ export interface LogPlace {
   readonly onRecord: (record: LogRecord) => void;
   /** Called before remains behind the end, a torn or damaged group, are overwritten. An exception prevents it. */
   readonly mayCut?: (path: string, offset: number) => void;
+  /** Default `unknown`. */
+  readonly condition?: LogCondition;
   readonly canary?: LogCanary;
 }
 

@@ -17,6 +17,7 @@ export class SegmentFiles {
   readonly #place: SegmentPlace;
   /** Complete spares, used in order. */
   readonly #spares: Spare[] = [];
+  #sparesMax = SPARES_MAX;
   #nextSpare = 1;
   #firstSegment: number;
   #preparing: Promise<void> | undefined;
@@ -110,6 +111,15 @@ export class SegmentFiles {
       .then(ignored, ignored);
   }
 
+  /** Removes all spares. Segments that are dropped from now on are removed as well. */
+  async removeSpares(): Promise<void> {
+    this.#sparesMax = 0;
+    await this.#dropping;
+    await this.#preparing;
+    const { disk, directory } = this.#place;
+    for (const { name } of this.#spares.splice(0)) await disk.remove(joinPath(directory, name));
+  }
+
   /** Stops dropping segments: the log is broken, and its content may be the only copy. */
   keepAll(): void {
     this.#isKept = true;
@@ -123,7 +133,7 @@ export class SegmentFiles {
   async #retire(segment: number): Promise<void> {
     const { disk, directory, segmentBytes } = this.#place;
     const path = joinPath(directory, segmentName(segment));
-    if (this.#spares.length >= SPARES_MAX || (await disk.size(path)) !== segmentBytes) {
+    if (this.#spares.length >= this.#sparesMax || (await disk.size(path)) !== segmentBytes) {
       await disk.remove(path);
     } else {
       const spare = this.#spareName();

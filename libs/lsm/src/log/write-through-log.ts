@@ -1,5 +1,6 @@
-import { type DiskError, type DiskFile, isDiskFull, type Kernels, viewOf } from '@holdfast/io';
+import { type Disk, type DiskError, type DiskFile, isDiskFull, type Kernels, viewOf } from '@holdfast/io';
 import { BrokenError } from '../errors.ts';
+import { createLog } from './create-log.ts';
 import { type LogEnd, openLogEnd } from './log-end.ts';
 import {
   FLAG_UNSYNCED,
@@ -54,6 +55,11 @@ export class WriteThroughLog {
   #view = viewOf(this.#buffer);
   #failure: BrokenError | undefined;
 
+  /** Creates an empty log in a new directory, with fewer syncs than {@link open} needs for that. Durable. */
+  static create(disk: Disk, directory: string, kernels: Kernels, segmentBytes: number): Promise<void> {
+    return createLog(disk, directory, kernels, Math.min(segmentBytes, FIRST_SEGMENT_BYTES));
+  }
+
   /** @throws CorruptionError for damage other than a torn end; DiskError. */
   static async open(place: LogPlace): Promise<WriteThroughLog> {
     return new WriteThroughLog(await openLogEnd(place, FIRST_SEGMENT_BYTES), place.canary === 'forget-sync');
@@ -75,9 +81,20 @@ export class WriteThroughLog {
     return { segment: this.#segment, offset: this.#offset };
   }
 
+  /** Size of the current segment. */
+  get fileBytes(): number {
+    return this.#file.size;
+  }
+
   /** Bytes that a power loss would take. */
   get unsyncedBytes(): number {
     return this.#offset - this.#durable;
+  }
+
+  /** No write waits for a sync, and no failure has left the files different from what the disk has. */
+  get isDurable(): boolean {
+    const hasRemains = this.#remainsEnd > this.#offset;
+    return this.#failure === undefined && this.unsyncedBytes === 0 && !this.#isSealed && !hasRemains;
   }
 
   /** Whether a record with this payload fits into the segment. If not, call {@link nextSegment}. */
@@ -123,7 +140,20 @@ export class WriteThroughLog {
    */
   async nextSegment(payloadBytes: number): Promise<void> {
     const needed = SEGMENT_HEADER_BYTES + recordBytes(payloadBytes) + recordBytes(0);
-    const segmentBytes = Math.max(this.#nextBytes, needed);
+    await this.#continueIn(Math.max(this.#nextBytes, needed));
+  }
+
+  /**
+   * Before the log is closed: continues in a segment of the first size, if the current one is larger. An opening reads
+   * whole segments, also their unused parts. Otherwise as {@link nextSegment}.
+   */
+  async shrink(): Promise<void> {
+    if (this.#file.size <= FIRST_SEGMENT_BYTES) return;
+    await this.#files.removeSpares();
+    await this.#continueIn(Math.min(this.#segmentBytes, FIRST_SEGMENT_BYTES));
+  }
+
+  async #continueIn(segmentBytes: number): Promise<void> {
     try {
       await this.#files.reserve(segmentBytes);
       if (!this.#isSealed) this.write(SEAL_TYPE, new Uint8Array(0));
@@ -147,9 +177,14 @@ export class WriteThroughLog {
     return Math.min(this.#segmentBytes, GROWTH * this.#file.size);
   }
 
-  /** Drops segments before `segment` and reuses their files. Never the current one. */
-  truncateBefore(segment: number): Promise<void> {
-    return this.#files.dropBefore(Math.min(segment, this.#segment));
+  /** Drops segments before `segment` and reuses their files. Never the current one. A failure breaks the log. */
+  async truncateBefore(segment: number): Promise<void> {
+    try {
+      await this.#files.dropBefore(Math.min(segment, this.#segment));
+    } catch (error) {
+      this.#break(error);
+      throw error;
+    }
   }
 
   /** Waits for running operations. No write may follow. */

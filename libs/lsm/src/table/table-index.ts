@@ -121,12 +121,12 @@ export class TableIndex {
     const index = new TableIndex(bytes, prefix, blocks);
     let offset = 0;
     for (let i = 0; i < blocks; i++) {
-      const suffix = reader.take(reader.next());
-      if (suffix === undefined || reader.take(REVISION_BYTES) === undefined) return undefined;
+      const suffixBytes = reader.next();
+      if (!reader.skip(suffixBytes) || !reader.skip(REVISION_BYTES)) return undefined;
       const end = reader.offset - REVISION_BYTES;
-      index.#suffixStart[i] = end - suffix.length;
+      index.#suffixStart[i] = end - suffixBytes;
       index.#suffixEnd[i] = end;
-      index.#heads[i] = headOf(bytes, end - suffix.length, end);
+      index.#heads[i] = headOf(bytes, end - suffixBytes, end);
       index.#offsets[i] = offset;
       const length = reader.next();
       if (length < 0) return undefined;

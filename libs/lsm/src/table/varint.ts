@@ -40,9 +40,14 @@ export class VarintReader {
 
   /** A view of the next `length` bytes, or undefined when there are fewer. */
   take(length: number): Uint8Array | undefined {
-    if (length < 0 || this.end - this.offset < length) return undefined;
+    return this.skip(length) ? this.bytes.subarray(this.offset - length, this.offset) : undefined;
+  }
+
+  /** Moves behind the next `length` bytes. False when there are fewer. */
+  skip(length: number): boolean {
+    if (length < 0 || this.end - this.offset < length) return false;
     this.offset += length;
-    return this.bytes.subarray(this.offset - length, this.offset);
+    return true;
   }
 
   /** The next 8 bytes as an integer below 2^53, or -1. */

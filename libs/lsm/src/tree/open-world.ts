@@ -27,7 +27,8 @@ export async function openWorld(
   try {
     const { treeId } = options;
     const isLenient = open.onLostTable === 'quarantine';
-    const found = await recoverDirectory({ disk, directory, kernels, treeId, isLenient });
+    const walSegmentBytes = open.wal === true ? options.walSegmentBytes : undefined;
+    const found = await recoverDirectory({ disk, directory, kernels, treeId, isLenient, walSegmentBytes });
     for (const name of found.orphans) emit({ type: 'orphan-deleted', name });
     const cache = new BlockCache(options.blockCacheBytes);
     const tables = new TableCache(
@@ -43,7 +44,8 @@ export async function openWorld(
       open.compactor ?? new InlineCompactor(clock === undefined ? inline : { ...inline, clock });
     const turns = clock === undefined ? undefined : new Turns(clock);
     for (const { error, table } of found.lost) emit({ type: 'corruption', error, table });
-    return { disk, directory, kernels, options, emit, lock, tables, cache, versions, compactor, turns };
+    const parts = { lock, tables, cache, versions, compactor, turns };
+    return { disk, directory, kernels, options, emit, ...parts, logCondition: found.logCondition };
   } catch (error) {
     await lock.release();
     throw error;

@@ -1,10 +1,14 @@
 import { type Disk, DiskError, joinPath, type Kernels } from '@holdfast/io';
 import { CorruptionError } from '../errors.ts';
 import { LEVEL_COUNT } from '../limits.ts';
+import type { LogCondition } from '../log/log-options.ts';
+import { WriteThroughLog } from '../log/write-through-log.ts';
 import { parseTableFileName, tableFileName } from '../table/table-info.ts';
 import { type DamagedSpan, spanOf } from '../version/damaged-spans.ts';
-import { keepAside } from './quarantine.ts';
 import { MANIFEST_NAME, type ManifestState, readManifest, writeManifest } from '../version/manifest.ts';
+import { CLEAN_NAME } from './clean-shutdown.ts';
+import { keepAside } from './quarantine.ts';
+import { WAL_DIRECTORY } from './wal.ts';
 
 /** The result of the recovery of a directory. */
 export interface Recovered {
@@ -13,6 +17,7 @@ export interface Recovered {
   readonly orphans: readonly string[];
   /** Tables that were missing or had the wrong size, and were removed from the tree. */
   readonly lost: readonly { readonly error: CorruptionError; readonly table: DamagedSpan }[];
+  readonly logCondition: LogCondition;
 }
 
 interface RecoveryWorld {
@@ -23,6 +28,8 @@ interface RecoveryWorld {
   readonly treeId: number;
   /** Remove missing and truncated tables from the tree instead of failing. */
   readonly isLenient: boolean;
+  /** Undefined: the tree is opened without a log. */
+  readonly walSegmentBytes: number | undefined;
 }
 
 /**
@@ -37,9 +44,21 @@ export async function recoverDirectory({
   kernels,
   treeId,
   isLenient,
+  walSegmentBytes,
 }: RecoveryWorld): Promise<Recovered> {
   const names = await disk.list(directory);
+  if (walSegmentBytes !== undefined && !names.some(isOfTree)) {
+    const state = emptyState(treeId);
+    // Either is valid without the other, so their syncs can overlap.
+    await allEnded([
+      WriteThroughLog.create(disk, joinPath(directory, WAL_DIRECTORY), kernels, walSegmentBytes),
+      writeManifest(disk, directory, state, kernels),
+    ]);
+    return { state, orphans: [], lost: [], logCondition: 'created' };
+  }
   const found = await readManifest(disk, directory, kernels);
+  const isClean = names.includes(CLEAN_NAME);
+  if (isClean) await disk.remove(joinPath(directory, CLEAN_NAME));
   if (found === undefined) {
     const table = names.find((name) => parseTableFileName(name) !== undefined);
     if (table !== undefined) {
@@ -54,13 +73,14 @@ export async function recoverDirectory({
   const { state, lost } = await withoutLost(disk, directory, found ?? emptyState(treeId), isLenient);
   const live = new Set([MANIFEST_NAME]);
   for (const { number } of state.levels.flat()) live.add(tableFileName(number));
-  // The manifest may be in the page cache only, because the previous process ended during its change or after a failed
-  // sync. Nothing may rely on it before it is durable.
-  await writeManifest(disk, directory, state, kernels);
+  // Otherwise the manifest may be in the page cache only, because the previous process ended during its change or after
+  // a failed sync. Nothing may rely on it before it is durable.
+  const isKept = isClean && state === found;
+  if (!isKept) await writeManifest(disk, directory, state, kernels);
   const orphans: string[] = [];
   let { nextFileNumber } = state;
   // Listed again: an incomplete manifest of the previous process has been replaced.
-  for (const name of await disk.list(directory)) {
+  for (const name of isKept ? names : await disk.list(directory)) {
     const number = parseTableFileName(name);
     if (number !== undefined) nextFileNumber = Math.max(nextFileNumber, number + 1);
     const isOurs = number !== undefined || name === `${MANIFEST_NAME}.tmp`;
@@ -68,7 +88,18 @@ export async function recoverDirectory({
     await disk.remove(joinPath(directory, name));
     orphans.push(name);
   }
-  return { state: { ...state, nextFileNumber }, orphans, lost };
+  const logCondition = isClean && names.includes(WAL_DIRECTORY) ? 'clean' : 'unknown';
+  return { state: { ...state, nextFileNumber }, orphans, lost, logCondition };
+}
+
+function isOfTree(name: string): boolean {
+  return [MANIFEST_NAME, WAL_DIRECTORY, CLEAN_NAME].includes(name) || parseTableFileName(name) !== undefined;
+}
+
+/** Rejects only when all work has ended, so that none of it outlives the lock of the directory. */
+async function allEnded(work: readonly Promise<void>[]): Promise<void> {
+  await Promise.allSettled(work);
+  await Promise.all(work);
 }
 
 /** Removes missing and truncated tables from the state. @throws CorruptionError unless lenient. */

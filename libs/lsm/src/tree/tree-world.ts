@@ -3,6 +3,7 @@ import type { BlockCache } from '../cache/block-cache.ts';
 import type { TableCache } from '../cache/table-cache.ts';
 import type { Compactor } from '../compaction/compaction-job.ts';
 import type { Turns } from '../read/turns.ts';
+import type { LogCondition } from '../log/log-options.ts';
 import type { VersionSet } from '../version/version-set.ts';
 import type { TreeListener } from './events.ts';
 import type { ResolvedOptions } from './options.ts';
@@ -21,4 +22,5 @@ export interface TreeWorld {
   readonly compactor: Compactor;
   /** Undefined without a clock. */
   readonly turns: Turns | undefined;
+  readonly logCondition: LogCondition;
 }

@@ -3,6 +3,7 @@ import type { BlockCache } from '../cache/block-cache.ts';
 import type { TableCache } from '../cache/table-cache.ts';
 import { CompactionDriver } from '../compaction/compaction-driver.ts';
 import { ClosedError, type CorruptionError } from '../errors.ts';
+import type { LogCondition } from '../log/log-options.ts';
 import { WriteBatch } from '../memtable/write-batch.ts';
 import { copiedEntries, type CopiedEntry } from '../read/copied-entries.ts';
 import type { Cursor, CursorOptions } from '../read/cursor.ts';
@@ -13,6 +14,7 @@ import { ViewReader } from '../read/view-reader.ts';
 import type { DamagedSpan } from '../version/damaged-spans.ts';
 import type { VersionSet } from '../version/version-set.ts';
 import { writeCheckpoint } from './checkpoint.ts';
+import { markClean } from './clean-shutdown.ts';
 import { DiskReserve } from './disk-reserve.ts';
 import type { TreeEvent, TreeListener } from './events.ts';
 import { MemtableQueue } from './memtable-queue.ts';
@@ -20,6 +22,7 @@ import { noteDamage, takeOut } from './quarantine.ts';
 import type { TreeOpenOptions } from './open-options.ts';
 import { openWorld } from './open-world.ts';
 import type { ResolvedOptions } from './options.ts';
+import { shortenReplay } from './shorten-replay.ts';
 import { type Reads, Snapshot } from './snapshot.ts';
 import { spaceNeeded } from './space-needed.ts';
 import { treeStats, type TreeStats } from './stats.ts';
@@ -33,9 +36,6 @@ import {
 import { TableLoader } from './table-loader.ts';
 import type { TreeWorld } from './tree-world.ts';
 import { Wal } from './wal.ts';
-
-/** With a WAL, smaller memtables are not flushed when the tree is closed. Their replay takes a few milliseconds. */
-const REPLAY_BYTES_MAX = 1024 * 1024;
 
 /**
  * A log-structured merge tree: sorted keys with versions, on a {@link Disk}.
@@ -146,7 +146,7 @@ export class Tree implements Reads {
     try {
       const tree = new Tree(world);
       report = (error) => tree.#reportDamage(error);
-      if (open.wal === true) await tree.#openWal();
+      if (open.wal === true) await tree.#openWal(world.logCondition);
       tree.#reserve.fill();
       tree.#compaction.poke();
       return tree;
@@ -484,23 +484,20 @@ export class Tree implements Reads {
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    if (this.#wal !== undefined) {
-      await this.#wal.idle();
-      // Everything is in the log, so a failed flush only causes a replay at the next opening.
-      if (this.#memtables.bytes > REPLAY_BYTES_MAX) {
-        await this.#memtables.flushLast().catch(() => undefined);
-      }
-      await this.#wal.close();
-    }
+    if (this.#wal !== undefined) await shortenReplay(this.#wal, this.#memtables, this.#versions);
     await this.#memtables.close();
+    // After the last flush, which drops segments.
+    await this.#wal?.close();
     await this.#compaction.stop(new ClosedError('the tree'));
     await this.#reserve.close();
     await this.#versions.close();
     await this.#tables.closeAll();
+    if (this.#wal?.isDurable === true && this.#versions.isHealthy)
+      await markClean(this.#disk, this.#directory);
     await this.#lock.release();
   }
 
-  async #openWal(): Promise<void> {
+  async #openWal(condition: LogCondition): Promise<void> {
     const { walSegmentFirst, walOffsetFirst } = this.#versions.state;
     this.#wal = await Wal.open(
       {
@@ -510,6 +507,7 @@ export class Tree implements Reads {
         segmentBytes: this.#options.walSegmentBytes,
         first: { segment: walSegmentFirst, offset: walOffsetFirst },
         onBatch: (batch, position) => this.#memtables.apply(batch, position),
+        condition,
         canary: this.#options.canary,
       },
       (batch, position) => this.#memtables.apply(batch, position),

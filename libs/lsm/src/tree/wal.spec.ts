@@ -56,6 +56,20 @@ describe('the write-ahead log of a tree', () => {
     }
   });
 
+  it('is one small segment after a close, also when a flush has left nothing to replay', async () => {
+    const disk = new SimDisk({ seed: 1 });
+    let tree = await Tree.open({ disk, directory: '/t', wal: true });
+    const batch = new WriteBatch();
+    batch.put(utf8('key'), 1, new Uint8Array(5_000_000));
+    await tree.write(batch, { sync: false });
+    await tree.flush();
+    await tree.close();
+    expect(disk.files('/t/wal').map(({ inode }) => inode.size)).toEqual([65_536]);
+    tree = await open(disk);
+    expect(await count(tree)).toBe(1);
+    await tree.close();
+  });
+
   it('has nothing to replay either when a flush met writes that were on their way to the log', async () => {
     const disk = new SimDisk({ seed: 1 });
     let tree = await open(disk);

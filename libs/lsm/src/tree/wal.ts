@@ -2,6 +2,7 @@ import { type Disk, isDiskFull, joinPath, type Kernels } from '@holdfast/io';
 import { CorruptionError } from '../errors.ts';
 import { isBefore, listSegments, type LogPosition } from '../log/log-recovery.ts';
 import { segmentName } from '../log/log-format.ts';
+import type { LogCondition } from '../log/log-options.ts';
 import { WriteThroughLog } from '../log/write-through-log.ts';
 import type { Memtable } from '../memtable/memtable.ts';
 import { WriteBatch } from '../memtable/write-batch.ts';
@@ -29,6 +30,7 @@ export interface WalOptions {
   readonly first: LogPosition;
   /** Called for every batch of the log in order during the opening. The batch is reused afterwards. */
   readonly onBatch: (batch: WriteBatch, position: LogPosition) => void;
+  readonly condition: LogCondition;
   readonly canary: Canary | undefined;
 }
 
@@ -68,15 +70,16 @@ export class Wal {
     apply: (batch: WriteBatch, position: LogPosition) => void,
     onBroken: (error: unknown) => void,
   ): Promise<Wal> {
-    const { disk, directory, kernels, segmentBytes, first, onBatch, canary } = options;
+    const { disk, directory, kernels, segmentBytes, first, onBatch, condition, canary } = options;
     const path = joinPath(directory, WAL_DIRECTORY);
-    await checkSegments(disk, path, first.segment);
+    await checkSegments(disk, path, first.segment, condition);
     const batch = new WriteBatch();
     const log = await WriteThroughLog.open({
       disk,
       directory: path,
       kernels,
       segmentBytes,
+      condition,
       onRecord: ({ type, payload, segment, offset }) => {
         const position = { segment, offset };
         if (isBefore(position, first)) return;
@@ -100,6 +103,11 @@ export class Wal {
     this.#log = log;
     this.#applyNow = apply;
     this.#onBroken = onBroken;
+  }
+
+  /** See {@link WriteThroughLog.isDurable}. */
+  get isDurable(): boolean {
+    return this.#log.isDurable;
   }
 
   /** Where a replay must begin, given the memtables that are not in tables yet. */
@@ -144,6 +152,16 @@ export class Wal {
     this.#writeCollected();
     while (this.#moving !== undefined) await this.#moving;
     await this.#log.sync().catch(() => undefined);
+  }
+
+  /** Size of the current segment, which an opening reads. */
+  get fileBytes(): number {
+    return this.#log.fileBytes;
+  }
+
+  /** See {@link WriteThroughLog.shrink}. Call {@link idle} first. */
+  shrink(): Promise<void> {
+    return this.#log.shrink();
   }
 
   /** Call {@link idle} first. */
@@ -241,9 +259,14 @@ export class Wal {
 const ENDED: Promise<void> = Promise.resolve();
 
 /** Checks that all segments from the start of the replay on exist. @throws CorruptionError. */
-async function checkSegments(disk: Disk, path: string, segmentFirst: number): Promise<void> {
+async function checkSegments(
+  disk: Disk,
+  path: string,
+  segmentFirst: number,
+  condition: LogCondition,
+): Promise<void> {
   if (segmentFirst === 0) return;
-  await disk.makeDirectory(path);
+  if (condition === 'unknown') await disk.makeDirectory(path);
   const segments = await listSegments(disk, path);
   if (segments.includes(segmentFirst)) return;
   const missing = joinPath(path, segmentName(segmentFirst));

@@ -169,7 +169,7 @@ export class HoldfastLevel<K = string, V = string> extends AbstractLevel<string 
       const found = this.#reads(snapshot).get(this.#keys.keyOf(key));
       if (!(found instanceof Promise)) {
         const value = this.#valueOf(found, options);
-        const turn = this.#turns.due();
+        const turn = this.#turns.due(value?.length);
         return turn === undefined ? Promise.resolve(value) : turn.then(() => value);
       }
       return this.#run(async () => {

@@ -34,8 +34,11 @@ export async function openLevelTree(
   };
   try {
     const files = disk ?? new FileDisk();
-    const exists = await treeExists(files, directory);
-    if (!exists && (await hasLevelDb(files, directory))) {
+    const [exists, isLevelDb] = await Promise.all([
+      treeExists(files, directory),
+      hasLevelDb(files, directory),
+    ]);
+    if (!exists && isLevelDb) {
       throw new LevelError(
         'LEVEL_IO_ERROR',
         `${directory} has a database of classic-level or LevelDB: open another directory and copy the entries`,

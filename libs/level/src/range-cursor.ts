@@ -13,7 +13,9 @@ const NEXTV_BYTES = 64 * 1024;
 
 /** Returns the key and value of a cursor in the requested formats. */
 export class EntryReader {
-  readonly #format = new FormatReader();
+  // One each: keys and values are in different memory, and a reader keeps its view of the latest.
+  readonly #keys = new FormatReader();
+  readonly #values = new FormatReader();
   readonly #keyFormat: Format;
   readonly #valueFormat: Format;
 
@@ -23,11 +25,11 @@ export class EntryReader {
   }
 
   key({ key, keyStart, keyEnd }: EntryView): Encoded {
-    return this.#format.read(key, keyStart, storedKeyEnd(key, keyStart, keyEnd), this.#keyFormat);
+    return this.#keys.read(key, keyStart, storedKeyEnd(key, keyStart, keyEnd), this.#keyFormat);
   }
 
   value({ value, valueStart, valueEnd }: EntryView): Encoded {
-    return this.#format.read(value, valueStart, valueEnd, this.#valueFormat);
+    return this.#values.read(value, valueStart, valueEnd, this.#valueFormat);
   }
 }
 
@@ -51,6 +53,8 @@ export class RangeCursor<T> {
   #target: Uint8Array | undefined;
   #isOver = false;
   #given = 0;
+  /** Size of the entry that {@link next} has returned last. */
+  #lastBytes = 0;
   readonly #turns: Turns;
   /** Most bytes of one {@link take}. */
   readonly bytesMax: number;
@@ -83,7 +87,7 @@ export class RangeCursor<T> {
   }
 
   async next(): Promise<T | undefined> {
-    const turn = this.#turns.due();
+    const turn = this.#turns.due(this.#lastBytes);
     if (turn !== undefined) await turn;
     if (this.#isOver) return undefined;
     try {
@@ -91,6 +95,7 @@ export class RangeCursor<T> {
       const cursor = (this.#cursor ??= this.#open());
       if (!cursor.next() && !(await this.#load(cursor))) return undefined;
       this.#given++;
+      this.#lastBytes = entryBytes(cursor.entry);
       return this.#itemOf(cursor.entry, this.#entries);
     } catch (error) {
       throw levelError(error);
@@ -109,9 +114,9 @@ export class RangeCursor<T> {
       while (items.length < count && bytes < bytesMax) {
         if (!cursor.next() && !(await this.#load(cursor))) break;
         const { entry } = cursor;
-        bytes += entry.keyEnd - entry.keyStart + entry.valueEnd - entry.valueStart;
+        bytes += entryBytes(entry);
         items.push(this.#itemOf(entry, this.#entries));
-        const turn = this.#turns.due();
+        const turn = this.#turns.due(entryBytes(entry));
         if (turn !== undefined) await this.#give(turn);
       }
     } catch (error) {
@@ -156,4 +161,8 @@ export class RangeCursor<T> {
   #checkSignal(): void {
     if (this.#signal?.aborted === true) throw new LevelError('LEVEL_ABORTED', 'Operation has been aborted');
   }
+}
+
+function entryBytes({ keyStart, keyEnd, valueStart, valueEnd }: EntryView): number {
+  return keyEnd - keyStart + valueEnd - valueStart;
 }

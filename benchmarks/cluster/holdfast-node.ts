@@ -10,6 +10,7 @@ import { nodeId, Prng } from '@holdfast/io';
 import {
   FileDisk,
   LogWriter,
+  machineLoad,
   nodeKernels,
   SystemClock,
   systemRandomSeed,
@@ -44,6 +45,7 @@ const node = await Node.open({
   nodeId: self.id,
   address: self.address,
   members,
+  load: machineLoad(),
   ...(retentionMs === '' ? {} : { settings: { retentionMs: Number(retentionMs) } }),
   observer: {
     fatal(error) {

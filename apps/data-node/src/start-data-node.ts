@@ -3,6 +3,7 @@ import {
   FileDisk,
   LogWriter,
   modeForOthers,
+  machineLoad,
   nodeKernels,
   SystemClock,
   systemRandomSeed,
@@ -16,7 +17,6 @@ import { NestFactory } from '@nestjs/core';
 import { FastifyAdapter, type NestFastifyApplication } from '@nestjs/platform-fastify';
 import { DataNodeModule } from './data-node-module.ts';
 import { HoldfastTransport } from './holdfast-transport.ts';
-import { machineLoad } from './machine-load.ts';
 import { joinCluster } from './join-cluster.ts';
 import { logNode } from './node-log.ts';
 import { sealWith } from './node-activity.ts';

@@ -1,6 +1,7 @@
 export { LOCK_FILE_NAME } from './directory-lock.ts';
 export { FileDisk } from './file-disk.ts';
 export { freeMemory } from './free-memory.ts';
+export { machineLoad } from './machine-load.ts';
 export { nodeKernels } from './node-kernels.ts';
 export { modeForOthers } from './private-files.ts';
 export { BlockingWriter, type SyncedWriter } from './synced-writer.ts';

@@ -38,7 +38,8 @@ function startOf(process: number): string {
   return fields[0] === 'Z' || fields[0] === 'X' ? 'dead' : (fields[19] ?? '0');
 }
 
-function bootId(): string {
+/** Differs between machines, and after each start of one; `0` without `/proc`. */
+export function bootId(): string {
   return readText('/proc/sys/kernel/random/boot_id').trim() || '0';
 }
 

@@ -49,6 +49,7 @@ export { type Kernels, pureKernels } from './kernels.ts';
 export { intersection, isWithin, type KeyInterval } from './key-interval.ts';
 export { compareToBound, KEYSPACE_ID_BYTES } from './key-order.ts';
 export { Latencies, type LatencyBucket } from './latencies.ts';
+export type { MachineLoad } from './machine-load.ts';
 export {
   type Address,
   type Connection,

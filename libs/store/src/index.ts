@@ -10,7 +10,6 @@ export { decodeHardStates } from './log/hard-state-format.ts';
 export { LogRecordType, readEntriesRecord } from './log/log-records.ts';
 export { expandRecord } from './log/record-compression.ts';
 export type { KeyHeat, NodeActivity } from './activity/activity.ts';
-export type { MachineLoad } from './liveness/node-facts.ts';
 export type { Member } from './membership/roster.ts';
 export type { DataCall } from './request/data-call.ts';
 export { type DirectoryIdentity, ExpelledError, IdentityError, readIdentity } from './membership/identity.ts';

@@ -1,3 +1,4 @@
+import { rangeId } from '@holdfast/io';
 import { expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
 import type { Server } from './store-cluster.ts';
@@ -28,6 +29,35 @@ it.each([
   for (let second = 0; second < LOOKS_SECONDS; second += 5) {
     await calm.pass(5_000);
     await write(second);
+  }
+  expect(leads()).toEqual(expected);
+});
+
+it.each([
+  ['of one machine gather their leaders under load', () => 'shared', [0, 0, 4]],
+  ['of different machines keep their leaders', ({ address }: Server) => address, [0, 2, 2]],
+])('nodes %s', async (_, machineOf, expected) => {
+  const calm = new CalmCluster({
+    loadOf: (server) => ({ machine: machineOf(server), busy: 0.5, idle: 0.1 }),
+  }).start();
+  const { servers } = calm.cluster;
+  const leads = (): readonly number[] => servers.map(leadsOf).toSorted((a, b) => a - b);
+  const numbers = calm.connect(0).keyspace<number>('default');
+  const entries = KEYS.flatMap((key) => Array.from({ length: 40 }, (_, i) => [`${key}${i}`, i] as const));
+  const write = (): Promise<unknown> => calm.within(numbers.setMany(entries));
+  await write();
+  const leader = servers.find((server) => leadsOf(server) === 4)!;
+  const other = servers.find((server) => server !== leader)!;
+  for (const range of [2, 3]) {
+    const replica = leader.node!.ranges.get(rangeId(range))!;
+    replica.raft.transferLeadership(other.id);
+    leader.node!.ranges.wake(replica);
+  }
+  await calm.pass(3_000);
+  expect(leads()).toEqual([0, 2, 2]);
+  for (let i = 0; i < 20; i++) {
+    await write();
+    await calm.pass(200);
   }
   expect(leads()).toEqual(expected);
 });

@@ -4,6 +4,7 @@ import {
   type Address,
   DiskError,
   isDiskFull,
+  type MachineLoad,
   type NodeId,
   nodeId,
   Prng,
@@ -13,7 +14,6 @@ import {
 import {
   ExpelledError,
   IdentityError,
-  type MachineLoad,
   type Member,
   Node,
   type NodeObserver,

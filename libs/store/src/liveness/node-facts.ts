@@ -1,14 +1,6 @@
-import { decodeUtf8, type DiskSpace, utf8 } from '@holdfast/io';
+import { decodeUtf8, type DiskSpace, type MachineLoad, utf8 } from '@holdfast/io';
 import type { NodeOptions } from '../node/node-options.ts';
 import type { Replica } from '../range/replica.ts';
-
-/** The load of the last seconds. */
-export interface MachineLoad {
-  /** Share of the time in which the main thread was busy, 0 to 1. */
-  readonly busy: number;
-  /** Share of the machine's processors that was idle, 0 to 1. */
-  readonly idle: number;
-}
 
 /** Facts about a node that gossip spreads: hints for placement, routing and the dashboard. */
 export interface NodeFacts extends MachineLoad {
@@ -56,9 +48,9 @@ export function measureFacts(
   space: DiskSpace | undefined,
   replicas: Iterable<Replica>,
 ): NodeFacts {
-  const { busy, idle } = load?.() ?? { busy: 0, idle: 0 };
+  const measured = load?.() ?? { busy: 0, idle: 0 };
   const all = [...replicas];
   const leads = all.filter(({ isLeader }) => isLeader).length;
   const { totalBytes: capacityBytes = 0, freeBytes = 0 } = space ?? {};
-  return { zone, agent, capacityBytes, freeBytes, busy, idle, ranges: all.length, leads };
+  return { zone, agent, capacityBytes, freeBytes, ...measured, ranges: all.length, leads };
 }

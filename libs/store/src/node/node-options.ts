@@ -1,8 +1,16 @@
-import type { Address, Disk, Kernels, MachineClock, Network, NodeId, Random } from '@holdfast/io';
+import type {
+  Address,
+  Disk,
+  Kernels,
+  MachineClock,
+  MachineLoad,
+  Network,
+  NodeId,
+  Random,
+} from '@holdfast/io';
 import type { TreeOpenOptions } from '@holdfast/lsm';
 import type { Member } from '../membership/roster.ts';
 import type { DataCall } from '../request/data-call.ts';
-import type { MachineLoad } from '../liveness/node-facts.ts';
 import type { NodeObserver } from '../monitoring/observer.ts';
 import type { NodeSettings } from './settings.ts';
 

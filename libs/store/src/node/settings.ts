@@ -39,7 +39,7 @@ export interface NodeSettings {
   /**
    * Which voters start the elections of a new cluster. `together`: one node for all ranges, so that they share batches,
    * syncs and frames. Best while one node can serve the load, and always on one machine. `spread`: in turn, to
-   * distribute the load over several machines.
+   * distribute the load over several machines. Only with `together`, nodes of one machine gather their leaders again.
    */
   readonly leaders: 'together' | 'spread';
   /**

@@ -8,7 +8,7 @@ const led = (...operations: readonly number[]): readonly LedRange[] =>
     followers: [nodeId(2), nodeId(3)],
     operations: count,
   }));
-const IDLE: LeaderCandidate = { isFit: true, busy: 0, idle: 0.8 };
+const IDLE: LeaderCandidate = { isFit: true, isOnSameMachine: false, busy: 0, idle: 0.8 };
 const pick = (busy: number, ranges: readonly LedRange[], two: Partial<LeaderCandidate> = {}): unknown =>
   pickLeaderMove(busy, ranges, (node) => (node === 2 ? { ...IDLE, ...two } : { ...IDLE, isFit: false }));
 
@@ -22,6 +22,7 @@ it.each([
   ['a single range makes all the load', 1, led(100, 0), {}],
   ['the others are as busy', 0.9, led(50, 50), { busy: 0.7 }],
   ['all nodes share one busy machine', 0.9, led(50, 50), { idle: 0.1 }],
+  ['a move would use up their common machine', 0.9, led(50, 50), { idle: 0.4, isOnSameMachine: true }],
   ['no other node can lead', 0.9, led(50, 50), { isFit: false }],
   ['it leads one range only', 0.9, led(50), {}],
 ])('leaves the leaders together while %s', (_, busy, ranges, candidate) => {

@@ -8,6 +8,8 @@ export interface LeaderCandidate {
   readonly busy: number;
   /** Share of the processors of its machine that was idle. */
   readonly idle: number;
+  /** It shares its processors with the node that decides. */
+  readonly isOnSameMachine: boolean;
 }
 
 /** A range that this node leads. */
@@ -20,11 +22,13 @@ export interface LedRange {
 }
 
 /** Below this share, a node serves its ranges without delay, and together they share syncs and frames. */
-const BUSY_MIN = 0.7;
+export const BUSY_MIN = 0.7;
 /** Another node must be less busy by this share. Reported shares are rounded to 0.1 and some seconds old. */
 const DIFFERENCE_MIN = 0.3;
-/** Nodes on one small machine share its processors: a move would not help. */
-const IDLE_MIN = 0.2;
+/** A machine with a smaller share of idle processors has no time for a leader. */
+export const IDLE_MIN = 0.2;
+/** On the same machine more must be idle: spread leaders need more time in all, and would be gathered again. */
+const SAME_MACHINE_IDLE_MIN = 0.5;
 
 /**
  * The range that a busy node should hand over, and to which node; undefined: none. All leaders stay together until
@@ -40,9 +44,14 @@ export function pickLeaderMove(
   let best: { readonly range: RangeId; readonly to: NodeId; readonly miss: number } | undefined;
   for (const { id, followers, operations: own } of led) {
     for (const node of followers) {
-      const { isFit, busy: theirs, idle } = candidateOf(node);
+      const { isFit, isOnSameMachine, busy: theirs, idle } = candidateOf(node);
       const difference = busy - theirs;
-      if (!isFit || difference < DIFFERENCE_MIN || idle < IDLE_MIN) continue;
+      if (
+        !isFit ||
+        difference < DIFFERENCE_MIN ||
+        idle < (isOnSameMachine ? SAME_MACHINE_IDLE_MIN : IDLE_MIN)
+      )
+        continue;
       const moved = (busy * own) / operations;
       // More than the difference, and the range would come back.
       if (own === 0 || moved >= difference) continue;

@@ -15,10 +15,7 @@ export interface Codec<T> {
   decode(bytes: Uint8Array): T;
 }
 
-/**
- * Unchanged bytes. Values that are read are copies. Like a `Buffer` of Node.js, one of up to 2 KiB can be a part of a larger
- * `ArrayBuffer`: use `byteOffset`, or `slice()` for a buffer of its own.
- */
+/** Unchanged bytes. Values that are read are copies. */
 export const bytes: Codec<Uint8Array> = {
   contentType: 'application/octet-stream',
   encode: (value) => value,

@@ -17,9 +17,6 @@ import {
   type SyncWorkerData,
 } from './sync-protocol.ts';
 
-/** Values of `bytes` itself share a buffer, which a message would copy as a whole. */
-const OWN_BYTES = { ...bytes };
-
 /**
  * The thread of `connectSync`: an ordinary client that receives calls as messages. It posts a reply before it changes
  * the counter, so that the waiting thread finds the reply.
@@ -48,7 +45,7 @@ class SyncWorker {
     const blobs = this.#client.keyspace(keyspace, bytes);
     switch (call.name) {
       case 'get':
-        return blobs.with(OWN_BYTES).get(call.key, call.options);
+        return blobs.get(call.key, call.options);
       case 'set':
         return blobs.set(call.key, call.value, call.options);
       case 'delete':

@@ -32,9 +32,6 @@ import { fillValue, readValue } from './unreadable-value.ts';
 
 const LEVELS: readonly ConsistencyName[] = ['strong', 'bounded', 'eventual', 'one', 'quorum', 'all'];
 
-/** Memory for small values of the codec {@link bytes}. */
-const SLAB = new Slab();
-
 function levelOf({ consistency }: Pick<ReadOptions, 'consistency'>): Consistency | undefined {
   return consistency === undefined ? undefined : Consistency[consistency];
 }
@@ -46,13 +43,11 @@ function levelOf({ consistency }: Pick<ReadOptions, 'consistency'>): Consistency
 export class KeyRequests<T> {
   readonly keyspace: string;
   readonly #codec: Codec<T>;
-  readonly #isRaw: boolean;
   readonly #contentTypes: ContentTypes;
 
   constructor(keyspace: string, codec: Codec<T>, contentTypes: ContentTypes) {
     this.keyspace = keyspace;
     this.#codec = codec;
-    this.#isRaw = (codec as Codec<unknown>) === bytes;
     this.#contentTypes = contentTypes;
   }
 
@@ -181,7 +176,7 @@ export class KeyRequests<T> {
     if (!result.found) return undefined;
     if (result.rowCount > 1) throw new HoldfastError('HF_CONCURRENT_VALUES');
     const item = {
-      value: this.#isRaw ? (SLAB.copy(result.value) as T) : readValue(this.#codec, key, result.value),
+      value: readValue(this.#codec, key, result.value),
       revision: result.revision,
       contentType: this.#contentTypes.decode(result.contentType),
       servedLevel: LEVELS[result.servedLevel],
@@ -240,14 +235,15 @@ export class KeyRequests<T> {
   rowMaker(keysOnly: boolean): (rows: ScanRowsReader) => Row<T | undefined> {
     const codec = this.#codec;
     const contentTypes = this.#contentTypes;
-    const isRaw = this.#isRaw;
+    const slab = new Slab();
+    const isRaw = (codec as Codec<unknown>) === bytes;
     return (rows) => {
       const keyBytes = rows.keyCopy();
       const { expiresAtMs } = rows;
       const row = {
         key: rows.keyText(),
         keyBytes,
-        value: isRaw && !keysOnly ? (SLAB.copy(rows.value) as T) : undefined,
+        value: isRaw && !keysOnly ? (slab.copy(rows.value) as T) : undefined,
         revision: rows.revision,
         contentType: contentTypes.ofRow(rows),
         ...(expiresAtMs > 0 && { expiresAtMs }),

@@ -99,8 +99,11 @@ function sharedBy({
   maxStalenessMs = 0,
   minRevision = 0,
   briefRecord = false,
+  deadlineMs,
 }: Operation): string {
-  return `${isWrite(kind)} ${consistency} ${maxStalenessMs} ${minRevision} ${briefRecord}`;
+  // The earliest deadline is that of the request, so others must not be much longer.
+  const patience = deadlineMs === undefined ? '' : Math.ceil(Math.log2(Math.max(1, deadlineMs)));
+  return `${isWrite(kind)} ${consistency} ${maxStalenessMs} ${minRevision} ${briefRecord} ${patience}`;
 }
 
 function bytesAtMost({ keyspace, key, value, contentType, idempotencyKey }: Operation): number {

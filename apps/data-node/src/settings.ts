@@ -105,7 +105,7 @@ export const settingsSchema = z
       .enum(['together', 'spread'])
       .default('together')
       .describe(
-        'Leaders of the ranges when a cluster starts: `together` prefers one node for all ranges (best on one machine), `spread` distributes them.',
+        'Leaders of the ranges. `together`: a cluster starts with all on one node, and nodes of one machine gather them again under load. `spread`: it starts with them distributed. A busy node hands some over in both cases.',
       ),
     finalize: z
       .enum(['automatic', 'manual'])

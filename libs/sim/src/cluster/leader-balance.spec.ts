@@ -34,7 +34,11 @@ it.each([
 });
 
 it.each([
-  ['of one machine gather their leaders under load', () => 'shared', [0, 0, 4]],
+  [
+    'of one machine gather their leaders under load, but not at once after a transfer',
+    () => 'shared',
+    [0, 0, 4],
+  ],
   ['of different machines keep their leaders', ({ address }: Server) => address, [0, 2, 2]],
 ])('nodes %s', async (_, machineOf, expected) => {
   const calm = new CalmCluster({
@@ -48,16 +52,23 @@ it.each([
   await write();
   const leader = servers.find((server) => leadsOf(server) === 4)!;
   const other = servers.find((server) => server !== leader)!;
+  // Each node has seen the leader.
+  await calm.pass(1_500);
   for (const range of [2, 3]) {
     const replica = leader.node!.ranges.get(rangeId(range))!;
     replica.raft.transferLeadership(other.id);
     leader.node!.ranges.wake(replica);
   }
-  await calm.pass(3_000);
+  const load = async (): Promise<void> => {
+    for (let i = 0; i < 20; i++) {
+      await write();
+      await calm.pass(200);
+    }
+  };
+  await load();
+  // The first node may have had a reason.
   expect(leads()).toEqual([0, 2, 2]);
-  for (let i = 0; i < 20; i++) {
-    await write();
-    await calm.pass(200);
-  }
+  await calm.pass(60_000);
+  await load();
   expect(leads()).toEqual(expected);
 });

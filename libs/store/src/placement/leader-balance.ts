@@ -17,11 +17,15 @@ const LOAD_TICKS = 400;
 /** Ticks between two looks for a node that should lead the busy ranges of this one, and the most that move at once. */
 const GATHER_TICKS = 20;
 const GATHERED_MAX = 16;
+/** Ticks for which a range does not return to its previous leader, which may have given it up for a damaged table or a slow disk. */
+const RETURN_TICKS = 1200;
 
 /** A range at the last look. */
 interface Seen {
   readonly operations: number;
   readonly commit: number;
+  /** The last other node that has led it, and the tick of that look. */
+  readonly previous: { readonly leader: NodeId; readonly tick: number } | undefined;
 }
 
 export interface LeaderBalanceParts {
@@ -93,15 +97,16 @@ export class LeaderBalance implements Service {
     let operations = 0;
     // Ranges with load are awake.
     for (const replica of this.#parts.ranges.due) {
-      leads.set(replica.leader, (leads.get(replica.leader) ?? 0) + 1);
-      if (!replica.isLeader) continue;
-      const now = { operations: operationsOf(replica), commit: replica.raft.commit };
-      this.#seen.set(replica, now);
+      const { leader, isLeader, raft } = replica;
+      leads.set(leader, (leads.get(leader) ?? 0) + 1);
       const last = before.get(replica);
-      if (last === undefined || last.operations === now.operations) continue;
+      const previous = leader === 0 || isLeader ? last?.previous : { leader, tick: this.#ticks };
+      const now = { operations: operationsOf(replica), commit: raft.commit, previous };
+      this.#seen.set(replica, now);
+      if (!isLeader || last === undefined || last.operations === now.operations) continue;
       operations += now.operations - last.operations;
       // Writes wait during a transfer, so none begins while a member is away or catches up.
-      if (replica.raft.matchedByAll() >= last.commit) movable.push(replica);
+      if (raft.matchedByAll() >= last.commit) movable.push(replica);
     }
     if (movable.length === 0) return;
     const { nodeId } = this.#context.self;
@@ -109,12 +114,11 @@ export class LeaderBalance implements Service {
     if (facts === undefined) return;
     const self = { ...facts, id: nodeId, perSecond: (1000 * operations) / (GATHER_TICKS * TICK_MS) };
     for (const replica of movable.slice(0, GATHERED_MAX)) {
-      const to = pickGatherer(
-        self,
-        followersOf(replica),
-        (node) => this.#candidate(node, facts.machine),
-        leads,
-      );
+      const previous = this.#seen.get(replica)?.previous;
+      const avoided =
+        previous !== undefined && this.#ticks - previous.tick < RETURN_TICKS ? previous.leader : 0;
+      const followers = followersOf(replica).filter((node) => node !== avoided);
+      const to = pickGatherer(self, followers, (node) => this.#candidate(node, facts.machine), leads);
       if (to !== undefined) this.#handOver(replica, to);
     }
   }

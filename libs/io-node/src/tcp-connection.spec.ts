@@ -53,7 +53,7 @@ describe('TcpConnection', () => {
     first.fill(0);
     connection.write(Uint8Array.of(3));
     connection.close();
-    expect([...Buffer.concat((await peer.toArray()) as Buffer[])]).toEqual([1, 2, 3]);
+    expect(Buffer.concat((await peer.toArray()) as Buffer[])).toEqual(Buffer.of(1, 2, 3));
   });
 
   it('frees large buffers after their last use, when a slow peer has all of their bytes', async () => {

@@ -6,6 +6,7 @@
 import { createServer } from 'node:http';
 import { nodeId, Prng } from '@holdfast/io';
 import { FileDisk, nodeKernels, SystemClock, systemRandomSeed, TcpNetwork } from '@holdfast/io-node';
+import { nodeCodecs } from '@holdfast/lsm-node';
 import { Node, type NodeSettings } from '@holdfast/store';
 import { STORE_SETTINGS_VARIABLE } from './store-settings.ts';
 
@@ -40,6 +41,7 @@ try {
     nodeId: nodeId(Number(setting('HOLDFAST_NODE_ID'))),
     address: setting('HOLDFAST_ADDRESS'),
     members,
+    tree: { options: { codecs: nodeCodecs } },
     settings: JSON.parse(setting(STORE_SETTINGS_VARIABLE)) as Partial<NodeSettings>,
     observer: { fatal: (error) => end('the node can not go on', error) },
     agent: 'holdfast-plain-node',

@@ -106,7 +106,7 @@ function executorOf(
 /** The response to a read, and whether leadership was transferred. */
 async function serve(
   { isLeader, leader }: { readonly isLeader: boolean; readonly leader: number },
-  { get, horizon, revision }: { get: () => ReturnType<Tree['get']>; horizon: number; revision: number },
+  { find, horizon, revision }: { find: () => ReturnType<Tree['find']>; horizon: number; revision: number },
 ): Promise<{ heard: string; gaveAway: boolean }> {
   let gaveAway = false;
   const replica = {
@@ -118,7 +118,7 @@ async function serve(
     raft: { transferLeadership: () => void (gaveAway = true) },
   } as unknown as Replica;
   const { call, heard } = readCall(0);
-  executorOf({ get }, horizon).serve(call, 0, replica, {
+  executorOf({ find }, horizon).serve(call, 0, replica, {
     served: Consistency.strong,
     stalenessMs: 0,
     nowMs: 0,
@@ -134,17 +134,17 @@ const readDamaged = (isLeader: boolean, leader: number): ReturnType<typeof serve
   serve(
     { isLeader, leader },
     {
-      get: () => Promise.reject(new CorruptionError('table', 'tree/1.sst', 9, 'wrong checksum')),
+      find: () => Promise.reject(new CorruptionError('table', 'tree/1.sst', 9, 'wrong checksum')),
       horizon: 0,
       revision: 0,
     },
   );
 
 it('a read of old versions is refused when they have gone while its round went on', async () => {
-  const get = (): never => {
+  const find = (): never => {
     throw new Error('the tree is not asked');
   };
-  const heard = await serve({ isLeader: true, leader: 1 }, { get, horizon: 9, revision: 8 });
+  const heard = await serve({ isLeader: true, leader: 1 }, { find, horizon: 9, revision: 8 });
   expect(heard).toEqual({ heard: 'HF_COMPACTED 9', gaveAway: false });
 });
 
@@ -162,7 +162,7 @@ describe('a read at a revision of the future', () => {
       read: (round: RangeReadWaiter) => rounds.push(round),
     } as unknown as Replica;
     const { call, heard } = readCall(revisionOfWallMs(CLOCK_TIME.nowMs() + aheadMs));
-    executorOf({ get: () => undefined }, 0, hybridClock).execute(call, 0, replica, new ReadRounds());
+    executorOf({ find: () => undefined }, 0, hybridClock).execute(call, 0, replica, new ReadRounds());
     hybridClock.observe(told);
     // The second round, if any, starts in the first one.
     for (const round of rounds) round.readable();
@@ -210,7 +210,9 @@ describe('large values of one request', () => {
       return () => undefined;
     };
     const stored = encodeStoredValue(EMPTY_BYTES, new Uint8Array(2 ** 20), 0);
-    const tree = { get: () => ({ revision: 5, value: stored }) } as unknown as Tree;
+    const tree = {
+      find: () => ({ revision: 5, value: stored, valueStart: 0, valueEnd: stored.length }),
+    } as unknown as Tree;
     const executor = executorOf(tree, 0, undefined, clock);
     const descriptor = {
       start: dataKey(keyspace, utf8('')),
@@ -299,7 +301,7 @@ describe('a strong read that reaches a node that does not lead', () => {
     isVoter: boolean,
     isOvertaken = false,
   ): { readonly heard: string; readonly asksLeader: boolean } => {
-    const get = (): never => {
+    const find = (): never => {
       throw new Error('the tree is not asked');
     };
     let asksLeader = false;
@@ -313,7 +315,7 @@ describe('a strong read that reaches a node that does not lead', () => {
       read,
     } as unknown as Replica;
     const { call, heard } = readCall(0);
-    executorOf({ get }, 0).execute(call, 0, replica, new ReadRounds());
+    executorOf({ find }, 0).execute(call, 0, replica, new ReadRounds());
     call.flush();
     return { heard: heard(), asksLeader };
   };

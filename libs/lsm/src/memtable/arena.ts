@@ -3,6 +3,11 @@ import { RECORD_HEAD_BYTES } from './record.ts';
 /** Address 0 means "no record", so the arena starts with an unused record head. */
 export const ARENA_START: number = RECORD_HEAD_BYTES;
 
+/** The capacity of an arena for at least this many bytes: whole words. */
+export function arenaBytes(bytes: number): number {
+  return (bytes + 3) & ~3;
+}
+
 /** Contiguous memory for records. Filled from the front and cleared as a whole. */
 export class Arena {
   readonly bytes: Uint8Array;
@@ -13,7 +18,7 @@ export class Arena {
   readonly shared: Uint8Array<SharedArrayBuffer> | undefined;
 
   constructor(capacity: number, isShared = false) {
-    const rounded = (capacity + 3) & ~3;
+    const rounded = arenaBytes(capacity);
     this.shared = isShared ? new Uint8Array(new SharedArrayBuffer(rounded)) : undefined;
     this.bytes = this.shared ?? new Uint8Array(rounded);
     this.words = new Uint32Array(this.bytes.buffer);

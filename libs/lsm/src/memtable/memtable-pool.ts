@@ -1,4 +1,4 @@
-import { Arena, ARENA_START } from './arena.ts';
+import { Arena, ARENA_START, arenaBytes } from './arena.ts';
 import { Memtable } from './memtable.ts';
 
 /** Reuses memtables: the first access to a page of new memory costs 1 to 7 us, more than the writes that fill it. */
@@ -13,7 +13,8 @@ export class MemtablePool {
    * @param isShared arenas are memory that other threads may read.
    */
   constructor(capacity: number, spareMax: number, isShared: boolean) {
-    this.#capacity = capacity;
+    // As an arena reports it, or no memtable would be recognized as an ordinary one.
+    this.#capacity = arenaBytes(capacity);
     this.#spareMax = spareMax;
     this.#isShared = isShared;
   }

@@ -11,7 +11,15 @@ import {
 } from '@holdfast/io-node';
 import { nodeCodecs, WorkerCompactor } from '@holdfast/lsm-node';
 import { type Node, type NodeOptions, TREE_PREFIX_BYTES } from '@holdfast/store';
-import { addEdgeHook, type Fatal, httpEdgeOptions, type Running, TlsFiles, tlsOf } from '@holdfast/service';
+import {
+  addEdgeHook,
+  type Fatal,
+  httpEdgeOptions,
+  returnFreePagesAbove,
+  type Running,
+  TlsFiles,
+  tlsOf,
+} from '@holdfast/service';
 import { FrameworkLog, type Logger, openSpanExport } from '@holdfast/telemetry';
 import { NestFactory } from '@nestjs/core';
 import { FastifyAdapter, type NestFastifyApplication } from '@nestjs/platform-fastify';
@@ -29,6 +37,9 @@ import { RepeatedEvents } from './repeated-events.ts';
 import type { Settings } from './settings.ts';
 import { bothObservers, FlightRecorder } from './tracing/flight-recorder.ts';
 
+/** Free pages are returned above this share of the memory setting, so that the peaks in between stay near it. */
+const TRIMMED_SHARE = 0.75;
+
 /** A data node in this process. */
 export interface RunningDataNode extends Running {
   readonly node: Pick<Node, 'status' | 'recordRemoval'>;
@@ -42,6 +53,7 @@ export async function startDataNode(settings: Settings, log: Logger, fatal: Fata
   if (address === undefined) throw new Error('this node is not among the members and has no address');
   const isFounder = members.some(({ id }) => id === self);
   const join = settings.join || (settings.seeds !== undefined && !isFounder);
+  returnFreePagesAbove(settings.memory * TRIMMED_SHARE);
   // The log and compaction have their own threads, so that other work does not delay syncs.
   const logWriter = new LogWriter();
   const compactor = new WorkerCompactor({ prefixBytes: TREE_PREFIX_BYTES });

@@ -1,13 +1,13 @@
-import { createRequire } from 'node:module';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
+import { returnFreePages } from './free-pages.ts';
 
 /** Interval between two looks at the processor time, in milliseconds. */
 const LOOK_MS = 10_000;
 /** A process is idle below this share of a processor. */
 const IDLE_SHARE = 0.1;
-/** Looks without work after which memory is released. Longer than a data node takes to flush its memtable. */
-const IDLE_LOOKS = 4;
+/** Looks without work after which memory is released: when a data node has flushed its memtable, and when its threads have ended. */
+const IDLE_LOOKS: readonly number[] = [4, 9];
 /** Looks until an idle process releases memory again: ten minutes. */
 const AGAIN_LOOKS = 60;
 /**
@@ -29,7 +29,7 @@ export function releaseMemoryWhenIdle(): void {
     const nowMs = performance.now();
     const share = (user + system) / 1000 / (nowMs - beforeMs);
     idleLooks = share < IDLE_SHARE ? idleLooks + 1 : 0;
-    if (idleLooks % AGAIN_LOOKS === IDLE_LOOKS) releaseMemory();
+    if (IDLE_LOOKS.includes(idleLooks % AGAIN_LOOKS)) releaseMemory();
     before = process.cpuUsage();
     beforeMs = performance.now();
   }, LOOK_MS).unref();
@@ -42,12 +42,10 @@ function releaseMemory(): void {
   if (process.memoryUsage().heapUsed <= REPEATED_BYTES_MAX) {
     collectGarbage({ type: 'major', execution: 'sync', flavor: 'last-resort' });
   }
-  trim ??= memoryTrimmer();
-  trim();
+  returnFreePages();
 }
 
 let collectGarbage: NodeJS.GCFunction | undefined;
-let trim: (() => void) | undefined;
 
 /** The function exists only in contexts that are created with this flag. */
 function garbageCollector(): NodeJS.GCFunction {
@@ -55,15 +53,4 @@ function garbageCollector(): NodeJS.GCFunction {
   const collect = runInNewContext('gc') as NodeJS.GCFunction;
   setFlagsFromString('--no-expose-gc');
   return collect;
-}
-
-/** `malloc_trim` of glibc. Does nothing without `node:ffi`, and with other C libraries. */
-function memoryTrimmer(): () => void {
-  try {
-    const ffi = createRequire(import.meta.url)('node:ffi') as typeof import('node:ffi');
-    const { functions } = ffi.dlopen(null, { malloc_trim: { arguments: ['u64'], return: 'i32' } });
-    return () => void functions.malloc_trim(0n);
-  } catch {
-    return () => undefined;
-  }
 }

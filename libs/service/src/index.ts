@@ -17,6 +17,7 @@ export { type AnsweredRequest, HTTP_METRICS, HttpRequests } from './http-request
 export type { DirectRequest, DirectResponse, DirectService } from './http2/direct-service.ts';
 export { addHttp2 } from './http2/http2-edge.ts';
 export { headerName } from './header-name.ts';
+export { returnFreePagesAbove } from './free-pages.ts';
 export { releaseMemoryWhenIdle } from './idle-memory.ts';
 export { logSettings } from './log-settings.ts';
 export { missingValue } from './missing-value.ts';

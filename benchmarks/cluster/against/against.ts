@@ -3,27 +3,26 @@
  * client library and load generator, and the medians of their ratios. A pair takes seconds, so that a machine whose
  * speed drifts slows both alike.
  */
-import { spawnSync } from 'node:child_process';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
+import { parseOptions } from '../arguments.ts';
 import { environment } from '../environment.ts';
-import type { Measurement } from '../measure.ts';
 import { ROOT } from '../systems/holdfast.ts';
 import { buildOther } from './other-build.ts';
-import { type Pair, pairedRatios, ratioLines } from './paired-ratios.ts';
+import { type Pair, pairedRatios, ratioLines, type RatioRow } from './paired-ratios.ts';
+import { measureInTurns } from './turns.ts';
 
 const USAGE = `npm run bench:against -- <commit> [options]
 
-  --quick             two pairs of short points, about four minutes; default: five pairs, about fifteen
+  --quick             three pairs of short turns, about three minutes; default: five pairs, about eight
   --pairs N
   --systems a,b       default holdfast,holdfast-http
   --workloads a,b     default put,get
   --clients 1,64,256  logical clients, each with one operation under way
-  --seconds N         of each point
+  --seconds N         of each turn
   --json FILE         an array with one row per workload: { workload, ratio, cpu, p50, p99, … }`;
 
-function main(): number {
+async function main(): Promise<number> {
   const { values, positionals } = parseArgs({
     allowPositionals: true,
     options: {
@@ -38,29 +37,32 @@ function main(): number {
     },
   });
   const [commit] = positionals;
-  const pairCount = Number(values.pairs ?? (values.quick ? 2 : 5));
+  const pairCount = Number(values.pairs ?? (values.quick ? 3 : 5));
   if (values.help || commit === undefined || positionals.length > 1 || !(pairCount >= 1)) {
     console.log(USAGE);
     return values.help ? 0 : 2;
   }
+  const seconds = values.seconds ?? (values.quick ? '1' : '3');
+  const chosen = { systems: values.systems, workloads: values.workloads, clients: values.clients, seconds };
+  const options = parseOptions(Object.entries(chosen).map(([name, value]) => `--${name}=${value}`));
+  if (options === 'help') return 2;
+  const points = options.workloads.flatMap((workload) =>
+    options.clients.map((clients) => ({ workload, clients })),
+  );
   const other = buildOther(commit);
-  const points = ['--systems', values.systems, '--workloads', values.workloads, '--clients', values.clients];
-  const seconds = values.seconds ?? (values.quick ? '1.5' : '3');
-  const measure = (root: string): readonly Measurement[] =>
-    measureTree(root, [...points, '--seconds', seconds]);
   const pairs: Pair[] = [];
-  for (let i = 0; i < pairCount; i++) {
-    // Every other pair backwards: neither build always finds the machine that the other has warmed up.
-    if (i % 2 === 0) {
-      const ours = measure(ROOT);
-      pairs.push({ ours, theirs: measure(other.root) });
-    } else {
-      const theirs = measure(other.root);
-      pairs.push({ ours: measure(ROOT), theirs });
-    }
-    console.error(`pair ${i + 1} of ${pairCount}\n${ratioLines(pairedRatios(pairs.slice(-1)))}\n`);
+  const rows: RatioRow[] = [];
+  for (const system of options.systems) {
+    const measured = await measureInTurns(ROOT, other.root, {
+      system,
+      points,
+      pairs: pairCount,
+      seconds: options.seconds,
+    });
+    pairs.push(...measured);
+    rows.push(...pairedRatios(measured));
+    console.error(`${ratioLines(pairedRatios(measured))}\n`);
   }
-  const rows = pairedRatios(pairs);
   const { revision, ...machine } = environment();
   console.log(`Ran on: ${JSON.stringify(machine)}`);
   console.log(`${revision} over ${other.revision}, medians of the ratios of ${pairCount} pairs\n`);
@@ -75,26 +77,8 @@ function main(): number {
   return failures.length > 0 ? 1 : 0;
 }
 
-/** One short round of the benchmark that the tree itself has. */
-function measureTree(root: string, points: readonly string[]): readonly Measurement[] {
-  const directory = join(root, '.holdfast', 'bench-against');
-  const report = join(directory, 'report.json');
-  mkdirSync(directory, { recursive: true });
-  const flags = ['--conditions=source', '--disable-warning=ExperimentalWarning'];
-  const where = ['--quick', '--directory', join(directory, 'data'), '--json', report];
-  const { status } = spawnSync(
-    process.execPath,
-    [...flags, join(root, 'benchmarks', 'cluster', 'bench.ts'), ...where, ...points],
-    { cwd: root, stdio: ['ignore', 'ignore', 'inherit'] },
-  );
-  // 1: some operations failed, which the report says.
-  if (status !== 0 && status !== 1) throw new Error(`the benchmark of ${root} ended with ${status}`);
-  return (JSON.parse(readFileSync(report, 'utf8')) as { readonly measurements: readonly Measurement[] })
-    .measurements;
-}
-
 try {
-  process.exitCode = main();
+  process.exitCode = await main();
 } catch (error) {
   console.error(error instanceof Error ? error.message : error);
   process.exitCode = 2;

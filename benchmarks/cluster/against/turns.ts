@@ -1,0 +1,61 @@
+import { join } from 'node:path';
+import type { Bench, Measurement } from '../measure.ts';
+import type { System } from '../systems/system.ts';
+import type { Point } from '../workloads.ts';
+import type { Pair } from './paired-ratios.ts';
+
+const KEYS = 10_000;
+/** Before the first turn of a point, in seconds: for compilers, and for the flushes that the previous point has caused. */
+const SETTLE_SECONDS = 2;
+/** At the start of each turn, in seconds. */
+const WARM_UP_SECONDS = 0.25;
+
+export interface Turns {
+  readonly system: string;
+  readonly points: readonly Point[];
+  readonly pairs: number;
+  /** Of one turn. */
+  readonly seconds: number;
+}
+
+/**
+ * Starts one system of both trees, each with its own load generator, and loads them in turns. The speed of a virtual machine can
+ * change by half within a minute, so the two turns of a pair follow each other directly.
+ *
+ * @throws Error when a tree does not have the system, or it does not start
+ */
+export async function measureInTurns(ours: string, theirs: string, turns: Turns): Promise<readonly Pair[]> {
+  await using stack = new AsyncDisposableStack();
+  const start = async (root: string): Promise<Bench> =>
+    stack.adopt(await startIn(root, turns.system), (bench) => bench.stop());
+  const benches = { ours: await start(ours), theirs: await start(theirs) };
+  const pairs = Array.from({ length: turns.pairs }, () => ({
+    ours: [] as Measurement[],
+    theirs: [] as Measurement[],
+  }));
+  for (const point of turns.points) {
+    for (const bench of Object.values(benches))
+      await bench.measure(point, { warmUp: 0, measured: SETTLE_SECONDS });
+    for (const [i, pair] of pairs.entries()) {
+      // Every other pair backwards: neither build always follows the other.
+      for (const side of i % 2 === 0 ? (['ours', 'theirs'] as const) : (['theirs', 'ours'] as const)) {
+        pair[side].push(
+          await benches[side].measure(point, { warmUp: WARM_UP_SECONDS, measured: turns.seconds }),
+        );
+      }
+    }
+  }
+  return pairs;
+}
+
+/** With the benchmark that the tree itself has. */
+async function startIn(root: string, name: string): Promise<Bench> {
+  const source = join(root, 'benchmarks', 'cluster');
+  const own = (await import(join(source, 'measure.ts'))) as { readonly Bench: typeof Bench };
+  const { SYSTEMS } = (await import(join(source, 'systems', 'all-systems.ts'))) as {
+    readonly SYSTEMS: readonly System[];
+  };
+  const system = SYSTEMS.find((candidate) => candidate.name === name);
+  if (system === undefined) throw new Error(`${root} has no system ${name}`);
+  return own.Bench.start(system, KEYS, { directory: join(root, '.holdfast', 'bench-against') });
+}

@@ -3,11 +3,12 @@
  * their ratios against the stored ones. Only ratios are compared: a slower machine slows both. Exits with 1 when one
  * is worse than its stored value by more than the tolerance.
  *
- * `npm run bench:gate -- --update` stores the ratios of this run; `--json FILE` writes them to a file.
+ * `npm run bench:gate -- --update` stores the ratios of this run for this kind of processor; `--json FILE` writes them to a file.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { environment } from '../environment.ts';
 import { Bench, type Measurement } from '../measure.ts';
 import { median } from '../report.ts';
 import { holdfast, ROOT } from '../systems/holdfast.ts';
@@ -39,7 +40,10 @@ export interface Ratios {
 interface Baseline {
   /** A ratio may be worse than the stored one by these factors. */
   readonly tolerance: Ratios;
+  /** By point, for processors without ratios of their own. */
   readonly ratios: Readonly<Record<string, Ratios>>;
+  /** The reference waits for the disk and our nodes for the processor, so ratios differ twofold between machines. */
+  readonly byProcessor: Readonly<Record<string, Baseline['ratios'] | undefined>>;
 }
 
 async function measureAll(): Promise<readonly Measurement[]> {
@@ -90,10 +94,11 @@ async function main(): Promise<void> {
   }
   const ratios = ratiosOf(measurements);
   if (values.json !== undefined) writeFileSync(values.json, `${JSON.stringify(ratios, undefined, 2)}\n`);
+  const { cpu: processor } = environment();
   let worse = failed.length;
   console.log('point     throughput  stored   CPU per op  stored   (ours / reference)');
   for (const [point, now] of Object.entries(ratios)) {
-    const stored = baseline.ratios[point];
+    const stored = (baseline.byProcessor[processor] ?? baseline.ratios)[point];
     const tooSlow =
       stored !== undefined && now.throughput < stored.throughput / baseline.tolerance.throughput;
     const tooDear = stored !== undefined && now.cpu > stored.cpu * baseline.tolerance.cpu;
@@ -107,7 +112,8 @@ async function main(): Promise<void> {
     );
   }
   if (values.update) {
-    writeFileSync(BASELINE_FILE, `${JSON.stringify({ ...baseline, ratios }, undefined, 2)}\n`);
+    const byProcessor = { ...baseline.byProcessor, [processor]: ratios };
+    writeFileSync(BASELINE_FILE, `${JSON.stringify({ ...baseline, byProcessor }, undefined, 2)}\n`);
     console.log(`stored in ${BASELINE_FILE}`);
   } else if (worse > 0) {
     process.exitCode = 1;

@@ -3,13 +3,13 @@
  * `npm run measure:transactions [-- --quick] [--json FILE]`. Each transaction writes two of the same keys. Exits with 1
  * above the bar.
  */
-import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { bytes } from '@holdfast/client';
 import { connect } from '@holdfast/client/node';
+import { environment } from '../environment.ts';
 import { hostAndPort } from '../load/address.ts';
 import { GrpcConnection, requestHeaders } from '../load/grpc-connection.ts';
 import { bytesField } from '../load/protobuf.ts';
@@ -141,7 +141,7 @@ function summary(results: Results, name: string): Figures {
 async function main(): Promise<number> {
   const ours = await measure(holdfast, ['near', 'far'], openHoldfast);
   const theirs = etcd.missing() === undefined ? await measure(etcd, ['far'], openEtcd) : undefined;
-  const version = spawnSync('etcd', ['--version'], { encoding: 'utf8' }).stdout?.split('\n')[0] ?? 'etcd';
+  const version = environment().versions['etcd'] ?? 'etcd';
   const rows = [
     ['one range', ours, 'near'],
     ['two ranges', ours, 'far'],

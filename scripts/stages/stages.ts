@@ -6,6 +6,7 @@ import {
   failures,
   type FileTime,
   fileTimes,
+  notBegun,
   type Outcome,
   outcomeOf,
   type VitestReport,
@@ -128,7 +129,7 @@ function vitest(project: string, silenceMs = SILENCE_MS_MAX): Stage {
 const fileOf = (unfinished: string): string => unfinished.replace(/ > .*/s, '');
 
 interface VitestRun extends StageResult {
-  /** Files that hung, as `PATH > TEST`. */
+  /** Files that hung, as `PATH > TEST`, and those that had not begun by then. */
   readonly unfinished: readonly string[];
 }
 
@@ -150,11 +151,16 @@ function runVitest(
     [TEST_UNTIL_MS]: String(context.untilMs),
   };
   const ok = exitsWithZero(context, 'vitest', args, environment);
-  const unfinished = takeUnfinished(list);
+  const running = takeUnfinished(list);
   if (!existsSync(report)) {
-    return { passed: 0, failed: 1, skipped: 0, times: [], failures: [], unfinished };
+    return { passed: 0, failed: 1, skipped: 0, times: [], failures: [], unfinished: running };
   }
   const whole = JSON.parse(readFileSync(report, 'utf8')) as VitestReport;
+  const isCancelled = running.length > 0 || isOver(context);
+  const waiting = isCancelled
+    ? notBegun(whole).filter((file) => !running.some((line) => fileOf(line) === file))
+    : [];
+  const unfinished = [...running, ...waiting];
   const hung = new Set(unfinished.map(fileOf));
   const read = { ...whole, testResults: whole.testResults.filter(({ name }) => !hung.has(name)) };
   const outcome = outcomeOf(read, ok || unfinished.length > 0);

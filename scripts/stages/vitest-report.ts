@@ -46,6 +46,16 @@ export function outcomeOf(report: VitestReport, ok: boolean): Outcome {
   };
 }
 
+/** The files that a cancelled run has not begun. Vitest reports them as failed, without a test and without a message. */
+export function notBegun({ testResults }: VitestReport): string[] {
+  return testResults
+    .filter(
+      ({ status, message = '', assertionResults }) =>
+        status === 'failed' && message === '' && assertionResults.length === 0,
+    )
+    .map(({ name }) => name);
+}
+
 export interface FileTime {
   readonly file: string;
   readonly seconds: number;

@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import {
   failures,
   fileTimes,
+  notBegun,
   outcomeOf,
   slowest,
   type VitestReport,
@@ -25,6 +26,17 @@ const report = (...testResults: VitestReport['testResults']): VitestReport => ({
 it('counts a file that did not load as a failure', () => {
   const files = report(file('a', 1, 'failed', 'failed'), file('b', 1, 'failed'));
   expect(outcomeOf(files, false)).toEqual({ passed: 2, failed: 2, skipped: 2 });
+});
+
+it('distinguishes files that a cancelled run has not begun from those that failed', () => {
+  const broken = { ...file('broken', 0, 'failed'), message: 'SyntaxError' };
+  const files = report(
+    file('waiting', 0, 'failed'),
+    broken,
+    file('a', 1, 'failed', 'failed'),
+    file('b', 1, 'passed'),
+  );
+  expect(notBegun(files)).toEqual(['waiting']);
 });
 
 it('counts a run that failed without a failed test', () => {

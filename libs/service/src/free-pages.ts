@@ -16,7 +16,7 @@ export function returnFreePages(): void {
 
 /**
  * Calls {@link returnFreePages} whenever the process has more resident memory than `bytes`. Buffers of many sizes and lifetimes
- * leave holes that glibc keeps, for each thread: under a lasting load, several times the memory in use. Below the limit the holes
+ * leave holes that glibc keeps, for each thread. Below the limit the holes
  * stay, because a page that is used again costs less than a new one.
  *
  * @returns ends this

@@ -95,3 +95,21 @@ describe('a write while the leadership is handed over', () => {
     expect(await world.read()).toBe(2);
   });
 });
+
+describe('a node that stops', () => {
+  it('responds to a write that was on its way, so that its outcome is known', async () => {
+    const world = new World();
+    await world.calm.pass(3_000);
+    await world.write(1);
+    const { server } = world.leader;
+    const { network, clientHosts } = world.calm.cluster;
+    // The other nodes have taken over long before the write arrives.
+    network.link(clientHosts[0], server.machine.host).clogMs = 100;
+    const beganMs = world.calm.scheduler.nowMs;
+    const stopping = server.node!.stop().then(() => world.calm.scheduler.nowMs - beganMs);
+    await world.write(2);
+    // The client has closed the connection; the longest wait would be 3 s.
+    expect(await world.calm.within(stopping)).toBeLessThan(1000);
+    expect(await world.read()).toBe(2);
+  });
+});

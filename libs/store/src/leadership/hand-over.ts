@@ -1,5 +1,6 @@
 import type { Cancel, Clock, NodeId } from '@holdfast/io';
 import type { Peers } from '../peers/peers.ts';
+import type { Sessions } from '../peers/sessions.ts';
 import type { Ranges } from '../range/ranges.ts';
 import type { Replica } from '../range/replica.ts';
 import type { DataExecutor } from '../request/data-executor.ts';
@@ -48,6 +49,7 @@ export class HandOver implements Service {
   readonly #peers: Pick<Peers, 'connected'>;
   readonly #room: Pick<DiskRoom, 'hasRoomAt'>;
   readonly #requests: Pick<DataExecutor, 'inFlight'>;
+  readonly #sessions: Pick<Sessions, 'hasClients'>;
   /** Ranges with other voters that can be reached. */
   #givenAway: readonly Replica[] = [];
   #finish: (() => void) | undefined;
@@ -60,15 +62,21 @@ export class HandOver implements Service {
     peers: Pick<Peers, 'connected'>,
     room: Pick<DiskRoom, 'hasRoomAt'>,
     requests: Pick<DataExecutor, 'inFlight'>,
+    sessions: Pick<Sessions, 'hasClients'>,
   ) {
     this.#clock = clock;
     this.#ranges = ranges;
     this.#peers = peers;
     this.#room = room;
     this.#requests = requests;
+    this.#sessions = sessions;
   }
 
-  /** Resolves when other nodes lead all ranges and every request has its response, or after `drainMs`. */
+  /**
+   * Resolves when other nodes lead all ranges, every request has its response and the clients have closed their connections, or
+   * after `drainMs`. A client sends until it has read the `goAway`: if the node closed first, the outcome of those requests would
+   * be unknown.
+   */
   drain(drainMs: number): Promise<void> {
     this.#givenAway = this.#giveAway();
     return new Promise((resolve) => {
@@ -80,6 +88,10 @@ export class HandOver implements Service {
 
   tick(): void {
     if (this.#finish !== undefined && ++this.#ticks % NEXT_HEIR_TICKS === 0) this.#giveAway();
+  }
+
+  disconnected(): void {
+    this.check();
   }
 
   /** Called at the end of every turn. */
@@ -108,6 +120,7 @@ export class HandOver implements Service {
   }
 
   #isDone(): boolean {
-    return this.#requests.inFlight === 0 && !this.#givenAway.some((replica) => replica.isLeader);
+    const isServing = this.#requests.inFlight > 0 || this.#sessions.hasClients;
+    return !isServing && !this.#givenAway.some((replica) => replica.isLeader);
   }
 }

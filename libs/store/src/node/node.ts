@@ -229,7 +229,7 @@ export class Node {
     });
     const membership = new NodeMembership(context, { roster, identity, ranges, peers, sessions, placement });
     const watches = new WatchService(context, ranges, retention, catalog);
-    const handOver = new HandOver(context, ranges, peers, room, requests);
+    const handOver = new HandOver(context, ranges, peers, room, requests, sessions);
     const births = new Births(replicaParts, log, ranges, unborn);
     const turnLoop = new TurnLoop(context, turn, {
       log,

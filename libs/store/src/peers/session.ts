@@ -125,7 +125,7 @@ export class Session implements Acceptor, ReplyPort {
   // Called by the channel.
 
   answer(hello: Hello): HelloAck {
-    const { self } = this.#context;
+    const { self, life } = this.#context;
     // The token is checked first: without a valid one, nothing else is disclosed.
     const tokens = hello.role === PeerRole.node ? self.tokens : self.clientTokens;
     if (!tokens.accepts(hello.token)) return refuseHello(self, 'HF_UNAUTHENTICATED', 'no valid token');
@@ -133,6 +133,8 @@ export class Session implements Acceptor, ReplyPort {
     const { nodeId } = hello;
     if (ack.refusal !== undefined) return ack;
     if (hello.role !== PeerRole.node || nodeId === 0) {
+      // This client has missed the `goAway`.
+      if (life.state === 'draining' || life.isOver) return refuseHello(self, 'HF_UNAVAILABLE', 'draining');
       return this.#parts.hasRoom() ? ack : refuseHello(self, 'HF_OVERLOADED', 'too many connections');
     }
     const refusal = this.#parts.admit({ ...hello, nodeId }, this.#connection);

@@ -32,6 +32,11 @@ export class Sessions implements Service {
     };
   }
 
+  /** Whether a client can still send requests. */
+  get hasClients(): boolean {
+    return [...this.#sessions].some(({ peer, version }) => peer === 0 && version !== 0);
+  }
+
   /** Starts to accept connections. @throws when it cannot listen on the address */
   async listen(): Promise<void> {
     const { network, self } = this.#context;

@@ -18,6 +18,7 @@ export {
   viewOf,
   writeU53,
 } from './bytes.ts';
+export { BytesMap } from './bytes-map.ts';
 export type { Cancel, Clock, MachineClock } from './clock.ts';
 export { crc32, crc32Over } from './crc32.ts';
 export {
@@ -33,6 +34,7 @@ export {
   readWholeFile,
   replaceFile,
 } from './disk.ts';
+export { hashBytes } from './hash-bytes.ts';
 export {
   type Brand,
   type KeyspaceId,
@@ -69,6 +71,8 @@ export {
 } from './ownership.ts';
 export { Prng, type Random, randomChance, randomFraction, randomInteger, randomPick } from './random.ts';
 export { SHA256_BYTES, sha256Over } from './sha256.ts';
-export { Slab } from './slab.ts';
+export { briefBytes, Slab } from './slab.ts';
 export { Slots } from './slots.ts';
 export { decodeUtf8, encodeUtf8, keyText, utf8 } from './text.ts';
+export { TransientMap } from './transient-map.ts';
+export { TransientSet } from './transient-set.ts';

@@ -31,3 +31,10 @@ export class Slab {
     return copy;
   }
 }
+
+const COMMON = new Slab();
+
+/** Zeroed memory for about the time of a request, in a {@link Slab} of the thread. */
+export function briefBytes(length: number): Uint8Array {
+  return COMMON.allocate(length);
+}

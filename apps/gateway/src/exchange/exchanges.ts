@@ -1,4 +1,5 @@
 import type { Accounts, Authenticator, Caller } from '@holdfast/access';
+import { TransientSet } from '@holdfast/io';
 import { holdfastErrorOf } from '@holdfast/service';
 import type { HoldfastError } from '@holdfast/wire';
 import type { Conversation } from './conversation.ts';
@@ -25,7 +26,7 @@ export class Exchanges {
   readonly #accounts: Accounts | undefined;
   readonly #longWork: LongWork;
   readonly #memory = new HeldBytes();
-  readonly #open = new Set<Exchange>();
+  readonly #open = new TransientSet<Exchange>();
 
   constructor({ authenticator, accounts, longWork }: ExchangesParts) {
     this.#authenticator = authenticator;

@@ -58,7 +58,8 @@ export class FastPath {
   readonly faults: Faults;
   readonly idOf = requestIds();
   readonly #parts: FastPathParts;
-  readonly #underWay = new Set<FastExchange>();
+  /** Requests without a response. */
+  #underWay = 0;
   #server: Server | undefined;
   #closed: (() => void) | undefined;
   /** Valid for one second. */
@@ -87,7 +88,7 @@ export class FastPath {
   close(): Promise<void> {
     return new Promise((resolve) => {
       this.#closed = resolve;
-      if (this.#underWay.size === 0) resolve();
+      if (this.#underWay === 0) resolve();
     });
   }
 
@@ -127,20 +128,21 @@ export class FastPath {
       return undefined;
     }
     const exchange = new FastExchange(this, connection, { request, operation, caller, trace });
-    this.#underWay.add(exchange);
+    this.#underWay++;
     exchange.run(bodyBytes);
     return exchange;
   }
 
+  /** Called once for each exchange. */
   ended(answered: FastExchange, exchange: Exchange): void {
-    this.#underWay.delete(answered);
+    this.#underWay--;
     this.exchanges.end(exchange);
     if (answered.hasBegun) {
       const elapsedMs = performance.now() - answered.startMs;
       this.#parts.requests.count(answered, elapsedMs);
       this.#parts.traces?.ended(answered, elapsedMs, answered.trace);
     }
-    if (this.#underWay.size === 0) this.#closed?.();
+    if (this.#underWay === 0) this.#closed?.();
   }
 
   /** The header fields that `node:http` adds to a response. */

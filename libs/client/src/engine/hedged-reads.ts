@@ -1,4 +1,4 @@
-import { assert, type Cancel, type Clock, type NodeId } from '@holdfast/io';
+import { assert, type Cancel, type Clock, type NodeId, TransientSet } from '@holdfast/io';
 import {
   Consistency,
   type HoldfastError,
@@ -38,7 +38,7 @@ export class HedgedReads implements Transport {
   readonly #p95 = new LatencyQuantile(0.95);
   readonly #budget = new RetryBudget(HEDGE_BUDGET);
   /** Reads that may still be sent to a second replica, oldest first. */
-  readonly #waiting = new Set<HedgedRead>();
+  readonly #waiting = new TransientSet<HedgedRead>();
   #cancelTimer: Cancel | undefined;
 
   constructor(engine: HedgeTarget, clock: Clock, observer: ClientObserver, deadlineMs: number) {

@@ -5,6 +5,7 @@ import {
   type Connection,
   type ConnectionHandler,
   type NodeId,
+  TransientMap,
 } from '@holdfast/io';
 import {
   DataResponseReader,
@@ -52,7 +53,7 @@ export class NodeLink implements Initiator, WatchedLink {
   readonly breaker: CircuitBreaker;
   readonly #owner: LinkOwner;
   readonly #queue = new SendQueue();
-  readonly #sent = new Map<number, SentBatch>();
+  readonly #sent = new TransientMap<number, SentBatch>();
   readonly #batcher = new Batcher();
   readonly #overlap = new Overlap();
   #state: LinkState = 'idle';
@@ -426,7 +427,7 @@ export class NodeLink implements Initiator, WatchedLink {
     const askedForMap = this.#mapRequestId !== 0;
     this.#mapRequestId = 0;
     // No operations are added from here on, because the circuit is open. Sinks that are called below can remove some.
-    const batches = [...this.#sent.values()];
+    const batches = this.#sent.values();
     this.#sent.clear();
     this.#inFlightOps = 0;
     owner.linkDown(this, reason);

@@ -1,4 +1,4 @@
-import { type Cancel, type Clock, type Random, utf8 } from '@holdfast/io';
+import { type Cancel, type Clock, type Random, TransientSet, utf8 } from '@holdfast/io';
 import { DEADLINE_MS_MAX, HoldfastError, OpKind } from '@holdfast/wire';
 import { closedError, FATAL, finalError } from '../engine/judgement.ts';
 import { Readiness, type ReadyCallback } from '../engine/readiness.ts';
@@ -55,7 +55,7 @@ export class RestTransport implements Transport {
   readonly #options: RestTransportOptions;
   readonly #authorization: string;
   readonly #budget = new RetryBudget(RETRY_BUDGET);
-  readonly #calls = new Set<RestCall>();
+  readonly #calls = new TransientSet<RestCall>();
   readonly #watches = new Set<RestWatch>();
   readonly #readiness = new Readiness();
   #pendingBytes = 0;

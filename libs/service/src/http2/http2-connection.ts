@@ -1,6 +1,7 @@
 import type { ClientRequest, RequestOptions } from 'node:http';
 import { constants } from 'node:http2';
 import type { Duplex } from 'node:stream';
+import { TransientMap } from '@holdfast/io';
 import { HTTP_HEADER_BYTES_MAX, HTTP_REQUEST_MS_MAX } from '../http-edge.ts';
 import { BodyBuffer } from './body-buffer.ts';
 import type { DirectService } from './direct-service.ts';
@@ -73,7 +74,7 @@ export class Http2Connection {
   readonly #output: FrameOutput;
   readonly #decoder = new HeaderDecoder(HTTP_HEADER_BYTES_MAX);
   /** Also requests whose client has left, while the service works on them: otherwise a client could begin any number. */
-  readonly #streams = new Map<number, RequestStream>();
+  readonly #streams = new TransientMap<number, RequestStream>();
   readonly #memory = { bytes: 0 };
   /** The last request that has begun, and the last one that was not ignored. */
   #lastStream = 0;

@@ -1,4 +1,4 @@
-import type { KeyspaceId, NodeId } from '@holdfast/io';
+import { type KeyspaceId, type NodeId, TransientMap } from '@holdfast/io';
 import {
   encodeLeaderlessRequest,
   type Frame,
@@ -26,7 +26,7 @@ export class ReplicaRequests {
   readonly #context: Pick<NodeContext, 'clock' | 'kernels'>;
   readonly #peers: Pick<Peers, 'sendFrame' | 'protocolOf'>;
   /** Oldest first. */
-  readonly #unanswered = new Map<number, Unanswered>();
+  readonly #unanswered = new TransientMap<number, Unanswered>();
   #id = 0;
 
   constructor(

@@ -1,4 +1,4 @@
-import { assert, type NodeId } from '@holdfast/io';
+import { assert, type NodeId, TransientMap } from '@holdfast/io';
 import type { Entry } from '@holdfast/raft';
 import type { CommandBuilder } from '../command/command-builder.ts';
 import { COMMAND_VERSION_MAX, type CommandVersion } from '../command/command.ts';
@@ -94,7 +94,7 @@ export class Proposals {
    * By index, in order of terms. This node can have proposed at one index in several terms: until an entry is committed
    * there, any of them can still be, through a later leader that has it.
    */
-  readonly #inLog = new Map<number, readonly Proposal[]>();
+  readonly #inLog = new TransientMap<number, readonly Proposal[]>();
   #inLogOps = 0;
   readonly #builders: CommandBuilders;
 
@@ -212,7 +212,7 @@ export class Proposals {
 
   /** Fails all proposals that a snapshot has skipped; their outcome is unknown. */
   abandonUpTo(index: number): void {
-    for (const at of this.#inLog.keys()) {
+    for (const [at] of this.#inLog) {
       if (at > index) continue;
       for (const proposal of this.#remove(at)) proposal.fail('stopped');
     }
@@ -233,7 +233,7 @@ export class Proposals {
     for (const { waiters, requestOps } of this.#open.splice(0)) {
       new Proposal(0, waiters, requestOps).fail(open);
     }
-    const waiting = [...this.#inLog.values()].flat();
+    const waiting = this.#inLog.values().flat();
     this.#inLog.clear();
     this.#inLogOps = 0;
     for (const proposal of waiting) proposal.fail(inLog);

@@ -1,3 +1,4 @@
+import { TransientMap } from '@holdfast/io';
 import type { ReadState } from '@holdfast/raft';
 
 /** `moved`: another range has taken over this one. */
@@ -32,7 +33,7 @@ const COLLECTED_SHARE = 1 / 4;
 export class Reads {
   #collected: RangeReadWaiter[] = [];
   #nextToken = 1;
-  readonly #asked = new Map<number, readonly RangeReadWaiter[]>();
+  readonly #asked = new TransientMap<number, readonly RangeReadWaiter[]>();
   /** Number of reads in `#asked`. */
   #askedReads = 0;
   /** In order of confirmation. */
@@ -97,7 +98,7 @@ export class Reads {
   failAll(failure: ReadFailure): void {
     const waiters = [
       ...this.#collected,
-      ...[...this.#asked.values()].flat(),
+      ...this.#asked.values().flat(),
       ...this.#confirmed.flatMap((round) => round.waiters),
     ];
     this.#collected = [];

@@ -15,6 +15,17 @@ it('is a cluster for the ordinary client, whose time passes on request', async (
   expect(cluster.nowMs - startMs).toBeGreaterThanOrEqual(61 * 60 * 1000);
 });
 
+it('reports to a watch that a value has expired while the time was advanced', async () => {
+  await using cluster = await startTestCluster();
+  const keys = cluster.connect().keyspace<number>('default');
+  const { revision } = await keys.set('a', 1, { ttlMs: 60_000 });
+  await cluster.advance('5m');
+  const sinceMs = cluster.nowMs;
+  const events = keys.watch({ from: revision })[Symbol.asyncIterator]();
+  expect((await events.next()).value).toMatchObject({ key: 'a', type: 'delete' });
+  expect(cluster.nowMs - sinceMs).toBeLessThan(10_000);
+});
+
 it('follows changes', async () => {
   await using cluster = await startTestCluster({ nodes: 1 });
   const keys = cluster.connect().keyspace<number>('default');

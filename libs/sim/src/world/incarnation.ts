@@ -112,12 +112,12 @@ export class Incarnation implements EventOwner, MachineClock {
 
   schedule(delayMs: number, task: () => void): Cancel {
     const { sleptMs = 0 } = this.#clock;
+    const dueMs = this.monotonicMs() + delayMs;
     const delayUs = Math.ceil((delayMs * 1000) / (1 + this.#clock.drift));
     let cancel = this.plan(delayUs, Phase.timer, () => {
       // Timers use the monotonic clock.
-      const missedMs = (this.#clock.sleptMs ?? 0) - sleptMs;
-      if (missedMs === 0) task();
-      else cancel = this.schedule(missedMs, task);
+      if ((this.#clock.sleptMs ?? 0) === sleptMs) task();
+      else cancel = this.schedule(Math.max(0, dueMs - this.monotonicMs()), task);
     });
     return () => cancel();
   }

@@ -19,7 +19,8 @@ import type { System } from '../systems/system.ts';
 
 const { values: options } = parseArgs({ options: { quick: { type: 'boolean' }, json: { type: 'string' } } });
 const PHASE_MS = options.quick === true ? 2000 : 5000;
-const WARM_UP_MS = 1000;
+/** Of each kind. On two cores, the compilers of three nodes and their first flushes take this long. */
+const WARM_UP_MS = 10_000;
 const ROUNDS = options.quick === true ? 2 : 3;
 const CLIENTS = [1, 64] as const;
 const CONNECTIONS = 8;

@@ -1,8 +1,12 @@
 import {
   assert,
+  briefBytes,
   EMPTY_BYTES,
   equalBytes,
   type KeyspaceId,
+  loadU16,
+  loadU32,
+  loadU53,
   storeU16,
   storeU32,
   storeU53,
@@ -15,13 +19,12 @@ import {
   TRANSACTION_HEAD as HEAD,
   TRANSACTION_STEP as STEP,
 } from './generated/layout.ts';
-import { GrowableBytes } from './growable-bytes.ts';
 import { ProtocolError } from './holdfast-error.ts';
 import { readNumber } from './number-types.ts';
 import { keyOfNextRevision, REVISION_SUFFIX_BYTES } from './revision-key.ts';
 import { readSeenRows, SEEN_ROWS_MAX } from './seen-rows.ts';
 import { KEY_BYTES_MAX, TRANSACTION_STEPS_MAX, VALUE_BYTES_MAX } from './limits.ts';
-import { getU53, isU53, putU53 } from './u53.ts';
+import { assertU53, putU53 } from './u53.ts';
 
 /**
  * A transaction within one operation: checks, and two lists of steps, one of which is performed completely or not at
@@ -113,40 +116,62 @@ export const STEP_RESULT_HEAD_BYTES: number = RESULT.bytes;
 export function encodeTransaction({ checks, success, failure }: Transaction): Uint8Array {
   const count = checks.length + success.length + failure.length;
   assert(count > 0 && count <= TRANSACTION_STEPS_MAX, 'a transaction has 1 to TRANSACTION_STEPS_MAX steps');
-  const bytes = new GrowableBytes(256);
-  const at = bytes.reserve(HEAD.bytes);
-  bytes.view.setUint16(at + HEAD.checkCount, checks.length, true);
-  bytes.view.setUint16(at + HEAD.successCount, success.length, true);
-  bytes.view.setUint16(at + HEAD.failureCount, failure.length, true);
-  bytes.view.setUint16(at + HEAD.reserved0, 0, true);
-  for (const check of checks) {
-    append(bytes, { ...check, kind: KIND_CHECK, contentType: EMPTY_BYTES, ttlMs: 0 });
-  }
-  for (const step of [...success, ...failure])
-    append(bytes, { ...step, condition: Condition.none, revision: 0 });
-  return bytes.bytes.subarray(0, bytes.length);
+  let length: number = HEAD.bytes;
+  for (const { key, value } of checks) length += STEP.bytes + key.length + value.length;
+  for (const step of success) length += bytesOf(step);
+  for (const step of failure) length += bytesOf(step);
+  const bytes = briefBytes(length);
+  storeU16(bytes, HEAD.checkCount, checks.length);
+  storeU16(bytes, HEAD.successCount, success.length);
+  storeU16(bytes, HEAD.failureCount, failure.length);
+  let at: number = HEAD.bytes;
+  for (const check of checks) at = writeCheck(bytes, at, check);
+  for (const step of success) at = writeStep(bytes, at, step);
+  for (const step of failure) at = writeStep(bytes, at, step);
+  return bytes;
+}
+
+function bytesOf({ key, contentType, value }: TransactionStep): number {
+  return STEP.bytes + key.length + contentType.length + value.length;
+}
+
+// These write to zeroed memory, and return the position of the next step.
+
+function writeCheck(bytes: Uint8Array, at: number, check: CheckStep): number {
+  assertU53(check.revision);
+  storeU53(bytes, at + STEP.revision, check.revision);
+  bytes[at + STEP.condition] = check.condition;
+  return writeContent(bytes, at, check, EMPTY_BYTES);
+}
+
+function writeStep(bytes: Uint8Array, at: number, step: TransactionStep): number {
+  assertU53(step.ttlMs);
+  storeU53(bytes, at + STEP.ttlMs, step.ttlMs);
+  bytes[at + STEP.kind] = step.ttlByDefault === true ? step.kind | TTL_BY_DEFAULT : step.kind;
+  return writeContent(bytes, at, step, step.contentType);
+}
+
+function writeContent(
+  bytes: Uint8Array,
+  at: number,
+  { keyspace, key, value }: CheckStep | TransactionStep,
+  contentType: Uint8Array,
+): number {
+  assert(key.length > 0 && key.length <= KEY_BYTES_MAX, 'key of 1 to KEY_BYTES_MAX bytes');
+  storeU32(bytes, at + STEP.keyspaceId, keyspace);
+  storeU32(bytes, at + STEP.valueLength, value.length);
+  storeU16(bytes, at + STEP.keyLength, key.length);
+  bytes[at + STEP.contentTypeLength] = contentType.length;
+  const keyAt = at + STEP.bytes;
+  const valueAt = keyAt + key.length + contentType.length;
+  bytes.set(key, keyAt);
+  if (contentType.length > 0) bytes.set(contentType, keyAt + key.length);
+  bytes.set(value, valueAt);
+  return valueAt + value.length;
 }
 
 type AnyStep = Omit<TransactionStep, 'kind'> &
   Pick<CheckStep, 'condition' | 'revision'> & { readonly kind: number };
-
-function append(bytes: GrowableBytes, step: AnyStep): void {
-  const { key, value, contentType } = step;
-  assert(key.length > 0 && key.length <= KEY_BYTES_MAX, 'key of 1 to KEY_BYTES_MAX bytes');
-  const at = bytes.reserve(STEP.bytes);
-  const { view } = bytes;
-  putU53(view, at + STEP.revision, step.revision);
-  putU53(view, at + STEP.ttlMs, step.ttlMs);
-  view.setUint32(at + STEP.keyspaceId, step.keyspace, true);
-  view.setUint32(at + STEP.valueLength, value.length, true);
-  view.setUint16(at + STEP.keyLength, key.length, true);
-  view.setUint8(at + STEP.kind, step.ttlByDefault === true ? step.kind | TTL_BY_DEFAULT : step.kind);
-  view.setUint8(at + STEP.condition, step.condition);
-  view.setUint32(at + STEP.contentTypeLength, contentType.length, true); // and the reserved bytes
-  bytes.append(key);
-  bytes.append(contentType);
-  bytes.append(value);
-}
 
 /**
  * Decodes a transaction from the value of an operation. Its byte fields are views.
@@ -154,25 +179,20 @@ function append(bytes: GrowableBytes, step: AnyStep): void {
  */
 export function readTransaction(bytes: Uint8Array): Transaction {
   if (bytes.length < HEAD.bytes) throw new ProtocolError('malformed', 'head of a transaction');
-  const view = viewOf(bytes);
-  const checks = view.getUint16(HEAD.checkCount, true);
-  const successes = view.getUint16(HEAD.successCount, true);
-  const count = checks + successes + view.getUint16(HEAD.failureCount, true);
+  const checks = loadU16(bytes, HEAD.checkCount);
+  const successes = loadU16(bytes, HEAD.successCount);
+  const count = checks + successes + loadU16(bytes, HEAD.failureCount);
   if (count === 0 || count > TRANSACTION_STEPS_MAX) throw new ProtocolError('limit', `${count} steps`);
-  const steps: AnyStep[] = [];
+  const lists: Record<keyof Transaction, AnyStep[]> = { checks: [], success: [], failure: [] };
   let at: number = HEAD.bytes;
   for (let i = 0; i < count; i++) {
-    const step = readStep(bytes, view, at);
+    const step = readStep(bytes, at);
     if (!isPossible(step, i < checks)) throw new ProtocolError('malformed', 'step of a transaction');
-    steps.push(step);
+    (i < checks ? lists.checks : i < checks + successes ? lists.success : lists.failure).push(step);
     at += STEP.bytes + step.key.length + step.contentType.length + step.value.length;
   }
   if (at !== bytes.length) throw new ProtocolError('malformed', 'steps and bytes differ in length');
-  return {
-    checks: steps.slice(0, checks),
-    success: steps.slice(checks, checks + successes) as AnyStep[] as TransactionStep[],
-    failure: steps.slice(checks + successes) as AnyStep[] as TransactionStep[],
-  };
+  return lists as Transaction;
 }
 
 /**
@@ -193,26 +213,33 @@ export function clearDefaults(steps: Uint8Array, keepTtl: boolean): void {
   }
 }
 
-function readStep(bytes: Uint8Array, view: DataView, at: number): AnyStep {
-  if (bytes.length - at < STEP.bytes || !isU53(view, at + STEP.revision) || !isU53(view, at + STEP.ttlMs))
-    throw new ProtocolError('malformed', 'head of a step');
+function readStep(bytes: Uint8Array, at: number): AnyStep {
+  if (bytes.length - at < STEP.bytes) throw new ProtocolError('malformed', 'head of a step');
+  const revision = loadU53(bytes, at + STEP.revision);
+  const ttlMs = loadU53(bytes, at + STEP.ttlMs);
+  if (Number.isNaN(revision + ttlMs)) throw new ProtocolError('malformed', 'head of a step');
   const key = at + STEP.bytes;
-  const contentType = key + view.getUint16(at + STEP.keyLength, true);
-  const value = contentType + view.getUint8(at + STEP.contentTypeLength);
-  const end = value + view.getUint32(at + STEP.valueLength, true);
+  const contentType = key + loadU16(bytes, at + STEP.keyLength);
+  const value = contentType + bytes[at + STEP.contentTypeLength];
+  const end = value + loadU32(bytes, at + STEP.valueLength);
   if (end > bytes.length) throw new ProtocolError('malformed', 'step longer than its transaction');
-  const kind = view.getUint8(at + STEP.kind);
-  return {
+  const kind = bytes[at + STEP.kind];
+  const step = {
     kind: kind & ~TTL_BY_DEFAULT,
-    ...((kind & TTL_BY_DEFAULT) !== 0 && { ttlByDefault: true }),
-    condition: view.getUint8(at + STEP.condition) as Condition,
-    revision: getU53(view, at + STEP.revision),
-    ttlMs: getU53(view, at + STEP.ttlMs),
-    keyspace: view.getUint32(at + STEP.keyspaceId, true) as KeyspaceId,
+    condition: bytes[at + STEP.condition] as Condition,
+    revision,
+    ttlMs,
+    keyspace: loadU32(bytes, at + STEP.keyspaceId) as KeyspaceId,
     key: bytes.subarray(key, contentType),
-    contentType: bytes.subarray(contentType, value),
-    value: bytes.subarray(value, end),
+    contentType: partOf(bytes, contentType, value),
+    value: partOf(bytes, value, end),
   };
+  return (kind & TTL_BY_DEFAULT) === 0 ? step : { ...step, ttlByDefault: true };
+}
+
+/** Most fields are empty, and a view costs more than reading a step. */
+function partOf(bytes: Uint8Array, start: number, end: number): Uint8Array {
+  return start === end ? EMPTY_BYTES : bytes.subarray(start, end);
 }
 
 function isPossible(step: AnyStep, check: boolean): boolean {
@@ -246,7 +273,7 @@ function isPossible(step: AnyStep, check: boolean): boolean {
 export function encodeTransactionAnswer({ failedCheck, results }: TransactionAnswer): Uint8Array {
   let length = ANSWER.bytes;
   for (const { contentType, value } of results) length += RESULT.bytes + contentType.length + value.length;
-  const bytes = new Uint8Array(length);
+  const bytes = briefBytes(length);
   storeU16(bytes, ANSWER.stepCount, results.length);
   storeU16(bytes, ANSWER.failedCheck, failedCheck ?? NO_FAILED_CHECK);
   let at: number = ANSWER.bytes;
@@ -257,9 +284,9 @@ export function encodeTransactionAnswer({ failedCheck, results }: TransactionAns
     storeU32(bytes, at + RESULT.contentTypeLength, contentType.length); // and flags, reserved
     bytes[at + RESULT.flags] = found ? FLAG_FOUND : 0;
     at += RESULT.bytes;
-    bytes.set(contentType, at);
+    if (contentType.length > 0) bytes.set(contentType, at);
     at += contentType.length;
-    bytes.set(value, at);
+    if (value.length > 0) bytes.set(value, at);
     at += value.length;
   }
   return bytes;
@@ -268,29 +295,26 @@ export function encodeTransactionAnswer({ failedCheck, results }: TransactionAns
 /** Decodes the response to a transaction. Its byte fields are views. @throws ProtocolError */
 export function readTransactionAnswer(bytes: Uint8Array): TransactionAnswer {
   if (bytes.length < ANSWER.bytes) throw new ProtocolError('malformed', 'answer to a transaction');
-  const view = viewOf(bytes);
-  const count = view.getUint16(ANSWER.stepCount, true);
+  const count = loadU16(bytes, ANSWER.stepCount);
   if (count > TRANSACTION_STEPS_MAX) throw new ProtocolError('limit', `${count} results`);
-  const failedCheck = view.getUint16(ANSWER.failedCheck, true);
+  const failedCheck = loadU16(bytes, ANSWER.failedCheck);
   const results: StepResult[] = [];
   let at: number = ANSWER.bytes;
   for (let i = 0; i < count; i++) {
-    if (
-      bytes.length - at < RESULT.bytes ||
-      !isU53(view, at + RESULT.revision) ||
-      !isU53(view, at + RESULT.expiresAtMs)
-    )
-      throw new ProtocolError('malformed', 'result of a step');
+    if (bytes.length - at < RESULT.bytes) throw new ProtocolError('malformed', 'result of a step');
+    const revision = loadU53(bytes, at + RESULT.revision);
+    const expiresAtMs = loadU53(bytes, at + RESULT.expiresAtMs);
+    if (Number.isNaN(revision + expiresAtMs)) throw new ProtocolError('malformed', 'result of a step');
     const contentType = at + RESULT.bytes;
-    const value = contentType + view.getUint8(at + RESULT.contentTypeLength);
-    const end = value + view.getUint32(at + RESULT.valueLength, true);
+    const value = contentType + bytes[at + RESULT.contentTypeLength];
+    const end = value + loadU32(bytes, at + RESULT.valueLength);
     if (end > bytes.length) throw new ProtocolError('malformed', 'result longer than its answer');
     results.push({
-      revision: getU53(view, at + RESULT.revision),
-      found: (view.getUint8(at + RESULT.flags) & FLAG_FOUND) !== 0,
-      value: bytes.subarray(value, end),
-      contentType: bytes.subarray(contentType, value),
-      expiresAtMs: getU53(view, at + RESULT.expiresAtMs),
+      revision,
+      found: (bytes[at + RESULT.flags] & FLAG_FOUND) !== 0,
+      value: partOf(bytes, value, end),
+      contentType: partOf(bytes, contentType, value),
+      expiresAtMs,
     });
     at = end;
   }

@@ -182,8 +182,12 @@ export class AtomicSteps<T> {
 
   /** Its result is a {@link Written}. */
   set(key: Key, value: T, options: Pick<SetOptions, 'ttlMs' | 'contentType'> = {}): this {
-    const { value: bytes, contentType, ttlMs } = this.#requests.set(keyBytes(key), value, options);
-    return this.#add({ kind: OpKind.put, key: keyBytes(key), value: bytes, contentType, ttlMs }, written);
+    const request = this.#requests.set(keyBytes(key), value, options);
+    const { contentType, ttlMs } = request;
+    return this.#add(
+      { kind: OpKind.put, key: request.key, value: request.value, contentType, ttlMs },
+      written,
+    );
   }
 
   /** Its result is a {@link Written}. */
@@ -205,8 +209,8 @@ export class AtomicSteps<T> {
     return this.#add({ kind: OpKind.get, key: bytes }, map);
   }
 
-  #add(step: RequestedStep, map: MapResult): this {
-    this.#list.add({ keyspace: this.#requests.keyspace, ...step }, map);
+  #add({ kind, key, value, contentType, ttlMs }: RequestedStep, map: MapResult): this {
+    this.#list.add({ kind, keyspace: this.#requests.keyspace, key, value, contentType, ttlMs }, map);
     return this;
   }
 }

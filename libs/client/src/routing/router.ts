@@ -314,12 +314,19 @@ function resolveTransaction(
   };
   const defaultOf = (name: string | KeyspaceId | undefined): number =>
     name === undefined ? defaultTtlMs : (map.keyspace(name)?.defaultTtlMs ?? 0);
-  const step = ({ kind, key, value, contentType, ttlMs = 0, ...rest }: RequestedStep): TransactionStep => {
+  const step = ({
+    kind,
+    keyspace: name,
+    key,
+    value,
+    contentType,
+    ttlMs = 0,
+  }: RequestedStep): TransactionStep => {
     const mayExpire = mayCreateKey(kind);
-    const ownTtlMs = mayExpire && ttlMs === 0 ? defaultOf(rest.keyspace) : 0;
+    const ownTtlMs = mayExpire && ttlMs === 0 ? defaultOf(name) : 0;
     return {
       kind,
-      keyspace: idOf(rest.keyspace),
+      keyspace: idOf(name),
       key,
       value: value ?? EMPTY_BYTES,
       contentType: contentType ?? EMPTY_BYTES,
@@ -328,8 +335,8 @@ function resolveTransaction(
     };
   };
   const transaction: Transaction = {
-    checks: checks.map(({ key, condition, revision, value, ...rest }) => ({
-      keyspace: idOf(rest.keyspace),
+    checks: checks.map(({ keyspace: name, key, condition, revision, value }) => ({
+      keyspace: idOf(name),
       key,
       condition,
       revision: revision ?? 0,

@@ -1,4 +1,4 @@
-import { assert, equalBytes, keyText, loadU32 } from '@holdfast/io';
+import { assert, BytesMap, equalBytes, hashBytes } from '@holdfast/io';
 import type { Lookup, Tree } from '@holdfast/lsm';
 import { expiryOf } from './stored-value.ts';
 
@@ -26,7 +26,7 @@ export class CommandOverlay {
   readonly #filter = new Uint32Array(FILTER_WORDS);
   /** The latest writes in order, and all earlier ones. */
   #recent: { readonly key: Uint8Array; readonly version: LiveVersion }[] = [];
-  readonly #written = new Map<string, LiveVersion>();
+  readonly #written = new BytesMap<LiveVersion>();
 
   constructor(tree: Tree) {
     this.#tree = tree;
@@ -56,28 +56,17 @@ export class CommandOverlay {
     const bit = filterBit(key);
     if ((this.#filter[bit >>> 5] & (1 << (bit & 31))) === 0) return undefined;
     if (this.#recent.length > RECENT_MAX) {
-      for (const recent of this.#recent) this.#written.set(keyText(recent.key), recent.version);
+      for (const recent of this.#recent) this.#written.set(recent.key, recent.version);
       this.#recent = [];
     }
     const recent = this.#recent.findLast((write) => equalBytes(write.key, key));
     if (recent !== undefined) return recent.version;
-    return this.#written.get(keyText(key));
+    return this.#written.get(key);
   }
 }
 
-/** The bit of a key in the filter: the steps of MurmurHash3 (Appleby) over words of four bytes. */
 function filterBit(key: Uint8Array): number {
-  const { length } = key;
-  let hash = length;
-  let i = 0;
-  for (; i + 4 <= length; i += 4) hash = mixed(hash, loadU32(key, i));
-  for (; i < length; i++) hash = mixed(hash, key[i]);
-  return (hash ^ (hash >>> 16)) & (FILTER_WORDS * 32 - 1);
-}
-
-function mixed(hash: number, word: number): number {
-  const next = hash ^ Math.imul(word, 0xcc9e2d51);
-  return Math.imul((next << 13) | (next >>> 19), 5) + 0x6b64;
+  return hashBytes(key) & (FILTER_WORDS * 32 - 1);
 }
 
 function versionOf(found: Lookup | undefined): LiveVersion {

@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, keyText, viewOf } from '@holdfast/io';
+import { BytesMap, EMPTY_BYTES, viewOf } from '@holdfast/io';
 import {
   encodeTransactionAnswer,
   STEP_RESULT_HEAD_BYTES,
@@ -31,8 +31,8 @@ export class DecidingTransaction {
   readonly #liveOf: LiveOf;
   readonly #isAnswered: boolean;
   readonly #canary: ReplicaCanary | undefined;
-  /** Versions written or read (as copies) by earlier steps, by `keyText`. */
-  readonly #known = new Map<string, LiveVersion>();
+  /** Versions written or read (as copies) by earlier steps. */
+  readonly #known = new BytesMap<LiveVersion>();
   readonly #writes: PlannedWrite[] = [];
   #results: StepResult[] = [];
   /** Equal on all replicas, whether or not they build the response. */
@@ -106,7 +106,7 @@ export class DecidingTransaction {
   }
 
   #live({ key, kind }: Step): LiveVersion | Promise<LiveVersion> {
-    const known = this.#known.get(keyText(key));
+    const known = this.#known.get(key);
     if (known !== undefined) return known;
     const isBlind =
       kind === MutationKind.put || kind === MutationKind.delete || kind === MutationKind.putAtRevision;
@@ -167,16 +167,15 @@ export class DecidingTransaction {
       this.#answer({ revision: 0, found: true, value, contentType, expiresAtMs: 0 });
       return;
     }
-    const text = keyText(key);
-    const kept = this.#known.get(text) ?? { revision: live.revision, value: live.value.slice() };
-    this.#known.set(text, kept);
+    const kept = this.#known.get(key) ?? { revision: live.revision, value: live.value.slice() };
+    this.#known.set(key, kept);
     this.#answer({ revision: kept.revision, found: true, ...readStoredValue(kept.value ?? EMPTY_BYTES) });
   }
 
   #write(key: Uint8Array, value: Uint8Array | undefined, before: LiveVersion, answer: Uint8Array): void {
     const { revision } = this.#unit;
     const isUnseen = value === undefined && this.#canary === 'own-delete-unseen';
-    if (!isUnseen) this.#known.set(keyText(key), value === undefined ? ABSENT : { revision, value });
+    if (!isUnseen) this.#known.set(key, value === undefined ? ABSENT : { revision, value });
     this.#writes.push({ key, value });
     const found = before.revision !== 0;
     this.#answer({ revision, found, value: answer, contentType: EMPTY_BYTES, expiresAtMs: 0 });

@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, equalBytes, keyText } from '@holdfast/io';
+import { BytesMap, EMPTY_BYTES, equalBytes } from '@holdfast/io';
 import type { TouchedKey } from '@holdfast/wire';
 import { DATA_KEY_PREFIX_BYTES, keyspaceOf, userKeyOf } from '../tree-keys.ts';
 import { deleteEndOf, MutationKind } from './command.ts';
@@ -17,9 +17,11 @@ export function touchedKeys({ kind, votes, checks, success, failure }: Unit): re
     return [{ ...touched(key), endKey }];
   }
   if (kind !== MutationKind.transaction) return [touched(success[0].key)];
-  const others = votes?.keys ?? [];
-  const keys = [...checks, ...success, ...failure, ...others].map(({ key }) => [keyText(key), key] as const);
-  return [...new Map(keys).values()].map(touched);
+  const keys = new BytesMap<Uint8Array>();
+  for (const list of [checks, success, failure, votes?.keys ?? []]) {
+    for (const { key } of list) keys.set(key, key);
+  }
+  return keys.values().map(touched);
 }
 
 function touched(key: Uint8Array): TouchedKey {

@@ -190,16 +190,21 @@ export class UnitApplier {
 
   /** Other ranges find the decision here until all have carried it out. Without writes there, they need none. */
   #remember(unit: Unit, votes: Votes, outcome: MutationOutcome): void {
-    const { revision, checks, success, failure } = unit;
+    const { revision } = unit;
     const succeeded = hasSucceeded(unit, outcome);
-    const rows = votes.keys.filter((other) => (succeeded ? other.inSuccess : other.inFailure));
-    const claims = votes.granted?.claims.filter(({ granted }) => granted === 'locked') ?? [];
-    const keys = [...rows, ...claims].map(({ key }) => key);
+    const keys: Uint8Array[] = [];
+    for (const { key, inSuccess, inFailure } of votes.keys)
+      if (succeeded ? inSuccess : inFailure) keys.push(key);
+    for (const { key, granted } of votes.granted?.claims ?? []) if (granted === 'locked') keys.push(key);
     if (keys.length === 0) return;
-    const [anchor] = [...checks, ...success, ...failure].map(({ key }) => key).sort(compareBytes);
-    const decided = { id: votes.id, anchor, revision, succeeded, keys };
+    const decided = { id: votes.id, anchor: leastKeyOf(unit), revision, succeeded, keys };
     this.#state.transactions.remember(decided, revision, this.#state.batch);
   }
+}
+
+function leastKeyOf({ checks, success, failure }: Unit): Uint8Array {
+  const first = checks.concat(success, failure).reduce((a, b) => (compareBytes(a.key, b.key) <= 0 ? a : b));
+  return first.key;
 }
 
 /** Whether restored rows belong to a unique index. Such rows are written one by one, except into an empty range. */

@@ -22,7 +22,7 @@ export function transactionOf(reader: DataRequestReader, op: number): Transactio
 
 /** The first version of commands that can contain the transaction. */
 export function commandVersionFor({ checks, success, failure }: Transaction): CommandVersion {
-  const steps = [...success, ...failure];
+  const steps = failure.length === 0 ? success : success.concat(failure);
   const isNew = steps.some(({ kind }) => isStepKind(kind));
   if (isNew || checks.length + steps.length > TRANSACTION_STEPS_MAX_V3) return STEPS_VERSION;
   return checks.some(({ condition }) => condition === Condition.sameRows) ? 3 : 1;

@@ -168,7 +168,7 @@ function proposeTransaction(
     return;
   }
   const { checks, success, failure } = transaction;
-  const steps = [...success, ...failure];
+  const steps = failure.length === 0 ? success : success.concat(failure);
   if (steps.some(({ ttlMs }) => refusesTtl(call, op, ttlMs))) return;
   const version = commandVersionFor(transaction);
   if (version > 1 && writes.refusesOldRange(call, op, replica, version)) return;
@@ -181,11 +181,11 @@ function proposeTransaction(
     call.refuse(op, 'HF_UNSUPPORTED', { detail });
     return;
   }
-  if (isUnique || [...checks, ...steps].some(isElsewhere)) {
+  if (isUnique || checks.some(isElsewhere) || steps.some(isElsewhere)) {
     writes.coordinate(call, op, replica, waiter, transaction);
     return;
   }
-  const intervals = checks.flatMap((check) => comparedInterval(check) ?? []);
+  const intervals = checks.map(comparedInterval).filter((interval) => interval !== undefined);
   const hasAll = hasIntervals(descriptor, intervals);
   if (!hasAll && reader.idempotencyLength(op) > 0) {
     // An earlier request can have been applied before the range was divided.

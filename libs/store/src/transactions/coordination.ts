@@ -28,8 +28,8 @@ export class Coordination {
     this.#parts = parts;
     this.#prepared = 0;
     if (parts === 0) return [{ kind: 'decide' }];
-    const waits = this.#isInOrder;
-    return Array.from({ length: waits ? 1 : parts }, (_, part) => ({ kind: 'prepare', part, waits }));
+    if (this.#isInOrder) return [{ kind: 'prepare', part: 0, waits: true }];
+    return Array.from({ length: parts }, (_, part) => ({ kind: 'prepare', part, waits: false }));
   }
 
   /** A part is locked. */

@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, keyText } from '@holdfast/io';
+import { BytesMap, EMPTY_BYTES, TransientSet } from '@holdfast/io';
 import type { TransactionMessage } from '@holdfast/wire';
 import { MutationKind } from '../command/command.ts';
 import type { WriteWaiter } from '../range/proposals.ts';
@@ -8,7 +8,12 @@ import { type RangeCalls, refusal, type Reply } from './range-calls.ts';
 import type { RangeLocator } from './range-locator.ts';
 import type { DecidedTransaction } from './records.ts';
 import { REMIND_MS, resolutionOf, resolveMessage } from './resolve-message.ts';
-import { type AskedTransaction, type CoordinatorContext, RunningTransaction } from './running-transaction.ts';
+import {
+  type AskedTransaction,
+  type CoordinatorContext,
+  RunningTransaction,
+  type Surroundings,
+} from './running-transaction.ts';
 import { encodeTransactionId } from './transaction-id.ts';
 
 /** Decides transactions for the ranges that this node leads. */
@@ -17,10 +22,11 @@ export class Coordinator {
   readonly #ranges: Pick<Ranges, 'due' | 'wake' | 'readsCommands'>;
   readonly #locator: RangeLocator;
   readonly #calls: () => RangeCalls;
+  readonly #surroundings: Surroundings;
   #serial = 0;
   /** Ids of attempts without an outcome. */
-  readonly #running = new Set<string>();
-  readonly #transactions = new Set<RunningTransaction>();
+  readonly #running = new BytesMap<true>();
+  readonly #transactions = new TransientSet<RunningTransaction>();
   /** When decisions were sent to the other ranges, in monotonic milliseconds. */
   readonly #sent = new WeakMap<DecidedTransaction, number>();
 
@@ -34,22 +40,23 @@ export class Coordinator {
     this.#ranges = ranges;
     this.#locator = locator;
     this.#calls = calls;
+    this.#surroundings = {
+      context,
+      ranges,
+      locator,
+      calls,
+      nextId: ({ id, raft }) => encodeTransactionId(id, raft.term, ++this.#serial),
+      running: (id, isRunning) => {
+        if (isRunning) this.#running.set(id, true);
+        else this.#running.delete(id);
+      },
+      carryOut: (replica, decided) => this.#carryOut(replica, decided),
+    };
   }
 
   /** Executes a transaction. The caller gets an outcome in any case. */
   begin(asked: AskedTransaction): void {
-    const transaction = new RunningTransaction(asked, {
-      context: this.#context,
-      ranges: this.#ranges,
-      locator: this.#locator,
-      calls: this.#calls,
-      nextId: ({ id, raft }) => encodeTransactionId(id, raft.term, ++this.#serial),
-      running: (id, isRunning) => {
-        if (isRunning) this.#running.add(keyText(id));
-        else this.#running.delete(keyText(id));
-      },
-      carryOut: (replica, decided) => this.#carryOut(replica, decided),
-    });
+    const transaction = new RunningTransaction(asked, this.#surroundings);
     this.#transactions.add(transaction);
     transaction.begin(() => this.#transactions.delete(transaction));
   }
@@ -71,9 +78,8 @@ export class Coordinator {
   inquire({ key, transaction: id }: TransactionMessage, reply: Reply): void {
     const replica = this.#locator.locate(key)?.replica;
     if (replica?.isLeader !== true) return reply(refusal('HF_NOT_LEADER'));
-    const name = keyText(id);
-    if (this.#running.has(name)) return reply(refusal('HF_CONFLICT'));
-    const anchor = key.slice();
+    if (this.#running.has(id)) return reply(refusal('HF_CONFLICT'));
+    const [anchor, name] = [key.slice(), id.slice()];
     // A majority confirms that no other leader can decide it, and every decision so far is applied here.
     replica.read({
       minIndex: 0,
@@ -105,8 +111,7 @@ export class Coordinator {
     }
     let left = groups.size;
     for (const keys of groups.values()) {
-      const message = { transaction: decided.id, ...resolutionOf(decided) };
-      this.#calls().call(resolveMessage(keys, message), ({ refusal: failure }) => {
+      this.#calls().call(resolveMessage(keys, decided.id, decided), ({ refusal: failure }) => {
         if (failure === undefined && --left === 0) this.#forget(replica, decided);
       });
     }
@@ -114,11 +119,11 @@ export class Coordinator {
 
   /** All ranges have carried it out. That need not be recorded at once: otherwise they are asked again. */
   #forget(replica: Replica, decided: DecidedTransaction): void {
-    replica.locks.withNext(() => {
+    const propose = (): void => {
       replica.mutation(NO_WAITER, 0).note(MutationKind.forget, decided.id);
       this.#ranges.wake(replica);
-    });
-    this.#context.clock.schedule(REMIND_MS / 2, () => replica.locks.join());
+    };
+    replica.locks.withNext(propose, this.#context.clock, REMIND_MS / 2);
   }
 }
 

@@ -1,4 +1,4 @@
-import { assert, loadU32, storeU32 } from '@holdfast/io';
+import { assert, briefBytes, EMPTY_BYTES, loadU32, storeU32 } from '@holdfast/io';
 
 /** Length of a field without a value. */
 const NOTHING = 0xffff_ffff;
@@ -7,7 +7,7 @@ const NOTHING = 0xffff_ffff;
 export function encodeFields(fields: readonly (Uint8Array | undefined)[]): Uint8Array {
   let length = 0;
   for (const field of fields) length += 4 + (field?.length ?? 0);
-  const bytes = new Uint8Array(length);
+  const bytes = briefBytes(length);
   let at = 0;
   for (const field of fields) {
     storeU32(bytes, at, field?.length ?? NOTHING);
@@ -44,11 +44,14 @@ export class FieldReader {
     const length = loadU32(this.#bytes, this.#at);
     this.#at = length === NOTHING ? start : start + length;
     assert(this.#at <= this.#bytes.length, 'a field ends inside its record');
-    return length === NOTHING ? undefined : this.#bytes.subarray(start, this.#at);
+    if (length === NOTHING) return undefined;
+    return length === 0 ? EMPTY_BYTES : this.#bytes.subarray(start, this.#at);
   }
 
   /** Calls `read` for each of `count` elements. */
-  list<T>(count: number, read: () => T): T[] {
-    return Array.from({ length: count }, read);
+  list<T>(count: number, read: (position: number) => T): T[] {
+    const elements: T[] = [];
+    for (let i = 0; i < count; i++) elements.push(read(i));
+    return elements;
   }
 }

@@ -1,4 +1,4 @@
-import { compareBytes, isWithin, type KeyInterval, keyText } from '@holdfast/io';
+import { BytesMap, compareBytes, isWithin, type KeyInterval } from '@holdfast/io';
 
 /** What a transaction uses in one range, and therefore locks until it is decided. */
 export interface UsedKeys {
@@ -22,10 +22,10 @@ export interface Lock extends UsedKeys {
  * same with any number of locks; an interval is compared with all of them.
  */
 export class LockTable<L extends Lock = Lock> {
-  /** By `keyText` of the id. */
-  readonly #locks = new Map<string, L>();
-  readonly #writers = new Map<string, L>();
-  readonly #readers = new Map<string, readonly L[]>();
+  /** By id. */
+  readonly #locks = new BytesMap<L>();
+  readonly #writers = new BytesMap<L>();
+  readonly #readers = new BytesMap<readonly L[]>();
   /** Locks with intervals. */
   #guards: readonly L[] = [];
 
@@ -34,35 +34,30 @@ export class LockTable<L extends Lock = Lock> {
   }
 
   get(id: Uint8Array): L | undefined {
-    return this.#locks.get(keyText(id));
+    return this.#locks.get(id);
   }
 
-  values(): IterableIterator<L> {
+  values(): readonly L[] {
     return this.#locks.values();
   }
 
-  /** Replaces an earlier lock of the transaction. */
+  /** Replaces an earlier lock of the transaction. The bytes of its id and keys must not change. */
   add(lock: L): void {
     this.delete(lock.id);
-    this.#locks.set(keyText(lock.id), lock);
-    for (const key of lock.writes) this.#writers.set(keyText(key), lock);
-    for (const key of lock.reads) {
-      const text = keyText(key);
-      this.#readers.set(text, [...(this.#readers.get(text) ?? []), lock]);
-    }
+    this.#locks.set(lock.id, lock);
+    for (const key of lock.writes) this.#writers.set(key, lock);
+    for (const key of lock.reads) this.#readers.set(key, [...(this.#readers.get(key) ?? []), lock]);
     if (lock.intervals.length > 0) this.#guards = [...this.#guards, lock];
   }
 
   delete(id: Uint8Array): void {
-    const text = keyText(id);
-    const lock = this.#locks.get(text);
+    const lock = this.#locks.delete(id);
     if (lock === undefined) return;
-    this.#locks.delete(text);
-    for (const key of lock.writes) this.#writers.delete(keyText(key));
+    for (const key of lock.writes) this.#writers.delete(key);
     for (const key of lock.reads) {
-      const left = (this.#readers.get(keyText(key)) ?? []).filter((other) => other !== lock);
-      if (left.length === 0) this.#readers.delete(keyText(key));
-      else this.#readers.set(keyText(key), left);
+      const left = (this.#readers.get(key) ?? []).filter((other) => other !== lock);
+      if (left.length === 0) this.#readers.delete(key);
+      else this.#readers.set(key, left);
     }
     if (lock.intervals.length > 0) this.#guards = this.#guards.filter((other) => other !== lock);
   }
@@ -76,16 +71,15 @@ export class LockTable<L extends Lock = Lock> {
 
   /** The transaction that writes the key. */
   writerOf(key: Uint8Array): L | undefined {
-    return this.#writers.size === 0 ? undefined : this.#writers.get(keyText(key));
+    return this.#writers.size === 0 ? undefined : this.#writers.get(key);
   }
 
   /** A transaction that a write of the key has to wait for. */
   holderOf(key: Uint8Array): L | undefined {
     if (this.#locks.size === 0) return undefined;
-    const text = keyText(key);
     return (
-      this.#writers.get(text) ??
-      this.#readers.get(text)?.[0] ??
+      this.#writers.get(key) ??
+      this.#readers.get(key)?.[0] ??
       this.#guards.find(({ intervals }) => intervals.some((interval) => isWithin(interval, key)))
     );
   }

@@ -29,7 +29,8 @@ export class PartApplier {
     sink: MutationSink | undefined,
   ): Promise<void> | undefined {
     const { value } = command;
-    const [id, anchor] = [value.subarray(0, TRANSACTION_ID_BYTES), value.subarray(TRANSACTION_ID_BYTES)];
+    const id = value.subarray(0, TRANSACTION_ID_BYTES);
+    const anchor = value.subarray(TRANSACTION_ID_BYTES);
     const more = command.next();
     assert(more, 'a transaction follows in the same command');
     return this.#units.withRowsCompared(readUnit(command), sink, (unit) =>

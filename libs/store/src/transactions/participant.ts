@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, keyText } from '@holdfast/io';
+import { briefBytes, concatBytes, EMPTY_BYTES, keyText } from '@holdfast/io';
 import {
   readTransaction,
   type Transaction,
@@ -125,7 +125,9 @@ export class Participant {
   /** Locks a part, after other transactions if the request waits for them. */
   prepare(request: RangeRequest, reply: Reply): void {
     const endsAtMs = this.#context.clock.monotonicMs() + request.deadlineMs;
-    this.#prepare({ ...request, content: request.content.slice() }, endsAtMs, reply);
+    const content = briefBytes(request.content.length);
+    content.set(request.content);
+    this.#prepare({ ...request, content }, endsAtMs, reply);
   }
 
   /** Locks values of unique indexes in the same way, if no other row has them. */
@@ -181,8 +183,9 @@ export class Participant {
     // The range was divided after its rows were read.
     if (!hasIntervals(replica.descriptor, parts[0].intervals))
       return reply(refusal('HF_PRECONDITION_FAILED'));
-    const id = request.transaction;
+    const id = request.transaction.slice();
     const used = usedKeysOf(parts[0]);
+    const { reads, intervals, writes } = used;
     const { locks } = replica;
     const blocker = locks.blockerOf(used);
     if (blocker !== undefined) {
@@ -197,15 +200,15 @@ export class Participant {
       });
       return;
     }
-    locks.proposed.add({ id, offer: Number.POSITIVE_INFINITY, ...used });
+    locks.proposed.add({ id, offer: Number.POSITIVE_INFINITY, reads, intervals, writes });
     const proposed = new PartWaiter((answer) => {
       locks.proposed.delete(id);
       if (answer.refusal !== undefined) locks.ended(id);
       if (answer.refusal === 'HF_CONFLICT' && request.waits) again();
       else reply(answer);
     });
-    const command = replica.mutation(proposed, 0, 1 + opsOf(transaction), used.intervals.length > 0);
-    command.note(MutationKind.prepare, Uint8Array.of(...id, ...request.anchor));
+    const command = replica.mutation(proposed, 0, 1 + opsOf(transaction), intervals.length > 0);
+    command.note(MutationKind.prepare, concatBytes([id, request.anchor]));
     const { time } = this.#context;
     addTransaction(command, transaction, (ttlMs) => time.expiryOf(ttlMs));
     this.#ranges.wake(replica);
@@ -215,18 +218,18 @@ export class Participant {
   resolve({ key, lastKey, transaction, revision, resolution }: TransactionMessage, reply: Reply): void {
     const replica = this.#locator.locate(key)?.replica;
     if (replica?.isLeader !== true) return reply(refusal('HF_NOT_LEADER'));
-    if (this.#waiting.delete(nameOf(replica, transaction))) return reply(DONE);
+    if (this.#waiting.size > 0 && this.#waiting.delete(nameOf(replica, transaction))) return reply(DONE);
     const id = transaction.slice();
-    const [last, { locks }] = [lastKey.slice(), replica];
-    locks.withNext(() =>
+    const last = lastKey.slice();
+    const { locks } = replica;
+    const propose = (): void =>
       this.#end(replica, id, resolution as Resolution, revision, (answer) => {
         // After a split, another range has locks of the transaction, too.
         const isWhole = this.#locator.locate(last)?.replica === replica;
         reply(answer.refusal === undefined && !isWhole ? refusal('HF_WRONG_RANGE') : answer);
-      }),
-    );
+      });
+    locks.withNext(propose, this.#context.clock, RESOLVE_MS);
     if (locks.isAwaited(id)) locks.join();
-    else this.#context.clock.schedule(RESOLVE_MS, () => locks.join());
   }
 
   /**
@@ -237,7 +240,7 @@ export class Participant {
     // All later writes of the range are above the revision of the transaction.
     this.#context.hybridClock.observe(revision);
     const command = replica.mutation(new PartWaiter(reply), 0);
-    command.note(MutationKind.resolve, Uint8Array.of(...id, resolution), revision);
+    command.note(MutationKind.resolve, concatBytes([id, Uint8Array.of(resolution)]), revision);
     this.#ranges.wake(replica);
   }
 }
@@ -261,7 +264,7 @@ class PartWaiter implements WriteWaiter {
   }
 
   settled(_op: number, { verdict, revision, payload }: MutationOutcome): void {
-    if (verdict === 'applied') this.#reply({ ...DONE, revision, content: payload });
+    if (verdict === 'applied') this.#reply({ refusal: undefined, revision, resolution: 0, content: payload });
     else this.#reply(refusal(VERDICT_CODE[verdict]));
   }
 

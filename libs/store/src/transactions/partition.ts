@@ -1,4 +1,4 @@
-import { compareBytes, EMPTY_BYTES, type KeyInterval, keyText, type RangeId } from '@holdfast/io';
+import { BytesMap, compareBytes, EMPTY_BYTES, type KeyInterval, type RangeId } from '@holdfast/io';
 import { type CheckStep, Condition, OpKind, readSeenRows, type Transaction } from '@holdfast/wire';
 import type { RangeDescriptor } from '../range/descriptor.ts';
 import { dataKey } from '../tree-keys.ts';
@@ -28,8 +28,10 @@ export function partition(
   rangeOf: (treeKey: Uint8Array) => RangeId | undefined,
 ): readonly TransactionPart[] | undefined {
   const parts = new Map<RangeId, Draft>();
-  for (const list of ['checks', 'success', 'failure'] as const) {
-    for (const [place, step] of transaction[list].entries()) {
+  for (const list of LISTS) {
+    const steps = transaction[list];
+    for (let place = 0; place < steps.length; place++) {
+      const step = steps[place];
       const key = dataKey(step.keyspace, step.key);
       const range = rangeOf(key);
       if (range === undefined) return undefined;
@@ -38,10 +40,14 @@ export function partition(
       part.add(list, place, step, key);
     }
   }
-  return [...parts.values()]
-    .map((part) => part.finish())
-    .sort((a, b) => compareBytes(a.keys[0].key, b.keys[0].key));
+  const finished: TransactionPart[] = [];
+  for (const part of parts.values()) finished.push(part.finish());
+  return finished.length === 1
+    ? finished
+    : finished.sort((a, b) => compareBytes(a.keys[0].key, b.keys[0].key));
 }
+
+const LISTS = ['checks', 'success', 'failure'] as const;
 
 type AnyStep = Transaction[keyof Transaction][number];
 
@@ -49,7 +55,7 @@ class Draft {
   readonly #range: RangeId;
   readonly #steps: Record<keyof Transaction, AnyStep[]> = { checks: [], success: [], failure: [] };
   readonly #places: Record<keyof Transaction, number[]> = { checks: [], success: [], failure: [] };
-  readonly #keys = new Map<string, OtherKey>();
+  readonly #keys = new BytesMap<OtherKey>();
   readonly #intervals: KeyInterval[] = [];
 
   constructor(range: RangeId) {
@@ -61,10 +67,9 @@ class Draft {
     this.#places[list].push(place);
     const interval = 'condition' in step ? comparedInterval(step) : undefined;
     if (interval !== undefined) this.#intervals.push(interval);
-    const text = keyText(key);
-    const known = this.#keys.get(text);
+    const known = this.#keys.get(key);
     const writes = 'kind' in step && step.kind !== OpKind.get;
-    this.#keys.set(text, {
+    this.#keys.set(key, {
       key,
       inSuccess: known?.inSuccess === true || (writes && list === 'success'),
       inFailure: known?.inFailure === true || (writes && list === 'failure'),
@@ -72,7 +77,8 @@ class Draft {
   }
 
   finish(): TransactionPart {
-    const keys = [...this.#keys.values()].sort((a, b) => compareBytes(a.key, b.key));
+    const keys = this.#keys.values();
+    if (keys.length > 1) keys.sort((a, b) => compareBytes(a.key, b.key));
     return {
       range: this.#range,
       transaction: this.#steps as Transaction,
@@ -85,12 +91,10 @@ class Draft {
 
 /** What a part locks. */
 export function usedKeysOf({ keys, intervals }: Pick<TransactionPart, 'keys' | 'intervals'>): UsedKeys {
-  const isWritten = ({ inSuccess, inFailure }: OtherKey): boolean => inSuccess || inFailure;
-  return {
-    reads: keys.filter((used) => !isWritten(used)).map(({ key }) => key),
-    intervals,
-    writes: keys.filter(isWritten).map(({ key }) => key),
-  };
+  const reads: Uint8Array[] = [];
+  const writes: Uint8Array[] = [];
+  for (const { key, inSuccess, inFailure } of keys) (inSuccess || inFailure ? writes : reads).push(key);
+  return { reads, intervals, writes };
 }
 
 /** The interval whose rows a check compares; undefined for a check of one key. */

@@ -1,4 +1,4 @@
-import { keyText } from '@holdfast/io';
+import { BytesMap, EMPTY_BYTES, type KeyInterval } from '@holdfast/io';
 import { readTransactionAnswer } from '@holdfast/wire';
 import { MutationKind } from '../command/command.ts';
 import { DecidingTransaction } from '../command/decide-transaction.ts';
@@ -14,7 +14,7 @@ import { encodeVote, OPEN_REVISION, type StepProblem, type VotedSteps } from './
 /** The part of a transaction in this range: what it locks, and its answer to the range that decides. */
 export interface Prepared {
   readonly part: PreparedPart;
-  /** An encoded `Vote`. */
+  /** An encoded `Vote`; empty when no leader waits for it. */
   readonly vote: Uint8Array;
 }
 
@@ -40,30 +40,43 @@ export function prepare(
     const alone = { ...unit, revision: OPEN_REVISION, checks: [], success: steps, failure: [] };
     return new DecidingTransaction(alone, liveOf, isAnswered).decide();
   };
-  const checked = new DecidingTransaction({ ...unit, success: [], failure: [] }, liveOf, true).decide();
-  return after(checked, ({ outcome }) => {
-    const { failedCheck } = readTransactionAnswer(outcome.payload);
+  return after(failedCheckOf(unit, liveOf), (failedCheck) =>
     // After a failed check, the other list is certain.
-    return after(failedCheck === undefined ? perform(unit.success) : NOTHING, (success) =>
+    after(failedCheck === undefined ? perform(unit.success) : NOTHING, (success) =>
       after(perform(unit.failure), (failure) => {
         const { reads, intervals, writes } = usedKeys(unit);
-        const offer = unit.revision;
-        const lists = { success: success.writes, failure: failure.writes };
-        const prepared = (...claims: readonly (ClaimChanges | undefined)[]): Prepared => ({
-          part: { id, anchor, offer, reads, intervals, writes, ...lists },
+        const part: PreparedPart = {
+          id,
+          anchor,
+          offer: unit.revision,
+          reads,
+          intervals,
+          writes,
+          success: success.writes,
+          failure: failure.writes,
+        };
+        if (!isAnswered) return { part, vote: EMPTY_BYTES };
+        const prepared = (first?: ClaimChanges, second?: ClaimChanges): Prepared => ({
+          part,
           vote: encodeVote({
             failedCheck,
-            success: { ...votedSteps(success), claims: claims[0] },
-            failure: { ...votedSteps(failure), claims: claims[1] },
+            success: votedSteps(success, first),
+            failure: votedSteps(failure, second),
           }),
         });
-        if (unique === undefined || !isAnswered) return prepared();
+        if (unique === undefined) return prepared();
         return after(claimsOf(unique, success.writes, liveOf), (first) =>
           after(claimsOf(unique, failure.writes, liveOf), (second) => prepared(first, second)),
         );
       }),
-    );
-  });
+    ),
+  );
+}
+
+function failedCheckOf(unit: Unit, liveOf: LiveOf): number | undefined | Promise<number | undefined> {
+  if (unit.checks.length === 0) return undefined;
+  const checked = new DecidingTransaction({ ...unit, success: [], failure: [] }, liveOf, true).decide();
+  return after(checked, ({ outcome }) => readTransactionAnswer(outcome.payload).failedCheck);
 }
 
 /** The keys that a unit reads and writes, each once, and the intervals that it has compared. */
@@ -72,20 +85,23 @@ export function usedKeys({
   success,
   failure,
 }: Pick<Unit, 'checks' | 'success' | 'failure'>): UsedKeys {
-  const steps = [...success, ...failure];
-  const written = new Map<string, Uint8Array>();
-  const read = new Map<string, Uint8Array>();
-  for (const { kind, key } of steps) if (kind !== MutationKind.get) written.set(keyText(key), key);
-  for (const { key, interval } of [...checks, ...steps]) {
-    if (interval === undefined && !written.has(keyText(key))) read.set(keyText(key), key);
+  const steps = failure.length === 0 ? success : success.concat(failure);
+  const written = new BytesMap<Uint8Array>();
+  const read = new BytesMap<Uint8Array>();
+  const intervals: KeyInterval[] = [];
+  for (const { kind, key } of steps) if (kind !== MutationKind.get) written.set(key, key);
+  for (const { key, interval } of checks) {
+    if (interval !== undefined) intervals.push(interval);
+    else if (!written.has(key)) read.set(key, key);
   }
-  const intervals = checks.flatMap(({ interval }) => (interval === undefined ? [] : [interval]));
-  return { reads: [...read.values()], intervals, writes: [...written.values()] };
+  for (const { kind, key } of steps) if (kind === MutationKind.get && !written.has(key)) read.set(key, key);
+  return { reads: read.values(), intervals, writes: written.values() };
 }
 
-function votedSteps({ outcome: { verdict, payload } }: Decision): VotedSteps {
-  if (verdict !== 'applied') return { problem: verdict as StepProblem, results: [] };
-  return { problem: undefined, results: payload.length === 0 ? [] : readTransactionAnswer(payload).results };
+function votedSteps({ outcome: { verdict, payload } }: Decision, claims?: ClaimChanges): VotedSteps {
+  if (verdict !== 'applied') return { problem: verdict as StepProblem, results: [], claims };
+  const results = payload.length === 0 ? [] : readTransactionAnswer(payload).results;
+  return { problem: undefined, results, claims };
 }
 
 /** Continues at once if the value is there already. */

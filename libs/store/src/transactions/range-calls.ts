@@ -1,4 +1,4 @@
-import type { NodeId } from '@holdfast/io';
+import { type NodeId, TransientMap } from '@holdfast/io';
 import {
   EMPTY_TRANSACTION_MESSAGE,
   encodeTransactionMessage,
@@ -54,7 +54,7 @@ export class RangeCalls implements Service {
   readonly #peers: Pick<Peers, 'sendFrame' | 'protocolOf'>;
   readonly #locator: RangeLocator;
   readonly #handler: RangeHandler;
-  readonly #pending = new Map<number, PendingCall>();
+  readonly #pending = new TransientMap<number, PendingCall>();
   #lastId: number;
 
   constructor(

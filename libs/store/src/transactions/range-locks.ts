@@ -1,4 +1,4 @@
-import { type KeyInterval, keyText } from '@holdfast/io';
+import { BytesMap, type Clock, type KeyInterval } from '@holdfast/io';
 import { keyspaceOf } from '../tree-keys.ts';
 import { type Lock, LockTable, type UsedKeys } from './lock-table.ts';
 import type { PreparedPart } from './records.ts';
@@ -10,10 +10,12 @@ export class RangeLocks {
   /** Locks that this leader has proposed and not applied yet: later requests wait instead of failing in the log. */
   readonly proposed = new LockTable();
   /** Requests by the transaction that they wait for, in order of arrival. */
-  readonly #waiting = new Map<string, (() => void)[]>();
+  readonly #waiting = new BytesMap<(() => void)[]>();
   #awake: (() => void)[] = [];
   /** Add ops that need no entry of their own. */
   #late: (() => void)[] = [];
+  /** When the next timer adds them, in monotonic milliseconds. */
+  #joinAtMs = Number.POSITIVE_INFINITY;
 
   /** False: no write has to wait. */
   get isOpen(): boolean {
@@ -32,9 +34,8 @@ export class RangeLocks {
 
   /** Calls `resume` once when the transaction has no lock here any more, or this node no longer leads the range. */
   wait({ id }: Lock, resume: () => void): void {
-    const text = keyText(id);
-    const waiting = this.#waiting.get(text);
-    if (waiting === undefined) this.#waiting.set(text, [resume]);
+    const waiting = this.#waiting.get(id);
+    if (waiting === undefined) this.#waiting.set(id, [resume]);
     else waiting.push(resume);
     this.join();
   }
@@ -44,16 +45,23 @@ export class RangeLocks {
    * @returns false when this node has lost the range instead
    */
   async outlast(keyspace: number): Promise<boolean> {
-    const earlier = [...this.held.values()].filter(({ writes }) =>
-      writes.some((key) => keyspaceOf(key) === keyspace),
-    );
+    const earlier = this.held
+      .values()
+      .filter(({ writes }) => writes.some((key) => keyspaceOf(key) === keyspace));
     await Promise.all(earlier.map((lock) => new Promise<void>((resolve) => this.wait(lock, resolve))));
     return earlier.every(({ id }) => this.held.get(id) === undefined);
   }
 
-  /** Calls `add` before the next entry of the range, or as soon as a request waits for a lock. */
-  withNext(add: () => void): void {
+  /** Calls `add` before the next entry of the range, as soon as a request waits for a lock, or after `withinMs`. */
+  withNext(add: () => void, clock: Pick<Clock, 'monotonicMs' | 'schedule'>, withinMs: number): void {
     this.#late.push(add);
+    const dueMs = clock.monotonicMs() + withinMs;
+    if (dueMs >= this.#joinAtMs) return;
+    this.#joinAtMs = dueMs;
+    clock.schedule(withinMs, () => {
+      if (this.#joinAtMs === dueMs) this.#joinAtMs = Number.POSITIVE_INFINITY;
+      this.join();
+    });
   }
 
   /** Adds everything from {@link withNext} to the open command. */
@@ -66,16 +74,13 @@ export class RangeLocks {
 
   /** A request waits for the transaction. */
   isAwaited(id: Uint8Array): boolean {
-    return this.#waiting.has(keyText(id));
+    return this.#waiting.has(id);
   }
 
   /** The transaction has released its locks, and its writes are visible. */
   ended(id: Uint8Array): void {
-    const text = keyText(id);
-    const waiting = this.#waiting.get(text);
-    if (waiting === undefined) return;
-    this.#waiting.delete(text);
-    this.#awake.push(...waiting);
+    const waiting = this.#waiting.delete(id);
+    if (waiting !== undefined) this.#awake.push(...waiting);
   }
 
   /**

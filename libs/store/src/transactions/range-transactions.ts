@@ -1,4 +1,4 @@
-import { compareBytes, EMPTY_BYTES, equalBytes, keyText, type RangeId } from '@holdfast/io';
+import { BytesMap, compareBytes, EMPTY_BYTES, type RangeId } from '@holdfast/io';
 import type { Tree, WriteBatch } from '@holdfast/lsm';
 import { decidedKeyOf, endOfTransactionKeys, lockKeyOf, readTransactionKey } from '../tree-keys.ts';
 import { RangeLocks } from './range-locks.ts';
@@ -27,10 +27,10 @@ export const NO_TRANSACTIONS: TransactionState = { parts: [], decided: [] };
  */
 export class RangeTransactions {
   readonly locks = new RangeLocks();
-  readonly #decided = new Map<string, DecidedTransaction>();
+  readonly #decided = new BytesMap<DecidedTransaction>();
   readonly #range: RangeId;
   /** Transactions whose locks the current command releases. They are held until its writes are visible. */
-  #released: Uint8Array[] = [];
+  readonly #released = new BytesMap<Uint8Array>();
   /** Locks that get other keys with the current command. */
   readonly #replaced: PreparedPart[] = [];
 
@@ -38,8 +38,8 @@ export class RangeTransactions {
     this.#range = range;
   }
 
-  /** Decisions that other ranges may not have carried out. */
-  get decided(): ReadonlyMap<string, DecidedTransaction> {
+  /** Decisions that other ranges may not have carried out, by id. */
+  get decided(): Pick<BytesMap<DecidedTransaction>, 'get' | 'size' | 'values'> {
     return this.#decided;
   }
 
@@ -58,25 +58,25 @@ export class RangeTransactions {
 
   /** The part that a transaction has locked, unless the current command has ended it already. */
   partOf(id: Uint8Array): PreparedPart | undefined {
-    return this.#released.some((released) => equalBytes(released, id)) ? undefined : this.locks.held.get(id);
+    return this.#released.has(id) ? undefined : this.locks.held.get(id);
   }
 
-  /** Ends the locks of a transaction with the current command. */
+  /** Ends the locks of a transaction with the current command. Keeps `id` until that is applied. */
   release(id: Uint8Array, revision: number, batch: WriteBatch): void {
     batch.delete(lockKeyOf(this.#range, id), revision);
-    this.#released.push(id.slice());
+    this.#released.set(id, id);
   }
 
   /** @param revision of the current op */
   remember(decided: DecidedTransaction, revision: number, batch: WriteBatch): void {
     const record = encodeDecidedTransaction(decided);
     batch.put(decidedKeyOf(this.#range, decided.id), revision, record);
-    this.#decided.set(keyText(decided.id), decodeDecidedTransaction(record));
+    this.#remembered(decodeDecidedTransaction(record));
   }
 
   forget(id: Uint8Array, revision: number, batch: WriteBatch): void {
     batch.delete(decidedKeyOf(this.#range, id), revision);
-    this.#decided.delete(keyText(id));
+    this.#decided.delete(id);
   }
 
   /**
@@ -134,13 +134,10 @@ export class RangeTransactions {
 
   /** The writes of the current command are visible. */
   committed(): void {
-    for (const part of this.#replaced.splice(0)) {
-      this.locks.held.delete(part.id);
-      this.locks.held.add(part);
-    }
-    if (this.#released.length === 0) return;
-    const released = this.#released;
-    this.#released = [];
+    if (this.#replaced.length > 0) for (const part of this.#replaced.splice(0)) this.locks.held.add(part);
+    if (this.#released.size === 0) return;
+    const released = this.#released.values();
+    this.#released.clear();
     for (const id of released) {
       this.locks.held.delete(id);
       this.locks.ended(id);
@@ -149,7 +146,7 @@ export class RangeTransactions {
 
   /** Reads the state from the tree. Nothing is applied meanwhile. */
   async load(tree: Pick<Tree, 'iterator'>): Promise<void> {
-    this.#released = [];
+    this.#released.clear();
     this.#replaced.length = 0;
     this.#decided.clear();
     this.locks.held.clear();
@@ -168,11 +165,11 @@ export class RangeTransactions {
   }
 
   #remembered(decided: DecidedTransaction): void {
-    this.#decided.set(keyText(decided.id), decided);
+    this.#decided.set(decided.id, decided);
   }
 }
 
 /** Equal on all replicas: the order of insertion differs on one that has restarted. */
-function byId<T extends { readonly id: Uint8Array }>(items: { values(): Iterable<T> }): readonly T[] {
-  return [...items.values()].sort((a, b) => compareBytes(a.id, b.id));
+function byId<T extends { readonly id: Uint8Array }>(items: { values(): readonly T[] }): readonly T[] {
+  return items.values().toSorted((a, b) => compareBytes(a.id, b.id));
 }

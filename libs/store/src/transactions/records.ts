@@ -37,29 +37,30 @@ export function encodePreparedPart(part: PreparedPart): Uint8Array {
   const { id, anchor, offer, reads, intervals, success, failure } = part;
   const head = new Uint8Array(16);
   storeU53(head, 0, offer);
-  for (const [i, { length }] of [reads, intervals, success, failure].entries())
-    storeU16(head, 8 + 2 * i, length);
-  return encodeFields([
-    head,
-    id,
-    anchor,
-    ...reads,
-    ...intervals.flatMap(({ start, end }) => [start, end]),
-    ...[...success, ...failure].flatMap(({ key, value }) => [key, value]),
-  ]);
+  storeU16(head, 8, reads.length);
+  storeU16(head, 10, intervals.length);
+  storeU16(head, 12, success.length);
+  storeU16(head, 14, failure.length);
+  const fields: (Uint8Array | undefined)[] = [head, id, anchor];
+  for (const key of reads) fields.push(key);
+  for (const { start, end } of intervals) fields.push(start, end);
+  for (const { key, value } of success) fields.push(key, value);
+  for (const { key, value } of failure) fields.push(key, value);
+  return encodeFields(fields);
 }
 
 /** @param bytes kept: the part has views of them */
 export function decodePreparedPart(bytes: Uint8Array): PreparedPart {
   const fields = new FieldReader(bytes);
   const head = fields.next();
-  const [id, anchor] = [fields.next(), fields.next()];
+  const id = fields.next();
+  const anchor = fields.next();
   const reads = fields.list(loadU16(head, 8), () => fields.next());
   const intervals = fields.list(loadU16(head, 10), () => ({ start: fields.next(), end: fields.next() }));
   const write = (): PlannedWrite => ({ key: fields.next(), value: fields.maybe() });
   const success = fields.list(loadU16(head, 12), write);
   const failure = fields.list(loadU16(head, 14), write);
-  const writes = [...success, ...failure].map(({ key }) => key);
+  const writes = success.concat(failure).map(({ key }) => key);
   return { id, anchor, offer: loadU53(head, 0), reads, intervals, writes, success, failure };
 }
 
@@ -110,7 +111,8 @@ export function encodeDecidedTransaction(decided: DecidedTransaction): Uint8Arra
 export function decodeDecidedTransaction(bytes: Uint8Array): DecidedTransaction {
   const fields = new FieldReader(bytes);
   const head = fields.next();
-  const [id, anchor] = [fields.next(), fields.next()];
+  const id = fields.next();
+  const anchor = fields.next();
   const keys: Uint8Array[] = [];
   while (!fields.isAtEnd) keys.push(fields.next());
   return { id, anchor, revision: loadU53(head, 0), succeeded: head[8] === 1, keys };

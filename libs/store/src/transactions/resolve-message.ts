@@ -1,22 +1,34 @@
-import { EMPTY_TRANSACTION_MESSAGE, type TransactionMessage, TransactionMessageKind } from '@holdfast/wire';
+import { EMPTY_BYTES } from '@holdfast/io';
+import { type TransactionMessage, TransactionMessageKind } from '@holdfast/wire';
 import { Resolution } from '../command/command.ts';
 import type { DecidedTransaction } from './records.ts';
 
 /** How long a range may take to carry out a decision, in milliseconds, before it is reminded. */
 export const REMIND_MS = 1000;
 
-/** Ends the locks of a transaction. @param keys sorted, in one range */
+/**
+ * Ends the locks of a transaction.
+ * @param keys sorted, in one range
+ * @param decided undefined: nothing is written
+ */
 export function resolveMessage(
   keys: readonly Uint8Array[],
-  message: Pick<TransactionMessage, 'transaction' | 'resolution' | 'revision'>,
+  transaction: Uint8Array,
+  decided: DecidedTransaction | undefined,
 ): TransactionMessage & { readonly kind: typeof TransactionMessageKind.resolve } {
+  const { resolution, revision } = resolutionOf(decided);
   return {
-    ...EMPTY_TRANSACTION_MESSAGE,
     kind: TransactionMessageKind.resolve,
     key: keys[0],
     lastKey: keys[keys.length - 1],
+    transaction,
+    anchor: EMPTY_BYTES,
+    revision,
+    resolution,
+    refusal: undefined,
     deadlineMs: REMIND_MS,
-    ...message,
+    waits: false,
+    content: EMPTY_BYTES,
   };
 }
 

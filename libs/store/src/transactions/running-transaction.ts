@@ -1,4 +1,4 @@
-import { assert, EMPTY_BYTES, keyText, randomInteger } from '@holdfast/io';
+import { assert, EMPTY_BYTES, randomInteger } from '@holdfast/io';
 import { encodeTransaction, type ErrorCode, type Transaction, TransactionMessageKind } from '@holdfast/wire';
 import type { CommandBuilder } from '../command/command-builder.ts';
 import { MutationKind } from '../command/command.ts';
@@ -24,16 +24,9 @@ import {
 import type { RangeAnswer, RangeCalls } from './range-calls.ts';
 import type { RangeLocator } from './range-locator.ts';
 import type { DecidedTransaction } from './records.ts';
-import { resolutionOf, resolveMessage } from './resolve-message.ts';
-import {
-  decodeVote,
-  encodeVotes,
-  type OtherKey,
-  type OtherSteps,
-  type Vote,
-  type VotedSteps,
-  type Votes,
-} from './votes.ts';
+import { resolveMessage } from './resolve-message.ts';
+import { tally } from './tally.ts';
+import { decodeVote, encodeVotes, type OtherKey, type Vote, type VotedSteps, type Votes } from './votes.ts';
 
 /** Delay before another attempt after a range could not be reached, in milliseconds. */
 const RETRY_MS = 30;
@@ -121,7 +114,7 @@ export class RunningTransaction {
   #others: readonly TransactionPart[] = [];
   #votes: (Vote | undefined)[] = [];
   /** Parts that were asked to lock their keys. */
-  #asking = new Set<number>();
+  #asking: number[] = [];
   /** Locks of values of unique indexes. Undefined: not asked for yet. */
   #claims: ClaimLocks | undefined;
   /** The transaction has the claims of all its rows. */
@@ -172,7 +165,7 @@ export class RunningTransaction {
     this.#id = this.#node.nextId(replica);
     this.#term = replica.raft.term;
     this.#votes = this.#others.map(() => undefined);
-    this.#asking = new Set();
+    this.#asking = [];
     this.#claims = undefined;
     this.#granted = undefined;
     this.#isClaimed = false;
@@ -196,7 +189,7 @@ export class RunningTransaction {
     const { transaction, keys } = this.#others[part];
     const [anchor] = this.#own?.keys ?? [];
     assert(anchor !== undefined, 'a transaction has a part in the range that decides');
-    this.#asking.add(part);
+    this.#asking.push(part);
     this.#node.calls().call(
       {
         kind: TransactionMessageKind.prepare,
@@ -222,7 +215,7 @@ export class RunningTransaction {
   #answered(part: number, { refusal: failure, revision, content }: RangeAnswer): void {
     if (failure !== undefined && this.#node.context.settings.canary !== 'part-not-prepared') {
       this.#trouble = failure;
-      if (!UNCERTAIN.has(failure)) this.#asking.delete(part);
+      if (!UNCERTAIN.has(failure)) this.#asking = this.#asking.filter((other) => other !== part);
       if (failure === 'HF_CONFLICT') this.#coordination.conflicted();
       if (PASSING.has(failure)) this.#again(failure === 'HF_CONFLICT' ? 0 : RETRY_MS);
       else this.#giveUp(failure);
@@ -267,10 +260,7 @@ export class RunningTransaction {
     const ops = this.#asked.single === undefined ? opsOf(this.#own.transaction) : 1;
     const command = this.#asked.command(waiter, needsNote ? 1 + ops : ops, isAlone);
     if (needsNote) {
-      command.note(
-        MutationKind.decide,
-        encodeVotes({ ...this.#collected(id), isOver, granted: this.#granted }),
-      );
+      command.note(MutationKind.decide, encodeVotes(this.#collected(id, isOver, this.#granted)));
     }
     this.#addOwn(command);
     this.#node.ranges.wake(replica);
@@ -356,7 +346,7 @@ export class RunningTransaction {
     }
     this.#end();
     this.#asked.settled(outcome);
-    const decided = replayed ? undefined : replica.transactions.decided.get(keyText(id));
+    const decided = replayed ? undefined : replica.transactions.decided.get(id);
     if (decided !== undefined) this.#node.carryOut(replica, decided);
     // Parts without a write only release their locks.
     const isWritten = ({ inSuccess, inFailure }: OtherKey): boolean =>
@@ -364,36 +354,10 @@ export class RunningTransaction {
     this.#release(({ keys }) => !keys.some(isWritten), decided);
   }
 
-  #collected(id: Uint8Array): Votes {
-    let failedCheck: number | undefined;
-    for (const [i, vote] of this.#votes.entries()) {
-      if (vote?.failedCheck === undefined) continue;
-      const place = this.#others[i].places.checks[vote.failedCheck];
-      failedCheck = Math.min(failedCheck ?? place, place);
-    }
-    return {
-      id,
-      failedCheck,
-      ownChecks: this.#own?.places.checks ?? [],
-      success: this.#steps('success'),
-      failure: this.#steps('failure'),
-      keys: this.#others.flatMap(({ keys }) => keys),
-      isOver: false,
-    };
-  }
-
-  /** The results of one list of steps from all other ranges, in the order of the list. */
-  #steps(list: 'success' | 'failure'): OtherSteps {
-    const steps = this.#others.flatMap(({ places }, i) => {
-      const { results = [] } = this.#votes[i]?.[list] ?? {};
-      return results.map((result, at) => ({ place: places[list][at], result }));
-    });
-    steps.sort((a, b) => a.place - b.place);
-    return {
-      problem: this.#votes.find((vote) => vote?.[list].problem !== undefined)?.[list].problem,
-      places: steps.map(({ place }) => place),
-      results: steps.map(({ result }) => result),
-    };
+  #collected(id: Uint8Array, isOver = false, granted?: GrantedClaims): Votes {
+    const { failedCheck, success, failure, keys } = tally(this.#others, this.#votes);
+    const ownChecks = this.#own?.places.checks ?? [];
+    return { id, failedCheck, ownChecks, success, failure, keys, isOver, granted };
   }
 
   /** Releases all locks and begins again, after a delay. */
@@ -432,20 +396,22 @@ export class RunningTransaction {
    * another one, so it ends like that
    */
   #release(concerns: (part: TransactionPart) => boolean, decided?: DecidedTransaction): void {
-    const message = { transaction: this.#id, ...resolutionOf(decided) };
+    const id = this.#id;
     if (decided === undefined) this.#claims?.release();
-    for (const part of this.#asking) {
+    const asked = this.#asking;
+    this.#asking = [];
+    for (const part of asked) {
       const { keys } = this.#others[part];
       if (!concerns(this.#others[part])) continue;
       this.#node.calls().call(
         resolveMessage(
           keys.map(({ key }) => key),
-          message,
+          id,
+          decided,
         ),
         () => undefined,
       );
     }
-    this.#asking.clear();
   }
 
   /** The decision was not proposed or not applied; with `stopped`, that is unknown. */

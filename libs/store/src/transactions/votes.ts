@@ -15,6 +15,7 @@ import { encodeFields, FieldReader } from './fields.ts';
 export const OPEN_REVISION: number = Number.MAX_SAFE_INTEGER;
 
 const NO_CHECK = 0xffff;
+const NO_RESULTS = encodeTransactionAnswer({ failedCheck: undefined, results: [] }).slice();
 
 /** Numbers are part of the log format. Why a list of steps is not possible. */
 const PROBLEMS = [undefined, 'not-integer', 'answer-too-large'] as const;
@@ -45,12 +46,17 @@ export function encodeVote({ failedCheck, success, failure }: Vote): Uint8Array 
   storeU16(head, 0, failedCheck ?? NO_CHECK);
   head[2] = PROBLEMS.indexOf(success.problem);
   head[3] = PROBLEMS.indexOf(failure.problem);
-  const claims = [success, failure].flatMap(({ claims: { claimed, left } = NO_CLAIMS }) => [
-    encodeClaims(claimed),
-    encodeClaims(left),
-  ]);
-  const areClaimed = claims.some(({ length }) => length > 0);
-  return encodeFields([head, answerOf(success), answerOf(failure), ...(areClaimed ? claims : [])]);
+  const fields = [head, answerOf(success), answerOf(failure)];
+  if (changesClaims(success) || changesClaims(failure)) {
+    for (const { claims: { claimed, left } = NO_CLAIMS } of [success, failure]) {
+      fields.push(encodeClaims(claimed), encodeClaims(left));
+    }
+  }
+  return encodeFields(fields);
+}
+
+function changesClaims({ claims }: VotedSteps): boolean {
+  return claims !== undefined && claims.claimed.length + claims.left.length > 0;
 }
 
 /** The byte fields of its results are views. @throws ProtocolError */
@@ -122,11 +128,8 @@ export function encodeVotes(votes: Votes): Uint8Array {
   head[3] = PROBLEMS.indexOf(failure.problem);
   head[4] = isOver ? IS_OVER : 0;
   storeU32(head, 6, keys.length);
-  const uses = Uint8Array.from(
-    keys,
-    ({ inSuccess, inFailure }) => (inSuccess ? IN_SUCCESS : 0) | (inFailure ? IN_FAILURE : 0),
-  );
-  return encodeFields([
+  const uses = new Uint8Array(keys.length);
+  const fields = [
     head,
     id,
     places(ownChecks),
@@ -135,9 +138,13 @@ export function encodeVotes(votes: Votes): Uint8Array {
     places(failure.places),
     answerOf(failure),
     uses,
-    ...keys.map(({ key }) => key),
-    ...(granted === undefined ? [] : encodeGrantedClaims(granted)),
-  ]);
+  ];
+  for (let i = 0; i < keys.length; i++) {
+    const { key, inSuccess, inFailure } = keys[i];
+    uses[i] = (inSuccess ? IN_SUCCESS : 0) | (inFailure ? IN_FAILURE : 0);
+    fields.push(key);
+  }
+  return encodeFields(granted === undefined ? fields : [...fields, ...encodeGrantedClaims(granted)]);
 }
 
 /** Its byte fields are views. */
@@ -151,9 +158,10 @@ export function decodeVotes(bytes: Uint8Array): Votes {
     places: readPlaces(fields.next()),
     results: readTransactionAnswer(fields.next()).results,
   });
-  const [success, failure] = [steps(head[2]), steps(head[3])];
+  const success = steps(head[2]);
+  const failure = steps(head[3]);
   const uses = fields.next();
-  const keys = Array.from({ length: loadU32(head, 6) }, (_, i): OtherKey => {
+  const keys = fields.list(loadU32(head, 6), (i): OtherKey => {
     const use = uses[i];
     return {
       key: fields.next(),
@@ -170,7 +178,7 @@ export function decodeVotes(bytes: Uint8Array): Votes {
     failure,
     keys,
     isOver: (head[4] & IS_OVER) !== 0,
-    ...(!fields.isAtEnd && { granted: decodeGrantedClaims(fields) }),
+    granted: fields.isAtEnd ? undefined : decodeGrantedClaims(fields),
   };
 }
 
@@ -201,15 +209,17 @@ export function mergeResults(
 }
 
 function answerOf({ results }: VotedSteps): Uint8Array {
-  return encodeTransactionAnswer({ failedCheck: undefined, results });
+  return results.length === 0 ? NO_RESULTS : encodeTransactionAnswer({ failedCheck: undefined, results });
 }
 
 function places(positions: readonly number[]): Uint8Array {
   const bytes = new Uint8Array(2 * positions.length);
-  for (const [i, position] of positions.entries()) storeU16(bytes, 2 * i, position);
+  for (let i = 0; i < positions.length; i++) storeU16(bytes, 2 * i, positions[i]);
   return bytes;
 }
 
 function readPlaces(bytes: Uint8Array): readonly number[] {
-  return Array.from({ length: bytes.length / 2 }, (_, i) => loadU16(bytes, 2 * i));
+  const positions: number[] = [];
+  for (let at = 0; at < bytes.length; at += 2) positions.push(loadU16(bytes, at));
+  return positions;
 }

@@ -1,6 +1,7 @@
 /**
  * Puts per second while ranges are split, on three nodes in processes of their own:
- * `npm run measure:splits [-- --seconds 10 --keys 200000]`.
+ * `npm run measure:splits [-- --seconds 10 --keys 200000 --exactly-once]`. With the last option each put has an idempotency key,
+ * whose record a split copies.
  *
  * The first phase has no split, in the second one a range is split each second, or as soon as the last one has ended.
  */
@@ -15,18 +16,22 @@ import { holdfast } from '../systems/holdfast.ts';
 const { values } = parseArgs({
   options: {
     seconds: { type: 'string', default: '10' },
+    'exactly-once': { type: 'boolean', default: false },
     keys: { type: 'string', default: '200000' },
   },
 });
 const SECONDS = Number(values.seconds);
 const KEYS = Number(values.keys);
 const WRITERS = 256;
+const WARM_UP_MS = 20_000;
 
 const keyOf = (i: number): string => `m${String(i).padStart(8, '0')}`;
 const directory = mkdtempSync(join(tmpdir(), 'holdfast-splits-'));
 const system = await holdfast.start({ directory });
 if (system.target.kind !== 'holdfast') throw new Error('plain nodes');
-const client = await connect(`holdfast://${system.target.addresses.join(',')}`);
+const client = await connect(`holdfast://${system.target.addresses.join(',')}`, {
+  exactlyOnce: values['exactly-once'],
+});
 const texts = client.keyspace<string>('default');
 
 let puts = 0;
@@ -50,7 +55,8 @@ async function phase(): Promise<readonly number[]> {
   return rates;
 }
 
-await phase();
+// Compilers, and the first flushes and compactions.
+await delay(WARM_UP_MS);
 const calm = await phase();
 const times: number[] = [];
 let isSplitting = true;
@@ -58,7 +64,7 @@ const splits = (async () => {
   for (let i = 1; isSplitting && i <= SECONDS; i++) {
     const sinceMs = performance.now();
     const key = keyOf(Math.floor((KEYS * i) / (SECONDS + 1)));
-    await client.cluster.split('default', key, { deadlineMs: 120_000 });
+    await client.cluster.split('default', key, { deadlineMs: 300_000 });
     times.push(Math.round(performance.now() - sinceMs));
     await delay(Math.max(0, 1000 - (performance.now() - sinceMs)));
   }
@@ -69,11 +75,14 @@ await splits;
 isOver = true;
 await Promise.all(writers);
 
-const mean = calm.reduce((sum, count) => sum + count, 0) / calm.length;
+const meanOf = (rates: readonly number[]): number =>
+  rates.reduce((sum, rate) => sum + rate, 0) / rates.length;
+const percent = (rate: number): string => `${Math.round((100 * rate) / meanOf(calm))} %`;
 console.log(`without splits, puts per second: ${calm.join(' ')}`);
 console.log(`while ranges are split:          ${busy.join(' ')}`);
 console.log(`a split takes, in ms:            ${times.join(' ')}`);
-console.log(`slowest second: ${Math.round((100 * Math.min(...busy)) / mean)} % of the mean before`);
+console.log(`of the mean before: slowest second without splits ${percent(Math.min(...calm))}`);
+console.log(`  with splits: slowest second ${percent(Math.min(...busy))}, mean ${percent(meanOf(busy))}`);
 
 await client.close();
 await system.stop();

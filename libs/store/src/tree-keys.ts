@@ -5,7 +5,6 @@ import {
   type KeyspaceId,
   keyspaceId,
   type RangeId,
-  viewOf,
 } from '@holdfast/io';
 
 /**
@@ -81,10 +80,7 @@ export function keyspaceOf(key: Uint8Array): KeyspaceId {
 
 /** The keyspace of the data key at `offset`. */
 export function keyspaceAt(bytes: Uint8Array, offset: number): number {
-  return (
-    ((bytes[offset + 1] << 24) | (bytes[offset + 2] << 16) | (bytes[offset + 3] << 8) | bytes[offset + 4]) >>>
-    0
-  );
+  return loadU32Be(bytes, offset + 1);
 }
 
 /** The user key in a data key: a view. */
@@ -117,6 +113,10 @@ function storeU32Be(bytes: Uint8Array, at: number, value: number): void {
   bytes[at + 3] = value;
 }
 
+function loadU32Be(bytes: Uint8Array, at: number): number {
+  return ((bytes[at] << 24) | (bytes[at + 1] << 16) | (bytes[at + 2] << 8) | bytes[at + 3]) >>> 0;
+}
+
 /** Whether a local key is that of an idempotency record. */
 export function isIdempotencyKey(localKey: Uint8Array): boolean {
   return localKey[5] === LocalKind.idempotency;
@@ -125,6 +125,11 @@ export function isIdempotencyKey(localKey: Uint8Array): boolean {
 /** Whether a local key is the expiry of another key. */
 export function isExpiryKey(localKey: Uint8Array): boolean {
   return localKey[5] === LocalKind.expiry;
+}
+
+/** Whether a local key is the expiry of an idempotency record, not that of a row. */
+export function isExpiryOfRecord(localKey: Uint8Array): boolean {
+  return isExpiryKey(localKey) && localKey[LOCAL_HEAD_BYTES + DUE_BYTES] === LOCAL_FAMILY;
 }
 
 /** Whether a local key is an entry of an index. */
@@ -139,7 +144,7 @@ export function isLeftValueKey(localKey: Uint8Array): boolean {
 
 /** The id of the index that has this entry. */
 export function indexOfEntryKey(entryKey: Uint8Array): number {
-  return viewOf(entryKey).getUint32(LOCAL_HEAD_BYTES);
+  return loadU32Be(entryKey, LOCAL_HEAD_BYTES);
 }
 
 /** All keys that are local to a range: `[start, end)`. */
@@ -191,9 +196,8 @@ export function endOfExpiryKeys(range: RangeId): Uint8Array {
 
 /** The parts of an expiry key. @param expiryKey from {@link expiryKeyOf} */
 export function readExpiryKey(expiryKey: Uint8Array): { readonly dueMs: number; readonly key: Uint8Array } {
-  const view = viewOf(expiryKey);
   return {
-    dueMs: view.getUint32(LOCAL_HEAD_BYTES) * 2 ** 32 + view.getUint32(LOCAL_HEAD_BYTES + 4),
+    dueMs: loadU32Be(expiryKey, LOCAL_HEAD_BYTES) * 2 ** 32 + loadU32Be(expiryKey, LOCAL_HEAD_BYTES + 4),
     key: expiryKey.subarray(LOCAL_HEAD_BYTES + DUE_BYTES),
   };
 }

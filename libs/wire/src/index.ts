@@ -171,6 +171,7 @@ export {
   type OperationRecord,
   operationRecordBytes,
   readOperationRecord,
+  readTouchedKeys,
   type TouchedKey,
   withoutKeys,
   writeOperationRecord,

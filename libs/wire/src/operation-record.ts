@@ -1,4 +1,13 @@
-import { type KeyspaceId, storeU16, storeU32, storeU53, viewOf } from '@holdfast/io';
+import {
+  EMPTY_BYTES,
+  type KeyspaceId,
+  loadU16,
+  loadU32,
+  storeU16,
+  storeU32,
+  storeU53,
+  viewOf,
+} from '@holdfast/io';
 import { AnswerFlag, type OpKind } from './data-ops.ts';
 import { type ErrorCode, errorCode, errorNumber } from './errors.ts';
 import { OPERATION_RECORD as RECORD, TOUCHED_KEY as KEY, TOUCHED_KEYS as KEYS } from './generated/layout.ts';
@@ -95,8 +104,8 @@ export function readOperationRecord(bytes: Uint8Array): OperationRecord {
   }
   const status = view.getUint16(RECORD.status, true);
   const flags = view.getUint8(RECORD.flags);
-  const rest = bytes.subarray(RECORD.bytes);
-  const named = (flags & AnswerFlag.names) === 0 ? { keys: [], end: 0 } : readKeys(rest);
+  const keys: TouchedKey[] = [];
+  const end = readKeys(bytes, keys);
   return {
     kind: view.getUint8(RECORD.kind) as OpKind,
     refusal: status === 0 ? undefined : errorCode(status),
@@ -105,24 +114,35 @@ export function readOperationRecord(bytes: Uint8Array): OperationRecord {
     existed: (flags & AnswerFlag.found) !== 0,
     succeeded: (flags & AnswerFlag.succeeded) !== 0,
     expiresAtMs: getU53(view, RECORD.expiresAtMs),
-    keys: named.keys,
-    payload: rest.subarray(named.end),
+    keys,
+    payload: bytes.subarray(end),
   };
 }
 
-function readKeys(bytes: Uint8Array): { readonly keys: readonly TouchedKey[]; readonly end: number } {
-  const view = viewOf(bytes);
+/** Only {@link OperationRecord.keys}, which costs much less. @throws ProtocolError */
+export function readTouchedKeys(record: Uint8Array): readonly TouchedKey[] {
   const keys: TouchedKey[] = [];
-  let end: number = KEYS.bytes;
-  const count = bytes.length < end ? Number.NaN : view.getUint16(KEYS.count, true);
-  while (keys.length < count && end + KEY.bytes <= bytes.length) {
+  readKeys(record, keys);
+  return keys;
+}
+
+/** Adds the keys of a record to `keys`, and returns the position after them. */
+function readKeys(record: Uint8Array, keys: TouchedKey[]): number {
+  if ((record[RECORD.flags] & AnswerFlag.names) === 0) return RECORD.bytes;
+  let end = RECORD.bytes + KEYS.bytes;
+  const count = record.length < end ? Number.NaN : loadU16(record, RECORD.bytes + KEYS.count);
+  while (keys.length < count && end + KEY.bytes <= record.length) {
     const key = end + KEY.bytes;
-    const endKey = key + view.getUint16(end + KEY.keyLength, true);
-    const keyspace = view.getUint32(end + KEY.keyspaceId, true) as KeyspaceId;
-    end = endKey + view.getUint16(end + KEY.endKeyLength, true);
-    keys.push({ keyspace, key: bytes.subarray(key, endKey), endKey: bytes.subarray(endKey, end) });
+    const endKey = key + loadU16(record, end + KEY.keyLength);
+    const keyspace = loadU32(record, end + KEY.keyspaceId) as KeyspaceId;
+    end = endKey + loadU16(record, end + KEY.endKeyLength);
+    keys.push({
+      keyspace,
+      key: record.subarray(key, endKey),
+      endKey: end === endKey ? EMPTY_BYTES : record.subarray(endKey, end),
+    });
   }
-  if (keys.length !== count || end > bytes.length)
+  if (keys.length !== count || end > record.length)
     throw new ProtocolError('malformed', 'keys of an operation');
-  return { keys, end };
+  return end;
 }

@@ -8,6 +8,8 @@ import {
   OpKind,
   readJoinedRecords,
   readOperationRecord,
+  readTouchedKeys,
+  type TouchedKey,
   writeOperationRecord,
 } from '@holdfast/wire';
 import type { ClosedKeyspaces } from '../range/closed-keyspaces.ts';
@@ -18,7 +20,9 @@ import {
   encodeStoredValue,
   expiryOf,
   readStoredValue,
+  STORED_HEAD_BYTES,
   storedValueBytes,
+  valueStartOf,
   writeStoredValue,
 } from './stored-value.ts';
 import { touchedKeys } from './touched-keys.ts';
@@ -109,15 +113,21 @@ export function recordsIn(stored: Uint8Array): readonly Uint8Array[] {
   return eachOf(stored).map((one) => split(one).record);
 }
 
+/** The keys of each write whose outcome a stored record has. */
+export function writtenKeysIn(stored: Uint8Array): readonly (readonly TouchedKey[])[] {
+  const isCurrent = stored[1] === FORMAT.length && stored[STORED_HEAD_BYTES] === FORMAT[0];
+  // Splits and merges read every record of a range.
+  if (isCurrent) return [readTouchedKeys(stored.subarray(valueStartOf(stored, 0) + FINGERPRINT_BYTES))];
+  return recordsIn(stored).map(readTouchedKeys);
+}
+
 /**
  * Whether the record belongs to a deleted keyspace. Nothing is left of that write, so the same request counts as new.
  */
 export function isVoid(stored: Uint8Array, closed: ClosedKeyspaces): boolean {
   return (
     closed.runs > 0 &&
-    recordsIn(stored).every((record) =>
-      readOperationRecord(record).keys.some(({ keyspace }) => closed.has(keyspace)),
-    )
+    writtenKeysIn(stored).every((keys) => keys.some(({ keyspace }) => closed.has(keyspace)))
   );
 }
 

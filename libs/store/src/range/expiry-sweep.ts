@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, type RangeId } from '@holdfast/io';
+import { EMPTY_BYTES, equalBytes, type RangeId } from '@holdfast/io';
 import type { Tree } from '@holdfast/lsm';
 import type { DiskRoom } from '../space/disk-room.ts';
 import type { NodeContext } from '../node/node-context.ts';
@@ -10,6 +10,11 @@ import type { WriteWaiter } from './proposals.ts';
 
 /** Most keys that one sweep removes from one range. The next sweep removes more. */
 export const SWEEP_KEYS_MAX = 500;
+/**
+ * While keys are overdue for longer than this many milliseconds, sweeps do not wait for a tick: one per tick removes fewer
+ * keys than a range can write.
+ */
+const OVERDUE_MS = 10_000;
 
 /** Expired versions, and the time of the next expiry. */
 export interface DueKeys {
@@ -40,13 +45,13 @@ export async function findDue(tree: Tree, range: RangeId, fromMs: number, nowMs:
  * notifies watches. Costs nothing in ranges without keys that expire.
  */
 export class ExpirySweeper implements Service {
-  readonly #context: Pick<NodeContext, 'tree' | 'time'>;
+  readonly #context: Pick<NodeContext, 'tree' | 'time' | 'clock' | 'life'>;
   readonly #ranges: Ranges;
   readonly #room: Pick<DiskRoom, 'takesDeletions'>;
   readonly #sweeping = new Set<Replica>();
 
   constructor(
-    context: Pick<NodeContext, 'tree' | 'time'>,
+    context: Pick<NodeContext, 'tree' | 'time' | 'clock' | 'life'>,
     ranges: Ranges,
     room: Pick<DiskRoom, 'takesDeletions'>,
   ) {
@@ -56,20 +61,22 @@ export class ExpirySweeper implements Service {
   }
 
   tick(): void {
-    if (!this.#room.takesDeletions) return;
-    const { tree, time } = this.#context;
-    for (const replica of this.#ranges.due) {
-      if (!replica.isLeader || this.#sweeping.has(replica)) continue;
-      if (replica.expiry.earliestMs === Number.POSITIVE_INFINITY || tree.writable() !== undefined) continue;
-      const nowMs = time.nowMs();
-      if (replica.expiry.earliestMs > nowMs) continue;
-      this.#sweeping.add(replica);
-      // A damaged block or a closing tree: nothing was removed, and the next sweep tries again.
-      this.#sweep(replica, nowMs).catch(() => this.#sweeping.delete(replica));
-    }
+    for (const replica of this.#ranges.due) this.#look(replica);
   }
 
-  async #sweep(replica: Replica, nowMs: number): Promise<void> {
+  /** @param before the first key of the sweep that this one follows at once */
+  #look(replica: Replica, before?: Uint8Array): void {
+    const { tree, time, life } = this.#context;
+    if (!replica.isLeader || replica.expiry.earliestMs === Number.POSITIVE_INFINITY) return;
+    if (life.isOver || this.#sweeping.has(replica) || !this.#room.takesDeletions) return;
+    const nowMs = time.nowMs();
+    if (replica.expiry.earliestMs > nowMs || tree.writable() !== undefined) return;
+    this.#sweeping.add(replica);
+    // A damaged block or a closing tree: nothing was removed, and the next sweep tries again.
+    this.#sweep(replica, nowMs, before).catch(() => this.#sweeping.delete(replica));
+  }
+
+  async #sweep(replica: Replica, nowMs: number, before: Uint8Array | undefined): Promise<void> {
     const { expiry } = replica;
     const fromMs = expiry.earliestMs;
     // Later writes lower it again.
@@ -85,6 +92,12 @@ export class ExpirySweeper implements Service {
     const done = (removed: boolean): void => {
       expiry.lower(removed ? nextDueMs : fromMs);
       this.#sweeping.delete(replica);
+      if (!removed || nowMs - nextDueMs <= OVERDUE_MS || replica.descriptor.restoring !== undefined) return;
+      // Locked keys stay, and would be found again and again.
+      const first = due[0].expiryKey;
+      if (before !== undefined && equalBytes(before, first)) return;
+      // Not at once: the entry is still being applied.
+      this.#context.clock.defer(() => this.#look(replica, first));
     };
     if (due.length === 0) {
       done(true);

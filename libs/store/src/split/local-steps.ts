@@ -1,7 +1,6 @@
 import { EMPTY_BYTES, isWithin, type RangeId } from '@holdfast/io';
 import type { Tree, WriteBatch } from '@holdfast/lsm';
-import { readOperationRecord } from '@holdfast/wire';
-import { recordsIn } from '../command/idempotency-record.ts';
+import { writtenKeysIn } from '../command/idempotency-record.ts';
 import { expiryOf } from '../command/stored-value.ts';
 import { EntryRowKeys } from '../indexes/entry-row-key.ts';
 import type { ReplicaCanary } from '../faults/canary.ts';
@@ -14,6 +13,7 @@ import {
   isDataKey,
   isEntryKey,
   isExpiryKey,
+  isExpiryOfRecord,
   isIdempotencyKey,
   localKeys,
   readExpiryKey,
@@ -24,10 +24,13 @@ import type { Splitting } from './splitting.ts';
 
 /** Most bytes of values that one step reads. */
 const STEP_BYTES_MAX = 512 * 1024;
+/** The cost of a key that a step only skips, as a share of one that it copies. Each write with an idempotency key adds one at the end. */
+const SKIPPED_SHARE = 1 / 16;
 
 /**
  * The first local key after the next step from `from`; undefined: one step reads all of the rest.
  * @param keysMax the range applies nothing else while it reads them
+ * @param skippedShare what the expiry of a record counts
  */
 export async function nextStepEnd(
   tree: Tree,
@@ -35,6 +38,7 @@ export async function nextStepEnd(
   from: Uint8Array,
   keysMax: number,
   bytesMax: number = STEP_BYTES_MAX,
+  skippedShare: number = SKIPPED_SHARE,
 ): Promise<Uint8Array | undefined> {
   const { end } = localKeys(range);
   let keys = 0;
@@ -42,8 +46,8 @@ export async function nextStepEnd(
   const cursor = tree.iterator({ start: from, end });
   try {
     while (cursor.next() || (await cursor.load())) {
-      if (keys === keysMax || bytes >= bytesMax) return cursor.key.slice();
-      keys++;
+      if (keys >= keysMax || bytes >= bytesMax) return cursor.key.slice();
+      keys += isExpiryOfRecord(cursor.key) ? skippedShare : 1;
       bytes += cursor.value.length;
     }
   } finally {
@@ -101,7 +105,7 @@ export async function trimLocalKeys(
         if (isDataKey(expiring) && !isWithin(range, expiring)) batch.delete(key, revision);
       } else if (isIdempotencyKey(key)) {
         const { value } = cursor;
-        if (recordsIn(value).some((record) => isRecordOf(range, readOperationRecord(record).keys))) continue;
+        if (writtenKeysIn(value).some((keys) => isRecordOf(range, keys))) continue;
         batch.delete(key, revision);
         const dueMs = expiryOf(value);
         if (dueMs !== 0) batch.delete(expiryKeyOf(range.id, dueMs, key), revision);

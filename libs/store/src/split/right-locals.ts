@@ -1,7 +1,7 @@
 import { compareBytes, EMPTY_BYTES, isWithin, type KeyInterval, type RangeId } from '@holdfast/io';
 import type { WriteBatch } from '@holdfast/lsm';
-import { readOperationRecord, type TouchedKey } from '@holdfast/wire';
-import { recordsIn } from '../command/idempotency-record.ts';
+import type { TouchedKey } from '@holdfast/wire';
+import { writtenKeysIn } from '../command/idempotency-record.ts';
 import { expiryOf } from '../command/stored-value.ts';
 import { EntryRowKeys } from '../indexes/entry-row-key.ts';
 import type { ReplicaCanary } from '../faults/canary.ts';
@@ -13,9 +13,9 @@ import {
   expiryKeyOf,
   idempotencyKeyOf,
   indexOfEntryKey,
-  isDataKey,
   isEntryKey,
   isExpiryKey,
+  isExpiryOfRecord,
   isIdempotencyKey,
   LOCAL_HEAD_BYTES,
   readExpiryKey,
@@ -69,14 +69,12 @@ export class RightLocals {
       if (index === undefined || !this.#has(dataKey(index.keyspace, index.rowKeys.of(entry)))) return;
       batch.put(entryKeyOf(right, id, entry), revision, value);
     } else if (isExpiryKey(key)) {
-      const { dueMs, key: expiring } = readExpiryKey(key);
-      if (isDataKey(expiring) && this.#has(expiring)) {
-        batch.put(expiryKeyOf(right, dueMs, expiring), revision, EMPTY_BYTES);
-      }
+      // That of a record is written with its copy.
+      if (isExpiryOfRecord(key)) return;
+      const { dueMs, key: row } = readExpiryKey(key);
+      if (this.#has(row)) batch.put(expiryKeyOf(right, dueMs, row), revision, EMPTY_BYTES);
     } else if (isIdempotencyKey(key)) {
-      const isNeeded = recordsIn(value).some((record) =>
-        isRecordOf(this.#rows, readOperationRecord(record).keys),
-      );
+      const isNeeded = writtenKeysIn(value).some((keys) => isRecordOf(this.#rows, keys));
       if (isNeeded) this.#putRecord(key.subarray(LOCAL_HEAD_BYTES), value, revision, batch);
     }
   }

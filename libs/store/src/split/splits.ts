@@ -9,15 +9,8 @@ import type { Replica } from '../range/replica.ts';
 import { keyspaceOf, localKeys, userKeyOf } from '../tree-keys.ts';
 import { nextStepEnd } from './local-steps.ts';
 import type { RangeIds } from './range-ids.ts';
+import { restAfterStep } from './pace.ts';
 import { encodeSplitStep, type SplitStep } from './splitting.ts';
-
-/**
- * While clients write to the range, it rests after each step for this multiple of the time that the step took, so that they
- * notice little of the copies.
- */
-const REST_SHARE = 2;
-/** In milliseconds. Even a very busy range is divided in bounded time. */
-const REST_MS_MAX = 200;
 
 /** The result of a requested split. `moved`: the range no longer has the key, or this node no longer leads it. */
 export type SplitResult = 'done' | 'moved' | 'busy' | 'old-members';
@@ -40,6 +33,8 @@ export class Splits implements Service {
   readonly #ids: RangeIds;
   readonly #wanted = new Map<Replica, Wanted>();
   readonly #busy = new Set<Replica>();
+  /** The latest series of steps of each range, and the time of its first step in monotonic milliseconds. */
+  readonly #series = new WeakMap<Replica, { readonly name: string; readonly begunMs: number }>();
 
   constructor(
     context: Pick<NodeContext, 'clock' | 'tree' | 'life' | 'settings'>,
@@ -133,16 +128,27 @@ export class Splits implements Service {
     }
   }
 
+  /** The steps of one split, or of the removal after it, in one term of this leader are a series. */
+  #begunAt(replica: Replica, step: SplitStep, nowMs: number): number {
+    const name = `${replica.raft.term}/${step.kind === 'trim' ? 0 : step.right}`;
+    const series = this.#series.get(replica);
+    if (series?.name === name) return series.begunMs;
+    this.#series.set(replica, { name, begunMs: nowMs });
+    return nowMs;
+  }
+
   #propose(replica: Replica, key: Uint8Array, step: SplitStep): void {
     const { clock, life } = this.#context;
     const { index } = replica.applied;
     const sinceMs = clock.monotonicMs();
+    const begunMs = this.#begunAt(replica, step, sinceMs);
     const goOn = (): void => {
       this.#busy.delete(replica);
       if (!life.isOver) this.#goOn(replica);
     };
     const ended = (): void => {
-      const restMs = Math.min(REST_MS_MAX, REST_SHARE * (clock.monotonicMs() - sinceMs));
+      const restMs =
+        step.kind === 'divide' ? 0 : restAfterStep(clock.monotonicMs() - sinceMs, sinceMs - begunMs);
       // The replica updates its descriptor and position after the responses of an entry.
       clock.defer(() => {
         if (replica.applied.index > index + 1) clock.schedule(restMs, goOn);

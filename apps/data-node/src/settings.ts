@@ -99,7 +99,7 @@ export const settingsSchema = z
     drainMs: millisecondsSetting
       .default(3000)
       .describe(
-        'Longest wait for the transfer of leadership and for open requests during shutdown, in milliseconds.',
+        'Longest wait for the transfer of leadership, for open requests and for clients to disconnect during shutdown, in milliseconds.',
       ),
     leaders: z
       .enum(['together', 'spread'])

@@ -87,7 +87,9 @@ export class HandOver implements Service {
   }
 
   tick(): void {
-    if (this.#finish !== undefined && ++this.#ticks % NEXT_HEIR_TICKS === 0) this.#giveAway();
+    if (this.#finish === undefined || ++this.#ticks % NEXT_HEIR_TICKS !== 0) return;
+    // It can have become the leader of further ranges.
+    this.#givenAway = [...new Set([...this.#givenAway, ...this.#giveAway()])];
   }
 
   disconnected(): void {

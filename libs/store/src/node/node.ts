@@ -401,7 +401,8 @@ export class Node {
   }
 
   /**
-   * Transfers leadership, finishes running requests, syncs and closes. @param drainMs longest wait for the first two
+   * Transfers leadership, finishes running requests, waits for clients to disconnect, syncs and closes.
+   * @param drainMs longest wait for the first three
    */
   async stop(drainMs = 3000): Promise<void> {
     const { life, tree } = this.#context;

@@ -1,4 +1,4 @@
-import { type Kernels, type RangeId, rangeId, viewOf } from '@holdfast/io';
+import { briefBytes, type Kernels, rangeId, type RangeId, viewOf } from '@holdfast/io';
 import { encodeFrame, FrameType } from './frame.ts';
 import { ProtocolError } from './holdfast-error.ts';
 
@@ -36,9 +36,10 @@ export function encodeLeaderQuestion(
   version: number,
   { round, clock, ranges }: LeaderQuestion,
 ): Uint8Array {
-  const payload = new Uint8Array(HEAD_BYTES + ranges.length * LED_RANGE_BYTES);
+  const payload = briefBytes(HEAD_BYTES + ranges.length * LED_RANGE_BYTES);
   const view = headOf(payload, round, clock);
-  for (const [i, { range, term }] of ranges.entries()) {
+  for (let i = 0; i < ranges.length; i++) {
+    const { range, term } = ranges[i];
     const at = HEAD_BYTES + i * LED_RANGE_BYTES;
     view.setUint32(at, range, true);
     view.setFloat64(at + RANGE_BYTES, term, true);
@@ -51,29 +52,29 @@ export function encodeLeaderAnswer(
   version: number,
   { round, clock, ranges }: LeaderAnswer,
 ): Uint8Array {
-  const payload = new Uint8Array(HEAD_BYTES + ranges.length * RANGE_BYTES);
+  const payload = briefBytes(HEAD_BYTES + ranges.length * RANGE_BYTES);
   const view = headOf(payload, round, clock);
-  for (const [i, range] of ranges.entries()) view.setUint32(HEAD_BYTES + i * RANGE_BYTES, range, true);
+  for (let i = 0; i < ranges.length; i++) view.setUint32(HEAD_BYTES + i * RANGE_BYTES, ranges[i], true);
   return encodeFrame(kernels, { type: FrameType.leaderAnswer, requestId: 0, version }, payload);
 }
 
 /** @throws ProtocolError */
 export function readLeaderQuestion(payload: Uint8Array): LeaderQuestion {
-  const { view, count, ...head } = open(payload, LED_RANGE_BYTES);
-  const ranges = Array.from({ length: count }, (_, i): LedRange => {
-    const at = HEAD_BYTES + i * LED_RANGE_BYTES;
-    return { range: rangeId(view.getUint32(at, true)), term: view.getFloat64(at + RANGE_BYTES, true) };
-  });
-  return { ...head, ranges };
+  const { view, round, clock } = open(payload, LED_RANGE_BYTES);
+  const ranges: LedRange[] = [];
+  for (let at = HEAD_BYTES; at < payload.length; at += LED_RANGE_BYTES) {
+    ranges.push({ range: rangeId(view.getUint32(at, true)), term: view.getFloat64(at + RANGE_BYTES, true) });
+  }
+  return { round, clock, ranges };
 }
 
 /** @throws ProtocolError */
 export function readLeaderAnswer(payload: Uint8Array): LeaderAnswer {
-  const { view, count, ...head } = open(payload, RANGE_BYTES);
-  const ranges = Array.from({ length: count }, (_, i) =>
-    rangeId(view.getUint32(HEAD_BYTES + i * RANGE_BYTES, true)),
-  );
-  return { ...head, ranges };
+  const { view, round, clock } = open(payload, RANGE_BYTES);
+  const ranges: RangeId[] = [];
+  for (let at = HEAD_BYTES; at < payload.length; at += RANGE_BYTES)
+    ranges.push(rangeId(view.getUint32(at, true)));
+  return { round, clock, ranges };
 }
 
 function headOf(payload: Uint8Array, round: number, clock: number): DataView {
@@ -86,12 +87,12 @@ function headOf(payload: Uint8Array, round: number, clock: number): DataView {
 function open(
   payload: Uint8Array,
   itemBytes: number,
-): { readonly view: DataView; readonly count: number; readonly round: number; readonly clock: number } {
+): { readonly view: DataView; readonly round: number; readonly clock: number } {
   const count = (payload.length - HEAD_BYTES) / itemBytes;
   const isWhole = Number.isInteger(count) && count >= 0;
   const view = viewOf(payload);
   const clock = isWhole ? view.getFloat64(4, true) : -1;
   if (!Number.isSafeInteger(clock) || clock < 0)
     throw new ProtocolError('malformed', 'a question about leaders');
-  return { view, count, round: view.getUint32(0, true), clock };
+  return { view, round: view.getUint32(0, true), clock };
 }

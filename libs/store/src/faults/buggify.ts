@@ -12,6 +12,7 @@ import { RAFT_BUGGIFY_POINTS, type RaftBuggifyPoint } from '@holdfast/raft';
  * - `compress-now`: the few records of a small commit are compressed.
  * - `hand-over`: a leader transfers its range to another voter, which may be down.
  * - `sleep-now`: a leader without work puts its range to sleep at once.
+ * - `confirm-jointly`: the reads of a request are confirmed like those of many ranges.
  * - `messages-dropped`: a frame of messages to a peer is dropped, as if its queue were full.
  * - `answer-lost`: the connection ends instead of the response.
  * - `overloaded`: a batch is rejected.
@@ -31,6 +32,7 @@ const NODE_BUGGIFY_POINTS = [
   'compress-now',
   'hand-over',
   'sleep-now',
+  'confirm-jointly',
   'messages-dropped',
   'answer-lost',
   'overloaded',

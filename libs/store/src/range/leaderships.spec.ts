@@ -1,5 +1,5 @@
 import { confStateOf } from '@holdfast/raft';
-import { nodeId, type NodeId, pureKernels, rangeId, type RangeId } from '@holdfast/io';
+import { nodeId, type NodeId, Prng, pureKernels, type RangeId, rangeId } from '@holdfast/io';
 import { FRAME_HEADER_BYTES, FrameType } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
 import { SetClock } from '../../testing/set-clock.ts';
@@ -44,7 +44,12 @@ class FakeNode {
     this.id = node;
     this.clock.observe(100);
     this.replicas = new Map(IDS.map((id) => [id, new FakeReplica(id, node)]));
-    const context = { kernels: pureKernels, hybridClock: this.clock, life: new NodeLife(() => undefined) };
+    const context = {
+      kernels: pureKernels,
+      random: new Prng(1),
+      hybridClock: this.clock,
+      life: new NodeLife(() => undefined),
+    };
     const get = (range: RangeId): Replica | undefined => this.replicas.get(range) as unknown as Replica;
     const has = (to: NodeId): boolean => this.isConnected && nodes.get(to)?.isConnected === true;
     this.leaderships = new Leaderships(

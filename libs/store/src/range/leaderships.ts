@@ -1,4 +1,4 @@
-import type { NodeId, RangeId } from '@holdfast/io';
+import { type NodeId, type RangeId, TransientMap } from '@holdfast/io';
 import {
   encodeLeaderAnswer,
   encodeLeaderQuestion,
@@ -24,8 +24,10 @@ const LAST_CLOCK_TICKS = 2;
 interface Claim {
   readonly replica: Replica;
   readonly term: number;
-  /** Voters without a later term. This node is not one of them after its removal, until it steps down. */
-  votes: number;
+  /** At the beginning of the round. This node is not one of them after its removal, until it steps down. */
+  readonly voters: readonly NodeId[];
+  /** How many more of them make a majority without a later term. */
+  missing: number;
 }
 
 interface Round {
@@ -62,20 +64,22 @@ export class Leaderships implements Service {
   readonly #context: Pick<NodeContext, 'kernels' | 'hybridClock' | 'life'>;
   readonly #ranges: Pick<Ranges, 'get'>;
   readonly #peers: Pick<Peers, 'has' | 'links' | 'sendFrame'>;
-  readonly #rounds = new Map<number, Round>();
-  #serial = 0;
+  readonly #rounds = new TransientMap<number, Round>();
+  #serial: number;
   /** The latest round for clocks, and the one that begins when it has ended. */
   #clocks: Promise<unknown> = Promise.resolve();
   #nextClocks: Promise<boolean> | undefined;
 
   constructor(
-    context: Pick<NodeContext, 'kernels' | 'hybridClock' | 'life'>,
+    context: Pick<NodeContext, 'kernels' | 'hybridClock' | 'life' | 'random'>,
     ranges: Pick<Ranges, 'get'>,
     peers: Pick<Peers, 'has' | 'links' | 'sendFrame'>,
   ) {
     this.#context = context;
     this.#ranges = ranges;
     this.#peers = peers;
+    // Random, because answers to questions from before a restart can still arrive.
+    this.#serial = context.random.nextU32();
   }
 
   /**
@@ -106,25 +110,33 @@ export class Leaderships implements Service {
     // Writes here could still get this revision during the round, and the snapshot would lack them.
     if (revision > this.#context.hybridClock.now()) return NOTHING;
     const still = new Set(replicas.filter(isStill));
+    const complete = await this.confirmComplete(replicas);
+    return { complete, readable: new Set([...complete].filter((replica) => still.has(replica))) };
+  }
+
+  /** Returns the ranges of which this node has applied every write that they had acknowledged before the call. */
+  async confirmComplete(replicas: readonly Replica[]): Promise<ReadonlySet<Replica>> {
     const claims = new Map<RangeId, Claim>();
     const questions = new Map<NodeId, LedRange[]>();
-    for (const replica of replicas.filter(isComplete)) {
-      const { id, raft, descriptor } = replica;
-      const { voters } = descriptor.conf;
-      claims.set(id, { replica, term: raft.term, votes: voters.includes(raft.id) ? 1 : 0 });
+    for (const replica of replicas) {
+      if (!isComplete(replica)) continue;
+      const { raft } = replica;
+      const { voters } = replica.descriptor.conf;
+      const led = { range: replica.id, term: raft.term };
+      let missing = (voters.length >> 1) + 1;
       for (const voter of voters) {
-        if (voter === raft.id) continue;
-        const ranges = questions.get(voter) ?? [];
-        questions.set(voter, ranges);
-        ranges.push({ range: id, term: raft.term });
+        if (voter === raft.id) missing--;
+        else if (questions.has(voter)) questions.get(voter)?.push(led);
+        else questions.set(voter, [led]);
       }
+      claims.set(led.range, { replica, term: led.term, voters, missing });
     }
     await this.#ask(claims, questions);
-    const confirmed = [...claims.values()].filter(
-      (claim) => hasMajority(claim) && claim.replica.raft.term === claim.term,
-    );
-    const complete = new Set(confirmed.flatMap(({ replica }) => (replica.isLeader ? [replica] : [])));
-    return { complete, readable: new Set([...complete].filter((replica) => still.has(replica))) };
+    const complete = new Set<Replica>();
+    for (const { replica, term, missing } of claims.values()) {
+      if (missing <= 0 && replica.isLeader && replica.raft.term === term) complete.add(replica);
+    }
+    return complete;
   }
 
   /** Sends the questions to the nodes that are connected. Returns the number of answers at the end of the round. */
@@ -165,9 +177,9 @@ export class Leaderships implements Service {
     if (life.isOver) return;
     // If this node helps to elect another leader, that one writes above it.
     hybridClock.observe(clock);
-    const confirmed = ranges.flatMap(({ range, term }) =>
-      this.#ranges.get(range)?.raft.term === term ? [range] : [],
-    );
+    const confirmed: RangeId[] = [];
+    for (const { range, term } of ranges)
+      if (this.#ranges.get(range)?.raft.term === term) confirmed.push(range);
     const answer = { round, clock: hybridClock.read(), ranges: confirmed };
     this.#peers.sendFrame(from, (version) => encodeLeaderAnswer(kernels, version, answer));
   }
@@ -179,9 +191,10 @@ export class Leaderships implements Service {
     if (round?.asked.delete(from) !== true) return;
     for (const range of ranges) {
       const claim = round.claims.get(range);
-      if (claim?.replica.descriptor.conf.voters.includes(from) === true) claim.votes++;
+      if (claim?.voters.includes(from) === true) claim.missing--;
     }
-    const isDecided = round.claims.size > 0 && [...round.claims.values()].every(hasMajority);
+    const isDecided =
+      round.claims.size > 0 && [...round.claims.values()].every(({ missing }) => missing <= 0);
     if (round.asked.size === 0 || isDecided) this.#end(id, round);
   }
 
@@ -191,15 +204,11 @@ export class Leaderships implements Service {
   }
 }
 
-function hasMajority({ replica, votes }: Claim): boolean {
-  return votes > replica.descriptor.conf.voters.length >> 1;
-}
-
 /**
  * Whether this node has applied every write that the range has acknowledged, if it still leads it. A transaction that has locked
  * keys may be acknowledged by another range.
  */
-function isComplete(replica: Replica): boolean {
+export function isComplete(replica: Replica): boolean {
   const { applied, applier, descriptor, locks, raft } = replica;
   const hasAll = applied.index === raft.commit && applied.term === raft.term && applier.isIdle;
   const isSteady = !replica.isMerging && descriptor.conf.votersOutgoing.length === 0;

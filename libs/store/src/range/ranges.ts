@@ -156,7 +156,7 @@ export class Ranges implements Service {
 
   /** Schedules the replica for the end of this turn. */
   wake(replica: Replica): void {
-    this.#keepAwake(replica);
+    this.keepAwake(replica);
     this.#turn.wake(replica);
   }
 
@@ -164,7 +164,7 @@ export class Ranges implements Service {
   step(replica: Replica, message: Message): void {
     if (this.#context.life.isOver) return;
     replica.raft.step(message);
-    this.#keepAwake(replica);
+    this.keepAwake(replica);
     if (replica.raft.hasReady()) this.wake(replica);
   }
 
@@ -190,7 +190,7 @@ export class Ranges implements Service {
     for (const replica of this.#due) {
       if (replica.tick(this.#context.settings.quiesceTicks, isAway)) this.wake(replica);
       else if (replica.isAtRest) this.#awake.delete(replica);
-      else this.#keepAwake(replica);
+      else this.keepAwake(replica);
     }
   }
 
@@ -201,7 +201,7 @@ export class Ranges implements Service {
       if (!replica.isLeader || !replica.raft.hasMember(peer)) continue;
       replica.raft.reportUnreachable(peer);
       replica.raft.wake();
-      this.#keepAwake(replica);
+      this.keepAwake(replica);
     }
     this.campaign();
   }
@@ -223,8 +223,8 @@ export class Ranges implements Service {
     for (const replica of this.values()) replica.raft.reportUnreachable(peer);
   }
 
-  /** Also a retired replica can have work. */
-  #keepAwake(replica: Replica): void {
+  /** The checks of the next tick visit the replica, unless it is retired. Its Raft group can stay asleep. */
+  keepAwake(replica: Replica): void {
     if (this.#replicas.get(replica.id) === replica) this.#awake.add(replica);
   }
 

@@ -1,4 +1,4 @@
-import type { Kernels } from '@holdfast/io';
+import { type Kernels, TransientMap } from '@holdfast/io';
 import {
   type DataRequestReader,
   DataResponseBuilder,
@@ -94,7 +94,7 @@ export class DataExecutor implements CallHost, Service {
   readonly #reads: ReadExecutor;
   readonly #writes: WriteExecutor;
   /** Calls with pending operations. */
-  readonly #inFlight = new Map<DataCall, Waiting>();
+  readonly #inFlight = new TransientMap<DataCall, Waiting>();
   #inFlightBytes = 0;
   readonly #shares = new WorkShares<DataCall>((call) => this.#begin(call));
   #toFlush: DataCall[] = [];
@@ -185,6 +185,7 @@ export class DataExecutor implements CallHost, Service {
         call.broke(op, 'request', error, 'not_applied');
       }
     }
+    this.#reads.confirm(rounds);
   }
 
   #start(call: DataCall, op: number, waiter: CallWriteWaiter, rounds: ReadRounds): void {

@@ -22,6 +22,7 @@ import { HybridClock, REVISION_EPOCH_MS, revisionOfWallMs } from '../time/hybrid
 import { ClosedKeyspaces } from '../range/closed-keyspaces.ts';
 import type { RangeReadWaiter } from '../range/reads.ts';
 import type { Replica } from '../range/replica.ts';
+import { NodeLife } from '../node/node-life.ts';
 import { DEFAULT_SETTINGS } from '../node/settings.ts';
 import { RangeLocks } from '../transactions/range-locks.ts';
 import { NodeTime } from '../time/node-time.ts';
@@ -92,15 +93,28 @@ function executorOf(
       kernels: pureKernels,
       buggify: neverBuggify,
       settings: DEFAULT_SETTINGS,
+      life: new NodeLife(() => undefined),
     },
-    { get: () => undefined, wake: () => undefined, values: () => new Map<never, never>().values() },
+    {
+      get: () => undefined,
+      wake: () => undefined,
+      keepAwake: () => undefined,
+      values: () => new Map<never, never>().values(),
+    },
     { takesDeletions: true },
     { horizon: () => horizon },
     {
       confirm: () => Promise.resolve({ readable: new Set(), complete: new Set() }),
+      confirmComplete: () => Promise.resolve(new Set()),
       observeClocks: () => Promise.resolve(true),
     },
   );
+}
+
+function execute(executor: ReadExecutor, call: DataCall, replica: Replica): void {
+  const rounds = new ReadRounds();
+  executor.execute(call, 0, replica, rounds);
+  executor.confirm(rounds);
 }
 
 /** The response to a read, and whether leadership was transferred. */
@@ -162,7 +176,7 @@ describe('a read at a revision of the future', () => {
       read: (round: RangeReadWaiter) => rounds.push(round),
     } as unknown as Replica;
     const { call, heard } = readCall(revisionOfWallMs(CLOCK_TIME.nowMs() + aheadMs));
-    executorOf({ find: () => undefined }, 0, hybridClock).execute(call, 0, replica, new ReadRounds());
+    execute(executorOf({ find: () => undefined }, 0, hybridClock), call, replica);
     hybridClock.observe(told);
     // The second round, if any, starts in the first one.
     for (const round of rounds) round.readable();
@@ -315,7 +329,7 @@ describe('a strong read that reaches a node that does not lead', () => {
       read,
     } as unknown as Replica;
     const { call, heard } = readCall(0);
-    executorOf({ find }, 0).execute(call, 0, replica, new ReadRounds());
+    execute(executorOf({ find }, 0), call, replica);
     call.flush();
     return { heard: heard(), asksLeader };
   };

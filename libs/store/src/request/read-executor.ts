@@ -34,6 +34,7 @@ import { refuseWhatFails } from './failed-read.ts';
 import { LARGE_VALUE_BYTES, LargeReads } from './large-reads.ts';
 import { refuseFuture } from './future-revision.ts';
 import { blockerOfRead } from './lock-wait.ts';
+import { ReadQuorums } from './read-quorums.ts';
 import { ReadRounds } from './read-rounds.ts';
 import { refusesMoved } from './refuses-moved.ts';
 import { scanRange } from './scan.ts';
@@ -51,7 +52,7 @@ const QUESTIONS_MAX = 32;
 
 type ReadContext = Pick<
   NodeContext,
-  'clock' | 'time' | 'hybridClock' | 'tree' | 'kernels' | 'buggify' | 'settings'
+  'clock' | 'time' | 'hybridClock' | 'tree' | 'kernels' | 'buggify' | 'settings' | 'life'
 >;
 
 /** The state that a read returns. */
@@ -70,13 +71,14 @@ export interface ReadView {
   readonly hasTurn?: boolean;
 }
 
-/** Executes reads: strong ones after the next ReadIndex round of their range, others from the applied state. */
+/** Executes reads: strong ones after a majority has confirmed the leader, others from the applied state. */
 export class ReadExecutor {
   readonly #context: ReadContext;
   readonly #ranges: Pick<Ranges, 'get' | 'wake'>;
   readonly #expired: ExpiredValues;
   readonly #retention: Pick<Retention, 'horizon'>;
   readonly #leaderships: Pick<Leaderships, 'confirm' | 'observeClocks'>;
+  readonly #quorums: ReadQuorums;
   readonly #questions: QuestionExecutor;
   /** Reused, because they have grown to the size of scan results. */
   readonly #idleRows: ScanRowsBuilder[] = [];
@@ -87,25 +89,26 @@ export class ReadExecutor {
 
   constructor(
     context: ReadContext,
-    ranges: Pick<Ranges, 'get' | 'wake' | 'values'>,
+    ranges: Pick<Ranges, 'get' | 'wake' | 'keepAwake' | 'values'>,
     room: Pick<DiskRoom, 'takesDeletions'>,
     retention: Pick<Retention, 'horizon'>,
-    leaderships: Pick<Leaderships, 'confirm' | 'observeClocks'>,
+    leaderships: Pick<Leaderships, 'confirm' | 'confirmComplete' | 'observeClocks'>,
   ) {
     this.#context = context;
     this.#ranges = ranges;
     this.#expired = new ExpiredValues(ranges, room);
     this.#retention = retention;
     this.#leaderships = leaderships;
+    this.#quorums = new ReadQuorums(context, ranges, leaderships);
     this.#questions = new QuestionExecutor(context);
     this.#exports = new Exports(context, ranges);
     this.#large = new LargeReads(context.clock);
   }
 
   /**
-   * Starts a read.
+   * Starts a read. The caller then passes `rounds` to {@link confirm}, in the same turn.
    *
-   * @param rounds the ReadIndex rounds of the call so far
+   * @param rounds the strong reads of the call so far
    * @param hasClocks the clock of this node includes those of the others since the read has arrived
    */
   execute(call: DataCall, op: number, replica: Replica, rounds: ReadRounds, hasClocks = false): void {
@@ -133,20 +136,27 @@ export class ReadExecutor {
       return;
     }
     const round = rounds.of(this, call, replica);
-    if (round.ops.length === 0) {
-      replica.read(round);
-      this.#ranges.wake(replica);
-    }
     round.ops.push(op);
     // No later write gets a revision at or below the current clock, and earlier ones must be visible.
     if (atRevision) round.pin(this.#context.hybridClock.now());
+  }
+
+  /** Asks for the quorums of the reads that {@link execute} has collected. */
+  confirm(rounds: ReadRounds): void {
+    this.#quorums.ask(rounds.all);
+  }
+
+  #executeAlone(call: DataCall, op: number, replica: Replica, hasClocks = false): void {
+    const rounds = new ReadRounds();
+    this.execute(call, op, replica, rounds, hasClocks);
+    this.confirm(rounds);
   }
 
   /** Never throws, like {@link serve}. */
   #executeLater(call: DataCall, op: number, replica: Replica): void {
     try {
       if (!call.stillWants(op, this.monotonicMs()) || refusesMoved(call, op, replica)) return;
-      this.execute(call, op, replica, new ReadRounds(), true);
+      this.#executeAlone(call, op, replica, true);
     } catch (error) {
       call.broke(op, 'read', error, 'not_applied');
     }
@@ -172,7 +182,7 @@ export class ReadExecutor {
   readAgain(call: DataCall, op: number, replica: Replica): void {
     const revision = call.reader.revision(op);
     call.awaits(op, OpWait.quorum);
-    if (revision <= this.#context.hybridClock.now()) this.execute(call, op, replica, new ReadRounds());
+    if (revision <= this.#context.hybridClock.now()) this.#executeAlone(call, op, replica);
     else refuseFuture(call, op, revision, this.#context.time.nowMs());
   }
 

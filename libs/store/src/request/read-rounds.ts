@@ -6,10 +6,16 @@ import { type DataCall, OpWait } from './data-call.ts';
 import type { ReadExecutor } from './read-executor.ts';
 import { refusesMoved } from './refuses-moved.ts';
 
-/** The ReadIndex rounds of one call, one per range. */
+const NO_READS: readonly RangeRead[] = [];
+
+/** The strong reads of one call, by range. */
 export class ReadRounds {
   #last: RangeRead | undefined;
   #all: Map<Replica, RangeRead> | undefined;
+
+  get all(): readonly RangeRead[] {
+    return this.#all === undefined ? NO_READS : [...this.#all.values()];
+  }
 
   of(executor: ReadExecutor, call: DataCall, replica: Replica): RangeRead {
     if (this.#last?.replica === replica) return this.#last;
@@ -24,8 +30,8 @@ export class ReadRounds {
   }
 }
 
-/** The strong reads of one call in one range, which share a ReadIndex round. */
-class RangeRead implements RangeReadWaiter {
+/** The strong reads of one call in one range, which share a round: see `ReadQuorums`. */
+export class RangeRead implements RangeReadWaiter {
   readonly replica: Replica;
   readonly ops: number[] = [];
   readonly #executor: ReadExecutor;

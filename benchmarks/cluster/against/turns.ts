@@ -5,6 +5,11 @@ import type { Point } from '../workloads.ts';
 import type { Pair } from './paired-ratios.ts';
 
 const KEYS = 10_000;
+/**
+ * Before all turns. Threads for flushes and compactions start with their first job, and their code is compiled then: about a
+ * second of processor time for each, once in the life of a node.
+ */
+const FIRST_LOAD = { point: { workload: 'put', clients: 256 }, seconds: 15 } as const;
 /** Before the first turn of a point, in seconds: for compilers, and for the flushes that the previous point has caused. */
 const SETTLE_SECONDS = 2;
 /** At the start of each turn, in seconds. */
@@ -29,6 +34,8 @@ export async function measureInTurns(ours: string, theirs: string, turns: Turns)
   const start = async (root: string): Promise<Bench> =>
     stack.adopt(await startIn(root, turns.system), (bench) => bench.stop());
   const benches = { ours: await start(ours), theirs: await start(theirs) };
+  for (const bench of Object.values(benches))
+    await bench.measure(FIRST_LOAD.point, { warmUp: 0, measured: FIRST_LOAD.seconds });
   const pairs = Array.from({ length: turns.pairs }, () => ({
     ours: [] as Measurement[],
     theirs: [] as Measurement[],

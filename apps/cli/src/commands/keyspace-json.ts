@@ -36,6 +36,7 @@ export function replicaJson({ node, report, failure }: ReplicaState): object {
       connected: isConnected,
       owed_ms: owedMs,
       compared_ms: compared?.agoMs,
+      comparison_took_ms: compared?.tookMs,
       differences: compared?.differences,
     })),
   };

@@ -3,9 +3,10 @@
  * memory, disk, and processor time. Values have 256 bytes of random JSON text, keys 16. The table of docs/operations/README.md.
  */
 import { randomBytes } from 'node:crypto';
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from '@holdfast/client/node';
+import { directoryBytes } from '../benchmarks/cluster/process-usage.ts';
 import { nodeName, nodesUrl } from './cluster/layout.ts';
 import type { LocalCluster } from './cluster/local-cluster.ts';
 import { describeMachine, withCluster } from './cluster/measured-cluster.ts';
@@ -31,9 +32,7 @@ function usageOf(cluster: LocalCluster, name: string): Usage {
 }
 
 function megabytesOf(directory: string): number {
-  const files = readdirSync(directory, { recursive: true, encoding: 'utf8' });
-  const bytes = files.map((file) => statSync(join(directory, file), { throwIfNoEntry: false })?.size ?? 0);
-  return Math.round(bytes.reduce((sum, size) => sum + size, 0) / 2 ** 20);
+  return Math.round(directoryBytes(directory) / 2 ** 20);
 }
 
 console.log(`${describeMachine()}\n`);

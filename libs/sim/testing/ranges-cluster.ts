@@ -1,5 +1,6 @@
-import type { Client, WatchEvent } from '@holdfast/client';
+import { Client, type WatchEvent } from '@holdfast/client';
 import { expect } from 'vitest';
+import { CLUSTER_ID, type Server } from '../src/cluster/store-cluster.ts';
 import { CalmCluster } from './calm-cluster.ts';
 
 /** Nodes that were away get a snapshot, because the others drop their log soon. */
@@ -33,6 +34,25 @@ export class RangesCluster extends CalmCluster {
   /** Number of ranges on each node. */
   get ranges(): readonly number[] {
     return this.cluster.servers.map(({ node }) => node?.status().ranges.length ?? 0);
+  }
+
+  /**
+   * Cuts the node that leads most ranges off from the others, which elect new leaders. It notices that only after seconds.
+   * @returns that node, and a client that knows the others only
+   */
+  async replaceLeaderUnnoticed(): Promise<{ readonly old: Server; readonly other: Client }> {
+    const { servers, network } = this.cluster;
+    const led = (server: Server): number =>
+      [...server.node!.ranges.values()].filter(({ isLeader }) => isLeader).length;
+    const [old, ...others] = servers.toSorted((a, b) => led(b) - led(a));
+    for (const { machine, node } of others) {
+      network.link(machine.host, old.machine.host).sever();
+      network.link(old.machine.host, machine.host).sever();
+      node!.ranges.linkLost(old.id);
+    }
+    await this.pass(1000);
+    const seeds = others.map(({ address }) => address);
+    return { old, other: new Client({ ...this.cluster.client(1), seeds, clusterId: CLUSTER_ID }) };
   }
 
   /** Keys with a time to live are watched while their range changes: each expires, and no event is lost or repeated. */

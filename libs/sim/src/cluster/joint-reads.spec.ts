@@ -1,7 +1,6 @@
-import { Client, type Keyspace } from '@holdfast/client';
+import type { Keyspace } from '@holdfast/client';
 import { expect, it } from 'vitest';
 import { RangesCluster } from '../../testing/ranges-cluster.ts';
-import { CLUSTER_ID } from './store-cluster.ts';
 
 const KEYS = Array.from({ length: 12 }, (_, i) => `m/${i + 10}`);
 
@@ -33,22 +32,8 @@ it('strong reads of many ranges send no Raft message', async () => {
 
 it('a leader that is cut off from the others returns no old value', async () => {
   const { calm, numbers } = await sleepingRanges();
-  const { servers, network } = calm.cluster;
-  const led = servers.map(({ node }) => [...node!.ranges.values()].filter(({ isLeader }) => isLeader).length);
-  const leader = servers[led.indexOf(Math.max(...led))];
-  const others = servers.filter((server) => server !== leader);
-  for (const { machine, node } of others) {
-    network.link(machine.host, leader.machine.host).sever();
-    network.link(leader.machine.host, machine.host).sever();
-    // They elect at once. The leader notices the silence after seconds.
-    node!.ranges.linkLost(leader.id);
-  }
-  await calm.pass(1000);
-  const seeds = others.map(({ address }) => address);
-  const other = new Client({ ...calm.cluster.client(1), seeds, clusterId: CLUSTER_ID }).keyspace<number>(
-    'default',
-  );
-  await calm.within(Promise.all(KEYS.map((key) => other.set(key, 2))));
-  expect([...leader.node!.ranges.values()].filter(({ isLeader }) => isLeader).length).toBe(Math.max(...led));
+  const { old, other } = await calm.replaceLeaderUnnoticed();
+  await calm.within(other.keyspace<number>('default').setMany(KEYS.map((key) => [key, 2] as const)));
+  expect([...old.node!.ranges.values()].every(({ isLeader }) => isLeader)).toBe(true);
   expect(await calm.within(valuesOf(numbers))).toEqual(KEYS.map(() => 2));
 });

@@ -136,6 +136,19 @@ it('a node that loses power after a merge does not bring the old range back', as
   await checkFinalState(cluster);
 });
 
+it('a leader that was replaced does not report bounds that have changed since', async () => {
+  const world = new RangesCluster();
+  await world.within(world.client.cluster.split('default', 'm/n'));
+  await world.within(world.client.keyspace('default').set('m/right', 1));
+  await world.pass(5_000);
+  const { old, other } = await world.replaceLeaderUnnoticed();
+  await world.within(other.cluster.split('default', 'm/p'));
+  expect([...old.node!.ranges.values()].every(({ isLeader }) => isLeader)).toBe(true);
+  // The others cannot merge without the old leader, which finds nothing to do.
+  const merging = world.client.cluster.merge('default', 'm/p', { deadlineMs: 1000 });
+  await expect(world.within(merging)).rejects.toThrow(/HF_/);
+});
+
 it('without one of the nodes, a merge is given up, and both ranges accept writes again', async () => {
   const world = new CalmCluster().start();
   const { cluster } = world;

@@ -1,15 +1,16 @@
 import { equalBytes } from '@holdfast/io';
 import type { Replica } from '../range/replica.ts';
+import { confirmBounds } from '../request/confirm-bounds.ts';
 import type { DataCall } from '../request/data-call.ts';
 import type { WriteExecutor } from '../request/write-executor.ts';
 import { dataKey } from '../tree-keys.ts';
 import type { MergeResult } from './merges.ts';
 
-/** A client requests that no range begins at a key. Succeeds at once if none does, so it can be repeated. */
+/** A client requests that no range begins at a key. Succeeds if none does, so it can be repeated. */
 export function requestMerge(writes: WriteExecutor, call: DataCall, op: number, right: Replica): void {
   const { reader } = call;
   if (!equalBytes(dataKey(reader.keyspaceId(op), reader.key(op)), right.descriptor.start)) {
-    call.written(op, right.applied.revision, 0);
+    confirmBounds(writes, call, op, right);
     return;
   }
   writes.merges.request(right, (result) => answer(call, op, right, result));

@@ -93,7 +93,7 @@ export class RangeRead implements RangeReadWaiter {
 }
 
 /** The error code of each failure. */
-const READ_FAILURE: Readonly<Record<ReadFailure, ErrorCode>> = {
+export const READ_FAILURE: Readonly<Record<ReadFailure, ErrorCode>> = {
   'not-leader': 'HF_NOT_LEADER',
   moved: 'HF_WRONG_RANGE',
   stopped: 'HF_UNAVAILABLE',

@@ -4,11 +4,12 @@ import { META_RANGE } from '../membership/bootstrap.ts';
 import { encodeMergeStep } from '../merge/merging.ts';
 import type { WriteWaiter } from '../range/proposals.ts';
 import type { Replica } from '../range/replica.ts';
+import { confirmBounds } from '../request/confirm-bounds.ts';
 import type { DataCall } from '../request/data-call.ts';
 import type { WriteExecutor } from '../request/write-executor.ts';
 import { dataKey } from '../tree-keys.ts';
 
-/** A client requests that a range begins at a key. Succeeds at once if one does, so it can be repeated. */
+/** A client requests that a range begins at a key. Succeeds if one does, so it can be repeated. */
 export function requestSplit(
   writes: WriteExecutor,
   call: DataCall,
@@ -26,7 +27,7 @@ export function requestSplit(
     return;
   }
   if (isThere) {
-    call.written(op, replica.applied.revision, 0);
+    confirmBounds(writes, call, op, replica);
     return;
   }
   if (replica.id === META_RANGE) {

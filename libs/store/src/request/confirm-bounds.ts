@@ -1,0 +1,27 @@
+import type { Replica } from '../range/replica.ts';
+import type { DataCall } from './data-call.ts';
+import { READ_FAILURE } from './read-rounds.ts';
+import { refusesMoved } from './refuses-moved.ts';
+import type { WriteExecutor } from './write-executor.ts';
+
+/**
+ * Responds to a split or merge that has nothing to do. That is a strong read of the bounds: after a restart or an election, a
+ * leader can have those from before a split or merge that was already acknowledged.
+ */
+export function confirmBounds(
+  writes: Pick<WriteExecutor, 'wake'>,
+  call: DataCall,
+  op: number,
+  replica: Replica,
+): void {
+  replica.read({
+    minIndex: 0,
+    readable() {
+      if (call.waitsFor(op) && !refusesMoved(call, op, replica))
+        call.written(op, replica.applied.revision, 0);
+    },
+    failed: (failure) =>
+      call.refuse(op, READ_FAILURE[failure], { leaderHint: replica.leader, outcome: 'not_applied' }),
+  });
+  writes.wake(replica);
+}

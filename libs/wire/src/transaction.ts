@@ -223,9 +223,8 @@ function readStep(bytes: Uint8Array, at: number): AnyStep {
   const value = contentType + bytes[at + STEP.contentTypeLength];
   const end = value + loadU32(bytes, at + STEP.valueLength);
   if (end > bytes.length) throw new ProtocolError('malformed', 'step longer than its transaction');
-  const kind = bytes[at + STEP.kind];
   const step = {
-    kind: kind & ~TTL_BY_DEFAULT,
+    kind: bytes[at + STEP.kind],
     condition: bytes[at + STEP.condition] as Condition,
     revision,
     ttlMs,
@@ -234,7 +233,11 @@ function readStep(bytes: Uint8Array, at: number): AnyStep {
     contentType: partOf(bytes, contentType, value),
     value: partOf(bytes, value, end),
   };
-  return (kind & TTL_BY_DEFAULT) === 0 ? step : { ...step, ttlByDefault: true };
+  return (step.kind & TTL_BY_DEFAULT) === 0 ? step : withDefaultTtl(step);
+}
+
+function withDefaultTtl({ kind, ...rest }: AnyStep): AnyStep {
+  return { kind: kind & ~TTL_BY_DEFAULT, ttlByDefault: true, ...rest };
 }
 
 /** Most fields are empty, and a view costs more than reading a step. */

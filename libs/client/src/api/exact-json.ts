@@ -42,7 +42,7 @@ export function parseExactJson(text: string, bigint = false): unknown {
 }
 
 /** Whether `JSON.parse` would change a number of this valid document. */
-function losesDigits(text: string): boolean {
+export function losesDigits(text: string): boolean {
   return LONG_NUMBER.test(text) && !numbersOf(text).every(isExact);
 }
 

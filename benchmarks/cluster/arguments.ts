@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { SYSTEMS } from './systems/all-systems.ts';
 import { ROOT } from './systems/holdfast.ts';
-import { type Point, WORKLOAD_NAMES, type WorkloadName } from './workloads.ts';
+import { FIRST_LOAD, type Point, WORKLOAD_NAMES, type WorkloadName } from './workloads.ts';
 
 export interface Options {
   readonly systems: readonly string[];
@@ -13,6 +13,8 @@ export interface Options {
   readonly warmUpSeconds: number;
   /** Of everything, before the first point of a system. */
   readonly settleSeconds: number;
+  /** Of the puts before that; 0: none. */
+  readonly firstLoadSeconds: number;
   readonly keys: number;
   readonly directory: string;
   readonly json: string | undefined;
@@ -72,6 +74,7 @@ export function parseOptions(argv: readonly string[]): Options | 'help' {
     seconds: seconds(values.seconds ?? (quick ? '2' : '4')),
     warmUpSeconds: 1,
     settleSeconds: quick ? 3 : 8,
+    firstLoadSeconds: quick ? 0 : FIRST_LOAD.seconds,
     keys: count(values.keys ?? (quick ? '10000' : '50000'), 'keys'),
     directory: values.directory ?? join(ROOT, '.holdfast', 'bench-cluster'),
     json: values.json,

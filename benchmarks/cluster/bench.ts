@@ -3,6 +3,7 @@
  * real syncs and default durability, one at a time, alternating. Prints medians and ratios as Markdown.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
+import { FIRST_LOAD } from './workloads.ts';
 import { type Options, parseOptions, USAGE } from './arguments.ts';
 import { environment } from './environment.ts';
 import { runFailover } from './failover.ts';
@@ -71,6 +72,8 @@ async function measureSystem(
   const measurements: Measurement[] = [];
   const bench = await Bench.start(system, options.keys, options);
   try {
+    const measured = options.firstLoadSeconds;
+    if (measured > 0) await bench.measure(FIRST_LOAD.point, { warmUp: 0, measured });
     await bench.settle(options.settleSeconds);
     for (const workload of options.workloads) {
       if (!system.workloads.includes(workload)) continue;

@@ -25,3 +25,9 @@ export interface Point {
   readonly workload: WorkloadName;
   readonly clients: number;
 }
+
+/**
+ * Before all measurements of a system. Threads for flushes and compactions start with their first job, and their code is
+ * compiled then: about a second of processor time for each, once in the life of a node.
+ */
+export const FIRST_LOAD = { point: { workload: 'put', clients: 256 }, seconds: 15 } as const;

@@ -1,15 +1,10 @@
 import { join } from 'node:path';
 import type { Bench, Measurement } from '../measure.ts';
 import type { System } from '../systems/system.ts';
-import type { Point } from '../workloads.ts';
+import { FIRST_LOAD, type Point } from '../workloads.ts';
 import type { Pair } from './paired-ratios.ts';
 
 const KEYS = 10_000;
-/**
- * Before all turns. Threads for flushes and compactions start with their first job, and their code is compiled then: about a
- * second of processor time for each, once in the life of a node.
- */
-const FIRST_LOAD = { point: { workload: 'put', clients: 256 }, seconds: 15 } as const;
 /** Before the first turn of a point, in seconds: for compilers, and for the flushes that the previous point has caused. */
 const SETTLE_SECONDS = 2;
 /** At the start of each turn, in seconds. */

@@ -3,7 +3,6 @@
  * real syncs and default durability, one at a time, alternating. Prints medians and ratios as Markdown.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { FIRST_LOAD } from './workloads.ts';
 import { type Options, parseOptions, USAGE } from './arguments.ts';
 import { environment } from './environment.ts';
 import { runFailover } from './failover.ts';
@@ -14,6 +13,7 @@ import { SYSTEMS } from './systems/all-systems.ts';
 import { holdfast, holdfastLeaderless, holdfastNest } from './systems/holdfast.ts';
 import { holdfastHttp } from './systems/holdfast-http.ts';
 import type { System } from './systems/system.ts';
+import { FIRST_LOAD } from './workloads.ts';
 
 /** What `--profile` knows to look into. */
 const PROFILED: readonly System[] = [holdfast, holdfastLeaderless, holdfastNest, holdfastHttp];

@@ -4,6 +4,7 @@
  * whose record a split copies.
  *
  * The first phase has no split, in the second one a range is split each second, or as soon as the last one has ended.
+ * The third one has no split again: it shows what the further ranges cost by themselves.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -55,7 +56,9 @@ async function phase(): Promise<readonly number[]> {
   return rates;
 }
 
-// Compilers, and the first flushes and compactions.
+// Compilers, the first flushes and compactions, and the first split under load, whose code is not compiled yet.
+await delay(WARM_UP_MS / 10);
+await client.cluster.split('default', keyOf(Math.floor(0.95 * KEYS)), { deadlineMs: 300_000 });
 await delay(WARM_UP_MS);
 const calm = await phase();
 const times: number[] = [];
@@ -72,6 +75,7 @@ const splits = (async () => {
 const busy = await phase();
 isSplitting = false;
 await splits;
+const after = await phase();
 isOver = true;
 await Promise.all(writers);
 
@@ -80,9 +84,11 @@ const meanOf = (rates: readonly number[]): number =>
 const percent = (rate: number): string => `${Math.round((100 * rate) / meanOf(calm))} %`;
 console.log(`without splits, puts per second: ${calm.join(' ')}`);
 console.log(`while ranges are split:          ${busy.join(' ')}`);
+console.log(`afterwards, with more ranges:    ${after.join(' ')}`);
 console.log(`a split takes, in ms:            ${times.join(' ')}`);
 console.log(`of the mean before: slowest second without splits ${percent(Math.min(...calm))}`);
 console.log(`  with splits: slowest second ${percent(Math.min(...busy))}, mean ${percent(meanOf(busy))}`);
+console.log(`  afterwards: slowest second ${percent(Math.min(...after))}, mean ${percent(meanOf(after))}`);
 
 await client.close();
 await system.stop();

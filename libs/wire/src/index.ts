@@ -207,6 +207,7 @@ export {
   readTransactionAnswer,
   STEP_RESULT_HEAD_BYTES,
   type StepResult,
+  stepsOf,
   type Transaction,
   TRANSACTION_ANSWER_HEAD_BYTES,
   type TransactionAnswer,

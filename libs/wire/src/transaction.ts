@@ -50,6 +50,14 @@ export interface Transaction {
   readonly failure: readonly TransactionStep[];
 }
 
+/** The steps of both lists, whichever is performed. */
+export function stepsOf<Step>({
+  success,
+  failure,
+}: Readonly<Record<'success' | 'failure', readonly Step[]>>): readonly Step[] {
+  return failure.length === 0 ? success : success.concat(failure);
+}
+
 /** A condition on one key before the transaction. */
 export interface CheckStep {
   readonly keyspace: KeyspaceId;

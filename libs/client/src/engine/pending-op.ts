@@ -1,5 +1,13 @@
 import { EMPTY_BYTES, type KeyspaceId, type NodeId, type RangeId } from '@holdfast/io';
-import { Condition, Consistency, isWrite, OpKind, type ScanOptions, type WriteOptions } from '@holdfast/wire';
+import {
+  Condition,
+  Consistency,
+  isWrite,
+  OpKind,
+  type ScanOptions,
+  stepsOf,
+  type WriteOptions,
+} from '@holdfast/wire';
 import type { SentBatch } from '../link/sent-batch.ts';
 import type { TenantLoad } from '../link/tenant-load.ts';
 import type { OperationTrace } from '../trace.ts';
@@ -126,7 +134,7 @@ export class PendingOp implements WriteOptions, ScanOptions, Listed<PendingOp>, 
     if (this.isLeaderless) return kind !== OpKind.increment;
     if (this.idempotencyKey.length > 0 || REPEATABLE.has(kind)) return true;
     // A transaction without writes can be repeated, too.
-    return transaction !== undefined && ![...transaction.success, ...transaction.failure].some(isWriteStep);
+    return transaction !== undefined && !stepsOf(transaction).some(isWriteStep);
   }
 
   /** Any replica can execute it. */
@@ -226,10 +234,11 @@ export class PendingOp implements WriteOptions, ScanOptions, Listed<PendingOp>, 
 }
 
 /** Approximate size of the steps of a transaction. */
-export function transactionBytes({ checks, success, failure }: TransactionRequest): number {
+export function transactionBytes(transaction: TransactionRequest): number {
   let bytes = 0;
-  for (const check of checks) bytes += OP_OVERHEAD_BYTES + check.key.length + (check.value?.length ?? 0);
-  for (const { key, value, contentType } of [...success, ...failure]) {
+  for (const check of transaction.checks)
+    bytes += OP_OVERHEAD_BYTES + check.key.length + (check.value?.length ?? 0);
+  for (const { key, value, contentType } of stepsOf(transaction)) {
     bytes += OP_OVERHEAD_BYTES + key.length + (value?.length ?? 0) + (contentType?.length ?? 0);
   }
   return bytes;

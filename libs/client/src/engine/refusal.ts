@@ -8,6 +8,7 @@ import {
   KEY_BYTES_MAX,
   OP_KIND_MAX,
   OpKind,
+  stepsOf,
   TRANSACTION_BYTES_MAX,
   TRANSACTION_STEPS_MAX,
   TTL_MS_MAX,
@@ -86,8 +87,9 @@ export function overloadError(): HoldfastError {
   return new HoldfastError('HF_OVERLOADED', { detail, retryAfterMs: 10 });
 }
 
-function transactionRefusal({ checks, success, failure }: TransactionRequest): HoldfastError | undefined {
-  const steps = [...success, ...failure];
+function transactionRefusal(transaction: TransactionRequest): HoldfastError | undefined {
+  const steps = stepsOf(transaction);
+  const { checks } = transaction;
   const count = checks.length + steps.length;
   if (count > TRANSACTION_STEPS_MAX) {
     const detail = `a transaction has at most ${TRANSACTION_STEPS_MAX} checks and steps`;
@@ -95,7 +97,7 @@ function transactionRefusal({ checks, success, failure }: TransactionRequest): H
   }
   if (count === 0)
     return new HoldfastError('HF_BAD_REQUEST', { detail: 'a transaction needs at least one step' });
-  if (transactionBytes({ checks, success, failure }) > TRANSACTION_BYTES_MAX) {
+  if (transactionBytes(transaction) > TRANSACTION_BYTES_MAX) {
     return new HoldfastError('HF_BATCH_TOO_LARGE', {
       detail: `a transaction has at most ${TRANSACTION_BYTES_MAX} bytes`,
     });

@@ -1,5 +1,12 @@
 import { decodeUtf8, EMPTY_BYTES, viewOf } from '@holdfast/io';
-import { Condition, isStepKind, OpKind, type StepResult, type TransactionAnswer } from '@holdfast/wire';
+import {
+  Condition,
+  isStepKind,
+  OpKind,
+  type StepResult,
+  stepsOf,
+  type TransactionAnswer,
+} from '@holdfast/wire';
 import type { Operation, RequestedCheck, RequestedStep, TransactionRequest } from '../operation.ts';
 import { base64, base64Url } from './base64-url.ts';
 import { JsonReader } from './json-reader.ts';
@@ -9,9 +16,8 @@ import { readShownValue } from './rest-value.ts';
 /** Why a transaction is not possible through a gateway, or undefined. */
 export function missingInTransaction({ transaction, keyspace }: Operation): string | undefined {
   if (transaction === undefined) return undefined;
-  const { checks, success, failure } = transaction;
-  const steps = [...success, ...failure];
-  if ([...checks, ...steps].some((part) => typeof (part.keyspace ?? keyspace) !== 'string'))
+  const steps = stepsOf(transaction);
+  if ([...transaction.checks, ...steps].some((part) => typeof (part.keyspace ?? keyspace) !== 'string'))
     return 'keyspaces by number';
   if (steps.some(({ kind, value }) => kind === OpKind.increment && !Number.isSafeInteger(deltaOf(value))))
     return 'increments beyond 2^53';

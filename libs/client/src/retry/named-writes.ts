@@ -1,5 +1,5 @@
 import { type Cancel, type Clock, type Random, storeU32, utf8 } from '@holdfast/io';
-import { type HoldfastError, isWrite, takesIdempotencyKey } from '@holdfast/wire';
+import { type HoldfastError, isWrite, stepsOf, takesIdempotencyKey } from '@holdfast/wire';
 import type { ReadyCallback } from '../engine/readiness.ts';
 import { BRIEF_CALL_MS_MAX } from '../limits.ts';
 import type { Operation, OpSink } from '../operation.ts';
@@ -88,7 +88,7 @@ export class NamedWrites implements Transport {
     if (!takesIdempotencyKey(kind) || (idempotencyKey !== undefined && idempotencyKey.length > 0))
       return false;
     if (transaction === undefined) return true;
-    return [...transaction.success, ...transaction.failure].some((step) => isWrite(step.kind));
+    return stepsOf(transaction).some((step) => isWrite(step.kind));
   }
 
   #named(operation: Operation): Operation {

@@ -20,6 +20,7 @@ import {
   LEADERLESS_RANGE,
   mayCreateKey,
   OpKind,
+  stepsOf,
   type Transaction,
   type TransactionStep,
   writesValue,
@@ -290,7 +291,7 @@ function excessOfSteps(
   { transaction }: PendingOp,
 ): RoutingMiss | undefined {
   if (transaction === undefined) return undefined;
-  for (const step of [...transaction.success, ...transaction.failure]) {
+  for (const step of stepsOf(transaction)) {
     const entry = step.keyspace === undefined ? own : map.keyspace(step.keyspace);
     const excess = entry === undefined ? undefined : excessOf(entry, step);
     if (excess !== undefined) return excess;

@@ -5,6 +5,7 @@ import {
   mayCreateKey,
   OpKind,
   type StepKind,
+  stepsOf,
   writesValue,
 } from '@holdfast/wire';
 import { transactionOf } from './transaction-of.ts';
@@ -38,8 +39,9 @@ export function excessOf(
 ): Excess | undefined {
   const kind = reader.kind(op);
   if (kind === OpKind.transaction) {
-    const { success = [], failure = [] } = transactionOf(reader, op) ?? {};
-    for (const step of [...success, ...failure]) {
+    const transaction = transactionOf(reader, op);
+    if (transaction === undefined) return undefined;
+    for (const step of stepsOf(transaction)) {
       const excess = excessOfStep(step, limitsOf);
       if (excess !== undefined) return excess;
     }

@@ -4,6 +4,7 @@ import {
   isStepKind,
   ProtocolError,
   readTransaction,
+  stepsOf,
   type Transaction,
   TRANSACTION_STEPS_MAX_V3,
 } from '@holdfast/wire';
@@ -21,8 +22,9 @@ export function transactionOf(reader: DataRequestReader, op: number): Transactio
 }
 
 /** The first version of commands that can contain the transaction. */
-export function commandVersionFor({ checks, success, failure }: Transaction): CommandVersion {
-  const steps = failure.length === 0 ? success : success.concat(failure);
+export function commandVersionFor(transaction: Transaction): CommandVersion {
+  const { checks } = transaction;
+  const steps = stepsOf(transaction);
   const isNew = steps.some(({ kind }) => isStepKind(kind));
   if (isNew || checks.length + steps.length > TRANSACTION_STEPS_MAX_V3) return STEPS_VERSION;
   return checks.some(({ condition }) => condition === Condition.sameRows) ? 3 : 1;

@@ -5,6 +5,7 @@ import {
   type DataRequestReader,
   DELETE_RANGE_KEYS_MAX,
   OpKind,
+  stepsOf,
   TTL_MS_MAX,
 } from '@holdfast/wire';
 import type { CommandBuilder } from '../command/command-builder.ts';
@@ -85,8 +86,8 @@ const KINDS: Readonly<Partial<Record<number, WriteKind>>> = {
   },
   [OpKind.transaction]: {
     frees(reader, op) {
-      const { success = [], failure = [] } = transactionOf(reader, op) ?? {};
-      return [...success, ...failure].every(({ kind }) => kind === OpKind.delete);
+      const transaction = transactionOf(reader, op);
+      return transaction === undefined || stepsOf(transaction).every(({ kind }) => kind === OpKind.delete);
     },
     propose: proposeTransaction,
     answer: (call, op, { revision, payload }, flags) => call.transacted(op, revision, payload, flags),
@@ -167,8 +168,8 @@ function proposeTransaction(
     call.refuse(op, 'HF_BAD_REQUEST', { detail: 'not a transaction' });
     return;
   }
-  const { checks, success, failure } = transaction;
-  const steps = failure.length === 0 ? success : success.concat(failure);
+  const { checks } = transaction;
+  const steps = stepsOf(transaction);
   if (steps.some(({ ttlMs }) => refusesTtl(call, op, ttlMs))) return;
   const version = commandVersionFor(transaction);
   if (version > 1 && writes.refusesOldRange(call, op, replica, version)) return;

@@ -1,6 +1,7 @@
 import { briefBytes, concatBytes, EMPTY_BYTES, keyText } from '@holdfast/io';
 import {
   readTransaction,
+  stepsOf,
   type Transaction,
   type TransactionMessage,
   TransactionMessageKind,
@@ -173,10 +174,7 @@ export class Participant {
     if (!this.#ranges.readsCommands(replica, version < 3 ? 3 : version))
       return reply(refusal('HF_UNSUPPORTED'));
     const { unique } = replica;
-    if (
-      unique !== undefined &&
-      [...transaction.success, ...transaction.failure].some((step) => unique.forbids(step))
-    )
+    if (unique !== undefined && stepsOf(transaction).some((step) => unique.forbids(step)))
       return reply(refusal('HF_UNSUPPORTED'));
     const parts = partition(transaction, (key) => this.#locator.locate(key)?.id);
     if (parts?.length !== 1 || parts[0].range !== replica.id) return reply(refusal('HF_WRONG_RANGE'));

@@ -1,5 +1,5 @@
 import { BytesMap, EMPTY_BYTES, type KeyInterval } from '@holdfast/io';
-import { readTransactionAnswer } from '@holdfast/wire';
+import { readTransactionAnswer, stepsOf } from '@holdfast/wire';
 import { MutationKind } from '../command/command.ts';
 import { DecidingTransaction } from '../command/decide-transaction.ts';
 import type { Decision, LiveOf } from '../command/decide.ts';
@@ -80,17 +80,13 @@ function failedCheckOf(unit: Unit, liveOf: LiveOf): number | undefined | Promise
 }
 
 /** The keys that a unit reads and writes, each once, and the intervals that it has compared. */
-export function usedKeys({
-  checks,
-  success,
-  failure,
-}: Pick<Unit, 'checks' | 'success' | 'failure'>): UsedKeys {
-  const steps = failure.length === 0 ? success : success.concat(failure);
+export function usedKeys(unit: Pick<Unit, 'checks' | 'success' | 'failure'>): UsedKeys {
+  const steps = stepsOf(unit);
   const written = new BytesMap<Uint8Array>();
   const read = new BytesMap<Uint8Array>();
   const intervals: KeyInterval[] = [];
   for (const { kind, key } of steps) if (kind !== MutationKind.get) written.set(key, key);
-  for (const { key, interval } of checks) {
+  for (const { key, interval } of unit.checks) {
     if (interval !== undefined) intervals.push(interval);
     else if (!written.has(key)) read.set(key, key);
   }

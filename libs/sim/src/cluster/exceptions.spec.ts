@@ -12,8 +12,8 @@ class World {
   readonly calm = new CalmCluster({
     settings: { buggify: (point) => point === this.#point && this.#left > 0 && --this.#left === 0 },
   }).start();
-  readonly #client = this.calm.connect(0);
-  readonly keys = this.#client.keyspace('default');
+  readonly client = this.calm.connect(0);
+  readonly keys = this.client.keyspace('default');
 
   plant(point: StoreBuggifyPoint, pass = 1): void {
     this.#point = point;
@@ -32,7 +32,7 @@ class World {
   beginningOfWatch(): Promise<string> {
     const query = { keyspace: 'default', start: utf8('a'), end: utf8('b'), after: 0 };
     const begun = new Promise<string>((resolve) => {
-      this.#client.watch(query, {
+      this.client.watch(query, {
         change: () => undefined,
         progress: () => resolve('stands'),
         ended: ({ code }) => resolve(code),
@@ -90,6 +90,16 @@ it('a transaction over several ranges that an exception ends is not applied late
   await world.calm.pass(1000);
   const found = await world.calm.within(world.keys.getMany(['ant', 'yak']));
   expect(found.map((item) => item?.value)).toEqual([0, 0]);
+});
+
+it('a merge with nothing to do ends at an exception, and its node does not', async () => {
+  const world = new World();
+  await world.calm.within(world.keys.set('k', 1));
+  world.plant('read-breaks');
+  expect(await world.outcomesOf(world.client.cluster.merge('default', 'm'))).toEqual([
+    'HF_INTERNAL not_applied',
+  ]);
+  expect(world.state).toEqual({ ended: ['1 read'], serving: 3 });
 });
 
 it('an exception at a range map sends the client to another node', async () => {

@@ -1,3 +1,4 @@
+import { mayBreak } from '../faults/buggify.ts';
 import type { Replica } from '../range/replica.ts';
 import type { DataCall } from './data-call.ts';
 import { READ_FAILURE } from './read-rounds.ts';
@@ -6,10 +7,10 @@ import type { WriteExecutor } from './write-executor.ts';
 
 /**
  * Responds to a split or merge that has nothing to do. That is a strong read of the bounds: after a restart or an election, a
- * leader can have those from before a split or merge that was already acknowledged.
+ * leader can have those from before a split or merge that was already acknowledged. An exception ends the request.
  */
 export function confirmBounds(
-  writes: Pick<WriteExecutor, 'wake'>,
+  writes: Pick<WriteExecutor, 'wake' | 'buggify'>,
   call: DataCall,
   op: number,
   replica: Replica,
@@ -17,8 +18,13 @@ export function confirmBounds(
   replica.read({
     minIndex: 0,
     readable() {
-      if (call.waitsFor(op) && !refusesMoved(call, op, replica))
-        call.written(op, replica.applied.revision, 0);
+      try {
+        mayBreak(writes.buggify, 'read-breaks');
+        if (call.waitsFor(op) && !refusesMoved(call, op, replica))
+          call.written(op, replica.applied.revision, 0);
+      } catch (error) {
+        call.broke(op, 'read', error, 'not_applied');
+      }
     },
     failed: (failure) =>
       call.refuse(op, READ_FAILURE[failure], { leaderHint: replica.leader, outcome: 'not_applied' }),

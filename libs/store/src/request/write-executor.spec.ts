@@ -73,6 +73,7 @@ function write(fill: (batch: DataRequestBuilder) => void, readsCommands = true):
   const time = new NodeTime(new SetClock());
   const context = {
     kernels: pureKernels,
+    buggify: neverBuggify,
     clock: new SetClock(),
     time,
     hybridClock: new HybridClock(time),

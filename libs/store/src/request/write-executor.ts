@@ -36,17 +36,18 @@ const CLAIMS_RULE = `in unique indexes, a row has at most ${UNIQUE_VALUES_MAX} v
 
 /** Adds writes of calls to the next commands of their ranges. */
 export class WriteExecutor {
-  readonly #context: Pick<NodeContext, 'kernels' | 'clock' | 'time' | 'tree' | 'hybridClock'>;
+  readonly #context: Pick<NodeContext, 'kernels' | 'clock' | 'time' | 'tree' | 'hybridClock' | 'buggify'>;
   readonly #ranges: Pick<Ranges, 'wake' | 'readsCommands'>;
   readonly #room: Pick<DiskRoom, 'hasRoomFor'>;
   readonly #keyspaces: Pick<Catalog, 'hasLimits' | 'limitsOf' | 'current' | 'keyspaceName'>;
   readonly #transactions: Pick<Transactions, 'begin'>;
   readonly splits: Pick<Splits, 'request'>;
   readonly merges: Pick<Merges, 'request'>;
+  readonly buggify: NodeContext['buggify'];
   readonly #fingerprints: RequestFingerprints;
 
   constructor(
-    context: Pick<NodeContext, 'kernels' | 'clock' | 'time' | 'tree' | 'hybridClock'>,
+    context: Pick<NodeContext, 'kernels' | 'clock' | 'time' | 'tree' | 'hybridClock' | 'buggify'>,
     ranges: Pick<Ranges, 'wake' | 'readsCommands'>,
     room: Pick<DiskRoom, 'hasRoomFor'>,
     keyspaces: Pick<Catalog, 'hasLimits' | 'limitsOf' | 'current' | 'keyspaceName'>,
@@ -54,6 +55,7 @@ export class WriteExecutor {
     { splits, merges }: Pick<WriteExecutor, 'splits' | 'merges'>,
   ) {
     this.#context = context;
+    this.buggify = context.buggify;
     this.#transactions = transactions;
     this.#keyspaces = keyspaces;
     this.#ranges = ranges;

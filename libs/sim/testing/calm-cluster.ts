@@ -1,7 +1,7 @@
-import { Client, type ClientObserver } from '@holdfast/client';
+import type { Client, ClientObserver } from '@holdfast/client';
 import { Coverage } from '../src/checkers/violation.ts';
 import { settled } from '../src/cluster/final-state.ts';
-import { CLUSTER_ID, StoreCluster, type StoreClusterOptions } from '../src/cluster/store-cluster.ts';
+import { StoreCluster, type StoreClusterOptions } from '../src/cluster/store-cluster.ts';
 import { Scheduler } from '../src/world/scheduler.ts';
 
 /** A fast network, and clocks without deviations. */
@@ -36,13 +36,7 @@ export class CalmCluster {
 
   /** A client on its own machine. */
   connect(index: number, observer: ClientObserver = {}): Client {
-    const { cluster } = this;
-    return new Client({
-      ...cluster.client(index),
-      seeds: cluster.addresses,
-      clusterId: CLUSTER_ID,
-      observer,
-    });
+    return this.cluster.connect(index, observer);
   }
 
   async pass(ms: number): Promise<void> {

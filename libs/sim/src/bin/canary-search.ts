@@ -1,10 +1,7 @@
 import { Worker } from 'node:worker_threads';
-import { CANARIES, type Canary } from '../runs/canaries.ts';
+import type { Canary } from '../runs/canaries.ts';
 import { runBatch } from './batch.ts';
 import { runWatched } from './seed-runner.ts';
-
-/** The planted bugs of a search for all. */
-export const SEARCHED: readonly Canary[] = CANARIES.filter(({ isRare }) => isRare !== true);
 
 export interface Finding {
   readonly isFound: boolean;
@@ -16,7 +13,7 @@ export interface Finding {
 export interface CanaryTask {
   /** The first seed. */
   readonly from: number;
-  /** One shared counter: the position of the next bug in {@link SEARCHED}. */
+  /** One shared counter: the position of the next bug in `CANARIES`. */
   readonly next: Int32Array;
 }
 

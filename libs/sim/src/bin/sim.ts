@@ -5,7 +5,7 @@ import type { RunOptions, RunReport } from '../runs/report.ts';
 import { shrink } from '../runs/shrink.ts';
 import { type Arguments, readArguments, USAGE } from './arguments.ts';
 import { optionsOf, runBatch } from './batch.ts';
-import { findCanaries, findCanary, SEARCHED } from './canary-search.ts';
+import { findCanaries, findCanary } from './canary-search.ts';
 import { printBatch, printRun } from './print.ts';
 import { runWatched } from './seed-runner.ts';
 
@@ -36,16 +36,12 @@ async function main(argv: readonly string[]): Promise<number> {
       return isFound ? 0 : 1;
     }
     case 'canaries': {
-      let missed = SEARCHED.length;
+      let missed = CANARIES.length;
       await findCanaries(args.from, args.jobs, ({ isFound, text }) => {
         console.log(text);
         if (isFound) missed--;
       });
-      console.log(
-        missed === 0
-          ? 'every planted bug that was looked for was found'
-          : `${missed} planted bugs were NOT found`,
-      );
+      console.log(missed === 0 ? 'every planted bug was found' : `${missed} planted bugs were NOT found`);
       return missed === 0 ? 0 : 1;
     }
   }

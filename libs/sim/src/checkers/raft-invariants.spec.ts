@@ -103,6 +103,14 @@ describe('RaftInvariants', () => {
     ],
     ['leader-append-only', ({ node }) => node(one).ready(group, ready({ entries: [entry(1, 1)] })), running],
     ['committed-stays', ({ node }) => node(one).ready(group, ready({ entries: [entry(1, 2)] })), committed],
+    [
+      'stable-is-synced',
+      ({ node }) => {
+        node(two).ready(group, ready({ entries: [entry(1, 2)] }));
+        node(two).stable(group, 1);
+      },
+      running,
+    ],
     ['log-without-gap', ({ node }) => node(two).ready(group, ready({ entries: [entry(3, 1)] })), running],
     [
       'log-matching',

@@ -22,6 +22,8 @@ export interface RaftObserver {
   role(group: RangeId, role: Role, term: number, leader: NodeId | 0): void;
   ready(group: RangeId, ready: Ready): void;
   persisted(group: RangeId, ready: Ready): void;
+  /** Raft counts the entries up to `index` as durable. Only while it has no Ready to hand out. */
+  stable(group: RangeId, index: number): void;
   sent(message: Message): void;
   applied(group: RangeId, entry: Entry): void;
   /** The changes of the state by the entry at `index`. Never called by nodes without a state. */
@@ -109,6 +111,7 @@ export class RaftInvariants {
       role: (group, role, term) => this.#onRole(...replica(group), role, term),
       ready: (group, ready) => this.#onReady(...replica(group), ready),
       persisted: (group, ready) => this.#onPersisted(...replica(group), ready),
+      stable: (group, index) => this.#onStable(...replica(group), index),
       sent: (message) => this.#onSent(...replica(message.group), message),
       applied: (group, entry) => this.#onApplied(...replica(group), entry),
       wrote: (group, index, records) => this.#onWrote(...replica(group), index, records),
@@ -357,6 +360,14 @@ export class RaftInvariants {
     if (!replica.sync(ready, group.committed)) {
       this.#fail(group, replica, 'persisted-in-order', 'a Ready that must be synced was passed over');
     }
+  }
+
+  #onStable(group: GroupRecord, replica: ReplicaRecord, index: number): void {
+    const { log, synced } = replica;
+    // Raft counts a snapshot from its arrival on, and acknowledges it only after the sync.
+    if (replica.isStoringSnapshot || synced.chain(index) === log.chain(index)) return;
+    const detail = `counts ${index} of term ${log.term(index)} as durable, synced is term ${synced.term(index)}`;
+    this.#fail(group, replica, 'stable-is-synced', detail);
   }
 
   #onSent(group: GroupRecord, replica: ReplicaRecord, message: Message): void {

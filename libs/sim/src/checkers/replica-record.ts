@@ -109,6 +109,10 @@ export class ReplicaRecord {
     return this.#possible[0].synced;
   }
 
+  get isStoringSnapshot(): boolean {
+    return this.#inStorage.some(({ snapshot }) => snapshot !== undefined);
+  }
+
   /** Removes the logs that do not pass, unless none does: then the caller reports a violation. */
   narrow(passes: (log: ChainedLog) => boolean): void {
     if (this.#possible.length === 1) return;

@@ -94,8 +94,6 @@ function processFaults(cluster: StoreCluster): readonly Fault[] {
 
 function networkFaults(cluster: StoreCluster): readonly Fault[] {
   const { network } = cluster;
-  /** All nodes, including later ones. */
-  const hostsNow = (): readonly string[] => cluster.servers.map(({ machine }) => machine.host);
   const cut = (pairs: readonly (readonly [string, string])[]): (() => void) | undefined => {
     if (pairs.length === 0) return undefined;
     const links = pairs.map(([from, to]) => network.link(from, to));
@@ -103,12 +101,12 @@ function networkFaults(cluster: StoreCluster): readonly Fault[] {
     return () => links.forEach((link) => link.heal());
   };
   const pairs = (apart: (a: string, b: string) => boolean): readonly (readonly [string, string])[] => {
-    const hosts = hostsNow();
+    const hosts = cluster.serverHosts;
     return hosts.flatMap((a) => hosts.flatMap((b) => (a !== b && apart(a, b) ? [[a, b] as const] : [])));
   };
   const everyLink = (random: Random): readonly [string, string] => [
-    randomPick(random, hostsNow()),
-    randomPick(random, hostsNow()),
+    randomPick(random, cluster.serverHosts),
+    randomPick(random, cluster.serverHosts),
   ];
   return [
     {
@@ -116,7 +114,7 @@ function networkFaults(cluster: StoreCluster): readonly Fault[] {
       durationMs: [100, 6_000],
       weight: 2,
       begin: (random) => {
-        const side = new Set(hostsNow().filter(() => randomChance(random, 0.5)));
+        const side = new Set(cluster.serverHosts.filter(() => randomChance(random, 0.5)));
         return cut(pairs((a, b) => side.has(a) !== side.has(b)));
       },
     },
@@ -139,7 +137,7 @@ function networkFaults(cluster: StoreCluster): readonly Fault[] {
         const host = leaderOf(cluster, random)?.machine.host;
         if (host === undefined) return undefined;
         const here = new Set([host, ...cluster.clientHosts.filter(() => randomChance(random, 0.5))]);
-        const all = [...hostsNow(), ...cluster.clientHosts];
+        const all = [...cluster.serverHosts, ...cluster.clientHosts];
         network.breakConnections((from, to) => here.has(from) !== here.has(to));
         return cut(
           all.flatMap((a) => all.flatMap((b) => (here.has(a) === here.has(b) ? [] : [[a, b] as const]))),
@@ -150,8 +148,8 @@ function networkFaults(cluster: StoreCluster): readonly Fault[] {
       name: 'asymmetric cut',
       durationMs: [100, 6_000],
       begin: (random) => {
-        const from = randomPick(random, hostsNow());
-        const spared = randomPick(random, hostsNow());
+        const from = randomPick(random, cluster.serverHosts);
+        const spared = randomPick(random, cluster.serverHosts);
         return cut(pairs((a, b) => a === from && b !== spared));
       },
     },
@@ -159,8 +157,8 @@ function networkFaults(cluster: StoreCluster): readonly Fault[] {
       name: 'bridge',
       durationMs: [500, 6_000],
       begin: (random) => {
-        const middle = randomPick(random, hostsNow());
-        const left = new Set(hostsNow().filter(() => randomChance(random, 0.5)));
+        const middle = randomPick(random, cluster.serverHosts);
+        const left = new Set(cluster.serverHosts.filter(() => randomChance(random, 0.5)));
         return cut(pairs((a, b) => a !== middle && b !== middle && left.has(a) !== left.has(b)));
       },
     },
@@ -173,7 +171,7 @@ function networkFaults(cluster: StoreCluster): readonly Fault[] {
         return () => (link.clogMs = 0);
       },
     },
-    swizzleClog(cluster, hostsNow),
+    swizzleClog(cluster),
     {
       name: 'connections break',
       durationMs: [0, 0],
@@ -204,14 +202,14 @@ function networkFaults(cluster: StoreCluster): readonly Fault[] {
  * simulator found bugs that whole partitions did not ("Testing Distributed Systems w/ Deterministic Simulation", W.
  * Wilson, Strange Loop 2014).
  */
-function swizzleClog(cluster: StoreCluster, hostsNow: () => readonly string[]): Fault {
+function swizzleClog(cluster: StoreCluster): Fault {
   const { network, scheduler } = cluster;
   return {
     name: 'swizzle-clog',
     durationMs: [1_000, 6_000],
     weight: 2,
     begin: (random) => {
-      const hosts = hostsNow();
+      const hosts = cluster.serverHosts;
       const chosen = hosts.filter(() => randomChance(random, 0.6));
       if (chosen.length === 0) return undefined;
       const linksOf = (host: string): readonly Link[] =>

@@ -7,7 +7,7 @@ import {
   randomPick,
   rangeId,
 } from '@holdfast/io';
-import { Client } from '@holdfast/client';
+import type { Client } from '@holdfast/client';
 import {
   bootstrapRanges,
   STORE_BUGGIFY_POINTS,
@@ -30,7 +30,8 @@ import { leaderReturns } from './leader-returns.ts';
 import { MembershipWorkload } from './membership-workload.ts';
 import { momentFaults } from './moment-faults.ts';
 import { SplitWorkload } from './split-workload.ts';
-import { CLUSTER_ID, StoreCluster, type StoreClusterOptions } from './store-cluster.ts';
+import { staleLeader } from './stale-leader.ts';
+import { StoreCluster, type StoreClusterOptions } from './store-cluster.ts';
 
 /** Duration of the phase with faults. */
 const SAFETY_MS = 20_000;
@@ -44,6 +45,8 @@ const DEADLINE_MS_MAX = 5_000;
 const JUDGE_MS = 70_000;
 /** Share of the runs that end with the return of a leader. */
 const RETURN_CHANCE = 0.3;
+/** Share of the runs that end with reads at a leader that was replaced. */
+const STALE_CHANCE = 0.3;
 /** Share of the runs with membership changes. */
 const CHURN_CHANCE = 0.25;
 /** Share of the runs in which ranges are split. */
@@ -110,6 +113,7 @@ export async function runClusterSeed(seed: number, options: RunOptions = {}): Pr
     );
     if (options.mask === undefined) demandWork(workloads);
     if (randomChance(late, RETURN_CHANCE)) await leaderReturns(cluster, client, late, coverage);
+    if (randomChance(late, STALE_CHANCE)) await staleLeader(cluster, late, coverage);
     // First, because it determines which nodes are checked.
     for (const workload of [...changes.map((change) => change.workload), ...workloads]) {
       coverage.hit(`workload: ${workload.name}`);
@@ -218,10 +222,7 @@ function makeWorkers(
   };
   const count = randomInteger(random, 2, 4);
   const workersEach = randomInteger(random, 1, 3);
-  const clients = Array.from(
-    { length: count },
-    (_, i) => new Client({ ...cluster.client(i), seeds: cluster.addresses, clusterId: CLUSTER_ID }),
-  );
+  const clients = Array.from({ length: count }, (_, i) => cluster.connect(i));
   // At least two workers for each workload: a single one tests little.
   const total = Math.max(count * workersEach, 2 * workloads.length);
   const workers = Array.from({ length: total }, (_, process) =>
@@ -248,11 +249,7 @@ function makeChurn(
   const own = random.fork();
   if (!randomChance(own, CHURN_CHANCE)) return undefined;
   const workload = new MembershipWorkload(cluster, coverage);
-  const client = new Client({
-    ...cluster.client(process),
-    seeds: cluster.addresses,
-    clusterId: CLUSTER_ID,
-  });
+  const client = cluster.connect(process);
   const pace = { thinkMs: randomPick(own, [500, 2_000, 5_000]), deadlineMs: DEADLINE_MS_MAX };
   const world = { process, client, scheduler: cluster.scheduler, random: own, pace, mask };
   return { workload, worker: workload.worker(world) };
@@ -268,11 +265,7 @@ function makeSplits(
 ): { readonly workload: SplitWorkload; readonly worker: Worker } | undefined {
   if (!randomChance(random, SPLIT_CHANCE)) return undefined;
   const workload = new SplitWorkload(cluster, coverage);
-  const client = new Client({
-    ...cluster.client(process),
-    seeds: cluster.addresses,
-    clusterId: CLUSTER_ID,
-  });
+  const client = cluster.connect(process);
   const pace = { thinkMs: randomPick(random, [200, 1_000, 5_000]), deadlineMs: DEADLINE_MS_MAX };
   const world = { process, client, scheduler: cluster.scheduler, random, pace, mask };
   return { workload, worker: workload.worker(world) };

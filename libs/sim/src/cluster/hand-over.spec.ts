@@ -1,8 +1,10 @@
 import type { Keyspace } from '@holdfast/client';
-import { type NodeId, rangeId } from '@holdfast/io';
+import { type NodeId, pureKernels, rangeId } from '@holdfast/io';
 import type { Node } from '@holdfast/store';
+import { encodeHello } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
+import { clientHello, RawClient } from '../../testing/raw-client.ts';
 import type { Server } from './store-cluster.ts';
 
 type Replica = NonNullable<ReturnType<Node['ranges']['get']>>;
@@ -111,5 +113,22 @@ describe('a node that stops', () => {
     // The client has closed the connection; the longest wait would be 3 s.
     expect(await world.calm.within(stopping)).toBeLessThan(1000);
     expect(await world.read()).toBe(2);
+  });
+
+  it('rejects the hello of a client that was connected before and has missed the goAway', async () => {
+    const { calm } = new World();
+    await calm.pass(3_000);
+    const [server] = calm.cluster.servers;
+    const { network } = calm.cluster.client(1);
+    // The node waits for the first client to close its connection.
+    const [known, late] = [
+      new RawClient(network, server.address),
+      new RawClient(network, server.address, 'none'),
+    ];
+    await calm.pass(100);
+    const stopping = server.node!.stop();
+    late.send(encodeHello(pureKernels, 1, clientHello()));
+    await calm.within(stopping);
+    expect([known.ack?.refusal, late.ack?.refusal]).toEqual([undefined, 'HF_UNAVAILABLE']);
   });
 });

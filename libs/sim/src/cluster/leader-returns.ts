@@ -1,16 +1,11 @@
 import { type Client, text } from '@holdfast/client';
-import { type Random, randomInteger, type RangeId, rangeId } from '@holdfast/io';
+import { type Random, randomInteger, rangeId } from '@holdfast/io';
 import { type Coverage, Violation } from '../checkers/violation.ts';
 import { settled } from './final-state.ts';
+import { canSpareNode, disconnect, isolate } from './isolation.ts';
+import { RANGE_PREFIXES } from './range-prefixes.ts';
 import type { Server, StoreCluster } from './store-cluster.ts';
 
-/** Key prefixes by range. */
-const PREFIXES: ReadonlyMap<number, string> = new Map([
-  [2, 'ash-'],
-  [3, 'dusk-'],
-  [4, 'pine-'],
-  [5, 'zest-'],
-]);
 /** Together more than most runs keep in a log, so the absent node needs a snapshot. */
 const KEYS = 40;
 const VALUE = 'v'.repeat(200);
@@ -19,6 +14,8 @@ const TTL_MS = 15_000;
 /** Time for the start of a watch. */
 const WATCH_MS = 200;
 const DEADLINE_MS = 10_000;
+/** Writes that may fail while the others elect a leader. */
+const FAILED_MAX = 5;
 const PATIENCE_MS = 5_000;
 /** A sweep follows at once. The rest is for differences between clocks. */
 const SWEPT_MS = 10_000;
@@ -37,9 +34,9 @@ export async function leaderReturns(
 ): Promise<void> {
   const { scheduler } = cluster;
   const range = rangeId(randomInteger(random, 2, 5));
-  const prefix = PREFIXES.get(range)!;
-  const away = leaderIn(cluster, range);
-  if (away === undefined || cluster.members.length < 3 || cluster.servers.some(({ out }) => out)) return;
+  const prefix = RANGE_PREFIXES.get(range)!;
+  const away = cluster.leaderOf(range);
+  if (away === undefined || !canSpareNode(cluster)) return;
   const held = new Set<string>();
   const watching = new AbortController();
   const keyspace = client.keyspace('default', text);
@@ -52,47 +49,40 @@ export async function leaderReturns(
   };
   const following = follow().catch(() => held.clear());
   await scheduler.runUntil(scheduler.nowUs + WATCH_MS * 1000);
-  const { network } = cluster;
   const { host } = away.machine;
-  const others = [...cluster.servers.map(({ machine }) => machine.host), ...cluster.clientHosts];
-  const links = others.flatMap((other) =>
-    other === host ? [] : [network.link(host, other), network.link(other, host)],
-  );
-  for (const link of links) link.sever();
+  const others = [...cluster.serverHosts, ...cluster.clientHosts];
+  const heal = isolate(cluster, host, others);
   // Connections to the leader end first.
-  for (let i = 0; i < KEYS;) {
+  for (let i = 0, failed = 0; i < KEYS;) {
     const written = keyspace.set(`${prefix}${i}`, VALUE, { ttlMs: TTL_MS, deadlineMs: DEADLINE_MS });
     const isWritten = written.then(
       () => true,
       () => false,
     );
     if (await settled(scheduler, isWritten, 'a write without one node', 2 * DEADLINE_MS)) i++;
+    else if (++failed > FAILED_MAX)
+      throw new Violation('liveness-write', `range ${range} needs node ${away.id}`);
   }
   // Messages sent to it meanwhile are lost.
-  network.breakConnections((from, to) => (from === host) !== (to === host));
-  for (const link of links) link.heal();
+  disconnect(cluster, host, others);
+  heal();
   const until = (isSo: () => boolean): Promise<void> =>
     scheduler.runUntil(scheduler.nowUs + PATIENCE_MS * 1000, isSo);
   const applied = ({ node }: Server): number => node?.ranges.get(range)?.applied.index ?? 0;
   await until(() => cluster.members.every((server) => applied(server) === applied(away)));
-  const heir = leaderIn(cluster, range);
+  const heir = cluster.leaderOf(range);
   const replica = heir?.node?.ranges.get(range);
   if (heir === undefined || replica === undefined) return;
   if (heir !== away) {
     replica.raft.transferLeadership(away.id);
     heir.node?.ranges.wake(replica);
-    await until(() => leaderIn(cluster, range) === away);
+    await until(() => cluster.leaderOf(range) === away);
   }
-  if (leaderIn(cluster, range) === away) coverage.hit('leader returned');
+  if (cluster.leaderOf(range) === away) coverage.hit('leader returned');
   await scheduler.runUntil(scheduler.nowUs + (TTL_MS + SWEPT_MS) * 1000, () => held.size === 0);
   const [left] = held;
   if (left !== undefined)
     throw new Violation('expiry-watched', `no watch has reported that ${left} has expired`);
   watching.abort();
   await settled(scheduler, following, 'the end of a watch');
-}
-
-function leaderIn(cluster: StoreCluster, range: RangeId): Server | undefined {
-  const id = cluster.invariants.leader(range);
-  return cluster.members.find((server) => server.id === id);
 }

@@ -4,6 +4,7 @@ import { encodeQuestion } from '@holdfast/query';
 import { OpKind } from '@holdfast/wire';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
+import { leaderFrom } from '../../testing/range-leader.ts';
 import { collect, keysOf, RangesCluster, SHORT_LOG } from '../../testing/ranges-cluster.ts';
 import { checkFinalState } from './final-state.ts';
 
@@ -164,6 +165,26 @@ it('without one of the nodes, a merge is given up, and both ranges accept writes
   await world.within(writer.cluster.merge('default', 'm/n'));
   expect(await world.within(texts.get('m/right'))).toMatchObject({ value: 'after' });
   await checkFinalState(cluster);
+});
+
+it('a frozen range responds to a read only after the end of its merge', async () => {
+  const world = new CalmCluster().start();
+  const { cluster, scheduler } = world;
+  const writer = world.connect(0);
+  const texts = writer.keyspace<string>('default');
+  await world.within(writer.cluster.split('default', 'm/n'));
+  await world.within(texts.set('m/right', 'before'));
+  const { server, node, range } = leaderFrom(cluster, 'm/n');
+  const isFrozen = (): boolean => node.ranges.get(range)?.descriptor.frozen !== undefined;
+  // The merge waits for this node.
+  const late = cluster.servers.find((other) => other !== server)!;
+  cluster.network.link(server.machine.host, late.machine.host).clogMs = 200;
+  const merging = writer.cluster.merge('default', 'm/n');
+  await scheduler.runUntil(scheduler.nowUs + 5_000_000, isFrozen);
+  expect(isFrozen()).toBe(true);
+  expect(await world.within(texts.get('m/right'))).toMatchObject({ value: 'before' });
+  expect(isFrozen()).toBe(false);
+  await world.within(merging);
 });
 
 it('a transaction is applied completely, although its leader does not know of the merge yet', async () => {

@@ -1,65 +1,134 @@
-import { type Random, randomInteger, type RangeId } from '@holdfast/io';
+import { type Random, randomChance, randomInteger, type RangeId } from '@holdfast/io';
 import type { Ready } from '@holdfast/raft';
 import type { Coverage } from '../checkers/violation.ts';
 import type { Fault } from '../faults/nemesis.ts';
-import { Phase } from '../world/scheduler.ts';
+import { noDiskFaults } from '../world/disk-options.ts';
+import { Ambush, type Moment } from './ambush.ts';
+import { disconnect, isolate } from './isolation.ts';
 import type { Server, StoreCluster } from './store-cluster.ts';
 
-/** Longest time from such a moment to its fault: a write is then on its way to the disk. */
-const SOON_US = 300;
+/** Each is chosen five times as often as a usual fault, because many wait in vain. */
+const WEIGHT = 5;
+/** This long after a step of a node, its write has begun. */
+const WRITING_US = 300;
+/** After this time a healthy disk has synced it, and few others after it. */
+const WRITTEN_US = 5_000;
+/** Share of the power losses that come before that sync. */
+const TORN_CHANCE = 0.7;
+/** Time for a node to start and to connect to the others. */
+const RECOVERY_US = 100_000;
+/** A sync then takes 0.75 s. */
+const HANGING_SLOWDOWN = 3_000;
+
+/** Prepares a fault. It calls `met` at its moment. */
+type Plan = (ambush: Ambush, random: Random, met: () => void) => void;
 
 /** Faults at moments that are short and rare, so that random times seldom meet them. */
 export function momentFaults(cluster: StoreCluster, coverage: Coverage): readonly Fault[] {
-  /** Begins when a node takes a step that `isMoment` selects. */
-  const at = (
-    name: string,
-    isMoment: (server: Server, range: RangeId, ready: Ready) => boolean,
-    strike: (server: Server) => () => void,
-  ): Fault => ({
+  // One of a kind at a time: a second one would depose the leader that the first one waits for.
+  const active = new Set<string>();
+  const fault = (name: string, kind: string, plan: Plan): Fault => ({
     name,
-    durationMs: [1_000, 5_000],
-    begin: (random: Random) => {
-      let end: () => void = () => undefined;
-      const onReady = (server: Server, range: RangeId, ready: Ready): void => {
-        if (!isMoment(server, range, ready)) return;
-        cluster.onReady.delete(onReady);
-        // Not inside the node's own turn.
-        cluster.scheduler.schedule(randomInteger(random, 0, SOON_US), Phase.input, undefined, () => {
-          if (server.machine.process === undefined) return;
-          coverage.hit(`moment met: ${name}`);
-          end = strike(server);
-        });
-      };
-      cluster.onReady.add(onReady);
-      return () => {
-        cluster.onReady.delete(onReady);
-        end();
-      };
+    durationMs: [1_000, 3_000],
+    weight: WEIGHT,
+    begin: (random) => {
+      if (active.has(kind)) return undefined;
+      active.add(kind);
+      const ambush = new Ambush(cluster);
+      ambush.atEnd(() => active.delete(kind));
+      plan(ambush, random, () => coverage.hit(`moment met: ${name}`));
+      return () => ambush.end();
     },
   });
   return [
-    at('power off as entries are replaced', replacesEntries, (server) => {
-      server.wanted = false;
-      cluster.kill(server, 'power');
-      return () => cluster.start(server);
-    }),
-    at('isolate the leader of a merge', endsMerge, (server) => {
-      const { host } = server.machine;
-      const links = cluster.servers.flatMap(({ machine }) =>
-        machine.host === host
-          ? []
-          : [cluster.network.link(host, machine.host), cluster.network.link(machine.host, host)],
-      );
-      for (const link of links) link.sever();
-      return () => links.forEach((link) => link.heal());
-    }),
+    fault('entries replaced while they are written', 'election', replaceDuringWrite),
+    fault('power off as entries are replaced', 'election', powerOffAtReplacement),
+    fault('isolate the leader of a merge', 'merge', isolateAtMerge),
   ];
 }
 
-/** Entries of another leader are replaced by some that are committed already, which the same write records. */
-function replacesEntries({ node }: Server, range: RangeId, { entries: [first], hardState }: Ready): boolean {
-  const last = node?.ranges.get(range)?.log.lastIndex() ?? 0;
-  return first !== undefined && first.index <= last && (hardState?.commit ?? 0) >= first.index;
+/** The disk of a deposed leader confirms entries that are no longer in its log. */
+const replaceDuringWrite: Plan = (ambush, random, met) =>
+  ambush.at(leaderAppends, (leader, range) => {
+    hangDisk(ambush, leader);
+    depose(ambush, random, leader, range, met);
+  });
+
+/**
+ * Recovery finds the new commit index without its entries, or a new suffix that is shorter than the replaced one. Repeats until
+ * the fault ends: few writes are torn at that place.
+ */
+const powerOffAtReplacement: Plan = (ambush, random, met) => {
+  const { cluster } = ambush;
+  const powerOff = (server: Server): void => {
+    if (server.machine.process === undefined) return;
+    met();
+    cluster.kill(server, 'power');
+    cluster.start(server);
+    ambush.after(RECOVERY_US, () => powerOffAtReplacement(ambush, random, met));
+  };
+  ambush.at(leaderAppends, (leader, range) =>
+    depose(ambush, random, leader, range, () => {
+      const release = randomChance(random, TORN_CHANCE) ? hangDisk(ambush, leader) : undefined;
+      ambush.after(randomInteger(random, WRITING_US, WRITTEN_US), () => {
+        release?.();
+        powerOff(leader);
+      });
+    }),
+  );
+};
+
+const isolateAtMerge: Plan = (ambush, random, met) =>
+  ambush.at(endsMerge, ({ machine }) =>
+    ambush.after(randomInteger(random, 0, WRITING_US), () => {
+      met();
+      ambush.atEnd(isolate(ambush.cluster, machine.host, ambush.cluster.serverHosts));
+    }),
+  );
+
+/**
+ * The other nodes elect a leader without the newest entries of this one, which then returns. Its clients keep writing to it.
+ * @param replaced called before it writes the entries that replace its own
+ */
+function depose(ambush: Ambush, random: Random, leader: Server, range: RangeId, replaced: () => void): void {
+  const { cluster } = ambush;
+  const { host } = leader.machine;
+  const heal = isolate(cluster, host, cluster.serverHosts);
+  ambush.atEnd(heal);
+  const appends =
+    (isLeader: boolean): Moment =>
+    (server, of, { entries }) =>
+      server === leader && of === range && entries.length > 0 && leads(server, range) === isLeader;
+  // The election is usually over before the connections are open again.
+  const elect = (): void =>
+    ambush.after(0, () => {
+      disconnect(cluster, host, cluster.serverHosts);
+      heal();
+    });
+  if (randomChance(random, 0.5)) elect();
+  // Its suffix is then longer than the one entry with which a successor begins.
+  else ambush.after(0, () => ambush.at(appends(true), elect));
+  ambush.at(appends(false), replaced);
+}
+
+/** @returns the function that ends it before the end of the fault */
+function hangDisk(ambush: Ambush, { machine: { faults } }: Server): () => void {
+  const release = (): void => {
+    faults.slowdown = noDiskFaults().slowdown;
+  };
+  faults.slowdown = HANGING_SLOWDOWN;
+  ambush.atEnd(release);
+  return release;
+}
+
+function leads({ node }: Server, range: RangeId): boolean {
+  return node?.ranges.get(range)?.isLeader === true;
+}
+
+/** A leader with followers has new entries, which it has neither written nor sent. */
+function leaderAppends({ node }: Server, range: RangeId, { entries }: Ready): boolean {
+  const replica = node?.ranges.get(range);
+  return entries.length > 0 && replica?.isLeader === true && replica.descriptor.conf.voters.length > 1;
 }
 
 /** The left range takes over the frozen right one, or gives up. */

@@ -1,4 +1,5 @@
 import type { Membership } from '@holdfast/catalog';
+import { Client, type ClientObserver } from '@holdfast/client';
 import {
   AssertionError,
   type Address,
@@ -237,6 +238,22 @@ export class StoreCluster {
     this.scheduler.skip(ms * 1000);
   }
 
+  /** A client of the library on such a machine. */
+  connect(index: number, observer: ClientObserver = {}): Client {
+    return new Client({ ...this.client(index), seeds: this.addresses, clusterId: CLUSTER_ID, observer });
+  }
+
+  /** The member that leads the range in its highest term so far. */
+  leaderOf(range: RangeId): Server | undefined {
+    const id = this.invariants.leader(range);
+    return this.members.find((server) => server.id === id);
+  }
+
+  /** Hosts of all nodes, including later ones. */
+  get serverHosts(): readonly string[] {
+    return this.#servers.map(({ machine }) => machine.host);
+  }
+
   get clientHosts(): readonly string[] {
     return this.#clientHosts;
   }
@@ -366,6 +383,9 @@ export class StoreCluster {
       },
       persisted: (range, ready) => {
         if (ready.mustSync) this.#checkSynced(server);
+        // As of the previous write: Raft has not been notified of this one.
+        const raft = server.node?.ranges.get(range)?.raft;
+        if (raft?.hasReady() === false) observer.stable(range, raft.stable);
         observer.persisted(range, ready);
       },
       membership: (content, revision) => {

@@ -198,6 +198,7 @@ export class ToyNode {
     for (const index of this.#incoming.keys()) if (index <= this.#applied) this.#incoming.delete(index);
     observer.persisted(group, ready);
     this.raft.persisted(ready);
+    if (!this.raft.hasReady()) observer.stable(group, this.raft.stable);
     this.#send(ready.messagesAfterPersist);
     this.#compact();
     this.#planPump();

@@ -5,8 +5,6 @@ export interface Canary {
   readonly name: string;
   readonly world: WorldName;
   readonly seedsMax: number;
-  /** Hundreds of seeds can pass without finding it, so it runs only when requested by name. */
-  readonly isRare?: boolean;
 }
 
 /** A seed of the core alone takes a hundredth of the time of a whole cluster. */
@@ -34,7 +32,8 @@ export const CANARIES: readonly Canary[] = [
   canary('vote-by-term-alone', 'cluster'),
   canary('segment-dropped-early', 'cluster'),
   canary('replaced-suffix-recovered', 'cluster'),
-  { ...canary('stored-commit-trusted', 'cluster'), isRare: true },
+  // It needs a write that is torn between two particular records.
+  { ...canary('stored-commit-trusted', 'cluster'), seedsMax: 1_000 },
   canary('snapshot-keeps-records', 'cluster'),
   canary('own-delete-unseen', 'cluster'),
   canary('tombstone-dropped-early', 'cluster'),
@@ -77,4 +76,5 @@ export const CANARIES: readonly Canary[] = [
   canary('learner-in-quorum', 'raft'),
   canary('lease-over-clock-jump', 'raft'),
   canary('removed-node-votes', 'raft'),
+  canary('replaced-entries-vouched', 'raft'),
 ];

@@ -42,8 +42,7 @@ import type { RaftCanary } from '@holdfast/raft';
  * - `merge-forgets-records`: a range takes over the rows of its neighbour, but not its idempotency records, expiry times
  *   and index entries.
  * - `merged-range-revived`: a node that restarts has a range again that another one has taken over.
- * - `frozen-range-written`, `frozen-range-read`: a range accepts writes, or answers reads, after its neighbour may have
- *   taken it over.
+ * - `frozen-range-written`: a range accepts writes after its neighbour may have taken it over.
  * - `claim-removed-unasked`: the claim of a value that a row has left is removed although the row may have the value again.
  * - `claim-taken-over`: the claim of a value counts as void although its row may have the value.
  *
@@ -118,7 +117,6 @@ export type ReplicaCanary =
   | 'merge-forgets-records'
   | 'merged-range-revived'
   | 'frozen-range-written'
-  | 'frozen-range-read'
   | 'claim-removed-unasked'
   | 'claim-taken-over';
 
@@ -161,7 +159,6 @@ const REPLICA_CANARIES: readonly string[] = [
   'merge-forgets-records',
   'merged-range-revived',
   'frozen-range-written',
-  'frozen-range-read',
   'claim-removed-unasked',
   'claim-taken-over',
 ] satisfies readonly ReplicaCanary[];

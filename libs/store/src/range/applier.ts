@@ -327,9 +327,7 @@ export class Applier {
 
   /** Reads of a frozen range wait: its neighbour may have taken it over, and have accepted writes. */
   #serveReads(): void {
-    if (this.#descriptor.frozen === undefined || this.#canary === 'frozen-range-read') {
-      this.#reads.serve(this.#applied.index);
-    }
+    if (this.#descriptor.frozen === undefined) this.#reads.serve(this.#applied.index);
   }
 
   /** During a restore, the tables of later entries are written while the current one is installed. */

@@ -11,12 +11,11 @@ import {
   FileDisk,
   LogWriter,
   machineLoad,
-  nodeKernels,
   SystemClock,
   systemRandomSeed,
   TcpNetwork,
 } from '@holdfast/io-node';
-import { nodeCodecs, WorkerCompactor } from '@holdfast/lsm-node';
+import { nodeCodecs, storageKernels, WorkerCompactor } from '@holdfast/lsm-node';
 import { optionsForMemory } from '@holdfast/lsm';
 import { Node } from '@holdfast/store';
 import { isProfileRequest, Profiling } from './profiling.ts';
@@ -39,7 +38,7 @@ const node = await Node.open({
   // As in the data node application: flushes and merges on threads of their own.
   tree: { compactor: new WorkerCompactor(), clock, options: { codecs: nodeCodecs, ...memory } },
   random: new Prng(systemRandomSeed()),
-  kernels: nodeKernels,
+  kernels: storageKernels,
   directory,
   clusterId: CLUSTER_ID,
   nodeId: self.id,

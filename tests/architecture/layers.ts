@@ -77,7 +77,10 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   'libs/nest': { imports: [...libs('client'), '@nestjs/common'], nodeUnder: 'src/' },
   'libs/backup': { core: true, imports: libs('io', 'wire', 'catalog', 'client'), nodeUnder: 'src/platform/' },
   'libs/io-node': { imports: libs('io'), nodeUnder: 'src/' },
-  'libs/lsm-node': { imports: [...libs('io', 'lsm', 'io-node'), 'lz4-napi'], nodeUnder: 'src/' },
+  'libs/lsm-node': {
+    imports: [...libs('io', 'lsm', 'io-node'), '@node-rs/crc32', 'lz4-napi'],
+    nodeUnder: 'src/',
+  },
   'libs/level': {
     imports: [...libs('io', 'lsm', 'io-node', 'lsm-node'), 'abstract-level'],
     nodeUnder: 'src/',

@@ -2,14 +2,13 @@ import { hostOf, nodeId, Prng } from '@holdfast/io';
 import {
   FileDisk,
   LogWriter,
-  modeForOthers,
   machineLoad,
-  nodeKernels,
+  modeForOthers,
   SystemClock,
   systemRandomSeed,
   TcpNetwork,
 } from '@holdfast/io-node';
-import { nodeCodecs, WorkerCompactor } from '@holdfast/lsm-node';
+import { nodeCodecs, storageKernels, WorkerCompactor } from '@holdfast/lsm-node';
 import { type Node, type NodeOptions, TREE_PREFIX_BYTES } from '@holdfast/store';
 import {
   addEdgeHook,
@@ -78,7 +77,7 @@ export async function startDataNode(settings: Settings, log: Logger, fatal: Fata
       clock,
       tree: { compactor, clock, options: treeOptions(settings) },
       random: new Prng(systemRandomSeed()),
-      kernels: nodeKernels,
+      kernels: storageKernels,
       directory: settings.dataDirectory,
       clusterId: settings.clusterId,
       nodeId: self,

@@ -1,9 +1,9 @@
-import { FileDisk, nodeKernels } from '@holdfast/io-node';
-import { nodeCodecs } from '@holdfast/lsm-node';
+import { FileDisk } from '@holdfast/io-node';
+import { nodeCodecs, storageKernels } from '@holdfast/lsm-node';
 import { CommanderError } from 'commander';
 import { createProgram, EXIT_UNUSABLE, exitCodeOf } from './program.ts';
 
-const world = { disk: new FileDisk(), kernels: nodeKernels, codecs: nodeCodecs };
+const world = { disk: new FileDisk(), kernels: storageKernels, codecs: nodeCodecs };
 
 try {
   await createProgram({

@@ -1,6 +1,7 @@
 export { COMPRESSION_BY_LEVEL, lz4Codec, nodeCodecs, zstdCodec } from './codecs.ts';
 export { serveCompactions, type ServeCompactionsOptions } from './serve-compactions.ts';
 export { type OpenedTree, openTree, type OpenTreeOptions } from './open-tree.ts';
+export { storageKernels } from './storage-kernels.ts';
 export {
   WorkerCompactor,
   type WorkerCompactorOptions,

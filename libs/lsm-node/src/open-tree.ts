@@ -1,6 +1,7 @@
-import { BlockingWriter, FileDisk, LogWriter, nodeKernels, SystemClock } from '@holdfast/io-node';
+import { BlockingWriter, FileDisk, LogWriter, SystemClock } from '@holdfast/io-node';
 import { Tree, type TreeOpenOptions, type TreeOptions } from '@holdfast/lsm';
 import { nodeCodecs } from './codecs.ts';
+import { storageKernels } from './storage-kernels.ts';
 import { WorkerCompactor } from './worker-compactor.ts';
 
 export interface OpenTreeOptions {
@@ -44,7 +45,7 @@ export async function openTree(directory: string, open: OpenTreeOptions = {}): P
     const tree = await Tree.open({
       disk: new FileDisk(logWrites === 'caller' ? new BlockingWriter() : logWriter),
       directory,
-      kernels: nodeKernels,
+      kernels: storageKernels,
       clock: new SystemClock(),
       options: { codecs: nodeCodecs, ...options },
       wal,

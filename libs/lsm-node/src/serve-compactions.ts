@@ -2,7 +2,6 @@ import type { Disk } from '@holdfast/io';
 import {
   FileDisk,
   type JobContext,
-  nodeKernels,
   serveJobs,
   SharedCounters,
   SharedCountMap,
@@ -22,6 +21,7 @@ import { nodeCodecs } from './codecs.ts';
 import { packError, packResult, unpackJob } from './compaction-message.ts';
 import { type PackedFlush, unpackFlush } from './flush-message.ts';
 import { keyPrefix } from './key-prefix.ts';
+import { storageKernels } from './storage-kernels.ts';
 import { CANCEL, type CompactorMemory, COUNTERS, type WorkerAnswer, type WorkerJob } from './worker-job.ts';
 
 /**
@@ -54,7 +54,7 @@ export function serveCompactions({
       hasYielded = true;
     }
     const counters = new SharedCounters(job.memory.counters);
-    const world = { disk, kernels: nodeKernels, codecs, clock, ...accounts(job.memory, counters) };
+    const world = { disk, kernels: storageKernels, codecs, clock, ...accounts(job.memory, counters) };
     const answer = await (job.kind === 'flush' ? flush(job.job, world) : compact(job, world, context));
     if ('result' in answer) {
       counters.add(job.kind === 'flush' ? COUNTERS.flushes : COUNTERS.jobs, 1);

@@ -5,8 +5,8 @@
  */
 import { createServer } from 'node:http';
 import { nodeId, Prng } from '@holdfast/io';
-import { FileDisk, nodeKernels, SystemClock, systemRandomSeed, TcpNetwork } from '@holdfast/io-node';
-import { nodeCodecs } from '@holdfast/lsm-node';
+import { FileDisk, SystemClock, systemRandomSeed, TcpNetwork } from '@holdfast/io-node';
+import { nodeCodecs, storageKernels } from '@holdfast/lsm-node';
 import { Node, type NodeSettings } from '@holdfast/store';
 import { STORE_SETTINGS_VARIABLE } from './store-settings.ts';
 
@@ -35,7 +35,7 @@ try {
     network: new TcpNetwork(),
     clock: new SystemClock(),
     random: new Prng(systemRandomSeed()),
-    kernels: nodeKernels,
+    kernels: storageKernels,
     directory: setting('HOLDFAST_DATA_DIRECTORY'),
     clusterId: setting('HOLDFAST_CLUSTER_ID'),
     nodeId: nodeId(Number(setting('HOLDFAST_NODE_ID'))),

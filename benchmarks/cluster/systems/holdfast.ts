@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { WORKLOAD_NAMES } from '../workloads.ts';
@@ -44,11 +45,11 @@ export const holdfast: System = {
           logFile: join(options.directory, `node-${i + 1}.log`),
           ipc: true,
         }),
-      status: (_, child) =>
-        new Promise((resolve) => {
-          child.process.once('message', (reply: { readonly status: Status }) => resolve(reply.status));
-          child.process.send('status');
-        }),
+      async status(_, child, signal) {
+        child.process.send('status');
+        const [reply] = (await once(child.process, 'message', { signal })) as [{ readonly status: Status }];
+        return reply.status;
+      },
     });
   },
 };
@@ -92,8 +93,8 @@ export const holdfastNest: System = {
             HOLDFAST_LOG_LEVEL: 'warn',
           },
         }),
-      status: async (i) => {
-        const answer = await fetch(`http://127.0.0.1:${httpPorts[i]}/status`);
+      async status(i, _, signal) {
+        const answer = await fetch(`http://127.0.0.1:${httpPorts[i]}/status`, { signal });
         return (await answer.json()) as Status;
       },
     });
@@ -102,7 +103,7 @@ export const holdfastNest: System = {
 
 interface NodeKind {
   start(i: number): Child;
-  status(i: number, child: Child): Promise<Status>;
+  status(i: number, child: Child, signal: AbortSignal): Promise<Status>;
 }
 
 async function startNodes(
@@ -113,7 +114,7 @@ async function startNodes(
   mkdirSync(options.directory, { recursive: true });
   const children = addresses.map((_, i) => kind.start(i));
   const statuses = (): Promise<readonly Status[]> =>
-    Promise.all(children.map((child, i) => within(1000, kind.status(i, child))));
+    Promise.all(children.map((child, i) => kind.status(i, child, AbortSignal.timeout(1000))));
   const ready = (): Promise<void> =>
     waitUntil('the cluster', children, async () => (await statuses()).every((status) => status.ready));
   await ready();
@@ -135,11 +136,4 @@ async function startNodes(
       await Promise.all(children.map((child) => child.stop()));
     },
   };
-}
-
-function within<T>(ms: number, promise: Promise<T>): Promise<T> {
-  return Promise.race([
-    promise,
-    new Promise<T>((_, reject) => setTimeout(() => reject(new Error('no answer in time')), ms)),
-  ]);
 }

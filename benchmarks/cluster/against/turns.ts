@@ -1,11 +1,12 @@
 import { join } from 'node:path';
-import type { Bench, Measurement } from '../measure.ts';
+import type { Bench, Measurement, Times } from '../measure.ts';
 import type { System } from '../systems/system.ts';
 import { FIRST_LOAD, type Point } from '../workloads.ts';
 import type { Pair } from './paired-ratios.ts';
+import { trailingCpuSeconds } from './trailing-work.ts';
 
 const KEYS = 10_000;
-/** Before the first turn of a point, in seconds: for compilers, and for the flushes that the previous point has caused. */
+/** Before the first turn of a point, in seconds: for compilers. */
 const SETTLE_SECONDS = 2;
 /** At the start of each turn, in seconds. */
 const WARM_UP_SECONDS = 0.25;
@@ -30,24 +31,36 @@ export async function measureInTurns(ours: string, theirs: string, turns: Turns)
     stack.adopt(await startIn(root, turns.system), (bench) => bench.stop());
   const benches = { ours: await start(ours), theirs: await start(theirs) };
   for (const bench of Object.values(benches))
-    await bench.measure(FIRST_LOAD.point, { warmUp: 0, measured: FIRST_LOAD.seconds });
+    await takeTurn(bench, FIRST_LOAD.point, { warmUp: 0, measured: FIRST_LOAD.seconds });
   const pairs = Array.from({ length: turns.pairs }, () => ({
     ours: [] as Measurement[],
     theirs: [] as Measurement[],
   }));
   for (const point of turns.points) {
     for (const bench of Object.values(benches))
-      await bench.measure(point, { warmUp: 0, measured: SETTLE_SECONDS });
+      await takeTurn(bench, point, { warmUp: 0, measured: SETTLE_SECONDS });
     for (const [i, pair] of pairs.entries()) {
       // Every other pair backwards: neither build always follows the other.
       for (const side of i % 2 === 0 ? (['ours', 'theirs'] as const) : (['theirs', 'ours'] as const)) {
         pair[side].push(
-          await benches[side].measure(point, { warmUp: WARM_UP_SECONDS, measured: turns.seconds }),
+          await takeTurn(benches[side], point, { warmUp: WARM_UP_SECONDS, measured: turns.seconds }),
         );
       }
     }
   }
   return pairs;
+}
+
+/**
+ * A turn ends when the flushes and compactions that it has caused are over, and their processor time is part of its total.
+ * Otherwise they would slow down the other build, and count for neither.
+ */
+async function takeTurn(bench: Bench, point: Point, times: Times): Promise<Measurement> {
+  const measured = await bench.measure(point, times);
+  const trailing = await trailingCpuSeconds(bench.running.children.map(({ pid }) => pid));
+  const ops = measured.opsPerSecond * times.measured;
+  const perThousand = ops === 0 ? 0 : (trailing / ops) * 1000;
+  return { ...measured, cpuPerThousandTotal: measured.cpuPerThousandTotal + perThousand };
 }
 
 /** With the benchmark that the tree itself has. */

@@ -43,6 +43,8 @@ const SEGMENT = /\/log\/\d+\.log$/;
 const CLIENT_MACHINES = 100;
 /** How long a supervisor waits before it restarts a process that ended by itself. */
 const RESTART_MS: readonly [number, number] = [100, 1_000];
+/** Fewer tables than a node has by default, so that short runs have merges and stalls. */
+const LEVEL0: TreeOptions = { level0CompactionTables: 8, level0StallTables: 20 };
 
 export interface StoreClusterOptions {
   readonly seed: number;
@@ -302,7 +304,7 @@ export class StoreCluster {
       join: server.joins,
       ...(loadOf !== undefined && { load: () => loadOf(server) }),
       observer: this.#observer(server, process),
-      tree: { options: { codecs: [runLengthCodec], ...tree } },
+      tree: { options: { codecs: [runLengthCodec], ...LEVEL0, ...tree } },
       settings: { ...settings, ...(canary !== undefined && { canary }) },
     });
     opening

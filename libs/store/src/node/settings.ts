@@ -127,6 +127,10 @@ const TABLES_SHARE = 4;
 /** Memtables are randomly smaller by up to this fraction. */
 const MEMTABLE_JITTER = 0.3;
 const MEMTABLE_BYTES_MAX = 64 * MIB;
+/** Level 0 is merged when it has the bytes of this many full memtables. */
+const LEVEL0_TABLES = 8;
+/** A read probes the filter of each table there, and a scan reads a block of each. */
+const LEVEL0_TABLES_MAX = 16;
 /**
  * Smaller disks get smaller memtables, tables and segments: level 0 has several memtables, the log has the same data
  * again, and a merge writes them once more before it frees space.
@@ -142,16 +146,23 @@ const DISK_BYTES_FULL_SIZE = 64 * MEMTABLE_BYTES_MAX;
  * slow down every majority.
  */
 export function treeOptions(random: Random, diskBytes: number, memoryBytes: number): TreeOptions {
+  const fullMemtableBytes = scaled(MEMTABLE_BYTES_MAX, MIB, diskBytes);
   const memtableBytesMax = Math.min(
-    scaled(MEMTABLE_BYTES_MAX, MIB, diskBytes),
+    fullMemtableBytes,
     Math.max(MEMTABLE_BYTES_MIN, Math.floor((memoryBytes - EMPTY_NODE_BYTES) / MEMORY_PER_MEMTABLE)),
+  );
+  // Each merge of level 0 rewrites the next level, so smaller memtables must not make it more frequent.
+  const level0Tables = Math.min(
+    LEVEL0_TABLES_MAX,
+    Math.round((LEVEL0_TABLES * fullMemtableBytes) / memtableBytesMax),
   );
   return {
     tableMemoryBytes: Math.floor(memoryBytes / TABLES_SHARE),
     memtableBytes: Math.round(memtableBytesMax * (1 - MEMTABLE_JITTER * randomFraction(random))),
     tableBytes: scaled(8 * MIB, MIB, diskBytes),
     levelBaseBytes: scaled(64 * MIB, 4 * MIB, diskBytes),
-    level0CompactionTables: 8,
+    level0CompactionTables: level0Tables,
+    level0StallTables: Math.ceil(2.5 * level0Tables),
     compactionBytesPerSecond: 64 * MIB,
   };
 }

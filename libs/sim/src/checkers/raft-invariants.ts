@@ -22,7 +22,7 @@ export interface RaftObserver {
   role(group: RangeId, role: Role, term: number, leader: NodeId | 0): void;
   ready(group: RangeId, ready: Ready): void;
   persisted(group: RangeId, ready: Ready): void;
-  /** Raft counts the entries up to `index` as durable. Only while it has no Ready to hand out. */
+  /** Raft counts the entries up to `index` as durable. Called only while it has no Ready to hand out. */
   stable(group: RangeId, index: number): void;
   sent(message: Message): void;
   applied(group: RangeId, entry: Entry): void;

@@ -2,14 +2,14 @@ import type { StoreCluster } from './store-cluster.ts';
 
 /**
  * Cuts the links between a host and others, in both directions. No process is notified.
- * @returns the function that heals them
+ * @returns the function that heals them, once. Links that another fault has cut before stay cut
  */
 export function isolate({ network }: StoreCluster, host: string, others: readonly string[]): () => void {
-  const links = others.flatMap((other) =>
-    other === host ? [] : [network.link(host, other), network.link(other, host)],
-  );
+  const links = others
+    .flatMap((other) => (other === host ? [] : [network.link(host, other), network.link(other, host)]))
+    .filter(({ cut }) => !cut);
   for (const link of links) link.sever();
-  return () => links.forEach((link) => link.heal());
+  return () => links.splice(0).forEach((link) => link.heal());
 }
 
 /**

@@ -14,7 +14,7 @@ const TTL_MS = 15_000;
 /** Time for the start of a watch. */
 const WATCH_MS = 200;
 const DEADLINE_MS = 10_000;
-/** Writes that may fail while the others elect a leader. */
+/** Writes that may fail in a row, while the others elect a leader. */
 const FAILED_MAX = 5;
 const PATIENCE_MS = 5_000;
 /** A sweep follows at once. The rest is for differences between clocks. */
@@ -59,7 +59,8 @@ export async function leaderReturns(
       () => true,
       () => false,
     );
-    if (await settled(scheduler, isWritten, 'a write without one node', 2 * DEADLINE_MS)) i++;
+    if (await settled(scheduler, isWritten, 'a write without one node', 2 * DEADLINE_MS))
+      [i, failed] = [i + 1, 0];
     else if (++failed > FAILED_MAX)
       throw new Violation('liveness-write', `range ${range} needs node ${away.id}`);
   }

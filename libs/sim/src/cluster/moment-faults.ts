@@ -11,7 +11,7 @@ import type { Server, StoreCluster } from './store-cluster.ts';
 const WEIGHT = 5;
 /** This long after a step of a node, its write has begun. */
 const WRITING_US = 300;
-/** After this time a healthy disk has synced it, and few others after it. */
+/** After this time a healthy disk has synced that write, and the log has hardly grown since. */
 const WRITTEN_US = 5_000;
 /** Share of the power losses that come before that sync. */
 const TORN_CHANCE = 0.7;
@@ -93,30 +93,37 @@ const isolateAtMerge: Plan = (ambush, random, met) =>
 function depose(ambush: Ambush, random: Random, leader: Server, range: RangeId, replaced: () => void): void {
   const { cluster } = ambush;
   const { host } = leader.machine;
-  const heal = isolate(cluster, host, cluster.serverHosts);
-  ambush.atEnd(heal);
-  const appends =
-    (isLeader: boolean): Moment =>
-    (server, of, { entries }) =>
-      server === leader && of === range && entries.length > 0 && leads(server, range) === isLeader;
+  const unsent = leader.node?.ranges.get(range)?.raft.last ?? 0;
+  const appends: Moment = (server, of, { entries }) =>
+    server === leader && of === range && entries.length > 0;
   // The election is usually over before the connections are open again.
-  const elect = (): void =>
-    ambush.after(0, () => {
-      disconnect(cluster, host, cluster.serverHosts);
+  const elect = (): void => disconnect(cluster, host, cluster.serverHosts);
+  if (randomChance(random, 0.5)) {
+    ambush.after(0, elect);
+  } else {
+    // After a second entry, its suffix is longer than the one with which a successor begins.
+    const heal = isolate(cluster, host, cluster.serverHosts);
+    ambush.atEnd(heal);
+    const electAndHeal = (): void => {
+      elect();
       heal();
-    });
-  if (randomChance(random, 0.5)) elect();
-  // Its suffix is then longer than the one entry with which a successor begins.
-  else ambush.after(0, () => ambush.at(appends(true), elect));
-  ambush.at(appends(false), replaced);
+    };
+    ambush.after(0, () => ambush.at(appends, () => ambush.after(0, electAndHeal)));
+  }
+  const rewrites: Moment = (server, of, ready) =>
+    appends(server, of, ready) && ready.entries[0].index <= unsent && !leads(server, range);
+  ambush.at(rewrites, replaced);
 }
 
-/** @returns the function that ends it before the end of the fault */
+/** Leaves a disk alone that another fault has slowed down. @returns the function that releases the disk early */
 function hangDisk(ambush: Ambush, { machine: { faults } }: Server): () => void {
+  const { slowdown } = noDiskFaults();
+  let isHanging = faults.slowdown === slowdown;
+  if (isHanging) faults.slowdown = HANGING_SLOWDOWN;
   const release = (): void => {
-    faults.slowdown = noDiskFaults().slowdown;
+    if (isHanging) faults.slowdown = slowdown;
+    isHanging = false;
   };
-  faults.slowdown = HANGING_SLOWDOWN;
   ambush.atEnd(release);
   return release;
 }

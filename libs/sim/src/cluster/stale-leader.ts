@@ -13,6 +13,8 @@ const WRITER = 201;
 const WRITE_MS = 5_000;
 /** The old leader cannot respond, so most reads take this long. */
 const READ_MS = 300;
+/** Stands for the value of a key that was not found. */
+const ABSENT = 'no value';
 
 /**
  * A leader and one client are cut off. The other nodes elect a leader and accept a write while the old one still leads. No
@@ -58,11 +60,11 @@ export async function staleLeader(cluster: StoreCluster, random: Random, coverag
 function strongReads(client: Client, key: string): readonly Promise<string | undefined>[] {
   const keyspace = client.keyspace('default', text);
   const options = { deadlineMs: READ_MS };
-  const scan = async (): Promise<string | undefined> => {
+  const scan = async (): Promise<string> => {
     for await (const { value } of keyspace.scan({ prefix: key, ...options })) return value;
-    return undefined;
+    return ABSENT;
   };
-  return [keyspace.get(key, options).then((entry) => entry?.value), scan()].map(orNothing);
+  return [keyspace.get(key, options).then((entry) => entry?.value ?? ABSENT), scan()].map(orNothing);
 }
 
 async function orNothing<T>(work: Promise<T>): Promise<T | undefined> {

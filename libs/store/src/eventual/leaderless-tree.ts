@@ -2,7 +2,7 @@ import { asError, copyBytes, isDiskFull, joinPath, type KeyInterval } from '@hol
 import { REVISION_MAX, Tree, type TreeEvent, type WriteBatch } from '@holdfast/lsm';
 import type { NodeContext } from '../node/node-context.ts';
 import type { NodeOptions } from '../node/node-options.ts';
-import { treeOptions } from '../node/settings.ts';
+import { level0Limits, treeOptions } from '../node/settings.ts';
 import { partsBetween } from './spans.ts';
 
 const DIRECTORY = 'leaderless';
@@ -153,6 +153,8 @@ export class LeaderlessTree {
       onEvent: (event) => this.#onEvent(event),
       options: {
         ...sizes,
+        // Its memtables hardly depend on the memory.
+        ...level0Limits(),
         ...this.#options?.options,
         memtableBytes:
           settings.memtableBytes ?? Math.min(sizes.memtableBytes ?? MEMTABLE_BYTES_MAX, MEMTABLE_BYTES_MAX),

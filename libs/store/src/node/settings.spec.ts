@@ -8,7 +8,7 @@ const LARGE_DISK_BYTES = 2 ** 40;
 describe('treeOptions', () => {
   it.each([
     ['full memtables', LARGE_DISK_BYTES, 1024 * MIB, 8, 20],
-    ['memtables of half the size', LARGE_DISK_BYTES, 432 * MIB, 16, 40],
+    ['the default memory', LARGE_DISK_BYTES, 448 * MIB, 15, 38],
     ['the smallest memtables, within the limit for reads', LARGE_DISK_BYTES, 128 * MIB, 16, 40],
     ['memtables that a small disk limits, which has no room for more', 256 * MIB, 448 * MIB, 8, 20],
   ])('sizes level 0 for %s', (_, diskBytes, memoryBytes, level0CompactionTables, level0StallTables) => {

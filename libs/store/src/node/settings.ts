@@ -127,10 +127,12 @@ const TABLES_SHARE = 4;
 /** Memtables are randomly smaller by up to this fraction. */
 const MEMTABLE_JITTER = 0.3;
 const MEMTABLE_BYTES_MAX = 64 * MIB;
-/** Level 0 is merged when it has the bytes of this many full memtables. */
+/** Tables of level 0 that start its merge, with memtables of the full size. */
 const LEVEL0_TABLES = 8;
 /** A read probes the filter of each table there, and a scan reads a block of each. */
 const LEVEL0_TABLES_MAX = 16;
+/** Writes wait when level 0 has this many times the tables that start its merge. */
+const LEVEL0_STALL_FACTOR = 2.5;
 /**
  * Smaller disks get smaller memtables, tables and segments: level 0 has several memtables, the log has the same data
  * again, and a merge writes them once more before it frees space.
@@ -151,20 +153,25 @@ export function treeOptions(random: Random, diskBytes: number, memoryBytes: numb
     fullMemtableBytes,
     Math.max(MEMTABLE_BYTES_MIN, Math.floor((memoryBytes - EMPTY_NODE_BYTES) / MEMORY_PER_MEMTABLE)),
   );
-  // Each merge of level 0 rewrites the next level, so smaller memtables must not make it more frequent.
-  const level0Tables = Math.min(
-    LEVEL0_TABLES_MAX,
-    Math.round((LEVEL0_TABLES * fullMemtableBytes) / memtableBytesMax),
-  );
   return {
     tableMemoryBytes: Math.floor(memoryBytes / TABLES_SHARE),
     memtableBytes: Math.round(memtableBytesMax * (1 - MEMTABLE_JITTER * randomFraction(random))),
     tableBytes: scaled(8 * MIB, MIB, diskBytes),
     levelBaseBytes: scaled(64 * MIB, 4 * MIB, diskBytes),
-    level0CompactionTables: level0Tables,
-    level0StallTables: Math.ceil(2.5 * level0Tables),
+    ...level0Limits(memtableBytesMax / fullMemtableBytes),
     compactionBytesPerSecond: 64 * MIB,
   };
+}
+
+/**
+ * Each merge of level 0 rewrites the next level. With memtables down to half the full size, it is not more frequent.
+ * @param memtableShare size of the memtables, relative to full ones
+ */
+export function level0Limits(
+  memtableShare = 1,
+): Pick<TreeOptions, 'level0CompactionTables' | 'level0StallTables'> {
+  const tables = Math.min(LEVEL0_TABLES_MAX, Math.round(LEVEL0_TABLES / memtableShare));
+  return { level0CompactionTables: tables, level0StallTables: Math.ceil(LEVEL0_STALL_FACTOR * tables) };
 }
 
 /** Size of log segments for a disk of this size. */

@@ -44,7 +44,7 @@ export function prepare(
     // After a failed check, the other list is certain.
     after(failedCheck === undefined ? perform(unit.success) : NOTHING, (success) =>
       after(perform(unit.failure), (failure) => {
-        const { reads, intervals, writes } = usedKeys(unit);
+        const { reads, intervals, writes } = lockedKeys(unit, [...success.writes, ...failure.writes]);
         const part: PreparedPart = {
           id,
           anchor,
@@ -77,6 +77,22 @@ function failedCheckOf(unit: Unit, liveOf: LiveOf): number | undefined | Promise
   if (unit.checks.length === 0) return undefined;
   const checked = new DecidingTransaction({ ...unit, success: [], failure: [] }, liveOf, true).decide();
   return after(checked, ({ outcome }) => readTransactionAnswer(outcome.payload).failedCheck);
+}
+
+/**
+ * Every key of a part is locked until the decision, whichever list of steps names it. A key is locked for writing if a
+ * write of it is planned, and for reading otherwise: a list that is not performed here, after a failed check or a step that is
+ * not possible, plans no writes, but the vote still depends on its keys.
+ */
+function lockedKeys(unit: Unit, planned: Decision['writes']): UsedKeys {
+  const { reads, intervals, writes } = usedKeys(unit);
+  const written = new BytesMap<Uint8Array>();
+  for (const { key } of planned) written.set(key, key);
+  return {
+    reads: [...reads, ...writes.filter((key) => !written.has(key))],
+    intervals,
+    writes: written.values(),
+  };
 }
 
 /** The keys that a unit reads and writes, each once, and the intervals that it has compared. */

@@ -32,6 +32,8 @@ export interface DecidedTransaction {
  * u64 offer | u16 reads | u16 intervals | u16 success | u16 failure             16 bytes
  * id, anchor, key of each read, start and end of each interval, key and value of each write
  * ```
+ *
+ * The keys that are locked for writing are exactly those of the writes, so they are not stored again.
  */
 export function encodePreparedPart(part: PreparedPart): Uint8Array {
   const { id, anchor, offer, reads, intervals, success, failure } = part;

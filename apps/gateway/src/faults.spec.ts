@@ -129,3 +129,25 @@ it('an exception in a stream of changes ends that stream with an error', async (
   expect(answered.body.match(/event: end/g)).toHaveLength(1);
   expect(answered.counted).toBe('holdfast_http_exceptions_total{step="stream"} 1');
 });
+
+it('a stream whose first change precedes its first progress mark is sent without an exception', async () => {
+  const answered = await ask((reply) => {
+    const stream = new EventStream(
+      reply,
+      1000,
+      () => 'event: put\n',
+      () => undefined,
+    );
+    const [key, none] = [new Uint8Array(1), new Uint8Array(0)];
+    stream.change({ record: { kind: 1, revision: 6, key, contentType: none, value: none }, resume: 6 });
+    stream.progress(6);
+    stream.ended(new HoldfastError('HF_UNAVAILABLE'));
+  });
+  expect(answered.counted).toBe('');
+  expect(answered.body.match(/^(retry|event: \w+)/gm)).toEqual([
+    'retry',
+    'event: put',
+    'event: progress',
+    'event: end',
+  ]);
+});

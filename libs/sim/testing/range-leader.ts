@@ -1,5 +1,5 @@
-import { decodeUtf8, type RangeId } from '@holdfast/io';
-import { DEFAULT_KEYSPACE, keyspaceOfPrefix, type Node, TREE_PREFIX_BYTES } from '@holdfast/store';
+import { decodeUtf8, type RangeId, utf8 } from '@holdfast/io';
+import { dataKey, DEFAULT_KEYSPACE, keyspaceOfPrefix, type Node, TREE_PREFIX_BYTES } from '@holdfast/store';
 import type { Server, StoreCluster } from '../src/cluster/store-cluster.ts';
 
 export interface RangeLeader {
@@ -23,6 +23,15 @@ export function leaderFrom({ servers }: StoreCluster, start: string): RangeLeade
     }
   }
   throw new Error(`no range that begins with ${JSON.stringify(start)} has a leader`);
+}
+
+/** The leader of the range that has this key of the default keyspace, and its replica. */
+export function leaderOf({ servers }: StoreCluster, key: string) {
+  for (const server of servers) {
+    const replica = server.node?.ranges.at(dataKey(DEFAULT_KEYSPACE.id, utf8(key)));
+    if (replica?.isLeader === true) return { server, replica };
+  }
+  throw new Error(`the range of ${JSON.stringify(key)} has no leader`);
 }
 
 /** Cuts the connection between two nodes, so that neither gets the clock of the other with the entries of the log. */

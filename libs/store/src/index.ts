@@ -20,6 +20,6 @@ export { ANSWER_STEPS, type AnsweredCall, type NodeObserver } from './monitoring
 export { PlantedError, STORE_BUGGIFY_POINTS, type StoreBuggifyPoint } from './faults/buggify.ts';
 export type { StoreCanary } from './faults/canary.ts';
 export { expiryOf } from './command/stored-value.ts';
-export { keyspaceOfPrefix, TREE_PREFIX_BYTES } from './tree-keys.ts';
+export { dataKey, keyspaceOfPrefix, TREE_PREFIX_BYTES } from './tree-keys.ts';
 export { SESSIONS_MAX, STRANGERS_MAX } from './peers/sessions.ts';
 export { DEFAULT_SETTINGS, type NodeSettings, TICK_MS } from './node/settings.ts';

@@ -69,6 +69,8 @@ export class EventStream implements WatchSink {
   change(change: Change): void {
     if (this.#closed) return;
     try {
+      // The changes of a resumed watch can precede its first progress mark.
+      if (!this.#stands) this.#stand();
       if (this.#isHeld) this.#keep(change);
       else this.#tell(change);
     } catch (error) {

@@ -296,7 +296,7 @@ export class Applier {
       this.#clock.observe(mark.revision);
       this.#clock.time.observe(timeOf(mark));
       this.#proposals.abandonUpTo(mark.index);
-      this.#tap?.replaced();
+      this.#tap?.replaced(mark.revision);
       // It may begin or end a merge.
       this.#hasStepped = true;
       this.#observer.installed?.(descriptor.id, {
@@ -424,9 +424,10 @@ export class Applier {
         return;
       }
       if (created === undefined) return;
-      // Before any later entry: progress of this range no longer includes the keys of the other one.
-      this.#reportProgress();
+      // The closed revision now ignores the locks that went to the other range. Watches of its keys must end before
+      // they learn of that revision, or they would resume after the writes of those transactions.
       this.#tap?.narrowed(this.#descriptor);
+      this.#reportProgress();
       this.#created.push({ range: created, given: this.#stateMachine.given ?? NO_TRANSACTIONS });
     });
   }

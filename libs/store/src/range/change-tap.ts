@@ -18,10 +18,13 @@ export interface ChangeTap {
   closed(keyspace: KeyspaceId): void;
   /** Everything up to `revision` is applied, and nothing will be written at or below it: the closed revision. */
   advanced(revision: number): void;
-  /** A split has given the keys outside of `bounds` to another range. Follows `advanced` with its revision. */
+  /**
+   * A split or a merge has given the keys outside of `bounds` to another range. Revisions that `advanced` reports from now on
+   * are not closed for those keys.
+   */
   narrowed(bounds: KeyInterval): void;
   /** The range has taken over another one, whose changes up to `revision` were not reported here. */
   widened(revision: number): void;
-  /** A snapshot has replaced the state. Changes may be missing. */
-  replaced(): void;
+  /** A snapshot has replaced the state. Changes up to `revision` may not have been reported. */
+  replaced(revision: number): void;
 }

@@ -54,7 +54,7 @@ export async function applyRestoreStep(
   if (descriptor !== undefined && step === 'end') {
     // The restored rows have older revisions, so reads and watches of earlier revisions would miss them.
     tree.setHorizon(revision);
-    rows.tap?.replaced();
+    rows.tap?.replaced(mark.revision);
   }
   sink?.settled(op, { ...APPLIED, revision, counter });
 }

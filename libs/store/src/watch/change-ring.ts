@@ -54,7 +54,7 @@ export class ChangeRing {
     this.#changes = [];
     this.#gone = 0;
     this.#bytes = 0;
-    this.#floor = revision;
+    this.#floor = Math.max(this.#floor, revision);
   }
 
   push(change: Change): void {

@@ -55,9 +55,9 @@ export class GuardedTap implements ChangeTap {
     }
   }
 
-  replaced(): void {
+  replaced(revision: number): void {
     try {
-      this.#tap.replaced();
+      this.#tap.replaced(revision);
     } catch (error) {
       this.#broke(error);
     }

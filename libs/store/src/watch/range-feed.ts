@@ -156,13 +156,14 @@ export class RangeFeed implements ChangeTap {
     }
   }
 
-  /** They get all changes up to the split, and continue in both ranges after it. */
+  /** Watchers get all changes that were closed before the split, and continue in both ranges after them. */
   narrowed(bounds: KeyInterval): void {
     this.#deliver();
     this.keepInside(bounds, { reason: 'HF_WRONG_RANGE' });
   }
 
-  replaced(): void {
+  replaced(revision: number): void {
+    this.widened(revision);
     this.endAll({ reason: 'HF_NOT_LEADER', detail: 'the replica installed a snapshot' });
   }
 

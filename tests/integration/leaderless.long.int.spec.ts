@@ -13,6 +13,32 @@ const JSON_TYPE = { 'content-type': 'application/json' };
 const KEYS = '/v1/keyspaces/carts/keys';
 const LEVEL = 'holdfast-consistency';
 
+it('every kind of write has a level and a window of revisions', async () => {
+  const { http } = cluster;
+  const replication = { mode: 'async', values: 'counter' };
+  const body = JSON.stringify({ name: 'hits', replication });
+  expect((await http.request('POST', '/v1/keyspaces', { body, headers: JSON_TYPE })).status).toBe(201);
+  const writes = [
+    ['POST', '/v1/keyspaces/hits/keys/k:increment?'],
+    ['DELETE', '/v1/keyspaces/hits/keys/other?'],
+    ['DELETE', '/v1/keyspaces/hits/keys?prefix=k&'],
+  ] as const;
+  for (const [method, target] of writes) {
+    expect((await http.request(method, `${target}consistency=bogus`)).status).toBe(400);
+    const headers = { 'holdfast-before-revision': '1' };
+    const { problem } = await http.request(method, `${target}consistency=all`, { headers });
+    expect(problem).toMatchObject({
+      code: 'HF_WRITE_EXPIRED',
+      outcome: 'not_applied',
+      revision: expect.any(Number),
+    });
+    expect((await http.request(method, `${target}consistency=all`)).headers[LEVEL]).toBe(
+      'asked=all, served=all',
+    );
+  }
+  expect((await http.request('DELETE', '/v1/keyspaces/hits?confirm=hits')).status).toBeLessThan(300);
+});
+
 it('a leaderless keyspace serves its clients while two of three nodes are dead', async () => {
   onTestFailed(() => console.log(cluster.log));
   const { http } = cluster;

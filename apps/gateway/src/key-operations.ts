@@ -73,7 +73,7 @@ export function putOperation(request: KeyRequest): KeyOperation {
   const returnExisted = returnsExisted(headers['holdfast-tell-existed']);
   checkTypedValue(value, headers['content-type']);
   const { idempotencyKey, briefRecord } = once(request);
-  const { consistency, minRevision } = writeLevel(request.query, headers['holdfast-min-revision']);
+  const { consistency, minRevision, beforeRevision, afterRevision } = writeLevel(request.query, headers);
   return {
     kind: OpKind.put,
     keyspace,
@@ -88,6 +88,8 @@ export function putOperation(request: KeyRequest): KeyOperation {
     briefRecord,
     consistency,
     minRevision,
+    beforeRevision,
+    afterRevision,
     context: contextOf(headers['holdfast-context']),
     deadlineMs: deadlineOf(request),
     trace: request.trace,
@@ -101,7 +103,7 @@ export function deleteOperation(request: KeyRequest): KeyOperation {
   const { condition, revision } = writeCondition(headers['if-match'], headers['if-none-match']);
   const returnExisted = returnsExisted(headers['holdfast-tell-existed']);
   const { idempotencyKey, briefRecord } = once(request);
-  const { consistency, minRevision } = writeLevel(request.query, headers['holdfast-min-revision']);
+  const { consistency, minRevision, beforeRevision, afterRevision } = writeLevel(request.query, headers);
   return {
     kind: OpKind.delete,
     keyspace,
@@ -113,6 +115,8 @@ export function deleteOperation(request: KeyRequest): KeyOperation {
     briefRecord,
     consistency,
     minRevision,
+    beforeRevision,
+    afterRevision,
     context: contextOf(headers['holdfast-context']),
     deadlineMs: deadlineOf(request),
     trace: request.trace,

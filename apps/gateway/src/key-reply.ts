@@ -198,9 +198,17 @@ export class WriteReply extends KeyReply {
 
 /** Responds to an increment. */
 export class CountReply extends ReplySink {
+  readonly #asked: Consistency | undefined;
+
+  constructor(reply: FastifyReply, asked: Consistency | undefined) {
+    super(reply);
+    this.#asked = asked;
+  }
+
   protected answer(result: OpResult): void {
     const value = counterOf(result);
-    replyWritten(this.reply, result, `{"value":${value},"revision":${result.revision}}`);
+    const json = `{"value":${value},"revision":${result.revision}}`;
+    replyWhole(this.reply, writtenFields(result, [], this.#asked), json);
   }
 }
 

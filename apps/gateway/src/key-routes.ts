@@ -100,6 +100,7 @@ class KeyRoutes {
       !(body instanceof Uint8Array) || body.length === 0
         ? { delta: 1 }
         : readJsonBody(request, incrementSchema, { bytesMax: INCREMENT_BYTES_MAX });
+    const level = writeLevel(request.query, headers);
     this.#client.submit(
       callerOf(request).permit({
         kind: OpKind.increment,
@@ -110,11 +111,12 @@ class KeyRoutes {
         condition,
         revision,
         ...once(request),
+        ...level,
         maybeApplied: isRepeated(headers['holdfast-repeated']),
         deadlineMs: deadlineOf(request),
         trace: request.trace,
       }),
-      new CountReply(reply),
+      new CountReply(reply, level.consistency),
     );
   }
 
@@ -122,7 +124,6 @@ class KeyRoutes {
     const { headers } = request;
     const { keyspace, key } = targetOf(request, CHANGE);
     const change = readJsonBody(request, elementChangeSchema, { bytesMax: CHANGE_BYTES_MAX });
-    const { consistency, minRevision } = writeLevel(request.query, headers['holdfast-min-revision']);
     const operation = {
       kind: OpKind.changeSet,
       keyspace,
@@ -132,8 +133,7 @@ class KeyRoutes {
       ...writeCondition(headers['if-match'], headers['if-none-match']),
       ...once(request),
       ttlMs: ttlMs(undefined, headers['holdfast-ttl']),
-      consistency,
-      minRevision,
+      ...writeLevel(request.query, headers),
       deadlineMs: deadlineOf(request),
       trace: request.trace,
     };

@@ -4,6 +4,7 @@ import {
   HoldfastError,
   isLeaderlessLevel,
   TTL_MS_MAX,
+  type WriteWindow,
 } from '@holdfast/wire';
 
 /** Longest deadline of a request, in milliseconds. */
@@ -75,23 +76,33 @@ export function readLevel(query: ReadQuery, floor: Multiple): ReadLevel {
   };
 }
 
-const DEFAULT_WRITE = { consistency: undefined, minRevision: 0 };
+type Headers = Readonly<Record<string, Multiple>>;
+
+/** The options of a write that only leaderless keyspaces use, as fields of an operation. */
+export type WriteLevel = Pick<ReadLevel, 'consistency' | 'minRevision'> & WriteWindow;
 
 /**
- * Parses `?consistency=` and `Holdfast-Min-Revision` of a write, which only leaderless keyspaces use.
+ * Parses `?consistency=`, `Holdfast-Min-Revision` and the {@link writeWindow} of a write.
  *
  * @throws HoldfastError HF_BAD_REQUEST.
  */
-export function writeLevel(
-  { consistency }: Pick<ReadQuery, 'consistency'>,
-  floor: Multiple,
-): Pick<ReadLevel, 'consistency' | 'minRevision'> {
-  if (consistency === undefined && floor === undefined) return DEFAULT_WRITE;
+export function writeLevel({ consistency }: Pick<ReadQuery, 'consistency'>, headers: Headers): WriteLevel {
   const level = consistencyOf(single(consistency, 'consistency'));
   if (level !== undefined && !isLeaderlessLevel(level)) {
     throw new HoldfastError('HF_BAD_REQUEST', { detail: 'the consistency of a write is one, quorum or all' });
   }
-  return { consistency: level, minRevision: floorOf(single(floor, 'Holdfast-Min-Revision')) };
+  const minRevision = floorOf(single(headers['holdfast-min-revision'], 'Holdfast-Min-Revision'));
+  const { beforeRevision, afterRevision } = writeWindow(headers);
+  return { consistency: level, minRevision, beforeRevision, afterRevision };
+}
+
+/** Parses `Holdfast-Before-Revision` and `Holdfast-After-Revision`. @throws HoldfastError HF_BAD_REQUEST. */
+export function writeWindow(headers: Headers): WriteWindow {
+  const [before, after] = ['Holdfast-Before-Revision', 'Holdfast-After-Revision'];
+  return {
+    beforeRevision: revisionOf(single(headers['holdfast-before-revision'], before), before),
+    afterRevision: revisionOf(single(headers['holdfast-after-revision'], after), after),
+  };
 }
 
 function consistencyOf(value: string | undefined): Consistency | undefined {

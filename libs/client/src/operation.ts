@@ -9,14 +9,15 @@ import type {
   ScanRowsReader,
   TransactionAnswer,
   TransactionStep,
+  WriteWindow,
 } from '@holdfast/wire';
 import type { OperationTrace } from './trace.ts';
 
 /**
  * One operation on bytes. Keys and values are not copied: do not change them until the operation has settled, because a
- * retry reads them again.
+ * retry reads them again. The client chooses a `WriteWindow` for each attempt itself; a proxy passes on that of its caller.
  */
-export interface Operation {
+export interface Operation extends WriteWindow {
   readonly kind: OpKind;
   /** Its name, or its id if known. */
   readonly keyspace: string | KeyspaceId;

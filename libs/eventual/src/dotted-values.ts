@@ -19,6 +19,17 @@ export interface DottedValues {
    * in `dots`, or was replaced.
    */
   readonly seen: readonly number[];
+  /** By ascending revision; absent when there are none. The functions of this file only encode them: see `retried-values.ts`. */
+  readonly retries?: readonly Retry[];
+}
+
+/** A value that a retry has written. An earlier attempt may have written it at another replica too, with a lower revision. */
+export interface Retry {
+  readonly revision: number;
+  /** Of the value without its expiry; below 2^53. */
+  readonly hash: number;
+  /** When the value expires, in milliseconds since 1970; `Number.MAX_SAFE_INTEGER`: never. */
+  readonly endsAtMs: number;
 }
 
 export const NO_VALUES: DottedValues = { dots: [], seen: [] };
@@ -68,9 +79,10 @@ export function withoutReplaced(incoming: DottedValues, own: DottedValues, horiz
   return incoming.dots.every(isKept) ? incoming : { ...incoming, dots: incoming.dots.filter(isKept) };
 }
 
-/** Replaces everything that the replica has. What others write at the same time stays. */
+/** Replaces everything that the replica has from before `revision`. What others write at the same time stays. */
 export function clearDotted(state: DottedValues, revision: number, places: number): DottedValues {
-  return { dots: [], seen: mergeSeen([...state.seen, revision], places) };
+  const dots = state.dots.filter((dot) => dot.revision > revision);
+  return { dots, seen: mergeSeen([...state.seen, revision], places) };
 }
 
 /** The latest revision of each replica. */
@@ -86,17 +98,20 @@ export function mergeSeen(revisions: readonly number[], places: number): readonl
 const HEAD_BYTES = 4;
 const DOT_BYTES = 12;
 const SEEN_BYTES = 8;
+const RETRY_BYTES = 24;
 
 /**
  * Equal states have equal bytes.
  *
  * ```
  * u16 dots | u16 seen | per seen: u64 revision | per dot: u64 revision, u32 length of the value | the values
+ *          | per retry, to the end: u64 revision, u64 hash, u64 expiry
  * ```
  */
-export function encodeDotted({ dots, seen }: DottedValues): Uint8Array {
+export function encodeDotted({ dots, seen, retries = [] }: DottedValues): Uint8Array {
   let valueAt = HEAD_BYTES + seen.length * SEEN_BYTES + dots.length * DOT_BYTES;
-  const bytes = new Uint8Array(dots.reduce((length, { value }) => length + value.length, valueAt));
+  const valuesEnd = dots.reduce((length, { value }) => length + value.length, valueAt);
+  const bytes = new Uint8Array(valuesEnd + retries.length * RETRY_BYTES);
   storeU16(bytes, 0, dots.length);
   storeU16(bytes, 2, seen.length);
   let at = HEAD_BYTES;
@@ -110,6 +125,12 @@ export function encodeDotted({ dots, seen }: DottedValues): Uint8Array {
     bytes.set(value, valueAt);
     at += DOT_BYTES;
     valueAt += value.length;
+  }
+  for (const [i, { revision, hash, endsAtMs }] of retries.entries()) {
+    at = valuesEnd + i * RETRY_BYTES;
+    storeU53(bytes, at, revision);
+    storeU53(bytes, at + 8, hash);
+    storeU53(bytes, at + 16, endsAtMs);
   }
   return bytes;
 }
@@ -128,8 +149,20 @@ export function decodeDotted(bytes: Uint8Array): DottedValues | undefined {
     dots.push({ revision: loadU53(bytes, at), value: bytes.subarray(valueAt, valueEnd) });
     valueAt = valueEnd;
   }
-  const isWhole = valueAt === bytes.length && !dots.some(({ revision }) => Number.isNaN(revision));
-  return isWhole && !seen.some(Number.isNaN) ? { dots, seen } : undefined;
+  if (valueAt > bytes.length || (bytes.length - valueAt) % RETRY_BYTES !== 0) return undefined;
+  if (dots.some(({ revision }) => Number.isNaN(revision)) || seen.some(Number.isNaN)) return undefined;
+  if (valueAt === bytes.length) return { dots, seen };
+  const retries: Retry[] = [];
+  for (let at = valueAt; at < bytes.length; at += RETRY_BYTES) {
+    const retry = {
+      revision: loadU53(bytes, at),
+      hash: loadU53(bytes, at + 8),
+      endsAtMs: loadU53(bytes, at + 16),
+    };
+    if (Object.values(retry).some(Number.isNaN)) return undefined;
+    retries.push(retry);
+  }
+  return { dots, seen, retries };
 }
 
 /** What a reader has seen of a key: its next write replaces exactly that. Never empty, also when that is nothing. */
@@ -143,7 +176,7 @@ export function encodeContext({ seen }: Pick<DottedValues, 'seen'>): Uint8Array 
  */
 export function decodeContext(bytes: Uint8Array): readonly number[] | undefined {
   const state = decodeDotted(bytes);
-  if (state === undefined || state.dots.length > 0) return undefined;
+  if (state === undefined || state.dots.length > 0 || state.retries !== undefined) return undefined;
   const { seen } = state;
   return seen.every((revision, i) => i === 0 || revision > seen[i - 1]!) ? seen : undefined;
 }

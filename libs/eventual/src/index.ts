@@ -34,3 +34,4 @@ export {
   NO_VALUES,
   withoutReplaced,
 } from './dotted-values.ts';
+export { retryOf, withRetries } from './retried-values.ts';

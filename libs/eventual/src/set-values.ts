@@ -27,7 +27,10 @@ export function changeSet(
   places: number,
 ): DottedValues {
   const changed = new Set([...removed, ...added].map(keyText));
-  const others = state.dots.filter(({ value }) => !changed.has(keyText(value)));
+  // An addition can arrive between the moment at which the change gets its revisions and the one at which it is applied.
+  const others = state.dots.filter(
+    ({ revision, value }) => revision > revisions[0]! || !changed.has(keyText(value)),
+  );
   const additions = added.map((value, i) => ({ revision: revisions[i]!, value }));
   return {
     dots: ascending([...others, ...additions]),

@@ -80,7 +80,11 @@ const PROBLEM: Json = {
       description: 'The effect of the request.',
     },
     request_id: { type: 'string' },
-    revision: { type: 'integer', description: 'A refused condition: the current revision, 0 when absent.' },
+    revision: {
+      type: 'integer',
+      description:
+        'A refused condition: the current revision, 0 when absent. An expired write: the revision of the clock.',
+    },
     conflict: {
       type: 'object',
       description:

@@ -19,9 +19,10 @@ import {
 } from './limits.ts';
 import { TableTemplate, vectorStart, writeVector } from './table-template.ts';
 import { putU53 } from './u53.ts';
+import { WRITE_WINDOW_STEP, type WriteWindow } from './write-window.ts';
 
 /** Options of a write. */
-export interface WriteOptions {
+export interface WriteOptions extends WriteWindow {
   readonly condition?: Condition;
   /** For {@link Condition.revisionEquals}. */
   readonly revision?: number;
@@ -45,7 +46,7 @@ export interface WriteOptions {
   readonly context?: Uint8Array;
 }
 
-export interface DeleteRangeOptions {
+export interface DeleteRangeOptions extends WriteWindow, Pick<WriteOptions, 'level' | 'revision'> {
   /** Most keys; 0 = the server's limit. */
   readonly limit?: number;
   readonly idempotencyKey?: Uint8Array;
@@ -187,7 +188,9 @@ export class DataRequestBuilder implements PayloadSource {
     const { idempotencyKey = EMPTY_BYTES } = options;
     assert(idempotencyKey.length <= IDEMPOTENCY_KEY_BYTES_MAX, 'idempotency key too long');
     const flags = options.briefRecord === true ? OpFlag.briefRecord : 0;
-    const at = this.#op(OpKind.deleteRange, flags, range, keyspace, start, 0, options.deadlineMs ?? 0);
+    const { revision = 0, deadlineMs = 0 } = options;
+    const at = this.#op(OpKind.deleteRange, flags, range, keyspace, start, revision, deadlineMs);
+    this.#leaderless(at, options);
     const { view } = this.#ops;
     view.setUint32(at + OP.limit, options.limit ?? 0, true);
     view.setUint16(at + OP.endKeyLength, end.length, true);
@@ -437,7 +440,7 @@ export class DataRequestBuilder implements PayloadSource {
     view.setUint8(at + OP.condition, options.condition ?? Condition.none);
     view.setUint8(at + OP.contentTypeLength, contentType.length);
     view.setUint8(at + OP.idempotencyLength, idempotencyKey.length);
-    if (options.level !== undefined) view.setUint8(at + OP.level, options.level);
+    this.#leaderless(at, options);
     const blob = this.#blob;
     if (context.length > 0) {
       view.setUint16(at + OP.endKeyLength, context.length, true);
@@ -447,6 +450,18 @@ export class DataRequestBuilder implements PayloadSource {
     if (value.length > 0) blob.append(value);
     if (idempotencyKey.length > 0) blob.append(idempotencyKey);
     return this.#count++;
+  }
+
+  /** Sets the fields that only writes to leaderless keyspaces have. */
+  #leaderless(at: number, { level = 0, beforeRevision = 0, afterRevision = 0 }: DeleteRangeOptions): void {
+    const { view } = this.#ops;
+    view.setUint8(at + OP.level, level);
+    if (beforeRevision === 0) return;
+    const before = Math.max(1, Math.floor(beforeRevision / WRITE_WINDOW_STEP));
+    view.setUint32(at + OP.limitBytes, before, true);
+    if (afterRevision === 0) return;
+    const steps = Math.max(0, before - Math.ceil(afterRevision / WRITE_WINDOW_STEP));
+    view.setUint16(at + OP.retryWindow, Math.min(steps + 1, 0xffff), true);
   }
 
   /** Appends the struct of an operation and its key. Writes every byte of the struct and returns its position. */
@@ -474,7 +489,7 @@ export class DataRequestBuilder implements PayloadSource {
     view.setUint32(at + OP.deadlineMs, deadlineMs, true);
     view.setUint32(at + OP.keyLength, key.length, true); // and endKeyLength
     view.setUint32(at + OP.kind, kind | (flags << 8), true); // and flags, condition, contentTypeLength
-    view.setUint32(at + OP.idempotencyLength, 0, true); // and level, and the reserved bytes
+    view.setUint32(at + OP.idempotencyLength, 0, true); // and level, and retryWindow
     this.#blob.append(key);
     return at;
   }

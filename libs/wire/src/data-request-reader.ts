@@ -25,6 +25,7 @@ import {
 import { EXPORTED_VERSIONS_BYTES } from './stored-rows.ts';
 import { getU53, isU53 } from './u53.ts';
 import { scalarU32, scalarU53, scalarU8, vectorAt, verifyTable } from './verifier.ts';
+import { WRITE_WINDOW_STEP } from './write-window.ts';
 
 /**
  * A verified batch of operations, read in place without an object per operation. The caller keeps indexes below
@@ -186,6 +187,17 @@ export class DataRequestReader {
 
   limitBytes(index: number): number {
     return this.#view.getUint32(this.#at(index) + OP.limitBytes, true);
+  }
+
+  /** Write in a leaderless keyspace: its revision must be below this one; 0 = no bound. */
+  beforeRevision(index: number): number {
+    return this.limitBytes(index) * WRITE_WINDOW_STEP;
+  }
+
+  /** Write in a leaderless keyspace: earlier attempts may have been applied below this revision; 0 = there were none. */
+  afterRevision(index: number): number {
+    const steps = this.#view.getUint16(this.#at(index) + OP.retryWindow, true);
+    return steps === 0 ? 0 : Math.max(0, this.limitBytes(index) + 1 - steps) * WRITE_WINDOW_STEP;
   }
 
   reverse(index: number): boolean {

@@ -134,7 +134,7 @@ describe('a batch of operations', () => {
         ]);
         expect(theirs.revision()).toBe(BigInt(op.revision));
         expect(theirs.keyLength()).toBe(op.key.length);
-        expect([theirs.level(), theirs.reserved1()]).toEqual([0, 0]);
+        expect([theirs.level(), theirs.retryWindow()]).toEqual([0, 0]);
         const blob = oracle
           .blobArray()
           .subarray(theirs.blobOffset(), theirs.blobOffset() + theirs.keyLength());

@@ -369,6 +369,14 @@ export const ERRORS = {
     'Quota exceeded',
     'The tenant has exceeded its limits.',
   ),
+  HF_WRITE_EXPIRED: define(
+    410,
+    503,
+    true,
+    'not_applied',
+    'Write arrived too late',
+    'A write to a leaderless keyspace could not get a revision below `Holdfast-Before-Revision`; `revision` is the current one.',
+  ),
 
   // 5xx: authentication and authorization.
   HF_UNAUTHENTICATED: define(

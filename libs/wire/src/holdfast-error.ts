@@ -19,7 +19,7 @@ export interface HoldfastErrorOptions {
   readonly retryable?: boolean;
   /** Milliseconds before a retry makes sense. */
   readonly retryAfterMs?: number;
-  /** For a failed condition: the current revision, 0 when the key does not exist. */
+  /** For a failed condition: the current revision, 0 when the key does not exist. For `HF_WRITE_EXPIRED`: that of the clock. */
   readonly revision?: Revision;
   /** The node that probably leads the range. */
   readonly leaderHint?: NodeId;

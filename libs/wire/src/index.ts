@@ -11,6 +11,7 @@ export {
   readHelloAck,
   refuseHello,
 } from './handshake.ts';
+export { REVISIONS_PER_MS, WRITE_WINDOW_STEP, type WriteWindow } from './write-window.ts';
 export {
   encodeError,
   encodeGoAway,

@@ -17,8 +17,7 @@ const HASH_OF_VERSION: Readonly<Record<number, string>> = {
   2: 'd32d54da36631e28',
   3: 'e86a37d98c5ac3a8',
   4: '4e3dc8dec8c5a40c',
-  // The same messages: version 5 stands for a format of the log.
-  5: '4e3dc8dec8c5a40c',
+  5: 'f9ef50f22f855589',
 };
 
 /** The schemas without comments and spaces, and the numbers that are defined in TypeScript. */

@@ -24,7 +24,7 @@ const LIST_PARAMETERS: ReadonlySet<string> = new Set([
   'max_staleness',
   'revision',
 ]);
-const DELETE_PARAMETERS: ReadonlySet<string> = new Set(BOUNDS);
+const DELETE_PARAMETERS: ReadonlySet<string> = new Set([...BOUNDS, 'consistency']);
 
 /**
  * A listing needs one of these parameters, because clients that remove dot segments send the same request for the value
@@ -105,6 +105,8 @@ export function readListRequest(
 }
 
 export interface DeleteRequest extends Span {
+  /** As it was sent. */
+  readonly consistency: string | undefined;
   readonly limit: number;
   readonly position: Position | undefined;
   cursorAt(position: Position): string;
@@ -124,6 +126,7 @@ export function readDeleteRequest(target: string): DeleteRequest {
   const cursor = query.text('cursor');
   return {
     ...span,
+    consistency: query.text('consistency'),
     limit: query.count('limit', DELETE_KEYS_DEFAULT, DELETE_KEYS_MAX),
     position: cursor === undefined ? undefined : positionIn(span, decodeCursor(listing, cursor)),
     cursorAt: (position) => encodeCursor(listing, position),

@@ -15,7 +15,7 @@ import { exchangeOf } from '../exchange/exchange.ts';
 import { PER_OPERATION } from '../exchange/per-operation.ts';
 import { idempotencyKeyText, isBrief, scopedKey } from '../idempotency.ts';
 import { servedText, WRITTEN_TEXT } from '../key-reply.ts';
-import { deadlineOf, weakerOf } from '../request-options.ts';
+import { deadlineOf, weakerOf, writeLevel } from '../request-options.ts';
 import type { StoreClient } from '../store-client.ts';
 import { LineStream } from './line-stream.ts';
 import { Listing } from './listing.ts';
@@ -76,6 +76,7 @@ class RangeRoutes {
     const { headers, raw } = request;
     const wanted = readDeleteRequest(raw.url ?? '');
     const { start, end, limit, position } = wanted;
+    const level = writeLevel(wanted, headers);
     const caller = callerOf(request);
     const { keyspace } = caller.permit({
       kind: OpKind.deleteRange,
@@ -110,6 +111,7 @@ class RangeRoutes {
           limit: Math.min(limit - deleted, DELETE_RANGE_KEYS_MAX),
           idempotencyKey: scopedKey(caller, name === undefined ? undefined : `${name}#${part}`),
           briefRecord,
+          ...level,
           deadlineMs: Math.max(1, leftMs),
           tenant: caller.tenant,
         });
@@ -127,7 +129,7 @@ class RangeRoutes {
     const isStrong = servedLevel === Consistency.strong;
     const served = isStrong
       ? WRITTEN_TEXT
-      : servedText(undefined, { servedLevel, stalenessMs: 0, role: 'follower' });
+      : servedText(level.consistency, { servedLevel, stalenessMs: 0, role: 'follower' });
     reply.header('holdfast-consistency', served).header('holdfast-revision', String(revision));
     if (replayed) reply.header('idempotent-replayed', 'true');
     return {

@@ -1,6 +1,6 @@
 import { json, type Json, type Paths, ref, REQUEST_ID, schemaOf, success } from '@holdfast/service/openapi';
 import { batchSchema } from '../batch/batch-routes.ts';
-import { DEADLINE, IDEMPOTENCY, LEVEL_HEADER, READ_LEVEL, WRITE_PROBLEMS } from './parts.ts';
+import { DEADLINE, IDEMPOTENCY, LEVEL_HEADER, READ_LEVEL, WRITE_PROBLEMS, WRITE_WINDOW } from './parts.ts';
 
 const RESULTS: Json = {
   type: 'object',
@@ -43,7 +43,7 @@ export const BATCH_PATHS: Paths = {
         'are in the order of the operations. With an `Idempotency-Key`, operation i has the key `<key>#<i>`, ' +
         'unless it has an `idempotency_key`.',
       tags: ['Batch'],
-      parameters: [DEADLINE, REQUEST_ID, ...IDEMPOTENCY, ...READ_LEVEL],
+      parameters: [DEADLINE, REQUEST_ID, ...IDEMPOTENCY, ...READ_LEVEL, ...WRITE_WINDOW],
       requestBody: { required: true, content: json(schemaOf(batchSchema, 'input')) },
       responses: {
         ...WRITE_PROBLEMS,

@@ -192,7 +192,7 @@ export const KEY_PATHS: Paths = {
         'A counter is a JSON integer; a missing key counts from 0. The increment that creates a counter sets its expiry; ' +
         'later ones keep it.',
       tags,
-      parameters: [...ADDRESS, ...CONDITIONS, ...TIME_TO_LIVE, REPEATED, ...IDEMPOTENCY],
+      parameters: [...ADDRESS, ...CONDITIONS, ...TIME_TO_LIVE, ...WRITE_LEVEL, REPEATED, ...IDEMPOTENCY],
       requestBody: { required: false, content: json(schemaOf(incrementSchema, 'input')) },
       responses: {
         ...WRITTEN,

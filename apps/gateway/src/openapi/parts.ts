@@ -59,6 +59,22 @@ export const IDEMPOTENCY: readonly Json[] = [
 const READ_LEVELS =
   'Read level: `strong` (the default), `bounded` or `eventual`; in a leaderless keyspace `one`, `quorum` or `all` of its replicas, by default that of the keyspace.';
 
+/** The parameters that order the attempts of a write, in leaderless keyspaces. */
+export const WRITE_WINDOW: readonly Json[] = [
+  parameter(
+    'header',
+    'Holdfast-Before-Revision',
+    'In a leaderless keyspace: the write fails with `HF_WRITE_EXPIRED` unless it gets a revision below this one, rounded down to a multiple of 2^21. Revisions grow by 4,096 per millisecond.',
+    count(Number.MAX_SAFE_INTEGER),
+  ),
+  parameter(
+    'header',
+    'Holdfast-After-Revision',
+    'In a leaderless keyspace: the `Holdfast-Before-Revision` of an earlier attempt of this write whose outcome is unknown. This attempt waits until that one has expired, and supersedes it.',
+    count(Number.MAX_SAFE_INTEGER),
+  ),
+];
+
 /** The parameters for the level of writes, in leaderless keyspaces. */
 export const WRITE_LEVEL: readonly Json[] = [
   parameter(
@@ -73,6 +89,7 @@ export const WRITE_LEVEL: readonly Json[] = [
     'In a leaderless keyspace: a revision that the writer has seen. The new one is above it, so that own writes keep their order at any replica.',
     { ...count(Number.MAX_SAFE_INTEGER), minimum: 0 },
   ),
+  ...WRITE_WINDOW,
 ];
 
 /** The parameters for the consistency of reads. */

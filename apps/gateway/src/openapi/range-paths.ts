@@ -26,6 +26,7 @@ import {
   REPLAYED_HEADER,
   READ_LEVEL,
   READ_PROBLEMS,
+  WRITE_LEVEL,
   WRITE_PROBLEMS,
 } from './parts.ts';
 
@@ -132,6 +133,7 @@ export const RANGE_PATHS: Paths = {
       tags,
       parameters: [
         ...SPAN,
+        ...WRITE_LEVEL,
         ...IDEMPOTENCY,
         parameter('query', 'limit', 'Keys removed at most.', {
           ...count(DELETE_KEYS_MAX),

@@ -32,7 +32,7 @@ import { fillValue, readValue } from './unreadable-value.ts';
 
 const LEVELS: readonly ConsistencyName[] = ['strong', 'bounded', 'eventual', 'one', 'quorum', 'all'];
 
-function levelOf({ consistency }: Pick<ReadOptions, 'consistency'>): Consistency | undefined {
+export function levelOf({ consistency }: Pick<ReadOptions, 'consistency'>): Consistency | undefined {
   return consistency === undefined ? undefined : Consistency[consistency];
 }
 
@@ -157,6 +157,8 @@ export class KeyRequests<T> {
       value,
       ttlMs: options.ttlMs,
       idempotencyKey: idempotencyKeyBytes(options.idempotencyKey),
+      consistency: levelOf(options),
+      minRevision: options.minRevision,
       deadlineMs: options.deadlineMs,
     };
   };

@@ -5,7 +5,7 @@ import { Atomic } from './atomic.ts';
 import { BatchWriteError } from './batch-error.ts';
 import type { Codec } from './codec.ts';
 import { type Key, keyBytes } from './key.ts';
-import { type KeyRequests } from './key-requests.ts';
+import { type KeyRequests, levelOf } from './key-requests.ts';
 import { executeMany } from './many.ts';
 import type {
   CompareOptions,
@@ -255,7 +255,7 @@ export class Keyspace<T> {
    */
   async deleteRange(options: DeleteRangeCallOptions): Promise<number> {
     const { start, end } = intervalOf(options);
-    return deletePages(this.#transport, this.name, start, end, options);
+    return deletePages(this.#transport, this.name, start, end, options, levelOf(options));
   }
 
   /** A transaction on any keys, applied completely or not at all. It can continue in other keyspaces. */

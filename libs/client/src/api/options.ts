@@ -45,7 +45,8 @@ export interface WriteCallOptions extends CallOptions {
   readonly context?: Uint8Array | undefined;
 }
 
-export interface DeleteRangeCallOptions extends CallOptions {
+export interface DeleteRangeCallOptions
+  extends CallOptions, Pick<WriteCallOptions, 'consistency' | 'minRevision'> {
   /** First key. Default: the first of the keyspace. */
   readonly start?: Key | undefined;
   /** Key after the last one. Default: the end of the keyspace. */

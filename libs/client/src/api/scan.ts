@@ -204,8 +204,9 @@ export async function deletePages(
   start: Uint8Array,
   end: Uint8Array,
   options: DeleteRangeCallOptions,
+  consistency?: Operation['consistency'],
 ): Promise<number> {
-  const { limit = Number.POSITIVE_INFINITY, signal, deadlineMs } = options;
+  const { limit = Number.POSITIVE_INFINITY, signal, deadlineMs, minRevision } = options;
   if (end.length > 0 && compareBytes(start, end) >= 0) return 0;
   let count = 0;
   let from: Uint8Array | undefined = start;
@@ -216,6 +217,8 @@ export async function deletePages(
       key: from,
       endKey: end,
       limit: Math.min(DELETE_RANGE_KEYS_MAX, limit - count),
+      consistency,
+      minRevision,
       deadlineMs,
     };
     let step: OpResult;

@@ -4,6 +4,7 @@ import { RETRY_MS } from '../limits.ts';
 import type { NodeLink } from '../link/node-link.ts';
 import type { ClientObserver } from '../observer.ts';
 import { fullJitterMs } from '../retry/backoff.ts';
+import { WriteWindows } from '../retry/write-windows.ts';
 import type { Route } from '../routing/route.ts';
 import { NOT_LEADERLESS, Router, routingRefusal } from '../routing/router.ts';
 import { anyReplica, sameFollower } from './any-replica.ts';
@@ -25,6 +26,7 @@ export class Dispatcher implements LeadersHost, MapSourceHost {
   readonly random: Random;
   readonly observer: ClientObserver;
   readonly router = new Router();
+  readonly windows = new WriteWindows();
   readonly leaders: Leaders;
   readonly #links: LinkTable;
   readonly #pending: PendingOps;
@@ -106,6 +108,10 @@ export class Dispatcher implements LeadersHost, MapSourceHost {
       (isExport(op.kind) ? sameFollower(this.#links, route, nowMs) : undefined) ??
       anyReplica(this.#links, route, op.avoid, nowMs, op.isLeaderless);
     if (link !== undefined) {
+      if (op.isLeaderless && op.isWrite) {
+        op.beforeRevision = Math.min(op.revisionLimit, this.windows.next(op, nowMs));
+        op.attemptAtMs = nowMs;
+      }
       link.enqueue(op);
       return;
     }

@@ -233,6 +233,8 @@ export class Engine implements HedgeTarget, LinkOwner, LookupHost, WatchesHost {
     }
     link.breaker.succeeded();
     this.#retries.succeeded();
+    if (op.beforeRevision > 0)
+      this.#dispatcher.windows.executed(op, reader.revision(i), this.clock.monotonicMs());
     const { route } = op;
     if (route !== undefined && (!op.needsNoLeader || reader.served(i) === Consistency.strong)) {
       this.#dispatcher.leaders.found(route, link.nodeId);

@@ -12,6 +12,7 @@ import type { SentBatch } from '../link/sent-batch.ts';
 import type { TenantLoad } from '../link/tenant-load.ts';
 import type { OperationTrace } from '../trace.ts';
 import type { Operation, OpSink, RequestedStep, TransactionRequest } from '../operation.ts';
+import type { WindowedWrite } from '../retry/write-windows.ts';
 import type { Route } from '../routing/route.ts';
 import type { Listed, OpList } from './op-list.ts';
 import type { Timed } from './timer-wheel.ts';
@@ -37,7 +38,9 @@ const isWriteStep = ({ kind }: RequestedStep): boolean => isWrite(kind);
  *
  * It also serves as the options object for the encoder, so encoding allocates nothing.
  */
-export class PendingOp implements WriteOptions, ScanOptions, Listed<PendingOp>, Timed<PendingOp> {
+export class PendingOp
+  implements WriteOptions, ScanOptions, WindowedWrite, Listed<PendingOp>, Timed<PendingOp>
+{
   // The request.
   kind: OpKind = OpKind.get;
   isWrite = false;
@@ -75,6 +78,8 @@ export class PendingOp implements WriteOptions, ScanOptions, Listed<PendingOp>, 
   level = 0;
   maxStalenessMs = 0;
   minRevision = 0;
+  /** The `beforeRevision` of the caller, which no attempt may exceed; infinite = none. */
+  revisionLimit = Number.POSITIVE_INFINITY;
   /** Remaining time when it is encoded, in milliseconds. */
   deadlineMs = 0;
 
@@ -95,6 +100,10 @@ export class PendingOp implements WriteOptions, ScanOptions, Listed<PendingOp>, 
   connectionsLost = 0;
   /** An attempt ended without a known outcome, so the outcome can no longer be `not_applied`. */
   maybeApplied = false;
+  beforeRevision = 0;
+  afterRevision = 0;
+  attemptAtMs = 0;
+  expirations = 0;
   /** Requests for the range map that it has caused. */
   mapAsks = 0;
   /** When it wakes, it needs a new range map first. */
@@ -130,7 +139,7 @@ export class PendingOp implements WriteOptions, ScanOptions, Listed<PendingOp>, 
    */
   get idempotent(): boolean {
     const { kind, transaction } = this;
-    // A leaderless keyspace remembers no names of writes. The later of two equal puts has the same effect.
+    // A leaderless keyspace remembers no names of writes. Each retry supersedes the attempts before it: see `WriteWindow`.
     if (this.isLeaderless) return kind !== OpKind.increment;
     if (this.idempotencyKey.length > 0 || REPEATABLE.has(kind)) return true;
     // A transaction without writes can be repeated, too.
@@ -197,6 +206,10 @@ export class PendingOp implements WriteOptions, ScanOptions, Listed<PendingOp>, 
     this.attempts = 0;
     this.connectionsLost = 0;
     this.maybeApplied = operation.maybeApplied ?? false;
+    this.revisionLimit = operation.beforeRevision || Number.POSITIVE_INFINITY;
+    this.beforeRevision = 0;
+    this.afterRevision = operation.afterRevision ?? 0;
+    this.expirations = 0;
     this.mapAsks = 0;
     this.wantsMap = false;
     this.lastTrouble = '';
@@ -210,6 +223,7 @@ export class PendingOp implements WriteOptions, ScanOptions, Listed<PendingOp>, 
     this.ttlByDefault = false;
     this.isLeaderless = false;
     this.level = 0;
+    this.beforeRevision = 0;
     if (!this.isWrite) this.consistency = this.asked ?? Consistency.strong;
     return true;
   }

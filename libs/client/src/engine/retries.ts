@@ -6,6 +6,7 @@ import type { ClientObserver } from '../observer.ts';
 import { fullJitterMs } from '../retry/backoff.ts';
 import { RetryBudget } from '../retry/retry-budget.ts';
 import { chooseRetry, isSafeToResend } from '../retry/retry-policy.ts';
+import { supersedeAttempt } from '../retry/write-windows.ts';
 import type { Dispatcher } from './dispatcher.ts';
 import type { EngineOptions } from './engine-options.ts';
 import { FATAL, LEADER_TROUBLE, NODE_TROUBLE } from './judgement.ts';
@@ -48,7 +49,7 @@ export class Retries {
   lost(op: PendingOp, reason: HoldfastError): void {
     const detail = reason.detail ?? reason.message;
     op.lastTrouble = detail;
-    if (op.isWrite) op.maybeApplied = true;
+    if (op.isWrite) markUnknown(op);
     const again =
       isSafeToResend(op.isWrite, 'unknown', op.idempotent) && ++op.connectionsLost < CONNECTIONS_LOST_MAX;
     if (again) {
@@ -71,7 +72,7 @@ export class Retries {
   failed(op: PendingOp, link: NodeLink, error: HoldfastError): void {
     const { code } = error;
     const outcome = op.isWrite ? error.outcome : 'not_applied';
-    if (outcome !== 'not_applied') op.maybeApplied = true;
+    if (outcome !== 'not_applied') markUnknown(op);
     op.lastTrouble = error.message;
     if (NODE_TROUBLE.has(code)) link.breaker.failed(this.#clock.monotonicMs(), false);
     else link.breaker.succeeded();
@@ -115,6 +116,16 @@ export class Retries {
       this.#dispatcher.dispatchLater(op, error.message);
       return true;
     }
+    if (code === 'HF_WRITE_EXPIRED') {
+      const { revision = 0 } = error;
+      this.#dispatcher.windows.executed(op, revision, this.#clock.monotonicMs());
+      op.expirations++;
+      // Only the caller can extend its own window.
+      if (op.beforeRevision === op.revisionLimit || revision >= op.revisionLimit)
+        this.#pending.fail(op, error);
+      else this.#dispatcher.dispatch(op);
+      return true;
+    }
     if (code === 'HF_NOT_LEADER') {
       if (route !== undefined && nodeId !== 0)
         this.#dispatcher.leaders.refused(route, nodeId, error.leaderHint ?? 0);
@@ -142,4 +153,10 @@ export class Retries {
       op.anyReplica = false;
     return false;
   }
+}
+
+/** The current attempt of a write may have been applied, or may still be. */
+function markUnknown(op: PendingOp): void {
+  op.maybeApplied = true;
+  supersedeAttempt(op);
 }

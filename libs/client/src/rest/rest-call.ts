@@ -1,10 +1,11 @@
 import type { Cancel } from '@holdfast/io';
-import { isWrite } from '@holdfast/wire';
+import { isWrite, OpKind } from '@holdfast/wire';
 import type { Operation, OpSink } from '../operation.ts';
+import type { WindowedWrite } from '../retry/write-windows.ts';
 import type { Ticket } from '../transport.ts';
 
 /** One operation in progress through a gateway. */
-export class RestCall implements Ticket {
+export class RestCall implements Ticket, WindowedWrite {
   readonly serial = 0;
   readonly operation: Operation;
   readonly sink: OpSink;
@@ -17,6 +18,10 @@ export class RestCall implements Ticket {
   attempts = 0;
   /** An attempt ended without a known outcome. */
   maybeApplied = false;
+  beforeRevision = 0;
+  afterRevision = 0;
+  attemptAtMs = 0;
+  expirations = 0;
   lastTrouble = '';
   /** Leaves the current request, which is cancelled when no other operation shares it. */
   underWay: Cancel | undefined = undefined;
@@ -29,7 +34,7 @@ export class RestCall implements Ticket {
     this.sink = sink;
     this.tag = tag;
     this.isWrite = isWrite(operation.kind);
-    this.idempotent = (operation.idempotencyKey?.length ?? 0) > 0;
+    this.idempotent = (operation.idempotencyKey?.length ?? 0) > 0 || operation.kind === OpKind.changeSet;
     this.bytes = 64 + operation.key.length + (operation.value?.length ?? 0);
   }
 }

@@ -1,5 +1,5 @@
 import { decodeUtf8, Prng, utf8 } from '@holdfast/io';
-import { Consistency, type HoldfastError, OpKind } from '@holdfast/wire';
+import { Consistency, type HoldfastError, OpKind, WRITE_WINDOW_STEP } from '@holdfast/wire';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { get, put } from '../../testing/ops.ts';
 import { VirtualClock } from '../../testing/virtual-clock.ts';
@@ -516,4 +516,20 @@ describe('ready', () => {
       detail: expect.stringContaining('ECONNRESET'),
     });
   });
+});
+
+it('bounds the revision of each attempt of a write, and orders a retry after an attempt with an unknown outcome', async () => {
+  const now = 1000 * WRITE_WINDOW_STEP;
+  http.answers = [problem('HF_WRITE_EXPIRED', 'not_applied', { revision: now }), failure(true), written(now)];
+  await clock.settle(client.keyspace('tags').change('k', { add: ['x'] }));
+  const windows = http.seen.map(({ headers }) =>
+    ['after', 'before'].map(
+      (bound) => Number(headers[`holdfast-${bound}-revision`] ?? 0) / WRITE_WINDOW_STEP,
+    ),
+  );
+  expect(windows).toEqual([
+    [0, 2],
+    [0, 1002],
+    [1002, 1004],
+  ]);
 });

@@ -15,7 +15,8 @@ import type { ClientObserver } from '../observer.ts';
 import type { Operation, OpSink } from '../operation.ts';
 import { equalJitterMs, fullJitterMs } from '../retry/backoff.ts';
 import { RetryBudget } from '../retry/retry-budget.ts';
-import { chooseRetry } from '../retry/retry-policy.ts';
+import { chooseRetry, isSafeToResend } from '../retry/retry-policy.ts';
+import { supersedeAttempt, WriteWindows } from '../retry/write-windows.ts';
 import type { Submitter, Ticket, Transport } from '../transport.ts';
 import type { WatchHandle, WatchQuery, WatchSink } from '../watch/watch-query.ts';
 import { GatewayError, NO_RESPONSE } from './gateway-error.ts';
@@ -55,6 +56,7 @@ export class RestTransport implements Transport {
   readonly #options: RestTransportOptions;
   readonly #authorization: string;
   readonly #budget = new RetryBudget(RETRY_BUDGET);
+  readonly #windows = new WriteWindows();
   readonly #calls = new TransientSet<RestCall>();
   readonly #watches = new Set<RestWatch>();
   readonly #readiness = new Readiness();
@@ -194,12 +196,29 @@ export class RestTransport implements Transport {
       calls.length === 1
         ? restRequest(first.operation, leftMs, this.#authorization, first.maybeApplied)
         : batchRequest(calls.map(operationOf), leftMs, this.#authorization);
-    const cancel = http.send(request, (outcome) => this.#answered(calls, outcome));
+    const headers = first.isWrite ? { ...request.headers, ...this.#openWindow(calls) } : request.headers;
+    const cancel = http.send({ ...request, headers }, (outcome) => this.#answered(calls, outcome));
     const leave = byTheLast(calls.length, cancel);
     for (const call of calls) {
       call.cancelRetry = undefined;
       call.underWay = leave;
     }
+  }
+
+  /** Begins an attempt of writes, and returns its header fields. Only the gateway knows whether a keyspace is leaderless. */
+  #openWindow(calls: readonly RestCall[]): Record<string, string> {
+    const nowMs = this.#options.clock.monotonicMs();
+    const afterRevision = Math.max(...calls.map((call) => call.afterRevision));
+    const expirations = Math.max(...calls.map((call) => call.expirations));
+    const beforeRevision = this.#windows.next({ afterRevision, expirations }, nowMs);
+    for (const call of calls) {
+      call.beforeRevision = beforeRevision;
+      call.attemptAtMs = nowMs;
+    }
+    return {
+      'holdfast-before-revision': String(beforeRevision),
+      ...(afterRevision > 0 && { 'holdfast-after-revision': String(afterRevision) }),
+    };
   }
 
   #answered(calls: readonly RestCall[], outcome: HttpAnswer | HttpFailure): void {
@@ -208,14 +227,24 @@ export class RestTransport implements Transport {
     for (const [i, call] of calls.entries()) {
       const result = results[i];
       call.underWay = undefined;
-      if (call.isWrite && result !== 'alone' && result.outcome !== 'not_applied') call.maybeApplied = true;
+      if (!call.isWrite || result === 'alone') continue;
+      const hasClock =
+        result instanceof HoldfastError ? result.code === 'HF_WRITE_EXPIRED' : !result.replayed;
+      if (hasClock) this.#windows.executed(call, result.revision ?? 0, this.#options.clock.monotonicMs());
+      if (result.outcome === 'not_applied') continue;
+      call.maybeApplied = true;
+      supersedeAttempt(call);
     }
+    const expired: RestCall[] = [];
     const failures: Failure[] = [];
     for (const [i, call] of calls.entries()) {
       const result = results[i];
       if (!this.#calls.has(call)) continue;
       if (result === 'alone') {
         this.#request([call]);
+      } else if (result instanceof HoldfastError && isRenewable(call, result)) {
+        call.expirations++;
+        expired.push(call);
       } else if (result instanceof HoldfastError) {
         failures.push({ call, error: result });
       } else {
@@ -224,6 +253,7 @@ export class RestTransport implements Transport {
         call.sink.done(result, call.tag);
       }
     }
+    this.#send(expired);
     if (failures.length > 0) this.#retry(failures);
   }
 
@@ -336,6 +366,13 @@ export class RestTransport implements Transport {
 }
 
 const operationOf = ({ operation }: RestCall): Operation => operation;
+
+/** Whether the write only needs a new window. Like a redirect, that takes no delay and nothing from the retry budget. */
+function isRenewable({ idempotent, expirations }: RestCall, { code, outcome }: HoldfastError): boolean {
+  return (
+    code === 'HF_WRITE_EXPIRED' && expirations < ATTEMPTS_MAX && isSafeToResend(true, outcome, idempotent)
+  );
+}
 
 function resultsOf(calls: readonly RestCall[], outcome: HttpAnswer | HttpFailure): readonly BatchResult[] {
   const [{ operation, isWrite }] = calls;

@@ -32,6 +32,8 @@ function increment(state: DottedValues, delta: number, isComplete = true): reado
     idempotencyLength: () => 0,
     level: () => 0,
     revision: () => 0,
+    afterRevision: () => 0,
+    beforeRevision: () => 0,
     ttlMs: () => 0,
   };
   const call = { reader, refuse: (_op: number, code: string) => refusals.push(code) };

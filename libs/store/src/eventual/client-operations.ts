@@ -1,10 +1,12 @@
 import type { KeyspaceValues } from '@holdfast/catalog';
+import type { Revision } from '@holdfast/io';
 import { replicasOf } from '@holdfast/eventual';
 import {
   AnswerFlag,
   Condition,
   Consistency,
   isWrite,
+  DEADLINE_MS_DEFAULT,
   OpKind,
   SCAN_BYTES_MAX,
   SCAN_READS_MAX,
@@ -20,6 +22,7 @@ import { LARGE_VALUE_BYTES, LargeReads } from '../request/large-reads.ts';
 import { scanRange } from '../request/scan.ts';
 import { refusesTtl } from '../request/write-kinds.ts';
 import { RETRY_AFTER_MS } from '../request/write-waiter.ts';
+import { wallMsOfRevision } from '../time/hybrid-clock.ts';
 import { type LeaderlessKeyspace, othersOf } from './keyspace-replicas.ts';
 import type { KeyVersion } from './keyspace-versions.ts';
 import { DELETED, deleteInterval } from './interval-deletion.ts';
@@ -43,10 +46,12 @@ const LARGE_SET_BYTES = 4 * 1024;
 /** Bytes of a page of sets, for the same reason. */
 const SETS_PAGE_BYTES = 256 * 1024;
 
+type OperationContext = Pick<NodeContext, 'clock' | 'time' | 'hybridClock' | 'self' | 'settings'>;
+
 interface Parts {
   readonly room: Pick<DiskRoom, 'isShort'>;
   readonly tree: LeaderlessTree;
-  readonly requests: Pick<ReplicaRequests, 'canReach'>;
+  readonly requests: Pick<ReplicaRequests, 'canReach' | 'ask'>;
   readonly stamps: RevisionStamps;
   readonly writes: WriteGroups;
   readonly reads: ReadRounds;
@@ -55,12 +60,12 @@ interface Parts {
 
 /** Executes operations of clients on leaderless keyspaces, together with the other replicas. */
 export class ClientOperations {
-  readonly #context: Pick<NodeContext, 'time' | 'self' | 'settings'>;
+  readonly #context: OperationContext;
   readonly #parts: Parts;
   readonly #large: LargeReads;
   readonly #merging: MergingWrites;
 
-  constructor(context: Pick<NodeContext, 'clock' | 'time' | 'self' | 'settings'>, parts: Parts) {
+  constructor(context: OperationContext, parts: Parts) {
     this.#context = context;
     this.#large = new LargeReads(context.clock);
     this.#parts = parts;
@@ -78,7 +83,7 @@ export class ClientOperations {
     if (missing !== undefined) {
       call.refuse(op, 'HF_UNSUPPORTED', { detail: `${missing}; use a keyspace with replication by raft` });
     } else if (isWrite(kind)) {
-      this.#write(call, op, keyspace);
+      this.#writeInWindow(call, op, keyspace);
     } else if (kind === OpKind.scan) {
       this.#scan(call, op, keyspace).catch((error: unknown) => failRead(call, op, error));
     } else {
@@ -87,6 +92,31 @@ export class ClientOperations {
   }
 
   // ---- Writes
+
+  /** A retry waits until its earlier attempts have expired. The clock of the node never follows what a client sends. */
+  #writeInWindow(call: DataCall, op: number, keyspace: LeaderlessKeyspace): void {
+    const { clock, time, hybridClock } = this.#context;
+    const after = call.reader.afterRevision(op);
+    if (after === 0 || after <= hybridClock.now()) {
+      this.#write(call, op, keyspace);
+      return;
+    }
+    const waitMs = wallMsOfRevision(after) + 1 - time.nowMs();
+    if (waitMs > (call.reader.opDeadlineMs(op) || DEADLINE_MS_DEFAULT)) {
+      refuseFuture(call, op, after, time.nowMs());
+      return;
+    }
+    call.awaits(op, OpWait.node);
+    clock.schedule(waitMs, () => {
+      try {
+        if (!call.waitsFor(op)) return;
+        call.awaits(op, OpWait.quorum);
+        this.#writeInWindow(call, op, keyspace);
+      } catch (error) {
+        failRead(call, op, error);
+      }
+    });
+  }
 
   #write(call: DataCall, op: number, keyspace: LeaderlessKeyspace): void {
     const { reader } = call;
@@ -108,7 +138,7 @@ export class ClientOperations {
       return;
     }
     if (keyspace.versions.merges) {
-      const stamp = (seen?: number): number | undefined => this.#stamp(call, op, keyspace, seen);
+      const stamp = (count: number, seen: number) => this.#stamp(call, op, keyspace, count, seen);
       this.#merging.execute(call, op, keyspace, { needed, stamp, stored: () => this.#stored(call, op) });
       return;
     }
@@ -116,8 +146,12 @@ export class ClientOperations {
       this.#accept(call, op, keyspace, needed, 0);
       return;
     }
-    readOwn(call, op, keyspace, ({ stored }) => {
-      this.#accept(call, op, keyspace, needed, this.#isLive(stored) ? AnswerFlag.found : 0);
+    const accept = ({ stored }: KeyVersion): void => {
+      if (call.waitsFor(op))
+        this.#accept(call, op, keyspace, needed, this.#isLive(stored) ? AnswerFlag.found : 0);
+    };
+    readOwn(call, op, keyspace, (own) => {
+      readAtLevel(this.#parts.reads, call, op, keyspace, own, { needed, minRevision: 0 }, accept);
     });
   }
 
@@ -126,31 +160,45 @@ export class ClientOperations {
       call.refuse(op, 'HF_REPLICA_BEHIND', { retryAfterMs: RETRY_AFTER_MS });
       return;
     }
-    const { writes } = this.#parts;
+    const { writes, requests } = this.#parts;
+    const others = othersOf(keyspace, this.#context.self.nodeId);
     const isLive = (stored: Uint8Array): boolean => this.#isLive(stored);
-    const stamp = (): number | undefined => this.#stamp(call, op, keyspace);
-    deleteInterval(call, op, keyspace, { writes, needed, isLive, stamp }).catch((error: unknown) =>
-      failRead(call, op, error),
+    const stamp = (count: number) => this.#stamp(call, op, keyspace, count);
+    deleteInterval(call, op, keyspace, { writes, requests, others, needed, isLive, stamp }).catch(
+      (error: unknown) => failRead(call, op, error),
     );
   }
 
-  /** The revision of a write. Undefined: it was rejected. @param seen by the client */
+  /** The revisions of a write, ascending and within its window. Undefined: it was rejected. @param seen by the client */
   #stamp(
     call: DataCall,
     op: number,
     { replication, versions }: LeaderlessKeyspace,
+    count: number,
     seen = 0,
-  ): number | undefined {
+  ): readonly number[] | undefined {
     const { place = 0 } = replication.replicas.find(({ node }) => node === this.#context.self.nodeId) ?? {};
     const after = Math.max(call.reader.revision(op), seen);
-    const revision = this.#parts.stamps.next(place, after, versions.horizon);
-    if (revision === undefined) refuseFuture(call, op, after, this.#context.time.nowMs());
-    return revision;
+    const before = call.reader.beforeRevision(op);
+    const revisions: number[] = [];
+    while (revisions.length < count) {
+      const revision = this.#parts.stamps.next(place, after, versions.horizon);
+      if (revision === undefined) {
+        refuseFuture(call, op, after, this.#context.time.nowMs());
+        return undefined;
+      }
+      if (before > 0 && revision >= before) {
+        call.refuse(op, 'HF_WRITE_EXPIRED', { revision: revision as Revision });
+        return undefined;
+      }
+      revisions.push(revision);
+    }
+    return revisions;
   }
 
   #accept(call: DataCall, op: number, keyspace: LeaderlessKeyspace, needed: number, flags: number): void {
     const { reader } = call;
-    const revision = this.#stamp(call, op, keyspace);
+    const revision = this.#stamp(call, op, keyspace, 1)?.[0];
     if (revision === undefined) return;
     const stored = reader.kind(op) === OpKind.delete ? DELETED : this.#stored(call, op);
     this.#parts.writes.add(keyspace, reader.key(op), stored, { call, op, revision, needed, flags });

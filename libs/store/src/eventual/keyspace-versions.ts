@@ -26,7 +26,14 @@ import { revisionOfWallMs } from '../time/hybrid-clock.ts';
 import { DATA_KEY_PREFIX_BYTES, dataKey } from '../tree-keys.ts';
 import type { LeaderlessTree } from './leaderless-tree.ts';
 import { partsBetween } from './spans.ts';
-import { mergeStates, stateOf, VERSION_RULES, type VersionRule, versionOfState } from './merged-state.ts';
+import {
+  carryRetries,
+  mergeStates,
+  stateOf,
+  VERSION_RULES,
+  type VersionRule,
+  versionOfState,
+} from './merged-state.ts';
 
 /** Expected size of the changed states of a turn. */
 const ROWS_BYTES = 2048;
@@ -353,7 +360,7 @@ export class KeyspaceVersions {
     for (const { key, apply } of changes) {
       const name = keyText(key);
       const before = states.get(name)?.state ?? stateOf((await this.read(key)).stored);
-      const state = apply(before);
+      const state = carryRetries(before, apply(before), this.values, this.horizon);
       states.set(name, { key, state });
       bytes += state.dots.reduce((sum, { value }) => sum + value.length, key.length);
       values += state.dots.length;

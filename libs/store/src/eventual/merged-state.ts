@@ -11,7 +11,9 @@ import {
   latestOf,
   mergeDotted,
   NO_VALUES,
+  retryOf,
   withoutRepeated,
+  withRetries,
 } from '@holdfast/eventual';
 import { type RowSpan, ScanRowsBuilder } from '@holdfast/wire';
 import { encodeCounter } from '../command/counter.ts';
@@ -37,8 +39,45 @@ export function stateOf(stored: Uint8Array): DottedValues {
 }
 
 export function mergeStates(a: DottedValues, b: DottedValues, values: KeyspaceValues): DottedValues {
-  const merged = mergeDotted(a, b, REPLICA_PLACES);
+  const retries = [...(a.retries ?? []), ...(b.retries ?? [])];
+  const merged = withRetries(mergeDotted(a, b, REPLICA_PLACES), retries, contentIn(values));
   return values === 'concurrent' ? withoutRepeated(merged, contentOf) : merged;
+}
+
+/**
+ * The state after a change, with the retries that are still needed. Every replica has had the attempts that retries up to the
+ * horizon supersede.
+ */
+export function carryRetries(
+  before: DottedValues,
+  after: DottedValues,
+  values: KeyspaceValues,
+  horizon: number,
+): DottedValues {
+  if (before.retries === undefined && after.retries === undefined) return after;
+  const retries = [...(before.retries ?? []), ...(after.retries ?? [])];
+  return withRetries(
+    after,
+    retries.filter(({ revision }) => revision > horizon),
+    contentIn(values),
+  );
+}
+
+/** Records that the values with these revisions were written by a retry. */
+export function markRetried(
+  state: DottedValues,
+  revisions: readonly number[],
+  values: KeyspaceValues,
+): DottedValues {
+  const written = new Set(revisions);
+  const added = state.dots
+    .filter(({ revision }) => written.has(revision))
+    .map((dot) => retryOf(dot, contentIn(values)));
+  return withRetries(state, [...(state.retries ?? []), ...added], contentIn(values));
+}
+
+function contentIn(values: KeyspaceValues): (value: Uint8Array) => Content {
+  return values === 'concurrent' ? contentOf : (bytes) => ({ bytes, endsAtMs: Number.POSITIVE_INFINITY });
 }
 
 /** Content type and value, apart from the expiry: a repeated write expires later. */

@@ -19,10 +19,15 @@ it('elements are not added faster than the clock has revisions for them', () => 
     key: () => utf8('k'),
     value: () => value,
     revision: () => 0,
+    afterRevision: () => 0,
   };
   const call = { reader, refuse: (_op: number, code: string) => refusals.push(code) };
   const keyspace = { id: 2 as KeyspaceId, replication: {}, versions: { isComplete: true, horizon: 0 } };
-  const accepting = { needed: 1, stamp: () => ++added, stored: () => value };
+  const accepting = {
+    needed: 1,
+    stamp: (count: number) => Array.from({ length: count }, () => ++added),
+    stored: () => value,
+  };
   const changeAll = (): void => {
     while (refusals.length === 0) merging.execute(call as never, 0, keyspace as never, accepting);
     refusals.length = 0;

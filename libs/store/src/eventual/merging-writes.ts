@@ -10,6 +10,7 @@ import { contextOf } from './contexts.ts';
 import type { LeaderlessKeyspace } from './keyspace-replicas.ts';
 import type { KeyVersion, KeyspaceVersions, StateChange } from './keyspace-versions.ts';
 import { failRead, readAtLevel, readOwn } from './level-reads.ts';
+import { markRetried } from './merged-state.ts';
 import type { ReadRounds } from './read-rounds.ts';
 import { clearingOf, elementChangeOf, incrementOf, replacementOf } from './state-changes.ts';
 import type { AcceptedWrite, WriteGroups } from './write-groups.ts';
@@ -24,8 +25,8 @@ const AHEAD_MS_MAX = 1000;
 interface Accepting {
   /** Replicas that must have the write on disk. */
   readonly needed: number;
-  /** The next revision, above one that the client has seen. Undefined: the call was rejected. */
-  readonly stamp: (seen?: number) => number | undefined;
+  /** The next `count` revisions, above one that the client has seen. Undefined: the call was rejected. */
+  readonly stamp: (count: number, seen: number) => readonly number[] | undefined;
   /** The value of a put, in the format of the tree. */
   readonly stored: () => Uint8Array;
 }
@@ -36,8 +37,8 @@ interface Plan {
   readonly revisions: number;
   /** The latest revision that the client has seen of the key; 0: none. */
   readonly seen: number;
-  /** It removes whatever is there, so it has to see what a read with its level does. */
-  readonly removes: boolean;
+  /** Its effect depends on what is there, so it has to see what a read with its level does. */
+  readonly reads: boolean;
   readonly changeBy: (write: AcceptedWrite, revisions: readonly number[]) => StateChange['apply'];
 }
 
@@ -71,7 +72,7 @@ export class MergingWrites {
     const { needed } = accepting;
     const minRevision = call.reader.revision(op);
     const write = (): void => this.#write(call, op, keyspace, plan, accepting);
-    if (!plan.removes || (needed === 1 && minRevision <= versions.horizon)) {
+    if (!plan.reads || (needed === 1 && minRevision <= versions.horizon)) {
       write();
       return;
     }
@@ -111,14 +112,17 @@ export class MergingWrites {
     { revisions: count, seen, changeBy }: Plan,
     { needed, stamp }: Accepting,
   ): void {
-    const revisions: number[] = [];
-    while (revisions.length < count) {
-      const revision = stamp(seen);
-      if (revision === undefined) return;
-      revisions.push(revision);
-    }
+    const revisions = stamp(count, seen);
+    if (revisions === undefined) return;
     const write: AcceptedWrite = { call, op, revision: revisions.at(-1)!, needed, flags: 0 };
-    this.#writes.change(keyspace, { key: call.reader.key(op), apply: changeBy(write, revisions) }, write);
+    const change = changeBy(write, revisions);
+    const { values } = keyspace.versions;
+    // Equal increments are not the same write, and no increment is retried after an unknown outcome.
+    const isRetry = call.reader.afterRevision(op) > 0 && values !== 'counter';
+    const apply: StateChange['apply'] = isRetry
+      ? (state) => markRetried(change(state), revisions, values)
+      : change;
+    this.#writes.change(keyspace, { key: call.reader.key(op), apply }, write);
   }
 
   /** Otherwise revisions would run ahead of the clock, those of all other writes too. */
@@ -140,8 +144,9 @@ export class MergingWrites {
     const { reader } = call;
     const kind = reader.kind(op);
     const nowMs = this.#context.time.nowMs();
-    const plain = { revisions: 1, seen: 0, removes: false };
-    if (kind === OpKind.increment) return { ...plain, changeBy: incrementOf };
+    const plain = { revisions: 1, seen: 0, reads: false };
+    // Without the read, a replica that has missed a deletion would continue from its old sum.
+    if (kind === OpKind.increment) return { ...plain, reads: true, changeBy: incrementOf };
     if (kind === OpKind.changeSet) {
       const change = decodeSetChange(reader.value(op));
       if (change === undefined) {
@@ -154,11 +159,11 @@ export class MergingWrites {
       }
       const removes = change.removed.length > 0;
       if (removes && this.#context.settings.canary === 'removal-clears-set')
-        return { ...plain, removes, changeBy: (write) => clearingOf(write, values, nowMs) };
+        return { ...plain, reads: true, changeBy: (write) => clearingOf(write, values, nowMs) };
       return {
         revisions: Math.max(1, change.added.length),
         seen: 0,
-        removes,
+        reads: removes,
         changeBy: (write, revisions) => elementChangeOf(write, change, revisions),
       };
     }
@@ -171,7 +176,7 @@ export class MergingWrites {
     }
     const isPut = kind === OpKind.put;
     if (!isPut && given.length === 0)
-      return { ...plain, removes: true, changeBy: (write) => clearingOf(write, values, nowMs) };
+      return { ...plain, reads: true, changeBy: (write) => clearingOf(write, values, nowMs) };
     if (isPut && reader.valueLength(op) + reader.contentType(op).length > CONCURRENT_BYTES_MAX - HEAD_BYTES) {
       const detail = `a keyspace with concurrent values has values up to ${CONCURRENT_BYTES_MAX - HEAD_BYTES} bytes`;
       call.refuse(op, 'HF_VALUE_TOO_LARGE', { detail });

@@ -79,13 +79,14 @@ export class PairComparison {
         if (interval === undefined) return false;
         const parts = versions.digests.divide(interval, FAN_OUT);
         if (parts.length > 1) waiting = [...waiting, ...parts];
-        else if (!(await this.#exchange(interval))) return false;
+        else if (!(await this.exchange(interval))) return false;
       }
     }
     return true;
   }
 
-  async #exchange({ start, end }: KeyInterval): Promise<boolean> {
+  /** Compares an interval key by key. False as in {@link run}. */
+  async exchange({ start, end }: KeyInterval): Promise<boolean> {
     const versions = this.#versions;
     const { horizon } = versions;
     let from: Uint8Array | undefined = start;

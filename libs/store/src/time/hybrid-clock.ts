@@ -1,9 +1,9 @@
 import { assert, type Revision } from '@holdfast/io';
+import { REVISIONS_PER_MS } from '@holdfast/wire';
 
 /** 2026-01-01T00:00:00Z in milliseconds since 1970: the zero of revisions. */
 export const REVISION_EPOCH_MS = Date.UTC(2026, 0, 1);
-/** Logical steps inside one millisecond. */
-export const REVISIONS_PER_MS = 4096;
+export { REVISIONS_PER_MS };
 
 /** The time of a node, in milliseconds since 1970: see `NodeTime`. */
 export interface TimeSource {

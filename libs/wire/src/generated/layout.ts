@@ -33,7 +33,7 @@ export const REQUEST_OP = {
   contentTypeLength: 51,
   idempotencyLength: 52,
   level: 53,
-  reserved1: 54,
+  retryWindow: 54,
 } as const;
 
 /** Byte positions in the struct `ResponseOp`, and its size. */

@@ -58,7 +58,8 @@ limit():number {
 }
 
 /**
- * Scan: bytes of rows at most, 0 = the server's limit.
+ * Scan: bytes of rows at most, 0 = the server's limit. Write in a leaderless keyspace: its revision must be below this
+ * number times 2^21, 0 = any revision.
  */
 limitBytes():number {
   return this.bb!.readUint32(this.bb_pos + 36);
@@ -113,7 +114,11 @@ level():number {
   return this.bb!.readUint8(this.bb_pos + 53);
 }
 
-reserved1():number {
+/**
+ * Retry of a write in a leaderless keyspace: its revision must be above (`limit_bytes` + 1 - this number) times 2^21.
+ * 0 = no earlier attempt can have been applied.
+ */
+retryWindow():number {
   return this.bb!.readUint16(this.bb_pos + 54);
 }
 
@@ -121,9 +126,9 @@ static sizeOf():number {
   return 56;
 }
 
-static createRequestOp(builder:flatbuffers.Builder, revision: bigint, ttl_ms: bigint, range_id: number, keyspace_id: number, blob_offset: number, value_length: number, limit: number, limit_bytes: number, deadline_ms: number, key_length: number, end_key_length: number, kind: number, flags: number, condition: number, content_type_length: number, idempotency_length: number, level: number, reserved1: number):flatbuffers.Offset {
+static createRequestOp(builder:flatbuffers.Builder, revision: bigint, ttl_ms: bigint, range_id: number, keyspace_id: number, blob_offset: number, value_length: number, limit: number, limit_bytes: number, deadline_ms: number, key_length: number, end_key_length: number, kind: number, flags: number, condition: number, content_type_length: number, idempotency_length: number, level: number, retry_window: number):flatbuffers.Offset {
   builder.prep(8, 56);
-  builder.writeInt16(reserved1);
+  builder.writeInt16(retry_window);
   builder.writeInt8(level);
   builder.writeInt8(idempotency_length);
   builder.writeInt8(content_type_length);

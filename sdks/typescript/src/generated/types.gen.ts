@@ -15,7 +15,7 @@ export type Problem = {
     /**
      * A code of the table of errors.
      */
-    code: 'HF_BAD_REQUEST' | 'HF_KEY_INVALID' | 'HF_KEY_TOO_LARGE' | 'HF_VALUE_TOO_LARGE' | 'HF_BATCH_TOO_LARGE' | 'HF_KEYSPACE_INVALID' | 'HF_IDEMPOTENCY_KEY_INVALID' | 'HF_UNSUPPORTED' | 'HF_NOT_FOUND' | 'HF_METHOD_NOT_ALLOWED' | 'HF_HEADERS_TOO_LARGE' | 'HF_UNSUPPORTED_MEDIA_TYPE' | 'HF_VALUE_NOT_INTEGER' | 'HF_REQUEST_TIMEOUT' | 'HF_QUERY_INVALID' | 'HF_QUERY_TOO_LARGE' | 'HF_INDEX_INVALID' | 'HF_KEY_NOT_FOUND' | 'HF_KEYSPACE_NOT_FOUND' | 'HF_KEYSPACE_EXISTS' | 'HF_PRECONDITION_FAILED' | 'HF_COMPACTED' | 'HF_IDEMPOTENCY_MISMATCH' | 'HF_IN_FLIGHT' | 'HF_CONFLICT' | 'HF_WATCH_OVERRUN' | 'HF_INDEX_NOT_FOUND' | 'HF_INDEX_EXISTS' | 'HF_NOT_UNIQUE' | 'HF_CONCURRENT_VALUES' | 'HF_NOT_LEADER' | 'HF_WRONG_RANGE' | 'HF_REPLICA_BEHIND' | 'HF_NO_QUORUM' | 'HF_TIMEOUT' | 'HF_DEADLINE_EXCEEDED' | 'HF_OVERLOADED' | 'HF_UNAVAILABLE' | 'HF_DISK_FULL' | 'HF_CONNECTION_LOST' | 'HF_CANCELLED' | 'HF_QUOTA_EXCEEDED' | 'HF_UNAUTHENTICATED' | 'HF_FORBIDDEN' | 'HF_PROTOCOL' | 'HF_VERSION_MISMATCH' | 'HF_WRONG_CLUSTER' | 'HF_WRONG_NODE' | 'HF_NODE_REMOVED' | 'HF_NODE_DISK_LOST' | 'HF_INTERNAL' | 'HF_CORRUPTION';
+    code: 'HF_BAD_REQUEST' | 'HF_KEY_INVALID' | 'HF_KEY_TOO_LARGE' | 'HF_VALUE_TOO_LARGE' | 'HF_BATCH_TOO_LARGE' | 'HF_KEYSPACE_INVALID' | 'HF_IDEMPOTENCY_KEY_INVALID' | 'HF_UNSUPPORTED' | 'HF_NOT_FOUND' | 'HF_METHOD_NOT_ALLOWED' | 'HF_HEADERS_TOO_LARGE' | 'HF_UNSUPPORTED_MEDIA_TYPE' | 'HF_VALUE_NOT_INTEGER' | 'HF_REQUEST_TIMEOUT' | 'HF_QUERY_INVALID' | 'HF_QUERY_TOO_LARGE' | 'HF_INDEX_INVALID' | 'HF_KEY_NOT_FOUND' | 'HF_KEYSPACE_NOT_FOUND' | 'HF_KEYSPACE_EXISTS' | 'HF_PRECONDITION_FAILED' | 'HF_COMPACTED' | 'HF_IDEMPOTENCY_MISMATCH' | 'HF_IN_FLIGHT' | 'HF_CONFLICT' | 'HF_WATCH_OVERRUN' | 'HF_INDEX_NOT_FOUND' | 'HF_INDEX_EXISTS' | 'HF_NOT_UNIQUE' | 'HF_CONCURRENT_VALUES' | 'HF_NOT_LEADER' | 'HF_WRONG_RANGE' | 'HF_REPLICA_BEHIND' | 'HF_NO_QUORUM' | 'HF_TIMEOUT' | 'HF_DEADLINE_EXCEEDED' | 'HF_OVERLOADED' | 'HF_UNAVAILABLE' | 'HF_DISK_FULL' | 'HF_CONNECTION_LOST' | 'HF_CANCELLED' | 'HF_QUOTA_EXCEEDED' | 'HF_WRITE_EXPIRED' | 'HF_UNAUTHENTICATED' | 'HF_FORBIDDEN' | 'HF_PROTOCOL' | 'HF_VERSION_MISMATCH' | 'HF_WRONG_CLUSTER' | 'HF_WRONG_NODE' | 'HF_NODE_REMOVED' | 'HF_NODE_DISK_LOST' | 'HF_INTERNAL' | 'HF_CORRUPTION';
     /**
      * The same request may succeed when it is sent again.
      */
@@ -26,7 +26,7 @@ export type Problem = {
     outcome: 'applied' | 'not_applied' | 'unknown';
     request_id: string;
     /**
-     * A refused condition: the current revision, 0 when absent.
+     * A refused condition: the current revision, 0 when absent. An expired write: the revision of the clock.
      */
     revision?: number;
     /**
@@ -406,6 +406,14 @@ export type DeleteKeyData = {
          */
         'Holdfast-Min-Revision'?: number;
         /**
+         * In a leaderless keyspace: the write fails with `HF_WRITE_EXPIRED` unless it gets a revision below this one, rounded down to a multiple of 2^21. Revisions grow by 4,096 per millisecond.
+         */
+        'Holdfast-Before-Revision'?: number;
+        /**
+         * In a leaderless keyspace: the `Holdfast-Before-Revision` of an earlier attempt of this write whose outcome is unknown. This attempt waits until that one has expired, and supersedes it.
+         */
+        'Holdfast-After-Revision'?: number;
+        /**
          * In a leaderless keyspace with concurrent values: what a read or an earlier write has returned. The write replaces exactly that; without it, a put adds a value beside the others.
          */
         'Holdfast-Context'?: string;
@@ -757,6 +765,14 @@ export type PutKeyData = {
          */
         'Holdfast-Min-Revision'?: number;
         /**
+         * In a leaderless keyspace: the write fails with `HF_WRITE_EXPIRED` unless it gets a revision below this one, rounded down to a multiple of 2^21. Revisions grow by 4,096 per millisecond.
+         */
+        'Holdfast-Before-Revision'?: number;
+        /**
+         * In a leaderless keyspace: the `Holdfast-Before-Revision` of an earlier attempt of this write whose outcome is unknown. This attempt waits until that one has expired, and supersedes it.
+         */
+        'Holdfast-After-Revision'?: number;
+        /**
          * In a leaderless keyspace with concurrent values: what a read or an earlier write has returned. The write replaces exactly that; without it, a put adds a value beside the others.
          */
         'Holdfast-Context'?: string;
@@ -900,6 +916,18 @@ export type IncrementKeyData = {
          */
         'Holdfast-TTL'?: string;
         /**
+         * In a leaderless keyspace: a revision that the writer has seen. The new one is above it, so that own writes keep their order at any replica.
+         */
+        'Holdfast-Min-Revision'?: number;
+        /**
+         * In a leaderless keyspace: the write fails with `HF_WRITE_EXPIRED` unless it gets a revision below this one, rounded down to a multiple of 2^21. Revisions grow by 4,096 per millisecond.
+         */
+        'Holdfast-Before-Revision'?: number;
+        /**
+         * In a leaderless keyspace: the `Holdfast-Before-Revision` of an earlier attempt of this write whose outcome is unknown. This attempt waits until that one has expired, and supersedes it.
+         */
+        'Holdfast-After-Revision'?: number;
+        /**
          * This request was sent before, and got no answer. A leaderless keyspace remembers no idempotency keys: it does not count again, and answers that the outcome is unknown.
          */
         'Holdfast-Repeated'?: 'true';
@@ -931,6 +959,10 @@ export type IncrementKeyData = {
          * Time to live. Whole seconds, or with a unit: ms, s, m, h, d.
          */
         ttl?: string;
+        /**
+         * In a leaderless keyspace: how many replicas must have the write on disk. Default: the level of the keyspace.
+         */
+        consistency?: 'one' | 'quorum' | 'all';
     };
     url: '/v1/keyspaces/{keyspace}/keys/{key}:increment';
 };
@@ -1035,6 +1067,14 @@ export type ChangeSetData = {
          * In a leaderless keyspace: a revision that the writer has seen. The new one is above it, so that own writes keep their order at any replica.
          */
         'Holdfast-Min-Revision'?: number;
+        /**
+         * In a leaderless keyspace: the write fails with `HF_WRITE_EXPIRED` unless it gets a revision below this one, rounded down to a multiple of 2^21. Revisions grow by 4,096 per millisecond.
+         */
+        'Holdfast-Before-Revision'?: number;
+        /**
+         * In a leaderless keyspace: the `Holdfast-Before-Revision` of an earlier attempt of this write whose outcome is unknown. This attempt waits until that one has expired, and supersedes it.
+         */
+        'Holdfast-After-Revision'?: number;
     };
     path: {
         /**
@@ -1142,6 +1182,18 @@ export type DeleteKeysData = {
          */
         'X-Request-Id'?: string;
         /**
+         * In a leaderless keyspace: a revision that the writer has seen. The new one is above it, so that own writes keep their order at any replica.
+         */
+        'Holdfast-Min-Revision'?: number;
+        /**
+         * In a leaderless keyspace: the write fails with `HF_WRITE_EXPIRED` unless it gets a revision below this one, rounded down to a multiple of 2^21. Revisions grow by 4,096 per millisecond.
+         */
+        'Holdfast-Before-Revision'?: number;
+        /**
+         * In a leaderless keyspace: the `Holdfast-Before-Revision` of an earlier attempt of this write whose outcome is unknown. This attempt waits until that one has expired, and supersedes it.
+         */
+        'Holdfast-After-Revision'?: number;
+        /**
          * Names this write, 1 to 255 bytes: sent again, it is not applied again, and the first answer is given once more.
          */
         'Idempotency-Key'?: string;
@@ -1177,6 +1229,10 @@ export type DeleteKeysData = {
          * Where an earlier page ended: the same request, and this.
          */
         cursor?: string;
+        /**
+         * In a leaderless keyspace: how many replicas must have the write on disk. Default: the level of the keyspace.
+         */
+        consistency?: 'one' | 'quorum' | 'all';
         /**
          * Keys removed at most.
          */
@@ -1544,6 +1600,14 @@ export type ExecuteBatchData = {
          * With a weaker level: answer from no state below this revision, for example that of an own write.
          */
         'Holdfast-Min-Revision'?: number;
+        /**
+         * In a leaderless keyspace: the write fails with `HF_WRITE_EXPIRED` unless it gets a revision below this one, rounded down to a multiple of 2^21. Revisions grow by 4,096 per millisecond.
+         */
+        'Holdfast-Before-Revision'?: number;
+        /**
+         * In a leaderless keyspace: the `Holdfast-Before-Revision` of an earlier attempt of this write whose outcome is unknown. This attempt waits until that one has expired, and supersedes it.
+         */
+        'Holdfast-After-Revision'?: number;
     };
     path?: never;
     query?: {

@@ -8,6 +8,7 @@ export { gather, type Place, type PlacePage, type PlaceRequest } from './execute
 export { CostError } from './value/cost-error.ts';
 export {
   AccessGoneError,
+  isInKeyOrder,
   type Page,
   type PageRequest,
   type PageWork,
@@ -49,7 +50,6 @@ export {
   PARAMETERS_MAX,
   type Question,
   QuestionError,
-  resumeOf,
   type SentStatement,
 } from './message/question.ts';
 export { type PlannedStatement, planStatement, type StatementKind } from './plan/plan-statement.ts';

@@ -15,7 +15,15 @@ import {
   KEYSPACE_COUNTER_KEY,
   KEYSPACE_INDEXES_MAX,
 } from '@holdfast/catalog';
-import { copyBytes, decodeUtf8, EMPTY_BYTES, type KeyspaceId, keyText, type Revision } from '@holdfast/io';
+import {
+  copyBytes,
+  decodeUtf8,
+  EMPTY_BYTES,
+  type KeyInterval,
+  type KeyspaceId,
+  keyText,
+  type Revision,
+} from '@holdfast/io';
 import { bytesOf, encodeQuestion, type Question } from '@holdfast/query';
 import { HoldfastError, OpKind } from '@holdfast/wire';
 import type { Keyspaces } from '../api/keyspaces.ts';
@@ -142,14 +150,16 @@ export class RangeIndexes implements Indexes {
     options: CallOptions,
     take: (part: P, revision: Revision) => void | Promise<void>,
   ): Promise<void> {
-    let from: Uint8Array = EMPTY_BYTES;
-    for (let key: Uint8Array | undefined = EMPTY_BYTES; key !== undefined;) {
-      const answer = await this.#question(keyspace as KeyspaceId, key, { ask, index: id, from }, options);
+    const todo = [{ start: EMPTY_BYTES, end: EMPTY_BYTES, from: EMPTY_BYTES }];
+    for (let step = todo.pop(); step !== undefined; step = todo.pop()) {
+      const { start, end, from } = step;
+      const answer = await this.#question(keyspace as KeyspaceId, step, { ask, index: id, from }, options);
       const next = answer.resumeKey === undefined ? undefined : copyBytes(answer.resumeKey);
       const part = JSON.parse(decodeUtf8(answer.value) ?? '{}') as P;
       await take(part, answer.revision);
-      from = part.next === undefined ? EMPTY_BYTES : bytesOf(part.next);
-      if (part.next === undefined) key = next;
+      // The range has answered for the keys before `next` only. After a split, the others continue where this step began.
+      if (next !== undefined) todo.push({ start: next, end, from });
+      if (part.next !== undefined) todo.push({ start, end: next ?? end, from: bytesOf(part.next) });
     }
   }
 
@@ -318,14 +328,14 @@ export class RangeIndexes implements Indexes {
 
   #question(
     keyspace: KeyspaceId,
-    key: Uint8Array,
+    { start: key, end: endKey }: KeyInterval,
     question: Question,
     { deadlineMs, signal }: CallOptions,
   ): Promise<OpResult> {
     const value = encodeQuestion(question);
     return execute(
       this.#transport,
-      { kind: OpKind.query, keyspace, key, value, deadlineMs, pinned: true },
+      { kind: OpKind.query, keyspace, key, endKey, value, deadlineMs, pinned: true },
       asIs,
       signal,
     );

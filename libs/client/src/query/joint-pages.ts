@@ -1,4 +1,4 @@
-import type { KeyInterval, NodeId } from '@holdfast/io';
+import type { NodeId } from '@holdfast/io';
 import {
   decodeJointAnswer,
   encodeQuestion,
@@ -42,13 +42,10 @@ export interface FirstPages {
  */
 export class JointPages {
   readonly #asking: Asking;
-  /** The interval of the whole query. */
-  readonly #within: KeyInterval;
   #waiting: Waiting[] = [];
 
-  constructor(asking: Asking, within: KeyInterval) {
+  constructor(asking: Asking) {
     this.#asking = asking;
-    this.#within = within;
   }
 
   /**
@@ -142,13 +139,12 @@ export class JointPages {
     isFirst: boolean,
   ): Promise<Omit<NodeAnswer, 'parts'> | undefined> {
     const { statement, keyspace, transport } = this.#asking;
-    const ranges = parts.map(({ range, generation }) => [range, generation] as const);
+    const ranges = parts.map(({ range, start, end }) => ({ range, start, end }));
     const value = encodeQuestion({
       ask: 'pages',
       ...statement,
       after,
       rowsMax,
-      within: this.#within,
       ranges,
       isFirst,
     });

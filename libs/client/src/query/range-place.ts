@@ -7,7 +7,6 @@ import {
   type PlacePage,
   type PlaceRequest,
   QuestionError,
-  type ResumePoint,
   type SentStatement,
 } from '@holdfast/query';
 import { HoldfastError, OpKind } from '@holdfast/wire';
@@ -16,11 +15,6 @@ import type { Operation, OpResult } from '../operation.ts';
 import type { Transport } from '../transport.ts';
 
 const asIs = (result: OpResult): OpResult => result;
-
-/** A question to a range costs as much as reading so many rows. */
-const QUESTION_READS = 100;
-/** Rows of short statements that a range reads per millisecond. Those of long ones cost more. */
-const READS_PER_MS = 500;
 
 /** Common parameters of all requests of one statement. */
 export interface Asking {
@@ -72,97 +66,70 @@ function encodePageRequest({ statement, explain, firstPages }: Asking, request: 
   return value;
 }
 
-/** A range of the map was split before its rows were read. */
-export class RangeSplitError extends HoldfastError {
-  constructor() {
-    super('HF_CONFLICT', { detail: 'a range was split meanwhile: start again' });
-  }
-}
-
 /** Resolves with undefined when the range has to be asked by itself. */
 type AskJointly = (request: PlaceRequest) => Promise<PlaceAnswer | undefined>;
 
-/** The rows of a statement in one range, and the state for a cursor. */
+/** Observes the places of one page of a statement. */
+export interface PlaceLog {
+  /** The rows of a place are due from this request on. */
+  asks(request: PlaceRequest): void;
+  answered(place: RangePlace, answer: PageAnswer): void;
+}
+
+/**
+ * The rows of a statement in an interval of keys. Every request names the interval, and the range answers for no other keys. If
+ * it ends inside the interval, this place shrinks to the part that was answered, and returns the remainder as another place. So
+ * each key belongs to exactly one place, however the ranges change.
+ */
 export class RangePlace implements Place {
-  readonly span: KeyInterval;
   readonly #asking: Asking;
-  /** Start of the current page. */
-  opened: ResumePoint | undefined;
-  /** The same with the access path, so that the rows of the page come in the same order again. */
-  repeated: ResumePoint | undefined;
-  /** Start of the next page. */
-  next: ResumePoint | undefined;
-  /** Rows of the current page. */
-  rows = 0;
-  isOpened = false;
-  isSorted = true;
-  /** All responses, for EXPLAIN ANALYZE. */
-  readonly answers: PageAnswer[] = [];
-  /** Rows and index entries that the range has read. */
-  reads = 0;
-  #first: PageAnswer | Promise<PageAnswer> | undefined;
-  #resume: ResumePoint | undefined;
-  readonly #onOpen: (place: RangePlace) => void;
-  readonly #askJointly: AskJointly | undefined;
+  readonly #log: PlaceLog;
+  #span: KeyInterval;
+  #first: PlaceAnswer | Promise<PlaceAnswer> | undefined;
+  #askJointly: AskJointly | undefined;
 
   /**
    * @param first the first page, if it was loaded already
-   * @param resume the position of an earlier page of the statement
    * @param askJointly asks for the first page together with other ranges
    */
   constructor(
     asking: Asking,
     span: KeyInterval,
-    onOpen: (place: RangePlace) => void,
-    {
-      first,
-      resume,
-      askJointly,
-    }: {
-      readonly first?: PageAnswer | undefined;
-      readonly resume?: ResumePoint | undefined;
-      readonly askJointly?: AskJointly;
-    } = {},
+    log: PlaceLog,
+    { first, askJointly }: { readonly first?: PlaceAnswer; readonly askJointly?: AskJointly } = {},
   ) {
     this.#asking = asking;
-    this.span = span;
-    this.#onOpen = onOpen;
+    this.#span = span;
+    this.#log = log;
     this.#first = first;
-    this.#resume = resume;
     this.#askJointly = askJointly;
+  }
+
+  get start(): Uint8Array {
+    return this.#span.start;
   }
 
   prepare(request: PlaceRequest): void {
     if (this.#first !== undefined) return;
-    this.#first = this.#ask({ ...request, resume: this.#resume });
+    this.#first = this.#ask(request);
     // Handled when the page is due, if it ever is.
     this.#first.catch(() => undefined);
   }
 
   async page(request: PlaceRequest): Promise<PlacePage> {
-    const resume = request.resume ?? this.#resume;
-    const answer = await (this.#first ?? this.#ask({ ...request, resume }));
+    this.#log.asks(request);
+    const answer = await (this.#first ?? this.#ask(request));
     this.#first = undefined;
-    this.#resume = undefined;
-    this.opened = resume;
-    const { access } = answer;
-    this.repeated = resume ?? (access === undefined ? undefined : { access, position: undefined });
-    this.next = answer.resume;
-    this.rows = answer.rows.length;
-    this.isOpened = true;
-    this.isSorted = answer.isSorted;
-    this.answers.push(answer);
-    const { entries, rows, ms } = answer.cost;
-    this.reads += QUESTION_READS + Math.max(entries + rows, READS_PER_MS * ms);
-    this.#onOpen(this);
-    return answer;
+    this.#askJointly = undefined;
+    this.#log.answered(this, answer);
+    const { next } = answer;
+    if (next === undefined) return answer;
+    const { start, end } = this.#span;
+    this.#span = { start, end: next };
+    return { ...answer, remainder: new RangePlace(this.#asking, { start: next, end }, this.#log) };
   }
 
   async #ask(request: PlaceRequest): Promise<PlaceAnswer> {
-    const isFirst = request.resume === undefined && !this.isOpened;
-    const joint = isFirst ? await this.#askJointly?.(request) : undefined;
-    const answer = joint ?? (await askForPage(this.#asking, this.span, request));
-    if (answer.next !== undefined) throw new RangeSplitError();
-    return answer;
+    return (await this.#askJointly?.(request)) ?? askForPage(this.#asking, this.#span, request);
   }
 }

@@ -10,12 +10,12 @@ import {
   QUERY_CHARS_MAX,
   QueryError,
 } from '@holdfast/query';
-import { HoldfastError, OpKind } from '@holdfast/wire';
+import { Consistency, HoldfastError, OpKind } from '@holdfast/wire';
 import { execute } from '../api/promise-sink.ts';
 import type { OpResult } from '../operation.ts';
 import type { Transport } from '../transport.ts';
 import { changePage, spanOfKey } from './change-page.ts';
-import { type ReadAt, SelectRun, spanOfResult } from './select-page.ts';
+import { type ReadAt, type SelectPage, SelectRun, spanOfResult } from './select-page.ts';
 import {
   type GrantedRows,
   STATEMENT_ROWS_MAX,
@@ -97,12 +97,12 @@ class StatementRun {
       const detail = 'EXPLAIN ANALYZE runs a SELECT only; EXPLAIN shows the plan of a change';
       throw new HoldfastError('HF_QUERY_INVALID', { detail });
     }
-    const { rowsMax, isStreamed = false, revision = 0 } = this.#request;
+    const { rowsMax, isStreamed = false } = this.#request;
     const pageRows =
       rowsMax === undefined && isStreamed && kind === 'select'
         ? STREAMED_ROWS_MAX
         : Math.min(rowsMax ?? STATEMENT_ROWS_MAX, STATEMENT_ROWS_MAX);
-    const found = await this.#select(this.#rows.keys).page(cursor, pageRows, revision);
+    const found = await this.#find(cursor, pageRows);
     const { position, ...page } = found;
     const next =
       position === undefined
@@ -117,14 +117,30 @@ class StatementRun {
         planned: this.#planned,
         keyspace: this.#rows.keyspace,
         endsAtMs: this.#endsAtMs,
-        again: async (key) => (await this.#select([spanOfKey(key)]).page(undefined, 1, 0)).rows[0],
+        // A weak read could return the version that has just failed the condition of the write.
+        again: async (key) =>
+          (await this.#select([spanOfKey(key)], Consistency.strong).page(undefined, 1, 0)).rows[0],
       },
       page.rows,
     );
     return { rows: [], revision: page.revision, changes, reads: page.reads, ...next };
   }
 
-  #select(keys: readonly KeyInterval[] | undefined): SelectRun {
+  async #find(cursor: StatementCursor | undefined, pageRows: number): Promise<SelectPage> {
+    const { revision = 0, consistency } = this.#request;
+    const run = this.#select(this.#rows.keys, consistency);
+    try {
+      return await run.page(cursor, pageRows, revision);
+    } catch (error) {
+      const isCompacted = error instanceof HoldfastError && error.code === 'HF_COMPACTED';
+      if (!isCompacted || cursor === undefined || revision !== 0 || this.#planned.kind === 'select')
+        throw error;
+      // A change proceeds in key order, so it has not touched the rows after its cursor. It can finish at a later revision.
+      return run.page({ ...cursor, revision: 0 }, pageRows, 0);
+    }
+  }
+
+  #select(keys: readonly KeyInterval[] | undefined, consistency: Consistency | undefined): SelectRun {
     const { plan, explain } = this.#planned;
     const { text, parameters } = this.#request;
     const asking = {
@@ -134,7 +150,7 @@ class StatementRun {
       explain: explain === 'analyze',
       firstPages: new Map<number, Uint8Array>(),
     };
-    return new SelectRun(asking, this.#readAt, plan);
+    return new SelectRun(asking, (revision) => ({ ...this.#readAt(revision), consistency }), plan);
   }
 
   /** The plan of each range that can have matching rows. */

@@ -28,16 +28,15 @@ function rangesWith(keys: readonly string[], rowsOf: () => number): Transport {
       if (question.ask !== 'page') throw new Error(`the question is ${question.ask}`);
       const { resume, rowsMax } = question;
       const isInFirst = isFirst(key);
-      const after = resume?.position === undefined ? '' : String.fromCharCode(...resume.position.key);
+      const after = String.fromCharCode(...(resume?.position.key ?? question.after ?? []));
       const left = keys.filter((one) => one < 'b' === isInFirst && one > after);
       const rows = left.slice(0, isInFirst ? rowsMax : Math.min(rowsMax, rowsOf()));
       const last = rows.length < left.length ? utf8(rows.at(-1) ?? '') : undefined;
       const answer = encodePageAnswer({
-        rows: rows.map((one) => ({ order: EMPTY_BYTES, text: JSON.stringify({ key: one }) })),
+        rows: rows.map((one) => ({ order: utf8(one), text: JSON.stringify({ key: one }) })),
         groups: [],
         isSorted: true,
-        resume: last && { access: 'keys', position: { branch: 0, span: 0, key: last } },
-        access: 'keys',
+        resume: last && { access: undefined, position: { branch: 0, key: last } },
         cost: COST,
         plan: undefined,
       });

@@ -5,7 +5,7 @@ import type { GroupsPlan, RowsPlan, SelectPlan } from '../plan/select-plan.ts';
 import { valueOfJson } from '../value/value.ts';
 import { Groups } from './groups.ts';
 import { OrderKeys } from './order-keys.ts';
-import { columnsOf, objectText, type Page, type PageRequest } from './page.ts';
+import { columnsOf, objectText, type Page, type PageRequest, type ResumePoint } from './page.ts';
 import { type ResultRow, TopRows } from './top-rows.ts';
 
 /** A part of the keyspace with its own results, such as a range. A page continues at the `resume` of the previous one. */
@@ -18,6 +18,11 @@ export interface Place {
 export type PlaceRequest = Pick<PageRequest, 'after' | 'resume' | 'rowsMax'>;
 
 export interface PlacePage extends Omit<Page, 'work'> {
+  /**
+   * Set when the place has been divided: this page and the following ones cover its first keys only. The other keys are in this
+   * place, which has yet to be asked with the same request.
+   */
+  readonly remainder?: Place | undefined;
   /** What the place has read for it. */
   readonly cost?: { readonly entries: number; readonly rows: number } | undefined;
 }
@@ -30,9 +35,10 @@ const CHEAP_READS_MAX = 1000;
 
 /**
  * Yields the rows of a statement from all places in the order of the statement: merged if every place returns sorted
- * rows, otherwise sorted here. Without an order, the places follow one another.
+ * rows, otherwise sorted here. Without ORDER BY, the rows are in key order, so the places follow one another.
  *
- * @param after with ORDER BY: only rows after this order key
+ * @param places in key order, without gaps or overlaps
+ * @param after only rows after this order key
  * @throws CostError, and errors of the places
  */
 export async function* gather(
@@ -68,9 +74,16 @@ async function* gatherRows(
     yield* follow(feeds);
     return;
   }
+  const opened = await openAll(feeds);
+  if (opened.every(({ isSorted }) => isSorted)) yield* merge(opened);
+  else yield* sort(opened, rowsMax, plan.offset > 0 && after === undefined);
+}
+
+/** Reads the first page of each feed. The result includes the feeds of their remainders. */
+async function openAll(feeds: readonly Feed[]): Promise<readonly Feed[]> {
   await Promise.all(feeds.map((feed) => feed.open()));
-  if (feeds.every(({ isSorted }) => isSorted)) yield* merge(feeds);
-  else yield* sort(feeds, rowsMax, plan.offset > 0 && after === undefined);
+  const remainders = feeds.flatMap((feed) => feed.remainders.splice(0));
+  return remainders.length === 0 ? feeds : [...feeds, ...(await openAll(remainders))];
 }
 
 /**
@@ -101,11 +114,15 @@ async function* sort(
   yield* top.sorted();
 }
 
-async function* merge(feeds: readonly Feed[]): AsyncGenerator<ResultRow, void, undefined> {
+async function* merge(opened: readonly Feed[]): AsyncGenerator<ResultRow, void, undefined> {
+  const feeds = [...opened];
   for (;;) {
     let first: Feed | undefined;
     for (const feed of feeds) {
-      if (!(await feed.hasRow())) continue;
+      const hasRow = await feed.hasRow();
+      // A remainder continues on the same path, so it is sorted too. This loop reaches it.
+      if (feed.remainders.length > 0) feeds.push(...feed.remainders.splice(0));
+      if (!hasRow) continue;
       if (first === undefined || compareBytes(feed.row.order, first.row.order) < 0) first = feed;
     }
     if (first === undefined) return;
@@ -118,13 +135,17 @@ class Feed {
   readonly #place: Place;
   readonly #after: Uint8Array | undefined;
   readonly #rowsMax: number;
+  readonly #resume: ResumePoint | undefined;
+  /** The keys that the place has given up, in key order. */
+  readonly remainders: Feed[] = [];
   #page: PlacePage | undefined;
   #next = 0;
   /** Entries and rows that the place has read. */
   reads = 0;
 
-  constructor(place: Place, after: Uint8Array | undefined, rowsMax: number) {
+  constructor(place: Place, after: Uint8Array | undefined, rowsMax: number, resume?: ResumePoint) {
     this.#place = place;
+    this.#resume = resume;
     this.#after = after;
     this.#rowsMax = rowsMax;
   }
@@ -139,8 +160,11 @@ class Feed {
   }
 
   async open(): Promise<void> {
-    const resume = this.#page?.resume;
+    const resume = this.#page?.resume ?? this.#resume;
     this.#page = await this.#place.page({ after: this.#after, resume, rowsMax: this.#rowsMax });
+    const { remainder } = this.#page;
+    if (remainder !== undefined)
+      this.remainders.unshift(new Feed(remainder, this.#after, this.#rowsMax, resume));
     this.#next = 0;
     const { entries = 0, rows = 0 } = this.#page.cost ?? {};
     this.reads += entries + rows;
@@ -168,6 +192,7 @@ class Feed {
 
   async *rest(): AsyncGenerator<ResultRow, void, undefined> {
     while (await this.hasRow()) yield this.take();
+    for (const remainder of this.remainders) yield* remainder.rest();
   }
 }
 
@@ -179,16 +204,17 @@ async function* gatherGroups(
   const groups = new Groups(plan.aggregates);
   // COUNT(*) of an empty keyspace is one row with 0.
   if (plan.groupBy.length === 0) groups.ensure('', []);
-  await Promise.all(
-    places.map(async (place) => {
-      let resume: Page['resume'];
-      do {
-        const page = await place.page({ after: undefined, resume, rowsMax: Number.POSITIVE_INFINITY });
+  const read = async (place: Place, resume: ResumePoint | undefined): Promise<void> => {
+    // Only these two are kept of a page, while the following ones are read.
+    const { remainder, resume: next } = await place
+      .page({ after: undefined, resume, rowsMax: Number.POSITIVE_INFINITY })
+      .then((page) => {
         for (const group of page.groups) groups.merge(group);
-        ({ resume } = page);
-      } while (resume !== undefined);
-    }),
-  );
+        return { remainder: page.remainder, resume: page.resume };
+      });
+    await Promise.all([remainder && read(remainder, resume), next && read(place, next)]);
+  };
+  await Promise.all(places.map((place) => read(place, undefined)));
   yield* new GroupResults(plan).rows(groups);
 }
 

@@ -1,7 +1,9 @@
 import { OrderedReader, OrderedWriter, Tag } from '@holdfast/index';
+import { concatBytes, prefixEnd } from '@holdfast/io';
 import type { Compiler, Order } from '../evaluate/compiler.ts';
 import type { RowView } from '../evaluate/row-view.ts';
 import type { OrderItem } from '../language/ast.ts';
+import type { IndexPath, KeyPath } from '../plan/access-path.ts';
 
 interface Part {
   readonly write: Order;
@@ -37,6 +39,26 @@ export class OrderKeys {
     return writer.view();
   }
 
+  /**
+   * Translates an order key into the key of a row or an entry: the rows after `order` all come after it in the reading order
+   * of the path. Undefined when the order of the path is unrelated.
+   */
+  keyIn(path: KeyPath | IndexPath, order: Uint8Array): Uint8Array | undefined {
+    const { sortedItems, isWhole, reverse } = path.order;
+    if (sortedItems === 0) return undefined;
+    const length = this.lengthOf(order, sortedItems);
+    // An order key comes from a cursor, so it can be malformed.
+    if (order.length < length + (this.#keyDescending ? 2 : 0)) return undefined;
+    const reader = new OrderedReader();
+    reader.begin(order, length);
+    if (path.kind === 'keys') return reader.rowKey(this.#keyDescending);
+    if (path.prefix === undefined) return undefined;
+    const values = order.subarray(0, length).map((byte) => (reverse ? 0xff - byte : byte));
+    const start = concatBytes([path.prefix, values]);
+    if (isWhole) return entryOf(path, start, reader.rowKey(this.#keyDescending));
+    return reverse ? prefixEnd(start) : start;
+  }
+
   /** The length of the first `items` of an order key, in bytes. */
   lengthOf(order: Uint8Array, items: number): number {
     const reader = new OrderedReader();
@@ -47,6 +69,13 @@ export class OrderKeys {
     }
     return reader.position;
   }
+}
+
+/** The entry of a row in the index of a path. @param values its bytes before the key of the row */
+export function entryOf({ index }: IndexPath, values: Uint8Array, rowKey: Uint8Array): Uint8Array {
+  const writer = new OrderedWriter(Number.POSITIVE_INFINITY);
+  writer.rowKey(rowKey, index.fields[index.fields.length - 1].descending);
+  return concatBytes([values, writer.view()]);
 }
 
 function writePart({ write, descending, nullsAside }: Part, view: RowView, writer: OrderedWriter): void {

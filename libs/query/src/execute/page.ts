@@ -1,11 +1,4 @@
-import {
-  compareBytes,
-  EMPTY_BYTES,
-  type Kernels,
-  type KeyInterval,
-  keyText,
-  pureKernels,
-} from '@holdfast/io';
+import { compareBytes, type Kernels, type KeyInterval, keyText, pureKernels } from '@holdfast/io';
 import { Compiler, type Evaluate, type Test, type Write } from '../evaluate/compiler.ts';
 import { RawFilter } from '../evaluate/raw-filter.ts';
 import { FieldList, RowView } from '../evaluate/row-view.ts';
@@ -13,6 +6,7 @@ import type { Expression, SelectItem } from '../language/ast.ts';
 import {
   type AccessPath,
   chooseAccess,
+  keyAccess,
   nameOfAccess,
   type Surroundings,
   type Wanted,
@@ -24,6 +18,7 @@ import {
   type RowsPlan,
   type SelectPlan,
 } from '../plan/select-plan.ts';
+import { PAGE_ROWS_MAX } from '../plan/single-paths.ts';
 import { CostError } from '../value/cost-error.ts';
 import { jsonOf, orderedOf } from '../value/value.ts';
 import { Groups, type PartialGroup } from './groups.ts';
@@ -35,9 +30,9 @@ import { type ResultRow, TopRows } from './top-rows.ts';
 
 /** The request for one page of a place. */
 export interface PageRequest {
-  /** With ORDER BY: only rows after this order key. */
+  /** Only rows after this order key: see `ResultRow.order`. */
   readonly after: Uint8Array | undefined;
-  /** Continues after an earlier page of this place. */
+  /** Continues after an earlier page of this place, or of a place that contained it. */
   readonly resume: ResumePoint | undefined;
   /** The number of rows that are sufficient, counted per page. Infinity = all. */
   readonly rowsMax: number;
@@ -47,10 +42,9 @@ export interface PageRequest {
 }
 
 export interface ResumePoint {
-  /** Name of the access path, which all pages of a place share. */
-  readonly access: string;
-  /** Undefined: from the beginning. */
-  readonly position: Position | undefined;
+  /** Name of the access path that the position refers to. Undefined for rows in key order, which any path can continue. */
+  readonly access: string | undefined;
+  readonly position: Position;
 }
 
 /** Largest product of the bytes of a row and the expressions of the statement: about a tenth of a second of work. */
@@ -59,17 +53,12 @@ const ROW_WORK_MAX = 2 ** 26;
 /** A page ends at this size of its groups, in bytes. The caller merges the groups of all pages. */
 const GROUPS_BYTES_ENOUGH = 2 * 1024 * 1024;
 
-/** Maximum number of rows in a page of a place that returns them in order. */
-const PAGE_ROWS_MAX = 1000;
-
 export interface Page {
-  /** In the order of the statement, if it has one. */
+  /** In the order of the statement. */
   readonly rows: readonly ResultRow[];
   readonly groups: readonly PartialGroup[];
   /** Undefined after the last page. */
   readonly resume: ResumePoint | undefined;
-  /** As in {@link ResumePoint}. Without ORDER BY, it determines the order of the rows. Absent without rows. */
-  readonly access?: string | undefined;
   /** True when the rows are in order across all pages of this place. Otherwise each page is sorted by itself. */
   readonly isSorted: boolean;
   readonly work: PageWork;
@@ -83,7 +72,7 @@ export interface PageWork {
   readonly bytes: number;
 }
 
-/** The index of the access path was dropped. The statement starts again after the rows that it has returned. */
+/** The access path of a {@link ResumePoint} is no longer available. The caller reads its page again. */
 export class AccessGoneError extends Error {
   override readonly name = 'AccessGoneError';
 }
@@ -143,7 +132,7 @@ export class SelectRunner {
 
   /** As {@link run}, by a path that was chosen for a similar place. @throws CostError, and errors of the source */
   async runBy(access: AccessPath, source: Source, request: PageRequest): Promise<Page> {
-    const { resume } = request;
+    const { resume, after } = request;
     const budget = new ReadBudget(request.readsMax, request.readBytesMax);
     const rawFilter = RawFilter.of(this.#plan.where, this.#kernels);
     const reader = new RowReader(
@@ -154,8 +143,9 @@ export class SelectRunner {
       (side) => this.#sides[side],
       rawFilter,
     );
-    const read = (visit: Visit): Promise<Position | undefined> =>
-      reader.read(access, resume?.position, () => {
+    const isByKey = isInKeyOrder(this.#plan);
+    const read = (visit: Visit): Promise<Position | undefined> => {
+      const visitMatch: Visit = () => {
         const { start, end } = this.#view.row;
         if (end - start > this.#rowBytesMax) {
           throw new CostError(
@@ -163,19 +153,28 @@ export class SelectRunner {
           );
         }
         return this.#isVisible() && this.#where(this.#view) === true ? visit() : 'next';
-      });
+      };
+      if (!isByKey) return reader.read(access, resume?.position ?? this.#seek(access, after), visitMatch);
+      const scan = (): ReturnType<typeof keyAccess> => keyAccess(wantedOf(this.#plan, this.#keys));
+      return reader.readInKeyOrder(access, resume?.position.key ?? after, visitMatch, scan);
+    };
     const found =
       this.#plan.kind === 'groups'
         ? await this.#gather(this.#plan, read)
         : await this.#collect(this.#plan, access, request, read);
     const { position, ...results } = found;
-    const name = nameOfAccess(access);
+    const name = isByKey ? undefined : nameOfAccess(access);
     return {
       ...results,
       resume: position === undefined ? undefined : { access: name, position },
-      access: results.rows.length === 0 ? undefined : name,
       work: { access, entries: budget.entries, rows: budget.rows, bytes: budget.bytes },
     };
+  }
+
+  /** Where a path that is sorted like the statement continues after an order key. */
+  #seek(access: AccessPath, after: Uint8Array | undefined): Position | undefined {
+    const key = after !== undefined && 'order' in access ? this.#orderKeys.keyIn(access, after) : undefined;
+    return key && { branch: 0, key };
   }
 
   async #gather(
@@ -205,9 +204,7 @@ export class SelectRunner {
   ): Promise<Pick<Page, 'rows' | 'groups' | 'isSorted'> & { readonly position: Position | undefined }> {
     const order = 'order' in access ? access.order : undefined;
     const isSorted = plan.orderBy.length === 0 || order?.isWhole === true;
-    if (isSorted) {
-      return this.#stream(plan.orderBy.length > 0, after, Math.min(rowsMax, PAGE_ROWS_MAX), read);
-    }
+    if (isSorted) return this.#stream(after, Math.min(rowsMax, PAGE_ROWS_MAX), read);
     const top = new TopRows(rowsMax, plan.offset > 0 && after === undefined, () => adviceFor(plan));
     const sortedItems = order?.sortedItems ?? 0;
     const position = await read(() => {
@@ -227,7 +224,6 @@ export class SelectRunner {
   }
 
   async #stream(
-    hasOrder: boolean,
     after: Uint8Array | undefined,
     rowsMax: number,
     read: (visit: Visit) => Promise<Position | undefined>,
@@ -235,7 +231,7 @@ export class SelectRunner {
     const rows: ResultRow[] = [];
     let size = 0;
     const position = await read(() => {
-      const order = hasOrder ? this.#orderKeys.of(this.#view).slice() : EMPTY_BYTES;
+      const order = this.#orderKeys.of(this.#view).slice();
       if (after === undefined || compareBytes(order, after) > 0) {
         const text = this.#text();
         rows.push({ order, text });
@@ -300,6 +296,11 @@ function workOf(plan: SelectPlan): number {
   );
 }
 
+/** Whether the rows of a statement are returned in the order of their keys, because it names no other. */
+export function isInKeyOrder({ kind, orderBy }: SelectPlan): boolean {
+  return kind === 'rows' && orderBy.length === 0;
+}
+
 function wantedOf(plan: SelectPlan, keys: readonly KeyInterval[] | undefined): Wanted {
   const { where } = plan;
   const condition = where === undefined ? [] : [where];
@@ -308,7 +309,7 @@ function wantedOf(plan: SelectPlan, keys: readonly KeyInterval[] | undefined): W
       operand === undefined ? [] : [operand],
     );
     const fields = fieldsUsed([...condition, ...plan.groupBy, ...operands]);
-    return { where, orderBy: [], rowsMax: undefined, fields, keys };
+    return { where, orderBy: [], isInKeyOrder: false, rowsMax: undefined, fields, keys };
   }
   const { items, orderBy, limit, offset } = plan;
   const expressions = [...condition, ...items, ...orderBy].map((one) =>
@@ -317,6 +318,7 @@ function wantedOf(plan: SelectPlan, keys: readonly KeyInterval[] | undefined): W
   return {
     where,
     orderBy,
+    isInKeyOrder: isInKeyOrder(plan),
     rowsMax: limit === undefined ? undefined : limit + offset,
     fields: fieldsUsed(expressions),
     keys,

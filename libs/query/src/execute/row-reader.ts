@@ -1,25 +1,25 @@
-import { compareBytes, concatBytes, EMPTY_BYTES, type KeyInterval, keyText } from '@holdfast/io';
-import { EntryMaker, EntryValue, formatPath, intersectSpans, OrderedReader } from '@holdfast/index';
+import { compareBytes, concatBytes, EMPTY_BYTES, equalBytes, type KeyInterval, keyText } from '@holdfast/io';
+import { EntryMaker, EntryValue, EVERYTHING, formatPath, OrderedReader } from '@holdfast/index';
 import type { Test } from '../evaluate/compiler.ts';
 import type { RawFilter } from '../evaluate/raw-filter.ts';
 import type { FieldList, Row, RowView } from '../evaluate/row-view.ts';
 import { type AccessPath, type IndexPath, INTERSECTION_KEYS_MAX, type KeyPath } from '../plan/access-path.ts';
+import { SORTED_ENTRIES_MAX } from '../plan/single-paths.ts';
+import { entryOf } from './order-keys.ts';
 import type { Source } from './source.ts';
 
-/** The end of a page. The next page continues after it. */
+/** The end of a page. The next page continues after it. It has the same meaning in every place that uses the same path. */
 export interface Position {
   /** Number of the branch of a union. */
   readonly branch: number;
-  /** Number of the span in the access path, in reading order. */
-  readonly span: number;
   /** Key of the last row or entry that was read. */
   readonly key: Uint8Array;
 }
 
 /** The work of one page and its limits. They apply to the rows that are read, not to those that match. */
 export class ReadBudget {
-  readonly #rowsMax: number;
-  readonly #bytesMax: number;
+  #rowsMax: number;
+  #bytesMax: number;
   entries = 0;
   rows = 0;
   bytes = 0;
@@ -31,6 +31,12 @@ export class ReadBudget {
 
   get isSpent(): boolean {
     return this.entries + this.rows >= this.#rowsMax || this.bytes >= this.#bytesMax;
+  }
+
+  /** Exempts what has been read so far from the limits. That work has a limit of its own, and has yielded no rows yet. */
+  renew(): void {
+    this.#rowsMax += this.entries + this.rows;
+    this.#bytesMax += this.bytes;
   }
 
   countRow(row: Row): void {
@@ -46,6 +52,16 @@ export class ReadBudget {
 
 /** Processes the current row of the view. `pause` stops and returns the position; `end` needs no more rows. */
 export type Visit = () => 'next' | 'pause' | 'end';
+
+/** A row that may match. */
+interface Candidate {
+  readonly key: Uint8Array;
+  /** The fields of the statement, if a covering index has them. */
+  readonly entry: Uint8Array | undefined;
+}
+
+/** Maximum size of the entries that one page sorts by the keys of their rows, in bytes. */
+const SORTED_BYTES_MAX = 16 * 1024 * 1024;
 
 /** Reads the rows of an access path into a view, each row once. */
 export class RowReader {
@@ -74,8 +90,108 @@ export class RowReader {
     this.#rawFilter = rawFilter;
   }
 
-  #behind(span: number, key: Uint8Array): Position {
-    return { branch: this.#branch, span, key: key.slice() };
+  #behind(key: Uint8Array): Position {
+    return { branch: this.#branch, key: key.slice() };
+  }
+
+  #pausesAfter(then: ReturnType<Visit>): boolean {
+    return then === 'pause' || this.#budget.isSpent || this.#source.isTired === true;
+  }
+
+  /**
+   * Reads the rows in the order of their keys, whatever the path is. Entries in another order are first sorted by the keys of
+   * their rows, as in a bitmap scan of PostgreSQL.
+   *
+   * @param after only rows with greater keys
+   * @param scan the path without an index, for when there are too many entries to sort
+   * @returns as {@link read}, but the key is always that of a row
+   */
+  async readInKeyOrder(
+    path: AccessPath,
+    after: Uint8Array | undefined,
+    visit: Visit,
+    scan: () => KeyPath,
+  ): Promise<Position | undefined> {
+    const from = after && { branch: 0, key: after };
+    if (path.kind === 'keys') return this.#readKeys(path, from, visit);
+    if (path.kind === 'index' && path.isSortedByKey && path.prefix !== undefined) {
+      const order = { ...path.order, reverse: path.index.fields[path.index.fields.length - 1].descending };
+      const entry = after && { branch: 0, key: entryOf(path, path.prefix, after) };
+      const position = await this.#readIndex({ ...path, order }, entry, visit, () => true);
+      if (position === undefined) return undefined;
+      const reader = new EntryReader(path, this.#fields);
+      reader.begin(position.key);
+      return this.#behind(reader.rowKey());
+    }
+    const candidates = await this.#candidates(path, after);
+    this.#budget.renew();
+    if (candidates === undefined) return this.#readKeys(scan(), from, visit);
+    const reader = path.kind === 'index' ? new EntryReader(path, this.#fields) : undefined;
+    const names = [...candidates.keys()].sort();
+    for (const name of names) {
+      const { key, entry } = candidates.get(name) as Candidate;
+      if (reader !== undefined && entry !== undefined) {
+        reader.begin(entry);
+        this.#view.loadFields(key, reader.texts());
+      } else {
+        const found = this.#source.row(key);
+        const row = found instanceof Promise ? await found : found;
+        if (row === undefined) continue;
+        this.#budget.countRow(row);
+        this.#view.load(row);
+      }
+      const then = visit();
+      if (then === 'end' || name === names.at(-1)) break;
+      if (this.#pausesAfter(then)) return this.#behind(key);
+      const turn = this.#source.yieldTurn?.();
+      if (turn !== undefined) await turn;
+    }
+    return undefined;
+  }
+
+  /** The rows after a key that a path leads to, by `keyText`; undefined when there is too much to read. */
+  async #candidates(
+    path: AccessPath,
+    after: Uint8Array | undefined,
+  ): Promise<ReadonlyMap<string, Candidate> | undefined> {
+    const found = new Map<string, Candidate>();
+    const among = path.kind === 'intersection' ? await this.#rowKeys(path.parts[0]) : undefined;
+    const isCovering = path.kind === 'index' && path.covering;
+    const budget = this.#budget;
+    /** Returns whether more may be read. */
+    const add = (key: Uint8Array, entry?: Uint8Array): boolean => {
+      if (after === undefined || compareBytes(key, after) > 0) {
+        const name = keyText(key);
+        if (among?.has(name) !== false) found.set(name, { key: key.slice(), entry: entry?.slice() });
+      }
+      return budget.entries + budget.rows <= SORTED_ENTRIES_MAX && budget.bytes <= SORTED_BYTES_MAX;
+    };
+    for (const part of partsOf(path)) {
+      const reader = part.kind === 'index' ? new EntryReader(part, this.#fields) : undefined;
+      for (const { start, end } of part.spans) {
+        const cursor =
+          part.kind === 'index'
+            ? this.#source.entries(part.index.id, start, end, false)
+            : this.#source.rows(start, end, false);
+        try {
+          while (cursor.next() || (await cursor.load())) {
+            if ('row' in cursor) {
+              budget.countRow(cursor.row);
+              if (!add(cursor.row.key)) return undefined;
+            } else if (reader !== undefined) {
+              const { key } = cursor;
+              budget.countEntry(key);
+              reader.begin(key);
+              const isComplete = isCovering && cursor.value[0] === EntryValue.complete;
+              if (!add(reader.rowKey(), isComplete ? key : undefined)) return undefined;
+            }
+          }
+        } finally {
+          cursor.close();
+        }
+      }
+    }
+    return found;
   }
 
   /** @returns the position to continue from; undefined after the last row, or when `visit` returned `end` */
@@ -119,17 +235,15 @@ export class RowReader {
   }
 
   async #readKeys(path: KeyPath, from: Position | undefined, visit: Visit): Promise<Position | undefined> {
-    const spans = path.order.reverse ? path.spans.toReversed() : path.spans;
-    for (let span = from?.span ?? 0; span < spans.length; span++) {
-      const { start, end } = rest(
-        spans[span],
-        span === from?.span ? from.key : undefined,
-        path.order.reverse,
-      );
-      const cursor = this.#source.rows(start, end, path.order.reverse);
+    const { reverse } = path.order;
+    // The key FF cannot be the end of a span, where it means that there is none.
+    const isAfterOpenEnd = reverse && from !== undefined && equalBytes(from.key, EVERYTHING.end);
+    for (const { start, end } of spansAfter(path.spans, from?.key, reverse)) {
+      const cursor = this.#source.rows(start, end, reverse);
       try {
         while (cursor.next() || (await cursor.load())) {
           const { row } = cursor;
+          if (isAfterOpenEnd && from !== undefined && compareBytes(row.key, from.key) >= 0) continue;
           this.#budget.countRow(row);
           let then: ReturnType<Visit> = 'next';
           if (this.#rawFilter === undefined || this.#rawFilter.mayMatch(row)) {
@@ -137,8 +251,7 @@ export class RowReader {
             then = visit();
           }
           if (then === 'end') return undefined;
-          if (then === 'pause' || this.#budget.isSpent || this.#source.isTired === true)
-            return this.#behind(span, row.key);
+          if (this.#pausesAfter(then)) return this.#behind(row.key);
         }
       } finally {
         cursor.close();
@@ -155,10 +268,8 @@ export class RowReader {
   ): Promise<Position | undefined> {
     const { index, covering } = path;
     const { reverse } = path.order;
-    const spans = reverse ? path.spans.toReversed() : path.spans;
     const reader = new EntryReader(path, this.#fields);
-    for (let span = from?.span ?? 0; span < spans.length; span++) {
-      const { start, end } = rest(spans[span], span === from?.span ? from.key : undefined, reverse);
+    for (const { start, end } of spansAfter(path.spans, from?.key, reverse)) {
       const cursor = this.#source.entries(index.id, start, end, reverse);
       try {
         while (cursor.next() || (await cursor.load())) {
@@ -180,8 +291,7 @@ export class RowReader {
             }
           }
           if (then === 'end') return undefined;
-          if (then === 'pause' || this.#budget.isSpent || this.#source.isTired === true)
-            return this.#behind(span, key);
+          if (this.#pausesAfter(then)) return this.#behind(key);
         }
       } finally {
         cursor.close();
@@ -218,13 +328,27 @@ export class RowReader {
   }
 }
 
-/** The part of a span after a key. The key comes from a cursor, so it can be outside of the span. */
-function rest(span: KeyInterval, key: Uint8Array | undefined, reverse: boolean): KeyInterval {
-  if (key === undefined) return span;
-  const behind = reverse
-    ? { start: EMPTY_BYTES, end: key }
-    : { start: concatBytes([key, Uint8Array.of(0)]), end: span.end };
-  return intersectSpans(span, behind) ?? { start: span.start, end: span.start };
+/** The paths whose rows together contain those of `path`. */
+function partsOf(path: AccessPath): readonly (KeyPath | IndexPath)[] {
+  if (path.kind === 'union') return path.branches.map((branch) => branch.path);
+  return [path.kind === 'intersection' ? path.parts[1] : path];
+}
+
+/** The parts of the spans that follow a key, in reading order. The key comes from a cursor, so it can be anywhere. */
+function spansAfter(
+  spans: readonly KeyInterval[],
+  key: Uint8Array | undefined,
+  reverse: boolean,
+): readonly KeyInterval[] {
+  const ordered = reverse ? spans.toReversed() : spans;
+  if (key === undefined) return ordered;
+  const next = concatBytes([key, Uint8Array.of(0)]);
+  return ordered.flatMap(({ start, end }) => {
+    // FF ends all spans, but the key of a row can begin with it.
+    const isBeforeEnd = equalBytes(end, EVERYTHING.end) || compareBytes(key, end) < 0;
+    if (reverse) return compareBytes(start, key) < 0 ? [{ start, end: isBeforeEnd ? key : end }] : [];
+    return isBeforeEnd ? [{ start: compareBytes(start, next) < 0 ? next : start, end }] : [];
+  });
 }
 
 /** Reads the entries of an index path. */

@@ -5,8 +5,8 @@ import { RESULT_CHARS_ENOUGH, ROW_CHARS_MAX } from './result-size.ts';
 /** A row of a result. */
 export interface ResultRow {
   /**
-   * The order key: the items of ORDER BY in ordered form, then the key of the row. Empty without ORDER BY, where rows
-   * keep the order in which they were found.
+   * The order key: the items of ORDER BY in ordered form, then the key of the row. Without ORDER BY, it is that key alone. It
+   * depends neither on the access path nor on the place.
    */
   readonly order: Uint8Array;
   /** JSON text of the row. */

@@ -47,7 +47,6 @@ function numbers(...values: readonly number[]): Uint8Array {
 interface HeadJson {
   readonly groups: readonly PartialGroup[];
   readonly resume?: unknown;
-  readonly access?: string;
   readonly isSorted: boolean;
   readonly cost: PageCost;
   readonly plan?: PlanStep;
@@ -67,7 +66,7 @@ export function decodePageAnswer(bytes: Uint8Array): PageAnswer {
     rows.push({ order: bytes.slice(orderAt, textAt), text: decodeUtf8(bytes.subarray(textAt, end)) ?? '{}' });
     at = end;
   }
-  const { groups, access, isSorted, cost, plan } = head;
+  const { groups, isSorted, cost, plan } = head;
   const resume: ResumePoint | undefined = head.resume === undefined ? undefined : resumeOf(head.resume);
-  return { rows, groups, isSorted, resume, access, cost, plan };
+  return { rows, groups, isSorted, resume, cost, plan };
 }

@@ -15,8 +15,10 @@ export interface SentStatement {
   readonly keys: readonly KeyInterval[] | undefined;
 }
 
-/** A range in the state that the asking side knows. With another generation, it has other keys or members. */
-export type AskedRange = readonly [id: number, generation: number];
+/** A range, and the keys that it has to answer for. An empty end is that of the keyspace. */
+export interface AskedRange extends KeyInterval {
+  readonly range: number;
+}
 
 /** Most ranges of one question. */
 export const JOINT_RANGES_MAX = 1024;
@@ -37,8 +39,6 @@ export type Question =
       readonly ask: 'pages';
       readonly after: Uint8Array | undefined;
       readonly rowsMax: number;
-      /** Only rows in this interval; an empty end is that of the keyspace. */
-      readonly within: KeyInterval;
       readonly ranges: readonly AskedRange[];
       /** The node chooses the revision, and reads only ranges that can be read by an index: see `JointAnswer`. */
       readonly isFirst: boolean;
@@ -91,13 +91,13 @@ function jsonOfQuestion(question: Question): object {
     case 'plan':
       return { ...question, keys: question.keys?.map(jsonOfSpan) };
     case 'pages': {
-      const { keys, after, rowsMax, within } = question;
+      const { keys, after, rowsMax, ranges } = question;
       return {
         ...question,
         keys: keys?.map(jsonOfSpan),
         after: after === undefined ? undefined : keyText(after),
         rowsMax: rowsMax === Number.POSITIVE_INFINITY ? undefined : rowsMax,
-        within: jsonOfSpan(within),
+        ranges: ranges.map(({ range, start, end }) => [range, keyText(start), keyText(end)]),
       };
     }
     case 'page': {
@@ -122,7 +122,7 @@ function jsonOfSpan({ start, end }: KeyInterval): object {
 export function jsonOfResume(resume: ResumePoint | undefined): object | undefined {
   if (resume === undefined) return undefined;
   const { access, position } = resume;
-  return { access, position: position && { ...position, key: keyText(position.key) } };
+  return { access, position: { ...position, key: keyText(position.key) } };
 }
 
 /** @throws QuestionError for invalid bytes; nothing from a connection is trusted */
@@ -151,10 +151,9 @@ export function decodeQuestion(bytes: Uint8Array): Question {
         ...statementOf(json),
         after: json['after'] === undefined ? undefined : bytesOf(json['after']),
         rowsMax: json['rowsMax'] === undefined ? Number.POSITIVE_INFINITY : numberOf(json['rowsMax']),
-        within: spanOf(json['within']),
         ranges: listOf(json['ranges'], JOINT_RANGES_MAX).map((range): AskedRange => {
-          const [id, generation] = listOf(range, 2);
-          return [numberOf(id), numberOf(generation)];
+          const [id, start, end] = listOf(range, 3);
+          return { range: numberOf(id), start: bytesOf(start), end: bytesOf(end) };
         }),
         isFirst: json['isFirst'] === true,
       };
@@ -201,11 +200,10 @@ function spanOf(json: unknown): KeyInterval {
 
 export function resumeOf(json: unknown): ResumePoint {
   const { access, position } = objectOf(json);
-  if (position === undefined) return { access: textOf(access), position };
-  const { branch, span, key } = objectOf(position);
+  const { branch, key } = objectOf(position);
   return {
-    access: textOf(access),
-    position: { branch: numberOf(branch), span: numberOf(span), key: bytesOf(key) },
+    access: access === undefined ? undefined : textOf(access),
+    position: { branch: numberOf(branch), key: bytesOf(key) },
   };
 }
 

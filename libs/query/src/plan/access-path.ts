@@ -2,7 +2,7 @@ import type { IndexFields } from '@holdfast/index';
 import type { KeyInterval } from '@holdfast/io';
 import type { Expression, OrderItem } from '../language/ast.ts';
 import { constraintsOf } from './constraints.ts';
-import { ENTRY_COST, ROW_LOOKUP_COST, singlePaths } from './single-paths.ts';
+import { ENTRY_COST, keySortCost, ROW_LOOKUP_COST, singlePaths } from './single-paths.ts';
 import { type KeyStatistics, UNKNOWN } from './statistics.ts';
 
 /** An index that is complete at the revision of the query. */
@@ -50,6 +50,13 @@ export interface IndexPath extends Estimated {
   readonly covering: boolean;
   /** Whether a row can have several entries in the spans. */
   readonly repeats: boolean;
+  /**
+   * The bytes that all entries of the spans begin with: the space and the fields that are compared with one value. Undefined
+   * when there are several such beginnings.
+   */
+  readonly prefix: Uint8Array | undefined;
+  /** Whether all fields have one value, so that the entries are sorted by the keys of their rows. */
+  readonly isSortedByKey: boolean;
 }
 
 /** Rows with entries in both indexes. */
@@ -70,6 +77,8 @@ export type AccessPath = KeyPath | IndexPath | IntersectionPath | UnionPath;
 export interface Wanted {
   readonly where: Expression | undefined;
   readonly orderBy: readonly OrderItem[];
+  /** The rows are needed in the order of their keys: the statement has neither ORDER BY nor groups. */
+  readonly isInKeyOrder: boolean;
   /** The number of rows that is sufficient if they are in order; undefined = all. */
   readonly rowsMax: number | undefined;
   /** The fields of the statement as text; undefined when it needs more of a row than its key and fields. */
@@ -85,7 +94,7 @@ export const INTERSECTION_KEYS_MAX = 20_000;
  * Chooses the path with the lowest cost.
  *
  * @param name the path of an earlier page, which is used again whatever the current statistics are
- * @returns undefined when the index of that path was dropped
+ * @returns undefined when that path is no longer available
  */
 export function chooseAccess(
   wanted: Wanted,
@@ -96,11 +105,16 @@ export function chooseAccess(
   const single = singlePaths(wanted, constraintsOf(wanted.where), known);
   const candidates: readonly AccessPath[] = [
     ...single,
-    ...intersections(single, known),
+    ...intersections(wanted, single, known),
     ...unions(wanted, known),
   ];
   if (name !== undefined) return candidates.find((path) => nameOfAccess(path) === name);
   return candidates.reduce((best, path) => (path.cost < best.cost ? path : best));
+}
+
+/** The path that needs no index. */
+export function keyAccess(wanted: Wanted): KeyPath {
+  return singlePaths(wanted, constraintsOf(wanted.where), { rows: UNKNOWN, indexes: [] })[0] as KeyPath;
 }
 
 /** For a caller with access to some keys only, the choice must not depend on other rows. */
@@ -124,6 +138,7 @@ export function nameOfAccess(path: AccessPath): string {
 
 /** The two most selective indexes, if both return many rows and the keys of the first fit into memory. */
 function intersections(
+  wanted: Wanted,
   paths: readonly (KeyPath | IndexPath)[],
   { rows }: Surroundings,
 ): readonly IntersectionPath[] {
@@ -132,7 +147,8 @@ function intersections(
   const second = others.find(({ index }) => index.id !== first.index.id);
   if (second === undefined || first.rows > INTERSECTION_KEYS_MAX) return [];
   const found = (first.rows * second.rows) / Math.max(1, rows.count);
-  const cost = (first.rows + second.rows) * ENTRY_COST + found * ROW_LOOKUP_COST;
+  const entries = first.rows + second.rows;
+  const cost = entries * ENTRY_COST + found * ROW_LOOKUP_COST + keySortCost(wanted, entries, found);
   return [{ kind: 'intersection', parts: [first, second], rows: found, cost }];
 }
 
@@ -140,10 +156,19 @@ function unions(wanted: Wanted, surroundings: Surroundings): readonly UnionPath[
   const { where } = wanted;
   if (where?.kind !== 'or' || wanted.orderBy.length > 0) return [];
   const branches = where.operands.map((condition) => {
-    const paths = singlePaths({ ...wanted, where: condition }, constraintsOf(condition), surroundings);
+    // Every page reads all entries of every branch, whatever the limit is.
+    const whole = wanted.isInKeyOrder ? { isInKeyOrder: false, rowsMax: undefined } : {};
+    const paths = singlePaths(
+      { ...wanted, ...whole, where: condition },
+      constraintsOf(condition),
+      surroundings,
+    );
     return { condition, path: paths.reduce((best, path) => (path.cost < best.cost ? path : best)) };
   });
   const total = (of: (path: Estimated) => number): number =>
     branches.reduce((sum, { path }) => sum + of(path), 0);
-  return [{ kind: 'union', branches, rows: total(({ rows }) => rows), cost: total(({ cost }) => cost) }];
+  const rows = total((path) => path.rows);
+  return [
+    { kind: 'union', branches, rows, cost: total(({ cost }) => cost) + keySortCost(wanted, rows, rows) },
+  ];
 }

@@ -25,6 +25,11 @@ const SORT_COST = 0.3;
 /** Maximum number of spans of a path: the values of IN on several fields multiply, also with the intervals of keys. */
 const SPANS_MAX = 1000;
 
+/** Maximum number of rows in a page of a place that returns them in order. */
+export const PAGE_ROWS_MAX = 1000;
+/** Maximum number of index entries that one page sorts by the keys of their rows. With more, the rows are scanned. */
+export const SORTED_ENTRIES_MAX = 100_000;
+
 type Unpriced<Path> = Path extends unknown ? Omit<Path, 'cost'> : never;
 
 /** The path over the rows themselves, then one or more per index. */
@@ -63,16 +68,28 @@ function keyPath(wanted: Wanted, constraints: Constraints, statistics: KeyStatis
  *
  * @param resultRows number of matching rows without the limit, assumed to be evenly distributed
  */
-function costOf(
-  { rowsMax = Number.POSITIVE_INFINITY, orderBy }: Wanted,
-  path: Unpriced<KeyPath | IndexPath>,
-  resultRows: number,
-): number {
+function costOf(wanted: Wanted, path: Unpriced<KeyPath | IndexPath>, resultRows: number): number {
+  const { rowsMax = Number.POSITIVE_INFINITY, orderBy, isInKeyOrder } = wanted;
   const { rows, order } = path;
+  // Values often grow with the keys, such as times. The matching rows are then the last ones of a scan.
+  if (isInKeyOrder && path.kind === 'keys') return rows - resultRows + Math.min(rowsMax, resultRows);
   const each = path.kind === 'keys' ? 1 : ENTRY_COST + (path.covering ? 0 : ROW_LOOKUP_COST);
   const endsEarly = order.isWhole || order.sortedItems === orderBy.length;
   const read = endsEarly ? Math.min(rows, (rowsMax * rows) / Math.max(1, resultRows)) : rows;
+  if (isInKeyOrder && path.kind === 'index' && !path.isSortedByKey)
+    return read * each + (rows - read) * ENTRY_COST + keySortCost(wanted, rows, resultRows);
   return read * each + (order.isWhole ? 0 : rows * SORT_COST);
+}
+
+/** The additional cost of returning the rows of index entries in key order: each further page reads all entries again. */
+export function keySortCost(
+  { isInKeyOrder, rowsMax = Number.POSITIVE_INFINITY }: Wanted,
+  entries: number,
+  resultRows: number,
+): number {
+  if (!isInKeyOrder) return 0;
+  if (entries > SORTED_ENTRIES_MAX) return Number.POSITIVE_INFINITY;
+  return Math.floor(Math.min(rowsMax, resultRows) / PAGE_ROWS_MAX) * entries * ENTRY_COST;
 }
 
 function indexPaths(
@@ -145,6 +162,8 @@ function indexPath(
     order,
     covering,
     repeats: element !== undefined,
+    prefix: isOneStretch ? prefixes[0] : undefined,
+    isSortedByKey: isOneStretch && equalFields === index.fields.length,
     rows: isAll ? Math.max(entries, rowCount) : entries,
   };
 }

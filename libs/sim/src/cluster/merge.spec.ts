@@ -80,7 +80,10 @@ it('an index is complete at once, and pages of a query continue where they were'
   const question = encodeQuestion({ ask: 'verify', index: 1, from: EMPTY_BYTES });
   const verify = { kind: OpKind.query, keyspace: 'default', key: utf8(keys[0]), value: question, revision };
   // The entries of the right range are still in its own space at this revision.
-  await expect(calm.within(client.execute({ ...verify, deadlineMs: 500 }))).rejects.toThrow('HF_UNAVAILABLE');
+  // Once the map has the merge, a new client asks for both halves at once.
+  await calm.pass(1_000);
+  const forWholeRange = calm.connect(9).execute({ ...verify, deadlineMs: 500 });
+  await expect(calm.within(forWholeRange)).rejects.toThrow('HF_UNAVAILABLE');
   await calm.within(rows.set(keys[3], { n: 7 }));
   while (found.at(-1)?.done !== true) found.push(await calm.within(pages.next()));
   // All of the same revision.

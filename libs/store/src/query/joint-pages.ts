@@ -1,11 +1,4 @@
-import {
-  compareBytes,
-  EMPTY_BYTES,
-  intersection,
-  type Kernels,
-  type KeyInterval,
-  type RangeId,
-} from '@holdfast/io';
+import type { Kernels, KeyInterval, RangeId } from '@holdfast/io';
 import type { Reads } from '@holdfast/lsm';
 import {
   type AccessPath,
@@ -17,10 +10,10 @@ import {
   SelectRunner,
   type Surroundings,
 } from '@holdfast/query';
-import { rowBoundsOf } from '../indexes/row-bounds.ts';
+import { treeKeysOf } from '../indexes/row-bounds.ts';
+import { rangeCovers } from '../range/descriptor.ts';
 import type { ConfirmedRanges } from '../range/leaderships.ts';
 import type { Replica } from '../range/replica.ts';
-import { dataKey } from '../tree-keys.ts';
 import { EntryProbe } from './entry-probe.ts';
 import { type SourceView, TreeSource } from './tree-source.ts';
 
@@ -91,9 +84,12 @@ export class JointPages {
 
   async read(reads: JointReads, revision: number): Promise<JointAnswer> {
     const { ranges, isFirst } = this.#question;
-    const replicas = ranges.map(([range, generation]) => {
+    const bounds = ranges.map(({ start, end }) => treeKeysOf(this.#keyspace, start, end));
+    const covers = (replica: Replica | undefined, i: number): replica is Replica =>
+      replica?.isMember === true && rangeCovers(replica.descriptor, bounds[i]!.start, bounds[i]!.end);
+    const replicas = ranges.map(({ range }, i) => {
       const replica = reads.replicaOf(range);
-      return replica?.descriptor.generation === generation ? replica : undefined;
+      return covers(replica, i) ? replica : undefined;
     });
     // The snapshot has all that was acknowledged here before, also in ranges that have to be asked by themselves.
     const since = replicas.reduce((most, replica) => Math.max(most, replica?.applied.revision ?? 0), 0);
@@ -110,9 +106,8 @@ export class JointPages {
     let [bytesLeft, charsLeft] = [READ_BYTES_MAX, ANSWER_CHARS_MAX];
     let readsInTurn = 0;
     for (const [i, replica] of replicas.entries()) {
-      const isSame = replica !== undefined && replica.descriptor.generation === ranges[i]![1];
       const hasLimits = readsLeft > 0 && bytesLeft > 0 && charsLeft > 0 && !this.#isLong;
-      if (!isSame || !readable.has(replica) || !hasLimits) {
+      if (!covers(replica, i) || !readable.has(replica) || !hasLimits) {
         pages.push(undefined);
         continue;
       }
@@ -120,7 +115,7 @@ export class JointPages {
       const isEmpty = this.#isEmpty(replica, revision);
       const page = (isEmpty instanceof Promise ? await isEmpty : isEmpty)
         ? NO_RESULTS
-        : await this.#page(replica, view, readsLeft, bytesLeft);
+        : await this.#page(replica, bounds[i]!, view, readsLeft, bytesLeft);
       pages.push(page);
       const { entries, rows, bytes } = page?.cost ?? NO_RESULTS.cost;
       readsLeft -= entries + rows;
@@ -151,27 +146,30 @@ export class JointPages {
   /** Any failure ends only this page: the range reports it when it is asked by itself. */
   async #page(
     replica: Replica,
+    bounds: KeyInterval,
     view: SourceView,
     readsMax: number,
     readBytesMax: number,
   ): Promise<PageAnswer | undefined> {
-    const { after, rowsMax, within, isFirst } = this.#question;
+    const { after, rowsMax, isFirst } = this.#question;
     const { descriptor } = replica;
     const keyspace = this.#keyspace;
     if (descriptor.closed.has(keyspace)) return undefined;
-    const end = within.end.length === 0 ? dataKey(keyspace + 1, EMPTY_BYTES) : dataKey(keyspace, within.end);
-    const own = rowBoundsOf(descriptor, keyspace);
-    const bounds = intersection({ start: dataKey(keyspace, within.start), end }, own);
-    if (compareBytes(bounds.start, bounds.end) >= 0) return undefined;
-    const isWhole = compareBytes(own.start, bounds.start) === 0 && compareBytes(own.end, bounds.end) === 0;
+    // The range can have been split while the probe read from the disk.
+    if (!rangeCovers(descriptor, bounds.start, bounds.end)) return undefined;
     const space = this.#host.entrySpaceAt(replica, view.revision, bounds);
-    const isShared = descriptor.foreignFrom !== undefined || space !== replica.id || !isWhole;
-    const shared = isShared ? descriptor.indexes : [];
     try {
       const access = await this.#accessTo(replica, space !== undefined, view.revision);
       this.#isLong = isFirst && access.cost > FIRST_COST_MAX;
       if (this.#isLong) return undefined;
-      const source = new TreeSource(this.#rows, space ?? replica.id, keyspace, bounds, view, shared);
+      const source = new TreeSource(
+        this.#rows,
+        space ?? replica.id,
+        keyspace,
+        bounds,
+        view,
+        descriptor.indexes,
+      );
       const request = { after, resume: undefined, rowsMax, readsMax, readBytesMax };
       const { work, ...page } = await this.#runner.runBy(access, source, request);
       const { entries, rows, bytes } = work;

@@ -1,9 +1,7 @@
 import {
   assert,
   type Clock,
-  EMPTY_BYTES,
   equalBytes,
-  intersection,
   type Kernels,
   type KeyInterval,
   type RangeId,
@@ -27,11 +25,11 @@ import {
 } from '@holdfast/query';
 import type { DataRequestReader, ErrorCode } from '@holdfast/wire';
 import { encodeRangeIndex } from '../indexes/range-index.ts';
-import { rowBoundsOf } from '../indexes/row-bounds.ts';
+import { rowBoundsOf, treeKeysOf } from '../indexes/row-bounds.ts';
 import type { Replica } from '../range/replica.ts';
-import { appliedMarkOf } from '../range/applied-mark.ts';
+import type { Ranges } from '../range/ranges.ts';
 import { entrySpaceAt } from '../split/entry-space.ts';
-import { dataKey, localKeys } from '../tree-keys.ts';
+import { localKeys } from '../tree-keys.ts';
 import { readClaims } from '../unique/read-claims.ts';
 import { AskedCompactions } from './asked-compactions.ts';
 import { digestRows } from './row-digest.ts';
@@ -70,7 +68,7 @@ export function questionRefusal(error: unknown): QuestionRefusal | undefined {
   if (error instanceof QuestionError) return { code: 'HF_BAD_REQUEST', detail: error.message };
   if (error instanceof CostError) return { code: 'HF_QUERY_TOO_LARGE', detail: error.message };
   if (error instanceof AccessGoneError) {
-    return { code: 'HF_CONFLICT', detail: 'the index that the query used was deleted: start again' };
+    return { code: 'HF_CONFLICT', detail: 'the index that the previous page used is no longer available' };
   }
   return undefined;
 }
@@ -85,7 +83,10 @@ export class QuestionExecutor {
 
   readonly #jointHost: JointHost;
 
-  constructor(host: QuestionHost) {
+  readonly #ranges: Pick<Ranges, 'get'>;
+
+  constructor(host: QuestionHost, ranges: Pick<Ranges, 'get'>) {
+    this.#ranges = ranges;
     this.#host = host;
     this.#jointHost = {
       kernels: host.kernels,
@@ -125,6 +126,8 @@ export class QuestionExecutor {
     const { question } = known;
     const keyspace = reader.keyspaceId(op);
     const { descriptor, id } = replica;
+    // The range contains all of these keys: see `holdsKeysOf`.
+    const bounds = treeKeysOf(keyspace, reader.key(op), reader.endKey(op));
     switch (question.ask) {
       case 'replica':
       case 'repair':
@@ -137,9 +140,8 @@ export class QuestionExecutor {
         );
       case 'digest': {
         const { end } = rowBoundsOf(descriptor, keyspace);
-        const start = dataKey(keyspace, reader.key(op));
-        const bounds = intersection({ start, end }, rowBoundsOf(descriptor, keyspace));
-        return utf8(JSON.stringify(await digestRows(rows, bounds, view.revision)));
+        const rest = { start: bounds.start, end };
+        return utf8(JSON.stringify(await digestRows(rows, rest, view.revision)));
       }
       case 'compact': {
         const name = `${id}/${question.name}`;
@@ -155,7 +157,6 @@ export class QuestionExecutor {
         if (index?.state !== 'ready' || index.completeAt > view.revision) {
           throw new QuestionError('the index is not complete');
         }
-        const bounds = rowBoundsOf(descriptor, keyspace);
         if (question.ask === 'claims') {
           return utf8(JSON.stringify(await readClaims(rows, bounds, index, question.from, view)));
         }
@@ -170,15 +171,8 @@ export class QuestionExecutor {
         return encodeJointAnswer(await pages.read(joint, view.revision));
       }
       case 'plan':
-      case 'page': {
-        const endKey = reader.endKey(op);
-        const asked: KeyInterval = {
-          start: dataKey(keyspace, reader.key(op)),
-          end: endKey.length === 0 ? dataKey(keyspace + 1, EMPTY_BYTES) : dataKey(keyspace, endKey),
-        };
-        const bounds = intersection(asked, rowBoundsOf(descriptor, keyspace));
+      case 'page':
         return this.#statement(question, known.plan(), replica, keyspace, bounds, view, rows);
-      }
     }
   }
 
@@ -188,9 +182,17 @@ export class QuestionExecutor {
     return this.#last;
   }
 
-  #entrySpaceAt({ descriptor }: Replica, revision: number, rows: KeyInterval): RangeId | undefined {
-    const { tree } = this.#host;
-    return entrySpaceAt(descriptor, revision, rows, (range) => tree.mark(appliedMarkOf(range)) !== undefined);
+  /**
+   * The space of another range has the entries of these rows only if this node has applied the split and all later writes of
+   * both halves itself. A snapshot of one half does not contain what the other one has written there.
+   */
+  #entrySpaceAt({ descriptor, applier }: Replica, revision: number, rows: KeyInterval): RangeId | undefined {
+    return entrySpaceAt(descriptor, revision, rows, ({ range, until }) => {
+      const origin = this.#ranges.get(range);
+      return (
+        origin?.isMember === true && origin.applier.baseRevision < until && applier.baseRevision <= until
+      );
+    });
   }
 
   async #statement(
@@ -211,11 +213,7 @@ export class QuestionExecutor {
     if (question.ask === 'plan') {
       return utf8(JSON.stringify(explainPlan(plan, runner.access(surroundings), hasEstimates)));
     }
-    const own = rowBoundsOf(descriptor, keyspace);
-    const isWhole = equalBytes(own.start, bounds.start) && equalBytes(own.end, bounds.end);
-    const isShared = descriptor.foreignFrom !== undefined || space !== replica.id || !isWhole;
-    const shared = isShared ? descriptor.indexes : [];
-    const source = new TreeSource(rows, space ?? replica.id, keyspace, bounds, view, shared);
+    const source = new TreeSource(rows, space ?? replica.id, keyspace, bounds, view, descriptor.indexes);
     const { after, resume, rowsMax, explain } = question;
     const { work, ...page } = await runner.run(source, surroundings, {
       after,

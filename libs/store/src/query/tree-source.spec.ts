@@ -26,7 +26,7 @@ it('gives other work a turn after some rows, or after some milliseconds, and end
       turn: async () => void turns++,
       monotonicMs: () => nowMs,
     };
-    const source = new TreeSource(tree, 2 as RangeId, 1, bounds, view);
+    const source = new TreeSource(tree, 2 as RangeId, 1, bounds, view, []);
     const cursor = source.rows(EMPTY_BYTES, utf8('z'), false);
     while (!source.isTired && (cursor.next() || (await cursor.load()))) {
       rows++;

@@ -1,4 +1,5 @@
 import {
+  assert,
   compareBytes,
   EMPTY_BYTES,
   equalBytes,
@@ -14,7 +15,7 @@ import type { EntryCursor, Row, RowCursor, Source } from '@holdfast/query';
 import { EntryRowKeys } from '../indexes/entry-row-key.ts';
 import type { RangeIndex } from '../indexes/range-index.ts';
 import { expiryOf, STORED_HEAD_BYTES, valueStartOf } from '../command/stored-value.ts';
-import { dataKey, entryKeyOf, ENTRY_PREFIX_BYTES, userKeyOf } from '../tree-keys.ts';
+import { compareDataKey, dataKey, entryKeyOf, ENTRY_PREFIX_BYTES, userKeyOf } from '../tree-keys.ts';
 
 const JSON_TYPE = utf8('application/json');
 
@@ -94,13 +95,13 @@ export class TreeSource implements Source {
   readonly #keyspace: number;
   readonly #bounds: KeyInterval;
   readonly #view: SourceView;
-  readonly #shared: readonly RangeIndex[];
+  readonly #indexes: readonly RangeIndex[];
   readonly #pace: Pace;
 
   /**
    * @param bounds of the requested rows, inside the range
    * @param range whose space has the entries
-   * @param shared indexes whose space also has entries of rows of other ranges, because of a split
+   * @param indexes of the range
    */
   constructor(
     tree: Reads,
@@ -108,14 +109,14 @@ export class TreeSource implements Source {
     keyspace: number,
     bounds: KeyInterval,
     view: SourceView,
-    shared: readonly RangeIndex[] = [],
+    indexes: readonly RangeIndex[],
   ) {
     this.#tree = tree;
     this.#range = range;
     this.#keyspace = keyspace;
     this.#bounds = bounds;
     this.#view = view;
-    this.#shared = shared;
+    this.#indexes = indexes;
     this.#pace = new Pace(view);
   }
 
@@ -126,6 +127,11 @@ export class TreeSource implements Source {
 
   get isTired(): boolean {
     return this.#pace.isTired;
+  }
+
+  yieldTurn(): Promise<void> | undefined {
+    this.#pace.count(0);
+    return this.#pace.isTurnOver() ? this.#pace.rest() : undefined;
   }
 
   rows(start: Uint8Array, end: Uint8Array, reverse: boolean): RowCursor {
@@ -142,19 +148,27 @@ export class TreeSource implements Source {
     return new TreeRows(cursor, this.#view, this.#pace);
   }
 
+  /**
+   * Only the entries of the requested rows. A space can have others at any revision: those of the rest of the range, and of
+   * rows that have left with a split.
+   */
   entries(index: number, start: Uint8Array, end: Uint8Array, reverse: boolean): EntryCursor {
+    const own = this.#indexes.find(({ id }) => id === index);
+    assert(own !== undefined, 'a path uses indexes of its range');
+    const rowKeys = new EntryRowKeys(own.fields);
     const cursor = this.#tree.iterator({
       start: entryKeyOf(this.#range, index, start),
       end: entryKeyOf(this.#range, index, end),
       reverse,
       revision: this.#view.revision,
     });
-    const shared = this.#shared.find(({ id }) => id === index);
-    if (shared === undefined) return new TreeEntries(cursor, this.#view, this.#pace);
-    const rowKeys = new EntryRowKeys(shared.fields);
-    return new TreeEntries(cursor, this.#view, this.#pace, (entry) =>
-      isWithin(this.#bounds, dataKey(this.#keyspace, rowKeys.of(entry))),
-    );
+    return new TreeEntries(cursor, this.#view, this.#pace, (entry) => {
+      const key = rowKeys.of(entry);
+      return (
+        compareDataKey(this.#keyspace, key, this.#bounds.start) >= 0 &&
+        compareDataKey(this.#keyspace, key, this.#bounds.end) < 0
+      );
+    });
   }
 
   row(userKey: Uint8Array): Promise<Row | undefined> | Row | undefined {
@@ -304,10 +318,10 @@ class TreeRows extends Steps implements RowCursor {
 }
 
 class TreeEntries extends Steps implements EntryCursor {
-  readonly #isOwn: ((entry: Uint8Array) => boolean) | undefined;
+  readonly #isOwn: (entry: Uint8Array) => boolean;
 
-  /** @param isOwn whether the row of an entry is in the range; undefined: all are */
-  constructor(cursor: Cursor, view: SourceView, pace: Pace, isOwn?: (entry: Uint8Array) => boolean) {
+  /** @param isOwn whether the row of an entry is one of the requested rows */
+  constructor(cursor: Cursor, view: SourceView, pace: Pace, isOwn: (entry: Uint8Array) => boolean) {
     super(cursor, view, pace);
     this.#isOwn = isOwn;
   }
@@ -324,13 +338,13 @@ class TreeEntries extends Steps implements EntryCursor {
     do {
       this.pace.count(0);
       if (!this.step()) return false;
-    } while (this.#isOwn?.(this.key) === false);
+    } while (!this.#isOwn(this.key));
     return true;
   }
 
   async load(): Promise<boolean> {
     while (await this.wait()) {
-      if (this.#isOwn?.(this.key) !== false || this.next()) return true;
+      if (this.#isOwn(this.key) || this.next()) return true;
     }
     return false;
   }

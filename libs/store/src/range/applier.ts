@@ -67,6 +67,7 @@ export class Applier {
   #isMember: boolean;
   #isVoter: boolean;
   #applied: AppliedMark;
+  #baseRevision: number;
   #tap: ChangeTap | undefined;
   /** Committed entries that are not applied yet, in order. */
   #toApply: Entry[] = [];
@@ -100,6 +101,7 @@ export class Applier {
     this.#isMember = isMemberOf(descriptor.conf, parts.raft.id);
     this.#isVoter = isVoterOf(descriptor.conf, parts.raft.id);
     this.#applied = applied;
+    this.#baseRevision = applied.revision;
     this.#proposals.version = applied.commandVersion ?? 1;
   }
 
@@ -122,6 +124,11 @@ export class Applier {
 
   get applied(): AppliedMark {
     return this.#applied;
+  }
+
+  /** The revision of the state from the disk, from a split or from the last snapshot. All later entries were applied here. */
+  get baseRevision(): number {
+    return this.#baseRevision;
   }
 
   get locks(): RangeLocks {
@@ -200,6 +207,7 @@ export class Applier {
   begin(descriptor: RangeDescriptor, applied: AppliedMark): void {
     assert(this.#descriptor.generation === 0 && !this.#applying, 'a range begins once');
     this.#applied = applied;
+    this.#baseRevision = applied.revision;
     this.#proposals.upgrade(applied.commandVersion ?? 1);
     this.#describe(descriptor);
   }
@@ -288,6 +296,7 @@ export class Applier {
       const isReadable = await this.#stateMachine.install(snapshot, absorbed);
       const { mark, descriptor } = snapshot.head;
       this.#applied = mark;
+      this.#baseRevision = mark.revision;
       this.#proposals.upgrade(mark.commandVersion ?? 1);
       this.#stuck = !isReadable;
       this.#hasLocks = isReadable;

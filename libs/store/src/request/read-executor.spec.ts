@@ -298,7 +298,7 @@ it('scans of one request run a few at a time, each with a page in memory', async
     closed: ClosedKeyspaces.NONE,
   };
   const locks = new RangeLocks();
-  const replica = { id: range, isLeader: true, descriptor, locks } as unknown as Replica;
+  const replica = { id: range, isLeader: true, isMember: true, descriptor, locks } as unknown as Replica;
   const view = { served: Consistency.strong, stalenessMs: 0, nowMs: 0, revision: 0, flags: 0 };
   for (let op = 0; op < 100; op++) executor.serve(call, op, replica, view);
   let most = 0;

@@ -100,7 +100,7 @@ export class ReadExecutor {
     this.#retention = retention;
     this.#leaderships = leaderships;
     this.#quorums = new ReadQuorums(context, ranges, leaderships);
-    this.#questions = new QuestionExecutor(context);
+    this.#questions = new QuestionExecutor(context, ranges);
     this.#exports = new Exports(context, ranges);
     this.#large = new LargeReads(context.clock);
   }
@@ -211,6 +211,14 @@ export class ReadExecutor {
     return true;
   }
 
+  /** While a read waits for a slot, its keys can leave the range or this node, and its versions can be dropped. */
+  #refusesAfterWait(call: DataCall, op: number, replica: Replica, { revision }: ReadView): boolean {
+    if (refusesMoved(call, op, replica)) return true;
+    if (replica.isMember) return revision !== 0 && this.#refusesCompacted(call, op, revision);
+    call.refuse(op, 'HF_WRONG_RANGE');
+    return true;
+  }
+
   /** Never throws: an exception ends the read. */
   serve(call: DataCall, op: number, replica: Replica, view: ReadView): void {
     try {
@@ -246,8 +254,8 @@ export class ReadExecutor {
     if (kind === OpKind.scan) {
       call.awaits(op, OpWait.node);
       const scan = this.#scans.run(async () => {
-        if (!call.stillWants(op, this.monotonicMs()) || refusesMoved(call, op, replica)) return;
-        if (view.revision !== 0 && this.#refusesCompacted(call, op, view.revision)) return;
+        if (!call.stillWants(op, this.monotonicMs()) || this.#refusesAfterWait(call, op, replica, view))
+          return;
         await this.#scan(call, op, replica, view);
       });
       refuseWhatFails(this.#ranges, call, op, replica, scan);
@@ -383,7 +391,7 @@ export class ReadExecutor {
     const monotonicMs = (): number => this.monotonicMs();
     try {
       const value = await this.#pages.run(() => {
-        isRefused = refusesMoved(call, op, replica);
+        isRefused = this.#refusesAfterWait(call, op, replica, view);
         if (isRefused) throw new Error('the answer is a refusal');
         const common = { revision, nowMs, turn, monotonicMs };
         const joint = this.#jointReads(view, common);

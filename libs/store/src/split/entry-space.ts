@@ -72,7 +72,7 @@ export function entrySpaceAt(
   { id, origins = [] }: Pick<RangeDescriptor, 'id' | 'origins'>,
   revision: number,
   rows: KeyInterval,
-  isHere: (range: RangeId) => boolean,
+  isHere: (origin: Origin) => boolean,
 ): RangeId | undefined {
   const origin = origins.findLast(
     ({ until, start, end }) =>
@@ -83,7 +83,7 @@ export function entrySpaceAt(
   if (origin === undefined) return id;
   const hasAll =
     hasRow(origin, rows.start) && (origin.end === undefined || compareBytes(rows.end, origin.end) <= 0);
-  return hasAll && isHere(origin.range) ? origin.range : undefined;
+  return hasAll && isHere(origin) ? origin.range : undefined;
 }
 
 /** Whether older entries of a row are there. @param row its tree key, in the range */

@@ -19,13 +19,16 @@ export interface IndexRecord {
    * still have it. `failed`: a range has rejected it.
    */
   readonly state: IndexRecordState;
-  /** The reason of `failed`. */
+  /** The reason of `failed`. With `active`: why the last rebuild failed. */
   readonly reason?: string | undefined;
   /** Unique: the id of the keyspace that the index uses for itself. No keyspace of a client has it. */
   readonly claims?: number | undefined;
   /** Unique: complete in every range, so it cannot fail any more. */
   readonly isBuilt?: boolean | undefined;
-  /** The index before a rebuild, which the ranges may still have. A unique one is kept until the new one is complete. */
+  /**
+   * The index before a rebuild, which the ranges may still have. A unique one is kept until the new one is complete. With
+   * `isBuilt`, this is the index to drop, which can also be a rebuild that has failed.
+   */
   readonly replaces?: Pick<IndexRecord, 'id' | 'claims'> | undefined;
 }
 

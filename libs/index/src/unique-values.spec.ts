@@ -39,6 +39,17 @@ describe('the values of a row in a unique index', () => {
     expect(isSame({ a: 1, b: [1, 2] }, { a: 2, b: 2 }, 'a', 'b')).toBe(false);
   });
 
+  it('are all combinations of the elements of several arrays', () => {
+    const row = { a: [1, 2], b: ['x', 'y'] };
+    expect(valuesOf(row, 'a', 'b')).toHaveLength(4);
+    expect(isSame(row, { a: [2, 3], b: ['y', 'z'] }, 'a', 'b')).toBe(true);
+    expect(isSame(row, { a: 1, b: 'y' }, 'a', 'b')).toBe(true);
+    expect(isSame(row, { a: [1, 2], b: ['z'] }, 'a', 'b')).toBe(false);
+    const many = Array.from({ length: 1000 }, (_, i) => i);
+    expect(valuesOf({ a: many, b: many }, 'a', 'b')).toHaveLength(UNIQUE_VALUES_MAX + 1);
+    expect(valuesOf({ a: many, b: [] }, 'a', 'b')).toEqual([]);
+  });
+
   it('are compared to their end', () => {
     const long = 'x'.repeat(100_000);
     expect(isSame({ a: `${long}1` }, { a: `${long}2` }, 'a')).toBe(false);
@@ -49,6 +60,7 @@ describe('the values of a row in a unique index', () => {
     const deep = (end: number): string => `{"a":${'['.repeat(30)}${end}${']'.repeat(30)}}`;
     expect(isSame(deep(1), deep(2), 'a')).toBe(false);
     expect(isSame(deep(1), deep(1), 'a')).toBe(true);
+    expect(isSame(deep(1), deep(1).replace('[', '[7,'), 'a')).toBe(true);
   });
 
   it('are found once each, and not without end', () => {

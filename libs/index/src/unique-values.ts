@@ -1,7 +1,7 @@
-import { keyText } from '@holdfast/io';
+import { concatBytes, keyText } from '@holdfast/io';
 import type { IndexFields } from './definition.ts';
 import { FieldReader } from './field-reader.ts';
-import { Char, nextItem, skipSpace } from './json-scanner.ts';
+import { Char, nextItem, skipSpace, skipValue } from './json-scanner.ts';
 import { OrderedWriter } from './ordered-writer.ts';
 
 /** Most values of one row in a unique index. */
@@ -14,7 +14,8 @@ const NONE: readonly Uint8Array[] = [];
  * place, but here they are never truncated.
  *
  * As in SQL, a row has none if one of the fields is null or missing. An array has one value for each element, as in
- * MongoDB: `["a", "b"]` and `"b"` can't be in two rows.
+ * MongoDB: `["a", "b"]` and `"b"` can't be in two rows. With several arrays, a row has every combination of their
+ * elements.
  */
 export class UniqueValues {
   readonly #fields: IndexFields;
@@ -33,42 +34,48 @@ export class UniqueValues {
   of(document: Uint8Array): readonly Uint8Array[] {
     const reader = this.#reader;
     reader.read(document);
-    const arrays: number[] = [];
+    let values: readonly Uint8Array[] | undefined;
     for (const field of this.#fields.keys()) {
-      const start = reader.start(field);
-      if (start === -1 || document[start] === Char.lowerN) return NONE;
-      if (document[start] === Char.openArray) arrays.push(field);
+      const own = this.#valuesOfField(document, reader.start(field), reader.end(field));
+      if (own.length === 0) return NONE;
+      values = values === undefined ? own : combinations(values, own);
     }
-    if (arrays.length === 0) return [this.#value(document)];
+    return values ?? NONE;
+  }
+
+  /** The distinct values of one field; at most one more than the limit. @param start -1: the field is missing */
+  #valuesOfField(document: Uint8Array, start: number, end: number): readonly Uint8Array[] {
+    if (start === -1 || document[start] === Char.lowerN) return NONE;
+    if (document[start] !== Char.openArray) return [this.#value(document, start, end)];
     const values = new Map<string, Uint8Array>();
-    for (const array of arrays) {
-      let element = skipSpace(document, reader.start(array) + 1, document.length);
-      while (document[element] !== Char.closeArray && values.size <= UNIQUE_VALUES_MAX) {
-        if (document[element] !== Char.lowerN) {
-          const value = this.#value(document, { array, element });
-          values.set(keyText(value), value);
-        }
-        element = nextItem(document, element);
+    let element = skipSpace(document, start + 1, end);
+    while (document[element] !== Char.closeArray && values.size <= UNIQUE_VALUES_MAX) {
+      if (document[element] !== Char.lowerN) {
+        const value = this.#value(document, element, skipValue(document, element, end, 0));
+        values.set(keyText(value), value);
       }
+      element = nextItem(document, element);
     }
     return [...values.values()];
   }
 
-  /** @param instead replaces an array by one of its elements */
-  #value(document: Uint8Array, instead?: { readonly array: number; readonly element: number }): Uint8Array {
+  #value(document: Uint8Array, start: number, end: number): Uint8Array {
     const writer = this.#writer;
-    const reader = this.#reader;
     writer.clear();
-    for (const field of this.#fields.keys()) {
-      const start = instead?.array === field ? instead.element : reader.start(field);
-      writer.value(document, start, false, reader.end(field));
-    }
+    writer.value(document, start, false, end);
     // What is too deep to be compared is distinguished by its text.
-    if (writer.isDeep) {
-      for (const field of this.#fields.keys()) {
-        writer.bytes(document.subarray(reader.start(field), reader.end(field)));
-      }
-    }
+    if (writer.isDeep) writer.bytes(document.subarray(start, end));
     return writer.view().slice();
   }
+}
+
+/** Each of `heads` followed by each of `tails`. Stops after one more than the limit. */
+function combinations(heads: readonly Uint8Array[], tails: readonly Uint8Array[]): readonly Uint8Array[] {
+  const values: Uint8Array[] = [];
+  for (const head of heads) {
+    for (const tail of tails) {
+      if (values.push(concatBytes([head, tail])) > UNIQUE_VALUES_MAX) return values;
+    }
+  }
+  return values;
 }

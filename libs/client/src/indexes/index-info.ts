@@ -24,7 +24,7 @@ export interface IndexInfo {
   readonly unique: boolean;
   /** `building`: writes maintain it, but queries do not use it yet. */
   readonly state: 'building' | 'ready' | 'dropping' | 'failed';
-  /** Why it failed. */
+  /** Why its build failed. With the state `ready`: why its last rebuild failed; the previous index stayed in force. */
   readonly reason?: string | undefined;
   /** Rows processed by the build. */
   readonly rows: number;

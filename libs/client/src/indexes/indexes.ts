@@ -29,7 +29,10 @@ export interface Indexes {
   describe(keyspace: string | KeyspaceId, name: string, options?: CallOptions): Promise<IndexInfo>;
   /** Deletes an index. Queries and writes stop using it immediately; each range removes its entries in the background. */
   delete(keyspace: string | KeyspaceId, name: string, options?: CallOptions): Promise<void>;
-  /** Builds the index again. Until it is complete, no query uses it. */
+  /**
+   * Builds the index again. Until it is complete, no query uses it. A unique index stays in force meanwhile, and also if the
+   * rebuild fails: it then returns to the state `ready`, with the failure as its `reason`.
+   */
   rebuild(keyspace: string | KeyspaceId, name: string, options?: CallOptions): Promise<IndexInfo>;
   /**
    * Compares the index with the rows in parts, each at one revision.

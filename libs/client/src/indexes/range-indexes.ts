@@ -218,8 +218,8 @@ export class RangeIndexes implements Indexes {
   }
 
   /**
-   * Records that a unique index is complete, or that its build has failed in some range, and then drops the one that it
-   * replaces. In this order, because a rebuild that begins meanwhile keeps the index that is in force.
+   * Records that a unique index is complete, or that its build has failed in some range, and then drops what is no longer
+   * needed. In this order, because a rebuild that begins meanwhile keeps the index that is in force.
    */
   async #conclude(stored: Stored, options: CallOptions): Promise<void> {
     const concluded = await this.#concluded(stored, options);
@@ -238,10 +238,33 @@ export class RangeIndexes implements Indexes {
     if (record.isBuilt === true || record.state === 'failed') return stored;
     const { state, reason } = indexInfoOf(record, await this.#ranges(record.keyspace as KeyspaceId, options));
     if (state === 'ready') return this.#change(stored, { ...record, isBuilt: true }, options);
-    if (state !== 'failed') return undefined;
+    return state === 'failed' ? this.#fail(stored, reason, options) : undefined;
+  }
+
+  /**
+   * Records that a build has failed. If it was to replace a complete unique index, that one stays in force: the two change
+   * places in the record, so that the failed one is dropped.
+   */
+  async #fail(stored: Stored, reason: string | undefined, options: CallOptions): Promise<Stored> {
+    const { record } = stored;
+    const { id, claims, replaces } = record;
+    if (replaces?.claims !== undefined) {
+      const kept: IndexRecord = {
+        ...record,
+        ...replaces,
+        state: 'active',
+        isBuilt: true,
+        replaces: { id, claims },
+      };
+      const ranges = await this.#ranges(record.keyspace as KeyspaceId, options);
+      if (indexInfoOf(kept, ranges).state === 'ready') {
+        const failure = `the last rebuild failed: ${reason}`;
+        return this.#change(stored, { ...kept, reason: failure }, options, endOfClaims(record));
+      }
+    }
     // From now on, no range requires unique values.
-    const steps = [...endOfClaims(record.replaces), ...endOfClaims(record)];
-    return this.#change(stored, { ...record, state, reason }, options, steps);
+    const steps = [...endOfClaims(replaces), ...endOfClaims(record)];
+    return this.#change(stored, { ...record, state: 'failed', reason }, options, steps);
   }
 
   async #dropReplaced(record: IndexRecord, options: CallOptions): Promise<void> {
@@ -256,7 +279,7 @@ export class RangeIndexes implements Indexes {
       await this.#ask(record, { do: 'define', id, name, fields, claims }, options);
     } catch (error) {
       if (!(error instanceof HoldfastError) || error.code !== 'HF_INDEX_INVALID') throw error;
-      await this.#change(stored, { ...record, state: 'failed', reason: error.detail }, options);
+      await this.#fail(stored, error.detail, options);
       return;
     }
     // Until a unique index is complete, only the previous one has all rows.

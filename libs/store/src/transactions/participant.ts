@@ -18,7 +18,12 @@ import { commandVersionFor } from '../request/transaction-of.ts';
 import { WRITE_FAILURE } from '../request/write-waiter.ts';
 import { wallMsOfRevision } from '../time/hybrid-clock.ts';
 import { keyspaceOf } from '../tree-keys.ts';
-import { decodeWantedClaims, encodeOwnedClaims, type WantedClaim } from '../unique/claim-messages.ts';
+import {
+  decodeWantedClaims,
+  encodeOwnedClaims,
+  encodeWantedClaims,
+  type WantedClaim,
+} from '../unique/claim-messages.ts';
 import { lookUpClaims, transactionOf } from '../unique/claimed-values.ts';
 import { hasIntervals, opsOf, partition, usedKeysOf } from './partition.ts';
 import { type RangeAnswer, type RangeCalls, type RangeRequest, refusal, type Reply } from './range-calls.ts';
@@ -141,7 +146,9 @@ export class Participant {
     const wanted = decodeWantedClaims(request.content);
     const isClosed = ({ key }: WantedClaim): boolean =>
       this.#locator.locate(key)?.replica?.descriptor.closed.has(keyspaceOf(key)) === true;
-    if (wanted.some(isClosed)) return reply(refusal('HF_KEYSPACE_NOT_FOUND'));
+    const closed = wanted.filter(isClosed);
+    if (closed.length > 0)
+      return reply({ ...refusal('HF_KEYSPACE_NOT_FOUND'), content: encodeWantedClaims(closed) });
     lookUpClaims(this.#context.tree, wanted).then(
       ({ revisions, owned }) => {
         if (owned.length > 0)

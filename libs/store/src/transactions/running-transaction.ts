@@ -1,4 +1,4 @@
-import { assert, EMPTY_BYTES, randomInteger } from '@holdfast/io';
+import { assert, EMPTY_BYTES, equalBytes, randomInteger } from '@holdfast/io';
 import { encodeTransaction, type ErrorCode, type Transaction, TransactionMessageKind } from '@holdfast/wire';
 import type { CommandBuilder } from '../command/command-builder.ts';
 import { MutationKind } from '../command/command.ts';
@@ -11,7 +11,7 @@ import { addTransaction } from '../request/add-transaction.ts';
 import { keyspaceOf } from '../tree-keys.ts';
 import { type Claim, type GrantedClaims, NO_CLAIMS } from '../unique/claim.ts';
 import { ClaimLocks, type UniqueConflict } from '../unique/claim-locks.ts';
-import { foreseeClaims } from '../unique/foresee-claims.ts';
+import { foreseeClaims, type ForeseenClaims, isUnchangedSince } from '../unique/foresee-claims.ts';
 import { Coordination, type Errand } from './coordination.ts';
 import {
   hasIntervals,
@@ -289,6 +289,7 @@ export class RunningTransaction {
     const { replica } = this.#asked;
     const { context, locator, calls } = this.#node;
     const { clock, time, tree, settings, hybridClock } = context;
+    const since = replica.applied.revision;
     const foreseen = await foreseeClaims(tree, replica.unique, time.nowMs(), (command) => {
       command.note(MutationKind.decide, encodeVotes(this.#collected(id)));
       this.#addOwn(command);
@@ -310,16 +311,37 @@ export class RunningTransaction {
       const result = await this.#claims.lock(all, this.#others.length === 0);
       if (this.#isOver || id !== this.#id) return;
       if (result.kind === 'failed') return this.#claimFailed(id, result.code);
-      if (result.kind === 'taken') {
-        this.#conflicts = result.conflicts;
-        return this.#giveUp('HF_NOT_UNIQUE');
-      }
+      if (result.kind === 'taken') return this.#taken(id, result.conflicts, foreseen, since);
       this.#granted = { succeeded, claims: result.claims };
     } else if (votes.some((claims) => claims !== undefined)) {
       this.#granted = { succeeded, claims: [] };
     }
     this.#isClaimed = true;
     this.#decide(id);
+  }
+
+  /**
+   * Refuses the transaction, unless the conflicts follow from an outdated view of its own range: its checks may have another
+   * result by now, or it may overwrite a row that has got the value meanwhile.
+   *
+   * @param since the applied revision before its claims were foreseen
+   */
+  async #taken(
+    id: Uint8Array,
+    conflicts: readonly UniqueConflict[],
+    { checked, refusal }: ForeseenClaims,
+    since: number,
+  ): Promise<void> {
+    const { context, ranges } = this.#node;
+    const owners = conflicts
+      .map(({ owner }) => owner)
+      .filter((owner) => this.#own?.keys.some(({ key }) => equalBytes(key, owner)));
+    const used = { ...checked, reads: [...checked.reads, ...owners] };
+    const isCurrent = await isUnchangedSince(context.tree, ranges, this.#asked.replica, used, since);
+    if (this.#isOver || id !== this.#id) return;
+    if (!isCurrent) return this.#claimFailed(id, 'HF_CONFLICT');
+    if (refusal === undefined) this.#conflicts = conflicts;
+    this.#giveUp(refusal ?? 'HF_NOT_UNIQUE');
   }
 
   /** Two transactions that need the claims of each other must not try again at the same time. */

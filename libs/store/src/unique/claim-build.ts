@@ -1,4 +1,4 @@
-import { compareBytes, decodeUtf8, EMPTY_BYTES, equalBytes } from '@holdfast/io';
+import { compareBytes, decodeUtf8, EMPTY_BYTES, equalBytes, isWithin } from '@holdfast/io';
 import { UNIQUE_VALUES_MAX } from '@holdfast/index';
 import { Condition } from '@holdfast/wire';
 import { expiryOf } from '../command/stored-value.ts';
@@ -13,6 +13,7 @@ import type { Transactions } from '../transactions/transactions.ts';
 import { dataKey, keyspaceOf, userKeyOf } from '../tree-keys.ts';
 import { type Claim, UNCLAIMABLE } from './claim.ts';
 import { CLAIMS_MAX, type UniqueConflict } from './claim-locks.ts';
+import { UniqueRows } from './unique-rows.ts';
 
 /** Most rows that one step reads. */
 const STEP_ROWS_MAX = 1000;
@@ -66,7 +67,7 @@ export class ClaimBuild {
     // The value may have moved from one row to the other since this one was read.
     for (const { row } of result) {
       const { revision } = rows.find(({ key }) => equalBytes(key, row)) ?? {};
-      if ((await this.#context.tree.get(row))?.revision !== revision) return undefined;
+      if (!(await this.#isCurrent(replica, row, revision))) return undefined;
     }
     return {
       kind: 'fail',
@@ -75,8 +76,23 @@ export class ClaimBuild {
     };
   }
 
+  /** Whether a row still is the live version with this revision, and no transaction is about to replace it. */
+  async #isCurrent(
+    { descriptor, locks }: Replica,
+    row: Uint8Array,
+    revision: number | undefined,
+  ): Promise<boolean> {
+    if (!isWithin(descriptor, row) || locks.held.writerOf(row) !== undefined) return false;
+    const found = await this.#context.tree.get(row);
+    if (found === undefined || found.revision !== revision) return false;
+    const dueMs = expiryOf(found.value);
+    return dueMs === 0 || dueMs > this.#context.time.nowMs();
+  }
+
   async #read(replica: Replica, index: RangeIndex): Promise<ReadRows | Change> {
-    const { unique, descriptor } = replica;
+    const { descriptor } = replica;
+    // Other indexes of the keyspace have their own builds, and their own faults.
+    const unique = UniqueRows.of([index]);
     const { tree, time } = this.#context;
     const { id, keyspace, next } = index;
     const nowMs = time.nowMs();
@@ -93,13 +109,12 @@ export class ClaimBuild {
         const dueMs = expiryOf(value);
         if (dueMs !== 0 && dueMs <= nowMs) continue;
         const { claimed = [] } = unique?.changes(key, undefined, value) ?? {};
-        const own = claimed.filter((claim) => keyspaceOf(claim.key) === index.claims);
         if (claimed.some((claim) => claim.key.length === UNCLAIMABLE.length)) {
           const reason = `the row ${nameOf(key)} has more than ${UNIQUE_VALUES_MAX} values`;
           return { kind: 'fail', id, reason };
         }
-        if (own.length === 0) continue;
-        claims.push(...own);
+        if (claimed.length === 0) continue;
+        claims.push(...claimed);
         rows.push({ key: key.slice(), revision });
       }
     } finally {

@@ -11,6 +11,7 @@ import { keyspaceOf } from '../tree-keys.ts';
 import { type Claim, type ClaimChanges, type GrantedClaim, UNCLAIMABLE } from './claim.ts';
 import {
   decodeOwnedClaims,
+  decodeWantedClaims,
   encodeWantedClaims,
   type OwnedClaim,
   type WantedClaim,
@@ -37,6 +38,13 @@ export type ClaimResult =
   | { readonly kind: 'taken'; readonly conflicts: readonly UniqueConflict[] }
   /** Another attempt can succeed, unless the code excludes that. */
   | { readonly kind: 'failed'; readonly code: ErrorCode };
+
+/** What prevents a range from granting all claims of a request. */
+type Obstacle =
+  /** Other rows have these claims. */
+  | { readonly owned: readonly OwnedClaim[] }
+  /** The indexes of these claims are being dropped, which the range of their rows may not have applied yet. */
+  | { readonly closed: readonly Claim[] };
 
 export interface ClaimHost {
   readonly clock: Pick<Clock, 'monotonicMs'>;
@@ -123,11 +131,22 @@ export class ClaimLocks {
 
   async #lockIn(range: RangeId, group: readonly WantedClaim[], waits: boolean): Promise<ClaimResult> {
     let wanted = group;
+    const voided: GrantedClaim[] = [];
     for (let tries = 0; tries < OWNERS_MAX; tries++) {
       const result = await (range === this.#replica.id
         ? this.#lookHere(wanted)
         : this.#lockThere(range, wanted, waits));
-      if (!('owned' in result)) return result;
+      if ('kind' in result) {
+        return result.kind === 'granted' ? { ...result, claims: [...result.claims, ...voided] } : result;
+      }
+      if ('closed' in result) {
+        // The claims of all other indexes are still needed.
+        const closed = new Set(result.closed.map(({ key }) => keyText(key)));
+        voided.push(...granted(result.closed, () => 'void').claims);
+        wanted = wanted.filter(({ key }) => !closed.has(keyText(key)));
+        if (wanted.length === 0) return { kind: 'granted', claims: voided };
+        continue;
+      }
       const conflicts: UniqueConflict[] = [];
       for (const claim of result.owned) {
         const holder = await this.#holderOf(claim);
@@ -147,9 +166,10 @@ export class ClaimLocks {
     return { kind: 'failed', code: 'HF_CONFLICT' };
   }
 
-  async #lookHere(wanted: readonly WantedClaim[]): Promise<ClaimResult | { owned: readonly OwnedClaim[] }> {
+  async #lookHere(wanted: readonly WantedClaim[]): Promise<ClaimResult | Obstacle> {
     const { locks, descriptor } = this.#replica;
-    if (descriptor.closed.has(keyspaceOf(wanted[0].key))) return granted(wanted, () => 'void');
+    const closed = wanted.filter(({ key }) => descriptor.closed.has(keyspaceOf(key)));
+    if (closed.length > 0) return { closed };
     const writes = wanted.map(({ key }) => key);
     if (locks.blockerOf({ reads: [], intervals: [], writes }) !== undefined) {
       return { kind: 'failed', code: 'HF_CONFLICT' };
@@ -162,7 +182,7 @@ export class ClaimLocks {
     range: RangeId,
     wanted: readonly WantedClaim[],
     waits: boolean,
-  ): Promise<ClaimResult | { owned: readonly OwnedClaim[] }> {
+  ): Promise<ClaimResult | Obstacle> {
     this.#asked.set(range, wanted);
     const { refusal, revision, content } = await this.#call({
       kind: TransactionMessageKind.claim,
@@ -176,8 +196,8 @@ export class ClaimLocks {
     this.#host.hybridClock.observe(revision);
     if (refusal === undefined) return granted(wanted, () => 'locked');
     if (refusal === 'HF_NOT_UNIQUE') return { owned: decodeOwnedClaims(content) };
-    // The index is being dropped, which this range has not applied yet.
-    if (refusal === 'HF_KEYSPACE_NOT_FOUND') return granted(wanted, () => 'void');
+    // A keyspace that was closed while the request was in the log is named by the next answer.
+    if (refusal === 'HF_KEYSPACE_NOT_FOUND') return { closed: decodeWantedClaims(content) };
     return { kind: 'failed', code: refusal };
   }
 
@@ -222,7 +242,7 @@ export class ClaimLocks {
 }
 
 function granted(
-  wanted: readonly WantedClaim[],
+  wanted: readonly Claim[],
   how: (claim: number) => GrantedClaim['granted'],
 ): ClaimResult & { readonly kind: 'granted' } {
   return { kind: 'granted', claims: wanted.map(({ key, row }, i) => ({ key, row, granted: how(i) })) };

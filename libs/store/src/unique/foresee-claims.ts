@@ -1,10 +1,18 @@
+import { concatBytes } from '@holdfast/io';
 import type { Tree } from '@holdfast/lsm';
+import type { ErrorCode } from '@holdfast/wire';
 import { CommandBuilder } from '../command/command-builder.ts';
 import { CommandOverlay } from '../command/command-overlay.ts';
 import { CommandReader } from '../command/command-reader.ts';
 import { decide } from '../command/decide.ts';
+import { VERDICT_CODE } from '../command/outcome.ts';
 import { comparesRows, withRowsCompared } from '../command/row-checks.ts';
 import { hasSucceeded, readUnit } from '../command/unit.ts';
+import type { Ranges } from '../range/ranges.ts';
+import type { Replica } from '../range/replica.ts';
+import type { UsedKeys } from '../transactions/lock-table.ts';
+import { hasIntervals } from '../transactions/partition.ts';
+import { usedKeys } from '../transactions/prepare.ts';
 import { type ClaimChanges, NO_CLAIMS } from './claim.ts';
 import { claimsOf, type UniqueRows } from './unique-rows.ts';
 
@@ -12,6 +20,10 @@ export interface ForeseenClaims {
   /** The list of steps that will be performed. */
   readonly succeeded: boolean;
   readonly changes: ClaimChanges;
+  /** Why the write will be refused whatever its claims are; undefined: it will be applied. */
+  readonly refusal: ErrorCode | undefined;
+  /** The keys and intervals whose state has determined the list of steps. */
+  readonly checked: UsedKeys;
 }
 
 /**
@@ -33,6 +45,50 @@ export async function foreseeClaims(
   const overlay = new CommandOverlay(tree);
   const { outcome, writes } = await decide(unit, (key) => overlay.live(key, nowMs), false);
   const succeeded = hasSucceeded(unit, outcome);
-  if (unique === undefined || outcome.verdict !== 'applied') return { succeeded, changes: NO_CLAIMS };
-  return { succeeded, changes: await claimsOf(unique, writes, (key) => overlay.live(key, nowMs)) };
+  const refusal = outcome.verdict === 'applied' ? undefined : VERDICT_CODE[outcome.verdict];
+  const changes =
+    unique === undefined || refusal !== undefined
+      ? NO_CLAIMS
+      : await claimsOf(unique, writes, (key) => overlay.live(key, nowMs));
+  return {
+    succeeded,
+    changes,
+    refusal,
+    checked: usedKeys({ checks: unit.checks, success: [], failure: [] }),
+  };
+}
+
+/**
+ * Whether keys of the deciding range have stayed as they were at a revision. That range takes no locks, so other writes can
+ * overtake a transaction while it asks for its claims. A log entry notices that by itself, but a refusal has none.
+ *
+ * @param since the applied revision at a moment when no transaction had locked these keys for writing
+ */
+export async function isUnchangedSince(
+  tree: Pick<Tree, 'iterator'>,
+  ranges: Pick<Ranges, 'wake'>,
+  replica: Replica,
+  used: UsedKeys,
+  since: number,
+): Promise<boolean> {
+  const spans = [
+    ...used.intervals,
+    ...used.reads.map((key) => ({ start: key, end: concatBytes([key, Uint8Array.of(0)]) })),
+  ];
+  if (spans.length === 0) return true;
+  const isLeader = await new Promise<boolean>((resolve) => {
+    replica.read({ minIndex: 0, readable: () => resolve(true), failed: () => resolve(false) });
+    ranges.wake(replica);
+  });
+  if (!isLeader || !hasIntervals(replica.descriptor, spans)) return false;
+  if (replica.locks.held.blockerOf(used) !== undefined) return false;
+  for (const span of spans) {
+    const cursor = tree.iterator({ ...span, allVersions: true, after: since });
+    try {
+      if (cursor.next() || (await cursor.load())) return false;
+    } finally {
+      cursor.close();
+    }
+  }
+  return true;
 }

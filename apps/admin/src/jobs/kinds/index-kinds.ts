@@ -59,7 +59,7 @@ export function indexKinds({
     async run(context) {
       const { index, fields, unique } = context.parameters;
       await indexes.create(placeOf(context.parameters), index, fields, { unique });
-      return untilReady(indexes, context);
+      return { rows: (await untilReady(indexes, context)).rows };
     },
   };
   const rebuild: JobKind<Named> = {
@@ -72,7 +72,10 @@ export function indexKinds({
         await indexes.rebuild(placeOf(context.parameters), context.parameters.index);
         await context.save({ isBegun: true });
       }
-      return untilReady(indexes, context);
+      const { rows, reason } = await untilReady(indexes, context);
+      // The previous index has stayed in force.
+      if (reason !== undefined) throw new HoldfastError('HF_INDEX_INVALID', { detail: reason });
+      return { rows };
     },
   };
   const verify: JobKind<Named> = {
@@ -89,12 +92,15 @@ export function indexKinds({
   return [build, rebuild, verify];
 }
 
-async function untilReady(indexes: Indexes, context: JobContext<Named>): Promise<Pick<IndexInfo, 'rows'>> {
+async function untilReady(
+  indexes: Indexes,
+  context: JobContext<Named>,
+): Promise<Pick<IndexInfo, 'rows' | 'reason'>> {
   const { parameters, signal } = context;
   for (;;) {
     const { state, rows, reason } = await indexes.describe(placeOf(parameters), parameters.index, { signal });
     context.progress({ done: rows, unit: 'rows' });
-    if (state === 'ready') return { rows };
+    if (state === 'ready') return { rows, reason };
     if (state === 'failed') throw new HoldfastError('HF_INDEX_INVALID', { detail: reason });
     await sleep(POLL_MS, undefined, { signal });
   }

@@ -65,7 +65,10 @@ export {
   type LeaderlessReplication,
   type LeaderlessSettings,
   placeKeyspace,
+  releaseReplicas,
   replaceReplicas,
+  servingReplicas,
+  stayingReplicas,
   REPLICA_PLACES,
   type Replication,
 } from './replication.ts';

@@ -8,7 +8,11 @@ it('no two replicas ever have the same place, however often others are replaced'
   const [oldest] = replication.replicas;
   for (let next = 4; next < 4 + 3 * REPLICA_PLACES; next++) {
     const lost = replication.replicas[1].node;
-    replication = replaceReplicas(replication, (node) => node === lost, [nodeId(next)]);
+    replication = replaceReplicas(replication, {
+      isRemoved: (node) => node === lost,
+      isLeaving: () => false,
+      spare: [nodeId(next)],
+    });
     expect(replication.replicas[0]).toEqual(oldest);
     expect(new Set(replication.replicas.map(({ place }) => place)).size).toBe(3);
   }

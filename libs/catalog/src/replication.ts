@@ -32,6 +32,13 @@ export interface LeaderlessReplica {
   readonly place: number;
   /** It was added later, and has to get what the others had. */
   readonly isLater?: true;
+  /**
+   * Absent for a regular replica. While a replica is `leaving`, quorums are joint: the old configuration has the regular and the
+   * leaving replicas, the new one has the regular and the `joining` ones. A `standby` belongs to neither. It has handed its data
+   * over, or its handover was cancelled. It keeps receiving writes until its node is removed, because its copy would otherwise
+   * bring back deleted values when the node gets a place again.
+   */
+  readonly role?: 'leaving' | 'joining' | 'standby';
 }
 
 /** Leaderless replication as it is recorded: with the nodes. */
@@ -61,27 +68,83 @@ export function placeKeyspace(
   return { ...settings, replicas, placesGiven: count };
 }
 
+/** The replicas that serve clients: the old configuration during a handover. At most `factor`. */
+export function servingReplicas({
+  replicas,
+}: Pick<LeaderlessReplication, 'replicas'>): readonly LeaderlessReplica[] {
+  return replicas.filter(({ role }) => role === undefined || role === 'leaving');
+}
+
+/** The replicas that remain after a handover: the new configuration. At most `factor`. */
+export function stayingReplicas({
+  replicas,
+}: Pick<LeaderlessReplication, 'replicas'>): readonly LeaderlessReplica[] {
+  return replicas.filter(({ role }) => role === undefined || role === 'joining');
+}
+
+/** The state of the cluster that determines the replicas of a keyspace. */
+export interface ReplicaCandidates {
+  readonly isRemoved: (node: NodeId) => boolean;
+  readonly isLeaving: (node: NodeId) => boolean;
+  /** Nodes that can get a free place, in order of preference. */
+  readonly spare: readonly NodeId[];
+}
+
 /**
- * The record after nodes were lost for good or added: each free place goes to the first of `spare` that has no replica.
- * The same object when there is nothing to change.
+ * The record after a change of members. It begins or cancels a handover, and gives free places to standbys and spare nodes.
+ * Returns the same object when there is nothing to change.
  */
 export function replaceReplicas(
   replication: LeaderlessReplication,
-  isLost: (node: NodeId) => boolean,
-  spare: readonly NodeId[],
+  { isRemoved, isLeaving, spare }: ReplicaCandidates,
 ): LeaderlessReplication {
-  const replicas = replication.replicas.filter(({ node }) => !isLost(node));
-  const free = spare.filter((node) => !isLost(node) && !replicas.some((replica) => replica.node === node));
+  const members = replication.replicas.filter(({ node }) => !isRemoved(node));
+  const isHandover = servingReplicas({ replicas: members }).some(({ node }) => isLeaving(node));
+  let replicas = members.map((replica) => {
+    const { node, role } = replica;
+    if (role === 'joining') return isHandover && !isLeaving(node) ? replica : withRole(replica, 'standby');
+    return role === 'standby' ? replica : withRole(replica, isLeaving(node) ? 'leaving' : undefined);
+  });
+  const roleOf = new Map(replicas.map(({ node, role }) => [node, role]));
+  const free = [
+    ...spare.filter((node) => roleOf.get(node) === 'standby'),
+    ...spare.filter((node) => !roleOf.has(node)),
+  ];
   let { placesGiven } = replication;
-  while (replicas.length < replication.factor && free.length > 0) {
-    while (replicas.some(({ place }) => place === placesGiven))
-      placesGiven = (placesGiven + 1) % REPLICA_PLACES;
-    replicas.push({ node: free.shift()!, place: placesGiven, isLater: true });
+  for (const node of free.slice(0, replication.factor - stayingReplicas({ replicas }).length)) {
+    const taken = new Set(replicas.map(({ place }) => place));
+    if (taken.size === REPLICA_PLACES) break;
+    while (taken.has(placesGiven)) placesGiven = (placesGiven + 1) % REPLICA_PLACES;
+    // A standby gets a new place too, which tells it that it has to catch up.
+    const added = withRole({ node, place: placesGiven, isLater: true }, isHandover ? 'joining' : undefined);
+    replicas = [...replicas.filter((replica) => replica.node !== node), added];
     placesGiven = (placesGiven + 1) % REPLICA_PLACES;
   }
-  // Without a successor, a lost node keeps its place in the record: its keys have one copy less either way.
-  if (placesGiven === replication.placesGiven) return replication;
-  return { ...replication, replicas, placesGiven };
+  const before = replication.replicas;
+  const isSame = replicas.length === before.length && replicas.every((replica, i) => replica === before[i]);
+  // Clients can find a keyspace only through its replicas, so the last ones stay in the record until there is a successor.
+  return isSame || servingReplicas({ replicas }).length === 0
+    ? replication
+    : { ...replication, replicas, placesGiven };
+}
+
+/** The record after these leaving replicas have handed their data over, or were given up. The last one ends the handover. */
+export function releaseReplicas(
+  replication: LeaderlessReplication,
+  nodes: readonly NodeId[],
+): LeaderlessReplication {
+  const isOver = replication.replicas.every(({ node, role }) => role !== 'leaving' || nodes.includes(node));
+  const replicas = replication.replicas.map((replica) => {
+    if (nodes.includes(replica.node)) return withRole(replica, 'standby');
+    return isOver && replica.role === 'joining' ? withRole(replica, undefined) : replica;
+  });
+  return { ...replication, replicas };
+}
+
+function withRole(replica: LeaderlessReplica, role: LeaderlessReplica['role']): LeaderlessReplica {
+  if (replica.role === role) return replica;
+  const { role: _, ...rest } = replica;
+  return role === undefined ? rest : { ...rest, role };
 }
 
 /** The recorded replication. Undefined: written by a later release. */

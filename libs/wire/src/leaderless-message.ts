@@ -26,6 +26,10 @@ export const LeaderlessKind = {
   settle: 6,
   /** Whether the receiver has everything that it had before. The answer has no content, and no refusal if so. */
   whole: 7,
+  /** To a leaving replica: hand your data over. The answer is one byte: 1 when that is done, 0 until then. */
+  handOver: 8,
+  /** From a leaving replica: like `whole`, but also refused until the receiver knows that the sender is leaving. */
+  takeOver: 9,
 } as const;
 export type LeaderlessKind = (typeof LeaderlessKind)[keyof typeof LeaderlessKind];
 

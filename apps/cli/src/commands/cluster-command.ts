@@ -1,6 +1,6 @@
-import type { Cluster, ClusterStatus, MembershipChange } from '@holdfast/client';
-import { nodeId } from '@holdfast/io';
-import { PROTOCOL_VERSION_MAX } from '@holdfast/wire';
+import type { Cluster, ClusterStatus, Keyspaces, MembershipChange } from '@holdfast/client';
+import { type NodeId, nodeId } from '@holdfast/io';
+import { HoldfastError, PROTOCOL_VERSION_MAX } from '@holdfast/wire';
 import { type Command, InvalidArgumentError } from 'commander';
 import { connectionOptions, type ConnectionOptions, withClient } from '../connection.ts';
 import type { Output } from '../output.ts';
@@ -84,10 +84,36 @@ function changeOptions(command: Command): Command {
 }
 
 async function change(wanted: MembershipChange, options: ChangeOptions, output: Output): Promise<void> {
-  await withClient(options, async ({ cluster: nodes }) => {
+  await withClient(options, async ({ cluster: nodes, keyspaces }) => {
+    const losses = await lossesOf(keyspaces, wanted.remove ?? []);
     await nodes.change(wanted);
+    for (const loss of losses) output.note(loss);
     await seeThrough(nodes, options, output);
   });
+}
+
+/**
+ * What leaderless keyspaces lose if these nodes are removed without a handover, because they do not answer.
+ *
+ * @throws HoldfastError `HF_CONFLICT` when that would be a whole keyspace, which the cluster never gives up by itself.
+ */
+async function lossesOf(keyspaces: Keyspaces, removed: readonly NodeId[]): Promise<readonly string[]> {
+  const losses: string[] = [];
+  for (const { name, state, replication } of removed.length === 0 ? [] : await keyspaces.list()) {
+    if (replication === 'raft' || state !== 'active') continue;
+    if (!replication.replicas.some(({ node }) => removed.includes(node))) continue;
+    const replicas = await keyspaces.replicas(name);
+    const silent = replicas.find(({ node, report }) => removed.includes(node) && report === undefined)?.node;
+    if (silent === undefined) continue;
+    if (!replicas.some(({ report }) => report?.isComplete === true)) {
+      const detail = `node ${silent} does not answer and no running node has all rows of the leaderless keyspace ${name}; start the node, or give up all its rows with \`holdfast keyspace delete ${name}\`, then remove the node again`;
+      throw new HoldfastError('HF_CONFLICT', { detail });
+    }
+    losses.push(
+      `node ${silent} does not answer: unless it returns within 15 seconds, the leaderless keyspace ${name} loses the writes that only this node has (those with the level one)`,
+    );
+  }
+  return losses;
 }
 
 async function seeThrough(nodes: Cluster, options: ChangeOptions, output: Output): Promise<void> {

@@ -98,7 +98,8 @@ const asIs = (result: OpResult): OpResult => result;
 
 /**
  * The members of the cluster. A change is requested and then runs by itself: new nodes get a copy of every range, and a
- * vote when they have caught up; leaving nodes are replaced in every range before they are removed. One change runs at
+ * vote when they have caught up; leaving nodes are replaced in every range before they are removed, and hand over their leaderless
+ * keyspaces. One change runs at
  * a time; requesting the same change again has no effect.
  *
  * Start a new node with an empty directory and `join`, before or after it is added. Ids are never reused.

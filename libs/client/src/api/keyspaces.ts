@@ -399,5 +399,8 @@ function sameOrThrow(stored: Stored, wanted: Chosen): KeyspaceInfo {
 }
 
 function infoOf({ record, revision }: Stored): KeyspaceInfo {
-  return { ...record, revision };
+  const { replication } = record;
+  if (replication === 'raft') return { ...record, revision };
+  const replicas = replication.replicas.filter(({ role }) => role !== 'standby');
+  return { ...record, replication: { ...replication, replicas }, revision };
 }

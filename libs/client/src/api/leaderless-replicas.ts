@@ -34,7 +34,7 @@ export class LeaderlessReplicas {
   constructor(transport: Transport, keyspace: string, { replicas }: LeaderlessReplication) {
     this.#transport = transport;
     this.#keyspace = keyspace;
-    this.#nodes = replicas.map(({ node }) => node);
+    this.#nodes = replicas.flatMap(({ node, role }) => (role === 'standby' ? [] : [node]));
   }
 
   async states(options: CallOptions): Promise<readonly ReplicaState[]> {

@@ -115,6 +115,8 @@ export class Dispatcher implements LeadersHost, MapSourceHost {
       link.enqueue(op);
       return;
     }
+    // All replicas in this map may have left the cluster.
+    if (op.isLeaderless) this.refreshMap();
     this.dispatchLater(op, 'no replica can be reached');
   }
 

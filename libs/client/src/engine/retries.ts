@@ -139,14 +139,18 @@ export class Retries {
       this.#dispatcher.dispatch(op);
       return true;
     }
+    // The client stays with one replica of a leaderless keyspace. This one is behind, or has handed the keyspace over.
+    if (
+      (code === 'HF_REPLICA_BEHIND' || code === 'HF_WRONG_RANGE') &&
+      op.isLeaderless &&
+      route !== undefined
+    ) {
+      const { replicas } = route.range;
+      if (replicas[route.rotation % replicas.length] === nodeId) route.rotation++;
+    }
     if (code === 'HF_WRONG_RANGE' || (code === 'HF_KEYSPACE_NOT_FOUND' && op.findKeyspaceAnew())) {
       this.#dispatcher.wantMap(op, error.message);
       return true;
-    }
-    // The client stays with one replica of a leaderless keyspace. This one lacks something that another one can have.
-    if (code === 'HF_REPLICA_BEHIND' && op.isLeaderless && route !== undefined) {
-      const { replicas } = route.range;
-      if (replicas[route.rotation % replicas.length] === nodeId) route.rotation++;
     }
     // Another replica may be more up to date; otherwise the leader is.
     if (code === 'HF_REPLICA_BEHIND' && op.attempts + 1 >= (route?.range.replicas.length ?? 0))

@@ -23,7 +23,7 @@ import { scanRange } from '../request/scan.ts';
 import { refusesTtl } from '../request/write-kinds.ts';
 import { RETRY_AFTER_MS } from '../request/write-waiter.ts';
 import { wallMsOfRevision } from '../time/hybrid-clock.ts';
-import { type LeaderlessKeyspace, othersOf } from './keyspace-replicas.ts';
+import { countForRead, countForWrite, type LeaderlessKeyspace, othersOf } from './keyspace-replicas.ts';
 import type { KeyVersion } from './keyspace-versions.ts';
 import { DELETED, deleteInterval } from './interval-deletion.ts';
 import type { LeaderlessTree } from './leaderless-tree.ts';
@@ -161,10 +161,10 @@ export class ClientOperations {
       return;
     }
     const { writes, requests } = this.#parts;
-    const others = othersOf(keyspace, this.#context.self.nodeId);
+    const self = this.#context.self.nodeId;
     const isLive = (stored: Uint8Array): boolean => this.#isLive(stored);
     const stamp = (count: number) => this.#stamp(call, op, keyspace, count);
-    deleteInterval(call, op, keyspace, { writes, requests, others, needed, isLive, stamp }).catch(
+    deleteInterval(call, op, keyspace, { writes, requests, self, needed, isLive, stamp }).catch(
       (error: unknown) => failRead(call, op, error),
     );
   }
@@ -304,9 +304,11 @@ export class ClientOperations {
     const level = reader.level(op);
     const byDefault = isWrite(reader.kind(op)) ? write : read;
     const needed = level === 0 ? byDefault : replicasOf(LEVELS[level] ?? 'all', factor);
-    if (needed === 1 || this.#context.settings.canary === 'level-ignored') return 1;
-    const others = othersOf(keyspace, this.#context.self.nodeId);
-    const reachable = 1 + others.filter((node) => this.#parts.requests.canReach(node)).length;
+    const isHandover = keyspace.replication.replicas.some(({ role }) => role === 'leaving');
+    if ((needed === 1 && !isHandover) || this.#context.settings.canary === 'level-ignored') return 1;
+    const self = this.#context.self.nodeId;
+    const nodes = [self, ...othersOf(keyspace, self).filter((node) => this.#parts.requests.canReach(node))];
+    const reachable = (isWrite(reader.kind(op)) ? countForWrite : countForRead)(keyspace.replication, nodes);
     if (reachable >= needed) return needed;
     const detail = `${reachable} of ${factor} replicas can be reached, the level needs ${needed}`;
     call.refuse(op, 'HF_NO_QUORUM', { detail, retryAfterMs: RETRY_AFTER_MS });

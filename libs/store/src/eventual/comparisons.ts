@@ -2,7 +2,7 @@ import type { NodeId } from '@holdfast/io';
 import { encodeComparison, LeaderlessKind } from '@holdfast/wire';
 import type { NodeContext } from '../node/node-context.ts';
 import { revisionOfWallMs } from '../time/hybrid-clock.ts';
-import { type LeaderlessKeyspace, othersOf } from './keyspace-replicas.ts';
+import { type LeaderlessKeyspace, othersOf, replicaOf } from './keyspace-replicas.ts';
 import type { KeyspaceVersions } from './keyspace-versions.ts';
 import { PairComparison } from './pair-comparison.ts';
 import type { ReplicaRequests } from './replica-requests.ts';
@@ -18,9 +18,9 @@ const LOOK_MS = 250;
 export interface Compared {
   /** Keys that differed, and were repaired. */
   readonly differences: number;
-  /** When it ended, monotonic milliseconds. */
+  /** When it began and ended, monotonic milliseconds. */
+  readonly beganMs: number;
   readonly atMs: number;
-  readonly tookMs: number;
 }
 
 /** The comparisons of one keyspace with one other replica. */
@@ -80,12 +80,12 @@ export class Comparisons {
 
   /** This replica has lost versions: it has to be compared with all others again. */
   forget(keyspace: LeaderlessKeyspace): void {
-    for (const { node } of keyspace.replication.replicas) this.#pairs.delete(nameOf(keyspace, node));
+    for (const { node } of keyspace.replication.replicas) this.#pairs.delete(this.#nameOf(keyspace, node));
   }
 
   /** What is known about another replica; undefined: nothing since this node has started. */
   compared(keyspace: LeaderlessKeyspace, node: NodeId): Compared | undefined {
-    return this.#pairs.get(nameOf(keyspace, node))?.last;
+    return this.#pairs.get(this.#nameOf(keyspace, node))?.last;
   }
 
   /** Begins a comparison that is due, one at a time. */
@@ -137,7 +137,8 @@ export class Comparisons {
       differences += comparison?.differences ?? 0;
       if (comparison === undefined || comparison.settledDifferences > 0) isSettled = false;
     }
-    if (others.every((node) => this.compared(keyspace, node) !== undefined)) await versions.complete();
+    if (this.#hasComparedAll(keyspace))
+      await versions.complete(replicaOf(keyspace.replication, self.nodeId)?.place);
     if (isSettled && versions.isComplete) await this.#settle(keyspace, others, upTo);
     return differences;
   }
@@ -170,8 +171,7 @@ export class Comparisons {
       return undefined;
     }
     this.#repaired += comparison.differences;
-    const atMs = clock.monotonicMs();
-    pair.last = { differences: comparison.differences, atMs, tookMs: atMs - sinceMs };
+    pair.last = { differences: comparison.differences, beganMs: sinceMs, atMs: clock.monotonicMs() };
     return comparison;
   }
 
@@ -223,12 +223,23 @@ export class Comparisons {
   #isDue(keyspace: LeaderlessKeyspace, nowMs: number): boolean {
     const { nodeId } = this.#context.self;
     const others = this.#others(keyspace);
+    // The replica that it was waiting for has been given up.
+    if (!keyspace.versions.isComplete && this.#hasComparedAll(keyspace)) return true;
     // A single replica compares itself with none. This settles and removes its deletions.
     if (others.length === 0) return this.#pairOf(keyspace, nodeId).dueMs <= nowMs;
     return others.some((node) => {
       const isOurs = nodeId < node || !keyspace.versions.isComplete;
       return isOurs && this.#requests.canReach(node) && this.#pairOf(keyspace, node).dueMs <= nowMs;
     });
+  }
+
+  /** A standby has nothing that the others lack, or else it was given up. */
+  #hasComparedAll(keyspace: LeaderlessKeyspace): boolean {
+    return this.#others(keyspace).every(
+      (node) =>
+        replicaOf(keyspace.replication, node)?.role === 'standby' ||
+        this.compared(keyspace, node) !== undefined,
+    );
   }
 
   /** Nodes that were removed from the cluster do not come back. */
@@ -241,7 +252,7 @@ export class Comparisons {
   }
 
   #pairOf(keyspace: LeaderlessKeyspace, node: NodeId): Pair {
-    const name = nameOf(keyspace, node);
+    const name = this.#nameOf(keyspace, node);
     let pair = this.#pairs.get(name);
     if (pair === undefined) {
       pair = { dueMs: this.#context.clock.monotonicMs() + AFTER_LINK_MS, last: undefined };
@@ -249,8 +260,9 @@ export class Comparisons {
     }
     return pair;
   }
-}
 
-function nameOf({ id }: LeaderlessKeyspace, node: NodeId): string {
-  return `${id}/${node}`;
+  /** With the place of this replica, because comparisons from before a change of place do not count. */
+  #nameOf({ id, replication }: LeaderlessKeyspace, node: NodeId): string {
+    return `${id}/${replicaOf(replication, this.#context.self.nodeId)?.place}/${node}`;
+  }
 }

@@ -5,7 +5,7 @@ import { Consistency, DELETE_RANGE_KEYS_MAX, LeaderlessKind, SCAN_READS_MAX } fr
 import { encodeStoredValue } from '../command/stored-value.ts';
 import type { DataCall } from '../request/data-call.ts';
 import { RETRY_AFTER_MS } from '../request/write-waiter.ts';
-import type { LeaderlessKeyspace } from './keyspace-replicas.ts';
+import { countForRead, type LeaderlessKeyspace, othersOf } from './keyspace-replicas.ts';
 import type { StateChange } from './keyspace-versions.ts';
 import { type Ask, PairComparison } from './pair-comparison.ts';
 import type { ReplicaRequests } from './replica-requests.ts';
@@ -17,7 +17,7 @@ export const DELETED: Uint8Array = encodeStoredValue(EMPTY_BYTES, EMPTY_BYTES, 1
 interface Deletion {
   readonly writes: Pick<WriteGroups, 'add' | 'addBefore' | 'change'>;
   readonly requests: Pick<ReplicaRequests, 'ask'>;
-  readonly others: readonly NodeId[];
+  readonly self: NodeId;
   /** Replicas whose keys it deletes, and that must have it on disk. */
   readonly needed: number;
   readonly isLive: (stored: Uint8Array) => boolean;
@@ -100,16 +100,17 @@ async function readPage(
 function exchangeAtLevel(
   keyspace: LeaderlessKeyspace,
   interval: KeyInterval,
-  { requests, others, needed }: Deletion,
+  { requests, self, needed }: Deletion,
 ): Promise<boolean> {
   const { promise, resolve, reject } = Promise.withResolvers<boolean>();
-  let exchanged = 1;
-  const exchanges = others.map(async (node) => {
+  const exchanged = [self];
+  const exchanges = othersOf(keyspace, self).map(async (node) => {
     const ask: Ask = (kind, content) =>
       new Promise((done) => requests.ask(node, kind, keyspace.id, content, done));
     if ((await ask(LeaderlessKind.whole, EMPTY_BYTES)) === undefined) return;
     if (!(await new PairComparison(keyspace, 0, ask).exchange(interval))) return;
-    if (++exchanged >= needed) resolve(true);
+    exchanged.push(node);
+    if (countForRead(keyspace.replication, exchanged) >= needed) resolve(true);
   });
   Promise.all(exchanges).then(() => resolve(false), reject);
   return promise;

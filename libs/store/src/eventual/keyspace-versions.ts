@@ -57,6 +57,8 @@ interface Standing {
   readonly horizon: number;
   /** It has had everything that the others had. Until then it answers no reads. */
   readonly isComplete: boolean;
+  /** The place for which `isComplete` holds; absent until it is recorded. */
+  readonly place?: number;
 }
 
 /** A version of a key. Revision 0: there is none. */
@@ -217,8 +219,17 @@ export class KeyspaceVersions {
     if (horizon > this.horizon) await this.#record({ ...this.#standing, horizon });
   }
 
-  async complete(): Promise<void> {
-    if (!this.isComplete) await this.#record({ ...this.#standing, isComplete: true });
+  /** Records the place of this replica. After it has had another one, it counts as a new replica. */
+  async takePlace(place: number): Promise<void> {
+    const before = this.#standing.place;
+    if (before !== place)
+      await this.#record({ ...this.#standing, place, isComplete: this.isComplete && before === undefined });
+  }
+
+  /** @param place that this replica had when its comparisons began; those from before a change of place do not count */
+  async complete(place?: number): Promise<void> {
+    if (!this.isComplete && place === this.#standing.place)
+      await this.#record({ ...this.#standing, isComplete: true });
   }
 
   /** Some versions are lost here. Until it has had everything that the others have, it counts as a new replica. */

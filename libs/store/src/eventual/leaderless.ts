@@ -1,5 +1,5 @@
 import type { KeyspaceId, NodeId } from '@holdfast/io';
-import { type Frame, FrameType } from '@holdfast/wire';
+import { type Frame, FrameType, OpKind } from '@holdfast/wire';
 import type { Catalog } from '../membership/catalog.ts';
 import type { Roster } from '../membership/roster.ts';
 import type { DiskRoom } from '../space/disk-room.ts';
@@ -13,6 +13,7 @@ import { wallMsOfRevision } from '../time/hybrid-clock.ts';
 import { ClientOperations } from './client-operations.ts';
 import { Comparisons } from './comparisons.ts';
 import { DamageRepair } from './damage-repair.ts';
+import { Handovers } from './handovers.ts';
 import { Hints, type WaitingHints } from './hints.ts';
 import { type LeaderlessKeyspace, othersOf } from './keyspace-replicas.ts';
 import { LeaderlessTree } from './leaderless-tree.ts';
@@ -62,6 +63,7 @@ export class Leaderless implements Service {
   readonly #operations: ClientOperations;
   readonly #comparisons: Comparisons;
   readonly #placement: ReplicaPlacement;
+  readonly #handovers: Handovers;
   readonly #damage: DamageRepair;
   readonly #answers: ReplicaAnswers;
 
@@ -73,7 +75,7 @@ export class Leaderless implements Service {
     const hasKeyspace = (id: KeyspaceId): boolean => keyspaces.get(id) !== undefined;
     const wasRemoved = (node: NodeId): boolean => roster.wasRemoved(node);
     const hints = new Hints(context, tree, requests, hasKeyspace, wasRemoved);
-    const writes = new WriteGroups(context, requests, hints, stamps);
+    const writes = new WriteGroups(context, requests, hints, stamps, keyspaces);
     const reads = new ReadRounds(context, requests);
     this.#context = context;
     this.#tree = tree;
@@ -87,8 +89,17 @@ export class Leaderless implements Service {
     const questions = new ReplicaQuestions(context, requests, hints, this.#comparisons);
     const parts = { room, tree, requests, stamps, writes, reads, questions };
     this.#operations = new ClientOperations(context, parts);
-    this.#placement = new ReplicaPlacement(context, ranges, roster, catalog);
-    this.#answers = new ReplicaAnswers(context, peers, keyspaces, this.#comparisons, tree);
+    const handovers = new Handovers(context, { keyspaces, requests, comparisons: this.#comparisons });
+    this.#handovers = handovers;
+    this.#placement = new ReplicaPlacement(context, {
+      ranges,
+      roster,
+      catalog,
+      requests,
+      keyspaces,
+      handovers,
+    });
+    this.#answers = new ReplicaAnswers(context, peers, keyspaces, this.#comparisons, tree, handovers);
   }
 
   /** Starts an operation of a client. Its answer comes later. */
@@ -99,6 +110,8 @@ export class Leaderless implements Service {
     if (refusal !== undefined) call.refuse(op, refusal);
     // Not known here yet, or not any more: the client gets a new map.
     else if (keyspace === undefined) call.refuse(op, 'HF_WRONG_RANGE');
+    else if (reader.kind(op) !== OpKind.query && this.#handovers.isRetired(keyspace))
+      call.refuse(op, 'HF_WRONG_RANGE');
     else this.#operations.execute(call, op, keyspace);
   }
 
@@ -124,6 +137,7 @@ export class Leaderless implements Service {
     this.#requests.tick();
     this.#placement.tick();
     this.#keyspaces.tick(() => this.#opened());
+    this.#handovers.tick();
     this.#answers.tick();
     if (this.#tree.tree === undefined) return;
     this.#hints.tick();

@@ -72,6 +72,7 @@ export class OpenKeyspaces {
         observe: (revision: number) => this.#context.hybridClock.observe(revision),
       };
       const versions = this.#open.get(id)?.versions ?? (await KeyspaceVersions.open(this.#tree, id, opening));
+      await versions.takePlace(replica.place);
       this.#open.set(id, { id, replication, versions });
     }
     try {

@@ -3,7 +3,7 @@ import { copyBytes, EMPTY_BYTES, type KeyspaceId, type NodeId } from '@holdfast/
 import { levelOf } from '@holdfast/eventual';
 import { Consistency, LeaderlessKind, StoredRowsBuilder, StoredRowsReader } from '@holdfast/wire';
 import type { NodeContext } from '../node/node-context.ts';
-import { type LeaderlessKeyspace, othersOf } from './keyspace-replicas.ts';
+import { countForRead, type LeaderlessKeyspace, othersOf } from './keyspace-replicas.ts';
 import { type KeyVersion, NO_VERSION } from './keyspace-versions.ts';
 import type { VersionRule } from './merged-state.ts';
 import type { ReplicaRequests } from './replica-requests.ts';
@@ -34,8 +34,9 @@ type Repair = (node: NodeId, key: Uint8Array, version: KeyVersion, done: (isDone
 /** One key while its replicas answer. */
 class KeyRound {
   readonly read: ComparedRead;
-  readonly #factor: number;
-  readonly #asked: number;
+  readonly #replication: Pick<LeaderlessReplication, 'replicas' | 'factor'>;
+  /** The replicas that have answered or still can. */
+  #candidates: readonly NodeId[];
   /** The replica that has assigned the revision which the client has seen. */
   readonly #assigner: NodeId | undefined;
   readonly #repair: Repair;
@@ -54,13 +55,16 @@ class KeyRound {
     read: ComparedRead,
     self: NodeId,
     rule: VersionRule,
-    { replicas, factor }: Pick<LeaderlessReplication, 'replicas' | 'factor'>,
+    replication: Pick<LeaderlessReplication, 'replicas' | 'factor'>,
     repair: Repair,
   ) {
     this.read = read;
     this.#rule = rule;
-    this.#factor = factor;
-    this.#asked = replicas.filter(({ node }) => node !== self).length;
+    this.#replication = replication;
+    const { replicas } = replication;
+    this.#candidates = replicas
+      .map(({ node }) => node)
+      .filter((node) => node !== self || read.own !== undefined);
     this.#assigner = replicas.find(({ place }) => place === read.minRevision % REPLICA_PLACES)?.node;
     this.#repair = repair;
     this.#best = read.own ?? NO_VERSION;
@@ -76,7 +80,8 @@ class KeyRound {
     this.#look();
   }
 
-  failed(): void {
+  failed(node: NodeId): void {
+    this.#candidates = this.#candidates.filter((candidate) => candidate !== node);
     this.#failed++;
     this.#look();
   }
@@ -92,32 +97,29 @@ class KeyRound {
    */
   #look(): void {
     const { needed, key, done } = this.read;
-    const counted = this.#asked + (this.read.own === undefined ? 0 : 1);
-    const outstanding = counted - this.#versions.size - this.#failed;
+    const replication = this.#replication;
+    const outstanding = this.#candidates.length - this.#versions.size;
     this.#hasSeen ||= this.#includesSeen(outstanding);
-    if (this.#versions.size < needed || !this.#hasSeen) {
-      if (this.#isDone || (outstanding > 0 && this.#versions.size + outstanding >= needed)) return;
+    if (countForRead(replication, [...this.#versions.keys()]) < needed || !this.#hasSeen) {
+      if (this.#isDone || (outstanding > 0 && countForRead(replication, this.#candidates) >= needed)) return;
       this.#isDone = true;
       done(undefined, Consistency.one);
       return;
     }
     const best = this.#best;
-    let holders = 0;
     for (const [node, version] of this.#versions) {
-      if (this.#rule.covers(version, best)) {
-        holders++;
-        continue;
-      }
+      if (this.#rule.covers(version, best)) continue;
       // It counts again when it has the version.
       this.#versions.delete(node);
       this.#repair(node, key, best, (isDone) => {
         if (isDone) this.answered(node, best);
-        else this.failed();
+        else this.failed(node);
       });
     }
+    const holders = countForRead(replication, [...this.#versions.keys()]);
     if (holders < needed || this.#isDone) return;
     this.#isDone = true;
-    done(best, Consistency[levelOf(holders, this.#factor)]);
+    done(best, Consistency[levelOf(holders, replication.factor)]);
   }
 
   #includesSeen(outstanding: number): boolean {
@@ -194,7 +196,7 @@ export class ReadRounds {
       const others = rounds.slice(answered);
       if (answered > 0 && others.length > 0)
         this.#ask(keyspace, node, others, this.#questions(keyspace, others));
-      else for (const round of others) round.failed();
+      else for (const round of others) round.failed(node);
     });
   }
 

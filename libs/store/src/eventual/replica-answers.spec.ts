@@ -28,9 +28,16 @@ it('the response to a read of large values has the first of them', async () => {
   const versions = { isComplete: true, get: () => ({ revision: 7, stored }) };
   const keyspaces = { get: () => ({ id: ID, replication: { replicas: [] }, versions }) };
   const context = { kernels: pureKernels, clock: { monotonicMs: () => 0 } };
-  const answers = new ReplicaAnswers(context as never, peers, keyspaces as never, {} as never, {
-    isDamaged: () => false,
-  });
+  const answers = new ReplicaAnswers(
+    context as never,
+    peers,
+    keyspaces as never,
+    {} as never,
+    {
+      isDamaged: () => false,
+    },
+    { poll: () => false, isRetired: () => false },
+  );
   const asked = new StoredRowsBuilder(64);
   for (const key of ['a', 'b', 'c', 'd', 'e', 'f', 'g']) asked.add(utf8(key), undefined, 0);
   const request = { id: 1, kind: LeaderlessKind.read, keyspace: ID, content: asked.bytes };

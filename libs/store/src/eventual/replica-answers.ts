@@ -15,7 +15,8 @@ import type { NodeContext } from '../node/node-context.ts';
 import type { Peers } from '../peers/peers.ts';
 import { compareVersions, exchangeVersions, repairVersions, settleVersions } from './comparison-answers.ts';
 import type { Comparisons } from './comparisons.ts';
-import type { LeaderlessKeyspace } from './keyspace-replicas.ts';
+import type { Handovers } from './handovers.ts';
+import { type LeaderlessKeyspace, replicaOf } from './keyspace-replicas.ts';
 import type { LeaderlessTree } from './leaderless-tree.ts';
 import type { KeyspaceVersions } from './keyspace-versions.ts';
 import type { OpenKeyspaces } from './open-keyspaces.ts';
@@ -38,6 +39,7 @@ export class ReplicaAnswers {
   readonly #keyspaces: Pick<OpenKeyspaces, 'get'>;
   readonly #comparisons: Pick<Comparisons, 'begin'>;
   readonly #tree: Pick<LeaderlessTree, 'isDamaged'>;
+  readonly #handovers: Pick<Handovers, 'poll' | 'isRetired'>;
   /** Requests for keyspaces, or of replicas, that are newer than what this node has applied. Oldest first. */
   #early: { readonly peer: NodeId; readonly request: LeaderlessRequest; readonly sinceMs: number }[] = [];
 
@@ -47,7 +49,9 @@ export class ReplicaAnswers {
     keyspaces: Pick<OpenKeyspaces, 'get'>,
     comparisons: Pick<Comparisons, 'begin'>,
     tree: Pick<LeaderlessTree, 'isDamaged'>,
+    handovers: Pick<Handovers, 'poll' | 'isRetired'>,
   ) {
+    this.#handovers = handovers;
     this.#tree = tree;
     this.#context = context;
     this.#peers = peers;
@@ -89,6 +93,7 @@ export class ReplicaAnswers {
   #mayAnswer(peer: NodeId, { keyspace, kind }: Pick<LeaderlessRequest, 'keyspace' | 'kind'>): boolean {
     const known = this.#keyspaces.get(keyspace);
     if (known === undefined) return false;
+    if (kind === LeaderlessKind.takeOver) return replicaOf(known.replication, peer)?.role === 'leaving';
     return !COPIES.has(kind) || known.replication.replicas.some(({ node }) => node === peer);
   }
 
@@ -99,6 +104,11 @@ export class ReplicaAnswers {
         encodeLeaderlessAnswer(kernels, version, { id, refusal, content: result }),
       );
     };
+    // Never a refusal: a node that answers is not given up, even if it does not know the keyspace yet.
+    if (kind === LeaderlessKind.handOver) {
+      answer(undefined, Uint8Array.of(this.#handovers.poll(of) ? 1 : 0));
+      return;
+    }
     const keyspace = this.#keyspaces.get(of);
     if (keyspace === undefined || !this.#mayAnswer(peer, { keyspace: of, kind })) {
       answer('HF_UNAVAILABLE', EMPTY_BYTES);
@@ -113,7 +123,7 @@ export class ReplicaAnswers {
   /** @throws HoldfastError, ProtocolError, storage errors */
   async #answer(
     keyspace: LeaderlessKeyspace,
-    kind: LeaderlessKind,
+    kind: Exclude<LeaderlessKind, typeof LeaderlessKind.handOver>,
     content: Uint8Array,
   ): Promise<Uint8Array> {
     const { versions } = keyspace;
@@ -123,6 +133,7 @@ export class ReplicaAnswers {
         await versions.merge(content);
         return EMPTY_BYTES;
       case LeaderlessKind.read:
+        if (this.#handovers.isRetired(keyspace)) throw new HoldfastError('HF_REPLICA_BEHIND');
         return this.#read(versions, content);
       case LeaderlessKind.compare:
         return compareVersions(keyspace, content, (...settling) => this.#comparisons.begin(...settling));
@@ -135,6 +146,7 @@ export class ReplicaAnswers {
         await settleVersions(keyspace, content);
         return EMPTY_BYTES;
       case LeaderlessKind.whole:
+      case LeaderlessKind.takeOver:
         if (this.#tree.isDamaged(versions.span) || !versions.isComplete)
           throw new HoldfastError('HF_REPLICA_BEHIND');
         return EMPTY_BYTES;

@@ -68,7 +68,7 @@ export class ReplicaQuestions {
         compared: compared && {
           agoMs: Math.round(nowMs - compared.atMs),
           differences: compared.differences,
-          tookMs: Math.round(compared.tookMs),
+          tookMs: Math.round(compared.atMs - compared.beganMs),
         },
       };
     });

@@ -20,7 +20,9 @@ it('large writes of one turn are several messages', async () => {
   };
   const context = { clock: { defer: (turn: () => void) => turns.push(turn) }, self: { nodeId: nodeId(1) } };
   const stamps = { reserve: () => undefined };
-  const groups = new WriteGroups(context as never, requests as never, {} as never, stamps as never);
+  const groups = new WriteGroups(context as never, requests as never, {} as never, stamps as never, {
+    get: () => undefined,
+  });
   const replicas = [1, 2].map((id, place) => ({ node: nodeId(id), place }));
   const write = (_rows: Uint8Array, more: (batch: WriteBatch) => void): Promise<void> => {
     more(new WriteBatch());

@@ -5,8 +5,9 @@ import { levelOf } from '@holdfast/eventual';
 import type { NodeContext } from '../node/node-context.ts';
 import type { DataCall } from '../request/data-call.ts';
 import type { Hints } from './hints.ts';
-import { type LeaderlessKeyspace, othersOf } from './keyspace-replicas.ts';
+import { countForWrite, type LeaderlessKeyspace, othersOf } from './keyspace-replicas.ts';
 import type { ChangeListener, StateChange } from './keyspace-versions.ts';
+import type { OpenKeyspaces } from './open-keyspaces.ts';
 import type { RevisionStamps } from './revision-stamps.ts';
 import type { ReplicaRequests } from './replica-requests.ts';
 
@@ -51,13 +52,17 @@ class WriteGroup {
   readonly rows = new StoredRowsBuilder(GROUP_BYTES);
   /** Instead of rows, where values merge. */
   readonly changes: StateChange[] = [];
-  readonly keyspace: LeaderlessKeyspace;
+  /** As of the moment at which the group is written. */
+  keyspace: LeaderlessKeyspace;
+  readonly #self: NodeId;
   readonly #writes: AcceptedWrite[] = [];
-  #confirmed = 0;
-  #isHere = false;
-  #missing = 0;
+  readonly #confirmed: NodeId[] = [];
+  readonly #missing: NodeId[] = [];
+  /** Writes that need at most this many replicas have their answer. */
+  #reached = 0;
 
-  constructor(keyspace: LeaderlessKeyspace) {
+  constructor(keyspace: LeaderlessKeyspace, self: NodeId) {
+    this.#self = self;
     this.keyspace = keyspace;
   }
 
@@ -70,18 +75,16 @@ class WriteGroup {
     this.#writes.push(write);
   }
 
-  /**
-   * One more replica has all of them on disk. Answers wait for this node, also if others are faster: the client reads here next.
-   * @param isOwn it is this node
-   */
-  confirm(isOwn: boolean): void {
-    this.#confirmed++;
-    this.#isHere ||= isOwn;
-    if (!this.#isHere) return;
-    const { factor } = this.keyspace.replication;
-    const served = Consistency[levelOf(this.#confirmed, factor)];
+  /** One more replica has all of them on disk. Answers wait for this node, also if others are faster: the client reads here next. */
+  confirm(node: NodeId): void {
+    this.#confirmed.push(node);
+    if (!this.#confirmed.includes(this.#self)) return;
+    const { replication } = this.keyspace;
+    const before = this.#reached;
+    this.#reached = countForWrite(replication, this.#confirmed);
+    const served = Consistency[levelOf(this.#reached, replication.factor)];
     for (const { call, op, revision, needed, flags, counter, context, deleted } of this.#writes) {
-      if (isOwn ? needed > this.#confirmed : needed !== this.#confirmed) continue;
+      if (needed <= before || needed > this.#reached) continue;
       if (deleted !== undefined) {
         answerDeleted(call, op, deleted, { served, revision });
         continue;
@@ -92,9 +95,14 @@ class WriteGroup {
   }
 
   /** A replica has not confirmed them in time. Writes that need it fail; they stay where they are. */
-  miss(): void {
-    this.#missing++;
-    const possible = this.keyspace.replication.factor - this.#missing;
+  miss(missing: NodeId): void {
+    this.#missing.push(missing);
+    const { replication } = this.keyspace;
+    const nodes = replication.replicas.map(({ node }) => node);
+    const possible = countForWrite(
+      replication,
+      nodes.filter((node) => !this.#missing.includes(node)),
+    );
     const detail = 'too few replicas have confirmed the write; it can still reach the others';
     for (const { call, op, needed } of this.#writes) {
       if (needed > possible) call.refuse(op, 'HF_NO_QUORUM', { outcome: 'unknown', detail });
@@ -102,9 +110,9 @@ class WriteGroup {
   }
 
   /** A replica has confirmed them, or has not done so in time. */
-  answered(isDone: boolean): void {
-    if (isDone) this.confirm(false);
-    else this.miss();
+  answered(node: NodeId, isDone: boolean): void {
+    if (isDone) this.confirm(node);
+    else this.miss(node);
   }
 
   /** This node has no space for them, and other replicas may have them. */
@@ -155,6 +163,7 @@ export class WriteGroups {
   readonly #requests: ReplicaRequests;
   readonly #hints: Hints;
   readonly #stamps: RevisionStamps;
+  readonly #keyspaces: Pick<OpenKeyspaces, 'get'>;
   #open = new Map<KeyspaceId, WriteGroup>();
   /** Groups of this turn that take no more writes. */
   #full: WriteGroup[] = [];
@@ -164,7 +173,9 @@ export class WriteGroups {
     requests: ReplicaRequests,
     hints: Hints,
     stamps: RevisionStamps,
+    keyspaces: Pick<OpenKeyspaces, 'get'>,
   ) {
+    this.#keyspaces = keyspaces;
     this.#stamps = stamps;
     this.#context = context;
     this.#requests = requests;
@@ -197,7 +208,7 @@ export class WriteGroups {
     let group = this.#open.get(keyspace.id);
     if (group === undefined) {
       if (this.#open.size === 0 && this.#full.length === 0) this.#context.clock.defer(() => this.#flush());
-      group = new WriteGroup(keyspace);
+      group = new WriteGroup(keyspace, this.#context.self.nodeId);
       this.#open.set(keyspace.id, group);
     }
     return group;
@@ -208,6 +219,8 @@ export class WriteGroups {
     this.#open = new Map();
     this.#full = [];
     for (const group of groups) {
+      // A handover may have begun while a write was waiting for its read.
+      group.keyspace = this.#keyspaces.get(group.keyspace.id) ?? group.keyspace;
       if (group.changes.length === 0) this.#write(group);
       else this.#change(group);
     }
@@ -220,8 +233,8 @@ export class WriteGroups {
   #change(group: WriteGroup): void {
     const { id, versions } = group.keyspace;
     const { reachable, away } = this.#othersOf(group);
-    const deliveries = reachable.map((node) => new Delivery(node, (hasAll) => group.answered(hasAll)));
-    for (const _ of away) group.miss();
+    const deliveries = reachable.map((node) => new Delivery(node, (hasAll) => group.answered(node, hasAll)));
+    for (const node of away) group.miss(node);
     let reserved: (() => void) | undefined;
     const listener: ChangeListener = {
       writing: (batch, rows) => {
@@ -238,7 +251,7 @@ export class WriteGroups {
     };
     versions.change(group.changes, listener).then(
       () => {
-        group.confirm(true);
+        group.confirm(this.#context.self.nodeId);
         for (const delivery of deliveries) delivery.close();
       },
       (error: unknown) => group.refuse(error),
@@ -250,20 +263,20 @@ export class WriteGroups {
     const rows = group.rows.bytes;
     const { reachable, away } = this.#othersOf(group);
     const send = (): void => {
-      for (const node of reachable) this.#send(node, id, rows, (isDone) => group.answered(isDone));
+      for (const node of reachable) this.#send(node, id, rows, (isDone) => group.answered(node, isDone));
     };
     let reserved: (() => void) | undefined;
     const written = versions.write(rows, (batch) => {
       reserved = this.#stamps.reserve(group.latest, batch);
       for (const node of away) {
-        group.miss();
+        group.miss(node);
         this.#hints.add(batch, node, id, rows);
       }
     });
     if (reserved === undefined) send();
     written.then(
       () => {
-        group.confirm(true);
+        group.confirm(this.#context.self.nodeId);
         if (reserved === undefined) return;
         reserved();
         send();

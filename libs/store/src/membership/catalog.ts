@@ -9,6 +9,7 @@ import {
   keyspaceRecordKey,
   type Replication,
   RETENTION_HOLDS,
+  servingReplicas,
 } from '@holdfast/catalog';
 import { type KeyspaceId, keyspaceId, type NodeId, utf8 } from '@holdfast/io';
 import { isStorageError } from '@holdfast/lsm';
@@ -93,6 +94,14 @@ export class Catalog implements Service {
   /** The leaderless keyspaces, and their replicas. Another map after every change. */
   get leaderless(): ReadonlyMap<KeyspaceId, LeaderlessReplication> {
     return this.#leaderless;
+  }
+
+  /** Whether a leaderless keyspace still depends on the node. True until the keyspaces have been read. */
+  needsNode(node: NodeId): boolean {
+    if (this.#keyspacesAt < 0) return true;
+    return [...this.#leaderless.values()].some(({ replicas }) =>
+      replicas.some((replica) => replica.node === node && replica.role !== 'standby'),
+    );
   }
 
   /** Some keyspace has limits of its own. */
@@ -223,8 +232,8 @@ export class Catalog implements Service {
 
 function replicationInMap(replication: Replication): Pick<Keyspace, 'replication' | 'factor' | 'replicas'> {
   if (replication === 'raft') return { replication, factor: 0 };
-  const { factor, replicas } = replication;
-  return { replication: 'async', factor, replicas: replicas.map(({ node }) => node) };
+  const replicas = servingReplicas(replication).map(({ node }) => node);
+  return { replication: 'async', factor: replication.factor, replicas };
 }
 
 /** The error for a client when there is no map. */

@@ -9,6 +9,7 @@ import type { Peers } from '../peers/peers.ts';
 import type { Sessions } from '../peers/sessions.ts';
 import type { Ranges } from '../range/ranges.ts';
 import { Admission, type Admit, type HelloRefusal } from './admission.ts';
+import type { Catalog } from './catalog.ts';
 import { Reconciler } from './reconciler.ts';
 import type { Roster } from './roster.ts';
 
@@ -47,6 +48,7 @@ export class NodeMembership implements Service {
       readonly peers: Peers;
       readonly sessions: Pick<Sessions, 'dropPeers' | 'dropClients'>;
       readonly placement: Pick<Placement, 'ordered' | 'orderFor' | 'haveFollowed'>;
+      readonly catalog: Pick<Catalog, 'needsNode'>;
     },
   ) {
     const { roster, identity, ranges } = parts;
@@ -57,7 +59,14 @@ export class NodeMembership implements Service {
     this.#peers = parts.peers;
     this.#sessions = parts.sessions;
     this.#admission = new Admission(roster, ranges, identity.nodeId, identity.diskId);
-    this.#reconciler = new Reconciler(context, ranges, roster, this.#admission, parts.placement);
+    this.#reconciler = new Reconciler(
+      context,
+      ranges,
+      roster,
+      this.#admission,
+      parts.placement,
+      parts.catalog,
+    );
   }
 
   tick(): void {

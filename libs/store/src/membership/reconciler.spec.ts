@@ -83,6 +83,7 @@ class Member {
       this.roster,
       { diskIdOf: () => 0 },
       { ordered: [], orderFor: () => order, haveFollowed: () => false },
+      { needsNode: () => false },
     );
   }
 

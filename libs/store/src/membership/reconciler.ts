@@ -25,6 +25,7 @@ import type { Replica } from '../range/replica.ts';
 import type { Rounds } from '../range/rounds.ts';
 import { DATA_KEYS_END } from '../tree-keys.ts';
 import type { Admission } from './admission.ts';
+import type { Catalog } from './catalog.ts';
 import { confirmingChange, isSettled, nextConfChange } from './next-change.ts';
 import { MEMBERSHIP_TYPE, type Roster } from './roster.ts';
 
@@ -65,6 +66,7 @@ export class Reconciler {
   readonly #roster: Pick<Roster, 'membership' | 'revision'>;
   readonly #admission: Pick<Admission, 'diskIdOf'>;
   readonly #placement: Pick<Placement, 'ordered' | 'orderFor' | 'haveFollowed'>;
+  readonly #catalog: Pick<Catalog, 'needsNode'>;
   #ticks = 0;
   /** The record in progress, and for how many ticks. */
   #revision = 0;
@@ -78,7 +80,9 @@ export class Reconciler {
     roster: Pick<Roster, 'membership' | 'revision'>,
     admission: Pick<Admission, 'diskIdOf'>,
     placement: Pick<Placement, 'ordered' | 'orderFor' | 'haveFollowed'>,
+    catalog: Pick<Catalog, 'needsNode'>,
   ) {
+    this.#catalog = catalog;
     this.#context = context;
     this.#ranges = ranges;
     this.#rounds = ranges.rounds();
@@ -142,11 +146,12 @@ export class Reconciler {
   /**
    * Leaving nodes stay in `meta` as learners until all other ranges have removed them: they may lead one of those
    * ranges, and only members of `meta` receive the record. Without the last record, such a leader would continue with
-   * an older one.
+   * an older one. They also need the records of leaderless keyspaces until they have handed those over.
    */
   #listening(membership: Membership, wanted: readonly NodeId[]): readonly NodeId[] {
     const meta = this.#ranges.get(META_RANGE);
-    if (meta !== undefined && this.#haveFollowed(meta.descriptor.end, membership, wanted)) return [];
+    const haveFollowed = meta !== undefined && this.#haveFollowed(meta.descriptor.end, membership, wanted);
+    if (haveFollowed && this.#haveHandedOver(membership)) return [];
     return membership.nodes.flatMap(({ id, state }) => (state === 'leaving' ? [id] : []));
   }
 
@@ -183,9 +188,10 @@ export class Reconciler {
   /** The record after the next step; the same one if there is nothing to change. */
   #nextRecord(membership: Membership, meta: Replica): Membership {
     const wanted = wantedVoters(membership);
-    if (isChanging(membership) && isPlaced(membership)) {
+    const mayFinish = isChanging(membership) && this.#haveHandedOver(membership);
+    if (mayFinish && isPlaced(membership)) {
       if (this.#placement.haveFollowed(membership)) return finishChange(membership);
-    } else if (isChanging(membership) && this.#haveFollowed(meta.descriptor.start, membership, wanted)) {
+    } else if (mayFinish && this.#haveFollowed(meta.descriptor.start, membership, wanted)) {
       if (this.#allDurable()) return finishChange(membership);
       // After a full disk, `FlushRetry` tries again.
       this.#context.tree.flush().catch(() => undefined);
@@ -194,6 +200,11 @@ export class Reconciler {
     return withDiskIds(withFormats(membership, meta.proposals.version), (node) =>
       this.#admission.diskIdOf(node),
     );
+  }
+
+  /** Whether the leaving nodes have handed their leaderless keyspaces over: see `ReplicaPlacement`. */
+  #haveHandedOver({ nodes }: Membership): boolean {
+    return !nodes.some(({ id, state }) => state === 'leaving' && this.#catalog.needsNode(id));
   }
 
   /**

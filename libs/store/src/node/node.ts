@@ -227,7 +227,15 @@ export class Node {
       bytesOf,
       isSmall,
     });
-    const membership = new NodeMembership(context, { roster, identity, ranges, peers, sessions, placement });
+    const membership = new NodeMembership(context, {
+      roster,
+      identity,
+      ranges,
+      peers,
+      sessions,
+      placement,
+      catalog,
+    });
     const watches = new WatchService(context, ranges, retention, catalog);
     const handOver = new HandOver(context, ranges, peers, room, requests, sessions);
     const births = new Births(replicaParts, log, ranges, unborn);

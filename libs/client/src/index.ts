@@ -41,7 +41,7 @@ export type {
   WriteCallOptions,
 } from './api/options.ts';
 export { RangeDeletionError } from './api/range-deletion-error.ts';
-export type { Row } from './api/scan.ts';
+export type { Row, Scan } from './api/scan.ts';
 export { parseTarget } from './api/target.ts';
 export type { KeyspaceRepair, ReplicaState } from './api/leaderless-replicas.ts';
 export { type ComparedRows, type ReplicaDigest, Replicas } from './api/replicas.ts';

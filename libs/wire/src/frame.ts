@@ -71,6 +71,8 @@ export const FrameType = {
   /** Does the sender still lead these ranges? For nodes with {@link Feature.leaderQuestions}. */
   leaderQuestion: 76,
   leaderAnswer: 77,
+  /** Ranges of the sender have closed a revision. For nodes with {@link Feature.closedRevisions}. */
+  closedRevision: 78,
   /** Between the replicas of a leaderless keyspace: see `leaderless-message.ts`; since version 4. */
   leaderlessRequest: 90,
   leaderlessAnswer: 91,

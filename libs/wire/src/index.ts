@@ -230,9 +230,12 @@ export {
   readRangeIdAnswer,
 } from './range-ids.ts';
 export {
+  type ClosedRange,
+  encodeClosedRevision,
   encodeLeaderAnswer,
   encodeLeaderQuestion,
   type LedRange,
+  readClosedRevision,
   readLeaderAnswer,
   readLeaderQuestion,
 } from './leader-messages.ts';

@@ -27,6 +27,20 @@ export interface LeaderAnswer {
   readonly ranges: readonly RangeId[];
 }
 
+/**
+ * A leader tells a replica that no log entry after these indexes has a revision at or below `revision`, see `ClosedRevisions` of
+ * the store: `u32 0 | f64 revision | for each range: u32 range, f64 index`.
+ */
+export interface ClosedRevision {
+  readonly revision: number;
+  readonly ranges: readonly ClosedRange[];
+}
+
+export interface ClosedRange {
+  readonly range: RangeId;
+  readonly index: number;
+}
+
 const HEAD_BYTES = 12;
 const LED_RANGE_BYTES = 12;
 const RANGE_BYTES = 4;
@@ -56,6 +70,31 @@ export function encodeLeaderAnswer(
   const view = headOf(payload, round, clock);
   for (let i = 0; i < ranges.length; i++) view.setUint32(HEAD_BYTES + i * RANGE_BYTES, ranges[i], true);
   return encodeFrame(kernels, { type: FrameType.leaderAnswer, requestId: 0, version }, payload);
+}
+
+export function encodeClosedRevision(
+  kernels: Kernels,
+  version: number,
+  { revision, ranges }: ClosedRevision,
+): Uint8Array {
+  const payload = briefBytes(HEAD_BYTES + ranges.length * LED_RANGE_BYTES);
+  const view = headOf(payload, 0, revision);
+  for (const [i, { range, index }] of ranges.entries()) {
+    const at = HEAD_BYTES + i * LED_RANGE_BYTES;
+    view.setUint32(at, range, true);
+    view.setFloat64(at + RANGE_BYTES, index, true);
+  }
+  return encodeFrame(kernels, { type: FrameType.closedRevision, requestId: 0, version }, payload);
+}
+
+/** @throws ProtocolError */
+export function readClosedRevision(payload: Uint8Array): ClosedRevision {
+  const { view, clock } = open(payload, LED_RANGE_BYTES);
+  const ranges: ClosedRange[] = [];
+  for (let at = HEAD_BYTES; at < payload.length; at += LED_RANGE_BYTES) {
+    ranges.push({ range: rangeId(view.getUint32(at, true)), index: view.getFloat64(at + RANGE_BYTES, true) });
+  }
+  return { revision: clock, ranges };
 }
 
 /** @throws ProtocolError */

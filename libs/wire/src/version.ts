@@ -11,8 +11,10 @@ export const LEADERLESS_VERSION = 4;
 export const Feature = {
   /** Between nodes: `leaderQuestion` frames. */
   leaderQuestions: 1,
+  /** Between nodes: `closedRevision` frames. */
+  closedRevisions: 2,
 } as const;
-export const ALL_FEATURES = 1;
+export const ALL_FEATURES = 3;
 
 /** The highest version that both sides support, or undefined. */
 export function commonVersion(

@@ -150,7 +150,9 @@ async function exportFile(file: string, options: ExportOptions, output: Output):
     text = '';
   };
   try {
-    for await (const row of store.scan(keyspace, { consistency, ...bounds })) {
+    // An eventual export rescues all that the remaining nodes have. The revision that their ranges have in common can be older.
+    const snapshot = consistency !== 'eventual';
+    for await (const row of store.scan(keyspace, { consistency, snapshot, ...bounds })) {
       text += lineOf(format, row, exact);
       rows += 1;
       if (text.length < WRITE_CHARS) continue;

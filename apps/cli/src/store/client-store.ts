@@ -98,6 +98,7 @@ export class ClientStore implements AsyncDisposable {
         reverse,
         keysOnly,
         limit: Math.min(PAGE_ROWS, left),
+        ...(revision === undefined && { pinned: options.snapshot !== false }),
         ...read({ ...options, revision }),
       });
       // All pages show the revision of the first one, if the cluster returns it.

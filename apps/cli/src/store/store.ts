@@ -47,6 +47,8 @@ export interface ScanOptions extends ReadOptions {
   readonly end?: Buffer | undefined;
   readonly reverse?: boolean | undefined;
   readonly keysOnly?: boolean | undefined;
+  /** False: each range is read in its latest state. Default: all at one revision. */
+  readonly snapshot?: boolean | undefined;
   /** Maximum number of rows. */
   readonly limit?: number | undefined;
 }

@@ -23,7 +23,7 @@ const PAGE_DETAIL = `a page has more than ${PAGE_BYTES_MAX} bytes of values: lis
 
 /** Ranges of entries at one revision. */
 export interface Snapshot {
-  /** 0 for a weak read. */
+  /** 0: nothing was read. */
   readonly revision: number;
   readonly ranges: readonly (readonly KvEntry[])[];
 }
@@ -57,7 +57,6 @@ export async function readSnapshot(
   const readAt = (range: ReadRange, revision: number): Promise<RangeRead> =>
     readRange(range, granted.keys, granted.keyspace, revision, isStrong, options);
   const reads = await Promise.all(ranges.map((range) => readAt(range, 0)));
-  if (!isStrong) return { revision: 0, ranges: reads.map(({ entries }) => entries) };
   const revision = Math.max(0, ...reads.map((read) => read.revision));
   const late = async (read: RangeRead, i: number): Promise<RangeRead> =>
     read.revision === revision || read.revision === 0 ? read : readAt(ranges[i], revision);
@@ -120,8 +119,8 @@ async function readRange(
     const scan = async (
       page: Pick<Parameters<StoreClient['execute']>[0], 'kind' | 'key'>,
     ): Promise<OpResult> => {
-      const result = await client.execute({ ...common, ...page, revision: at, pinned: isStrong && at === 0 });
-      if (isStrong && at === 0) at = result.revision;
+      const result = await client.execute({ ...common, ...page, revision: at, pinned: at === 0 });
+      if (at === 0) at = result.revision;
       exchange.spendOperations(result.rowCount / PER_OPERATION.returned);
       exchange.spendReads(result.reads ?? 0);
       exchange.goOn();

@@ -76,6 +76,16 @@ export class Listing {
       : this.#request.cursorAt(this.#position);
   }
 
+  /** Gives a listing whose bounds contain no key a revision, like any other. */
+  async pinIfEmpty(deadlineMs: number): Promise<void> {
+    const { keyspace, start, isSnapshot, level } = this.#request;
+    if (!this.#complete || !isSnapshot || this.revision !== 0) return;
+    const { tenant } = this.#exchange.caller;
+    const probe = { kind: OpKind.scan, keyspace, key: start, limit: 1, keysOnly: true, pinned: true };
+    const { revision } = await this.#client.execute({ ...probe, ...level, deadlineMs, tenant });
+    this.#position = { revision, key: start };
+  }
+
   /**
    * Like {@link next}, but returns undefined when the deadline passes after the first page: the rows so far are a valid
    * response, and {@link cursor} continues after them.
@@ -95,7 +105,7 @@ export class Listing {
    * @throws HoldfastError also when the exchange has ended.
    */
   async next({ rows, bytes, endsAtMs }: PageLimits): Promise<OpResult> {
-    const { keyspace, start, end, reverse, keysOnly, countOnly, level } = this.#request;
+    const { keyspace, start, end, reverse, keysOnly, countOnly, isSnapshot, level } = this.#request;
     const { revision, key } = this.#position ?? { revision: 0, key: start };
     this.#exchange.goOn();
     // Each page costs the nodes something, even without rows.
@@ -110,7 +120,7 @@ export class Listing {
       reverse,
       keysOnly,
       countOnly,
-      pinned: revision === 0 && (level.consistency ?? Consistency.strong) === Consistency.strong,
+      pinned: revision === 0 && isSnapshot,
       limit: rows,
       limitBytes: bytes,
       consistency: level.consistency,

@@ -23,6 +23,7 @@ const LIST_PARAMETERS: ReadonlySet<string> = new Set([
   'consistency',
   'max_staleness',
   'revision',
+  'snapshot',
 ]);
 const DELETE_PARAMETERS: ReadonlySet<string> = new Set([...BOUNDS, 'consistency']);
 
@@ -49,6 +50,8 @@ export interface ListRequest extends Span {
   readonly reverse: boolean;
   readonly keysOnly: boolean;
   readonly countOnly: boolean;
+  /** False: each range is read in its latest state. */
+  readonly isSnapshot: boolean;
   readonly level: ReadLevel;
   /** The position of the given cursor. */
   readonly position: Position | undefined;
@@ -98,6 +101,7 @@ export function readListRequest(
     reverse,
     keysOnly,
     countOnly,
+    isSnapshot: !query.has('snapshot') || query.flag('snapshot'),
     level,
     position: cursor === undefined ? undefined : positionIn(span, decodeCursor(listing, cursor)),
     cursorAt: (position) => encodeCursor(listing, position),

@@ -67,6 +67,7 @@ class RangeRoutes {
     const exchange = exchangeOf(request);
     const waitMs = deadlineOf(request);
     const listing = new Listing(this.#client, { ...wanted, keyspace }, exchange);
+    if (listing.complete) await listing.pinIfEmpty(waitMs);
     if (wanted.countOnly) return this.#count(listing, wanted, performance.now() + waitMs, reply);
     if (prefersLines(headers.accept)) return this.#stream(listing, wanted, waitMs, reply);
     return this.#page(listing, wanted, performance.now() + waitMs, reply);

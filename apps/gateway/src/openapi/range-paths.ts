@@ -81,7 +81,11 @@ export const RANGE_SCHEMAS: Readonly<Record<string, Json>> = {
     properties: {
       rows: { type: 'array', items: ref('Row'), description: 'Absent with `count_only`.' },
       count: { type: 'integer', description: 'Rows of this page, or keys counted.' },
-      revision: { type: 'integer', description: 'The snapshot that every page of the listing shows.' },
+      revision: {
+        type: 'integer',
+        description:
+          'The snapshot that every page of the listing shows. Absent in leaderless keyspaces and with `snapshot=false`.',
+      },
       cursor: CURSOR,
     },
     additionalProperties: false,
@@ -110,6 +114,12 @@ export const RANGE_PATHS: Paths = {
         parameter('query', 'reverse', 'From the last key to the first.', flag),
         parameter('query', 'keys_only', 'Without values.', flag),
         parameter('query', 'count_only', 'Without rows.', flag),
+        parameter(
+          'query',
+          'snapshot',
+          'With `false`, each range is read in its latest state instead of all at one revision, so the listing can show a part of a transaction.',
+          { type: 'boolean', default: true },
+        ),
         ...READ_LEVEL,
       ],
       responses: {

@@ -21,7 +21,7 @@ import type {
   WriteCallOptions,
 } from './options.ts';
 import { execute } from './promise-sink.ts';
-import { countPages, deletePages, type Row, scanPages } from './scan.ts';
+import { countPages, deletePages, type Scan, scanPages } from './scan.ts';
 import type { WatchEvent } from '../watch/watch-stream.ts';
 
 /** A value and its metadata. */
@@ -221,17 +221,14 @@ export class Keyspace<T> {
   }
 
   /**
-   * Rows in key order (bytes) over all ranges, page by page: `for await (const row of users.scan())`. Each page is read
-   * with the requested consistency; with `snapshot` or `revision` all pages show the same state. The loop can be left
-   * early.
+   * Rows in key order (bytes) over all ranges, page by page: `for await (const row of users.scan())`. At every consistency
+   * level, all pages show one revision, which is the `revision` of the result. The loop can be left early.
    */
-  scan(options?: ScanCallOptions & { readonly keysOnly?: false }): AsyncGenerator<Row<T>, void, undefined>;
+  scan(options?: ScanCallOptions & { readonly keysOnly?: false }): Scan<T>;
   /** With `keysOnly`, rows have no value. */
-  scan(
-    options: ScanCallOptions & { readonly keysOnly: true },
-  ): AsyncGenerator<Row<undefined>, void, undefined>;
-  scan(options?: ScanCallOptions): AsyncGenerator<Row<T | undefined>, void, undefined>;
-  scan(options: ScanCallOptions = NO_OPTIONS): AsyncGenerator<Row<T | undefined>, void, undefined> {
+  scan(options: ScanCallOptions & { readonly keysOnly: true }): Scan<undefined>;
+  scan(options?: ScanCallOptions): Scan<T | undefined>;
+  scan(options: ScanCallOptions = NO_OPTIONS): Scan<T | undefined> {
     const { start, end } = intervalOf(options);
     const read = this.#requests.get(start, options, options.revision);
     const rowOf = this.#requests.rowMaker(options.keysOnly === true);

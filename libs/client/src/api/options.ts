@@ -116,8 +116,9 @@ export interface ScanCallOptions extends ReadOptions {
   /** Read every page at this revision, within the retention time. */
   readonly revision?: number | undefined;
   /**
-   * All pages show the state at one revision, that of the first page, however many ranges the interval has. Each page
-   * waits for writes in progress. The first page is always read from the leader, which determines the revision.
+   * By default, all pages and ranges are read at one revision, so the scan has to end within the retention window. With `false`,
+   * each page shows the latest state of its range: the scan can take any time, but it can show a part of a transaction.
+   * Leaderless keyspaces have no snapshots, and reject `true`.
    */
   readonly snapshot?: boolean | undefined;
   /** Return keys and revisions without values. */

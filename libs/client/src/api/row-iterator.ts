@@ -1,7 +1,11 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
+import type { Revision } from '@holdfast/io';
+
 /** Provides the rows of a {@link RowIterator}, page by page. */
 export interface RowSource<T> {
+  /** The revision that all pages show, once it is known. */
+  readonly revision?: Revision | undefined;
   /** The next row of the current page; undefined at its end. May throw. */
   take(): T | undefined;
   /** Loads the next page; false if there is none. */
@@ -20,6 +24,10 @@ export class RowIterator<T> implements AsyncGenerator<T, void, undefined> {
 
   constructor(source: RowSource<T>) {
     this.#source = source;
+  }
+
+  get revision(): Revision | undefined {
+    return this.#source.revision;
   }
 
   next(): Promise<IteratorResult<T, void>> {

@@ -39,17 +39,21 @@ const read: Operation = {
   consistency: Consistency.eventual,
 };
 
-it('takes the moment of a snapshot from a leader, and the other pages from any replica', async () => {
+it('reads all pages at the revision of the first one, unless the caller wants no snapshot', async () => {
   const { transport, asked } = scripted({ resume: 'b' }, {});
-  const rows = scanPages(transport, read, EMPTY_BYTES, { snapshot: true }, () => expect.unreachable());
+  const rows = scanPages(transport, read, EMPTY_BYTES, {}, () => expect.unreachable());
   expect(await rows.next()).toMatchObject({ done: true });
+  expect(rows.revision).toBe(7);
   expect(asked).toMatchObject([
-    { consistency: Consistency.strong, pinned: true, revision: undefined },
-    { consistency: Consistency.eventual, pinned: false, revision: 7, key: utf8('b') },
+    { consistency: Consistency.eventual, pinned: true },
+    { consistency: Consistency.eventual, revision: 7, key: utf8('b') },
   ]);
   const count = scripted({ count: 2, resume: 'b' }, { count: 3 });
-  expect(await countPages(count.transport, read, EMPTY_BYTES, { snapshot: true })).toBe(5);
-  expect(count.asked[0]).toMatchObject({ consistency: Consistency.strong, pinned: true });
+  expect(await countPages(count.transport, read, EMPTY_BYTES, {})).toBe(5);
+  expect(count.asked).toMatchObject([{ pinned: true }, { revision: 7 }]);
+  const latest = scripted({ resume: 'b' }, {});
+  await countPages(latest.transport, read, EMPTY_BYTES, { snapshot: false });
+  expect(latest.asked).toMatchObject([{ pinned: false }, { pinned: false }]);
 });
 
 it('reports how many keys were deleted when the deletion of a range fails', async () => {

@@ -1,6 +1,5 @@
 import { assert, compareBytes, copyBytes, EMPTY_BYTES, type KeyspaceId, type Revision } from '@holdfast/io';
 import {
-  Consistency,
   COUNT_ROWS_MAX,
   DELETE_RANGE_KEYS_MAX,
   HoldfastError,
@@ -30,6 +29,15 @@ export interface Row<T> {
   readonly expiresAtMs?: number;
 }
 
+/** The rows of a scan. */
+export interface Scan<T> extends AsyncGenerator<Row<T>, void, undefined> {
+  /**
+   * The revision that all rows show, once the first page has arrived. Undefined before that, with `snapshot: false`, and in
+   * leaderless keyspaces.
+   */
+  readonly revision: Revision | undefined;
+}
+
 const asIs = (result: OpResult): OpResult => result;
 
 /**
@@ -44,7 +52,7 @@ export function scanPages<T>(
   end: Uint8Array,
   options: ScanCallOptions,
   rowOf: (rows: ScanRowsReader) => Row<T>,
-): AsyncGenerator<Row<T>, void, undefined> {
+): Scan<T> {
   return new RowIterator(new ScanPages(transport, read, end, options, rowOf));
 }
 
@@ -78,7 +86,11 @@ class ScanPages<T> implements RowSource<Row<T>> {
     this.#from = read.key;
     this.#to = end;
     this.#left = end.length > 0 && compareBytes(read.key, end) >= 0 ? 0 : limit;
-    this.#revision = read.revision;
+    this.#revision = read.revision === 0 ? undefined : read.revision;
+  }
+
+  get revision(): Revision | undefined {
+    return this.#revision as Revision | undefined;
   }
 
   take(): Row<T> | undefined {
@@ -97,9 +109,9 @@ class ScanPages<T> implements RowSource<Row<T>> {
     if (this.#next === undefined) return false;
     const page = await this.#next;
     this.#next = undefined;
-    const { reverse = false, snapshot = false } = this.#options;
+    const { reverse = false, snapshot } = this.#options;
     this.#left -= page.rowCount;
-    if (snapshot) this.#revision ??= page.revision;
+    this.#revision ??= snapshotOf(page, snapshot);
     const { resumeKey } = page;
     if (resumeKey !== undefined && this.#left > 0) {
       if (reverse) this.#to = copyBytes(resumeKey);
@@ -120,7 +132,7 @@ class ScanPages<T> implements RowSource<Row<T>> {
       limit: Math.min(pageSize, this.#left),
       reverse,
       keysOnly,
-      ...moment(this.#read, snapshot, this.#revision),
+      ...moment(snapshot, this.#revision),
     };
     const page = execute(this.#transport, operation, asIs, signal);
     // If the reader stops before this page, its failure does not matter.
@@ -129,17 +141,19 @@ class ScanPages<T> implements RowSource<Row<T>> {
   }
 }
 
-/**
- * The revision at which a page is read. Only a leader knows a revision below which no write will follow, so the first
- * page of a snapshot is a strong read. Any replica that has reached the revision can serve the others.
- */
+/** The revision at which a page is read. The node that serves the first page of a snapshot chooses it. */
 function moment(
-  read: Operation,
   snapshot: boolean | undefined,
   revision: number | undefined,
-): Pick<Operation, 'consistency' | 'revision' | 'pinned'> {
-  const pinned = snapshot === true && revision === undefined;
-  return { consistency: pinned ? Consistency.strong : read.consistency, revision, pinned };
+): Pick<Operation, 'revision' | 'pinned'> {
+  return revision === undefined ? { pinned: snapshot !== false } : { revision };
+}
+
+/** The revision for the pages after the first one. @throws HoldfastError when a snapshot is required and there is none */
+function snapshotOf({ revision }: OpResult, snapshot: boolean | undefined): number | undefined {
+  if (snapshot === true && revision === 0)
+    throw new HoldfastError('HF_UNSUPPORTED', { detail: 'a leaderless keyspace has no snapshots' });
+  return snapshot === false || revision === 0 ? undefined : revision;
 }
 
 /** Counts the rows of an interval in the cluster. */
@@ -149,11 +163,11 @@ export async function countPages(
   end: Uint8Array,
   options: Omit<ScanCallOptions, 'reverse' | 'keysOnly' | 'pageSize'>,
 ): Promise<number> {
-  const { limit = Number.POSITIVE_INFINITY, signal, snapshot = false } = options;
+  const { limit = Number.POSITIVE_INFINITY, signal, snapshot } = options;
   if (end.length > 0 && compareBytes(read.key, end) >= 0) return 0;
   let count = 0;
   let from: Uint8Array | undefined = read.key;
-  let { revision } = read;
+  let revision = read.revision === 0 ? undefined : read.revision;
   while (from !== undefined && count < limit) {
     const page: OpResult = await execute(
       transport,
@@ -164,13 +178,13 @@ export async function countPages(
         endKey: end,
         limit: Math.min(COUNT_ROWS_MAX, limit - count),
         countOnly: true,
-        ...moment(read, snapshot, revision),
+        ...moment(snapshot, revision),
       },
       asIs,
       signal,
     );
     count = Math.min(count + page.count, limit);
-    if (snapshot && revision === undefined) revision = page.revision;
+    revision ??= snapshotOf(page, snapshot);
     from = page.resumeKey === undefined ? undefined : copyBytes(page.resumeKey);
   }
   return count;

@@ -120,6 +120,13 @@ export class Dispatcher implements LeadersHost, MapSourceHost {
     this.dispatchLater(op, 'no replica can be reached');
   }
 
+  /** Whether the range of the operation has a connected replica besides that on `node`. */
+  hasOtherReplica({ route }: PendingOp, node: NodeId | 0): boolean {
+    return (
+      route?.range.replicas.some((other) => other !== node && this.#links.of(other)?.ready === true) === true
+    );
+  }
+
   #dispatchToNode(op: PendingOp, nowMs: number): void {
     const link = op.node === 0 ? undefined : this.#links.of(op.node);
     if (link?.ready === true && link.admit(nowMs)) {

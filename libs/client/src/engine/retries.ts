@@ -1,5 +1,5 @@
 import type { Clock, Random } from '@holdfast/io';
-import { ERRORS, HoldfastError } from '@holdfast/wire';
+import { Consistency, ERRORS, HoldfastError } from '@holdfast/wire';
 import { ATTEMPTS_MAX, CONNECTIONS_LOST_MAX, RETRY_BUDGET, RETRY_MS } from '../limits.ts';
 import type { NodeLink } from '../link/node-link.ts';
 import type { ClientObserver } from '../observer.ts';
@@ -129,7 +129,16 @@ export class Retries {
     if (code === 'HF_NOT_LEADER') {
       if (route !== undefined && nodeId !== 0)
         this.#dispatcher.leaders.refused(route, nodeId, error.leaderHint ?? 0);
-      op.anyReplica = false;
+      // Without a leader, another replica may still have closed the revision of an eventual read.
+      const triesOther =
+        op.anyReplica &&
+        op.consistency === Consistency.eventual &&
+        (op.revision !== 0 || op.pinned) &&
+        (error.leaderHint ?? 0) === 0 &&
+        op.avoid === 0 &&
+        this.#dispatcher.hasOtherReplica(op, nodeId);
+      if (triesOther) op.avoid = nodeId;
+      else op.anyReplica = false;
       this.#dispatcher.dispatch(op);
       return true;
     }

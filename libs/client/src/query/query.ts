@@ -40,12 +40,25 @@ export interface QueryOptions extends Omit<WriteCallOptions, 'consistency'> {
 
 /** The rows of a statement. Pages are loaded on demand and all show the same revision. */
 export class Query<T> implements AsyncIterable<T> {
-  readonly #pages: () => AsyncGenerator<StatementPage, void, undefined>;
+  readonly #load: () => AsyncGenerator<StatementPage, void, undefined>;
   readonly #bigint: boolean;
+  #revision: Revision | undefined;
 
   constructor(pages: () => AsyncGenerator<StatementPage, void, undefined>, bigint: boolean) {
-    this.#pages = pages;
+    this.#load = pages;
     this.#bigint = bigint;
+  }
+
+  /** The revision that the rows show, once the first page has arrived. Each execution of the query sets it anew. */
+  get revision(): Revision | undefined {
+    return this.#revision;
+  }
+
+  async *#pages(): AsyncGenerator<StatementPage, void, undefined> {
+    for await (const page of this.#load()) {
+      this.#revision = page.revision;
+      yield page;
+    }
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<T, void, undefined> {

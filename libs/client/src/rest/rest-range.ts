@@ -23,6 +23,7 @@ export function rangeQuery(operation: Operation): string[] {
     if (limit > 0) query.push(`limit=${limit}`);
     return query;
   }
+  if (operation.pinned === false && (operation.revision ?? 0) === 0) query.push('snapshot=false');
   if (countOnly === true) {
     // The largest limit stands for all keys.
     query.push('count_only', `limit=${limit === COUNT_ROWS_MAX || limit === 0 ? COUNT_KEYS_MAX : limit}`);

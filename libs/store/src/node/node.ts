@@ -38,6 +38,7 @@ import { SplitDecisions } from '../placement/split-decisions.ts';
 import { PlacementRecords } from '../placement/placement-records.ts';
 import { ExpirySweeper } from '../range/expiry-sweep.ts';
 import { RaftMessages } from '../range/raft-messages.ts';
+import { ClosedRevisions } from '../range/closed-revisions.ts';
 import { Leaderships } from '../range/leaderships.ts';
 import { RangeLayout } from '../range/range-layout.ts';
 import { Ranges } from '../range/ranges.ts';
@@ -272,6 +273,7 @@ export class Node {
       snapshots,
       new RaftMessages(context, log, ranges, snapshots, births),
       leaderships,
+      new ClosedRevisions(context, ranges, peers, leaderships),
       births,
       rangeIds,
       splits,

@@ -68,6 +68,9 @@ export class Applier {
   #isVoter: boolean;
   #applied: AppliedMark;
   #baseRevision: number;
+  /** The last revision of {@link close} whose index is applied, and a later one that waits for its index. */
+  #closed = 0;
+  #closing = { revision: 0, index: 0 };
   #tap: ChangeTap | undefined;
   /** Committed entries that are not applied yet, in order. */
   #toApply: Entry[] = [];
@@ -138,13 +141,31 @@ export class Applier {
   /**
    * All writes at or below this revision are applied here, and no new ones will follow: revisions increase along the log,
    * except for those of transactions that have locked keys of this range and are not decided here yet. Everything that
-   * must be complete up to a revision uses this: weak reads, watches, backups.
+   * must be complete up to a revision uses this: watches, backups and {@link closedRevision}.
    */
   get completeRevision(): number {
     if (!this.#hasLocks) return 0;
     const { held } = this.locks;
     const { revision } = this.#applied;
     return held.size === 0 || this.#canary === 'closed-over-locks' ? revision : held.closedUpTo(revision);
+  }
+
+  /**
+   * Like {@link completeRevision}, but it also advances without writes: see `ClosedRevisions`. This replica can be read at this
+   * revision and all earlier ones without asking another node. It can decrease with a restart.
+   */
+  get closedRevision(): number {
+    const { completeRevision } = this;
+    const closed = this.#closing.index <= this.#applied.index ? this.#closing.revision : this.#closed;
+    if (closed <= completeRevision || !this.#hasLocks) return completeRevision;
+    return Math.max(completeRevision, this.locks.held.closedUpTo(closed));
+  }
+
+  /** The leader has established that all entries after `index` have revisions above `revision`. */
+  close(revision: number, index: number): void {
+    if (revision <= this.#closing.revision) return;
+    if (this.#closing.index <= this.#applied.index) this.#closed = this.#closing.revision;
+    this.#closing = { revision, index };
   }
 
   /** An entry or a snapshot is being applied asynchronously. */

@@ -118,6 +118,11 @@ export class Replica {
     return this.applier.completeRevision;
   }
 
+  /** See {@link Applier.closedRevision}. */
+  get closedRevision(): number {
+    return this.applier.closedRevision;
+  }
+
   /** Whether this node is a voter or learner of the range, according to the applied changes. */
   get isMember(): boolean {
     return this.applier.isMember;

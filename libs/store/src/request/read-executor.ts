@@ -39,6 +39,7 @@ import { ReadRounds } from './read-rounds.ts';
 import { refusesMoved } from './refuses-moved.ts';
 import { scanRange } from './scan.ts';
 import { showsOtherRanges } from './shows-other-ranges.ts';
+import { hasVersionsAt, weakSnapshotOf } from './weak-snapshot.ts';
 
 /** The staleness of a response if it was not measured: the greatest value of the protocol, in milliseconds. */
 const STALENESS_UNKNOWN_MS = 0xffff_ffff;
@@ -74,7 +75,7 @@ export interface ReadView {
 /** Executes reads: strong ones after a majority has confirmed the leader, others from the applied state. */
 export class ReadExecutor {
   readonly #context: ReadContext;
-  readonly #ranges: Pick<Ranges, 'get' | 'wake'>;
+  readonly #ranges: Pick<Ranges, 'get' | 'wake' | 'values'>;
   readonly #expired: ExpiredValues;
   readonly #retention: Pick<Retention, 'horizon'>;
   readonly #leaderships: Pick<Leaderships, 'confirm' | 'observeClocks'>;
@@ -114,12 +115,19 @@ export class ReadExecutor {
   execute(call: DataCall, op: number, replica: Replica, rounds: ReadRounds, hasClocks = false): void {
     const { reader } = call;
     const revision = reader.revision(op);
-    if (revision !== 0 && this.#refusesCompacted(call, op, revision)) return;
-    if (this.#servedLocally(call, revision, replica)) {
-      const nowMs = this.momentOf(revision);
+    if (revision !== 0 && this.#refusesCompacted(call, op, replica, revision)) return;
+    const local = this.#localRevision(call, op, replica);
+    if (local !== undefined) {
+      const nowMs = this.momentOf(local);
       const served = Consistency.eventual;
       const flags = replica.isLeader ? AnswerFlag.leader : 0;
-      this.serve(call, op, replica, { served, stalenessMs: STALENESS_UNKNOWN_MS, nowMs, revision, flags });
+      this.serve(call, op, replica, {
+        served,
+        stalenessMs: STALENESS_UNKNOWN_MS,
+        nowMs,
+        revision: local,
+        flags,
+      });
       return;
     }
     const atRevision = revision !== 0 || reader.pinned(op);
@@ -192,21 +200,35 @@ export class ReadExecutor {
     return revision === 0 ? nowMs : Math.min(nowMs, wallMsOfRevision(revision));
   }
 
-  /** Weak reads use the applied state of this replica, unless the minimal or requested revision is above it. */
-  #servedLocally(call: DataCall, revision: number, replica: Replica): boolean {
-    const { reader } = call;
+  /**
+   * The revision at which this replica serves an eventual read by itself; 0 = its applied state. Undefined for other levels, and
+   * when it has not closed the requested or the minimal revision.
+   */
+  #localRevision({ reader }: DataCall, op: number, replica: Replica): number | undefined {
+    if (reader.consistency !== Consistency.eventual) return undefined;
+    const revision = reader.revision(op);
+    if (revision === 0 && reader.pinned(op)) {
+      const { time, tree } = this.#context;
+      return weakSnapshotOf(reader, op, replica, this.#ranges, {
+        nowMs: time.nowMs(),
+        horizon: tree.horizon,
+      });
+    }
     const floor = Math.max(reader.minRevision, revision);
-    return reader.consistency === Consistency.eventual && floor <= replica.completeRevision;
+    return floor === 0 || floor <= replica.closedRevision ? revision : undefined;
   }
 
   /** Rejects a read if versions at `revision` may have been dropped. */
-  #refusesCompacted(call: DataCall, op: number, revision: number): boolean {
+  #refusesCompacted(call: DataCall, op: number, replica: Replica, revision: number): boolean {
     const { reader } = call;
     const isExported = isExport(reader.kind(op));
     // For a backup, the tree keeps old versions regardless of the retention of the keyspace.
     const horizon = isExported ? this.#context.tree.horizon : this.#retention.horizon(reader.keyspaceId(op));
     const after = isExported ? (readExportedVersions(reader.value(op))?.after ?? 0) : 0;
     if ((after === 0 ? revision : after) >= horizon) return false;
+    // Without a leader, the closed revision stands still and leaves the retention window. Eventual reads go on.
+    const isCutOff = !isExported && reader.consistency === Consistency.eventual && replica.leader === 0;
+    if (isCutOff && hasVersionsAt(replica, revision, this.#context.tree.horizon)) return false;
     call.refuse(op, 'HF_COMPACTED', { revision: horizon });
     return true;
   }
@@ -214,7 +236,7 @@ export class ReadExecutor {
   /** While a read waits for a slot, its keys can leave the range or this node, and its versions can be dropped. */
   #refusesAfterWait(call: DataCall, op: number, replica: Replica, { revision }: ReadView): boolean {
     if (refusesMoved(call, op, replica)) return true;
-    if (replica.isMember) return revision !== 0 && this.#refusesCompacted(call, op, revision);
+    if (replica.isMember) return revision !== 0 && this.#refusesCompacted(call, op, replica, revision);
     call.refuse(op, 'HF_WRONG_RANGE');
     return true;
   }
@@ -232,14 +254,14 @@ export class ReadExecutor {
   #serve(call: DataCall, op: number, replica: Replica, view: ReadView): void {
     if (!call.takesAnswer(op)) return;
     // Checked again, because old versions can be dropped during the round.
-    if (view.revision !== 0 && this.#refusesCompacted(call, op, view.revision)) return;
+    if (view.revision !== 0 && this.#refusesCompacted(call, op, replica, view.revision)) return;
     if (this.#waits(call, op, replica, view)) return;
     const { reader } = call;
     if (isExport(reader.kind(op))) {
       call.awaits(op, OpWait.node);
       const exported = this.#exports.read(call, op, replica, view.revision, (value) => {
         // Old versions may have been dropped since.
-        if (this.#refusesCompacted(call, op, view.revision)) return;
+        if (this.#refusesCompacted(call, op, replica, view.revision)) return;
         const page = { value, contentType: EMPTY_BYTES, expiresAtMs: 0 };
         call.found(op, view.revision, page, view.served, view.stalenessMs, view.flags);
       });

@@ -75,7 +75,7 @@ export type Page = {
      */
     count: number;
     /**
-     * The snapshot that every page of the listing shows.
+     * The snapshot that every page of the listing shows. Absent in leaderless keyspaces and with `snapshot=false`.
      */
     revision?: number;
     /**
@@ -1372,6 +1372,10 @@ export type ListKeysData = {
          * Without rows.
          */
         count_only?: boolean;
+        /**
+         * With `false`, each range is read in its latest state instead of all at one revision, so the listing can show a part of a transaction.
+         */
+        snapshot?: boolean;
         /**
          * Read level: `strong` (the default), `bounded` or `eventual`; in a leaderless keyspace `one`, `quorum` or `all` of its replicas, by default that of the keyspace.
          */

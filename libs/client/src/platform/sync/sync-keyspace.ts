@@ -17,8 +17,7 @@ import { SCAN_PAGE_ROWS } from '../../limits.ts';
 import type { SyncThread } from './sync-thread.ts';
 
 type Sync<O> = Omit<O, 'signal'>;
-/** Each page is a separate call, so they show the same state only with `revision`. */
-type SyncScanCallOptions = Sync<Omit<ScanCallOptions, 'snapshot'>>;
+type SyncScanCallOptions = Sync<ScanCallOptions>;
 
 /** A keyspace with blocking methods. Errors are those of `Keyspace`. */
 export class SyncKeyspace<T> {
@@ -92,18 +91,20 @@ export class SyncKeyspace<T> {
   scanPage(options?: SyncScanCallOptions): Row<T | undefined>[];
   scanPage(options: SyncScanCallOptions = {}): Row<T | undefined>[] {
     const { start, end } = intervalOf(options);
-    return this.#page(start, end, options, options.limit ?? SCAN_PAGE_ROWS);
+    return [...this.#page(start, end, options, options.limit ?? SCAN_PAGE_ROWS).rows];
   }
 
-  /** All rows, page by page. Each page is a call with its own deadline. The loop can be left early. */
+  /** All rows at one revision, page by page. Each page is a call with its own deadline. The loop can be left early. */
   scan(options?: SyncScanCallOptions & { readonly keysOnly?: false }): Generator<Row<T>, void, undefined>;
   scan(options?: SyncScanCallOptions): Generator<Row<T | undefined>, void, undefined>;
   *scan(options: SyncScanCallOptions = {}): Generator<Row<T | undefined>, void, undefined> {
     const { reverse = false, pageSize = SCAN_PAGE_ROWS } = options;
     let { start, end } = intervalOf(options);
+    let { revision } = options;
     for (let left = options.limit ?? Number.POSITIVE_INFINITY; left > 0;) {
       const wanted = Math.min(left, pageSize);
-      const rows = this.#page(start, end, options, wanted);
+      const { rows, ...page } = this.#page(start, end, { ...options, revision }, wanted);
+      ({ revision } = page);
       yield* rows;
       left -= rows.length;
       const last = rows.at(-1);
@@ -123,7 +124,7 @@ export class SyncKeyspace<T> {
     end: Uint8Array,
     options: SyncScanCallOptions,
     limit: number,
-  ): Row<T | undefined>[] {
+  ): { readonly rows: readonly Row<T | undefined>[]; readonly revision: number | undefined } {
     const { consistency, maxStalenessMs, minRevision, revision, reverse = false, keysOnly = false } = options;
     const { deadlineMs } = this.#timed(options);
     const asked = {
@@ -133,17 +134,19 @@ export class SyncKeyspace<T> {
       keysOnly,
       limit,
       revision,
+      snapshot: options.snapshot,
       consistency,
       maxStalenessMs,
       minRevision,
     };
     const call = { name: 'scan', options: { ...asked, deadlineMs } } as const;
-    const rows = this.#thread.call(this.name, call, deadlineMs);
-    return rows.map((row) =>
+    const page = this.#thread.call(this.name, call, deadlineMs);
+    const rows = page.rows.map((row) =>
       row.value === undefined
         ? { ...row, value: undefined }
         : fillValue({ ...row, value: undefined }, this.#codec, row.keyBytes, row.value),
     );
+    return { rows, revision: page.revision };
   }
 
   #timed<O extends { readonly deadlineMs?: number }>(options: O): O & { readonly deadlineMs: number } {

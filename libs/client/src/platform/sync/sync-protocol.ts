@@ -19,6 +19,7 @@ import type { TlsIdentity } from '../connect.ts';
 type Plain<O> = Omit<O, 'signal'>;
 
 interface SyncScanOptions {
+  readonly snapshot: boolean | undefined;
   /** Empty = from the first key. */
   readonly start: Uint8Array;
   /** Empty = to the end of the keyspace. */
@@ -64,7 +65,10 @@ export interface SyncResults {
   readonly delete: Written;
   readonly compareAndSet: SwapResult;
   readonly increment: Counted;
-  readonly scan: readonly Row<Uint8Array | undefined>[];
+  readonly scan: {
+    readonly rows: readonly Row<Uint8Array | undefined>[];
+    readonly revision: number | undefined;
+  };
 }
 
 export type SyncRequest =

@@ -62,7 +62,7 @@ class SyncWorker {
   async #scan(
     keyspace: string,
     { consistency, maxStalenessMs, minRevision, revision, ...rest }: (SyncCall & { name: 'scan' })['options'],
-  ): Promise<readonly Row<Uint8Array | undefined>[]> {
+  ): Promise<SyncResults['scan']> {
     const rows: Row<Uint8Array | undefined>[] = [];
     const options = {
       ...rest,
@@ -72,8 +72,9 @@ class SyncWorker {
       ...(minRevision !== undefined && { minRevision }),
       ...(revision !== undefined && { revision }),
     };
-    for await (const row of this.#client.keyspace(keyspace, bytes).scan(options)) rows.push(row);
-    return rows;
+    const scan = this.#client.keyspace(keyspace, bytes).scan(options);
+    for await (const row of scan) rows.push(row);
+    return { rows, revision: scan.revision };
   }
 }
 

@@ -1,0 +1,129 @@
+import type { Keyspace } from '@holdfast/client';
+import { expect, it } from 'vitest';
+import { CalmCluster } from '../../testing/calm-cluster.ts';
+import { leaderOf } from '../../testing/range-leader.ts';
+import { collect } from '../../testing/ranges-cluster.ts';
+
+const EVENTUAL = { consistency: 'eventual', deadlineMs: 2_000 } as const;
+
+/** Three accounts with a total of 100, each in a range of its own. */
+class Bank extends CalmCluster {
+  readonly client = this.start().connect(0);
+  readonly accounts: Keyspace<number> = this.client.keyspace<number>('default');
+
+  async open(): Promise<this> {
+    await this.within(
+      this.accounts.setMany([
+        ['a', 100],
+        ['m', 0],
+        ['z', 0],
+      ]),
+    );
+    for (const key of ['m', 'z']) await this.within(this.client.cluster.split('default', key));
+    await this.pass(500);
+    return this;
+  }
+
+  async transfer(moved: number): Promise<number> {
+    return (
+      await this.accounts
+        .atomic()
+        .set('a', 100 - moved)
+        .set('z', moved)
+        .commit()
+    ).revision;
+  }
+
+  async values(options: Parameters<Keyspace<number>['scan']>[0]): Promise<readonly unknown[]> {
+    return (await this.within(collect(this.accounts.scan(options)))).map(({ value }) => value);
+  }
+
+  /** Ends all nodes but one that does not lead the range of the first account. */
+  loseMajority(): void {
+    const { server: leader } = leaderOf(this.cluster, 'a');
+    const survivor = this.cluster.servers.find((server) => server !== leader);
+    for (const server of this.cluster.servers) if (server !== survivor) this.cluster.kill(server, 'power');
+  }
+}
+
+it.each([
+  { consistency: 'eventual' },
+  { consistency: 'bounded', maxStalenessMs: 1_000 },
+  { consistency: 'strong' },
+] as const)(
+  '$consistency scans and queries show whole transactions, at the revision that they name',
+  async (level) => {
+    const bank = await new Bank().open();
+    const moved = new Map<number, number>();
+    const seen: (readonly [revision: number | undefined, values: readonly number[]])[] = [];
+    let isOver = false;
+    const transfers = async (): Promise<void> => {
+      for (let i = 1; i <= 60; i++) moved.set(await bank.transfer(i), i);
+      isOver = true;
+    };
+    const reads = async (): Promise<void> => {
+      for (let reverse = false; ; reverse = !reverse) {
+        const scan = bank.accounts.scan({ ...level, reverse });
+        const values = (await collect(scan)).map(({ value }) => value);
+        seen.push([scan.revision, reverse ? values.toReversed() : values]);
+        const query = bank.client.query<{ value: number }>('SELECT value FROM "default"', [], level);
+        const rows = await query.all();
+        seen.push([query.revision, rows.map(({ value }) => value)]);
+        if (isOver) return;
+      }
+    };
+    await bank.within(Promise.all([transfers(), reads()]));
+    for (const [revision, values] of seen) {
+      expect(revision).toBeGreaterThan(0);
+      const [, n = 0] = [...moved].findLast(([at]) => at <= revision!) ?? [];
+      expect(values).toEqual([100 - n, 0, n]);
+    }
+  },
+);
+
+it('an eventual scan honours the minimal revision', async () => {
+  const bank = await new Bank().open();
+  for (let i = 1; i <= 6; i++) {
+    const minRevision = await bank.within(bank.transfer(i));
+    expect(await bank.values({ ...EVENTUAL, minRevision })).toEqual([100 - i, 0, i]);
+  }
+});
+
+it('eventual reads work without a majority, although one range has had no writes for longer than the retention', async () => {
+  const bank = await new Bank({ settings: { retentionMs: 5_000 } }).open();
+  await bank.pass(8_000);
+  await bank.within(bank.transfer(7));
+  await bank.pass(200);
+  bank.loseMajority();
+  for (const waitMs of [500, 60_000]) {
+    await bank.pass(waitMs);
+    expect(await bank.values({ ...EVENTUAL, pageSize: 1 })).toEqual([93, 0, 7]);
+    expect(await bank.within(bank.accounts.count(EVENTUAL))).toBe(3);
+    const query = bank
+      .connect(waitMs === 500 ? 1 : 2)
+      .query('SELECT SUM(value) AS total FROM "default"', [], EVENTUAL);
+    expect(await bank.within(query.all())).toEqual([{ total: 100 }]);
+  }
+});
+
+it('a replica does not answer at a revision that it has not closed', async () => {
+  const bank = await new Bank().open();
+  const { server: leader } = leaderOf(bank.cluster, 'a');
+  const { servers, network } = bank.cluster;
+  const behind = servers.find((server) => server !== leader)!;
+  for (const { machine } of servers) network.link(machine.host, behind.machine.host).sever();
+  const { revision } = await bank.within(bank.accounts.set('a', 1));
+  await bank.pass(1_500);
+  for (let i = 0; i < 6; i++)
+    expect(await bank.values({ consistency: 'eventual', revision, end: 'b' })).toEqual([1]);
+});
+
+it('a node that has restarted without a majority serves one range, and scans without a snapshot', async () => {
+  const bank = await new Bank().open();
+  for (const server of bank.cluster.servers) bank.cluster.kill(server, 'power');
+  await bank.pass(500);
+  bank.cluster.start(bank.cluster.servers[0]);
+  await bank.pass(5_000);
+  expect(await bank.values({ ...EVENTUAL, snapshot: false })).toEqual([100, 0, 0]);
+  expect(await bank.values({ ...EVENTUAL, end: 'b' })).toEqual([100]);
+});

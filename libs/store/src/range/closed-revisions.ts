@@ -1,0 +1,105 @@
+import { asError, type NodeId } from '@holdfast/io';
+import {
+  type ClosedRange,
+  encodeClosedRevision,
+  Feature,
+  type Frame,
+  FrameType,
+  readClosedRevision,
+} from '@holdfast/wire';
+import type { NodeContext } from '../node/node-context.ts';
+import type { Service } from '../node/service.ts';
+import type { Peers } from '../peers/peers.ts';
+import type { Leaderships } from './leaderships.ts';
+import type { Ranges } from './ranges.ts';
+
+/** Ticks between two rounds of a node without writes: one second. */
+const IDLE_TICKS = 20;
+/** A node pauses one tick after a round for this many ranges that it leads, which limits the share of its time. */
+const RANGES_PER_TICK = 50;
+/** Longest pause, in ticks: five seconds. */
+const PAUSE_TICKS_MAX = 100;
+
+/**
+ * Advances the closed revision of ranges without writes, so that the replicas of different ranges have a recent revision in
+ * common at which they can be read without their leaders. Like the side transport for closed timestamps in CockroachDB, it
+ * needs no log entries and wakes no range.
+ *
+ * The node notes its clock and the last log index of each range that it leads, and has a majority confirm that it still leads
+ * them. That round also moves the clocks of this majority, so every entry after the index has a later revision, under any leader.
+ */
+export class ClosedRevisions implements Service {
+  readonly peerFrames = [
+    [FrameType.closedRevision, (_from: NodeId, frame: Frame) => this.#received(frame.payload)],
+  ] as const;
+  readonly #context: Pick<NodeContext, 'kernels' | 'hybridClock' | 'life'>;
+  readonly #ranges: Pick<Ranges, 'get' | 'values' | 'due'>;
+  readonly #peers: Pick<Peers, 'has' | 'sendFrame'>;
+  readonly #leaderships: Pick<Leaderships, 'confirmComplete'>;
+  /** Since the beginning of the last round. */
+  #ticks = IDLE_TICKS;
+  #pauseTicks = 0;
+  #isClosing = false;
+  /** The last revision that all ranges of a round have closed. */
+  #closed = 0;
+
+  constructor(
+    context: Pick<NodeContext, 'kernels' | 'hybridClock' | 'life'>,
+    ranges: Pick<Ranges, 'get' | 'values' | 'due'>,
+    peers: Pick<Peers, 'has' | 'sendFrame'>,
+    leaderships: Pick<Leaderships, 'confirmComplete'>,
+  ) {
+    this.#context = context;
+    this.#ranges = ranges;
+    this.#peers = peers;
+    this.#leaderships = leaderships;
+  }
+
+  tick(): void {
+    const { life } = this.#context;
+    if (++this.#ticks <= this.#pauseTicks || this.#isClosing || !life.isServing) return;
+    // A write becomes visible to weak reads of several ranges when the others have closed its revision.
+    const hasWrites = this.#ranges.due.some(({ applied }) => applied.revision > this.#closed);
+    if (!hasWrites && this.#ticks < IDLE_TICKS) return;
+    this.#ticks = 0;
+    this.#isClosing = true;
+    this.#close().then(
+      () => (this.#isClosing = false),
+      (error: unknown) => life.fail(asError(error)),
+    );
+  }
+
+  async #close(): Promise<void> {
+    const { hybridClock, kernels, life } = this.#context;
+    const led = [...this.#ranges.values()].filter(({ isLeader }) => isLeader);
+    this.#pauseTicks = Math.min(PAUSE_TICKS_MAX, Math.floor(led.length / RANGES_PER_TICK));
+    const revision = hybridClock.now();
+    const indexes = led.map(({ raft }) => raft.last);
+    const confirmed = await this.#leaderships.confirmComplete(led);
+    if (life.isOver) return;
+    // The others had writes or an election in progress, and are tried again.
+    if (confirmed.size === led.length) this.#closed = revision;
+    const byNode = new Map<NodeId, ClosedRange[]>();
+    for (const [i, replica] of led.entries()) {
+      if (!confirmed.has(replica)) continue;
+      const closed = { range: replica.id, index: indexes[i] };
+      replica.applier.close(revision, closed.index);
+      for (const voter of replica.descriptor.conf.voters) {
+        if (byNode.has(voter)) byNode.get(voter)?.push(closed);
+        else byNode.set(voter, [closed]);
+      }
+    }
+    for (const [node, ranges] of byNode) {
+      if (this.#peers.has(node, Feature.closedRevisions))
+        this.#peers.sendFrame(node, (version) =>
+          encodeClosedRevision(kernels, version, { revision, ranges }),
+        );
+    }
+  }
+
+  #received(payload: Uint8Array): void {
+    const { revision, ranges } = readClosedRevision(payload);
+    this.#context.hybridClock.observe(revision);
+    for (const { range, index } of ranges) this.#ranges.get(range)?.applier.close(revision, index);
+  }
+}

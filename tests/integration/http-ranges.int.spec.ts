@@ -20,6 +20,7 @@ interface Row {
 interface Page {
   readonly rows: readonly Row[];
   readonly count: number;
+  readonly revision?: number;
   readonly cursor?: string;
 }
 
@@ -70,6 +71,15 @@ describe('a listing', () => {
     expect(counted.count).toBe(50);
     expect(await list(`prefix=list/&count_only&cursor=${counted.cursor}`)).toMatchObject({ count: 7 });
   });
+
+  it.each(['strong', 'bounded&max_staleness=5s', 'eventual'])(
+    'has a revision with consistency=%s',
+    async (level) => {
+      for (const part of ['prefix=none/', 'prefix=none/&reverse', 'prefix=none/&count_only', 'start=b&end=a'])
+        expect((await list(`${part}&consistency=${level}`)).revision, part).toBeGreaterThan(0);
+      expect(await list(`prefix=none/&snapshot=false&consistency=${level}`)).not.toHaveProperty('revision');
+    },
+  );
 
   it('shows keys of any bytes as base64url', async () => {
     const name = Buffer.from([0xff, 0x00, 0x41]).toString('base64url');

@@ -1,5 +1,6 @@
 import { type Client, json } from '@holdfast/client';
 import { describe, expect, it } from 'vitest';
+import { CalmCluster } from '../../testing/calm-cluster.ts';
 import { RangesCluster } from '../../testing/ranges-cluster.ts';
 
 type StatementPage = Awaited<ReturnType<Client['statements']['page']>>;
@@ -108,4 +109,35 @@ it('counts each row once, and verifies each entry once, while a range is split a
   const verifying = repeat(async () => (await other.indexes.verify('default', 'by_a')).entries);
   await cluster.within(Promise.all([changing, counting, verifying]), 120_000);
   expect([...seen]).toEqual([ROWS]);
+});
+
+it('finishes an UPDATE whose first revision has left the retention window', async () => {
+  const calm = new CalmCluster({ settings: { retentionMs: 1_000 } }).start();
+  const client = calm.connect(0);
+  await calm.within(
+    client.keyspace('default').setMany(['a', 'b', 'c'].map((key) => [key, { u: 0 }] as const)),
+  );
+  const request = { text: 'UPDATE "default" SET u = u + 1 WHERE TRUE', parameters: [], rowsMax: 2 };
+  const { cursor } = await calm.within(client.statements.page(request));
+  await calm.pass(2_000);
+  expect(await calm.within(client.statements.page({ ...request, cursor }))).not.toHaveProperty('cursor');
+  expect(await calm.within(client.query('SELECT u FROM "default"').all())).toEqual([
+    { u: 1 },
+    { u: 1 },
+    { u: 1 },
+  ]);
+});
+
+it('continues after keys that begin with the byte FF, and after the longest keys', async () => {
+  const calm = new CalmCluster().start();
+  const client = calm.connect(0);
+  const keys = [
+    new Uint8Array(4096).fill(0x61),
+    Uint8Array.of(0xff),
+    Uint8Array.of(0xff, 1),
+    Uint8Array.of(0xff, 2),
+  ];
+  await calm.within(client.keyspace('default').setMany(keys.map((key, n) => [key, { n }] as const)));
+  const rows = await calm.within(client.query('SELECT n FROM "default"', [], { pageSize: 1 }).all());
+  expect(rows).toEqual(keys.map((_, n) => ({ n })));
 });

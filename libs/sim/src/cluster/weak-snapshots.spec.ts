@@ -1,7 +1,7 @@
 import type { Keyspace } from '@holdfast/client';
 import { expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
-import { leaderOf } from '../../testing/range-leader.ts';
+import { leaderOf, separate } from '../../testing/range-leader.ts';
 import { collect } from '../../testing/ranges-cluster.ts';
 
 const EVENTUAL = { consistency: 'eventual', deadlineMs: 2_000 } as const;
@@ -86,6 +86,23 @@ it('an eventual scan honours the minimal revision', async () => {
   for (let i = 1; i <= 6; i++) {
     const minRevision = await bank.within(bank.transfer(i));
     expect(await bank.values({ ...EVENTUAL, minRevision })).toEqual([100 - i, 0, i]);
+  }
+});
+
+it('the revision of a scan is not below a minimal revision from a leader with a later clock', async () => {
+  const bank = await new Bank({ settings: { leaders: 'spread' } }).open();
+  await bank.pass(3_000);
+  const { server: first } = leaderOf(bank.cluster, 'a');
+  const key = ['m', 'z'].find((one) => leaderOf(bank.cluster, one).server !== first)!;
+  const { server: ahead } = leaderOf(bank.cluster, key);
+  separate(bank.cluster, first, ahead);
+  for (let i = 0; i < 5; i++) {
+    const { time } = ahead.node!;
+    time.observe(time.nowMs() + 100);
+    const { revision } = await bank.within(bank.accounts.set(key, i));
+    const scan = bank.accounts.scan({ ...EVENTUAL, end: 'b', minRevision: revision });
+    await bank.within(collect(scan));
+    expect(scan.revision).toBeGreaterThanOrEqual(revision);
   }
 });
 

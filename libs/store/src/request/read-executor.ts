@@ -139,7 +139,7 @@ export class ReadExecutor {
       return;
     }
     if (atRevision && this.#servesJointly(call, op, replica)) return;
-    if (atRevision && revision === 0 && !hasClocks && showsOtherRanges(reader, op, replica)) {
+    if (atRevision && revision === 0 && !hasClocks && this.#needsClocks(call, op, replica)) {
       void this.#leaderships.observeClocks().then(() => this.#executeLater(call, op, replica));
       return;
     }
@@ -147,6 +147,11 @@ export class ReadExecutor {
     round.ops.push(op);
     // No later write gets a revision at or below the current clock, and earlier ones must be visible.
     if (atRevision) round.pin(this.#context.hybridClock.now());
+  }
+
+  /** Whether the revision of a snapshot has to be at or above those that other leaders have assigned. */
+  #needsClocks({ reader }: DataCall, op: number, replica: Replica): boolean {
+    return reader.minRevision > this.#context.hybridClock.read() || showsOtherRanges(reader, op, replica);
   }
 
   /** Asks for the quorums of the reads that {@link execute} has collected. */

@@ -118,5 +118,12 @@ export const STREAM_SILENCE_MS = 7000;
 /** Rows per request of a `scan`. */
 export const SCAN_PAGE_ROWS = 1000;
 
-/** First and longest delay before the function of an interactive transaction runs again. */
-export const TRANSACTION_RETRY_MS = { base: 2, cap: 100 } as const;
+/**
+ * Delay before the function of an interactive transaction runs again (full jitter). It begins at the duration of the attempt
+ * that has failed, but at least at `base`, and doubles up to `attemptsMax` times that duration, or up to `cap`.
+ */
+export const TRANSACTION_RETRY_MS = { base: 2, attemptsMax: 64, cap: 4000 } as const;
+/** The default deadline of an interactive transaction with all its attempts, as a multiple of that of one operation. */
+export const TRANSACTION_DEADLINES = 6;
+/** Longest time for which one attempt delays the other transactions of its client that have conflicted on the same key. */
+export const TRANSACTION_TURN_MS_MAX = 500;

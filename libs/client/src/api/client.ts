@@ -8,6 +8,7 @@ import {
   type KeyInterval,
   type KeyspaceId,
   type Network,
+  Prng,
   pureKernels,
   type Random,
 } from '@holdfast/io';
@@ -40,7 +41,7 @@ import { Cluster } from './cluster.ts';
 import { type Codec, json } from './codec.ts';
 import { ContentTypes } from './content-type.ts';
 import { idempotencyKeyBytes } from './idempotency-key.ts';
-import { interact, type Transaction } from './interaction.ts';
+import { Interactions, type Transaction } from './interaction.ts';
 import { KeyOrder } from './key-order.ts';
 import { KeyRequests } from './key-requests.ts';
 import { Keyspace } from './keyspace.ts';
@@ -109,6 +110,8 @@ export interface TransportOptions {
   /** Default: not supported. */
   readonly access?: Access | undefined;
   readonly clock: Clock;
+  /** For the jitter of retries. Defaults to a generator that is seeded with the time. */
+  readonly random?: Random | undefined;
   readonly deadlineMs?: number | undefined;
 }
 
@@ -125,6 +128,7 @@ export class Client {
   readonly #transport: Transport;
   readonly #clock: Clock;
   readonly #deadlineMs: number;
+  readonly #interactions: Interactions;
   readonly #contentTypes = new ContentTypes();
   /** The members of the cluster, and changes to them. */
   readonly cluster: Cluster;
@@ -144,6 +148,10 @@ export class Client {
     this.#deadlineMs = options.deadlineMs ?? DEADLINE_MS_DEFAULT;
     this.#transport = 'transport' in options ? options.transport : engineTransport(options, this.#deadlineMs);
     const given: Partial<TransportOptions> = 'transport' in options ? options : {};
+    this.#interactions = new Interactions(
+      this.#transport,
+      options.random ?? new Prng(Math.floor(options.clock.wallMs())),
+    );
     this.cluster = given.cluster ?? new Cluster(this.#transport, this.#clock);
     this.keyspaces = given.keyspaces ?? new Keyspaces(this.#transport);
     this.indexes = given.indexes ?? new RangeIndexes(this.#transport, this.keyspaces);
@@ -222,6 +230,9 @@ export class Client {
    * were applied. It should have no other effects. It runs until the deadline; then `HF_CONFLICT` is thrown, and nothing
    * was applied. After an exception in the function, nothing is applied either.
    *
+   * `deadlineMs` covers all attempts. Without it, each read and the commit have the deadline of the client, and the whole
+   * call has six times as long: 30 seconds by default.
+   *
    * ```ts
    * const left = await db.transaction(async (tx) => {
    *   const stock = tx.in(db.keyspace<number>('stock'));
@@ -233,13 +244,14 @@ export class Client {
    * ```
    *
    * @throws HoldfastError with outcome `unknown` when the response to the writes was lost; never with
-   * {@link ClientOptions.exactlyOnce}, unless the deadline has passed.
+   * {@link ClientOptions.exactlyOnce}, unless the deadline has passed. `HF_DEADLINE_EXCEEDED` when the function itself
+   * outlasts the deadline.
    */
   transaction<R>(
     perform: (transaction: Transaction) => Promise<R> | R,
     options: CallOptions = {},
   ): Promise<R> {
-    return interact(this.#transport, perform, options);
+    return this.#interactions.run(perform, options);
   }
 
   /** A batch of operations on any keyspaces. */

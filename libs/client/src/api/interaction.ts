@@ -1,17 +1,20 @@
 import {
   assert,
+  type Cancel,
   compareBytes,
   concatBytes,
   EMPTY_BYTES,
   keyText,
   prefixEnd,
+  type Random,
   type Revision,
 } from '@holdfast/io';
 import { Condition, HoldfastError, OpKind, SEEN_ROWS_MAX, SeenRowsBuilder } from '@holdfast/wire';
-import { TRANSACTION_RETRY_MS } from '../limits.ts';
-import type { Operation, RequestedCheck, RequestedStep } from '../operation.ts';
-import { backoffCeilingMs } from '../retry/backoff.ts';
+import { SLOW_ANSWER_MS, TRANSACTION_DEADLINES, TRANSACTION_RETRY_MS } from '../limits.ts';
+import type { Operation, OpResult, RequestedCheck, RequestedStep } from '../operation.ts';
+import { fullJitterMs } from '../retry/backoff.ts';
 import type { Transport } from '../transport.ts';
+import { ConflictQueues } from './conflict-queues.ts';
 import { type Key, keyBytes } from './key.ts';
 import type { KeyRequests } from './key-requests.ts';
 import type { Keyspace, StoredItem } from './keyspace.ts';
@@ -25,9 +28,9 @@ type Read = Pick<RequestedCheck, 'keyspace' | 'key' | 'revision'>;
 interface ReadInterval {
   readonly keyspace: string;
   readonly start: Uint8Array;
-  /** Empty: the end of the keyspace. */
-  readonly end: Uint8Array;
-  readonly rows: readonly { readonly key: Uint8Array; readonly revision: number }[];
+  /** Grows while the scan is read. Empty: the end of the keyspace. */
+  end: Uint8Array;
+  readonly rows: { readonly key: Uint8Array; readonly revision: number }[];
 }
 
 /** The reads and the pending writes of one run of the function. */
@@ -41,15 +44,32 @@ class Attempt {
   readonly intervals: ReadInterval[] = [];
   readonly writes = new Map<string, RequestedStep>();
   isOver = false;
+  readonly #operationMs: number;
 
-  constructor(transport: Transport, endsAtMs: number, signal: CallOptions['signal']) {
+  constructor(transport: Transport, endsAtMs: number, { deadlineMs, signal }: CallOptions) {
+    this.#operationMs = deadlineMs ?? transport.deadlineMs;
     this.transport = transport;
     this.endsAtMs = endsAtMs;
     this.signal = signal;
   }
 
+  /** The deadline of the next operation. @throws HoldfastError `HF_DEADLINE_EXCEEDED` when no time is left */
   get deadlineMs(): number {
-    return Math.max(1, this.endsAtMs - this.transport.clock.monotonicMs());
+    const leftMs = this.endsAtMs - this.transport.clock.monotonicMs();
+    if (leftMs > 0) return Math.max(1, Math.min(leftMs, this.#operationMs));
+    throw new HoldfastError('HF_DEADLINE_EXCEEDED', { detail: 'the transaction has not ended in time' });
+  }
+
+  /** Whether this attempt has read nothing but what an earlier one has read. */
+  readsWithin(earlier: Attempt): boolean {
+    const covers = (outer: ReadInterval, inner: ReadInterval): boolean =>
+      outer.keyspace === inner.keyspace &&
+      compareBytes(outer.start, inner.start) <= 0 &&
+      (outer.end.length === 0 || (inner.end.length > 0 && compareBytes(inner.end, outer.end) <= 0));
+    return (
+      [...this.reads.keys()].every((name) => earlier.reads.has(name)) &&
+      this.intervals.every((inner) => earlier.intervals.some((outer) => covers(outer, inner)))
+    );
   }
 
   /** The revision of the snapshot, determined by the leader of this key. */
@@ -145,27 +165,19 @@ export class TransactionKeys<T> {
     const read = { ...this.#requests.get(start, {}, revision), deadlineMs: attempt.deadlineMs };
     const rowOf = this.#requests.rowMaker(false);
     const { limit, pageSize } = options;
-    const seen: { key: Uint8Array; revision: number }[] = [];
-    let isWhole = false;
-    try {
-      const pages = scanPages(
-        attempt.transport,
-        read,
-        end,
-        { limit, pageSize, signal: attempt.signal },
-        rowOf,
-      );
-      for await (const row of pages) {
-        seen.push({ key: row.keyBytes, revision: row.revision });
-        yield row as Row<T>;
-      }
-      isWhole = limit === undefined || seen.length < limit;
-    } finally {
-      const last = seen.at(-1)?.key;
-      const seenEnd = isWhole ? end : last === undefined ? start : concatBytes([last, Uint8Array.of(0)]);
-      if (isWhole || last !== undefined)
-        attempt.intervals.push({ keyspace, start, end: seenEnd, rows: seen });
+    const interval: ReadInterval = { keyspace, start, end: start, rows: [] };
+    const { rows } = interval;
+    const pages = scanPages(attempt.transport, read, end, { limit, pageSize, signal: attempt.signal }, rowOf);
+    // Each row is recorded before the caller gets it, because the caller may never resume or close this generator.
+    for await (const row of pages) {
+      if (rows.length === 0) attempt.intervals.push(interval);
+      rows.push({ key: row.keyBytes, revision: row.revision });
+      interval.end = concatBytes([row.keyBytes, Uint8Array.of(0)]);
+      yield row as Row<T>;
     }
+    if (limit !== undefined && rows.length >= limit) return;
+    if (rows.length === 0) attempt.intervals.push(interval);
+    interval.end = end;
   }
 
   #write(step: RequestedStep): void {
@@ -178,7 +190,7 @@ export class TransactionKeys<T> {
   }
 
   #nameOf(key: Uint8Array): string {
-    return `${this.#requests.keyspace}\0${keyText(key)}`;
+    return nameOf(this.#requests.keyspace, key);
   }
 
   #itemOf({
@@ -190,6 +202,10 @@ export class TransactionKeys<T> {
     const found = kind === OpKind.put;
     return this.#requests.stepItem({ revision: 0, found, value, contentType, expiresAtMs: 0 }, key);
   }
+}
+
+function nameOf(keyspace: Read['keyspace'], key: Uint8Array): string {
+  return `${keyspace}\0${keyText(key)}`;
 }
 
 /** Keys are never empty, so this is the first possible one. */
@@ -207,48 +223,139 @@ function boundsOf({ start, end, prefix }: Pick<ScanCallOptions, 'start' | 'end' 
 /** Errors after which the function can run again: nothing was applied, and another attempt can succeed. */
 const REPEATABLE: ReadonlySet<string> = new Set(['HF_CONFLICT', 'HF_COMPACTED', 'HF_PRECONDITION_FAILED']);
 
-/** Runs `perform` until what it has read is still current when its writes are applied. See {@link Client.transaction}. */
-export async function interact<R>(
-  transport: Transport,
-  perform: (transaction: Transaction) => Promise<R> | R,
-  options: CallOptions,
-): Promise<R> {
-  const { clock } = transport;
-  const endsAtMs = clock.monotonicMs() + (options.deadlineMs ?? transport.deadlineMs);
-  for (let attempts = 1; ; attempts++) {
-    const attempt = new Attempt(transport, endsAtMs, options.signal);
-    let cause: unknown;
-    try {
-      const result = await perform(new Transaction(attempt));
-      attempt.isOver = true;
-      if (await commit(attempt)) return result;
-    } catch (error) {
-      attempt.isOver = true;
-      if (!(error instanceof HoldfastError) || !REPEATABLE.has(error.code) || error.outcome !== 'not_applied')
-        throw error;
-      cause = error;
+/** Errors of an operation that has run out of time. */
+const LATE: ReadonlySet<string> = new Set([
+  'HF_DEADLINE_EXCEEDED',
+  'HF_TIMEOUT',
+  'HF_NO_QUORUM',
+  'HF_OVERLOADED',
+]);
+
+/** Why an attempt has failed, and what the next one can learn from that. */
+interface Conflict {
+  /** The name of the key whose check has failed. */
+  readonly key?: string;
+  readonly cause?: HoldfastError;
+  /**
+   * Of an attempt without writes: the revision at which it was checked. That was the present for all its keys at some moment
+   * of the call, so the next attempt can read them there without a check, however often they change.
+   */
+  readonly current?: { readonly attempt: Attempt; readonly revision: Revision } | undefined;
+}
+
+/** The interactive transactions of one client. */
+export class Interactions {
+  readonly #transport: Transport;
+  readonly #random: Random;
+  readonly #queues: ConflictQueues;
+
+  constructor(transport: Transport, random: Random) {
+    this.#transport = transport;
+    this.#random = random;
+    this.#queues = new ConflictQueues(transport.clock);
+  }
+
+  /** Runs `perform` until what it has read is still current when its writes are applied. See {@link Client.transaction}. */
+  async run<R>(perform: (transaction: Transaction) => Promise<R> | R, options: CallOptions): Promise<R> {
+    const transport = this.#transport;
+    const { clock } = transport;
+    const { base, attemptsMax, cap } = TRANSACTION_RETRY_MS;
+    const endsAtMs =
+      clock.monotonicMs() + (options.deadlineMs ?? TRANSACTION_DEADLINES * transport.deadlineMs);
+    let conflict: Conflict | undefined;
+    let endTurn: Cancel | undefined;
+    for (let attempts = 1; ; attempts++) {
+      const beganMs = clock.monotonicMs();
+      const attempt = new Attempt(transport, endsAtMs, options);
+      const current = conflict?.current;
+      if (current !== undefined) attempt.revision = Promise.resolve(current.revision);
+      try {
+        const result = await perform(new Transaction(attempt));
+        attempt.isOver = true;
+        conflict = await commit(attempt, current?.attempt);
+        if (conflict === undefined) return result;
+      } catch (error) {
+        if (!(error instanceof HoldfastError) || error.outcome !== 'not_applied') throw error;
+        // Conflicts have used up the time. The cluster is not to blame for what did not fit into the rest.
+        if (attempts > 1 && LATE.has(error.code) && endsAtMs - beganMs < SLOW_ANSWER_MS)
+          throw conflictError(attempts - 1, error);
+        if (!REPEATABLE.has(error.code)) throw error;
+        conflict = { cause: error };
+      } finally {
+        attempt.isOver = true;
+        endTurn?.();
+      }
+      if (conflict.current === undefined || current !== undefined) {
+        // A commit that is still under way at the deadline has an unknown outcome, so no attempt begins just before it.
+        const tookMs = Math.min(SLOW_ANSWER_MS / 2, Math.max(base, clock.monotonicMs() - beganMs));
+        const spareMs = endsAtMs - clock.monotonicMs() - 2 * tookMs;
+        if (spareMs < 0) throw conflictError(attempts, conflict.cause);
+        // Transactions that have failed together must not retry together. They overlap for as long as an attempt takes.
+        const delayMs = fullJitterMs(
+          { base: tookMs, cap: Math.min(attemptsMax * tookMs, cap, spareMs / 4) },
+          attempts - 1,
+          this.#random,
+        );
+        await unlessAborted<void>(options.signal, (done) => clock.schedule(delayMs, done));
+        const { key } = conflict;
+        if (key !== undefined)
+          endTurn = await unlessAborted<Cancel>(options.signal, (done) =>
+            this.#queues.wait(key, endsAtMs, done),
+          );
+      }
+      if (clock.monotonicMs() >= endsAtMs) {
+        endTurn?.();
+        throw conflictError(attempts, conflict.cause);
+      }
     }
-    const delayMs = backoffCeilingMs(TRANSACTION_RETRY_MS, attempts - 1);
-    if (clock.monotonicMs() + delayMs >= endsAtMs) {
-      const detail = `${attempts} attempts conflicted with other writes; nothing was applied`;
-      throw new HoldfastError('HF_CONFLICT', { detail, cause });
-    }
-    await new Promise<void>((resolve) => {
-      clock.schedule(delayMs, resolve);
-    });
   }
 }
 
-/** False when something that was read has changed. */
-async function commit(attempt: Attempt): Promise<boolean> {
+/**
+ * Waits between two attempts.
+ * @param wait calls `done`, unless it is cancelled
+ * @throws HoldfastError `HF_CANCELLED`
+ */
+function unlessAborted<T>(
+  signal: CallOptions['signal'],
+  wait: (done: (result: T) => void) => Cancel,
+): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const fail = (): void =>
+      reject(new HoldfastError('HF_CANCELLED', { outcome: 'not_applied', cause: signal?.reason }));
+    if (signal?.aborted === true) return fail();
+    const abort = (): void => {
+      cancel();
+      fail();
+    };
+    signal?.addEventListener('abort', abort);
+    const cancel = wait((result) => {
+      signal?.removeEventListener('abort', abort);
+      resolve(result);
+    });
+  });
+}
+
+function conflictError(attempts: number, cause: HoldfastError | undefined): HoldfastError {
+  const detail = `${attempts} attempts conflicted with other writes; nothing was applied`;
+  return new HoldfastError('HF_CONFLICT', { detail, cause });
+}
+
+/**
+ * Checks the reads and applies the writes. Undefined: that has succeeded.
+ * @param checked the attempt at whose {@link Conflict.current} revision this one has read
+ */
+async function commit(attempt: Attempt, checked: Attempt | undefined): Promise<Conflict | undefined> {
   const { reads, intervals, writes, transport, signal } = attempt;
+  const isReadOnly = writes.size === 0;
+  if (isReadOnly && checked !== undefined && attempt.readsWithin(checked)) return undefined;
   const checks = [
     ...Array.from(reads.values(), checkOf),
     ...intervals.flatMap((interval) => checksOf(transport, interval)),
   ];
-  const success = [...writes.values()];
   // A single strong read needs no check.
-  if (success.length === 0 && checks.length <= 1) return true;
+  if (isReadOnly && checks.length <= (checked === undefined ? 1 : 0)) return undefined;
+  const success = [...writes.values()];
   const first = checks[0] ?? success[0];
   const operation: Operation = {
     kind: OpKind.transaction,
@@ -257,7 +364,14 @@ async function commit(attempt: Attempt): Promise<boolean> {
     transaction: { checks, success, failure: [] },
     deadlineMs: attempt.deadlineMs,
   };
-  return execute(transport, operation, ({ succeeded }) => succeeded, signal);
+  const conflictOf = (result: OpResult): Conflict | undefined => {
+    if (result.succeeded) return undefined;
+    const { revision } = result;
+    if (isReadOnly && revision > 0) return { current: { attempt, revision } };
+    const { keyspace, key } = checks[result.transaction().failedCheck ?? 0];
+    return { key: nameOf(keyspace, key) };
+  };
+  return execute(transport, operation, conflictOf, signal);
 }
 
 function checkOf({ keyspace, key, revision = 0 }: Read): RequestedCheck {

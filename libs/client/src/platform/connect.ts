@@ -101,6 +101,7 @@ function overGateways(
     cluster: new RestCluster(rest, routes),
     access: new Access(routes),
     clock,
+    random,
     deadlineMs,
   });
 }

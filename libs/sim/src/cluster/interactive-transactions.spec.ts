@@ -101,6 +101,102 @@ describe('an interactive transaction', () => {
     expect((await calm.within(numbers.get('ant')))?.value).toBeLessThan(100);
   });
 
+  it('protects the rows of a scan that is read with next() and never closed', async () => {
+    await calm.within(numbers.setMany([0, 1].map((i) => [`job/${i}`, i] as const)));
+    const take = (): Promise<string | undefined> =>
+      db.transaction(async (tx) => {
+        const jobs = tx.in(numbers);
+        const { value: job } = await jobs.scan({ prefix: 'job/' }).next();
+        if (job !== undefined) jobs.delete(job.keyBytes);
+        return job?.key;
+      });
+    expect(new Set(await calm.within(Promise.all([take(), take()])))).toEqual(new Set(['job/0', 'job/1']));
+  });
+
+  it.each([1, 100])('commits 100 concurrent updates of one key from %i clients', async (count) => {
+    const clients = Array.from({ length: count }, (_, i) => calm.connect(i + 1));
+    let runs = 0;
+    const updates = Array.from({ length: 100 }, (_, i) =>
+      clients[i % count].transaction(async (tx) => {
+        runs++;
+        const keys = tx.in(clients[i % count].keyspace('default', json<number>()));
+        keys.set('ant', ((await keys.get('ant'))?.value ?? 0) + 1);
+      }),
+    );
+    await calm.within(Promise.all(updates));
+    expect((await calm.within(numbers.get('ant')))?.value).toBe(101);
+    expect(runs).toBeLessThan(count === 1 ? 210 : 800);
+  });
+
+  it('does not wait for ever behind a transaction that waits for it', async () => {
+    const add = (meanwhile: (run: number) => Promise<unknown> | undefined): Promise<void> => {
+      let runs = 0;
+      return db.transaction(async (tx) => {
+        const keys = tx.in(numbers);
+        const ant = await keys.get('ant');
+        await meanwhile(++runs);
+        keys.set('ant', (ant?.value ?? 0) + 1);
+      });
+    };
+    const conflictOnce = (run: number) => (run === 1 ? numbers.increment('ant') : undefined);
+    await calm.within(add((run) => (run === 2 ? add(conflictOnce) : conflictOnce(run))));
+    expect((await calm.within(numbers.get('ant')))?.value).toBe(5);
+  });
+
+  it('ends with its signal while it waits for a retry, and lets the others go on', async () => {
+    const stop = new AbortController();
+    let runs = 0;
+    const updates = Array.from({ length: 20 }, (_, i) =>
+      db.transaction(
+        async (tx) => {
+          if (++runs === 22) stop.abort();
+          tx.in(numbers).set('ant', ((await tx.in(numbers).get('ant'))?.value ?? 0) + 1);
+        },
+        i % 2 === 0 ? {} : { signal: stop.signal },
+      ),
+    );
+    const outcomes = await calm.within(Promise.allSettled(updates));
+    const committed = outcomes.filter(({ status }) => status === 'fulfilled').length;
+    expect(outcomes.filter((_, i) => i % 2 === 0).map(({ status }) => status)).not.toContain('rejected');
+    expect(outcomes).toContainEqual({
+      status: 'rejected',
+      reason: expect.objectContaining({ code: 'HF_CANCELLED' }),
+    });
+    expect((await calm.within(numbers.get('ant')))?.value).toBe(1 + committed);
+  });
+
+  it('runs at most twice when it only reads, however often its keys change', async () => {
+    let runs = 0;
+    const difference = db.transaction(async (tx) => {
+      runs++;
+      const keys = tx.in(numbers);
+      const ant = await keys.get('ant');
+      await numbers.atomic().increment('ant').increment('yak').commit();
+      return ((await keys.get('yak'))?.value ?? 0) - (ant?.value ?? 0);
+    });
+    expect([await calm.within(difference), runs]).toEqual([2, 2]);
+  });
+
+  it('names its deadline, not the cluster, when the function takes too long', async () => {
+    const [paused, resumed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const slow = db.transaction(
+      async (tx) => {
+        await tx.in(numbers).get('ant');
+        paused.resolve();
+        await resumed.promise;
+        tx.in(numbers).set('ant', 9);
+      },
+      { deadlineMs: 100 },
+    );
+    await calm.within(paused.promise);
+    await calm.pass(200);
+    resumed.resolve();
+    await expect(calm.within(slow)).rejects.toMatchObject({
+      code: 'HF_DEADLINE_EXCEEDED',
+      outcome: 'not_applied',
+    });
+  });
+
   it('lets no two transactions each miss what the other writes', async () => {
     const clients = Array.from({ length: 6 }, (_, i) => calm.connect(i + 1));
     // Each writes its own key, unless any key of the interval has a value.

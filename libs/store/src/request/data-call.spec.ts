@@ -23,6 +23,8 @@ function framesOf(bytes: Uint8Array): readonly Frame[] {
   return frames;
 }
 
+const TOO_SHORT = '0 HF_TIMEOUT not_applied the deadline was too short for the read';
+
 describe('a batch whose operations have deadlines of their own', () => {
   let open: boolean;
   let answers: string[];
@@ -70,10 +72,12 @@ describe('a batch whose operations have deadlines of their own', () => {
     expect(call.expire(40)).toBe(50);
     expect(call.expire(60)).toBe(5000);
     call.flush();
-    expect(answers).toEqual(['0 HF_NO_QUORUM not_applied', '1 HF_TIMEOUT unknown']);
+    expect(answers).toEqual([TOO_SHORT, '1 HF_TIMEOUT unknown']);
     expect(finished).toBe(0);
     expect(call.expire(5000)).toBe(Number.POSITIVE_INFINITY);
     expect(finished).toBe(1);
+    call.flush();
+    expect(answers.at(-1)).toBe('2 HF_NO_QUORUM not_applied');
   });
 
   it('reports a write that was still queued as not applied', () => {
@@ -90,7 +94,7 @@ describe('a batch whose operations have deadlines of their own', () => {
     shares.release(call);
     call.expire(60);
     call.flush();
-    expect(answers).toEqual(['0 HF_NO_QUORUM not_applied', '1 HF_TIMEOUT unknown']);
+    expect(answers).toEqual([TOO_SHORT, '1 HF_TIMEOUT unknown']);
   });
 
   it('names what an operation has waited for, and that it had no effect', () => {
@@ -121,7 +125,7 @@ describe('a batch whose operations have deadlines of their own', () => {
     expect(call.stillWants(READ, 1040)).toBe(false);
     expect(call.stillWants(PATIENT, 1040)).toBe(true);
     call.flush();
-    expect(answers).toEqual(['0 HF_NO_QUORUM not_applied']);
+    expect(answers).toEqual([TOO_SHORT]);
     // The operation has a response, so it gets no second one.
     expect(call.stillWants(READ, 1041)).toBe(false);
     call.flush();

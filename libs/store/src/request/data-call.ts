@@ -59,6 +59,9 @@ const LATE: Readonly<Record<Exclude<OpWait, 0>, { readonly code: ErrorCode; read
   [OpWait.client]: { code: 'HF_OVERLOADED', detail: UNREAD },
 };
 
+/** A read with a shorter deadline, in milliseconds, can miss it in a healthy cluster: that does not show a lack of a quorum. */
+const QUORUM_MS_MIN = 250;
+
 /** The interface between a call and its node. */
 export interface CallHost {
   readonly kernels: Kernels;
@@ -347,7 +350,13 @@ export class DataCall implements Work, AnsweredCall {
       const { code, detail } = LATE[awaited];
       this.refuse(op, code, { outcome: 'not_applied', detail });
     } else if (isWrite(this.reader.kind(op))) this.refuse(op, 'HF_TIMEOUT', { outcome: 'unknown' });
-    else this.refuse(op, 'HF_NO_QUORUM', { outcome: 'not_applied' });
+    else if (deadlineOf(this.reader, op) >= QUORUM_MS_MIN)
+      this.refuse(op, 'HF_NO_QUORUM', { outcome: 'not_applied' });
+    else
+      this.refuse(op, 'HF_TIMEOUT', {
+        outcome: 'not_applied',
+        detail: 'the deadline was too short for the read',
+      });
   }
 
   /** Must follow the response: if writing that fails, the operation is still pending and can be rejected. */

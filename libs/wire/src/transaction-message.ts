@@ -27,6 +27,10 @@ export const TransactionMessageKind = {
   owners: 7,
   /** Removes claims that are void. */
   release: 8,
+  /** First round of a read-only transaction: no further write gets its revision or a lower one. */
+  fence: 9,
+  /** Its second round: evaluates a part at that revision. */
+  read: 10,
 } as const;
 export type TransactionMessageKind = (typeof TransactionMessageKind)[keyof typeof TransactionMessageKind];
 
@@ -110,7 +114,7 @@ export function readTransactionMessage(payload: Uint8Array): TransactionMessage 
     return payload.subarray(start + 4, start + 4 + view.getUint32(start, true));
   };
   const kind = scalarU8(view, table, SLOT.kind);
-  if (kind < TransactionMessageKind.prepare || kind > TransactionMessageKind.release)
+  if (kind < TransactionMessageKind.prepare || kind > TransactionMessageKind.read)
     throw new ProtocolError('malformed', `transaction message of kind ${kind}`);
   const status = scalarU16(view, table, SLOT.status);
   return {

@@ -1,4 +1,11 @@
-import { type Client, json, type Keyspace, type WatchEvent } from '@holdfast/client';
+import {
+  type AtomicResult,
+  type Client,
+  json,
+  type Keyspace,
+  type StoredItem,
+  type WatchEvent,
+} from '@holdfast/client';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
 import { leaderOf, separate } from '../../testing/range-leader.ts';
@@ -60,6 +67,102 @@ describe('the locks of a transaction', () => {
     expect(isWritten).toBe(false);
     calm.cluster.network.healAll();
     await calm.within(writing);
+  });
+});
+
+describe('a read-only transaction over several ranges', () => {
+  const readAll = (keys: Keyspace<number> = numbers) =>
+    keys.atomic().get('ant').get('fox').get('owl').get('yak');
+  const valuesOf = ({ results }: AtomicResult): readonly (number | undefined)[] =>
+    results.map((item) => (item as StoredItem<number> | undefined)?.value);
+  const lastIndexes = (): readonly number[] =>
+    ['ant', 'fox', 'owl', 'yak'].map((key) => leaderOf(calm.cluster, key).replica.raft.last);
+
+  it('writes no log entry, whichever branch it takes', async () => {
+    const { revision } = await calm.within(numbers.set('yak', 7));
+    const before = lastIndexes();
+    const held = await calm.within(readAll().check('yak', { revision }).commit());
+    expect([held.committed, ...valuesOf(held)]).toEqual([true, 0, 0, 0, 7]);
+    expect(held.revision).toBeGreaterThanOrEqual(revision);
+    const failing = readAll().check('yak', { value: 7 }).check('fox', { exists: false });
+    const failed = await calm.within(
+      failing.otherwise((steps) => steps.get('yak').get('no').get('ant')).commit(),
+    );
+    expect([failed.failedCheck, ...valuesOf(failed)]).toEqual([1, 7, undefined, 0]);
+    expect(lastIndexes()).toEqual(before);
+  });
+
+  it('records its result under an idempotency key, in the deciding range only', async () => {
+    const [ant, fox, owl, yak] = lastIndexes();
+    const first = await calm.within(readAll().commit({ idempotencyKey: 'audit' }));
+    expect(lastIndexes()).toEqual([ant, fox, owl, yak + 1]);
+    await calm.within(numbers.set('ant', 1));
+    const second = await calm.within(readAll().commit({ idempotencyKey: 'audit' }));
+    expect(second).toEqual({ ...first, replayed: true });
+  });
+
+  it('does not delay writers while a range does not answer, and then reads at a later revision', async () => {
+    const { cluster } = calm;
+    separate(cluster, leaderOf(cluster, 'ant').server, leaderOf(cluster, 'yak').server);
+    let isRead = false;
+    const reading = numbers.atomic().get('ant').get('yak').commit();
+    void reading.then(() => (isRead = true));
+    await calm.pass(20);
+    await calm.within(numbers.set('ant', 1));
+    await calm.within(numbers.set('yak', 1));
+    expect(isRead).toBe(false);
+    cluster.network.healAll();
+    expect(valuesOf(await calm.within(reading))).toEqual([1, 1]);
+  });
+
+  it('shows a transaction that is acknowledged, but not yet written in its ranges', async () => {
+    // The deciding range is not among those that are read.
+    await commitUnresolved(() => numbers.atomic().set('ant', 1).set('yak', 1).commit());
+    const reading = numbers.atomic().get('ant').get('fox').commit();
+    await calm.pass(50);
+    calm.cluster.network.healAll();
+    expect(valuesOf(await calm.within(reading))).toEqual([1, 0]);
+  });
+
+  it('hides a value as soon as it has expired', async () => {
+    await calm.within(numbers.set('ant', 1, { ttlMs: 30 }));
+    await calm.pass(31);
+    expect(valuesOf(await calm.within(readAll().commit()))).toEqual([undefined, 0, 0, 0]);
+  });
+
+  it('sees the total of concurrent transfers, and locks nothing', async () => {
+    const keys = ['ant', 'fox', 'owl', 'yak'];
+    let transferring = 8;
+    const writers = Array.from({ length: transferring }, async (_, i) => {
+      const own = calm.connect(1 + i).keyspace('default', json<number>());
+      for (let n = 0; n < 20; n++) {
+        await own
+          .atomic()
+          .increment(keys[(i + n) % 4], -1)
+          .increment(keys[(i + n + 1 + (n % 3)) % 4])
+          .commit();
+      }
+      transferring--;
+    });
+    const totals = new Set<number>();
+    const readers = Array.from({ length: 4 }, async () => {
+      while (transferring > 0) {
+        totals.add(valuesOf(await readAll().commit()).reduce((sum: number, value) => sum + (value ?? 0), 0));
+      }
+    });
+    const hasReadLocks = (): boolean =>
+      keys.some((key) =>
+        leaderOf(calm.cluster, key)
+          .replica.locks.held.values()
+          .some(({ reads }) => reads.length > 0),
+      );
+    await calm.scheduler.runUntil(
+      calm.scheduler.nowUs + 20_000_000,
+      () => transferring === 0 || hasReadLocks(),
+    );
+    expect(transferring).toBe(0);
+    await calm.within(Promise.all([...writers, ...readers]));
+    expect(totals).toEqual(new Set([0]));
   });
 });
 

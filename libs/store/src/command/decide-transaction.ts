@@ -7,12 +7,12 @@ import {
   TRANSACTION_BYTES_MAX,
 } from '@holdfast/wire';
 import type { ReplicaCanary } from '../faults/canary.ts';
-import { firstFailedCheck, mergeResults } from '../transactions/votes.ts';
+import { firstFailedCheck, mergeResults, type Votes } from '../transactions/votes.ts';
 import { combined, isArithmetic } from './arithmetic.ts';
 import { ABSENT, type LiveVersion } from './command-overlay.ts';
 import { MutationKind } from './command.ts';
 import type { Decision, LiveOf } from './decide.ts';
-import { APPLIED, refused } from './outcome.ts';
+import { APPLIED, type MutationOutcome, refused } from './outcome.ts';
 import { type PlannedWrite, putAtRevision } from './planned-write.ts';
 import { holds, incremented } from './step-effects.ts';
 import { readStoredValue } from './stored-value.ts';
@@ -46,6 +46,8 @@ export class DecidingTransaction {
   }
 
   decide(): Decision | Promise<Decision> {
+    const { votes } = this.#unit;
+    if (votes?.readAt !== undefined) return { outcome: outcomeOfRead(votes, votes.readAt), writes: [] };
     const failed = this.#walk(this.#unit.checks, holds);
     return failed instanceof Promise ? failed.then((late) => this.#perform(late)) : this.#perform(failed);
   }
@@ -186,6 +188,19 @@ export class DecidingTransaction {
     if (this.#isTooLarge) this.#results = [];
     else if (this.#isAnswered) this.#results.push(result);
   }
+}
+
+/** The outcome of a read-only transaction. @param votes of all its parts, at `revision` */
+export function outcomeOfRead(
+  { failedCheck, success, failure }: Pick<Votes, 'failedCheck' | 'success' | 'failure'>,
+  revision: number,
+): MutationOutcome {
+  const { problem, results } = failedCheck === undefined ? success : failure;
+  if (problem !== undefined) return refused(problem, 0);
+  const bytes = results.reduce((sum: number, result) => sum + bytesOf(result), TRANSACTION_ANSWER_HEAD_BYTES);
+  if (bytes > TRANSACTION_BYTES_MAX) return refused('answer-too-large', 0);
+  const payload = encodeTransactionAnswer({ failedCheck, results });
+  return { ...APPLIED, revision, succeeded: failedCheck === undefined, payload };
 }
 
 function bytesOf({ contentType, value }: StepResult): number {

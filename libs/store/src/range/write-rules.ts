@@ -109,7 +109,7 @@ export class WriteRules {
 
   #isLocked(unit: Unit): boolean {
     const { held } = this.#locks;
-    if (held.size === 0 || unit.votes?.isOver === true) return false;
+    if (held.size === 0 || unit.votes?.isOver === true || unit.votes?.readAt !== undefined) return false;
     const [step] = unit.success;
     switch (unit.kind) {
       case MutationKind.deleteRange:

@@ -74,16 +74,21 @@ export class Coordinator {
     }
   }
 
-  /** Answers a range that has locks of a transaction. */
-  inquire({ key, transaction: id }: TransactionMessage, reply: Reply): void {
+  /**
+   * Answers a range that has locks of a transaction; with `HF_CONFLICT` while that is running.
+   * With `waits`, a majority confirms even that answer: no later leader has completed the transaction.
+   */
+  inquire({ key, transaction: id, waits }: TransactionMessage, reply: Reply): void {
     const replica = this.#locator.locate(key)?.replica;
     if (replica?.isLeader !== true) return reply(refusal('HF_NOT_LEADER'));
-    if (this.#running.has(id)) return reply(refusal('HF_CONFLICT'));
+    const isRunning = this.#running.has(id);
+    if (isRunning && !waits) return reply(refusal('HF_CONFLICT'));
     const [anchor, name] = [key.slice(), id.slice()];
     // A majority confirms that no other leader can decide it, and every decision so far is applied here.
     replica.read({
       minIndex: 0,
       readable: () => {
+        if (isRunning) return reply(refusal('HF_CONFLICT'));
         // A split can have given the decision to another range meanwhile.
         if (this.#locator.locate(anchor)?.replica !== replica) return reply(refusal('HF_WRONG_RANGE'));
         const decided = replica.transactions.decided.get(name);

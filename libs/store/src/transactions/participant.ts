@@ -210,7 +210,8 @@ export class Participant {
       locks.proposed.delete(id);
       if (answer.refusal !== undefined) locks.ended(id);
       if (answer.refusal === 'HF_CONFLICT' && request.waits) again();
-      else reply(answer);
+      // The revision of the transaction will also be above that of every read that has fenced this range meanwhile.
+      else reply({ ...answer, revision: this.#context.hybridClock.read() });
     });
     const command = replica.mutation(proposed, 0, 1 + opsOf(transaction), intervals.length > 0);
     command.note(MutationKind.prepare, concatBytes([id, request.anchor]));

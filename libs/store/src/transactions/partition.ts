@@ -1,4 +1,11 @@
-import { BytesMap, compareBytes, EMPTY_BYTES, type KeyInterval, type RangeId } from '@holdfast/io';
+import {
+  BytesMap,
+  compareBytes,
+  concatBytes,
+  EMPTY_BYTES,
+  type KeyInterval,
+  type RangeId,
+} from '@holdfast/io';
 import { type CheckStep, Condition, OpKind, readSeenRows, type Transaction } from '@holdfast/wire';
 import type { RangeDescriptor } from '../range/descriptor.ts';
 import { dataKey } from '../tree-keys.ts';
@@ -95,6 +102,11 @@ export function usedKeysOf({ keys, intervals }: Pick<TransactionPart, 'keys' | '
   const writes: Uint8Array[] = [];
   for (const { key, inSuccess, inFailure } of keys) (inSuccess || inFailure ? writes : reads).push(key);
   return { reads, intervals, writes };
+}
+
+/** The keys and intervals that are read, each as an interval. */
+export function spansOf({ reads, intervals }: UsedKeys): readonly KeyInterval[] {
+  return [...intervals, ...reads.map((key) => ({ start: key, end: concatBytes([key, Uint8Array.of(0)]) }))];
 }
 
 /** The interval whose rows a check compares; undefined for a check of one key. */

@@ -2,6 +2,7 @@ import { assert, EMPTY_BYTES, equalBytes, randomInteger } from '@holdfast/io';
 import { encodeTransaction, type ErrorCode, type Transaction, TransactionMessageKind } from '@holdfast/wire';
 import type { CommandBuilder } from '../command/command-builder.ts';
 import { MutationKind } from '../command/command.ts';
+import { outcomeOfRead } from '../command/decide-transaction.ts';
 import { APPLIED, type MutationOutcome } from '../command/outcome.ts';
 import type { NodeContext } from '../node/node-context.ts';
 import type { WriteFailure, WriteWaiter } from '../range/proposals.ts';
@@ -23,6 +24,7 @@ import {
 } from './partition.ts';
 import type { RangeAnswer, RangeCalls } from './range-calls.ts';
 import type { RangeLocator } from './range-locator.ts';
+import { isReadOnly, readSnapshot } from './read-only.ts';
 import type { DecidedTransaction } from './records.ts';
 import { resolveMessage } from './resolve-message.ts';
 import { tally } from './tally.ts';
@@ -34,6 +36,10 @@ const RETRY_MS = 30;
 const DECIDE_WITHIN = 0.9;
 /** Longest time for which an attempt keeps locks while another range does not answer, in milliseconds. */
 const HOLD_MS_MAX = 2000;
+/** Longest wait of a read-only transaction for a range, in milliseconds, before it looks for its leader again. */
+const READ_MS_MAX = 1000;
+/** Most revisions of a read-only transaction that writes may overtake. It then takes locks, so that it ends in any case. */
+const OVERTAKEN_MAX = 16;
 /** A client's write that involves several ranges, or rows of unique indexes. */
 export interface AskedTransaction {
   /** Leads the range with the greatest key. */
@@ -121,6 +127,10 @@ export class RunningTransaction {
   #isClaimed = false;
   #granted: GrantedClaims | undefined;
   #conflicts: readonly UniqueConflict[] | undefined;
+  /** A read-only transaction has read all its parts at this revision. */
+  #readAt: number | undefined;
+  /** How many revisions of a read-only transaction were overtaken. */
+  #overtaken = 0;
   /** The decision is in the log. */
   #isDeciding = false;
   #trouble: ErrorCode = 'HF_UNAVAILABLE';
@@ -170,8 +180,40 @@ export class RunningTransaction {
     this.#granted = undefined;
     this.#isClaimed = false;
     this.#holdsSinceMs = Number.POSITIVE_INFINITY;
+    this.#readAt = undefined;
+    const takesNoLocks = parts.length > 1 && this.#overtaken < OVERTAKEN_MAX && isReadOnly(transaction);
+    if (takesNoLocks && this.#node.ranges.readsCommands(replica, 4)) {
+      const id = this.#id;
+      this.#read(id, parts).catch(() => this.#attemptFailed(id, 'HF_INTERNAL'));
+      return;
+    }
     this.#node.running(this.#id, true);
     this.#perform(this.#coordination.begin(this.#others.length));
+  }
+
+  /** Reads all parts at one revision. Only an idempotency key needs a log entry, which records the result. */
+  async #read(id: Uint8Array, parts: readonly TransactionPart[]): Promise<void> {
+    const { context, locator, calls } = this.#node;
+    const leftMs = Math.ceil(this.#endsAtMs - context.clock.monotonicMs());
+    const host = { hybridClock: context.hybridClock, locator, calls: calls() };
+    // The reason, if the deadline passes before all ranges have answered.
+    this.#trouble = 'HF_TIMEOUT';
+    const snapshot = await readSnapshot(host, parts, Math.max(1, Math.min(READ_MS_MAX, leftMs)));
+    if (this.#isOver || id !== this.#id) return;
+    if (snapshot === 'HF_CONFLICT') {
+      this.#overtaken++;
+      return this.#again(0);
+    }
+    if (typeof snapshot === 'string') return this.#attemptFailed(id, snapshot);
+    if (this.#asked.isNamed) {
+      this.#others = parts;
+      this.#votes = [...snapshot.votes];
+      this.#readAt = snapshot.revision;
+      return this.#decide(id);
+    }
+    const outcome = outcomeOfRead(tally(parts, snapshot.votes), snapshot.revision);
+    this.#end();
+    this.#asked.settled(outcome);
   }
 
   #perform(errands: readonly Errand[]): void {
@@ -236,15 +278,16 @@ export class RunningTransaction {
     if (replica.raft.term !== this.#term) return this.#again(0);
     // The client may already have the response that the transaction was not applied.
     if (!this.#asked.wants()) return this.#giveUp(this.#trouble);
-    const blocker = isOver ? undefined : replica.locks.blockerOf(usedKeysOf(this.#own));
+    const usesKeys = !isOver && this.#readAt === undefined;
+    const blocker = usesKeys ? replica.locks.blockerOf(usedKeysOf(this.#own)) : undefined;
     if (blocker !== undefined) {
       this.#isDeciding = false;
       replica.locks.wait(blocker, () => this.#decide(id));
       return;
     }
-    if (!isOver && !this.#isClaimed && this.#concernsUniqueRows) {
+    if (usesKeys && !this.#isClaimed && this.#concernsUniqueRows) {
       // What cannot be read now is being repaired.
-      this.#claim(id).catch(() => this.#claimFailed(id, 'HF_UNAVAILABLE'));
+      this.#claim(id).catch(() => this.#attemptFailed(id, 'HF_UNAVAILABLE'));
       return;
     }
     this.#isDeciding = true;
@@ -310,7 +353,7 @@ export class RunningTransaction {
       const all = { claimed, left: changes.flatMap(({ left }) => left) };
       const result = await this.#claims.lock(all, this.#others.length === 0);
       if (this.#isOver || id !== this.#id) return;
-      if (result.kind === 'failed') return this.#claimFailed(id, result.code);
+      if (result.kind === 'failed') return this.#attemptFailed(id, result.code);
       if (result.kind === 'taken') return this.#taken(id, result.conflicts, foreseen, since);
       this.#granted = { succeeded, claims: result.claims };
     } else if (votes.some((claims) => claims !== undefined)) {
@@ -339,13 +382,13 @@ export class RunningTransaction {
     const used = { ...checked, reads: [...checked.reads, ...owners] };
     const isCurrent = await isUnchangedSince(context.tree, ranges, this.#asked.replica, used, since);
     if (this.#isOver || id !== this.#id) return;
-    if (!isCurrent) return this.#claimFailed(id, 'HF_CONFLICT');
+    if (!isCurrent) return this.#attemptFailed(id, 'HF_CONFLICT');
     if (refusal === undefined) this.#conflicts = conflicts;
     this.#giveUp(refusal ?? 'HF_NOT_UNIQUE');
   }
 
-  /** Two transactions that need the claims of each other must not try again at the same time. */
-  #claimFailed(id: Uint8Array, code: ErrorCode): void {
+  /** The delay is random, because two transactions that need the claims of each other must not try again at the same time. */
+  #attemptFailed(id: Uint8Array, code: ErrorCode): void {
     if (this.#isOver || id !== this.#id) return;
     this.#trouble = code;
     if (PASSING.has(code)) this.#again(randomInteger(this.#node.context.random, 1, RETRY_MS));
@@ -379,7 +422,7 @@ export class RunningTransaction {
   #collected(id: Uint8Array, isOver = false, granted?: GrantedClaims): Votes {
     const { failedCheck, success, failure, keys } = tally(this.#others, this.#votes);
     const ownChecks = this.#own?.places.checks ?? [];
-    return { id, failedCheck, ownChecks, success, failure, keys, isOver, granted };
+    return { id, failedCheck, ownChecks, success, failure, keys, isOver, granted, readAt: this.#readAt };
   }
 
   /** Releases all locks and begins again, after a delay. */

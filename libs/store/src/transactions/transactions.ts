@@ -12,6 +12,7 @@ import { UniqueCalls } from '../unique/unique-calls.ts';
 import { Participant } from './participant.ts';
 import { RangeCalls, type RangeRequest, refusal, type Reply } from './range-calls.ts';
 import { RangeLocator } from './range-locator.ts';
+import { ReadOnlyParts } from './read-only-part.ts';
 import type { AskedTransaction } from './running-transaction.ts';
 
 /**
@@ -24,6 +25,7 @@ export class Transactions implements Service {
   readonly #calls: RangeCalls;
   readonly #participant: Participant;
   readonly #coordinator: Coordinator;
+  readonly #readOnly: ReadOnlyParts;
   readonly #unique: UniqueCalls;
   readonly #releases: ClaimReleases;
 
@@ -33,6 +35,7 @@ export class Transactions implements Service {
     const calls = (): RangeCalls => this.#calls;
     this.#participant = new Participant(context, ranges, room, locator, calls);
     this.#coordinator = new Coordinator(context, ranges, locator, calls);
+    this.#readOnly = new ReadOnlyParts(context, ranges, locator, calls);
     this.#unique = new UniqueCalls(context, ranges, locator);
     this.#releases = new ClaimReleases(context, ranges, locator, calls);
     this.#calls = new RangeCalls(context, peers, locator, (request, reply) => this.#handle(request, reply));
@@ -68,6 +71,10 @@ export class Transactions implements Service {
         return this.#participant.resolve(request, reply);
       case TransactionMessageKind.inquire:
         return this.#coordinator.inquire(request, reply);
+      case TransactionMessageKind.fence:
+        return this.#readOnly.fence(request, reply);
+      case TransactionMessageKind.read:
+        return this.#readOnly.read(request, reply);
       case TransactionMessageKind.claim:
         return this.#participant.claim(request, reply);
       case TransactionMessageKind.holds:

@@ -1,4 +1,4 @@
-import { loadU16, loadU32, storeU16, storeU32 } from '@holdfast/io';
+import { loadU16, loadU32, loadU53, storeU16, storeU32, storeU53 } from '@holdfast/io';
 import { encodeTransactionAnswer, readTransactionAnswer, type StepResult } from '@holdfast/wire';
 import {
   type ClaimChanges,
@@ -114,15 +114,22 @@ export interface Votes {
   readonly isOver: boolean;
   /** Since version 4 of commands. Absent: no row gets a value of a unique index. */
   readonly granted?: GrantedClaims | undefined;
+  /**
+   * A read-only transaction was read at this revision. The votes include the deciding range, whose entry only records the
+   * result under the idempotency key. Since version 4 of commands.
+   */
+  readonly readAt?: number | undefined;
 }
 
+const HEAD_BYTES = 10;
 const IS_OVER = 1;
 const IN_SUCCESS = 1;
 const IN_FAILURE = 2;
 
 export function encodeVotes(votes: Votes): Uint8Array {
-  const { id, failedCheck, ownChecks, success, failure, keys, isOver, granted } = votes;
-  const head = new Uint8Array(10);
+  const { id, failedCheck, ownChecks, success, failure, keys, isOver, granted, readAt } = votes;
+  const head = new Uint8Array(readAt === undefined ? HEAD_BYTES : HEAD_BYTES + 8);
+  if (readAt !== undefined) storeU53(head, HEAD_BYTES, readAt);
   storeU16(head, 0, failedCheck ?? NO_CHECK);
   head[2] = PROBLEMS.indexOf(success.problem);
   head[3] = PROBLEMS.indexOf(failure.problem);
@@ -179,6 +186,7 @@ export function decodeVotes(bytes: Uint8Array): Votes {
     keys,
     isOver: (head[4] & IS_OVER) !== 0,
     granted: fields.isAtEnd ? undefined : decodeGrantedClaims(fields),
+    ...(head.length > HEAD_BYTES && { readAt: loadU53(head, HEAD_BYTES) }),
   };
 }
 

@@ -1,4 +1,3 @@
-import { concatBytes } from '@holdfast/io';
 import type { Tree } from '@holdfast/lsm';
 import type { ErrorCode } from '@holdfast/wire';
 import { CommandBuilder } from '../command/command-builder.ts';
@@ -10,8 +9,9 @@ import { comparesRows, withRowsCompared } from '../command/row-checks.ts';
 import { hasSucceeded, readUnit } from '../command/unit.ts';
 import type { Ranges } from '../range/ranges.ts';
 import type { Replica } from '../range/replica.ts';
+import { isWrittenIn } from '../transactions/later-writes.ts';
 import type { UsedKeys } from '../transactions/lock-table.ts';
-import { hasIntervals } from '../transactions/partition.ts';
+import { hasIntervals, spansOf } from '../transactions/partition.ts';
 import { usedKeys } from '../transactions/prepare.ts';
 import { type ClaimChanges, NO_CLAIMS } from './claim.ts';
 import { claimsOf, type UniqueRows } from './unique-rows.ts';
@@ -71,10 +71,7 @@ export async function isUnchangedSince(
   used: UsedKeys,
   since: number,
 ): Promise<boolean> {
-  const spans = [
-    ...used.intervals,
-    ...used.reads.map((key) => ({ start: key, end: concatBytes([key, Uint8Array.of(0)]) })),
-  ];
+  const spans = spansOf(used);
   if (spans.length === 0) return true;
   const isLeader = await new Promise<boolean>((resolve) => {
     replica.read({ minIndex: 0, readable: () => resolve(true), failed: () => resolve(false) });
@@ -82,13 +79,5 @@ export async function isUnchangedSince(
   });
   if (!isLeader || !hasIntervals(replica.descriptor, spans)) return false;
   if (replica.locks.held.blockerOf(used) !== undefined) return false;
-  for (const span of spans) {
-    const cursor = tree.iterator({ ...span, allVersions: true, after: since });
-    try {
-      if (cursor.next() || (await cursor.load())) return false;
-    } finally {
-      cursor.close();
-    }
-  }
-  return true;
+  return !(await isWrittenIn(tree, spans, since, replica.applied.revision));
 }

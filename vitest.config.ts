@@ -7,7 +7,7 @@ const longIntegration = '**/*.{long,night}.int.spec.ts';
 const never = ['**/node_modules/**', '**/dist/**'];
 
 /** A limit for what hangs: far above what anything takes, so that a slow or busy machine fails no test. */
-const HANGS_MS = 60_000;
+const HANGS_MS = 180_000;
 const patient = { testTimeout: HANGS_MS, hookTimeout: HANGS_MS, expect: { poll: { timeout: HANGS_MS / 2 } } };
 
 /** Files of tests share the modules of their worker: loading them anew took more time than most tests. */

@@ -2,20 +2,12 @@
  * `npm test` runs the quick stages, `npm run test:all` all of them, `node scripts/test.ts lint types` the named ones.
  * `thorough` stands for what CI runs after `npm test`, `nightly` for the rest. Every stage runs to its end, even when an
  * earlier one failed; then come the slowest files of tests, long sources, what each stage took, the failures, and one line
- * with the sum. `TESTS_UNTIL_MS` (milliseconds since the epoch) ends the run: what is left then is skipped. The failures also lie in `.holdfast/test/GROUP.failed.txt`.
+ * with the sum. The failures also lie in `.holdfast/test/GROUP.failed.txt`.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { longFiles } from './stages/long-files.ts';
-import {
-  isOver,
-  NIGHTLY,
-  QUICK,
-  SKIPPED,
-  type StageContext,
-  type StageResult,
-  THOROUGH,
-} from './stages/stages.ts';
+import { NIGHTLY, QUICK, type StageContext, type StageResult, THOROUGH } from './stages/stages.ts';
 import { slowest } from './stages/vitest-report.ts';
 
 const root = dirname(import.meta.dirname);
@@ -43,14 +35,12 @@ function main(args: readonly string[]): number {
     );
     return 2;
   }
-  const untilMs = Number(process.env['TESTS_UNTIL_MS'] ?? Number.POSITIVE_INFINITY);
-  const context: StageContext = { root, reports: join(root, '.holdfast', 'test'), untilMs };
+  const context: StageContext = { root, reports: join(root, '.holdfast', 'test') };
   mkdirSync(context.reports, { recursive: true });
   const rows = names.map((stage): Row => {
     console.log(`\n== ${stage}`);
     const startedMs = performance.now();
-    const result = isOver(context) ? SKIPPED : stages[stage](context);
-    if (isOver(context)) console.log('the time is over: what is left counts as skipped');
+    const result = stages[stage](context);
     return { stage, seconds: (performance.now() - startedMs) / 1000, ...result };
   });
   printSlowest(rows);

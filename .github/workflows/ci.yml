@@ -15,7 +15,7 @@ concurrency:
 jobs:
   test:
     runs-on: ubuntu-latest
-    timeout-minutes: 35
+    timeout-minutes: 60
     steps:
       # With the history: the rolling upgrade begins with an earlier build.
       - uses: actions/checkout@v4

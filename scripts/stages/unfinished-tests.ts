@@ -5,29 +5,23 @@ import type { Reporter, TestCase, TestModule, Vitest } from 'vitest/node';
 export const UNFINISHED_TESTS = 'TESTS_UNFINISHED_FILE';
 /** Time without any event after which the run ends, in milliseconds. */
 export const TEST_SILENCE_MS = 'TESTS_SILENCE_MS';
-/** When the run ends although tests are left, in milliseconds since the epoch. Default: never. */
-export const TEST_UNTIL_MS = 'TESTS_UNTIL_MS';
 /** Vitest does not exit while a child process of a test holds the output of its worker open. */
 const EXIT_MS_MAX = 20_000;
 
 /**
- * A reporter of Vitest that ends a run in which nothing happens any more, or whose time is over. It names the unfinished
+ * A reporter of Vitest that ends a run in which nothing happens any more. It names the unfinished
  * files, with the last test that began in each. Vitest itself never ends such a run: a test that blocks its process, or a
  * file that does not finish loading, also blocks the timer that would end it.
  */
 export default class UnfinishedTests implements Reporter {
-  readonly #untilMs = Number(process.env[TEST_UNTIL_MS] ?? Number.POSITIVE_INFINITY);
   readonly #file = process.env[UNFINISHED_TESTS];
   readonly #silenceMs = Number(process.env[TEST_SILENCE_MS]);
   readonly #running = new Map<string, string>();
   #vitest: Vitest | undefined;
   #silence: NodeJS.Timeout | undefined;
-  #until: NodeJS.Timeout | undefined;
 
   onInit(vitest: Vitest): void {
     this.#vitest = vitest;
-    if (this.#file === undefined || !Number.isFinite(this.#untilMs)) return;
-    this.#until = setTimeout(() => this.#end('the time is over'), this.#untilMs - Date.now());
   }
 
   onTestModuleQueued({ moduleId }: TestModule): void {
@@ -52,7 +46,6 @@ export default class UnfinishedTests implements Reporter {
 
   onTestRunEnd(): void {
     clearTimeout(this.#silence);
-    clearTimeout(this.#until);
     // Ends with the exit code that the tests have set.
     if (this.#file !== undefined) setTimeout(() => process.exit(), EXIT_MS_MAX).unref();
   }

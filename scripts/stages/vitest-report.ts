@@ -31,6 +31,34 @@ export interface Outcome {
   readonly skipped: number;
 }
 
+/**
+ * The result of a run. Each file that hung is a failure, and so is each one that did not begin because of that.
+ *
+ * @param report undefined when Vitest has written none
+ * @param ok the run ended with exit code 0
+ * @param hung `PATH > TEST` for each file that was running when the run was cancelled
+ */
+export function resultOf(
+  report: VitestReport | undefined,
+  ok: boolean,
+  hung: readonly string[],
+): Outcome & { readonly times: readonly FileTime[]; readonly failures: readonly string[] } {
+  const hangs = hung.map((line) => `hangs: ${line}`);
+  if (report === undefined)
+    return { passed: 0, failed: Math.max(1, hung.length), skipped: 0, times: [], failures: hangs };
+  const hungFiles = hung.map((line) => line.replace(/ > .*/s, ''));
+  const waiting = hung.length === 0 ? [] : notBegun(report).filter((file) => !hungFiles.includes(file));
+  const unfinished = new Set([...hungFiles, ...waiting]);
+  const ended = { ...report, testResults: report.testResults.filter(({ name }) => !unfinished.has(name)) };
+  const outcome = outcomeOf(ended, ok || unfinished.size > 0);
+  return {
+    ...outcome,
+    failed: outcome.failed + unfinished.size,
+    times: fileTimes(ended),
+    failures: [...failures(ended), ...hangs, ...waiting.map((file) => `not run: ${file}`)],
+  };
+}
+
 /** Counts tests, and a file that did not load as one failure. `ok`: the run ended with exit code 0. */
 export function outcomeOf(report: VitestReport, ok: boolean): Outcome {
   const notLoaded = report.testResults.filter(

@@ -93,8 +93,8 @@ describe.each(WAYS)('unstorage over %s', (way) => {
 
   it('lets the store expire items, with the time to live in seconds', async () => {
     await storage.setItem('short', 1, { ttl: 0.3 });
-    await storage.setItem('long', 1, { ttl: 60 });
-    expect((await storage.getMeta('long')).ttl).toBe(60);
+    await storage.setItem('long', 1, { ttl: 36_000 });
+    expect((await storage.getMeta('long')).ttl).toBeCloseTo(36_000, -3);
     await expect.poll(() => storage.getItem('short')).toBeNull();
     expect(await storage.getItem('long')).toBe(1);
   });

@@ -1,13 +1,13 @@
 import { appendFileSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { connect } from '@holdfast/client/node';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { until } from '../../scripts/cluster/deadline.ts';
 import { PATIENCE_MS, TestCluster } from '../integration/cluster.ts';
 import { mayMount, mountSmallDisks } from '../integration/small-disks.ts';
 import { AdminProcesses } from '../jobs/admin-processes.ts';
 import { S3Server } from './s3-server.ts';
+import { connect } from '../integration/patient-client.ts';
 
 const ROWS = 2000;
 

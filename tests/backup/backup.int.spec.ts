@@ -11,9 +11,9 @@ import {
 } from '@holdfast/backup';
 import { backupWorld, openDirectory } from '@holdfast/backup/node';
 import type { Client } from '@holdfast/client';
-import { connect } from '@holdfast/client/node';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { StoreNodes } from '../client/store-nodes.ts';
+import { connect } from '../integration/patient-client.ts';
 
 interface Row {
   readonly key: string | undefined;

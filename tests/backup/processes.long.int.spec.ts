@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { BackupInfo } from '@holdfast/backup';
 import type { Client } from '@holdfast/client';
-import { connect } from '@holdfast/client/node';
 import { afterAll, expect, it } from 'vitest';
 import { until } from '../../scripts/cluster/deadline.ts';
 import { PATIENCE_MS, ROOT, TestCluster } from '../integration/cluster.ts';
+import { connect } from '../integration/patient-client.ts';
 
 const run = promisify(execFile);
 const COMMAND = ['--disable-warning=ExperimentalWarning', join(ROOT, 'apps/cli/bin/holdfast.js')];

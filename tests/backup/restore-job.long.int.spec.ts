@@ -2,11 +2,11 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Client } from '@holdfast/client';
-import { connect } from '@holdfast/client/node';
 import { expect, it } from 'vitest';
 import { until } from '../../scripts/cluster/deadline.ts';
 import { PATIENCE_MS, TestCluster } from '../integration/cluster.ts';
 import { AdminProcesses } from '../jobs/admin-processes.ts';
+import { connect } from '../integration/patient-client.ts';
 
 const ROWS = 40_000;
 const TEXT = 'x'.repeat(400);

@@ -1,8 +1,6 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import type { Client } from '@holdfast/client';
-import { connect } from '@holdfast/client/node';
 import { keyspaceId, pureKernels, rangeId, utf8 } from '@holdfast/io';
-import type { Node } from '@holdfast/store';
 import {
   BATCH_OPS_MAX,
   Consistency,
@@ -14,6 +12,7 @@ import {
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { StoreNodes } from './store-nodes.ts';
 import { RawPeer } from './raw-peer.ts';
+import { connect } from '../integration/patient-client.ts';
 
 const MIB = 2 ** 20;
 const STRONG = { deadlineMs: 5000, consistency: Consistency.strong, maxStalenessMs: 0, minRevision: 0 };
@@ -94,11 +93,7 @@ describe('requests that are not answered yet', () => {
     const cluster = await StoreNodes.start({ settings: { electionTicks: 40, inFlightBytesMax: 4 * MIB } });
     await using db = await connect(cluster.target);
     await db.keyspace('default').set('a', 'before');
-    const leads = (node: Node): boolean =>
-      node.status().ranges.some(({ id, role }) => id === RANGE && role === 'leader');
-    const at = cluster.nodes.findIndex(leads);
-    await Promise.all(cluster.nodes.filter((_, i) => i !== at).map((other) => other.stop(0)));
-    const peer = await RawPeer.greeted(cluster.addresses[at]);
+    const peer = await RawPeer.greeted(await cluster.isolateLeader(RANGE));
     const put = async (requestId: number, bytes: number, deadlineMs: number): Promise<void> => {
       const batch = new DataRequestBuilder();
       batch.put(RANGE, keyspace, utf8('a'), new Uint8Array(bytes), { deadlineMs });
@@ -106,7 +101,7 @@ describe('requests that are not answered yet', () => {
       await turn();
     };
     // Without a quorum they stay until their deadline: the first in the log, others in front of it.
-    for (let id = 1; id <= 4; id++) await put(id, MIB - 8000, 500);
+    for (let id = 1; id <= 4; id++) await put(id, MIB - 8000, 4000);
     await put(5, MIB / 2, 500);
     expect(await answersOf(peer, 5, 1)).toEqual(['HF_OVERLOADED not_applied']);
     const first: string[] = [];

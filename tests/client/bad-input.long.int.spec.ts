@@ -181,7 +181,7 @@ describe('a handshake is refused', () => {
 });
 
 describe('random damage', () => {
-  it('never crashes the node, and leaves its memory as it was', { timeout: 60_000 }, async () => {
+  it('never crashes the node, and leaves its memory as it was', async () => {
     const samples = [...SAMPLE_FRAMES.values()];
     const random = new Prng(20_260_101);
     const counts = new Map<string, number>();
@@ -232,7 +232,7 @@ function resealed(frame: Uint8Array): Uint8Array {
 }
 
 describe('peers that take their time', () => {
-  it('are closed without a handshake: silent, or one byte at a time', { timeout: 30_000 }, async () => {
+  it('are closed without a handshake: silent, or one byte at a time', async () => {
     const startedMs = performance.now();
     const silent = await Promise.all(
       Array.from({ length: IDLE_CONNECTIONS / 2 }, () => RawPeer.open(address)),
@@ -253,7 +253,7 @@ describe('peers that take their time', () => {
     await stillServes();
   });
 
-  it('cost little while they are idle, a thousand of them', { timeout: 30_000 }, async () => {
+  it('cost little while they are idle, a thousand of them', async () => {
     const beforeBytes = await memoryBytes();
     const peers: RawPeer[] = [];
     while (peers.length < IDLE_CONNECTIONS) {
@@ -295,34 +295,30 @@ describe('peers that take their time', () => {
     await stillServes();
   });
 
-  it(
-    'that do not read make the node stop reading them, not hold what they ask for',
-    { timeout: 30_000 },
-    async () => {
-      await db.keyspace('default').set('large', 'x'.repeat(512 * 1024));
-      const peer = await RawPeer.greeted(address);
-      peer.socket.pause();
-      const builder = new DataRequestBuilder();
-      // `meta`, then the default keyspace cut at c, k and s.
-      const holder = rangeId(4);
-      const beforeBytes = process.memoryUsage().arrayBuffers;
-      let largestBytes = 0;
-      for (let i = 0; i < 400; i++) {
-        builder.get(holder, keyspaceId(1), utf8('large'));
-        const head = {
-          deadlineMs: 5000,
-          consistency: Consistency.eventual,
-          maxStalenessMs: 0,
-          minRevision: 0,
-        };
-        peer.send(builder.toFrame(kernels, i + 1, VERSION, head));
-        await delay(1);
-        largestBytes = Math.max(largestBytes, process.memoryUsage().arrayBuffers - beforeBytes);
-      }
-      // 200 MiB were asked for.
-      expect(largestBytes).toBeLessThan(64 * 1024 * 1024);
-      await stillServes();
-      peer.destroy();
-    },
-  );
+  it('that do not read make the node stop reading them, not hold what they ask for', async () => {
+    await db.keyspace('default').set('large', 'x'.repeat(512 * 1024));
+    const peer = await RawPeer.greeted(address);
+    peer.socket.pause();
+    const builder = new DataRequestBuilder();
+    // `meta`, then the default keyspace cut at c, k and s.
+    const holder = rangeId(4);
+    const beforeBytes = process.memoryUsage().arrayBuffers;
+    let largestBytes = 0;
+    for (let i = 0; i < 400; i++) {
+      builder.get(holder, keyspaceId(1), utf8('large'));
+      const head = {
+        deadlineMs: 5000,
+        consistency: Consistency.eventual,
+        maxStalenessMs: 0,
+        minRevision: 0,
+      };
+      peer.send(builder.toFrame(kernels, i + 1, VERSION, head));
+      await delay(1);
+      largestBytes = Math.max(largestBytes, process.memoryUsage().arrayBuffers - beforeBytes);
+    }
+    // 200 MiB were asked for.
+    expect(largestBytes).toBeLessThan(64 * 1024 * 1024);
+    await stillServes();
+    peer.destroy();
+  });
 });

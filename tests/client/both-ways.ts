@@ -1,7 +1,7 @@
 import type { Client } from '@holdfast/client';
-import { connect } from '@holdfast/client/node';
 import { LocalGateway, type WAYS } from './local-gateway.ts';
 import { StoreNodes } from './store-nodes.ts';
+import { connect } from '../integration/patient-client.ts';
 
 /** Three nodes and a gateway, for what works over both ways, and a client beside it. */
 export class BothWays {

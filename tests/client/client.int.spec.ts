@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Client, HoldfastError } from '@holdfast/client';
-import { connect } from '@holdfast/client/node';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { StoreNodes } from './store-nodes.ts';
+import { connect } from '../integration/patient-client.ts';
 
 let cluster: StoreNodes;
 let db: Client;

@@ -7,12 +7,12 @@ import {
   type HoldfastError,
   OpKind,
 } from '@holdfast/client';
-import { connect } from '@holdfast/client/node';
 import { nodeId } from '@holdfast/io';
 import { PROTOCOL_VERSION_MAX } from '@holdfast/wire';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { StoreNodes } from './store-nodes.ts';
 import { LocalGateway, WAYS } from './local-gateway.ts';
+import { connect } from '../integration/patient-client.ts';
 
 /** The default deadline is too short for thousands of writes on a machine with other work. */
 const PATIENCE_MS = 30_000;

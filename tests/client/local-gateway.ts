@@ -1,9 +1,9 @@
 import { OpenAccess } from '@holdfast/access';
 import type { Client } from '@holdfast/client';
-import { connect } from '@holdfast/client/node';
 import { createLogger } from '@holdfast/telemetry';
 import { createGatewayApp } from '../../apps/gateway/src/gateway-app.ts';
 import { Readiness } from '../../apps/gateway/src/readiness.ts';
+import { connect } from '../integration/patient-client.ts';
 
 /** The gateway application in this process, in front of nodes that the test has started. It asks for no token. */
 export class LocalGateway {

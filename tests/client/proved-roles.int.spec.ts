@@ -1,10 +1,10 @@
-import { connect } from '@holdfast/client/node';
 import { nodeId } from '@holdfast/io';
 import { type Hello, PeerRole } from '@holdfast/wire';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { TestAuthority } from '../../libs/io-node/testing/certificates.ts';
 import { CLUSTER_ID, StoreNodes } from './store-nodes.ts';
 import { RawPeer } from './raw-peer.ts';
+import { connect } from '../integration/patient-client.ts';
 
 const authority = new TestAuthority();
 const NODES = 'the-token-of-all-nodes';

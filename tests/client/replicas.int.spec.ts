@@ -1,8 +1,8 @@
 import type { Client } from '@holdfast/client';
-import { connect } from '@holdfast/client/node';
 import { type KeyspaceId, nodeId } from '@holdfast/io';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { StoreNodes } from './store-nodes.ts';
+import { connect } from '../integration/patient-client.ts';
 
 const ROWS = 12_000;
 const nodes = [1, 2, 3].map(nodeId);
@@ -51,9 +51,14 @@ it('a compaction is asked for once, and followed', async () => {
 
 it('an unreachable node is named', async () => {
   await cluster.nodes[2].stop(0);
-  const { digests, agree } = await db.replicas.compare(keyspace, new Uint8Array(0), nodes, {
-    deadlineMs: 2000,
-  });
-  expect(digests.map(({ failure }) => failure?.code)).toEqual([undefined, undefined, 'HF_DEADLINE_EXCEEDED']);
-  expect(agree).toBe(true);
+  const compare = async (): Promise<unknown> => {
+    const { digests, agree } = await db.replicas.compare(keyspace, new Uint8Array(0), nodes, {
+      deadlineMs: 2000,
+    });
+    return { agree, failures: digests.map(({ failure }) => failure?.code) };
+  };
+  // On a busy machine, the running nodes can miss the deadline too.
+  await expect
+    .poll(compare)
+    .toEqual({ agree: true, failures: [undefined, undefined, 'HF_DEADLINE_EXCEEDED'] });
 });

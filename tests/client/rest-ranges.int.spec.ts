@@ -1,9 +1,9 @@
 import { bytes, type Client, type Row, text } from '@holdfast/client';
-import { connect } from '@holdfast/client/node';
 import { Prng, randomInteger, randomPick } from '@holdfast/io';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { StoreNodes } from './store-nodes.ts';
 import { LocalGateway } from './local-gateway.ts';
+import { connect } from '../integration/patient-client.ts';
 
 let cluster: StoreNodes;
 let direct: Client;

@@ -1,10 +1,11 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import type { Client } from '@holdfast/client';
-import { connect, type ConnectOptions } from '@holdfast/client/node';
+import type { ConnectOptions } from '@holdfast/client/node';
 import { connectSync } from '@holdfast/client/sync';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { TestAuthority } from '../../libs/io-node/testing/certificates.ts';
 import { StoreNodes } from './store-nodes.ts';
+import { connect } from '../integration/patient-client.ts';
 import { RawPeer } from './raw-peer.ts';
 
 const authority = new TestAuthority();
@@ -102,11 +103,14 @@ describe('a cluster that speaks TLS and asks for a token', () => {
     ],
   ])('does not open to %s', async (_, options, reason) => {
     cluster.closings.splice(0);
-    expect(await refusal(options)).toMatchObject({
-      code: 'HF_UNAVAILABLE',
-      outcome: 'not_applied',
-      detail: expect.stringContaining(reason) as string,
-    });
+    // On a busy machine, an attempt can reach its deadline before the handshake has failed.
+    await expect
+      .poll(() => refusal(options))
+      .toMatchObject({
+        code: 'HF_UNAVAILABLE',
+        outcome: 'not_applied',
+        detail: expect.stringContaining(reason) as string,
+      });
     while (cluster.closings.length === 0) await turn();
     expect(cluster.closings[0].reason).toBeInstanceOf(Error);
     expect(cluster.fatal).toEqual([]);

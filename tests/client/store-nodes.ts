@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type NodeId, nodeId, Prng } from '@holdfast/io';
+import { type NodeId, type RangeId, nodeId, Prng } from '@holdfast/io';
 import {
   FileDisk,
   nodeKernels,
@@ -12,6 +12,7 @@ import {
 } from '@holdfast/io-node';
 import { type Member, Node, type NodeObserver, type NodeSettings } from '@holdfast/store';
 import type { HoldfastError } from '@holdfast/wire';
+import { until } from '../../scripts/cluster/deadline.ts';
 import { freePorts } from '../../scripts/cluster/free-ports.ts';
 
 export const CLUSTER_ID = 'c11e27c11e27c11e27c11e27c11e27c1';
@@ -93,7 +94,7 @@ export class StoreNodes {
         members,
         tokens: tokens?.(member.id) ?? [],
         ...(options.clientTokens === undefined ? {} : { clientTokens: options.clientTokens }),
-        settings: { electionTicks: 6, heartbeatTicks: 2, leaders: 'spread', ...options.settings },
+        settings: { leaders: 'spread', ...options.settings },
         observer: Object.assign(options.observer?.(member.id) ?? {}, {
           disconnected: (_address: string, _peer: NodeId | 0, reason: Error | undefined) =>
             void seen.closings.push({ node: member.id, reason }),
@@ -116,6 +117,21 @@ export class StoreNodes {
   /** What `connect` takes. */
   get target(): string {
     return `holdfast://${this.addresses.join(',')}`;
+  }
+
+  /**
+   * Stops all nodes except the leader of the range, and returns its address. Its timers of Raft are stopped too, so it considers
+   * itself the leader for as long as the test takes.
+   */
+  async isolateLeader(range: RangeId): Promise<string> {
+    const leaderOf = (node: Node) => {
+      const replica = node.ranges.get(range);
+      return replica?.isLeader === true ? replica : undefined;
+    };
+    const leader = await until('the range has a leader', 90_000, () => this.nodes.find(leaderOf));
+    leaderOf(leader)!.raft.tick = () => undefined;
+    await Promise.all(this.nodes.filter((node) => node !== leader).map((other) => other.stop(0)));
+    return this.addresses[this.nodes.indexOf(leader)];
   }
 
   /** Breaks every connection of a node. */

@@ -1,5 +1,4 @@
 import { Client, type VersionRange } from '@holdfast/client';
-import { connect } from '@holdfast/client/node';
 import { keyspaceId, nodeId, pureKernels, rangeId, utf8 } from '@holdfast/io';
 import { Node } from '@holdfast/store';
 import {
@@ -19,6 +18,7 @@ import { helloWithZone, requestWithPriority, VERSION_TWO } from '../../libs/wire
 import { CLUSTER_ID, StoreNodes } from './store-nodes.ts';
 import { clientHello } from '../../libs/sim/testing/raw-client.ts';
 import { RawPeer } from './raw-peer.ts';
+import { connect } from '../integration/patient-client.ts';
 
 /** An upgrade half done: nodes 1 and 3 speak both versions, node 2 the old one. */
 const RANGES = [

@@ -1,10 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Client, HoldfastError, WatchCallOptions, WatchEvent } from '@holdfast/client';
-import { connect } from '@holdfast/client/node';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { FragilePath } from './fragile-path.ts';
 import { StoreNodes } from './store-nodes.ts';
 import { LocalGateway, WAYS } from './local-gateway.ts';
+import { connect } from '../integration/patient-client.ts';
 
 /** Far above what anything here needs on a machine with other work. */
 const PATIENCE_MS = 30_000;

@@ -1,6 +1,5 @@
 import { accessSettings, createAccess } from '@holdfast/access';
 import { type Client, KeyspacePurger } from '@holdfast/client';
-import { connect } from '@holdfast/client/node';
 import { createLogger } from '@holdfast/telemetry';
 import { Prng } from '@holdfast/io';
 import { SystemClock, systemRandomSeed } from '@holdfast/io-node';
@@ -9,6 +8,7 @@ import { createGatewayApp } from '../../apps/gateway/src/gateway-app.ts';
 import { addApiPages } from '../../apps/gateway/src/openapi/api-pages.ts';
 import { Readiness } from '../../apps/gateway/src/readiness.ts';
 import { StoreNodes, type StoreNodesOptions } from '../client/store-nodes.ts';
+import { connect } from '../integration/patient-client.ts';
 
 /** A gateway and three nodes in this process, over TCP and with real files. */
 export class GatewayUnderTest implements AsyncDisposable {

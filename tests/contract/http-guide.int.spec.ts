@@ -45,7 +45,7 @@ describe.each(PAGES)('%s', async (name) => {
     const api = `${gateway.url}/v1`;
     const { stdout } = await run('bash', ['-euo', 'pipefail', '-c', code], {
       cwd: directory,
-      timeout: 30_000,
+      timeout: 150_000,
       env: {
         ...process.env,
         API: api,

@@ -1,8 +1,8 @@
 import { type Client, OpKind, sql } from '@holdfast/client';
-import { connect } from '@holdfast/client/node';
 import { decodeUtf8, utf8 } from '@holdfast/io';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { GatewayUnderTest } from './gateway-under-test.ts';
+import { connect } from '../integration/patient-client.ts';
 
 interface Person {
   readonly city?: string | null;
@@ -63,7 +63,7 @@ async function createIndex(name: string, fields: readonly unknown[]): Promise<vo
   expect([put.status, put.status === 200 ? '' : await put.text()]).toEqual([200, '']);
   await vi.waitFor(async () => {
     expect(await (await fetch(`${url}?settings`)).json()).toMatchObject({ state: 'ready' });
-  }, 20_000);
+  }, 90_000);
 }
 
 describe('the client library', () => {
@@ -114,7 +114,7 @@ describe('the client library', () => {
     expect(await indexes.create('default', name, ['tags'])).toMatchObject({ name });
     await vi.waitFor(async () => {
       expect(await indexes.describe('default', name)).toMatchObject({ state: 'ready' });
-    }, 20_000);
+    }, 90_000);
     expect(await indexes.verify('default', name)).toMatchObject({ missing: [], foreign: [] });
     expect((await indexes.list('default')).map((index) => index.name)).toContain(name);
     await indexes.delete('default', name);

@@ -3,10 +3,10 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import type { Client } from '@holdfast/client';
-import { connect } from '@holdfast/client/node';
 import { request } from 'undici';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { GatewayUnderTest } from './gateway-under-test.ts';
+import { connect } from '../integration/patient-client.ts';
 
 /**
  * A proxy that does with every write what nginx does with a PUT or DELETE whose gateway dies after it has applied it: the
@@ -155,7 +155,7 @@ describe('the same request under its Idempotency-Key', () => {
     for (const ttl of [60_000, 30_000, 0]) {
       const changed = await send('PATCH', `${keyspaces()}/payments`, JSON.stringify({ default_ttl_ms: ttl }));
       expect(changed.status).toBe(200);
-      await expect.poll(expires, { timeout: 10_000 }).toBe(ttl > 0);
+      await expect.poll(expires).toBe(ttl > 0);
       for (const again of [await pay(), await commit()]) {
         expect([again.status, again.headers['idempotent-replayed']]).toEqual([200, 'true']);
       }

@@ -53,7 +53,7 @@ describe.skipIf(run === undefined)('the client of Deno KV', () => {
         const { carried } = path;
         path.cut();
         // The gateway has noticed the loss when the client is back.
-        await expect.poll(() => path.carried, { timeout: 20_000 }).toBeGreaterThan(carried);
+        await expect.poll(() => path.carried).toBeGreaterThan(carried);
       }
       return written;
     };

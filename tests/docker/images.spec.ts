@@ -12,7 +12,7 @@ const workflow = readFileSync(join(ROOT, '.github', 'workflows', 'images.yml'), 
 const hasHadolint = spawnSync('hadolint', ['--version']).status === 0;
 
 it.skipIf(!hasHadolint)('the Dockerfile passes hadolint', () => {
-  const { status, stdout } = spawnSync('hadolint', [DOCKERFILE], { encoding: 'utf8', timeout: 50_000 });
+  const { status, stdout } = spawnSync('hadolint', [DOCKERFILE], { encoding: 'utf8', timeout: 150_000 });
   expect({ status, stdout }).toEqual({ status: 0, stdout: '' });
 });
 

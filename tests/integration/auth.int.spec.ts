@@ -2,11 +2,11 @@ import { generateKeyPairSync, randomUUID, sign } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { connect } from '@holdfast/client/node';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { until } from '../../scripts/cluster/deadline.ts';
 import { PATIENCE_MS, TestCluster } from './cluster.ts';
 import { Http, jsonOf, keyPath } from './http.ts';
+import { connect } from './patient-client.ts';
 
 let cluster: TestCluster;
 const issuer = generateKeyPairSync('ed25519');

@@ -11,7 +11,7 @@ import { Http } from './http.ts';
 
 export const ROOT = dirname(dirname(import.meta.dirname));
 /** Far above what anything here needs on a machine with other work. */
-export const PATIENCE_MS = 30_000;
+export const PATIENCE_MS = 60_000;
 /** Likewise for the start of a process. It needs a second of processor time, which can take 20 s on a crowded machine. */
 export const START_MS = 4 * PATIENCE_MS;
 

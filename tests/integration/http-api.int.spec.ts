@@ -185,11 +185,17 @@ describe('the edges', () => {
     expect(Object.keys(api.paths)).toContain('/v1/keyspaces/{keyspace}/keys/{key}');
     expect((await fetch(`${cluster.adminUrl}/v1/cluster`)).status).toBe(401);
     const headers = { authorization: `Bearer ${cluster.rootKey}` };
-    const view = (await (await fetch(`${cluster.adminUrl}/v1/cluster`, { headers })).json()) as {
-      nodes: { id: number; state: string }[];
-      ranges: { leader: number }[];
+    const summary = async (): Promise<unknown> => {
+      const view = (await (await fetch(`${cluster.adminUrl}/v1/cluster`, { headers })).json()) as {
+        nodes: { id: number; state: string }[];
+        ranges: { leader: number }[];
+      };
+      return [
+        view.nodes.map(({ id, state }) => [id, state]),
+        view.ranges.every(({ leader }) => leader !== 0),
+      ];
     };
-    expect(view.nodes.map(({ id, state }) => [id, state])).toEqual([1, 2, 3].map((id) => [id, 'serving']));
-    expect(view.ranges.every(({ leader }) => leader !== 0)).toBe(true);
+    // An election can be in progress at any moment.
+    await expect.poll(summary).toEqual([[1, 2, 3].map((id) => [id, 'serving']), true]);
   });
 });

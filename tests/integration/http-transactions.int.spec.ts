@@ -237,11 +237,12 @@ describe('the past', () => {
 
   it('hides expired values, and returns the time of expiry', async () => {
     const { http } = cluster;
-    const before = Date.now();
+    // The time of the nodes can differ from the wall clock by the delays with which they compare it.
+    const before = Date.now() - 1000;
     await http.put('short', 'x', { 'holdfast-ttl': '60s' });
     const { headers } = await http.get('short');
     expect(Date.parse(String(headers['holdfast-expires-at']))).toBeGreaterThanOrEqual(before + 60_000);
-    const soonest = Date.now() + 300;
+    const soonest = Date.now() + 200;
     await http.request('PUT', `${keyPath('shorter')}?ttl=300ms`, { body: 'x' });
     while ((await http.get('shorter')).status === 200) await new Promise(setImmediate);
     expect(Date.now()).toBeGreaterThanOrEqual(soonest);

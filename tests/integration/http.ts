@@ -1,5 +1,6 @@
 import type { Problem } from '@holdfast/service';
 import { Pool } from 'undici';
+import { PATIENT_DEADLINE_MS } from './patient-client.ts';
 
 export interface Answer {
   readonly status: number;
@@ -24,8 +25,8 @@ export class Http {
     this.#pool = new Pool(url, {
       connections: 32,
       pipelining: 1,
-      bodyTimeout: 20_000,
-      headersTimeout: 20_000,
+      bodyTimeout: 90_000,
+      headersTimeout: 90_000,
     });
   }
 
@@ -38,7 +39,7 @@ export class Http {
       method,
       path,
       ...(body === undefined ? {} : { body }),
-      headers: { ...this.#authorization, ...headers },
+      headers: { 'holdfast-deadline-ms': String(PATIENT_DEADLINE_MS), ...this.#authorization, ...headers },
     });
     const bytes = Buffer.from(await response.body.arrayBuffer());
     return {

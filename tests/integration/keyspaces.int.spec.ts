@@ -1,8 +1,8 @@
-import { connect } from '@holdfast/client/node';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { until } from '../../scripts/cluster/deadline.ts';
 import { PATIENCE_MS, sharedCluster, type TestCluster } from './cluster.ts';
 import { type Answer, Http, jsonOf } from './http.ts';
+import { connect } from './patient-client.ts';
 
 let cluster: TestCluster;
 beforeAll(async () => {
@@ -126,7 +126,7 @@ describe('keyspaces over HTTP', () => {
   });
 
   it('leave nothing behind although the gateway that took the request is killed', async () => {
-    await send('POST', PATH, { name: 'orphaned' });
+    expect((await send('POST', PATH, { name: 'orphaned' })).status).toBe(201);
     for (let round = 0; round < 4; round++) {
       const operations = Array.from({ length: 1000 }, (_, i) => ({
         op: 'put',
@@ -134,7 +134,10 @@ describe('keyspaces over HTTP', () => {
         key: `${round}-${i}`,
         value: i,
       }));
-      expect((await send('POST', '/v1/batch', { operations })).status).toBe(200);
+      const { results } = jsonOf(await send('POST', '/v1/batch', { operations })) as {
+        results: { status: number }[];
+      };
+      expect(results.find(({ status }) => status !== 200)).toBeUndefined();
     }
     expect((await cluster.http.request('DELETE', `${PATH}/orphaned?confirm=orphaned`)).status).toBe(202);
     await cluster.end('gateway', 'SIGKILL');

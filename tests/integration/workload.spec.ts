@@ -36,7 +36,7 @@ function fakeHttp(put: Put): KeyHttp {
 
 async function violationsOf(put: Put): Promise<readonly string[]> {
   const workload = new Workload(fakeHttp(put), 'test').start();
-  await until('some writes', 5000, () => workload.acknowledged > 300);
+  await until('some writes', 90_000, () => workload.acknowledged > 300);
   await workload.stop();
   await workload.verify();
   return workload.violations;

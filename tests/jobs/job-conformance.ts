@@ -1,6 +1,5 @@
 import { type Caller, OpenAccess, SystemRecords } from '@holdfast/access';
 import type { Client } from '@holdfast/client';
-import { connect } from '@holdfast/client/node';
 import { type Clock, Prng } from '@holdfast/io';
 import { SystemClock } from '@holdfast/io-node';
 import { createLogger } from '@holdfast/telemetry';
@@ -13,9 +12,10 @@ import type { JobQueue } from '../../apps/admin/src/jobs/queue/job-queue.ts';
 import type { JobRecord } from '../../apps/admin/src/jobs/record/job-record.ts';
 import { until } from '../../scripts/cluster/deadline.ts';
 import { StoreNodes } from '../client/store-nodes.ts';
+import { connect } from '../integration/patient-client.ts';
 
 const PATIENCE_MS = 30_000;
-const LEASE_MS = 1500;
+const LEASE_MS = 4000;
 const caller: Caller = new OpenAccess().authenticate();
 const log = createLogger({ app: 'admin', level: 'silent' });
 

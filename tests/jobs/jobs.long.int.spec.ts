@@ -1,10 +1,10 @@
 import { spawn } from 'node:child_process';
-import { connect } from '@holdfast/client/node';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { until } from '../../scripts/cluster/deadline.ts';
 import { PATIENCE_MS, ROOT, TestCluster } from '../integration/cluster.ts';
 import { AdminProcesses } from './admin-processes.ts';
+import { connect } from '../integration/patient-client.ts';
 
 const ROWS = 30_000;
 

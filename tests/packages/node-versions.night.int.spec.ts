@@ -200,7 +200,7 @@ describe.each(VERSIONS)('Node %s', (version) => {
     let output = '';
     start.stdout.on('data', (chunk: Buffer) => (output += chunk.toString()));
     const ended = new Promise((resolve) => start.once('close', resolve));
-    await expect.poll(() => output, { timeout: 60_000 }).toContain('Holdfast is ready');
+    await expect.poll(() => output).toContain('Holdfast is ready');
     const keyFile = join(stranger.directory, `cluster-${version}`, 'development-key');
     const holdfast = async (...args: readonly string[]): Promise<string> => {
       const options = ['--url', `http://127.0.0.1:${port}`, '--token-file', keyFile];

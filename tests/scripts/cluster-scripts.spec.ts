@@ -164,7 +164,7 @@ describe('ports', () => {
 
 it('waits with a deadline, and names the condition in its error', async () => {
   let asked = 0;
-  expect(await until('three', 1000, () => ++asked === 3 && 'yes')).toBe('yes');
+  expect(await until('three', 90_000, () => ++asked === 3 && 'yes')).toBe('yes');
   const never = until('rain', 30, () => {
     throw new Error('sunshine');
   });

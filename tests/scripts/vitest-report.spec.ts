@@ -4,6 +4,7 @@ import {
   fileTimes,
   notBegun,
   outcomeOf,
+  resultOf,
   slowest,
   type VitestReport,
 } from '../../scripts/stages/vitest-report.ts';
@@ -43,6 +44,18 @@ it('counts a run that failed without a failed test', () => {
   const files = { ...report(file('a', 1, 'passed', 'passed')), numFailedTests: 0 };
   expect(outcomeOf(files, true).failed).toBe(0);
   expect(outcomeOf(files, false).failed).toBe(1);
+});
+
+it('fails a run in which a file hangs, and names that file and those that did not run', () => {
+  const files = report(file('a', 1, 'passed', 'passed'), file('b', 1, 'passed'), file('c', 0, 'failed'));
+  expect(resultOf({ ...files, numFailedTests: 0 }, true, ['b > waits'])).toMatchObject({
+    failed: 2,
+    failures: ['hangs: b > waits', 'not run: c'],
+  });
+  expect(resultOf(undefined, false, ['b > waits'])).toMatchObject({
+    failed: 1,
+    failures: ['hangs: b > waits'],
+  });
 });
 
 it('names the slowest files first', () => {

@@ -14,7 +14,7 @@ describe('the workflows', () => {
     const { status, stdout } = spawnSync('actionlint', workflows, {
       cwd: ROOT,
       encoding: 'utf8',
-      timeout: 50_000,
+      timeout: 150_000,
     });
     expect({ status, stdout }).toEqual({ status: 0, stdout: '' });
   });

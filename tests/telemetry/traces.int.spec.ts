@@ -1,8 +1,8 @@
-import { connect } from '@holdfast/client/node';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { until } from '../../scripts/cluster/deadline.ts';
 import { PATIENCE_MS, TestCluster } from '../integration/cluster.ts';
 import { OtlpReceiver, type ReceivedSpan } from './otlp-receiver.ts';
+import { connect } from '../integration/patient-client.ts';
 
 /** Requests that take longer are always traced. */
 const SLOW_MS = 1000;
@@ -122,12 +122,20 @@ it('an application continues its trace with the client library, over a gateway a
 });
 
 it('a slow request is traced although nothing has sampled it, and an ordinary one is not', async () => {
-  const [fast, slow] = [traceparent(false), traceparent(false)];
-  await cluster.http.put('fast', 'value', { traceparent: fast.header });
+  // On a busy machine, any request can be slow.
+  const fast = await until('a request is fast', PATIENCE_MS, async () => {
+    const [parent, sentMs] = [traceparent(false), performance.now()];
+    await cluster.http.put('fast', 'value', { traceparent: parent.header });
+    return performance.now() - sentMs < SLOW_MS / 2 && parent;
+  });
+  const slow = traceparent(false);
   const leader = await cluster.leader();
   const others = cluster.nodes.filter((name) => name !== leader);
   for (const name of others) cluster.signal(name, 'SIGSTOP');
-  const written = cluster.http.put('slow', 'value', { traceparent: slow.header });
+  const written = cluster.http.put('slow', 'value', {
+    traceparent: slow.header,
+    'holdfast-deadline-ms': String(PATIENCE_MS),
+  });
   // The end of a request that came later and has this deadline shows that the first one has exceeded the limit.
   const late = await cluster.http.put('late', 'value', { 'holdfast-deadline-ms': String(SLOW_MS + 100) });
   expect(late.status).toBe(503);

@@ -91,7 +91,8 @@ it.each([['put', 'k', 'v'], ['keyspace', 'create', 'k'], ['status'], ['watch'], 
   '%s ends with 69 and not_applied when no gateway has a process',
   async (...args) => {
     const notes: string[] = [];
-    const nowhere = ['--url', 'http://127.0.0.1:1,127.0.0.1:2', '--deadline-ms', '300', '--json'];
+    // The result is the same whether the connections are refused before the deadline or after it.
+    const nowhere = ['--url', 'http://127.0.0.1:1,127.0.0.1:2', '--deadline-ms', '1', '--json'];
     const code = await runCommand([...args, ...nowhere], {
       ...silent,
       note: (text) => void notes.push(text),

@@ -20,7 +20,7 @@ interface Report {
 }
 
 /** A command in docs/benchmarks/engine-limits.md runs the full size. */
-it('a tree with a memory budget loads sixteen times as much', { timeout: 120_000 }, async () => {
+it('a tree with a memory budget loads sixteen times as much', async () => {
   const script = fileURLToPath(new URL('../testing/memory-load.ts', import.meta.url));
   const { stdout } = await promisify(execFile)(
     process.execPath,

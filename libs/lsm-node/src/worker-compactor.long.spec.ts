@@ -47,7 +47,7 @@ compactorConformance('InlineCompactor on files', async () => {
   };
 });
 
-describe('WorkerCompactor whose threads die', { timeout: 60_000 }, () => {
+describe('WorkerCompactor whose threads die', () => {
   let directory: TemporaryDirectory;
   let compactor: WorkerCompactor;
   let events: TreeEvent[];

@@ -48,7 +48,7 @@ const TINY: TreeOptions = {
 
 /** The contract of every {@link Compactor}: the output of {@link InlineCompactor}, and errors that keep their type. */
 export function compactorConformance(name: string, open: () => Promise<CompactorWorld>): void {
-  describe(`${name} as Compactor`, { timeout: 60_000 }, () => {
+  describe(`${name} as Compactor`, () => {
     let world: CompactorWorld;
     let events: TreeEvent[];
     let begun: PromiseWithResolvers<void>;

@@ -53,7 +53,7 @@ const worlds: Record<string, ChaosOptions> = {
 
 describe('safety under random schedules, then progress', () => {
   for (const [name, options] of Object.entries(worlds)) {
-    test(name, { timeout: 30_000 }, () => {
+    test(name, () => {
       const runs = Number(process.env['RAFT_FUZZ_RUNS'] ?? 12);
       fc.assert(
         fc.property(fc.nat(0x7fffffff), (seed) => {

@@ -37,7 +37,7 @@ function rounds(count: number, step: (random: Prng) => void): number {
 const stackTraceLimit = Error.stackTraceLimit;
 
 describe('malformed bytes', () => {
-  it('in payloads are read as data or refused', { timeout: 120_000 }, () => {
+  it('in payloads are read as data or refused', () => {
     Error.stackTraceLimit = 0;
     const count = Math.ceil(ROUNDS * 0.7);
     const refused = rounds(count, (random) => {
@@ -62,35 +62,31 @@ describe('malformed bytes', () => {
     }
   });
 
-  it(
-    'in streams of frames end in a refusal or in whole frames, and hold no more than they sent',
-    { timeout: 120_000 },
-    () => {
-      Error.stackTraceLimit = 0;
-      const count = Math.ceil(ROUNDS * 0.3);
-      const rssBefore = process.memoryUsage().rss;
-      let delivered = 0;
-      const refused = rounds(count, (random) => {
-        const bytes = mutate(random, randomPick(random, frames), frames);
-        // Half of the damaged frames get valid checksums, so that they reach the readers.
-        if ((random.nextU32() & 1) === 0) seal(bytes);
-        const decoder = new FrameDecoder(kernels);
-        const split = randomInteger(random, 0, bytes.length);
-        const onFrame = (frame: Frame): void => {
-          delivered++;
-          describePayload(frame.type, frame.payload);
-        };
-        decoder.push(bytes.subarray(0, split), onFrame);
-        decoder.push(bytes.subarray(split), onFrame);
-        if (decoder.bytesHeld > bytes.length) throw new Error('holds more than was sent');
-      });
-      Error.stackTraceLimit = stackTraceLimit;
-      expect(refused).toBeGreaterThan(count * 0.3);
-      expect(delivered).toBeGreaterThan(count * 0.02);
-      // Constant, whatever the number of rounds: garbage that has not been collected yet.
-      expect(process.memoryUsage().rss - rssBefore).toBeLessThan(200 * 1024 * 1024);
-    },
-  );
+  it('in streams of frames end in a refusal or in whole frames, and hold no more than they sent', () => {
+    Error.stackTraceLimit = 0;
+    const count = Math.ceil(ROUNDS * 0.3);
+    const rssBefore = process.memoryUsage().rss;
+    let delivered = 0;
+    const refused = rounds(count, (random) => {
+      const bytes = mutate(random, randomPick(random, frames), frames);
+      // Half of the damaged frames get valid checksums, so that they reach the readers.
+      if ((random.nextU32() & 1) === 0) seal(bytes);
+      const decoder = new FrameDecoder(kernels);
+      const split = randomInteger(random, 0, bytes.length);
+      const onFrame = (frame: Frame): void => {
+        delivered++;
+        describePayload(frame.type, frame.payload);
+      };
+      decoder.push(bytes.subarray(0, split), onFrame);
+      decoder.push(bytes.subarray(split), onFrame);
+      if (decoder.bytesHeld > bytes.length) throw new Error('holds more than was sent');
+    });
+    Error.stackTraceLimit = stackTraceLimit;
+    expect(refused).toBeGreaterThan(count * 0.3);
+    expect(delivered).toBeGreaterThan(count * 0.02);
+    // Constant, whatever the number of rounds: garbage that has not been collected yet.
+    expect(process.memoryUsage().rss - rssBefore).toBeLessThan(200 * 1024 * 1024);
+  });
 });
 
 /** Corrects length and checksums. */

@@ -126,7 +126,7 @@ describe('what it shows', () => {
     const open = (signal: AbortSignal): Promise<Response> =>
       fetch(`${url}/v1/dashboard/stream?last=60000`, { headers, signal });
     await Promise.all(Array.from({ length: 64 }, async () => open(abort.signal)));
-    const refused = await open(AbortSignal.timeout(5000));
+    const refused = await open(abort.signal);
     expect(await refused.json()).toMatchObject({ code: 'HF_OVERLOADED' });
     abort.abort();
   });

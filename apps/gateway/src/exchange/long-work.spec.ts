@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { LongWork } from './long-work.ts';
 
 function* steps(name: string, count: number, log: string[]): Generator<undefined, string, undefined> {
@@ -41,20 +41,23 @@ it('does short work at once, and long work later', async () => {
 });
 
 it('rests as long as it has worked, while several tenants are there', async () => {
+  vi.useFakeTimers({ toFake: ['performance', 'setTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
   const work = new LongWork(0);
-  /** Counts the turns of the event loop between the steps of a job, each of which takes five milliseconds. */
+  /** Counts the turns of the event loop between the steps of a job, each of which takes 40 ms. A turn takes 1 ms. */
   const turns = async (): Promise<number> => {
     let count = 0;
     let isOver = false;
     const turn = (): void => {
       count++;
+      if (!isOver) vi.advanceTimersByTime(1);
       if (!isOver) setImmediate(turn);
     };
     turn();
     await work.run(
       (function* (): Generator<undefined, void, undefined> {
         for (let i = 0; i < 5; i++) {
-          for (const endsAtMs = performance.now() + 5; performance.now() < endsAtMs;);
+          vi.advanceTimersByTime(40);
           yield;
         }
       })(),

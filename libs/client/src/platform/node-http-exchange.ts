@@ -5,13 +5,14 @@ import {
   request as httpRequest,
 } from 'node:http';
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
-import type { Cancel, Clock } from '@holdfast/io';
+import type { Clock } from '@holdfast/io';
 import { VALUE_BYTES_MAX } from '@holdfast/wire';
 import type {
   HttpAnswer,
   HttpExchange,
   HttpFailure,
   HttpRequest,
+  HttpSending,
   HttpStream,
   HttpStreamReader,
 } from '../rest/http-exchange.ts';
@@ -47,12 +48,12 @@ export class NodeHttpExchange implements HttpExchange {
     this.#streams = new Agent({ keepAlive: false });
   }
 
-  send(request: HttpRequest, done: Done): Cancel {
+  send(request: HttpRequest, done: Done): HttpSending {
     const outgoing = this.#open(request, this.#pool);
     const state = connecting(outgoing, this.#clock);
     const exchange = new Exchange(outgoing, state, request.answerBytesMax ?? ANSWER_BYTES_MAX, done);
     outgoing.end(request.body);
-    return () => exchange.cancel();
+    return Object.assign(() => exchange.cancel(), { isUnsent: () => !state.sent });
   }
 
   stream(request: HttpRequest, reader: HttpStreamReader): HttpStream {

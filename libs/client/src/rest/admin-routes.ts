@@ -1,5 +1,5 @@
 import { type Clock, utf8 } from '@holdfast/io';
-import { DEADLINE_MS_MAX, HoldfastError } from '@holdfast/wire';
+import { DEADLINE_MS_MAX, HoldfastError, type Outcome } from '@holdfast/wire';
 import type { CallOptions } from '../api/options.ts';
 import { GatewayError, NO_RESPONSE } from './gateway-error.ts';
 import type { HttpAnswer, HttpExchange, HttpFailure, HttpRequest } from './http-exchange.ts';
@@ -79,12 +79,13 @@ export class AdminRoutes {
     signal: CallOptions['signal'],
   ): Promise<HttpAnswer | HttpFailure> {
     const { http, clock } = this.#options;
-    const outcome = request.method === 'GET' ? 'not_applied' : 'unknown';
     return new Promise((resolve, reject) => {
       if (signal?.aborted === true) {
         reject(new HoldfastError('HF_CANCELLED', { outcome: 'not_applied', cause: signal.reason }));
         return;
       }
+      const outcome = (): Outcome =>
+        request.method === 'GET' || cancel.isUnsent?.() === true ? 'not_applied' : 'unknown';
       const giveUp = (error: HoldfastError): void => {
         settled();
         reject(error);
@@ -97,13 +98,13 @@ export class AdminRoutes {
       const forget = clock.schedule(Math.max(0, endMs - clock.monotonicMs()), () =>
         giveUp(
           new GatewayError('HF_TIMEOUT', NO_RESPONSE, {
-            outcome,
+            outcome: outcome(),
             detail: 'no response from the gateway in time',
           }),
         ),
       );
       const onAbort = (): void =>
-        giveUp(new HoldfastError('HF_CANCELLED', { outcome, cause: signal?.reason }));
+        giveUp(new HoldfastError('HF_CANCELLED', { outcome: outcome(), cause: signal?.reason }));
       const settled = (): void => {
         forget();
         signal?.removeEventListener('abort', onAbort);

@@ -4,6 +4,7 @@ import type {
   HttpExchange,
   HttpFailure,
   HttpRequest,
+  HttpSending,
   HttpStream,
   HttpStreamReader,
 } from './http-exchange.ts';
@@ -33,8 +34,9 @@ export class GatewayList implements HttpExchange {
     this.#responses = gateways.map(() => 0);
   }
 
-  send(request: HttpRequest, done: (outcome: Outcome) => void): Cancel {
+  send(request: HttpRequest, done: (outcome: Outcome) => void): HttpSending {
     let cancel: Cancel;
+    let current: HttpSending;
     let isCancelled = false;
     const attempt = (at: number, othersLeft: number): void => {
       const responses = this.#responses[at];
@@ -45,16 +47,18 @@ export class GatewayList implements HttpExchange {
           attempt(this.#after(at), othersLeft - 1);
         else done(outcome);
       });
+      current = abort;
       cancel = () => {
         if (this.#responses[at] === responses) this.#leave(at);
         abort();
       };
     };
     attempt(this.#current, this.#gateways.length - 1);
-    return () => {
+    const cancelAll = (): void => {
       isCancelled = true;
       cancel();
     };
+    return Object.assign(cancelAll, { isUnsent: () => current.isUnsent?.() === true });
   }
 
   /** A stream is never passed on: its reader opens the next one. */

@@ -45,6 +45,12 @@ export interface HttpStream {
   cancel(): void;
 }
 
+/** Cancels a request in progress. */
+export interface HttpSending extends Cancel {
+  /** Whether certainly no byte has been sent, so that cancelling the request now leaves it without effect. Absent: unknown. */
+  readonly isUnsent?: () => boolean;
+}
+
 /** Sends HTTP requests to one origin over a limited pool of connections. */
 export interface HttpExchange {
   /**
@@ -52,7 +58,7 @@ export interface HttpExchange {
    *
    * @returns cancels the request; `done` then gets a failure, unless it has been called
    */
-  send(request: HttpRequest, done: (outcome: HttpAnswer | HttpFailure) => void): Cancel;
+  send(request: HttpRequest, done: (outcome: HttpAnswer | HttpFailure) => void): HttpSending;
   /** Sends a request with a possibly endless response, over a separate connection. */
   stream(request: HttpRequest, reader: HttpStreamReader): HttpStream;
   /** Ends every connection. */

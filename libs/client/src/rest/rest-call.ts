@@ -25,6 +25,10 @@ export class RestCall implements Ticket, WindowedWrite {
   lastTrouble = '';
   /** Leaves the current request, which is cancelled when no other operation shares it. */
   underWay: Cancel | undefined = undefined;
+  /** Cancels the current request for all its operations if none of it has been sent, and clears their `underWay`. */
+  withdraw: (() => void) | undefined = undefined;
+  /** Some attempt has got an HTTP response. */
+  hasResponse = false;
   /** Leaves the wait for the next attempt. */
   cancelRetry: Cancel | undefined = undefined;
   cancelDeadline: Cancel | undefined = undefined;

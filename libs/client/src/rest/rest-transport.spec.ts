@@ -7,7 +7,14 @@ import type { BatchError } from '../api/batch-error.ts';
 import { Client } from '../api/client.ts';
 import { READY_PROBE_MS, REST_BATCH_BYTES_MAX, STREAMS_MAX } from '../limits.ts';
 import type { Operation } from '../operation.ts';
-import type { HttpAnswer, HttpExchange, HttpFailure, HttpRequest, HttpStream } from './http-exchange.ts';
+import type {
+  HttpAnswer,
+  HttpExchange,
+  HttpFailure,
+  HttpRequest,
+  HttpSending,
+  HttpStream,
+} from './http-exchange.ts';
 import { RestTransport } from './rest-transport.ts';
 
 type Outcome = HttpAnswer | HttpFailure;
@@ -31,16 +38,17 @@ class FakeHttp implements HttpExchange {
   answers: (Outcome | undefined)[] = [];
   cancelled = 0;
   closed = false;
+  isConnecting = false;
 
   constructor(clock: VirtualClock) {
     this.#clock = clock;
   }
 
-  send(request: HttpRequest, done: (outcome: Outcome) => void): () => void {
+  send(request: HttpRequest, done: (outcome: Outcome) => void): HttpSending {
     this.seen.push(request);
     const next = this.answers.length > 1 ? this.answers.shift() : this.answers[0];
     if (next !== undefined) this.#clock.schedule(1, () => done(next));
-    return () => this.cancelled++;
+    return Object.assign(() => this.cancelled++, { isUnsent: () => this.isConnecting });
   }
 
   stream(request: HttpRequest): HttpStream {
@@ -532,4 +540,15 @@ it('bounds the revision of each attempt of a write, and orders a retry after an 
     [0, 1002],
     [1002, 1004],
   ]);
+});
+
+it('reports not_applied for writes whose connection was not established before their deadline', async () => {
+  http.isConnecting = true;
+  const unsent = { code: 'HF_DEADLINE_EXCEEDED', outcome: 'not_applied', status: 0 };
+  const numbers = client.keyspace<number>('default');
+  expect(await failing(numbers.set('a', 1))).toMatchObject(unsent);
+  expect(await failing(numbers.setMany(Object.entries({ a: 1, b: 2 })))).toMatchObject({
+    results: [unsent, unsent],
+  });
+  expect(http.cancelled).toBe(2);
 });

@@ -141,6 +141,7 @@ export class RestTransport implements Transport {
   cancel(ticket: Ticket, _serial: number, cause: unknown): void {
     const call = ticket as RestCall;
     if (!this.#calls.has(call)) return;
+    call.withdraw?.();
     const outcome =
       call.isWrite && (call.underWay !== undefined || call.maybeApplied) ? 'unknown' : 'not_applied';
     this.#fail(call, new HoldfastError('HF_CANCELLED', { outcome, cause }));
@@ -199,8 +200,15 @@ export class RestTransport implements Transport {
     const headers = first.isWrite ? { ...request.headers, ...this.#openWindow(calls) } : request.headers;
     const cancel = http.send({ ...request, headers }, (outcome) => this.#answered(calls, outcome));
     const leave = byTheLast(calls.length, cancel);
+    const withdraw = (): void => {
+      if (cancel.isUnsent?.() !== true) return;
+      for (const call of calls) call.underWay = call.withdraw = undefined;
+      // The failure of the request makes the remaining operations try again.
+      cancel();
+    };
     for (const call of calls) {
       call.cancelRetry = undefined;
+      call.withdraw = withdraw;
       call.underWay = leave;
     }
   }
@@ -226,7 +234,8 @@ export class RestTransport implements Transport {
     // Before any sink runs: it can cancel the other operations, whose outcomes must be right by then.
     for (const [i, call] of calls.entries()) {
       const result = results[i];
-      call.underWay = undefined;
+      call.underWay = call.withdraw = undefined;
+      call.hasResponse ||= outcome.kind === 'answer';
       if (!call.isWrite || result === 'alone') continue;
       const hasClock =
         result instanceof HoldfastError ? result.code === 'HF_WRITE_EXPIRED' : !result.replayed;
@@ -298,15 +307,20 @@ export class RestTransport implements Transport {
 
   #expire(call: RestCall): void {
     const before = call.lastTrouble === '' ? '' : `; before: ${call.lastTrouble}`;
+    call.withdraw?.();
     if (call.underWay === undefined && !call.maybeApplied) {
-      const detail = `the request was not sent in time${before}`;
-      this.#fail(call, new HoldfastError('HF_DEADLINE_EXCEEDED', { detail }));
+      const options = { detail: `the request was not sent in time${before}` };
+      const code = 'HF_DEADLINE_EXCEEDED';
+      this.#fail(
+        call,
+        call.hasResponse ? new HoldfastError(code, options) : new GatewayError(code, NO_RESPONSE, options),
+      );
       return;
     }
     const outcome = call.isWrite ? 'unknown' : 'not_applied';
     const options = { outcome, detail: `no response from the gateway in time${before}` } as const;
     // A later attempt can be too short for a response.
-    const isSilent = call.attempts === 0;
+    const isSilent = call.attempts === 0 || !call.hasResponse;
     this.#fail(
       call,
       isSilent
@@ -334,6 +348,9 @@ export class RestTransport implements Transport {
     const { http, clock, random } = this.#options;
     const headers: Record<string, string> = {};
     if (this.#authorization !== '') headers['authorization'] = this.#authorization;
+    this.#lastTrouble ??= new GatewayError('HF_UNAVAILABLE', NO_RESPONSE, {
+      detail: 'no gateway has responded',
+    });
     const request: HttpRequest = { method: 'GET', target: '/readyz', headers, body: undefined };
     const cancel = http.send(request, (outcome) => {
       forget();

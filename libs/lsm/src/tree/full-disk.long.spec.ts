@@ -131,22 +131,18 @@ function sorted(model: ReadonlyMap<string, string>): ReadonlyMap<string, string>
 
 describe('a disk that is full', () => {
   for (const sync of [true, false]) {
-    it(
-      `from any operation on refuses writes whole and loses nothing, sync ${sync}`,
-      { timeout: 60_000 },
-      async () => {
-        let refusals = 0;
-        let points = 0;
-        for (let fullAt = 0; ; fullAt++) {
-          const { refused, mutations } = await surviveFullDisk(7, fullAt, fullAt % 2 === 0 ? 3 : 60, sync);
-          refusals += refused;
-          points++;
-          if (mutations < fullAt) break;
-        }
-        expect(points).toBeGreaterThan(100);
-        expect(refusals).toBeGreaterThan(100);
-      },
-    );
+    it(`from any operation on refuses writes whole and loses nothing, sync ${sync}`, async () => {
+      let refusals = 0;
+      let points = 0;
+      for (let fullAt = 0; ; fullAt++) {
+        const { refused, mutations } = await surviveFullDisk(7, fullAt, fullAt % 2 === 0 ? 3 : 60, sync);
+        refusals += refused;
+        points++;
+        if (mutations < fullAt) break;
+      }
+      expect(points).toBeGreaterThan(100);
+      expect(refusals).toBeGreaterThan(100);
+    });
   }
 
   it('is given the reserve, so that what was deleted frees its space', async () => {

@@ -100,7 +100,7 @@ function sorted(content: Content): Content {
 }
 
 describe('a power loss at random moments of random histories', () => {
-  it('leaves a prefix of the batches that has every acknowledged one', { timeout: 120_000 }, async () => {
+  it('leaves a prefix of the batches that has every acknowledged one', async () => {
     let crashes = 0;
     for (let seed = 1; seed <= SEEDS; seed++) {
       const whole = new SimDisk({ seed });

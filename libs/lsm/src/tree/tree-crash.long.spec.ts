@@ -113,12 +113,12 @@ async function verify(disk: SimDisk, durable: Durable | undefined): Promise<void
 }
 
 describe('a power loss at any disk operation', () => {
-  it('leaves exactly the batches up to the marks', { timeout: 60_000 }, async () => {
+  it('leaves exactly the batches up to the marks', async () => {
     const points = await exploreCrashes<Durable>({ seed: 7, script, verify, outcomes: 1 });
     expect(points).toBeGreaterThan(100);
   });
 
-  it('is found out when directories are not synced', { timeout: 60_000 }, async () => {
+  it('is found out when directories are not synced', async () => {
     const careless = exploreCrashes<Durable>({
       seed: 7,
       script: (disk, acknowledge) => script(disk, acknowledge, 'directory-not-synced'),
@@ -127,7 +127,7 @@ describe('a power loss at any disk operation', () => {
     await expect(careless).rejects.toThrow('after a power loss');
   });
 
-  it('loses nothing that the WAL has acknowledged', { timeout: 60_000 }, async () => {
+  it('loses nothing that the WAL has acknowledged', async () => {
     const points = await exploreCrashes<number>({
       seed: 9,
       outcomes: 1,
@@ -165,57 +165,53 @@ describe('a power loss at any disk operation', () => {
 });
 
 describe('a wrong bit', () => {
-  it(
-    'in any byte of a tree is detected or does not matter; no read is ever wrong',
-    { timeout: 60_000 },
-    async () => {
-      const make = async (): Promise<SimDisk> => {
-        const disk = new SimDisk({ seed: 3, map: 'none' });
-        const tree = await Tree.open({
-          disk,
-          directory: '/t',
-          options: { ...TINY_TREE, manualCompaction: true },
-        });
-        const batch = new WriteBatch();
-        for (let index = 1; index <= 12; index++) {
-          fill(batch, 1, index);
-          tree.apply(batch);
-        }
-        await tree.flush();
-        await tree.close();
-        return disk;
-      };
-      const expected = await expectedContent(1, 12);
-      const detected = { opening: 0, reading: 0 };
-      let undetected = 0;
-      const files = [...(await make()).files()].map(({ path, inode }) => ({ path, size: inode.size }));
-      const disk = await make();
-      for (const { path, size } of files) {
-        for (let offset = 0; offset < size; offset++) {
-          const file = [...disk.files()].find((other) => other.path === path)!;
-          file.inode.flipBit(offset, offset % 8);
-          let tree: Tree | undefined;
-          try {
-            tree = await Tree.open({
-              disk,
-              directory: '/t',
-              options: { ...TINY_TREE, manualCompaction: true },
-            });
-            expect(await contentOf(tree, 1)).toEqual(expected);
-            undetected++;
-          } catch (error) {
-            if (!(error instanceof CorruptionError)) throw error;
-            if (tree === undefined) detected.opening++;
-            else detected.reading++;
-          }
-          await tree?.close();
-          [...disk.files()].find((other) => other.path === path)!.inode.flipBit(offset, offset % 8);
-        }
+  it('in any byte of a tree is detected or does not matter; no read is ever wrong', async () => {
+    const make = async (): Promise<SimDisk> => {
+      const disk = new SimDisk({ seed: 3, map: 'none' });
+      const tree = await Tree.open({
+        disk,
+        directory: '/t',
+        options: { ...TINY_TREE, manualCompaction: true },
+      });
+      const batch = new WriteBatch();
+      for (let index = 1; index <= 12; index++) {
+        fill(batch, 1, index);
+        tree.apply(batch);
       }
-      expect(detected.opening).toBeGreaterThan(100);
-      expect(detected.reading).toBeGreaterThan(100);
-      // Only bytes that this read does not use can be damaged without an error; these files have none.
-      expect(undetected).toBe(0);
-    },
-  );
+      await tree.flush();
+      await tree.close();
+      return disk;
+    };
+    const expected = await expectedContent(1, 12);
+    const detected = { opening: 0, reading: 0 };
+    let undetected = 0;
+    const files = [...(await make()).files()].map(({ path, inode }) => ({ path, size: inode.size }));
+    const disk = await make();
+    for (const { path, size } of files) {
+      for (let offset = 0; offset < size; offset++) {
+        const file = [...disk.files()].find((other) => other.path === path)!;
+        file.inode.flipBit(offset, offset % 8);
+        let tree: Tree | undefined;
+        try {
+          tree = await Tree.open({
+            disk,
+            directory: '/t',
+            options: { ...TINY_TREE, manualCompaction: true },
+          });
+          expect(await contentOf(tree, 1)).toEqual(expected);
+          undetected++;
+        } catch (error) {
+          if (!(error instanceof CorruptionError)) throw error;
+          if (tree === undefined) detected.opening++;
+          else detected.reading++;
+        }
+        await tree?.close();
+        [...disk.files()].find((other) => other.path === path)!.inode.flipBit(offset, offset % 8);
+      }
+    }
+    expect(detected.opening).toBeGreaterThan(100);
+    expect(detected.reading).toBeGreaterThan(100);
+    // Only bytes that this read does not use can be damaged without an error; these files have none.
+    expect(undetected).toBe(0);
+  });
 });

@@ -77,7 +77,7 @@ async function write(tree: Tree, random: Prng, batches: number, from: number): P
 describe('a disk that lies', () => {
   const kinds = ['readErrors', 'readFlips', 'writeFlips', 'lostWrites', 'writeErrors'] as const;
   for (const kind of kinds) {
-    it(`${kind}: a read is right or fails with a typed error`, { timeout: 30_000 }, async () => {
+    it(`${kind}: a read is right or fails with a typed error`, async () => {
       let failures = 0;
       for (let seed = 1; seed <= 6; seed++) {
         const faults = noDiskFaults();
@@ -128,7 +128,7 @@ describe('a disk that lies', () => {
     await again.close();
   });
 
-  it('keeps every table that a manifest may name when a sync fails', { timeout: 30_000 }, async () => {
+  it('keeps every table that a manifest may name when a sync fails', async () => {
     let failures = 0;
     for (let seed = 1; seed <= 25; seed++) {
       const faults = noDiskFaults();

@@ -39,7 +39,7 @@ describe('a million operations', () => {
   const total: HistoryReport = emptyReport();
 
   for (const { seed, keys, tree, map, wal } of runs) {
-    it(`agree with a sorted map, seed ${seed}`, { timeout: 120_000 }, async () => {
+    it(`agree with a sorted map, seed ${seed}`, async () => {
       const disk = new SimDisk({ seed, ...(map === undefined ? {} : { map }) });
       const options = { seed, steps: STEPS, disk, keys, tree: { ...medium, ...tree } };
       const report = await new TreeHistory(wal === undefined ? options : { ...options, wal }).run();

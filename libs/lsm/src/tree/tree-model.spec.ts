@@ -65,7 +65,7 @@ describe('a tree against a sorted map', () => {
   for (const [position, [name, { tree, wal, map, seed = position }]] of Object.entries(
     optionSets,
   ).entries()) {
-    it(`agrees: ${name}`, { timeout: 60_000 }, async () => {
+    it(`agrees: ${name}`, async () => {
       const disk = new SimDisk({ seed, ...(map === undefined ? {} : { map }) });
       const options = { seed, steps: 200, disk, tree, ...(wal === undefined ? {} : { wal }) };
       const report = await new TreeHistory(options).run();
@@ -79,7 +79,7 @@ describe('a tree against a sorted map', () => {
     ['copy', [3]],
     ['none', [4, 5]],
   ] as const) {
-    it(`agrees while everything takes time and overtakes, map ${map}`, { timeout: 60_000 }, async () => {
+    it(`agrees while everything takes time and overtakes, map ${map}`, async () => {
       for (const seed of seeds) {
         const disk = new SimDisk({ seed, map, timer: virtualTimer(), delayMs: ssdDelayMs });
         const tree = { ...tiny, level0CompactionTables: 2 };

@@ -94,7 +94,7 @@ it('sends all of a response to a slow reader at the end of its connection', asyn
   // More than sockets keep.
   const body = Buffer.alloc(8 * 1024 * 1024);
   app.get('/', async () => body);
-  const end = addHttp2(app, 1000, NOTHING_DIRECT);
+  const end = addHttp2(app, 60_000, NOTHING_DIRECT);
   const url = await app.listen({ port: 0, host: '127.0.0.1' });
   for (let i = 0; i < 4; i++) {
     const session = connect(url, { settings: { initialWindowSize: 2 * body.length } });

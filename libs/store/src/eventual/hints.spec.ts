@@ -2,7 +2,7 @@ import { EMPTY_BYTES, type KeyspaceId, nodeId, utf8 } from '@holdfast/io';
 import { Tree, WriteBatch } from '@holdfast/lsm';
 import { SimDisk } from '@holdfast/sim';
 import { StoredRowsBuilder, StoredRowsReader } from '@holdfast/wire';
-import { expect, it, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import { encodeStoredValue } from '../command/stored-value.ts';
 import { dataKey } from '../tree-keys.ts';
 import { Hints } from './hints.ts';
@@ -44,7 +44,7 @@ it('a hint that is still on its way to the disk is delivered, too', async () => 
   const { hints, received, kept } = await hintsOf([CARTS]);
   hints.tick();
   await Promise.all(kept);
-  await vi.waitFor(() => expect(hints.sinceMs(AWAY)).toBeUndefined(), { interval: 1 });
+  await expect.poll(() => hints.sinceMs(AWAY), { interval: 1 }).toBeUndefined();
   expect(received).toEqual(['5 7']);
 });
 
@@ -52,7 +52,7 @@ it('hints of a deleted keyspace do not hold up others', async () => {
   const { hints, received, kept } = await hintsOf([DELETED, CARTS]);
   await Promise.all(kept);
   hints.tick();
-  await vi.waitFor(() => expect(hints.sinceMs(AWAY)).toBeUndefined(), { interval: 1 });
+  await expect.poll(() => hints.sinceMs(AWAY), { interval: 1 }).toBeUndefined();
   expect(received).toEqual(['5 7']);
 });
 

@@ -8,7 +8,7 @@ import {
   StoredRowsBuilder,
   StoredRowsReader,
 } from '@holdfast/wire';
-import { expect, it, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import { DELETED } from './interval-deletion.ts';
 import { ReplicaAnswers } from './replica-answers.ts';
 
@@ -42,7 +42,7 @@ it('the response to a read of large values has the first of them', async () => {
   for (const key of ['a', 'b', 'c', 'd', 'e', 'f', 'g']) asked.add(utf8(key), undefined, 0);
   const request = { id: 1, kind: LeaderlessKind.read, keyspace: ID, content: asked.bytes };
   answers.take(nodeId(2), payloadOf(encodeLeaderlessRequest(pureKernels, 4, request)));
-  await vi.waitFor(() => expect(frames).toHaveLength(1), { interval: 1 });
+  await expect.poll(() => frames, { interval: 1 }).toHaveLength(1);
   const rows = new StoredRowsReader(readLeaderlessAnswer(payloadOf(frames[0]!)).content, true, false);
   const keys: string[] = [];
   while (rows.next()) keys.push(new TextDecoder().decode(rows.key));

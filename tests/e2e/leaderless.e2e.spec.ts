@@ -1,8 +1,11 @@
+import { REPLICA_PLACES } from '@holdfast/catalog';
 import { beforeAll, expect, it, onTestFailed } from 'vitest';
 import { until } from '../../scripts/cluster/deadline.ts';
-import { PATIENCE_MS, sharedCluster, type TestCluster } from './cluster.ts';
-import { type Answer, jsonOf } from './http.ts';
-import { outage } from './outage.ts';
+import { PATIENCE_MS, sharedCluster, TestCluster } from '../integration/cluster.ts';
+import { command } from '../integration/command.ts';
+import { type Answer, jsonOf } from '../integration/http.ts';
+import { outage } from '../integration/outage.ts';
+import { connect } from '../integration/patient-client.ts';
 
 let cluster: TestCluster;
 beforeAll(async () => {
@@ -114,4 +117,51 @@ it('a leaderless keyspace serves its clients while two of three nodes are dead',
     refused.map(() => [501, 'HF_UNSUPPORTED']),
   );
   expect((await http.put('strong/as-before', 'x')).headers[LEVEL]).toMatch(/served=strong/);
+});
+
+it.each(['gatewayUrl', 'nodesUrl'] as const)(
+  'a paused replica does not bring back a deleted value: %s',
+  async (url) => {
+    await using db = await connect(cluster[url], {
+      deadlineMs: PATIENCE_MS,
+      ...(url === 'gatewayUrl' && { token: cluster.rootKey }),
+    });
+    const name = url.toLowerCase();
+    await db.keyspaces.create(name, { replication: { mode: 'async', write: 2, read: 2 } });
+    const rows = db.keyspace<string>(name);
+    const replicas = await db.keyspaces.replicas(name);
+    // A revision names the place of the replica that has assigned it.
+    const used = `node-${replicas[(await rows.set('other', 'v')).revision % REPLICA_PLACES].node}`;
+    cluster.signal(used, 'SIGSTOP');
+    try {
+      await rows.set('k', 'old');
+      await rows.delete('k');
+    } finally {
+      cluster.signal(used, 'SIGCONT');
+    }
+    // The replica has read its old connection by the time that it has compared itself with the others.
+    await expect.poll(async () => (await db.keyspaces.repair(name)).unreachable).toEqual([]);
+    await expect.poll(() => rows.get('k', { consistency: 'all' }).catch(String)).toBeUndefined();
+  },
+);
+
+it('`cluster remove` keeps the only copy of a keyspace, and refuses while that is unreachable', async () => {
+  await using own = await TestCluster.start();
+  await using db = await connect(own.gatewayUrl, { token: own.rootKey, deadlineMs: PATIENCE_MS });
+  await db.keyspaces.create('single', { replication: { mode: 'async', factor: 1 } });
+  const rows = db.keyspace<number>('single');
+  await rows.setMany(Array.from({ length: 2000 }, (_, i) => [`row-${i}`, i] as const));
+  const [{ node }] = await db.keyspaces.replicas('single');
+  const environment = { HOLDFAST_URL: own.gatewayUrl, HOLDFAST_TOKEN: own.rootKey };
+  const remove = () => command(['cluster', 'remove', String(node), '--deadline-ms', '20000'], environment);
+
+  await own.end(`node-${node}`, 'SIGKILL');
+  expect(await remove()).toMatchObject({
+    code: 75,
+    err: expect.stringContaining('keyspace delete single') as string,
+  });
+  await own.restart(`node-${node}`);
+  await expect.poll(() => db.keyspaces.replicas('single')).toMatchObject([{ report: { keys: 2000 } }]);
+  expect(await remove()).toMatchObject({ code: 0 });
+  expect(await rows.count()).toBe(2000);
 });

@@ -3,9 +3,9 @@ import { Pool } from 'undici';
 import type { Child } from '../../scripts/cluster/child.ts';
 import { until } from '../../scripts/cluster/deadline.ts';
 import { freePorts } from '../../scripts/cluster/free-ports.ts';
-import { Balancer, hasBalancer } from './balancer.ts';
-import { PATIENCE_MS, sharedCluster } from './cluster.ts';
-import { startGateway } from './further-gateway.ts';
+import { Balancer, hasBalancer } from '../integration/balancer.ts';
+import { PATIENCE_MS, sharedCluster } from '../integration/cluster.ts';
+import { startGateway } from '../integration/further-gateway.ts';
 
 const CALLERS = 8;
 const DEADLINE_MS = 5000;

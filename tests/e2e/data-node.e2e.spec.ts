@@ -2,13 +2,13 @@ import { spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { connect } from '@holdfast/client/node';
 import { afterAll, expect, it } from 'vitest';
 import { until } from '../../scripts/cluster/deadline.ts';
 import { freeClusterPorts, freePorts } from '../../scripts/cluster/free-ports.ts';
 import { TestAuthority } from '../../libs/io-node/testing/certificates.ts';
-import { PATIENCE_MS, ROOT } from './cluster.ts';
-import { MemberProcesses } from './member-processes.ts';
+import { PATIENCE_MS, ROOT } from '../integration/cluster.ts';
+import { MemberProcesses } from '../integration/member-processes.ts';
+import { connect } from '../integration/patient-client.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'holdfast-node-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));

@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { beforeAll, describe, expect, it, onTestFailed } from 'vitest';
-import { PATIENCE_MS, sharedCluster, type TestCluster } from './cluster.ts';
-import { EventReader } from './event-reader.ts';
-import { jsonOf } from './http.ts';
+import { PATIENCE_MS, sharedCluster, type TestCluster } from '../integration/cluster.ts';
+import { EventReader } from '../integration/event-reader.ts';
+import { jsonOf } from '../integration/http.ts';
 
 let cluster: TestCluster;
 beforeAll(async () => {
@@ -67,39 +67,32 @@ describe('changes over HTTP', () => {
     second.close();
   });
 
-  it(
-    'survive the kill of the leader, with every acknowledged write, once and in order',
-    { timeout: 90_000 },
-    async () => {
-      onTestFailed(() => console.log(cluster.log));
-      const { http } = cluster;
-      const reader = watch('?prefix=b-kill');
-      await standing(reader);
-      const acknowledged: number[] = [];
-      let next = 0;
-      const write = async (count: number): Promise<void> => {
-        for (const end = next + count; next < end; next++) {
-          if ((await http.put(`b-kill-${next % 5}`, `${next}`)).status === 200) acknowledged.push(next);
-        }
-      };
-      await write(100);
-      // The default keyspace begins with range 2, which holds these keys.
-      const leader = await cluster.leaderOf(2);
-      const [ending] = await Promise.all([cluster.end(leader, 'SIGKILL'), write(200)]);
-      expect(ending?.signal).toBe('SIGKILL');
-      await http.put('b-kill-last', '-1');
-      await reader.until(
-        () => reader.changes.at(-1)?.data.includes('b-kill-last') === true,
-        'the last change',
-      );
-      const seen = reader.changes.slice(0, -1).map(({ data }) => valueIn(data));
-      expect(seen).toEqual([...new Set(seen)].sort((a, b) => a - b));
-      expect(acknowledged.filter((i) => !seen.includes(i))).toEqual([]);
-      expect(acknowledged.length).toBeGreaterThan(200);
-      reader.close();
-      await cluster.restart(leader);
-    },
-  );
+  it('survive the kill of the leader, with every acknowledged write, once and in order', async () => {
+    onTestFailed(() => console.log(cluster.log));
+    const { http } = cluster;
+    const reader = watch('?prefix=b-kill');
+    await standing(reader);
+    const acknowledged: number[] = [];
+    let next = 0;
+    const write = async (count: number): Promise<void> => {
+      for (const end = next + count; next < end; next++) {
+        if ((await http.put(`b-kill-${next % 5}`, `${next}`)).status === 200) acknowledged.push(next);
+      }
+    };
+    await write(100);
+    // The default keyspace begins with range 2, which holds these keys.
+    const leader = await cluster.leaderOf(2);
+    const [ending] = await Promise.all([cluster.end(leader, 'SIGKILL'), write(200)]);
+    expect(ending?.signal).toBe('SIGKILL');
+    await http.put('b-kill-last', '-1');
+    await reader.until(() => reader.changes.at(-1)?.data.includes('b-kill-last') === true, 'the last change');
+    const seen = reader.changes.slice(0, -1).map(({ data }) => valueIn(data));
+    expect(seen).toEqual([...new Set(seen)].sort((a, b) => a - b));
+    expect(acknowledged.filter((i) => !seen.includes(i))).toEqual([]);
+    expect(acknowledged.length).toBeGreaterThan(200);
+    reader.close();
+    await cluster.restart(leader);
+  });
 
   it('return errors before the stream begins, also for compacted changes', async () => {
     for (const [query, status, code] of [
@@ -121,50 +114,46 @@ describe('changes over HTTP', () => {
     expect(JSON.parse(old.events[1].data)).toMatchObject({ code: 'HF_COMPACTED', status: 410 });
   });
 
-  it(
-    'do not wait for a reader that takes nothing: it is dropped, and others hear on',
-    { timeout: 60_000 },
-    async () => {
-      const { http } = cluster;
-      const quick = watch('?prefix=flood');
-      await standing(quick);
-      // The holder of this key may have one watch: a second one is let in when the first was dropped.
-      const made = await http.request('POST', '/v1/api-keys', {
-        headers: { 'content-type': 'application/json' },
-        body: JSON.stringify({
-          tenant: 'slow',
-          grants: [{ role: 'read', keyspace: 'default' }],
-          limits: { watchers: 1 },
-        }),
-      });
-      const authorization = `Bearer ${(jsonOf(made) as { readonly key: string }).key}`;
-      const second = async (): Promise<number> => {
-        const reader = watch('?prefix=flood', { authorization });
-        const status = await reader.status;
-        reader.close();
-        return status;
-      };
-      const { hostname, port } = new URL(cluster.gatewayUrl);
-      const slow = connect({ host: hostname, port: Number(port) });
-      const dropped = new Promise<void>((resolve) =>
-        slow.on('close', () => resolve()).on('error', () => resolve()),
-      );
-      slow.write(`GET ${WATCH}?prefix=flood HTTP/1.1\r\nHost: x\r\nAuthorization: ${authorization}\r\n\r\n`);
-      await once(slow, 'data');
-      slow.pause();
-      expect(await second()).toBe(429);
-      const large = Buffer.alloc(500_000, 7);
-      for (let i = 0; i < 40; i++) expect((await http.put(`flood-${i}`, large)).status).toBe(200);
-      await quick.until(() => quick.changes.length >= 40, 'forty changes');
-      await expect.poll(second, { interval: 200 }).toBe(200);
-      // It hears of its end when it reads again.
-      slow.resume();
-      await dropped;
-      quick.close();
-    },
-  );
+  it('do not wait for a reader that takes nothing: it is dropped, and others hear on', async () => {
+    const { http } = cluster;
+    const quick = watch('?prefix=flood');
+    await standing(quick);
+    // The holder of this key may have one watch: a second one is let in when the first was dropped.
+    const made = await http.request('POST', '/v1/api-keys', {
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({
+        tenant: 'slow',
+        grants: [{ role: 'read', keyspace: 'default' }],
+        limits: { watchers: 1 },
+      }),
+    });
+    const authorization = `Bearer ${(jsonOf(made) as { readonly key: string }).key}`;
+    const second = async (): Promise<number> => {
+      const reader = watch('?prefix=flood', { authorization });
+      const status = await reader.status;
+      reader.close();
+      return status;
+    };
+    const { hostname, port } = new URL(cluster.gatewayUrl);
+    const slow = connect({ host: hostname, port: Number(port) });
+    const dropped = new Promise<void>((resolve) =>
+      slow.on('close', () => resolve()).on('error', () => resolve()),
+    );
+    slow.write(`GET ${WATCH}?prefix=flood HTTP/1.1\r\nHost: x\r\nAuthorization: ${authorization}\r\n\r\n`);
+    await once(slow, 'data');
+    slow.pause();
+    expect(await second()).toBe(429);
+    const large = Buffer.alloc(500_000, 7);
+    for (let i = 0; i < 40; i++) expect((await http.put(`flood-${i}`, large)).status).toBe(200);
+    await quick.until(() => quick.changes.length >= 40, 'forty changes');
+    await expect.poll(second, { interval: 200 }).toBe(200);
+    // It hears of its end when it reads again.
+    slow.resume();
+    await dropped;
+    quick.close();
+  });
 
-  it('end with a word when the gateway stops', { timeout: 60_000 }, async () => {
+  it('end with a word when the gateway stops', async () => {
     const reader = watch('?prefix=stop');
     await standing(reader);
     await cluster.end('gateway', 'SIGTERM');

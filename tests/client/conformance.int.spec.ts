@@ -41,6 +41,29 @@ describe.each(WAYS)('over %s', (way) => {
   afterAll(() => db.close());
 
   describe('a transaction', () => {
+    it('commits every one of many functions that update one key at the same time', async () => {
+      const counters = db.keyspace<number>('default');
+      const add = (): Promise<void> =>
+        db.transaction(async (tx) => {
+          const keys = tx.in(counters);
+          keys.set('tx-contended', ((await keys.get('tx-contended'))?.value ?? 0) + 1);
+        });
+      await Promise.all(Array.from({ length: 100 }, add));
+      expect((await counters.get('tx-contended'))?.value).toBe(100);
+    });
+
+    it('runs a function that only reads at most twice, however often its keys change', async () => {
+      const counters = db.keyspace<number>('default');
+      let runs = 0;
+      const difference = await db.transaction(async (tx) => {
+        runs++;
+        const first = await tx.in(counters).get('a-tx-read');
+        await counters.atomic().increment('a-tx-read').increment('z-tx-read').commit();
+        return ((await tx.in(counters).get('z-tx-read'))?.value ?? 0) - (first?.value ?? 0);
+      });
+      expect([difference, runs]).toEqual([0, 2]);
+    });
+
     it('applies all steps at one revision, or the `else` branch', async () => {
       const accounts = db.keyspace<number>('default');
       const { revision } = await accounts.set('tx-ada', 100);

@@ -26,7 +26,10 @@ export const indexSchema = z.object({
   state: z
     .enum(['building', 'ready', 'dropping', 'failed'])
     .describe('`building`: writes keep it, queries do not use it yet.'),
-  reason: z.string().optional().describe('Why it has failed.'),
+  reason: z
+    .string()
+    .optional()
+    .describe('Why its build has failed. With the state `ready`, why its last rebuild has failed.'),
   rows: z.int().describe('Rows that the build has passed.'),
   ranges: z.int().describe('Parts of the keyspace.'),
   ranges_ready: z.int().describe('Parts in which the index is complete.'),

@@ -42,7 +42,7 @@ export interface Snapshot {
  *
  * So at the moment between the two rounds, the snapshot shows every complete write and no write that begins later. That makes it
  * strictly serializable whatever the clocks of the nodes are. One revision alone would not: a node whose clock is behind can
- * stamp a later write below an earlier one. Refusals are rare even for busy keys, because a write that is stamped after the
+ * stamp a later write below an earlier one. A few attempts suffice even for busy keys, because a write that is stamped after the
  * fence needs a round of consensus to complete, and the second request needs no disk.
  *
  * @returns the first refusal otherwise; `HF_CONFLICT`: the revision was overtaken, and the clock of this node is now past it

@@ -197,7 +197,7 @@ export type Index = {
      */
     state: 'building' | 'ready' | 'dropping' | 'failed';
     /**
-     * Why it has failed.
+     * Why its build has failed. With the state `ready`, why its last rebuild has failed.
      */
     reason?: string;
     /**

@@ -26,6 +26,17 @@ const locks = (): number =>
     0,
   );
 
+it('a watch reports only the final state of a key that a transaction writes twice', async () => {
+  const { revision: from } = await calm.within(numbers.set('ant', 1));
+  const events = numbers.watch({ from });
+  const first = events.next();
+  await calm.pass(200);
+  await calm.within(numbers.atomic().set('ant', 2).delete('ant').set('ant', 3).commit());
+  await calm.within(numbers.set('ant', 4));
+  const seen = [await calm.within(first), await calm.within(events.next())];
+  expect(seen.map(({ value }) => value)).toMatchObject([{ value: 3 }, { value: 4 }]);
+});
+
 describe('a transaction over several ranges', () => {
   it('has one revision, and its results are in the order of its steps', async () => {
     const done = await calm.within(

@@ -33,7 +33,8 @@ export class DecidingTransaction {
   readonly #canary: ReplicaCanary | undefined;
   /** Versions written or read (as copies) by earlier steps. */
   readonly #known = new BytesMap<LiveVersion>();
-  readonly #writes: PlannedWrite[] = [];
+  /** The last write of each key. Earlier ones never become visible, so watches and indexes must not see them. */
+  readonly #writes = new BytesMap<PlannedWrite>();
   #results: StepResult[] = [];
   /** Equal on all replicas, whether or not they build the response. */
   #answerBytes: number = TRANSACTION_ANSWER_HEAD_BYTES;
@@ -84,7 +85,7 @@ export class DecidingTransaction {
     const answer = { failedCheck, results };
     const payload = this.#isAnswered ? encodeTransactionAnswer(answer) : EMPTY_BYTES;
     const outcome = { ...APPLIED, revision, succeeded: failedCheck === undefined, payload };
-    return { outcome, writes: this.#writes };
+    return { outcome, writes: this.#writes.values() };
   }
 
   /**
@@ -178,7 +179,7 @@ export class DecidingTransaction {
     const { revision } = this.#unit;
     const isUnseen = value === undefined && this.#canary === 'own-delete-unseen';
     if (!isUnseen) this.#known.set(key, value === undefined ? ABSENT : { revision, value });
-    this.#writes.push({ key, value });
+    this.#writes.set(key, { key, value });
     const found = before.revision !== 0;
     this.#answer({ revision, found, value: answer, contentType: EMPTY_BYTES, expiresAtMs: 0 });
   }

@@ -66,7 +66,7 @@ export class Dispatcher implements LeadersHost, MapSourceHost {
     }
     const miss = this.router.resolve(op);
     const refusal =
-      miss === 'range' && asksKnownRange(op) ? 'HF_WRONG_RANGE' : routingRefusal(miss, op.mapAsks);
+      miss === 'range-id' && asksKnownRange(op) ? 'HF_WRONG_RANGE' : routingRefusal(miss, op.mapAsks);
     if (refusal !== undefined) {
       const detail = miss === 'HF_UNSUPPORTED' ? { detail: NOT_LEADERLESS } : {};
       this.#pending.fail(op, new HoldfastError(refusal, detail));

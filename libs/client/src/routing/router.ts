@@ -31,21 +31,28 @@ import type { RangePart } from '../transport.ts';
 import { clipScan, type KeyspaceEntry, RangeMap, type RangeMapContent, withChanges } from './range-map.ts';
 import { Route } from './route.ts';
 
-/** What is missing in the map, or why the operation is not possible. */
-export type RoutingMiss = 'keyspace' | 'range' | 'HF_KEY_TOO_LARGE' | 'HF_VALUE_TOO_LARGE' | 'HF_UNSUPPORTED';
+/** What is missing in the map, or why the operation is not possible. `range-id`: the range that the operation names. */
+export type RoutingMiss =
+  | 'keyspace'
+  | 'range'
+  | 'range-id'
+  | 'HF_KEY_TOO_LARGE'
+  | 'HF_VALUE_TOO_LARGE'
+  | 'HF_UNSUPPORTED';
 
 /** The detail of `HF_UNSUPPORTED`. */
 export const NOT_LEADERLESS =
   'changes of sets, contexts and the levels one, quorum and all are for leaderless keyspaces; other keyspaces have strong, bounded and eventual. Transactions are for the latter';
 
-/** Maps without a keyspace before it counts as missing: a node can lag behind one that was created a moment ago. */
-const MAPS_WITHOUT_KEYSPACE_MIN = 3;
+/** Maps without a keyspace or a range before it counts as missing: a node can lag behind one that was created a moment ago. */
+const MAPS_WITHOUT_ENTRY_MIN = 3;
 
 /** The final error of an operation without a route; undefined while a newer map may have one. */
 export function routingRefusal(miss: RoutingMiss | undefined, mapAsks: number): ErrorCode | undefined {
   if (miss === undefined || miss === 'range') return undefined;
-  if (miss !== 'keyspace') return miss;
-  return mapAsks >= MAPS_WITHOUT_KEYSPACE_MIN ? 'HF_KEYSPACE_NOT_FOUND' : undefined;
+  if (miss !== 'keyspace' && miss !== 'range-id') return miss;
+  if (mapAsks < MAPS_WITHOUT_ENTRY_MIN) return undefined;
+  return miss === 'keyspace' ? 'HF_KEYSPACE_NOT_FOUND' : 'HF_WRONG_RANGE';
 }
 
 /** Assigns operations to ranges: the current map, and the state of each of its ranges. */
@@ -123,7 +130,7 @@ export class Router {
     if (isOfRange(op.kind)) {
       op.route = this.#routes.find(({ rangeId }) => rangeId === op.range);
       op.keyspace = 0 as KeyspaceId;
-      return op.route === undefined ? 'range' : undefined;
+      return op.route === undefined ? 'range-id' : undefined;
     }
     if (op.keyspace === KEYSPACE_UNRESOLVED) {
       const entry = map.keyspace(op.keyspaceName);
@@ -240,7 +247,7 @@ export class Router {
  */
 function isNewer(map: RangeMap, keyspace: KeyspaceId, mapAsks: number): boolean {
   const isUnknown = keyspace !== SYSTEM_KEYSPACE_ID && map.keyspace(keyspace) === undefined;
-  return isUnknown && mapAsks < MAPS_WITHOUT_KEYSPACE_MIN;
+  return isUnknown && mapAsks < MAPS_WITHOUT_ENTRY_MIN;
 }
 
 /** Any replica executes an operation of a leaderless keyspace, with the level that the caller has named. */

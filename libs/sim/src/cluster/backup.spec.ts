@@ -8,9 +8,9 @@ import {
 } from '@holdfast/backup';
 import { SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
 import { json } from '@holdfast/client';
-import { concatBytes, type KeyspaceId, randomPick, utf8 } from '@holdfast/io';
+import { concatBytes, decodeUtf8, type KeyspaceId, randomPick, utf8 } from '@holdfast/io';
 import { META_RANGE } from '@holdfast/store';
-import { OpKind } from '@holdfast/wire';
+import { encodeExportedVersions, OpKind } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
 import { BackupCluster } from '../../testing/backup-cluster.ts';
 import { leaderFrom, separate } from '../../testing/range-leader.ts';
@@ -179,6 +179,25 @@ describe('a backup', () => {
     expect(backup.id).not.toBe(begun.backup.id);
     expect((await world.within(verifyBackup(world.backups))).backup.id).toBe(backup.id);
   }, 60_000);
+
+  it('does not wait for a range that was merged with its neighbour', async () => {
+    const world = new World(1, new DirectoryStore(new SimDisk({ seed: 1 }), '/backups'));
+    const { client } = world;
+    await world.within(client.cluster.split('default', 'mango'));
+    await world.within(client.keyspace('default').set('melon', 1));
+    const right = client.cluster.ranges().find(({ start }) => decodeUtf8(start.key) === 'mango');
+    await world.within(client.cluster.merge('default', 'mango'));
+    const request = {
+      kind: OpKind.exportRecords,
+      keyspace: 0 as KeyspaceId,
+      key: utf8(''),
+      range: right?.id,
+    };
+    const value = encodeExportedVersions({ after: 0, below: 0 });
+    await expect(world.within(client.execute({ ...request, value }))).rejects.toMatchObject({
+      code: 'HF_WRONG_RANGE',
+    });
+  });
 
   it('is not damaged by an earlier process that is still writing a part', async () => {
     const objects = new DirectoryStore(new SimDisk({ seed: 1 }), '/backups');

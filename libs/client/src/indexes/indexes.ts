@@ -37,7 +37,7 @@ export interface Indexes {
   /**
    * Compares the index with the rows in parts, each at one revision.
    *
-   * @throws HoldfastError HF_BAD_REQUEST while it is being built
+   * @throws HoldfastError `HF_BAD_REQUEST` while it is being built; `HF_CONFLICT` when it is rebuilt meanwhile
    */
   verify(keyspace: string | KeyspaceId, name: string, options?: CallOptions): Promise<VerifiedIndex>;
   /** Completes interrupted changes. Any number of clients can call it at the same time, and gateways do so regularly. */

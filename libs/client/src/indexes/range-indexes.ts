@@ -124,6 +124,18 @@ export class RangeIndexes implements Indexes {
     options: CallOptions = {},
   ): Promise<VerifiedIndex> {
     const { record } = await this.#known(keyspace, name, options);
+    const [result] = await Promise.allSettled([this.#verify(record, options)]);
+    // The entries and claims of a replaced index are removed, so neither differences nor errors mean anything then.
+    const current = await this.#known(keyspace, name, options);
+    if (current.record.id !== record.id) {
+      throw new HoldfastError('HF_CONFLICT', { detail: 'the index was rebuilt while it was being verified' });
+    }
+    if (current.record.state === 'dropping') throw new HoldfastError('HF_INDEX_NOT_FOUND');
+    if (result.status === 'rejected') throw result.reason;
+    return result.value;
+  }
+
+  async #verify(record: IndexRecord, options: CallOptions): Promise<VerifiedIndex> {
     const found = { rows: 0, entries: 0, missing: [] as string[], foreign: [] as string[] };
     let revision = 0;
     await this.#eachPart<VerifiedPart>(record, 'verify', options, (part, at) => {

@@ -21,7 +21,8 @@ jobs:
           cache: npm
       - run: npm ci --ignore-scripts
       # Other seeds every night: the number of the run is in the log.
-      - run: npm run sim -- --seeds 5000 --from $((GITHUB_RUN_NUMBER * 10000)) --jobs 4
+      - run: npm run sim -- --world model --seeds 2000 --once --from $((GITHUB_RUN_NUMBER * 10000)) --jobs 4
+      - run: npm run sim -- --world cluster --seeds 2500 --from $((GITHUB_RUN_NUMBER * 10000)) --jobs 4
 
   canaries:
     runs-on: ubuntu-latest
@@ -61,3 +62,4 @@ jobs:
           cache: npm
       - run: npm ci --ignore-scripts
       - run: npm run chaos -- --minutes 30 --seed "$GITHUB_RUN_NUMBER"
+      - run: npm run model -- --minutes 10 --seed "$GITHUB_RUN_NUMBER"

@@ -25,9 +25,41 @@ export interface Result extends Check {
 
 const CHECKS: readonly Check[] = [
   {
+    name: 'model',
+    title: 'The whole API against a reference model, on simulated clusters under faults',
+    command: [
+      'npm',
+      'run',
+      '-s',
+      'sim',
+      '--',
+      '--seeds',
+      '500',
+      '--from',
+      '1000000',
+      '--once',
+      '--jobs',
+      '2',
+    ],
+  },
+  {
     name: 'simulator',
     title: 'Simulated clusters under faults, each run twice',
-    command: ['npm', 'run', '-s', 'sim', '--', '--seeds', '2000', '--from', '1000000', '--jobs', '2'],
+    command: [
+      'npm',
+      'run',
+      '-s',
+      'sim',
+      '--',
+      '--world',
+      'cluster',
+      '--seeds',
+      '2000',
+      '--from',
+      '1000000',
+      '--jobs',
+      '2',
+    ],
   },
   {
     name: 'canaries',

@@ -47,13 +47,15 @@ export const QUICK: Readonly<Record<string, Stage>> = {
   page: command(process.execPath, 'apps/admin/web/build.mjs'),
   layering: vitest('layering'),
   unit: vitest('unit'),
-  sim: simulate('--seeds', '4'),
+  'sim-model': simulate('--world', 'model', '--seeds', '2'),
+  sim: simulate('--world', 'cluster', '--seeds', '2'),
   integration: vitest('integration'),
 };
 
 /** What CI runs after it: more seeds, long and end-to-end tests, ratios of speed. */
 export const THOROUGH: Readonly<Record<string, Stage>> = {
-  'sim-cluster': simulate('--seeds', '28', '--from', '5'),
+  'sim-model-more': simulate('--world', 'model', '--seeds', '24', '--from', '3', '--once'),
+  'sim-cluster': simulate('--world', 'cluster', '--seeds', '16', '--from', '3'),
   'sim-leaderless': simulate('--world', 'leaderless', '--seeds', '8'),
   'long-integration': vitest('long-integration', LONG_SILENCE_MS_MAX),
   e2e: vitest('e2e', LONG_SILENCE_MS_MAX),
@@ -65,7 +67,8 @@ export const THOROUGH: Readonly<Record<string, Stage>> = {
 
 /** What runs at night. */
 export const NIGHTLY: Readonly<Record<string, Stage>> = {
-  'sim-night': longer(simulate('--seeds', '400', '--from', '1000')),
+  'sim-model-night': longer(simulate('--world', 'model', '--seeds', '400', '--from', '1000', '--once')),
+  'sim-night': longer(simulate('--world', 'cluster', '--seeds', '400', '--from', '1000')),
   canaries: longer(simulate('--canaries')),
   'night-integration': longer(vitest('night-integration', LONG_SILENCE_MS_MAX)),
 };

@@ -1,25 +1,9 @@
-import type { BackupCodec, BackupWorld, ObjectStore } from '@holdfast/backup';
+import type { BackupWorld, ObjectStore } from '@holdfast/backup';
 import type { Client } from '@holdfast/client';
-import { concatBytes, Prng, pureKernels } from '@holdfast/io';
+import { Prng } from '@holdfast/io';
 import type { NodeSettings } from '@holdfast/store';
+import { uncompressedCodec } from '../src/world/backup-codec.ts';
 import { CalmCluster } from './calm-cluster.ts';
-
-const codec: BackupCodec = {
-  compression: 'none',
-  compress: (bytes) => Promise.resolve(bytes),
-  decompress: (bytes) => Promise.resolve(bytes),
-  crc32: (...args) => pureKernels.crc32(...args),
-  hash() {
-    const chunks: Uint8Array[] = [];
-    return {
-      update: (bytes) => void chunks.push(bytes.slice()),
-      digest: () =>
-        Array.from(pureKernels.sha256(concatBytes(chunks)), (byte) =>
-          byte.toString(16).padStart(2, '0'),
-        ).join(''),
-    };
-  },
-};
 
 /** A simulated cluster with a client, and a place for backups. */
 export class BackupCluster extends CalmCluster {
@@ -35,7 +19,7 @@ export class BackupCluster extends CalmCluster {
       objects,
       clock: this.cluster.client(1).clock,
       random: new Prng(seed),
-      codec,
+      codec: uncompressedCodec,
     };
   }
 }

@@ -8,8 +8,9 @@ export const USAGE = `Usage: npm run sim -- [options]
   --seed N           run one seed, twice; prints what failed and the last events
   --seeds N          run a batch of N seeds, each twice, and sum up the coverage
   --from M           first seed of a batch (default 1)
+  --once             run each seed of a batch once, without the check that runs are repeatable
   --jobs K           threads of a batch (default 1)
-  --world NAME       ${WORLD_NAMES.join(' | ')} (default cluster): the real store and client, also with a leaderless keyspace, or the Raft core alone
+  --world NAME       ${WORLD_NAMES.join(' | ')} (default model): the whole API against a reference model, focused workloads under all faults, a leaderless keyspace, or the Raft core alone
   --canary NAME      plant a bug; succeeds when a seed finds it
   --canaries         plant every known bug, one after the other; succeeds when each is found
   --history FILE     with --seed: write what the clients did as JSON lines
@@ -25,6 +26,7 @@ export interface Arguments {
   readonly from: number;
   readonly seeds: number;
   readonly jobs: number;
+  readonly once: boolean;
   readonly canary: string | undefined;
   readonly history: string | undefined;
   /** With a single seed: the decisions that are carried out. */
@@ -44,6 +46,7 @@ export function readArguments(argv: readonly string[]): Arguments {
       canary: { type: 'string' },
       canaries: { type: 'boolean' },
       history: { type: 'string' },
+      once: { type: 'boolean' },
       shrink: { type: 'boolean' },
       'keep-faults': { type: 'string' },
       'keep-steps': { type: 'string' },
@@ -52,7 +55,7 @@ export function readArguments(argv: readonly string[]): Arguments {
   const { canary, history } = values;
   const known = CANARIES.filter(({ name }) => name === canary);
   if (canary !== undefined && known.length === 0) throw new Error(`unknown canary ${canary}`);
-  const world = values.world ?? known[0]?.world ?? 'cluster';
+  const world = values.world ?? known[0]?.world ?? 'model';
   if (!isWorldName(world)) throw new Error(`unknown world ${world}`);
   const single = values.seed !== undefined;
   let mode: Arguments['mode'] = 'batch';
@@ -65,6 +68,7 @@ export function readArguments(argv: readonly string[]): Arguments {
     from: number('seed', values.seed) ?? number('from', values.from) ?? 1,
     seeds: single ? 1 : (number('seeds', values.seeds) ?? known[0]?.seedsMax ?? 100),
     jobs: number('jobs', values.jobs) ?? 1,
+    once: values.once === true,
     canary,
     history,
     kept: keptOf(values['keep-faults'], values['keep-steps']),

@@ -9,6 +9,8 @@ export interface Batch {
   readonly seeds: number;
   readonly jobs: number;
   readonly canary: string | undefined;
+  /** Seeds run once instead of twice. */
+  readonly once?: boolean;
   /** Stop at the first seed that fails. Seeds then run once instead of twice. */
   readonly untilFailure: boolean;
   readonly onReport: (report: RunReport) => void;
@@ -22,8 +24,8 @@ export interface WorkerTask {
   readonly times: 'once' | 'twice';
 }
 
-function timesOf({ untilFailure }: Batch): WorkerTask['times'] {
-  return untilFailure ? 'once' : 'twice';
+function timesOf({ untilFailure, once = false }: Batch): WorkerTask['times'] {
+  return untilFailure || once ? 'once' : 'twice';
 }
 
 export async function runBatch(batch: Batch): Promise<BatchReport> {

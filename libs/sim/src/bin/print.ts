@@ -20,7 +20,12 @@ export function printRun(world: WorldName, report: RunReport, canary: string | u
 }
 
 /** Prints the table of a batch. Returns the expected names that were never counted. */
-export function printBatch(world: WorldName, batch: BatchReport, seconds: number): readonly string[] {
+export function printBatch(
+  world: WorldName,
+  batch: BatchReport,
+  seconds: number,
+  once: boolean,
+): readonly string[] {
   console.log('\ncoverage');
   for (const [name, count] of batch.coverage.entries())
     console.log(`  ${String(count).padStart(9)}  ${name}`);
@@ -31,8 +36,8 @@ export function printBatch(world: WorldName, batch: BatchReport, seconds: number
   for (const name of missing) console.log(`    NEVER SEEN  ${name}`);
   const simulated = batch.simulatedMs / 1000;
   console.log(
-    `\n${batch.seeds} seeds, each twice, in ${seconds.toFixed(1)} s: ${(batch.seeds / seconds).toFixed(1)} seeds/s, ` +
-      `${((2 * simulated) / seconds).toFixed(0)} simulated seconds per second, ${batch.ok} operations completed, ` +
+    `\n${batch.seeds} seeds, each ${once ? 'once' : 'twice'}, in ${seconds.toFixed(1)} s: ${(batch.seeds / seconds).toFixed(1)} seeds/s, ` +
+      `${(((once ? 1 : 2) * simulated) / seconds).toFixed(0)} simulated seconds per second, ${batch.ok} operations completed, ` +
       `${batch.failures.length} failed`,
   );
   return missing;

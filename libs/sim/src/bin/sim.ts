@@ -94,7 +94,7 @@ async function runMany(args: Arguments): Promise<number> {
       if (report.failure !== undefined) printRun(world, report, canary);
     },
   });
-  const missing = printBatch(world, batch, (performance.now() - start) / 1000);
+  const missing = printBatch(world, batch, (performance.now() - start) / 1000, args.once);
   for (const { seed, failure } of batch.failures) console.log(`  seed ${seed}: ${failure?.invariant ?? ''}`);
   return batch.failures.length === 0 && missing.length === 0 ? 0 : 1;
 }

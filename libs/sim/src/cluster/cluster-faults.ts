@@ -24,7 +24,8 @@ function leaderOf(cluster: StoreCluster, random: Random): Server | undefined {
   return cluster.servers.find((server) => server.id === id);
 }
 
-function processFaults(cluster: StoreCluster): readonly Fault[] {
+/** Processes are killed, lose power, are paused or run slowly. */
+export function processFaults(cluster: StoreCluster): readonly Fault[] {
   const down = (servers: readonly (Server | undefined)[], death: Death): (() => void) | undefined => {
     const alive = servers.flatMap((server) => (server?.machine.process === undefined ? [] : [server]));
     if (alive.length === 0) return undefined;
@@ -92,7 +93,8 @@ function processFaults(cluster: StoreCluster): readonly Fault[] {
   ];
 }
 
-function networkFaults(cluster: StoreCluster): readonly Fault[] {
+/** Links are cut or delayed, and connections break. */
+export function networkFaults(cluster: StoreCluster): readonly Fault[] {
   const { network } = cluster;
   const cut = (pairs: readonly (readonly [string, string])[]): (() => void) | undefined => {
     if (pairs.length === 0) return undefined;

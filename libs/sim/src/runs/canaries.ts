@@ -8,7 +8,12 @@ export interface Canary {
 }
 
 /** A seed of the core alone takes a hundredth of the time of a whole cluster. */
-const SEEDS_MAX: Readonly<Record<WorldName, number>> = { cluster: 200, leaderless: 200, raft: 1_000 };
+const SEEDS_MAX: Readonly<Record<WorldName, number>> = {
+  model: 100,
+  cluster: 200,
+  leaderless: 200,
+  raft: 1_000,
+};
 
 const canary = (name: string, world: WorldName): Canary => ({ name, world, seedsMax: SEEDS_MAX[world] });
 

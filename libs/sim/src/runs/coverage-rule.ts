@@ -1,4 +1,5 @@
 import { STORE_BUGGIFY_POINTS } from '@holdfast/store';
+import { EXPECTED_PAIRS } from '../model/model-test.ts';
 import type { WorldName } from './worlds.ts';
 
 /**
@@ -6,6 +7,7 @@ import type { WorldName } from './worlds.ts';
  * branch is not reached any more.
  */
 export const EXPECTED: Readonly<Record<WorldName, readonly string[]>> = {
+  model: EXPECTED_PAIRS,
   cluster: [
     ...STORE_BUGGIFY_POINTS.map((point) => `buggify: ${point}`),
     'fault: asymmetric cut',

@@ -1,15 +1,18 @@
 import { runClusterSeed } from '../cluster/cluster-run.ts';
 import { runLeaderlessSeed } from '../leaderless/leaderless-run.ts';
+import { runModelSeed } from '../model/model-run.ts';
 import { runRaftSeed } from '../raft-only/raft-run.ts';
 import type { RunOptions, RunReport } from './report.ts';
 
 /**
- * `cluster`: the real store and client. `leaderless`: the same with a leaderless keyspace. `raft`: only the consensus core,
- * with a hundred times as many seeds.
+ * `model`: the whole public API against a reference model. `cluster`: focused workloads under every fault, including those
+ * of disks and clocks. `leaderless`: the same for a leaderless keyspace. `raft`: only the consensus core, with a hundred
+ * times as many seeds.
  */
-export type WorldName = 'cluster' | 'leaderless' | 'raft';
+export type WorldName = 'model' | 'cluster' | 'leaderless' | 'raft';
 
 const WORLDS: Readonly<Record<WorldName, (seed: number, options?: RunOptions) => Promise<RunReport>>> = {
+  model: runModelSeed,
   cluster: runClusterSeed,
   leaderless: runLeaderlessSeed,
   raft: runRaftSeed,

@@ -6,7 +6,7 @@ import type { Workload } from './workload.ts';
 /** A workload that records all its operations in one history. */
 export abstract class RecordedWorkload<Call = RegisterCall, Result = RegisterResult> implements Workload {
   abstract readonly name: string;
-  protected readonly history: History<Call, Result>;
+  readonly history: History<Call, Result>;
 
   /** @param nowUs true virtual time, microseconds */
   constructor(nowUs: () => number) {

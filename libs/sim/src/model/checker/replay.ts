@@ -1,0 +1,243 @@
+import type { Report } from '../../checkers/violation.ts';
+import type { BulkObservation, Entry, Period, WriteObservation } from '../history.ts';
+import { fields, matches, updated } from '../reference/statement.ts';
+import { type Execution, execute, keysNamed } from '../reference/transaction.ts';
+import { formatKey, keysIn } from '../schema.ts';
+import { agrees, brief, canonical, violation } from './compare.ts';
+import { CLOCK_ERROR_MS, mayHaveExpired, type Timeline, type Version } from './timeline.ts';
+
+type Write = Entry<WriteObservation>;
+type Bulk = Entry<BulkObservation>;
+
+/** Which request made which change. */
+export interface Attribution {
+  /** The revision of each write that changed something. */
+  readonly revisions: ReadonlyMap<Write, number>;
+  /** For each bulk mutation, the versions that it has certainly written, and those that it may have written. */
+  readonly bulk: ReadonlyMap<Bulk, { readonly certain: Version[]; readonly possible: Version[] }>;
+}
+
+/** Whether the response says that the transaction executed a branch that writes. */
+export function reportsWrite({ transaction, outcome }: Write): boolean {
+  if (outcome.status !== 'decided') return false;
+  const steps = outcome.failedCheck === undefined ? transaction.success : transaction.failure;
+  return steps.some(({ op }) => op !== 'get');
+}
+
+/** Whether the model's execution of a transaction gives the response that the client got. */
+export function predicts(execution: Execution | undefined, { outcome }: Write): boolean {
+  if (outcome.status === 'not-integer') return execution === undefined;
+  if (execution === undefined) return false;
+  return (
+    outcome.status !== 'decided' ||
+    (outcome.failedCheck === execution.failedCheck &&
+      outcome.results.every((result, i) => agrees(result, execution.results[i])))
+  );
+}
+
+/**
+ * Executes all writes in the model, in the order of their revisions. Every acknowledged write must have its predicted
+ * response and effects, and every change must be the effect of a write or of an expiry. Completes the times of the versions.
+ */
+export function replay(timeline: Timeline, history: readonly Entry[], report: Report): Attribution {
+  return new Replay(timeline, history, report).run();
+}
+
+class Replay {
+  readonly #timeline: Timeline;
+  readonly #report: Report;
+  readonly #acknowledged = new Map<number, Write[]>();
+  /** Writes whose revision no response names, by each key that they may write. */
+  readonly #unplaced = new Map<string, Write[]>();
+  readonly #writes: readonly Write[];
+  readonly #revisions = new Map<Write, number>();
+  readonly #bulk = new Map<Bulk, { certain: Version[]; possible: Version[] }>();
+  readonly #updates = new Map<number, Bulk>();
+  /** Range deletions and DELETE statements, by each key of their intervals. */
+  readonly #deletions = new Map<string, Bulk[]>();
+
+  constructor(timeline: Timeline, history: readonly Entry[], report: Report) {
+    this.#report = report;
+    this.#timeline = timeline;
+    this.#writes = history.filter((entry) => entry.type === 'write');
+    for (const write of this.#writes) {
+      const { outcome, transaction } = write;
+      if (outcome.status !== 'unknown' && !reportsWrite(write)) continue;
+      const revision = outcome.status === 'decided' ? outcome.revision : undefined;
+      if (revision !== undefined) append(this.#acknowledged, revision, write);
+      else {
+        const written = [...transaction.success, ...transaction.failure].filter(({ op }) => op !== 'get');
+        for (const name of new Set(written.map(formatKey))) append(this.#unplaced, name, write);
+      }
+    }
+    for (const bulk of history.filter((entry) => entry.type === 'bulk')) {
+      this.#bulk.set(bulk, { certain: [], possible: [] });
+      if (bulk.mutation.update !== undefined) this.#updates.set(bulk.mutation.update.id, bulk);
+      else for (const key of keysIn(bulk.mutation)) append(this.#deletions, formatKey(key), bulk);
+    }
+  }
+
+  run(): Attribution {
+    const changes = Map.groupBy(this.#timeline.all, ({ revision }) => revision);
+    const revisions = new Set([...changes.keys(), ...this.#acknowledged.keys()]);
+    // The leaders of two ranges can assign the same revision to unrelated writes.
+    for (const revision of [...revisions].sort((x, y) => x - y)) {
+      for (const write of this.#acknowledged.get(revision) ?? []) this.#applyAcknowledged(write, revision);
+      const versions = changes.get(revision) ?? [];
+      // Puts first: they identify their request, which may also account for deletions.
+      for (const version of versions) if (version.value !== undefined) this.#explainPut(version);
+      for (const version of versions) if (version.value === undefined) this.#explainDeletion(version);
+      for (const version of versions) {
+        version.notBeforeMs = Math.max(version.notBeforeMs, version.previous?.notBeforeMs ?? 0);
+      }
+    }
+    const lost = this.#writes.find((write) => reportsWrite(write) && !this.#revisions.has(write));
+    if (lost !== undefined)
+      this.#report(
+        violation('write', 'No change is the predicted effect of an acknowledged write.', { request: lost }),
+      );
+    return { revisions: this.#revisions, bulk: this.#bulk };
+  }
+
+  #applyAcknowledged(write: Write, revision: number): void {
+    const execution = this.#executeAt(write, revision, write.endMs);
+    if (execution !== undefined) return this.#apply(write, revision, execution);
+    const keys = keysNamed(write.transaction);
+    const [before] = this.#timeline.snapshots(keys, revision - 1, write);
+    const evidence = {
+      request: write,
+      predicted: execute(before, write.transaction, revision) ?? 'HF_VALUE_NOT_INTEGER',
+      stored: keys.map((key) => brief(this.#timeline.at(key, revision))),
+    };
+    this.#report(
+      violation('write', 'The response or the effects of a write differ from the model.', evidence),
+    );
+  }
+
+  /** The execution of a write at a revision, if it gives the response of the client and the changes of the log. */
+  #executeAt(write: Write, revision: number, endMs: number): Execution | undefined {
+    const view = { startMs: write.startMs, endMs };
+    for (const before of this.#timeline.snapshots(keysNamed(write.transaction), revision - 1, view)) {
+      const execution = execute(before, write.transaction, revision);
+      if (execution === undefined || !predicts(execution, write)) continue;
+      const isStored = execution.effects.every(({ row, ...key }) => {
+        const stored = this.#timeline.at(key, revision);
+        if (row === undefined) return stored?.value === undefined;
+        const { value, contentType } = row;
+        return stored?.isExplained === false && agrees({ revision, value, contentType }, stored);
+      });
+      if (isStored) return execution;
+    }
+    return undefined;
+  }
+
+  #apply(write: Write, revision: number, { effects }: Execution): void {
+    this.#revisions.set(write, revision);
+    for (const { row, ttlMs, ...key } of effects) {
+      const version = this.#timeline.exactly(key, revision);
+      if (version === undefined) continue;
+      version.isExplained = true;
+      version.notBeforeMs = write.startMs;
+      if (write.outcome.status === 'decided') this.#timeline.observed(key, revision, write.endMs);
+      if (ttlMs !== undefined) version.expiry = widened(write.startMs + ttlMs, version.committedByMs + ttlMs);
+      else if (row?.expires === true) version.expiry = version.previous?.expiry;
+    }
+  }
+
+  /** The writes without a known revision that can have made this change. */
+  *#unplacedWriters(version: Version): Generator<readonly [Write, Execution]> {
+    const { revision, committedByMs } = version;
+    for (const write of this.#unplaced.get(formatKey(version)) ?? []) {
+      if (this.#revisions.has(write) || write.startMs > committedByMs) continue;
+      const execution = this.#executeAt(write, revision, committedByMs);
+      if (execution?.effects.some((effect) => formatKey(effect) === formatKey(version)) === true) {
+        yield [write, execution];
+      }
+    }
+  }
+
+  #explainPut(version: Version): void {
+    if (version.isExplained) return;
+    const update = this.#updates.get(fields(version.value ?? 0).updatedBy ?? 0);
+    if (update !== undefined) return this.#explainUpdate(version, update);
+    const [writer] = this.#unplacedWriters(version);
+    if (writer === undefined) return this.#reportUnexplained(version);
+    this.#apply(writer[0], version.revision, writer[1]);
+  }
+
+  #explainUpdate(version: Version, bulk: Bulk): void {
+    const { previous, key, value, contentType } = version;
+    const { where, update } = bulk.mutation;
+    const isPredicted =
+      update !== undefined &&
+      typeof previous?.value === 'object' &&
+      matches(where, key, previous.value) &&
+      canonical([value, contentType]) === canonical([updated(previous.value, update), previous.contentType]);
+    if (!isPredicted) {
+      const evidence = { request: bulk, before: brief(previous), after: brief(version) };
+      return this.#report(
+        violation('statement', 'An UPDATE changed a row in another way than the model.', evidence),
+      );
+    }
+    version.isExplained = true;
+    version.notBeforeMs = bulk.startMs;
+    if (!bulk.isUnknown) this.#timeline.observed(version, version.revision, bulk.endMs);
+    // The remaining time to live is sent as a duration, so it grows by the time that the write takes.
+    const { expiry } = previous;
+    version.expiry = expiry && widened(expiry.startMs, expiry.endMs + version.committedByMs - bulk.startMs);
+    this.#bulk.get(bulk)?.certain.push(version);
+    this.#bulk.get(bulk)?.possible.push(version);
+  }
+
+  /** A deletion carries no value that identifies its request, so it can have several explanations. */
+  #explainDeletion(version: Version): void {
+    const { previous, key, committedByMs } = version;
+    if (version.isExplained || previous?.value === undefined) return;
+    const { value } = previous;
+    const bulks = (this.#deletions.get(formatKey(version)) ?? []).filter(
+      ({ mutation, startMs, endMs, isUnknown }) =>
+        startMs <= committedByMs &&
+        (isUnknown || previous.notBeforeMs <= endMs) &&
+        matches(mutation.where, key, value),
+    );
+    const startsMs = [
+      ...bulks.map(({ startMs }) => startMs),
+      ...Array.from(this.#unplacedWriters(version), ([write]) => write.startMs),
+    ];
+    const isExpiry = mayHaveExpired(previous, committedByMs);
+    if (isExpiry) startsMs.push(previous.expiry?.startMs ?? 0);
+    if (startsMs.length === 0) return this.#reportUnexplained(version);
+    version.isExplained = true;
+    version.notBeforeMs = Math.min(...startsMs);
+    for (const bulk of bulks) this.#bulk.get(bulk)?.possible.push(version);
+    if (startsMs.length === 1 && bulks.length === 1) {
+      this.#bulk.get(bulks[0])?.certain.push(version);
+      if (!bulks[0].isUnknown) this.#timeline.observed(version, version.revision, bulks[0].endMs);
+    }
+  }
+
+  #reportUnexplained(version: Version): void {
+    const value = canonical(version.value);
+    const requests = this.#writes.filter(({ transaction: { success, failure } }) =>
+      [...success, ...failure].some((step) => step.op === 'put' && canonical(step.value) === value),
+    );
+    const evidence = {
+      change: brief(version),
+      before: brief(version.previous),
+      'requests with this value': requests,
+    };
+    this.#report(
+      violation('unexplained-change', 'No request and no expiry accounts for a change.', evidence),
+    );
+  }
+}
+
+function widened(startMs: number, endMs: number): Period {
+  return { startMs: startMs - CLOCK_ERROR_MS, endMs: endMs + CLOCK_ERROR_MS };
+}
+
+function append<K, V>(lists: Map<K, V[]>, key: K, item: V): void {
+  const list = lists.get(key);
+  if (list === undefined) lists.set(key, [item]);
+  else list.push(item);
+}

@@ -1,0 +1,327 @@
+/** Sends writes of single keys, batches and transactions, and records their outcomes. */
+import {
+  type Atomic,
+  BatchError,
+  Condition,
+  type Counted,
+  HoldfastError,
+  type Item,
+  type Operation,
+  OpKind,
+  type StoredItem,
+  type SwapResult,
+  type Written,
+} from '@holdfast/client';
+import { decodeUtf8, utf8, viewOf } from '@holdfast/io';
+import { canonical, violation } from '../checker/compare.ts';
+import type { WriteOutcome } from '../history.ts';
+import type { KeyCheck, ScanCheck, Step, StepResult, Transaction } from '../reference/transaction.ts';
+import type { Idempotency, KeyWrite, RequestFor } from '../request.ts';
+import { JSON_TYPE, type Value } from '../schema.ts';
+import { recordGet } from './reads.ts';
+import { type Session, toRow } from './session.ts';
+
+/** The errors with which the data, and not a fault, can refuse a write. */
+const REFUSALS = ['HF_PRECONDITION_FAILED', 'HF_VALUE_NOT_INTEGER', 'HF_NOT_UNIQUE', 'HF_CONFLICT'];
+
+/** Sends a write once, with this idempotency key. */
+type Send = (idempotencyKey: string | undefined) => Promise<WriteOutcome>;
+
+/** Undefined: the write was not applied, and the error says nothing about the data. */
+function toOutcome(session: Session, failure: unknown): WriteOutcome | undefined {
+  const { code, outcome, revision = 0, conflict } = session.explain(failure, ...REFUSALS);
+  if (outcome !== 'not_applied') return { status: 'unknown' };
+  if (code === 'HF_PRECONDITION_FAILED')
+    return { status: 'decided', failedCheck: 0, results: [{ revision }] };
+  if (code === 'HF_VALUE_NOT_INTEGER') return { status: 'not-integer' };
+  if (code !== 'HF_NOT_UNIQUE') return undefined;
+  return {
+    status: 'not-unique',
+    index: conflict?.index ?? '',
+    key: conflict?.key && decodeUtf8(conflict.key),
+  };
+}
+
+function recordWrite(
+  session: Session,
+  operation: string,
+  startMs: number,
+  transaction: Transaction,
+  outcome: WriteOutcome | undefined,
+): void {
+  if (outcome === undefined) return;
+  session.record(operation, startMs, { type: 'write', transaction, outcome });
+  if (outcome.status !== 'decided') return;
+  if (outcome.revision !== undefined) session.knowledge.sawRevision(outcome.revision);
+  const steps = outcome.failedCheck === undefined ? transaction.success : transaction.failure;
+  outcome.results.forEach(({ revision = 0, value }, i) => {
+    const step = steps[i];
+    session.knowledge.sawRow(
+      step,
+      step.op === 'delete' ? 0 : revision,
+      step.op === 'put' ? step.value : value,
+    );
+  });
+}
+
+/** Sends a write, then uses its idempotency key again as the request says. All of that is one entry of the history. */
+async function sendAndFollowUp(
+  session: Session,
+  { operation, idempotency }: { readonly operation: string; readonly idempotency: Idempotency | undefined },
+  transaction: Transaction<KeyCheck>,
+  send: Send,
+): Promise<void> {
+  const startMs = session.clock.nowMs();
+  const attempt = (): Promise<WriteOutcome | undefined> =>
+    send(idempotency?.key).catch((error: unknown) => toOutcome(session, error));
+  const first = await attempt();
+  if (idempotency !== undefined && first?.status === 'unknown') {
+    const second = await attempt();
+    // A refusal by a unique index is not stored, so the first request can still be applied after it.
+    const isFinal = second !== undefined && second.status !== 'not-unique';
+    return recordWrite(session, operation, startMs, transaction, isFinal ? second : first);
+  }
+  recordWrite(session, operation, startMs, transaction, first);
+  if (idempotency === undefined || first?.status !== 'decided' || first.revision === undefined) return;
+  const steps = first.failedCheck === undefined ? transaction.success : transaction.failure;
+  const written = steps.find(({ op }) => op !== 'get');
+  if (written === undefined) return;
+  await session.clock.sleep(idempotency.afterMs);
+  const followUpMs = session.clock.nowMs();
+  const fail = (summary: string, second: unknown): never => {
+    throw violation('idempotency', summary, { idempotency, transaction, first, second });
+  };
+  if (idempotency.followUp === 'repeat') {
+    const second = await attempt();
+    if (second === undefined || second.status === 'unknown') return;
+    if (canonical(second) !== canonical(first)) fail('A repeated request got another response.', second);
+  } else if (idempotency.followUp === 'lookup') {
+    const record = await session.attempt(session.client.operation(idempotency.key, session.call));
+    if (record instanceof HoldfastError) return;
+    if (record?.revision !== first.revision)
+      fail('The lookup of an applied write does not name its revision.', record);
+  } else {
+    // An idempotency key is known in the range of its write, which only a write of one key determines.
+    if (operation === 'transaction') return;
+    const options = { idempotencyKey: idempotency.key, ...session.call };
+    const reused = session.keyspace(written.keyspace).set(written.key, -1, options);
+    const second = await session.attempt(reused, 'HF_IDEMPOTENCY_MISMATCH');
+    if (!(second instanceof HoldfastError))
+      fail('Another request was applied under a used idempotency key.', second);
+  }
+  session.recorder.answered(`idempotent ${idempotency.followUp}`, {
+    startMs: followUpMs,
+    endMs: session.clock.nowMs(),
+  });
+}
+
+function toTransaction(write: KeyWrite): Transaction<KeyCheck> {
+  const { keyspace, key, condition } = write;
+  // The response to a failed condition has the current revision, like a read.
+  const failure = [{ keyspace, key, op: 'get' } as const];
+  return {
+    checks: condition === undefined ? [] : [{ keyspace, key, ...condition }],
+    success: [write],
+    failure,
+  };
+}
+
+function decided(result: Partial<StepResult>): WriteOutcome {
+  return { status: 'decided', revision: result.revision, results: [result] };
+}
+
+/** The members of a response that the model predicts. */
+function toStepResult(result: Written | Counted): Partial<StepResult> {
+  const { revision } = result;
+  if ('value' in result) return { revision, value: result.value };
+  return result.existed === undefined ? { revision } : { revision, existed: result.existed };
+}
+
+/** Uses the operations on bytes, because only they offer every condition with every write. */
+export function writeKey(session: Session, request: RequestFor<'put'>): Promise<void> {
+  const { write } = request;
+  const { keyspace, condition, returnExisted } = write;
+  const operation: Operation = {
+    kind: OpKind[write.op],
+    keyspace,
+    key: utf8(write.key),
+    returnExisted,
+    ...(condition !== undefined &&
+      ('revision' in condition
+        ? { condition: Condition.revisionEquals, revision: condition.revision }
+        : { condition: condition.exists ? Condition.exists : Condition.absent })),
+    ...(write.op === 'put' && {
+      value: utf8(JSON.stringify(write.value)),
+      contentType: utf8(write.contentType ?? JSON_TYPE),
+    }),
+    ...(write.op === 'increment' && { value: new Uint8Array(BigInt64Array.of(BigInt(write.delta)).buffer) }),
+    ...(write.op !== 'delete' && { ttlMs: write.ttlMs }),
+    ...session.call,
+  };
+  return sendAndFollowUp(session, request, toTransaction(write), async (key) => {
+    const { revision, found, value } = await session.client.execute({
+      ...operation,
+      idempotencyKey: key === undefined ? undefined : utf8(key),
+    });
+    if (write.op === 'increment')
+      return decided({ revision, value: Number(viewOf(value).getBigInt64(0, true)) });
+    return decided(returnExisted === true ? { revision, existed: found } : { revision });
+  });
+}
+
+export async function batch(
+  session: Session,
+  { items: drawn, idempotencyKey }: RequestFor<'batch'>,
+): Promise<void> {
+  const startMs = session.clock.nowMs();
+  const calls = session.client.batch();
+  // Each item keeps the part of its condition that the methods of a batch can express.
+  const items = drawn.map((item, i) => {
+    const { key } = item;
+    const keyspace = session.keyspace(item.keyspace);
+    if (item.op === 'get') {
+      calls.get(keyspace, key, item.freshness);
+      return item;
+    }
+    const { condition } = item;
+    const ifRevision = condition !== undefined && 'revision' in condition ? condition.revision : undefined;
+    const ifAbsent =
+      item.op === 'put' && condition !== undefined && 'exists' in condition && !condition.exists;
+    const named = { idempotencyKey: idempotencyKey && `${idempotencyKey}-${i}` };
+    if (item.op === 'increment') {
+      calls.increment(keyspace, key, item.delta, { ...named, ttlMs: item.ttlMs });
+      return { ...item, condition: undefined };
+    }
+    if (item.op === 'delete') calls.delete(keyspace, key, { ...named, ifRevision });
+    else {
+      const options = { ...named, ttlMs: item.ttlMs, contentType: item.contentType };
+      if (ifAbsent) calls.compareAndSet(keyspace, key, item.value, { ...options, ifAbsent });
+      else if (ifRevision !== undefined)
+        calls.compareAndSet(keyspace, key, item.value, { ...options, ifRevision });
+      else calls.set(keyspace, key, item.value, { ...options, returnExisted: item.returnExisted });
+    }
+    return { ...item, condition: ifAbsent || ifRevision !== undefined ? condition : undefined };
+  });
+  const results: readonly unknown[] = await calls.send(session.call).catch((error: unknown) => {
+    if (error instanceof BatchError) return error.results;
+    throw error;
+  });
+  /** The revision of the last write of each key: operations on one key are applied in their order. */
+  const written = new Map<string, number>();
+  items.forEach((item, i) => {
+    const result = results[i];
+    const name = `${item.keyspace}/${item.key}`;
+    if (item.op === 'get') {
+      if (result instanceof HoldfastError) return void session.explain(result);
+      const { freshness } = item;
+      const isStrong = freshness.revision === undefined && (freshness.consistency ?? 'strong') === 'strong';
+      const ordered = isStrong ? { ...freshness, minRevision: written.get(name) ?? 0 } : freshness;
+      return recordGet(session, 'batch', startMs, item, ordered, result as Item<Value> | undefined);
+    }
+    const outcome = batchOutcome(session, result as HoldfastError | Written | Counted | SwapResult);
+    if (outcome?.status === 'decided' && outcome.revision !== undefined) {
+      if (outcome.revision <= (written.get(name) ?? 0)) {
+        throw violation('batch-order', 'Two writes of one key in a batch were reordered.', {
+          items,
+          results,
+        });
+      }
+      written.set(name, outcome.revision);
+    }
+    recordWrite(session, 'batch', startMs, toTransaction(item), outcome);
+  });
+}
+
+function batchOutcome(
+  session: Session,
+  result: HoldfastError | Written | Counted | SwapResult,
+): WriteOutcome | undefined {
+  if (result instanceof HoldfastError) return toOutcome(session, result);
+  if (!('swapped' in result)) return decided(toStepResult(result));
+  const { revision } = result;
+  return result.swapped
+    ? decided({ revision })
+    : { status: 'decided', failedCheck: 0, results: [{ revision }] };
+}
+
+export function transaction(session: Session, request: RequestFor<'transaction'>): Promise<void> {
+  const { checks, success, failure } = request.transaction;
+  return sendAndFollowUp(session, request, request.transaction, async (idempotencyKey) => {
+    const atomic = session.keyspace('docs').atomic();
+    const within = ({ keyspace }: Step | KeyCheck): Atomic<Value> => atomic.in(session.keyspace(keyspace));
+    for (const { keyspace, key, ...condition } of checks)
+      atomic.in(session.keyspace(keyspace)).check(key, condition);
+    for (const step of success) addStep(within(step), step);
+    for (const step of failure) within(step).otherwise((steps) => addStep(steps, step));
+    const { revision, failedCheck, results } = await atomic.commit({ idempotencyKey, ...session.call });
+    const steps = failedCheck === undefined ? success : failure;
+    if (results.length !== steps.length) {
+      throw violation('write', 'A transaction has not one result for each step.', {
+        request,
+        failedCheck,
+        results,
+      });
+    }
+    const toResult = (result: unknown, i: number): Partial<StepResult> => {
+      if (steps[i].op !== 'get') return toStepResult(result as Written | Counted);
+      return result === undefined ? { revision: 0 } : toRow(result as StoredItem<Value>);
+    };
+    // Over HTTP, the response to a failed check has no revision unless there are steps for that case.
+    const named = steps.length === 0 ? undefined : revision;
+    return { status: 'decided', revision: named, failedCheck, results: results.map(toResult) };
+  });
+}
+
+type StepBuilder = Parameters<Parameters<Atomic<Value>['otherwise']>[0]>[0];
+
+function addStep(steps: Atomic<Value> | StepBuilder, step: Step): void {
+  if (step.op === 'get') steps.get(step.key);
+  else if (step.op === 'delete') steps.delete(step.key);
+  else if (step.op === 'put')
+    steps.set(step.key, step.value, { ttlMs: step.ttlMs, contentType: step.contentType });
+  else steps.increment(step.key, step.delta, { ttlMs: step.ttlMs });
+}
+
+/** Records the last run of the function as a transaction whose checks are its reads. Earlier runs must have no effect. */
+export async function interactiveTransaction(
+  session: Session,
+  request: RequestFor<'interactive transaction'>,
+): Promise<void> {
+  const startMs = session.clock.nowMs();
+  // Through a gateway, a function can read only single keys.
+  const scan = session.client.sight === undefined ? undefined : request.scan;
+  let last: Transaction | undefined;
+  const outcome = await session.client
+    .transaction(async (tx) => {
+      last = undefined;
+      const checks: (KeyCheck | ScanCheck)[] = [];
+      for (const { keyspace, key } of request.reads) {
+        const item = await tx.in(session.keyspace(keyspace)).get(key);
+        checks.push({ keyspace, key, revision: item?.revision ?? 0 });
+        if (item !== undefined) checks.push({ keyspace, key, value: item.value });
+      }
+      if (scan !== undefined) {
+        const { keyspace, rows: rowsMax, ...bounds } = scan;
+        const iterator = tx.in(session.keyspace(keyspace)).scan(bounds);
+        const rows: ScanCheck['rows'][number][] = [];
+        while (rows.length < rowsMax) {
+          const { done, value } = await iterator.next();
+          if (done === true) break;
+          rows.push({ key: value.key, revision: value.revision });
+        }
+        const end = rows.length < rowsMax ? bounds.end : `${rows.at(-1)?.key}\0`;
+        checks.push({ keyspace, ...bounds, end, rows });
+      }
+      const success = request.writes.map(({ keyspace, key, document }): Step => {
+        const value = { ...document, id: session.knowledge.nextId() };
+        tx.in(session.keyspace(keyspace)).set(key, value);
+        return { keyspace, key, op: 'put', value };
+      });
+      last = { checks, success, failure: [] };
+    }, session.call)
+    .then(
+      (): WriteOutcome => ({ status: 'decided', results: [] }),
+      (error: unknown) => toOutcome(session, error),
+    );
+  if (last !== undefined) recordWrite(session, request.operation, startMs, last, outcome);
+}

@@ -1,0 +1,352 @@
+import { type Random, randomChance, randomInteger, randomPick } from '@holdfast/io';
+import type { Freshness } from './history.ts';
+import type { Knowledge } from './knowledge.ts';
+import { A_VALUES, type Predicate, type Select } from './reference/statement.ts';
+import type { KeyCheck, Step } from './reference/transaction.ts';
+import type { GetRequest, Idempotency, KeyWrite, OperationName, Paging, Request } from './request.ts';
+import {
+  type Document,
+  type Interval,
+  type KeyspaceName,
+  KEYSPACES,
+  type RowKey,
+  type Value,
+} from './schema.ts';
+
+/** How often each operation is drawn, relative to the others. */
+export const WEIGHTS: Readonly<Record<OperationName, number>> = {
+  get: 6,
+  head: 1,
+  getMany: 2,
+  put: 14,
+  delete: 3,
+  increment: 3,
+  batch: 4,
+  transaction: 18,
+  'read-only transaction': 4,
+  'interactive transaction': 4,
+  scan: 6,
+  count: 3,
+  select: 12,
+  'paged select': 4,
+  'update statement': 2,
+  'delete statement': 1,
+  'range deletion': 1,
+  watch: 2,
+};
+
+export const OPERATION_NAMES = Object.keys(WEIGHTS) as readonly OperationName[];
+
+const B_VALUES = ['w', 'x', 'y', 'z'];
+/** Counters that are put are multiples of this, and each increment adds its own id, so no two writes store equal numbers. */
+const COUNTER_STEP = 10_000_000;
+
+/** Draws one request. Everything random comes from `random`, so a request does not depend on the ones before it. */
+export class Generator {
+  readonly #random: Random;
+  readonly #knowledge: Knowledge;
+
+  constructor(random: Random, knowledge: Knowledge) {
+    this.#random = random;
+    this.#knowledge = knowledge;
+  }
+
+  request(operation: OperationName): Request {
+    switch (operation) {
+      case 'get':
+      case 'head':
+        return { operation, ...this.#get(this.#key()) };
+      case 'getMany': {
+        const keyspace = this.#keyspace();
+        return { operation, keys: this.#some(2, 4, () => this.#key(keyspace)), freshness: this.#level() };
+      }
+      case 'put':
+      case 'delete':
+      case 'increment':
+        return { operation, write: this.#keyWrite(operation, this.#key()), idempotency: this.#idempotency() };
+      case 'batch': {
+        const keys = this.#some(2, 3, () => this.#key());
+        const items = this.#some(2, 6, () => this.#batchItem(this.#pick(keys)));
+        return { operation, items, idempotencyKey: this.#maybe(0.3, () => this.#idempotencyKey()) };
+      }
+      case 'transaction':
+        return {
+          operation,
+          transaction: this.#transaction((key) => this.#step(key)),
+          idempotency: this.#idempotency(),
+        };
+      case 'read-only transaction':
+        return {
+          operation,
+          transaction: this.#transaction((key) => ({ ...key, op: 'get' })),
+          idempotency: undefined,
+        };
+      case 'interactive transaction': {
+        const reads = this.#some(1, 3, () => this.#key());
+        const scan = this.#maybe(0.4, () => ({ ...this.#interval(4), rows: this.#integer(1, 4) }));
+        const targets = this.#some(0, 2, () => (this.#chance(0.7) ? this.#pick(reads) : this.#key()));
+        return {
+          operation,
+          reads,
+          scan,
+          writes: targets.map((key) => ({ ...key, document: this.document(key.keyspace) })),
+        };
+      }
+      case 'scan':
+      case 'count': {
+        const limit = this.#maybe(0.2, () => this.#integer(1, 60));
+        const order = operation === 'scan' ? { reverse: this.#chance(0.3), keysOnly: this.#chance(0.4) } : {};
+        const listing = { ...this.#interval(), limit, ...order };
+        return {
+          operation,
+          listing,
+          freshness: this.#freshness(),
+          paging: this.#maybe(0.3, () => this.#paging(60)),
+        };
+      }
+      case 'select':
+      case 'paged select': {
+        const paging = operation === 'select' ? undefined : this.#paging(12);
+        return {
+          operation,
+          select: this.#select(paging !== undefined),
+          freshness: this.#freshness(),
+          paging,
+        };
+      }
+      case 'update statement':
+      case 'delete statement': {
+        const isUpdate = operation === 'update statement';
+        const where = isUpdate
+          ? this.#fieldTest()
+          : this.#and({ test: 'a-in', values: [this.#a()] }, this.#fieldTest());
+        const update = isUpdate
+          ? { id: this.#knowledge.nextId(), shift: this.#pick([0, 0, 1, 7]) }
+          : undefined;
+        return {
+          operation,
+          mutation: { keyspace: this.#keyspace(), where, update },
+          paging: this.#maybe(0.7, () => this.#paging(6)),
+          idempotencyKey: this.#maybe(0.5, () => this.#idempotencyKey()),
+        };
+      }
+      case 'range deletion':
+        return { operation, interval: this.#interval(3), limit: this.#maybe(0.3, () => this.#integer(1, 2)) };
+      case 'watch': {
+        const only = this.#maybe(0.2, () => this.#key());
+        const interval =
+          only === undefined ? this.#interval() : { keyspace: only.keyspace, prefix: only.key };
+        const from = this.#maybe(0.6, () => this.#knowledge.pickRevision(this.#random));
+        return { operation, interval, key: only?.key, from, durationMs: this.#integer(200, 2_500) };
+      }
+    }
+  }
+
+  /** In `users`, a few values are drawn from small sets, so that writes compete for them in the unique indexes. */
+  document(keyspace: KeyspaceName): Document {
+    const common = {
+      id: this.#knowledge.nextId(),
+      a: this.#a(),
+      b: this.#pick(B_VALUES),
+      updates: 0,
+      updatedBy: 0,
+    };
+    if (keyspace !== 'users') return { ...common, tags: this.#some(0, 2, () => `t${this.#integer(1, 24)}`) };
+    return {
+      ...common,
+      tags: this.#some(0, 2, () => `t${this.#integer(1, 4)}`),
+      ...(this.#chance(0.5) && { roles: this.#some(1, 2, () => `r${this.#integer(1, 4)}`) }),
+      ...(this.#chance(0.8) && { mail: `m${this.#integer(1, 12)}` }),
+    };
+  }
+
+  #keyspace(): KeyspaceName {
+    return this.#pick(['docs', 'docs', 'docs', 'docs', 'docs', 'users', 'users', 'sessions']);
+  }
+
+  #key(keyspace = this.#keyspace()): RowKey {
+    const { keys, hotKeys } = KEYSPACES[keyspace];
+    return { keyspace, key: this.#pick(this.#chance(0.7) ? hotKeys : keys) };
+  }
+
+  /** @param keysMax the most keys in the interval. By default, it can be the whole keyspace. */
+  #interval(keysMax?: number): Interval {
+    const { keyspace, key } = this.#key();
+    const { keys } = KEYSPACES[keyspace];
+    const end = keys[keys.indexOf(key) + this.#integer(1, keysMax ?? keys.length)];
+    if (keysMax !== undefined)
+      return this.#chance(0.2) ? { keyspace, prefix: key } : { keyspace, start: key, end };
+    const prefix = key.slice(0, this.#integer(1, 3));
+    return this.#pick([
+      { keyspace },
+      { keyspace },
+      { keyspace, prefix },
+      { keyspace, start: key, end },
+      { keyspace, end },
+    ]);
+  }
+
+  #level(): Freshness {
+    const minRevision = this.#maybe(0.3, () => this.#knowledge.pickRevision(this.#random));
+    const floor = minRevision === undefined ? {} : { minRevision };
+    const bounded = { consistency: 'bounded', maxStalenessMs: this.#pick([100, 2_000]), ...floor } as const;
+    return this.#pick<Freshness>([
+      {},
+      {},
+      { consistency: 'strong' },
+      bounded,
+      { consistency: 'eventual', ...floor },
+    ]);
+  }
+
+  #freshness(): Freshness {
+    if (this.#chance(0.75)) return this.#level();
+    const revision = this.#knowledge.pickRevision(this.#random);
+    return this.#chance(0.7) ? { revision } : { revision, consistency: 'eventual' };
+  }
+
+  #get(key: RowKey): GetRequest {
+    return { ...key, op: 'get', freshness: this.#freshness() };
+  }
+
+  #value(keyspace: KeyspaceName): Value {
+    return this.#chance(0.1) ? this.#knowledge.nextId() * COUNTER_STEP : this.document(keyspace);
+  }
+
+  #write(op: KeyWrite['op'], key: RowKey): KeyWrite {
+    const ttlMs = this.#maybe(op === 'increment' ? 0.2 : 0.06, () => this.#integer(50, 3_000));
+    if (op === 'delete') return { ...key, op };
+    if (op === 'increment') return { ...key, op, delta: this.#knowledge.nextId(), ttlMs };
+    const contentType = this.#maybe(0.1, () => 'application/vnd.model+json');
+    return { ...key, op, value: this.#value(key.keyspace), ttlMs, contentType };
+  }
+
+  #keyWrite(op: KeyWrite['op'], key: RowKey): KeyWrite {
+    const { revision } = this.#knowledge.row(key);
+    const condition = this.#maybe(0.4, () =>
+      this.#pick([{ revision }, { revision }, { exists: true }, { exists: false }]),
+    );
+    return { ...this.#write(op, key), condition, returnExisted: op !== 'increment' && this.#chance(0.3) };
+  }
+
+  #batchItem(key: RowKey): GetRequest | KeyWrite {
+    const op = this.#pick(['get', 'get', 'put', 'put', 'delete', 'increment'] as const);
+    return op === 'get' ? this.#get(key) : this.#keyWrite(op, key);
+  }
+
+  #step(key: RowKey): Step {
+    if (this.#chance(0.4)) return { ...key, op: 'get' };
+    // An increment of a document fails the whole transaction, so it should be rare.
+    const isCounter = typeof this.#knowledge.row(key).value !== 'object';
+    return this.#write(
+      this.#chance(isCounter ? 0.5 : 0.04) ? 'increment' : this.#pick(['put', 'put', 'put', 'put', 'delete']),
+      key,
+    );
+  }
+
+  /** Checks and both branches draw from the same few keys, so that they overlap in every way. */
+  #transaction(step: (key: RowKey) => Step): { checks: KeyCheck[]; success: Step[]; failure: Step[] } {
+    const keyspace = this.#maybe(0.6, () => this.#keyspace());
+    const keys = this.#some(2, 4, () => this.#key(keyspace));
+    const checks = this.#some(0, 2, () => this.#check(this.#pick(keys)));
+    const branch = (): Step[] =>
+      [...keys, this.#pick(keys)].filter((_, i) => i === 0 || this.#chance(0.7)).map(step);
+    return { checks, success: branch(), failure: checks.length > 0 && this.#chance(0.8) ? branch() : [] };
+  }
+
+  #check(key: RowKey): KeyCheck {
+    const { revision, value = 0 } = this.#knowledge.row(key);
+    return { ...key, ...this.#pick([{ revision }, { value }, { exists: true }, { exists: false }]) };
+  }
+
+  #a(): number {
+    return this.#integer(0, A_VALUES - 1);
+  }
+
+  /** A condition that an index can serve, and that only documents satisfy. */
+  #fieldTest(): Predicate {
+    const low = this.#a();
+    const between = { test: 'a-between', low, high: low + this.#integer(0, 4) } as const;
+    return this.#pick<Predicate>([
+      between,
+      between,
+      { test: 'a-in', values: this.#some(1, 3, () => this.#a()) },
+      { test: 'has-tag', text: `t${this.#integer(1, 24)}` },
+      this.#and({ test: 'b-equals', text: this.#pick(B_VALUES) }, { ...between, high: low + 12 }),
+    ]);
+  }
+
+  #and(left: Predicate, right: Predicate): Predicate {
+    return { test: 'and', left, right };
+  }
+
+  #select(isPaged: boolean): Select {
+    const { keyspace, key } = this.#key();
+    const field = this.#fieldTest();
+    const bound = { test: this.#pick(['key-from', 'key-below'] as const), text: key };
+    const either = { test: 'or', left: field, right: this.#fieldTest() } as const;
+    const conditions = [
+      field,
+      field,
+      field,
+      either,
+      this.#and(field, this.#fieldTest()),
+      this.#and(field, bound),
+    ];
+    const where = this.#pick(isPaged ? conditions : [...conditions, bound, undefined, undefined]);
+    const rows = ['documents', 'covered'] as const;
+    const projection = this.#pick([
+      ...rows,
+      ...(isPaged ? rows : (['count', 'count', 'totals'] as const)),
+      'groups',
+      'distinct',
+    ] as const);
+    if ((projection !== 'documents' && projection !== 'covered') || this.#chance(0.4))
+      return { keyspace, where, projection };
+    const order = { by: this.#pick(['key', 'a', 'a', 'id'] as const), descending: this.#chance(0.4) };
+    const [limit, offset] = [
+      this.#maybe(0.4, () => this.#integer(1, 30)),
+      this.#maybe(0.2, () => this.#integer(1, 5)),
+    ];
+    return { keyspace, where, projection, order, limit, offset };
+  }
+
+  #paging(pageSizeMax: number): Paging {
+    return {
+      pageSize: this.#integer(Math.ceil(pageSizeMax / 3), pageSizeMax),
+      pauseMs: this.#pick([0, 50, 400]),
+    };
+  }
+
+  #idempotencyKey(): string {
+    return `request-${this.#knowledge.nextId()}`;
+  }
+
+  #idempotency(): Idempotency | undefined {
+    return this.#maybe(0.15, () => ({
+      key: this.#idempotencyKey(),
+      followUp: this.#pick(['repeat', 'repeat', 'lookup', 'reuse'] as const),
+      afterMs: this.#pick([0, 30, 500]),
+    }));
+  }
+
+  #some<T>(min: number, max: number, draw: () => T): T[] {
+    return Array.from({ length: this.#integer(min, max) }, draw);
+  }
+
+  #maybe<T>(probability: number, draw: () => T): T | undefined {
+    return this.#chance(probability) ? draw() : undefined;
+  }
+
+  #chance(probability: number): boolean {
+    return randomChance(this.#random, probability);
+  }
+
+  #integer(low: number, high: number): number {
+    return randomInteger(this.#random, low, high);
+  }
+
+  #pick<T>(items: readonly T[]): T {
+    return randomPick(this.#random, items);
+  }
+}

@@ -1,0 +1,291 @@
+import type { BackupWorld } from '@holdfast/backup';
+import { type Client, HoldfastError } from '@holdfast/client';
+import { type Prng, type Random, randomChance, randomInteger, randomPick } from '@holdfast/io';
+import { type Coverage, Violation } from '../checkers/violation.ts';
+import { KEEP_ALL, type Mask } from '../runs/mask.ts';
+import { checkHistory } from './checker/check-history.ts';
+import { LEADERLESS_KEYSPACES, LEADERLESS_OPERATIONS, LeaderlessClient } from './clients/leaderless.ts';
+import { changeRows, deleteRange } from './clients/mutations.ts';
+import {
+  backUpAndRestore,
+  changeIndex,
+  changeKeyspace,
+  changeRange,
+  createIndex,
+} from './clients/operator.ts';
+import { deleteWithCursor, listWithCursor } from './clients/plain-http.ts';
+import { get, getMany, head, scan, select } from './clients/reads.ts';
+import { type PlainHttp, Session, type SessionContext, type TestClock } from './clients/session.ts';
+import { Watcher } from './clients/watches.ts';
+import { batch, interactiveTransaction, transaction, writeKey } from './clients/writes.ts';
+import { Generator, OPERATION_NAMES, WEIGHTS } from './generator.ts';
+import type { Change, ChangeLog } from './history.ts';
+import { Knowledge } from './knowledge.ts';
+import { EVENTS, pairName, Recorder } from './recorder.ts';
+import type { OperationName, Request } from './request.ts';
+import { KEYSPACE_NAMES, KEYSPACES } from './schema.ts';
+
+export interface ModelTestOptions {
+  readonly clock: TestClock;
+  readonly random: Prng;
+  readonly coverage: Coverage;
+  /** The clients of the applications, connected to the nodes or to gateways. */
+  readonly clients: readonly Client[];
+  /** Where there is a gateway: used for the cursors of listings and range deletions, which the library does not send. */
+  readonly http?: PlainHttp | undefined;
+  /** Its client is that of the operator, which must be connected to the nodes. */
+  readonly backups: BackupWorld;
+  /** Number of concurrent sessions on strong keyspaces. */
+  readonly sessions: number;
+  /** The longest pause between two requests of a session, in milliseconds. */
+  readonly thinkMs: number;
+  readonly deadlineMs: number;
+  /** The mean pause between two splits, merges or moves, in milliseconds. */
+  readonly rangeChangeMs: number;
+  /** Called when a session meets an exception that is neither an error of the API nor a violation. */
+  readonly onFailure: (error: unknown) => void;
+  readonly mask?: Mask | undefined;
+}
+
+/** Every pair of an operation and a concurrent event. A batch of runs in which one never occurs is not a sufficient test. */
+export const EXPECTED_PAIRS: readonly string[] = [
+  ...OPERATION_NAMES,
+  ...LEADERLESS_OPERATIONS,
+  'idempotent repeat',
+  'idempotent lookup',
+  'idempotent reuse',
+  'backup and restore',
+].flatMap((operation) => EVENTS.map((event) => pairName(operation, event)));
+
+/** Longer than any run, so that the whole change log can be read at the end. */
+const RETENTION_MS = 6 * 3_600_000;
+const LEADERLESS_SESSIONS = 3;
+const INDEX_CHANGE_MS = 500;
+const KEYSPACE_CHANGE_MS = 700;
+const BACKUP_MS = 4_000;
+/** The time that the healthy cluster gets for each step of the preparation and of the final check. */
+const SETTLE_MS_MAX = 60_000;
+const POLL_MS = 100;
+
+/**
+ * The model-based test of the whole public API: sessions send generated requests while an operator changes ranges and
+ * indexes and makes backups, and a reference model then predicts every answer. It uses nothing but the client library, so
+ * it runs in the simulator and against real processes alike. The caller injects the faults.
+ */
+export class ModelTest {
+  readonly recorder: Recorder;
+  /** Number of steps that each process has begun, including those that the mask omits. */
+  readonly steps: number[] = [];
+  readonly #options: ModelTestOptions;
+  readonly #context: SessionContext;
+  readonly #operator: Session;
+  readonly #loops: Promise<void>[] = [];
+  readonly #watchers: Watcher[] = [];
+  readonly #leaderless: LeaderlessClient[] = [];
+  /** What sessions have noticed by themselves. They go on, so that one fault does not hide the others. */
+  readonly #violations: Violation[] = [];
+  #firstRevision = 0;
+  #isStopped = false;
+
+  constructor(options: ModelTestOptions) {
+    const { clock, coverage, deadlineMs, clients, http } = options;
+    this.#options = options;
+    this.recorder = new Recorder(coverage);
+    this.#context = { clock, recorder: this.recorder, knowledge: new Knowledge(), deadlineMs, http };
+    this.#operator = new Session(-1, clients[0], { ...this.#context, deadlineMs: SETTLE_MS_MAX / 4 });
+  }
+
+  /** Creates the keyspaces and their permanent indexes, and fills `docs`. The cluster must be healthy. */
+  async prepare(): Promise<void> {
+    const session = this.#operator;
+    const { client, knowledge, call } = session;
+    const succeeds = async (work: Promise<unknown>): Promise<boolean> =>
+      !((await session.attempt(work, 'HF_CONFLICT')) instanceof HoldfastError);
+    for (const name of KEYSPACE_NAMES) {
+      const settings = { defaultTtlMs: KEYSPACES[name].defaultTtlMs, retentionMs: RETENTION_MS };
+      await this.#until(`${name} is created`, () => succeeds(client.keyspaces.create(name, settings, call)));
+      for (const index of KEYSPACES[name].indexes.filter(({ permanent }) => permanent)) {
+        await this.#until(`${index.name} is created`, () => succeeds(createIndex(client, name, index)));
+      }
+      await this.#until(`the indexes of ${name} are ready`, async () => {
+        const indexes = await session.attempt(client.indexes.list(name, call));
+        return !(indexes instanceof HoldfastError) && indexes.every(({ state }) => state === 'ready');
+      });
+    }
+    for (const [name, settings] of Object.entries(LEADERLESS_KEYSPACES)) {
+      await this.#until(`${name} is created`, () => succeeds(client.keyspaces.create(name, settings, call)));
+    }
+    await this.#readAll();
+    this.#firstRevision = knowledge.highestRevision;
+    const generator = new Generator(this.#options.random.fork(), knowledge);
+    const items = KEYSPACES.docs.keys.map(
+      (key) => ({ keyspace: 'docs', key, op: 'put', value: generator.document('docs') }) as const,
+    );
+    await batch(session, { operation: 'batch', items, idempotencyKey: undefined });
+  }
+
+  /** Starts all sessions, the operator, and a watcher of each keyspace. */
+  start(): void {
+    const { clients, backups, sessions, thinkMs, rangeChangeMs, random } = this.#options;
+    const client = (i: number): Client => clients[i % clients.length];
+    // Swarm testing: each run favours other operations, so that rare ones meet each other in some runs.
+    const operations = OPERATION_NAMES.flatMap((name) =>
+      Array<OperationName>(WEIGHTS[name] * randomPick(random, [1, 1, 1, 4])).fill(name),
+    );
+    for (let i = 0; i < sessions; i++) {
+      this.#loop(
+        client(i),
+        thinkMs,
+        (session) => (own) =>
+          this.#send(session, new Generator(own, session.knowledge).request(randomPick(own, operations))),
+      );
+    }
+    for (let i = 0; i < LEADERLESS_SESSIONS; i++) {
+      this.#loop(client(i), 2 * thinkMs, (session) => {
+        const leaderless = new LeaderlessClient(session);
+        this.#leaderless.push(leaderless);
+        return (own) => leaderless.step(own);
+      });
+    }
+    this.#loop(backups.client, 2 * rangeChangeMs, (session) => (own) => changeRange(session, own));
+    this.#loop(client(0), 2 * INDEX_CHANGE_MS, (session) => (own) => changeIndex(session, own));
+    this.#loop(client(1), 2 * KEYSPACE_CHANGE_MS, (session) => (own) => changeKeyspace(session, own));
+    this.#loop(backups.client, 2 * BACKUP_MS, (session) => (own) => backUpAndRestore(session, backups, own));
+    KEYSPACE_NAMES.forEach((keyspace, i) => {
+      const watcher = new Watcher(
+        new Session(-2 - i, client(i), this.#context),
+        { keyspace },
+        this.#firstRevision,
+      );
+      watcher.ended.catch(this.#report);
+      this.#watchers.push(watcher);
+    });
+  }
+
+  /** Lets every session finish its current request. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await Promise.all(this.#loops);
+  }
+
+  /**
+   * Reads the final state and the change log from the healed cluster, and compares the history with the model.
+   *
+   * @returns the violations; none if the store behaved like the model
+   */
+  async check(): Promise<readonly Violation[]> {
+    for (const client of this.#leaderless)
+      await this.#until('the leaderless keys are read', () => client.readAll()).catch(this.#report);
+    await this.#readAll();
+    // A second read of the changes, from the stored versions: the live watchers are compared with it.
+    const replays = KEYSPACE_NAMES.map(
+      (keyspace) => new Watcher(this.#operator, { keyspace }, this.#firstRevision),
+    );
+    for (const { ended } of replays) ended.catch(this.#report);
+    const watchers = [...this.#watchers, ...replays];
+    const { highestRevision } = this.#context.knowledge;
+    await this.#until('every watcher has caught up', () =>
+      Promise.resolve(watchers.every(({ progress }) => progress >= highestRevision)),
+    );
+    this.recorder.countPairs();
+    await Promise.all(watchers.map((watcher) => watcher.stop()));
+    const log = Object.fromEntries(
+      replays.map(({ events, progress }, i) => {
+        const changes = events.filter(
+          (event): event is Change & typeof event => event.type !== 'progress' && event.revision <= progress,
+        );
+        return [KEYSPACE_NAMES[i], { changes, through: progress }];
+      }),
+    ) as unknown as ChangeLog;
+    return [...this.#violations, ...checkHistory(this.recorder.history, log)];
+  }
+
+  /** Sends one request and records what it observes. */
+  async #send(session: Session, request: Request): Promise<void> {
+    switch (request.operation) {
+      case 'get':
+        return get(session, request);
+      case 'head':
+        return head(session, request);
+      case 'getMany':
+        return getMany(session, request);
+      case 'put':
+      case 'delete':
+      case 'increment':
+        return writeKey(session, request);
+      case 'batch':
+        return batch(session, request);
+      case 'transaction':
+      case 'read-only transaction':
+        return transaction(session, request);
+      case 'interactive transaction':
+        return interactiveTransaction(session, request);
+      case 'scan':
+      case 'count':
+        return session.http !== undefined && request.paging !== undefined
+          ? listWithCursor(session, session.http, request, request.paging)
+          : scan(session, request);
+      case 'select':
+      case 'paged select':
+        return void (await select(session, request));
+      case 'update statement':
+      case 'delete statement':
+        return changeRows(session, request);
+      case 'range deletion':
+        return session.http !== undefined && request.limit !== undefined
+          ? deleteWithCursor(session, session.http, request)
+          : deleteRange(session, request);
+      case 'watch': {
+        const watcher = new Watcher(session, request.interval, request.from, request.key);
+        // The session goes on meanwhile, so that the watch sees its writes.
+        const stopped = Promise.race([watcher.ended, session.clock.sleep(request.durationMs)]).then(() =>
+          watcher.stop(),
+        );
+        this.#loops.push(stopped.catch(this.#report));
+      }
+    }
+  }
+
+  #loop(
+    client: Client,
+    pauseMsMax: number,
+    prepare: (session: Session) => (random: Random) => Promise<void>,
+  ): void {
+    const { clock, mask = KEEP_ALL } = this.#options;
+    const random = this.#options.random.fork();
+    const process = this.steps.push(0) - 1;
+    const step = prepare(new Session(process, client, this.#context));
+    const run = async (): Promise<void> => {
+      while (this.steps[process] < mask.stepsOf(process)) {
+        // Each step has its own random stream, so that omitting one does not change the others.
+        const own = random.fork();
+        await clock.sleep(randomChance(own, 0.2) ? 1 : randomInteger(own, 1, pauseMsMax));
+        if (this.#isStopped) return;
+        if (mask.keepsStep(process, this.steps[process]++)) await step(own).catch(this.#report);
+      }
+    };
+    this.#loops.push(run());
+  }
+
+  readonly #report = (error: unknown): void => {
+    if (error instanceof Violation) this.#violations.push(error);
+    else this.#options.onFailure(error);
+  };
+
+  async #readAll(): Promise<void> {
+    for (const keyspace of KEYSPACE_NAMES) {
+      const everything = { keyspace, where: undefined, projection: 'documents' } as const;
+      const request = { operation: 'select', select: everything, freshness: {}, paging: undefined } as const;
+      await this.#until(`${keyspace} is read`, () => select(this.#operator, request));
+    }
+  }
+
+  /** @throws Violation when the condition does not hold in time */
+  async #until(what: string, holds: () => Promise<boolean>): Promise<void> {
+    const { clock } = this.#options;
+    for (const endMs = clock.nowMs() + SETTLE_MS_MAX; !(await holds()); await clock.sleep(POLL_MS)) {
+      if (clock.nowMs() > endMs)
+        throw new Violation('liveness', `A healthy cluster did not get to the point where ${what}.`);
+    }
+  }
+}

@@ -1,0 +1,172 @@
+/** SQL statements as data: their text for the store, and their meaning as `docs/guide/queries.md` defines it. */
+import type { Document, Interval, KeyspaceName, Value } from '../schema.ts';
+import { type KeyedRow, list } from './listing.ts';
+import type { Snapshot } from './versioned-map.ts';
+
+/** There is no negation, so a comparison with a missing field can count as false instead of NULL. */
+export type Predicate =
+  | { readonly test: 'a-between'; readonly low: number; readonly high: number }
+  | { readonly test: 'a-in'; readonly values: readonly number[] }
+  | { readonly test: 'b-equals' | 'has-tag' | 'key-from' | 'key-below'; readonly text: string }
+  | { readonly test: 'and' | 'or'; readonly left: Predicate; readonly right: Predicate };
+
+export type Projection = 'documents' | 'covered' | 'count' | 'totals' | 'groups' | 'distinct';
+
+export interface Select {
+  readonly keyspace: KeyspaceName;
+  readonly where: Predicate | undefined;
+  readonly projection: Projection;
+  /** For `documents` and `covered`. Without it, the order of the rows is not defined. */
+  readonly order?: { readonly by: 'key' | 'a' | 'id'; readonly descending: boolean } | undefined;
+  /** Only with `order`. */
+  readonly limit?: number | undefined;
+  readonly offset?: number | undefined;
+}
+
+/** A change of many rows. Only the deletion of a range has an interval, and only statements have a condition. */
+export interface Mutation extends Interval {
+  readonly where?: Predicate | undefined;
+  /** Absent for a deletion. `shift` is added to the indexed field `a`. */
+  readonly update?: { readonly id: number; readonly shift: number } | undefined;
+}
+
+export interface Sql {
+  readonly text: string;
+  readonly parameters: readonly unknown[];
+}
+
+/** The field `a` is an integer below this number. */
+export const A_VALUES = 40;
+
+const COLUMNS: Readonly<Record<Projection, string>> = {
+  documents: 'key, revision, value',
+  covered: 'key, a',
+  count: 'COUNT(*) AS n',
+  totals: 'COUNT(*) AS n, SUM(a) AS total, MIN(a) AS least, MAX(updates) AS most',
+  groups: 'b, COUNT(*) AS n, SUM(a) AS total',
+  distinct: 'DISTINCT a',
+};
+
+export function selectToSql({ keyspace, where, projection, order, limit, offset }: Select): Sql {
+  const parameters: unknown[] = [];
+  const clauses = [
+    `SELECT ${COLUMNS[projection]} FROM ${keyspace}`,
+    where && `WHERE ${predicateToSql(where, parameters)}`,
+    projection === 'groups' && 'GROUP BY b',
+    order && `ORDER BY ${order.by}${order.descending ? ' DESC' : ''}`,
+    limit !== undefined && `LIMIT ${limit}`,
+    offset !== undefined && `OFFSET ${offset}`,
+  ];
+  return { text: clauses.filter(Boolean).join(' '), parameters };
+}
+
+export function mutationToSql({ keyspace, where, update }: Mutation): Sql {
+  const parameters: unknown[] = [];
+  const condition = where === undefined ? 'TRUE' : predicateToSql(where, parameters);
+  if (update === undefined) return { text: `DELETE FROM ${keyspace} WHERE ${condition}`, parameters };
+  const assignments = `a = (a + ${update.shift}) % ${A_VALUES}, updates = updates + 1, updatedBy = ${update.id}`;
+  return { text: `UPDATE ${keyspace} SET ${assignments} WHERE ${condition}`, parameters };
+}
+
+function predicateToSql(predicate: Predicate, parameters: unknown[]): string {
+  const bind = (value: unknown): string => `$${parameters.push(value)}`;
+  switch (predicate.test) {
+    case 'a-between':
+      return `a BETWEEN ${bind(predicate.low)} AND ${bind(predicate.high)}`;
+    case 'a-in':
+      return `a IN ${bind(predicate.values)}`;
+    case 'b-equals':
+      return `b = ${bind(predicate.text)}`;
+    case 'has-tag':
+      return `${bind(predicate.text)} IN tags`;
+    case 'key-from':
+      return `key >= ${bind(predicate.text)}`;
+    case 'key-below':
+      return `key < ${bind(predicate.text)}`;
+    case 'and':
+    case 'or': {
+      const sides = [predicate.left, predicate.right].map((side) => predicateToSql(side, parameters));
+      return `(${sides.join(` ${predicate.test.toUpperCase()} `)})`;
+    }
+  }
+}
+
+export function matches(predicate: Predicate | undefined, key: string, value: Value): boolean {
+  if (predicate === undefined) return true;
+  const { a = Number.NaN, b, tags = [] } = fields(value);
+  switch (predicate.test) {
+    case 'a-between':
+      return a >= predicate.low && a <= predicate.high;
+    case 'a-in':
+      return predicate.values.includes(a);
+    case 'b-equals':
+      return b === predicate.text;
+    case 'has-tag':
+      return tags.includes(predicate.text);
+    case 'key-from':
+      return key >= predicate.text;
+    case 'key-below':
+      return key < predicate.text;
+    case 'and':
+      return matches(predicate.left, key, value) && matches(predicate.right, key, value);
+    case 'or':
+      return matches(predicate.left, key, value) || matches(predicate.right, key, value);
+  }
+}
+
+export function fields(value: Value): Partial<Document> {
+  return typeof value === 'number' ? {} : value;
+}
+
+/** A document after an UPDATE. */
+export function updated(document: Document, { id, shift }: NonNullable<Mutation['update']>): Document {
+  return { ...document, a: (document.a + shift) % A_VALUES, updates: document.updates + 1, updatedBy: id };
+}
+
+/** The result of a SELECT. Members that are undefined here are missing from the rows of a response. */
+export function select(snapshot: Snapshot, statement: Select): readonly object[] {
+  const { keyspace, where, projection, limit = Number.POSITIVE_INFINITY, offset = 0 } = statement;
+  const rows = list(snapshot, { keyspace }).filter(({ key, value }) => matches(where, key, value));
+  switch (projection) {
+    case 'documents':
+    case 'covered':
+      return sorted(rows, statement.order)
+        .slice(offset, offset + limit)
+        .map(({ key, revision, value }) =>
+          projection === 'covered' ? { key, a: fields(value).a } : { key, revision, value },
+        );
+    case 'count':
+      return [{ n: rows.length }];
+    case 'totals': {
+      const [least, most] = [aggregate(rows, 'a', Math.min), aggregate(rows, 'updates', Math.max)];
+      return [{ n: rows.length, total: aggregate(rows, 'a', sum), least, most }];
+    }
+    case 'groups':
+      return Array.from(
+        Map.groupBy(rows, ({ value }) => fields(value).b ?? null),
+        ([b, group]) => ({ b, n: group.length, total: aggregate(group, 'a', sum) }),
+      );
+    case 'distinct':
+      return Array.from(new Set(rows.map(({ value }) => fields(value).a ?? null)), (a) => ({ a }));
+  }
+}
+
+const sum = (x: number, y: number): number => x + y;
+
+function aggregate(
+  rows: readonly KeyedRow[],
+  field: 'a' | 'updates',
+  combine: (x: number, y: number) => number,
+): number | null {
+  const numbers = rows.flatMap(({ value }) => fields(value)[field] ?? []);
+  return numbers.length === 0 ? null : numbers.reduce((x, y) => combine(x, y));
+}
+
+/** A missing field comes first. Rows that are equal in the order are sorted by key, in the same direction. */
+function sorted(rows: readonly KeyedRow[], order: Select['order']): readonly KeyedRow[] {
+  if (order === undefined) return rows;
+  const { by, descending } = order;
+  const rank = ({ value }: KeyedRow): number => (by === 'key' ? 0 : (fields(value)[by] ?? -1));
+  const ascending = rows.toSorted((x, y) => rank(x) - rank(y));
+  return descending ? ascending.reverse() : ascending;
+}

@@ -1,0 +1,127 @@
+/** The meaning of transactions and of writes of single keys, as `docs/guide/http.md` defines it. */
+import {
+  formatKey,
+  type Interval,
+  JSON_TYPE,
+  KEYSPACES,
+  keysIn,
+  type RowKey,
+  type Value,
+} from '../schema.ts';
+import { list } from './listing.ts';
+import type { Row, Snapshot } from './versioned-map.ts';
+
+/** Revision 0 stands for a key without a value. */
+export type Condition =
+  | { readonly revision: number }
+  | { readonly exists: boolean }
+  | { readonly value: Value };
+
+export type KeyCheck = RowKey & Condition;
+
+/** A scan of `db.transaction`: the interval has exactly the rows with these revisions. */
+export interface ScanCheck extends Interval {
+  readonly rows: readonly { readonly key: string | undefined; readonly revision: number }[];
+}
+
+export type Step = RowKey &
+  (
+    | { readonly op: 'get' }
+    | { readonly op: 'delete' }
+    | {
+        readonly op: 'put';
+        readonly value: Value;
+        readonly ttlMs?: number | undefined;
+        readonly contentType?: string | undefined;
+      }
+    | { readonly op: 'increment'; readonly delta: number; readonly ttlMs?: number | undefined }
+  );
+
+export interface Transaction<Check = KeyCheck | ScanCheck> {
+  readonly checks: readonly Check[];
+  readonly success: readonly Step[];
+  readonly failure: readonly Step[];
+}
+
+/** A `get` of a missing key has revision 0 and nothing else. */
+export interface StepResult extends Partial<Row> {
+  readonly revision: number;
+  readonly existed?: boolean;
+}
+
+/** The state in which a transaction leaves a key that it writes. */
+export interface Effect extends RowKey {
+  /** Undefined after a deletion. */
+  readonly row: Row | undefined;
+  /** The time to live that begins with this write. Undefined when the row has none, or keeps its expiry. */
+  readonly ttlMs?: number | undefined;
+}
+
+export interface Execution {
+  readonly failedCheck: number | undefined;
+  readonly results: readonly StepResult[];
+  readonly effects: readonly Effect[];
+}
+
+/** Executes a transaction at `revision`. Returns undefined when an increment meets a document: nothing is applied then. */
+export function execute(before: Snapshot, transaction: Transaction, revision: number): Execution | undefined {
+  const failed = transaction.checks.findIndex((check) => !holds(before, check));
+  const effects = new Map<string, Effect>();
+  const results: StepResult[] = [];
+  for (const step of failed < 0 ? transaction.success : transaction.failure) {
+    const { keyspace, key } = step;
+    const earlier = effects.get(formatKey(step));
+    const current = earlier === undefined ? before(step) : earlier.row;
+    const write = (value: Value, contentType: string, expires: boolean, ttlMs: number | undefined): void =>
+      void effects.set(formatKey(step), {
+        keyspace,
+        key,
+        row: { value, contentType, revision, expires },
+        ttlMs,
+      });
+    if (step.op === 'get') {
+      results.push(current ?? { revision: 0 });
+    } else if (step.op === 'delete') {
+      effects.set(formatKey(step), { keyspace, key, row: undefined });
+      results.push({ revision, existed: current !== undefined });
+    } else if (step.op === 'put') {
+      const ttlMs = step.ttlMs ?? KEYSPACES[keyspace].defaultTtlMs;
+      write(step.value, step.contentType ?? JSON_TYPE, ttlMs !== undefined, ttlMs);
+      results.push({ revision, existed: current !== undefined });
+    } else {
+      const counter = current?.value ?? 0;
+      if (typeof counter !== 'number') return undefined;
+      // The first increment sets the expiry of a counter, and later ones keep it.
+      const ttlMs = current === undefined ? (step.ttlMs ?? KEYSPACES[keyspace].defaultTtlMs) : earlier?.ttlMs;
+      write(counter + step.delta, JSON_TYPE, current?.expires ?? ttlMs !== undefined, ttlMs);
+      results.push({ revision, value: counter + step.delta });
+    }
+  }
+  return { failedCheck: failed < 0 ? undefined : failed, results, effects: [...effects.values()] };
+}
+
+function holds(snapshot: Snapshot, check: KeyCheck | ScanCheck): boolean {
+  if ('rows' in check) {
+    const rows = list(snapshot, check).map(({ key, revision }) => ({ key, revision }));
+    return JSON.stringify(rows) === JSON.stringify(check.rows);
+  }
+  const row = snapshot(check);
+  if ('revision' in check) return (row?.revision ?? 0) === check.revision;
+  if ('exists' in check) return (row !== undefined) === check.exists;
+  return JSON.stringify(row?.value) === JSON.stringify(check.value);
+}
+
+/** The keys on which the result depends, given the first check that failed. Checks after that one do not matter. */
+export function keysUsed(transaction: Transaction, failedCheck: number | undefined): readonly RowKey[] {
+  const { checks, success, failure } = transaction;
+  const checked = failedCheck === undefined ? checks : checks.slice(0, failedCheck + 1);
+  return [
+    ...checked.flatMap((check) => ('rows' in check ? keysIn(check) : [check])),
+    ...(failedCheck === undefined ? success : failure),
+  ];
+}
+
+/** The keys of all checks and of both branches. */
+export function keysNamed(transaction: Transaction): readonly RowKey[] {
+  return [...keysUsed(transaction, undefined), ...transaction.failure];
+}

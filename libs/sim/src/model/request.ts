@@ -1,0 +1,94 @@
+/** The requests that the generator draws, as plain data. */
+import type { Freshness } from './history.ts';
+import type { Listing } from './reference/listing.ts';
+import type { Mutation, Select } from './reference/statement.ts';
+import type { KeyCheck, Step, Transaction } from './reference/transaction.ts';
+import type { Document, Interval, RowKey } from './schema.ts';
+
+export interface GetRequest extends RowKey {
+  readonly op: 'get';
+  readonly freshness: Freshness;
+}
+
+export type KeyWrite = Exclude<Step, { readonly op: 'get' }> & {
+  readonly condition?: { readonly revision: number } | { readonly exists: boolean } | undefined;
+  readonly returnExisted?: boolean | undefined;
+};
+
+/** An idempotency key, and what the client does with it a while after its first request. */
+export interface Idempotency {
+  readonly key: string;
+  /** `reuse` sends another request with the same key, which must be refused. */
+  readonly followUp: 'repeat' | 'lookup' | 'reuse';
+  readonly afterMs: number;
+}
+
+/** Small pages with pauses in between, so that ranges and indexes change under a cursor. */
+export interface Paging {
+  readonly pageSize: number;
+  readonly pauseMs: number;
+}
+
+export type Request =
+  | ({ readonly operation: 'get' | 'head' } & GetRequest)
+  | { readonly operation: 'getMany'; readonly keys: readonly RowKey[]; readonly freshness: Freshness }
+  | {
+      readonly operation: 'put' | 'delete' | 'increment';
+      readonly write: KeyWrite;
+      readonly idempotency: Idempotency | undefined;
+    }
+  | {
+      readonly operation: 'batch';
+      readonly items: readonly (GetRequest | KeyWrite)[];
+      readonly idempotencyKey: string | undefined;
+    }
+  | {
+      readonly operation: 'transaction' | 'read-only transaction';
+      readonly transaction: Transaction<KeyCheck>;
+      readonly idempotency: Idempotency | undefined;
+    }
+  | {
+      readonly operation: 'interactive transaction';
+      readonly reads: readonly RowKey[];
+      /** The function calls `next()` this many times, and never ends the scan. */
+      readonly scan: (Interval & { readonly rows: number }) | undefined;
+      /** Each run of the function writes the documents with new ids. */
+      readonly writes: readonly (RowKey & { readonly document: Document })[];
+    }
+  | {
+      readonly operation: 'scan' | 'count';
+      readonly listing: Listing;
+      readonly freshness: Freshness;
+      readonly paging: Paging | undefined;
+    }
+  | {
+      readonly operation: 'select' | 'paged select';
+      readonly select: Select;
+      readonly freshness: Freshness;
+      readonly paging: Paging | undefined;
+    }
+  | {
+      readonly operation: 'update statement' | 'delete statement';
+      readonly mutation: Mutation;
+      readonly paging: Paging | undefined;
+      /** With a key, a page without a response is sent again. */
+      readonly idempotencyKey: string | undefined;
+    }
+  | { readonly operation: 'range deletion'; readonly interval: Interval; readonly limit: number | undefined }
+  | {
+      readonly operation: 'watch';
+      readonly interval: Interval;
+      /** The interval consists of this key alone. */
+      readonly key: string | undefined;
+      readonly from: number | undefined;
+      readonly durationMs: number;
+    };
+
+export type OperationName = Request['operation'];
+export type RequestFor<Name extends OperationName> = Request extends infer R
+  ? R extends { readonly operation: infer Names }
+    ? Name extends Names
+      ? R
+      : never
+    : never
+  : never;

@@ -115,7 +115,8 @@ export class HoldfastStore extends EventEmitter implements KeyvStorageAdapter {
 
   async *iterator<Value>(): AsyncGenerator<[string, Value | undefined], void> {
     const root = this.#root;
-    for await (const row of this.#entries.scan({ prefix: root })) {
+    // The caller sets the pace, and can take longer than a snapshot is kept.
+    for await (const row of this.#entries.scan({ prefix: root, snapshot: false })) {
       yield [String(row.key).slice(root.length), valueOf<Value>(row)];
     }
   }

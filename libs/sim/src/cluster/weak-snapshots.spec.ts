@@ -106,6 +106,14 @@ it('the revision of a scan is not below a minimal revision from a leader with a 
   }
 });
 
+it('an eventual scan does not choose a revision outside of a short retention window', async () => {
+  const bank = await new Bank({ settings: { retentionMs: 300 } }).open();
+  for (let i = 0; i < 6; i++) {
+    await bank.pass(400);
+    expect(await bank.values(EVENTUAL)).toEqual([100, 0, 0]);
+  }
+});
+
 it('eventual reads work without a majority, although one range has had no writes for longer than the retention', async () => {
   const bank = await new Bank({ settings: { retentionMs: 5_000 } }).open();
   await bank.pass(8_000);

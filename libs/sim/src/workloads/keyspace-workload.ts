@@ -116,7 +116,8 @@ function ignoreFailure(error: unknown): void {
 async function list(keyspace: Keyspace<string>, deadlineMs: number): Promise<readonly string[] | undefined> {
   const keys: string[] = [];
   try {
-    for await (const { key = '' } of keyspace.scan({ deadlineMs, keysOnly: true })) keys.push(key);
+    for await (const { key = '' } of keyspace.scan({ deadlineMs, keysOnly: true, snapshot: false }))
+      keys.push(key);
     return keys;
   } catch (error) {
     if (isNotFound(error)) return undefined;

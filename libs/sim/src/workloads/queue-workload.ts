@@ -36,7 +36,12 @@ export class QueueWorkload extends RecordedWorkload<QueueCall, QueueResult> {
     const jobs = client.keyspace('default', text);
     for (const prefix of this.#prefixes) {
       const left: string[] = [];
-      for await (const { key = '' } of jobs.scan({ prefix, keysOnly: true, deadlineMs: LAST_LOOK_MS }))
+      for await (const { key = '' } of jobs.scan({
+        prefix,
+        keysOnly: true,
+        snapshot: false,
+        deadlineMs: LAST_LOOK_MS,
+      }))
         left.push(key);
       const own = this.history.operations.filter(({ key }) => key === prefix);
       const [problem] = queueProblems(own, left);
@@ -97,6 +102,7 @@ class QueueWorker extends Worker {
       for await (const { key = '', revision } of this.#jobs.scan({
         prefix,
         reverse: last,
+        snapshot: false,
         limit: 1,
         deadlineMs,
       }))

@@ -82,8 +82,13 @@ async function list(
   deadlineMs: number,
 ): Promise<readonly string[]> {
   const keys: string[] = [];
-  // Small pages, so that a scan continues across changes of the leader.
-  for await (const { key = '', value } of keyspace.scan({ prefix, deadlineMs, pageSize: 20 })) {
+  // Small pages, so that a scan continues across changes of the leader. That can take longer than the retention.
+  for await (const { key = '', value } of keyspace.scan({
+    prefix,
+    deadlineMs,
+    pageSize: 20,
+    snapshot: false,
+  })) {
     if (value !== contentOf(key)) throw new Violation('set', `${key} holds ${JSON.stringify(value)}`);
     keys.push(key);
   }

@@ -217,6 +217,7 @@ export class ReadExecutor {
       return weakSnapshotOf(reader, op, replica, this.#ranges, {
         nowMs: time.nowMs(),
         horizon: tree.horizon,
+        retained: this.#retention.horizon(reader.keyspaceId(op)),
       });
     }
     const floor = Math.max(reader.minRevision, revision);

@@ -15,6 +15,7 @@ const LAG_MS_MAX = 10_000;
  *
  * @param nowMs milliseconds since 1970
  * @param horizon of the tree
+ * @param retained the oldest revision in the retention window of the keyspace
  * @returns undefined when the leader has to choose it
  */
 export function weakSnapshotOf(
@@ -22,9 +23,14 @@ export function weakSnapshotOf(
   op: number,
   replica: Replica,
   ranges: Pick<Ranges, 'values'>,
-  { nowMs, horizon }: { readonly nowMs: number; readonly horizon: number },
+  {
+    nowMs,
+    horizon,
+    retained,
+  }: { readonly nowMs: number; readonly horizon: number; readonly retained: number },
 ): number | undefined {
-  const recent = revisionOfWallMs(nowMs - LAG_MS_MAX);
+  // At least half of a short retention window is left for the read.
+  const recent = Math.max(revisionOfWallMs(nowMs - LAG_MS_MAX), (retained + revisionOfWallMs(nowMs)) / 2);
   const isLeftToLeader = ({ leader, closedRevision }: Replica): boolean =>
     leader !== 0 && closedRevision < recent;
   if (isLeftToLeader(replica)) return undefined;

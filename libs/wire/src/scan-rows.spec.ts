@@ -50,6 +50,7 @@ it('contains the time of expiry', () => {
     [116],
     [1],
   ]);
+  expect([...reader.keyCopy()]).toEqual([97]);
   reader.next();
   expect([reader.expiresAtMs, reader.keyText()]).toEqual([0, 'b']);
   // The time is cut off.

@@ -166,7 +166,7 @@ export class ScanRowsReader {
 
   /** A copy of the key. */
   keyCopy(): Uint8Array {
-    const start = this.#at + ROW.bytes;
+    const start = this.#keyStart;
     // `slice` of a `Buffer` would return a view.
     return Uint8Array.prototype.slice.call(this.#bytes, start, start + this.#keyLength);
   }

@@ -26,6 +26,7 @@ export const WEIGHTS: Readonly<Record<OperationName, number>> = {
   'read-only transaction': 4,
   'interactive transaction': 4,
   scan: 6,
+  'scan without snapshot': 1,
   count: 3,
   select: 12,
   'paged select': 4,
@@ -104,6 +105,8 @@ export class Generator {
           paging: this.#maybe(0.3, () => this.#paging(60)),
         };
       }
+      case 'scan without snapshot':
+        return { operation, interval: this.#interval(8), freshness: this.#level() };
       case 'select':
       case 'paged select': {
         const paging = operation === 'select' ? undefined : this.#paging(12);

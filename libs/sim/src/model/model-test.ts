@@ -14,7 +14,7 @@ import {
   createIndex,
 } from './clients/operator.ts';
 import { deleteWithCursor, listWithCursor } from './clients/plain-http.ts';
-import { get, getMany, head, scan, select } from './clients/reads.ts';
+import { get, getMany, head, scan, scanLatest, select } from './clients/reads.ts';
 import { type PlainHttp, Session, type SessionContext, type TestClock } from './clients/session.ts';
 import { Watcher } from './clients/watches.ts';
 import { batch, interactiveTransaction, transaction, writeKey } from './clients/writes.ts';
@@ -225,6 +225,8 @@ export class ModelTest {
         return session.http !== undefined && request.paging !== undefined
           ? listWithCursor(session, session.http, request, request.paging)
           : scan(session, request);
+      case 'scan without snapshot':
+        return scanLatest(session, request);
       case 'select':
       case 'paged select':
         return void (await select(session, request));

@@ -74,6 +74,11 @@ export type Request =
       /** With a key, a page without a response is sent again. */
       readonly idempotencyKey: string | undefined;
     }
+  | {
+      readonly operation: 'scan without snapshot';
+      readonly interval: Interval;
+      readonly freshness: Freshness;
+    }
   | { readonly operation: 'range deletion'; readonly interval: Interval; readonly limit: number | undefined }
   | {
       readonly operation: 'watch';

@@ -7,11 +7,12 @@ import {
   type StatementPage,
   type StatementRequest,
 } from '@holdfast/client';
-import { utf8 } from '@holdfast/io';
+import { decodeUtf8, utf8 } from '@holdfast/io';
+import { violation } from '../checker/compare.ts';
 import type { Freshness } from '../history.ts';
 import { selectToSql, type Sql } from '../reference/statement.ts';
 import type { Paging, RequestFor } from '../request.ts';
-import type { RowKey, Value } from '../schema.ts';
+import { keysIn, type RowKey, type Value } from '../schema.ts';
 import { type Session, toRow } from './session.ts';
 
 /** How often a page is requested before its statement is given up. */
@@ -88,7 +89,8 @@ export async function scan(
   const rows = session.keyspace(keyspace).scan({ ...options, keysOnly, reverse, pageSize: paging?.pageSize });
   const answer: object[] = [];
   try {
-    for await (const { key, value, ...row } of rows) {
+    for await (const { key: text, keyBytes, value, ...row } of rows) {
+      const key = text === decodeUtf8(keyBytes) ? text : `${text}, but with other bytes`;
       answer.push(
         value === undefined ? { key, revision: row.revision } : { key, ...toRow({ value, ...row }) },
       );
@@ -101,6 +103,35 @@ export async function scan(
   }
   const { revision } = rows;
   session.record(operation, startMs, { type: 'read', read, freshness, revision, answer });
+}
+
+/** A scan that is no snapshot promises only what a separate read of each of its keys does. */
+export async function scanLatest(
+  session: Session,
+  { operation, interval, freshness }: RequestFor<'scan without snapshot'>,
+): Promise<void> {
+  const startMs = session.clock.nowMs();
+  const { keyspace, ...bounds } = interval;
+  const options = { ...bounds, ...freshness, snapshot: false, keysOnly: true, ...session.call } as const;
+  const rows = await session.attempt(Array.fromAsync(session.keyspace(keyspace).scan(options)));
+  if (rows instanceof HoldfastError) return;
+  const keys = keysIn(interval);
+  const expected = keys.map(({ key }) => key).filter((key) => rows.some((row) => row.key === key));
+  if (rows.map(({ key }) => key).join() !== expected.join()) {
+    throw violation('wrong-scan', 'The keys of a scan are repeated, out of order or out of bounds.', {
+      interval,
+      rows,
+    });
+  }
+  for (const address of keys) {
+    const answer = rows.find(({ key }) => key === address.key)?.revision ?? 0;
+    session.record(operation, startMs, {
+      type: 'read',
+      read: { kind: 'head', ...address },
+      freshness,
+      answer,
+    });
+  }
 }
 
 /** Returns whether the statement was answered. */

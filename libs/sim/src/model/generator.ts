@@ -251,7 +251,7 @@ export class Generator {
   #transaction(step: (key: RowKey) => Step): { checks: KeyCheck[]; success: Step[]; failure: Step[] } {
     const keyspace = this.#maybe(0.6, () => this.#keyspace());
     const keys = this.#some(2, 4, () => this.#key(keyspace));
-    const checks = this.#some(0, 2, () => this.#check(this.#pick(keys)));
+    const checks = this.#some(this.#chance(0.8) ? 1 : 0, 2, () => this.#check(this.#pick(keys)));
     const branch = (): Step[] =>
       [...keys, this.#pick(keys)].filter((_, i) => i === 0 || this.#chance(0.7)).map(step);
     return { checks, success: branch(), failure: checks.length > 0 && this.#chance(0.8) ? branch() : [] };

@@ -59,7 +59,14 @@ export const EXPECTED_PAIRS: readonly string[] = [
 
 /** Longer than any run, so that the whole change log can be read at the end. */
 const RETENTION_MS = 6 * 3_600_000;
-const LEADERLESS_SESSIONS = 3;
+const FIRST_SPLITS = [
+  ['docs', 'k060'],
+  ['docs', 'k120'],
+  ['docs', 'k180'],
+  ['users', ''],
+  ['sessions', ''],
+] as const;
+const LEADERLESS_SESSIONS = 5;
 const INDEX_CHANGE_MS = 500;
 const KEYSPACE_CHANGE_MS = 700;
 const BACKUP_MS = 4_000;
@@ -115,6 +122,12 @@ export class ModelTest {
     for (const [name, settings] of Object.entries(LEADERLESS_KEYSPACES)) {
       await this.#until(`${name} is created`, () => succeeds(client.keyspaces.create(name, settings, call)));
     }
+    // Otherwise all keyspaces would begin in one range.
+    for (const [keyspace, key] of FIRST_SPLITS) {
+      await this.#until(`${keyspace} is split`, () =>
+        succeeds(this.#options.backups.client.cluster.split(keyspace, key, call)),
+      );
+    }
     await this.#readAll();
     this.#firstRevision = knowledge.highestRevision;
     const generator = new Generator(this.#options.random.fork(), knowledge);
@@ -141,13 +154,16 @@ export class ModelTest {
       );
     }
     for (let i = 0; i < LEADERLESS_SESSIONS; i++) {
-      this.#loop(client(i), 2 * thinkMs, (session) => {
+      this.#loop(client(i), 3 * thinkMs, (session) => {
         const leaderless = new LeaderlessClient(session);
         this.#leaderless.push(leaderless);
         return (own) => leaderless.step(own);
       });
     }
-    this.#loop(backups.client, 2 * rangeChangeMs, (session) => (own) => changeRange(session, own));
+    // Two operators, so that ranges go on changing while one waits for a range without a leader.
+    for (let i = 0; i < 2; i++) {
+      this.#loop(backups.client, 4 * rangeChangeMs, (session) => (own) => changeRange(session, own));
+    }
     this.#loop(client(0), 2 * INDEX_CHANGE_MS, (session) => (own) => changeIndex(session, own));
     this.#loop(client(1), 2 * KEYSPACE_CHANGE_MS, (session) => (own) => changeKeyspace(session, own));
     this.#loop(backups.client, 2 * BACKUP_MS, (session) => (own) => backUpAndRestore(session, backups, own));

@@ -36,14 +36,19 @@ export class LeaderlessClient {
   readonly #counters = new Map<string, { acknowledged: number; attempted: number }>();
   /** The last responses, for the report of a violation. */
   readonly #log: string[] = [];
+  #target: { readonly name: Name; readonly key: string } | undefined;
 
   constructor(session: Session) {
     this.#session = session;
   }
 
   async step(random: Random): Promise<void> {
-    const name = randomPick(random, [...NAMES, 'latest', 'latest'] as const);
-    const key = this.#key(randomInteger(random, 1, KEYS_PER_SESSION));
+    // A session stays with one key for a while, so that a delayed write meets later ones.
+    if (this.#target === undefined || randomChance(random, 0.08)) {
+      const drawn = randomPick(random, [...NAMES, 'latest', 'latest'] as const);
+      this.#target = { name: drawn, key: this.#key(randomInteger(random, 1, KEYS_PER_SESSION)) };
+    }
+    const { name, key } = this.#target;
     const options = {
       ...this.#session.call,
       consistency: randomPick(random, [undefined, undefined, 'quorum', 'all'] as const),

@@ -9,7 +9,7 @@ import { LEADERLESS_KEYSPACES } from './leaderless.ts';
 import { type Session, toRow } from './session.ts';
 
 /** Splits and merges are equally likely at this number of ranges. */
-const RANGES_USUAL = 8;
+const RANGES_USUAL = 10;
 const POLL_MS = 100;
 /** How long the operator follows a build or a move before it goes on to the next. */
 const FOLLOW_MS_MAX = 3_000;
@@ -43,7 +43,11 @@ export async function changeRange(session: Session, random: Random): Promise<voi
     return change('move', move(), 'HF_BAD_REQUEST');
   }
   if (randomChance(random, ranges.length / (2 * RANGES_USUAL))) {
-    const { keyspace, key } = randomPick(random, ranges).start;
+    // Mostly the later ones, because the ranges of the default keyspace have no rows.
+    const { keyspace, key } = randomPick(
+      random,
+      ranges.slice(randomInteger(random, 0, ranges.length >> 1)),
+    ).start;
     return change('merge', client.cluster.merge(keyspace, key, call), 'HF_KEYSPACE_NOT_FOUND');
   }
   const keyspace = randomPick(random, ['docs', 'docs', ...KEYSPACE_NAMES] as const);

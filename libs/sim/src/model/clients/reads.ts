@@ -113,8 +113,14 @@ export async function scanLatest(
   const startMs = session.clock.nowMs();
   const { keyspace, ...bounds } = interval;
   const options = { ...bounds, ...freshness, snapshot: false, keysOnly: true, ...session.call } as const;
-  const rows = await session.attempt(Array.fromAsync(session.keyspace(keyspace).scan(options)));
-  if (rows instanceof HoldfastError) return;
+  const rows: { readonly key: string | undefined; readonly revision: number }[] = [];
+  try {
+    for await (const { key, revision } of session.keyspace(keyspace).scan(options))
+      rows.push({ key, revision });
+  } catch (error) {
+    session.explain(error);
+    return;
+  }
   const keys = keysIn(interval);
   const expected = keys.map(({ key }) => key).filter((key) => rows.some((row) => row.key === key));
   if (rows.map(({ key }) => key).join() !== expected.join()) {

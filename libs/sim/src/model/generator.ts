@@ -7,6 +7,7 @@ import type { GetRequest, Idempotency, KeyWrite, OperationName, Paging, Request 
 import {
   type Document,
   type Interval,
+  KEYSPACE_NAMES,
   type KeyspaceName,
   KEYSPACES,
   type RowKey,
@@ -42,12 +43,21 @@ const B_VALUES = ['w', 'x', 'y', 'z'];
 /** Counters that are put are multiples of this, and each increment adds its own id, so no two writes store equal numbers. */
 const COUNTER_STEP = 10_000_000;
 
+/** A few keys that are usually in different ranges. */
+export function drawFocus(random: Random): readonly RowKey[] {
+  const keyspaces = ['docs', 'docs', randomPick(random, KEYSPACE_NAMES)] as const;
+  return keyspaces.map((keyspace) => ({ keyspace, key: randomPick(random, KEYSPACES[keyspace].hotKeys) }));
+}
+
 /** Draws one request. Everything random comes from `random`, so a request does not depend on the ones before it. */
 export class Generator {
   readonly #random: Random;
   readonly #knowledge: Knowledge;
+  readonly #focus: readonly RowKey[];
 
-  constructor(random: Random, knowledge: Knowledge) {
+  /** @param focus the keys that all sessions prefer at the moment */
+  constructor(random: Random, knowledge: Knowledge, focus: readonly RowKey[] = []) {
+    this.#focus = focus;
     this.#random = random;
     this.#knowledge = knowledge;
   }
@@ -167,7 +177,10 @@ export class Generator {
     return this.#pick(['docs', 'docs', 'docs', 'docs', 'docs', 'users', 'users', 'sessions']);
   }
 
-  #key(keyspace = this.#keyspace()): RowKey {
+  #key(only?: KeyspaceName): RowKey {
+    const focus = this.#focus.filter((key) => key.keyspace === (only ?? key.keyspace));
+    if (focus.length > 0 && this.#chance(0.6)) return this.#pick(focus);
+    const keyspace = only ?? this.#keyspace();
     const { keys, hotKeys } = KEYSPACES[keyspace];
     return { keyspace, key: this.#pick(this.#chance(0.7) ? hotKeys : keys) };
   }
@@ -249,7 +262,7 @@ export class Generator {
 
   /** Checks and both branches draw from the same few keys, so that they overlap in every way. */
   #transaction(step: (key: RowKey) => Step): { checks: KeyCheck[]; success: Step[]; failure: Step[] } {
-    const keyspace = this.#maybe(0.6, () => this.#keyspace());
+    const keyspace = this.#maybe(0.3, () => this.#keyspace());
     const keys = this.#some(2, 4, () => this.#key(keyspace));
     const checks = this.#some(this.#chance(0.8) ? 1 : 0, 2, () => this.#check(this.#pick(keys)));
     const branch = (): Step[] =>

@@ -1,6 +1,6 @@
 import type { BackupWorld } from '@holdfast/backup';
 import { type Client, HoldfastError } from '@holdfast/client';
-import { type Prng, type Random, randomChance, randomInteger, randomPick } from '@holdfast/io';
+import { Prng, type Random, randomChance, randomInteger, randomPick } from '@holdfast/io';
 import { type Coverage, Violation } from '../checkers/violation.ts';
 import { KEEP_ALL, type Mask } from '../runs/mask.ts';
 import { checkHistory } from './checker/check-history.ts';
@@ -18,7 +18,7 @@ import { get, getMany, head, scan, scanLatest, select } from './clients/reads.ts
 import { type PlainHttp, Session, type SessionContext, type TestClock } from './clients/session.ts';
 import { Watcher } from './clients/watches.ts';
 import { batch, interactiveTransaction, transaction, writeKey } from './clients/writes.ts';
-import { Generator, OPERATION_NAMES, WEIGHTS } from './generator.ts';
+import { drawFocus, Generator, OPERATION_NAMES, WEIGHTS } from './generator.ts';
 import type { Change, ChangeLog } from './history.ts';
 import { Knowledge } from './knowledge.ts';
 import { EVENTS, pairName, Recorder } from './recorder.ts';
@@ -73,6 +73,9 @@ const BACKUP_MS = 4_000;
 /** The time that the healthy cluster gets for each step of the preparation and of the final check. */
 const SETTLE_MS_MAX = 60_000;
 const POLL_MS = 100;
+/** The period of the bursts in which most requests begin, and how long the sessions keep to the same few keys. */
+const BURST_MS = 100;
+const FOCUS_MS = 700;
 
 /**
  * The model-based test of the whole public API: sessions send generated requests while an operator changes ranges and
@@ -145,13 +148,15 @@ export class ModelTest {
     const operations = OPERATION_NAMES.flatMap((name) =>
       Array<OperationName>(WEIGHTS[name] * randomPick(random, [1, 1, 1, 4])).fill(name),
     );
+    const focusSeed = random.nextU32();
     for (let i = 0; i < sessions; i++) {
-      this.#loop(
-        client(i),
-        thinkMs,
-        (session) => (own) =>
-          this.#send(session, new Generator(own, session.knowledge).request(randomPick(own, operations))),
-      );
+      this.#loop(client(i), thinkMs, (session) => (own) => {
+        const focus = drawFocus(new Prng(focusSeed + Math.floor(session.clock.nowMs() / FOCUS_MS)));
+        return this.#send(
+          session,
+          new Generator(own, session.knowledge, focus).request(randomPick(own, operations)),
+        );
+      });
     }
     for (let i = 0; i < LEADERLESS_SESSIONS; i++) {
       this.#loop(client(i), 3 * thinkMs, (session) => {
@@ -277,7 +282,7 @@ export class ModelTest {
       while (this.steps[process] < mask.stepsOf(process)) {
         // Each step has its own random stream, so that omitting one does not change the others.
         const own = random.fork();
-        await clock.sleep(randomChance(own, 0.2) ? 1 : randomInteger(own, 1, pauseMsMax));
+        await clock.sleep(drawPause(own, clock.nowMs(), pauseMsMax));
         if (this.#isStopped) return;
         if (mask.keepsStep(process, this.steps[process]++)) await step(own).catch(this.#report);
       }
@@ -306,4 +311,17 @@ export class ModelTest {
         throw new Violation('liveness', `A healthy cluster did not get to the point where ${what}.`);
     }
   }
+}
+
+/**
+ * Most pauses end close to a multiple of {@link BURST_MS}. Races need requests within milliseconds of each other, which
+ * independent pauses would produce only with many times as many requests.
+ */
+function drawPause(random: Random, nowMs: number, pauseMsMax: number): number {
+  const pauseMs = randomInteger(random, 1, pauseMsMax);
+  if (pauseMsMax < BURST_MS / 2 || randomChance(random, 0.15)) return pauseMs;
+  const spreadMs = randomPick(random, [1, 4, 15]);
+  const burstMs =
+    Math.round((nowMs + pauseMs) / BURST_MS) * BURST_MS + randomInteger(random, -spreadMs, spreadMs);
+  return burstMs - nowMs + (burstMs > nowMs ? 0 : BURST_MS);
 }

@@ -17,7 +17,7 @@ import {
 /** How often each operation is drawn, relative to the others. */
 export const WEIGHTS: Readonly<Record<OperationName, number>> = {
   get: 6,
-  head: 1,
+  head: 3,
   getMany: 2,
   put: 14,
   delete: 3,

@@ -27,6 +27,8 @@ const RECOVERY_ANSWERS = 50;
 /** The limit for each step before and after these phases. */
 const STEP_MS_MAX = 300_000;
 const PAUSE_WEIGHT = 6;
+/** The mean time between two transfers of leadership. */
+const TRANSFER_MS = 150;
 /** The share of the runs in which nodes join and leave. */
 const MEMBERSHIP_CHANCE = 0.35;
 
@@ -96,6 +98,11 @@ export async function runModelSeed(seed: number, options: RunOptions = {}): Prom
   // With more faults than this, too few requests are answered to check anything.
   const plan = { ...swarm(random, faults), intervalMs: randomPick(random, [1_000, 2_000, 4_000]) };
   const nemesis = new Nemesis(scheduler, random.fork(), coverage, plan, mask);
+  const transferPlan = {
+    enabled: [recorded(leadershipTransfer(cluster), 'leader change', scheduler, recorder)],
+    intervalMs: TRANSFER_MS,
+  };
+  const transfers = new Nemesis(scheduler, random.fork(), coverage, transferPlan);
   const membership = new MembershipWorkload(cluster, coverage);
   const pace = { thinkMs: 2_000, deadlineMs: 5_000 };
   const world = { client: connect(5, false), scheduler, random: random.fork(), pace, mask };
@@ -110,8 +117,10 @@ export async function runModelSeed(seed: number, options: RunOptions = {}): Prom
     const worker = membership.worker({ ...world, process: test.steps.length });
     if (hasMembershipChanges) worker.start();
     nemesis.start();
+    transfers.start();
     await scheduler.runUntil(scheduler.nowUs + FAULTS_MS * 1000, () => recorder.answers >= ANSWERS_MAX);
     nemesis.heal();
+    transfers.heal();
     buggify.heal();
     worker.stop();
     membershipSteps = worker.steps;
@@ -166,7 +175,7 @@ function drawCluster(random: Prng): Omit<StoreClusterOptions, 'canary'> {
     nodes: pick(3, 3, 4, 5),
     votersMin: 3,
     latency: {
-      minMs: pick(0.1, 0.1, 1, 5),
+      minMs: pick(0.1, 1, 5),
       meanMs: pick(0.1, 0.5, 5),
       spikes: pick(0, 0.01),
       bandwidth: 100_000,
@@ -188,6 +197,26 @@ function drawCluster(random: Prng): Omit<StoreClusterOptions, 'canary'> {
         frameBytesMax: pick(1, 256) * 1024,
         pieceBytesMax: pick(16, 1_024) * 1024,
       },
+    },
+  };
+}
+
+/**
+ * Both halves of a split have the same leader, and ranges that share a leader exchange their messages without delay. So
+ * races between ranges need leaders that move.
+ */
+function leadershipTransfer({ servers }: StoreCluster): Fault {
+  return {
+    name: 'leadership transfer',
+    durationMs: [20, 20],
+    begin: (random) => {
+      const { node, machine } = randomPick(random, servers);
+      const led = [...(node?.ranges.values() ?? [])].filter(({ isLeader }) => isLeader);
+      if (node === undefined || machine.process?.state !== 'running' || led.length === 0) return undefined;
+      const replica = randomPick(random, led);
+      replica.raft.transferLeadership(randomPick(random, servers).id);
+      node.ranges.wake(replica);
+      return () => undefined;
     },
   };
 }

@@ -6,6 +6,7 @@ export const EVENTS = [
   'split',
   'merge',
   'move',
+  'leader change',
   'index build',
   'backup',
   'restore',

@@ -41,8 +41,8 @@ export interface KeyspaceDefinition {
 
 export type KeyspaceName = 'docs' | 'users' | 'sessions';
 
-const keys = (count: number, step = 1): readonly string[] =>
-  Array.from({ length: count }, (_, i) => `k${String(i * step).padStart(3, '0')}`);
+const keys = (count: number, step = 1, prefix = 'k'): readonly string[] =>
+  Array.from({ length: count }, (_, i) => `${prefix}${String(i * step).padStart(3, '0')}`);
 
 /** The strong keyspaces. `docs` has enough rows for the optimizer to prefer an index to a full scan. */
 export const KEYSPACES: Readonly<Record<KeyspaceName, KeyspaceDefinition>> = {
@@ -66,8 +66,9 @@ export const KEYSPACES: Readonly<Record<KeyspaceName, KeyspaceDefinition>> = {
     ],
   },
   sessions: {
-    keys: keys(6),
-    hotKeys: keys(3, 2),
+    // The client library encodes keys with a slash in another way.
+    keys: keys(6, 1, 's/'),
+    hotKeys: keys(3, 2, 's/'),
     defaultTtlMs: 1_500,
     indexes: [{ name: 'by-a', fields: ['a'], unique: false, permanent: false }],
   },

@@ -1,3 +1,4 @@
+import { Agent } from 'node:http';
 import { RootKey, TokenAuthenticator } from '@holdfast/access';
 import { createLogger } from '@holdfast/telemetry';
 import { HoldfastError } from '@holdfast/wire';
@@ -66,6 +67,20 @@ it('lets scripts of allowed origins read answers, refusals among them', async ()
       expect.arrayContaining(['ETag', 'Holdfast-Revision', 'Retry-After', 'X-Request-Id']),
     );
   }
+});
+
+it('tells caches that responses vary by origin, also on the fast path', async () => {
+  // The first request of a connection goes to the framework, and the second one does not.
+  const agent = new Agent({ keepAlive: true, maxSockets: 1 });
+  const get = () =>
+    http
+      .get(KEY)
+      .agent(agent)
+      .set({ authorization: `Bearer ${ROOT}` });
+  const responses = [await get(), await get()];
+  agent.destroy();
+  expect(responses.map(({ headers }) => headers['vary'])).toEqual(['Origin', 'Origin']);
+  expect(new Set(responses.map(({ headers }) => headers['x-request-id'].slice(0, 8))).size).toBe(2);
 });
 
 it('allows nothing to others', async () => {

@@ -31,6 +31,7 @@ const EXPOSED_FIELDS: readonly string[] = [
  * are identified by their token and never by cookies, so an allowed origin has no rights of its own.
  */
 export function allowOrigins(app: NestFastifyApplication, origins: readonly string[]): void {
+  app.getHttpAdapter().getInstance().fastPath.variesByOrigin = true;
   app.enableCors({
     origin: [...origins],
     methods: ['GET', 'HEAD', 'PUT', 'POST', 'PATCH', 'DELETE'],

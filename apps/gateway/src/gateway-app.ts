@@ -42,6 +42,8 @@ declare module 'fastify' {
   interface FastifyInstance {
     /** For `addHttp2`. */
     readonly direct: DirectService;
+    /** For `allowOrigins`. */
+    readonly fastPath: FastPath;
   }
 }
 
@@ -87,6 +89,7 @@ export async function createGatewayApp(
   QUERY_NAMES.check(fastify);
   requests.follow(fastify, traces && ((answered, ms, { trace }) => traces.ended(answered, ms, trace)));
   const fastPath = new FastPath({ client, authenticator, exchanges, requests, traces, faults, readiness });
+  fastify.decorate('fastPath', fastPath);
   fastPath.attach(fastify.server);
   fastify.addHook('preClose', () => fastPath.close());
   const operations = new ConnectOperations(client);

@@ -35,6 +35,8 @@ const METHODS: Readonly<Partial<Record<string, Method>>> = {
 const KEY_PATH = /^\/v1\/keyspaces\/[\w.~-]+\/keys\/[^?]/;
 /** Parameters without any encoding. */
 const PLAIN_QUERY = /^[a-z_]+=[\w.-]*(?:&[a-z_]+=[\w.-]*)*$/;
+/** A subset of the media types that the framework accepts. */
+const PLAIN_MEDIA_TYPE = /^[\w.+-]+\/[\w.+-]+(?:;|$)/;
 const NO_QUERY: KeyQuery = {};
 
 export interface FastPathParts {
@@ -57,6 +59,8 @@ export class FastPath {
   readonly exchanges: Exchanges;
   readonly faults: Faults;
   readonly idOf = requestIds();
+  /** Set when CORS is enabled. Caches must not give the response to a request without `Origin` to one with it. */
+  variesByOrigin = false;
   readonly #parts: FastPathParts;
   /** Requests without a response. */
   #underWay = 0;
@@ -112,6 +116,8 @@ export class FastPath {
     const method = METHODS[request.method];
     const bodyBytes = body?.length ?? 0;
     if (method === undefined || bodyBytes > SMALL_BODY_BYTES || !KEY_PATH.test(url)) return undefined;
+    const mediaType = headers['content-type'];
+    if (mediaType !== undefined && !PLAIN_MEDIA_TYPE.test(mediaType)) return undefined;
     const query = queryOf(url, method.parameters);
     if (query === undefined || !this.#isOpen) return undefined;
     let caller: Caller | Promise<Caller>;
@@ -145,7 +151,7 @@ export class FastPath {
     if (this.#underWay === 0) this.#closed?.();
   }
 
-  /** The header fields that `node:http` adds to a response. */
+  /** The header fields that `node:http` and the framework add to a response. */
   commonFields(): string {
     const nowMs = Date.now();
     const second = Math.floor(nowMs / 1000);
@@ -156,7 +162,7 @@ export class FastPath {
         `Date: ${new Date(nowMs).toUTCString()}\r\nConnection: keep-alive\r\n` +
         `Keep-Alive: timeout=${keepAliveSeconds}\r\n`;
     }
-    return this.#commonFields;
+    return this.variesByOrigin ? `Vary: Origin\r\n${this.#commonFields}` : this.#commonFields;
   }
 }
 

@@ -23,7 +23,8 @@ export function curlLine(gateway: string, { method = 'GET', path, headers = {}, 
   if (method !== 'GET' && !(method === 'POST' && body !== undefined)) parts.push('-X', method);
   parts.push(quoted(`${gateway}${path}`));
   for (const [name, value] of Object.entries(headers)) parts.push('-H', quoted(`${name}: ${value}`));
-  if (body !== undefined) parts.push('--data-binary', quoted(body));
+  // With `--data-binary`, a body that begins with `@` would name a local file to upload.
+  if (body !== undefined) parts.push('--data-raw', quoted(body));
   return parts.join(' ');
 }
 

@@ -17,7 +17,8 @@ export {
 } from './execute/page.ts';
 export { RESULT_CHARS_ENOUGH } from './execute/result-size.ts';
 export type { EntryCursor, RowCursor, Source } from './execute/source.ts';
-export type { ResultRow } from './execute/top-rows.ts';
+export { type ResultRow, sizeOfRow } from './execute/top-rows.ts';
+export { type Pacing, TURN_STEPS, Turns } from './execute/turns.ts';
 export type {
   DeleteStatement,
   Expression,
@@ -57,3 +58,4 @@ export { rowKeysOf } from './plan/row-keys.ts';
 export { planSelect, type SelectPlan } from './plan/select-plan.ts';
 export type { KeyStatistics } from './plan/statistics.ts';
 export { type Value, valueOfJson } from './value/value.ts';
+export { WorkBudget } from './value/work-budget.ts';

@@ -150,8 +150,8 @@ export const ERRORS = {
     422,
     false,
     'not_applied',
-    'Query needs too much memory',
-    'The statement sorts or groups more than fits into memory; `detail` suggests a change.',
+    'Query exceeds a limit',
+    'The statement needs too much memory or work; `detail` names the limit and suggests a change.',
   ),
   HF_INDEX_INVALID: define(
     118,

@@ -8,11 +8,14 @@ import {
   utf8,
 } from '@holdfast/io';
 import {
+  CostError,
   FieldError,
   type FoundRow,
   newDocumentOf,
+  type Pacing,
   type PlannedStatement,
   readFoundRow,
+  WorkBudget,
 } from '@holdfast/query';
 import { Condition, HoldfastError, OpKind } from '@holdfast/wire';
 import { execute } from '../api/promise-sink.ts';
@@ -30,6 +33,7 @@ type Fate = 'changed' | 'unknown' | 'gone' | HoldfastError;
 export interface ChangingStatement {
   readonly transport: Transport;
   readonly clock: Clock;
+  readonly pacing: Pacing;
   readonly request: StatementRequest;
   readonly planned: PlannedStatement;
   readonly keyspace: string | KeyspaceId;
@@ -46,7 +50,15 @@ export async function changePage(
   statement: ChangingStatement,
   rows: readonly string[],
 ): Promise<ChangedRows> {
-  const fates = await Promise.all(rows.map((text) => new RowChange(statement, text).run()));
+  const changes: Promise<Fate>[] = [];
+  for (const text of rows) {
+    if (statement.pacing.isOver) await statement.pacing.wait();
+    const change = new RowChange(statement, text).run();
+    // Handled below, when all changes have begun.
+    change.catch(() => undefined);
+    changes.push(change);
+  }
+  const fates = await Promise.all(changes);
   const failures = fates.flatMap((fate, i) =>
     fate instanceof HoldfastError
       ? [{ key: keyOf(rows[i]), code: fate.code, detail: fate.detail ?? fate.message }]
@@ -91,6 +103,8 @@ class RowChange {
       if (error instanceof FieldError) {
         return new HoldfastError('HF_QUERY_INVALID', { detail: error.message });
       }
+      if (error instanceof CostError)
+        return new HoldfastError('HF_QUERY_TOO_LARGE', { detail: error.message });
       if (!(error instanceof HoldfastError)) throw error;
       return error;
     }
@@ -114,7 +128,7 @@ class RowChange {
   }
 
   #operation(row: FoundRow, idempotencyKey: Uint8Array | undefined): Operation {
-    const { clock, request, planned, keyspace, endsAtMs } = this.#statement;
+    const { clock, pacing, request, planned, keyspace, endsAtMs } = this.#statement;
     const { tenant } = request;
     const common = {
       keyspace,
@@ -126,10 +140,13 @@ class RowChange {
       deadlineMs: Math.max(1, endsAtMs - clock.monotonicMs()),
     };
     if (planned.kind === 'delete') return { kind: OpKind.delete, ...common };
+    const budget = new WorkBudget('one row');
+    const value = newDocumentOf(row, planned.assignments, budget);
+    pacing.charge(budget.take());
     return {
       kind: OpKind.put,
       ...common,
-      value: newDocumentOf(row, planned.assignments),
+      value,
       contentType: utf8(row.contentType),
       // The row keeps its remaining time to live.
       ttlMs: row.expiresAtMs === 0 ? 0 : Math.max(1, row.expiresAtMs - clock.wallMs()),

@@ -9,6 +9,7 @@ import {
   planStatement,
   QUERY_CHARS_MAX,
   QueryError,
+  Turns,
 } from '@holdfast/query';
 import { Consistency, HoldfastError, OpKind } from '@holdfast/wire';
 import { execute } from '../api/promise-sink.ts';
@@ -32,6 +33,8 @@ const asIs = (result: OpResult): OpResult => result;
 export class RangeStatements implements StatementRunner {
   readonly #transport: Transport;
   readonly #clock: Clock;
+  /** Shared by all statements of the client. */
+  readonly #turns = new Turns(() => new Promise((resolve) => this.#clock.defer(resolve)));
 
   constructor(transport: Transport, clock: Clock) {
     this.#transport = transport;
@@ -45,7 +48,15 @@ export class RangeStatements implements StatementRunner {
       const planned = planOf(request, nowMs);
       const { keyspace } = planned.plan;
       const rows = request.permit?.(keyspace, planned.kind) ?? { keyspace, keys: undefined };
-      return await new StatementRun(this.#transport, this.#clock, request, planned, nowMs, rows).page(cursor);
+      return await new StatementRun(
+        this.#transport,
+        this.#clock,
+        this.#turns,
+        request,
+        planned,
+        nowMs,
+        rows,
+      ).page(cursor);
     } catch (error) {
       throw apiErrorOf(error);
     }
@@ -67,6 +78,7 @@ function apiErrorOf(error: unknown): unknown {
 class StatementRun {
   readonly #transport: Transport;
   readonly #clock: Clock;
+  readonly #turns: Turns;
   readonly #request: StatementRequest;
   readonly #planned: PlannedStatement;
   readonly #nowMs: number;
@@ -76,6 +88,7 @@ class StatementRun {
   constructor(
     transport: Transport,
     clock: Clock,
+    turns: Turns,
     request: StatementRequest,
     planned: PlannedStatement,
     nowMs: number,
@@ -83,6 +96,7 @@ class StatementRun {
   ) {
     this.#transport = transport;
     this.#clock = clock;
+    this.#turns = turns;
     this.#request = request;
     this.#planned = planned;
     this.#nowMs = nowMs;
@@ -113,6 +127,7 @@ class StatementRun {
       {
         transport: this.#transport,
         clock: this.#clock,
+        pacing: this.#turns,
         request: this.#request,
         planned: this.#planned,
         keyspace: this.#rows.keyspace,
@@ -150,7 +165,12 @@ class StatementRun {
       explain: explain === 'analyze',
       firstPages: new Map<number, Uint8Array>(),
     };
-    return new SelectRun(asking, (revision) => ({ ...this.#readAt(revision), consistency }), plan);
+    return new SelectRun(
+      asking,
+      (revision) => ({ ...this.#readAt(revision), consistency }),
+      plan,
+      this.#turns,
+    );
   }
 
   /** The plan of each range that can have matching rows. */

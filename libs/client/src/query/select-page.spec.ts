@@ -5,6 +5,7 @@ import { VirtualClock } from '../../testing/virtual-clock.ts';
 import type { OpResult } from '../operation.ts';
 import type { RangePart, Transport } from '../transport.ts';
 import { RangeStatements } from './range-statements.ts';
+import { encodeStatementCursor } from './statement-cursor.ts';
 
 const COST = { entries: 0, rows: 0, bytes: 0, ms: 0 };
 
@@ -48,6 +49,16 @@ function rangesWith(keys: readonly string[], rowsOf: () => number): Transport {
     },
   } satisfies Partial<Transport> as unknown as Transport;
 }
+
+it('rejects a cursor with a time that no date has', async () => {
+  const statements = new RangeStatements(
+    rangesWith([], () => 1),
+    new VirtualClock(),
+  );
+  const request = { text: 'SELECT NOW() AS now FROM default', parameters: [] };
+  const cursor = encodeStatementCursor(request, { revision: 7, nowMs: 9e15, given: 0, after: undefined });
+  await expect(statements.page({ ...request, cursor })).rejects.toMatchObject({ code: 'HF_BAD_REQUEST' });
+});
 
 it('returns each row once, although a busy node reads less when it reads a page again', async () => {
   const keys = ['a0', 'a1', ...Array.from({ length: 20 }, (_, i) => `b${10 + i}`)];

@@ -11,12 +11,14 @@ import {
   gather,
   isInKeyOrder,
   NO_RESULTS,
+  type Pacing,
   type PageAnswer,
   type PlaceRequest,
   type PlanStep,
   RESULT_CHARS_ENOUGH,
   rowKeysOf,
   type SelectPlan,
+  sizeOfRow,
 } from '@holdfast/query';
 import { HoldfastError, KEY_BYTES_MAX, OpKind } from '@holdfast/wire';
 import { execute } from '../api/promise-sink.ts';
@@ -38,6 +40,9 @@ const TRIES_MAX = 32;
 const QUESTION_READS = 100;
 /** Rows of short statements that a range reads per millisecond. Those of long ones cost more. */
 const READS_PER_MS = 500;
+
+/** Steps of work of the client itself that cost as much as reading one row. */
+const STEPS_PER_READ = 200;
 
 const LATE: ReadonlySet<string> = new Set(['HF_TIMEOUT', 'HF_DEADLINE_EXCEEDED']);
 
@@ -67,8 +72,10 @@ export class SelectRun {
   readonly #asking: Omit<Asking, 'options'>;
   readonly #readAt: ReadAt;
   readonly #plan: SelectPlan;
+  readonly #pacing: Pacing;
 
-  constructor(asking: Omit<Asking, 'options'>, readAt: ReadAt, plan: SelectPlan) {
+  constructor(asking: Omit<Asking, 'options'>, readAt: ReadAt, plan: SelectPlan, pacing: Pacing) {
+    this.#pacing = pacing;
     this.#asking = asking;
     this.#readAt = readAt;
     this.#plan = plan;
@@ -122,10 +129,10 @@ export class SelectRun {
     let last = after;
     let isOver = true;
     try {
-      for await (const { order, text } of gather(plan, all, after)) {
-        rows.push(text);
-        chars += text.length;
-        if (plan.kind === 'rows') last = order;
+      for await (const row of gather(plan, all, after, this.#pacingOf(log))) {
+        rows.push(row.text);
+        chars += sizeOfRow(row);
+        if (plan.kind === 'rows') last = row.order;
         if (chars < RESULT_CHARS_ENOUGH && rows.length !== plan.limit) continue;
         isOver = given + rows.length >= limit;
         break;
@@ -143,8 +150,27 @@ export class SelectRun {
       rows,
       revision: revision as Revision,
       plan: this.#asking.explain ? log.explain() : undefined,
-      reads: log.reads,
+      reads: log.reads + Math.floor(log.steps / STEPS_PER_READ),
       position: isOver ? undefined : { revision, given: given + rows.length, after: last },
+    };
+  }
+
+  /** Adds the work of this client to the cost of the page, and ends it at the deadline. */
+  #pacingOf(log: PageLog): Pacing {
+    const pacing = this.#pacing;
+    return {
+      charge(steps) {
+        pacing.charge(steps);
+        log.steps += steps;
+      },
+      get isOver() {
+        return pacing.isOver;
+      },
+      wait: async () => {
+        await pacing.wait();
+        // The remaining time of a read is at least a millisecond, also after the deadline.
+        if ((this.#readAt(0).deadlineMs ?? 0) <= 1) throw new HoldfastError('HF_DEADLINE_EXCEEDED');
+      },
     };
   }
 
@@ -261,6 +287,8 @@ export function spanOfResult(plan: SelectPlan, keys: readonly KeyInterval[] | un
 class PageLog implements PlaceLog {
   /** See `StatementPage.reads`. */
   reads = 0;
+  /** The work of this client, in the steps of a `WorkBudget`. */
+  steps = 0;
   /** The position from which a place has continued last. In key order, all rows up to it have been returned. */
   resumedAfter: Uint8Array | undefined;
   readonly #steps = new Map<RangePlace, Required<Pick<PlanStep, 'actual' | 'from'>>>();

@@ -6,7 +6,7 @@ import type { StatementRequest } from './statement.ts';
 
 /**
  * The position of a statement in its result, which is the same with any ranges and any indexes. Valid only for the same text and
- * parameters.
+ * parameters. It is neither signed nor encrypted: it contains only what the caller may read, and grants no rights.
  */
 export interface StatementCursor {
   readonly revision: number;
@@ -17,6 +17,9 @@ export interface StatementCursor {
   /** The order key up to which all rows were returned. Undefined for groups, which are counted by `given`. */
   readonly after: Uint8Array | undefined;
 }
+
+/** The largest time of a JavaScript Date, in milliseconds since 1970. */
+const TIME_MS_MAX = 8.64e15;
 
 export function encodeStatementCursor(request: StatementRequest, cursor: StatementCursor): string {
   const json = JSON.stringify({ of: fingerprint(request), ...cursor }, (_, value: unknown) =>
@@ -34,6 +37,7 @@ export function decodeStatementCursor(request: StatementRequest): StatementCurso
     const { of, revision, nowMs, given, after } = json;
     if (of !== fingerprint(request)) throw new QuestionError('it belongs to another statement');
     if (![revision, nowMs, given].every(isCount)) throw new QuestionError('it is cut off');
+    if ((nowMs as number) > TIME_MS_MAX) throw new QuestionError('its time is out of range');
     return {
       revision: revision as number,
       nowMs: nowMs as number,

@@ -1,6 +1,7 @@
 import { decodeUtf8, EMPTY_BYTES, utf8 } from '@holdfast/io';
 import { FieldReader, type JsonPath } from '@holdfast/index';
 import { bytesOf } from '../message/question.ts';
+import type { WorkBudget } from '../value/work-budget.ts';
 import { changedDocument } from './change-plan.ts';
 
 /** One row of a change, as the query returned it. */
@@ -49,7 +50,14 @@ export function readFoundRow(text: string, assignments: number): FoundRow {
 
 const textOf = (bytes: Uint8Array): string => decodeUtf8(bytes) ?? 'null';
 
-/** @throws FieldError */
-export function newDocumentOf({ document, values }: FoundRow, assignments: readonly JsonPath[]): Uint8Array {
+/** @throws FieldError, CostError */
+export function newDocumentOf(
+  { document, values }: FoundRow,
+  assignments: readonly JsonPath[],
+  budget: WorkBudget,
+): Uint8Array {
+  const bytes = values.reduce((sum, { length }) => sum + length, document.length);
+  // An assignment searches the document at most once per step of its path, and copies it.
+  for (const path of assignments) budget.charge((bytes >>> 2) * (path.length + 1));
   return changedDocument(document, assignments, values);
 }

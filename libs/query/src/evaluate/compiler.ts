@@ -1,10 +1,12 @@
 import { AssertionError, decodeUtf8, keyText, utf8 } from '@holdfast/io';
 import { Char, nextItem, OrderedWriter, skipSpace, Tag } from '@holdfast/index';
 import type { ArithmeticOperator, ComparisonOperator, Expression } from '../language/ast.ts';
+import { isLookedUp } from '../plan/statement-steps.ts';
 import { calculatorOf } from '../value/arithmetic.ts';
-import { negate } from '../value/decimal.ts';
-import { FUNCTIONS, isNumeric } from '../value/functions.ts';
-import { LikePattern } from '../value/like.ts';
+import { Decimal, negate } from '../value/decimal.ts';
+import { callFunction, FUNCTIONS, isNumeric } from '../value/functions.ts';
+import { LikePattern, PART_STEPS } from '../value/like.ts';
+import { stepsOf, stepsOfJson } from '../value/steps.ts';
 import {
   isNull,
   jsonOf,
@@ -26,7 +28,10 @@ export type Write = (view: RowView) => string | undefined;
 /** Appends the value in its ordered form. */
 export type Order = (view: RowView, writer: OrderedWriter) => void;
 
-/** Compiles the expressions of one statement to functions over a {@link RowView} with the same fields. */
+/**
+ * Compiles the expressions of one statement to functions over a {@link RowView} with the same fields. Every
+ * function charges the budget of the view for the operands that it reads, and throws a `CostError` when that is spent.
+ */
 export class Compiler {
   readonly #fields: FieldList;
 
@@ -52,7 +57,12 @@ export class Compiler {
         const field = this.#fields.numberOf(expression.path);
         return (view) => {
           const start = view.start(field);
-          return start === -1 ? undefined : readValue(view.json, start, view.end(field));
+          if (start === -1) return undefined;
+          const end = view.end(field);
+          view.budget.charge(end - start);
+          const value = readValue(view.json, start, end);
+          if (value instanceof Decimal) view.budget.charge(stepsOf(value));
+          return value;
         };
       }
       case 'negate': {
@@ -69,9 +79,14 @@ export class Compiler {
           this.value(expression.right),
         );
       case 'call': {
-        const { call } = FUNCTIONS[expression.name];
+        const called = FUNCTIONS[expression.name];
         const operands = expression.operands.map((operand) => this.value(operand));
-        return (view) => call(operands.map((operand) => operand(view)));
+        return (view) =>
+          callFunction(
+            called,
+            operands.map((operand) => operand(view)),
+            view.budget,
+          );
       }
       case 'aggregate':
         // The planner has replaced aggregates by slots.
@@ -79,6 +94,16 @@ export class Compiler {
       default:
         return this.test(expression);
     }
+  }
+
+  /** As {@link value}, for a caller that reads all of the value: to compare, sort, group or write it. */
+  operand(expression: Expression): Evaluate {
+    const evaluate = this.value(expression);
+    return (view) => {
+      const value = evaluate(view);
+      view.budget.charge(stepsOf(value));
+      return value;
+    };
   }
 
   test(expression: Expression): Test {
@@ -130,32 +155,38 @@ export class Compiler {
   /** A field is returned as it was written, with all digits. */
   json(expression: Expression): Write {
     if (expression.kind !== 'path') {
-      const evaluate = this.value(expression);
+      const evaluate = this.operand(expression);
       return (view) => jsonOf(evaluate(view));
     }
     const field = this.#fields.numberOf(expression.path);
     return (view) => {
       const start = view.start(field);
-      return start === -1 ? undefined : decodeUtf8(view.json.subarray(start, view.end(field)));
+      if (start === -1) return undefined;
+      view.budget.charge(view.end(field) - start);
+      return decodeUtf8(view.json.subarray(start, view.end(field)));
     };
   }
 
   ordered(expression: Expression): Order {
     if (expression.kind !== 'path') {
-      const evaluate = this.value(expression);
+      const evaluate = this.operand(expression);
       return (view, writer) => writeOrdered(writer, evaluate(view));
     }
     const field = this.#fields.numberOf(expression.path);
     return (view, writer) => {
       const start = view.start(field);
-      if (start === -1) writer.missing();
-      else writer.value(view.json, start, false, view.end(field));
+      if (start === -1) {
+        writer.missing();
+        return;
+      }
+      view.budget.charge(stepsOfJson(view.json, start, view.end(field)));
+      writer.value(view.json, start, false, view.end(field));
     };
   }
 
   #arithmetic(operator: ArithmeticOperator, left: Evaluate, right: Evaluate): Evaluate {
     const calculate = calculatorOf(operator);
-    return (view) => calculate(left(view), right(view));
+    return (view) => calculate(left(view), right(view), view.budget);
   }
 
   #comparison(operator: ComparisonOperator, left: Expression, right: Expression): Test {
@@ -165,14 +196,16 @@ export class Compiler {
     if (left.kind === 'literal' && right.kind === 'path') {
       return fieldAgainstConstant(this.#fields.numberOf(right.path), MIRRORED[operator], left.value);
     }
-    const [valueLeft, valueRight] = [this.value(left), this.value(right)];
+    const [valueLeft, valueRight] = [this.operand(left), this.operand(right)];
     return (view) => compareValues(operator, valueLeft(view), valueRight(view));
   }
 
   #in(operand: Expression, items: readonly Expression[]): Test {
-    const constants = items.flatMap((item) => (item.kind === 'literal' ? [item.value] : []));
-    if (constants.length === items.length && items.length >= LOOKED_UP_ITEMS_MIN) {
-      return this.#isAmong(operand, constants);
+    if (isLookedUp(items)) {
+      return this.#isAmong(
+        operand,
+        items.flatMap((item) => (item.kind === 'literal' ? [item.value] : [])),
+      );
     }
     const tests = items.map((item) => this.#comparison('=', operand, item));
     const none = conjunction(tests.map((test) => (view: RowView) => not(test(view))));
@@ -193,7 +226,7 @@ export class Compiler {
   }
 
   #element(operand: Expression, array: Expression): Test {
-    const [evaluate, list] = [this.value(operand), this.value(array)];
+    const [evaluate, list] = [this.operand(operand), this.operand(array)];
     const item = newWriter();
     return (view) => {
       const [value, elements] = [evaluate(view), list(view)];
@@ -215,7 +248,7 @@ export class Compiler {
     const evaluate = this.value(operand);
     const matches = (view: RowView, like: LikePattern): Truth => {
       const text = evaluate(view);
-      return typeof text === 'string' ? like.matches(text, view.likeSteps) : null;
+      return typeof text === 'string' ? like.matches(text, view.budget) : null;
     };
     if (pattern.kind === 'literal' && typeof pattern.value === 'string') {
       const like = new LikePattern(pattern.value, escape);
@@ -224,13 +257,12 @@ export class Compiler {
     const patternOf = this.value(pattern);
     return (view) => {
       const written = patternOf(view);
-      return typeof written === 'string' ? matches(view, new LikePattern(written, escape)) : null;
+      if (typeof written !== 'string') return null;
+      view.budget.charge(PART_STEPS * written.length);
+      return matches(view, new LikePattern(written, escape));
     };
   }
 }
-
-/** From this number of constants in IN, a hash lookup is faster. */
-const LOOKED_UP_ITEMS_MIN = 8;
 
 function newWriter(): OrderedWriter {
   return new OrderedWriter(Number.POSITIVE_INFINITY);

@@ -1,12 +1,14 @@
 import { utf8 } from '@holdfast/io';
-import { Char, OrderedWriter } from '@holdfast/index';
+import { Char, OrderedWriter, Tag } from '@holdfast/index';
 import type { ComparisonOperator } from '../language/ast.ts';
+import { stepsOfJson } from '../value/steps.ts';
 import { orderedOf, type Value } from '../value/value.ts';
 import { compareOrdered, holds, type Truth } from './compare.ts';
 import type { RowView } from './row-view.ts';
 
 /** Any number with at most this many digits is a safe integer. */
 const SHORT_DIGITS_MAX = 15;
+const COMPOUND = Uint8Array.of(Tag.array);
 
 /**
  * Compares a field with a constant, the most frequent condition of scans. Short integers and plain strings are compared
@@ -42,6 +44,12 @@ function compareInGeneral(
     const start = view.start(field);
     if (start === -1) return null;
     ordered ??= orderedOf(constant);
+    const first = view.json[start];
+    // An array or an object differs from a scalar by its type alone.
+    if (ordered[0] < Tag.array && (first === Char.openArray || first === Char.openObject)) {
+      return compareOrdered(operator, COMPOUND, ordered);
+    }
+    view.budget.charge(stepsOfJson(view.json, start, view.end(field)));
     writer ??= new OrderedWriter(Number.POSITIVE_INFINITY);
     writer.clear();
     writer.value(view.json, start, false, view.end(field));

@@ -12,6 +12,9 @@ const WINDOW_BYTES_MAX = 64 * 1024;
 /** Largest distance to an adjacent row in bytes: the key of a row is between the two values. */
 const NEIGHBOUR_BYTES_MAX = 4096;
 
+/** Longest text to search, in bytes. The worst case of a search grows with its length, and any part of it is needed too. */
+const SOUGHT_BYTES_MAX = 128;
+
 const BACKSLASH = utf8('\\');
 
 /**
@@ -34,7 +37,7 @@ export class RawFilter {
   /** Undefined when the condition requires no string. */
   static of(where: Expression | undefined, kernels: Pick<Kernels, 'indexOf'>): RawFilter | undefined {
     const text = where === undefined ? '' : neededText(where);
-    return text === '' ? undefined : new RawFilter(utf8(text), kernels);
+    return text === '' ? undefined : new RawFilter(utf8(text).subarray(0, SOUGHT_BYTES_MAX), kernels);
   }
 
   /** False only when the condition is not true for the row. */

@@ -1,9 +1,9 @@
 import { concatBytes, decodeUtf8, EMPTY_BYTES, keyText, utf8 } from '@holdfast/io';
-import { equalPaths, FieldReader, type JsonPath } from '@holdfast/index';
+import { FieldReader, type JsonPath } from '@holdfast/index';
 import { type ColumnName, KEY_BYTES } from '../language/ast.ts';
 import { isJsonType } from './json-type.ts';
-import { LikeSteps } from '../value/like.ts';
 import type { Value } from '../value/value.ts';
+import { WorkBudget } from '../value/work-budget.ts';
 
 /** A row as the storage engine returns it. */
 export interface Row {
@@ -23,12 +23,18 @@ export interface Row {
 /** The fields that a statement uses, each with a number. */
 export class FieldList {
   readonly paths: JsonPath[] = [];
+  readonly #numbers = new Map<string, number>();
 
   numberOf(path: JsonPath): number {
-    const known = this.paths.findIndex((other) => equalPaths(other, path));
-    return known === -1 ? this.paths.push(path) - 1 : known;
+    const name = JSON.stringify(path);
+    const number = this.#numbers.get(name) ?? this.paths.push(path) - 1;
+    this.#numbers.set(name, number);
+    return number;
   }
 }
+
+/** Steps to format a time. */
+const DATE_STEPS = 100;
 
 const NO_ROW: Row = {
   key: EMPTY_BYTES,
@@ -49,7 +55,8 @@ export class RowView {
   /** The buffer with the fields. */
   json: Uint8Array = EMPTY_BYTES;
   slots: readonly Value[] = [];
-  readonly likeSteps = new LikeSteps();
+  /** Expressions charge it. Whoever moves the view to the next row takes the steps of the last one. */
+  readonly budget = new WorkBudget('one row');
 
   constructor(fields: FieldList) {
     this.#fields = new FieldReader(fields.paths);
@@ -59,16 +66,17 @@ export class RowView {
   /** Values that are not JSON have no fields. */
   load(row: Row): void {
     this.row = row;
-    this.likeSteps.reset();
     if (this.#count === 0) return;
     const { bytes, start, end } = row;
     this.json = bytes;
-    this.#fields.read(bytes, start, isJsonType(row.contentType) ? end : start);
+    const length = isJsonType(row.contentType) ? end - start : 0;
+    // Each member of the document can be compared with each field of the statement.
+    this.budget.charge((length >>> 3) * (4 + this.#count));
+    this.#fields.read(bytes, start, start + length);
   }
 
   /** Takes the fields from an index instead of the row. @param texts JSON of each field; undefined = missing */
   loadFields(key: Uint8Array, texts: readonly (string | undefined)[]): void {
-    this.likeSteps.reset();
     const parts = texts.map((text) => utf8(text ?? ''));
     let at = 0;
     for (const [field, part] of parts.entries()) {
@@ -90,6 +98,7 @@ export class RowView {
 
   column(name: ColumnName | typeof KEY_BYTES): Value {
     const { key, revision, contentType, expiresAtMs } = this.row;
+    this.budget.charge(name === 'expires_at' ? DATE_STEPS : key.length);
     switch (name) {
       case 'key':
         // Keys are bytes. A key that is not valid UTF-8 is NULL.

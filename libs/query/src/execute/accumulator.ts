@@ -1,8 +1,10 @@
 import { compareBytes, keyText } from '@holdfast/io';
 import type { Aggregate } from '../plan/select-plan.ts';
-import { add, divide, type Numeric, numericText, parseNumeric } from '../value/decimal.ts';
+import { add, digitsOf, divide, type Numeric, numericText, parseNumeric } from '../value/decimal.ts';
 import { isNumeric } from '../value/functions.ts';
+import { stepsOfArithmetic } from '../value/steps.ts';
 import { isNull, jsonOf, orderedOf, type Value, valueOfJson } from '../value/value.ts';
+import type { WorkBudget } from '../value/work-budget.ts';
 
 /** The partial result of an aggregate in one place, as JSON. Parts can be merged in any order. */
 export type PartialAggregate = readonly (string | number)[];
@@ -17,19 +19,20 @@ export interface Accumulator {
   readonly bytes: number;
 }
 
-export function newAccumulator({ name, distinct, operand }: Aggregate): Accumulator {
+/** @param budget for sums and results. The caller charges for the values that it adds */
+export function newAccumulator({ name, distinct, operand }: Aggregate, budget: WorkBudget): Accumulator {
   if (distinct && name !== 'MIN' && name !== 'MAX')
-    return new DistinctValues({ name, distinct: false, operand });
+    return new DistinctValues(newAccumulator({ name, distinct: false, operand }, budget));
   switch (name) {
     case 'COUNT':
       return new Count(operand === undefined);
     case 'SUM':
     case 'AVG':
-      return new Sum(name === 'AVG');
+      return new Sum(name === 'AVG', budget);
     case 'MIN':
-      return new Extreme(-1);
+      return new Extreme(-1, budget);
     case 'MAX':
-      return new Extreme(1);
+      return new Extreme(1, budget);
   }
 }
 
@@ -62,24 +65,36 @@ class Count implements Accumulator {
 
 /** An exact sum: rounded intermediate results would depend on the number of places. */
 class Sum implements Accumulator {
-  readonly bytes = 64;
   readonly #isAverage: boolean;
+  readonly #budget: WorkBudget;
   #sum: Numeric | undefined = 0;
   #count = 0;
 
-  constructor(isAverage: boolean) {
+  constructor(isAverage: boolean, budget: WorkBudget) {
     this.#isAverage = isAverage;
+    this.#budget = budget;
+  }
+
+  get bytes(): number {
+    return 44 + digitsOf(this.#sum ?? 0);
+  }
+
+  #add(value: Numeric): void {
+    if (this.#sum === undefined) return;
+    this.#budget.charge(stepsOfArithmetic(this.#sum, value));
+    this.#sum = add(this.#sum, value);
   }
 
   add(value: Value): void {
     if (!isNumeric(value)) return;
     this.#count++;
-    if (this.#sum !== undefined) this.#sum = add(this.#sum, value);
+    this.#add(value);
   }
 
   merge([sum, count]: PartialAggregate): void {
     this.#count += Number(count);
-    this.#sum = this.#sum === undefined || sum === '' ? undefined : add(this.#sum, parseNumeric(String(sum)));
+    if (sum === '') this.#sum = undefined;
+    else this.#add(parseNumeric(String(sum)));
   }
 
   part(): PartialAggregate {
@@ -88,6 +103,7 @@ class Sum implements Accumulator {
 
   result(): Value {
     if (this.#count === 0 || this.#sum === undefined) return null;
+    this.#budget.charge(stepsOfArithmetic(this.#sum, this.#count));
     return this.#isAverage ? divide(this.#sum, this.#count) : this.#sum;
   }
 }
@@ -95,15 +111,17 @@ class Sum implements Accumulator {
 /** The first or last value in the common order of all values. */
 class Extreme implements Accumulator {
   readonly #sign: number;
+  readonly #budget: WorkBudget;
   #best: { readonly ordered: Uint8Array; readonly json: string } | undefined;
 
   /** @param sign -1 for the minimum, 1 for the maximum */
-  constructor(sign: number) {
+  constructor(sign: number, budget: WorkBudget) {
     this.#sign = sign;
+    this.#budget = budget;
   }
 
   get bytes(): number {
-    return 64 + (this.#best?.ordered.length ?? 0) * 2;
+    return 64 + (this.#best === undefined ? 0 : this.#best.ordered.length + this.#best.json.length);
   }
 
   add(value: Value): void {
@@ -122,19 +140,21 @@ class Extreme implements Accumulator {
   }
 
   result(): Value {
+    this.#budget.charge(this.#best?.json.length ?? 0);
     return this.#best === undefined ? null : valueOfJson(this.#best.json);
   }
 }
 
 /** The distinct values of all places. */
 class DistinctValues implements Accumulator {
-  readonly #aggregate: Aggregate;
+  /** Gets each value when it is first seen. */
+  readonly #plain: Accumulator;
   /** JSON texts by the ordered form of their values. */
   readonly #values = new Map<string, string>();
   #bytes = 64;
 
-  constructor(aggregate: Aggregate) {
-    this.#aggregate = aggregate;
+  constructor(plain: Accumulator) {
+    this.#plain = plain;
   }
 
   get bytes(): number {
@@ -147,6 +167,7 @@ class DistinctValues implements Accumulator {
     if (this.#values.has(ordered)) return;
     const json = jsonOf(value) ?? 'null';
     this.#values.set(ordered, json);
+    this.#plain.add(value);
     this.#bytes += ordered.length + json.length + 64;
   }
 
@@ -159,8 +180,6 @@ class DistinctValues implements Accumulator {
   }
 
   result(): Value {
-    const plain = newAccumulator(this.#aggregate);
-    for (const json of this.#values.values()) plain.add(valueOfJson(json));
-    return plain.result();
+    return this.#plain.result();
   }
 }

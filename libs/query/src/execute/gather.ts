@@ -1,12 +1,9 @@
 import { compareBytes } from '@holdfast/io';
-import { Compiler, type Write } from '../evaluate/compiler.ts';
-import { FieldList, RowView } from '../evaluate/row-view.ts';
 import type { GroupsPlan, RowsPlan, SelectPlan } from '../plan/select-plan.ts';
-import { valueOfJson } from '../value/value.ts';
-import { Groups } from './groups.ts';
-import { OrderKeys } from './order-keys.ts';
-import { columnsOf, objectText, type Page, type PageRequest, type ResumePoint } from './page.ts';
+import { GroupResults } from './group-results.ts';
+import type { Page, PageRequest, ResumePoint } from './page.ts';
 import { type ResultRow, TopRows } from './top-rows.ts';
+import { type Pacing, Turns } from './turns.ts';
 
 /** A part of the keyspace with its own results, such as a range. A page continues at the `resume` of the previous one. */
 export interface Place {
@@ -39,19 +36,23 @@ const CHEAP_READS_MAX = 1000;
  *
  * @param places in key order, without gaps or overlaps
  * @param after only rows after this order key
+ * @param pacing lets other work run while groups are computed. Default: it does not
  * @throws CostError, and errors of the places
  */
 export async function* gather(
   plan: SelectPlan,
   places: readonly Place[],
   after?: Uint8Array,
+  pacing: Pacing = new Turns(() => Promise.resolve()),
 ): AsyncGenerator<ResultRow, void, undefined> {
   const { limit = Number.POSITIVE_INFINITY, offset } = plan;
   if (limit === 0) return;
   const all =
-    plan.kind === 'groups' ? gatherGroups(plan, places) : gatherRows(plan, places, after, limit + offset);
-  // After a cursor, the offset was already skipped.
-  let toSkip = after === undefined ? offset : 0;
+    plan.kind === 'groups'
+      ? gatherGroups(plan, places, pacing)
+      : gatherRows(plan, places, after, limit + offset);
+  // After a cursor, the offset was already skipped. Groups skip it themselves, without computing their columns.
+  let toSkip = after === undefined && plan.kind === 'rows' ? offset : 0;
   let left = limit;
   for await (const row of all) {
     if (toSkip > 0) {
@@ -200,53 +201,19 @@ class Feed {
 async function* gatherGroups(
   plan: GroupsPlan,
   places: readonly Place[],
+  pacing: Pacing,
 ): AsyncGenerator<ResultRow, void, undefined> {
-  const groups = new Groups(plan.aggregates);
-  // COUNT(*) of an empty keyspace is one row with 0.
-  if (plan.groupBy.length === 0) groups.ensure('', []);
+  const results = new GroupResults(plan, pacing);
   const read = async (place: Place, resume: ResumePoint | undefined): Promise<void> => {
     // Only these two are kept of a page, while the following ones are read.
     const { remainder, resume: next } = await place
       .page({ after: undefined, resume, rowsMax: Number.POSITIVE_INFINITY })
-      .then((page) => {
-        for (const group of page.groups) groups.merge(group);
+      .then(async (page) => {
+        await results.merge(page.groups);
         return { remainder: page.remainder, resume: page.resume };
       });
     await Promise.all([remainder && read(remainder, resume), next && read(place, next)]);
   };
   await Promise.all(places.map((place) => read(place, undefined)));
-  yield* new GroupResults(plan).rows(groups);
-}
-
-/** Computes columns, HAVING and the order from the values of the groups. */
-class GroupResults {
-  readonly #plan: GroupsPlan;
-  readonly #view: RowView;
-  readonly #columns: readonly (readonly [name: string, write: Write])[];
-  readonly #order: OrderKeys;
-  readonly #isWanted: (view: RowView) => boolean;
-
-  constructor(plan: GroupsPlan) {
-    const fields = new FieldList();
-    const compiler = new Compiler(fields);
-    this.#plan = plan;
-    this.#columns = columnsOf(plan.items, compiler);
-    this.#order = new OrderKeys(compiler, plan.orderBy);
-    const having = plan.having === undefined ? undefined : compiler.test(plan.having);
-    this.#isWanted = (view) => having === undefined || having(view) === true;
-    this.#view = new RowView(fields);
-  }
-
-  rows(groups: Groups): readonly ResultRow[] {
-    const view = this.#view;
-    const rows: ResultRow[] = [];
-    for (const { values, results } of groups.results()) {
-      view.slots = [...values.map((json) => (json === null ? undefined : valueOfJson(json))), ...results];
-      if (this.#isWanted(view)) {
-        rows.push({ order: this.#order.of(view).slice(), text: objectText(this.#columns, view) });
-      }
-    }
-    // A stable sort: groups with equal order keys stay in the order of their values.
-    return this.#plan.orderBy.length === 0 ? rows : rows.toSorted((a, b) => compareBytes(a.order, b.order));
-  }
+  yield* results.rows();
 }

@@ -2,6 +2,7 @@ import type { Aggregate } from '../plan/select-plan.ts';
 import type { Value } from '../value/value.ts';
 import { type Accumulator, newAccumulator, type PartialAggregate } from './accumulator.ts';
 import { CostError } from '../value/cost-error.ts';
+import type { WorkBudget } from '../value/work-budget.ts';
 
 /** The partial result of a group in one place. */
 export interface PartialGroup {
@@ -12,7 +13,8 @@ export interface PartialGroup {
   readonly parts: readonly PartialAggregate[];
 }
 
-interface Group {
+export interface Group {
+  readonly key: string;
   readonly values: readonly (string | null)[];
   readonly accumulators: readonly Accumulator[];
 }
@@ -20,10 +22,15 @@ interface Group {
 /** Maximum memory for the groups of one statement in one place, in bytes. */
 const GROUP_BYTES_MAX = 64 * 1024 * 1024;
 
+/** Steps to merge one value of a partial result, and one of its characters. */
+const ITEM_STEPS = 100;
+const CHAR_STEPS = 2;
+
 /** Builds groups from rows, or from the partial groups of other places. */
 export class Groups {
   readonly #aggregates: readonly Aggregate[];
   readonly #groups = new Map<string, Group>();
+  readonly #budget: WorkBudget;
   #bytes = 0;
 
   /** Approximate memory, in bytes. */
@@ -31,8 +38,9 @@ export class Groups {
     return this.#bytes;
   }
 
-  constructor(aggregates: readonly Aggregate[]) {
+  constructor(aggregates: readonly Aggregate[], budget: WorkBudget) {
     this.#aggregates = aggregates;
+    this.#budget = budget;
   }
 
   /** Creates a group without rows, because COUNT over no rows is 0. */
@@ -46,17 +54,23 @@ export class Groups {
     for (const [i, accumulator] of accumulators.entries()) {
       const before = accumulator.bytes;
       accumulator.add(operands[i]);
-      this.#grow(accumulator.bytes - before);
+      this.grow(accumulator.bytes - before);
     }
   }
 
-  /** @throws CostError */
-  merge({ key, values, parts }: PartialGroup): void {
+  /** Merges a partial group. Yields after each piece of work, because it can have any number of distinct values. @throws CostError */
+  *merge({ key, values, parts }: PartialGroup): Generator<void, void, undefined> {
+    this.#budget.charge(ITEM_STEPS + (key.length >>> 2));
     const { accumulators } = this.#groupOf(key, () => values);
+    yield;
     for (const [i, accumulator] of accumulators.entries()) {
-      const before = accumulator.bytes;
-      accumulator.merge(parts[i]);
-      this.#grow(accumulator.bytes - before);
+      for (const part of this.#aggregates[i].distinct ? parts[i].map((value) => [value]) : [parts[i]]) {
+        this.#budget.charge(ITEM_STEPS + CHAR_STEPS * String(part[0]).length);
+        const before = accumulator.bytes;
+        accumulator.merge(part);
+        this.grow(accumulator.bytes - before);
+        yield;
+      }
     }
   }
 
@@ -68,26 +82,24 @@ export class Groups {
     }));
   }
 
-  /** All groups in the order of their values. */
-  results(): readonly { readonly values: readonly (string | null)[]; readonly results: readonly Value[] }[] {
-    return [...this.#groups]
-      .sort(([a], [b]) => (a < b ? -1 : 1))
-      .map(([, { values, accumulators }]) => ({
-        values,
-        results: accumulators.map((accumulator) => accumulator.result()),
-      }));
+  /** All groups, in no particular order. */
+  all(): Iterable<Group> {
+    return this.#groups.values();
   }
 
   #groupOf(key: string, valuesOf: () => readonly (string | null)[]): Group {
     const known = this.#groups.get(key);
     if (known !== undefined) return known;
-    const group = { values: valuesOf(), accumulators: this.#aggregates.map(newAccumulator) };
+    const accumulators = this.#aggregates.map((aggregate) => newAccumulator(aggregate, this.#budget));
+    const group = { key, values: valuesOf(), accumulators };
     this.#groups.set(key, group);
-    this.#grow(2 * key.length + 128 + group.accumulators.reduce((sum, { bytes }) => sum + bytes, 0));
+    const chars = group.values.reduce((sum, json) => sum + (json?.length ?? 0), key.length);
+    this.grow(chars + 128 + accumulators.reduce((sum, { bytes }) => sum + bytes, 0));
     return group;
   }
 
-  #grow(bytes: number): void {
+  /** Counts memory that is held for the groups. @throws CostError */
+  grow(bytes: number): void {
     this.#bytes += bytes;
     if (this.#bytes > GROUP_BYTES_MAX) {
       const limit = GROUP_BYTES_MAX / 1024 / 1024;

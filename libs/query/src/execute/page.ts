@@ -11,13 +11,7 @@ import {
   type Surroundings,
   type Wanted,
 } from '../plan/access-path.ts';
-import {
-  fieldsUsed,
-  type GroupsPlan,
-  operandsOf,
-  type RowsPlan,
-  type SelectPlan,
-} from '../plan/select-plan.ts';
+import { fieldsUsed, type GroupsPlan, type RowsPlan, type SelectPlan } from '../plan/select-plan.ts';
 import { PAGE_ROWS_MAX } from '../plan/single-paths.ts';
 import { CostError } from '../value/cost-error.ts';
 import { jsonOf, orderedOf } from '../value/value.ts';
@@ -46,9 +40,6 @@ export interface ResumePoint {
   readonly access: string | undefined;
   readonly position: Position;
 }
-
-/** Largest product of the bytes of a row and the expressions of the statement: about a tenth of a second of work. */
-const ROW_WORK_MAX = 2 ** 26;
 
 /** A page ends at this size of its groups, in bytes. The caller merges the groups of all pages. */
 const GROUPS_BYTES_ENOUGH = 2 * 1024 * 1024;
@@ -90,7 +81,6 @@ export class SelectRunner {
   readonly #operands: readonly Evaluate[];
   readonly #sides: readonly Test[];
   readonly #kernels: Pick<Kernels, 'indexOf'>;
-  readonly #rowBytesMax: number;
 
   /** @param keys only rows with these keys exist for the statement; undefined = all */
   constructor(
@@ -101,17 +91,18 @@ export class SelectRunner {
     this.#plan = plan;
     this.#keys = keys;
     this.#kernels = kernels;
-    this.#rowBytesMax = Math.floor(ROW_WORK_MAX / workOf(plan));
     const compiler = new Compiler(this.#fields);
     const isRows = plan.kind === 'rows';
     this.#where = plan.where === undefined ? () => true : compiler.test(plan.where);
     this.#sides = plan.where?.kind === 'or' ? plan.where.operands.map((side) => compiler.test(side)) : [];
     this.#orderKeys = new OrderKeys(compiler, isRows ? plan.orderBy : []);
     this.#columns = isRows ? columnsOf(plan.items, compiler) : [];
-    this.#groupBy = isRows ? [] : plan.groupBy.map((expression) => compiler.value(expression));
+    this.#groupBy = isRows ? [] : plan.groupBy.map((expression) => compiler.operand(expression));
     this.#operands = isRows
       ? []
-      : plan.aggregates.map(({ operand }) => (operand === undefined ? () => true : compiler.value(operand)));
+      : plan.aggregates.map(({ operand }) =>
+          operand === undefined ? () => true : compiler.operand(operand),
+        );
     // Created last, because compiling the expressions adds the fields.
     this.#view = new RowView(this.#fields);
   }
@@ -145,15 +136,8 @@ export class SelectRunner {
     );
     const isByKey = isInKeyOrder(this.#plan);
     const read = (visit: Visit): Promise<Position | undefined> => {
-      const visitMatch: Visit = () => {
-        const { start, end } = this.#view.row;
-        if (end - start > this.#rowBytesMax) {
-          throw new CostError(
-            `the statement is too long for a row of ${end - start} bytes: use fewer operators`,
-          );
-        }
-        return this.#isVisible() && this.#where(this.#view) === true ? visit() : 'next';
-      };
+      const visitMatch: Visit = () =>
+        this.#isVisible() && this.#where(this.#view) === true ? visit() : 'next';
       if (!isByKey) return reader.read(access, resume?.position ?? this.#seek(access, after), visitMatch);
       const scan = (): ReturnType<typeof keyAccess> => keyAccess(wantedOf(this.#plan, this.#keys));
       return reader.readInKeyOrder(access, resume?.position.key ?? after, visitMatch, scan);
@@ -181,7 +165,7 @@ export class SelectRunner {
     plan: GroupsPlan,
     read: (visit: Visit) => Promise<Position | undefined>,
   ): Promise<Pick<Page, 'rows' | 'groups' | 'isSorted'> & { readonly position: Position | undefined }> {
-    const groups = new Groups(plan.aggregates);
+    const groups = new Groups(plan.aggregates, this.#view.budget);
     const view = this.#view;
     const position = await read(() => {
       const values = this.#groupBy.map((evaluate) => evaluate(view) ?? null);
@@ -249,15 +233,11 @@ export class SelectRunner {
   }
 
   #text(): string {
-    const text = objectText(this.#columns, this.#view);
-    if (text.length > ROW_CHARS_MAX) {
-      throw new CostError(`a row of the result has more than ${ROW_CHARS_MAX} characters: select less of it`);
-    }
-    return text;
+    return objectText(this.#columns, this.#view);
   }
 }
 
-/** A missing value is omitted. */
+/** A missing value is omitted. @throws CostError */
 export function objectText(
   columns: readonly (readonly [name: string, write: Write])[],
   view: RowView,
@@ -266,6 +246,9 @@ export function objectText(
   for (const [name, write] of columns) {
     const value = write(view);
     if (value !== undefined) text += `${text === '' ? '' : ','}${name}:${value}`;
+    if (text.length > ROW_CHARS_MAX) {
+      throw new CostError(`a row of the result has more than ${ROW_CHARS_MAX} characters: select less of it`);
+    }
   }
   return `{${text}}`;
 }
@@ -275,25 +258,6 @@ export function columnsOf(
   compiler: Compiler,
 ): readonly (readonly [name: string, write: Write])[] {
   return items.map(({ name, expression }) => [JSON.stringify(name), compiler.json(expression)]);
-}
-
-/** The number of expressions per row. Each may read the whole row. */
-function workOf(plan: SelectPlan): number {
-  const count = (expression: Expression): number =>
-    expression.kind === 'literal'
-      ? 0
-      : operandsOf(expression).reduce((sum, operand) => sum + count(operand), 1);
-  const outputs =
-    plan.kind === 'groups'
-      ? [
-          ...plan.groupBy,
-          ...plan.aggregates.flatMap(({ operand }) => (operand === undefined ? [] : [operand])),
-        ]
-      : [...plan.items, ...plan.orderBy].map(({ expression }) => expression);
-  return [...(plan.where === undefined ? [] : [plan.where]), ...outputs].reduce(
-    (sum, one) => sum + count(one),
-    1,
-  );
 }
 
 /** Whether the rows of a statement are returned in the order of their keys, because it names no other. */

@@ -94,6 +94,17 @@ export class RowReader {
     return { branch: this.#branch, key: key.slice() };
   }
 
+  /** Processes a row, or the fields that the view has, and reports the work to the source, also if it exceeds its limit. */
+  #process(row: Row | undefined, visit: Visit): ReturnType<Visit> {
+    try {
+      if (row !== undefined) this.#view.load(row);
+      return visit();
+    } finally {
+      const steps = this.#view.budget.take();
+      this.#source.charge?.(steps);
+    }
+  }
+
   #pausesAfter(then: ReturnType<Visit>): boolean {
     return then === 'pause' || this.#budget.isSpent || this.#source.isTired === true;
   }
@@ -129,22 +140,22 @@ export class RowReader {
     const reader = path.kind === 'index' ? new EntryReader(path, this.#fields) : undefined;
     const names = [...candidates.keys()].sort();
     for (const name of names) {
+      const turn = this.#source.yieldTurn?.();
+      if (turn !== undefined) await turn;
       const { key, entry } = candidates.get(name) as Candidate;
+      let row: Row | undefined;
       if (reader !== undefined && entry !== undefined) {
         reader.begin(entry);
         this.#view.loadFields(key, reader.texts());
       } else {
         const found = this.#source.row(key);
-        const row = found instanceof Promise ? await found : found;
+        row = found instanceof Promise ? await found : found;
         if (row === undefined) continue;
         this.#budget.countRow(row);
-        this.#view.load(row);
       }
-      const then = visit();
+      const then = this.#process(row, visit);
       if (then === 'end' || name === names.at(-1)) break;
       if (this.#pausesAfter(then)) return this.#behind(key);
-      const turn = this.#source.yieldTurn?.();
-      if (turn !== undefined) await turn;
     }
     return undefined;
   }
@@ -247,8 +258,7 @@ export class RowReader {
           this.#budget.countRow(row);
           let then: ReturnType<Visit> = 'next';
           if (this.#rawFilter === undefined || this.#rawFilter.mayMatch(row)) {
-            this.#view.load(row);
-            then = visit();
+            then = this.#process(row, visit);
           }
           if (then === 'end') return undefined;
           if (this.#pausesAfter(then)) return this.#behind(row.key);
@@ -281,13 +291,13 @@ export class RowReader {
           if (isWanted(rowKey)) {
             if (covering && cursor.value[0] === EntryValue.complete) {
               this.#view.loadFields(rowKey, reader.texts());
-              then = visit();
+              then = this.#process(undefined, visit);
             } else {
               // The bytes of the cursor are valid only until the next await.
               key = key.slice();
               const found = this.#source.row(rowKey.slice());
               const row = found instanceof Promise ? await found : found;
-              if (row !== undefined && this.#takes(row, reader, key)) then = visit();
+              if (row !== undefined && this.#takes(row, reader, key)) then = this.#process(row, visit);
             }
           }
           if (then === 'end') return undefined;
@@ -302,9 +312,7 @@ export class RowReader {
 
   #takes(row: Row, reader: EntryReader, entryKey: Uint8Array): boolean {
     this.#budget.countRow(row);
-    if (!reader.isFirstOf(row, entryKey)) return false;
-    this.#view.load(row);
-    return true;
+    return reader.isFirstOf(row, entryKey);
   }
 
   /** Undefined when there are too many keys for memory. Then only the other index is used. */

@@ -26,6 +26,8 @@ export interface Source {
   entries(index: number, start: Uint8Array, end: Uint8Array, reverse: boolean): EntryCursor;
   /** Undefined when the row does not exist. */
   row(key: Uint8Array): Promise<Row | undefined> | Row | undefined;
+  /** Receives the work of each row, in the steps of a `WorkBudget`, so that the source knows when a turn is due. */
+  charge?(steps: number): void;
   /** Lets other work run if that is due. Cursors do this themselves. Default: never. */
   yieldTurn?(): Promise<void> | undefined;
   /** The page has taken long enough, however few rows it has read: it should end here. Default: never. */

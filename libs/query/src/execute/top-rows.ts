@@ -13,6 +13,11 @@ export interface ResultRow {
   readonly text: string;
 }
 
+/** The size by which a row fills a page. The order key can be much longer than the columns. */
+export function sizeOfRow({ order, text }: ResultRow): number {
+  return Math.max(order.length, text.length);
+}
+
 /** Maximum memory for sorted rows that OFFSET skips, in characters. */
 const SORT_CHARS_MAX = 4 * 1024 * 1024;
 
@@ -48,13 +53,10 @@ export class TopRows {
   /** @throws CostError */
   add(row: ResultRow): void {
     if (!this.wants(row.order)) return;
-    this.#chars += row.text.length;
+    this.#chars += sizeOfRow(row);
     this.#heap.push(row);
     this.#rise(this.#heap.length - 1);
-    while (
-      this.#heap.length > this.#rowsMax ||
-      this.#chars - this.#heap[0].text.length >= this.#charsEnough
-    ) {
+    while (this.#heap.length > this.#rowsMax || this.#chars - sizeOfRow(this.#heap[0]) >= this.#charsEnough) {
       this.#dropLast();
     }
     if (this.#heap.length === this.#rowsMax) this.#isFull = true;
@@ -75,7 +77,7 @@ export class TopRows {
   #dropLast(): void {
     this.#isFull = true;
     const [first] = this.#heap;
-    this.#chars -= first.text.length;
+    this.#chars -= sizeOfRow(first);
     const moved = this.#heap.pop();
     if (moved === undefined || this.#heap.length === 0) return;
     this.#heap[0] = moved;

@@ -1,9 +1,10 @@
 import { formatPath, type JsonPath } from '@holdfast/index';
 import { calculatorOf } from '../value/arithmetic.ts';
 import { negate } from '../value/decimal.ts';
-import { FUNCTIONS, isNumeric, MOMENTS } from '../value/functions.ts';
+import { callFunction, FUNCTIONS, isNumeric, MOMENTS } from '../value/functions.ts';
 import { PATTERN_CHARS_MAX } from '../value/like.ts';
 import { isNull, JsonText, type TypeName, typeOf, type Value, valueOfJson } from '../value/value.ts';
+import { WorkBudget } from '../value/work-budget.ts';
 import {
   type AggregateName,
   type ArithmeticOperator,
@@ -55,6 +56,8 @@ export class ExpressionParser {
   readonly #givens: Givens;
   /** Paths with several steps, and their positions. */
   readonly #paths: { readonly path: JsonPath; readonly at: number }[] = [];
+  /** For the computation of constants. */
+  readonly #budget = new WorkBudget('parsing the statement');
   #insertedChars = 0;
   #operators = 0;
 
@@ -246,7 +249,7 @@ export class ExpressionParser {
       this.#tokens.fail(operand.at, `${operator} takes a ${type}, and this is a ${found}${hint}`);
     }
     if (left.kind === 'literal' && right.kind === 'literal') {
-      const value = calculatorOf(operator)(left.value, right.value);
+      const value = calculatorOf(operator)(left.value, right.value, this.#budget);
       if (value !== null) return literal(left.at, value);
     }
     return { kind: 'arithmetic', at, operator, left, right };
@@ -343,7 +346,8 @@ export class ExpressionParser {
       tokens.fail(at, `${name} has ${operands.length} operands: ${usage}`);
     }
     const constants = operands.flatMap((operand) => (operand.kind === 'literal' ? [operand.value] : []));
-    const value = constants.length === operands.length ? FUNCTIONS[name].call(constants) : null;
+    const value =
+      constants.length === operands.length ? callFunction(FUNCTIONS[name], constants, this.#budget) : null;
     return isNull(value) ? { kind: 'call', at, name, operands } : literal(at, value);
   }
 

@@ -90,6 +90,9 @@ export interface Wanted {
 /** Maximum number of keys in memory for an intersection of two indexes. */
 export const INTERSECTION_KEYS_MAX = 20_000;
 
+/** Maximum number of operands of an OR that get a path each: every one is planned with every index. */
+const UNION_BRANCHES_MAX = 128;
+
 /**
  * Chooses the path with the lowest cost.
  *
@@ -154,7 +157,8 @@ function intersections(
 
 function unions(wanted: Wanted, surroundings: Surroundings): readonly UnionPath[] {
   const { where } = wanted;
-  if (where?.kind !== 'or' || wanted.orderBy.length > 0) return [];
+  if (where?.kind !== 'or' || where.operands.length > UNION_BRANCHES_MAX || wanted.orderBy.length > 0)
+    return [];
   const branches = where.operands.map((condition) => {
     // Every page reads all entries of every branch, whatever the limit is.
     const whole = wanted.isInKeyOrder ? { isInKeyOrder: false, rowsMax: undefined } : {};

@@ -1,4 +1,4 @@
-import { concatBytes, encodeUtf8, type KeyInterval, prefixEnd, utf8 } from '@holdfast/io';
+import { compareBytes, concatBytes, encodeUtf8, type KeyInterval, prefixEnd, utf8 } from '@holdfast/io';
 import {
   EVERYTHING,
   formatPath,
@@ -51,7 +51,7 @@ export function constraintsOf(condition: Expression | undefined, holds = true): 
     case 'and':
     case 'or': {
       const parts = condition.operands.map((operand) => constraintsOf(operand, holds));
-      return (condition.kind === 'and') === holds ? parts.reduce(both) : anyOf(parts);
+      return (condition.kind === 'and') === holds ? allOf(parts) : anyOf(parts);
     }
     case 'not':
       return constraintsOf(condition.operand, !holds);
@@ -66,7 +66,7 @@ export function constraintsOf(condition: Expression | undefined, holds = true): 
       const parts = condition.items.map((item) =>
         comparison(condition.operand, holds ? '=' : '<>', item.kind === 'literal' ? item.value : null),
       );
-      return holds ? anyOf(parts) : parts.reduce(both);
+      return holds ? anyOf(parts) : allOf(parts);
     }
     case 'isNull': {
       const span = condition.missing ? MISSING : spanOfType('null');
@@ -145,12 +145,19 @@ function like(operand: Expression, pattern: Expression, escape: string, holds: b
   return ofField(operand, [spanOfPrefix(concatBytes([Uint8Array.of(Tag.string), plain]))]);
 }
 
+/** Combines halves, so that no list of spans is copied once for each part. @param parts at least one */
+function allOf(parts: readonly Constraints[]): Constraints {
+  if (parts.length === 1) return parts[0];
+  const half = parts.length >> 1;
+  return both(allOf(parts.slice(0, half)), allOf(parts.slice(half)));
+}
+
 function both(a: Constraints, b: Constraints): Constraints {
   const keys = a.keys === undefined ? b.keys : b.keys === undefined ? a.keys : common(a.keys, b.keys);
   const fields = new Map(a.fields);
   for (const [path, spans] of b.fields) {
     const known = fields.get(path);
-    fields.set(path, known === undefined ? spans : narrower(known, spans));
+    fields.set(path, known === undefined ? spans : common(known, spans));
   }
   // Different elements of an array can match the two sides, so only one side can be used for the search.
   return { keys, fields, elements: new Map([...b.elements, ...a.elements]) };
@@ -184,19 +191,19 @@ function unions(
   return shared;
 }
 
-/** Maximum number of pairs of spans to intersect. Beyond it, only the shorter list is used, which matches more rows. */
-const PAIRS_MAX = 10_000;
-
-function narrower(a: readonly KeyInterval[], b: readonly KeyInterval[]): readonly KeyInterval[] {
-  if (a.length * b.length > PAIRS_MAX) return a.length < b.length ? a : b;
-  return common(a, b);
-}
-
-/** Always complete for keys, because it excludes keys that the caller must not read. */
+/** The intersection of two lists of spans, in one pass over both. */
 function common(a: readonly KeyInterval[], b: readonly KeyInterval[]): readonly KeyInterval[] {
-  return joinSpans(
-    a.flatMap((one) => b.map((other) => intersectSpans(one, other)).filter((span) => span !== undefined)),
+  const [left, right] = [a, b].map((spans) =>
+    joinSpans(spans.filter(({ start, end }) => compareBytes(start, end) < 0)),
   );
+  const shared: KeyInterval[] = [];
+  for (let i = 0, j = 0; i < left.length && j < right.length;) {
+    const span = intersectSpans(left[i], right[j]);
+    if (span !== undefined) shared.push(span);
+    if (compareBytes(left[i].end, right[j].end) < 0) i++;
+    else j++;
+  }
+  return shared;
 }
 
 /** Whether no row can match. */

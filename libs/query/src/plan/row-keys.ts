@@ -2,7 +2,8 @@ import { EVERYTHING } from '@holdfast/index';
 import type { KeyInterval } from '@holdfast/io';
 import { constraintsOf, inKeys } from './constraints.ts';
 import type { Expression } from '../language/ast.ts';
-import { operandsOf, type SelectPlan } from './select-plan.ts';
+import { operandsOf } from '../language/operands.ts';
+import type { SelectPlan } from './select-plan.ts';
 
 /**
  * The possible keys of the matching rows, in order; `[EVERYTHING]` without a condition on the key.

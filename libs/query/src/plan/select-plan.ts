@@ -1,6 +1,9 @@
 import { formatPath, type JsonPath } from '@holdfast/index';
 import type { AggregateName, Expression, OrderItem, SelectItem, SelectStatement } from '../language/ast.ts';
+import { operandsOf } from '../language/operands.ts';
 import { QueryError } from '../language/query-error.ts';
+import { WorkBudget } from '../value/work-budget.ts';
+import { stepsOfExpressions } from './statement-steps.ts';
 
 export interface Aggregate {
   readonly name: AggregateName;
@@ -14,6 +17,8 @@ interface SelectPlanParts {
   readonly orderBy: readonly OrderItem[];
   readonly limit: number | undefined;
   readonly offset: number;
+  /** The work of compiling the statement, in the steps of a `WorkBudget`. */
+  readonly steps: number;
 }
 
 /** Each matching row is one row of the result. */
@@ -46,17 +51,17 @@ export type SelectPlan = RowsPlan | GroupsPlan;
  *
  * @param text the statement, for the position of errors
  * @throws QueryError for an aggregate in the wrong clause, or a column that is neither grouped nor aggregated
+ * @throws CostError
  */
 export function planSelect(text: string, statement: SelectStatement): SelectPlan {
   const { keyspace, where, orderBy, limit, offset, distinct, items, having } = statement;
-  const parts = { keyspace, where, limit, offset };
+  const outputs = [...(items ?? []), ...orderBy].map(({ expression }) => expression);
+  // This comes first, because it bounds every other walk through the expressions.
+  const steps = stepsOfExpressions([where, having, ...outputs, ...statement.groupBy]);
+  const parts = { keyspace, where, limit, offset, steps };
   const misplaced = where === undefined ? undefined : findAggregate(where);
   if (misplaced !== undefined)
     throw new QueryError(text, misplaced.at, 'an aggregate cannot stand in WHERE: use HAVING');
-  const outputs = [
-    ...(items ?? []).map(({ expression }) => expression),
-    ...orderBy.map(({ expression }) => expression),
-  ];
   const isGrouped =
     statement.groupBy.length > 0 || having !== undefined || outputs.some((one) => findAggregate(one));
   if (!isGrouped && !distinct) return { kind: 'rows', ...parts, orderBy, items: items ?? EVERYTHING };
@@ -67,12 +72,14 @@ export function planSelect(text: string, statement: SelectStatement): SelectPlan
   const groupBy = distinct
     ? items.map(({ expression }) => expression)
     : statement.groupBy.map((expression) => columnNamed(expression, columns) ?? expression);
+  // The names of columns have been replaced by their expressions.
+  stepsOfExpressions(groupBy);
   const aggregate = groupBy.find(findAggregate);
   if (aggregate !== undefined) {
     throw new QueryError(text, aggregate.at, 'rows cannot be grouped by what is computed of their group');
   }
   const slots = new SlotMaker(text, groupBy, distinct);
-  return {
+  const plan: GroupsPlan = {
     kind: 'groups',
     ...parts,
     groupBy,
@@ -81,36 +88,9 @@ export function planSelect(text: string, statement: SelectStatement): SelectPlan
     orderBy: orderBy.map((item) => ({ ...item, expression: slots.replace(item.expression, columns) })),
     aggregates: slots.aggregates,
   };
-}
-
-/** The direct operands of an expression. */
-export function operandsOf(expression: Expression): readonly Expression[] {
-  switch (expression.kind) {
-    case 'literal':
-    case 'column':
-    case 'path':
-    case 'slot':
-      return [];
-    case 'negate':
-    case 'not':
-    case 'isNull':
-      return [expression.operand];
-    case 'arithmetic':
-    case 'comparison':
-      return [expression.left, expression.right];
-    case 'and':
-    case 'or':
-    case 'call':
-      return expression.operands;
-    case 'in':
-      return [expression.operand, ...expression.items];
-    case 'element':
-      return [expression.operand, expression.array];
-    case 'like':
-      return [expression.operand, expression.pattern];
-    case 'aggregate':
-      return expression.operand === undefined ? [] : [expression.operand];
-  }
+  const results = [...plan.items, ...plan.orderBy].map(({ expression }) => expression);
+  const operands = plan.aggregates.map(({ operand }) => operand);
+  return { ...plan, steps: stepsOfExpressions([where, plan.having, ...results, ...groupBy, ...operands]) };
 }
 
 function findAggregate(expression: Expression): Expression | undefined {
@@ -138,6 +118,7 @@ class SlotMaker {
   readonly #distinct: boolean;
   readonly #groupBy: readonly string[];
   readonly #known: string[] = [];
+  readonly #budget = new WorkBudget('planning the statement');
 
   constructor(text: string, groupBy: readonly Expression[], distinct: boolean) {
     this.#text = text;
@@ -149,6 +130,7 @@ class SlotMaker {
   replace(expression: Expression, columns?: Columns): Expression {
     const { at } = expression;
     const shape = shapeOf(expression);
+    this.#budget.charge(shape.length);
     const grouped = this.#groupBy.indexOf(shape);
     if (grouped !== -1) return { kind: 'slot', at, slot: grouped };
     switch (expression.kind) {

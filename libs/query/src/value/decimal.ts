@@ -23,7 +23,16 @@ const EXPONENT_MAX = 2 ** 47;
  * Numbers are not added if their digits are further apart, because the sum would have as many digits as the distance:
  * 1e1000000 has only nine characters.
  */
-const DIGITS_APART_MAX = 2000;
+export const DIGITS_APART_MAX = 2000;
+
+const SHORT_DIGITS = 20;
+const SHORT_END = 10n ** BigInt(SHORT_DIGITS);
+
+/** An estimate of the digits of a number without its exponent, in linear time. */
+export function digitsOf(value: Numeric): number {
+  if (typeof value === 'number' || magnitude(value.coefficient) < SHORT_END) return SHORT_DIGITS;
+  return Math.ceil(value.coefficient.toString(16).length * Math.log10(16));
+}
 
 export function parseNumeric(text: string): Numeric {
   const plain = Number(text);
@@ -37,14 +46,15 @@ export function parseNumeric(text: string): Numeric {
 
 function numericOf(coefficient: bigint, exponent: number): Numeric {
   if (coefficient === 0n) return 0;
-  let digits = coefficient.toString();
-  const zeros = digits.length - digits.replace(/0+$/, '').length;
+  const digits = coefficient.toString();
+  // A regular expression for trailing zeros takes quadratic time on zeros in the middle.
+  let zeros = 0;
+  while (digits[digits.length - 1 - zeros] === '0') zeros++;
   if (exponent + zeros >= 0 && exponent >= -zeros && digits.length + exponent <= 16) {
     const integer = Number(digits.slice(0, digits.length - zeros)) * 10 ** (exponent + zeros);
     if (Number.isSafeInteger(integer)) return integer;
   }
-  digits = digits.slice(0, digits.length - zeros);
-  return new Decimal(BigInt(digits), exponent + zeros);
+  return new Decimal(zeros === 0 ? coefficient : BigInt(digits.slice(0, -zeros)), exponent + zeros);
 }
 
 /** Formats a number as JavaScript does, but with all digits. */
@@ -91,9 +101,9 @@ export function divide(a: Numeric, b: Numeric): Numeric | undefined {
   if (b === 0) return undefined;
   if (typeof a === 'number' && typeof b === 'number' && a % b === 0) return a / b === 0 ? 0 : a / b;
   const [x, y] = [partsOf(a), partsOf(b)];
-  const digitsOf = (value: bigint): number => magnitude(value).toString().length;
-  let shift = Math.max(0, QUOTIENT_DIGITS + digitsOf(y.coefficient) - digitsOf(x.coefficient));
-  if (shift > 0 && digitsOf((x.coefficient * 10n ** BigInt(shift)) / y.coefficient) > QUOTIENT_DIGITS)
+  const lengthOf = (value: bigint): number => magnitude(value).toString().length;
+  let shift = Math.max(0, QUOTIENT_DIGITS + lengthOf(y.coefficient) - lengthOf(x.coefficient));
+  if (shift > 0 && lengthOf((x.coefficient * 10n ** BigInt(shift)) / y.coefficient) > QUOTIENT_DIGITS)
     shift--;
   const dividend = x.coefficient * 10n ** BigInt(shift);
   let quotient = dividend / y.coefficient;

@@ -1,5 +1,7 @@
 import { Decimal, negate, type Numeric, roundTo, toInteger } from './decimal.ts';
+import { stepsOf, stepsOfArithmetic } from './steps.ts';
 import { isNull, JsonText, typeOf, type Value } from './value.ts';
+import type { WorkBudget } from './work-budget.ts';
 
 /** A function of the language. It returns null for operands without a meaning. */
 export interface ScalarFunction {
@@ -7,6 +9,22 @@ export interface ScalarFunction {
   /** For documentation and error messages. */
   readonly usage: string;
   readonly call: (operands: readonly Value[]) => Value;
+  /** True when the function does not read the content of its operands, so that their size costs nothing. */
+  readonly isShallow?: true;
+}
+
+/** Calls a function after charging for its operands. @throws CostError */
+export function callFunction(
+  { call, isShallow }: ScalarFunction,
+  operands: readonly Value[],
+  budget: WorkBudget,
+): Value {
+  if (isShallow !== true) {
+    // Rounding aligns a number with an integer.
+    for (const value of operands)
+      budget.charge(value instanceof Decimal ? stepsOfArithmetic(value, 1) : stepsOf(value));
+  }
+  return call(operands);
 }
 
 export function isNumeric(value: Value): value is Numeric {
@@ -73,6 +91,7 @@ export const FUNCTIONS: Readonly<Record<string, ScalarFunction>> = {
   COALESCE: {
     usage: 'COALESCE(value, …)',
     operands: [1, 64],
+    isShallow: true,
     call: (values) => values.find((value) => !isNull(value)) ?? null,
   },
   TIME: {
@@ -85,7 +104,7 @@ export const FUNCTIONS: Readonly<Record<string, ScalarFunction>> = {
     const ms = ISO_TIME.test(text) ? Date.parse(text) : Number.NaN;
     return Number.isNaN(ms) ? null : ms;
   }),
-  TYPE: { usage: 'TYPE(value)', operands: [1, 1], call: ([value]) => typeOf(value) },
+  TYPE: { usage: 'TYPE(value)', operands: [1, 1], isShallow: true, call: ([value]) => typeOf(value) },
 };
 
 /** Functions of the current time, which is the same for the whole statement. */

@@ -1,34 +1,15 @@
 import { CostError } from './cost-error.ts';
+import type { WorkBudget } from './work-budget.ts';
 
 /** A part of a LIKE pattern: a text, one arbitrary character, or any number of them. */
 type Part = { readonly text: string } | 'one' | 'any';
 
 /** Longest pattern, in characters. */
 export const PATTERN_CHARS_MAX = 4096;
-/** See {@link LikeSteps}. */
-const STEPS_MAX = 2_000_000;
-
-/**
- * The comparisons of texts with parts of patterns that all LIKE of a statement can make for one row, or for all groups:
- * about a tenth of a second.
- */
-export class LikeSteps {
-  #left = STEPS_MAX;
-
-  /** A new row begins. */
-  reset(): void {
-    this.#left = STEPS_MAX;
-  }
-
-  /** @throws CostError when there are none left */
-  take(count: number): void {
-    this.#left -= count;
-    if (this.#left < 0) throw new CostError('LIKE has too many wildcards for a value this long');
-  }
-}
-
-/** Steps are counted in portions, which costs less. */
-const PORTION = 1024;
+/** Steps of one comparison with a part of a pattern, and of parsing one character of a pattern. */
+export const PART_STEPS = 8;
+/** Characters of a part that are searched natively. The worst case of that search grows with their number. */
+const SOUGHT_CHARS_MAX = 32;
 
 /** A case-sensitive LIKE pattern: `%` matches any text, `_` one character. */
 export class LikePattern {
@@ -85,22 +66,17 @@ export class LikePattern {
    * Matches each part after a `%` at the leftmost possible position. This is sufficient, so the time is at most the
    * product of both lengths.
    *
-   * @param steps that remain for the row
    * @throws CostError when that is still too long
    */
-  matches(text: string, steps: LikeSteps): boolean {
-    steps.take(this.#parts.length);
-    let portion = 0;
+  matches(text: string, budget: WorkBudget): boolean {
+    budget.charge(text.length >>> 2);
     let part = 0;
     let at = 0;
     let retryPart = -1;
     let retryAt = 0;
     for (;;) {
-      if (++portion === PORTION) {
-        steps.take(PORTION);
-        portion = 0;
-      }
       const wanted = this.#parts[part] as Part | undefined;
+      budget.charge(PART_STEPS + (typeof wanted === 'object' ? wanted.text.length >>> 2 : 0));
       if (part === this.#parts.length) {
         if (at === text.length) return true;
       } else if (wanted === 'any') {
@@ -120,7 +96,7 @@ export class LikePattern {
       retryAt += characterLength(text, retryAt);
       const sought = this.#parts[retryPart];
       if (typeof sought === 'object') {
-        retryAt = text.indexOf(sought.text, retryAt);
+        retryAt = text.indexOf(sought.text.slice(0, SOUGHT_CHARS_MAX), retryAt);
         if (retryAt === -1) return false;
       }
       at = retryAt;

@@ -1,7 +1,8 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { add, divide, multiply, numericText, parseNumeric, remainder, toInteger } from './decimal.ts';
-import { LikePattern, LikeSteps } from './like.ts';
+import { LikePattern } from './like.ts';
+import { WorkBudget } from './work-budget.ts';
 
 const text = (value: Parameters<typeof numericText>[0] | undefined): string | undefined =>
   value === undefined ? undefined : numericText(value);
@@ -47,25 +48,25 @@ it('matches patterns as a regular expression does', () => {
       const expression = Array.from(pattern)
         .map((char) => ({ '%': '[^]*', _: '[^]' })[char] ?? char)
         .join('');
-      expect(new LikePattern(pattern, '\\').matches(subject, new LikeSteps())).toBe(
+      expect(new LikePattern(pattern, '\\').matches(subject, new WorkBudget('one row'))).toBe(
         new RegExp(`^${expression}$`, 'u').test(subject),
       );
     }),
     { numRuns: 5000 },
   );
-  expect(new LikePattern('100\\%', '\\').matches('100%', new LikeSteps())).toBe(true);
+  expect(new LikePattern('100\\%', '\\').matches('100%', new WorkBudget('one row'))).toBe(true);
   // Many wildcards cost at most the product of both lengths.
-  expect(new LikePattern(`${'%a'.repeat(2000)}b`, '\\').matches('a'.repeat(4000), new LikeSteps())).toBe(
-    false,
-  );
+  expect(
+    new LikePattern(`${'%a'.repeat(2000)}b`, '\\').matches('a'.repeat(4000), new WorkBudget('one row')),
+  ).toBe(false);
 });
 
 it('the LIKEs of a statement share the steps for a row', () => {
   const like = new LikePattern(`%${'a_'.repeat(10)}b%`, '\\');
-  const steps = new LikeSteps();
+  const steps = new WorkBudget('one row');
   const text = 'a'.repeat(80_000);
   expect(like.matches(text, steps)).toBe(false);
-  expect(() => like.matches(text, steps)).toThrow('LIKE has too many wildcards for a value this long');
-  steps.reset();
+  expect(() => like.matches(text, steps)).toThrow('one row needs more than the limit of 16777216 steps');
+  steps.take();
   expect(like.matches(text, steps)).toBe(false);
 });

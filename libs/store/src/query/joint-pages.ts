@@ -2,8 +2,10 @@ import type { Kernels, KeyInterval, RangeId } from '@holdfast/io';
 import type { Reads } from '@holdfast/lsm';
 import {
   type AccessPath,
+  CostError,
   type JointAnswer,
   NO_RESULTS,
+  type Pacing,
   type PageAnswer,
   type Question,
   type SelectPlan,
@@ -35,6 +37,7 @@ type JointQuestion = Question & { readonly ask: 'pages' };
 /** What the ranges of this node have in common for a question. */
 export interface JointHost {
   readonly kernels: Kernels;
+  readonly pacing: Pacing;
   surroundings(replica: Replica, keyspace: number, revision: number): Promise<Surroundings>;
   entrySpaceAt(replica: Replica, revision: number, rows: KeyInterval): RangeId | undefined;
 }
@@ -64,7 +67,7 @@ export class JointPages {
   readonly #paths = new Map<string, AccessPath>();
   /** For the first path by an index. */
   #probe: EntryProbe | undefined;
-  /** A range has too much to read for the first question. */
+  /** A range has too much to read for the first question, or has exceeded a limit. */
   #isLong = false;
 
   constructor(
@@ -121,6 +124,9 @@ export class JointPages {
       readsLeft -= entries + rows;
       bytesLeft -= bytes;
       for (const { text, order } of page?.rows ?? []) charsLeft -= text.length + order.length;
+      for (const { key, values, parts } of page?.groups ?? []) {
+        for (const item of [key, ...values, ...parts.flat()]) charsLeft -= String(item).length;
+      }
       readsInTurn += entries + rows + 1;
       if (readsInTurn < READS_PER_TURN) continue;
       readsInTurn = 0;
@@ -169,12 +175,15 @@ export class JointPages {
         bounds,
         view,
         descriptor.indexes,
+        this.#host.pacing,
       );
       const request = { after, resume: undefined, rowsMax, readsMax, readBytesMax };
       const { work, ...page } = await this.#runner.runBy(access, source, request);
       const { entries, rows, bytes } = work;
       return { ...page, cost: { entries, rows, bytes, ms: 0 }, plan: undefined };
-    } catch {
+    } catch (error) {
+      // The statement is going to fail, so the other ranges are not worth their work.
+      if (error instanceof CostError) this.#isLong = true;
       return undefined;
     }
   }

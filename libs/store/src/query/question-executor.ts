@@ -22,6 +22,7 @@ import {
   QuestionError,
   type SelectPlan,
   SelectRunner,
+  Turns,
 } from '@holdfast/query';
 import type { DataRequestReader, ErrorCode } from '@holdfast/wire';
 import { encodeRangeIndex } from '../indexes/range-index.ts';
@@ -35,7 +36,7 @@ import { AskedCompactions } from './asked-compactions.ts';
 import { digestRows } from './row-digest.ts';
 import { type JointHost, JointPages, type JointReads } from './joint-pages.ts';
 import { QueryStatistics } from './statistics.ts';
-import { type SourceView, TreeSource } from './tree-source.ts';
+import { SHARED_STEPS_MIN, type SourceView, TreeSource } from './tree-source.ts';
 import { verifyIndex } from './verify-index.ts';
 
 export interface QuestionHost {
@@ -77,6 +78,8 @@ export function questionRefusal(error: unknown): QuestionRefusal | undefined {
 export class QuestionExecutor {
   readonly #host: QuestionHost;
   readonly #statistics: QueryStatistics;
+  /** Shared by all statements of the node. */
+  readonly #turns: Turns;
   readonly #compactions: AskedCompactions;
   /** Usually, all ranges of a node get the same question in one frame. */
   #last: ReadQuestion | undefined;
@@ -88,7 +91,9 @@ export class QuestionExecutor {
   constructor(host: QuestionHost, ranges: Pick<Ranges, 'get'>) {
     this.#ranges = ranges;
     this.#host = host;
+    this.#turns = new Turns(() => new Promise((resolve) => host.clock.defer(resolve)));
     this.#jointHost = {
+      pacing: this.#turns,
       kernels: host.kernels,
       surroundings: (...place) => this.#statistics.surroundings(...place),
       entrySpaceAt: (...place) => this.#entrySpaceAt(...place),
@@ -208,12 +213,25 @@ export class QuestionExecutor {
     const space = this.#entrySpaceAt(replica, view.revision, bounds);
     const known = await this.#statistics.surroundings(replica, keyspace, view.revision);
     const surroundings = space === undefined ? { ...known, indexes: [] } : known;
+    if (plan.steps >= SHARED_STEPS_MIN) {
+      // Each range compiles the statement again.
+      if (this.#turns.isOver) await this.#turns.wait();
+      this.#turns.charge(plan.steps);
+    }
     const runner = new SelectRunner(plan, question.keys, this.#host.kernels);
     const hasEstimates = question.keys === undefined;
     if (question.ask === 'plan') {
       return utf8(JSON.stringify(explainPlan(plan, runner.access(surroundings), hasEstimates)));
     }
-    const source = new TreeSource(rows, space ?? replica.id, keyspace, bounds, view, descriptor.indexes);
+    const source = new TreeSource(
+      rows,
+      space ?? replica.id,
+      keyspace,
+      bounds,
+      view,
+      descriptor.indexes,
+      this.#turns,
+    );
     const { after, resume, rowsMax, explain } = question;
     const { work, ...page } = await runner.run(source, surroundings, {
       after,

@@ -11,7 +11,14 @@ import {
 } from '@holdfast/io';
 import { EVERYTHING } from '@holdfast/index';
 import type { Cursor, Lookup, Reads } from '@holdfast/lsm';
-import type { EntryCursor, Row, RowCursor, Source } from '@holdfast/query';
+import {
+  type EntryCursor,
+  type Pacing,
+  type Row,
+  type RowCursor,
+  type Source,
+  TURN_STEPS,
+} from '@holdfast/query';
 import { EntryRowKeys } from '../indexes/entry-row-key.ts';
 import type { RangeIndex } from '../indexes/range-index.ts';
 import { expiryOf, STORED_HEAD_BYTES, valueStartOf } from '../command/stored-value.ts';
@@ -42,18 +49,24 @@ const TURN_MS_MAX = 4;
 /** A page ends after this time of work, in milliseconds. */
 const PAGE_MS_MAX = 250;
 
+/** Work of this many steps in one piece counts against the turn that all statements of the node share. */
+export const SHARED_STEPS_MIN = TURN_STEPS / 16;
+
 /**
  * Measures the work of a page. What a row takes depends on the statement: with 500 operators, a thousand times as long as
  * with one.
  */
 class Pace {
   readonly #clock: Pick<SourceView, 'monotonicMs' | 'turn'>;
+  readonly #shared: Pacing | undefined;
   #reads = 0;
+  #steps = 0;
   #turnSinceMs: number;
   /** Milliseconds in earlier turns. */
   #workedMs = 0;
 
-  constructor(clock: Pick<SourceView, 'monotonicMs' | 'turn'>) {
+  constructor(clock: Pick<SourceView, 'monotonicMs' | 'turn'>, shared: Pacing | undefined) {
+    this.#shared = shared;
     this.#clock = clock;
     this.#turnSinceMs = clock.monotonicMs();
   }
@@ -62,14 +75,26 @@ class Pace {
     this.#reads += 1 + (bytes >>> READ_BYTES_SHIFT);
   }
 
+  charge(steps: number): void {
+    this.#steps += steps;
+    if (steps >= SHARED_STEPS_MIN) this.#shared?.charge(steps);
+  }
+
   isTurnOver(): boolean {
-    return this.#reads >= READS_PER_TURN || this.#turnMs >= TURN_MS_MAX;
+    return (
+      this.#reads >= READS_PER_TURN ||
+      this.#steps >= TURN_STEPS ||
+      this.#shared?.isOver === true ||
+      this.#turnMs >= TURN_MS_MAX
+    );
   }
 
   /** Lets other work run. */
   async rest(): Promise<void> {
     this.#workedMs += this.#turnMs;
     await this.#clock.turn();
+    if (this.#shared?.isOver === true) await this.#shared.wait();
+    this.#steps = 0;
     this.#reads = 0;
     this.#turnSinceMs = this.#clock.monotonicMs();
   }
@@ -102,6 +127,7 @@ export class TreeSource implements Source {
    * @param bounds of the requested rows, inside the range
    * @param range whose space has the entries
    * @param indexes of the range
+   * @param shared paces the expensive rows of all statements of the node, which would otherwise add up in one turn
    */
   constructor(
     tree: Reads,
@@ -110,6 +136,7 @@ export class TreeSource implements Source {
     bounds: KeyInterval,
     view: SourceView,
     indexes: readonly RangeIndex[],
+    shared?: Pacing,
   ) {
     this.#tree = tree;
     this.#range = range;
@@ -117,7 +144,7 @@ export class TreeSource implements Source {
     this.#bounds = bounds;
     this.#view = view;
     this.#indexes = indexes;
-    this.#pace = new Pace(view);
+    this.#pace = new Pace(view, shared);
   }
 
   /** Time of the work so far, without that of other work in between, in milliseconds. */
@@ -127,6 +154,10 @@ export class TreeSource implements Source {
 
   get isTired(): boolean {
     return this.#pace.isTired;
+  }
+
+  charge(steps: number): void {
+    this.#pace.charge(steps);
   }
 
   yieldTurn(): Promise<void> | undefined {

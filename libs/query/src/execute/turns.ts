@@ -1,0 +1,40 @@
+/** Steps of work after which the event loop gets a turn: about five milliseconds. */
+export const TURN_STEPS = 2 ** 19;
+
+/** Divides work into turns of the event loop. Between two pieces of work: `if (pacing.isOver) await pacing.wait()`. */
+export interface Pacing {
+  /** Adds work that was done, in the steps of a `WorkBudget`. */
+  charge(steps: number): void;
+  /** Whether the current turn has had enough work. */
+  readonly isOver: boolean;
+  /** Resolves when the caller may continue. */
+  wait(): Promise<void>;
+}
+
+/** Paces all statements of a node or a client together. Those that wait continue in order, one per turn. */
+export class Turns implements Pacing {
+  readonly #turn: () => Promise<void>;
+  #steps = 0;
+  #last: Promise<void> = Promise.resolve();
+
+  /** @param turn resolves in a later turn of the event loop, and never rejects */
+  constructor(turn: () => Promise<void>) {
+    this.#turn = turn;
+  }
+
+  charge(steps: number): void {
+    this.#steps += steps;
+  }
+
+  get isOver(): boolean {
+    return this.#steps >= TURN_STEPS;
+  }
+
+  wait(): Promise<void> {
+    this.#last = this.#last.then(async () => {
+      await this.#turn();
+      this.#steps = 0;
+    });
+    return this.#last;
+  }
+}

@@ -1,0 +1,93 @@
+import { parsePath } from '@holdfast/index';
+import { describe, expect, it } from 'vitest';
+import { MemorySource } from '../../testing/memory-source.ts';
+import { NOW_MS, rowOf, runQuery } from '../../testing/run-query.ts';
+import { planStatement } from '../plan/plan-statement.ts';
+import { STEPS_MAX } from '../value/work-budget.ts';
+import { gather, type Place } from './gather.ts';
+import { SelectRunner } from './page.ts';
+import { type Pacing, TURN_STEPS, Turns } from './turns.ts';
+
+const LIMIT = `needs more than the limit of ${STEPS_MAX} steps of work`;
+const times = (count: number, text: string, separator: string): string =>
+  Array.from({ length: count }, () => text).join(separator);
+
+describe('work that cannot be split', () => {
+  const source = new MemorySource([rowOf('a', { n: 1, text: 'a'.repeat(100_000) })]);
+  const long = 'x'.repeat(500_000);
+
+  it.each([
+    [
+      'decimal arithmetic',
+      `SELECT key FROM q WHERE COALESCE(n + 1e1999, n - 1e1999) IN (${times(1000, 'n', ',')})`,
+    ],
+    ['functions of a parameter', `SELECT ${'LOWER('.repeat(60)}key || $1${')'.repeat(60)} FROM q`],
+    ['functions of a constant', `SELECT ${'LOWER('.repeat(60)}$1${')'.repeat(60)} FROM q`],
+    ['functions of a field', `SELECT key FROM q WHERE ${times(100, 'LOWER(text) IS NULL', ' OR ')}`],
+    ['LIKE with a long part', `SELECT key FROM q WHERE text LIKE '%${'a'.repeat(4000)}_b'`],
+    ['HAVING', `SELECT key || $1 AS a FROM q GROUP BY key HAVING ${times(100, 'LOWER(a) IS NULL', ' OR ')}`],
+    ['nested BETWEEN', `SELECT key FROM q WHERE ${'('.repeat(50)}n${' BETWEEN n AND n)'.repeat(50)}`],
+    ['nested IN', `SELECT key FROM q WHERE ${'('.repeat(50)}n${' IN (n, n, n))'.repeat(50)}`],
+  ])('ends with an error that names the limit: %s', async (_, text) => {
+    await expect(runQuery(text, [source], [long])).rejects.toThrow(LIMIT);
+  });
+
+  it('is limited for each row, and not for their sum', async () => {
+    const rows = Array.from({ length: 20 }, (_, i) => rowOf(`k${i}`, {}));
+    const text = 'SELECT COUNT(*) AS n FROM q WHERE LOWER(key || $1) IS NOT NULL';
+    expect(await runQuery(text, [new MemorySource(rows)], [long], 100)).toEqual(['{"n":20}']);
+  });
+});
+
+describe('groups', () => {
+  const source = new MemorySource(Array.from({ length: 200 }, (_, i) => rowOf(`k${100 + i}`, {})));
+
+  async function run(text: string): Promise<{ rows: string[]; stepsOfTurns: number[] }> {
+    const { plan } = planStatement(text, { parameters: ['x'.repeat(20_000)], nowMs: NOW_MS });
+    const limits = { readsMax: 1000, readBytesMax: 1e6 };
+    const place: Place = {
+      page: (request) => new SelectRunner(plan).run(source, source.surroundings, { ...request, ...limits }),
+    };
+    const stepsOfTurns = [0];
+    const turns = new Turns(async () => void stepsOfTurns.push(0));
+    const pacing: Pacing = {
+      charge(steps) {
+        turns.charge(steps);
+        stepsOfTurns[stepsOfTurns.length - 1] += steps;
+      },
+      get isOver() {
+        return turns.isOver;
+      },
+      wait: () => turns.wait(),
+    };
+    const rows: string[] = [];
+    for await (const row of gather(plan, [place], undefined, pacing)) rows.push(row.text);
+    return { rows, stepsOfTurns };
+  }
+
+  it('get their columns only if they are returned', async () => {
+    const { rows, stepsOfTurns } = await run(
+      'SELECT key || $1 AS a FROM q GROUP BY key ORDER BY key LIMIT 1 OFFSET 150',
+    );
+    expect(rows.map((row) => row.slice(0, 11))).toEqual(['{"a":"k250x']);
+    expect(stepsOfTurns).toHaveLength(1);
+  });
+
+  it('are computed in many turns when they take long', async () => {
+    const { rows, stepsOfTurns } = await run(
+      'SELECT key FROM q GROUP BY key HAVING LOWER(key || $1) IS NOT NULL',
+    );
+    expect(rows).toHaveLength(200);
+    expect(stepsOfTurns.length).toBeGreaterThan(10);
+    expect(Math.max(...stepsOfTurns)).toBeLessThan(2 * TURN_STEPS);
+  });
+});
+
+it('finds the elements of rows whose entries would be too large', async () => {
+  const tags = Array.from({ length: 100 }, (_, i) => i);
+  const others = Array.from({ length: 50 }, (_, i) => rowOf(`o${i}`, { id: 0, tags: [-i] }));
+  const rows = [rowOf('k'.repeat(4000), { id: 1, tags }), rowOf('l', { id: 2, tags }), ...others];
+  const source = new MemorySource(rows, [[{ path: parsePath('tags'), descending: false }]]);
+  expect(await runQuery('SELECT id FROM q WHERE 77 IN tags', [source])).toEqual(['{"id":1}', '{"id":2}']);
+  expect(await runQuery('SELECT id FROM q WHERE 777 IN tags', [source])).toEqual([]);
+});

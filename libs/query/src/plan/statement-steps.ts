@@ -1,0 +1,34 @@
+import type { Expression } from '../language/ast.ts';
+import { operandsOf } from '../language/operands.ts';
+import { stepsOf } from '../value/steps.ts';
+import { WorkBudget } from '../value/work-budget.ts';
+
+/** Steps to plan and compile one operator or operand. */
+const EXPRESSION_STEPS = 400;
+/** From this number of constants in IN, a hash lookup is faster than a comparison with each of them. */
+const LOOKED_UP_ITEMS_MIN = 8;
+
+/** Whether IN with these items evaluates its operand once, and not once per item. */
+export function isLookedUp(items: readonly Expression[]): boolean {
+  return items.length >= LOOKED_UP_ITEMS_MIN && items.every(({ kind }) => kind === 'literal');
+}
+
+/**
+ * The steps to plan and compile expressions. BETWEEN, IN and the names of columns repeat an expression, so nesting them makes
+ * a short text stand for exponentially many operators. Every repetition is charged.
+ *
+ * @throws CostError
+ */
+export function stepsOfExpressions(expressions: readonly (Expression | undefined)[]): number {
+  const budget = new WorkBudget('planning the statement');
+  const visit = (expression: Expression, times: number): void => {
+    budget.charge(
+      times * (EXPRESSION_STEPS + (expression.kind === 'literal' ? stepsOf(expression.value) : 0)),
+    );
+    const repeats = expression.kind === 'in' && !isLookedUp(expression.items) ? expression.items.length : 1;
+    for (const [i, operand] of operandsOf(expression).entries())
+      visit(operand, i === 0 ? times * repeats : times);
+  };
+  for (const expression of expressions) if (expression !== undefined) visit(expression, 1);
+  return budget.take();
+}

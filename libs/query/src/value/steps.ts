@@ -1,0 +1,40 @@
+import { Char } from '@holdfast/index';
+import { Decimal, DIGITS_APART_MAX, digitsOf, type Numeric } from './decimal.ts';
+import { JsonText, type Value } from './value.ts';
+
+// The cost of values in the steps of a `WorkBudget`.
+
+/** Steps per character. Arrays and objects cost more, because they are taken apart and their members are sorted. */
+const TEXT_STEPS = 2;
+const COMPOUND_STEPS = 8;
+/** Steps of any operation on big integers. */
+const DECIMAL_STEPS = 100;
+
+/** The steps to compare, sort, group or write a value, or to apply a function to it. */
+export function stepsOf(value: Value): number {
+  if (typeof value === 'string') return TEXT_STEPS * value.length;
+  if (typeof value !== 'object' || value === null) return 1;
+  return value instanceof JsonText ? COMPOUND_STEPS * value.text.length : stepsOfDigits(digitsOf(value));
+}
+
+/** As {@link stepsOf}, for the JSON value in `[start, end)`. */
+export function stepsOfJson(json: Uint8Array, start: number, end: number): number {
+  const isCompound = json[start] === Char.openArray || json[start] === Char.openObject;
+  return (isCompound ? COMPOUND_STEPS : TEXT_STEPS) * (end - start);
+}
+
+/** The steps of arithmetic. Operands are aligned first, so the distance of their exponents counts as digits. */
+export function stepsOfArithmetic(a: Numeric, b: Numeric): number {
+  if (typeof a === 'number' && typeof b === 'number') return DECIMAL_STEPS;
+  const apart = Math.min(DIGITS_APART_MAX, Math.abs(exponentOf(a) - exponentOf(b)));
+  return stepsOfDigits(digitsOf(a) + digitsOf(b) + apart);
+}
+
+function exponentOf(value: Numeric): number {
+  return value instanceof Decimal ? value.exponent : 0;
+}
+
+/** The conversion between binary and decimal digits takes more than linear time. */
+function stepsOfDigits(digits: number): number {
+  return DECIMAL_STEPS + digits * (4 + (digits >>> 10));
+}

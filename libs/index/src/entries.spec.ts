@@ -1,10 +1,19 @@
 import { compareBytes, decodeUtf8, utf8 } from '@holdfast/io';
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { IndexFields } from './definition.ts';
-import { changesOf, ELEMENTS_MAX, elementSpace, EntryMaker, EntryValue, VALUE_SPACE } from './entries.ts';
+import {
+  changesOf,
+  ELEMENT_GROWTH_MAX,
+  ELEMENTS_MAX,
+  elementSpace,
+  EntryMaker,
+  EntryValue,
+  VALUE_SPACE,
+} from './entries.ts';
 import { parsePath } from './json-path.ts';
 import { OrderedReader } from './ordered-reader.ts';
+import { OrderedWriter } from './ordered-writer.ts';
 
 const fieldsOf = (...paths: readonly string[]): IndexFields =>
   paths.map((path) => ({ path: parsePath(path.replace('-', '')), descending: path.startsWith('-') }));
@@ -64,8 +73,31 @@ describe('the entries of a document', () => {
       utf8(JSON.stringify({ a: list })),
       false,
     );
-    expect(made).toHaveLength(1 + ELEMENTS_MAX + 1);
+    expect(made).toHaveLength(2);
     expect(made.at(-1)?.key.subarray(0, 2)).toEqual(Uint8Array.of(elementSpace(0), 1));
+  });
+
+  const tags = Array.from({ length: ELEMENTS_MAX }, (_, i) => i);
+
+  it('encode each field once, however many elements another one has', () => {
+    const encode = vi.spyOn(OrderedWriter.prototype, 'value');
+    const made = entries(fieldsOf('city', 'tags'), JSON.stringify({ city: { a: 1 }, tags }));
+    const encoded = encode.mock.calls.length;
+    encode.mockRestore();
+    expect(made).toHaveLength(1 + ELEMENTS_MAX);
+    expect(encoded).toBe(2 + ELEMENTS_MAX);
+  });
+
+  it.each([
+    ['a long key', 'k'.repeat(4096), { tags }],
+    ['a long field', 'k', { city: 'x'.repeat(600), tags }],
+    ['another array', 'k', { city: tags, tags }],
+  ])('do not repeat %s for each element', (_, key, row) => {
+    const document = utf8(JSON.stringify(row));
+    const made = new EntryMaker(fieldsOf('city', 'tags')).entriesOf(utf8(key), document, false);
+    const bytes = made.reduce((sum, entry) => sum + entry.key.length, 0);
+    expect(bytes).toBeLessThan(ELEMENT_GROWTH_MAX * (key.length + document.length));
+    expect(made.filter((entry) => entry.key[0] === elementSpace(1))).toHaveLength(1);
   });
 });
 

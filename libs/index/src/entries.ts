@@ -1,4 +1,4 @@
-import { compareBytes, equalBytes } from '@holdfast/io';
+import { compareBytes, concatBytes, equalBytes, keyText } from '@holdfast/io';
 import type { IndexFields } from './definition.ts';
 import { FieldReader } from './field-reader.ts';
 import { Char, nextItem, skipSpace } from './json-scanner.ts';
@@ -23,10 +23,21 @@ export function elementSpace(field: number): number {
   return 1 + field;
 }
 
-/** Different elements of one array that have entries. */
+/** Most elements of one array that get entries. Repeated elements count, because they have to be encoded too. */
 export const ELEMENTS_MAX = 256;
-/** Replaces the elements of an array with more than {@link ELEMENTS_MAX}: its document must be read. */
+/**
+ * The entries for the elements of one row in one index have at most this many times the bytes of the row, and at most
+ * {@link ELEMENT_BYTES_MAX}. Each of them repeats the key and the other fields, so their number alone is no bound.
+ */
+export const ELEMENT_GROWTH_MAX = 16;
+const ELEMENT_BYTES_MAX = 64 * 1024;
+/** Replaces all elements of an array beyond these limits. It matches every search, so the document is read. */
 const FURTHER_ELEMENTS = 0x01;
+
+/** The most bytes that the entries for elements have in one index, for a row whose key and value have these bytes. */
+export function elementBytesMax(rowBytes: number): number {
+  return Math.min(ELEMENT_BYTES_MAX, ELEMENT_GROWTH_MAX * rowBytes);
+}
 
 /**
  * Value of an entry. `seeRow`: the row must be read even for a statement that needs the indexed fields only, because
@@ -41,11 +52,16 @@ export interface IndexEntry {
   readonly value: EntryValue;
 }
 
-/** Creates the entries of documents for one index. */
+/**
+ * Creates the entries of documents for one index. They depend on nothing but the row and the fields, because the entries to
+ * remove are computed again from the old version of a row.
+ */
 export class EntryMaker {
   readonly #fields: IndexFields;
   readonly #reader: FieldReader;
   readonly #writer = new OrderedWriter();
+  /** Where each field begins in the entry for whole values, and then where the key of the row begins. */
+  readonly #offsets: number[] = [];
 
   constructor(fields: IndexFields) {
     this.#fields = fields;
@@ -53,7 +69,7 @@ export class EntryMaker {
   }
 
   /**
-   * Returns the entries of a row, without duplicates, in any order.
+   * Returns the entries of a row, without duplicates, in any order. Each field is encoded once.
    *
    * @param document the value of the row if it was written as JSON, else empty
    * @param expires whether the row has a time to live
@@ -61,58 +77,59 @@ export class EntryMaker {
   entriesOf(userKey: Uint8Array, document: Uint8Array, expires: boolean): readonly IndexEntry[] {
     const reader = this.#reader;
     reader.read(document);
-    const entries = [this.#entry(VALUE_SPACE, userKey, document, expires)];
-    for (const field of this.#fields.keys()) {
+    const whole = this.#wholeEntry(userKey, document, expires);
+    const entries = [whole];
+    let bytesLeft = elementBytesMax(userKey.length + document.length);
+    for (const [field, { descending }] of this.#fields.entries()) {
       const start = reader.start(field);
       if (start === -1 || document[start] !== Char.openArray) continue;
-      for (const element of this.#elementsOf(document, start, this.#fields[field].descending)) {
-        entries.push(this.#entry(elementSpace(field), userKey, document, expires, { field, element }));
+      const before = whole.key.subarray(0, this.#offsets[field]);
+      const after = whole.key.subarray(this.#offsets[field + 1]);
+      const elements = this.#elementsOf(document, start, descending);
+      const bytes = elements?.reduce((sum, { length }) => sum + before.length + length + after.length, 0);
+      const fits = elements !== undefined && bytes !== undefined && bytes <= bytesLeft;
+      if (fits) bytesLeft -= bytes;
+      for (const element of fits ? elements : [furtherElements(descending)]) {
+        const key = concatBytes([before, element, after]);
+        key[0] = elementSpace(field);
+        // Only entries for whole values are used without their row.
+        entries.push({ key, value: EntryValue.seeRow });
       }
     }
     return entries;
   }
 
-  #entry(
-    space: number,
-    userKey: Uint8Array,
-    document: Uint8Array,
-    expires: boolean,
-    instead?: { readonly field: number; readonly element: Uint8Array },
-  ): IndexEntry {
+  #wholeEntry(userKey: Uint8Array, document: Uint8Array, expires: boolean): IndexEntry {
     const writer = this.#writer;
     writer.clear();
-    writer.byte(space);
-    // Only entries for whole values are used without their row.
-    let seeRow = expires || space !== VALUE_SPACE;
+    writer.byte(VALUE_SPACE);
+    let seeRow = expires;
     for (const [i, { descending }] of this.#fields.entries()) {
+      this.#offsets[i] = writer.length;
       const start = this.#reader.start(i);
-      if (instead?.field === i) {
-        writer.bytes(instead.element);
-      } else if (start === -1) {
+      if (start === -1) {
         writer.missing(descending);
       } else {
         writer.value(document, start, descending);
         seeRow ||= !isCanonical(document, start, this.#reader.end(i));
       }
     }
+    this.#offsets[this.#fields.length] = writer.length;
     seeRow ||= writer.isCut;
     writer.rowKey(userKey, this.#fields[this.#fields.length - 1].descending);
     return { key: writer.view().slice(), value: seeRow ? EntryValue.seeRow : EntryValue.complete };
   }
 
-  /** The distinct elements of an array in ordered form. */
-  #elementsOf(json: Uint8Array, at: number, descending: boolean): readonly Uint8Array[] {
+  /** The distinct elements of an array in ordered form; undefined when it has too many. */
+  #elementsOf(json: Uint8Array, at: number, descending: boolean): readonly Uint8Array[] | undefined {
     const elements = new Map<string, Uint8Array>();
     const writer = this.#writer;
     let next = skipSpace(json, at + 1, json.length);
-    while (json[next] !== Char.closeArray) {
+    for (let count = 0; json[next] !== Char.closeArray; count++) {
+      if (count === ELEMENTS_MAX) return undefined;
       writer.clear();
       writer.value(json, next, descending);
-      const text = String.fromCharCode(...writer.view());
-      if (!elements.has(text)) {
-        if (elements.size === ELEMENTS_MAX) return [...elements.values(), furtherElements(descending)];
-        elements.set(text, writer.view().slice());
-      }
+      elements.set(keyText(writer.view()), writer.view().slice());
       next = nextItem(json, next);
     }
     return [...elements.values()];

@@ -7,6 +7,7 @@ export {
 } from './definition.ts';
 export {
   changesOf,
+  elementBytesMax,
   ELEMENTS_MAX,
   elementSpace,
   type EntryChanges,

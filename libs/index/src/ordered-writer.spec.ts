@@ -131,3 +131,18 @@ function sorted(value: unknown): string {
     return Object.fromEntries(Object.entries(inner).sort(([a], [b]) => (a < b ? -1 : 1)));
   });
 }
+
+it('truncates a large object to the beginning of its complete form', () => {
+  const name = fc.string({ unit: fc.constantFrom('a', 'b', 'c', '\n'), maxLength: 3 });
+  const members = fc.array(fc.tuple(name, fc.constantFrom(true, null, 7)), { maxLength: 80, size: 'max' });
+  fc.assert(
+    fc.property(members, fc.integer({ min: 1, max: 60 }), (list, bytesMax) => {
+      const json = utf8(`{${list.map(([key, value]) => `${JSON.stringify(key)}:${value}`).join(',')}}`);
+      const [whole, cut] = [new OrderedWriter(Number.POSITIVE_INFINITY), new OrderedWriter(bytesMax)];
+      whole.value(utf8(JSON.stringify(Object.fromEntries(list))), 0);
+      cut.value(json, 0);
+      expect(cut.view()).toEqual(whole.view().subarray(0, bytesMax));
+    }),
+    { numRuns: 500 },
+  );
+});

@@ -1,5 +1,4 @@
-import { compareBytes } from '@holdfast/io';
-import { Char, isDigit, nextItem, skipColon, skipSpace, skipString } from './json-scanner.ts';
+import { Char, isDigit, nextItem, skipColon, skipPlain, skipSpace, skipString } from './json-scanner.ts';
 import { unescapeString } from './json-string.ts';
 
 /**
@@ -54,6 +53,8 @@ const EXPONENT_BYTES_MAX = 6;
 /** Larger exponents are reduced to this one. No program writes them. */
 const EXPONENT_MAX = 2 ** (8 * EXPONENT_BYTES_MAX) - 1;
 const FIRST_CAPACITY = 64;
+/** An empty name and a value of one byte. */
+const MEMBER_BYTES_MIN = 4;
 
 /** Greatest growth of a value in relation to its JSON text: `1,` in an array becomes five bytes. */
 const GROWTH_MAX = 3;
@@ -230,9 +231,10 @@ export class OrderedWriter {
 
   #object(json: Uint8Array, at: number, depth: number): void {
     this.#push(Tag.object);
-    for (const { name, value } of membersOf(json, at)) {
+    const membersMax = Math.floor((this.#end - this.#length) / MEMBER_BYTES_MIN) + 1;
+    for (const { bytes, start, end, value } of membersOf(json, at, membersMax)) {
       if (this.#isFull) break;
-      this.#string(name);
+      this.#string(bytes.subarray(start, end));
       this.#value(json, value, depth + 1);
     }
     this.#push(END);
@@ -321,24 +323,55 @@ function writtenExponent(json: Uint8Array, at: number, end: number): number {
 }
 
 interface Member {
-  readonly name: Uint8Array;
+  /** The decoded name is `bytes[start .. end)`. A view for each member would cost more than all the rest. */
+  readonly bytes: Uint8Array;
+  readonly start: number;
+  readonly end: number;
   /** Position of the value. */
   readonly value: number;
 }
 
-/** The members in the order of their names. Of a repeated name, only the last one. */
-function membersOf(json: Uint8Array, at: number): readonly Member[] {
-  const members: Member[] = [];
+/**
+ * The first members in the order of their names. Of a repeated name, only the last one. Takes linear time for a fixed
+ * `countMax`, so a large object costs an index little more than one pass.
+ */
+function membersOf(json: Uint8Array, at: number, countMax: number): readonly Member[] {
+  let members: Member[] = [];
+  /** No name after this one is among the first. */
+  let last: Member | undefined;
   let next = skipSpace(json, at + 1, json.length);
   while (json[next] !== Char.closeObject) {
-    const nameEnd = skipString(json, next, json.length);
-    const value = skipColon(json, nameEnd, json.length);
-    members.push({ name: unescapeString(json.subarray(next + 1, nameEnd - 1)), value });
-    next = nextItem(json, value);
+    const member = memberAt(json, next);
+    if (last === undefined || compareNames(member, last) <= 0) members.push(member);
+    if (members.length > 2 * countMax) {
+      members = firstMembers(members, countMax);
+      last = members.at(countMax - 1);
+    }
+    next = nextItem(json, member.value);
   }
+  return firstMembers(members, countMax);
+}
+
+function memberAt(json: Uint8Array, at: number): Member {
+  const end = skipPlain(json, at + 1, json.length);
+  if (json[end] === Char.quote)
+    return { bytes: json, start: at + 1, end, value: skipColon(json, end + 1, json.length) };
+  const nameEnd = skipString(json, at, json.length);
+  const bytes = unescapeString(json.subarray(at + 1, nameEnd - 1));
+  return { bytes, start: 0, end: bytes.length, value: skipColon(json, nameEnd, json.length) };
+}
+
+function firstMembers(members: Member[], countMax: number): Member[] {
   // The sort is stable, so the last of equal names stays last.
-  members.sort((a, b) => compareBytes(a.name, b.name));
-  return members.filter(
-    ({ name }, i) => i + 1 === members.length || compareBytes(name, members[i + 1].name) !== 0,
-  );
+  members.sort(compareNames);
+  return members
+    .filter((member, i) => i + 1 === members.length || compareNames(member, members[i + 1]) !== 0)
+    .slice(0, countMax);
+}
+
+function compareNames(a: Member, b: Member): number {
+  let i = a.start;
+  let j = b.start;
+  for (; i < a.end && j < b.end; i++, j++) if (a.bytes[i] !== b.bytes[j]) return a.bytes[i] - b.bytes[j];
+  return a.end - i - (b.end - j);
 }

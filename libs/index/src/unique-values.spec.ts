@@ -56,6 +56,12 @@ describe('the values of a row in a unique index', () => {
     expect(isSame({ a: long }, { a: long }, 'a')).toBe(true);
   });
 
+  it('do not repeat a long field in each combination', () => {
+    const values = valuesOf({ a: 'x'.repeat(5000), b: Array.from({ length: 100 }, (_, i) => i) }, 'a', 'b');
+    expect(new Set(values).size).toBe(100);
+    expect(Math.max(...values.map(({ length }) => length))).toBeLessThan(64);
+  });
+
   it('differ where only something deep differs', () => {
     const deep = (end: number): string => `{"a":${'['.repeat(30)}${end}${']'.repeat(30)}}`;
     expect(isSame(deep(1), deep(2), 'a')).toBe(false);

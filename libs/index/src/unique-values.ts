@@ -1,4 +1,4 @@
-import { concatBytes, keyText } from '@holdfast/io';
+import { concatBytes, keyText, pureKernels } from '@holdfast/io';
 import type { IndexFields } from './definition.ts';
 import { FieldReader } from './field-reader.ts';
 import { Char, nextItem, skipSpace, skipValue } from './json-scanner.ts';
@@ -6,6 +6,11 @@ import { OrderedWriter } from './ordered-writer.ts';
 
 /** Most values of one row in a unique index. */
 export const UNIQUE_VALUES_MAX = 100;
+
+/** A longer value of a field is replaced by its SHA-256 digest, so that combinations do not multiply its bytes. */
+const PLAIN_BYTES_MAX = 64;
+/** Precedes a digest. No ordered value begins with this byte. */
+const DIGEST = Uint8Array.of(0xff);
 
 const NONE: readonly Uint8Array[] = [];
 
@@ -28,7 +33,8 @@ export class UniqueValues {
   }
 
   /**
-   * Returns the values of a document, each once. Stops after one more than {@link UNIQUE_VALUES_MAX}.
+   * Returns the values of a document, each once. Stops after one more than {@link UNIQUE_VALUES_MAX}. A value has at
+   * most 64 bytes per field.
    * @param document JSON, else empty
    */
   of(document: Uint8Array): readonly Uint8Array[] {
@@ -65,7 +71,8 @@ export class UniqueValues {
     writer.value(document, start, false, end);
     // What is too deep to be compared is distinguished by its text.
     if (writer.isDeep) writer.bytes(document.subarray(start, end));
-    return writer.view().slice();
+    if (writer.length <= PLAIN_BYTES_MAX) return writer.view().slice();
+    return concatBytes([DIGEST, pureKernels.sha256(writer.view())]);
   }
 }
 

@@ -19,12 +19,16 @@ export class AppliedRange {
   #descriptor: RangeDescriptor;
   #index = 0;
   revision = 10;
+  /** How often a command has let other work run. */
+  turns = 0;
 
   /** @param different what differs from the usual descriptor */
   constructor(tree: Tree, different: Partial<RangeDescriptor> = {}) {
     const conf = { voters: [], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
     this.tree = tree;
-    this.#machine = new StateMachine(tree, different.id ?? AppliedRange.id);
+    this.#machine = new StateMachine(tree, different.id ?? AppliedRange.id, {
+      turn: async () => void this.turns++,
+    });
     this.#descriptor = {
       id: AppliedRange.id,
       start: dataKey(2, EMPTY_BYTES),

@@ -7,7 +7,7 @@ import { hasRow, type Origin } from '../split/entry-space.ts';
 import type { RightLocals } from '../split/right-locals.ts';
 import { LeftValues } from '../unique/left-values.ts';
 import type { UniqueRows } from '../unique/unique-rows.ts';
-import type { RangeIndex } from './range-index.ts';
+import { isMaintained, type RangeIndex } from './range-index.ts';
 import { RowEntries } from './row-entries.ts';
 
 interface RowChange {
@@ -17,6 +17,14 @@ interface RowChange {
   readonly revision: number;
 }
 
+/** Rows whose old versions are in memory at the same time. */
+const READ_ROWS_MAX = 128;
+/** Bytes of rows, counted once for each index, after which other work gets a turn. */
+const TURN_BYTES = 256 * 1024;
+
+/** Resolves in a later turn of the event loop. */
+export type Turn = () => Promise<void>;
+
 /**
  * Keeps the entries of indexes right: whatever writes a row, its entries change in the same command, so that they cannot
  * disagree. What a row had before is read once for each row that a command changes.
@@ -25,6 +33,7 @@ export class EntryWriter {
   readonly #tree: Tree;
   readonly #range: RangeId;
   readonly #canary: ReplicaCanary | undefined;
+  readonly #turn: Turn | undefined;
   /** Set while a split is prepared. */
   right: RightLocals | undefined;
   /** Undefined when no index of the range is unique. */
@@ -34,7 +43,9 @@ export class EntryWriter {
   #maintained: ReadonlyMap<number, readonly RowEntries[]> = new Map();
   #changes: RowChange[] = [];
 
-  constructor(tree: Tree, range: RangeId, canary?: ReplicaCanary) {
+  /** @param turn lets other work run during a long command. Default: it does not */
+  constructor(tree: Tree, range: RangeId, canary?: ReplicaCanary, turn?: Turn) {
+    this.#turn = turn;
     this.#tree = tree;
     this.#range = range;
     this.#canary = canary;
@@ -48,7 +59,7 @@ export class EntryWriter {
    */
   follow(indexes: readonly RangeIndex[], origins: readonly Origin[] = []): void {
     this.#origins = origins;
-    const maintained = indexes.filter(({ state }) => state !== 'dropping' && state !== 'failed');
+    const maintained = indexes.filter(isMaintained);
     const byKeyspace = Map.groupBy(maintained, ({ keyspace }) => keyspace);
     this.#maintained = new Map(
       [...byKeyspace].map(([keyspace, own]) => [keyspace, own.map((index) => new RowEntries(index))]),
@@ -67,16 +78,13 @@ export class EntryWriter {
 
   /**
    * Adds to the batch what the rows that changed owe to their indexes. The tree does not show the batch yet.
-   * A promise only when an old version has to be read from the disk.
+   * A promise only when an old version has to be read from the disk, or when the work takes more than one turn.
    */
   settle(batch: WriteBatch): Promise<void> | undefined {
     if (this.#changes.length === 0) return undefined;
     const changes = this.#changes;
     this.#changes = [];
-    const before = this.#tree.multiGet(changes.map(({ key }) => key));
-    if (before instanceof Promise) return before.then((late) => this.#write(batch, changes, late));
-    this.#write(batch, changes, before);
-    return undefined;
+    return finish(this.#write(batch, changes));
   }
 
   /**
@@ -99,40 +107,65 @@ export class EntryWriter {
     this.#changes = [];
   }
 
-  #write(
-    batch: WriteBatch,
-    changes: readonly RowChange[],
-    before: readonly ({ readonly value: Uint8Array } | undefined)[],
-  ): void {
+  /** Yields what it has to wait for. */
+  *#write(batch: WriteBatch, changes: readonly RowChange[]): Generator<Promise<unknown>, void, undefined> {
     /** Of keys that changed, what they hold by now. Only where one may change twice. */
     const written = changes.length > 1 ? new Map<string, Uint8Array | undefined>() : undefined;
-    for (const [i, { key, value, revision }] of changes.entries()) {
-      const text = written === undefined ? '' : keyText(key);
-      const old = written?.has(text) === true ? written.get(text) : before[i]?.value;
-      written?.set(text, value);
-      if (this.unique !== undefined)
-        this.leftValues.add(batch, this.unique.changes(key, old, value).left, revision);
-      const userKey = userKeyOf(key);
-      for (const entries of this.#maintained.get(keyspaceOf(key)) ?? []) {
-        if (this.#isAhead(entries, userKey)) continue;
-        const { id } = entries.index;
-        const { removed, added } = changesOf(entries.of(userKey, old), entries.of(userKey, value));
-        const keepsOld = this.#canary === 'entry-outlives-overwrite' && value !== undefined;
-        for (const entry of keepsOld ? [] : removed) {
-          batch.delete(entryKeyOf(this.#range, id, entry), revision);
-          this.right?.entryChanged(key, id, entry, undefined, revision, batch);
-          for (const { range } of this.#originsOf(key, revision))
-            batch.delete(entryKeyOf(range, id, entry), revision);
-        }
-        for (const entry of added) {
-          const content = Uint8Array.of(entry.value);
-          batch.put(entryKeyOf(this.#range, id, entry.key), revision, content);
-          this.right?.entryChanged(key, id, entry.key, content, revision, batch);
-          for (const { range, until } of this.#originsOf(key, revision)) {
-            batch.put(entryKeyOf(range, id, entry.key), revision, content);
-            batch.delete(entryKeyOf(range, id, entry.key), until);
+    let turnBytes = 0;
+    for (let first = 0; first < changes.length; first += READ_ROWS_MAX) {
+      const some = changes.slice(first, first + READ_ROWS_MAX);
+      let before: readonly (Uint8Array | undefined)[] = [];
+      const keep = (found: readonly ({ readonly value: Uint8Array } | undefined)[]): void => {
+        // What the tree returns can be a view that is not valid after a turn.
+        before = found.map((row) => row?.value.slice());
+      };
+      const found = this.#tree.multiGet(some.map(({ key }) => key));
+      if (found instanceof Promise) yield found.then(keep);
+      else keep(found);
+      for (const [i, change] of some.entries()) {
+        const { key, value, revision } = change;
+        const text = written === undefined ? '' : keyText(key);
+        const old = written?.has(text) === true ? written.get(text) : before[i];
+        written?.set(text, value);
+        if (this.unique !== undefined)
+          this.leftValues.add(batch, this.unique.changes(key, old, value).left, revision);
+        for (const entries of this.#maintained.get(keyspaceOf(key)) ?? []) {
+          if (turnBytes >= TURN_BYTES && this.#turn !== undefined) {
+            yield this.#turn();
+            turnBytes = 0;
           }
+          turnBytes += key.length + (old?.length ?? 0) + (value?.length ?? 0);
+          this.#writeEntries(batch, entries, change, old);
         }
+      }
+    }
+  }
+
+  /** Adds the changes of one row in one index. @param old the stored value that it replaces */
+  #writeEntries(
+    batch: WriteBatch,
+    entries: RowEntries,
+    { key, value, revision }: RowChange,
+    old: Uint8Array | undefined,
+  ): void {
+    const userKey = userKeyOf(key);
+    if (this.#isAhead(entries, userKey)) return;
+    const { id } = entries.index;
+    const { removed, added } = changesOf(entries.of(userKey, old), entries.of(userKey, value));
+    const keepsOld = this.#canary === 'entry-outlives-overwrite' && value !== undefined;
+    for (const entry of keepsOld ? [] : removed) {
+      batch.delete(entryKeyOf(this.#range, id, entry), revision);
+      this.right?.entryChanged(key, id, entry, undefined, revision, batch);
+      for (const { range } of this.#originsOf(key, revision))
+        batch.delete(entryKeyOf(range, id, entry), revision);
+    }
+    for (const entry of added) {
+      const content = Uint8Array.of(entry.value);
+      batch.put(entryKeyOf(this.#range, id, entry.key), revision, content);
+      this.right?.entryChanged(key, id, entry.key, content, revision, batch);
+      for (const { range, until } of this.#originsOf(key, revision)) {
+        batch.put(entryKeyOf(range, id, entry.key), revision, content);
+        batch.delete(entryKeyOf(range, id, entry.key), until);
       }
     }
   }
@@ -150,4 +183,10 @@ export class EntryWriter {
       state === 'building' && (compareBytes(userKey, next) >= 0 || this.#canary === 'build-misses-writes')
     );
   }
+}
+
+/** Runs work to its end. A promise only when it has to wait. */
+function finish(work: Iterator<Promise<unknown>, void>): Promise<void> | undefined {
+  const step = work.next();
+  return step.done === true ? undefined : step.value.then(() => finish(work));
 }

@@ -199,3 +199,18 @@ describe('the entries of an index', () => {
     expect([await entriesLeft(range), range.descriptor.indexes]).toEqual([0, []]);
   });
 });
+
+it('lets other work run while it computes the entries of large rows, and writes them all', async () => {
+  const range = await newRange();
+  await define(range, '+a');
+  while (await step(range));
+  const write = (rows: number, text: string): Promise<unknown> =>
+    range.apply((command) => {
+      for (let i = 0; i < rows; i++) put(command, `k${i % 150}`, { a: [i, text.length], text });
+    });
+  await write(300, '');
+  expect(range.turns).toBe(0);
+  await write(300, 'x'.repeat(3000));
+  expect(range.turns).toBeGreaterThan(3);
+  expect(await verify(range)).toMatchObject({ rows: 150, missing: [], foreign: [] });
+});

@@ -37,6 +37,11 @@ export interface RangeIndex {
   readonly reason?: string | undefined;
 }
 
+/** Whether writes keep the entries of the index up to date. */
+export function isMaintained({ state }: RangeIndex): boolean {
+  return state !== 'dropping' && state !== 'failed';
+}
+
 export interface RangeIndexJson {
   readonly id: number;
   readonly keyspace: number;

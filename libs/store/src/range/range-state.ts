@@ -1,6 +1,7 @@
 import type { KeyInterval, RangeId } from '@holdfast/io';
 import { type Tree, WriteBatch } from '@holdfast/lsm';
 import type { ReplicaCanary } from '../faults/canary.ts';
+import type { Turn } from '../indexes/entry-writer.ts';
 import { wallMsOfRevision } from '../time/hybrid-clock.ts';
 import { RangeTransactions, type TransactionState } from '../transactions/range-transactions.ts';
 import { type AppliedMark, appliedMarkOf, descriptorMarkOf, encodeAppliedMark } from './applied-mark.ts';
@@ -13,6 +14,13 @@ import { WriteRules } from './write-rules.ts';
  * during the call.
  */
 export type WroteListener = (index: number, records: Uint8Array) => void;
+
+export interface ApplyOptions {
+  readonly wrote?: WroteListener;
+  readonly canary?: ReplicaCanary;
+  /** Lets other work run while the index entries of a long command are computed. Default: it does not. */
+  readonly turn?: Turn;
+}
 
 /** An interval `[start, end)` of tree keys that a command has deleted completely. */
 interface EmptiedInterval extends KeyInterval {
@@ -41,18 +49,14 @@ export class RangeState {
   #timeMs: number | undefined;
   readonly #wrote: WroteListener | undefined;
 
-  constructor(
-    tree: Tree,
-    range: RangeId,
-    { wrote, canary }: { readonly wrote?: WroteListener; readonly canary?: ReplicaCanary } = {},
-  ) {
+  constructor(tree: Tree, range: RangeId, { wrote, canary, turn }: ApplyOptions = {}) {
     this.tree = tree;
     this.range = range;
     this.canary = canary;
     this.#wrote = wrote;
     this.transactions = new RangeTransactions(range);
     this.rules = new WriteRules(this.transactions.locks, canary);
-    this.rows = new RowWriter(tree, range, this.batch, canary);
+    this.rows = new RowWriter(tree, range, this.batch, canary, turn);
   }
 
   /** Undefined only before the first {@link follow}. */

@@ -12,6 +12,7 @@ import type { NodeObserver } from '../monitoring/observer.ts';
 import type { HybridClock } from '../time/hybrid-clock.ts';
 import type { RangeLocks } from '../transactions/range-locks.ts';
 import type { RangeTransactions } from '../transactions/range-transactions.ts';
+import { entryRowsMax } from '../indexes/index-limits.ts';
 import type { LeftValues } from '../unique/left-values.ts';
 import type { UniqueRows } from '../unique/unique-rows.ts';
 import { type AppliedMark, timeOf } from './applied-mark.ts';
@@ -201,7 +202,7 @@ export class Replica {
 
   /** The builder to which the caller adds `ops` ops. They are proposed at the end of the turn. */
   mutation(waiter: WriteWaiter, requestOp: number, ops = 1, alone = false): CommandBuilder {
-    return this.proposals.next(waiter, requestOp, ops, alone);
+    return this.proposals.next(waiter, requestOp, ops, alone, entryRowsMax(this.descriptor.indexes));
   }
 
   /**

@@ -7,7 +7,7 @@ import type { MutationOutcome } from '../command/outcome.ts';
 import { expiryOf } from '../command/stored-value.ts';
 import { touchedKeys } from '../command/touched-keys.ts';
 import type { Once, Unit } from '../command/unit.ts';
-import { EntryWriter } from '../indexes/entry-writer.ts';
+import { EntryWriter, type Turn } from '../indexes/entry-writer.ts';
 import type { ReplicaCanary } from '../faults/canary.ts';
 import { RightLocals } from '../split/right-locals.ts';
 import { expiryKeyOf, idempotencyKeyOf, isDataKey } from '../tree-keys.ts';
@@ -35,11 +35,11 @@ export class RowWriter {
   #right: RightLocals | undefined;
   #unique: UniqueRows | undefined;
 
-  constructor(tree: Tree, range: RangeId, batch: WriteBatch, canary?: ReplicaCanary) {
+  constructor(tree: Tree, range: RangeId, batch: WriteBatch, canary?: ReplicaCanary, turn?: Turn) {
     this.#range = range;
     this.batch = batch;
     this.#canary = canary;
-    this.entries = new EntryWriter(tree, range, canary);
+    this.entries = new EntryWriter(tree, range, canary, turn);
   }
 
   get right(): RightLocals | undefined {

@@ -7,7 +7,6 @@ import type { MutationSink } from '../command/mutation-sink.ts';
 import { APPLIED, refused } from '../command/outcome.ts';
 import { applyIndexChange } from '../indexes/apply-change.ts';
 import { applyMergeStep } from '../merge/apply-step.ts';
-import type { ReplicaCanary } from '../faults/canary.ts';
 import { applyRestoreStep } from '../restore/restore-steps.ts';
 import { unclaimed } from '../repair/repair-plan.ts';
 import type { StagedSnapshot } from '../snapshot/snapshot-receiver.ts';
@@ -30,7 +29,7 @@ import { isOutdated } from './described-by.ts';
 import { encodeDescriptor, type RangeDescriptor } from './descriptor.ts';
 import { expireKey } from './expire-key.ts';
 import type { ExpiryBound } from './expiry-bound.ts';
-import { RangeState, type WroteListener } from './range-state.ts';
+import { type ApplyOptions, RangeState } from './range-state.ts';
 import { UnitApplier } from './unit-applier.ts';
 
 /** Ranges that a snapshot includes, because its range has taken them over. */
@@ -52,11 +51,7 @@ export class StateMachine {
   readonly #units: UnitApplier;
   readonly #parts: PartApplier;
 
-  constructor(
-    tree: Tree,
-    range: RangeId,
-    options: { readonly wrote?: WroteListener; readonly canary?: ReplicaCanary } = {},
-  ) {
+  constructor(tree: Tree, range: RangeId, options: ApplyOptions = {}) {
     this.#state = new RangeState(tree, range, options);
     this.#units = new UnitApplier(this.#state);
     this.#parts = new PartApplier(this.#state, this.#units);
@@ -108,7 +103,7 @@ export class StateMachine {
   }
 
   /**
-   * Returns a promise only when a condition must read from disk. The caller applies nothing else to this range before
+   * Returns a promise only when it must read from disk, or has much to do for indexes. The caller applies nothing else to this range before
    * it settles.
    *
    * @param descriptor the descriptor after the command; undefined: unchanged

@@ -63,8 +63,10 @@ class Directory {
       hardStateDirectory: '/data/hard-state',
       kernels: pureKernels,
     });
-    const time = new NodeTime(new SetClock());
+    const clock = new SetClock();
+    const time = new NodeTime(clock);
     const parts = {
+      clock,
       tree,
       self: handshakeSelf({ clusterId: '0'.repeat(32), nodeId: nodeId(1), address: 'a:1' }, 1),
       settings: DEFAULT_SETTINGS,

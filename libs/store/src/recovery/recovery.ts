@@ -43,7 +43,7 @@ const INITIAL_REVISION = 1;
 /** Common parameters of all replicas of a node. */
 export interface ReplicaParts extends Pick<
   NodeContext,
-  'tree' | 'self' | 'settings' | 'random' | 'hybridClock' | 'time' | 'observer'
+  'tree' | 'self' | 'settings' | 'random' | 'clock' | 'hybridClock' | 'time' | 'observer'
 > {
   readonly builders: CommandBuilders;
   readonly layout: RangeLayout;
@@ -283,6 +283,7 @@ function makeReplica(
     log,
     stateMachine: new StateMachine(tree, descriptor.id, {
       ...planted,
+      turn: () => new Promise((resolve) => parts.clock.defer(resolve)),
       ...(observer.wrote !== undefined && { wrote: observer.wrote.bind(observer, descriptor.id) }),
     }),
     buggify,

@@ -67,7 +67,7 @@ function write(fill: (batch: DataRequestBuilder) => void, readsCommands = true):
     frameOf(batch.toFrame(pureKernels, 7, 1, head)),
   );
   const builder = new CommandBuilder();
-  const descriptor = { start: new Uint8Array(0), end: Uint8Array.of(0xff) };
+  const descriptor = { start: new Uint8Array(0), end: Uint8Array.of(0xff), indexes: [] };
   const locks = new RangeLocks();
   const replica = { isLeader: true, descriptor, locks, mutation: () => builder } as unknown as Replica;
   const time = new NodeTime(new SetClock());

@@ -13,6 +13,7 @@ import {
 import type { CommandBuilder } from '../command/command-builder.ts';
 import type { CommandVersion } from '../command/command.ts';
 import { endOfDeletion } from '../command/delete-range.ts';
+import { entryRowsMax, TRANSACTION_INDEX_BYTES_MAX } from '../indexes/index-limits.ts';
 import type { Catalog } from '../membership/catalog.ts';
 import type { DiskRoom } from '../space/disk-room.ts';
 import type { NodeContext } from '../node/node-context.ts';
@@ -32,7 +33,7 @@ import { firstFingerprintOf, RequestFingerprints } from './request-fingerprint.t
 import { addPut, refusesTtl, writeKindOf } from './write-kinds.ts';
 import { RETRY_AFTER_MS } from './write-waiter.ts';
 
-const CLAIMS_RULE = `in unique indexes, a row has at most ${UNIQUE_VALUES_MAX} values, and a write adds at most ${CLAIMS_MAX}`;
+const INDEX_RULES = `in unique indexes, a row has at most ${UNIQUE_VALUES_MAX} values, and a write adds at most ${CLAIMS_MAX}; the writes of a transaction count as at most ${TRANSACTION_INDEX_BYTES_MAX} bytes in indexes`;
 
 /** Adds writes of calls to the next commands of their ranges. */
 export class WriteExecutor {
@@ -154,7 +155,7 @@ export class WriteExecutor {
         call.refuse(op, code, {
           outcome: 'not_applied',
           retryAfterMs: RETRY_AFTER_MS,
-          ...(code === 'HF_BATCH_TOO_LARGE' && { detail: CLAIMS_RULE }),
+          ...(code === 'HF_BATCH_TOO_LARGE' && { detail: INDEX_RULES }),
           ...(conflict !== undefined && {
             detail: `index ${conflict.index}`,
             conflict: this.#conflictOf(conflict),
@@ -263,7 +264,8 @@ export class WriteExecutor {
   ): void {
     const { reader } = call;
     const start = dataKey(reader.keyspaceId(op), reader.key(op));
-    const end = endOfDeletion(this.#context.tree, start, last, keysMax);
+    const rowsMax = entryRowsMax(replica.descriptor.indexes, reader.keyspaceId(op));
+    const end = endOfDeletion(this.#context.tree, start, last, Math.min(keysMax, rowsMax));
     this.proposeAfter(end, call, op, replica, waiter, propose);
   }
 

@@ -8,6 +8,7 @@ import {
 } from '@holdfast/wire';
 import { MutationKind, Resolution } from '../command/command.ts';
 import { type MutationOutcome, VERDICT_CODE } from '../command/outcome.ts';
+import { TRANSACTION_INDEX_BYTES_MAX, transactionIndexBytes } from '../indexes/index-limits.ts';
 import type { DiskRoom } from '../space/disk-room.ts';
 import type { NodeContext } from '../node/node-context.ts';
 import type { WriteWaiter } from '../range/proposals.ts';
@@ -183,6 +184,9 @@ export class Participant {
     const { unique } = replica;
     if (unique !== undefined && stepsOf(transaction).some((step) => unique.forbids(step)))
       return reply(refusal('HF_UNSUPPORTED'));
+    // The coordinator knows only the indexes of its own range.
+    if (transactionIndexBytes(replica.descriptor.indexes, transaction) > TRANSACTION_INDEX_BYTES_MAX)
+      return reply(refusal('HF_BATCH_TOO_LARGE'));
     const parts = partition(transaction, (key) => this.#locator.locate(key)?.id);
     if (parts?.length !== 1 || parts[0].range !== replica.id) return reply(refusal('HF_WRONG_RANGE'));
     // The range was divided after its rows were read.

@@ -17,6 +17,8 @@ import { UniqueRows } from './unique-rows.ts';
 
 /** Most rows that one step reads. */
 const STEP_ROWS_MAX = 1000;
+/** A step ends when it has read this many bytes. */
+const STEP_BYTES_MAX = 1024 * 1024;
 /** Deadline of one step, in milliseconds. */
 const STEP_MS = 10_000;
 /** Most pairs of rows that the reason of a failure names, and most characters of each key. */
@@ -99,13 +101,19 @@ export class ClaimBuild {
     const rows: ReadRow[] = [];
     const claims: Claim[] = [];
     let count = 0;
+    let bytes = 0;
     const cursor = tree.iterator(rowsFrom(rowBoundsOf(descriptor, keyspace), keyspace, next, EMPTY_BYTES));
     try {
       while (cursor.next() || (await cursor.load())) {
-        if (count++ === STEP_ROWS_MAX || claims.length + UNIQUE_VALUES_MAX > CLAIMS_MAX) {
+        if (
+          count++ === STEP_ROWS_MAX ||
+          bytes >= STEP_BYTES_MAX ||
+          claims.length + UNIQUE_VALUES_MAX > CLAIMS_MAX
+        ) {
           return { rows, claims, end: userKeyOf(cursor.key).slice() };
         }
         const { key, value, revision } = cursor;
+        bytes += value.length;
         const dueMs = expiryOf(value);
         if (dueMs !== 0 && dueMs <= nowMs) continue;
         const { claimed = [] } = unique?.changes(key, undefined, value) ?? {};

@@ -15,6 +15,9 @@ interface Part {
 /**
  * The position of rows in ORDER BY as bytes: the items, then the key of the row in the direction of the last item. Long
  * values are truncated as in an index, so that both have the same order.
+ *
+ * The item `key` stands for all bytes of the key, not for the column, which is NULL unless they are UTF-8. Keys are unique,
+ * so it is the last item that has an effect.
  */
 export class OrderKeys {
   readonly #parts: readonly Part[];
@@ -22,12 +25,16 @@ export class OrderKeys {
   readonly #keyDescending: boolean;
 
   constructor(compiler: Compiler, orderBy: readonly OrderItem[]) {
-    this.#parts = orderBy.map(({ expression, descending, nullsFirst }) => ({
+    const keyAt = orderBy.findIndex(
+      ({ expression }) => expression.kind === 'column' && expression.name === 'key',
+    );
+    const values = keyAt === -1 ? orderBy : orderBy.slice(0, keyAt);
+    this.#parts = values.map(({ expression, descending, nullsFirst }) => ({
       write: compiler.ordered(expression),
       descending,
       nullsAside: nullsFirst === descending,
     }));
-    this.#keyDescending = orderBy.at(-1)?.descending ?? false;
+    this.#keyDescending = orderBy.at(keyAt)?.descending ?? false;
   }
 
   /** A view that is valid until the next call. */

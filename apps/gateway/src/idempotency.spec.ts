@@ -21,7 +21,8 @@ it('keeps tenants apart, and a tenant together', () => {
 });
 
 it('has a key remembered for a day, unless minutes are enough', () => {
-  const brief = (window: string | string[]): boolean => isBrief({ 'holdfast-idempotency-window': window });
+  const brief = (window: string | string[]): ReturnType<typeof isBrief> =>
+    isBrief({ 'holdfast-idempotency-window': window });
   expect(isBrief({})).toBe(false);
   expect(['300', '5m', '1s', '301', '6m', '24h'].map(brief)).toEqual([true, true, true, false, false, false]);
   for (const bad of ['25h', 'long', '', '0']) expect(() => brief(bad)).toThrow('Holdfast-Idempotency-Window');

@@ -12,7 +12,7 @@ import { durationMs, single } from './request-options.ts';
 /** The idempotency fields of an operation. */
 export interface Once {
   readonly idempotencyKey: Uint8Array | undefined;
-  readonly briefRecord: boolean;
+  readonly briefRecord: boolean | 'long-call';
 }
 
 const NOT_ONCE: Once = { idempotencyKey: undefined, briefRecord: false };
@@ -32,14 +32,15 @@ export function once(request: Pick<FastifyRequest, 'headers' | 'caller'>): Once 
 
 /**
  * Whether the shorter of the two windows is sufficient for `Holdfast-Idempotency-Window`, the requested minimum.
- * Default: a day.
+ * Default: a day. The value `call` is for a key that belongs to one call of any length.
  *
  * @throws HoldfastError HF_BAD_REQUEST.
  */
-export function isBrief(headers: FastifyRequest['headers']): boolean {
+export function isBrief(headers: FastifyRequest['headers']): Once['briefRecord'] {
   const name = 'Holdfast-Idempotency-Window';
   const window = single(headers['holdfast-idempotency-window'], name);
   if (window === undefined) return false;
+  if (window === 'call') return 'long-call';
   return durationMs(window, name, IDEMPOTENCY_WINDOW_MS) <= IDEMPOTENCY_BRIEF_WINDOW_MS;
 }
 

@@ -21,6 +21,11 @@ export interface Operation extends WriteWindow {
   readonly kind: OpKind;
   /** Its name, or its id if known. */
   readonly keyspace: string | KeyspaceId;
+  /**
+   * Scan, query or deletion of a range that continues an earlier one: its {@link OpResult.keyspaceId}. If `keyspace` has
+   * another id now, the operation fails with `HF_KEYSPACE_NOT_FOUND`. Default 0: any id.
+   */
+  readonly keyspaceId?: number | undefined;
   /** 1 to KEY_BYTES_MAX bytes. Scan: the first key, may be empty. */
   readonly key: Uint8Array;
   /** Put: at most VALUE_BYTES_MAX bytes. Increment: 8 bytes, two's complement, little-endian. */
@@ -35,8 +40,12 @@ export interface Operation extends WriteWindow {
   readonly ttlMs?: number | undefined;
   /** Write: 1 to IDEMPOTENCY_KEY_BYTES_MAX bytes. With it, a write with an unknown outcome is repeated. */
   readonly idempotencyKey?: Uint8Array | undefined;
-  /** Write: the idempotency key belongs to this call only, so its record is kept for five minutes instead of a day. */
-  readonly briefRecord?: boolean | undefined;
+  /**
+   * Write: the idempotency key belongs to this call only, so its record is kept for five minutes instead of a day.
+   * `long-call`: it belongs to this call, but the call can outlast a brief record. Leaderless keyspaces keep no records,
+   * and accept only keys that belong to one call.
+   */
+  readonly briefRecord?: boolean | 'long-call' | undefined;
   /** An earlier attempt of the caller may have been applied. Leaderless keyspaces then reject an increment as `unknown`. */
   readonly maybeApplied?: boolean | undefined;
   /** Read: default strong. */
@@ -163,6 +172,8 @@ export interface OpResult {
    * page also ends at the end of a range, so an empty page can have a resume key.
    */
   readonly resumeKey: Uint8Array | undefined;
+  /** The id of the keyspace that has answered. Over HTTP, it is known only together with a `resumeKey`. */
+  readonly keyspaceId?: number | undefined;
 }
 
 /**

@@ -9,7 +9,10 @@ const bytes = fc.uint8Array({ maxLength: 100 });
 it('comes back as it was', () => {
   fc.assert(
     fc.property(bytes, bytes, fc.maxSafeNat(), (about, key, revision) => {
-      const { key: again, revision: then } = decodeCursor(about, encodeCursor(about, { key, revision }));
+      const { key: again, revision: then } = decodeCursor(
+        about,
+        encodeCursor(about, { key, revision, keyspaceId: 7 }),
+      );
       expect([...again]).toEqual([...key]);
       expect(then).toBe(revision);
     }),
@@ -17,7 +20,7 @@ it('comes back as it was', () => {
 });
 
 it('is refused with one character changed, cut or added', () => {
-  const cursor = encodeCursor(listing, { revision: 12, key: utf8('m') });
+  const cursor = encodeCursor(listing, { revision: 12, keyspaceId: 7, key: utf8('m') });
   fc.assert(
     fc.property(fc.nat(cursor.length), fc.constantFrom('', 'A', '_', 'Qx', '='), (at, char) => {
       const changed = cursor.slice(0, at) + char + cursor.slice(at + 1);
@@ -29,6 +32,6 @@ it('is refused with one character changed, cut or added', () => {
 });
 
 it('is of one listing', () => {
-  const cursor = encodeCursor(listing, { revision: 12, key: utf8('m') });
+  const cursor = encodeCursor(listing, { revision: 12, keyspaceId: 7, key: utf8('m') });
   expect(() => decodeCursor(utf8('users a-y'), cursor)).toThrow('another listing');
 });

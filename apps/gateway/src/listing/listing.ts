@@ -19,7 +19,7 @@ export interface PageLimits {
 }
 
 /** The part of the keyspace that the caller can read. */
-export type GrantedList = Omit<ListRequest, 'keyspace'> & Pick<Operation, 'keyspace'>;
+export type GrantedList = Omit<ListRequest, 'keyspace'> & Pick<Operation, 'keyspace' | 'keyspaceId'>;
 
 /**
  * Reads a part of a keyspace page by page, in the order of the keys' bytes. If the cluster returns the revision of the
@@ -38,11 +38,11 @@ export class Listing {
   #pages = 0;
 
   constructor(client: StoreClient, request: GrantedList, exchange: Exchange) {
-    const { start, end, reverse, level, position } = request;
+    const { start, end, reverse, level, position, keyspaceId = 0 } = request;
     this.#client = client;
     this.#request = request;
     this.#exchange = exchange;
-    this.#position = position ?? { revision: level.revision, key: reverse ? end : start };
+    this.#position = position ?? { revision: level.revision, keyspaceId, key: reverse ? end : start };
     this.#complete = end.length > 0 && compareBytes(start, end) >= 0;
   }
 
@@ -83,7 +83,7 @@ export class Listing {
     const { tenant } = this.#exchange.caller;
     const probe = { kind: OpKind.scan, keyspace, key: start, limit: 1, keysOnly: true, pinned: true };
     const { revision } = await this.#client.execute({ ...probe, ...level, deadlineMs, tenant });
-    this.#position = { revision, key: start };
+    this.#position = { revision, keyspaceId: 0, key: start };
   }
 
   /**
@@ -106,7 +106,7 @@ export class Listing {
    */
   async next({ rows, bytes, endsAtMs }: PageLimits): Promise<OpResult> {
     const { keyspace, start, end, reverse, keysOnly, countOnly, isSnapshot, level } = this.#request;
-    const { revision, key } = this.#position ?? { revision: 0, key: start };
+    const { revision, keyspaceId, key } = this.#position ?? { revision: 0, keyspaceId: 0, key: start };
     this.#exchange.goOn();
     // Each page costs the nodes something, even without rows.
     if (this.#pages > 0) this.#exchange.spendOperations(1);
@@ -115,6 +115,7 @@ export class Listing {
     const page = await this.#client.execute({
       kind: OpKind.scan,
       keyspace,
+      keyspaceId,
       key: reverse ? start : key,
       endKey: reverse ? key : end,
       reverse,
@@ -136,6 +137,7 @@ export class Listing {
     this.#complete = resumeKey === undefined;
     this.#position = {
       revision: revision === 0 ? page.revision : revision,
+      keyspaceId: page.keyspaceId ?? keyspaceId,
       key: resumeKey === undefined ? key : copyBytes(resumeKey),
     };
     this.#servedLevel = weakerOf(page.servedLevel, this.#servedLevel);

@@ -1,8 +1,8 @@
 import { compareBytes, concatBytes, decodeUtf8, EMPTY_BYTES, prefixEnd, utf8 } from '@holdfast/io';
-import { HoldfastError, KEY_BYTES_MAX } from '@holdfast/wire';
+import { Consistency, HoldfastError, KEY_BYTES_MAX } from '@holdfast/wire';
 import { readBase64Key, readKeyspaceOf } from '../key-target.ts';
 import { Query } from '../query.ts';
-import { type ReadLevel, readLevel } from '../request-options.ts';
+import { type ReadLevel, readLevel, single } from '../request-options.ts';
 import { decodeCursor, encodeCursor, type Position } from './cursor.ts';
 
 /** Maximum number of rows of one JSON page. */
@@ -95,6 +95,8 @@ export function readListRequest(
   const max = countOnly ? COUNT_KEYS_MAX : Number.MAX_SAFE_INTEGER;
   const listing = listingOf(span, reverse ? 'reverse' : 'forward');
   const cursor = query.text('cursor');
+  const position = cursor === undefined ? undefined : positionIn(span, decodeCursor(listing, cursor));
+  if (position !== undefined) checkRevision(position, level);
   return {
     ...span,
     limit: query.has('limit') ? query.count('limit', 1, max) : undefined,
@@ -103,8 +105,8 @@ export function readListRequest(
     countOnly,
     isSnapshot: !query.has('snapshot') || query.flag('snapshot'),
     level,
-    position: cursor === undefined ? undefined : positionIn(span, decodeCursor(listing, cursor)),
-    cursorAt: (position) => encodeCursor(listing, position),
+    position,
+    cursorAt: (next) => encodeCursor(listing, next),
   };
 }
 
@@ -182,6 +184,25 @@ function positionIn({ start, end }: Span, position: Position): Position {
   const inside = compareBytes(key, start) >= 0 && (end.length === 0 || compareBytes(key, end) <= 0);
   if (!inside) throw new HoldfastError('HF_BAD_REQUEST', { detail: 'cursor points outside of the listing' });
   return position;
+}
+
+/** All pages show the revision of the first one, so a request cannot ask for another. */
+function checkRevision({ revision }: Position, level: ReadLevel): void {
+  if (level.revision !== 0 && level.revision !== revision)
+    throw new HoldfastError('HF_BAD_REQUEST', { detail: 'cursor belongs to another revision' });
+  const isWeak = level.consistency !== undefined && level.consistency !== Consistency.strong;
+  if (isWeak && revision !== 0 && revision < level.minRevision) {
+    const detail = 'the revision of the cursor is below Holdfast-Min-Revision';
+    throw new HoldfastError('HF_BAD_REQUEST', { detail });
+  }
+}
+
+/** Parses `Holdfast-Keyspace-Id`; 0 without it. @throws HoldfastError HF_BAD_REQUEST */
+export function readKeyspaceId(header: string | readonly string[] | undefined): number {
+  const text = single(header, 'Holdfast-Keyspace-Id');
+  if (text === undefined) return 0;
+  if (/^[1-9][0-9]*$/.test(text) && Number(text) < 2 ** 31) return Number(text);
+  throw new HoldfastError('HF_BAD_REQUEST', { detail: 'Holdfast-Keyspace-Id must be the id of a keyspace' });
 }
 
 function optional(name: string, value: string | undefined): Readonly<Record<string, string>> {

@@ -24,6 +24,8 @@ class Script implements StoreClient, WatchClient {
   readonly pendingOps = 0;
   readonly asked: string[] = [];
   answers: Answer[] = [];
+  /** The id of the keyspace that the last operation required. */
+  required: number | undefined;
 
   watch(): WatchHandle {
     throw new Error('no watch is expected');
@@ -42,13 +44,15 @@ class Script implements StoreClient, WatchClient {
     );
   }
 
-  async execute({ key }: Operation): Promise<OpResult> {
+  async execute({ key, keyspaceId }: Operation): Promise<OpResult> {
+    this.required = keyspaceId;
     this.asked.push(new TextDecoder().decode(key));
     const answer = this.answers.shift() ?? new HoldfastError('HF_INTERNAL');
     if (answer instanceof HoldfastError) throw answer;
     const { rows } = answer;
     return {
       outcome: 'applied',
+      keyspaceId: 42,
       found: false,
       revision: revision(7),
       context: new Uint8Array(0),
@@ -117,6 +121,34 @@ describe('a listing that meets many deleted keys', () => {
     store.answers = [{ count: 70, resume: 'b' }, late];
     const { body } = await http.get(`${KEYS}?start=a&count_only`).expect(200);
     expect(body).toMatchObject({ count: 70, cursor: expect.any(String) as string });
+  });
+});
+
+describe('a cursor', () => {
+  async function cursorOf(method: 'get' | 'delete'): Promise<string> {
+    store.answers = [{ count: 1, resume: 'b' }, late];
+    const { body } = await http[method](`${KEYS}?start=a`).expect(200);
+    store.answers = [{ count: 0 }];
+    return (body as { readonly cursor: string }).cursor;
+  }
+
+  it.each(['get', 'delete'] as const)(
+    'of a %s continues only in the keyspace of its first page',
+    async (method) => {
+      const cursor = await cursorOf(method);
+      await http[method](`${KEYS}?start=a&cursor=${cursor}`).expect(200);
+      expect(store.required).toBe(42);
+      store.answers = [{ count: 0 }];
+      await http[method](`${KEYS}?start=b`).set('holdfast-keyspace-id', '41').expect(200);
+      expect(store.required).toBe(41);
+    },
+  );
+
+  it('is rejected with another revision, or with a minimum above its own', async () => {
+    const next = `${KEYS}?start=a&cursor=${await cursorOf('get')}`;
+    await http.get(`${next}&revision=8`).expect(400);
+    await http.get(`${next}&consistency=eventual`).set('holdfast-min-revision', '8').expect(400);
+    await http.get(`${next}&revision=7`).expect(200);
   });
 });
 

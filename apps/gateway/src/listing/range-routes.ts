@@ -26,6 +26,7 @@ import {
   LIST_ROWS_MAX,
   type ListRequest,
   readDeleteRequest,
+  readKeyspaceId,
   readListRequest,
 } from './range-request.ts';
 import { replyWhole } from '../whole-reply.ts';
@@ -66,7 +67,8 @@ class RangeRoutes {
     });
     const exchange = exchangeOf(request);
     const waitMs = deadlineOf(request);
-    const listing = new Listing(this.#client, { ...wanted, keyspace }, exchange);
+    const keyspaceId = readKeyspaceId(headers['holdfast-keyspace-id']);
+    const listing = new Listing(this.#client, { ...wanted, keyspace, keyspaceId }, exchange);
     if (listing.complete) await listing.pinIfEmpty(waitMs);
     if (wanted.countOnly) return this.#count(listing, wanted, performance.now() + waitMs, reply);
     if (prefersLines(headers.accept)) return this.#stream(listing, wanted, waitMs, reply);
@@ -94,6 +96,7 @@ class RangeRoutes {
     let replayed = false;
     let revision = 0;
     let servedLevel: Consistency = Consistency.strong;
+    let keyspaceId = position?.keyspaceId ?? readKeyspaceId(headers['holdfast-keyspace-id']);
     let from: Uint8Array | undefined = position?.key ?? start;
     for (let part = 0; from !== undefined && deleted < limit; part++) {
       const leftMs = Math.floor(endsAtMs - performance.now());
@@ -107,6 +110,7 @@ class RangeRoutes {
         result = await this.#client.execute({
           kind: OpKind.deleteRange,
           keyspace,
+          keyspaceId,
           key: from,
           endKey: end,
           limit: Math.min(limit - deleted, DELETE_RANGE_KEYS_MAX),
@@ -120,6 +124,7 @@ class RangeRoutes {
         if (deleted === 0 || !(error instanceof HoldfastError)) throw error;
         break;
       }
+      keyspaceId = result.keyspaceId ?? keyspaceId;
       deleted += result.count;
       exchange.spendOperations(result.count);
       replayed ||= result.replayed;
@@ -135,7 +140,7 @@ class RangeRoutes {
     if (replayed) reply.header('idempotent-replayed', 'true');
     return {
       deleted,
-      ...(from === undefined ? {} : { cursor: wanted.cursorAt({ revision: 0, key: from }) }),
+      ...(from === undefined ? {} : { cursor: wanted.cursorAt({ revision: 0, keyspaceId, key: from }) }),
     };
   };
 

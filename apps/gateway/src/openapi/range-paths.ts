@@ -47,6 +47,13 @@ const SPAN = [
 ];
 const tags = ['Ranges'];
 
+const KEYSPACE_ID = parameter(
+  'header',
+  'Holdfast-Keyspace-Id',
+  'The `id` that the keyspace must have, for a request that continues an earlier one without its cursor. If the keyspace was deleted and created again, the request fails with 404.',
+  { type: 'integer', minimum: 1, maximum: 2 ** 31 - 1 },
+);
+
 const CURSOR: Json = {
   type: 'string',
   description:
@@ -121,6 +128,7 @@ export const RANGE_PATHS: Paths = {
           { type: 'boolean', default: true },
         ),
         ...READ_LEVEL,
+        KEYSPACE_ID,
       ],
       responses: {
         ...READ_PROBLEMS,
@@ -145,6 +153,7 @@ export const RANGE_PATHS: Paths = {
         ...SPAN,
         ...WRITE_LEVEL,
         ...IDEMPOTENCY,
+        KEYSPACE_ID,
         parameter('query', 'limit', 'Keys removed at most.', {
           ...count(DELETE_KEYS_MAX),
           default: DELETE_KEYS_DEFAULT,

@@ -65,6 +65,7 @@ class ScanPages<T> implements RowSource<Row<T>> {
   #to: Uint8Array;
   #left: number;
   #revision: number | undefined;
+  #keyspaceId: number | undefined;
   #begun = false;
   /** The next page, if it was requested. */
   #next: Promise<OpResult> | undefined;
@@ -112,6 +113,7 @@ class ScanPages<T> implements RowSource<Row<T>> {
     const { reverse = false, snapshot } = this.#options;
     this.#left -= page.rowCount;
     this.#revision ??= snapshotOf(page, snapshot);
+    this.#keyspaceId = page.keyspaceId;
     const { resumeKey } = page;
     if (resumeKey !== undefined && this.#left > 0) {
       if (reverse) this.#to = copyBytes(resumeKey);
@@ -127,6 +129,7 @@ class ScanPages<T> implements RowSource<Row<T>> {
     const operation: Operation = {
       ...this.#read,
       kind: OpKind.scan,
+      keyspaceId: this.#keyspaceId,
       key: this.#from,
       endKey: this.#to,
       limit: Math.min(pageSize, this.#left),
@@ -168,12 +171,14 @@ export async function countPages(
   let count = 0;
   let from: Uint8Array | undefined = read.key;
   let revision = read.revision === 0 ? undefined : read.revision;
+  let keyspaceId: number | undefined;
   while (from !== undefined && count < limit) {
     const page: OpResult = await execute(
       transport,
       {
         ...read,
         kind: OpKind.scan,
+        keyspaceId,
         key: from,
         endKey: end,
         limit: Math.min(COUNT_ROWS_MAX, limit - count),
@@ -185,6 +190,7 @@ export async function countPages(
     );
     count = Math.min(count + page.count, limit);
     revision ??= snapshotOf(page, snapshot);
+    ({ keyspaceId } = page);
     from = page.resumeKey === undefined ? undefined : copyBytes(page.resumeKey);
   }
   return count;
@@ -224,10 +230,12 @@ export async function deletePages(
   if (end.length > 0 && compareBytes(start, end) >= 0) return 0;
   let count = 0;
   let from: Uint8Array | undefined = start;
+  let keyspaceId: number | undefined;
   while (from !== undefined && count < limit) {
     const operation: Operation = {
       kind: OpKind.deleteRange,
       keyspace,
+      keyspaceId,
       key: from,
       endKey: end,
       limit: Math.min(DELETE_RANGE_KEYS_MAX, limit - count),
@@ -241,6 +249,7 @@ export async function deletePages(
     } catch (error) {
       throw count > 0 && error instanceof HoldfastError ? new RangeDeletionError(count, error) : error;
     }
+    ({ keyspaceId } = step);
     count += step.count;
     from = step.resumeKey === undefined ? undefined : copyBytes(step.resumeKey);
   }

@@ -16,14 +16,22 @@ import type { OpResult, ReplicaRole } from '../operation.ts';
 export class Answer implements OpResult {
   readonly outcome: Outcome;
   readonly resumeKey: Uint8Array | undefined;
+  readonly keyspaceId: number;
   readonly #reader: DataResponseReader;
   readonly #index: number;
 
-  constructor(reader: DataResponseReader, index: number, write: boolean, resumeKey: Uint8Array | undefined) {
+  constructor(
+    reader: DataResponseReader,
+    index: number,
+    write: boolean,
+    resumeKey: Uint8Array | undefined,
+    keyspaceId: number,
+  ) {
     this.#reader = reader;
     this.#index = index;
     this.outcome = write ? 'applied' : 'not_applied';
     this.resumeKey = resumeKey;
+    this.keyspaceId = keyspaceId;
   }
 
   get found(): boolean {

@@ -240,9 +240,9 @@ export class Engine implements HedgeTarget, LinkOwner, LookupHost, WatchesHost {
       this.#dispatcher.leaders.found(route, link.nodeId);
     }
     const resumeKey = isOfInterval(op.kind) ? this.#router.resumeKey(op, reader.resumeKey(i)) : undefined;
-    const { sink, tag, isWrite } = op;
+    const { sink, tag, isWrite, keyspace } = op;
     this.#pending.end(op);
-    sink?.done(new Answer(reader, i, isWrite, resumeKey), tag);
+    sink?.done(new Answer(reader, i, isWrite, resumeKey, keyspace), tag);
   }
 
   refused(op: PendingOp, link: NodeLink, error: HoldfastError): void {

@@ -59,6 +59,10 @@ export class PendingOp
   ttlByDefault = false;
   /** The idempotency key belongs to this call only. */
   briefRecord = false;
+  /** The idempotency key belongs to this call, which can outlast a brief record. */
+  isLongCall = false;
+  /** The id that the keyspace must have; 0 = any. */
+  requiredKeyspace = 0;
   limit = 0;
   limitBytes = 0;
   reverse = false;
@@ -172,7 +176,9 @@ export class PendingOp
     this.revision = operation.revision ?? 0;
     this.ttlMs = operation.ttlMs ?? 0;
     this.ttlByDefault = false;
-    this.briefRecord = operation.briefRecord ?? false;
+    this.briefRecord = operation.briefRecord === true;
+    this.isLongCall = operation.briefRecord === 'long-call';
+    this.requiredKeyspace = operation.keyspaceId ?? 0;
     this.limit = operation.limit ?? 0;
     this.limitBytes = operation.limitBytes ?? 0;
     this.reverse = operation.reverse ?? false;

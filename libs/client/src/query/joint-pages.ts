@@ -152,6 +152,7 @@ export class JointPages {
     const operation = { kind: OpKind.query, keyspace, key, endKey, value, ...this.#asking.options() };
     try {
       const result = await execute(transport, operation, asIs, undefined);
+      this.#asking.answered(result);
       return { ...decodeJointAnswer(result.value), revision: result.revision };
     } catch {
       return undefined;

@@ -27,8 +27,17 @@ export interface Asking {
   /** Read options with the remaining time as the deadline. */
   options(): Pick<
     Operation,
-    'consistency' | 'maxStalenessMs' | 'minRevision' | 'revision' | 'pinned' | 'deadlineMs' | 'tenant'
+    | 'keyspaceId'
+    | 'consistency'
+    | 'maxStalenessMs'
+    | 'minRevision'
+    | 'revision'
+    | 'pinned'
+    | 'deadlineMs'
+    | 'tenant'
   >;
+  /** Receives every response. @throws HoldfastError when it is from another keyspace than the earlier ones */
+  answered(result: OpResult): void;
 }
 
 export interface PlaceAnswer extends PageAnswer {
@@ -47,6 +56,7 @@ export async function askForPage(
   const value = encodePageRequest(asking, request);
   const operation = { kind: OpKind.query, keyspace, key: start, endKey: end, value, ...asking.options() };
   const result = await execute(transport, operation, asIs, undefined);
+  asking.answered(result);
   const { revision, resumeKey } = result;
   try {
     const next = resumeKey === undefined ? undefined : copyBytes(resumeKey);

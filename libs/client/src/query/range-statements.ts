@@ -84,6 +84,8 @@ class StatementRun {
   readonly #nowMs: number;
   readonly #rows: GrantedRows;
   readonly #endsAtMs: number;
+  /** The id of the keyspace that the statement reads; 0 until the first response. */
+  #keyspaceId = 0;
 
   constructor(
     transport: Transport,
@@ -116,12 +118,19 @@ class StatementRun {
       rowsMax === undefined && isStreamed && kind === 'select'
         ? STREAMED_ROWS_MAX
         : Math.min(rowsMax ?? STATEMENT_ROWS_MAX, STATEMENT_ROWS_MAX);
+    this.#keyspaceId = cursor?.keyspaceId ?? 0;
     const found = await this.#find(cursor, pageRows);
     const { position, ...page } = found;
     const next =
       position === undefined
         ? {}
-        : { cursor: encodeStatementCursor(this.#request, { ...position, nowMs: this.#nowMs }) };
+        : {
+            cursor: encodeStatementCursor(this.#request, {
+              ...position,
+              nowMs: this.#nowMs,
+              keyspaceId: this.#keyspaceId,
+            }),
+          };
     if (kind === 'select') return { ...page, ...next };
     const changes = await changePage(
       {
@@ -164,6 +173,10 @@ class StatementRun {
       keyspace: this.#rows.keyspace,
       explain: explain === 'analyze',
       firstPages: new Map<number, Uint8Array>(),
+      answered: ({ keyspaceId = 0 }: OpResult): void => {
+        this.#keyspaceId ||= keyspaceId;
+        if (keyspaceId !== this.#keyspaceId) throw new HoldfastError('HF_KEYSPACE_NOT_FOUND');
+      },
     };
     return new SelectRun(
       asking,
@@ -201,6 +214,7 @@ class StatementRun {
   readonly #readAt: ReadAt = (revision) => {
     const { consistency, maxStalenessMs, minRevision, tenant } = this.#request;
     return {
+      keyspaceId: this.#keyspaceId,
       consistency,
       ...(revision === 0 ? { maxStalenessMs, minRevision, pinned: true } : { revision }),
       deadlineMs: Math.max(1, this.#endsAtMs - this.#clock.monotonicMs()),

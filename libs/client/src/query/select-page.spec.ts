@@ -56,7 +56,13 @@ it('rejects a cursor with a time that no date has', async () => {
     new VirtualClock(),
   );
   const request = { text: 'SELECT NOW() AS now FROM default', parameters: [] };
-  const cursor = encodeStatementCursor(request, { revision: 7, nowMs: 9e15, given: 0, after: undefined });
+  const cursor = encodeStatementCursor(request, {
+    revision: 7,
+    keyspaceId: 1,
+    nowMs: 9e15,
+    given: 0,
+    after: undefined,
+  });
   await expect(statements.page({ ...request, cursor })).rejects.toMatchObject({ code: 'HF_BAD_REQUEST' });
 });
 

@@ -56,7 +56,7 @@ export interface SelectPage {
   readonly rows: readonly string[];
   readonly revision: Revision;
   /** Undefined after the last page. */
-  readonly position: Omit<StatementCursor, 'nowMs'> | undefined;
+  readonly position: Omit<StatementCursor, 'nowMs' | 'keyspaceId'> | undefined;
   readonly plan: PlanStep | undefined;
   /** See `StatementPage.reads`. */
   readonly reads: number;
@@ -87,7 +87,7 @@ export class SelectRun {
    * @param revision 0 = the latest one
    */
   async page(
-    cursor: Omit<StatementCursor, 'nowMs'> | undefined,
+    cursor: Omit<StatementCursor, 'nowMs' | 'keyspaceId'> | undefined,
     pageRowsMax: number,
     revision: number,
   ): Promise<SelectPage> {

@@ -1,6 +1,6 @@
 import { crc32, decodeUtf8, keyText, utf8 } from '@holdfast/io';
 import { bytesOf, parseObject, QuestionError } from '@holdfast/query';
-import { HoldfastError } from '@holdfast/wire';
+import { Consistency, HoldfastError } from '@holdfast/wire';
 import { base64Url, fromBase64 } from '../rest/base64-url.ts';
 import type { StatementRequest } from './statement.ts';
 
@@ -10,6 +10,8 @@ import type { StatementRequest } from './statement.ts';
  */
 export interface StatementCursor {
   readonly revision: number;
+  /** The id of the keyspace that the earlier pages have read. */
+  readonly keyspaceId: number;
   /** The value of the time functions on every page: milliseconds since 1970. */
   readonly nowMs: number;
   /** Rows returned on earlier pages. */
@@ -34,12 +36,14 @@ export function decodeStatementCursor(request: StatementRequest): StatementCurso
   if (cursor === undefined) return undefined;
   try {
     const json = parseObject(decodeUtf8(fromBase64(cursor)));
-    const { of, revision, nowMs, given, after } = json;
+    const { of, revision, keyspaceId = 0, nowMs, given, after } = json;
     if (of !== fingerprint(request)) throw new QuestionError('it belongs to another statement');
-    if (![revision, nowMs, given].every(isCount)) throw new QuestionError('it is cut off');
+    if (![revision, keyspaceId, nowMs, given].every(isCount)) throw new QuestionError('it is cut off');
     if ((nowMs as number) > TIME_MS_MAX) throw new QuestionError('its time is out of range');
+    checkRevision(request, revision as number);
     return {
       revision: revision as number,
+      keyspaceId: keyspaceId as number,
       nowMs: nowMs as number,
       given: given as number,
       after: after === undefined ? undefined : bytesOf(after),
@@ -48,6 +52,16 @@ export function decodeStatementCursor(request: StatementRequest): StatementCurso
     if (!(error instanceof QuestionError)) throw error;
     throw new HoldfastError('HF_BAD_REQUEST', { detail: `invalid cursor: ${error.message}` });
   }
+}
+
+/** All pages show the revision of the first one, so a request cannot ask for another. @throws QuestionError */
+function checkRevision(
+  { revision = 0, minRevision = 0, consistency }: StatementRequest,
+  pinned: number,
+): void {
+  if (revision !== 0 && revision !== pinned) throw new QuestionError('it belongs to another revision');
+  const isWeak = consistency !== undefined && consistency !== Consistency.strong;
+  if (isWeak && minRevision > pinned) throw new QuestionError('its revision is below the minimum');
 }
 
 function fingerprint({ text, parameters }: StatementRequest): number {

@@ -48,6 +48,7 @@ class RestResult implements OpResult {
   readonly succeeded: boolean;
   readonly rowCount: number;
   readonly resumeKey: Uint8Array | undefined;
+  readonly keyspaceId: number | undefined;
   readonly #rows: ScanRowsBuilder | undefined;
   readonly #transaction: TransactionAnswer | undefined;
   readonly #record: OperationRecord | undefined;
@@ -59,6 +60,7 @@ class RestResult implements OpResult {
     this.count = range?.count ?? 0;
     this.rowCount = range?.rows.count ?? 0;
     this.resumeKey = range?.resumeKey;
+    this.keyspaceId = range?.keyspaceId;
     this.#rows = range?.rows;
     this.succeeded = transaction?.succeeded ?? false;
     this.#transaction = transaction?.answer;

@@ -7,7 +7,7 @@ import type { HttpAnswer, HttpRequest } from './http-exchange.ts';
 import { readRestAnswer } from './rest-answer.ts';
 import type { RestCall } from './rest-call.ts';
 import { errorOfAnswer, type JsonObject, jsonOf, strangerError } from './rest-problem.ts';
-import { addLevel, commonHeaders, PAGE_BYTES_MAX } from './rest-request.ts';
+import { addLevel, addWindow, commonHeaders, PAGE_BYTES_MAX } from './rest-request.ts';
 import { stepJson } from './rest-transaction.ts';
 
 type Attempt = Pick<RestCall, 'operation' | 'maybeApplied'>;
@@ -126,7 +126,7 @@ export function batchRequest(
   const [first] = operations;
   const headers = commonHeaders(leftMs, authorization);
   headers['content-type'] = 'application/json';
-  if (first.briefRecord === true) headers['holdfast-idempotency-window'] = '5m';
+  addWindow(headers, first);
   const query: string[] = [];
   addLevel(query, headers, { ...first, revision: 0 });
   return {

@@ -52,11 +52,12 @@ describe('the answer to it', () => {
     },
   );
 
-  /** As a gateway makes it: version, checksum, revision, key, checksum. */
+  /** As a gateway makes it: version, checksum, revision, keyspace, key, checksum. */
   const cursorAt = (key: string): string => {
-    const bytes = new Uint8Array(13 + key.length + 4);
-    bytes[0] = 1;
-    bytes.set(utf8(key), 13);
+    const bytes = new Uint8Array(17 + key.length + 4);
+    bytes[0] = 2;
+    bytes[16] = 42;
+    bytes.set(utf8(key), 17);
     return base64Url(bytes);
   };
 
@@ -64,6 +65,7 @@ describe('the answer to it', () => {
     const row = '{"key_base64url":"YmI","revision":7,"content_type":"application/json","value":{"a":"}],"}}';
     const body = (tail: string): string => `{"rows":[${row}],"count":1,"revision":9${tail}}`;
     const page = answered(scan, body(`,"cursor":"${cursorAt('bc')}"`)) as OpResult;
+    expect(page.keyspaceId).toBe(42);
     expect(page.resumeKey).toEqual(utf8('bc'));
     expect((answered(scan, body('')) as OpResult).resumeKey).toBeUndefined();
     const empty = answered(scan, `{"rows":[],"count":0,"cursor":"${cursorAt('bd')}"}`) as OpResult;

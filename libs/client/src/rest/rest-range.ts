@@ -2,7 +2,7 @@ import { decodeUtf8, EMPTY_BYTES } from '@holdfast/io';
 import { COUNT_ROWS_MAX, HoldfastError, OpKind, ScanRowsBuilder } from '@holdfast/wire';
 import type { Operation } from '../operation.ts';
 import { base64Url } from './base64-url.ts';
-import { cursorKey } from './cursor-key.ts';
+import { type Continuation, readCursor } from './cursor-key.ts';
 import { JsonReader } from './json-reader.ts';
 import { readShownRow } from './rest-value.ts';
 
@@ -36,10 +36,9 @@ export function rangeQuery(operation: Operation): string[] {
 }
 
 /** The response of a gateway to {@link rangeQuery}. */
-export interface RangeAnswer {
+export interface RangeAnswer extends Continuation {
   readonly rows: ScanRowsBuilder;
   readonly count: number;
-  readonly resumeKey: Uint8Array | undefined;
 }
 
 /** @returns undefined when the body is not that of a gateway. @throws SyntaxError for invalid JSON */
@@ -68,18 +67,18 @@ export function readRangeAnswer(operation: Operation, body: Uint8Array): RangeAn
   if (typeof count !== 'number') return undefined;
   if (operation.kind === OpKind.deleteRange) {
     // After a deletion, the same interval contains only the remaining keys.
-    const isCut = typeof cursor === 'string';
-    return { rows, count, resumeKey: isCut ? (cursorKey(cursor as string) ?? operation.key) : undefined };
+    if (typeof cursor !== 'string') return { rows, count, resumeKey: undefined };
+    return { rows, count, ...(readCursor(cursor) ?? { resumeKey: operation.key }) };
   }
   if (operation.countOnly !== true && !hasRows) return undefined;
-  return { rows, count: hasRows ? rows.count : count, resumeKey: resumeKeyOf(cursor) };
+  return { rows, count: hasRows ? rows.count : count, ...continuationOf(cursor) };
 }
 
 /** @throws HoldfastError for an unknown cursor: an incomplete response must not look complete. */
-function resumeKeyOf(cursor: unknown): Uint8Array | undefined {
-  if (cursor === undefined) return undefined;
-  const key = typeof cursor === 'string' ? cursorKey(cursor) : undefined;
-  if (key === undefined)
+function continuationOf(cursor: unknown): Continuation {
+  if (cursor === undefined) return { resumeKey: undefined };
+  const continuation = typeof cursor === 'string' ? readCursor(cursor) : undefined;
+  if (continuation === undefined)
     throw new HoldfastError('HF_UNSUPPORTED', { detail: 'the gateway is newer than this client' });
-  return key;
+  return continuation;
 }

@@ -101,7 +101,7 @@ export function restRequest(
   const headers = commonHeaders(leftMs, authorization);
   if (idempotencyKey !== undefined && idempotencyKey.length > 0) {
     headers['idempotency-key'] = String.fromCharCode(...idempotencyKey);
-    if (operation.briefRecord === true) headers['holdfast-idempotency-window'] = '5m';
+    addWindow(headers, operation);
   }
   if (kind === OpKind.transaction) {
     headers['content-type'] = JSON_TYPE;
@@ -121,6 +121,8 @@ export function restRequest(
   }
   if (isRange(operation)) {
     const query = rangeQuery(operation);
+    const { keyspaceId = 0 } = operation;
+    if (keyspaceId !== 0) headers['holdfast-keyspace-id'] = String(keyspaceId);
     addLevel(query, headers, operation);
     const target = `${keyspacePath(String(keyspace))}/keys?${query.join('&')}`;
     return {
@@ -168,6 +170,11 @@ export function commonHeaders(leftMs: number, authorization: string): Record<str
   const headers: Record<string, string> = { 'holdfast-deadline-ms': String(deadlineMs) };
   if (authorization !== '') headers['authorization'] = authorization;
   return headers;
+}
+
+/** Tells the gateway that the idempotency key belongs to one call. */
+export function addWindow(headers: Record<string, string>, { briefRecord = false }: Operation): void {
+  if (briefRecord !== false) headers['holdfast-idempotency-window'] = briefRecord === true ? '5m' : 'call';
 }
 
 /** Whether the operation is on an interval of keys. */

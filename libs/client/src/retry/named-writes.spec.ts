@@ -30,7 +30,7 @@ it('gives every kind of write a key of its own, and leaves those of callers alon
 it('has a key remembered for minutes only when the call is over by then', () => {
   expect(submitted({}).briefRecord).toBe(true);
   expect(submitted({ deadlineMs: 120_000 }).briefRecord).toBe(true);
-  expect(submitted({ deadlineMs: 120_001 }).briefRecord).toBe(false);
+  expect(submitted({ deadlineMs: 120_001 }).briefRecord).toBe('long-call');
 });
 
 it('leaves alone what changes nothing, and what cannot carry a key', () => {

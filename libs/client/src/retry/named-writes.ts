@@ -96,7 +96,7 @@ export class NamedWrites implements Transport {
     return {
       ...operation,
       idempotencyKey: utf8(`${this.#prefix}${(++this.#count).toString(36)}`),
-      briefRecord: deadlineMs <= BRIEF_CALL_MS_MAX,
+      briefRecord: deadlineMs <= BRIEF_CALL_MS_MAX ? true : 'long-call',
     };
   }
 }

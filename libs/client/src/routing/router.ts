@@ -134,11 +134,12 @@ export class Router {
     }
     if (op.keyspace === KEYSPACE_UNRESOLVED) {
       const entry = map.keyspace(op.keyspaceName);
-      if (entry === undefined) return 'keyspace';
+      if (entry === undefined || !accepts(op, entry.keyspaceId)) return 'keyspace';
       const excess = applySettings(map, entry, op);
       if (excess !== undefined) return excess;
       op.keyspace = entry.keyspaceId;
     } else if (op.keyspaceName === '' && op.route === undefined) {
+      if (!accepts(op, op.keyspace)) return 'keyspace';
       // Maps contain only keyspaces with a name.
       const entry = map.keyspace(op.keyspace);
       if (isOfData(op.kind) && isNewer(map, op.keyspace, op.mapAsks)) return 'range';
@@ -147,6 +148,7 @@ export class Router {
     }
     const keyspace = op.keyspace;
     const leaderless = this.#leaderless.get(keyspace);
+    if (op.isLongCall) op.briefRecord = leaderless !== undefined;
     if (leaderless !== undefined && op.kind !== OpKind.dropKeyspace) return resolveLeaderless(op, leaderless);
     // It was leaderless and has been deleted. Another one can have its name.
     if (op.isLeaderless) return op.findKeyspaceAnew() ? this.resolve(op) : 'keyspace';
@@ -237,6 +239,11 @@ export class Router {
     if (op.reverse) return compareBytes(key, op.key) > 0 ? key : undefined;
     return op.endKey.length === 0 || compareBytes(key, op.endKey) < 0 ? key : undefined;
   }
+}
+
+/** An operation that continues an earlier one must not reach another keyspace of the same name. */
+function accepts({ requiredKeyspace }: PendingOp, keyspace: KeyspaceId): boolean {
+  return requiredKeyspace === 0 || requiredKeyspace === keyspace;
 }
 
 /**

@@ -55,6 +55,8 @@ export class WatchPart implements Source, OpSink {
   #owed = 0;
   #failures = 0;
   #cancelRetry: Cancel | undefined;
+  /** The leader has not reached the revision from which the watch resumes. */
+  #isAhead = false;
   #over = false;
 
   constructor(world: WatchWorld, owner: PartOwner, start: Uint8Array, end: Uint8Array, after: number) {
@@ -75,6 +77,8 @@ export class WatchPart implements Source, OpSink {
       endKey: this.end,
       limit: 1,
       keysOnly: true,
+      // A read compares the clocks of the nodes, and fails if none of them can have assigned its revision.
+      revision: this.#isAhead ? this.#resumeAt() : 0,
       deadlineMs: WATCH_FIND_MS,
       // Refused for a leaderless keyspace, which has no watches.
       consistency: Consistency.strong,
@@ -93,7 +97,9 @@ export class WatchPart implements Source, OpSink {
 
   failed(error: HoldfastError): void {
     if (this.#over) return;
-    if (RESUMABLE.has(error.code)) this.#again();
+    const isPast = this.#isAhead && error.code === 'HF_COMPACTED';
+    if (isPast) this.#isAhead = false;
+    if (isPast || RESUMABLE.has(error.code)) this.#again();
     else this.#fail(error);
   }
 
@@ -117,6 +123,7 @@ export class WatchPart implements Source, OpSink {
     if (end.reason === 'HF_NOT_LEADER' && link !== undefined) {
       this.#world.refused(this.#range, link, end.leaderHint);
     }
+    this.#isAhead = end.reason === 'HF_REPLICA_BEHIND';
     if (end.reason === 'HF_WRONG_RANGE') this.#world.outdated();
     if (RESUMABLE.has(end.reason)) {
       this.#again();

@@ -2,6 +2,7 @@ import {
   decodeKeyspaceRecord,
   decodeRetentionHold,
   encodeKeyspaceRecord,
+  endedKeyspaceKey,
   KEYSPACE_CHANGES_KEY,
   KEYSPACE_RECORDS,
   type KeyspaceRecord,
@@ -66,6 +67,7 @@ export class Catalog implements Service {
   /** Keyspaces with limits of their own. */
   #limited: ReadonlyMap<number, Keyspace> = new Map();
   #leaderless: ReadonlyMap<KeyspaceId, LeaderlessReplication> = new Map();
+  #nameFreed: ReadonlyMap<KeyspaceId, number> = new Map();
   /** Applied index of `meta` that `#keyspaces` was read at. */
   #keyspacesAt = -1;
   /** Revision of the last change of a record. */
@@ -89,6 +91,14 @@ export class Catalog implements Service {
   /** Undefined: the keyspace does not exist, or this node has not read it yet. */
   keyspaceName(id: KeyspaceId): string | undefined {
     return this.#keyspaces.find((keyspace) => keyspace.keyspaceId === id)?.name;
+  }
+
+  /**
+   * The revision at which the deletion of an earlier keyspace freed the name of this one; 0 if there was none. Undefined: the
+   * keyspace does not exist, or this node has not read it yet.
+   */
+  nameFreedAt(id: KeyspaceId): number | undefined {
+    return id === SYSTEM_KEYSPACE ? 0 : this.#nameFreed.get(id);
   }
 
   /** The leaderless keyspaces, and their replicas. Another map after every change. */
@@ -190,6 +200,20 @@ export class Catalog implements Service {
     return held;
   }
 
+  /** The revision does not change while a keyspace has the name, so it is read once per keyspace. */
+  async #readNamesFreed(keyspaces: readonly Keyspace[]): Promise<ReadonlyMap<KeyspaceId, number>> {
+    const freed = new Map<KeyspaceId, number>();
+    for (const { keyspaceId: id, name } of keyspaces) {
+      const known = this.#nameFreed.get(id);
+      const end =
+        known === undefined
+          ? await this.#context.tree.get(dataKey(SYSTEM_KEYSPACE, endedKeyspaceKey(name)))
+          : undefined;
+      freed.set(id, known ?? end?.revision ?? 0);
+    }
+    return freed;
+  }
+
   get #metaApplied(): number {
     return this.#ranges.get(META_RANGE)?.applied.index ?? 0;
   }
@@ -219,6 +243,7 @@ export class Catalog implements Service {
     } finally {
       cursor.close();
     }
+    this.#nameFreed = await this.#readNamesFreed(keyspaces);
     this.#keyspacesRevision = revision;
     this.#keyspaces = keyspaces;
     const limited = keyspaces.filter(({ keyBytesMax, valueBytesMax }) => keyBytesMax + valueBytesMax > 0);

@@ -138,8 +138,14 @@ export class ReadExecutor {
       call.refuse(op, 'HF_NOT_LEADER', { leaderHint: replica.leader });
       return;
     }
+    if (this.#isAboveClock(reader.minRevision)) {
+      // Another node may have assigned the minimum.
+      if (hasClocks) refuseFuture(call, op, reader.minRevision, this.#context.time.nowMs());
+      else void this.#leaderships.observeClocks().then(() => this.#executeLater(call, op, replica));
+      return;
+    }
     if (atRevision && this.#servesJointly(call, op, replica)) return;
-    if (atRevision && revision === 0 && !hasClocks && this.#needsClocks(call, op, replica)) {
+    if (atRevision && revision === 0 && !hasClocks && showsOtherRanges(reader, op, replica)) {
       void this.#leaderships.observeClocks().then(() => this.#executeLater(call, op, replica));
       return;
     }
@@ -149,9 +155,9 @@ export class ReadExecutor {
     if (atRevision) round.pin(this.#context.hybridClock.now());
   }
 
-  /** Whether the revision of a snapshot has to be at or above those that other leaders have assigned. */
-  #needsClocks({ reader }: DataCall, op: number, replica: Replica): boolean {
-    return reader.minRevision > this.#context.hybridClock.read() || showsOtherRanges(reader, op, replica);
+  #isAboveClock(revision: number): boolean {
+    const { hybridClock } = this.#context;
+    return revision > hybridClock.read() && revision > hybridClock.now();
   }
 
   /** Asks for the quorums of the reads that {@link execute} has collected. */

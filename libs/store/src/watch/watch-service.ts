@@ -95,7 +95,7 @@ export class WatchService implements Service {
   readonly #context: WatchContext;
   readonly #ranges: Ranges;
   readonly #retention: Pick<Retention, 'horizon'>;
-  readonly #catalog: Pick<Catalog, 'leaderless'>;
+  readonly #catalog: Pick<Catalog, 'leaderless' | 'nameFreedAt'>;
   readonly #limits: WatchLimits;
   readonly #watched = new Map<RangeId, Watched>();
   readonly #history: HistoryReads;
@@ -105,7 +105,7 @@ export class WatchService implements Service {
     context: WatchContext,
     ranges: Ranges,
     retention: Pick<Retention, 'horizon'>,
-    catalog: Pick<Catalog, 'leaderless'>,
+    catalog: Pick<Catalog, 'leaderless' | 'nameFreedAt'>,
   ) {
     this.#catalog = catalog;
     this.#context = context;
@@ -199,7 +199,7 @@ export class WatchService implements Service {
 
   #start(port: WatchPort, id: number, asked: WatchStart): void {
     const interval = intervalOf(asked);
-    const refusal = this.#refusal(asked.range, interval);
+    const refusal = this.#refusal(asked.range, interval) ?? this.#refusalOfRevision(asked);
     const watched = refusal === undefined ? this.#watchedRange(asked.range) : undefined;
     if (watched === undefined) {
       this.#refuse(port, id, asked, refusal ?? { reason: 'HF_OVERLOADED', retryAfterMs: RETRY_AFTER_MS });
@@ -207,9 +207,12 @@ export class WatchService implements Service {
     }
     const { min, max } = PROGRESS_MS;
     const progressMs = asked.progressMs === 0 ? PROGRESS_MS.default : asked.progressMs;
+    // An idle range can be behind the deletion of an earlier keyspace, and a watch could not resume from there.
+    const freed = this.#catalog.nameFreedAt(asked.keyspace) ?? 0;
+    this.#context.hybridClock.observe(freed);
     watched.feed.start(port, id, {
       ...interval,
-      after: asked.after,
+      after: asked.after === 0 && watched.feed.head < freed ? freed : asked.after,
       credit: Math.min(asked.credit, CREDIT_BYTES_MAX),
       progressMs: Math.min(max, Math.max(min, progressMs)),
       tenant: asked.tenant === 0 ? port : asked.tenant,
@@ -235,6 +238,22 @@ export class WatchService implements Service {
       return { reason: 'HF_OVERLOADED', retryAfterMs: PROGRESS_MS.default, detail: 'too many watches' };
     }
     return undefined;
+  }
+
+  /** A watch starts neither in the future nor in the time of an earlier keyspace with the same name. */
+  #refusalOfRevision({ keyspace, after }: WatchStart): EndReason | undefined {
+    if (after === 0) return undefined;
+    const { hybridClock } = this.#context;
+    // The clock of another node can be ahead. The client finds that out with a read at this revision.
+    if (after > hybridClock.read() && after > hybridClock.now())
+      return { reason: 'HF_REPLICA_BEHIND', detail: 'the revision is in the future' };
+    const freed = this.#catalog.nameFreedAt(keyspace);
+    if (freed === undefined)
+      return { reason: 'HF_UNAVAILABLE', detail: 'this node does not know the keyspace yet' };
+    if (after >= freed) return undefined;
+    const detail =
+      'the keyspace that had this name at that revision was deleted; read the new one from the start';
+    return { reason: 'HF_KEYSPACE_NOT_FOUND', detail };
   }
 
   /** Undefined while a command is partly applied, because its earlier changes were not reported. */

@@ -1201,6 +1201,10 @@ export type DeleteKeysData = {
          * How long the key must be remembered, a day by default. `5m` is right for a key that a client makes for the tries of one call, and takes less room. Whole seconds, or with a unit: ms, s, m, h, d.
          */
         'Holdfast-Idempotency-Window'?: string;
+        /**
+         * The `id` that the keyspace must have, for a request that continues an earlier one without its cursor. If the keyspace was deleted and created again, the request fails with 404.
+         */
+        'Holdfast-Keyspace-Id'?: number;
     };
     path: {
         /**
@@ -1328,6 +1332,10 @@ export type ListKeysData = {
          * With a weaker level: answer from no state below this revision, for example that of an own write.
          */
         'Holdfast-Min-Revision'?: number;
+        /**
+         * The `id` that the keyspace must have, for a request that continues an earlier one without its cursor. If the keyspace was deleted and created again, the request fails with 404.
+         */
+        'Holdfast-Keyspace-Id'?: number;
     };
     path: {
         /**

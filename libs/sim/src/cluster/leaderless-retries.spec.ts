@@ -97,12 +97,8 @@ describe.each(Object.entries(CASES))('%s', (_name, { values, before, retried, ne
     await calm.pass(delayMs);
     used.machine.process!.pause();
     await calm.pass(10);
-    // The request is in the socket of the replica, and the end of the connection must not overtake it.
-    const link = calm.cluster.network.link('10.0.1.0', `10.0.0.${used.id}`);
-    link.sever();
     await calm.within(first);
     await calm.within(next(data));
-    link.heal();
     used.machine.process!.resume();
     await calm.pass(4000);
     expect((await calm.within(data.get('k', ALL)))?.value).toEqual(expected);

@@ -242,7 +242,21 @@ export class SimConnection implements Connection, LinkUser {
   #sendReset(): void {
     const peer = this.#peer;
     if (peer === undefined) return;
-    this.#overLink(0, () => peer.gone(networkError('ECONNRESET', `by ${peer.remoteAddress}`)));
+    this.#overLink(0, () => peer.#onReset(networkError('ECONNRESET', `by ${peer.remoteAddress}`)));
+  }
+
+  /** A kernel keeps the bytes that it has received, so a paused process later reads them before it sees the reset. */
+  #onReset(reason: Error): void {
+    if (this.#process.state !== 'paused') return this.gone(reason);
+    const received = this.#inbox
+      .filter(({ arrivesAtUs }) => arrivesAtUs <= this.#context.scheduler.nowUs)
+      .at(-1);
+    this.#process.plan(0, Phase.input, () => {
+      const isReadable = (): boolean =>
+        !this.#paused && !this.#peer!.#out.cut && this.#state !== 'connecting';
+      while (received !== undefined && this.#inbox.includes(received) && isReadable()) this.#deliver();
+      this.gone(reason);
+    });
   }
 
   /** Runs `arrive` on the peer's host when the link has delivered the bytes. */

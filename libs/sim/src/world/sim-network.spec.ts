@@ -84,6 +84,21 @@ describe('SimNetwork', () => {
     ]);
   });
 
+  it('lets a paused process read what it had received before a reset', async () => {
+    const { b, ends, serve, connect, run } = pair(1);
+    await serve();
+    const connection = connect();
+    await run(10);
+    b.process!.pause();
+    connection.write(Uint8Array.of(104, 105));
+    await run(10);
+    connection.destroy();
+    await run(10);
+    b.process!.resume();
+    await run(10);
+    expect([ends.b.text, ends.b.log.at(-1)]).toEqual(['hi', 'close ECONNRESET']);
+  });
+
   it('refuses a closed port, and times out for an unknown host', async () => {
     const { b, ends, connect, run } = pair(3);
     connect();

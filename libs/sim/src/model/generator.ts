@@ -264,6 +264,11 @@ export class Generator {
   #transaction(step: (key: RowKey) => Step): { checks: KeyCheck[]; success: Step[]; failure: Step[] } {
     const keyspace = this.#maybe(0.3, () => this.#keyspace());
     const keys = this.#some(2, 4, () => this.#key(keyspace));
+    if (this.#chance(0.3)) {
+      // The everyday form: write the key that was checked, or else read the current state.
+      const failure = keys.map((key): Step => ({ ...key, op: 'get' }));
+      return { checks: [this.#check(keys[0])], success: [step(keys[0])], failure };
+    }
     const checks = this.#some(this.#chance(0.8) ? 1 : 0, 2, () => this.#check(this.#pick(keys)));
     const branch = (): Step[] =>
       [...keys, this.#pick(keys)].filter((_, i) => i === 0 || this.#chance(0.7)).map(step);

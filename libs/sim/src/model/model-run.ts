@@ -27,8 +27,8 @@ const RECOVERY_ANSWERS = 50;
 /** The limit for each step before and after these phases. */
 const STEP_MS_MAX = 300_000;
 const PAUSE_WEIGHT = 6;
-/** The mean time between two transfers of leadership. */
-const TRANSFER_MS = 150;
+/** The mean time between two transfers of leadership or brief delays, which no request should notice. */
+const DISTURBANCE_MS = 100;
 /** The share of the runs in which nodes join and leave. */
 const MEMBERSHIP_CHANCE = 0.35;
 
@@ -98,11 +98,14 @@ export async function runModelSeed(seed: number, options: RunOptions = {}): Prom
   // With more faults than this, too few requests are answered to check anything.
   const plan = { ...swarm(random, faults), intervalMs: randomPick(random, [1_000, 2_000, 4_000]) };
   const nemesis = new Nemesis(scheduler, random.fork(), coverage, plan, mask);
-  const transferPlan = {
-    enabled: [recorded(leadershipTransfer(cluster), 'leader change', scheduler, recorder)],
-    intervalMs: TRANSFER_MS,
+  const disturbancePlan = {
+    enabled: [
+      recorded(leadershipTransfer(cluster), 'leader change', scheduler, recorder),
+      briefDelay(cluster),
+    ],
+    intervalMs: DISTURBANCE_MS,
   };
-  const transfers = new Nemesis(scheduler, random.fork(), coverage, transferPlan);
+  const disturbances = new Nemesis(scheduler, random.fork(), coverage, disturbancePlan);
   const membership = new MembershipWorkload(cluster, coverage);
   const pace = { thinkMs: 2_000, deadlineMs: 5_000 };
   const world = { client: connect(5, false), scheduler, random: random.fork(), pace, mask };
@@ -117,10 +120,10 @@ export async function runModelSeed(seed: number, options: RunOptions = {}): Prom
     const worker = membership.worker({ ...world, process: test.steps.length });
     if (hasMembershipChanges) worker.start();
     nemesis.start();
-    transfers.start();
+    disturbances.start();
     await scheduler.runUntil(scheduler.nowUs + FAULTS_MS * 1000, () => recorder.answers >= ANSWERS_MAX);
     nemesis.heal();
-    transfers.heal();
+    disturbances.heal();
     buggify.heal();
     worker.stop();
     membershipSteps = worker.steps;
@@ -217,6 +220,23 @@ function leadershipTransfer({ servers }: StoreCluster): Fault {
       replica.raft.transferLeadership(randomPick(random, servers).id);
       node.ranges.wake(replica);
       return () => undefined;
+    },
+  };
+}
+
+/** Delays one link between two nodes, which lengthens the time for which transactions hold their locks. */
+function briefDelay(cluster: StoreCluster): Fault {
+  return {
+    name: 'brief delay',
+    durationMs: [100, 600],
+    begin: (random) => {
+      const link = cluster.network.link(
+        randomPick(random, cluster.serverHosts),
+        randomPick(random, cluster.serverHosts),
+      );
+      if (link.clogMs > 0) return undefined;
+      link.clogMs = randomInteger(random, 10, 80);
+      return () => (link.clogMs = 0);
     },
   };
 }

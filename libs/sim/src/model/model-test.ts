@@ -320,7 +320,7 @@ export class ModelTest {
 function drawPause(random: Random, nowMs: number, pauseMsMax: number): number {
   const pauseMs = randomInteger(random, 1, pauseMsMax);
   if (pauseMsMax < BURST_MS / 2 || randomChance(random, 0.15)) return pauseMs;
-  const spreadMs = randomPick(random, [1, 4, 15]);
+  const spreadMs = randomPick(random, [1, 4, 15, 40]);
   const burstMs =
     Math.round((nowMs + pauseMs) / BURST_MS) * BURST_MS + randomInteger(random, -spreadMs, spreadMs);
   return burstMs - nowMs + (burstMs > nowMs ? 0 : BURST_MS);

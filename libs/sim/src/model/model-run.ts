@@ -78,7 +78,7 @@ export async function runModelSeed(seed: number, options: RunOptions = {}): Prom
     coverage,
     clients: [connect(2, true), connect(3, false), connect(4, randomChance(random, 0.5))],
     backups,
-    sessions: randomInteger(random, 5, 9),
+    sessions: randomInteger(random, 8, 14),
     thinkMs: randomPick(random, [60, 150]),
     deadlineMs: randomPick(random, [1_000, 5_000]),
     rangeChangeMs: randomPick(random, [100, 250]),

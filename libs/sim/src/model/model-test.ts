@@ -148,6 +148,9 @@ export class ModelTest {
     const operations = OPERATION_NAMES.flatMap((name) =>
       Array<OperationName>(WEIGHTS[name] * randomPick(random, [1, 1, 1, 4])).fill(name),
     );
+    // Transactions have the most ways to race, so they are the majority of the requests in many runs.
+    if (randomChance(random, 0.4))
+      operations.push(...operations.flatMap(() => ['transaction', 'transaction'] as const));
     const focusSeed = random.nextU32();
     for (let i = 0; i < sessions; i++) {
       this.#loop(client(i), thinkMs, (session) => (own) => {

@@ -81,7 +81,7 @@ export async function runModelSeed(seed: number, options: RunOptions = {}): Prom
     sessions: randomInteger(random, 8, 14),
     thinkMs: randomPick(random, [60, 150]),
     deadlineMs: randomPick(random, [1_000, 5_000]),
-    rangeChangeMs: randomPick(random, [100, 250]),
+    rangeChangeMs: randomPick(random, [50, 150]),
     onFailure,
     mask,
   });

@@ -23,7 +23,7 @@ import type { Change, ChangeLog } from './history.ts';
 import { Knowledge } from './knowledge.ts';
 import { EVENTS, pairName, Recorder } from './recorder.ts';
 import type { OperationName, Request } from './request.ts';
-import { KEYSPACE_NAMES, KEYSPACES } from './schema.ts';
+import { KEYSPACE_NAMES, KEYSPACES, type RowKey } from './schema.ts';
 
 export interface ModelTestOptions {
   readonly clock: TestClock;
@@ -66,6 +66,7 @@ const FIRST_SPLITS = [
   ['users', ''],
   ['sessions', ''],
 ] as const;
+const RANGE_OPERATORS = 4;
 const LEADERLESS_SESSIONS = 5;
 const INDEX_CHANGE_MS = 500;
 const KEYSPACE_CHANGE_MS = 700;
@@ -142,7 +143,7 @@ export class ModelTest {
 
   /** Starts all sessions, the operator, and a watcher of each keyspace. */
   start(): void {
-    const { clients, backups, sessions, thinkMs, rangeChangeMs, random } = this.#options;
+    const { clock, clients, backups, sessions, thinkMs, rangeChangeMs, random } = this.#options;
     const client = (i: number): Client => clients[i % clients.length];
     // Swarm testing: each run favours other operations, so that rare ones meet each other in some runs.
     const operations = OPERATION_NAMES.flatMap((name) =>
@@ -152,12 +153,13 @@ export class ModelTest {
     if (randomChance(random, 0.4))
       operations.push(...operations.flatMap(() => ['transaction', 'transaction'] as const));
     const focusSeed = random.nextU32();
+    const focus = (): readonly RowKey[] =>
+      drawFocus(new Prng(focusSeed + Math.floor(clock.nowMs() / FOCUS_MS)));
     for (let i = 0; i < sessions; i++) {
       this.#loop(client(i), thinkMs, (session) => (own) => {
-        const focus = drawFocus(new Prng(focusSeed + Math.floor(session.clock.nowMs() / FOCUS_MS)));
         return this.#send(
           session,
-          new Generator(own, session.knowledge, focus).request(randomPick(own, operations)),
+          new Generator(own, session.knowledge, focus()).request(randomPick(own, operations)),
         );
       });
     }
@@ -168,9 +170,13 @@ export class ModelTest {
         return (own) => leaderless.step(own);
       });
     }
-    // Two operators, so that ranges go on changing while one waits for a range without a leader.
-    for (let i = 0; i < 2; i++) {
-      this.#loop(backups.client, 4 * rangeChangeMs, (session) => (own) => changeRange(session, own));
+    // Several operators, so that ranges go on changing while one waits for a range without a leader.
+    for (let i = 0; i < RANGE_OPERATORS; i++) {
+      this.#loop(
+        backups.client,
+        2 * RANGE_OPERATORS * rangeChangeMs,
+        (session) => (own) => changeRange(session, own, focus()),
+      );
     }
     this.#loop(client(0), 2 * INDEX_CHANGE_MS, (session) => (own) => changeIndex(session, own));
     this.#loop(client(1), 2 * KEYSPACE_CHANGE_MS, (session) => (own) => changeKeyspace(session, own));

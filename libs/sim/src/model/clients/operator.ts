@@ -4,7 +4,14 @@ import { type Client, HoldfastError, type IndexFieldOption } from '@holdfast/cli
 import { type Random, randomChance, randomInteger, randomPick } from '@holdfast/io';
 import { violation } from '../checker/compare.ts';
 import type { EventName } from '../recorder.ts';
-import { type IndexDefinition, KEYSPACE_NAMES, type KeyspaceName, KEYSPACES, type Value } from '../schema.ts';
+import {
+  type IndexDefinition,
+  KEYSPACE_NAMES,
+  type KeyspaceName,
+  KEYSPACES,
+  type RowKey,
+  type Value,
+} from '../schema.ts';
 import { LEADERLESS_KEYSPACES } from './leaderless.ts';
 import { type Session, toRow } from './session.ts';
 
@@ -14,8 +21,11 @@ const POLL_MS = 100;
 /** How long the operator follows a build or a move before it goes on to the next. */
 const FOLLOW_MS_MAX = 3_000;
 
-/** Splits, merges or moves a range. The session needs a connection to the nodes. */
-export async function changeRange(session: Session, random: Random): Promise<void> {
+/**
+ * Splits, merges or moves a range. The session needs a connection to the nodes.
+ * @param focus the keys that most requests use at the moment
+ */
+export async function changeRange(session: Session, random: Random, focus: readonly RowKey[]): Promise<void> {
   const { client, clock, call } = session;
   const startMs = clock.nowMs();
   // The first range has the records of the cluster, and the second one cannot be merged into it.
@@ -49,6 +59,15 @@ export async function changeRange(session: Session, random: Random): Promise<voi
       ranges.slice(randomInteger(random, 0, ranges.length >> 1)),
     ).start;
     return change('merge', client.cluster.merge(keyspace, key, call), 'HF_KEYSPACE_NOT_FOUND');
+  }
+  if (randomChance(random, 0.7)) {
+    // Just before a busy key, whose locks and watches then move to the new range.
+    const { keyspace, key } = randomPick(random, focus);
+    const { keys } = KEYSPACES[keyspace];
+    return change(
+      'split',
+      client.cluster.split(keyspace, keys[keys.indexOf(key) - randomInteger(random, 0, 8)] ?? '', call),
+    );
   }
   const keyspace = randomPick(random, ['docs', 'docs', ...KEYSPACE_NAMES] as const);
   return change(

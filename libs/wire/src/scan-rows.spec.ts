@@ -58,6 +58,18 @@ it('contains the time of expiry', () => {
     expect(() => verifyScanRows(viewOf(bytes), 0, end, 1)).toThrow('malformed');
 });
 
+it('writes the expiry of a row wherever its buffer has to grow', () => {
+  for (let padding = 4_040; padding < 4_100; padding++) {
+    const rows = new ScanRowsBuilder();
+    rows.add(Uint8Array.of(97), new Uint8Array(padding), 5);
+    rows.add(Uint8Array.of(98), Uint8Array.of(1), 6, undefined, 2 ** 41);
+    const reader = new ScanRowsReader(rows.bytes, 2);
+    reader.next();
+    reader.next();
+    expect([reader.expiresAtMs, reader.keyText()]).toEqual([2 ** 41, 'b']);
+  }
+});
+
 it('gives copies and comparisons of the row it stands on', () => {
   const rows = new ScanRowsBuilder();
   rows.add(Uint8Array.of(97), Uint8Array.of(1), 5, Uint8Array.of(116));

@@ -69,13 +69,14 @@ export class ScanRowsBuilder {
     assert(key.length <= KEY_BYTES_MAX && value.length <= VALUE_BYTES_MAX, 'key or value above its limit');
     assert(contentType.length <= CONTENT_TYPE_BYTES_MAX, 'content type longer than CONTENT_TYPE_BYTES_MAX');
     const rows = this.#rows;
-    const at = rows.reserve(ROW.bytes);
+    // One reservation: a second one could replace `rows.view`.
+    const at = rows.reserve(expiresAtMs === 0 ? ROW.bytes : ROW.bytes + EXPIRY_BYTES);
     putU53(rows.view, at + ROW.revision, revision);
     rows.view.setUint32(at + ROW.valueLength, value.length, true);
     const flags = expiresAtMs === 0 ? 0 : EXPIRES_FLAG;
     rows.view.setUint32(at + ROW.keyLength, key.length | (contentType.length << 16), true);
     rows.view.setUint8(at + ROW.flags, flags);
-    if (flags !== 0) putU53(rows.view, rows.reserve(EXPIRY_BYTES), expiresAtMs);
+    if (flags !== 0) putU53(rows.view, at + ROW.bytes, expiresAtMs);
     rows.append(key);
     if (contentType.length > 0) rows.append(contentType);
     if (value.length > 0) rows.append(value);

@@ -143,7 +143,24 @@ export class Merges implements Service {
     for (const [left, active] of this.#active) {
       active.ticks++;
       this.#goOn(left);
+      if (active.ticks % PATIENCE_TICKS === 0) this.#followRight(left);
     }
+  }
+
+  /**
+   * An abandoned merge ends when the right range is known not to be frozen. If that range has just left this node, its
+   * record cannot show this, so a node that has both ranges must lead the left one.
+   */
+  #followRight(left: Replica): void {
+    const { merging, conf } = left.descriptor;
+    if (merging?.isAbandoned !== true || !left.isLeader || this.#ranges.get(merging.right) !== undefined)
+      return;
+    const { voters = [] } = this.#records.ranges.get(merging.right) ?? {};
+    const candidates = voters.filter((node) => node !== left.raft.id && conf.voters.includes(node));
+    // Another one each time, because some may be down.
+    const turn = (this.#active.get(left)?.ticks ?? 0) / PATIENCE_TICKS;
+    const transferee = candidates.at(turn % candidates.length);
+    if (transferee !== undefined && left.raft.transferLeadership(transferee).ok) this.#ranges.wake(left);
   }
 
   #begun(left: Replica): void {

@@ -21,6 +21,11 @@ describe('readLevel', () => {
     });
   });
 
+  it('rejects a revision below the minimum', () => {
+    expect(() => readLevel({ revision: '11' }, '12')).toThrow('HF_BAD_REQUEST');
+    expect(readLevel({ revision: '12' }, '12')).toMatchObject({ revision: 12, minRevision: 12 });
+  });
+
   it('reads level, bound, floor and the past', () => {
     expect(readLevel({ consistency: 'bounded', max_staleness: '500ms' }, '12')).toMatchObject({
       consistency: Consistency.bounded,

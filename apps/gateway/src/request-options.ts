@@ -54,7 +54,8 @@ const DEFAULT: ReadLevel = { consistency: undefined, maxStalenessMs: 0, minRevis
 /**
  * Parses `?consistency=`, `?max_staleness=`, `?revision=` and `Holdfast-Min-Revision`.
  *
- * @throws HoldfastError HF_BAD_REQUEST for an unknown level, which is never replaced by another one.
+ * @throws HoldfastError HF_BAD_REQUEST for an unknown level, which is never replaced by another one, and for a revision
+ * below the minimum.
  */
 export function readLevel(query: ReadQuery, floor: Multiple): ReadLevel {
   const { consistency, max_staleness: staleness, revision } = query;
@@ -68,12 +69,15 @@ export function readLevel(query: ReadQuery, floor: Multiple): ReadLevel {
       detail: 'consistency=bounded and max_staleness must be given together',
     });
   }
-  return {
+  const read = {
     consistency: level,
     maxStalenessMs: bound === undefined ? 0 : durationMs(bound, 'max_staleness', STALENESS_MS_MAX),
     minRevision: floorOf(single(floor, 'Holdfast-Min-Revision')),
     revision: revisionOf(single(revision, 'revision'), 'revision'),
   };
+  if (read.revision !== 0 && read.revision < read.minRevision)
+    throw new HoldfastError('HF_BAD_REQUEST', { detail: 'revision is below Holdfast-Min-Revision' });
+  return read;
 }
 
 type Headers = Readonly<Record<string, Multiple>>;

@@ -24,6 +24,8 @@ export { equalPaths, formatPath, type JsonPath, parsePath, PathError } from './j
 export { decimalText, OrderedReader } from './ordered-reader.ts';
 export { ORDERED_BYTES_MAX, OrderedWriter, Tag } from './ordered-writer.ts';
 export {
+  ALL_KEYS,
+  entriesWithPrefix,
   EVERYTHING,
   intersectSpans,
   isOneValue,

@@ -28,6 +28,11 @@ const TYPES: Readonly<Record<OrderedType, KeyInterval>> = {
 };
 
 export const EVERYTHING: KeyInterval = { start: EMPTY_BYTES, end: LAST };
+/**
+ * All keys of rows. Unlike a value, a key can begin with any byte, so the end is longer than the longest key, which has
+ * 4,096 bytes.
+ */
+export const ALL_KEYS: KeyInterval = { start: EMPTY_BYTES, end: new Uint8Array(4097).fill(0xff) };
 export const MISSING: KeyInterval = { start: Uint8Array.of(Tag.missing), end: Uint8Array.of(Tag.null) };
 export const NOT_NULL: KeyInterval = { start: Uint8Array.of(Tag.false), end: LAST };
 
@@ -91,6 +96,11 @@ export function isOneValue({ start, end }: KeyInterval): boolean {
   return reader.position === start.length;
 }
 
+/** All entries that begin with `prefix`, whether a value or the key of a row follows it. */
+export function entriesWithPrefix(prefix: Uint8Array): KeyInterval {
+  return { start: prefix, end: prefixEnd(prefix) ?? LAST };
+}
+
 /**
  * The keys that consist of `prefix` and a value of the span.
  *
@@ -99,8 +109,12 @@ export function isOneValue({ start, end }: KeyInterval): boolean {
  */
 export function keysIn(prefix: Uint8Array, span: KeyInterval, descending: boolean): KeyInterval {
   if (!descending) return { start: concatBytes([prefix, span.start]), end: concatBytes([prefix, span.end]) };
-  const behind = (value: Uint8Array): Uint8Array =>
-    prefixEnd(concatBytes([prefix, value.map((byte) => 0xff - byte)])) ?? LAST;
+  const entriesOf = (value: Uint8Array): KeyInterval =>
+    entriesWithPrefix(concatBytes([prefix, value.map((byte) => 0xff - byte)]));
+  const behind = (value: Uint8Array): Uint8Array => entriesOf(value).end;
+  // Callers append to the start of one value, so it must be complete. The end of its span lacks trailing FF bytes.
+  if (span.start.length > 0 && equalBytes(prefixEnd(span.start) ?? LAST, span.end))
+    return entriesOf(span.start);
   // LAST is after all values, so its complement is before all.
   const start = equalBytes(span.end, LAST) ? prefix : behind(span.end);
   return { start, end: behind(span.start) };
@@ -112,8 +126,8 @@ export function keysIn(prefix: Uint8Array, span: KeyInterval, descending: boolea
  * @param descending of the last field: the keys after it are complemented
  */
 export function rowsIn(prefix: Uint8Array, { start, end }: KeyInterval, descending: boolean): KeyInterval {
-  const isOpen = equalBytes(end, LAST);
-  const all = { start: prefix, end: prefixEnd(prefix) ?? LAST };
+  const isOpen = equalBytes(end, ALL_KEYS.end);
+  const all = entriesWithPrefix(prefix);
   if (!descending) {
     return { start: concatBytes([prefix, start]), end: isOpen ? all.end : concatBytes([prefix, end]) };
   }

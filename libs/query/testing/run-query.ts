@@ -1,4 +1,4 @@
-import { utf8 } from '@holdfast/io';
+import { type KeyInterval, utf8 } from '@holdfast/io';
 import { type Place, gather } from '../src/execute/gather.ts';
 import { SelectRunner } from '../src/execute/page.ts';
 import type { Row } from '../src/evaluate/row-view.ts';
@@ -9,11 +9,11 @@ import type { MemorySource } from './memory-source.ts';
 
 export const NOW_MS = Date.UTC(2026, 11, 18);
 
-export function rowOf(key: string, document: unknown, revision = 1): Row {
+export function rowOf(key: string | Uint8Array, document: unknown, revision = 1): Row {
   const bytes = utf8(typeof document === 'string' ? document : JSON.stringify(document));
   const { length } = bytes;
   return {
-    key: utf8(key),
+    key: typeof key === 'string' ? utf8(key) : key,
     revision,
     contentType: 'application/json',
     expiresAtMs: 0,
@@ -30,13 +30,14 @@ export async function runQuery(
   sources: readonly MemorySource[],
   parameters: readonly unknown[] = [],
   readsMax = 7,
+  keys?: readonly KeyInterval[],
 ): Promise<readonly string[]> {
   const values = parameters.map((parameter) => valueOfJson(JSON.stringify(parameter)));
   const { statement } = parseQuery(text, { parameters: values, nowMs: NOW_MS });
   if (statement.kind !== 'select') throw new Error('runs SELECT only');
   const plan = planSelect(text, statement);
   const places = sources.map((source): Place => {
-    const runner = new SelectRunner(plan);
+    const runner = new SelectRunner(plan, keys);
     return {
       page: (request) =>
         runner.run(source, source.surroundings, { ...request, readsMax, readBytesMax: 1_000_000 }),

@@ -126,7 +126,8 @@ export class Listing {
       limitBytes: bytes,
       consistency: level.consistency,
       maxStalenessMs: level.maxStalenessMs,
-      minRevision: level.minRevision,
+      // The minimum was applied when the revision was chosen.
+      minRevision: revision === 0 ? level.minRevision : Math.min(level.minRevision, revision),
       revision,
       deadlineMs: leftMs,
       tenant: this.#exchange.caller.tenant,

@@ -12,10 +12,10 @@ export interface RowInterval {
   readonly limit?: number;
 }
 
-type Page = Pick<Operation, 'kind' | 'key' | 'endKey' | 'reverse' | 'limit'>;
+type Page = Pick<Operation, 'kind' | 'keyspaceId' | 'key' | 'endKey' | 'reverse' | 'limit'>;
 
 /**
- * Reads an interval page by page.
+ * Reads an interval page by page. All pages are of one keyspace, even if its name is reused in between.
  *
  * @param scan executes the operation of one page
  * @param take receives the reader at each row in turn
@@ -26,9 +26,18 @@ export async function readInterval(
   take: (row: ScanRowsReader) => void,
 ): Promise<void> {
   let [key, endKey, left] = [start, end, limit];
+  let keyspaceId: number | undefined;
   while (left > 0) {
     const pageLimit = Number.isFinite(left) ? left : undefined;
-    const page = await scan({ kind: OpKind.scan, key, endKey, reverse, limit: pageLimit });
+    const page: OpResult = await scan({
+      kind: OpKind.scan,
+      keyspaceId,
+      key,
+      endKey,
+      reverse,
+      limit: pageLimit,
+    });
+    ({ keyspaceId } = page);
     const rows = page.rows();
     for (; rows.next(); left--) take(rows);
     if (page.resumeKey === undefined) return;

@@ -38,6 +38,28 @@ export interface Scan<T> extends AsyncGenerator<Row<T>, void, undefined> {
   readonly revision: Revision | undefined;
 }
 
+/** What a scan that stopped at its limit has not read. A later scan reads it with these options. */
+export interface ScanRest {
+  readonly start: Uint8Array;
+  readonly end: Uint8Array;
+  /** The scan fails with HF_KEYSPACE_NOT_FOUND in another keyspace of the same name. */
+  readonly keyspaceId: number | undefined;
+}
+
+/** The rest of a scan whose rows have all been taken; undefined when it reached the end of its interval. */
+export function restOf(scan: Scan<unknown>): ScanRest | undefined {
+  return scan instanceof PagedScan ? scan.pages.rest : undefined;
+}
+
+class PagedScan<T> extends RowIterator<Row<T>> {
+  readonly pages: ScanPages<T>;
+
+  constructor(pages: ScanPages<T>) {
+    super(pages);
+    this.pages = pages;
+  }
+}
+
 const asIs = (result: OpResult): OpResult => result;
 
 /**
@@ -53,7 +75,7 @@ export function scanPages<T>(
   options: ScanCallOptions,
   rowOf: (rows: ScanRowsReader) => Row<T>,
 ): Scan<T> {
-  return new RowIterator(new ScanPages(transport, read, end, options, rowOf));
+  return new PagedScan(new ScanPages(transport, read, end, options, rowOf));
 }
 
 class ScanPages<T> implements RowSource<Row<T>> {
@@ -67,6 +89,7 @@ class ScanPages<T> implements RowSource<Row<T>> {
   #revision: number | undefined;
   #keyspaceId: number | undefined;
   #begun = false;
+  #hasMore = false;
   /** The next page, if it was requested. */
   #next: Promise<OpResult> | undefined;
   #rows: ScanRowsReader | undefined;
@@ -75,7 +98,7 @@ class ScanPages<T> implements RowSource<Row<T>> {
     transport: Transport,
     read: Operation,
     end: Uint8Array,
-    options: ScanCallOptions,
+    options: ScanCallOptions & { readonly keyspaceId?: number | undefined },
     rowOf: (rows: ScanRowsReader) => Row<T>,
   ) {
     const { limit = Number.POSITIVE_INFINITY, pageSize = SCAN_PAGE_ROWS } = options;
@@ -84,6 +107,7 @@ class ScanPages<T> implements RowSource<Row<T>> {
     this.#read = read;
     this.#options = options;
     this.#rowOf = rowOf;
+    this.#keyspaceId = options.keyspaceId;
     this.#from = read.key;
     this.#to = end;
     this.#left = end.length > 0 && compareBytes(read.key, end) >= 0 ? 0 : limit;
@@ -92,6 +116,10 @@ class ScanPages<T> implements RowSource<Row<T>> {
 
   get revision(): Revision | undefined {
     return this.#revision as Revision | undefined;
+  }
+
+  get rest(): ScanRest | undefined {
+    return this.#hasMore ? { start: this.#from, end: this.#to, keyspaceId: this.#keyspaceId } : undefined;
   }
 
   take(): Row<T> | undefined {
@@ -115,10 +143,11 @@ class ScanPages<T> implements RowSource<Row<T>> {
     this.#revision ??= snapshotOf(page, snapshot);
     this.#keyspaceId = page.keyspaceId;
     const { resumeKey } = page;
-    if (resumeKey !== undefined && this.#left > 0) {
+    this.#hasMore = resumeKey !== undefined;
+    if (resumeKey !== undefined) {
       if (reverse) this.#to = copyBytes(resumeKey);
       else this.#from = copyBytes(resumeKey);
-      this.#ask();
+      if (this.#left > 0) this.#ask();
     }
     this.#rows = page.rows();
     return true;
@@ -135,7 +164,7 @@ class ScanPages<T> implements RowSource<Row<T>> {
       limit: Math.min(pageSize, this.#left),
       reverse,
       keysOnly,
-      ...moment(snapshot, this.#revision),
+      ...moment(this.#read, snapshot, this.#revision),
     };
     const page = execute(this.#transport, operation, asIs, signal);
     // If the reader stops before this page, its failure does not matter.
@@ -146,10 +175,13 @@ class ScanPages<T> implements RowSource<Row<T>> {
 
 /** The revision at which a page is read. The node that serves the first page of a snapshot chooses it. */
 function moment(
+  { revision: requested = 0, minRevision = 0 }: Operation,
   snapshot: boolean | undefined,
   revision: number | undefined,
-): Pick<Operation, 'revision' | 'pinned'> {
-  return revision === undefined ? { pinned: snapshot !== false } : { revision };
+): Pick<Operation, 'revision' | 'minRevision' | 'pinned'> {
+  if (revision === undefined) return { pinned: snapshot !== false };
+  // A strong first page ignores the minimum, which must not contradict the revision that it chose.
+  return requested === 0 && minRevision > revision ? { revision, minRevision: revision } : { revision };
 }
 
 /** The revision for the pages after the first one. @throws HoldfastError when a snapshot is required and there is none */
@@ -183,7 +215,7 @@ export async function countPages(
         endKey: end,
         limit: Math.min(COUNT_ROWS_MAX, limit - count),
         countOnly: true,
-        ...moment(snapshot, revision),
+        ...moment(read, snapshot, revision),
       },
       asIs,
       signal,

@@ -5,6 +5,7 @@ import {
   IDEMPOTENCY_KEY_BYTES_MAX,
   isOfInterval,
   isOfRange,
+  isWrite,
   KEY_BYTES_MAX,
   OP_KIND_MAX,
   OpKind,
@@ -65,6 +66,8 @@ export function refusalOf(operation: Operation): HoldfastError | undefined {
       detail: 'revision and minRevision are integers from 0 to 2^53-1',
     });
   }
+  const contradiction = isWrite(kind) ? undefined : revisionRefusal(operation);
+  if (contradiction !== undefined) return contradiction;
   if (!isTtl(operation.ttlMs)) return new HoldfastError('HF_BAD_REQUEST', { detail: TTL_RULE });
   if (Number.isNaN(operation.deadlineMs)) {
     return new HoldfastError('HF_BAD_REQUEST', { detail: 'deadlineMs is a number of milliseconds' });
@@ -75,6 +78,15 @@ export function refusalOf(operation: Operation): HoldfastError | undefined {
     });
   }
   return undefined;
+}
+
+/** The error for a read at a revision below its own minimum, or undefined. */
+export function revisionRefusal({
+  revision = 0,
+  minRevision = 0,
+}: Pick<Operation, 'revision' | 'minRevision'>): HoldfastError | undefined {
+  if (revision === 0 || revision >= minRevision) return undefined;
+  return new HoldfastError('HF_BAD_REQUEST', { detail: 'revision is below minRevision' });
 }
 
 /** The error when too many operations are in progress, or undefined. */

@@ -16,6 +16,7 @@ import { execute } from '../api/promise-sink.ts';
 import type { OpResult } from '../operation.ts';
 import type { Transport } from '../transport.ts';
 import { changePage, spanOfKey } from './change-page.ts';
+import { revisionRefusal } from '../engine/refusal.ts';
 import { type ReadAt, type SelectPage, SelectRun, spanOfResult } from './select-page.ts';
 import {
   type GrantedRows,
@@ -151,6 +152,8 @@ class StatementRun {
   }
 
   async #find(cursor: StatementCursor | undefined, pageRows: number): Promise<SelectPage> {
+    const refusal = revisionRefusal(this.#request);
+    if (refusal !== undefined) throw refusal;
     const { revision = 0, consistency } = this.#request;
     const run = this.#select(this.#rows.keys, consistency);
     try {

@@ -273,13 +273,11 @@ export function spanOfResult(plan: SelectPlan, keys: readonly KeyInterval[] | un
   // No row can match, so any range can return the empty result.
   if (first === undefined) return { start: EMPTY_BYTES, end: Uint8Array.of(0) };
   const end = spans.reduce((most, span) => (compareBytes(span.end, most) > 0 ? span.end : most), first.end);
-  // FF ends all spans, but a key can begin with it.
-  const isOpen = end.length === 1 && end[0] === 0xff;
   // The bounds of a request are limited like keys, and the end of a span can be longer. The ranges apply the exact ones.
   const bound = end.length > KEY_BYTES_MAX ? prefixEnd(end.subarray(0, KEY_BYTES_MAX)) : end;
   return {
     start: first.start.subarray(0, KEY_BYTES_MAX),
-    end: isOpen ? EMPTY_BYTES : (bound ?? EMPTY_BYTES),
+    end: bound ?? EMPTY_BYTES,
   };
 }
 

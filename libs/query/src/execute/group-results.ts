@@ -36,7 +36,8 @@ export class GroupResults {
     this.#plan = plan;
     this.#pacing = pacing;
     this.#columns = columnsOf(plan.items, compiler);
-    this.#order = new OrderKeys(compiler, plan.orderBy);
+    // The order of groups is in no index and in no cursor, so it can use complete values.
+    this.#order = new OrderKeys(compiler, plan.orderBy, Number.POSITIVE_INFINITY);
     this.#having = plan.having === undefined ? undefined : compiler.test(plan.having);
     this.#view = new RowView(fields);
     this.#groups = new Groups(plan.aggregates, this.#view.budget);

@@ -21,10 +21,12 @@ interface Part {
  */
 export class OrderKeys {
   readonly #parts: readonly Part[];
-  readonly #writer = new OrderedWriter();
+  readonly #writer: OrderedWriter;
   readonly #keyDescending: boolean;
 
-  constructor(compiler: Compiler, orderBy: readonly OrderItem[]) {
+  /** @param valueBytesMax the length at which values are truncated; by default that of an index */
+  constructor(compiler: Compiler, orderBy: readonly OrderItem[], valueBytesMax?: number) {
+    this.#writer = new OrderedWriter(valueBytesMax);
     const keyAt = orderBy.findIndex(
       ({ expression }) => expression.kind === 'column' && expression.name === 'key',
     );

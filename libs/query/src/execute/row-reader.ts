@@ -1,5 +1,5 @@
-import { compareBytes, concatBytes, EMPTY_BYTES, equalBytes, type KeyInterval, keyText } from '@holdfast/io';
-import { EntryMaker, EntryValue, EVERYTHING, formatPath, OrderedReader } from '@holdfast/index';
+import { compareBytes, concatBytes, EMPTY_BYTES, type KeyInterval, keyText } from '@holdfast/io';
+import { EntryMaker, EntryValue, formatPath, OrderedReader } from '@holdfast/index';
 import type { Test } from '../evaluate/compiler.ts';
 import type { RawFilter } from '../evaluate/raw-filter.ts';
 import type { FieldList, Row, RowView } from '../evaluate/row-view.ts';
@@ -247,14 +247,11 @@ export class RowReader {
 
   async #readKeys(path: KeyPath, from: Position | undefined, visit: Visit): Promise<Position | undefined> {
     const { reverse } = path.order;
-    // The key FF cannot be the end of a span, where it means that there is none.
-    const isAfterOpenEnd = reverse && from !== undefined && equalBytes(from.key, EVERYTHING.end);
     for (const { start, end } of spansAfter(path.spans, from?.key, reverse)) {
       const cursor = this.#source.rows(start, end, reverse);
       try {
         while (cursor.next() || (await cursor.load())) {
           const { row } = cursor;
-          if (isAfterOpenEnd && from !== undefined && compareBytes(row.key, from.key) >= 0) continue;
           this.#budget.countRow(row);
           let then: ReturnType<Visit> = 'next';
           if (this.#rawFilter === undefined || this.#rawFilter.mayMatch(row)) {
@@ -352,8 +349,7 @@ function spansAfter(
   if (key === undefined) return ordered;
   const next = concatBytes([key, Uint8Array.of(0)]);
   return ordered.flatMap(({ start, end }) => {
-    // FF ends all spans, but the key of a row can begin with it.
-    const isBeforeEnd = equalBytes(end, EVERYTHING.end) || compareBytes(key, end) < 0;
+    const isBeforeEnd = compareBytes(key, end) < 0;
     if (reverse) return compareBytes(start, key) < 0 ? [{ start, end: isBeforeEnd ? key : end }] : [];
     return isBeforeEnd ? [{ start: compareBytes(start, next) < 0 ? next : start, end }] : [];
   });

@@ -1,4 +1,4 @@
-import { Prng, randomChance, randomInteger, randomPick } from '@holdfast/io';
+import { compareBytes, Prng, randomChance, randomInteger, randomPick } from '@holdfast/io';
 import { type IndexFields, parsePath } from '@holdfast/index';
 import { expect, it } from 'vitest';
 import { MemorySource } from '../../testing/memory-source.ts';
@@ -6,6 +6,22 @@ import { randomCondition, randomDocument, randomOrder } from '../../testing/rand
 import { rowOf, runQuery } from '../../testing/run-query.ts';
 
 const SEEDS = 1500;
+/** Keys with the bytes that are special in bounds and in the complemented keys of descending indexes. */
+const BINARY_KEYS = [
+  [0],
+  [0, 0],
+  [0, 0xff],
+  [0x6b, 0],
+  [0x6b, 0xff],
+  [0xfe, 1],
+  [0xff],
+  [0xff, 0],
+  [0xff, 0xff],
+];
+const KEYS = [
+  ...Array.from({ length: 40 }, (_, i) => `k${i}`),
+  ...BINARY_KEYS.map((bytes) => Uint8Array.from(bytes)),
+];
 
 function randomIndex(random: Prng): IndexFields {
   const paths = ['a', 'b', 'c', 'd.x', 'tags'];
@@ -21,11 +37,11 @@ it.each(Array.from({ length: 10 }, (_, i) => i))(
   async (part) => {
     for (let seed = part * SEEDS; seed < (part + 1) * SEEDS; seed += 10) {
       const random = new Prng(seed);
-      const rows = Array.from({ length: 40 }, (_, i) => rowOf(`k${i}`, randomDocument(random)));
+      const rows = KEYS.map((key) => rowOf(key, randomDocument(random)));
       const plain = [new MemorySource(rows)];
       const indexes = Array.from({ length: randomInteger(random, 1, 3) }, () => randomIndex(random));
       const cut = randomInteger(random, 0, rows.length);
-      const sorted = rows.toSorted((a, b) => (a.key < b.key ? -1 : 1));
+      const sorted = rows.toSorted((a, b) => compareBytes(a.key, b.key));
       const places = [sorted.slice(0, cut), sorted.slice(cut)].map((half) => new MemorySource(half, indexes));
       for (let i = 0; i < 10; i++) {
         const where = randomCondition(random);

@@ -1,5 +1,6 @@
 import { compareBytes, concatBytes, encodeUtf8, type KeyInterval, prefixEnd, utf8 } from '@holdfast/io';
 import {
+  ALL_KEYS,
   EVERYTHING,
   formatPath,
   intersectSpans,
@@ -117,7 +118,7 @@ function keySpans(operator: ComparisonOperator, value: Value): readonly KeyInter
   const key = encodeUtf8(value);
   if (key === undefined) return operator === '=' ? [] : undefined;
   const next = concatBytes([key, Uint8Array.of(0)]);
-  const { start, end } = EVERYTHING;
+  const { start, end } = ALL_KEYS;
   const spans = {
     '=': [{ start: key, end: next }],
     '<>': [
@@ -139,7 +140,7 @@ function like(operand: Expression, pattern: Expression, escape: string, holds: b
   }
   const { prefix } = new LikePattern(pattern.value, escape);
   const bytes = encodeUtf8(prefix) ?? utf8('');
-  if (isKey) return { ...ANY, keys: [{ start: bytes, end: prefixEnd(bytes) ?? EVERYTHING.end }] };
+  if (isKey) return { ...ANY, keys: [{ start: bytes, end: prefixEnd(bytes) ?? ALL_KEYS.end }] };
   // The ordered form of a string is a tag and its bytes, up to the first zero byte.
   const plain = bytes.indexOf(0) === -1 ? bytes : bytes.subarray(0, bytes.indexOf(0));
   return ofField(operand, [spanOfPrefix(concatBytes([Uint8Array.of(Tag.string), plain]))]);
@@ -208,5 +209,5 @@ function common(a: readonly KeyInterval[], b: readonly KeyInterval[]): readonly 
 
 /** Whether no row can match. */
 export function isEmpty({ keys, fields, elements }: Constraints): boolean {
-  return [keys ?? [EVERYTHING], ...fields.values(), ...elements.values()].some((spans) => spans.length === 0);
+  return [keys ?? [ALL_KEYS], ...fields.values(), ...elements.values()].some((spans) => spans.length === 0);
 }

@@ -1,4 +1,4 @@
-import { EVERYTHING } from '@holdfast/index';
+import { ALL_KEYS } from '@holdfast/index';
 import type { KeyInterval } from '@holdfast/io';
 import { constraintsOf, inKeys } from './constraints.ts';
 import type { Expression } from '../language/ast.ts';
@@ -6,7 +6,7 @@ import { operandsOf } from '../language/operands.ts';
 import type { SelectPlan } from './select-plan.ts';
 
 /**
- * The possible keys of the matching rows, in order; `[EVERYTHING]` without a condition on the key.
+ * The possible keys of the matching rows, in order; `[ALL_KEYS]` without a condition on the key.
  *
  * @param keys only rows with these keys exist for the statement; undefined = all
  */
@@ -16,7 +16,7 @@ export function rowKeysOf(
 ): readonly KeyInterval[] {
   // Constraints on fields are not needed here, and take longer to compute.
   const constraints = constraintsOf(where !== undefined && hasKey(where) ? where : undefined);
-  return inKeys(constraints, keys ?? [EVERYTHING]).keys ?? [EVERYTHING];
+  return inKeys(constraints, keys ?? [ALL_KEYS]).keys ?? [ALL_KEYS];
 }
 
 function hasKey(expression: Expression): boolean {

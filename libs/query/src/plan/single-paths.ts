@@ -1,7 +1,8 @@
 import { concatBytes, type KeyInterval } from '@holdfast/io';
 import {
+  ALL_KEYS,
   elementSpace,
-  EVERYTHING,
+  entriesWithPrefix,
   formatPath,
   furtherElements,
   type IndexFields,
@@ -50,7 +51,7 @@ export function singlePaths(
 }
 
 function keyPath(wanted: Wanted, constraints: Constraints, statistics: KeyStatistics): Unpriced<KeyPath> {
-  const spans = isEmpty(constraints) ? [] : (constraints.keys ?? [EVERYTHING]);
+  const spans = isEmpty(constraints) ? [] : (constraints.keys ?? [ALL_KEYS]);
   const rows = estimateKeys(statistics, spans);
   const [first] = wanted.orderBy;
   const byKey = first?.expression.kind === 'column' && first.expression.name === 'key';
@@ -134,7 +135,9 @@ function indexPath(
     const ranges = prefixes.flatMap((prefix) => constraint.map((span) => keysIn(prefix, span, descending)));
     if (field === element) {
       // Arrays with too many elements match any search, and their rows are tested.
-      ranges.push(...prefixes.map((prefix) => rangeOf(concatBytes([prefix, furtherElements(descending)]))));
+      ranges.push(
+        ...prefixes.map((prefix) => entriesWithPrefix(concatBytes([prefix, furtherElements(descending)]))),
+      );
     }
     if (field === element || !constraint.every(isOneValue)) {
       spans = ranges;
@@ -145,7 +148,7 @@ function indexPath(
     equalFields = field + 1;
     isExact = equalFields === index.fields.length;
   }
-  const ranges = spans ?? prefixes.map(rangeOf);
+  const ranges = spans ?? prefixes.map(entriesWithPrefix);
   const inside = isExact ? rangesInKeys(ranges, constraints.keys, index.fields) : undefined;
   if (inside === undefined && wanted.keys !== undefined) return undefined;
   const found = (inside ?? ranges).toSorted((a, b) => compareStarts(a, b));
@@ -177,10 +180,6 @@ function rangesInKeys(
   if (keys === undefined || ranges.length * keys.length > SPANS_MAX) return undefined;
   const { descending } = fields[fields.length - 1];
   return ranges.flatMap(({ start }) => keys.map((span) => rowsIn(start, span, descending)));
-}
-
-function rangeOf(prefix: Uint8Array): KeyInterval {
-  return keysIn(prefix, EVERYTHING, false);
 }
 
 function compareStarts(a: KeyInterval, b: KeyInterval): number {

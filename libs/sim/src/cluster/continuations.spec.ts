@@ -88,6 +88,20 @@ it('watches a keyspace with a new name from a revision before its creation', asy
   expect((await calm.within(rows.watch({ from: revision }).next())).value).toMatchObject({ key: 'b' });
 });
 
+it('rejects a read at a revision below its minimum', async () => {
+  const { rows, revision } = await filled(['a']);
+  const later = await calm.within(rows.set('a', { i: 1 }));
+  const options = { consistency: 'eventual', revision, minRevision: later.revision } as const;
+  const reads: readonly (() => Promise<unknown>)[] = [
+    () => rows.get('a', options),
+    () => rows.count(options),
+    () => collect(rows.scan(options)),
+    () => client.query(`SELECT i FROM ${rows.name}`, [], options).all(),
+  ];
+  for (const read of reads)
+    await expect(calm.within(read())).rejects.toMatchObject({ code: 'HF_BAD_REQUEST' });
+});
+
 describe('a revision in the future', () => {
   const HOUR = 3_600_000 * REVISIONS_PER_MS;
 

@@ -9,7 +9,7 @@ import {
   type RangeId,
   utf8,
 } from '@holdfast/io';
-import { EVERYTHING } from '@holdfast/index';
+import { ALL_KEYS } from '@holdfast/index';
 import type { Cursor, Lookup, Reads } from '@holdfast/lsm';
 import {
   type EntryCursor,
@@ -166,8 +166,7 @@ export class TreeSource implements Source {
   }
 
   rows(start: Uint8Array, end: Uint8Array, reverse: boolean): RowCursor {
-    // FF ends all spans, but a key can begin with it.
-    const isOpen = equalBytes(end, EVERYTHING.end);
+    const isOpen = equalBytes(end, ALL_KEYS.end);
     const wanted = {
       start: dataKey(this.#keyspace, start),
       end: isOpen ? this.#bounds.end : dataKey(this.#keyspace, end),

@@ -1,5 +1,3 @@
-import { compareBytes } from '@holdfast/io';
-import { keyBehind } from '@holdfast/wire';
 import type { Codec } from '../../api/codec.ts';
 import { type Key, keyBytes } from '../../api/key.ts';
 import { type Counted, intervalOf, type Item, type SwapResult, type Written } from '../../api/keyspace.ts';
@@ -11,13 +9,19 @@ import type {
   SetOptions,
   IncrementOptions,
 } from '../../api/options.ts';
-import type { Row } from '../../api/scan.ts';
+import type { Row, ScanRest } from '../../api/scan.ts';
 import { fillValue, readValue } from '../../api/unreadable-value.ts';
 import { SCAN_PAGE_ROWS } from '../../limits.ts';
 import type { SyncThread } from './sync-thread.ts';
 
 type Sync<O> = Omit<O, 'signal'>;
 type SyncScanCallOptions = Sync<ScanCallOptions>;
+
+interface Page<T> {
+  readonly rows: readonly Row<T | undefined>[];
+  readonly revision: number | undefined;
+  readonly rest: ScanRest | undefined;
+}
 
 /** A keyspace with blocking methods. Errors are those of `Keyspace`. */
 export class SyncKeyspace<T> {
@@ -90,46 +94,34 @@ export class SyncKeyspace<T> {
   scanPage(options: SyncScanCallOptions & { readonly keysOnly?: false }): Row<T>[];
   scanPage(options?: SyncScanCallOptions): Row<T | undefined>[];
   scanPage(options: SyncScanCallOptions = {}): Row<T | undefined>[] {
-    const { start, end } = intervalOf(options);
-    return [...this.#page(start, end, options, options.limit ?? SCAN_PAGE_ROWS).rows];
+    const whole = { ...intervalOf(options), keyspaceId: undefined };
+    return [...this.#page(whole, options, options.limit ?? SCAN_PAGE_ROWS).rows];
   }
 
   /** All rows at one revision, page by page. Each page is a call with its own deadline. The loop can be left early. */
   scan(options?: SyncScanCallOptions & { readonly keysOnly?: false }): Generator<Row<T>, void, undefined>;
   scan(options?: SyncScanCallOptions): Generator<Row<T | undefined>, void, undefined>;
   *scan(options: SyncScanCallOptions = {}): Generator<Row<T | undefined>, void, undefined> {
-    const { reverse = false, pageSize = SCAN_PAGE_ROWS } = options;
-    let { start, end } = intervalOf(options);
-    let { revision } = options;
-    for (let left = options.limit ?? Number.POSITIVE_INFINITY; left > 0;) {
-      const wanted = Math.min(left, pageSize);
-      const { rows, ...page } = this.#page(start, end, { ...options, revision }, wanted);
-      ({ revision } = page);
-      yield* rows;
-      left -= rows.length;
-      const last = rows.at(-1);
-      if (last === undefined || rows.length < wanted) return;
-      if (reverse) {
-        end = last.keyBytes;
-        continue;
-      }
-      const next = keyBehind(last.keyBytes);
-      if (next === undefined || (end.length > 0 && compareBytes(next, end) >= 0)) return;
-      start = next;
+    const { pageSize = SCAN_PAGE_ROWS } = options;
+    let rest: ScanRest | undefined = { ...intervalOf(options), keyspaceId: undefined };
+    let read = options;
+    for (let left = options.limit ?? Number.POSITIVE_INFINITY; left > 0 && rest !== undefined;) {
+      const page = this.#page(rest, read, Math.min(left, pageSize));
+      // The revision of the first page has satisfied the minimum.
+      if (page.revision !== undefined) read = { ...options, revision: page.revision, minRevision: undefined };
+      yield* page.rows;
+      left -= page.rows.length;
+      ({ rest } = page);
     }
   }
 
-  #page(
-    start: Uint8Array,
-    end: Uint8Array,
-    options: SyncScanCallOptions,
-    limit: number,
-  ): { readonly rows: readonly Row<T | undefined>[]; readonly revision: number | undefined } {
+  #page({ start, end, keyspaceId }: ScanRest, options: SyncScanCallOptions, limit: number): Page<T> {
     const { consistency, maxStalenessMs, minRevision, revision, reverse = false, keysOnly = false } = options;
     const { deadlineMs } = this.#timed(options);
     const asked = {
       start,
       end,
+      keyspaceId,
       reverse,
       keysOnly,
       limit,
@@ -146,7 +138,7 @@ export class SyncKeyspace<T> {
         ? { ...row, value: undefined }
         : fillValue({ ...row, value: undefined }, this.#codec, row.keyBytes, row.value),
     );
-    return { rows, revision: page.revision };
+    return { ...page, rows };
   }
 
   #timed<O extends { readonly deadlineMs?: number }>(options: O): O & { readonly deadlineMs: number } {

@@ -8,7 +8,7 @@ import type {
   SetOptions,
   IncrementOptions,
 } from '../../api/options.ts';
-import type { Row } from '../../api/scan.ts';
+import type { Row, ScanRest } from '../../api/scan.ts';
 import type { TlsIdentity } from '../connect.ts';
 
 /**
@@ -24,6 +24,8 @@ interface SyncScanOptions {
   readonly start: Uint8Array;
   /** Empty = to the end of the keyspace. */
   readonly end: Uint8Array;
+  /** The id of the keyspace of the earlier pages. */
+  readonly keyspaceId: number | undefined;
   readonly reverse: boolean;
   readonly keysOnly: boolean;
   readonly revision: number | undefined;
@@ -68,6 +70,7 @@ export interface SyncResults {
   readonly scan: {
     readonly rows: readonly Row<Uint8Array | undefined>[];
     readonly revision: number | undefined;
+    readonly rest: ScanRest | undefined;
   };
 }
 

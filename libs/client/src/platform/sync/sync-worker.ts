@@ -4,7 +4,7 @@ import { isMainThread, type MessagePort, parentPort, workerData } from 'node:wor
 import { assert } from '@holdfast/io';
 import type { Client } from '../../api/client.ts';
 import { bytes } from '../../api/codec.ts';
-import type { Row } from '../../api/scan.ts';
+import { restOf, type Row } from '../../api/scan.ts';
 import { connect } from '../connect.ts';
 import {
   BELL_ENDED,
@@ -74,7 +74,7 @@ class SyncWorker {
     };
     const scan = this.#client.keyspace(keyspace, bytes).scan(options);
     for await (const row of scan) rows.push(row);
-    return { rows, revision: scan.revision };
+    return { rows, revision: scan.revision, rest: restOf(scan) };
   }
 }
 

@@ -39,7 +39,7 @@ const SILENCE_MS_MAX = 10 * MINUTE_MS;
 /** For tests that set limits of their own. */
 const LONG_SILENCE_MS_MAX = 15 * MINUTE_MS;
 
-/** What `npm test` runs: every capability once, in six minutes on two cores. */
+/** What `npm test` runs: every capability once, in ten minutes on two cores. */
 export const QUICK: Readonly<Record<string, Stage>> = {
   format: command('oxfmt', '--check', '.'),
   lint: command('oxlint', '--type-aware', '--deny-warnings', '.'),

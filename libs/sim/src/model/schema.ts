@@ -18,7 +18,7 @@ export type Value = Document | number;
 
 export const JSON_TYPE = 'application/json';
 
-export type Field = 'a' | 'b' | 'tags' | 'roles' | 'mail';
+type Field = 'a' | 'b' | 'tags' | 'roles' | 'mail';
 
 export interface IndexDefinition {
   readonly name: string;
@@ -30,7 +30,7 @@ export interface IndexDefinition {
   readonly permanent: boolean;
 }
 
-export interface KeyspaceDefinition {
+interface KeyspaceDefinition {
   /** In ascending order. */
   readonly keys: readonly string[];
   /** The keys that get most writes, so that requests conflict. */

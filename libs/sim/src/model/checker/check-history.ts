@@ -16,22 +16,23 @@ import { Timeline } from './timeline.ts';
  */
 export function checkHistory(history: readonly Entry[], log: ChangeLog): readonly Violation[] {
   const violations: Violation[] = [];
+  const report = (violation: Violation): void => void violations.push(violation);
   const collect = (check: () => void): void => {
     try {
       check();
     } catch (error) {
       if (!(error instanceof Violation)) throw error;
-      violations.push(error);
+      report(error);
     }
   };
   const timeline = new Timeline(log);
   for (const entry of history) recordObservations(timeline, entry);
-  const attribution = replay(timeline, history, (violation) => violations.push(violation));
+  const attribution = replay(timeline, history, report);
   collect(() => checkUniqueness(timeline));
   for (const entry of history) {
     collect(() => {
       if (entry.type === 'read') checkRead(timeline, entry);
-      else if (entry.type === 'watch') checkWatch(timeline, log, entry);
+      else if (entry.type === 'watch') checkWatch(timeline, log, entry, report);
       else if (entry.type === 'bulk') checkBulk(timeline, entry, attribution);
       else if (entry.outcome.status === 'not-unique') checkNotUnique(timeline, entry);
       else checkWrite(timeline, entry, attribution);

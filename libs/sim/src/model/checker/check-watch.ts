@@ -1,3 +1,4 @@
+import type { Report } from '../../checkers/violation.ts';
 import type { Change, ChangeLog, Entry, WatchObservation } from '../history.ts';
 import { formatKey, keysIn } from '../schema.ts';
 import { canonical, violation } from './compare.ts';
@@ -5,11 +6,14 @@ import type { Timeline } from './timeline.ts';
 
 /**
  * Checks that a watch delivered every change of its interval once and in order, and none at or below a progress mark that
- * it had sent.
- *
- * @throws Violation
+ * it had sent. It reports every violation, because one watch can last for the whole run.
  */
-export function checkWatch(timeline: Timeline, log: ChangeLog, entry: Entry<WatchObservation>): void {
+export function checkWatch(
+  timeline: Timeline,
+  log: ChangeLog,
+  entry: Entry<WatchObservation>,
+  report: Report,
+): void {
   const { interval } = entry;
   const request = { ...entry, events: undefined };
   const events = entry.events.filter(({ revision }) => revision <= log[interval.keyspace].through);
@@ -25,16 +29,20 @@ export function checkWatch(timeline: Timeline, log: ChangeLog, entry: Entry<Watc
       continue;
     }
     if (event.revision <= complete || delivered.has(identify(event))) {
-      throw violation('watch-order', 'A watch delivered a change twice or out of order.', {
-        request,
-        event,
-        complete,
-      });
+      report(
+        violation('watch-order', 'A watch delivered a change twice or out of order.', {
+          request,
+          event,
+          complete,
+        }),
+      );
     }
-    complete = event.revision - 1;
+    complete = Math.max(complete, event.revision - 1);
     delivered.add(identify(event));
     if (!isStored(timeline, event)) {
-      throw violation('watch-phantom', 'A watch delivered a change that did not happen.', { request, event });
+      report(
+        violation('watch-phantom', 'A watch delivered a change that did not happen.', { request, event }),
+      );
     }
   }
   for (const key of keysIn(interval)) {
@@ -45,7 +53,7 @@ export function checkWatch(timeline: Timeline, log: ChangeLog, entry: Entry<Watc
       version = timeline.after(key, version.revision)
     ) {
       if (delivered.has(identify(version))) continue;
-      throw violation('watch-gap', 'A watch skipped a change.', { request, missing: identify(version) });
+      report(violation('watch-gap', 'A watch skipped a change.', { request, missing: identify(version) }));
     }
   }
 }

@@ -22,7 +22,7 @@ export interface Version extends Change {
 }
 
 /** The time of a request, as far as it decides which rows have expired. */
-export interface ExpiryView {
+interface ExpiryView {
   /** Rows that may have expired by this time can be missing. */
   readonly endMs: number;
   /** Rows that have certainly expired by this time must be missing. */

@@ -10,7 +10,7 @@ export type Predicate =
   | { readonly test: 'b-equals' | 'has-tag' | 'key-from' | 'key-below'; readonly text: string }
   | { readonly test: 'and' | 'or'; readonly left: Predicate; readonly right: Predicate };
 
-export type Projection = 'documents' | 'covered' | 'count' | 'totals' | 'groups' | 'distinct';
+type Projection = 'documents' | 'covered' | 'count' | 'totals' | 'groups' | 'distinct';
 
 export interface Select {
   readonly keyspace: KeyspaceName;

@@ -50,7 +50,7 @@ export interface StepResult extends Partial<Row> {
 }
 
 /** The state in which a transaction leaves a key that it writes. */
-export interface Effect extends RowKey {
+interface Effect extends RowKey {
   /** Undefined after a deletion. */
   readonly row: Row | undefined;
   /** The time to live that begins with this write. Undefined when the row has none, or keeps its expiry. */

@@ -230,9 +230,10 @@ export class RowReader {
     let hasEnded = false;
     for (let branch = from?.branch ?? 0; branch < branches.length; branch++) {
       this.#branch = branch;
-      const earlier = branches.slice(0, branch).map((_, i) => this.#testOf(i));
+      const tests = branches.slice(0, branch + 1).map((_, i) => this.#testOf(i));
       const visitOnce: Visit = () => {
-        if (earlier.some((test) => test(this.#view) === true)) return 'next';
+        // A row belongs to the first branch whose condition it satisfies. Other branches can read it too.
+        if (tests.findIndex((test) => test(this.#view) === true) !== branch) return 'next';
         const then = visit();
         hasEnded = then === 'end';
         return then;

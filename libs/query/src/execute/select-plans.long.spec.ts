@@ -54,6 +54,12 @@ it.each(Array.from({ length: 10 }, (_, i) => i))(
         const found = await runQuery(query, places, [], randomInteger(random, 1, 50));
         const inOrder = (all: readonly string[]): readonly string[] => (order === '' ? all.toSorted() : all);
         expect(inOrder(found), `seed ${seed}: ${query}`).toEqual(inOrder(expected));
+        // Aggregates read in the order of the path, and nothing hides a row that is read twice.
+        const counts = `SELECT b, COUNT(*) AS n, SUM(a) AS total FROM k WHERE ${where} GROUP BY b ORDER BY b`;
+        expect(
+          await runQuery(counts, places, [], randomInteger(random, 1, 50)),
+          `seed ${seed}: ${counts}`,
+        ).toEqual(await runQuery(counts, plain, [], 1000));
       }
     }
   },

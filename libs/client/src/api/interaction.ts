@@ -148,13 +148,21 @@ export class TransactionKeys<T> {
    * The rows of an interval in the order of keys. The transaction fails to commit when another one adds, changes or
    * removes a row up to the last one that was read. At most SEEN_ROWS_MAX rows of each range. Does not see own writes.
    *
-   * @throws HoldfastError `HF_UNSUPPORTED` over a gateway
+   * @throws HoldfastError `HF_UNSUPPORTED` over a gateway; `HF_BAD_REQUEST` for other options, such as `reverse`
    */
   async *scan(
     options: Pick<ScanCallOptions, 'start' | 'end' | 'prefix' | 'limit' | 'pageSize'> = {},
   ): AsyncGenerator<Row<T>, void, undefined> {
     const attempt = this.#open();
     const { keyspace } = this.#requests;
+    const unknown = Object.entries(options).find(
+      ([name, value]) => value !== undefined && !SCAN_OPTIONS.includes(name),
+    );
+    if (unknown !== undefined) {
+      throw new HoldfastError('HF_BAD_REQUEST', {
+        detail: `a scan in a transaction has no option ${unknown[0]}`,
+      });
+    }
     const { start, end } = boundsOf(options);
     const revision = await attempt.snapshot(keyspace, start);
     if (attempt.transport.parts(keyspace, start, end) === undefined) {
@@ -207,6 +215,8 @@ export class TransactionKeys<T> {
 function nameOf(keyspace: Read['keyspace'], key: Uint8Array): string {
   return `${keyspace}\0${keyText(key)}`;
 }
+
+const SCAN_OPTIONS: readonly string[] = ['start', 'end', 'prefix', 'limit', 'pageSize'];
 
 /** Keys are never empty, so this is the first possible one. */
 const FIRST_KEY = Uint8Array.of(0);

@@ -21,6 +21,12 @@ beforeEach(async () => {
 });
 
 describe('an interactive transaction', () => {
+  it('refuses an option of a scan that it does not support', async () => {
+    const options = { limit: 1, reverse: true };
+    const last = db.transaction((tx) => tx.in(numbers).scan(options).next());
+    await expect(calm.within(last)).rejects.toMatchObject({ code: 'HF_BAD_REQUEST' });
+  });
+
   it('sees one state and its own writes, and runs again when that has changed', async () => {
     let runs = 0;
     const sum = await calm.within(

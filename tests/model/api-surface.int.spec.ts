@@ -33,7 +33,7 @@ const NOT_GENERATED: Readonly<Record<string, RegExp>> = {
 const isGenerated = (name: string): boolean =>
   !Object.values(NOT_GENERATED).some((pattern) => pattern.test(name));
 /** Until the rarest option has been drawn, also on a busy machine. */
-const RUN_MS_MAX = 140_000;
+const RUN_MS_MAX = 400_000;
 
 it('lists no exception that the OpenAPI document does not have', () => {
   const unused = Object.entries(NOT_GENERATED).filter(
@@ -47,7 +47,7 @@ it(
   async () => {
     const cluster = await sharedCluster();
     await using proxy = await RecordingProxy.start(cluster.gatewayUrl);
-    const options = { seed: 1, gatewayUrl: proxy.url, thinkMs: 10, deadlineMs: PATIENCE_MS };
+    const options = { seed: 1, gatewayUrl: proxy.url, thinkMs: 10, deadlineMs: PATIENCE_MS, isMixEven: true };
     const missing = (): readonly string[] =>
       API_SURFACE.filter((name) => isGenerated(name) && !proxy.used.has(name));
     const { violations } = await runRealModelTest(cluster, options, () =>
@@ -55,5 +55,5 @@ it(
     );
     expect(violations).toEqual([]);
   },
-  2 * RUN_MS_MAX,
+  RUN_MS_MAX + 4 * PATIENCE_MS,
 );

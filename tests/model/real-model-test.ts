@@ -16,6 +16,8 @@ export interface RealModelTestOptions {
   /** The longest pause between two requests of a session, in milliseconds. */
   readonly thinkMs: number;
   readonly deadlineMs: number;
+  /** Draw every operation equally often. */
+  readonly isMixEven?: boolean;
 }
 
 /** Four changes a second, after the time that the changes themselves take. */
@@ -30,7 +32,7 @@ const SESSIONS = 8;
  */
 export async function runRealModelTest(
   cluster: TestCluster,
-  { seed, gatewayUrl, thinkMs, deadlineMs }: RealModelTestOptions,
+  { seed, gatewayUrl, thinkMs, deadlineMs, isMixEven }: RealModelTestOptions,
   during: (test: ModelTest) => Promise<void>,
 ): Promise<{ readonly test: ModelTest; readonly violations: readonly string[] }> {
   await using first = await connect(gatewayUrl, { token: cluster.rootKey });
@@ -48,6 +50,7 @@ export async function runRealModelTest(
     sessions: SESSIONS,
     thinkMs,
     deadlineMs,
+    isMixEven,
     rangeChangeMs: RANGE_CHANGE_MS,
     onFailure: (error) =>
       exceptions.push(error instanceof Error ? (error.stack ?? error.message) : String(error)),

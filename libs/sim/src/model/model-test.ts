@@ -44,6 +44,8 @@ export interface ModelTestOptions {
   readonly rangeChangeMs: number;
   /** Called when a session meets an exception that is neither an error of the API nor a violation. */
   readonly onFailure: (error: unknown) => void;
+  /** Draw every operation equally often, so that rare options are sent soon. By default, the seed chooses the mix. */
+  readonly isMixEven?: boolean | undefined;
   readonly mask?: Mask | undefined;
 }
 
@@ -145,13 +147,7 @@ export class ModelTest {
   start(): void {
     const { clock, clients, backups, sessions, thinkMs, rangeChangeMs, random } = this.#options;
     const client = (i: number): Client => clients[i % clients.length];
-    // Swarm testing: each run favours other operations, so that rare ones meet each other in some runs.
-    const operations = OPERATION_NAMES.flatMap((name) =>
-      Array<OperationName>(WEIGHTS[name] * randomPick(random, [1, 1, 1, 4])).fill(name),
-    );
-    // Transactions have the most ways to race, so they are the majority of the requests in many runs.
-    if (randomChance(random, 0.4))
-      operations.push(...operations.flatMap(() => ['transaction', 'transaction'] as const));
+    const operations = this.#options.isMixEven === true ? OPERATION_NAMES : drawMix(random);
     const focusSeed = random.nextU32();
     const focus = (): readonly RowKey[] =>
       drawFocus(new Prng(focusSeed + Math.floor(clock.nowMs() / FOCUS_MS)));
@@ -333,4 +329,15 @@ function drawPause(random: Random, nowMs: number, pauseMsMax: number): number {
   const burstMs =
     Math.round((nowMs + pauseMs) / BURST_MS) * BURST_MS + randomInteger(random, -spreadMs, spreadMs);
   return burstMs - nowMs + (burstMs > nowMs ? 0 : BURST_MS);
+}
+
+/** The operations of a run, each as often as it is to be drawn. Each run favours others (swarm testing). */
+function drawMix(random: Random): readonly OperationName[] {
+  const mix = OPERATION_NAMES.flatMap((name) =>
+    Array<OperationName>(WEIGHTS[name] * randomPick(random, [1, 1, 1, 4])).fill(name),
+  );
+  // Transactions have the most ways to race, so they are the majority of the requests in many runs.
+  return randomChance(random, 0.4)
+    ? [...mix, ...Array<OperationName>(2 * mix.length).fill('transaction')]
+    : mix;
 }

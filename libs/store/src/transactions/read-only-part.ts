@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, equalBytes, isWithin } from '@holdfast/io';
+import { EMPTY_BYTES, isWithin } from '@holdfast/io';
 import type { Lookup, Tree } from '@holdfast/lsm';
 import {
   EMPTY_TRANSACTION_MESSAGE,
@@ -71,7 +71,12 @@ export class ReadOnlyParts {
     const { id, raft } = part.replica;
     const anchors = writersOf(part).map(({ anchor }) => anchor);
     const content = encodeFields([encodeTransactionId(id, raft.term, 0), ...anchors]);
-    reply({ refusal: undefined, revision: hybridClock.read(), resolution: 0, content });
+    const answer = (failure: ErrorCode | undefined): void =>
+      reply({ refusal: failure, revision: hybridClock.read(), resolution: 0, content });
+    // The second round confirms the leaders of the parts. A range that only decides their locks has no second round, and
+    // the fence of a deposed leader would not bind its successor.
+    if (request.content.length > 0) answer(undefined);
+    else void this.#confirm(part.replica).then(answer);
   }
 
   /** Answers with the vote of the part at the revision of the request, or refuses with `HF_CONFLICT` if that is overtaken. */
@@ -124,12 +129,8 @@ export class ReadOnlyParts {
 
     const nowMs = Math.min(time.nowMs(), wallMsOfRevision(revision));
     const { vote, expiries } = await voteAt(tree, part.transaction, revision, nowMs);
-    if (completeTo > revision) {
-      if (await isWrittenIn(tree, spansOf(used), revision, completeTo)) return OVERTAKEN;
-      // A deletion of an interval leaves no versions of single keys.
-      const later = await voteAt(tree, part.transaction, completeTo, nowMs);
-      if (!equalBytes(vote, later.vote)) return OVERTAKEN;
-    }
+    if (completeTo > revision && (await isWrittenIn(tree, spansOf(used), revision, completeTo)))
+      return OVERTAKEN;
     const current = this.#partOf(request);
     if (typeof current === 'string') return current;
     if (current.replica !== replica || revision < tree.horizon) return OVERTAKEN;

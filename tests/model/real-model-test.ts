@@ -16,7 +16,7 @@ export interface RealModelTestOptions {
   /** The longest pause between two requests of a session, in milliseconds. */
   readonly thinkMs: number;
   readonly deadlineMs: number;
-  /** Draw every operation equally often. */
+  /** Draw every operation and option equally often. */
   readonly isMixEven?: boolean;
 }
 

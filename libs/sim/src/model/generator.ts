@@ -54,9 +54,14 @@ export class Generator {
   readonly #random: Random;
   readonly #knowledge: Knowledge;
   readonly #focus: readonly RowKey[];
+  readonly #isEven: boolean;
 
-  /** @param focus the keys that all sessions prefer at the moment */
-  constructor(random: Random, knowledge: Knowledge, focus: readonly RowKey[] = []) {
+  /**
+   * @param focus the keys that all sessions prefer at the moment
+   * @param isEven every option is set in half of the requests, however rare it usually is
+   */
+  constructor(random: Random, knowledge: Knowledge, focus: readonly RowKey[] = [], isEven = false) {
+    this.#isEven = isEven;
     this.#focus = focus;
     this.#random = random;
     this.#knowledge = knowledge;
@@ -360,7 +365,7 @@ export class Generator {
   }
 
   #chance(probability: number): boolean {
-    return randomChance(this.#random, probability);
+    return randomChance(this.#random, this.#isEven ? 0.5 : probability);
   }
 
   #integer(low: number, high: number): number {

@@ -14,12 +14,13 @@ import { failureOf, reportOf, type RunFailure, type RunOptions, type RunReport }
 import { uncompressedCodec } from '../world/backup-codec.ts';
 import { Phase, Scheduler } from '../world/scheduler.ts';
 import { SimDisk } from '../world/sim-disk.ts';
+import { briefDelay, leadershipTransfer, rangeChangeUnderLock } from './disturbances.ts';
 import { ModelTest } from './model-test.ts';
 import { type EventName, isUnknown, type Recorder } from './recorder.ts';
 
 /** The duration of the phase with faults. */
 const FAULTS_MS = 10_000;
-/** A calm run ends earlier, after this many answers, so that all seeds take about the same time. */
+/** A calm run ends earlier, after this many entries of the history, so that all seeds take about the same time. */
 const ANSWERS_MAX = 1_200;
 /** After the last fault, the sessions must get some more answers within this time. */
 const RECOVERY_MS_MAX = 40_000;
@@ -27,8 +28,8 @@ const RECOVERY_ANSWERS = 50;
 /** The limit for each step before and after these phases. */
 const STEP_MS_MAX = 300_000;
 const PAUSE_WEIGHT = 6;
-/** The mean time between two transfers of leadership or brief delays, which no request should notice. */
-const DISTURBANCE_MS = 100;
+/** The mean time between two disturbances. */
+const DISTURBANCE_MS = 70;
 /** The share of the runs in which nodes join and leave. */
 const MEMBERSHIP_CHANCE = 0.35;
 
@@ -102,6 +103,7 @@ export async function runModelSeed(seed: number, options: RunOptions = {}): Prom
     enabled: [
       recorded(leadershipTransfer(cluster), 'leader change', scheduler, recorder),
       briefDelay(cluster),
+      rangeChangeUnderLock(cluster, backups.client),
     ],
     intervalMs: DISTURBANCE_MS,
   };
@@ -200,43 +202,6 @@ function drawCluster(random: Prng): Omit<StoreClusterOptions, 'canary'> {
         frameBytesMax: pick(1, 256) * 1024,
         pieceBytesMax: pick(16, 1_024) * 1024,
       },
-    },
-  };
-}
-
-/**
- * Both halves of a split have the same leader, and ranges that share a leader exchange their messages without delay. So
- * races between ranges need leaders that move.
- */
-function leadershipTransfer({ servers }: StoreCluster): Fault {
-  return {
-    name: 'leadership transfer',
-    durationMs: [20, 20],
-    begin: (random) => {
-      const { node, machine } = randomPick(random, servers);
-      const led = [...(node?.ranges.values() ?? [])].filter(({ isLeader }) => isLeader);
-      if (node === undefined || machine.process?.state !== 'running' || led.length === 0) return undefined;
-      const replica = randomPick(random, led);
-      replica.raft.transferLeadership(randomPick(random, servers).id);
-      node.ranges.wake(replica);
-      return () => undefined;
-    },
-  };
-}
-
-/** Delays one link between two nodes, which lengthens the time for which transactions hold their locks. */
-function briefDelay(cluster: StoreCluster): Fault {
-  return {
-    name: 'brief delay',
-    durationMs: [100, 600],
-    begin: (random) => {
-      const link = cluster.network.link(
-        randomPick(random, cluster.serverHosts),
-        randomPick(random, cluster.serverHosts),
-      );
-      if (link.clogMs > 0) return undefined;
-      link.clogMs = randomInteger(random, 10, 80);
-      return () => (link.clogMs = 0);
     },
   };
 }

@@ -44,7 +44,7 @@ export interface ModelTestOptions {
   readonly rangeChangeMs: number;
   /** Called when a session meets an exception that is neither an error of the API nor a violation. */
   readonly onFailure: (error: unknown) => void;
-  /** Draw every operation equally often, so that rare options are sent soon. By default, the seed chooses the mix. */
+  /** Draw every operation and option equally often, so that the rare ones are sent soon. By default, the seed chooses the mix. */
   readonly isMixEven?: boolean | undefined;
   readonly mask?: Mask | undefined;
 }
@@ -108,7 +108,7 @@ export class ModelTest {
     this.#operator = new Session(-1, clients[0], { ...this.#context, deadlineMs: SETTLE_MS_MAX / 4 });
   }
 
-  /** Creates the keyspaces and their permanent indexes, and fills `docs`. The cluster must be healthy. */
+  /** Creates the keyspaces and their indexes, and fills `docs`. The cluster must be healthy. */
   async prepare(): Promise<void> {
     const session = this.#operator;
     const { client, knowledge, call } = session;
@@ -117,7 +117,7 @@ export class ModelTest {
     for (const name of KEYSPACE_NAMES) {
       const settings = { defaultTtlMs: KEYSPACES[name].defaultTtlMs, retentionMs: RETENTION_MS };
       await this.#until(`${name} is created`, () => succeeds(client.keyspaces.create(name, settings, call)));
-      for (const index of KEYSPACES[name].indexes.filter(({ permanent }) => permanent)) {
+      for (const index of KEYSPACES[name].indexes.filter(({ permanent, unique }) => permanent || !unique)) {
         await this.#until(`${index.name} is created`, () => succeeds(createIndex(client, name, index)));
       }
       await this.#until(`the indexes of ${name} are ready`, async () => {
@@ -145,9 +145,18 @@ export class ModelTest {
 
   /** Starts all sessions, the operator, and a watcher of each keyspace. */
   start(): void {
-    const { clock, clients, backups, sessions, thinkMs, rangeChangeMs, random } = this.#options;
+    const {
+      clock,
+      clients,
+      backups,
+      sessions,
+      thinkMs,
+      rangeChangeMs,
+      random,
+      isMixEven = false,
+    } = this.#options;
     const client = (i: number): Client => clients[i % clients.length];
-    const operations = this.#options.isMixEven === true ? OPERATION_NAMES : drawMix(random);
+    const operations = isMixEven ? OPERATION_NAMES : drawMix(random);
     const focusSeed = random.nextU32();
     const focus = (): readonly RowKey[] =>
       drawFocus(new Prng(focusSeed + Math.floor(clock.nowMs() / FOCUS_MS)));
@@ -155,7 +164,7 @@ export class ModelTest {
       this.#loop(client(i), thinkMs, (session) => (own) => {
         return this.#send(
           session,
-          new Generator(own, session.knowledge, focus()).request(randomPick(own, operations)),
+          new Generator(own, session.knowledge, focus(), isMixEven).request(randomPick(own, operations)),
         );
       });
     }
@@ -174,8 +183,9 @@ export class ModelTest {
         (session) => (own) => changeRange(session, own, focus()),
       );
     }
-    this.#loop(client(0), 2 * INDEX_CHANGE_MS, (session) => (own) => changeIndex(session, own));
-    this.#loop(client(1), 2 * KEYSPACE_CHANGE_MS, (session) => (own) => changeKeyspace(session, own));
+    const pauseMsMax = (meanMs: number): number => (isMixEven ? thinkMs : 2 * meanMs);
+    this.#loop(client(0), pauseMsMax(INDEX_CHANGE_MS), (session) => (own) => changeIndex(session, own));
+    this.#loop(client(1), pauseMsMax(KEYSPACE_CHANGE_MS), (session) => (own) => changeKeyspace(session, own));
     this.#loop(backups.client, 2 * BACKUP_MS, (session) => (own) => backUpAndRestore(session, backups, own));
     KEYSPACE_NAMES.forEach((keyspace, i) => {
       const watcher = new Watcher(

@@ -26,7 +26,7 @@ export interface IndexDefinition {
   readonly unique: boolean;
   /** The last field is in descending order. */
   readonly descending?: boolean;
-  /** It exists for the whole run. The others are created and deleted at random. */
+  /** It exists for the whole run. The others are deleted and created at random. */
   readonly permanent: boolean;
 }
 

@@ -79,7 +79,8 @@ function predict(snapshot: Snapshot, read: Read): unknown {
 /** One line for each row of an answer; sorted where the order of the rows is not defined. */
 function toLines(read: Read, answer: unknown): readonly string[] {
   const lines = (Array.isArray(answer) ? answer : [answer]).map(canonical);
-  return read.kind === 'select' && read.order === undefined ? lines.sort() : lines;
+  const isGrouped = read.kind === 'select' && ['groups', 'distinct'].includes(read.projection);
+  return isGrouped ? lines.sort() : lines;
 }
 
 /** The difference of two multisets. */

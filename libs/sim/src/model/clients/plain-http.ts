@@ -2,6 +2,7 @@
 import { HoldfastError } from '@holdfast/client';
 import type { Paging, RequestFor } from '../request.ts';
 import type { Interval, Value } from '../schema.ts';
+import { requireOneRevision } from './reads.ts';
 import type { PlainHttp, Session } from './session.ts';
 
 interface ListingPage {
@@ -72,6 +73,7 @@ export async function listWithCursor(
     revision: pages[0].revision,
     answer: operation === 'count' ? pages.reduce((sum, { count }) => sum + count, 0) : rows,
   });
+  requireOneRevision(listing, pages);
 }
 
 /** Deletes the whole interval, `limit` keys with each request. */

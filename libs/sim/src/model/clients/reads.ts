@@ -103,6 +103,20 @@ export async function scan(
   }
   const { revision } = rows;
   session.record(operation, startMs, { type: 'read', read, freshness, revision, answer });
+  requireOneRevision(read, [rows]);
+}
+
+/** @throws Violation unless all pages of a snapshot name the same revision */
+export function requireOneRevision(
+  request: object,
+  pages: readonly { readonly revision?: number | undefined }[],
+): void {
+  const revisions = [...new Set(pages.map(({ revision }) => revision))];
+  if (revisions.length === 1 && revisions[0] !== undefined) return;
+  throw violation('read-revision', 'The pages of a snapshot do not name one revision.', {
+    request,
+    revisions,
+  });
 }
 
 /** A scan that is no snapshot promises only what a separate read of each of its keys does. */
@@ -169,6 +183,7 @@ export async function select(session: Session, request: RequestFor<'select'>): P
     revision,
     answer,
   });
+  requireOneRevision(request, pages);
   return true;
 }
 

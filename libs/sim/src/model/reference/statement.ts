@@ -16,7 +16,7 @@ export interface Select {
   readonly keyspace: KeyspaceName;
   readonly where: Predicate | undefined;
   readonly projection: Projection;
-  /** For `documents` and `covered`. Without it, the order of the rows is not defined. */
+  /** For `documents` and `covered`. Without it, the rows are in the order of their keys. */
   readonly order?: { readonly by: 'key' | 'a' | 'id'; readonly descending: boolean } | undefined;
   /** Only with `order`. */
   readonly limit?: number | undefined;

@@ -36,7 +36,7 @@ describe.each(WAYS)('over %s', (way) => {
   beforeAll(async () => {
     target = way === 'http://' ? gateway.url : cluster.target;
     db = await connect(target, { deadlineMs: PATIENCE_MS });
-    await db.keyspace('default').deleteRange({});
+    await db.keyspace('default').deleteRange({ prefix: '' });
   });
   afterAll(() => db.close());
 

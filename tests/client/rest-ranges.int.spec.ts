@@ -102,7 +102,7 @@ describe('intervals over a gateway', () => {
     expect(await numbers.deleteRange({ prefix: 'gone/' })).toBe(2400);
     expect(await numbers.deleteRange({ prefix: 'gone/' })).toBe(0);
     expect((await numbers.get('gonf'))?.value).toBe(1);
-    await numbers.deleteRange({});
+    await numbers.deleteRange({ prefix: '' });
     expect(await direct.keyspace('default').count()).toBe(0);
   });
 

@@ -72,7 +72,7 @@ describe.each(WAYS)('a watch over %s', (way) => {
   let db: Client;
   beforeAll(async () => {
     db = await connect(way === 'http://' ? gateway.url : cluster.target);
-    await db.keyspace('default').deleteRange({});
+    await db.keyspace('default').deleteRange({ prefix: '' });
   });
   afterAll(() => db.close());
 

@@ -156,7 +156,7 @@ export class TestCluster implements AsyncDisposable {
       if (name !== 'default' && state === 'active') await db.keyspaces.delete(name);
     }
     for (const { name } of await db.indexes.list('default')) await db.indexes.delete('default', name);
-    await db.keyspace('default').deleteRange({});
+    await db.keyspace('default').deleteRange({ prefix: '' });
     this.#lines.length = 0;
   }
 

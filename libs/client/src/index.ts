@@ -14,6 +14,7 @@ export {
 export { bytes, type Codec, json, type JsonOptions, text } from './api/codec.ts';
 export type { Transaction, TransactionKeys } from './api/interaction.ts';
 export { readInterval, type RowInterval } from './api/interval-rows.ts';
+export type { Bounds } from './api/interval.ts';
 export type { Key } from './api/key.ts';
 export type {
   ConcurrentValues,
@@ -74,12 +75,13 @@ export {
   type StatementRequest,
   type StatementRunner,
 } from './query/statement.ts';
+export { StatementError } from './query/statement-error.ts';
 export { GatewayError } from './rest/gateway-error.ts';
 export type { Traceparent } from './caller-trace.ts';
 export type { OperationTrace, SentFrame } from './trace.ts';
 export type { ClusterSight, Submitter, Ticket, Transport } from './transport.ts';
 export type { Change, ChangeRecord, WatchHandle, WatchQuery, WatchSink } from './watch/watch-query.ts';
-export type { WatchEvent } from './watch/watch-stream.ts';
+export type { Watch, WatchEvent } from './watch/watch-stream.ts';
 export type { MembershipChange } from '@holdfast/catalog';
 export {
   ChangeKind,

@@ -27,7 +27,7 @@ export type {
   Statement,
   UpdateStatement,
 } from './language/ast.ts';
-export { parseQuery } from './language/parse-query.ts';
+export { beginsWithExplain, parseQuery } from './language/parse-query.ts';
 export { QueryError } from './language/query-error.ts';
 export { QUERY_CHARS_MAX } from './language/token-stream.ts';
 export type { AccessPath, IndexPath, Surroundings, UsableIndex } from './plan/access-path.ts';

@@ -76,7 +76,8 @@ export function addAccessCommands(program: Command, output: Output): void {
     .option('--to <day>', 'last day')
     .action(async (options: UsageOptions) => {
       await using gateway = await openGateway(options);
-      const usage = await gateway.access.usage(options);
+      const { tenant, from, to } = options;
+      const usage = await gateway.access.usage({ tenant, from, to });
       if (options.json === true) {
         output.json(usage);
         return;

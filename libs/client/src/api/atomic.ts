@@ -1,12 +1,15 @@
-import { assert, type Revision, viewOf } from '@holdfast/io';
+import { type Revision, viewOf } from '@holdfast/io';
 import { Condition, HoldfastError, OpKind, type StepResult } from '@holdfast/wire';
+import { ATOMIC, ATOMIC_STEPS } from '../arguments/data-signatures.ts';
+import { badRequest } from '../arguments/rules.ts';
+import { checkMethods } from '../arguments/signature.ts';
 import type { Operation, OpResult, RequestedCheck, RequestedStep } from '../operation.ts';
 import type { Transport } from '../transport.ts';
 import { idempotencyKeyBytes } from './idempotency-key.ts';
 import { type Key, keyBytes } from './key.ts';
 import type { KeyRequests } from './key-requests.ts';
 import type { Counted, Keyspace, StoredItem, Written } from './keyspace.ts';
-import type { IncrementOptions, SetOptions, WriteCallOptions } from './options.ts';
+import type { CallOptions, IncrementOptions, SetOptions, WriteCallOptions } from './options.ts';
 import { execute } from './promise-sink.ts';
 
 /** A condition for a key: exactly one of these. */
@@ -37,17 +40,29 @@ type MapResult = (result: StepResult) => unknown;
 /** The checks and steps of a transaction so far. */
 class Draft {
   readonly checks: RequestedCheck[] = [];
-  readonly success = new StepList();
-  readonly failure = new StepList();
+  readonly success = new StepList(this);
+  readonly failure = new StepList(this);
   isCommitted = false;
+
+  /** @throws HoldfastError `HF_BAD_REQUEST` after the commit, when a further check or step could have no effect. */
+  checkOpen(): void {
+    if (this.isCommitted)
+      throw badRequest('a transaction is committed once, and cannot be changed afterwards');
+  }
 }
 
 /** Steps in order, and the type of each result. */
 class StepList {
   readonly steps: RequestedStep[] = [];
   readonly maps: MapResult[] = [];
+  readonly #draft: Draft;
+
+  constructor(draft: Draft) {
+    this.#draft = draft;
+  }
 
   add(step: RequestedStep, map: MapResult): void {
+    this.#draft.checkOpen();
     this.steps.push(step);
     this.maps.push(map);
   }
@@ -71,6 +86,10 @@ class StepList {
  * TRANSACTION_STEPS_MAX checks and steps. Can be committed once.
  */
 export class Atomic<T> {
+  static {
+    checkMethods(this.prototype, ATOMIC);
+  }
+
   readonly #transport: Transport;
   readonly #requests: KeyRequests<T>;
   readonly #draft: Draft;
@@ -91,6 +110,7 @@ export class Atomic<T> {
 
   /** Adds a condition. */
   check(key: Key, wanted: Check<T>): this {
+    this.#draft.checkOpen();
     this.#draft.checks.push({
       keyspace: this.#requests.keyspace,
       ...this.#conditionOf(wanted),
@@ -100,11 +120,11 @@ export class Atomic<T> {
   }
 
   #conditionOf(wanted: Check<T>): Pick<RequestedCheck, 'condition' | 'revision' | 'value'> {
-    if ('value' in wanted) {
-      return { condition: Condition.valueEquals, value: this.#requests.encoded(wanted.value) };
-    }
-    if ('exists' in wanted) return { condition: wanted.exists ? Condition.exists : Condition.absent };
-    return { condition: Condition.revisionEquals, revision: wanted.revision };
+    const { value, exists, revision } = wanted as { value?: T; exists?: boolean; revision?: number };
+    if (value !== undefined)
+      return { condition: Condition.valueEquals, value: this.#requests.encoded(value) };
+    if (exists !== undefined) return { condition: exists ? Condition.exists : Condition.absent };
+    return { condition: Condition.revisionEquals, revision };
   }
 
   set(key: Key, value: T, options: Pick<SetOptions, 'ttlMs' | 'contentType'> = {}): this {
@@ -135,9 +155,9 @@ export class Atomic<T> {
   }
 
   /** @throws HoldfastError with its code and outcome. A failed check is a result, not an error. */
-  async commit(options: WriteCallOptions = {}): Promise<AtomicResult> {
+  async commit(options: CallOptions & Pick<WriteCallOptions, 'idempotencyKey'> = {}): Promise<AtomicResult> {
     const draft = this.#draft;
-    assert(!draft.isCommitted, 'a transaction is committed once');
+    draft.checkOpen();
     draft.isCommitted = true;
     const { checks } = draft;
     const success = draft.success.steps;
@@ -172,6 +192,10 @@ export class Atomic<T> {
 
 /** Adds steps in one keyspace to a transaction. */
 export class AtomicSteps<T> {
+  static {
+    checkMethods(this.prototype, ATOMIC_STEPS);
+  }
+
   readonly #requests: KeyRequests<T>;
   readonly #list: StepList;
 

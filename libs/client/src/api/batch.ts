@@ -1,5 +1,8 @@
-import { assert } from '@holdfast/io';
 import { HoldfastError, isWrite } from '@holdfast/wire';
+import type { PerCall } from '../arguments/common-rules.ts';
+import { BATCH } from '../arguments/data-signatures.ts';
+import { badRequest } from '../arguments/rules.ts';
+import { checkMethods } from '../arguments/signature.ts';
 import { BATCH_ENTRIES_MAX } from '../limits.ts';
 import type { Operation, OpResult } from '../operation.ts';
 import type { Transport } from '../transport.ts';
@@ -24,8 +27,6 @@ import type {
   IncrementOptions,
 } from './options.ts';
 
-type PerCall<O> = Omit<O, keyof CallOptions>;
-
 interface Entry {
   readonly operation: Operation;
   readonly map: MapResult<object | undefined>;
@@ -45,6 +46,10 @@ interface Entry {
  * and signal are those of `send`.
  */
 export class Batch<R extends readonly unknown[] = []> {
+  static {
+    checkMethods(this.prototype, BATCH);
+  }
+
   readonly #transport: Transport;
   readonly #entries: Entry[] = [];
   #sent = false;
@@ -109,7 +114,7 @@ export class Batch<R extends readonly unknown[] = []> {
    * @throws BatchError when at least one failed; it has the result of each.
    */
   async send(options: CallOptions = {}): Promise<R> {
-    assert(!this.#sent, 'a batch is sent once');
+    if (this.#sent) throw badRequest('a batch is sent once');
     this.#sent = true;
     const { deadlineMs, signal } = options;
     const entries = this.#entries;
@@ -128,7 +133,7 @@ export class Batch<R extends readonly unknown[] = []> {
   }
 
   #add<N extends readonly unknown[]>(entry: Entry): Batch<N> {
-    assert(!this.#sent, 'a batch is sent once');
+    if (this.#sent) throw badRequest('a batch is sent once');
     if (this.#entries.length === BATCH_ENTRIES_MAX) throw new HoldfastError('HF_BATCH_TOO_LARGE');
     this.#entries.push(entry);
     return this as unknown as Batch<N>;

@@ -15,10 +15,15 @@ import {
 import {
   CLUSTER_ID_BYTES,
   DEADLINE_MS_DEFAULT,
+  DEADLINE_MS_MAX,
   HoldfastError,
   type OperationRecord,
   OpKind,
 } from '@holdfast/wire';
+import { ACCESS, CLUSTER, INDEXES, KEYSPACES, REPLICAS } from '../arguments/admin-signatures.ts';
+import { CLIENT, IN_ORDER, STATEMENTS } from '../arguments/client-signatures.ts';
+import { badRequest } from '../arguments/rules.ts';
+import { checked, checkMethods } from '../arguments/signature.ts';
 import { callerTrace, type Traceparent } from '../caller-trace.ts';
 import { Engine } from '../engine/engine.ts';
 import { HedgedReads } from '../engine/hedged-reads.ts';
@@ -123,8 +128,15 @@ const asIs = (result: OpResult): OpResult => result;
  * operations of a turn. Operations can be started before {@link ready}; they wait for the range map.
  *
  * Operations in progress are concurrent: await the first one if the order matters.
+ *
+ * Every method checks its arguments. A wrong type, an unknown option or a surplus argument fails with `HF_BAD_REQUEST` (for a
+ * key: `HF_KEY_INVALID`) before anything is sent.
  */
 export class Client {
+  static {
+    checkMethods<Omit<Client, 'close'>>(this.prototype, CLIENT);
+  }
+
   readonly #transport: Transport;
   readonly #clock: Clock;
   readonly #deadlineMs: number;
@@ -152,12 +164,16 @@ export class Client {
       this.#transport,
       options.random ?? new Prng(Math.floor(options.clock.wallMs())),
     );
-    this.cluster = given.cluster ?? new Cluster(this.#transport, this.#clock);
-    this.keyspaces = given.keyspaces ?? new Keyspaces(this.#transport);
-    this.indexes = given.indexes ?? new RangeIndexes(this.#transport, this.keyspaces);
-    this.access = given.access ?? new Access(undefined);
-    this.replicas = new Replicas(this.#transport);
-    this.statements = given.statements ?? new RangeStatements(this.#transport, options.clock);
+    const keyspaces = given.keyspaces ?? new Keyspaces(this.#transport);
+    this.cluster = checked(given.cluster ?? new Cluster(this.#transport, this.#clock), CLUSTER);
+    this.keyspaces = checked(keyspaces, KEYSPACES);
+    this.indexes = checked(given.indexes ?? new RangeIndexes(this.#transport, keyspaces), INDEXES);
+    this.access = checked(given.access ?? new Access(undefined), ACCESS);
+    this.replicas = checked(new Replicas(this.#transport), REPLICAS);
+    this.statements = checked(
+      given.statements ?? new RangeStatements(this.#transport, options.clock),
+      STATEMENTS,
+    );
   }
 
   /** The state of the cluster as seen over the connections to its nodes; undefined over a gateway. */
@@ -183,7 +199,7 @@ export class Client {
    */
   ready(deadlineMs: number = this.#deadlineMs): Promise<void> {
     return new Promise((resolve, reject) => {
-      const cancel = this.#clock.schedule(deadlineMs, () => {
+      const cancel = this.#clock.schedule(Math.min(deadlineMs, DEADLINE_MS_MAX), () => {
         forget();
         const cause = this.#transport.lastTrouble;
         const detail = `no seed responded within ${deadlineMs} ms${cause === undefined ? '' : `; last: ${cause.message}`}`;
@@ -208,8 +224,10 @@ export class Client {
 
   /**
    * The rows of a statement in a subset of SQL, as objects. Their type is declared by the application and not checked.
+   * The statement runs when the result is awaited or iterated, or one of its methods is called.
    *
    * ```ts
+   * await db.query(sql`UPDATE users SET age = ${37} WHERE key = ${'ada'}`);
    * for await (const { key } of db.query<{ key: string }>('SELECT key FROM users WHERE city = $1', ['Bern'])) …
    * const { changed } = await db.query(sql`DELETE FROM users WHERE age < ${18}`).changes();
    * ```
@@ -219,6 +237,8 @@ export class Client {
     parameters: readonly unknown[] = [],
     options: QueryOptions = {},
   ): Query<T> {
+    if (typeof statement !== 'string' && parameters.length > 0)
+      throw badRequest('query(): a statement from sql`…` has its own parameters');
     const given = typeof statement === 'string' ? { text: statement, parameters } : statement;
     return queryOver<T>(this.statements, given, options);
   }
@@ -295,7 +315,7 @@ export class Client {
    * concurrently, as by {@link submit}. An operation can be given up with the ticket that `submit` returns.
    */
   inOrder(): Pick<Transport, 'submit' | 'cancel'> {
-    return new KeyOrder(this.#transport);
+    return checked<Pick<Transport, 'submit' | 'cancel'>>(new KeyOrder(this.#transport), IN_ORDER);
   }
 
   /**

@@ -23,6 +23,7 @@ import { Condition, Consistency, HoldfastError, OpKind } from '@holdfast/wire';
 import type { Operation, OpResult } from '../operation.ts';
 import { readRangeKey } from '../routing/range-key.ts';
 import type { Transport } from '../transport.ts';
+import { keyBytes } from './key.ts';
 import type { CallOptions } from './options.ts';
 import { orderMove } from './move-range.ts';
 import { execute } from './promise-sink.ts';
@@ -228,7 +229,7 @@ export class Cluster {
     key: string | Uint8Array,
     { deadlineMs, signal }: CallOptions,
   ): Promise<void> {
-    const operation = { kind, keyspace, key: typeof key === 'string' ? utf8(key) : key, deadlineMs };
+    const operation = { kind, keyspace, key: keyBytes(key), deadlineMs };
     await execute(this.#transport, operation, asIs, signal);
   }
 

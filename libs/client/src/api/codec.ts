@@ -1,5 +1,6 @@
 import { copyBytes, decodeUtf8, encodeUtf8, utf8 } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
+import { boolean, byteArray, check, options, string } from '../arguments/rules.ts';
 import { hasBigintJson, parseExactJson, stringifyExactJson } from './exact-json.ts';
 
 /** Converts the values of a keyspace to bytes and back. */
@@ -18,14 +19,20 @@ export interface Codec<T> {
 /** Unchanged bytes. Values that are read are copies. */
 export const bytes: Codec<Uint8Array> = {
   contentType: 'application/octet-stream',
-  encode: (value) => value,
+  encode(value) {
+    check('the value for the codec `bytes`', value, byteArray);
+    return value;
+  },
   decode: copyBytes,
 };
 
 /** UTF-8 text. Lone surrogates and invalid UTF-8 are rejected, so that no text changes. */
 export const text: Codec<string> = {
   contentType: 'text/plain; charset=utf-8',
-  encode: (value) => encodeUtf8(value) ?? refuse('the text holds a lone surrogate'),
+  encode(value) {
+    check('the value for the codec `text`', value, string);
+    return encodeUtf8(value) ?? refuse('the text holds a lone surrogate');
+  },
   decode: (value) => decodeUtf8(value) ?? refuse('the value is not valid UTF-8'),
 };
 
@@ -39,11 +46,14 @@ export interface JsonOptions {
 
 /**
  * JSON. The type is declared by the application and not checked. Numbers are exact: a value with a number that is not
- * representable as a double, such as `106242075399214372653`, is rejected instead of rounded.
+ * representable as a double, such as `106242075399214372653`, is rejected instead of rounded. So is a value that
+ * `JSON.stringify` would lose, such as a `Map`, a typed array or a promise.
  *
  * @throws HoldfastError `HF_UNSUPPORTED` for `bigint` if the runtime does not support it.
  */
-export function json<T>({ bigint = false }: JsonOptions = {}): Codec<T> {
+export function json<T>(given: JsonOptions = {}): Codec<T> {
+  check('json(): options', given, jsonOptions);
+  const { bigint = false } = given;
   if (bigint && !hasBigintJson) {
     throw new HoldfastError('HF_UNSUPPORTED', {
       detail: 'this runtime does not read and write bigint as JSON',
@@ -52,6 +62,7 @@ export function json<T>({ bigint = false }: JsonOptions = {}): Codec<T> {
   return (bigint ? BIGINT_JSON_CODEC : JSON_CODEC) as Codec<T>;
 }
 
+const jsonOptions = options<JsonOptions>({ bigint: boolean });
 const JSON_CODEC = jsonCodec(false);
 const BIGINT_JSON_CODEC = jsonCodec(true);
 
@@ -79,6 +90,13 @@ function jsonCodec(bigint: boolean): Codec<unknown> {
       }
     },
   };
+}
+
+/** @throws HoldfastError `HF_BAD_REQUEST` also when a codec of the application returns something other than bytes. */
+export function encodeValue<T>(codec: Codec<T>, value: T): Uint8Array {
+  const encoded = codec.encode(value);
+  check('the result of the codec', encoded, byteArray);
+  return encoded;
 }
 
 /** @throws HoldfastError `HF_BAD_REQUEST` for bytes that are not JSON. Numbers may have any number of digits. */

@@ -3,11 +3,13 @@ import { HoldfastError, type ScanRowsReader } from '@holdfast/wire';
 
 /** Cached content types. An application uses only a few. */
 const KNOWN_MAX = 16;
+/** The type of a value that was stored without one, as in the `Content-Type` of a gateway (RFC 9110, section 8.3). */
+const UNTYPED = 'application/octet-stream';
 
 /** Converts content types between text and bytes, with a cache. */
 export class ContentTypes {
   readonly #bytes = new Map<string, Uint8Array>();
-  #last = { text: '', bytes: EMPTY_BYTES };
+  #last = { text: UNTYPED, bytes: EMPTY_BYTES };
   readonly #known: { readonly text: string; readonly bytes: Uint8Array }[] = [];
 
   /** @throws HoldfastError `HF_BAD_REQUEST` unless it is ASCII. */
@@ -36,7 +38,7 @@ export class ContentTypes {
 
   decode(bytes: Uint8Array): string {
     for (const known of this.#known) if (equalBytes(known.bytes, bytes)) return known.text;
-    const text = String.fromCharCode(...bytes);
+    const text = bytes.length === 0 ? UNTYPED : String.fromCharCode(...bytes);
     if (this.#known.length < KNOWN_MAX) this.#known.push({ text, bytes: copyBytes(bytes) });
     return text;
   }

@@ -1,20 +1,14 @@
-import {
-  assert,
-  type Cancel,
-  compareBytes,
-  concatBytes,
-  EMPTY_BYTES,
-  keyText,
-  prefixEnd,
-  type Random,
-  type Revision,
-} from '@holdfast/io';
-import { Condition, HoldfastError, OpKind, SEEN_ROWS_MAX, SeenRowsBuilder } from '@holdfast/wire';
+import { type Cancel, compareBytes, EMPTY_BYTES, keyText, type Random, type Revision } from '@holdfast/io';
+import { Condition, HoldfastError, keyBehind, OpKind, SEEN_ROWS_MAX, SeenRowsBuilder } from '@holdfast/wire';
+import { TRANSACTION, TRANSACTION_KEYS } from '../arguments/data-signatures.ts';
+import { badRequest } from '../arguments/rules.ts';
+import { checkMethods } from '../arguments/signature.ts';
 import { SLOW_ANSWER_MS, TRANSACTION_DEADLINES, TRANSACTION_RETRY_MS } from '../limits.ts';
 import type { Operation, OpResult, RequestedCheck, RequestedStep } from '../operation.ts';
 import { fullJitterMs } from '../retry/backoff.ts';
 import type { Transport } from '../transport.ts';
 import { ConflictQueues } from './conflict-queues.ts';
+import { intervalOf, isEmptyInterval } from './interval.ts';
 import { type Key, keyBytes } from './key.ts';
 import type { KeyRequests } from './key-requests.ts';
 import type { Keyspace, StoredItem } from './keyspace.ts';
@@ -80,7 +74,7 @@ class Attempt {
         kind: OpKind.scan,
         keyspace,
         key,
-        endKey: concatBytes([key, Uint8Array.of(0)]),
+        endKey: keyBehind(key) ?? EMPTY_BYTES,
         limit: 1,
         keysOnly: true,
         pinned: true,
@@ -98,6 +92,10 @@ class Attempt {
  * writes are sent at the end.
  */
 export class Transaction {
+  static {
+    checkMethods(this.prototype, TRANSACTION);
+  }
+
   readonly #attempt: Attempt;
 
   constructor(attempt: Attempt) {
@@ -112,6 +110,10 @@ export class Transaction {
 
 /** A keyspace in a {@link Transaction}. */
 export class TransactionKeys<T> {
+  static {
+    checkMethods(this.prototype, TRANSACTION_KEYS);
+  }
+
   readonly #attempt: Attempt;
   readonly #requests: KeyRequests<T>;
 
@@ -155,15 +157,9 @@ export class TransactionKeys<T> {
   ): AsyncGenerator<Row<T>, void, undefined> {
     const attempt = this.#open();
     const { keyspace } = this.#requests;
-    const unknown = Object.entries(options).find(
-      ([name, value]) => value !== undefined && !SCAN_OPTIONS.includes(name),
-    );
-    if (unknown !== undefined) {
-      throw new HoldfastError('HF_BAD_REQUEST', {
-        detail: `a scan in a transaction has no option ${unknown[0]}`,
-      });
-    }
-    const { start, end } = boundsOf(options);
+    const { start: first, end } = intervalOf(options);
+    const start = first.length === 0 ? FIRST_KEY : first;
+    if (isEmptyInterval({ start, end })) return;
     const revision = await attempt.snapshot(keyspace, start);
     if (attempt.transport.parts(keyspace, start, end) === undefined) {
       throw new HoldfastError('HF_UNSUPPORTED', {
@@ -180,7 +176,7 @@ export class TransactionKeys<T> {
     for await (const row of pages) {
       if (rows.length === 0) attempt.intervals.push(interval);
       rows.push({ key: row.keyBytes, revision: row.revision });
-      interval.end = concatBytes([row.keyBytes, Uint8Array.of(0)]);
+      interval.end = keyBehind(row.keyBytes) ?? EMPTY_BYTES;
       yield row as Row<T>;
     }
     if (limit !== undefined && rows.length >= limit) return;
@@ -193,7 +189,7 @@ export class TransactionKeys<T> {
   }
 
   #open(): Attempt {
-    assert(!this.#attempt.isOver, 'a transaction is used inside its function only');
+    if (this.#attempt.isOver) throw badRequest('a transaction is used inside its function only');
     return this.#attempt;
   }
 
@@ -216,19 +212,8 @@ function nameOf(keyspace: Read['keyspace'], key: Uint8Array): string {
   return `${keyspace}\0${keyText(key)}`;
 }
 
-const SCAN_OPTIONS: readonly string[] = ['start', 'end', 'prefix', 'limit', 'pageSize'];
-
 /** Keys are never empty, so this is the first possible one. */
 const FIRST_KEY = Uint8Array.of(0);
-
-function boundsOf({ start, end, prefix }: Pick<ScanCallOptions, 'start' | 'end' | 'prefix'>): {
-  readonly start: Uint8Array;
-  readonly end: Uint8Array;
-} {
-  const from = keyBytes(prefix ?? start ?? FIRST_KEY);
-  const to = prefix === undefined ? keyBytes(end ?? EMPTY_BYTES) : (prefixEnd(from) ?? EMPTY_BYTES);
-  return { start: from.length === 0 ? FIRST_KEY : from, end: to };
-}
 
 /** Errors after which the function can run again: nothing was applied, and another attempt can succeed. */
 const REPEATABLE: ReadonlySet<string> = new Set(['HF_CONFLICT', 'HF_COMPACTED', 'HF_PRECONDITION_FAILED']);

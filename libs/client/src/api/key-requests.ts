@@ -10,8 +10,9 @@ import {
   type ScanRowsReader,
   type StepResult,
 } from '@holdfast/wire';
+import { arrayOf, check, string } from '../arguments/rules.ts';
 import type { Operation, OpResult } from '../operation.ts';
-import { bytes, checkJson, type Codec } from './codec.ts';
+import { bytes, checkJson, type Codec, encodeValue } from './codec.ts';
 import type { ContentTypes } from './content-type.ts';
 import { idempotencyKeyBytes } from './idempotency-key.ts';
 import type { ConcurrentValues, Counted, Item, StoredItem, SwapResult, Written } from './keyspace.ts';
@@ -26,7 +27,7 @@ import type {
 } from './options.ts';
 import type { Transport } from '../transport.ts';
 import type { WatchQuery } from '../watch/watch-query.ts';
-import { type WatchEvent, watchStream, type WatchStreamOptions } from '../watch/watch-stream.ts';
+import { type Watch, watchStream, type WatchStreamOptions } from '../watch/watch-stream.ts';
 import type { Row } from './scan.ts';
 import { fillValue, readValue } from './unreadable-value.ts';
 
@@ -34,6 +35,14 @@ const LEVELS: readonly ConsistencyName[] = ['strong', 'bounded', 'eventual', 'on
 
 export function levelOf({ consistency }: Pick<ReadOptions, 'consistency'>): Consistency | undefined {
   return consistency === undefined ? undefined : Consistency[consistency];
+}
+
+const strings = arrayOf(string);
+
+function listOf(elements: Iterable<string> = []): readonly string[] {
+  const list = Array.from(elements);
+  check('elements', list, strings);
+  return list;
 }
 
 /**
@@ -51,11 +60,7 @@ export class KeyRequests<T> {
     this.#contentTypes = contentTypes;
   }
 
-  watch(
-    transport: Transport,
-    query: WatchQuery,
-    options: WatchStreamOptions,
-  ): AsyncGenerator<WatchEvent<T>, void, undefined> {
+  watch(transport: Transport, query: WatchQuery, options: WatchStreamOptions): Watch<T> {
     return watchStream(transport, query, options, this.#codec, this.#contentTypes);
   }
 
@@ -66,14 +71,14 @@ export class KeyRequests<T> {
   /** @throws HoldfastError `HF_BAD_REQUEST` for bytes or text with a JSON type that are not JSON */
   #valueOf(value: T, contentType: string | undefined): Uint8Array {
     const codec = this.#codec;
-    const encoded = codec.encode(value);
+    const encoded = encodeValue(codec, value);
     if (contentType !== undefined && isJsonType(contentType) && !isJsonType(codec.contentType))
       checkJson(encoded);
     return encoded;
   }
 
   /** The encoded value, for a check. */
-  readonly encoded = (value: T): Uint8Array => this.#codec.encode(value);
+  readonly encoded = (value: T): Uint8Array => encodeValue(this.#codec, value);
 
   /** The result of a read in a transaction. */
   readonly stepItem = (result: StepResult, key: Uint8Array): StoredItem<T> | undefined => {
@@ -143,11 +148,7 @@ export class KeyRequests<T> {
     };
   };
 
-  /** @throws HoldfastError `HF_BAD_REQUEST` unless `delta` is a safe integer. */
   readonly increment = (key: Uint8Array, delta: number, options: IncrementOptions): Operation => {
-    if (!Number.isSafeInteger(delta)) {
-      throw new HoldfastError('HF_BAD_REQUEST', { detail: 'an increment must be a safe integer' });
-    }
     const value = new Uint8Array(8);
     viewOf(value).setBigInt64(0, BigInt(delta), true);
     return {
@@ -168,7 +169,7 @@ export class KeyRequests<T> {
     kind: OpKind.changeSet,
     keyspace: this.keyspace,
     key,
-    value: encodeSetChange(elements),
+    value: encodeSetChange({ add: listOf(elements.add), remove: listOf(elements.remove) }),
     consistency: levelOf(options),
     minRevision: options.minRevision,
     deadlineMs: options.deadlineMs,

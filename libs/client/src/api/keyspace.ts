@@ -1,9 +1,13 @@
-import { asError, compareBytes, EMPTY_BYTES, prefixEnd, type Revision } from '@holdfast/io';
+import { asError, EMPTY_BYTES, type KeyInterval, type Revision } from '@holdfast/io';
 import { type ElementChange, HoldfastError, keyBehind } from '@holdfast/wire';
+import { KEYSPACE } from '../arguments/data-signatures.ts';
+import { badRequest, check, rule } from '../arguments/rules.ts';
+import { checkMethods } from '../arguments/signature.ts';
 import type { Transport } from '../transport.ts';
 import { Atomic } from './atomic.ts';
 import { BatchWriteError } from './batch-error.ts';
 import type { Codec } from './codec.ts';
+import { intervalOf, isEmptyInterval } from './interval.ts';
 import { type Key, keyBytes } from './key.ts';
 import { type KeyRequests, levelOf } from './key-requests.ts';
 import { executeMany } from './many.ts';
@@ -22,7 +26,7 @@ import type {
 } from './options.ts';
 import { execute } from './promise-sink.ts';
 import { countPages, deletePages, type Scan, scanPages } from './scan.ts';
-import type { WatchEvent } from '../watch/watch-stream.ts';
+import type { Watch } from '../watch/watch-stream.ts';
 
 /** A value and its metadata. */
 export interface StoredItem<T> {
@@ -76,6 +80,7 @@ export type SwapResult =
   | { readonly swapped: false; readonly revision: Revision };
 
 const NO_OPTIONS = {};
+const pair = rule('a pair [key, value]', (entry) => Array.isArray(entry) && entry.length === 2);
 
 /** Converts calls of a keyspace. For {@link Batch}, not for applications. */
 export let requestsOf: <T>(keyspace: Keyspace<T>) => KeyRequests<T>;
@@ -87,6 +92,7 @@ export let requestsOf: <T>(keyspace: Keyspace<T>) => KeyRequests<T>;
 export class Keyspace<T> {
   static {
     requestsOf = (keyspace) => keyspace.#requests;
+    checkMethods<Omit<Keyspace<unknown>, 'joined'>>(this.prototype, KEYSPACE);
   }
 
   readonly name: string;
@@ -160,7 +166,10 @@ export class Keyspace<T> {
   ): Promise<Written[]> {
     const { set, written, writtenUnseen } = this.#requests;
     const map = options.returnExisted === true ? written : writtenUnseen;
-    const operations = Array.from(entries, ([key, value]) => set(keyBytes(key), value, options));
+    const operations = Array.from(entries, (entry) => {
+      check('setMany(): each entry', entry, pair);
+      return set(keyBytes(entry[0]), entry[1], options);
+    });
     const results = await executeMany(this.#transport, operations, map, options.signal);
     return results.map((result) => {
       if (result instanceof HoldfastError) throw new BatchWriteError(results);
@@ -246,12 +255,15 @@ export class Keyspace<T> {
 
   /**
    * Deletes the keys of an interval, a thousand at a time: each step is atomic, the whole is not. Can be repeated after
-   * a failure. Returns the number of deleted keys.
+   * a failure. Returns the number of deleted keys. To delete all keys, pass `{ prefix: '' }`.
    *
    * @throws RangeDeletionError when it fails halfway; it has the number of keys deleted so far.
    */
   async deleteRange(options: DeleteRangeCallOptions): Promise<number> {
     const { start, end } = intervalOf(options);
+    if (options.end?.length === 0) throw badRequest('deleteRange(): options.end must not be empty');
+    if (start.length === 0 && end.length === 0 && options.prefix === undefined)
+      throw badRequest("deleteRange() needs a prefix, a start or an end; { prefix: '' } deletes all keys");
     return deletePages(this.#transport, this.name, start, end, options, levelOf(options));
   }
 
@@ -273,12 +285,9 @@ export class Keyspace<T> {
    * @throws HoldfastError `HF_COMPACTED` when changes after `from` are no longer available: read the current state,
    * then watch from the `revision` of the error or from now on. `HF_BAD_REQUEST`, `HF_KEYSPACE_NOT_FOUND`.
    */
-  watch(options: WatchCallOptions = NO_OPTIONS): AsyncGenerator<WatchEvent<T>, void, undefined> {
+  watch(options: WatchCallOptions = NO_OPTIONS): Watch<T> {
     const { from = 0, progress = false, signal } = options;
     const { start, end } = watchBounds(options);
-    if (!Number.isSafeInteger(from) || from < 0) {
-      throw new HoldfastError('HF_BAD_REQUEST', { detail: 'from must be a revision' });
-    }
     return this.#requests.watch(
       this.#transport,
       { keyspace: this.name, start, end, after: from },
@@ -287,44 +296,17 @@ export class Keyspace<T> {
   }
 }
 
-/** The interval of the options; an empty end is the end of the keyspace. */
-export function intervalOf(options: { readonly start?: Key; readonly end?: Key; readonly prefix?: Key }): {
-  readonly start: Uint8Array;
-  readonly end: Uint8Array;
-} {
-  if (options.prefix !== undefined) {
-    const start = keyBytes(options.prefix);
-    return { start, end: prefixEnd(start) ?? EMPTY_BYTES };
+/** @throws HoldfastError `HF_BAD_REQUEST` when the options select no keys, or a key together with other bounds. */
+function watchBounds({ key, prefix, start, end }: WatchCallOptions): KeyInterval {
+  if (key === undefined) {
+    const interval = intervalOf({ prefix, start, end });
+    if (isEmptyInterval(interval))
+      throw badRequest('start must be before end, and both must overlap the prefix');
+    return interval;
   }
-  return {
-    start: options.start === undefined ? EMPTY_BYTES : keyBytes(options.start),
-    end: options.end === undefined ? EMPTY_BYTES : keyBytes(options.end),
-  };
-}
-
-/** @throws HoldfastError `HF_BAD_REQUEST` when the keys are selected in more than one way. */
-function watchBounds({ key, prefix, start, end }: WatchCallOptions): {
-  readonly start: Uint8Array;
-  readonly end: Uint8Array;
-} {
-  const ways = [key, prefix, start ?? end].filter((way) => way !== undefined).length;
-  if (ways > 1)
-    throw new HoldfastError('HF_BAD_REQUEST', { detail: 'give either key, or prefix, or start and end' });
-  if (key !== undefined) {
-    const only = keyBytes(key);
-    if (only.length === 0) throw new HoldfastError('HF_KEY_INVALID', { detail: 'the key is empty' });
-    return { start: only, end: keyBehind(only) ?? EMPTY_BYTES };
-  }
-  if (prefix !== undefined) {
-    const first = keyBytes(prefix);
-    return { start: first, end: prefixEnd(first) ?? EMPTY_BYTES };
-  }
-  const bounds = {
-    start: start === undefined ? EMPTY_BYTES : keyBytes(start),
-    end: end === undefined ? EMPTY_BYTES : keyBytes(end),
-  };
-  if (bounds.end.length > 0 && compareBytes(bounds.start, bounds.end) >= 0) {
-    throw new HoldfastError('HF_BAD_REQUEST', { detail: 'start must be before end' });
-  }
-  return bounds;
+  if ((prefix ?? start ?? end) !== undefined)
+    throw badRequest('key cannot be combined with prefix, start or end');
+  const only = keyBytes(key);
+  if (only.length === 0) throw new HoldfastError('HF_KEY_INVALID', { detail: 'the key is empty' });
+  return { start: only, end: keyBehind(only) ?? EMPTY_BYTES };
 }

@@ -1,4 +1,5 @@
 import type { AbortSignalLike } from './abort.ts';
+import type { Bounds } from './interval.ts';
 import type { Key } from './key.ts';
 
 /** Level of a leaderless keyspace: how many of its replicas must have the write, or answer the read. */
@@ -45,14 +46,9 @@ export interface WriteCallOptions extends CallOptions {
   readonly context?: Uint8Array | undefined;
 }
 
+/** At least one bound is required. Only `prefix: ''` selects all keys, and `end` cannot be empty. */
 export interface DeleteRangeCallOptions
-  extends CallOptions, Pick<WriteCallOptions, 'consistency' | 'minRevision'> {
-  /** First key. Default: the first of the keyspace. */
-  readonly start?: Key | undefined;
-  /** Key after the last one. Default: the end of the keyspace. */
-  readonly end?: Key | undefined;
-  /** Only keys with this prefix; instead of `start` and `end`. */
-  readonly prefix?: Key | undefined;
+  extends Bounds, CallOptions, Pick<WriteCallOptions, 'consistency' | 'minRevision'> {
   /** Most keys. Default: all. */
   readonly limit?: number | undefined;
 }
@@ -71,7 +67,7 @@ export interface SetOptions extends WriteCallOptions {
   readonly returnExisted?: boolean | undefined;
 }
 
-export interface IncrementOptions extends WriteCallOptions {
+export interface IncrementOptions extends Omit<WriteCallOptions, 'context'> {
   /**
    * Time to live in milliseconds for a counter that this call creates; an existing counter keeps its own. Default: no
    * expiry.
@@ -87,16 +83,10 @@ export interface CompareOptions extends SetOptions {
   readonly ifAbsent?: boolean | undefined;
 }
 
-export interface WatchCallOptions {
-  /** Only this key. */
+export interface WatchCallOptions extends Bounds {
+  /** Only this key. It cannot be combined with other bounds. */
   readonly key?: Key | undefined;
-  /** Only keys with this prefix; instead of `key`, `start` and `end`. */
-  readonly prefix?: Key | undefined;
-  /** First key. Default: the first of the keyspace. */
-  readonly start?: Key | undefined;
-  /** Key after the last one. Default: the end of the keyspace. */
-  readonly end?: Key | undefined;
-  /** Only changes after this revision: the `resume` of the last event. Default: from now on. */
+  /** Only changes after this revision: the `revision` of a scan, or the `resume` of an earlier watch. Default: from now on. */
   readonly from?: number | undefined;
   /** Also return progress marks. Default: false. */
   readonly progress?: boolean | undefined;
@@ -104,13 +94,7 @@ export interface WatchCallOptions {
   readonly signal?: AbortSignalLike | undefined;
 }
 
-export interface ScanCallOptions extends ReadOptions {
-  /** First key. Default: the first of the keyspace. */
-  readonly start?: Key | undefined;
-  /** Key after the last one. Default: the end of the keyspace. */
-  readonly end?: Key | undefined;
-  /** Only keys with this prefix; instead of `start` and `end`. */
-  readonly prefix?: Key | undefined;
+export interface ScanCallOptions extends Bounds, ReadOptions {
   /** From the last key to the first. */
   readonly reverse?: boolean | undefined;
   /** Read every page at this revision, within the retention time. */

@@ -1,4 +1,4 @@
-import { assert, compareBytes, copyBytes, EMPTY_BYTES, type KeyspaceId, type Revision } from '@holdfast/io';
+import { copyBytes, EMPTY_BYTES, type KeyspaceId, type Revision } from '@holdfast/io';
 import {
   COUNT_ROWS_MAX,
   DELETE_RANGE_KEYS_MAX,
@@ -9,6 +9,7 @@ import {
 import { SCAN_PAGE_ROWS } from '../limits.ts';
 import type { Operation, OpResult } from '../operation.ts';
 import type { Transport } from '../transport.ts';
+import { isEmptyInterval } from './interval.ts';
 import type { CallOptions, DeleteRangeCallOptions, ScanCallOptions } from './options.ts';
 import { execute } from './promise-sink.ts';
 import { RangeDeletionError } from './range-deletion-error.ts';
@@ -38,12 +39,20 @@ export interface Scan<T> extends AsyncGenerator<Row<T>, void, undefined> {
   readonly revision: Revision | undefined;
 }
 
-/** What a scan that stopped at its limit has not read. A later scan reads it with these options. */
+/** The name of an option that only this library passes. */
+const KEYSPACE_ID = Symbol('keyspace id');
+
+/** What a scan that stopped at its limit has not read. A later scan reads it with {@link optionsOfRest}. */
 export interface ScanRest {
   readonly start: Uint8Array;
   readonly end: Uint8Array;
   /** The scan fails with HF_KEYSPACE_NOT_FOUND in another keyspace of the same name. */
   readonly keyspaceId: number | undefined;
+}
+
+export function optionsOfRest({ start, end, keyspaceId }: ScanRest): ScanCallOptions {
+  const options = { start, end, [KEYSPACE_ID]: keyspaceId };
+  return options;
 }
 
 /** The rest of a scan whose rows have all been taken; undefined when it reached the end of its interval. */
@@ -98,19 +107,18 @@ class ScanPages<T> implements RowSource<Row<T>> {
     transport: Transport,
     read: Operation,
     end: Uint8Array,
-    options: ScanCallOptions & { readonly keyspaceId?: number | undefined },
+    options: ScanCallOptions & { readonly [KEYSPACE_ID]?: number | undefined },
     rowOf: (rows: ScanRowsReader) => Row<T>,
   ) {
-    const { limit = Number.POSITIVE_INFINITY, pageSize = SCAN_PAGE_ROWS } = options;
-    assert(pageSize >= 1 && limit >= 0, 'pageSize is at least 1, limit at least 0');
+    const { limit = Number.POSITIVE_INFINITY } = options;
     this.#transport = transport;
     this.#read = read;
     this.#options = options;
     this.#rowOf = rowOf;
-    this.#keyspaceId = options.keyspaceId;
+    this.#keyspaceId = options[KEYSPACE_ID];
     this.#from = read.key;
     this.#to = end;
-    this.#left = end.length > 0 && compareBytes(read.key, end) >= 0 ? 0 : limit;
+    this.#left = isEmptyInterval({ start: read.key, end }) ? 0 : limit;
     this.#revision = read.revision === 0 ? undefined : read.revision;
   }
 
@@ -199,7 +207,7 @@ export async function countPages(
   options: Omit<ScanCallOptions, 'reverse' | 'keysOnly' | 'pageSize'>,
 ): Promise<number> {
   const { limit = Number.POSITIVE_INFINITY, signal, snapshot } = options;
-  if (end.length > 0 && compareBytes(read.key, end) >= 0) return 0;
+  if (isEmptyInterval({ start: read.key, end })) return 0;
   let count = 0;
   let from: Uint8Array | undefined = read.key;
   let revision = read.revision === 0 ? undefined : read.revision;
@@ -259,7 +267,7 @@ export async function deletePages(
   consistency?: Operation['consistency'],
 ): Promise<number> {
   const { limit = Number.POSITIVE_INFINITY, signal, deadlineMs, minRevision } = options;
-  if (end.length > 0 && compareBytes(start, end) >= 0) return 0;
+  if (isEmptyInterval({ start, end })) return 0;
   let count = 0;
   let from: Uint8Array | undefined = start;
   let keyspaceId: number | undefined;

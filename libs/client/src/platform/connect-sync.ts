@@ -2,13 +2,19 @@
 import { env } from 'node:process';
 import { DEADLINE_MS_DEFAULT } from '@holdfast/wire';
 import { type Codec, json } from '../api/codec.ts';
+import { checkCall, checkMethods } from '../arguments/signature.ts';
 import { targetOfEnvironment } from './environment.ts';
+import { CONNECT_SYNC, SYNC_CLIENT } from './platform-signatures.ts';
 import { SyncKeyspace } from './sync/sync-keyspace.ts';
 import type { SyncConnectOptions } from './sync/sync-protocol.ts';
 import { SyncThread } from './sync/sync-thread.ts';
 
 /** A client with blocking calls. Each blocks the thread at most until its deadline. */
 export class SyncClient {
+  static {
+    checkMethods<Omit<SyncClient, 'close'>>(this.prototype, SYNC_CLIENT);
+  }
+
   readonly #thread: SyncThread;
   readonly #deadlineMs: number;
 
@@ -47,6 +53,7 @@ export class SyncClient {
  * @throws HoldfastError like `connect`.
  */
 export function connectSync(target?: string, options: SyncConnectOptions = {}): SyncClient {
+  checkCall('connectSync', CONNECT_SYNC, [target, options]);
   if (target === undefined) {
     const found = targetOfEnvironment(env);
     return connectSync(found.target, { ...options, token: options.token ?? found.token });

@@ -3,6 +3,7 @@ import { DEADLINE_MS_DEFAULT } from '@holdfast/wire';
 import { Access } from '../api/access.ts';
 import { Client, type ClientOptions } from '../api/client.ts';
 import { parseGateways, parseTarget } from '../api/target.ts';
+import { checkCall } from '../arguments/signature.ts';
 import { AdminRoutes } from '../rest/admin-routes.ts';
 import { GatewayList } from '../rest/gateway-list.ts';
 import { RestCluster } from '../rest/rest-cluster.ts';
@@ -13,6 +14,7 @@ import { RestTransport } from '../rest/rest-transport.ts';
 import { NamedWrites } from '../retry/named-writes.ts';
 import { targetOfEnvironment } from './environment.ts';
 import { NodeHttpExchange } from './node-http-exchange.ts';
+import { CONNECT } from './platform-signatures.ts';
 import { type Platform, realPlatform, type TlsIdentity } from './platform.ts';
 
 export type { TlsIdentity };
@@ -52,7 +54,7 @@ export interface ConnectOptions extends Partial<Omit<ClientOptions, 'seeds'>> {
  *   `http://host:port[,host:port …]`, likewise `https://`: gateways.
  *   Default: `HOLDFAST_URL`, with the token in `HOLDFAST_TOKEN` or in
  *   the file that `HOLDFAST_TOKEN_FILE` names, unless `options` has one.
- * @throws HoldfastError `HF_BAD_REQUEST` when the target is not understood, and what {@link Client.ready} throws; Error
+ * @throws HoldfastError `HF_BAD_REQUEST` when the target or an option is not understood, and what {@link Client.ready} throws; Error
  *   when certificate and key do not fit together.
  */
 export async function connect(target?: string, options: ConnectOptions = {}): Promise<Client> {
@@ -71,12 +73,14 @@ export async function connect(target?: string, options: ConnectOptions = {}): Pr
  * constructors cannot wait.
  */
 export function open(target?: string, options: ConnectOptions = {}): Client {
+  checkCall('connect', CONNECT, [target, options]);
   if (target === undefined) {
     const found = targetOfEnvironment(env);
     return open(found.target, { ...options, token: options.token ?? found.token });
   }
   const { tls, ...others } = options;
-  const platform = { ...realPlatform(tls), ...others };
+  const given = Object.entries(others).filter(([, value]) => value !== undefined);
+  const platform = { ...realPlatform(tls), ...(Object.fromEntries(given) as typeof others) };
   const gateways = parseGateways(target);
   if (gateways !== undefined) return overGateways(gateways, options, platform);
   return new Client({ ...platform, seeds: parseTarget(target), exactlyOnce: options.exactlyOnce ?? true });

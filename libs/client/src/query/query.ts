@@ -1,8 +1,13 @@
 import { asError, type Revision } from '@holdfast/io';
+import { beginsWithExplain, QueryError } from '@holdfast/query';
 import { HoldfastError, Consistency } from '@holdfast/wire';
 import type { ConsistencyName, WriteCallOptions } from '../api/options.ts';
 import { parseExactJson, stringifyExactJson } from '../api/exact-json.ts';
 import { idempotencyKeyBytes } from '../api/idempotency-key.ts';
+import { QUERY } from '../arguments/client-signatures.ts';
+import { arrayOf, badRequest, check, describe, string } from '../arguments/rules.ts';
+import { checkMethods } from '../arguments/signature.ts';
+import { StatementError } from './statement-error.ts';
 import { type ChangedRows, sumOfChanges, type StatementPage, type StatementRunner } from './statement.ts';
 
 /** A statement with its parameters, created by {@link sql}. */
@@ -10,6 +15,8 @@ export interface Statement {
   readonly text: string;
   readonly parameters: readonly unknown[];
 }
+
+const strings = arrayOf(string);
 
 /**
  * A statement as a template. Inserted values become parameters, never part of the text.
@@ -19,11 +26,13 @@ export interface Statement {
  * ```
  */
 export function sql(parts: TemplateStringsArray, ...parameters: readonly unknown[]): Statement {
+  check('sql is a template tag: its first argument', parts, strings);
+  if (parts.length !== parameters.length + 1) throw badRequest('sql is a template tag: write sql`…`');
   const text = parts.reduce((before, part, i) => `${before}$${i}${part}`);
   return { text, parameters };
 }
 
-export interface QueryOptions extends Omit<WriteCallOptions, 'consistency'> {
+export interface QueryOptions extends Omit<WriteCallOptions, 'consistency' | 'context'> {
   /** Default `strong`. */
   readonly consistency?: ConsistencyName | undefined;
   /** With `bounded`: greatest age of the response, in milliseconds. */
@@ -38,13 +47,26 @@ export interface QueryOptions extends Omit<WriteCallOptions, 'consistency'> {
   readonly bigint?: boolean | undefined;
 }
 
-/** The rows of a statement. Pages are loaded on demand and all show the same revision. */
-export class Query<T> implements AsyncIterable<T> {
+/**
+ * The rows of a statement. Pages are loaded on demand and all show the same revision.
+ *
+ * Awaiting it runs the statement once and returns all rows, like {@link all}. Each iteration and each call of a method runs the
+ * statement again. An `UPDATE` or `DELETE` that could not change all of its rows throws a {@link StatementError}, except in
+ * {@link changes}, whose result has the failures.
+ */
+export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
+  static {
+    checkMethods<Omit<Query<unknown>, keyof Promise<unknown>>>(this.prototype, QUERY);
+  }
+
+  readonly #text: string;
   readonly #load: () => AsyncGenerator<StatementPage, void, undefined>;
   readonly #bigint: boolean;
   #revision: Revision | undefined;
+  #awaited: Promise<T[]> | undefined;
 
-  constructor(pages: () => AsyncGenerator<StatementPage, void, undefined>, bigint: boolean) {
+  constructor(text: string, pages: () => AsyncGenerator<StatementPage, void, undefined>, bigint: boolean) {
+    this.#text = text;
     this.#load = pages;
     this.#bigint = bigint;
   }
@@ -54,17 +76,47 @@ export class Query<T> implements AsyncIterable<T> {
     return this.#revision;
   }
 
+  /** The `changes` of each page include those of the earlier pages. */
   async *#pages(): AsyncGenerator<StatementPage, void, undefined> {
-    for await (const page of this.#load()) {
-      this.#revision = page.revision;
-      yield page;
+    let changes: ChangedRows | undefined;
+    try {
+      for await (const page of this.#load()) {
+        this.#revision = page.revision;
+        if (page.changes !== undefined) changes = sumOfChanges(changes, page.changes);
+        yield { ...page, changes };
+      }
+    } catch (error) {
+      // The outcome of this error is that of one page.
+      throw changes !== undefined && error instanceof HoldfastError
+        ? new StatementError(changes, error)
+        : error;
     }
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<T, void, undefined> {
+    let changes: ChangedRows | undefined;
     for await (const page of this.#pages()) {
+      ({ changes } = page);
       for (const row of page.rows) yield rowOf(row, this.#bigint) as T;
     }
+    if (changes !== undefined && changes.failed + changes.unknown > 0) throw new StatementError(changes);
+  }
+
+  // oxlint-disable-next-line unicorn/no-thenable -- An awaited statement that does not run would lose its writes silently.
+  then<R = T[], F = never>(
+    fulfilled?: ((rows: T[]) => R | PromiseLike<R>) | null,
+    rejected?: ((reason: unknown) => F | PromiseLike<F>) | null,
+  ): Promise<R | F> {
+    this.#awaited ??= this.all();
+    return this.#awaited.then(fulfilled, rejected);
+  }
+
+  catch<F = never>(rejected?: ((reason: unknown) => F | PromiseLike<F>) | null): Promise<T[] | F> {
+    return this.then(undefined, rejected);
+  }
+
+  finally(settled?: (() => void) | null): Promise<T[]> {
+    return this.then().finally(settled);
   }
 
   /** All rows. */
@@ -80,8 +132,9 @@ export class Query<T> implements AsyncIterable<T> {
     return undefined;
   }
 
-  /** For `EXPLAIN`: the execution plan. */
+  /** For `EXPLAIN`: the execution plan. @throws HoldfastError `HF_BAD_REQUEST` for any other statement, which is not run. */
   async plan(): Promise<StatementPage['plan']> {
+    if (lacksExplain(this.#text)) throw badRequest('plan() needs a statement that begins with EXPLAIN');
     for await (const { plan } of this.#pages()) return plan;
     return undefined;
   }
@@ -95,7 +148,7 @@ export class Query<T> implements AsyncIterable<T> {
       if (changes === undefined) {
         throw new HoldfastError('HF_BAD_REQUEST', { detail: 'the statement reads rows, and changes none' });
       }
-      sum = sumOfChanges(sum, changes);
+      sum = changes;
     }
     return { ...sum, revision };
   }
@@ -116,16 +169,30 @@ export function queryOver<T>(
     rowsMax: pageSize,
     idempotencyKey: idempotencyKeyBytes(idempotencyKey),
   };
-  return new Query(async function* () {
-    let cursor: string | undefined;
-    do {
-      if (signal?.aborted === true) throw new HoldfastError('HF_CANCELLED', { cause: signal.reason });
-      // The first page is small, for a short delay. Further pages are large, for fewer requests.
-      const page = await runner.page({ ...request, cursor, isStreamed: cursor !== undefined });
-      yield page;
-      ({ cursor } = page);
-    } while (cursor !== undefined);
-  }, bigint);
+  return new Query(
+    text,
+    async function* () {
+      let cursor: string | undefined;
+      do {
+        if (signal?.aborted === true) throw new HoldfastError('HF_CANCELLED', { cause: signal.reason });
+        // The first page is small, for a short delay. Further pages are large, for fewer requests.
+        const page = await runner.page({ ...request, cursor, isStreamed: cursor !== undefined });
+        yield page;
+        ({ cursor } = page);
+      } while (cursor !== undefined);
+    },
+    bigint,
+  );
+}
+
+/** False for an invalid statement, whose execution reports what is wrong with it. */
+function lacksExplain(text: string): boolean {
+  try {
+    return !beginsWithExplain(text);
+  } catch (error) {
+    if (error instanceof QueryError) return false;
+    throw error;
+  }
 }
 
 /** @throws HoldfastError `HF_BAD_REQUEST` when a number would change */
@@ -143,7 +210,9 @@ function rowOf(text: string, bigint: boolean): unknown {
 /** @throws HoldfastError `HF_BAD_REQUEST` for a value without a JSON form */
 function parameterOf(value: unknown): string {
   try {
-    return stringifyExactJson(value, true) ?? 'null';
+    const text = stringifyExactJson(value, true);
+    if (text === undefined) throw new TypeError(`it is ${describe(value)}`);
+    return text;
   } catch (cause) {
     throw new HoldfastError('HF_BAD_REQUEST', {
       detail: `a parameter has no JSON form: ${asError(cause).message}`,

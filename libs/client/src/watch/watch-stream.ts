@@ -22,6 +22,16 @@ export type WatchEvent<T> =
   | (KeyChange & { readonly type: 'delete' | 'expire' })
   | { readonly type: 'progress'; readonly revision: Revision; readonly resume: number };
 
+/** The events of a watch. */
+export interface Watch<T> extends AsyncGenerator<WatchEvent<T>, void, undefined> {
+  /**
+   * The `from` of a watch that continues after the events that the loop has processed; an event counts when the loop asks for
+   * the next one. It also advances while no key changes, so it stays within the retention window however quiet the keys are.
+   * Undefined until a watch without `from` is established.
+   */
+  readonly resume: number | undefined;
+}
+
 export interface WatchStreamOptions {
   /** Also return `progress`. */
   readonly progress: boolean;
@@ -32,16 +42,34 @@ export interface WatchStreamOptions {
  * A watch as an iterator. It buffers events up to the window of the watch. Ends with the signal or the loop; throws the
  * error of the watch.
  */
-export async function* watchStream<T>(
+export function watchStream<T>(
   transport: Transport,
   query: WatchQuery,
   options: WatchStreamOptions,
   codec: Codec<T>,
   contentTypes: ContentTypes,
+): Watch<T> {
+  const position = { resume: query.after === 0 ? undefined : query.after };
+  const events = eventsOf(
+    transport,
+    query,
+    options,
+    (change) => eventOf(change, codec, contentTypes),
+    position,
+  );
+  return Object.defineProperty(events, 'resume', { get: () => position.resume }) as Watch<T>;
+}
+
+async function* eventsOf<T>(
+  transport: Transport,
+  query: WatchQuery,
+  options: WatchStreamOptions,
+  convert: (change: Change) => WatchEvent<T>,
+  position: { resume: number | undefined },
 ): AsyncGenerator<WatchEvent<T>, void, undefined> {
   const { signal, progress } = options;
   if (signal?.aborted === true) return;
-  const inbox = new Inbox(progress);
+  const inbox = new Inbox();
   const handle = transport.watch(query, inbox);
   const abort = (): void => inbox.stop();
   signal?.addEventListener('abort', abort);
@@ -54,9 +82,11 @@ export async function* watchStream<T>(
       } else if (next instanceof HoldfastError) {
         throw next;
       } else if (typeof next === 'number') {
-        yield { type: 'progress', revision: next as Revision, resume: next };
+        position.resume = Math.max(position.resume ?? 0, next);
+        if (progress) yield { type: 'progress', revision: next as Revision, resume: next };
       } else {
-        yield eventOf(next, codec, contentTypes);
+        yield convert(next);
+        position.resume = Math.max(position.resume ?? 0, next.resume);
         handle.taken(next);
       }
     }
@@ -80,17 +110,12 @@ function eventOf<T>(change: Change, codec: Codec<T>, contentTypes: ContentTypes)
 
 /** Buffered events: changes, at most one progress mark after them, or the end. */
 class Inbox implements WatchSink {
-  readonly #wantsProgress: boolean;
   #changes: Change[] = [];
   #next = 0;
   #progress = 0;
   #error: HoldfastError | undefined;
   #wake: (() => void) | undefined;
   isOver = false;
-
-  constructor(wantsProgress: boolean) {
-    this.#wantsProgress = wantsProgress;
-  }
 
   take(): Change | number | HoldfastError | undefined {
     if (this.isOver && this.#error === undefined) return undefined;
@@ -120,7 +145,6 @@ class Inbox implements WatchSink {
   }
 
   progress(revision: number): void {
-    if (!this.#wantsProgress) return;
     this.#progress = revision;
     this.#ring();
   }

@@ -33,6 +33,11 @@ export function parseQuery(text: string, givens: Givens): ParsedQuery {
   return parser.query();
 }
 
+/** Whether a statement begins with `EXPLAIN`. @throws QueryError for text that cannot be divided into tokens */
+export function beginsWithExplain(text: string): boolean {
+  return new TokenStream(text).tookWords('EXPLAIN');
+}
+
 class StatementParser {
   readonly #tokens: TokenStream;
   readonly #expressions: ExpressionParser;

@@ -95,7 +95,10 @@ class ConcurrentWorker extends Worker {
     } else {
       const call = this.#history.invoke(this.process, key, { kind: 'get', level });
       await this.record(this.#history, call, true, async () => {
-        const { values, context } = await this.#keyspace.getConcurrent(key, options);
+        const { values, context } = await this.#keyspace.getConcurrent(key, {
+          consistency: options.consistency,
+          deadlineMs: options.deadlineMs,
+        });
         const found = values.map(({ value }) => value);
         this.#seen.set(key, { context, values: found });
         return { values: found };

@@ -1,6 +1,7 @@
-import type { Codec } from '../../api/codec.ts';
+import { type Codec, encodeValue } from '../../api/codec.ts';
+import { intervalOf } from '../../api/interval.ts';
 import { type Key, keyBytes } from '../../api/key.ts';
-import { type Counted, intervalOf, type Item, type SwapResult, type Written } from '../../api/keyspace.ts';
+import type { Counted, Item, SwapResult, Written } from '../../api/keyspace.ts';
 import type {
   CompareOptions,
   DeleteOptions,
@@ -11,11 +12,19 @@ import type {
 } from '../../api/options.ts';
 import type { Row, ScanRest } from '../../api/scan.ts';
 import { fillValue, readValue } from '../../api/unreadable-value.ts';
+import { checkMethods } from '../../arguments/signature.ts';
 import { SCAN_PAGE_ROWS } from '../../limits.ts';
+import { SYNC_KEYSPACE } from '../platform-signatures.ts';
 import type { SyncThread } from './sync-thread.ts';
 
 type Sync<O> = Omit<O, 'signal'>;
 type SyncScanCallOptions = Sync<ScanCallOptions>;
+
+/** The rows of a blocking scan. */
+interface SyncScan<T> extends Generator<Row<T>, void, undefined> {
+  /** The revision that all rows show, once the first page has arrived. See `Scan.revision`. */
+  readonly revision: number | undefined;
+}
 
 interface Page<T> {
   readonly rows: readonly Row<T | undefined>[];
@@ -25,6 +34,10 @@ interface Page<T> {
 
 /** A keyspace with blocking methods. Errors are those of `Keyspace`. */
 export class SyncKeyspace<T> {
+  static {
+    checkMethods(this.prototype, SYNC_KEYSPACE);
+  }
+
   readonly name: string;
   readonly #thread: SyncThread;
   readonly #codec: Codec<T>;
@@ -55,7 +68,7 @@ export class SyncKeyspace<T> {
     const call = {
       name: 'set',
       key: keyBytes(key),
-      value: this.#codec.encode(value),
+      value: encodeValue(this.#codec, value),
       options: timed,
     } as const;
     return this.#thread.call(this.name, call, timed.deadlineMs);
@@ -77,7 +90,7 @@ export class SyncKeyspace<T> {
     const call = {
       name: 'compareAndSet',
       key: keyBytes(key),
-      value: this.#codec.encode(value),
+      value: encodeValue(this.#codec, value),
       options: timed,
     } as const;
     return this.#thread.call(this.name, call, timed.deadlineMs);
@@ -99,9 +112,18 @@ export class SyncKeyspace<T> {
   }
 
   /** All rows at one revision, page by page. Each page is a call with its own deadline. The loop can be left early. */
-  scan(options?: SyncScanCallOptions & { readonly keysOnly?: false }): Generator<Row<T>, void, undefined>;
-  scan(options?: SyncScanCallOptions): Generator<Row<T | undefined>, void, undefined>;
-  *scan(options: SyncScanCallOptions = {}): Generator<Row<T | undefined>, void, undefined> {
+  scan(options?: SyncScanCallOptions & { readonly keysOnly?: false }): SyncScan<T>;
+  scan(options?: SyncScanCallOptions): SyncScan<T | undefined>;
+  scan(options: SyncScanCallOptions = {}): SyncScan<T | undefined> {
+    let revision: number | undefined;
+    const rows = this.#rows(options, (shown) => (revision = shown));
+    return Object.defineProperty(rows, 'revision', { get: () => revision }) as SyncScan<T | undefined>;
+  }
+
+  *#rows(
+    options: SyncScanCallOptions,
+    onPage: (revision: number | undefined) => void,
+  ): Generator<Row<T | undefined>, void, undefined> {
     const { pageSize = SCAN_PAGE_ROWS } = options;
     let rest: ScanRest | undefined = { ...intervalOf(options), keyspaceId: undefined };
     let read = options;
@@ -109,6 +131,7 @@ export class SyncKeyspace<T> {
       const page = this.#page(rest, read, Math.min(left, pageSize));
       // The revision of the first page has satisfied the minimum.
       if (page.revision !== undefined) read = { ...options, revision: page.revision, minRevision: undefined };
+      onPage(page.revision);
       yield* page.rows;
       left -= page.rows.length;
       ({ rest } = page);
@@ -147,6 +170,6 @@ export class SyncKeyspace<T> {
 
   /** The thread only handles bytes, so the content type of the codec is added here. */
   #written<O extends Sync<SetOptions>>(options: O): O & { readonly deadlineMs: number } {
-    return { contentType: this.#codec.contentType, ...this.#timed(options) };
+    return { ...this.#timed(options), contentType: options.contentType ?? this.#codec.contentType };
   }
 }

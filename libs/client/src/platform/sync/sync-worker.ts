@@ -4,7 +4,8 @@ import { isMainThread, type MessagePort, parentPort, workerData } from 'node:wor
 import { assert } from '@holdfast/io';
 import type { Client } from '../../api/client.ts';
 import { bytes } from '../../api/codec.ts';
-import { restOf, type Row } from '../../api/scan.ts';
+import { optionsOfRest, restOf, type Row } from '../../api/scan.ts';
+import { U32_MAX } from '../../arguments/common-rules.ts';
 import { connect } from '../connect.ts';
 import {
   BELL_ENDED,
@@ -61,17 +62,11 @@ class SyncWorker {
 
   async #scan(
     keyspace: string,
-    { consistency, maxStalenessMs, minRevision, revision, ...rest }: (SyncCall & { name: 'scan' })['options'],
+    { start, end, keyspaceId, ...others }: (SyncCall & { name: 'scan' })['options'],
   ): Promise<SyncResults['scan']> {
     const rows: Row<Uint8Array | undefined>[] = [];
-    const options = {
-      ...rest,
-      pageSize: Math.max(1, rest.limit),
-      ...(consistency !== undefined && { consistency }),
-      ...(maxStalenessMs !== undefined && { maxStalenessMs }),
-      ...(minRevision !== undefined && { minRevision }),
-      ...(revision !== undefined && { revision }),
-    };
+    const pageSize = Math.max(1, Math.min(others.limit, U32_MAX));
+    const options = { ...others, ...optionsOfRest({ start, end, keyspaceId }), pageSize };
     const scan = this.#client.keyspace(keyspace, bytes).scan(options);
     for await (const row of scan) rows.push(row);
     return { rows, revision: scan.revision, rest: restOf(scan) };

@@ -1,0 +1,167 @@
+/** The arguments of the methods of the client itself. */
+import { Condition, Consistency } from '@holdfast/wire';
+import type { Client } from '../api/client.ts';
+import type { Operation, RequestedCheck, RequestedStep, TransactionRequest } from '../operation.ts';
+import type { Query, QueryOptions, Statement } from '../query/query.ts';
+import type { StatementRequest, StatementRunner } from '../query/statement.ts';
+import type { WatchQuery } from '../watch/watch-query.ts';
+import { CALL, callOptions, codec, GET, milliseconds, nameOrId, revision, signal } from './common-rules.ts';
+import {
+  anything,
+  arrayOf,
+  boolean,
+  byteArray,
+  callable,
+  implementing,
+  integer,
+  number,
+  object,
+  oneOf,
+  optional,
+  options,
+  rule,
+  string,
+  stringOr,
+  unicode,
+} from './rules.ts';
+import { rejects, type Signatures, throws } from './signature.ts';
+
+// For an operation, these rules check only the types. The transport checks the limits, and reports them to the sink.
+const keyspace = stringOr(string, number);
+const condition = oneOf(...Object.values(Condition));
+const consistency = oneOf(...Object.values(Consistency));
+const kind = integer(0, 0xff);
+
+const checks = arrayOf(
+  object<RequestedCheck>(
+    { keyspace, key: byteArray, condition, revision, value: byteArray },
+    'key',
+    'condition',
+  ),
+);
+const steps = arrayOf(
+  object<RequestedStep>(
+    { kind, keyspace, key: byteArray, value: byteArray, contentType: byteArray, ttlMs: number },
+    'kind',
+    'key',
+  ),
+);
+
+const operation = object<Operation>(
+  {
+    kind,
+    keyspace,
+    keyspaceId: number,
+    key: byteArray,
+    value: byteArray,
+    contentType: byteArray,
+    condition,
+    revision: number,
+    ttlMs: number,
+    idempotencyKey: byteArray,
+    briefRecord: oneOf(true, false, 'long-call'),
+    maybeApplied: boolean,
+    beforeRevision: number,
+    afterRevision: number,
+    consistency,
+    maxStalenessMs: number,
+    node: number,
+    minRevision: number,
+    context: byteArray,
+    deadlineMs: number,
+    endKey: byteArray,
+    limit: number,
+    limitBytes: number,
+    reverse: boolean,
+    keysOnly: boolean,
+    countOnly: boolean,
+    pinned: boolean,
+    returnExisted: boolean,
+    transaction: object<TransactionRequest>(
+      { checks, success: steps, failure: steps },
+      'checks',
+      'success',
+      'failure',
+    ),
+    range: number,
+    tenant: number,
+    trace: implementing('a trace'),
+  },
+  'kind',
+  'keyspace',
+  'key',
+);
+const sink = implementing('an OpSink', 'done', 'failed');
+
+const parameters = arrayOf(rule('a JSON value (use null for NULL)', (given) => given !== undefined));
+
+/** `close` is missing on purpose: it is also used as a listener, and must not fail. */
+export const CLIENT: Signatures<Omit<Client, 'close'>> = {
+  parts: throws({ keyspace: nameOrId }),
+  ready: rejects({ deadlineMs: optional(milliseconds) }),
+  keyspace: throws({ name: unicode, codec: optional(codec) }),
+  query: throws({
+    statement: stringOr(unicode, object<Statement>({ text: unicode, parameters }, 'text', 'parameters')),
+    parameters: optional(parameters),
+    options: options<QueryOptions>({
+      ...CALL,
+      ...GET,
+      idempotencyKey: string,
+      pageSize: integer(1),
+      bigint: boolean,
+    }),
+  }),
+  transaction: rejects({ perform: callable, options: callOptions }),
+  batch: throws(),
+  operation: rejects({ idempotencyKey: string, options: callOptions }),
+  execute: rejects({ operation, signal: optional(signal) }),
+  watch: throws({
+    query: object<WatchQuery>(
+      { keyspace: nameOrId, start: byteArray, end: byteArray, after: revision, tenant: number },
+      'keyspace',
+      'start',
+      'end',
+      'after',
+    ),
+    sink: implementing('a WatchSink', 'change', 'progress', 'ended'),
+  }),
+  submit: throws({ operation, sink, tag: optional(number) }),
+  inOrder: throws(),
+};
+
+export const IN_ORDER: Signatures<ReturnType<Client['inOrder']>> = {
+  submit: CLIENT.submit,
+  cancel: throws({ ticket: implementing('a ticket of submit()', 'fail'), serial: number, cause: anything }),
+};
+
+/** The methods of a promise ignore what is not a function, and so do those of a query. */
+export const QUERY: Signatures<Omit<Query<unknown>, keyof Promise<unknown>>> = {
+  all: rejects(),
+  first: rejects(),
+  plan: rejects(),
+  changes: rejects(),
+};
+
+export const STATEMENTS: Signatures<StatementRunner> = {
+  page: rejects({
+    request: object<StatementRequest>(
+      {
+        text: string,
+        parameters: arrayOf(string),
+        cursor: string,
+        rowsMax: integer(1),
+        isStreamed: boolean,
+        consistency,
+        maxStalenessMs: number,
+        minRevision: number,
+        revision: number,
+        deadlineMs: number,
+        idempotencyKey: byteArray,
+        tenant: number,
+        permit: callable,
+      },
+      'text',
+      'parameters',
+    ),
+  }),
+};

@@ -1,0 +1,109 @@
+/** The arguments of the methods that read and write keys. */
+import type { ElementChange } from '@holdfast/wire';
+import type { Atomic, AtomicSteps } from '../api/atomic.ts';
+import type { Batch } from '../api/batch.ts';
+import type { Transaction, TransactionKeys } from '../api/interaction.ts';
+import type { Keyspace } from '../api/keyspace.ts';
+import type { DeleteRangeCallOptions, WatchCallOptions } from '../api/options.ts';
+import {
+  bound,
+  BOUNDS,
+  CALL,
+  callOptions,
+  codec,
+  COMPARE,
+  DELETE,
+  delta,
+  GET,
+  INCREMENT,
+  key,
+  LEVEL,
+  limit,
+  READ,
+  revision,
+  SCAN,
+  SET,
+  signal,
+  ttlMs,
+  value,
+  without,
+} from './common-rules.ts';
+import {
+  boolean,
+  callable,
+  implementing,
+  iterable,
+  object,
+  optional,
+  options,
+  type Rule,
+  string,
+} from './rules.ts';
+import { rejects, type Signatures, throws } from './signature.ts';
+
+const keyspace = implementing('a keyspace, as db.keyspace(name) returns it', 'joined');
+const readOptions = options({ ...CALL, ...READ });
+
+export const KEYSPACE: Signatures<Omit<Keyspace<unknown>, 'joined'>> = {
+  with: throws({ codec }),
+  get: rejects({ key, options: options({ ...CALL, ...GET }) }),
+  getConcurrent: rejects({ key, options: readOptions }),
+  getMany: rejects({ keys: iterable, options: readOptions }),
+  set: rejects({ key, value, options: options({ ...CALL, ...SET }) }),
+  setMany: rejects({ entries: iterable, options: options({ ...CALL, ...without(SET, 'idempotencyKey') }) }),
+  delete: rejects({ key, options: options({ ...CALL, ...DELETE }) }),
+  compareAndSet: rejects({ key, value, options: object({ ...CALL, ...COMPARE }) }),
+  increment: rejects({ key, delta: optional(delta), options: options({ ...CALL, ...INCREMENT }) }),
+  change: rejects({
+    key,
+    elements: object<ElementChange>({ add: iterable, remove: iterable }),
+    options: options({ ...CALL, ...LEVEL }),
+  }),
+  scan: throws({ options: options({ ...CALL, ...SCAN }) }),
+  count: rejects({ options: options({ ...CALL, ...without(SCAN, 'reverse', 'keysOnly', 'pageSize') }) }),
+  deleteRange: rejects({ options: object<DeleteRangeCallOptions>({ ...CALL, ...LEVEL, ...BOUNDS, limit }) }),
+  atomic: throws(),
+  watch: throws({
+    options: options<WatchCallOptions>({ ...BOUNDS, key: bound, from: revision, progress: boolean, signal }),
+  }),
+};
+
+export const BATCH: Signatures<Batch> = {
+  get: throws({ keyspace, key, options: options(GET) }),
+  set: throws({ keyspace, key, value, options: options(SET) }),
+  delete: throws({ keyspace, key, options: options(DELETE) }),
+  increment: throws({ keyspace, key, delta: optional(delta), options: options(INCREMENT) }),
+  compareAndSet: throws({ keyspace, key, value, options: object(COMPARE) }),
+  send: rejects({ options: callOptions }),
+};
+
+export const ATOMIC_STEPS: Signatures<AtomicSteps<unknown>> = {
+  get: throws({ key }),
+  set: throws({ key, value, options: options({ ttlMs, contentType: string }) }),
+  delete: throws({ key }),
+  increment: throws({ key, delta: optional(delta), options: options({ ttlMs }) }),
+};
+
+const conditions = object({ revision, exists: boolean, value });
+const condition: Rule = (given) =>
+  conditions(given) ??
+  (Object.values(given as object).filter((part) => part !== undefined).length === 1
+    ? undefined
+    : ' must have exactly one of revision, exists and value');
+
+export const ATOMIC: Signatures<Atomic<unknown>> = {
+  ...ATOMIC_STEPS,
+  in: throws({ keyspace }),
+  check: throws({ key, condition }),
+  otherwise: throws({ steps: callable }),
+  commit: rejects({ options: options({ ...CALL, idempotencyKey: string }) }),
+};
+
+export const TRANSACTION: Signatures<Transaction> = { in: ATOMIC.in };
+
+export const TRANSACTION_KEYS: Signatures<TransactionKeys<unknown>> = {
+  get: rejects({ key }),
+  set: ATOMIC_STEPS.set,
+  delete: ATOMIC_STEPS.delete,
+  scan: throws({ options: options({ ...BOUNDS, limit, pageSize: SCAN.pageSize }) }),
+};

@@ -1,0 +1,146 @@
+import { HoldfastError } from '@holdfast/wire';
+
+/**
+ * Checks a value that comes from an application, where types may be absent or wrong. Returns undefined for a valid value, and
+ * otherwise the rest of a sentence that begins with the name of the value: ` must be a string, not null`, or
+ * `.ttlMs must be …`. A valid value costs no allocation.
+ */
+export type Rule = (value: unknown) => string | undefined;
+
+/** A rule for each property of `T`. A new property does not compile until it has one. */
+export type Fields<T> = { readonly [Name in keyof T & string]-?: Rule };
+
+/** @param expected completes "must be …" */
+export function rule(expected: string, holds: (value: unknown) => boolean): Rule {
+  return (value) => (holds(value) ? undefined : ` must be ${expected}, not ${describe(value)}`);
+}
+
+/** @throws HoldfastError `HF_BAD_REQUEST` when the value breaks the rule. */
+export function check(name: string, value: unknown, valid: Rule): void {
+  const problem = valid(value);
+  if (problem !== undefined) throw badRequest(name + problem);
+}
+
+export function badRequest(detail: string): HoldfastError {
+  return new HoldfastError('HF_BAD_REQUEST', { detail });
+}
+
+/** The kind of a value, for a message. Strings are not quoted, because they can be keys or tokens. */
+export function describe(value: unknown): string {
+  if (value === null || value === undefined || typeof value === 'number' || typeof value === 'boolean')
+    return String(value);
+  if (typeof value !== 'object') return `a ${typeof value}`;
+  const tag = tagOf(value);
+  return tag === 'Object' ? 'an object' : `an instance of ${tag}`;
+}
+
+/** The built-in class of a value, such as `Map`. Unlike `instanceof`, this also works for values of other realms. */
+export function tagOf(value: unknown): string {
+  return Object.prototype.toString.call(value).slice('[object '.length, -1);
+}
+
+/** Also true for a `Buffer`, and for the arrays of another realm, as under Jest. */
+export function isBytes(value: unknown): value is Uint8Array {
+  return value instanceof Uint8Array || (ArrayBuffer.isView(value) && tagOf(value) === 'Uint8Array');
+}
+
+const LONE_SURROGATE = /\p{Surrogate}/u;
+
+/** For values that are checked where they are converted. */
+export const anything: Rule = () => undefined;
+export const boolean = rule('true or false', (value) => typeof value === 'boolean');
+export const number = rule('a number', (value) => typeof value === 'number');
+export const string = rule('a string', (value) => typeof value === 'string');
+/** A string that has a UTF-8 form. */
+export const unicode: Rule = (value) =>
+  string(value) ?? (LONE_SURROGATE.test(value as string) ? ' must not contain a lone surrogate' : undefined);
+export const byteArray = rule('a Uint8Array', isBytes);
+export const callable = rule('a function', (value) => typeof value === 'function');
+/** Strings are iterable too, but a string in the place of a list is a mistake. */
+export const iterable = rule(
+  'an array or another iterable object',
+  (value) => isObject(value) && Symbol.iterator in value && !ArrayBuffer.isView(value),
+);
+
+export function integer(min: number, max: number = Number.MAX_SAFE_INTEGER): Rule {
+  return rule(
+    `an integer from ${min} to ${max}`,
+    (value) => Number.isInteger(value) && (value as number) >= min && (value as number) <= max,
+  );
+}
+
+export function oneOf(...choices: readonly unknown[]): Rule {
+  const expected = `one of ${choices.map((choice) => JSON.stringify(choice)).join(', ')}`;
+  return rule(expected, (value) => choices.includes(value));
+}
+
+export function optional(valid: Rule): Rule {
+  return (value) => (value === undefined ? undefined : valid(value));
+}
+
+/** Applies `forString` to strings, and `otherwise` to all other values. */
+export function stringOr(forString: Rule, otherwise: Rule): Rule {
+  return (value) => (typeof value === 'string' ? forString(value) : otherwise(value));
+}
+
+export function arrayOf(element: Rule): Rule {
+  return (value) => {
+    if (!Array.isArray(value)) return ` must be an array, not ${describe(value)}`;
+    for (let i = 0; i < value.length; i++) {
+      const problem = element(value[i]);
+      if (problem !== undefined) return `[${i}]${problem}`;
+    }
+    return undefined;
+  };
+}
+
+/** An object that implements an interface with these methods. It can have any other properties. */
+export function implementing(expected: string, ...methods: readonly string[]): Rule {
+  return rule(
+    expected,
+    (value) => isObject(value) && methods.every((name) => typeof value[name] === 'function'),
+  );
+}
+
+/**
+ * An object with no other properties than `fields`. A property whose value is undefined counts as absent. The cost depends on
+ * the properties that the object has, and not on those that it could have.
+ */
+export function object<T>(fields: Fields<T>, ...required: readonly (keyof T & string)[]): Rule {
+  const rules = new Map<string, Rule>(Object.entries(fields));
+  const known = [...rules.keys()].sort().join(', ');
+  const checkField = (name: string, given: unknown): string | undefined => {
+    if (given === undefined) return undefined;
+    const valid = rules.get(name);
+    if (valid === undefined) return `.${name} is not supported here; the supported names are ${known}`;
+    const problem = valid(given);
+    return problem === undefined ? undefined : `.${name}${problem}`;
+  };
+  return (value) => {
+    const isLiteral = isObject(value) && Object.getPrototypeOf(value) === Object.prototype;
+    if (!isObject(value) || (!isLiteral && tagOf(value) !== 'Object'))
+      return ` must be an object, not ${describe(value)}`;
+    for (const name in value) {
+      const problem = checkField(name, value[name]);
+      if (problem !== undefined) return problem;
+    }
+    // The getters of a class are not enumerable.
+    if (!isLiteral) {
+      for (const name of rules.keys()) {
+        const problem = checkField(name, value[name]);
+        if (problem !== undefined) return problem;
+      }
+    }
+    for (const name of required) if (value[name] === undefined) return `.${name} is required`;
+    return undefined;
+  };
+}
+
+/** An {@link object} that can be left out. */
+export function options<T>(fields: Fields<T>): Rule {
+  return optional(object(fields));
+}
+
+function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null;
+}

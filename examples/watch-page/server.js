@@ -24,13 +24,10 @@ const page = await readFile(join(import.meta.dirname, 'index.html'));
 async function follow(response, signal) {
   response.writeHead(200, { 'content-type': 'text/event-stream', 'cache-control': 'no-store' });
   const send = (name, value) => response.write(`data: ${JSON.stringify({ name, value })}\n\n`);
-  let revision = 0;
-  for await (const row of board.scan({ prefix: PREFIX, snapshot: true })) {
-    send(row.key.slice(PREFIX.length), row.value);
-    revision = Math.max(revision, row.revision);
-  }
-  const from = revision === 0 ? undefined : revision;
-  for await (const event of board.watch({ prefix: PREFIX, from, signal })) {
+  const notes = board.scan({ prefix: PREFIX });
+  for await (const row of notes) send(row.key.slice(PREFIX.length), row.value);
+  // The revision of the scan is recent, however old its rows are, and also when there are none.
+  for await (const event of board.watch({ prefix: PREFIX, from: notes.revision, signal })) {
     if (event.type !== 'progress') send(event.key.slice(PREFIX.length), event.value ?? null);
   }
 }

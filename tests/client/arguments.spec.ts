@@ -83,8 +83,17 @@ const unsupported = instance(undefined);
 const value: Parameter = {
   example: 1,
   invalid: fc.constantFrom<unknown>(
-    ...[undefined, Number.NaN, 1n, Symbol('any'), () => 1, new Map([[1, 2]]), { a: new Set([1]) }],
-    ...[[new Float32Array([0.5])], new Date(Number.NaN), { a: Promise.resolve(1) }, new Error('any')],
+    undefined,
+    Number.NaN,
+    1n,
+    Symbol('any'),
+    () => 1,
+    new Map([[1, 2]]),
+    { a: new Set([1]) },
+    [new Float32Array([0.5])],
+    new Date(Number.NaN),
+    { a: Promise.resolve(1) },
+    new Error('any'),
   ),
 };
 
@@ -386,8 +395,14 @@ async function failureOf(run: () => unknown): Promise<unknown> {
   }
 }
 
+async function collect<T>(rows: AsyncIterable<T>): Promise<T[]> {
+  const all: T[] = [];
+  for await (const row of rows) all.push(row);
+  return all;
+}
+
 async function keysIn(rows: AsyncIterable<{ readonly key: string | undefined }>): Promise<unknown[]> {
-  return (await Array.fromAsync(rows)).map((row) => row.key);
+  return (await collect(rows)).map((row) => row.key);
 }
 
 let cluster: TestCluster;
@@ -411,7 +426,7 @@ describe.each(['holdfast://', 'http://'])('over %s', (way) => {
   }
 
   const state = (): Promise<unknown> =>
-    Promise.all([Array.fromAsync(keysOf(db).scan()), db.keyspaces.list(), db.indexes.list('default')]);
+    Promise.all([collect(keysOf(db).scan()), db.keyspaces.list(), db.indexes.list('default')]);
 
   it('has a surface for every part of the client', () => {
     const parts = Object.keys(db).filter((property) => isObject(Reflect.get(db, property)));
@@ -516,7 +531,7 @@ describe.each(['holdfast://', 'http://'])('over %s', (way) => {
       await keys.get('a'),
       ...(await keys.getMany(['a', 'a'])),
       ...results,
-      ...(await Array.fromAsync(keys.scan())),
+      ...(await collect(keys.scan())),
     ];
     expect(reads).toMatchObject(
       Array.from({ length: 5 }, () => ({ contentType: 'application/octet-stream' })),

@@ -414,7 +414,12 @@ describe.each(WAYS)('over %s', (way) => {
       const items = await raw.getMany(entries.map(([key]) => key));
       expect(
         items.map((item) => [Buffer.from(item?.value ?? 'absent').toString('hex'), item?.contentType]),
-      ).toEqual(entries.map(([, value, contentType]) => [value.toString('hex'), contentType]));
+      ).toEqual(
+        entries.map(([, value, contentType]) => [
+          value.toString('hex'),
+          contentType || 'application/octet-stream',
+        ]),
+      );
     });
 
     it('read more than one response holds', async () => {

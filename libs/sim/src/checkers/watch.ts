@@ -10,6 +10,8 @@ export type WatchedCall =
   | { readonly kind: 'delete' };
 export interface WatchedResult {
   readonly revision: number;
+  /** Of a deletion: false when the key had no value, so that there is no change to report. */
+  readonly existed?: boolean | undefined;
 }
 export type WatchedWrite = Operation<WatchedCall, WatchedResult>;
 
@@ -105,6 +107,8 @@ function lossProblems(
   const value = call.kind === 'put' ? call.value : undefined;
   const told = byRevision.get(revision) ?? [];
   const isTold = told.some((change) => change.key === key && change.value === value);
+  if (result.existed === false)
+    return isTold ? [`${name} reports a deletion of the missing ${key}@${revision}`] : [];
   return isTold ? [] : [`${name} lacks ${key}=${value}@${revision}, and is at ${upTo}`];
 }
 

@@ -102,9 +102,9 @@ class WatchWorker extends Worker {
       return this.#keyspace.atomic().set(key, value).set(other, `${value}+`).commit({ deadlineMs });
     };
     await this.record<WatchedCall, WatchedResult>(this.#history, call, false, async () => {
-      const { revision } = await write();
+      const { revision, existed } = await write();
       this.writes++;
-      return { revision };
+      return { revision, existed };
     });
   }
 }

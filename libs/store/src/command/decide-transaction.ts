@@ -35,6 +35,8 @@ export class DecidingTransaction {
   readonly #known = new BytesMap<LiveVersion>();
   /** The last write of each key. Earlier ones never become visible, so watches and indexes must not see them. */
   readonly #writes = new BytesMap<PlannedWrite>();
+  /** The keys that a step deletes. Every replica must know whether they had a value, because only then is that a write. */
+  readonly #deleted = new BytesMap<{ hadValue: boolean | undefined }>();
   #results: StepResult[] = [];
   /** Equal on all replicas, whether or not they build the response. */
   #answerBytes: number = TRANSACTION_ANSWER_HEAD_BYTES;
@@ -69,6 +71,8 @@ export class DecidingTransaction {
       // Without a waiting client, a transaction that only reads has no effect.
       return { outcome: APPLIED, writes: [] };
     }
+    for (const { kind, key } of steps)
+      if (kind === MutationKind.delete) this.#deleted.set(key, { hadValue: undefined });
     const stopped = this.#walk(steps, (step, live) => this.#do(step, live));
     return stopped instanceof Promise
       ? stopped.then((late) => this.#conclude(failedCheck, late))
@@ -85,7 +89,9 @@ export class DecidingTransaction {
     const answer = { failedCheck, results };
     const payload = this.#isAnswered ? encodeTransactionAnswer(answer) : EMPTY_BYTES;
     const outcome = { ...APPLIED, revision, succeeded: failedCheck === undefined, payload };
-    return { outcome, writes: this.#writes.values() };
+    const changes = ({ key, value }: PlannedWrite): boolean =>
+      value !== undefined || this.#deleted.get(key)?.hadValue === true;
+    return { outcome, writes: this.#writes.values().filter(changes) };
   }
 
   /**
@@ -111,9 +117,8 @@ export class DecidingTransaction {
   #live({ key, kind }: Step): LiveVersion | Promise<LiveVersion> {
     const known = this.#known.get(key);
     if (known !== undefined) return known;
-    const isBlind =
-      kind === MutationKind.put || kind === MutationKind.delete || kind === MutationKind.putAtRevision;
-    if (isBlind && !this.#isAnswered) return ABSENT;
+    const isBlind = kind === MutationKind.put || kind === MutationKind.putAtRevision;
+    if (isBlind && !this.#isAnswered && !this.#deleted.has(key)) return ABSENT;
     if (kind === MutationKind.get && this.#isTooLarge) return ABSENT;
     return this.#liveOf(key);
   }
@@ -181,6 +186,8 @@ export class DecidingTransaction {
     if (!isUnseen) this.#known.set(key, value === undefined ? ABSENT : { revision, value });
     this.#writes.set(key, { key, value });
     const found = before.revision !== 0;
+    const deleted = this.#deleted.get(key);
+    if (deleted !== undefined) deleted.hadValue ??= found;
     this.#answer({ revision, found, value: answer, contentType: EMPTY_BYTES, expiresAtMs: 0 });
   }
 

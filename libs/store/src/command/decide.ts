@@ -34,7 +34,7 @@ export function decide(
     return new DecidingTransaction(unit, liveOf, isAnswered, canary).decide();
   }
   const [step] = unit.success;
-  const isSeen = unit.checks.length > 0 || step.returnsExisted || step.kind === MutationKind.increment;
+  const isSeen = unit.checks.length > 0 || step.returnsExisted || step.kind !== MutationKind.put;
   const live = isSeen ? liveOf(step.key) : ABSENT;
   return live instanceof Promise ? live.then((late) => decideOne(unit, late)) : decideOne(unit, live);
 }
@@ -45,6 +45,8 @@ function decideOne({ revision, checks, success: [step] }: Unit, live: LiveVersio
     return { outcome: refused('condition-failed', live.revision), writes: [] };
   }
   const applied = { ...APPLIED, revision, existed: live.revision !== 0 };
+  // A tombstone would be a watch event without a change. The expiry sweep removes and reports an expired value.
+  if (kind === MutationKind.delete && !applied.existed) return { outcome: applied, writes: [] };
   if (kind !== MutationKind.increment) {
     return { outcome: applied, writes: [{ key, value: kind === MutationKind.put ? value : undefined }] };
   }

@@ -195,13 +195,13 @@ export class StateMachine {
     let overlay = known;
     while (command.next()) {
       if (isPlain(command, sink !== undefined) && !needsClaims(rows.unique, command)) {
-        const { kind, key, revision } = command;
+        const { key, value, revision } = command;
         const refusal = rules.refusalOfWrite(command);
         if (refusal !== undefined) {
           sink?.settled(command.index, refused(refusal, 0));
           continue;
         }
-        rows.write(key, kind === MutationKind.put ? command.value : undefined, revision, overlay);
+        rows.write(key, value, revision, overlay);
         sink?.applied(command.index, revision);
         continue;
       }
@@ -223,8 +223,7 @@ export class StateMachine {
     const earlier = command.restart();
     for (let op = 0; op < command.index && earlier.next(); op++) {
       if (rules.refusalOfWrite(earlier) !== undefined) continue;
-      const value = earlier.kind === MutationKind.put ? earlier.value : undefined;
-      overlay.write(earlier.key, earlier.revision, value);
+      overlay.write(earlier.key, earlier.revision, earlier.value);
     }
     return overlay;
   }
@@ -282,9 +281,8 @@ function needsClaims(unique: UniqueRows | undefined, { kind, keyspace }: Command
   return unique !== undefined && kind === MutationKind.put && unique.has(keyspace);
 }
 
-/** A write without a condition whose response needs no earlier value. */
+/** A put without a condition whose response needs no earlier value. A deletion always reads its key. */
 function isPlain(command: CommandReader, waited: boolean): boolean {
-  const { kind } = command;
-  if (kind !== MutationKind.put && kind !== MutationKind.delete) return false;
+  if (command.kind !== MutationKind.put) return false;
   return command.conditionKind === ConditionKind.none && !(waited && command.returnsExisted);
 }

@@ -63,12 +63,14 @@ function identify(change: Change): string {
 }
 
 function isStored(timeline: Timeline, { type, value, contentType, revision, ...key }: Change): boolean {
-  const version = timeline.at(key, revision);
+  const version = timeline.exactly(key, revision);
   if (type === 'put') {
     return (
       canonical([revision, value, contentType]) ===
       canonical([version?.revision, version?.value, version?.contentType])
     );
   }
-  return version?.value === undefined && (type === 'delete' || version?.previous?.expiry !== undefined);
+  // The timeline has no deletions of keys without a value, so an event for one is a phantom.
+  if (version === undefined || version.value !== undefined) return false;
+  return type === 'delete' || version.previous?.expiry !== undefined;
 }

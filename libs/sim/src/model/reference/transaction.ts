@@ -97,7 +97,9 @@ export function execute(before: Snapshot, transaction: Transaction, revision: nu
       results.push({ revision, value: counter + step.delta });
     }
   }
-  return { failedCheck: failed < 0 ? undefined : failed, results, effects: [...effects.values()] };
+  // A key that has no value before and after the transaction is not written.
+  const changes = [...effects.values()].filter((effect) => (effect.row ?? before(effect)) !== undefined);
+  return { failedCheck: failed < 0 ? undefined : failed, results, effects: changes };
 }
 
 function holds(snapshot: Snapshot, check: KeyCheck | ScanCheck): boolean {

@@ -1,6 +1,6 @@
 import type { Server } from 'node:http';
 import { addTokenGate, SERVICE_ROUTE, takeTokenFromAddress } from '@holdfast/access';
-import { addEdgeHook, HttpRequests, httpEdgeOptions, QueryNames } from '@holdfast/service';
+import { addEdgeHook, HttpRequests, httpEdgeOptions, limitConnections, QueryNames, refuseUnknownRoutes } from '@holdfast/service';
 import { FrameworkLog } from '@holdfast/telemetry';
 import { NestFactory } from '@nestjs/core';
 import { FastifyAdapter, type NestFastifyApplication } from '@nestjs/platform-fastify';
@@ -21,7 +21,9 @@ export async function createAdminApp(parts: AdminParts): Promise<NestFastifyAppl
   };
   const adapter = new FastifyAdapter({ ...options, skipMiddie: true });
   const fastify = adapter.getInstance();
+  limitConnections(fastify);
   addEdgeHook(fastify);
+  refuseUnknownRoutes(fastify);
   const requests = new HttpRequests();
   requests.follow(fastify);
   addTokenGate(fastify, {

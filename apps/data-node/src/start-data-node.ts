@@ -14,6 +14,8 @@ import {
   addEdgeHook,
   type Fatal,
   httpEdgeOptions,
+  limitConnections,
+  refuseUnknownRoutes,
   returnFreePagesAbove,
   type Running,
   TlsFiles,
@@ -105,7 +107,10 @@ export async function startDataNode(settings: Settings, log: Logger, fatal: Fata
 
   const { nodeToken, clientToken = nodeToken } = settings;
   const adapter = new FastifyAdapter({ ...httpEdgeOptions(), skipMiddie: true });
-  addEdgeHook(adapter.getInstance());
+  const fastify = adapter.getInstance();
+  limitConnections(fastify);
+  addEdgeHook(fastify);
+  refuseUnknownRoutes(fastify);
   const app = await NestFactory.create<NestFastifyApplication>(
     DataNodeModule.of(
       transport.node,

@@ -6,6 +6,7 @@ import {
   type DirectService,
   HttpRequests,
   httpEdgeOptions,
+  limitConnections,
   replyProblem,
   sendBeforeClose,
 } from '@holdfast/service';
@@ -79,9 +80,10 @@ export async function createGatewayApp(
   const requests = new HttpRequests();
   const faults = new Faults(log);
   fastify.decorate('faults', faults);
+  limitConnections(fastify);
   addEdgeHook(fastify);
-  fastify.addHook('onRequest', (_request, reply, done) => {
-    if (readiness.isDraining) reply.header('connection', 'close');
+  fastify.addHook('onRequest', ({ raw }, reply, done) => {
+    if (readiness.isDraining && raw.httpVersionMajor === 1) reply.header('connection', 'close');
     done();
   });
   const exchanges = addAccessGate(fastify, authenticator, management);

@@ -1,5 +1,5 @@
 import { assert } from '@holdfast/io';
-import { holdfastErrorOf, replyProblem } from '@holdfast/service';
+import { holdfastErrorOf, replyProblem, tokenRefusalOf } from '@holdfast/service';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { Authenticator } from './authenticator.ts';
 import type { Caller } from './caller.ts';
@@ -35,6 +35,7 @@ export function addTokenGate(
 ): void {
   fastify.decorateRequest('caller');
   const enter = authenticateBy(authenticator, (caller, request, reply) => {
+    fastify.connections?.authenticated(request.raw.socket, caller.principal.id);
     request.caller = caller;
     admit?.(caller, request, reply);
   });
@@ -66,6 +67,8 @@ function authenticateBy(
       done();
     };
     try {
+      const refusal = tokenRefusalOf(request.raw);
+      if (refusal !== undefined) throw refusal;
       const caller = authenticator.authenticate(request.headers.authorization, request.raw.socket);
       if (caller instanceof Promise) caller.then(found, (error: unknown) => refuse(reply, error));
       else found(caller);

@@ -54,6 +54,14 @@ export function addEdgeHook(fastify: FastifyInstance): void {
   });
 }
 
+/** Answers requests for unknown routes without reading their bodies, which the framework would buffer for any caller. */
+export function refuseUnknownRoutes(fastify: FastifyInstance): void {
+  fastify.addHook('onRequest', (request, reply, done) => {
+    if (request.is404) replyProblem(reply, new HoldfastError('HF_NOT_FOUND'));
+    else done();
+  });
+}
+
 /** A host name, an address, or an IPv6 address in brackets, with an optional port; empty if the target has none. */
 const HOST = /^(?:[\w.~!$&'()*+,;=%-]*|\[[\w.~!$&'()*+,;=:]+\])(?::\d*)?$/;
 
@@ -62,7 +70,8 @@ export function isHost(text: string): boolean {
   return HOST.test(text);
 }
 
-function hasOneHost({ rawHeaders, headers, httpVersionMinor }: IncomingMessage): boolean {
+function hasOneHost({ rawHeaders, headers, httpVersionMajor, httpVersionMinor }: IncomingMessage): boolean {
+  if (httpVersionMajor === 2) return isHost(String(headers[':authority'] ?? headers.host));
   let count = 0;
   for (let i = 0; i < rawHeaders.length; i += 2) {
     const name = rawHeaders[i];

@@ -5,6 +5,13 @@ export {
   type RangeView,
   viewCluster,
 } from './cluster-view.ts';
+export {
+  AUTHENTICATED_CONNECTIONS_MAX,
+  limitConnections,
+  UNAUTHENTICATED_CONNECTIONS_MAX,
+  UNAUTHENTICATED_PIPELINED_REQUESTS_MAX,
+} from './connection-limits.ts';
+export { FairShares } from './fair-shares.ts';
 export { lastResponse } from './edge-response.ts';
 export {
   addEdgeHook,
@@ -12,10 +19,23 @@ export {
   HTTP_REQUEST_MS_MAX,
   httpEdgeOptions,
   isHost,
+  refuseUnknownRoutes,
 } from './http-edge.ts';
 export { type AnsweredRequest, HTTP_METRICS, HttpRequests } from './http-requests.ts';
 export type { DirectRequest, DirectResponse, DirectService } from './http2/direct-service.ts';
 export { addHttp2 } from './http2/http2-edge.ts';
+export { tokenRefusalOf } from './http2/http2-server.ts';
+export {
+  HTTP2_CONNECTION_STREAMS_MAX,
+  HTTP2_READER_MS_MAX,
+  HTTP2_STREAMS_MAX,
+  HTTP2_UNAUTHENTICATED_BYTES_MAX,
+  HTTP2_UNAUTHENTICATED_CONNECTION_STREAMS_MAX,
+  HTTP2_UNAUTHENTICATED_CONNECTIONS_MAX,
+  HTTP2_UNAUTHENTICATED_STREAM_MS_MAX,
+  HTTP2_UNAUTHENTICATED_STREAMS_MAX,
+  HTTP2_UNAUTHENTICATED_STREAMS_PER_TURN_MAX,
+} from './http2/limits.ts';
 export { headerName } from './header-name.ts';
 export { returnFreePagesAbove } from './free-pages.ts';
 export { releaseMemoryWhenIdle } from './idle-memory.ts';

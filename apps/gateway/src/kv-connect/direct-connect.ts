@@ -1,4 +1,4 @@
-import type { Authenticator, Caller } from '@holdfast/access';
+import { type Authenticator, type Caller, takeTokenFromAddress } from '@holdfast/access';
 import {
   type AnsweredRequest,
   type DirectRequest,
@@ -46,6 +46,15 @@ export class DirectConnect implements DirectService {
 
   constructor(parts: DirectConnectParts) {
     this.parts = parts;
+  }
+
+  authenticate({ method, url, headers }: DirectRequest, connection: object): string | Promise<string> {
+    // Of repeated fields, `node:http` keeps the first.
+    const [authorization] = [headers.authorization].flat();
+    const request = { method, url, headers: authorization === undefined ? {} : { authorization } };
+    takeTokenFromAddress(request);
+    const caller = this.parts.authenticator.authenticate(request.headers.authorization, connection);
+    return caller instanceof Promise ? caller.then(({ principal }) => principal.id) : caller.principal.id;
   }
 
   collects({ method, url, headers }: DirectRequest): boolean {

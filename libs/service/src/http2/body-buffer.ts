@@ -6,11 +6,6 @@ export class BodyBuffer {
   /** Bytes of the body. */
   length = 0;
 
-  /** Reserved memory, in bytes. */
-  get reserved(): number {
-    return this.#memory.length;
-  }
-
   append(bytes: Uint8Array): void {
     const wanted = this.length + bytes.length;
     if (wanted > this.#memory.length) {

@@ -29,8 +29,16 @@ export interface DirectResponse {
   onOver: (() => void) | undefined;
 }
 
-/** Serves requests without the streams and the framework, which cost more than the rest of a small request. */
+/** Checks the tokens of HTTP/2 requests, and serves small ones without the framework, which costs more than the rest. */
 export interface DirectService {
+  /**
+   * Checks the token of a request, without a promise if possible.
+   *
+   * @param connection the connection, for what is remembered about it
+   * @returns the id of the principal
+   * @throws HoldfastError also as a rejection, when the token is missing, invalid or cannot be checked.
+   */
+  authenticate(request: DirectRequest, connection: object): string | Promise<string>;
   /** Whether to keep the body of a request until it is complete, for {@link serve}. */
   collects(request: DirectRequest): boolean;
   /**
@@ -39,6 +47,6 @@ export interface DirectService {
    * @returns false for one that the ordinary way serves; nothing has happened then
    */
   serve(request: DirectRequest, body: Uint8Array, response: DirectResponse): boolean;
-  /** An unexpected exception ends a connection. */
+  /** An unexpected exception ends a request. */
   broke(error: unknown): void;
 }

@@ -1,16 +1,27 @@
 import { once } from 'node:events';
-import { connect } from 'node:http2';
+import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } from 'node:http2';
 import { connect as connectSocket, Socket } from 'node:net';
 import { Readable } from 'node:stream';
+import { HoldfastError } from '@holdfast/wire';
 import Fastify from 'fastify';
-import { afterEach, expect, it, vi } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { HTTP_REQUEST_MS_MAX } from '../http-edge.ts';
+import type { DirectRequest } from './direct-service.ts';
 import { addHttp2 } from './http2-edge.ts';
+import { tokenRefusalOf } from './http2-server.ts';
+import {
+  HTTP2_READER_MS_MAX,
+  HTTP2_UNAUTHENTICATED_CONNECTION_STREAMS_MAX,
+  HTTP2_UNAUTHENTICATED_STREAM_MS_MAX,
+  HTTP2_UNAUTHENTICATED_STREAMS_MAX,
+} from './limits.ts';
 
 /** Every request takes the routes. */
-const NOTHING_DIRECT = { collects: () => false, serve: () => false, broke: () => undefined };
+const NOTHING_DIRECT = { authenticate: () => 'ada', collects: () => false, serve: () => false, broke: () => undefined };
 
 afterEach(() => {
   vi.restoreAllMocks();
+  vi.useRealTimers();
 });
 
 it('does no work while the first bytes could be those of either protocol', async () => {
@@ -110,4 +121,115 @@ it('sends all of a response to a slow reader at the end of its connection', asyn
     expect(bytes).toBe(body.length);
   }
   await app.close();
+});
+
+describe('a server that checks tokens', () => {
+  const VALID = { authorization: 'valid' };
+  const UPLOAD = { ':method': 'PUT', 'content-type': 'text/plain' };
+
+  /** The lookup of the token `slow` never ends. */
+  function authenticate({ headers: { authorization } }: DirectRequest): string | Promise<string> {
+    if (authorization === 'slow') return new Promise(() => undefined);
+    if (authorization !== 'valid') throw new HoldfastError('HF_UNAUTHENTICATED');
+    return 'ada';
+  }
+
+  /** Returns a function that connects to a new server, and the HTTP version of each request that has reached its routes. */
+  async function start() {
+    const app = Fastify();
+    const versions: number[] = [];
+    app.addHook('onRequest', ({ raw }, reply, done) => {
+      versions.push(raw.httpVersionMajor);
+      if (tokenRefusalOf(raw) === undefined) done();
+      else void reply.code(401).send();
+    });
+    app.all('/', async ({ body }) => body ?? 'nothing');
+    app.get('/large', async () => Buffer.alloc(1024 * 1024));
+    addHttp2(app, 600_000, { ...NOTHING_DIRECT, authenticate });
+    const url = await app.listen({ port: 0, host: '127.0.0.1' });
+    onTestFinished(() => app.close());
+    const open = (): ClientHttp2Session => {
+      const session = connect(url).on('error', () => undefined);
+      onTestFinished(() => session.destroy());
+      return session;
+    };
+    return { open, versions };
+  }
+
+  /** Begins requests whose bodies never end. */
+  function endless(session: ClientHttp2Session, count: number, headers = {}): ClientHttp2Stream[] {
+    return Array.from({ length: count }, () =>
+      session
+        .request({ ...UPLOAD, ...headers })
+        .on('error', () => undefined)
+        .resume(),
+    );
+  }
+
+  const closed = (stream: ClientHttp2Stream): Promise<number> =>
+    new Promise((resolve) => stream.once('close', () => resolve(stream.rstCode)));
+  const textOf = async (stream: ClientHttp2Stream): Promise<string> => (await stream.toArray()).join('');
+
+  it('answers a request without a token, and does not pass it on to the HTTP/1.1 server', async () => {
+    const { open, versions } = await start();
+    const [stream] = endless(open(), 1);
+    expect(await once(stream, 'response')).toContainEqual(expect.objectContaining({ ':status': 401 }));
+    expect(versions).toEqual([2]);
+  });
+
+  it.each([
+    ['without a token', {}],
+    ['whose token is being looked up', { authorization: 'slow' }],
+  ])('limits the streams %s of all connections together', async (_kind, headers) => {
+    const { open, versions } = await start();
+    const tenant = open();
+    const [upload] = endless(tenant, 1, VALID);
+    const sessions = Array.from({ length: 6 }, open);
+    for (const session of sessions) endless(session, HTTP2_UNAUTHENTICATED_CONNECTION_STREAMS_MAX, headers);
+    const openStreams = (): number =>
+      sessions.filter(({ destroyed }) => !destroyed).length * HTTP2_UNAUTHENTICATED_CONNECTION_STREAMS_MAX;
+    await expect.poll(openStreams).toBeLessThanOrEqual(HTTP2_UNAUTHENTICATED_STREAMS_MAX);
+    const answer = once(upload, 'data');
+    upload.end('kept');
+    expect(String(await answer)).toBe('kept');
+    expect(await textOf(open().request(VALID))).toBe('nothing');
+    expect(versions.filter((version) => version === 1)).toHaveLength(2);
+  });
+
+  it('keeps the connection of a proxy when it evicts streams without a token', async () => {
+    const proxy = (await start()).open();
+    await textOf(proxy.request(VALID));
+    const [oldest] = endless(proxy, HTTP2_UNAUTHENTICATED_STREAMS_MAX + 1);
+    await closed(oldest);
+    expect(await textOf(proxy.request(VALID))).toBe('nothing');
+  });
+
+  it.each([
+    ['a stream without a token', {}, HTTP2_UNAUTHENTICATED_STREAM_MS_MAX],
+    ['a request whose body never ends', VALID, HTTP_REQUEST_MS_MAX],
+  ])('ends %s at its deadline', async (_kind, headers, deadlineMs) => {
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'performance'] });
+    const { open, versions } = await start();
+    const session = open();
+    const ended = closed(endless(session, 1, headers)[0]);
+    await textOf(session.request(VALID));
+    await vi.waitUntil(() => versions.length === 2);
+    vi.advanceTimersByTime(deadlineMs + 2000);
+    await expect(ended).resolves.toBeTypeOf('number');
+  });
+
+  it('resets a stream whose client does not read the response', async () => {
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'performance'] });
+    const stream = (await start()).open().request({ ...VALID, ':path': '/large' });
+    const ended = closed(stream.on('error', () => undefined));
+    await once(stream, 'readable');
+    vi.advanceTimersByTime(HTTP2_READER_MS_MAX + 2000);
+    await expect(ended).resolves.toBe(constants.NGHTTP2_INTERNAL_ERROR);
+  });
+
+  it('passes on a large body of unknown length', async () => {
+    const stream = (await start()).open().request({ ...VALID, ...UPLOAD });
+    const body = 'x'.repeat(500_000);
+    expect(await textOf(stream.end(body))).toBe(body);
+  });
 });

@@ -1,12 +1,13 @@
-import { type ClientRequest, request, type RequestOptions, type Server } from 'node:http';
+import { type ClientRequest, type IncomingMessage, request, type ServerResponse, type RequestOptions, type Server } from 'node:http';
 import type { Socket } from 'node:net';
 import { type Duplex, duplexPair } from 'node:stream';
 import type { FastifyInstance } from 'fastify';
 import { HTTP_HEADER_BYTES_MAX } from '../http-edge.ts';
 import type { DirectService } from './direct-service.ts';
-import { PREFACE } from './frames.ts';
-import { Http2Connection } from './http2-connection.ts';
+import { Http2Server } from './http2-server.ts';
 
+/** The first bytes of every HTTP/2 connection (RFC 9113, section 3.4). */
+const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
 /** From the start of a connection to its first bytes, in milliseconds. */
 const FIRST_BYTES_MS_MAX = 10_000;
 
@@ -25,13 +26,11 @@ function copying(side: Duplex): Duplex {
  * Deno is one. The first bytes of a connection decide. Requests of both protocols take the same routes.
  *
  * @param idleMs connections without requests are closed after this time, in milliseconds
- * @param service serves some requests without the routes
+ * @param service checks tokens, and serves some requests without the routes
  * @returns ends all connections with their last response; new ones are accepted until the server is closed
  */
 export function addHttp2(fastify: FastifyInstance, idleMs: number, service: DirectService): () => void {
   const http1 = fastify.server as Server;
-  const connections = new Set<Http2Connection>();
-  let isClosing = false;
   // Node.js adds the first listener.
   const listeners = http1.listeners('connection') as ((this: Server, socket: Duplex) => void)[];
   const ordinary = (options: RequestOptions): ClientRequest =>
@@ -44,18 +43,23 @@ export function addHttp2(fastify: FastifyInstance, idleMs: number, service: Dire
         return near;
       },
     });
-  const serve = (socket: Socket): void => {
-    const connection = new Http2Connection(socket, { service, ordinary, idleMs });
-    connections.add(connection);
-    socket.once('close', () => connections.delete(connection));
-    if (isClosing) connection.end();
-  };
+  const http2 = new Http2Server({
+    service,
+    ordinary,
+    // The framework also works with the compatibility API of `node:http2`.
+    route: (incoming, response) =>
+      fastify.routing(incoming as unknown as IncomingMessage, response as unknown as ServerResponse),
+    connections: fastify.connections,
+    idleMs,
+  });
 
   http1.removeAllListeners('connection');
   http1.on('connection', (socket: Socket) => {
     const drop = (): void => void socket.destroy();
-    socket.setTimeout(FIRST_BYTES_MS_MAX, drop);
-    socket.once('error', drop);
+    fastify.connections?.accept(socket);
+    // Not a timeout of the socket, which every byte would restart.
+    const timer = setTimeout(drop, FIRST_BYTES_MS_MAX);
+    socket.once('error', drop).once('close', () => clearTimeout(timer));
     let first = Buffer.alloc(0);
     const look = (): void => {
       const bytes = socket.read() as Buffer | null;
@@ -66,20 +70,18 @@ export function addHttp2(fastify: FastifyInstance, idleMs: number, service: Dire
         socket.once('readable', look);
         return;
       }
-      socket.off('timeout', drop).off('error', drop).setTimeout(0);
+      clearTimeout(timer);
+      if (socket.destroyed) return;
+      socket.off('error', drop);
       if (length > 0) socket.unshift(first);
-      if (first.subarray(0, PREFACE.length).equals(PREFACE)) serve(socket);
+      if (first.subarray(0, PREFACE.length).equals(PREFACE)) http2.serve(socket);
       else for (const listener of listeners) listener.call(http1, socket);
     };
     socket.once('readable', look);
   });
-  const end = (): void => {
-    for (const connection of connections) connection.end();
-  };
   fastify.addHook('preClose', (done) => {
-    isClosing = true;
-    end();
+    http2.close();
     done();
   });
-  return end;
+  return () => http2.endConnections();
 }

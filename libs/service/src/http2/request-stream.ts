@@ -1,305 +1,216 @@
 import type { ClientRequest, IncomingMessage, RequestOptions } from 'node:http';
-import { constants } from 'node:http2';
+import { constants, type ServerHttp2Stream } from 'node:http2';
+import { HTTP_REQUEST_MS_MAX } from '../http-edge.ts';
 import { LINGER_BYTES_MAX } from '../lingering-close.ts';
 import { BodyBuffer } from './body-buffer.ts';
 import type { DirectResponse, DirectService } from './direct-service.ts';
-import { type FrameOutput, Outgoing } from './frame-output.ts';
-import { FrameType } from './frames.ts';
-import { encodeHeaders } from './header-encoder.ts';
-import { ordinaryOptions, type RequestHead, responseFields } from './request-head.ts';
+import { HTTP2_READER_MS_MAX } from './limits.ts';
+import { ordinaryOptions, type RequestHead, responseHeaders } from './request-head.ts';
 
-/** Largest collected body, in bytes. */
+/** Largest body that is collected for the direct service, in bytes. */
 const BODY_BYTES_MAX = 16 * 1024;
-/**
- * Memory for the header fields of all requests of a connection, and for the collected bodies of incomplete ones, in bytes. Their
- * tokens are not checked yet.
- */
-export const REQUEST_BYTES_MAX: number = 4 * 1024 * 1024;
-/** In this time, in milliseconds, a reader accepts {@link READER_BYTES_MIN}, or everything that waits for it. */
-const READER_MS_MAX = 20_000;
-const READER_BYTES_MIN = 256 * 1024;
-const CONTINUE = encodeHeaders(constants.HTTP_STATUS_CONTINUE, []);
+/** Responses are written in pieces of this length, in bytes, each after the client has accepted the previous one. */
+const PIECE_BYTES = 64 * 1024;
+const NEVER = Number.POSITIVE_INFINITY;
 
 export interface RequestStreamParts {
-  /** Whether more than the header fields follows. */
-  readonly hasBody: boolean;
-  /** Memory of all requests of the connection, see {@link REQUEST_BYTES_MAX}. */
-  readonly memory: { bytes: number };
-  readonly output: FrameOutput;
   readonly service: DirectService;
   readonly connection: object;
-  /** Begins a request to the ordinary server. */
+  /** Begins a request to the HTTP/1.1 server. */
   readonly ordinary: (options: RequestOptions) => ClientRequest;
-  /** Bytes of the body were read, and the client can send as many again on the connection. */
-  readonly read: (bytes: number) => void;
-  /** The request is not well-formed. @throws ConnectionError when there are too many */
-  readonly malformed: () => void;
-  /** The response is sent or the client has left, and nothing works on the request any more. */
+  /** Called once, when the stream has closed and the direct service no longer works on the request. */
   readonly ended: () => void;
 }
 
-/** A request of an {@link Http2Connection}: collected and served directly, or passed on to the ordinary server. */
+/** Ends a stream at once. The client sees an error, unless it has the complete response. */
+export function abort(stream: ServerHttp2Stream): void {
+  // `close` with an error code would first end the response, which would then look complete.
+  if (stream.state.localClose === 1) stream.close(constants.NGHTTP2_NO_ERROR);
+  stream.destroy(stream.closed ? undefined : new Error('the stream was aborted'));
+}
+
+/** An HTTP/2 request with a valid token. It is collected and served directly, or passed on to the HTTP/1.1 server. */
 export class RequestStream implements DirectResponse {
-  readonly id: number;
-  readonly startMs: number = performance.now();
-  readonly outgoing: Outgoing;
+  readonly #stream: ServerHttp2Stream;
   readonly #head: RequestHead;
   readonly #parts: RequestStreamParts;
-  #arrivedBytes = 0;
-  /** The body so far of a request that may be served directly; otherwise what follows the current write. */
+  /** The body so far, while the request may still be served directly. */
   readonly #body = new BodyBuffer();
-  /** The whole body, if it arrived in one piece. */
-  #whole: Uint8Array | undefined;
-  /** Its share of the memory of the connection, in bytes. */
-  #heldBytes = 0;
   #passed: ClientRequest | undefined;
-  #isWriting = false;
-  /** Bytes of the body that the ordinary server has yet to read. */
-  #unreadBytes = 0;
-  /** Set when its response has begun. */
-  #resume: (() => void) | undefined;
-  /** When the reader had last accepted enough, and how many bytes by then. */
-  #takenAtMs: number = this.startMs;
-  #takenBytes = 0;
-  #isServed = false;
-  /** The whole response was given. */
+  #droppedBytes = 0;
+  /** When the request must be complete, and when the client must have accepted the current piece of the response. */
+  #arrivalDeadlineMs = performance.now() + HTTP_REQUEST_MS_MAX;
+  #readerDeadlineMs = NEVER;
+  /** Whether the direct service is working on the request. */
+  #isWorking = false;
+  /** Whether the whole response is known. */
   #isAnswered = false;
-  /** Whether more of the request follows. */
-  isArriving = true;
+  unsentBytes = 0;
   isOver = false;
   onOver: (() => void) | undefined;
 
-  constructor(id: number, head: RequestHead, parts: RequestStreamParts) {
-    this.id = id;
+  constructor(stream: ServerHttp2Stream, head: RequestHead, parts: RequestStreamParts) {
+    this.#stream = stream;
     this.#head = head;
     this.#parts = parts;
-    this.outgoing = new Outgoing(id, parts.output.streamWindow, () => this.#sent());
-    this.#hold(head.bytes);
+    stream.on('data', (bytes: Buffer) => this.#data(bytes));
+    stream.once('end', () => this.#arrived()).once('close', () => this.#closed());
+    if (head.isUnusual || !parts.service.collects(head)) this.#passOn(this.#body.take());
   }
 
   get connection(): object {
     return this.#parts.connection;
   }
 
-  get unsentBytes(): number {
-    return this.outgoing.unsentBytes;
-  }
-
-  begin(): void {
-    if (this.#head.isUnusual || !this.#parts.service.collects(this.#head)) this.#passOn();
-  }
-
-  /** @param isLast the whole request is there */
-  data(bytes: Uint8Array, isLast: boolean): void {
-    const { length } = bytes;
-    if (length === 0) return;
-    const { read, memory } = this.#parts;
-    this.#arrivedBytes += length;
-    if (this.#isAnswered) {
-      if (this.#arrivedBytes <= LINGER_BYTES_MAX) this.#letSend(length);
-      else {
-        read(length);
-        this.reset(constants.NGHTTP2_NO_ERROR);
-      }
-      return;
-    }
-    if (this.#arrivedBytes > this.#head.declaredBytes) {
-      read(length);
-      this.#refuse();
-      return;
-    }
-    if (this.#passed !== undefined) {
-      this.#unreadBytes += length;
-      this.#body.append(bytes);
-      this.#forward();
-      return;
-    }
-    // The window of a stream is larger than a collected body, so only that of the connection has to grow.
-    read(length);
-    if (isLast && this.#body.length === 0) {
-      this.#whole = bytes;
-      return;
-    }
-    this.#body.append(bytes);
-    this.#hold(this.#head.bytes + this.#body.reserved);
-    if (this.#body.length > BODY_BYTES_MAX || memory.bytes > REQUEST_BYTES_MAX) this.#passOn();
-  }
-
-  /** Sends the body to the ordinary server with one write at a time: each takes more memory than a short piece. */
-  #forward(): void {
-    if (this.#body.length === 0 || (this.#isWriting && this.isArriving)) return;
-    const bytes = this.#body.take();
-    this.#isWriting = true;
-    this.#passed?.write(bytes, () => {
-      this.#isWriting = false;
-      if (this.isOver || this.#isAnswered) return;
-      this.#unreadBytes -= bytes.length;
-      this.#letSend(bytes.length);
-      this.#forward();
-    });
-  }
-
-  /** Lets the client send as many bytes again. */
-  #letSend(bytes: number): void {
-    if (this.isArriving && bytes > 0) this.#parts.output.number(FrameType.windowUpdate, this.id, bytes);
-    this.#parts.read(bytes);
-  }
-
-  #hold(bytes: number): void {
-    this.#parts.memory.bytes += bytes - this.#heldBytes;
-    this.#heldBytes = bytes;
-  }
-
-  /** The request is complete. */
-  arrived(): void {
-    if (!this.isArriving || this.isOver) return;
-    if (this.#isAnswered) {
-      this.isArriving = false;
-      if (this.unsentBytes === 0) this.left();
-      return;
-    }
-    // A proxy may have lost the rest (RFC 9113, section 8.1.1).
-    if (this.#arrivedBytes < this.#head.declaredBytes) {
-      this.#refuse();
-      return;
-    }
-    this.isArriving = false;
-    if (this.#passed === undefined) {
-      this.#isServed = true;
-      this.#whole ??= this.#body.take();
-      this.#hold(this.#head.bytes);
-      if (this.#parts.service.serve(this.#head, this.#whole, this)) return;
-      this.#isServed = false;
-      this.#passOn();
-    }
-    this.#forward();
-    this.#passed?.end();
-  }
-
-  /**
-   * Whether the client reads too slowly. The ordinary server cannot see that at the end of a response, whose last part is here.
-   * Call this every few seconds.
-   */
-  isStalled(nowMs: number): boolean {
-    const { unsentBytes, sentBytes } = this.outgoing;
-    if (unsentBytes === 0 || sentBytes - this.#takenBytes >= READER_BYTES_MIN) {
-      this.#takenAtMs = nowMs;
-      this.#takenBytes = sentBytes;
-    }
-    return nowMs - this.#takenAtMs > READER_MS_MAX;
+  /** When the stream must be aborted because its client is too slow, on the scale of `performance.now()`. */
+  get deadlineMs(): number {
+    return Math.min(this.#arrivalDeadlineMs, this.#readerDeadlineMs);
   }
 
   respond(status: number, fields: readonly string[], body: Uint8Array): void {
     if (this.#isAnswered) return;
-    this.#isAnswered = true;
-    if (this.isOver) {
-      this.#finish();
-      return;
-    }
-    const { output } = this.#parts;
-    output.headers(this.id, encodeHeaders(status, fields));
-    output.data(this.outgoing, body, true);
+    this.#answered();
+    if (this.#begin(status, fields)) this.#write(body, undefined);
   }
 
   cut(): void {
-    const wasAnswered = this.#isAnswered;
+    this.#answered();
+    abort(this.#stream);
+  }
+
+  get #isOpen(): boolean {
+    return !this.#stream.closed && !this.#stream.destroyed;
+  }
+
+  #data(bytes: Buffer): void {
+    if (this.#isAnswered) {
+      // The rest of the request is read and dropped: after a reset, some clients lose the response.
+      this.#droppedBytes += bytes.length;
+      if (this.#droppedBytes > LINGER_BYTES_MAX) abort(this.#stream);
+    } else if (this.#passed === undefined) {
+      this.#body.append(bytes);
+      if (this.#body.length > BODY_BYTES_MAX) this.#passOn(this.#body.take());
+    } else if (!this.#passed.write(bytes)) {
+      this.#stream.pause();
+    }
+  }
+
+  #arrived(): void {
+    // `node:http2` also ends the body of a stream that the client has reset, although a part is missing.
+    if (!this.#isOpen) return;
+    this.#arrivalDeadlineMs = NEVER;
+    if (this.#isAnswered) return;
+    if (this.#passed === undefined) {
+      const body = this.#body.take();
+      this.#isWorking = true;
+      if (this.#parts.service.serve(this.#head, body, this)) return;
+      this.#isWorking = false;
+      this.#passOn(body);
+    }
+    this.#passed?.end();
+  }
+
+  #answered(): void {
     this.#isAnswered = true;
-    if (!this.isOver) this.reset(constants.NGHTTP2_INTERNAL_ERROR);
-    else if (!wasAnswered) this.#finish();
+    if (this.#isWorking && this.isOver) this.#parts.ended();
+    this.#isWorking = false;
   }
 
-  /** Ends the stream with an error. */
-  reset(code: number): void {
-    if (this.isOver) return;
-    this.#parts.output.number(FrameType.reset, this.id, code);
-    this.left();
-  }
-
-  #refuse(): void {
-    this.#parts.malformed();
-    this.reset(constants.NGHTTP2_PROTOCOL_ERROR);
-  }
-
-  /** The client expects nothing more. */
-  left(): void {
-    if (this.isOver) return;
+  #closed(): void {
     this.isOver = true;
-    // Only an error also ends the other side of a connection in memory. The ordinary server has to notice that the client has left.
+    // Only an error also ends the other side of a connection in memory, which has to notice that the client has left.
     this.#passed?.destroy(this.#isAnswered ? undefined : new Error('the client has left'));
-    this.#parts.output.drop(this.outgoing);
-    // The window of the connection outlives the stream, and a destroyed request does not report all of its writes.
-    this.#parts.read(this.#unreadBytes);
-    if (!this.#isServed || this.#isAnswered) this.#finish();
+    // A request keeps its place until its work has ended, so that a client gains nothing by resetting streams.
+    if (!this.#isWorking) this.#parts.ended();
     this.onOver?.();
   }
 
-  #finish(): void {
-    this.#hold(0);
-    this.#parts.ended();
+  /** Sends the head of the response. Returns false when no body can follow. */
+  #begin(status: number, fields: readonly string[]): boolean {
+    if (!this.#isOpen) return false;
+    try {
+      this.#stream.respond(responseHeaders(status, fields));
+      return true;
+    } catch (error) {
+      this.#parts.service.broke(error);
+      this.cut();
+      return false;
+    }
   }
 
-  /** No data waits. */
-  #sent(): void {
-    if (!this.#isAnswered) {
-      this.#resume?.();
-      return;
+  /** @param written called when the client has accepted the bytes; undefined for the last bytes of the response */
+  #write(bytes: Uint8Array, written: (() => void) | undefined): void {
+    const stream = this.#stream;
+    // `node:http2` has already ended a response that cannot have a body.
+    if (!this.#isOpen || stream.writableEnded) return;
+    this.unsentBytes = bytes.length;
+    this.#readerDeadlineMs = performance.now() + HTTP2_READER_MS_MAX;
+    if (bytes.length > PIECE_BYTES) {
+      stream.write(bytes.subarray(0, PIECE_BYTES), () => this.#write(bytes.subarray(PIECE_BYTES), written));
+    } else if (written === undefined) {
+      stream.end(bytes);
+    } else {
+      stream.write(bytes, () => {
+        this.unsentBytes = 0;
+        this.#readerDeadlineMs = NEVER;
+        written();
+      });
     }
-    if (!this.isArriving) {
-      this.left();
-      return;
-    }
-    // The rest of the request is read, although it is not needed: after a reset, some clients lose the response, such as curl 7.88
-    // and httpx 0.29.
-    this.#body.take();
-    this.#letSend(this.#unreadBytes);
-    this.#unreadBytes = 0;
   }
 
-  #passOn(): void {
+  /** @param body the part that has already arrived */
+  #passOn(body: Uint8Array): void {
+    const stream = this.#stream;
+    const hasBody = !stream.endAfterHeaders;
     let passed: ClientRequest;
     try {
-      passed = this.#parts.ordinary(ordinaryOptions(this.#head, this.#parts.hasBody));
+      passed = this.#parts.ordinary(ordinaryOptions(this.#head, hasBody));
     } catch {
-      // A field that Node.js does not send.
-      this.#refuse();
+      // A field that `node:http` does not send.
+      this.#answered();
+      stream.close(constants.NGHTTP2_PROTOCOL_ERROR);
       return;
     }
     this.#passed = passed;
-    passed.on('continue', () => {
-      if (!this.isOver) this.#parts.output.headers(this.id, CONTINUE);
+    let hasResponse = false;
+    passed.on('response', (response) => {
+      hasResponse = true;
+      this.#follow(response);
     });
-    passed.on('response', (response) => this.#follow(response));
-    passed.on('error', () => undefined);
+    passed.on('drain', () => stream.resume()).on('error', () => undefined);
     passed.on('close', () => {
-      if (this.#resume === undefined) this.reset(constants.NGHTTP2_INTERNAL_ERROR);
+      if (!hasResponse) this.cut();
     });
-    const body = this.#whole ?? this.#body.take();
-    this.#whole = undefined;
     if (body.length > 0) passed.write(body);
     // The response may come before the body.
-    else if (this.isArriving && this.#parts.hasBody) passed.flushHeaders();
-    this.#hold(this.#head.bytes);
+    else if (hasBody) passed.flushHeaders();
   }
 
-  /** Sends a response of the ordinary server. */
+  /** Sends a response of the HTTP/1.1 server. */
   #follow(response: IncomingMessage): void {
-    const { output } = this.#parts;
-    if (this.isOver) return;
-    output.headers(this.id, encodeHeaders(response.statusCode ?? 500, responseFields(response.rawHeaders)));
-    response.on('data', (bytes: Buffer) => {
-      if (this.isOver) return;
-      output.data(this.outgoing, bytes, false);
-      if (this.unsentBytes > 0) response.pause();
-    });
-    this.#resume = () => response.resume();
     response.on('error', () => undefined);
-    response.on('close', () => {
-      if (!this.#isAnswered) this.reset(constants.NGHTTP2_INTERNAL_ERROR);
+    if (!this.#begin(response.statusCode ?? 500, response.rawHeaders)) return;
+    let isWriting = false;
+    // What the server has written before it cut the response off, such as the reason, is still sent.
+    const next = (): void => {
+      isWriting = false;
+      if (response.readableEnded) {
+        this.#answered();
+        this.#stream.resume();
+        this.#write(new Uint8Array(0), undefined);
+      } else if (response.destroyed) {
+        this.cut();
+      } else {
+        response.resume();
+      }
+    };
+    response.on('data', (bytes: Buffer) => {
+      isWriting = true;
+      response.pause();
+      this.#write(bytes, next);
     });
-    response.on('end', () => {
-      if (this.isOver) return;
-      this.#isAnswered = true;
-      output.data(this.outgoing, undefined, true);
+    response.on('close', () => {
+      if (!isWriting) next();
     });
   }
 }

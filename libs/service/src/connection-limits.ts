@@ -1,0 +1,80 @@
+import type { Socket } from 'node:net';
+import { HoldfastError } from '@holdfast/wire';
+import type { FastifyInstance } from 'fastify';
+import { EvictingPool } from './evicting-pool.ts';
+import { FairShares } from './fair-shares.ts';
+
+declare module 'fastify' {
+  interface FastifyInstance {
+    /** Set by {@link limitConnections}. */
+    readonly connections?: ConnectionLimits;
+  }
+}
+
+/** Connections of one process that have presented a valid token. One principal gets at most half of them. */
+export const AUTHENTICATED_CONNECTIONS_MAX = 32_768;
+/** Connections of one process that have not presented a valid token yet. Beyond that, the oldest one is closed. */
+export const UNAUTHENTICATED_CONNECTIONS_MAX = 2048;
+/** Pipelined HTTP/1.1 requests that wait on a connection without a valid token. Beyond that, the connection is closed. */
+export const UNAUTHENTICATED_PIPELINED_REQUESTS_MAX = 32;
+
+/** The limits of a server on its connections, with either version of HTTP. */
+export class ConnectionLimits {
+  readonly #unauthenticated: EvictingPool<Socket>;
+  readonly #shares: FairShares;
+
+  constructor(
+    unauthenticatedMax = UNAUTHENTICATED_CONNECTIONS_MAX,
+    authenticatedMax = AUTHENTICATED_CONNECTIONS_MAX,
+  ) {
+    this.#unauthenticated = new EvictingPool(unauthenticatedMax, (socket) => socket.destroy());
+    this.#shares = new FairShares(authenticatedMax);
+  }
+
+  /** Counts a new connection. A second call for the same one has no effect. */
+  accept(socket: Socket): void {
+    if (socket.destroyed || this.#unauthenticated.has(socket)) return;
+    socket.once('close', () => this.#unauthenticated.delete(socket));
+    this.#unauthenticated.add(socket);
+  }
+
+  /** Whether the connection was accepted here, and has not presented a valid token. */
+  isUnauthenticated(socket: Socket): boolean {
+    return this.#unauthenticated.has(socket);
+  }
+
+  /**
+   * Call this for every request with a valid token. A connection counts for the principal of its first one.
+   *
+   * @throws HoldfastError HF_OVERLOADED when the principal already has its share of the connections.
+   */
+  authenticated(socket: Socket, principal: string): void {
+    if (!this.#unauthenticated.has(socket)) return;
+    if (!this.#shares.take(principal)) {
+      const detail = 'this token has too many open connections';
+      throw new HoldfastError('HF_OVERLOADED', { detail, outcome: 'not_applied' });
+    }
+    this.#unauthenticated.delete(socket);
+    socket.once('close', () => this.#shares.release(principal));
+  }
+}
+
+/** Limits the connections of a server. Call this before other hooks are added. */
+export function limitConnections(fastify: FastifyInstance, limits = new ConnectionLimits()): void {
+  fastify.decorate('connections', limits);
+  fastify.server.on('connection', (socket: Socket) => limits.accept(socket));
+  // Node.js begins all requests that it has read, which can be thousands, and keeps their responses in memory.
+  const waiting = new WeakMap<Socket, number>();
+  fastify.addHook('onRequest', ({ raw: { socket } }, reply, done) => {
+    if (limits.isUnauthenticated(socket)) {
+      // A response gets its socket when the previous one is sent.
+      const count = reply.raw.socket === null ? (waiting.get(socket) ?? 0) + 1 : 0;
+      waiting.set(socket, count);
+      if (count > UNAUTHENTICATED_PIPELINED_REQUESTS_MAX) {
+        reply.hijack();
+        socket.destroy();
+      }
+    }
+    done();
+  });
+}

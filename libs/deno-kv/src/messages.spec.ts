@@ -81,3 +81,15 @@ it('gives versionstamps the order of revisions', () => {
   expect(revisionOf(hex('0000000000000001 0001'))).toBeUndefined();
   expect(revisionOf(hex('ffffffffffffffff 0000'))).toBeUndefined();
 });
+
+it.each([
+  ['checks', readAtomicWrite, '0a00'.repeat(101), 'more than 100 checks'],
+  ['mutations', readAtomicWrite, '12021802'.repeat(1001), 'more than 1000 mutations'],
+  ['ranges', readSnapshotRead, '0a00'.repeat(11), 'more than 10 ranges'],
+  ['watched keys', readWatch, '0a00'.repeat(11), 'more than 10 keys'],
+  ['unknown fields', readAtomicWrite, '7800'.repeat(2049), 'more than 2048 fields'],
+  ['fields of a check', readAtomicWrite, `0a22${'0a00'.repeat(17)}`, 'more than 16 fields'],
+])('stops decoding at the limit of %s', (_what, read, digits, reason) => {
+  // The last byte is not a field, so decoding any further would fail with another error.
+  expect(() => read(hex(`${digits}00`))).toThrow(reason);
+});

@@ -70,18 +70,36 @@ export const WriteStatus = { unspecified: 0, success: 1, checkFailure: 2 } as co
 const READ_SUCCESS = 1;
 const U64_BYTES = 8;
 
+/** Ranges of one read. Deno's own service has the same limits on ranges, checks, mutations and watched keys. */
+export const READ_RANGES_MAX = 10;
+/** Checks of one write. */
+export const CHECKS_MAX = 100;
+/** Mutations of one write. */
+export const MUTATIONS_MAX = 1000;
+/** Keys of one watch. */
+export const WATCHED_KEYS_MAX = 10;
+/** Fields of a request, including repeated and unknown ones. */
+export const REQUEST_FIELDS_MAX = 2048;
+/** Fields of a range, check, mutation, value or watched key, including repeated and unknown ones. */
+export const PART_FIELDS_MAX = 16;
+
+/** Adds an element to a repeated field. @throws MessageError beyond the limit, so that the rest is not decoded. */
+function addLimited<T>(list: T[], element: T, countMax: number, what: string): void {
+  if (list.push(element) > countMax) throw new MessageError(`the request has more than ${countMax} ${what}`);
+}
+
 /** @throws MessageError */
 export function readSnapshotRead(bytes: Uint8Array): readonly ReadRange[] {
   const ranges: ReadRange[] = [];
-  for (const message = new MessageReader(bytes); message.next();) {
-    if (message.field === 1) ranges.push(readRange(message.bytes()));
+  for (const message = new MessageReader(bytes, REQUEST_FIELDS_MAX); message.next();) {
+    if (message.field === 1) addLimited(ranges, readRange(message.bytes()), READ_RANGES_MAX, 'ranges');
   }
   return ranges;
 }
 
 function readRange(bytes: Uint8Array): ReadRange {
   let [start, end, limit, reverse] = [EMPTY_BYTES, EMPTY_BYTES, 0, false];
-  for (const message = new MessageReader(bytes); message.next();) {
+  for (const message = new MessageReader(bytes, PART_FIELDS_MAX); message.next();) {
     if (message.field === 1) start = message.bytes();
     else if (message.field === 2) end = message.bytes();
     else if (message.field === 3) limit = message.integer();
@@ -156,9 +174,9 @@ export function readAtomicWrite(bytes: Uint8Array): AtomicWrite {
   const checks: KvCheck[] = [];
   const mutations: KvMutation[] = [];
   let enqueues = 0;
-  for (const message = new MessageReader(bytes); message.next();) {
-    if (message.field === 1) checks.push(readCheck(message.bytes()));
-    else if (message.field === 2) mutations.push(readMutation(message.bytes()));
+  for (const message = new MessageReader(bytes, REQUEST_FIELDS_MAX); message.next();) {
+    if (message.field === 1) addLimited(checks, readCheck(message.bytes()), CHECKS_MAX, 'checks');
+    else if (message.field === 2) addLimited(mutations, readMutation(message.bytes()), MUTATIONS_MAX, 'mutations');
     else if (message.field === 3) enqueues++;
   }
   return { checks, mutations, enqueues };
@@ -166,7 +184,7 @@ export function readAtomicWrite(bytes: Uint8Array): AtomicWrite {
 
 function readCheck(bytes: Uint8Array): KvCheck {
   let [key, versionstamp] = [EMPTY_BYTES, EMPTY_BYTES];
-  for (const message = new MessageReader(bytes); message.next();) {
+  for (const message = new MessageReader(bytes, PART_FIELDS_MAX); message.next();) {
     if (message.field === 1) key = message.bytes();
     else if (message.field === 2) versionstamp = message.bytes();
   }
@@ -177,7 +195,7 @@ function readCheck(bytes: Uint8Array): KvCheck {
 
 function readMutation(bytes: Uint8Array): KvMutation {
   let [key, value, type, expiresAtMs, isLimited] = [EMPTY_BYTES, EMPTY_BYTES, 0, 0, false];
-  for (const message = new MessageReader(bytes); message.next();) {
+  for (const message = new MessageReader(bytes, PART_FIELDS_MAX); message.next();) {
     if (message.field === 1) key = message.bytes();
     else if (message.field === 2) value = message.bytes();
     else if (message.field === 3) type = message.integer();
@@ -192,7 +210,7 @@ function readMutation(bytes: Uint8Array): KvMutation {
 
 function readValue(bytes: Uint8Array): KvValue {
   let [data, encoding] = [EMPTY_BYTES, 0];
-  for (const message = new MessageReader(bytes); message.next();) {
+  for (const message = new MessageReader(bytes, PART_FIELDS_MAX); message.next();) {
     if (message.field === 1) data = message.bytes();
     else if (message.field === 2) encoding = message.integer();
   }
@@ -215,15 +233,15 @@ export function writeAtomicWriteOutput(
 /** The watched keys. @throws MessageError */
 export function readWatch(bytes: Uint8Array): readonly Uint8Array[] {
   const keys: Uint8Array[] = [];
-  for (const message = new MessageReader(bytes); message.next();) {
-    if (message.field === 1) keys.push(readWatchKey(message.bytes()));
+  for (const message = new MessageReader(bytes, REQUEST_FIELDS_MAX); message.next();) {
+    if (message.field === 1) addLimited(keys, readWatchKey(message.bytes()), WATCHED_KEYS_MAX, 'keys');
   }
   return keys;
 }
 
 function readWatchKey(bytes: Uint8Array): Uint8Array {
   let key = EMPTY_BYTES;
-  for (const message = new MessageReader(bytes); message.next();) {
+  for (const message = new MessageReader(bytes, PART_FIELDS_MAX); message.next();) {
     if (message.field === 1) key = message.bytes();
   }
   return key;

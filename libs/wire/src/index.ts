@@ -273,3 +273,4 @@ export {
   type OtherReplica,
   type ReplicaReport,
 } from './replica-report.ts';
+export { V8_TYPE } from './v8-type.ts';

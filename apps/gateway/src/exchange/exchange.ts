@@ -3,7 +3,7 @@ import { assert } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import type { FastifyRequest } from 'fastify';
 import type { Conversation } from './conversation.ts';
-import { type HeldBytes, SMALL_BODY_BYTES } from './held-bytes.ts';
+import { type HeldBytes, MemoryRefusal, SMALL_BODY_BYTES } from './held-bytes.ts';
 import { PER_OPERATION } from './per-operation.ts';
 
 declare module 'fastify' {
@@ -41,6 +41,8 @@ export class Exchange {
   readonly #accounts: Accounts | undefined;
   readonly #memory: HeldBytes;
   #held = 0;
+  /** Ends the overdraft of this exchange, or the wait for it. */
+  #endOverdraft: (() => void) | undefined;
   #isSettled = false;
   /** Length of a response body that bypasses the framework, in bytes; otherwise -1. */
   answerBytes = -1;
@@ -86,6 +88,51 @@ export class Exchange {
     const held = Math.min(bytes, this.#held);
     this.#memory.giveBack(this.caller.principal.id, held);
     this.#held -= held;
+  }
+
+  /** Releases all reserved memory, and the overdraft if there is one. */
+  giveBackAll(): void {
+    if (this.#held > 0) this.giveBack(this.#held);
+    this.#endOverdraft?.();
+    this.#endOverdraft = undefined;
+  }
+
+  /**
+   * Runs a read that reserves the memory for its result in parts. If a part is refused, the read returns all its parts,
+   * waits for an overdraft, and runs again without the limit. So concurrent reads cannot starve each other.
+   *
+   * @param read has no effects, and limits the size of its result. It must not reserve anything after it has failed.
+   * @param waitMs longest wait for the overdraft, in milliseconds
+   * @throws HoldfastError HF_OVERLOADED after that time; the errors of `read`.
+   */
+  async readInParts<T>(read: (reserve: (bytes: number) => void) => Promise<T>, waitMs: number): Promise<T> {
+    const heldBefore = this.#held;
+    try {
+      return await read((bytes) => this.hold(bytes));
+    } catch (error) {
+      if (!(error instanceof MemoryRefusal)) throw error;
+      this.giveBack(Math.max(0, this.#held - heldBefore));
+      if (!(await this.#overdraw(waitMs))) throw error;
+    }
+    this.goOn();
+    return read(() => undefined);
+  }
+
+  /** Resolves with false when the time is over, or the exchange has ended. */
+  #overdraw(waitMs: number): Promise<boolean> {
+    if (this.#isSettled || this.#endOverdraft !== undefined) return Promise.resolve(!this.#isSettled);
+    return new Promise((resolve) => {
+      const timer = setTimeout(() => this.giveBackAll(), waitMs);
+      const decide = (isGranted: boolean): void => {
+        clearTimeout(timer);
+        resolve(isGranted);
+      };
+      const end = this.#memory.requestOverdraft(this.caller.principal.id, () => decide(true));
+      this.#endOverdraft = () => {
+        decide(false);
+        end();
+      };
+    });
   }
 
   /**
@@ -162,7 +209,7 @@ export class Exchange {
   /** Ends the accounting: counts the request and its remaining bytes. */
   settle(): void {
     this.#isSettled = true;
-    if (this.#held > 0) this.giveBack(this.#held);
+    this.giveBackAll();
     if (this.#accounts === undefined) return;
     const usage = this.#accounts.usageOf(this.caller.principal.tenant);
     usage.request();

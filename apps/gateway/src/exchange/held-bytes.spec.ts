@@ -55,3 +55,27 @@ it('lends nothing to an exchange that has ended, for a value that its reader did
   exchange.holdLarge(100_000);
   expect(memory.total).toBe(0);
 });
+
+it('grants two overdrafts at a time, one per principal, and lets principals take turns', () => {
+  const memory = new HeldBytes();
+  const granted: string[] = [];
+  const [a1, , b1, c1] = ['a1', 'a2', 'b1', 'c1'].map((name) =>
+    memory.requestOverdraft(name[0], () => granted.push(name)),
+  );
+  expect(granted).toEqual(['a1', 'b1']);
+  a1();
+  expect(granted).toEqual(['a1', 'b1', 'c1']);
+  b1();
+  c1();
+  expect(granted).toEqual(['a1', 'b1', 'c1', 'a2']);
+});
+
+it('refuses a read that has waited too long for an overdraft', async () => {
+  const memory = new HeldBytes(100);
+  const caller = new OpenAccess().authenticate();
+  memory.requestOverdraft(caller.principal.id, () => undefined);
+  const exchange = new Exchange({} as Conversation, { caller, accounts: undefined, memory });
+  const read = exchange.readInParts(async (reserve) => [40, 40].map(reserve), 1);
+  await expect(read).rejects.toMatchObject({ code: 'HF_OVERLOADED' });
+  expect(memory.total).toBe(0);
+});

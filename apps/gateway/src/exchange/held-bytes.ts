@@ -6,8 +6,22 @@ const HELD_BYTES_MAX = 64 * 1024 * 1024;
 export const SMALL_BODY_BYTES = 16 * 1024;
 /** A principal that was refused gets no memory until it has returned this share of it. */
 const RETURNED_SHARE = 1 / 4;
+/** Requests that can exceed the limit at the same time, each of another principal: see {@link HeldBytes.requestOverdraft}. */
+export const OVERDRAFT_REQUESTS_MAX = 2;
 /** Suggested delay for a rejected request, in milliseconds. */
 const RETRY_AFTER_MS = 1000;
+
+/** There is not enough memory for a request or its response. */
+export class MemoryRefusal extends HoldfastError {
+  constructor(detail: string) {
+    super('HF_OVERLOADED', { detail, retryAfterMs: RETRY_AFTER_MS, outcome: 'not_applied' });
+  }
+}
+
+interface Overdraft {
+  readonly principal: string;
+  readonly granted: () => void;
+}
 
 /**
  * Limits the memory for bodies of requests until they are answered, and for responses until they are sent. A principal
@@ -25,6 +39,9 @@ export class HeldBytes {
   /** What a principal held at its last refusal. */
   readonly #refusedAt = new Map<string, number>();
   #total = 0;
+  /** The overdrafts that wait, in the order of their arrival, and those in use by principal. */
+  readonly #waiting = new Set<Overdraft>();
+  readonly #overdrafts = new Map<string, Overdraft>();
 
   constructor(bytesMax = HELD_BYTES_MAX) {
     this.#bytesMax = bytesMax;
@@ -34,7 +51,7 @@ export class HeldBytes {
     return this.#total;
   }
 
-  /** @throws HoldfastError HF_OVERLOADED when there is not enough memory; nothing is reserved then. */
+  /** @throws MemoryRefusal when there is not enough memory; nothing is reserved then. */
   take(principal: string, bytes: number): void {
     const before = this.#held.get(principal) ?? 0;
     const free = this.#bytesMax - this.#total - bytes;
@@ -45,11 +62,7 @@ export class HeldBytes {
         before === 0
           ? 'the gateway has no memory left for a body of this size'
           : `requests and responses in progress take ${before} bytes: read the responses before you send more requests`;
-      throw new HoldfastError('HF_OVERLOADED', {
-        detail,
-        retryAfterMs: RETRY_AFTER_MS,
-        outcome: 'not_applied',
-      });
+      throw new MemoryRefusal(detail);
     }
     this.#held.set(principal, before + bytes);
     this.#total += bytes;
@@ -64,5 +77,36 @@ export class HeldBytes {
     if (refusedAt !== undefined && left <= refusedAt * (1 - RETURNED_SHARE))
       this.#refusedAt.delete(principal);
     this.#total -= bytes;
+  }
+
+  /**
+   * Queues a request for the right to exceed the limit. Requests that reserve memory in parts could otherwise all be
+   * refused halfway, again and again. A request must hold no parts while it waits, and must have a size limit of its own.
+   *
+   * @param granted called when it is the turn of the request, possibly before this method returns
+   * @returns a function that ends the overdraft, or the wait for it
+   */
+  requestOverdraft(principal: string, granted: () => void): () => void {
+    const overdraft = { principal, granted };
+    this.#waiting.add(overdraft);
+    this.#grant();
+    return () => {
+      this.#waiting.delete(overdraft);
+      if (this.#overdrafts.get(principal) !== overdraft) return;
+      this.#overdrafts.delete(principal);
+      // Other principals go first, however many requests this one has queued.
+      this.#grant(principal);
+      this.#grant();
+    };
+  }
+
+  #grant(except?: string): void {
+    for (const overdraft of this.#waiting) {
+      if (this.#overdrafts.size === OVERDRAFT_REQUESTS_MAX) return;
+      if (overdraft.principal === except || this.#overdrafts.has(overdraft.principal)) continue;
+      this.#waiting.delete(overdraft);
+      this.#overdrafts.set(overdraft.principal, overdraft);
+      overdraft.granted();
+    }
   }
 }

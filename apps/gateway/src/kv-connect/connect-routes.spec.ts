@@ -177,7 +177,7 @@ it('speaks HTTP/1.1 and HTTP/2 on one port', async () => {
   const response = await fetch(`${url}/healthz`);
   expect(response.status).toBe(200);
   const session = connect(url);
-  const stream = session.request({ ':path': '/healthz' });
+  const stream = session.request({ ':path': '/healthz' }).resume();
   const [headers] = (await once(stream, 'response')) as [Record<string, unknown>];
   expect(headers[':status']).toBe(200);
   session.close();

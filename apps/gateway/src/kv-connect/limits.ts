@@ -3,19 +3,11 @@ import { HoldfastError, KEY_BYTES_MAX } from '@holdfast/wire';
 
 /**
  * Limits of KV Connect. Those of Deno's own service are the same or lower. Deno checks its own before it sends anything,
- * `@deno/kv` hardly any.
+ * `@deno/kv` hardly any. The numbers of ranges, checks, mutations and watched keys are limited while a message is decoded.
  */
 
-/** Ranges of one read. */
-const READ_RANGES_MAX = 10;
 /** Entries that one read requests, over all ranges. */
 const READ_ENTRIES_MAX = 1000;
-/** Checks of one write. */
-export const CHECKS_MAX = 100;
-/** Mutations of one write. */
-export const MUTATIONS_MAX = 1000;
-/** Watched keys of one request. */
-const WATCHED_KEYS_MAX = 10;
 /** Watches of one gateway. */
 export const WATCHES_MAX = 10_000;
 /** The body of a write, in bytes. Deno sends at most 800 KiB of keys and values. */
@@ -25,7 +17,6 @@ export const READ_BODY_BYTES_MAX: number = 128 * 1024;
 
 /** @throws HoldfastError HF_BAD_REQUEST, HF_KEY_TOO_LARGE. */
 export function checkRanges(ranges: readonly ReadRange[]): void {
-  checkCount('ranges', ranges.length, READ_RANGES_MAX);
   let entries = 0;
   for (const { start, end, limit } of ranges) {
     if (limit < 1) refuse('the limit of a range is at least 1');
@@ -33,13 +24,12 @@ export function checkRanges(ranges: readonly ReadRange[]): void {
     // An end can be a key and a byte more.
     if (Math.max(start.length, end.length) > KEY_BYTES_MAX + 1) throw new HoldfastError('HF_KEY_TOO_LARGE');
   }
-  checkCount('entries', entries, READ_ENTRIES_MAX);
+  if (entries > READ_ENTRIES_MAX) refuse(`the request has ${entries} entries, the limit is ${READ_ENTRIES_MAX}`);
 }
 
 /** @throws HoldfastError HF_BAD_REQUEST, HF_KEY_INVALID, HF_KEY_TOO_LARGE. */
 export function checkWatch(keys: readonly Uint8Array[]): void {
   if (keys.length === 0) refuse('a watch needs a key');
-  checkCount('keys', keys.length, WATCHED_KEYS_MAX);
   for (const key of keys) checkKey(key);
 }
 
@@ -47,11 +37,6 @@ export function checkWatch(keys: readonly Uint8Array[]): void {
 export function checkKey(key: Uint8Array): void {
   if (key.length === 0) throw new HoldfastError('HF_KEY_INVALID', { detail: 'the key is empty' });
   if (key.length > KEY_BYTES_MAX) throw new HoldfastError('HF_KEY_TOO_LARGE');
-}
-
-/** @throws HoldfastError HF_BAD_REQUEST */
-export function checkCount(what: string, count: number, limit: number): void {
-  if (count > limit) refuse(`the request has ${count} ${what}, the limit is ${limit}`);
 }
 
 function refuse(detail: string): never {

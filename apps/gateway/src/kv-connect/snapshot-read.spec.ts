@@ -23,20 +23,51 @@ it('shows only granted keys, and none of other clients', () => {
   ]);
 });
 
-it('holds memory for many small values like for a large one', async () => {
+/** Reads ranges that each have 500 values of 1,000 bytes, in pages of 100. */
+function list(memory: HeldBytes, rangeCount = 1, valueBytes = 1000) {
   const rows = new ScanRowsBuilder();
-  for (let i = 0; i < 500; i++) rows.add(utf8(`\x02k${i}`), new Uint8Array(1000), 7, EMPTY_BYTES);
-  const page = { revision: 7, rows: () => new ScanRowsReader(rows.bytes, rows.count) };
+  for (let i = 0; i < 100; i++) rows.add(utf8(`\x02k${i}`), new Uint8Array(valueBytes), 7, EMPTY_BYTES);
+  const page = {
+    revision: 7,
+    rowCount: rows.count,
+    resumeKey: utf8('\x02l'),
+    rows: () => new ScanRowsReader(rows.bytes, rows.count),
+  };
   const caller = new OpenAccess().authenticate();
-  const memory = new HeldBytes();
-  await readSnapshot([{ ...span('\x02', '\x03'), limit: 500, reverse: false }], {
+  const exchange = new Exchange({} as Conversation, { caller, accounts: undefined, memory });
+  const range = { ...span('\x02', '\x03'), limit: 500, reverse: false };
+  const snapshot = readSnapshot(new Array<typeof range>(rangeCount).fill(range), {
     client: { execute: async () => page as unknown as OpResult } as unknown as StoreClient,
     caller,
     keyspace: 'default',
     consistency: Consistency.strong,
-    deadlineMs: 1000,
+    deadlineMs: 10_000,
     isDeno: true,
-    exchange: new Exchange({} as Conversation, { caller, accounts: undefined, memory }),
+    exchange,
   });
+  return { snapshot, exchange };
+}
+
+it('holds memory for many small values like for a large one', async () => {
+  const memory = new HeldBytes();
+  await list(memory).snapshot;
   expect(memory.total).toBeGreaterThan(480_000);
+});
+
+it.each([1, 2])('finishes concurrent reads of %i ranges that do not fit into memory together', async (ranges) => {
+  const memory = new HeldBytes(1_100_000 * ranges);
+  const counts = await Promise.all(
+    [1, 2, 3, 4].map(async () => {
+      const { snapshot, exchange } = list(memory, ranges);
+      const entries = (await snapshot).ranges.flat();
+      exchange.settle();
+      return entries.length / ranges;
+    }),
+  );
+  expect(counts).toEqual([500, 500, 500, 500]);
+  expect(memory.total).toBe(0);
+});
+
+it('limits the size of a response over all of its ranges', async () => {
+  await expect(list(new HeldBytes(), 2, 35_000).snapshot).rejects.toMatchObject({ code: 'HF_BATCH_TOO_LARGE' });
 });

@@ -1,7 +1,7 @@
 import type { Caller } from '@holdfast/access';
-import { type KeySpan, type OpResult, readInterval } from '@holdfast/client';
+import { type GrantedRows, type KeySpan, type OpResult, readInterval } from '@holdfast/client';
 import { forNode, type KvEntry, kvValueOf, type ReadRange, versionstampOf } from '@holdfast/deno-kv';
-import { compareBytes, equalBytes, type KeyspaceId } from '@holdfast/io';
+import { compareBytes, equalBytes } from '@holdfast/io';
 import { Consistency, HoldfastError, OpKind } from '@holdfast/wire';
 import type { Exchange } from '../exchange/exchange.ts';
 import { SMALL_BODY_BYTES } from '../exchange/held-bytes.ts';
@@ -47,20 +47,65 @@ export interface SnapshotOptions {
  * A range of the cluster answers for its own clock. If they differ, everything is read again at the highest one, which
  * includes all writes that were complete before.
  */
-export async function readSnapshot(
+export function readSnapshot(ranges: readonly ReadRange[], options: SnapshotOptions): Promise<Snapshot> {
+  const { exchange, deadlineMs } = options;
+  return exchange.readInParts((reserve) => readRanges(ranges, new ResponseSize(reserve), options), deadlineMs);
+}
+
+async function readRanges(
   ranges: readonly ReadRange[],
+  size: ResponseSize,
   options: SnapshotOptions,
 ): Promise<Snapshot> {
   const { caller, keyspace, consistency } = options;
   const granted = caller.rowsOf('read', keyspace);
   const isStrong = consistency === Consistency.strong || ranges.length > 1;
   const readAt = (range: ReadRange, revision: number): Promise<RangeRead> =>
-    readRange(range, granted.keys, granted.keyspace, revision, isStrong, options);
-  const reads = await Promise.all(ranges.map((range) => readAt(range, 0)));
-  const revision = Math.max(0, ...reads.map((read) => read.revision));
-  const late = async (read: RangeRead, i: number): Promise<RangeRead> =>
-    read.revision === revision || read.revision === 0 ? read : readAt(ranges[i], revision);
-  return { revision, ranges: (await Promise.all(reads.map(late))).map(({ entries }) => entries) };
+    readRange(range, granted, revision, isStrong, size, options);
+  try {
+    const reads = await Promise.all(ranges.map((range) => readAt(range, 0)));
+    const revision = Math.max(0, ...reads.map((read) => read.revision));
+    const late = async (read: RangeRead, i: number): Promise<RangeRead> => {
+      if (read.revision === revision || read.revision === 0) return read;
+      size.remove(read.bytes);
+      return readAt(ranges[i], revision);
+    };
+    return { revision, ranges: (await Promise.all(reads.map(late))).map(({ entries }) => entries) };
+  } finally {
+    size.close();
+  }
+}
+
+/** Counts the values of all ranges of one response, and reserves memory for them. */
+class ResponseSize {
+  readonly #reserve: (bytes: number) => void;
+  #bytes = 0;
+  /** A small response needs no reservation. */
+  #reservedBytes = SMALL_BODY_BYTES;
+  #isClosed = false;
+
+  constructor(reserve: (bytes: number) => void) {
+    this.#reserve = reserve;
+  }
+
+  /** @throws HoldfastError HF_BATCH_TOO_LARGE, HF_OVERLOADED; HF_CANCELLED after {@link close}. */
+  add(bytes: number): void {
+    if (this.#isClosed) throw new HoldfastError('HF_CANCELLED', { outcome: 'not_applied' });
+    this.#bytes += bytes;
+    if (this.#bytes > PAGE_BYTES_MAX) throw new HoldfastError('HF_BATCH_TOO_LARGE', { detail: PAGE_DETAIL });
+    if (this.#bytes <= this.#reservedBytes) return;
+    this.#reserve(this.#bytes - this.#reservedBytes);
+    this.#reservedBytes = this.#bytes;
+  }
+
+  remove(bytes: number): void {
+    this.#bytes -= bytes;
+  }
+
+  /** Stops the ranges that are still being read after another one has failed. */
+  close(): void {
+    this.#isClosed = true;
+  }
 }
 
 /**
@@ -94,15 +139,17 @@ interface RangeRead {
   /** 0: nothing was read. */
   readonly revision: number;
   readonly entries: readonly KvEntry[];
+  /** The size of their values. */
+  readonly bytes: number;
 }
 
 /** @param revision 0: the latest one */
 async function readRange(
   { start, end, limit, reverse }: ReadRange,
-  granted: readonly KeySpan[] | undefined,
-  keyspace: string | KeyspaceId,
+  { keys: granted, keyspace }: GrantedRows,
   revision: number,
   isStrong: boolean,
+  size: ResponseSize,
   { client, caller, exchange, deadlineMs, isDeno }: SnapshotOptions,
 ): Promise<RangeRead> {
   const entries: KvEntry[] = [];
@@ -113,13 +160,16 @@ async function readRange(
     deadlineMs,
   };
   let at = revision;
+  // Later pages must not continue in a new keyspace of the same name.
+  let keyspaceId = 0;
   let bytes = 0;
   const spans = partsOf({ start, end }, granted);
   for (const span of reverse ? spans.toReversed() : spans) {
     const scan = async (
       page: Pick<Parameters<StoreClient['execute']>[0], 'kind' | 'key'>,
     ): Promise<OpResult> => {
-      const result = await client.execute({ ...common, ...page, revision: at, pinned: at === 0 });
+      const result = await client.execute({ ...common, ...page, keyspaceId, revision: at, pinned: at === 0 });
+      keyspaceId = result.keyspaceId ?? keyspaceId;
       if (at === 0) at = result.revision;
       exchange.spendOperations(result.rowCount / PER_OPERATION.returned);
       exchange.spendReads(result.reads ?? 0);
@@ -129,14 +179,12 @@ async function readRange(
     caller.usage?.operation(OpKind.scan);
     await readInterval({ ...span, reverse, limit: limit - entries.length }, scan, (row) => {
       bytes += row.value.length;
-      if (bytes > PAGE_BYTES_MAX) throw new HoldfastError('HF_BATCH_TOO_LARGE', { detail: PAGE_DETAIL });
-      // Many small values are a large response.
-      if (bytes > SMALL_BODY_BYTES) exchange.hold(row.value.length);
+      size.add(row.value.length);
       entries.push(entryOf(row.key, row, isDeno));
     });
     if (entries.length === limit) break;
   }
-  return { revision: at, entries };
+  return { revision: at, entries, bytes };
 }
 
 /** The parts of an interval that are granted, in order and without overlaps. @param granted undefined: all of it */

@@ -20,7 +20,7 @@ import {
   TTL_MS_MAX,
   VALUE_BYTES_MAX,
 } from '@holdfast/wire';
-import { checkCount, checkKey, CHECKS_MAX, MUTATIONS_MAX } from './limits.ts';
+import { checkKey } from './limits.ts';
 
 /** A revision that no version has. */
 const NEVER = Number.MAX_SAFE_INTEGER;
@@ -42,8 +42,6 @@ export function transactionOf(
       detail: 'queues are not supported over KV Connect, and Deno itself does not offer them there',
     });
   }
-  checkCount('checks', checks.length, CHECKS_MAX);
-  checkCount('mutations', mutations.length, MUTATIONS_MAX);
   if (checks.length + mutations.length === 0) {
     // It returns a versionstamp, like any other.
     return { checks: [], success: [{ kind: OpKind.get, key: ANY_KEY }], failure: [] };

@@ -149,7 +149,7 @@ export class WatchFrames {
 
   /** The entries are sent. Otherwise each change would add their size until the watch ends. */
   #returnMemory(): void {
-    this.#exchange.giveBack(Number.POSITIVE_INFINITY);
+    this.#exchange.giveBackAll();
   }
 }
 

@@ -14,6 +14,8 @@ const VARINT_BYTES_MAX = 10;
  */
 export class MessageReader {
   readonly #bytes: Uint8Array;
+  readonly #fieldsMax: number;
+  #fields = 0;
   #at = 0;
   #wireType: number = WireType.varint;
   /** The position of the field's value, and whether it still has to be skipped. */
@@ -21,7 +23,9 @@ export class MessageReader {
   /** Number of the current field. */
   field = 0;
 
-  constructor(bytes: Uint8Array) {
+  /** @param fieldsMax a message with more fields is rejected; a field can be as short as two bytes */
+  constructor(bytes: Uint8Array, fieldsMax = Number.POSITIVE_INFINITY) {
+    this.#fieldsMax = fieldsMax;
     this.#bytes = bytes;
   }
 
@@ -29,6 +33,7 @@ export class MessageReader {
   next(): boolean {
     if (this.#isUnread) this.#skip();
     if (this.#at === this.#bytes.length) return false;
+    if (++this.#fields > this.#fieldsMax) throw new MessageError(`a message has more than ${this.#fieldsMax} fields`);
     const tag = this.#varint();
     this.field = Math.floor(tag / 8);
     this.#wireType = tag % 8;

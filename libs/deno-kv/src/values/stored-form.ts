@@ -1,7 +1,7 @@
 import { serialize } from 'node:v8';
 import { json } from '@holdfast/client';
 import { copyBytes, decodeUtf8, equalBytes, utf8, viewOf } from '@holdfast/io';
-import { BIGINT_TYPE, readNumber, U64_TYPE, writeNumber } from '@holdfast/wire';
+import { BIGINT_TYPE, readNumber, U64_TYPE, V8_TYPE, writeNumber } from '@holdfast/wire';
 import { type KvValue, ValueEncoding } from '../messages.ts';
 import { bigintOfV8, jsonOfV8 } from './v8-json.ts';
 
@@ -17,8 +17,6 @@ export interface StoredForm {
  */
 const JSON_TYPE = utf8('application/json');
 const BYTES_TYPE = utf8('application/octet-stream');
-/** Anything else, such as a `Date` or a `Map`: as V8 has serialized it. */
-const V8_TYPE = utf8('application/octet-stream; type=v8');
 
 /**
  * Integers that a number can't hold become `bigint` instead of another number. Node.js 20, on which `@holdfast/testing`

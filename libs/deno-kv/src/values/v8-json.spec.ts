@@ -1,4 +1,4 @@
-import { serialize } from 'node:v8';
+import { deserialize, serialize } from 'node:v8';
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { bigintOfV8, jsonOfV8 } from './v8-json.ts';
@@ -19,8 +19,15 @@ it('gives any JSON value as JSON', () => {
     fc.property(fc.jsonValue({ noUnicodeString: false }), (value) => {
       const copy: unknown = JSON.parse(JSON.stringify(value));
       expect(JSON.parse(jsonOfV8(serialize(copy)) ?? '')).toEqual(copy);
+      // Arrays that were read and are written back have V8's sparse form.
+      expect(JSON.parse(jsonOfV8(serialize(deserialize(serialize(copy)))) ?? '')).toEqual(copy);
     }),
   );
+});
+
+it('reads the sparse form of an array without holes', () => {
+  expect(jsonOfV8(serialize(new Array(2).fill('x')))).toBe('["x","x"]');
+  expect(jsonOfV8(serialize({ tags: structuredClone(['dev']) }))).toBe('{"tags":["dev"]}');
 });
 
 const shared = {};
@@ -32,6 +39,8 @@ it.each([
   ['infinity', [Number.POSITIVE_INFINITY]],
   // oxlint-disable-next-line no-sparse-arrays
   ['a hole', [1, , 2]],
+  ['a hole at the end', Object.assign([1], { length: 2 })],
+  ['a named property of a sparse array', Object.assign(new Array(1).fill(1), { a: 1 })],
   ['a named property of an array', Object.assign([1], { a: 1 })],
   ['one object twice', [shared, shared]],
   ['bytes', new Uint8Array(2)],

@@ -26,6 +26,8 @@ const Tag = {
   objectEnd: code('{'),
   array: code('A'),
   arrayEnd: code('$'),
+  sparseArray: code('a'),
+  sparseArrayEnd: code('@'),
 } as const;
 
 /**
@@ -88,6 +90,8 @@ class V8Reader {
         return depth < DEPTH_MAX ? this.#object(depth) : undefined;
       case Tag.array:
         return depth < DEPTH_MAX ? this.#array(depth) : undefined;
+      case Tag.sparseArray:
+        return depth < DEPTH_MAX ? this.#sparseArray(depth) : undefined;
       default:
         return undefined;
     }
@@ -130,6 +134,22 @@ class V8Reader {
     }
     const isWhole =
       this.#bytes[this.#at++] === Tag.arrayEnd && this.#varint() === 0 && this.#varint() === length;
+    return isWhole ? `[${elements.join(',')}]` : undefined;
+  }
+
+  /**
+   * An array as pairs of an index and an element. V8 uses this form for every array that could have holes, even if it has
+   * none, such as the results of `structuredClone`, `new Array(n)` and an optimized `map`.
+   */
+  #sparseArray(depth: number): string | undefined {
+    const length = this.#varint();
+    const elements: string[] = [];
+    for (let i = 0; i < length; i++) {
+      const element = this.#name() === String(i) ? this.value(depth + 1) : undefined;
+      if (element === undefined) return undefined;
+      elements.push(element);
+    }
+    const isWhole = this.#tag() === Tag.sparseArrayEnd && this.#varint() === length && this.#varint() === length;
     return isWhole ? `[${elements.join(',')}]` : undefined;
   }
 

@@ -1,6 +1,7 @@
+import { serialize } from 'node:v8';
 import { type Client, type IndexInfo, json, type Keyspace } from '@holdfast/client';
-import { EMPTY_BYTES, type KeyspaceId } from '@holdfast/io';
-import { type HoldfastError, OpKind } from '@holdfast/wire';
+import { EMPTY_BYTES, type KeyspaceId, utf8 } from '@holdfast/io';
+import { type HoldfastError, OpKind, V8_TYPE } from '@holdfast/wire';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
 import { leaderOf } from '../../testing/range-leader.ts';
@@ -48,6 +49,24 @@ const codeOf = (work: Promise<unknown>): Promise<string> =>
 const outcome = (work: Promise<unknown>): Promise<string> => calm.within(codeOf(work));
 
 describe('a unique index', () => {
+  it('rejects a Deno KV value that may have its field but is not JSON, and is not built over one', async () => {
+    const put = (value: unknown): Promise<string> =>
+      outcome(
+        client.execute({
+          kind: OpKind.put,
+          keyspace: 'default',
+          key: utf8('bob'),
+          value: serialize(value),
+          contentType: V8_TYPE,
+        }),
+      );
+    expect(await put({ mail: 'a@x', since: new Date(0) })).toBe('HF_BATCH_TOO_LARGE');
+    expect(await put({ 'größe€': 1, since: new Date(0) })).toBe('ok');
+    await calm.within(client.indexes.create('default', 'size', ['"größe€"'], { unique: true }));
+    const { state, reason } = await built('size');
+    expect([state, reason]).toEqual(['failed', expect.stringContaining('"bob" is a Deno KV value')]);
+  });
+
   it('stays in force when its rebuild fails', async () => {
     // Without its claim, the index misses one duplicate, which the rebuild finds.
     const lose = { kind: OpKind.deleteRange, keyspace: claimsOf('mail'), key: EMPTY_BYTES };

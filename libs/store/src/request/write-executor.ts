@@ -33,7 +33,7 @@ import { firstFingerprintOf, RequestFingerprints } from './request-fingerprint.t
 import { addPut, refusesTtl, writeKindOf } from './write-kinds.ts';
 import { RETRY_AFTER_MS } from './write-waiter.ts';
 
-const INDEX_RULES = `in unique indexes, a row has at most ${UNIQUE_VALUES_MAX} values, and a write adds at most ${CLAIMS_MAX}; the writes of a transaction count as at most ${TRANSACTION_INDEX_BYTES_MAX} bytes in indexes`;
+const INDEX_RULES = `in unique indexes, a row must not be a Deno KV value that JSON cannot represent (with a Date, Map or undefined), it has at most ${UNIQUE_VALUES_MAX} values, and a write adds at most ${CLAIMS_MAX}; the writes of a transaction count as at most ${TRANSACTION_INDEX_BYTES_MAX} bytes in indexes`;
 
 /** Adds writes of calls to the next commands of their ranges. */
 export class WriteExecutor {

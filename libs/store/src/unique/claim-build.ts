@@ -13,6 +13,7 @@ import type { Transactions } from '../transactions/transactions.ts';
 import { dataKey, keyspaceOf, userKeyOf } from '../tree-keys.ts';
 import { type Claim, UNCLAIMABLE } from './claim.ts';
 import { CLAIMS_MAX, type UniqueConflict } from './claim-locks.ts';
+import { mayHideUniqueValue } from './opaque-rows.ts';
 import { UniqueRows } from './unique-rows.ts';
 
 /** Most rows that one step reads. */
@@ -118,7 +119,9 @@ export class ClaimBuild {
         if (dueMs !== 0 && dueMs <= nowMs) continue;
         const { claimed = [] } = unique?.changes(key, undefined, value) ?? {};
         if (claimed.some((claim) => claim.key.length === UNCLAIMABLE.length)) {
-          const reason = `the row ${nameOf(key)} has more than ${UNIQUE_VALUES_MAX} values`;
+          const reason = mayHideUniqueValue(index.fields, value)
+            ? `the row ${nameOf(key)} is a Deno KV value that JSON cannot represent`
+            : `the row ${nameOf(key)} has more than ${UNIQUE_VALUES_MAX} values`;
           return { kind: 'fail', id, reason };
         }
         if (claimed.length === 0) continue;

@@ -1,5 +1,5 @@
 import { equalBytes, keyText, pureKernels } from '@holdfast/io';
-import { UNIQUE_VALUES_MAX, UniqueValues } from '@holdfast/index';
+import { type IndexFields, UNIQUE_VALUES_MAX, UniqueValues } from '@holdfast/index';
 import { StepKind, type TransactionStep } from '@holdfast/wire';
 import type { LiveVersion } from '../command/command-overlay.ts';
 import type { Decision, LiveOf } from '../command/decide.ts';
@@ -7,11 +7,13 @@ import type { RangeIndex } from '../indexes/range-index.ts';
 import { documentOf } from '../indexes/row-entries.ts';
 import { dataKey, keyspaceOf } from '../tree-keys.ts';
 import { type Claim, type ClaimChanges, NO_CLAIMS, UNCLAIMABLE } from './claim.ts';
+import { mayHideUniqueValue } from './opaque-rows.ts';
 
 interface UniqueIndex {
   readonly name: string;
   /** The keyspace of its claims. */
   readonly claims: number;
+  readonly fields: IndexFields;
   readonly values: UniqueValues;
 }
 
@@ -36,7 +38,7 @@ export class UniqueRows {
       if (claims === undefined || state === 'dropping' || state === 'failed') continue;
       const own = byKeyspace.get(keyspace) ?? [];
       byKeyspace.set(keyspace, own);
-      own.push({ name, claims, values: new UniqueValues(fields) });
+      own.push({ name, claims, fields, values: new UniqueValues(fields) });
     }
     return byKeyspace.size === 0 ? undefined : new UniqueRows(byKeyspace);
   }
@@ -66,13 +68,14 @@ export class UniqueRows {
     const claimed: Claim[] = [];
     const left: Claim[] = [];
     let row: Uint8Array | undefined;
-    for (const { claims, values } of indexes) {
+    for (const { claims, fields, values } of indexes) {
       const [old, now] = [valuesOf(values, before), valuesOf(values, after)];
       const add = (to: Claim[], value: Uint8Array): void => {
         row ??= key.slice();
         to.push({ key: claimKey(claims, value), row });
       };
-      if (now.length > UNIQUE_VALUES_MAX) claimed.push({ key: UNCLAIMABLE, row: key.slice() });
+      const isOpaque = after !== undefined && mayHideUniqueValue(fields, after);
+      if (isOpaque || now.length > UNIQUE_VALUES_MAX) claimed.push({ key: UNCLAIMABLE, row: key.slice() });
       else for (const value of now) if (!includes(old, value)) add(claimed, value);
       for (const value of old) if (!includes(now, value)) add(left, value);
     }

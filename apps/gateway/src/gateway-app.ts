@@ -17,6 +17,7 @@ import { FastifyAdapter, type NestFastifyApplication } from '@nestjs/platform-fa
 import type { FastifyHttpOptions } from 'fastify';
 import { addAccessGate } from './access/access-gate.ts';
 import { addBatchRoute } from './batch/batch-routes.ts';
+import { type CursorSecret, PROCESS_CURSOR_SECRET } from './cursors/cursor-secret.ts';
 import { readBody } from './exchange/read-body.ts';
 import { FastPath } from './fast-path/fast-path.ts';
 import { Faults } from './faults.ts';
@@ -48,7 +49,9 @@ declare module 'fastify' {
   }
 }
 
-export interface GatewayTelemetry {
+export interface GatewayOptions {
+  /** Default: cursors are valid in this process only. */
+  readonly cursors?: CursorSecret;
   /** Metrics of other parts of the process. */
   readonly metrics?: readonly MetricSource[];
   /** Default: no request is traced. */
@@ -67,7 +70,7 @@ export async function createGatewayApp(
   management?: AccessManagement,
   keyspaces?: KeyspaceManagement,
   cluster?: Cluster,
-  { metrics = [], traces }: GatewayTelemetry = {},
+  { metrics = [], traces, cursors = PROCESS_CURSOR_SECRET }: GatewayOptions = {},
 ): Promise<NestFastifyApplication> {
   const options: FastifyHttpOptions<Server> = {
     ...httpEdgeOptions(),
@@ -109,7 +112,7 @@ export async function createGatewayApp(
   // The data path uses Fastify routes without NestJS.
   void fastify.register((routes, _options, done) => {
     addKeyRoutes(routes, client);
-    addRangeRoutes(routes, client);
+    addRangeRoutes(routes, client, cursors);
     addBatchRoute(routes, client);
     addTransactionRoute(routes, client);
     addOperationRoute(
@@ -117,7 +120,7 @@ export async function createGatewayApp(
       client,
       new KeyspaceNames(async () => (await keyspaces?.keyspaces.list()) ?? []),
     );
-    if (keyspaces !== undefined) addStatementRoute(routes, keyspaces.statements);
+    if (keyspaces !== undefined) addStatementRoute(routes, keyspaces.statements, cursors);
     addWatchRoute(routes, client);
     addConnectRoutes(routes, client, operations);
     done();

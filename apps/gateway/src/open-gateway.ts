@@ -1,9 +1,10 @@
 import { readFileSync } from 'node:fs';
-import { createAccess, openCluster, TenantMetrics } from '@holdfast/access';
+import { createAccess, openCluster, SystemRecords, TenantMetrics } from '@holdfast/access';
 import { KeyspacePurger } from '@holdfast/client';
 import { type Logger, openSpanExport, samplerOf } from '@holdfast/telemetry';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import { allowOrigins } from './cors.ts';
+import { ClusterCursorSecret } from './cursors/cursor-secret.ts';
 import { createGatewayApp } from './gateway-app.ts';
 import { addApiPages } from './openapi/api-pages.ts';
 import { Readiness } from './readiness.ts';
@@ -55,6 +56,8 @@ export async function openGateway(settings: Settings, log: Logger): Promise<Gate
     },
   });
   const { authenticator, management, jwts } = access;
+  const cursors = new ClusterCursorSecret(new SystemRecords(client));
+  cursors.preload();
   const app = await createGatewayApp(
     client,
     readiness,
@@ -66,6 +69,7 @@ export async function openGateway(settings: Settings, log: Logger): Promise<Gate
     {
       metrics: [...cluster.metrics, new TenantMetrics(management.accounts), ...(spans ? [spans] : [])],
       traces,
+      cursors,
     },
   );
   if (settings.corsOrigins !== undefined) allowOrigins(app, settings.corsOrigins);
@@ -78,6 +82,7 @@ export async function openGateway(settings: Settings, log: Logger): Promise<Gate
       await app.close();
       clearInterval(usageTimer);
       purger.close();
+      cursors.close();
       await usage.write();
       await cluster.close();
       await spans?.close();

@@ -59,6 +59,11 @@ export class SystemRecords {
     return this.#read(key, Consistency.strong, deadlineMs);
   }
 
+  /** What any one node has, for records that never change. A new record can be missing. @throws HoldfastError. */
+  peek(key: string, deadlineMs?: number): Promise<SystemRecord | undefined> {
+    return this.#read(key, Consistency.eventual, deadlineMs);
+  }
+
   /**
    * For tokens, which leaderless keyspaces need at any time: a strong read, or what one node has while no majority
    * answers. Then a change of the last moments can be missing. @throws HoldfastError.

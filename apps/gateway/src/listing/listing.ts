@@ -69,11 +69,9 @@ export class Listing {
     return this.#role;
   }
 
-  /** The cursor for the rest of this listing; undefined when it is complete. */
-  get cursor(): string | undefined {
-    return this.#complete || this.#position === undefined
-      ? undefined
-      : this.#request.cursorAt(this.#position);
+  /** Where the rest of this listing begins; undefined when it is complete. */
+  get position(): Position | undefined {
+    return this.#complete ? undefined : this.#position;
   }
 
   /** Gives a listing whose bounds contain no key a revision, like any other. */
@@ -88,7 +86,7 @@ export class Listing {
 
   /**
    * Like {@link next}, but returns undefined when the deadline passes after the first page: the rows so far are a valid
-   * response, and {@link cursor} continues after them.
+   * response, and {@link position} is after them.
    */
   async nextInTime(limits: PageLimits): Promise<OpResult | undefined> {
     try {

@@ -1,5 +1,6 @@
-import { compareBytes, concatBytes, decodeUtf8, EMPTY_BYTES, prefixEnd, utf8 } from '@holdfast/io';
+import { concatBytes, decodeUtf8, EMPTY_BYTES, prefixEnd, utf8 } from '@holdfast/io';
 import { Consistency, HoldfastError, KEY_BYTES_MAX } from '@holdfast/wire';
+import type { CursorCipher } from '../cursors/cursor-cipher.ts';
 import { readBase64Key, readKeyspaceOf } from '../key-target.ts';
 import { Query } from '../query.ts';
 import { type ReadLevel, readLevel, single } from '../request-options.ts';
@@ -14,7 +15,7 @@ export const DELETE_KEYS_DEFAULT = 1000;
 /** Maximum number of keys that one request counts. */
 export const COUNT_KEYS_MAX = 1_000_000;
 
-const BOUNDS = ['prefix', 'start', 'end', 'key_encoding', 'limit', 'cursor'];
+const BOUNDS = ['prefix', 'start', 'end', 'key_encoding', 'limit', 'cursor', 'with_position'];
 const LIST_PARAMETERS: ReadonlySet<string> = new Set([
   ...BOUNDS,
   'reverse',
@@ -55,8 +56,8 @@ export interface ListRequest extends Span {
   readonly level: ReadLevel;
   /** The position of the given cursor. */
   readonly position: Position | undefined;
-  /** Encodes a cursor of this listing. */
-  cursorAt(position: Position): string;
+  /** The members of a response that say where it continues, each after a comma. */
+  continuationAt(position: Position): string;
 }
 
 /**
@@ -69,6 +70,7 @@ export function readListRequest(
   target: string,
   floor: string | readonly string[] | undefined,
   meant: boolean,
+  cipher: CursorCipher,
 ): ListRequest {
   const query = new Query(target, LIST_PARAMETERS);
   if (!meant && !PART.some((name) => query.has(name))) {
@@ -95,7 +97,7 @@ export function readListRequest(
   const max = countOnly ? COUNT_KEYS_MAX : Number.MAX_SAFE_INTEGER;
   const listing = listingOf(span, reverse ? 'reverse' : 'forward');
   const cursor = query.text('cursor');
-  const position = cursor === undefined ? undefined : positionIn(span, decodeCursor(listing, cursor));
+  const position = cursor === undefined ? undefined : decodeCursor(cipher, listing, cursor);
   if (position !== undefined) checkRevision(position, level);
   return {
     ...span,
@@ -106,7 +108,7 @@ export function readListRequest(
     isSnapshot: !query.has('snapshot') || query.flag('snapshot'),
     level,
     position,
-    cursorAt: (next) => encodeCursor(listing, next),
+    continuationAt: continuationOf(query, cipher, listing),
   };
 }
 
@@ -115,11 +117,11 @@ export interface DeleteRequest extends Span {
   readonly consistency: string | undefined;
   readonly limit: number;
   readonly position: Position | undefined;
-  cursorAt(position: Position): string;
+  continuationAt(position: Position): string;
 }
 
 /** Parses `DELETE /v1/keyspaces/{ks}/keys?…`. @throws HoldfastError like {@link readListRequest}. */
-export function readDeleteRequest(target: string): DeleteRequest {
+export function readDeleteRequest(target: string, cipher: CursorCipher): DeleteRequest {
   const query = new Query(target, DELETE_PARAMETERS);
   const span = readSpan(target, query);
   if (!span.bounded) {
@@ -134,8 +136,8 @@ export function readDeleteRequest(target: string): DeleteRequest {
     ...span,
     consistency: query.text('consistency'),
     limit: query.count('limit', DELETE_KEYS_DEFAULT, DELETE_KEYS_MAX),
-    position: cursor === undefined ? undefined : positionIn(span, decodeCursor(listing, cursor)),
-    cursorAt: (position) => encodeCursor(listing, position),
+    position: cursor === undefined ? undefined : decodeCursor(cipher, listing, cursor),
+    continuationAt: continuationOf(query, cipher, listing),
   };
 }
 
@@ -179,11 +181,15 @@ function listingOf({ keyspace, start, end }: Span, kind: string): Uint8Array {
   return concatBytes([head, start, end]);
 }
 
-function positionIn({ start, end }: Span, position: Position): Position {
-  const { key } = position;
-  const inside = compareBytes(key, start) >= 0 && (end.length === 0 || compareBytes(key, end) <= 0);
-  if (!inside) throw new HoldfastError('HF_BAD_REQUEST', { detail: 'cursor points outside of the listing' });
-  return position;
+function continuationOf(query: Query, cipher: CursorCipher, listing: Uint8Array): (position: Position) => string {
+  const withPosition = query.flag('with_position');
+  return (position) => {
+    const cursor = `,"cursor":"${encodeCursor(cipher, listing, position)}"`;
+    if (!withPosition) return cursor;
+    // The key is within the bounds of the request, all of which the caller may read.
+    const key = Buffer.from(position.key).toString('base64url');
+    return `${cursor},"position":{"key_base64url":"${key}","keyspace_id":${position.keyspaceId}}`;
+  };
 }
 
 /** All pages show the revision of the first one, so a request cannot ask for another. */

@@ -5,7 +5,8 @@ import { createLogger } from '@holdfast/telemetry';
 import { Consistency, HoldfastError, ScanRowsBuilder, ScanRowsReader } from '@holdfast/wire';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import request from 'supertest';
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import { HeldBytes, MemoryRefusal } from '../exchange/held-bytes.ts';
 import { createGatewayApp } from '../gateway-app.ts';
 import { Readiness } from '../readiness.ts';
 import type { StoreClient, WatchClient } from '../store-client.ts';
@@ -143,6 +144,27 @@ describe('a cursor', () => {
       expect(store.required).toBe(41);
     },
   );
+
+  it.each(['get', 'delete'] as const)('of a %s is rejected in another keyspace', async (method) => {
+    const cursor = await cursorOf(method);
+    await http[method](`/v1/keyspaces/other/keys?start=a&cursor=${cursor}`).expect(400);
+  });
+
+  it.each(['get', 'delete'] as const)('of a %s comes with its position on request', async (method) => {
+    store.answers = [{ count: 1, resume: 'b' }, late];
+    const { body } = await http[method](`${KEYS}?start=a&with_position`).expect(200);
+    expect(body).toMatchObject({ position: { key_base64url: 'Yg', keyspace_id: 42 } });
+  });
+
+  it('ends a page before the rows for which there is no memory', async () => {
+    const rows = new ScanRowsBuilder();
+    rows.add(utf8('a'), utf8('1'), 7, EMPTY_BYTES);
+    store.answers = [{ count: 1, rows, resume: 'b' }, { count: 1, rows }];
+    using take = vi.spyOn(HeldBytes.prototype, 'take');
+    take.mockReturnValueOnce().mockThrowOnce(new MemoryRefusal('full'));
+    const { body } = await http.get(`${KEYS}?start=a&with_position`).expect(200);
+    expect(body).toMatchObject({ count: 1, position: { key_base64url: 'Yg' } });
+  });
 
   it('is rejected with another revision, or with a minimum above its own', async () => {
     const next = `${KEYS}?start=a&cursor=${await cursorOf('get')}`;

@@ -11,7 +11,9 @@ import {
   SCAN_BYTES_MAX,
 } from '@holdfast/wire';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import type { CursorSecret } from '../cursors/cursor-secret.ts';
 import { exchangeOf } from '../exchange/exchange.ts';
+import { MemoryRefusal } from '../exchange/held-bytes.ts';
 import { PER_OPERATION } from '../exchange/per-operation.ts';
 import { idempotencyKeyText, isBrief, scopedKey } from '../idempotency.ts';
 import { servedText, WRITTEN_TEXT } from '../key-reply.ts';
@@ -39,17 +41,19 @@ const LIST_BYTES_MAX = 4 * 1024 * 1024;
 const STREAM_PAGE = { bytes: 128 * 1024, rows: 1000 };
 
 /** `/v1/keyspaces/{keyspace}/keys`: operations on parts of a keyspace. */
-export function addRangeRoutes(fastify: FastifyInstance, client: StoreClient): void {
+export function addRangeRoutes(fastify: FastifyInstance, client: StoreClient, cursors: CursorSecret): void {
   const url = '/v1/keyspaces/:keyspace/keys';
-  const routes = new RangeRoutes(client);
+  const routes = new RangeRoutes(client, cursors);
   fastify.route({ method: 'GET', url, exposeHeadRoute: false, handler: routes.list });
   fastify.route({ method: 'DELETE', url, handler: routes.delete });
 }
 
 class RangeRoutes {
   readonly #client: StoreClient;
+  readonly #cursors: CursorSecret;
 
-  constructor(client: StoreClient) {
+  constructor(client: StoreClient, cursors: CursorSecret) {
+    this.#cursors = cursors;
     this.#client = client;
   }
 
@@ -57,7 +61,8 @@ class RangeRoutes {
     const { headers, raw } = request;
     // Only listings have a response in lines, so generated clients send this media type for no other request.
     const meant = headers.accept?.includes(NDJSON) === true;
-    const wanted = readListRequest(raw.url ?? '', headers['holdfast-min-revision'], meant);
+    const cipher = await this.#cursors.cipher();
+    const wanted = readListRequest(raw.url ?? '', headers['holdfast-min-revision'], meant, cipher);
     const { start: key, end: endKey } = wanted;
     const { keyspace } = callerOf(request).permit({
       kind: OpKind.scan,
@@ -77,7 +82,7 @@ class RangeRoutes {
 
   readonly delete = async (request: FastifyRequest, reply: FastifyReply): Promise<unknown> => {
     const { headers, raw } = request;
-    const wanted = readDeleteRequest(raw.url ?? '');
+    const wanted = readDeleteRequest(raw.url ?? '', await this.#cursors.cipher());
     const { start, end, limit, position } = wanted;
     const level = writeLevel(wanted, headers);
     const caller = callerOf(request);
@@ -138,10 +143,8 @@ class RangeRoutes {
       : servedText(level.consistency, { servedLevel, stalenessMs: 0, role: 'follower' });
     reply.header('holdfast-consistency', served).header('holdfast-revision', String(revision));
     if (replayed) reply.header('idempotent-replayed', 'true');
-    return {
-      deleted,
-      ...(from === undefined ? {} : { cursor: wanted.cursorAt({ revision: 0, keyspaceId, key: from }) }),
-    };
+    const rest = from === undefined ? '' : wanted.continuationAt({ revision: 0, keyspaceId, key: from });
+    return reply.header('content-type', 'application/json').send(`{"deleted":${deleted}${rest}}`);
   };
 
   async #page(listing: Listing, wanted: ListRequest, endsAtMs: number, reply: FastifyReply) {
@@ -155,16 +158,24 @@ class RangeRoutes {
     const { longWork } = reply.server;
     const texts: string[] = [];
     let bytesLeft = LIST_BYTES_MAX;
+    let { position } = listing;
     while (texts.length < limit && bytesLeft > 0 && !listing.complete) {
       const page = await listing.nextInTime({ rows: limit - texts.length, bytes: bytesLeft, endsAtMs });
       if (page === undefined) break;
       const rows = await longWork.begin(rowTexts(page, wanted));
       bytesLeft -= rows.storedBytes;
-      exchange.hold(rows.texts.reduce((chars, { length }) => chars + length, 0));
+      try {
+        exchange.hold(rows.texts.reduce((chars, { length }) => chars + length, 0));
+      } catch (error) {
+        // The page ends early. If it failed, concurrent listings that each hold a part could all fail, again and again.
+        if (error instanceof MemoryRefusal && texts.length > 0) break;
+        throw error;
+      }
+      ({ position } = listing);
       for (const text of rows.texts) texts.push(text);
       exchange.spendOperations(page.rowCount / PER_OPERATION.returned);
     }
-    const body = Buffer.from(`{"rows":[${texts.join(',')}],${tailOf(listing, texts.length)}}`);
+    const body = Buffer.from(`{"rows":[${texts.join(',')}],${tailOf({ revision: listing.revision, position }, wanted, texts.length)}}`);
     replyWhole(addHead(reply, listing, wanted), [], body);
     return reply;
   }
@@ -180,7 +191,7 @@ class RangeRoutes {
       exchange.spendOperations(page.count / PER_OPERATION.counted);
       count += page.count;
     }
-    return addHead(reply, listing, wanted).send(`{${tailOf(listing, count)}}`);
+    return addHead(reply, listing, wanted).send(`{${tailOf(listing, wanted, count)}}`);
   }
 
   /** Sends rows as lines as fast as the reader accepts them. The deadline of the request applies to each page. */
@@ -213,7 +224,7 @@ class RangeRoutes {
         if (text !== '') await stream.write(text);
         if (listing.complete || count >= limit) break;
       }
-      stream.end(`{"end":{${tailOf(listing, count)}}}\n`);
+      stream.end(`{"end":{${tailOf(listing, wanted, count)}}}\n`);
     } catch (error) {
       const { server, request } = reply;
       if (!(error instanceof HoldfastError)) server.faults.note('stream', error, request.id);
@@ -230,8 +241,11 @@ function addHead(reply: FastifyReply, listing: Listing, { level }: ListRequest):
 }
 
 /** The final fields of a listing: members of a JSON object, without braces. */
-function tailOf(listing: Listing, count: number): string {
-  const revision = listing.revision > 0 ? `,"revision":${listing.revision}` : '';
-  const cursor = listing.cursor === undefined ? '' : `,"cursor":"${listing.cursor}"`;
-  return `"count":${count}${revision}${cursor}`;
+function tailOf(
+  { revision, position }: Pick<Listing, 'revision' | 'position'>,
+  wanted: ListRequest,
+  count: number,
+): string {
+  const rest = position === undefined ? '' : wanted.continuationAt(position);
+  return `"count":${count}${revision > 0 ? `,"revision":${revision}` : ''}${rest}`;
 }

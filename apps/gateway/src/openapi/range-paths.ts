@@ -42,6 +42,7 @@ const SPAN = [
     oneOf('base64url'),
   ),
   parameter('query', 'cursor', 'Where an earlier page ended: the same request, and this.', text),
+  parameter('query', 'with_position', 'A response with a `cursor` also has a `position`.', flag),
   DEADLINE,
   REQUEST_ID,
 ];
@@ -62,6 +63,19 @@ const CURSOR: Json = {
 };
 
 export const RANGE_SCHEMAS: Readonly<Record<string, Json>> = {
+  Position: {
+    type: 'object',
+    description: 'Where the rest begins, for a client that continues with new bounds instead of the cursor.',
+    required: ['key_base64url', 'keyspace_id'],
+    properties: {
+      key_base64url: { type: 'string', description: 'The next `start`; with `reverse`, the next `end`.' },
+      keyspace_id: {
+        type: 'integer',
+        description: 'The value for `Holdfast-Keyspace-Id`; 0 if it is not known yet.',
+      },
+    },
+    additionalProperties: false,
+  },
   Row: {
     type: 'object',
     description: 'A key with its value as `value` (JSON), `text` or `base64` (other bytes).',
@@ -94,6 +108,7 @@ export const RANGE_SCHEMAS: Readonly<Record<string, Json>> = {
           'The snapshot that every page of the listing shows. Absent in leaderless keyspaces and with `snapshot=false`.',
       },
       cursor: CURSOR,
+      position: ref('Position'),
     },
     additionalProperties: false,
   },
@@ -166,7 +181,7 @@ export const RANGE_PATHS: Paths = {
           {
             type: 'object',
             required: ['deleted'],
-            properties: { deleted: { type: 'integer' }, cursor: CURSOR },
+            properties: { deleted: { type: 'integer' }, cursor: CURSOR, position: ref('Position') },
             additionalProperties: false,
           },
           {

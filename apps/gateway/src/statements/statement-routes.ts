@@ -9,6 +9,7 @@ import {
 import { holdfastErrorOf, problemOf } from '@holdfast/service';
 import { HoldfastError } from '@holdfast/wire';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import type { CursorSecret } from '../cursors/cursor-secret.ts';
 import { type Exchange, exchangeOf } from '../exchange/exchange.ts';
 import { PER_OPERATION } from '../exchange/per-operation.ts';
 import { idempotencyKeyText, scopedKey } from '../idempotency.ts';
@@ -17,6 +18,7 @@ import { LineStream } from '../listing/line-stream.ts';
 import { prefersLines } from '../listing/prefers-lines.ts';
 import { deadlineOf, readLevel, type ReadQuery } from '../request-options.ts';
 import { replyWhole } from '../whole-reply.ts';
+import { StatementCursors } from './statement-cursors.ts';
 import {
   STATEMENT_BODY_BYTES_MAX,
   STATEMENT_RAW_MEMBERS,
@@ -27,29 +29,32 @@ import {
 const NDJSON = 'application/x-ndjson';
 
 /** `POST /v1/query`: runs one statement and returns its rows as a page or as lines. */
-export function addStatementRoute(fastify: FastifyInstance, statements: StatementRunner): void {
+export function addStatementRoute(fastify: FastifyInstance, statements: StatementRunner, secret: CursorSecret): void {
   fastify.route({
     method: 'POST',
     url: '/v1/query',
     bodyLimit: STATEMENT_BODY_BYTES_MAX,
     config: { rawMembers: STATEMENT_RAW_MEMBERS },
-    handler: (request, reply) => execute(statements, request, reply),
+    handler: (request, reply) => execute(statements, secret, request, reply),
   });
 }
 
 async function execute(
   statements: StatementRunner,
+  secret: CursorSecret,
   request: FastifyRequest,
   reply: FastifyReply,
 ): Promise<unknown> {
   const { headers } = request;
-  const wanted = requestOf(request);
+  const given = requestOf(request);
+  const cursors = new StatementCursors(await secret.cipher(), given);
+  const wanted = { ...given, cursor: cursors.open(given.cursor) };
   const exchange = exchangeOf(request);
-  if (prefersLines(headers.accept)) return stream(statements, wanted, exchange, reply);
+  if (prefersLines(headers.accept)) return stream(statements, wanted, cursors, exchange, reply);
   const page = await pageOf(statements, wanted, exchange);
   const { rows } = page;
   reply.header('holdfast-revision', String(page.revision)).header('content-type', 'application/json');
-  const body = Buffer.from(`{"rows":[${rows.join(',')}],"count":${rows.length},${membersOf(page)}}`);
+  const body = Buffer.from(`{"rows":[${rows.join(',')}],"count":${rows.length},${membersOf(page, cursors)}}`);
   exchange.holdLarge(body.length);
   replyWhole(reply, [], body);
   return reply;
@@ -93,6 +98,7 @@ async function pageOf(
 async function stream(
   statements: StatementRunner,
   wanted: StatementRequest,
+  cursors: StatementCursors,
   exchange: Exchange,
   reply: FastifyReply,
 ): Promise<void> {
@@ -115,7 +121,7 @@ async function stream(
       page = await pageOf(statements, { ...wanted, cursor: page.cursor, isStreamed: true }, exchange);
       if (page.changes !== undefined) changes = sumOfChanges(changes, page.changes);
     }
-    lines.end(`{"end":{"count":${count},${membersOf({ ...page, changes })}}}\n`);
+    lines.end(`{"end":{"count":${count},${membersOf({ ...page, changes }, cursors)}}}\n`);
   } catch (error) {
     const { server, request } = reply;
     if (!(error instanceof HoldfastError)) server.faults.note('stream', error, request.id);
@@ -123,6 +129,6 @@ async function stream(
   }
 }
 
-function membersOf({ revision, cursor, plan, changes }: Omit<StatementPage, 'rows'>): string {
-  return JSON.stringify({ revision, cursor, plan, changes }).slice(1, -1);
+function membersOf({ revision, cursor, plan, changes }: Omit<StatementPage, 'rows'>, cursors: StatementCursors): string {
+  return JSON.stringify({ revision, cursor: cursors.seal(cursor), plan, changes }).slice(1, -1);
 }

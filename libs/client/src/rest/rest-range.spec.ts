@@ -20,10 +20,10 @@ const target = (operation: Operation): string => restRequest(operation, 1000, ''
 
 describe('the request for an interval', () => {
   it('names its bounds, and never more rows than a page has', () => {
-    expect(target(scan)).toBe('/v1/keyspaces/users/keys?key_encoding=base64url&start=YQ&end=Yw&limit=1000');
+    expect(target(scan)).toBe('/v1/keyspaces/users/keys?key_encoding=base64url&with_position&start=YQ&end=Yw&limit=1000');
     expect(
       target({ ...scan, key: utf8(''), endKey: utf8(''), reverse: true, keysOnly: true, limit: 2 }),
-    ).toBe('/v1/keyspaces/users/keys?key_encoding=base64url&limit=2&reverse&keys_only');
+    ).toBe('/v1/keyspaces/users/keys?key_encoding=base64url&with_position&limit=2&reverse&keys_only');
   });
 
   it('asks by name for the removal of everything', () => {
@@ -52,23 +52,17 @@ describe('the answer to it', () => {
     },
   );
 
-  /** As a gateway makes it: version, checksum, revision, keyspace, key, checksum. */
-  const cursorAt = (key: string): string => {
-    const bytes = new Uint8Array(17 + key.length + 4);
-    bytes[0] = 2;
-    bytes[16] = 42;
-    bytes.set(utf8(key), 17);
-    return base64Url(bytes);
-  };
+  const continuationAt = (key: string): string =>
+    `"cursor":"opaque","position":{"key_base64url":"${base64Url(utf8(key))}","keyspace_id":42}`;
 
   it('continues at the cursor, also after a page without rows', () => {
     const row = '{"key_base64url":"YmI","revision":7,"content_type":"application/json","value":{"a":"}],"}}';
     const body = (tail: string): string => `{"rows":[${row}],"count":1,"revision":9${tail}}`;
-    const page = answered(scan, body(`,"cursor":"${cursorAt('bc')}"`)) as OpResult;
+    const page = answered(scan, body(`,${continuationAt('bc')}`)) as OpResult;
     expect(page.keyspaceId).toBe(42);
     expect(page.resumeKey).toEqual(utf8('bc'));
     expect((answered(scan, body('')) as OpResult).resumeKey).toBeUndefined();
-    const empty = answered(scan, `{"rows":[],"count":0,"cursor":"${cursorAt('bd')}"}`) as OpResult;
+    const empty = answered(scan, `{"rows":[],"count":0,${continuationAt('bd')}}`) as OpResult;
     expect([empty.rowCount, empty.resumeKey]).toEqual([0, utf8('bd')]);
     const rows = page.rows();
     rows.next();
@@ -90,7 +84,7 @@ describe('the answer to it', () => {
   it('returns where a count continues, and never reports a part as the total', () => {
     const count: Operation = { ...scan, countOnly: true };
     expect((answered(count, '{"count":3}') as OpResult).count).toBe(3);
-    const cut = answered(count, `{"count":5,"cursor":"${cursorAt('b')}"}`) as OpResult;
+    const cut = answered(count, `{"count":5,${continuationAt('b')}}`) as OpResult;
     expect([cut.count, cut.resumeKey]).toEqual([5, utf8('b')]);
     expect(answered(count, '{"count":5,"cursor":"Ag"}')).toMatchObject({ code: 'HF_UNSUPPORTED' });
   });

@@ -1,8 +1,7 @@
 import { decodeUtf8, EMPTY_BYTES } from '@holdfast/io';
 import { COUNT_ROWS_MAX, HoldfastError, OpKind, ScanRowsBuilder } from '@holdfast/wire';
 import type { Operation } from '../operation.ts';
-import { base64Url } from './base64-url.ts';
-import { type Continuation, readCursor } from './cursor-key.ts';
+import { base64Url, fromBase64 } from './base64-url.ts';
 import { JsonReader } from './json-reader.ts';
 import { readShownRow } from './rest-value.ts';
 
@@ -14,12 +13,13 @@ const COUNT_KEYS_MAX = 1_000_000;
 /** The query of a listing, a count or a deletion, without its consistency. */
 export function rangeQuery(operation: Operation): string[] {
   const { kind, key, endKey = EMPTY_BYTES, limit = 0, reverse, keysOnly, countOnly } = operation;
-  const query = ['key_encoding=base64url'];
+  // Each page has its own interval, and a page without rows has no other key to continue from.
+  const query = ['key_encoding=base64url', 'with_position'];
   if (key.length > 0) query.push(`start=${base64Url(key)}`);
   if (endKey.length > 0) query.push(`end=${base64Url(endKey)}`);
   if (kind === OpKind.deleteRange) {
     // All keys must be requested explicitly, so that a forgotten bound does not delete a whole keyspace.
-    if (query.length === 1) query.push('prefix=');
+    if (key.length + endKey.length === 0) query.push('prefix=');
     if (limit > 0) query.push(`limit=${limit}`);
     return query;
   }
@@ -33,6 +33,12 @@ export function rangeQuery(operation: Operation): string[] {
   if (reverse === true) query.push('reverse');
   if (keysOnly === true) query.push('keys_only');
   return query;
+}
+
+/** Where an operation on an interval continues. */
+interface Continuation {
+  readonly resumeKey: Uint8Array | undefined;
+  readonly keyspaceId?: number;
 }
 
 /** The response of a gateway to {@link rangeQuery}. */
@@ -50,6 +56,7 @@ export function readRangeAnswer(operation: Operation, body: Uint8Array): RangeAn
   let hasRows = false;
   let count: unknown;
   let cursor: unknown;
+  let position: unknown;
   reader.object((name) => {
     if (name === 'rows') {
       hasRows = true;
@@ -61,6 +68,8 @@ export function readRangeAnswer(operation: Operation, body: Uint8Array): RangeAn
       count = reader.value();
     } else if (name === 'cursor') {
       cursor = reader.value();
+    } else if (name === 'position') {
+      position = reader.value();
     }
   });
   reader.end();
@@ -68,17 +77,23 @@ export function readRangeAnswer(operation: Operation, body: Uint8Array): RangeAn
   if (operation.kind === OpKind.deleteRange) {
     // After a deletion, the same interval contains only the remaining keys.
     if (typeof cursor !== 'string') return { rows, count, resumeKey: undefined };
-    return { rows, count, ...(readCursor(cursor) ?? { resumeKey: operation.key }) };
+    return { rows, count, ...(readPosition(position) ?? { resumeKey: operation.key }) };
   }
   if (operation.countOnly !== true && !hasRows) return undefined;
-  return { rows, count: hasRows ? rows.count : count, ...continuationOf(cursor) };
+  return { rows, count: hasRows ? rows.count : count, ...continuationOf(cursor, position) };
 }
 
-/** @throws HoldfastError for an unknown cursor: an incomplete response must not look complete. */
-function continuationOf(cursor: unknown): Continuation {
+/** @throws HoldfastError for a cursor without a position: an incomplete response must not look complete. */
+function continuationOf(cursor: unknown, position: unknown): Continuation {
   if (cursor === undefined) return { resumeKey: undefined };
-  const continuation = typeof cursor === 'string' ? readCursor(cursor) : undefined;
+  const continuation = readPosition(position);
   if (continuation === undefined)
-    throw new HoldfastError('HF_UNSUPPORTED', { detail: 'the gateway is newer than this client' });
+    throw new HoldfastError('HF_UNSUPPORTED', { detail: 'the gateway does not say where the listing continues' });
   return continuation;
+}
+
+function readPosition(position: unknown): Continuation | undefined {
+  const { key_base64url: key, keyspace_id: keyspaceId } = (position ?? {}) as Record<string, unknown>;
+  if (typeof key !== 'string' || typeof keyspaceId !== 'number') return undefined;
+  return { resumeKey: fromBase64(key), keyspaceId };
 }

@@ -546,6 +546,8 @@ spec:
               value: "67daf08812a970e3cada7838a6978b62"
             - name: HOLDFAST_DATA_DIRECTORY
               value: "/var/lib/holdfast/data"
+            - name: HOLDFAST_ENV
+              value: "production"
             - name: HOLDFAST_HTTP_HOST
               value: "0.0.0.0"
             - name: HOLDFAST_LEAVE_MS

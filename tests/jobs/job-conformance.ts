@@ -76,6 +76,7 @@ export function jobConformance(title: string, openQueue: () => Promise<JobQueue>
       const jobs = new Jobs({
         records: new SystemRecords(client),
         kinds: jobKinds([kind]),
+        isRevoked: async () => false,
         queue: wrap(await openQueue()),
         clock: clock(),
         random: new Prng(1),

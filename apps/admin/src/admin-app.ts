@@ -1,10 +1,18 @@
 import type { Server } from 'node:http';
 import { addTokenGate, SERVICE_ROUTE, takeTokenFromAddress } from '@holdfast/access';
-import { addEdgeHook, HttpRequests, httpEdgeOptions, limitConnections, QueryNames, refuseUnknownRoutes } from '@holdfast/service';
+import {
+  addEdgeHook,
+  HttpRequests,
+  httpEdgeOptions,
+  limitConnections,
+  QueryNames,
+  refuseUnknownRoutes,
+} from '@holdfast/service';
 import { FrameworkLog } from '@holdfast/telemetry';
 import { NestFactory } from '@nestjs/core';
 import { FastifyAdapter, type NestFastifyApplication } from '@nestjs/platform-fastify';
 import type { FastifyHttpOptions } from 'fastify';
+import { CallerLimits } from './access/caller-limits.ts';
 import { AdminModule, type AdminParts } from './admin-module.ts';
 import { PATHS } from './openapi/admin-document.ts';
 
@@ -29,6 +37,7 @@ export async function createAdminApp(parts: AdminParts): Promise<NestFastifyAppl
   addTokenGate(fastify, {
     authenticator: parts.access.authenticator,
     isPublic: (route) => SERVICE_ROUTE.test(route) || PAGE_ROUTE.test(route),
+    admit: new CallerLimits(parts.access).admit,
   });
   new QueryNames(PATHS).check(fastify);
   for (const area of parts.routes) area.addTo(fastify);

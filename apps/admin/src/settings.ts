@@ -1,4 +1,4 @@
-import { clusterSettings, tokenSettings } from '@holdfast/access';
+import { accessSettings, clusterSettings, tokenSettings } from '@holdfast/access';
 import {
   isWholeTls,
   listSetting,
@@ -9,6 +9,7 @@ import {
   WHOLE_TLS,
 } from '@holdfast/service';
 import { z } from 'zod';
+import { ADMIN_REQUESTS_PER_SECOND_MAX } from './access/caller-limits.ts';
 import { backupKeySetting, backupPlaceSetting } from './backups/backup-place.ts';
 import { queueUrlSetting } from './jobs/queue/open-queue.ts';
 
@@ -38,6 +39,12 @@ export const settingsSchema = z
       ),
     ...clusterSettings,
     ...tokenSettings,
+    limitRequestsPerSecond: accessSettings.limitRequestsPerSecond
+      .unwrap()
+      .default(ADMIN_REQUESTS_PER_SECOND_MAX)
+      .describe(
+        'Limit of requests per second for each principal, at this process. The token can set another limit; the root key has none.',
+      ),
     queueUrl: queueUrlSetting
       .default('auto')
       .describe(

@@ -34,6 +34,7 @@ export async function startAdmin(settings: Settings, log: Logger): Promise<Runni
   const cluster = openCluster(settings, { log, agent: `holdfast-admin/${version}`, exactlyOnce: true });
   const { client, clock, random } = cluster;
   const records = new SystemRecords(client);
+  const access = createAccess(settings, client, clock, log);
   const ledger = new BackupLedger(records);
   const backups = new Backups({
     place: settings.backupTo,
@@ -50,6 +51,7 @@ export async function startAdmin(settings: Settings, log: Logger): Promise<Runni
   const jobs = new Jobs({
     records,
     kinds,
+    isRevoked: (principal) => access.management.ring.isRevoked(principal),
     queue: await openQueue(queueUrl, clusterId, log),
     clock,
     random,
@@ -66,7 +68,7 @@ export async function startAdmin(settings: Settings, log: Logger): Promise<Runni
   const dashboard = openDashboard(settings, nodes, new URL('./web/', import.meta.url));
   const app = await createAdminApp({
     nodes,
-    access: createAccess(settings, client, clock, log),
+    access,
     metrics: [jobMetrics, new BackupMetrics(ledger, clock), ...cluster.metrics],
     modules: [JobsModule.of(jobs), BackupsModule.of(backups, ledger, jobs), RangesModule.of(client.cluster)],
     routes: [dashboard],

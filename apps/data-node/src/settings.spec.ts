@@ -20,6 +20,7 @@ it('takes what a node needs, and fills in the rest', () => {
     httpHost: '127.0.0.1',
     httpPort: 7721,
     drainMs: 3000,
+    env: 'development',
     finalize: 'automatic',
     join: false,
     leaders: 'together',
@@ -44,6 +45,12 @@ it('takes a token for clients only beside one for nodes', () => {
   expect(settingsSchema.parse({ ...valid, clientToken: token, nodeToken: token }).clientToken).toEqual([
     token,
   ]);
+});
+
+it('requires a token in production', () => {
+  const production = { ...valid, env: 'production' };
+  expect(settingsSchema.safeParse(production).error?.issues).toMatchObject([{ path: ['nodeToken'] }]);
+  expect(settingsSchema.safeParse({ ...production, nodeToken: 'a-token-of-this-test' }).success).toBe(true);
 });
 
 it('reads compression level by level', () => {

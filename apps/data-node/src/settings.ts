@@ -16,18 +16,21 @@ import { DEFAULT_SETTINGS } from '@holdfast/store';
 import { ZONE_BYTES_MAX } from '@holdfast/wire';
 import { z } from 'zod';
 
-/** A refinement: where clients need a token, nodes do. */
-export function protectsNodes(tokens: {
+/** A refinement: nodes need a token in production, and where clients need one. */
+export function protectsNodes(settings: {
+  readonly env: 'development' | 'production';
   readonly nodeToken?: readonly string[] | undefined;
   readonly clientToken?: readonly string[] | undefined;
 }): boolean {
-  return tokens.clientToken === undefined || tokens.nodeToken !== undefined;
+  const { env, nodeToken = [], clientToken } = settings;
+  return nodeToken.length > 0 || (env !== 'production' && clientToken === undefined);
 }
 
 /** The error for {@link protectsNodes}. */
 export const UNPROTECTED_NODES = {
   path: ['nodeToken'],
-  message: 'required with clientToken: otherwise a client without a token could connect as a node',
+  message:
+    'required with HOLDFAST_ENV=production and with a client token: otherwise any process that reaches this node could connect as a node',
 };
 
 /** The configuration of a data node: `nodeId` is set by `HOLDFAST_NODE_ID`, and so on. */
@@ -72,6 +75,10 @@ export const settingsSchema = z
         'Time after which other nodes get the replicas of a dead one, in milliseconds. Longer than a machine takes to restart. Only with more nodes than replicas.',
       ),
     dataDirectory: z.string().min(1).describe('Directory for the data of this node.'),
+    env: z
+      .enum(['development', 'production'])
+      .default('development')
+      .describe('With `production`, the node does not start without HOLDFAST_NODE_TOKEN.'),
     nodeToken: listSetting(nodeTokenSetting)
       .optional()
       .describe(

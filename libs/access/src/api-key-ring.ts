@@ -4,7 +4,7 @@ import { type ApiKeyRecord, isUsable, principalOf } from './api-key-record.ts';
 import type { ApiKeyStore } from './api-key-store.ts';
 import type { TokenSource } from './authenticator.ts';
 import { Caller } from './caller.ts';
-import { apiKeyId, sameDigest, type TokenDigest } from './token.ts';
+import { apiKeyId, isApiKeyId, sameDigest, type TokenDigest } from './token.ts';
 
 /** An older entry is read again before it is used, so a revoked key works at most this long, in milliseconds. */
 export const API_KEY_FRESH_MS = 5000;
@@ -58,6 +58,14 @@ export class ApiKeyRing implements TokenSource {
   callerOf(id: string): Caller | undefined | Promise<Caller | undefined> {
     const entry = this.#entryOf(id);
     return entry instanceof Promise ? entry.then((found) => this.#usable(found)) : this.#usable(entry);
+  }
+
+  /**
+   * Whether a principal is an API key that was revoked or has expired. The root key and JWTs cannot be revoked.
+   * @throws HoldfastError when the key cannot be read at the moment.
+   */
+  async isRevoked(principal: string): Promise<boolean> {
+    return isApiKeyId(principal) && (await this.callerOf(principal)) === undefined;
   }
 
   #entryOf(id: string): Entry | undefined | Promise<Entry | undefined> {

@@ -45,3 +45,8 @@ export function newApiKey(): { readonly id: string; readonly token: string } {
   const id = randomBytes(API_KEY_ID_BYTES).toString('hex');
   return { id, token: `hf_${id}_${randomBytes(SECRET_BYTES).toString('base64url')}` };
 }
+
+/** Whether the id of a principal is that of an API key. No other kind of id is hexadecimal. */
+export function isApiKeyId(id: string): boolean {
+  return /^[0-9a-f]+$/.test(id);
+}

@@ -176,7 +176,8 @@ export function readAtomicWrite(bytes: Uint8Array): AtomicWrite {
   let enqueues = 0;
   for (const message = new MessageReader(bytes, REQUEST_FIELDS_MAX); message.next();) {
     if (message.field === 1) addLimited(checks, readCheck(message.bytes()), CHECKS_MAX, 'checks');
-    else if (message.field === 2) addLimited(mutations, readMutation(message.bytes()), MUTATIONS_MAX, 'mutations');
+    else if (message.field === 2)
+      addLimited(mutations, readMutation(message.bytes()), MUTATIONS_MAX, 'mutations');
     else if (message.field === 3) enqueues++;
   }
   return { checks, mutations, enqueues };

@@ -2,7 +2,11 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import Fastify from 'fastify';
 import { expect, it, onTestFinished } from 'vitest';
-import { ConnectionLimits, limitConnections, UNAUTHENTICATED_PIPELINED_REQUESTS_MAX } from './connection-limits.ts';
+import {
+  ConnectionLimits,
+  limitConnections,
+  UNAUTHENTICATED_PIPELINED_REQUESTS_MAX,
+} from './connection-limits.ts';
 
 /** Starts a server for two connections without a token, and six with one. The path of a request names its principal. */
 async function start() {

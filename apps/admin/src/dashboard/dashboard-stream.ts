@@ -12,7 +12,7 @@ const WAITING_BYTES_MAX = 4 * 1024 * 1024;
 const POINTS_MAX = 360;
 /** The list of ranges is sent with every third reading. */
 const RANGES_LOOKS = 3;
-/** A stream ends after this number of readings, a minute. The page reconnects at once, which checks its key again. */
+/** A stream ends after this number of readings, a minute. The page reconnects at once. */
 const LOOKS_MAX = 60;
 /** After the end of a stream, the page has this many readings to receive the rest. */
 const REST_LOOKS_MAX = 10;

@@ -16,6 +16,8 @@ import { ScheduleStore } from './schedule/schedule-store.ts';
 export interface JobsParts {
   readonly records: SystemRecords;
   readonly kinds: JobKinds;
+  /** Whether the key of a principal was revoked or has expired. Its jobs are cancelled then, and its schedules deleted. */
+  readonly isRevoked: (principal: string) => Promise<boolean>;
   readonly queue: JobQueue;
   readonly clock: Clock;
   readonly random: Random;
@@ -52,7 +54,12 @@ export class Jobs {
     this.#store = new JobStore(records, leaseMs);
     this.#schedules = new ScheduleStore(records);
     this.#runner = new JobRunner({ ...parts, store: this.#store });
-    this.#feeder = new JobFeeder({ ...parts, store: this.#store, schedules: this.#schedules });
+    this.#feeder = new JobFeeder({
+      ...parts,
+      store: this.#store,
+      schedules: this.#schedules,
+      runner: this.#runner,
+    });
     queue.work(async (id) => {
       // After a job, its target is free for the next one, or it needs another attempt.
       if (await this.#runner.run(id)) this.#feeder.wake();
@@ -70,7 +77,7 @@ export class Jobs {
     const nowMs = this.#parts.clock.wallMs();
     const asked = { id: newJobId(nowMs), kind: kind.name, parameters, target: kind.target(parameters) };
     const job = newJob({ ...asked, createdBy: caller.principal.id }, nowMs, dueAtMs);
-    await this.#store.create(job);
+    await this.#store.create(job, caller);
     this.#feeder.wake();
     return job;
   }
@@ -92,9 +99,17 @@ export class Jobs {
     return this.#change(caller, id, (job) => cancelAsked(job, this.#parts.clock.wallMs()));
   }
 
-  /** Runs a failed job again from its checkpoint. One that waits for its next attempt runs now. @throws HoldfastError */
+  /**
+   * Runs a failed job again from its checkpoint. One that waits for its next attempt runs now. The job then belongs to the
+   * caller, because the key of its creator may have been revoked.
+   *
+   * @throws HoldfastError
+   */
   retry(caller: Caller, id: string): Promise<JobRecord> {
-    return this.#change(caller, id, (job) => retryAsked(job, this.#parts.clock.wallMs()));
+    return this.#change(caller, id, (job) => ({
+      ...retryAsked(job, this.#parts.clock.wallMs()),
+      createdBy: caller.principal.id,
+    }));
   }
 
   /** The schedules that the caller can see, by name. */
@@ -110,7 +125,7 @@ export class Jobs {
     if (before !== undefined) this.#permitted(caller, before.kind, before.parameters);
     const { clock } = this.#parts;
     const schedule = newSchedule(name, { ...asked, parameters }, caller.principal.id, clock.wallMs());
-    await this.#schedules.put(schedule);
+    await this.#schedules.put(schedule, caller);
     this.#feeder.wake();
     return schedule;
   }

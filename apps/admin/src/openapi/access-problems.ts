@@ -4,4 +4,5 @@ import { type Json, problem } from '@holdfast/service/openapi';
 export const ACCESS_PROBLEMS: Json = {
   401: problem('The token is missing or invalid.'),
   403: problem('The token does not grant this.'),
+  429: problem('The token has exceeded its limits.'),
 };

@@ -32,7 +32,11 @@ export class CursorCipher {
 
   /** @param scope describes the request, including its keyspace; the cursor is only valid with the same bytes */
   seal(scope: Uint8Array, content: Uint8Array): string {
-    const salt = this.#hmac(`salt ${scope.length} `).update(scope).update(content).digest().subarray(0, SALT_BYTES);
+    const salt = this.#hmac(`salt ${scope.length} `)
+      .update(scope)
+      .update(content)
+      .digest()
+      .subarray(0, SALT_BYTES);
     const cipher = createCipheriv(ALGORITHM, this.#keyOf(salt), NONCE).setAAD(scope);
     const ciphertext = Buffer.concat([cipher.update(content), cipher.final()]);
     return Buffer.concat([salt, cipher.getAuthTag(), ciphertext]).toString('base64url');

@@ -34,7 +34,8 @@ it('is shared by gateways that start together, and by one that starts later with
   const [first, second] = await Promise.all([cipherOf(records), cipherOf(records)]);
   const cursor = first.seal(scope, utf8('position'));
   records.hasMajority = false;
-  for (const other of [second, await cipherOf(records)]) expect(String(other.open(scope, cursor))).toBe('position');
+  for (const other of [second, await cipherOf(records)])
+    expect(String(other.open(scope, cursor))).toBe('position');
   const stranger = await cipherOf(new OneRecord());
   expect(() => stranger.open(scope, cursor)).toThrow('invalid cursor');
 });

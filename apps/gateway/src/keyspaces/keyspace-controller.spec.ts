@@ -16,3 +16,31 @@ it('shows the replicas of a keyspace only to callers that may read all its keys'
   expect(await shown('')).toEqual({ replicas: [] });
   await expect(shown('acme/')).rejects.toMatchObject({ code: 'HF_FORBIDDEN' });
 });
+
+it.each([
+  ['carts', 0, 600_000, 'updated'],
+  ['carts', 0, 600_001, 'HF_FORBIDDEN'],
+  ['carts', 900_000, 800_000, 'updated'],
+  ['carts', 900_000, 900_001, 'HF_FORBIDDEN'],
+  ['*', 0, 900_001, 'updated'],
+])(
+  'the administrator of %s changes the retention from %i to %i: %s',
+  async (keyspace, retentionMs, wanted, result) => {
+    const info = { name: 'carts', id: 7, replication: 'raft', retentionMs };
+    const keyspaces = { describe: async () => info, update: async () => info } as unknown as Keyspaces;
+    const controller = new KeyspaceController(keyspaces, { wake: () => undefined }, undefined);
+    const grants = [grantOf({ role: 'admin', keyspace, prefix: '' })];
+    const request = {
+      caller: new Caller({ id: 'a', tenant: 'a', grants, limits: {} }),
+      headers: { 'content-type': 'application/json' },
+      body: Buffer.from(JSON.stringify({ retention_ms: wanted })),
+    };
+    const updating = controller.update(request as unknown as FastifyRequest, 'carts');
+    expect(
+      await updating.then(
+        () => 'updated',
+        ({ code }: { code: string }) => code,
+      ),
+    ).toBe(result);
+  },
+);

@@ -22,6 +22,12 @@ import { JWTS, KEYSPACE_PURGER, KEYSPACES } from '../tokens.ts';
 import { type ReplicasJson, replicasJson } from './replica-schema.ts';
 import { keyspaceJson, keyspaceSettingsSchema, newKeyspaceSchema, settingsOf } from './keyspace-schema.ts';
 
+/**
+ * The longest retention that the administrator of a keyspace can set without rights on the cluster, in milliseconds. It is
+ * the default of the nodes: all keyspaces share one tree, so a longer one keeps the old versions of all of them.
+ */
+export const TENANT_RETENTION_MS_MAX: number = 10 * 60 * 1000;
+
 const BODY = { bytesMax: 16 * 1024 };
 const PAGE_MAX = 1000;
 const pageSchema = z.object({
@@ -128,7 +134,13 @@ export class KeyspaceController {
     caller.permitKeyspace('admin', { name });
     const settings = readJsonBody(request, keyspaceSettingsSchema, BODY);
     const options = { deadlineMs: deadlineOf(request) };
-    caller.permitKeyspace('admin', await this.#known(name, options));
+    const known = await this.#known(name, options);
+    caller.permitKeyspace('admin', known);
+    const retentionMsMax = Math.max(TENANT_RETENTION_MS_MAX, known.retentionMs);
+    if ((settings.retention_ms ?? 0) > retentionMsMax && !caller.mayCluster('admin')) {
+      const detail = `Only an administrator of the cluster can raise retention_ms above ${retentionMsMax}, because that keeps old versions of all keyspaces.`;
+      throw new HoldfastError('HF_FORBIDDEN', { detail });
+    }
     return keyspaceJson(await this.#keyspaces.update(name, settingsOf(settings), options));
   }
 

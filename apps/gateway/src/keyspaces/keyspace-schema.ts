@@ -68,7 +68,7 @@ export const keyspaceSettingsSchema = z.strictObject({
     .max(RETENTION_MS_MAX)
     .optional()
     .describe(
-      'How long old versions stay readable, in milliseconds, at most a year; 0, the default: ten minutes.',
+      'How long old versions stay readable, in milliseconds, at most a year; 0, the default: ten minutes. Only an administrator of the cluster can raise it above ten minutes.',
     ),
 });
 

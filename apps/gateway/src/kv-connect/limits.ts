@@ -24,7 +24,8 @@ export function checkRanges(ranges: readonly ReadRange[]): void {
     // An end can be a key and a byte more.
     if (Math.max(start.length, end.length) > KEY_BYTES_MAX + 1) throw new HoldfastError('HF_KEY_TOO_LARGE');
   }
-  if (entries > READ_ENTRIES_MAX) refuse(`the request has ${entries} entries, the limit is ${READ_ENTRIES_MAX}`);
+  if (entries > READ_ENTRIES_MAX)
+    refuse(`the request has ${entries} entries, the limit is ${READ_ENTRIES_MAX}`);
 }
 
 /** @throws HoldfastError HF_BAD_REQUEST, HF_KEY_INVALID, HF_KEY_TOO_LARGE. */

@@ -54,20 +54,25 @@ it('holds memory for many small values like for a large one', async () => {
   expect(memory.total).toBeGreaterThan(480_000);
 });
 
-it.each([1, 2])('finishes concurrent reads of %i ranges that do not fit into memory together', async (ranges) => {
-  const memory = new HeldBytes(1_100_000 * ranges);
-  const counts = await Promise.all(
-    [1, 2, 3, 4].map(async () => {
-      const { snapshot, exchange } = list(memory, ranges);
-      const entries = (await snapshot).ranges.flat();
-      exchange.settle();
-      return entries.length / ranges;
-    }),
-  );
-  expect(counts).toEqual([500, 500, 500, 500]);
-  expect(memory.total).toBe(0);
-});
+it.each([1, 2])(
+  'finishes concurrent reads of %i ranges that do not fit into memory together',
+  async (ranges) => {
+    const memory = new HeldBytes(1_100_000 * ranges);
+    const counts = await Promise.all(
+      [1, 2, 3, 4].map(async () => {
+        const { snapshot, exchange } = list(memory, ranges);
+        const entries = (await snapshot).ranges.flat();
+        exchange.settle();
+        return entries.length / ranges;
+      }),
+    );
+    expect(counts).toEqual([500, 500, 500, 500]);
+    expect(memory.total).toBe(0);
+  },
+);
 
 it('limits the size of a response over all of its ranges', async () => {
-  await expect(list(new HeldBytes(), 2, 35_000).snapshot).rejects.toMatchObject({ code: 'HF_BATCH_TOO_LARGE' });
+  await expect(list(new HeldBytes(), 2, 35_000).snapshot).rejects.toMatchObject({
+    code: 'HF_BATCH_TOO_LARGE',
+  });
 });

@@ -49,7 +49,10 @@ export interface SnapshotOptions {
  */
 export function readSnapshot(ranges: readonly ReadRange[], options: SnapshotOptions): Promise<Snapshot> {
   const { exchange, deadlineMs } = options;
-  return exchange.readInParts((reserve) => readRanges(ranges, new ResponseSize(reserve), options), deadlineMs);
+  return exchange.readInParts(
+    (reserve) => readRanges(ranges, new ResponseSize(reserve), options),
+    deadlineMs,
+  );
 }
 
 async function readRanges(

@@ -11,7 +11,9 @@ const bytes = fc.uint8Array({ maxLength: 100 });
 it('comes back as it was', () => {
   fc.assert(
     fc.property(bytes, bytes, fc.maxSafeNat(), (about, key, revision) => {
-      const { key: again, revision: then } = decodeCursor(cipher, about,
+      const { key: again, revision: then } = decodeCursor(
+        cipher,
+        about,
         encodeCursor(cipher, about, { key, revision, keyspaceId: 7 }),
       );
       expect([...again]).toEqual([...key]);

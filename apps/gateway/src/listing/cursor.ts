@@ -43,5 +43,9 @@ export function encodeCursor(
 /** @throws HoldfastError HF_BAD_REQUEST unless it is a cursor of this listing. */
 export function decodeCursor(cipher: CursorCipher, listing: Uint8Array, text: string): Position {
   const bytes = cipher.open(listing, text);
-  return { revision: bytes.readDoubleBE(0), keyspaceId: bytes.readUInt32BE(KEYSPACE_AT), key: bytes.subarray(KEY_AT) };
+  return {
+    revision: bytes.readDoubleBE(0),
+    keyspaceId: bytes.readUInt32BE(KEYSPACE_AT),
+    key: bytes.subarray(KEY_AT),
+  };
 }

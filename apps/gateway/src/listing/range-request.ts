@@ -181,7 +181,11 @@ function listingOf({ keyspace, start, end }: Span, kind: string): Uint8Array {
   return concatBytes([head, start, end]);
 }
 
-function continuationOf(query: Query, cipher: CursorCipher, listing: Uint8Array): (position: Position) => string {
+function continuationOf(
+  query: Query,
+  cipher: CursorCipher,
+  listing: Uint8Array,
+): (position: Position) => string {
   const withPosition = query.flag('with_position');
   return (position) => {
     const cursor = `,"cursor":"${encodeCursor(cipher, listing, position)}"`;

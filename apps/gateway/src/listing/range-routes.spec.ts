@@ -159,7 +159,10 @@ describe('a cursor', () => {
   it('ends a page before the rows for which there is no memory', async () => {
     const rows = new ScanRowsBuilder();
     rows.add(utf8('a'), utf8('1'), 7, EMPTY_BYTES);
-    store.answers = [{ count: 1, rows, resume: 'b' }, { count: 1, rows }];
+    store.answers = [
+      { count: 1, rows, resume: 'b' },
+      { count: 1, rows },
+    ];
     using take = vi.spyOn(HeldBytes.prototype, 'take');
     take.mockReturnValueOnce().mockThrowOnce(new MemoryRefusal('full'));
     const { body } = await http.get(`${KEYS}?start=a&with_position`).expect(200);

@@ -175,7 +175,9 @@ class RangeRoutes {
       for (const text of rows.texts) texts.push(text);
       exchange.spendOperations(page.rowCount / PER_OPERATION.returned);
     }
-    const body = Buffer.from(`{"rows":[${texts.join(',')}],${tailOf({ revision: listing.revision, position }, wanted, texts.length)}}`);
+    const body = Buffer.from(
+      `{"rows":[${texts.join(',')}],${tailOf({ revision: listing.revision, position }, wanted, texts.length)}}`,
+    );
     replyWhole(addHead(reply, listing, wanted), [], body);
     return reply;
   }

@@ -15,7 +15,9 @@ export class StatementCursors {
   }
 
   seal(plain: string | undefined): string | undefined {
-    return plain === undefined ? undefined : this.#cipher.seal(this.#scope(), Buffer.from(plain, 'base64url'));
+    return plain === undefined
+      ? undefined
+      : this.#cipher.seal(this.#scope(), Buffer.from(plain, 'base64url'));
   }
 
   /** @throws HoldfastError HF_BAD_REQUEST unless a gateway has returned the cursor for this statement. */

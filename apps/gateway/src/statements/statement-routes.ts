@@ -29,7 +29,11 @@ import {
 const NDJSON = 'application/x-ndjson';
 
 /** `POST /v1/query`: runs one statement and returns its rows as a page or as lines. */
-export function addStatementRoute(fastify: FastifyInstance, statements: StatementRunner, secret: CursorSecret): void {
+export function addStatementRoute(
+  fastify: FastifyInstance,
+  statements: StatementRunner,
+  secret: CursorSecret,
+): void {
   fastify.route({
     method: 'POST',
     url: '/v1/query',
@@ -129,6 +133,9 @@ async function stream(
   }
 }
 
-function membersOf({ revision, cursor, plan, changes }: Omit<StatementPage, 'rows'>, cursors: StatementCursors): string {
+function membersOf(
+  { revision, cursor, plan, changes }: Omit<StatementPage, 'rows'>,
+  cursors: StatementCursors,
+): string {
   return JSON.stringify({ revision, cursor: cursors.seal(cursor), plan, changes }).slice(1, -1);
 }

@@ -23,6 +23,7 @@ the values of the user replace those of the chart.
 {{/* Settings of every process that connects to data nodes. */}}
 {{- define "holdfast.connectionEnv" -}}
 HOLDFAST_CLUSTER_ID: {{ include "holdfast.clusterId" .root | quote }}
+HOLDFAST_ENV: production
 HOLDFAST_CLIENT_TOKEN_FILE: /etc/holdfast/auth/client-token
 {{- if ne .root.Values.tls.from "none" }}
 HOLDFAST_TLS_CERT_FILE: /etc/holdfast/tls/tls.crt
@@ -34,7 +35,6 @@ NODE_OPTIONS: --max-old-space-size={{ div (mul (include "holdfast.memoryMiB" .re
 
 {{/* Settings of the apps in front of the data nodes. */}}
 {{- define "holdfast.appEnv" -}}
-HOLDFAST_ENV: production
 HOLDFAST_HTTP_HOST: {{ .root.Values.listenHost | quote }}
 HOLDFAST_ROOT_KEY_FILE: /etc/holdfast/auth/root-key
 HOLDFAST_SEEDS: {{ include "holdfast.nodes" .root }}.{{ .root.Release.Namespace }}.svc:7711

@@ -13,7 +13,9 @@ const METHODS: ReadonlySet<string | undefined> = new Set(['GET', 'HEAD']);
  *
  * @returns the address without the parameter.
  */
-export function takeTokenFromAddress(request: Pick<IncomingMessage, 'url' | 'method' | 'headers'> & { originalUrl?: string }): string {
+export function takeTokenFromAddress(
+  request: Pick<IncomingMessage, 'url' | 'method' | 'headers'> & { originalUrl?: string },
+): string {
   const { url = '', method, headers } = request;
   const queryAt = url.indexOf('?');
   if (queryAt < 0 || !url.includes(PARAMETER, queryAt)) return url;

@@ -20,7 +20,9 @@ const target = (operation: Operation): string => restRequest(operation, 1000, ''
 
 describe('the request for an interval', () => {
   it('names its bounds, and never more rows than a page has', () => {
-    expect(target(scan)).toBe('/v1/keyspaces/users/keys?key_encoding=base64url&with_position&start=YQ&end=Yw&limit=1000');
+    expect(target(scan)).toBe(
+      '/v1/keyspaces/users/keys?key_encoding=base64url&with_position&start=YQ&end=Yw&limit=1000',
+    );
     expect(
       target({ ...scan, key: utf8(''), endKey: utf8(''), reverse: true, keysOnly: true, limit: 2 }),
     ).toBe('/v1/keyspaces/users/keys?key_encoding=base64url&with_position&limit=2&reverse&keys_only');

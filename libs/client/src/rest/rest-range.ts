@@ -88,7 +88,9 @@ function continuationOf(cursor: unknown, position: unknown): Continuation {
   if (cursor === undefined) return { resumeKey: undefined };
   const continuation = readPosition(position);
   if (continuation === undefined)
-    throw new HoldfastError('HF_UNSUPPORTED', { detail: 'the gateway does not say where the listing continues' });
+    throw new HoldfastError('HF_UNSUPPORTED', {
+      detail: 'the gateway does not say where the listing continues',
+    });
   return continuation;
 }
 

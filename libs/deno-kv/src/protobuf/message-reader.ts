@@ -33,7 +33,8 @@ export class MessageReader {
   next(): boolean {
     if (this.#isUnread) this.#skip();
     if (this.#at === this.#bytes.length) return false;
-    if (++this.#fields > this.#fieldsMax) throw new MessageError(`a message has more than ${this.#fieldsMax} fields`);
+    if (++this.#fields > this.#fieldsMax)
+      throw new MessageError(`a message has more than ${this.#fieldsMax} fields`);
     const tag = this.#varint();
     this.field = Math.floor(tag / 8);
     this.#wireType = tag % 8;

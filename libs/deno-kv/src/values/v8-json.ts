@@ -149,7 +149,8 @@ class V8Reader {
       if (element === undefined) return undefined;
       elements.push(element);
     }
-    const isWhole = this.#tag() === Tag.sparseArrayEnd && this.#varint() === length && this.#varint() === length;
+    const isWhole =
+      this.#tag() === Tag.sparseArrayEnd && this.#varint() === length && this.#varint() === length;
     return isWhole ? `[${elements.join(',')}]` : undefined;
   }
 

@@ -17,7 +17,12 @@ import {
 } from './limits.ts';
 
 /** Every request takes the routes. */
-const NOTHING_DIRECT = { authenticate: () => 'ada', collects: () => false, serve: () => false, broke: () => undefined };
+const NOTHING_DIRECT = {
+  authenticate: () => 'ada',
+  collects: () => false,
+  serve: () => false,
+  broke: () => undefined,
+};
 
 afterEach(() => {
   vi.restoreAllMocks();

@@ -1,4 +1,11 @@
-import { type ClientRequest, type IncomingMessage, request, type ServerResponse, type RequestOptions, type Server } from 'node:http';
+import {
+  type ClientRequest,
+  type IncomingMessage,
+  request,
+  type ServerResponse,
+  type RequestOptions,
+  type Server,
+} from 'node:http';
 import type { Socket } from 'node:net';
 import { type Duplex, duplexPair } from 'node:stream';
 import type { FastifyInstance } from 'fastify';

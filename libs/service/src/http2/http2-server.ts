@@ -199,7 +199,12 @@ export class Http2Server {
       return;
     }
     const ended = (): void => this.#shares.release(principal);
-    const served = new RequestStream(stream, head, { service, ordinary, connection: connection.socket, ended });
+    const served = new RequestStream(stream, head, {
+      service,
+      ordinary,
+      connection: connection.socket,
+      ended,
+    });
     connection.streams.set(stream, served);
   }
 

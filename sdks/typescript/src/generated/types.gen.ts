@@ -40,6 +40,20 @@ export type Problem = {
 };
 
 /**
+ * Where the rest begins, for a client that continues with new bounds instead of the cursor.
+ */
+export type Position = {
+    /**
+     * The next `start`; with `reverse`, the next `end`.
+     */
+    key_base64url: string;
+    /**
+     * The value for `Holdfast-Keyspace-Id`; 0 if it is not known yet.
+     */
+    keyspace_id: number;
+};
+
+/**
  * A key with its value as `value` (JSON), `text` or `base64` (other bytes).
  */
 export type Row = {
@@ -82,6 +96,7 @@ export type Page = {
      * Position of the next page, to be used with the same parameters. The listing is complete only when it is absent: a page can have fewer rows than `limit`, or none, where many keys were deleted.
      */
     cursor?: string;
+    position?: Position;
 };
 
 /**
@@ -1234,6 +1249,10 @@ export type DeleteKeysData = {
          */
         cursor?: string;
         /**
+         * A response with a `cursor` also has a `position`.
+         */
+        with_position?: boolean;
+        /**
          * In a leaderless keyspace: how many replicas must have the write on disk. Default: the level of the keyspace.
          */
         consistency?: 'one' | 'quorum' | 'all';
@@ -1312,6 +1331,7 @@ export type DeleteKeysResponses = {
          * Position of the next page, to be used with the same parameters. The listing is complete only when it is absent: a page can have fewer rows than `limit`, or none, where many keys were deleted.
          */
         cursor?: string;
+        position?: Position;
     };
 };
 
@@ -1364,6 +1384,10 @@ export type ListKeysData = {
          * Where an earlier page ended: the same request, and this.
          */
         cursor?: string;
+        /**
+         * A response with a `cursor` also has a `position`.
+         */
+        with_position?: boolean;
         /**
          * Rows at most; with `count_only`, keys counted at most (1000000 by default).
          */
@@ -2458,7 +2482,7 @@ export type CreateKeyspaceData = {
          */
         value_bytes_max?: number;
         /**
-         * How long old versions stay readable, in milliseconds, at most a year; 0, the default: ten minutes.
+         * How long old versions stay readable, in milliseconds, at most a year; 0, the default: ten minutes. Only an administrator of the cluster can raise it above ten minutes.
          */
         retention_ms?: number;
         /**
@@ -2942,7 +2966,7 @@ export type UpdateKeyspaceData = {
          */
         value_bytes_max?: number;
         /**
-         * How long old versions stay readable, in milliseconds, at most a year; 0, the default: ten minutes.
+         * How long old versions stay readable, in milliseconds, at most a year; 0, the default: ten minutes. Only an administrator of the cluster can raise it above ten minutes.
          */
         retention_ms?: number;
     };

@@ -21,6 +21,7 @@ it('jobs are for administrators of the keyspace that has the name now', async ()
   const jobs = new Jobs({
     records: records as unknown as SystemRecords,
     kinds: jobKinds(indexKinds({ keyspaces, indexes: {} } as unknown as Client)),
+    isRevoked: async () => false,
     queue: new LocalQueue(),
     clock: new SystemClock(),
     random: new Prng(1),

@@ -22,7 +22,7 @@ export const jobRecordSchema = z.object({
   target: z.string(),
   state: z.enum(JOB_STATES),
   createdAtMs: z.number(),
-  /** Id of the principal that started it. */
+  /** Id of the principal that started it, or last retried it. */
   createdBy: z.string(),
   /** Name of the schedule that created it. */
   schedule: z.string().optional(),

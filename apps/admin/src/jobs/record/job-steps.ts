@@ -8,7 +8,7 @@ import { isOpen, type JobRecord, jobRecordSchema } from './job-record.ts';
  *
  * ```text
  * job/<id>             the record
- * job-open/<id>        { target, dueAtMs } as long as the job waits or runs: a queue is found without reading all jobs
+ * job-open/<id>        { target, dueAtMs, createdBy } while the job waits or runs: a queue is found without reading all jobs
  * job-lease/<target>   { job, fence } while a process works on the target; it expires by the time of the cluster
  * ```
  */
@@ -19,7 +19,11 @@ export const LEASES = 'job-lease/';
 /** Completed jobs are kept for this long, in milliseconds: 30 days. */
 const ENDED_KEPT_MS = 30 * 86_400_000;
 
-export const openJobSchema = z.object({ target: z.string(), dueAtMs: z.number() });
+export const openJobSchema = z.object({
+  target: z.string(),
+  dueAtMs: z.number(),
+  createdBy: z.string().optional(),
+});
 export const leaseSchema = z.object({ job: z.string(), fence: z.int() });
 
 type Step = RecordsChange['steps'][number];
@@ -34,11 +38,11 @@ export const leaseKey = ({ target }: Pick<JobRecord, 'target'>): string => LEASE
 
 /** Writes the record, and its entry in the list of open jobs. */
 export function recordSteps(job: JobRecord): Step[] {
-  const { id, target, dueAtMs } = job;
+  const { id, target, dueAtMs, createdBy } = job;
   return isOpen(job)
     ? [
         { key: JOBS + id, json: job },
-        { key: OPEN_JOBS + id, json: { target, dueAtMs } },
+        { key: OPEN_JOBS + id, json: { target, dueAtMs, createdBy } },
       ]
     : [{ key: JOBS + id, json: job, ttlMs: ENDED_KEPT_MS }, { key: OPEN_JOBS + id }];
 }

@@ -1,6 +1,7 @@
-import type { SystemRecords } from '@holdfast/access';
+import type { Caller, SystemRecords } from '@holdfast/access';
 import { HoldfastError } from '@holdfast/wire';
 import type { z } from 'zod';
+import { checkQuota, PRINCIPAL_OPEN_JOBS_MAX } from '../job-quota.ts';
 import { claimed } from './job-changes.ts';
 import { JobClaim } from './job-claim.ts';
 import type { JobRecord } from './job-record.ts';
@@ -42,12 +43,15 @@ export class JobStore {
     this.#leaseMs = leaseMs;
   }
 
-  /** @throws HoldfastError HF_QUOTA_EXCEEDED when too many jobs are open: this one would not be read */
-  async create(job: JobRecord): Promise<void> {
-    if ((await this.#records.list(OPEN_JOBS, undefined, ASKED_MAX)).length === ASKED_MAX) {
-      const detail = `${ASKED_MAX} jobs wait or run, the limit: cancel some of them`;
-      throw new HoldfastError('HF_QUOTA_EXCEEDED', { detail });
-    }
+  /** @throws HoldfastError HF_QUOTA_EXCEEDED when too many jobs are open */
+  async create(job: JobRecord, caller: Caller): Promise<void> {
+    const open = await this.#records.list(OPEN_JOBS, undefined, ASKED_MAX);
+    const creators = open.map(({ json }) => openJobSchema.safeParse(json).data?.createdBy);
+    checkQuota(caller, creators, {
+      what: 'waiting or running jobs',
+      clusterMax: ASKED_MAX,
+      principalMax: PRINCIPAL_OPEN_JOBS_MAX,
+    });
     const created = await this.#records.change(creation(job));
     if (created === undefined) throw new HoldfastError('HF_CONFLICT');
   }
@@ -73,8 +77,8 @@ export class JobStore {
     ]);
     const leased = new Set(leases.map(({ key }) => key.slice(LEASES.length)));
     return open.map(({ key, json }) => {
-      const { target, dueAtMs } = openJobSchema.parse(json);
-      return { id: key.slice(OPEN_JOBS.length), target, dueAtMs, isLeased: leased.has(target) };
+      const job = openJobSchema.parse(json);
+      return { ...job, id: key.slice(OPEN_JOBS.length), isLeased: leased.has(job.target) };
     });
   }
 

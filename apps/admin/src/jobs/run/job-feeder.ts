@@ -2,11 +2,16 @@ import { asError, type Cancel, type Clock } from '@holdfast/io';
 import type { Logger } from '@holdfast/telemetry';
 import type { JobKinds } from '../kinds/job-kind.ts';
 import type { JobQueue } from '../queue/job-queue.ts';
+import { cancelAsked } from '../record/job-changes.ts';
+import { isOpen } from '../record/job-record.ts';
 import type { JobStore, OpenJob } from '../record/job-store.ts';
 import type { ScheduleStore } from '../schedule/schedule-store.ts';
+import type { JobRunner } from './job-runner.ts';
 
 /** Longest interval between two checks, in milliseconds. Not shorter, because each check wakes an idle range. */
 const LOOK_MS_MAX = 60_000;
+/** Longest interval while jobs are due or running, in milliseconds, so that those of a revoked key end soon. */
+const BUSY_LOOK_MS_MAX = 5000;
 /** Delay after a failed check. */
 const FAILED_LOOK_MS = 1000;
 
@@ -14,6 +19,8 @@ export interface JobFeederParts {
   readonly store: JobStore;
   readonly schedules: ScheduleStore;
   readonly kinds: JobKinds;
+  readonly runner: Pick<JobRunner, 'poke'>;
+  readonly isRevoked: (principal: string) => Promise<boolean>;
   readonly queue: JobQueue;
   readonly clock: Clock;
   readonly leaseMs: number;
@@ -23,6 +30,7 @@ export interface JobFeederParts {
 /**
  * Adds jobs to the queue when they are due: new ones, those of schedules, repeated ones, those of ended processes, and
  * those that the queue has lost. Every process has a feeder. A job that several of them add is in the queue only once.
+ * It also cancels the jobs and deletes the schedules of revoked keys.
  */
 export class JobFeeder {
   readonly #parts: JobFeederParts;
@@ -77,6 +85,7 @@ export class JobFeeder {
     let open = await store.open();
     const { nextAtMs, hasRun } = await this.#runSchedules(open);
     if (hasRun) open = await store.open();
+    open = await this.#cancelRevoked(open);
     const nowMs = clock.wallMs();
     const targets = new Set<string>();
     for (const { id, target, dueAtMs, isLeased } of open) {
@@ -87,17 +96,43 @@ export class JobFeeder {
     const later = [nextAtMs, ...open.map(({ dueAtMs }) => dueAtMs)].filter((atMs) => atMs > nowMs);
     const waits = later.map((atMs) => atMs - nowMs);
     // Check again after the lease: it can expire, and the queue can lose jobs.
-    if (open.some(({ dueAtMs }) => dueAtMs <= nowMs)) waits.push(leaseMs);
+    if (open.some(({ dueAtMs }) => dueAtMs <= nowMs)) waits.push(leaseMs, BUSY_LOOK_MS_MAX);
     return Math.min(LOOK_MS_MAX, ...waits);
   }
 
+  /** Cancels the jobs of revoked keys. Returns the jobs that are still open. */
+  async #cancelRevoked(open: OpenJob[]): Promise<OpenJob[]> {
+    const { store, runner, isRevoked, clock, log } = this.#parts;
+    const remaining: OpenJob[] = [];
+    for (const listed of open) {
+      const { id, createdBy } = listed;
+      if (createdBy !== undefined && (await isRevoked(createdBy))) {
+        // Another caller may have retried the job in the meantime.
+        const job = await store.change(id, (now) =>
+          now.createdBy === createdBy ? cancelAsked(now, clock.wallMs()) : now,
+        );
+        log.warn({ job: id, key: createdBy }, 'a job is cancelled because its API key is no longer valid');
+        runner.poke(id);
+        if (!isOpen(job)) continue;
+      }
+      remaining.push(listed);
+    }
+    return remaining;
+  }
+
   async #runSchedules(open: readonly OpenJob[]): Promise<{ nextAtMs: number; hasRun: boolean }> {
-    const { schedules, kinds, clock, log } = this.#parts;
+    const { schedules, kinds, isRevoked, clock, log } = this.#parts;
     const nowMs = clock.wallMs();
     let nextAtMs = Number.POSITIVE_INFINITY;
     let hasRun = false;
     for (const stored of await schedules.list()) {
       const { schedule } = stored;
+      if (await isRevoked(schedule.createdBy)) {
+        const { name, createdBy: key } = schedule;
+        if (await schedules.deleteUnchanged(name, stored.revision))
+          log.warn({ schedule: name, key }, 'a schedule is deleted because its API key is no longer valid');
+        continue;
+      }
       const kind = kinds.get(schedule.kind);
       if (schedule.nextAtMs > nowMs || kind === undefined) {
         if (kind !== undefined) nextAtMs = Math.min(nextAtMs, schedule.nextAtMs);

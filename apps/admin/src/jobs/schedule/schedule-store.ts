@@ -1,5 +1,6 @@
-import type { SystemRecord, SystemRecords } from '@holdfast/access';
+import type { Caller, SystemRecord, SystemRecords } from '@holdfast/access';
 import { HoldfastError } from '@holdfast/wire';
+import { checkQuota, PRINCIPAL_SCHEDULES_MAX } from '../job-quota.ts';
 import { newJob } from '../record/job-changes.ts';
 import { newJobId } from '../record/job-record.ts';
 import { creation } from '../record/job-steps.ts';
@@ -32,13 +33,15 @@ export class ScheduleStore {
     return record === undefined ? undefined : stored(record).schedule;
   }
 
-  /** Creates or replaces the schedule. @throws HoldfastError HF_QUOTA_EXCEEDED beyond SCHEDULES_MAX */
-  async put(schedule: ScheduleRecord): Promise<void> {
-    const all = await this.list();
-    if (all.length === SCHEDULES_MAX && all.every((other) => other.schedule.name !== schedule.name)) {
-      const detail = `a cluster has at most ${SCHEDULES_MAX} schedules`;
-      throw new HoldfastError('HF_QUOTA_EXCEEDED', { detail });
-    }
+  /** Creates or replaces the schedule. @throws HoldfastError HF_QUOTA_EXCEEDED when there are too many */
+  async put(schedule: ScheduleRecord, caller: Caller): Promise<void> {
+    const others = (await this.list()).filter((other) => other.schedule.name !== schedule.name);
+    const creators = others.map((other) => other.schedule.createdBy);
+    checkQuota(caller, creators, {
+      what: 'schedules',
+      clusterMax: SCHEDULES_MAX,
+      principalMax: PRINCIPAL_SCHEDULES_MAX,
+    });
     await this.#records.put(PREFIX + schedule.name, schedule);
   }
 
@@ -46,12 +49,15 @@ export class ScheduleStore {
   async delete(name: string): Promise<void> {
     const record = await this.#records.get(PREFIX + name);
     if (record === undefined) throw new HoldfastError('HF_NOT_FOUND');
+    if (!(await this.deleteUnchanged(name, record.revision))) throw new HoldfastError('HF_CONFLICT');
+  }
+
+  /** Deletes the schedule if it still has this revision. */
+  async deleteUnchanged(name: string, revision: number): Promise<boolean> {
     const key = PREFIX + name;
-    const deleted = await this.#records.change({
-      checks: [{ key, expect: record.revision }],
-      steps: [{ key }],
-    });
-    if (deleted === undefined) throw new HoldfastError('HF_CONFLICT');
+    return (
+      (await this.#records.change({ checks: [{ key, expect: revision }], steps: [{ key }] })) !== undefined
+    );
   }
 
   /**

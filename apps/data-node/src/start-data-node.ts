@@ -12,6 +12,7 @@ import { nodeCodecs, storageKernels, WorkerCompactor } from '@holdfast/lsm-node'
 import { type Node, type NodeOptions, TREE_PREFIX_BYTES } from '@holdfast/store';
 import {
   addEdgeHook,
+  awaitEarlierResponses,
   type Fatal,
   httpEdgeOptions,
   limitConnections,
@@ -111,6 +112,7 @@ export async function startDataNode(settings: Settings, log: Logger, fatal: Fata
   limitConnections(fastify);
   addEdgeHook(fastify);
   refuseUnknownRoutes(fastify);
+  fastify.addHook('onRequest', awaitEarlierResponses);
   const app = await NestFactory.create<NestFastifyApplication>(
     DataNodeModule.of(
       transport.node,

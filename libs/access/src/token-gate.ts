@@ -1,5 +1,5 @@
 import { assert } from '@holdfast/io';
-import { holdfastErrorOf, replyProblem, tokenRefusalOf } from '@holdfast/service';
+import { awaitEarlierResponses, holdfastErrorOf, replyProblem, tokenRefusalOf } from '@holdfast/service';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { Authenticator } from './authenticator.ts';
 import type { Caller } from './caller.ts';
@@ -40,9 +40,8 @@ export function addTokenGate(
     admit?.(caller, request, reply);
   });
   fastify.addHook('onRoute', (route) => {
-    if (isPublic(route.url)) return;
     const others = route.onRequest ?? [];
-    route.onRequest = [enter, ...(Array.isArray(others) ? others : [others])];
+    route.onRequest = [isPublic(route.url) ? awaitEarlierResponses : enter, ...(Array.isArray(others) ? others : [others])];
   });
 }
 

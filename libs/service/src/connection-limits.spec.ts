@@ -3,6 +3,7 @@ import { connect, type Socket } from 'node:net';
 import Fastify from 'fastify';
 import { expect, it, onTestFinished } from 'vitest';
 import {
+  awaitEarlierResponses,
   ConnectionLimits,
   limitConnections,
   UNAUTHENTICATED_PIPELINED_REQUESTS_MAX,
@@ -15,6 +16,7 @@ async function start() {
   const served = { count: 0 };
   limitConnections(app, limits);
   app.get('/', () => String(++served.count));
+  app.get('/page', { onRequest: awaitEarlierResponses }, (_request, { raw }) => (raw.socket === null ? 'early' : 'in turn'));
   app.get('/:principal', ({ raw, url }) => {
     limits.authenticated(raw.socket, url);
     return 'welcome';
@@ -62,4 +64,11 @@ it('closes a connection that pipelines many requests without a token', async () 
   socket.write(requestFor('/').repeat(500));
   await closed(socket);
   expect(served.count).toBe(1 + UNAUTHENTICATED_PIPELINED_REQUESTS_MAX);
+});
+
+it('builds the response to a pipelined request for a public page after the previous one is sent', async () => {
+  const socket = await (await start()).open();
+  let text = '';
+  socket.on('data', (part) => (text += String(part))).write(requestFor('/page').repeat(3));
+  await expect.poll(() => text.match(/early|in turn/g)).toEqual(['in turn', 'in turn', 'in turn']);
 });

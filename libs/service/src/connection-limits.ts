@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { HoldfastError } from '@holdfast/wire';
-import type { FastifyInstance } from 'fastify';
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { EvictingPool } from './evicting-pool.ts';
 import { FairShares } from './fair-shares.ts';
 
@@ -77,4 +77,13 @@ export function limitConnections(fastify: FastifyInstance, limits = new Connecti
     }
     done();
   });
+}
+
+/**
+ * A hook for routes without a token, which delays a pipelined request until the previous response is sent. Otherwise a
+ * client that reads nothing could have all of these responses built and kept in memory.
+ */
+export function awaitEarlierResponses(_request: FastifyRequest, { raw }: FastifyReply, done: () => void): void {
+  if (raw.socket === null) raw.once('socket', () => setImmediate(done));
+  else done();
 }

@@ -15,6 +15,10 @@ export class EvictingPool<T> {
     this.#evict = evict;
   }
 
+  get isFull(): boolean {
+    return this.#total >= this.#capacity;
+  }
+
   has(member: T): boolean {
     return this.#weights.has(member);
   }

@@ -7,6 +7,7 @@ export {
 } from './cluster-view.ts';
 export {
   AUTHENTICATED_CONNECTIONS_MAX,
+  awaitEarlierResponses,
   limitConnections,
   UNAUTHENTICATED_CONNECTIONS_MAX,
   UNAUTHENTICATED_PIPELINED_REQUESTS_MAX,

@@ -32,10 +32,14 @@ import { abort, RequestStream } from './request-stream.ts';
 const CHECK_MS = 1000;
 /** Time for a client to close its side of a connection that has ended, in milliseconds. */
 const CLOSE_MS_MAX = 10_000;
-/** The flow-control window of a connection with a valid token, in bytes. Streams keep the default of 64 KiB. */
-const CONNECTION_WINDOW_BYTES = 1024 * 1024;
-/** What a stream that is not read can buffer, in bytes: its window, and the high-water mark of its `Readable`. */
-const UNREAD_BYTES_MAX = 128 * 1024;
+/** The flow-control window of a stream until its connection has presented a valid token, in bytes: the default of HTTP/2. */
+const FIRST_WINDOW_BYTES = 65_535;
+/** The window of the connection and of its streams after that, in bytes. Every write of Deno fits into it. */
+const WINDOW_BYTES = 1024 * 1024;
+/** What the `Readable` of a stream buffers in addition to the window, in bytes. */
+const HIGH_WATER_MARK_BYTES = 64 * 1024;
+/** More streams without a token than health checks and documentation pages need on one connection. */
+const BUSY_STREAMS = 8;
 /** An estimate of the memory of a stream without its fields and body, in bytes. */
 const STREAM_BYTES = 8 * 1024;
 
@@ -102,6 +106,9 @@ export class Http2Server {
     evict(arrival);
   });
   readonly #unanswered = new Set<Arrival>();
+  /** New connections, of which one per turn of the event loop gets its session. */
+  readonly #accepted = new Set<Socket>();
+  #opening: NodeJS.Immediate | undefined;
   #answering: NodeJS.Immediate | undefined;
   /** Runs while there are connections. */
   #timer: NodeJS.Timeout | undefined;
@@ -113,6 +120,20 @@ export class Http2Server {
 
   /** Takes over a connection whose first bytes are the preface of HTTP/2. */
   serve(socket: Socket): void {
+    // The first bytes of a connection can begin a hundred streams, so many connections at once would block the process.
+    this.#accepted.add(socket.on('error', () => undefined));
+    socket.once('close', () => this.#accepted.delete(socket));
+    this.#opening ??= setImmediate(this.#openNext);
+  }
+
+  readonly #openNext = (): void => {
+    const [socket] = this.#accepted;
+    this.#accepted.delete(socket);
+    this.#opening = this.#accepted.size > 0 ? setImmediate(this.#openNext) : undefined;
+    if (socket?.destroyed === false) this.#open(socket);
+  };
+
+  #open(socket: Socket): void {
     // The HTTP/1.1 server keeps a connection open after its client has closed it; `node:http2` does not expect that.
     socket.once('end', () => socket.destroy());
     this.#server.once('session', (session) => {
@@ -174,7 +195,8 @@ export class Http2Server {
       this.#admit(arrival, principal);
       return;
     }
-    const bodyBytes = head.declaredBytes < UNREAD_BYTES_MAX ? head.declaredBytes : UNREAD_BYTES_MAX;
+    const unreadBytes = HIGH_WATER_MARK_BYTES + (connection.isAuthenticated ? WINDOW_BYTES : FIRST_WINDOW_BYTES);
+    const bodyBytes = head.declaredBytes < unreadBytes ? head.declaredBytes : unreadBytes;
     this.#unchecked.add(arrival, STREAM_BYTES + head.bytes + (stream.endAfterHeaders ? 0 : bodyBytes));
     principal.then(
       (id) => this.#admit(arrival, id),
@@ -214,16 +236,21 @@ export class Http2Server {
     this.#options.connections?.authenticated(socket, principal);
     connection.isAuthenticated = true;
     this.#unauthenticated.delete(connection);
-    session.settings({ maxConcurrentStreams: HTTP2_CONNECTION_STREAMS_MAX });
-    session.setLocalWindowSize(CONNECTION_WINDOW_BYTES);
+    session.settings({ maxConcurrentStreams: HTTP2_CONNECTION_STREAMS_MAX, initialWindowSize: WINDOW_BYTES });
+    session.setLocalWindowSize(WINDOW_BYTES);
   }
 
   /** Leaves a request to the routes, which answer public ones and reject the others. */
   #refuse(arrival: Arrival, thrown: unknown): void {
-    const { request } = arrival;
+    const { connection, request } = arrival;
     const { stream } = request;
     this.#unchecked.delete(arrival);
     if (stream.closed || stream.destroyed) return;
+    // A connection that keeps opening streams while the pool is full is closed before it has opened all of them.
+    if (this.#refused.isFull && !connection.isAuthenticated && connection.streams.size > BUSY_STREAMS) {
+      destroy(connection);
+      return;
+    }
     REFUSALS.set(request, holdfastErrorOf(thrown));
     // The body is dropped. After a reset instead, some clients lose the response, such as curl 7.88 and httpx 0.29.
     stream.resume();

@@ -70,6 +70,7 @@ export function ordinaryOptions(
 ): RequestOptions {
   // Trailers are not passed on, and `node:http2` has already answered an expectation.
   const { te: _te, trailer: _trailer, expect: _expect, ...others } = headers;
+  if (!hasBody) delete others['content-length'];
   // Node.js sends the body of a deletion without any framing otherwise.
   if (hasBody && Number.isNaN(declaredBytes)) others['transfer-encoding'] = 'chunked';
   return { method, path: url, headers: others, setHost: false };

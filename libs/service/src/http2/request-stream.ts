@@ -37,6 +37,8 @@ export class RequestStream implements DirectResponse {
   /** The body so far, while the request may still be served directly. */
   readonly #body = new BodyBuffer();
   #passed: ClientRequest | undefined;
+  /** False once no route will read the rest of the body, which is then dropped instead of buffered. */
+  #wantsBody: boolean;
   #droppedBytes = 0;
   /** When the request must be complete, and when the client must have accepted the current piece of the response. */
   #arrivalDeadlineMs = performance.now() + HTTP_REQUEST_MS_MAX;
@@ -53,6 +55,7 @@ export class RequestStream implements DirectResponse {
     this.#stream = stream;
     this.#head = head;
     this.#parts = parts;
+    this.#wantsBody = head.method !== 'GET' && head.method !== 'HEAD';
     stream.on('data', (bytes: Buffer) => this.#data(bytes));
     stream.once('end', () => this.#arrived()).once('close', () => this.#closed());
     if (head.isUnusual || !parts.service.collects(head)) this.#passOn(this.#body.take());
@@ -83,8 +86,8 @@ export class RequestStream implements DirectResponse {
   }
 
   #data(bytes: Buffer): void {
-    if (this.#isAnswered) {
-      // The rest of the request is read and dropped: after a reset, some clients lose the response.
+    if (!this.#wantsBody) {
+      // The stream is not reset at once, because then some clients lose the response.
       this.#droppedBytes += bytes.length;
       if (this.#droppedBytes > LINGER_BYTES_MAX) abort(this.#stream);
     } else if (this.#passed === undefined) {
@@ -107,11 +110,12 @@ export class RequestStream implements DirectResponse {
       this.#isWorking = false;
       this.#passOn(body);
     }
-    this.#passed?.end();
+    if (this.#wantsBody && this.#passed?.writableEnded === false) this.#passed.end();
   }
 
   #answered(): void {
     this.#isAnswered = true;
+    this.#wantsBody = false;
     if (this.#isWorking && this.isOver) this.#parts.ended();
     this.#isWorking = false;
   }
@@ -161,7 +165,7 @@ export class RequestStream implements DirectResponse {
   /** @param body the part that has already arrived */
   #passOn(body: Uint8Array): void {
     const stream = this.#stream;
-    const hasBody = !stream.endAfterHeaders;
+    const hasBody = this.#wantsBody && !stream.endAfterHeaders;
     let passed: ClientRequest;
     try {
       passed = this.#parts.ordinary(ordinaryOptions(this.#head, hasBody));
@@ -175,15 +179,18 @@ export class RequestStream implements DirectResponse {
     let hasResponse = false;
     passed.on('response', (response) => {
       hasResponse = true;
+      this.#wantsBody = false;
+      stream.resume();
       this.#follow(response);
     });
     passed.on('drain', () => stream.resume()).on('error', () => undefined);
     passed.on('close', () => {
       if (!hasResponse) this.cut();
     });
-    if (body.length > 0) passed.write(body);
+    if (!hasBody) passed.end();
+    else if (body.length > 0) passed.write(body);
     // The response may come before the body.
-    else if (hasBody) passed.flushHeaders();
+    else passed.flushHeaders();
   }
 
   /** Sends a response of the HTTP/1.1 server. */
@@ -196,7 +203,6 @@ export class RequestStream implements DirectResponse {
       isWriting = false;
       if (response.readableEnded) {
         this.#answered();
-        this.#stream.resume();
         this.#write(new Uint8Array(0), undefined);
       } else if (response.destroyed) {
         this.cut();

@@ -38,10 +38,12 @@ export function readSettings<S extends z.ZodObject>(schema: S, environment: Envi
   }
   const result = schema.safeParse(values);
   if (!result.success) {
-    for (const { path, message } of result.error.issues) {
+    for (const { code, path, message } of result.error.issues) {
       const [key, ...inside] = path;
       const where = [variableOf(String(key)), ...inside.map(String)].join(' ');
-      problems.push(`${where}: ${key !== undefined && String(key) in values ? message : 'is missing'}`);
+      // A rule about several settings says why this one is needed.
+      const missing = code === 'custom' ? `is missing: ${message}` : 'is missing';
+      problems.push(`${where}: ${key !== undefined && String(key) in values ? message : missing}`);
     }
   }
   if (problems.length > 0 || !result.success) throw new SettingsError(problems);

@@ -41,7 +41,10 @@ export function addTokenGate(
   });
   fastify.addHook('onRoute', (route) => {
     const others = route.onRequest ?? [];
-    route.onRequest = [isPublic(route.url) ? awaitEarlierResponses : enter, ...(Array.isArray(others) ? others : [others])];
+    route.onRequest = [
+      isPublic(route.url) ? awaitEarlierResponses : enter,
+      ...(Array.isArray(others) ? others : [others]),
+    ];
   });
 }
 

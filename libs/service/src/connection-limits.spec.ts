@@ -16,7 +16,9 @@ async function start() {
   const served = { count: 0 };
   limitConnections(app, limits);
   app.get('/', () => String(++served.count));
-  app.get('/page', { onRequest: awaitEarlierResponses }, (_request, { raw }) => (raw.socket === null ? 'early' : 'in turn'));
+  app.get('/page', { onRequest: awaitEarlierResponses }, (_request, { raw }) =>
+    raw.socket === null ? 'early' : 'in turn',
+  );
   app.get('/:principal', ({ raw, url }) => {
     limits.authenticated(raw.socket, url);
     return 'welcome';

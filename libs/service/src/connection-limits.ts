@@ -83,7 +83,11 @@ export function limitConnections(fastify: FastifyInstance, limits = new Connecti
  * A hook for routes without a token, which delays a pipelined request until the previous response is sent. Otherwise a
  * client that reads nothing could have all of these responses built and kept in memory.
  */
-export function awaitEarlierResponses(_request: FastifyRequest, { raw }: FastifyReply, done: () => void): void {
+export function awaitEarlierResponses(
+  _request: FastifyRequest,
+  { raw }: FastifyReply,
+  done: () => void,
+): void {
   if (raw.socket === null) raw.once('socket', () => setImmediate(done));
   else done();
 }

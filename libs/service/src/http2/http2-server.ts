@@ -123,7 +123,7 @@ export class Http2Server {
     // The first bytes of a connection can begin a hundred streams, so many connections at once would block the process.
     this.#accepted.add(socket.on('error', () => undefined));
     socket.once('close', () => this.#accepted.delete(socket));
-    this.#opening ??= setImmediate(this.#openNext);
+    if (this.#opening === undefined) this.#opening = setImmediate(this.#openNext);
   }
 
   readonly #openNext = (): void => {
@@ -195,7 +195,8 @@ export class Http2Server {
       this.#admit(arrival, principal);
       return;
     }
-    const unreadBytes = HIGH_WATER_MARK_BYTES + (connection.isAuthenticated ? WINDOW_BYTES : FIRST_WINDOW_BYTES);
+    const unreadBytes =
+      HIGH_WATER_MARK_BYTES + (connection.isAuthenticated ? WINDOW_BYTES : FIRST_WINDOW_BYTES);
     const bodyBytes = head.declaredBytes < unreadBytes ? head.declaredBytes : unreadBytes;
     this.#unchecked.add(arrival, STREAM_BYTES + head.bytes + (stream.endAfterHeaders ? 0 : bodyBytes));
     principal.then(
@@ -256,7 +257,7 @@ export class Http2Server {
     stream.resume();
     this.#unanswered.add(arrival);
     this.#refused.add(arrival);
-    this.#answering ??= setImmediate(this.#answer);
+    if (this.#answering === undefined) this.#answering = setImmediate(this.#answer);
   }
 
   readonly #answer = (): void => {

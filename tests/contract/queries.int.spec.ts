@@ -190,3 +190,68 @@ describe('a query', () => {
     expect(await query('SELECT key FROM nowhere')).toMatchObject({ code: 'HF_KEYSPACE_NOT_FOUND' });
   });
 });
+
+describe('statements and values through a gateway', () => {
+  const send = (method: string, path: string, body?: string, headers = {}): Promise<Response> =>
+    fetch(`${gateway.url}/v1/${path}`, {
+      method,
+      body,
+      headers: { 'content-type': 'application/json', ...headers },
+    });
+
+  it('rejects another statement under a used idempotency key, and knows the first', async () => {
+    await using over = await connect(gateway.url);
+    await over.keyspaces.create('once', { defaultTtlMs: 600_000 });
+    expect((await send('PUT', 'keyspaces/once/keys/a?ttl=never', '{\n  "n": 1\n}')).status).toBe(200);
+    await over.keyspace('once').set('b', { n: 1 }, { ttlMs: 'never' });
+    await over.keyspace('once').atomic().set('c', { n: 1 }, { ttlMs: 'never' }).commit();
+    const run = (text: string): Promise<Response> =>
+      send('POST', 'query', JSON.stringify({ query: text }), { 'idempotency-key': 'raise' });
+    expect((await run('UPDATE once SET n = n + 1 WHERE TRUE')).status).toBe(200);
+    expect((await run('UPDATE once SET n = 7 WHERE TRUE')).status).toBe(422);
+    await expect(
+      over.query('DELETE FROM once WHERE TRUE', [], { idempotencyKey: 'raise' }).changes(),
+    ).rejects.toMatchObject({
+      code: 'HF_IDEMPOTENCY_MISMATCH',
+    });
+    expect(await (await send('GET', 'operations/raise')).json()).toMatchObject({
+      operation: 'statement',
+      outcome: 'applied',
+    });
+    expect(await over.operation('raise')).toMatchObject({ kind: OpKind.query, succeeded: true });
+    const row = { value: { n: 2 }, expires_at: null };
+    expect(await over.query('SELECT value, expires_at FROM once').all()).toEqual([row, row, row]);
+  });
+
+  it('checks JSON values in the same way in every request', async () => {
+    await db.keyspaces.create('deep');
+    const nested = (levels: number): string => '['.repeat(levels) + ']'.repeat(levels);
+    const statuses = async (value: string): Promise<readonly unknown[]> => {
+      const forms = [
+        `"value":${value}`,
+        `"text":${JSON.stringify(value)},"content_type":"application/ld+json"`,
+      ];
+      const found: unknown[] = [(await send('PUT', 'keyspaces/deep/keys/k', value)).status];
+      for (const form of forms) {
+        const put = `{"op":"put","keyspace":"deep","key":"k",${form}}`;
+        found.push((await send('POST', 'transactions', `{"then":[${put}]}`)).status);
+        const batch = await send('POST', 'batch', `{"operations":[${put}]}`);
+        const { results } = (await batch.json()) as {
+          readonly results?: readonly { readonly status: number }[];
+        };
+        found.push(results?.[0].status ?? batch.status);
+      }
+      const statement = `{"query":"SELECT key FROM deep WHERE value = $1","parameters":[${value}]}`;
+      return [...found, (await send('POST', 'query', statement)).status];
+    };
+    expect(new Set(await statuses(nested(256)))).toEqual(new Set([200]));
+    expect(new Set(await statuses(nested(257)))).toEqual(new Set([400]));
+    expect(new Set(await statuses('{"a":1,}'))).toEqual(new Set([400]));
+    await using over = await connect(gateway.url);
+    const deepest: unknown = JSON.parse(nested(256));
+    expect(await over.query('SELECT * FROM deep WHERE value = $1', [deepest]).all()).toEqual([
+      { key: 'k', value: deepest },
+    ]);
+    expect(await over.keyspace('deep').getMany(['k'])).toMatchObject([{ value: deepest }]);
+  });
+});

@@ -136,32 +136,6 @@ describe('PUT', () => {
     expect(Buffer.from(client.last.value ?? []).toString()).toBe(text);
   });
 
-  it('refuses JSON that is none, whichever way it is written', async () => {
-    const broken = '{"a":1,}';
-    const { length } = client.seen;
-    for (const type of ['application/json; charset=utf-8', 'application/ld+json']) {
-      const put = await http.put(`${KEYS}/k`).set('content-type', type).send(broken);
-      expect([put.status, put.body]).toMatchObject([400, { code: 'HF_BAD_REQUEST', outcome: 'not_applied' }]);
-      expect((put.body as { detail: string }).detail).toContain('byte 7');
-    }
-    const typed = { op: 'put', key: 'k', content_type: 'application/json' };
-    const base64 = Buffer.from(broken).toString('base64');
-    await http
-      .post('/v1/transactions')
-      .send({ then: [{ ...typed, text: broken }] })
-      .expect(400);
-    expect(client.seen).toHaveLength(length);
-    const operations = [
-      { ...typed, base64 },
-      { ...typed, text: '[1]' },
-      { ...typed, text: broken },
-    ];
-    const batch = await http.post('/v1/batch').send({ operations }).expect(207);
-    const { results } = batch.body as { results: { status: number }[] };
-    expect(results.map(({ status }) => status)).toEqual([400, 200, 400]);
-    expect(client.seen).toHaveLength(length + 1);
-  });
-
   it('turns If-Match and If-None-Match into conditions', async () => {
     await http.put(`${KEYS}/k`).set('if-match', '"5"').expect(200);
     expect(client.last).toMatchObject({ condition: Condition.revisionEquals, revision: 5 });

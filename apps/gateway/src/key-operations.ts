@@ -16,7 +16,6 @@ import {
   ttlMs,
   writeLevel,
 } from './request-options.ts';
-import { checkTypedValue } from './values/json-value.ts';
 
 export interface KeyQuery extends ReadQuery {
   readonly key_encoding?: string | readonly string[];
@@ -71,7 +70,6 @@ export function putOperation(request: KeyRequest): KeyOperation {
   const { keyspace, key } = targetOf(request);
   const { condition, revision } = writeCondition(headers['if-match'], headers['if-none-match']);
   const returnExisted = returnsExisted(headers['holdfast-tell-existed']);
-  checkTypedValue(value, headers['content-type']);
   const { idempotencyKey, briefRecord } = once(request);
   const { consistency, minRevision, beforeRevision, afterRevision } = writeLevel(request.query, headers);
   return {

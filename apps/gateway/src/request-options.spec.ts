@@ -71,7 +71,8 @@ it('reads durations with and without a unit', () => {
 });
 
 it('reads a time to live from one place', () => {
-  expect(ttlMs(undefined, undefined)).toBe(0);
+  expect(ttlMs(undefined, undefined)).toBeUndefined();
+  expect(ttlMs('never', undefined)).toBe('never');
   expect(ttlMs('5', undefined)).toBe(5000);
   expect(ttlMs(undefined, '5m')).toBe(300_000);
   expect(() => ttlMs('5', '5')).toThrow('HF_BAD_REQUEST');

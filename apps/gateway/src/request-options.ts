@@ -1,3 +1,4 @@
+import type { Ttl } from '@holdfast/client';
 import {
   Consistency,
   DEADLINE_MS_DEFAULT,
@@ -171,13 +172,14 @@ export function durationMs(text: string, name: string, max: number): number {
   return value;
 }
 
-/** `?ttl=` or `Holdfast-TTL`, in milliseconds; 0 = none. @throws HoldfastError HF_BAD_REQUEST. */
-export function ttlMs(query: Multiple, header: Multiple): number {
-  if (query === undefined && header === undefined) return 0;
+/** `?ttl=` or `Holdfast-TTL`, in milliseconds; undefined when the request has neither. @throws HoldfastError HF_BAD_REQUEST. */
+export function ttlMs(query: Multiple, header: Multiple): Ttl | undefined {
+  if (query === undefined && header === undefined) return undefined;
   if (query !== undefined && header !== undefined) {
     throw new HoldfastError('HF_BAD_REQUEST', { detail: 'give either ttl or Holdfast-TTL' });
   }
-  return durationMs(single(query ?? header, 'ttl') ?? '', 'ttl', TTL_MS_MAX);
+  const text = single(query ?? header, 'ttl') ?? '';
+  return text === 'never' ? text : durationMs(text, 'ttl', TTL_MS_MAX);
 }
 
 /** `Holdfast-Tell-Existed`: `true`, or absent. @throws HoldfastError HF_BAD_REQUEST. */

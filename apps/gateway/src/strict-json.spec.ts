@@ -1,7 +1,8 @@
+import { JSON_DEPTH_MAX } from '@holdfast/index';
 import { HoldfastError } from '@holdfast/wire';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { JSON_DEPTH_MAX, parseStrictJson, RawJson, strictJsonSteps } from './strict-json.ts';
+import { parseStrictJson, RawJson, strictJsonSteps } from './strict-json.ts';
 
 const parse = (text: string, raw?: readonly string[]) => parseStrictJson(Buffer.from(text), new Set(raw));
 

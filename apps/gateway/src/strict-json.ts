@@ -1,8 +1,6 @@
+import { JSON_DEPTH_MAX } from '@holdfast/index';
 import { decodeUtf8 } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
-
-/** Greatest nesting of objects and arrays. */
-export const JSON_DEPTH_MAX = 64;
 
 /** A member that keeps its original text. The syntax is checked, and numbers are not rounded. */
 export class RawJson {
@@ -22,6 +20,8 @@ export type StrictJson =
   | readonly StrictJson[]
   | { readonly [name: string]: StrictJson };
 
+/** A raw member of the document itself can be a list of values, such as the parameters of a statement. */
+const LIST_LEVELS = 1;
 const NO_MEMBERS: ReadonlySet<string> = new Set();
 /** Length of a step of {@link strictJsonSteps}, in characters. */
 const STEP_CHARS = 128 * 1024;
@@ -96,7 +96,7 @@ class Parser {
         const name = this.#name(object);
         const isRaw = this.#rawMembers.has(name);
         if (!isRaw && this.#next() === OPEN_BRACKET) object[name] = yield* this.#topArray();
-        else object[name] = isRaw ? this.#rawValue() : this.#value();
+        else object[name] = isRaw ? this.#rawValue(LIST_LEVELS) : this.#value();
       } while (this.#more(CLOSE_BRACE));
     }
     this.#depth--;
@@ -174,9 +174,14 @@ class Parser {
     return name;
   }
 
-  #rawValue(): RawJson {
+  /** @param envelope levels that enclose the values */
+  #rawValue(envelope = 0): RawJson {
     const start = this.#at;
+    // A value may be as deep here as in a request of its own.
+    const depth = this.#depth;
+    this.#depth = -envelope;
     this.#check();
+    this.#depth = depth;
     return new RawJson(this.#text.slice(start, this.#at));
   }
 

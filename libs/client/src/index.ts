@@ -50,6 +50,7 @@ export { UnreadableValueError } from './api/unreadable-value.ts';
 export type { ClientObserver } from './observer.ts';
 export type { VersionRange } from './link/hello.ts';
 export type {
+  ExpiryTime,
   Operation,
   OpResult,
   ReplicaRole,
@@ -57,7 +58,10 @@ export type {
   RequestedCheck,
   RequestedStep,
   TransactionRequest,
+  Ttl,
 } from './operation.ts';
+export { keepExpiry } from './operation.ts';
+export { findOperation } from './query/statement-record.ts';
 export type { Indexes } from './indexes/indexes.ts';
 export type { IndexFieldOption, IndexInfo, NewIndexOptions, VerifiedIndex } from './indexes/index-info.ts';
 export { type Query, type QueryOptions, sql, type Statement } from './query/query.ts';

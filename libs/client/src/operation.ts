@@ -14,6 +14,23 @@ import type {
 import type { OperationTrace } from './trace.ts';
 
 /**
+ * How long a new value lives: a number of milliseconds, or `'never'` for a value that does not expire (0 is another spelling
+ * of it). Only a write that has no time to live at all gets the default of its keyspace.
+ */
+export type Ttl = number | 'never';
+
+/** A fixed time of expiry, for a value that keeps the one it has. */
+export interface ExpiryTime {
+  /** Milliseconds since 1970. */
+  readonly atMs: number;
+}
+
+/** The `ttlMs` of a put that keeps the expiry of a stored value exactly. @param expiresAtMs as it is stored: 0 = never */
+export function keepExpiry(expiresAtMs: number): ExpiryTime | 'never' {
+  return expiresAtMs === 0 ? 'never' : { atMs: expiresAtMs };
+}
+
+/**
  * One operation on bytes. Keys and values are not copied: do not change them until the operation has settled, because a
  * retry reads them again. The client chooses a `WriteWindow` for each attempt itself; a proxy passes on that of its caller.
  */
@@ -36,8 +53,8 @@ export interface Operation extends WriteWindow {
   readonly condition?: Condition | undefined;
   /** Write: the revision that `Condition.revisionEquals` compares with. Read: read at this revision. */
   readonly revision?: number | undefined;
-  /** Put: time to live in milliseconds; 0 = no expiry. */
-  readonly ttlMs?: number | undefined;
+  /** Put, and increment of a new counter. Default: that of the keyspace. An {@link ExpiryTime} is for puts, and not over HTTP. */
+  readonly ttlMs?: Ttl | ExpiryTime | undefined;
   /** Write: 1 to IDEMPOTENCY_KEY_BYTES_MAX bytes. With it, a write with an unknown outcome is repeated. */
   readonly idempotencyKey?: Uint8Array | undefined;
   /**
@@ -118,8 +135,8 @@ export interface RequestedStep {
   /** Put: the value. Increment: 8 bytes, two's complement, little-endian. */
   readonly value?: Uint8Array | undefined;
   readonly contentType?: Uint8Array | undefined;
-  /** Put: time to live in milliseconds; 0 = no expiry. */
-  readonly ttlMs?: number | undefined;
+  /** Put, and increment of a new counter. Default: that of the keyspace. */
+  readonly ttlMs?: Ttl | undefined;
 }
 
 /** The role of the replica that responded. */

@@ -3,7 +3,6 @@ import type { JsonPath } from './json-path.ts';
 import {
   Char,
   JSON_DEPTH_MAX,
-  NOT_JSON,
   skipColon,
   skipPlain,
   skipPlainWords,
@@ -12,6 +11,9 @@ import {
   skipValue,
 } from './json-scanner.ts';
 import { unescapeString } from './json-string.ts';
+
+/** Like every failure of the scanner, it is negative. */
+const NOT_JSON = -1;
 
 /** The next steps of all paths with a common beginning. */
 interface PathNode {
@@ -47,17 +49,18 @@ export class FieldReader {
   /**
    * Reads the document `bytes[start .. end)`.
    *
+   * @param envelope the levels of objects and arrays that enclose stored values, and do not count towards their depth
    * @returns false when it is not JSON and therefore has no fields
    */
-  read(bytes: Uint8Array, start = 0, end = bytes.length): boolean {
+  read(bytes: Uint8Array, start = 0, end = bytes.length, envelope = 0): boolean {
     if (bytes !== this.#bytes) {
       this.#bytes = bytes;
       this.#words = wordsOf(bytes);
     }
     this.#end = end;
     this.#forget();
-    const behind = this.#value(skipSpace(bytes, start, end), this.#root, 0);
-    if (behind !== NOT_JSON && skipSpace(bytes, behind, end) === end) return true;
+    const behind = this.#value(skipSpace(bytes, start, end), this.#root, 0 - envelope);
+    if (behind >= 0 && skipSpace(bytes, behind, end) === end) return true;
     this.#forget();
     return false;
   }
@@ -88,7 +91,7 @@ export class FieldReader {
     let node = this.#root;
     node.fields.push(field);
     for (const step of path) {
-      node = typeof step === 'string' ? memberOf(node, utf8(step)) : itemOf(node, step);
+      node = typeof step === 'string' ? memberOf(node, nameBytes(step)) : itemOf(node, step);
       node.fields.push(field);
     }
     assert(node.field === -1, 'each path is asked for once');
@@ -131,19 +134,19 @@ export class FieldReader {
         wanted = memberAt(bytes, name, next++, members);
       } else {
         next = skipString(bytes, name - 1, end);
-        if (next === NOT_JSON) return NOT_JSON;
+        if (next < 0) return NOT_JSON;
         const text = unescapeString(bytes.subarray(name, next - 1));
         wanted = memberAt(text, 0, text.length, members);
       }
       next = skipColon(bytes, next, end);
-      if (next === NOT_JSON) return NOT_JSON;
+      if (next < 0) return NOT_JSON;
       if (wanted === undefined) {
         next = bytes[next] === Char.quote ? this.#string(next) : skipValue(bytes, next, end, depth + 1);
       } else {
         for (const field of wanted.fields) this.#starts[field] = -1;
         next = this.#value(next, wanted, depth + 1);
       }
-      if (next === NOT_JSON) return NOT_JSON;
+      if (next < 0) return NOT_JSON;
       next = skipSpace(bytes, next, end);
       if (next >= end) return NOT_JSON;
       if (bytes[next] === Char.closeObject) return next + 1;
@@ -162,7 +165,7 @@ export class FieldReader {
       const wanted = items.find((item) => item.position === position)?.node;
       next =
         wanted === undefined ? skipValue(bytes, next, end, depth + 1) : this.#value(next, wanted, depth + 1);
-      if (next === NOT_JSON) return NOT_JSON;
+      if (next < 0) return NOT_JSON;
       next = skipSpace(bytes, next, end);
       if (next >= end) return NOT_JSON;
       if (bytes[next] === Char.closeArray) return next + 1;
@@ -179,6 +182,11 @@ const WORDS_BYTES_MIN = 2048;
 function wordsOf({ buffer, byteOffset, length }: Uint8Array): Int32Array {
   if (length < WORDS_BYTES_MIN || byteOffset % 4 !== 0) return NO_WORDS;
   return new Int32Array(buffer, byteOffset, length >> 2);
+}
+
+/** The bytes that `unescapeString` returns for this name, also if it has a lone surrogate. */
+function nameBytes(name: string): Uint8Array {
+  return name.isWellFormed() ? utf8(name) : unescapeString(utf8(JSON.stringify(name).slice(1, -1)));
 }
 
 function newNode(): PathNode {

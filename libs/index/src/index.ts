@@ -18,7 +18,7 @@ export {
   VALUE_SPACE,
 } from './entries.ts';
 export { FieldReader } from './field-reader.ts';
-export { Char, nextItem, skipSpace } from './json-scanner.ts';
+export { Char, findJsonProblem, JSON_DEPTH_MAX, nextItem, skipSpace, skipValue } from './json-scanner.ts';
 export { unescapeString } from './json-string.ts';
 export { equalPaths, formatPath, type JsonPath, parsePath, PathError } from './json-path.ts';
 export { decimalText, OrderedReader } from './ordered-reader.ts';

@@ -11,14 +11,15 @@ export class PathError extends Error {
   override readonly name = 'PathError';
 }
 
-const NAME = /[^.[\]"\s]+/y;
+const NAME = /[\p{L}_][\p{L}\p{M}\p{N}_-]*/uy;
 const QUOTED = /"(?:[^"\\]|\\.)*"/y;
 const POSITION = /\[(0|[1-9]\d{0,8})\]/y;
 const PLAIN_NAME = /^[A-Za-z_][\w-]*$/;
 
 /**
- * Parses `address.zip`, `items[0].price` or `"first name"`. Names are case-sensitive, and quoted as in JSON if they
- * contain a dot, a bracket, a quote or white space.
+ * Parses `address.zip`, `items[0].price` or `"first name"`. Names are case-sensitive, and quoted as in JSON unless
+ * they consist of letters, digits, `_` and `-` and begin with a letter or `_`. So an expression such as `LOWER(email)`, or a
+ * path of another dialect such as `$.email`, is never taken for a name.
  *
  * @throws PathError
  */
@@ -67,7 +68,7 @@ function unquoted(text: string | undefined): string | undefined {
 function unexpected(text: string, at: number): PathError {
   const found = at < text.length ? JSON.stringify(text[at]) : 'the end';
   return new PathError(
-    `${JSON.stringify(text)} is not a path: ${found} at character ${at + 1}, expected a name`,
+    `${JSON.stringify(text)} is not a path: ${found} at character ${at + 1}, expected a name as in address.city or items[0].price. Names with other characters need double quotes, and expressions are not supported`,
   );
 }
 

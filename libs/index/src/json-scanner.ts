@@ -1,14 +1,27 @@
-/**
- * Validates JSON (RFC 8259) and finds the ends of values. Nothing is decoded, so reading two fields of a document costs
- * little more than one pass over its bytes.
- *
- * Each function takes the position of the first byte of its value and the end of the document, which can be a part of a
- * larger buffer. It returns the position after the value, or {@link NOT_JSON}.
- */
-export const NOT_JSON = -1;
+import { decodeUtf8 } from '@holdfast/io';
 
-/** Greatest nesting of objects and arrays. A deeper document counts as not JSON. */
+// The scanner validates JSON (RFC 8259) and finds the ends of values. Nothing is decoded, so reading two fields of a document
+// costs little more than one pass over its bytes.
+//
+// Each function takes the position of the first byte of its value and the end of the document, which can be a part of a
+// larger buffer. It returns the position after the value. A negative result is a failure: `TOO_DEEP`, or the complement
+// (`~`) of the position of the first unexpected byte.
+
+/** Greatest nesting of objects and arrays in a value. A write of a deeper value is rejected. */
 export const JSON_DEPTH_MAX = 256;
+
+const TOO_DEEP = -(2 ** 30);
+
+/** Why the bytes cannot be stored as JSON; undefined when they can. Long numbers and repeated members are allowed. */
+export function findJsonProblem(bytes: Uint8Array): string | undefined {
+  if (decodeUtf8(bytes) === undefined) return 'it is not UTF-8';
+  const { length } = bytes;
+  const behind = skipValue(bytes, skipSpace(bytes, 0, length), length, 0);
+  if (behind === TOO_DEEP) return `it is nested deeper than ${JSON_DEPTH_MAX} levels`;
+  const at = behind < 0 ? ~behind : skipSpace(bytes, behind, length);
+  if (at < length) return `byte ${at} is unexpected`;
+  return behind < 0 ? 'it ends too early' : undefined;
+}
 
 export const Char = {
   quote: 0x22,
@@ -91,18 +104,17 @@ export function skipString(bytes: Uint8Array, at: number, end: number): number {
   let next = at + 1;
   for (;;) {
     next = skipPlain(bytes, next, end);
-    if (next >= end) return NOT_JSON;
+    if (next >= end) return ~next;
     const stop = bytes[next];
     if (stop === Char.quote) return next + 1;
     // A control character.
-    if (stop !== Char.backslash) return NOT_JSON;
+    if (stop !== Char.backslash) return ~next;
     const escaped = bytes[next + 1];
     if (ESCAPES[escaped] === 1) {
       next += 2;
     } else {
-      if (escaped !== Char.lowerU) return NOT_JSON;
-      for (let digit = next + 2; digit < next + 6; digit++)
-        if (!(hexDigit(bytes[digit]) >= 0)) return NOT_JSON;
+      if (escaped !== Char.lowerU) return ~(next + 1);
+      for (let digit = next + 2; digit < next + 6; digit++) if (!(hexDigit(bytes[digit]) >= 0)) return ~digit;
       next += 6;
     }
   }
@@ -122,17 +134,18 @@ export function isDigit(byte: number): boolean {
 function skipNumber(bytes: Uint8Array, at: number, end: number): number {
   const first = bytes[at] === Char.minus ? at + 1 : at;
   let next = skipDigits(bytes, first, end);
-  if (next === first || (bytes[first] === Char.zero && next > first + 1)) return NOT_JSON;
+  if (next === first) return ~next;
+  if (bytes[first] === Char.zero && next > first + 1) return ~(first + 1);
   if (next < end && bytes[next] === Char.dot) {
     const fraction = next + 1;
     next = skipDigits(bytes, fraction, end);
-    if (next === fraction) return NOT_JSON;
+    if (next === fraction) return ~next;
   }
   if (next < end && (bytes[next] | 0x20) === Char.lowerE) {
     const sign = bytes[next + 1];
     const exponent = sign === Char.plus || sign === Char.minus ? next + 2 : next + 1;
     next = skipDigits(bytes, exponent, end);
-    if (next === exponent) return NOT_JSON;
+    if (next === exponent) return ~next;
   }
   return next;
 }
@@ -152,14 +165,14 @@ const WORDS = new Map(
 
 function skipWord(bytes: Uint8Array, at: number, end: number): number {
   const word = WORDS.get(bytes[at]);
-  if (word === undefined || at + word.length > end) return NOT_JSON;
-  for (let i = 1; i < word.length; i++) if (bytes[at + i] !== word[i]) return NOT_JSON;
+  if (word === undefined) return ~at;
+  for (let i = 1; i < word.length; i++) if (at + i >= end || bytes[at + i] !== word[i]) return ~(at + i);
   return at + word.length;
 }
 
 /** @param depth number of objects and arrays around the value */
 export function skipValue(bytes: Uint8Array, at: number, end: number, depth: number): number {
-  if (at >= end) return NOT_JSON;
+  if (at >= end) return ~at;
   switch (bytes[at]) {
     case Char.quote:
       return skipString(bytes, at, end);
@@ -177,21 +190,21 @@ export function skipValue(bytes: Uint8Array, at: number, end: number, depth: num
 }
 
 function skipMembers(bytes: Uint8Array, at: number, end: number, depth: number): number {
-  if (depth >= JSON_DEPTH_MAX) return NOT_JSON;
+  if (depth >= JSON_DEPTH_MAX) return TOO_DEEP;
   let next = skipSpace(bytes, at + 1, end);
   if (next < end && bytes[next] === Char.closeObject) return next + 1;
   for (;;) {
-    if (next >= end || bytes[next] !== Char.quote) return NOT_JSON;
+    if (next >= end || bytes[next] !== Char.quote) return ~next;
     next = skipString(bytes, next, end);
-    if (next === NOT_JSON) return NOT_JSON;
+    if (next < 0) return next;
     next = skipColon(bytes, next, end);
-    if (next === NOT_JSON) return NOT_JSON;
+    if (next < 0) return next;
     next = skipValue(bytes, next, end, depth + 1);
-    if (next === NOT_JSON) return NOT_JSON;
+    if (next < 0) return next;
     next = skipSpace(bytes, next, end);
-    if (next >= end) return NOT_JSON;
+    if (next >= end) return ~next;
     if (bytes[next] === Char.closeObject) return next + 1;
-    if (bytes[next] !== Char.comma) return NOT_JSON;
+    if (bytes[next] !== Char.comma) return ~next;
     next = skipSpace(bytes, next + 1, end);
   }
 }
@@ -199,27 +212,31 @@ function skipMembers(bytes: Uint8Array, at: number, end: number, depth: number):
 /** @param at position after a name @returns the position of its value */
 export function skipColon(bytes: Uint8Array, at: number, end: number): number {
   const colon = skipSpace(bytes, at, end);
-  return colon < end && bytes[colon] === Char.colon ? skipSpace(bytes, colon + 1, end) : NOT_JSON;
+  return colon < end && bytes[colon] === Char.colon ? skipSpace(bytes, colon + 1, end) : ~colon;
 }
 
 function skipItems(bytes: Uint8Array, at: number, end: number, depth: number): number {
-  if (depth >= JSON_DEPTH_MAX) return NOT_JSON;
+  if (depth >= JSON_DEPTH_MAX) return TOO_DEEP;
   let next = skipSpace(bytes, at + 1, end);
   if (next < end && bytes[next] === Char.closeArray) return next + 1;
   for (;;) {
     next = skipValue(bytes, next, end, depth + 1);
-    if (next === NOT_JSON) return NOT_JSON;
+    if (next < 0) return next;
     next = skipSpace(bytes, next, end);
-    if (next >= end) return NOT_JSON;
+    if (next >= end) return ~next;
     if (bytes[next] === Char.closeArray) return next + 1;
-    if (bytes[next] !== Char.comma) return NOT_JSON;
+    if (bytes[next] !== Char.comma) return ~next;
     next = skipSpace(bytes, next + 1, end);
   }
 }
 
 /** In a valid array or object: the position after the comma that follows a value, or of the closing bracket. */
 export function nextItem(json: Uint8Array, value: number): number {
-  const { length } = json;
-  const next = skipSpace(json, skipValue(json, value, length, 0), length);
-  return json[next] === Char.comma ? skipSpace(json, next + 1, length) : next;
+  return skipComma(json, skipValue(json, value, json.length, 0));
+}
+
+/** As {@link nextItem}, from the position after a value. */
+export function skipComma(json: Uint8Array, at: number): number {
+  const next = skipSpace(json, at, json.length);
+  return json[next] === Char.comma ? skipSpace(json, next + 1, json.length) : next;
 }

@@ -80,7 +80,6 @@ export class OrderedReader {
     const tag = this.#next();
     switch (tag) {
       case Tag.missing:
-      case Tag.deep:
         return undefined;
       case Tag.null:
         return 'null';

@@ -117,9 +117,17 @@ describe('values as ordered bytes', () => {
     expect([writer.length, writer.isCut]).toEqual([ORDERED_BYTES_MAX + 5, true]);
   });
 
-  it('takes time for its length, not for its length on each level', () => {
-    const deep = `${'{"a":'.repeat(200)}"${'x'.repeat(1_000_000)}"${'}'.repeat(200)}`;
-    expect(ordered(deep).length).toBeLessThan(ORDERED_BYTES_MAX);
+  it('take time for their length, not for their length on each level', () => {
+    const json = utf8(`${'{"a":'.repeat(200)}[${'1,'.repeat(10_000)}1]${'}'.repeat(200)}`);
+    let reads = 0;
+    const counted = new Proxy(json, {
+      get(target, name) {
+        reads++;
+        return name === 'subarray' ? target.subarray.bind(target) : (Reflect.get(target, name) as unknown);
+      },
+    });
+    new OrderedWriter(Number.POSITIVE_INFINITY).value(counted, 0);
+    expect(reads).toBeLessThan(40 * json.length);
   });
 });
 

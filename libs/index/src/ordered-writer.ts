@@ -1,5 +1,15 @@
-import { Char, isDigit, nextItem, skipColon, skipPlain, skipSpace, skipString } from './json-scanner.ts';
+import {
+  Char,
+  isDigit,
+  skipColon,
+  skipComma,
+  skipPlain,
+  skipSpace,
+  skipString,
+  skipValue,
+} from './json-scanner.ts';
 import { unescapeString } from './json-string.ts';
+import { ValueEnds } from './value-ends.ts';
 
 /**
  * JSON values as bytes with the same order, so that a comparison corresponds to one interval of keys:
@@ -13,7 +23,6 @@ import { unescapeString } from './json-string.ts';
  * string   30 | UTF-8, 00 as 00 ff | 00 01                                     by code point
  * array    40 | items | 00                                                     item by item
  * object   50 | name as a string, value, … in the order of the names | 00      name by name
- * deep     60                                                                  inside more than 16 arrays and objects
  * ```
  *
  * A number other than zero is 0.d1d2… x 10^exponent with d1 > 0, exact for any number of digits. Exponents from -96 to 96
@@ -33,11 +42,8 @@ export const Tag = {
   string: 0x30,
   array: 0x40,
   object: 0x50,
-  /** Deeper values are all equal, because the order of an object reads everything in it, at each level again. */
-  deep: 0x60,
 } as const;
 
-const ORDERED_DEPTH_MAX = 16;
 /** Longest value in an index, in bytes. */
 export const ORDERED_BYTES_MAX = 512;
 
@@ -68,7 +74,7 @@ export class OrderedWriter {
   /** End of the JSON text; a number can end there. */
   #textEnd = 0;
   #cut = false;
-  #deep = false;
+  readonly #ends = new ValueEnds();
 
   /** @param valueBytesMax values are truncated at this length; Infinity compares them completely */
   constructor(valueBytesMax: number = ORDERED_BYTES_MAX) {
@@ -82,17 +88,11 @@ export class OrderedWriter {
   clear(): void {
     this.#length = 0;
     this.#cut = false;
-    this.#deep = false;
   }
 
   /** Whether a value since the last `clear` was truncated. */
   get isCut(): boolean {
     return this.#cut;
-  }
-
-  /** Whether a value since the last `clear` has parts that are too deep to be compared. */
-  get isDeep(): boolean {
-    return this.#deep;
   }
 
   /** A view that is valid until the next write. */
@@ -149,7 +149,8 @@ export class OrderedWriter {
     this.#end = this.#length + bytesMax;
     this.#textEnd = end;
     const start = this.#length;
-    this.#value(json, at, 0);
+    this.#value(json, at);
+    this.#ends.clear();
     if (descending) this.invert(start);
   }
 
@@ -175,19 +176,18 @@ export class OrderedWriter {
     return this.#length === this.#end;
   }
 
-  #value(json: Uint8Array, at: number, depth: number): void {
+  /** Returns the position after the value, unless the writer is full. */
+  #value(json: Uint8Array, at: number): number {
     switch (json[at]) {
-      case Char.quote:
-        this.#string(unescapeString(json.subarray(at + 1, skipString(json, at, json.length) - 1)));
-        break;
+      case Char.quote: {
+        const end = skipString(json, at, json.length);
+        this.#string(unescapeString(json.subarray(at + 1, end - 1)));
+        return end;
+      }
       case Char.openObject:
-        if (depth < ORDERED_DEPTH_MAX) this.#object(json, at, depth);
-        else this.#tooDeep();
-        break;
+        return this.#object(json, at);
       case Char.openArray:
-        if (depth < ORDERED_DEPTH_MAX) this.#array(json, at, depth);
-        else this.#tooDeep();
-        break;
+        return this.#array(json, at);
       case Char.lowerT:
         this.#push(Tag.true);
         break;
@@ -200,11 +200,7 @@ export class OrderedWriter {
       default:
         this.#number(json, at);
     }
-  }
-
-  #tooDeep(): void {
-    this.#deep = true;
-    this.#push(Tag.deep);
+    return skipValue(json, at, this.#textEnd, 0);
   }
 
   #string(text: Uint8Array): void {
@@ -218,26 +214,25 @@ export class OrderedWriter {
     this.#push(STRING_END);
   }
 
-  #array(json: Uint8Array, at: number, depth: number): void {
+  #array(json: Uint8Array, at: number): number {
     this.#push(Tag.array);
     let next = skipSpace(json, at + 1, json.length);
-    while (json[next] !== Char.closeArray && !this.#isFull) {
-      this.#value(json, next, depth + 1);
-      if (this.#isFull) break;
-      next = nextItem(json, next);
-    }
+    while (json[next] !== Char.closeArray && !this.#isFull) next = skipComma(json, this.#value(json, next));
     this.#push(END);
+    return next + 1;
   }
 
-  #object(json: Uint8Array, at: number, depth: number): void {
+  #object(json: Uint8Array, at: number): number {
     this.#push(Tag.object);
     const membersMax = Math.floor((this.#end - this.#length) / MEMBER_BYTES_MIN) + 1;
-    for (const { bytes, start, end, value } of membersOf(json, at, membersMax)) {
+    const { members, behind } = membersOf(json, at, membersMax, this.#ends);
+    for (const { bytes, start, end, value } of members) {
       if (this.#isFull) break;
       this.#string(bytes.subarray(start, end));
-      this.#value(json, value, depth + 1);
+      this.#value(json, value);
     }
     this.#push(END);
+    return behind;
   }
 
   #number(json: Uint8Array, at: number): void {
@@ -335,7 +330,12 @@ interface Member {
  * The first members in the order of their names. Of a repeated name, only the last one. Takes linear time for a fixed
  * `countMax`, so a large object costs an index little more than one pass.
  */
-function membersOf(json: Uint8Array, at: number, countMax: number): readonly Member[] {
+function membersOf(
+  json: Uint8Array,
+  at: number,
+  countMax: number,
+  ends: ValueEnds,
+): { readonly members: readonly Member[]; readonly behind: number } {
   let members: Member[] = [];
   /** No name after this one is among the first. */
   let last: Member | undefined;
@@ -347,9 +347,9 @@ function membersOf(json: Uint8Array, at: number, countMax: number): readonly Mem
       members = firstMembers(members, countMax);
       last = members.at(countMax - 1);
     }
-    next = nextItem(json, member.value);
+    next = skipComma(json, ends.ofMember(json, member.value));
   }
-  return firstMembers(members, countMax);
+  return { members: firstMembers(members, countMax), behind: next + 1 };
 }
 
 function memberAt(json: Uint8Array, at: number): Member {

@@ -69,8 +69,6 @@ export class UniqueValues {
     const writer = this.#writer;
     writer.clear();
     writer.value(document, start, false, end);
-    // What is too deep to be compared is distinguished by its text.
-    if (writer.isDeep) writer.bytes(document.subarray(start, end));
     if (writer.length <= PLAIN_BYTES_MAX) return writer.view().slice();
     return concatBytes([DIGEST, pureKernels.sha256(writer.view())]);
   }

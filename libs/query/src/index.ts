@@ -27,6 +27,7 @@ export type {
   Statement,
   UpdateStatement,
 } from './language/ast.ts';
+export { COLUMNS } from './language/ast.ts';
 export { beginsWithExplain, parseQuery } from './language/parse-query.ts';
 export { QueryError } from './language/query-error.ts';
 export { QUERY_CHARS_MAX } from './language/token-stream.ts';

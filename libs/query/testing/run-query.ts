@@ -1,10 +1,12 @@
-import { type KeyInterval, utf8 } from '@holdfast/io';
+import { decodeUtf8, type KeyInterval, utf8 } from '@holdfast/io';
+import { newDocumentOf, readFoundRow } from '../src/change/row-change.ts';
+import { FieldError } from '../src/change/set-field.ts';
 import { type Place, gather } from '../src/execute/gather.ts';
 import { SelectRunner } from '../src/execute/page.ts';
 import type { Row } from '../src/evaluate/row-view.ts';
-import { parseQuery } from '../src/language/parse-query.ts';
-import { planSelect } from '../src/plan/select-plan.ts';
+import { type PlannedStatement, planStatement } from '../src/plan/plan-statement.ts';
 import { valueOfJson } from '../src/value/value.ts';
+import { WorkBudget } from '../src/value/work-budget.ts';
 import type { MemorySource } from './memory-source.ts';
 
 export const NOW_MS = Date.UTC(2026, 11, 18);
@@ -24,6 +26,34 @@ export function rowOf(key: string | Uint8Array, document: unknown, revision = 1)
   };
 }
 
+function planOf(text: string, parameters: readonly unknown[]): PlannedStatement {
+  const values = parameters.map((parameter) => valueOfJson(JSON.stringify(parameter)));
+  return planStatement(text, { parameters: values, nowMs: NOW_MS });
+}
+
+/** What an UPDATE or DELETE would do to each matching row, by its key: the new document, `deleted`, or why it fails. */
+export async function runChange(
+  text: string,
+  sources: readonly MemorySource[],
+  parameters: readonly unknown[] = [],
+): Promise<ReadonlyMap<string, string | FieldError>> {
+  const { kind, assignments } = planOf(text, parameters);
+  const changes = new Map<string, string | FieldError>();
+  for (const found of await runQuery(text, sources, parameters)) {
+    const row = readFoundRow(found, assignments.length);
+    const key = decodeUtf8(row.key) ?? '';
+    try {
+      const document =
+        kind === 'delete' ? utf8('deleted') : newDocumentOf(row, assignments, new WorkBudget('one row'));
+      changes.set(key, decodeUtf8(document) ?? '');
+    } catch (error) {
+      if (!(error instanceof FieldError)) throw error;
+      changes.set(key, error);
+    }
+  }
+  return changes;
+}
+
 /** Runs a SELECT over several sources, as over several ranges, in pages of a few rows. */
 export async function runQuery(
   text: string,
@@ -32,10 +62,7 @@ export async function runQuery(
   readsMax = 7,
   keys?: readonly KeyInterval[],
 ): Promise<readonly string[]> {
-  const values = parameters.map((parameter) => valueOfJson(JSON.stringify(parameter)));
-  const { statement } = parseQuery(text, { parameters: values, nowMs: NOW_MS });
-  if (statement.kind !== 'select') throw new Error('runs SELECT only');
-  const plan = planSelect(text, statement);
+  const { plan } = planOf(text, parameters);
   const places = sources.map((source): Place => {
     const runner = new SelectRunner(plan, keys);
     return {

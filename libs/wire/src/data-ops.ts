@@ -157,6 +157,8 @@ export const OpFlag = {
   briefRecord: 32,
   /** Write: the time to live is the default of the keyspace. Since version 2. */
   ttlByDefault: 64,
+  /** Put: the field of the time to live holds the time of expiry instead, in milliseconds since 1970. */
+  expiresAt: 128,
 } as const;
 
 /** How rows are restored: the first byte of the value of `restoreRows`; the rows follow. */

@@ -30,6 +30,8 @@ export interface WriteOptions extends WriteWindow {
   readonly ttlMs?: number;
   /** See {@link OpFlag.ttlByDefault}. */
   readonly ttlByDefault?: boolean;
+  /** Put: the time of expiry in milliseconds since 1970, in place of `ttlMs`; 0 = not given. */
+  readonly expiresAtMs?: number;
   /** Put: at most CONTENT_TYPE_BYTES_MAX bytes. */
   readonly contentType?: Uint8Array;
   /** At most IDEMPOTENCY_KEY_BYTES_MAX bytes; empty = none. */
@@ -425,17 +427,18 @@ export class DataRequestBuilder implements PayloadSource {
       'value above VALUE_BYTES_MAX, or above the limit of its operation',
     );
     const { ttlMs = 0, contentType = EMPTY_BYTES, idempotencyKey = EMPTY_BYTES } = options;
-    const { context = EMPTY_BYTES } = options;
+    const { context = EMPTY_BYTES, expiresAtMs = 0 } = options;
     assert(context.length <= KEY_BYTES_MAX, 'context longer than KEY_BYTES_MAX');
     assert(contentType.length <= CONTENT_TYPE_BYTES_MAX, 'content type longer than CONTENT_TYPE_BYTES_MAX');
     assert(idempotencyKey.length <= IDEMPOTENCY_KEY_BYTES_MAX, 'idempotency key too long');
     const flags =
       (options.returnExisted === true ? OpFlag.returnExisted : 0) |
       (options.briefRecord === true ? OpFlag.briefRecord : 0) |
-      (options.ttlByDefault === true ? OpFlag.ttlByDefault : 0);
+      (options.ttlByDefault === true ? OpFlag.ttlByDefault : 0) |
+      (expiresAtMs === 0 ? 0 : OpFlag.expiresAt);
     const at = this.#op(kind, flags, range, keyspace, key, options.revision ?? 0, options.deadlineMs ?? 0);
     const { view } = this.#ops;
-    if (ttlMs !== 0) putU53(view, at + OP.ttlMs, ttlMs);
+    if (expiresAtMs !== 0 || ttlMs !== 0) putU53(view, at + OP.ttlMs, expiresAtMs || ttlMs);
     view.setUint32(at + OP.valueLength, value.length, true);
     view.setUint8(at + OP.condition, options.condition ?? Condition.none);
     view.setUint8(at + OP.contentTypeLength, contentType.length);

@@ -18,6 +18,7 @@ import { ProtocolError } from './holdfast-error.ts';
 import {
   BATCH_OPS_MAX,
   DEADLINE_MS_MAX,
+  EXPIRES_AT_MS_MAX,
   IDEMPOTENCY_KEY_BYTES_MAX,
   KEY_BYTES_MAX,
   VALUE_BYTES_MAX,
@@ -131,6 +132,10 @@ export class DataRequestReader {
     if (kind === OpKind.increment && (valueLength !== 8 || Number.isNaN(this.delta(index)))) {
       return 'HF_BAD_REQUEST';
     }
+    const expiresAtMs = this.expiresAtMs(index);
+    if (expiresAtMs !== undefined && (kind !== OpKind.put || expiresAtMs > EXPIRES_AT_MS_MAX)) {
+      return 'HF_BAD_REQUEST';
+    }
     const writeParts =
       view.getUint8(at + OP.condition) |
       view.getUint8(at + OP.idempotencyLength) |
@@ -165,9 +170,18 @@ export class DataRequestReader {
     return getU53(this.#view, this.#at(index) + OP.revision) as Revision;
   }
 
-  /** 0 = no expiry. */
+  /** 0 = no expiry, unless the operation has {@link expiresAtMs}. */
   ttlMs(index: number): number {
-    return getU53(this.#view, this.#at(index) + OP.ttlMs);
+    return this.#hasExpiryTime(index) ? 0 : getU53(this.#view, this.#at(index) + OP.ttlMs);
+  }
+
+  /** Put: the time of expiry that the caller has fixed, in milliseconds since 1970; undefined when {@link ttlMs} applies. */
+  expiresAtMs(index: number): number | undefined {
+    return this.#hasExpiryTime(index) ? getU53(this.#view, this.#at(index) + OP.ttlMs) : undefined;
+  }
+
+  #hasExpiryTime(index: number): boolean {
+    return (this.#view.getUint8(this.#at(index) + OP.flags) & OpFlag.expiresAt) !== 0;
   }
 
   /** Milliseconds from arrival: that of the operation, otherwise that of the batch; 0 = the server's default. */

@@ -45,6 +45,8 @@ export const DETAIL_BYTES_MAX = 512;
 export const KEYSPACE_NAME_BYTES_MAX = 128;
 /** The time to live of a value, in milliseconds: ten years. */
 export const TTL_MS_MAX = 10 * 365 * 24 * 60 * 60 * 1000;
+/** Latest time of expiry that a put can name, in milliseconds since 1970: in the year 4199. */
+export const EXPIRES_AT_MS_MAX = 2 ** 46;
 /** An element of a set, in bytes of UTF-8. */
 export const ELEMENT_BYTES_MAX = 1024;
 /** Elements that one change of a set adds and removes. */

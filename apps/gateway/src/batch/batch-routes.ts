@@ -8,7 +8,7 @@ import { readJsonBody, readMember } from '../json-body.ts';
 import { idempotencyKeyText, isBrief, scopedKey } from '../idempotency.ts';
 import { deadlineOf, readLevel, type ReadQuery, writeWindow } from '../request-options.ts';
 import type { StoreClient } from '../store-client.ts';
-import { checkTypedValue, RAW_MEMBERS } from '../values/json-value.ts';
+import { RAW_MEMBERS } from '../values/json-value.ts';
 import { BatchReply } from './batch-reply.ts';
 import { operationOf, operationSchema } from './operation-schema.ts';
 import { Waves } from './waves.ts';
@@ -35,12 +35,6 @@ const envelopeSchema = z.strictObject({
   operations: z.array(z.unknown()).min(1).max(BATCH_OPERATIONS_MAX),
   details: detailsSchema,
 });
-
-interface Part {
-  readonly operation: Operation & { readonly keyspace: string };
-  /** The media type that the value must match. */
-  readonly typeToCheck: string | undefined;
-}
 
 /** `POST /v1/batch`: independent operations in one request. Operations on the same key keep their order. */
 export function addBatchRoute(fastify: FastifyInstance, client: StoreClient): void {
@@ -83,13 +77,10 @@ function* executeInSteps(
   exchangeOf(request).admitOperations(operations.length);
   const waitMs = deadlineOf(request);
   // All operations are validated before any is sent.
-  const parts: Part[] = [];
+  const parts: (Operation & { readonly keyspace: string })[] = [];
   for (const [i, json] of operations.entries()) {
     const written = readMember(operationSchema, json, ['operations', i]);
     const operation = operationOf(written);
-    // `value` was already parsed as JSON; text and bytes were not.
-    const typeToCheck =
-      written.op === 'put' && written.value === undefined ? written.content_type : undefined;
     const ownKey = written.op === 'get' ? undefined : written.idempotency_key;
     const asked = isWrite(operation.kind)
       ? {
@@ -102,24 +93,16 @@ function* executeInSteps(
           ...(consistency !== undefined && isLeaderlessLevel(consistency) && { consistency }),
         }
       : { ...level, ...operation, revision: operation.revision ?? level.revision, deadlineMs: waitMs };
-    parts.push({ operation: asked, typeToCheck });
+    parts.push(asked);
     yield;
   }
-  const sink = new BatchReply(
-    reply,
-    parts.map(({ operation }) => operation),
-    consistency,
-    details,
-  );
+  const sink = new BatchReply(reply, parts, consistency, details);
   const waves = new Waves(client.inOrder(), sink);
   const leave = (): void => void longWork.run(waves.leave()).catch(() => undefined);
   if (reply.raw.destroyed) leave();
   else reply.raw.once('close', () => sink.isOver || leave());
-  for (const [i, { operation, typeToCheck }] of parts.entries()) {
-    const refusal = refusalOf(() => {
-      caller.permit(operation);
-      checkTypedValue(operation.value, typeToCheck);
-    });
+  for (const [i, operation] of parts.entries()) {
+    const refusal = refusalOf(() => caller.permit(operation));
     if (refusal === undefined) waves.add(operation, i);
     else sink.failed(refusal, i);
     yield;

@@ -42,7 +42,7 @@ const existedSchema = {
   return_existed: z.literal(true).optional().describe('The result has `existed`. Costs a read.'),
 };
 
-const ttlSchema = z.int().min(1).max(TTL_MS_MAX).optional();
+const ttlSchema = z.int().min(0).max(TTL_MS_MAX).optional();
 
 // Generators name types after the title. Without one, some use the same type for get and delete.
 export const putSchema = z
@@ -50,7 +50,7 @@ export const putSchema = z
     op: z.literal('put'),
     ...placeSchema,
     ...jsonValueSchema,
-    ttl_ms: ttlSchema.describe('Time to live, in milliseconds.'),
+    ttl_ms: ttlSchema.describe('Time to live, in milliseconds; 0: no expiry. Default: that of the keyspace.'),
   })
   .meta({ title: 'PutStep' });
 export const deleteSchema = z

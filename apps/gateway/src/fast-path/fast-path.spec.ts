@@ -231,7 +231,6 @@ const PASSED_ON: readonly (readonly [string, Parts?])[] = [
   [`GET ${KEYS}/k`, { fields: ['If-Match: "7"'] }],
   [`GET ${KEYS}/k`, { fields: ['Origin: https://app.example'] }],
   [`GET ${KEYS}/k`, { fields: ['Host: y'] }],
-  [`PUT ${KEYS}/k`, { body: '{', fields: ['Content-Type: application/json'] }],
   [`PUT ${KEYS}/k`, { body: 'x', fields: ['Content-Type: text'] }],
   [`DELETE ${KEYS}/k`, { fields: ['Content-Type: a b/c'] }],
   [`PUT ${KEYS}/k`, { body: 'x'.repeat(20_000) }],

@@ -97,9 +97,9 @@ function checkOperand(
   if (readNumber(contentType, value) === undefined) refuse('a sum needs a KvU64, a number or a bigint');
 }
 
-/** The time left, so that the clocks of clients and nodes may differ. 0: no expiry. */
-function ttlMsOf(expiresAtMs: number, nowMs: number): number {
-  if (expiresAtMs <= 0) return 0;
+/** The time left, so that the clocks of clients and nodes may differ. Undefined without an expiry: the keyspace decides. */
+function ttlMsOf(expiresAtMs: number, nowMs: number): RequestedStep['ttlMs'] {
+  if (expiresAtMs <= 0) return undefined;
   const leftMs = Math.max(1, expiresAtMs - nowMs);
-  return leftMs > TTL_MS_MAX ? 0 : leftMs;
+  return leftMs > TTL_MS_MAX ? 'never' : leftMs;
 }

@@ -15,7 +15,6 @@ import { countedSchema, elementChangeSchema, incrementSchema, revisionSchema } f
 import {
   CONDITION_PROBLEM,
   DEADLINE,
-  duration,
   IDEMPOTENCY,
   KEYSPACE,
   LEVEL_HEADER,
@@ -56,9 +55,12 @@ const CONDITIONS = [
   ),
   parameter('header', 'If-None-Match', 'Only when the key has no value.', oneOf('*')),
 ];
+const TTL_FORMS =
+  'Whole seconds, a number with a unit (ms, s, m, h, d), or `never`. Default: that of the keyspace.';
+const TTL_TEXT = { ...text, pattern: '^(never|[1-9][0-9]{0,12}(ms|s|m|h|d)?)$' };
 const TIME_TO_LIVE = [
-  duration('ttl', 'query', 'Time to live.'),
-  duration('Holdfast-TTL', 'header', 'Time to live; in place of `ttl`.'),
+  parameter('query', 'ttl', `Time to live. ${TTL_FORMS}`, TTL_TEXT),
+  parameter('header', 'Holdfast-TTL', `Time to live; in place of \`ttl\`. ${TTL_FORMS}`, TTL_TEXT),
 ];
 const CONTEXT = parameter(
   'header',

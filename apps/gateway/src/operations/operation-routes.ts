@@ -1,4 +1,5 @@
 import { callerOf } from '@holdfast/access';
+import { findOperation } from '@holdfast/client';
 import { keyspaceId } from '@holdfast/io';
 import {
   ERRORS,
@@ -25,6 +26,7 @@ const OPERATION_NAMES: Readonly<Partial<Record<number, string>>> = {
   [OpKind.increment]: 'increment',
   [OpKind.transaction]: 'transaction',
   [OpKind.deleteRange]: 'delete_range',
+  [OpKind.query]: 'statement',
 };
 
 const NOT_FOUND =
@@ -32,8 +34,10 @@ const NOT_FOUND =
 
 /** The record of a write with an idempotency key. */
 export const operationRecordSchema = z.object({
-  operation: z.enum(['put', 'delete', 'increment', 'transaction', 'delete_range']),
-  outcome: z.enum(['applied', 'not_applied']).describe('What the write did.'),
+  operation: z.enum(['put', 'delete', 'increment', 'transaction', 'delete_range', 'statement']),
+  outcome: z
+    .enum(['applied', 'not_applied', 'unknown'])
+    .describe('What the write did. `unknown`: a statement has begun, and has not been completed.'),
   status: z.int().describe('Of the first answer.'),
   code: z.string().optional().describe('The code of a refusal.'),
   revision: z.int().describe('Of the write; of a refused one: the current one then.'),
@@ -42,7 +46,10 @@ export const operationRecordSchema = z.object({
     .optional()
     .describe('After an increment: the counter. Of a range: the number of deleted keys.'),
   existed: z.boolean().optional().describe('The key had a value before, where the write looked.'),
-  succeeded: z.boolean().optional().describe('Of a transaction: every check held.'),
+  succeeded: z
+    .boolean()
+    .optional()
+    .describe('Of a transaction: every check held. Of a statement: it has been completed.'),
   expires_at: z.iso.datetime().describe('When the record is deleted.'),
 });
 
@@ -67,17 +74,18 @@ async function lookUp(
   const waitMs = deadlineOf(request);
   const endsAtMs = performance.now() + waitMs;
   const exchange = exchangeOf(request);
-  const find: FindRecord = async (key) => {
+  const findScoped = async (key: Uint8Array): Promise<OperationRecord | undefined> => {
     // Every range is asked.
     exchange.spendOperations((client.sight?.leaders.length ?? 1) - 1);
     const result = await client.execute({
       kind: OpKind.lookup,
       keyspace: keyspaceId(0),
-      key: scopedKey(caller, key),
+      key,
       deadlineMs: Math.max(1, Math.floor(endsAtMs - performance.now())),
     });
     return result.found ? result.record() : undefined;
   };
+  const find: FindRecord = (key) => findOperation(findScoped, scopedKey(caller, key));
   const record = await recordedWrite(find, keyIn(request.raw.url ?? ''));
   if (record === undefined || !(await mayKnow(caller, record, keyspaces))) {
     throw new HoldfastError('HF_NOT_FOUND', { detail: NOT_FOUND });
@@ -92,15 +100,16 @@ function describe(record: OperationRecord): z.output<typeof operationRecordSchem
   const { kind, refusal, revision, counter, existed, succeeded, expiresAtMs } = record;
   const operation = operationRecordSchema.shape.operation.parse(OPERATION_NAMES[kind]);
   const counts = operation === 'increment' || operation === 'delete_range';
+  const isOpen = operation === 'statement' && !succeeded;
   return {
     operation,
-    outcome: refusal === undefined ? 'applied' : 'not_applied',
+    outcome: refusal !== undefined ? 'not_applied' : isOpen ? 'unknown' : 'applied',
     status: refusal === undefined ? 200 : ERRORS[refusal].status,
     ...(refusal === undefined ? {} : { code: refusal }),
     revision,
     ...(counts && refusal === undefined ? { value: counter } : {}),
     ...(existed ? { existed } : {}),
-    ...(operation === 'transaction' ? { succeeded } : {}),
+    ...(operation === 'transaction' || operation === 'statement' ? { succeeded } : {}),
     expires_at: new Date(expiresAtMs).toISOString(),
   };
 }

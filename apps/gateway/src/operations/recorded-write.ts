@@ -52,7 +52,10 @@ export async function mayKnow(
   for (const { keyspace, key, endKey } of keys) {
     const name = await names.nameOf(keyspace);
     const span: Span = kind === OpKind.deleteRange ? { start: key, end: endKey } : { key };
-    if (name === undefined || !caller.mayRead({ name, id: keyspace }, span)) return false;
+    if (name === undefined) return false;
+    // The record of a statement says nothing about any row.
+    const named = { name, id: keyspace };
+    if (!(kind === OpKind.query ? caller.maySee(named) : caller.mayRead(named, span))) return false;
   }
   return true;
 }

@@ -12,7 +12,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { CursorSecret } from '../cursors/cursor-secret.ts';
 import { type Exchange, exchangeOf } from '../exchange/exchange.ts';
 import { PER_OPERATION } from '../exchange/per-operation.ts';
-import { idempotencyKeyText, scopedKey } from '../idempotency.ts';
+import { idempotencyKeyText, isBrief, scopedKey } from '../idempotency.ts';
 import { readJsonBody } from '../json-body.ts';
 import { LineStream } from '../listing/line-stream.ts';
 import { prefersLines } from '../listing/prefers-lines.ts';
@@ -77,6 +77,7 @@ function requestOf(request: FastifyRequest): StatementRequest {
     ...level,
     deadlineMs: deadlineOf(request),
     idempotencyKey: scopedKey(caller, idempotencyKeyText(headers['idempotency-key'])),
+    briefRecord: isBrief(headers),
     tenant: caller.tenant,
     permit: (keyspace, kind) => {
       const rows = caller.rowsOf(kind === 'select' ? 'read' : 'write', keyspace);
@@ -118,7 +119,7 @@ async function stream(
   try {
     for (;;) {
       count += page.rows.length;
-      if (page.rows.length > 0) await lines.write(`${page.rows.join('\n')}\n`);
+      if (page.rows.length > 0) await lines.write(`${page.rows.map(oneLine).join('\n')}\n`);
       // With a limit, the caller requests each page itself.
       if (page.cursor === undefined || wanted.rowsMax !== undefined) break;
       exchange.goOn();
@@ -131,6 +132,11 @@ async function stream(
     if (!(error instanceof HoldfastError)) server.faults.note('stream', error, request.id);
     breakOff(holdfastErrorOf(error));
   }
+}
+
+/** A row has the white space of its document. In JSON, a line break can only stand between two tokens. */
+function oneLine(row: string): string {
+  return row.replaceAll(/[\r\n]/g, ' ');
 }
 
 function membersOf(

@@ -5,7 +5,7 @@ import {
   type StatementRequest,
 } from '@holdfast/client';
 import { decodeUtf8, utf8 } from '@holdfast/io';
-import { FieldReader } from '@holdfast/index';
+import { Char, nextItem, skipSpace, skipValue } from '@holdfast/index';
 import { HoldfastError } from '@holdfast/wire';
 import { z } from 'zod';
 import { RawJson } from '../strict-json.ts';
@@ -47,13 +47,15 @@ export function statementOf({
 /** The original texts of the elements of an array. */
 function parameterTexts(array: RawJson | undefined): readonly string[] {
   if (array === undefined) return [];
-  const values: unknown = JSON.parse(array.text);
-  if (!Array.isArray(values)) {
+  const bytes = utf8(array.text);
+  if (bytes[0] !== Char.openArray) {
     throw new HoldfastError('HF_BAD_REQUEST', { detail: 'parameters: an array was expected' });
   }
-  if (values.length === 0) return [];
-  const bytes = utf8(array.text);
-  const reader = new FieldReader(values.map((_, i) => [i]));
-  reader.read(bytes);
-  return values.map((_, i) => decodeUtf8(bytes.subarray(reader.start(i), reader.end(i))) ?? 'null');
+  const texts: string[] = [];
+  for (let at = skipSpace(bytes, 1, bytes.length); bytes[at] !== Char.closeArray; at = nextItem(bytes, at)) {
+    // One more than the limit is enough for the client to reject the statement.
+    if (texts.length > STATEMENT_PARAMETERS_MAX) break;
+    texts.push(decodeUtf8(bytes.subarray(at, skipValue(bytes, at, bytes.length, 0))) ?? '');
+  }
+  return texts;
 }

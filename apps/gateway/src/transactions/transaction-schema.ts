@@ -10,7 +10,7 @@ import {
   placeSchema,
   putSchema,
 } from '../batch/operation-schema.ts';
-import { checkTypedValue, jsonValueSchema, storedOf } from '../values/json-value.ts';
+import { jsonValueSchema, storedOf } from '../values/json-value.ts';
 
 const checkSchema = z.strictObject({
   ...placeSchema,
@@ -90,7 +90,6 @@ function stepOf(step: Step): RequestedStep & Placed {
       return { kind: OpKind.get, ...place };
     case 'put': {
       const stored = storedOf(step);
-      if (step.value === undefined) checkTypedValue(stored.value, step.content_type);
       return { kind: OpKind.put, ...place, ...stored, ttlMs: step.ttl_ms };
     }
     case 'delete':

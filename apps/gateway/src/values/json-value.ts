@@ -1,8 +1,7 @@
-import { decodeUtf8, EMPTY_BYTES, encodeUtf8, utf8 } from '@holdfast/io';
+import { decodeUtf8, encodeUtf8, utf8 } from '@holdfast/io';
 import { CONTENT_TYPE_BYTES_MAX, HoldfastError, VALUE_BYTES_MAX } from '@holdfast/wire';
 import { z } from 'zod';
 import { RawJson } from '../strict-json.ts';
-import { checkJsonSyntax } from './json-syntax.ts';
 
 /** A value in a JSON document: exactly one of three forms, and its type. */
 export const jsonValueSchema = {
@@ -50,15 +49,6 @@ export function storedOf({ value, text, base64, content_type: type }: JsonValue)
   if (bytes === undefined) throw new HoldfastError('HF_BAD_REQUEST', { detail: 'text has a lone surrogate' });
   if (bytes.length > VALUE_BYTES_MAX) throw new HoldfastError('HF_VALUE_TOO_LARGE');
   return { value: bytes, contentType: utf8(type ?? typeOfForm) };
-}
-
-/**
- * Checks bytes that are to be stored with a type: with a JSON type, they must be valid JSON.
- *
- * @throws HoldfastError HF_BAD_REQUEST, with the position.
- */
-export function checkTypedValue(value = EMPTY_BYTES, contentType = ''): void {
-  if (JSON_TYPE.test(contentType)) checkJsonSyntax(value);
 }
 
 const JSON_TYPE = /^application\/(?:[\w.+-]+\+)?json\s*(?:;|$)/i;

@@ -1,5 +1,5 @@
 import type { KeyspaceValues } from '@holdfast/catalog';
-import type { AbortSignalLike, Operation } from '@holdfast/client';
+import { type AbortSignalLike, keepExpiry, type Operation } from '@holdfast/client';
 import { decodeUtf8, equalBytes, type KeyspaceId, viewOf } from '@holdfast/io';
 import {
   CHANGED_ELEMENTS_MAX,
@@ -96,7 +96,7 @@ export class LeaderlessWrites {
     const { contentType, value, expiresAtMs } = readStoredValue(stored);
     const leftMs = expiresAtMs - this.#world.clock.wallMs();
     if (expiresAtMs !== 0 && leftMs <= 0) return [];
-    return [{ kind: OpKind.put, value, contentType, ttlMs: expiresAtMs === 0 ? 0 : leftMs }];
+    return [{ kind: OpKind.put, value, contentType, ttlMs: keepExpiry(expiresAtMs) }];
   }
 }
 

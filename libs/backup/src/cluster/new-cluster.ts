@@ -6,7 +6,7 @@ import {
   keyspaceRecordKey,
   SYSTEM_KEYSPACE_ID,
 } from '@holdfast/catalog';
-import type { AbortSignalLike } from '@holdfast/client';
+import { type AbortSignalLike, keepExpiry } from '@holdfast/client';
 import { EMPTY_BYTES, type KeyspaceId, type RangeId, utf8 } from '@holdfast/io';
 import {
   encodeRestoreRequest,
@@ -146,8 +146,8 @@ export class NewCluster {
 
   async #put({ key, value, contentType = JSON_TYPE, expiresAtMs = 0 }: Partial<SystemRow>): Promise<void> {
     if (key === undefined || value === undefined) return;
-    const ttlMs = expiresAtMs === 0 ? 0 : expiresAtMs - this.#cluster.clock.wallMs();
-    if (ttlMs < 0) return;
+    if (expiresAtMs !== 0 && expiresAtMs <= this.#cluster.clock.wallMs()) return;
+    const ttlMs = keepExpiry(expiresAtMs);
     const put = { kind: OpKind.put, keyspace: SYSTEM, key, value, contentType, ttlMs };
     await execute(this.#cluster, put, this.#signal);
   }

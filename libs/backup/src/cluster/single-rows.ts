@@ -1,4 +1,4 @@
-import type { AbortSignalLike } from '@holdfast/client';
+import { type AbortSignalLike, keepExpiry } from '@holdfast/client';
 import { type KeyspaceId, utf8 } from '@holdfast/io';
 import { Condition, HoldfastError, OpKind, RestoreFlag } from '@holdfast/wire';
 import { readStoredValue } from '../format/stored-value.ts';
@@ -42,14 +42,13 @@ export class SingleRows {
   /** Returns a promise when the caller must wait. @throws HoldfastError HF_NOT_UNIQUE when another row has a value */
   add(key: Uint8Array, stored: Uint8Array): Promise<void> | undefined {
     const { contentType, value, expiresAtMs } = readStoredValue(stored.slice());
-    const leftMs = expiresAtMs - this.#world.clock.wallMs();
     const operation = {
       kind: OpKind.put,
       keyspace: this.#keyspace,
       key: key.slice(),
       value,
       contentType,
-      ttlMs: expiresAtMs === 0 ? 0 : Math.max(1, leftMs),
+      ttlMs: keepExpiry(expiresAtMs),
       condition: this.#onlyAbsent ? Condition.absent : Condition.none,
       idempotencyKey: utf8(`${this.#name}/row/${++this.#rows}`),
       briefRecord: true,

@@ -35,6 +35,7 @@ import { RangeIndexes } from '../indexes/range-indexes.ts';
 import { type Query, queryOver, type QueryOptions, type Statement } from '../query/query.ts';
 import { RangeStatements } from '../query/range-statements.ts';
 import type { StatementRunner } from '../query/statement.ts';
+import { findOperation } from '../query/statement-record.ts';
 import { NamedWrites } from '../retry/named-writes.ts';
 import type { OperationTrace } from '../trace.ts';
 import type { ClusterSight, Transport } from '../transport.ts';
@@ -281,13 +282,22 @@ export class Client {
 
   /**
    * The stored outcome of the write with this idempotency key, kept for a day. Undefined when there is no record: the
-   * write was not applied so far, but one in progress may still be.
+   * write was not applied so far, but one in progress may still be. For an UPDATE or DELETE, `kind` is `OpKind.query`, and
+   * `succeeded` says whether it has been completed.
    */
   async operation(idempotencyKey: string, options: CallOptions = {}): Promise<OperationRecord | undefined> {
     const key = idempotencyKeyBytes(idempotencyKey) ?? EMPTY_BYTES;
     const { deadlineMs, signal } = options;
-    const lookup: Operation = { kind: OpKind.lookup, keyspace: 0 as KeyspaceId, key, deadlineMs };
-    return execute(this.#transport, lookup, (result) => (result.found ? result.record() : undefined), signal);
+    const find = (name: Uint8Array): Promise<OperationRecord | undefined> => {
+      const lookup: Operation = { kind: OpKind.lookup, keyspace: 0 as KeyspaceId, key: name, deadlineMs };
+      return execute(
+        this.#transport,
+        lookup,
+        (result) => (result.found ? result.record() : undefined),
+        signal,
+      );
+    };
+    return findOperation(find, key);
   }
 
   /**

@@ -99,19 +99,6 @@ export function encodeValue<T>(codec: Codec<T>, value: T): Uint8Array {
   return encoded;
 }
 
-/** @throws HoldfastError `HF_BAD_REQUEST` for bytes that are not JSON. Numbers may have any number of digits. */
-export function checkJson(value: Uint8Array): void {
-  const decoded = decodeUtf8(value) ?? refuse('the value is not valid UTF-8');
-  try {
-    JSON.parse(decoded);
-  } catch (cause) {
-    throw new HoldfastError('HF_BAD_REQUEST', {
-      detail: `the value is not valid JSON: ${String(cause)}`,
-      cause,
-    });
-  }
-}
-
 /** Why `JSON.stringify` failed: a cycle, a `bigint`, or an error thrown by a `toJSON` method. */
 function reasonOf(cause: unknown): string {
   return `the value has no JSON form: ${cause instanceof Error ? cause.message : String(cause)}`;

@@ -1,5 +1,4 @@
 import { copyBytes, type Revision, Slab, viewOf } from '@holdfast/io';
-import { isJsonType } from '@holdfast/query';
 import {
   Condition,
   Consistency,
@@ -11,8 +10,8 @@ import {
   type StepResult,
 } from '@holdfast/wire';
 import { arrayOf, check, string } from '../arguments/rules.ts';
-import type { Operation, OpResult } from '../operation.ts';
-import { bytes, checkJson, type Codec, encodeValue } from './codec.ts';
+import type { Operation, OpResult, RequestedStep } from '../operation.ts';
+import { bytes, type Codec, encodeValue } from './codec.ts';
 import type { ContentTypes } from './content-type.ts';
 import { idempotencyKeyBytes } from './idempotency-key.ts';
 import type { ConcurrentValues, Counted, Item, StoredItem, SwapResult, Written } from './keyspace.ts';
@@ -30,6 +29,9 @@ import type { WatchQuery } from '../watch/watch-query.ts';
 import { type Watch, watchStream, type WatchStreamOptions } from '../watch/watch-stream.ts';
 import type { Row } from './scan.ts';
 import { fillValue, readValue } from './unreadable-value.ts';
+
+/** A write that can also be a step of a transaction. */
+type KeyWrite = Operation & Pick<RequestedStep, 'ttlMs'>;
 
 const LEVELS: readonly ConsistencyName[] = ['strong', 'bounded', 'eventual', 'one', 'quorum', 'all'];
 
@@ -68,15 +70,6 @@ export class KeyRequests<T> {
     return new KeyRequests(this.keyspace, codec, this.#contentTypes);
   }
 
-  /** @throws HoldfastError `HF_BAD_REQUEST` for bytes or text with a JSON type that are not JSON */
-  #valueOf(value: T, contentType: string | undefined): Uint8Array {
-    const codec = this.#codec;
-    const encoded = encodeValue(codec, value);
-    if (contentType !== undefined && isJsonType(contentType) && !isJsonType(codec.contentType))
-      checkJson(encoded);
-    return encoded;
-  }
-
   /** The encoded value, for a check. */
   readonly encoded = (value: T): Uint8Array => encodeValue(this.#codec, value);
 
@@ -104,11 +97,11 @@ export class KeyRequests<T> {
     deadlineMs: options.deadlineMs,
   });
 
-  readonly set = (key: Uint8Array, value: T, options: SetOptions): Operation => ({
+  readonly set = (key: Uint8Array, value: T, options: SetOptions): KeyWrite => ({
     kind: OpKind.put,
     keyspace: this.keyspace,
     key,
-    value: this.#valueOf(value, options.contentType),
+    value: this.encoded(value),
     contentType: this.#contentTypes.encode(options.contentType ?? this.#codec.contentType),
     ttlMs: options.ttlMs,
     returnExisted: options.returnExisted,
@@ -148,7 +141,7 @@ export class KeyRequests<T> {
     };
   };
 
-  readonly increment = (key: Uint8Array, delta: number, options: IncrementOptions): Operation => {
+  readonly increment = (key: Uint8Array, delta: number, options: IncrementOptions): KeyWrite => {
     const value = new Uint8Array(8);
     viewOf(value).setBigInt64(0, BigInt(delta), true);
     return {

@@ -1,3 +1,4 @@
+import type { Ttl } from '../operation.ts';
 import type { AbortSignalLike } from './abort.ts';
 import type { Bounds } from './interval.ts';
 import type { Key } from './key.ts';
@@ -59,8 +60,8 @@ export interface DeleteOptions extends WriteCallOptions {
 }
 
 export interface SetOptions extends WriteCallOptions {
-  /** Time to live in milliseconds. Default: no expiry. */
-  readonly ttlMs?: number | undefined;
+  /** Time to live in milliseconds; `'never'` or 0 for no expiry. Default: that of the keyspace. */
+  readonly ttlMs?: Ttl | undefined;
   /** Default: that of the codec. */
   readonly contentType?: string | undefined;
   /** Return whether the key had a value before. Costs a read when the write is applied. */
@@ -69,10 +70,10 @@ export interface SetOptions extends WriteCallOptions {
 
 export interface IncrementOptions extends Omit<WriteCallOptions, 'context'> {
   /**
-   * Time to live in milliseconds for a counter that this call creates; an existing counter keeps its own. Default: no
-   * expiry.
+   * Time to live in milliseconds for a counter that this call creates; an existing counter keeps its own. `'never'` or
+   * 0 for no expiry. Default: that of the keyspace.
    */
-  readonly ttlMs?: number | undefined;
+  readonly ttlMs?: Ttl | undefined;
 }
 
 /** The condition of a `compareAndSet`: exactly one of the two. */

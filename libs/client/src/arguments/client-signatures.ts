@@ -1,11 +1,27 @@
 /** The arguments of the methods of the client itself. */
 import { Condition, Consistency } from '@holdfast/wire';
 import type { Client } from '../api/client.ts';
-import type { Operation, RequestedCheck, RequestedStep, TransactionRequest } from '../operation.ts';
+import type {
+  ExpiryTime,
+  Operation,
+  RequestedCheck,
+  RequestedStep,
+  TransactionRequest,
+} from '../operation.ts';
 import type { Query, QueryOptions, Statement } from '../query/query.ts';
 import type { StatementRequest, StatementRunner } from '../query/statement.ts';
 import type { WatchQuery } from '../watch/watch-query.ts';
-import { CALL, callOptions, codec, GET, milliseconds, nameOrId, revision, signal } from './common-rules.ts';
+import {
+  CALL,
+  callOptions,
+  codec,
+  GET,
+  milliseconds,
+  nameOrId,
+  revision,
+  signal,
+  ttlMs,
+} from './common-rules.ts';
 import {
   anything,
   arrayOf,
@@ -39,9 +55,10 @@ const checks = arrayOf(
     'condition',
   ),
 );
+const expiryTime = object<ExpiryTime>({ atMs: number }, 'atMs');
 const steps = arrayOf(
   object<RequestedStep>(
-    { kind, keyspace, key: byteArray, value: byteArray, contentType: byteArray, ttlMs: number },
+    { kind, keyspace, key: byteArray, value: byteArray, contentType: byteArray, ttlMs },
     'kind',
     'key',
   ),
@@ -57,7 +74,7 @@ const operation = object<Operation>(
     contentType: byteArray,
     condition,
     revision: number,
-    ttlMs: number,
+    ttlMs: (given) => (typeof given === 'object' ? expiryTime : ttlMs)(given),
     idempotencyKey: byteArray,
     briefRecord: oneOf(true, false, 'long-call'),
     maybeApplied: boolean,
@@ -156,6 +173,7 @@ export const STATEMENTS: Signatures<StatementRunner> = {
         minRevision: number,
         revision: number,
         deadlineMs: number,
+        briefRecord: oneOf(true, false, 'long-call'),
         idempotencyKey: byteArray,
         tenant: number,
         permit: callable,

@@ -78,7 +78,7 @@ export const SCAN: Fields<PerCall<ScanCallOptions>> = {
   pageSize: integer(1, U32_MAX),
 };
 
-export const ttlMs = integer(0, TTL_MS_MAX);
+export const ttlMs = stringOr(oneOf('never'), integer(0, TTL_MS_MAX));
 export const LEVEL: Fields<Pick<WriteCallOptions, 'consistency' | 'minRevision'>> = {
   consistency: READ.consistency,
   minRevision: revision,

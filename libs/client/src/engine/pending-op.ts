@@ -54,7 +54,11 @@ export class PendingOp
   context: Uint8Array = EMPTY_BYTES;
   condition: Condition = Condition.none;
   revision = 0;
+  /** As on the wire: 0 = no expiry. */
   ttlMs = 0;
+  expiresAtMs = 0;
+  /** The caller has said nothing about the expiry, so the keyspace decides. */
+  takesDefaultTtl = false;
   /** The time to live is the default of the keyspace. */
   ttlByDefault = false;
   /** The idempotency key belongs to this call only. */
@@ -174,7 +178,10 @@ export class PendingOp
     this.context = operation.context ?? EMPTY_BYTES;
     this.condition = operation.condition ?? Condition.none;
     this.revision = operation.revision ?? 0;
-    this.ttlMs = operation.ttlMs ?? 0;
+    const { ttlMs } = operation;
+    this.ttlMs = typeof ttlMs === 'number' ? ttlMs : 0;
+    this.expiresAtMs = typeof ttlMs === 'object' ? ttlMs.atMs : 0;
+    this.takesDefaultTtl = ttlMs === undefined;
     this.ttlByDefault = false;
     this.briefRecord = operation.briefRecord === true;
     this.isLongCall = operation.briefRecord === 'long-call';

@@ -1,6 +1,9 @@
-import { compareBytes } from '@holdfast/io';
+import { findJsonProblem } from '@holdfast/index';
+import { compareBytes, EMPTY_BYTES, keyText } from '@holdfast/io';
+import { isJsonType } from '@holdfast/query';
 import {
   CONTENT_TYPE_BYTES_MAX,
+  EXPIRES_AT_MS_MAX,
   HoldfastError,
   IDEMPOTENCY_KEY_BYTES_MAX,
   isOfInterval,
@@ -15,9 +18,10 @@ import {
   TTL_MS_MAX,
   VALUE_BYTES_MAX,
   valueBytesMaxOf,
+  writesValue,
 } from '@holdfast/wire';
 import { PENDING_BYTES_MAX, PENDING_OPS_MAX } from '../limits.ts';
-import type { Operation, TransactionRequest } from '../operation.ts';
+import type { Operation, RequestedStep, TransactionRequest } from '../operation.ts';
 import { transactionBytes } from './pending-op.ts';
 
 /** Why an operation is invalid, or undefined. Limits are those of the protocol. */
@@ -68,7 +72,9 @@ export function refusalOf(operation: Operation): HoldfastError | undefined {
   }
   const contradiction = isWrite(kind) ? undefined : revisionRefusal(operation);
   if (contradiction !== undefined) return contradiction;
-  if (!isTtl(operation.ttlMs)) return new HoldfastError('HF_BAD_REQUEST', { detail: TTL_RULE });
+  if (!isTtl(operation.ttlMs) && !(kind === OpKind.put && isExpiryTime(operation.ttlMs))) {
+    return new HoldfastError('HF_BAD_REQUEST', { detail: TTL_RULE });
+  }
   if (Number.isNaN(operation.deadlineMs)) {
     return new HoldfastError('HF_BAD_REQUEST', { detail: 'deadlineMs is a number of milliseconds' });
   }
@@ -77,7 +83,19 @@ export function refusalOf(operation: Operation): HoldfastError | undefined {
       detail: 'limit, limitBytes and maxStalenessMs are integers from 0 to 2^32-1',
     });
   }
-  return undefined;
+  return jsonRefusal(operation);
+}
+
+/** Every value that queries and indexes take for JSON must be readable for them. */
+function jsonRefusal({
+  kind,
+  contentType,
+  value = EMPTY_BYTES,
+}: Operation | RequestedStep): HoldfastError | undefined {
+  if (!writesValue(kind) || contentType === undefined || !isJsonType(keyText(contentType))) return undefined;
+  const problem = findJsonProblem(value);
+  if (problem === undefined) return undefined;
+  return new HoldfastError('HF_BAD_REQUEST', { detail: `the value is not valid JSON: ${problem}` });
 }
 
 /** The error for a read at a revision below its own minimum, or undefined. */
@@ -119,7 +137,8 @@ function transactionRefusal(transaction: TransactionRequest): HoldfastError | un
     if (key.length > KEY_BYTES_MAX) return new HoldfastError('HF_KEY_TOO_LARGE');
     if ((value?.length ?? 0) > VALUE_BYTES_MAX) return new HoldfastError('HF_VALUE_TOO_LARGE');
   }
-  for (const { contentType, ttlMs, kind, value } of steps) {
+  for (const step of steps) {
+    const { contentType, ttlMs, kind, value } = step;
     if ((contentType?.length ?? 0) > CONTENT_TYPE_BYTES_MAX) {
       return new HoldfastError('HF_BAD_REQUEST', { detail: 'content type of a step' });
     }
@@ -127,6 +146,8 @@ function transactionRefusal(transaction: TransactionRequest): HoldfastError | un
     if (kind === OpKind.increment && value?.length !== 8) {
       return new HoldfastError('HF_BAD_REQUEST', { detail: 'the value of an increment must have 8 bytes' });
     }
+    const refusal = jsonRefusal(step);
+    if (refusal !== undefined) return refusal;
   }
   return undefined;
 }
@@ -135,10 +156,16 @@ function isCount(value: number | undefined): boolean {
   return value === undefined || (Number.isSafeInteger(value) && value >= 0);
 }
 
-const TTL_RULE = `ttlMs is an integer from 0 to ${TTL_MS_MAX}`;
+const TTL_RULE = `ttlMs is an integer from 0 to ${TTL_MS_MAX}, or 'never'`;
 
-function isTtl(value: number | undefined): boolean {
-  return isCount(value) && (value ?? 0) <= TTL_MS_MAX;
+function isTtl(value: Operation['ttlMs']): boolean {
+  if (typeof value === 'number') return isCount(value) && value <= TTL_MS_MAX;
+  return value === undefined || value === 'never';
+}
+
+function isExpiryTime(value: Operation['ttlMs']): boolean {
+  const atMs = typeof value === 'object' ? value?.atMs : 0;
+  return Number.isInteger(atMs) && atMs > 0 && atMs <= EXPIRES_AT_MS_MAX;
 }
 
 function isU32(value: number | undefined): boolean {

@@ -1,10 +1,18 @@
 import type { IndexRecord } from '@holdfast/catalog';
-import { checkFields, DefinitionError, type IndexFields, parsePath, PathError } from '@holdfast/index';
+import {
+  checkFields,
+  DefinitionError,
+  formatPath,
+  type JsonPath,
+  parsePath,
+  PathError,
+} from '@holdfast/index';
+import { COLUMNS } from '@holdfast/query';
 import { HoldfastError } from '@holdfast/wire';
 import type { CallOptions } from '../api/options.ts';
 
 /**
- * A path into the documents, such as `address.city` or `tags[0]`, and the sort order of its values; default ascending.
+ * A path into the documents as in statements, such as `address.city` or `tags[0]`, and the sort order of its values; default ascending.
  */
 export type IndexFieldOption =
   | string
@@ -47,22 +55,50 @@ export interface VerifiedIndex {
   readonly foreign: readonly string[];
 }
 
-/** The fields as they are stored. @throws HoldfastError HF_INDEX_INVALID */
-export function recordedFields(fields: readonly IndexFieldOption[]): readonly string[] {
+/** The fields as they are stored: the direction, and the path as the caller has written it. @throws HoldfastError HF_INDEX_INVALID */
+export function recordedFields(fields: readonly IndexFieldOption[], keyspace: string): readonly string[] {
   const texts = fields.map((field) =>
     typeof field === 'string' ? `+${field}` : `${field.order === 'desc' ? '-' : '+'}${field.path}`,
   );
   try {
-    const parsed: IndexFields = texts.map((text) => ({
-      path: parsePath(text.slice(1)),
-      descending: text.startsWith('-'),
-    }));
-    checkFields(parsed);
+    for (const text of texts) checkMeaning(parsePath(text.slice(1)), keyspace);
+    checkFields(texts.map((text) => ({ path: documentPath(text), descending: text.startsWith('-') })));
   } catch (error) {
     if (!(error instanceof PathError || error instanceof DefinitionError)) throw error;
     throw new HoldfastError('HF_INDEX_INVALID', { detail: error.message });
   }
   return texts;
+}
+
+/** The recorded fields as ranges need them, with paths from the root of the document. */
+export function documentFields(recorded: readonly string[]): readonly string[] {
+  return recorded.map((text) =>
+    isFromValue(parsePath(text.slice(1))) ? text[0] + formatPath(documentPath(text)) : text,
+  );
+}
+
+/** As in statements, `value` is the document itself. */
+function isFromValue(path: JsonPath): boolean {
+  return path[0] === 'value';
+}
+
+function documentPath(recorded: string): JsonPath {
+  const path = parsePath(recorded.slice(1));
+  return isFromValue(path) ? path.slice(1) : path;
+}
+
+/** Rejects a path that is no field in statements: its index would serve no query, and enforce nothing. @throws DefinitionError */
+function checkMeaning(path: JsonPath, keyspace: string): void {
+  const [first, second] = path;
+  const member = `a member of that name is ${formatPath(['value', ...path])}`;
+  if (isFromValue(path)) {
+    if (typeof second !== 'string')
+      throw new DefinitionError(`value is the whole document, and an index needs its members; ${member}`);
+  } else if (path.length === 1 && COLUMNS.some((column) => column === first)) {
+    throw new DefinitionError(`${first} is no part of the document, and cannot be indexed; ${member}`);
+  } else if (path.length > 1 && first === keyspace) {
+    throw new DefinitionError(`fields stand without the keyspace: ${formatPath(path.slice(1))}; ${member}`);
+  }
 }
 
 /** The part of an index in one range. */

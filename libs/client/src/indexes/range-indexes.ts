@@ -40,6 +40,7 @@ import {
   indexInfoOf,
   type NewIndexOptions,
   type RangePart,
+  documentFields,
   recordedFields,
   type VerifiedIndex,
 } from './index-info.ts';
@@ -71,8 +72,8 @@ export class RangeIndexes implements Indexes {
     { unique = false, ...options }: NewIndexOptions = {},
   ): Promise<IndexInfo> {
     if (!isIndexName(name)) throw new HoldfastError('HF_INDEX_INVALID', { detail: NAME_RULE });
-    const wanted = recordedFields(fields);
-    const id = await this.#keyspaceId(keyspace, options, true);
+    const { id, name: keyspaceName } = await this.#keyspace(keyspace, options, true);
+    const wanted = recordedFields(fields, keyspaceName);
     const existing = await this.#records.read(indexRecordKey({ keyspace: id, name }), options);
     if (existing !== undefined && existing.record.state !== 'dropping') {
       const { fields: known, claims } = existing.record;
@@ -92,7 +93,7 @@ export class RangeIndexes implements Indexes {
   }
 
   async list(keyspace: string | KeyspaceId, options: CallOptions = {}): Promise<readonly IndexInfo[]> {
-    const id = await this.#keyspaceId(keyspace, options);
+    const { id } = await this.#keyspace(keyspace, options);
     const stored = await this.#records.list(indexRecordsOf(id), options);
     if (stored.length === 0) return [];
     const ranges = await this.#ranges(id, options);
@@ -288,7 +289,7 @@ export class RangeIndexes implements Indexes {
     const { record } = stored;
     const { id, name, fields, claims } = record;
     try {
-      await this.#ask(record, { do: 'define', id, name, fields, claims }, options);
+      await this.#ask(record, { do: 'define', id, name, fields: documentFields(fields), claims }, options);
     } catch (error) {
       if (!(error instanceof HoldfastError) || error.code !== 'HF_INDEX_INVALID') throw error;
       await this.#fail(stored, error.detail, options);
@@ -377,11 +378,11 @@ export class RangeIndexes implements Indexes {
   }
 
   /** @param hasRanges the keyspace must be able to have indexes */
-  async #keyspaceId(
+  async #keyspace(
     nameOrId: string | KeyspaceId,
     options: CallOptions,
     hasRanges = false,
-  ): Promise<KeyspaceId> {
+  ): Promise<{ readonly id: KeyspaceId; readonly name: string }> {
     const info =
       typeof nameOrId === 'string'
         ? await this.#keyspaces.describe(nameOrId, options)
@@ -389,11 +390,11 @@ export class RangeIndexes implements Indexes {
     if (info?.state !== 'active') throw new HoldfastError('HF_KEYSPACE_NOT_FOUND');
     if (hasRanges && info.replication !== 'raft')
       throw new HoldfastError('HF_UNSUPPORTED', { detail: 'a leaderless keyspace has no indexes' });
-    return info.id as KeyspaceId;
+    return { id: info.id as KeyspaceId, name: info.name };
   }
 
   async #known(keyspace: string | KeyspaceId, name: string, options: CallOptions): Promise<Stored> {
-    const id = await this.#keyspaceId(keyspace, options);
+    const { id } = await this.#keyspace(keyspace, options);
     const stored = isIndexName(name)
       ? await this.#records.read(indexRecordKey({ keyspace: id, name }), options)
       : undefined;

@@ -1,12 +1,4 @@
-import {
-  type Clock,
-  concatBytes,
-  decodeUtf8,
-  type KeyInterval,
-  type KeyspaceId,
-  pureKernels,
-  utf8,
-} from '@holdfast/io';
+import { type Clock, concatBytes, decodeUtf8, type KeyInterval, type KeyspaceId, utf8 } from '@holdfast/io';
 import {
   CostError,
   FieldError,
@@ -19,10 +11,11 @@ import {
 } from '@holdfast/query';
 import { Condition, HoldfastError, OpKind } from '@holdfast/wire';
 import { execute } from '../api/promise-sink.ts';
-import type { Operation } from '../operation.ts';
+import { keepExpiry, type Operation } from '../operation.ts';
 import { base64Url } from '../rest/base64-url.ts';
 import type { Transport } from '../transport.ts';
 import { type ChangedRows, FAILED_ROWS_MAX, type StatementRequest } from './statement.ts';
+import type { StatementRecord } from './statement-record.ts';
 
 /** Maximum number of attempts to change a row that other clients change at the same time. */
 const TRIES_MAX = 16;
@@ -35,6 +28,8 @@ export interface ChangingStatement {
   readonly clock: Clock;
   readonly pacing: Pacing;
   readonly request: StatementRequest;
+  /** Undefined without an idempotency key. */
+  readonly record: StatementRecord | undefined;
   readonly planned: PlannedStatement;
   readonly keyspace: string | KeyspaceId;
   readonly endsAtMs: number;
@@ -113,7 +108,7 @@ class RowChange {
   /** Undefined when the row has changed. */
   async #write(row: FoundRow, tries: number): Promise<Fate | undefined> {
     const { transport } = this.#statement;
-    const idempotencyKey = this.#nameOf(row.key, tries);
+    const idempotencyKey = this.#statement.record?.rowKey(row.key, tries);
     try {
       await execute(transport, this.#operation(row, idempotencyKey), () => undefined, undefined);
       return 'changed';
@@ -148,16 +143,9 @@ class RowChange {
       ...common,
       value,
       contentType: utf8(row.contentType),
-      // The row keeps its remaining time to live.
-      ttlMs: row.expiresAtMs === 0 ? 0 : Math.max(1, row.expiresAtMs - clock.wallMs()),
+      // The condition guarantees that this is still the expiry of the row.
+      ttlMs: keepExpiry(row.expiresAtMs),
     };
-  }
-
-  #nameOf(key: Uint8Array, tries: number): Uint8Array | undefined {
-    const { idempotencyKey } = this.#statement.request;
-    if (idempotencyKey === undefined) return undefined;
-    const parts = [Uint8Array.of(idempotencyKey.length), idempotencyKey, Uint8Array.of(tries), key];
-    return utf8(`query-${base64Url(pureKernels.sha256(concatBytes(parts)))}`);
   }
 
   async #wasApplied(idempotencyKey: Uint8Array): Promise<boolean> {

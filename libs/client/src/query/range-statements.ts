@@ -9,6 +9,7 @@ import {
   planStatement,
   QUERY_CHARS_MAX,
   QueryError,
+  QuestionError,
   Turns,
 } from '@holdfast/query';
 import { Consistency, HoldfastError, OpKind } from '@holdfast/wire';
@@ -27,6 +28,7 @@ import {
   STREAMED_ROWS_MAX,
 } from './statement.ts';
 import { decodeStatementCursor, encodeStatementCursor, type StatementCursor } from './statement-cursor.ts';
+import { StatementRecord } from './statement-record.ts';
 
 const asIs = (result: OpResult): OpResult => result;
 
@@ -67,6 +69,7 @@ export class RangeStatements implements StatementRunner {
 /** Converts errors of the query library to those of the API. */
 function apiErrorOf(error: unknown): unknown {
   if (error instanceof QueryError) return new HoldfastError('HF_QUERY_INVALID', { detail: error.message });
+  if (error instanceof QuestionError) return new HoldfastError('HF_BAD_REQUEST', { detail: error.message });
   if (error instanceof CostError) return new HoldfastError('HF_QUERY_TOO_LARGE', { detail: error.message });
   if (!(error instanceof HoldfastError) || error.code !== 'HF_KEYSPACE_NOT_FOUND') return error;
   return new HoldfastError(error.code, {
@@ -133,12 +136,15 @@ class StatementRun {
             }),
           };
     if (kind === 'select') return { ...page, ...next };
+    const record = this.#record();
+    await record?.begin(this.#keyspaceId);
     const changes = await changePage(
       {
         transport: this.#transport,
         clock: this.#clock,
         pacing: this.#turns,
         request: this.#request,
+        record,
         planned: this.#planned,
         keyspace: this.#rows.keyspace,
         endsAtMs: this.#endsAtMs,
@@ -148,7 +154,17 @@ class StatementRun {
       },
       page.rows,
     );
+    if (position === undefined && changes.unknown === 0) await record?.end();
     return { rows: [], revision: page.revision, changes, reads: page.reads, ...next };
+  }
+
+  #record(): StatementRecord | undefined {
+    const { idempotencyKey } = this.#request;
+    const leftMs = (): number => Math.max(1, this.#endsAtMs - this.#clock.monotonicMs());
+    return (
+      idempotencyKey &&
+      new StatementRecord(this.#transport, this.#request, idempotencyKey, this.#rows.keyspace, leftMs)
+    );
   }
 
   async #find(cursor: StatementCursor | undefined, pageRows: number): Promise<SelectPage> {

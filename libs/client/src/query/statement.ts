@@ -22,8 +22,13 @@ export interface StatementRequest {
   /** Reads the state at this revision; default: the latest one. */
   readonly revision?: number | undefined;
   readonly deadlineMs?: number | undefined;
-  /** For UPDATE and DELETE: each row is changed once, even if the statement is repeated with this key. */
+  /**
+   * For UPDATE and DELETE: each row is changed once, even if the statement is repeated with this key. With the key of another
+   * request, the statement fails with `HF_IDEMPOTENCY_MISMATCH`.
+   */
   readonly idempotencyKey?: Uint8Array | undefined;
+  /** As `Operation.briefRecord`. */
+  readonly briefRecord?: boolean | 'long-call' | undefined;
   readonly tenant?: number | undefined;
   /**
    * Returns the rows that exist for the caller.

@@ -9,6 +9,7 @@ const KINDS: ReadonlyMap<unknown, OpKind> = new Map<unknown, OpKind>([
   ['increment', OpKind.increment],
   ['transaction', OpKind.transaction],
   ['delete_range', OpKind.deleteRange],
+  ['statement', OpKind.query],
 ]);
 
 /**

@@ -67,6 +67,7 @@ const MISSING: readonly (readonly [string, (operation: Operation) => boolean])[]
     'idempotency keys beyond ASCII',
     ({ idempotencyKey }) => idempotencyKey?.some((byte) => byte <= 0x20 || byte >= 0x7f) === true,
   ],
+  ['fixed times of expiry', ({ ttlMs }) => typeof ttlMs === 'object'],
   [
     'increments beyond 2^53',
     ({ kind, value }) => kind === OpKind.increment && !Number.isSafeInteger(deltaOf(value)),
@@ -97,7 +98,7 @@ export function restRequest(
   authorization: string,
   maybeApplied = false,
 ): HttpRequest {
-  const { kind, keyspace, key, value, contentType, idempotencyKey, ttlMs = 0 } = operation;
+  const { kind, keyspace, key, value, contentType, idempotencyKey, ttlMs } = operation;
   const headers = commonHeaders(leftMs, authorization);
   if (idempotencyKey !== undefined && idempotencyKey.length > 0) {
     headers['idempotency-key'] = String.fromCharCode(...idempotencyKey);
@@ -146,7 +147,9 @@ export function restRequest(
   if (!plain) query.push('key_encoding=base64url');
   const increment = kind === OpKind.increment;
   const action = ACTIONS[kind];
-  if ((put || increment) && ttlMs > 0) headers['holdfast-ttl'] = `${ttlMs}ms`;
+  if ((put || increment) && ttlMs !== undefined) {
+    headers['holdfast-ttl'] = typeof ttlMs === 'number' && ttlMs > 0 ? `${ttlMs}ms` : 'never';
+  }
   addLevel(query, headers, operation);
   if (action !== undefined) headers['content-type'] = JSON_TYPE;
   if (increment && maybeApplied) headers['holdfast-repeated'] = 'true';

@@ -26,7 +26,16 @@ export class RestStatements implements StatementRunner {
     const { isStreamed: _, ...options } = others;
     const members = JSON.stringify({ query: text, cursor, limit: rowsMax }).slice(0, -1);
     const value = utf8(`${members},"parameters":[${parameters.join(',')}]}`);
-    const operation = { kind: OpKind.query, keyspace: '', key: utf8(''), value, idempotencyKey, ...options };
+    const briefRecord = request.idempotencyKey === undefined ? 'long-call' : request.briefRecord;
+    const operation = {
+      kind: OpKind.query,
+      keyspace: '',
+      key: utf8(''),
+      value,
+      idempotencyKey,
+      ...options,
+      briefRecord,
+    };
     const body = await execute(this.#transport, operation, (result) => result.value, undefined);
     const lines = (decodeUtf8(body) ?? '').trimEnd().split('\n');
     const end = jsonOf(utf8(lines.pop() ?? ''))?.['end'] as Partial<StatementPage> | undefined;

@@ -53,10 +53,10 @@ export function stepJson({
   kind,
   value = EMPTY_BYTES,
   contentType = EMPTY_BYTES,
-  ttlMs = 0,
+  ttlMs,
 }: RequestedStep | Operation): JsonObject {
   if (kind === OpKind.delete) return { op: 'delete' };
-  const ttl = ttlMs > 0 ? { ttl_ms: ttlMs } : {};
+  const ttl = ttlMs === undefined ? {} : { ttl_ms: ttlMs === 'never' ? 0 : ttlMs };
   if (kind === OpKind.increment) return { op: 'increment', delta: deltaOf(value), ...ttl };
   if (kind === OpKind.get) return { op: 'get' };
   return {

@@ -175,7 +175,7 @@ export class Router {
     request: TransactionRequest,
     keyspace: KeyspaceId,
   ): RoutingMiss | undefined {
-    const transaction = resolveTransaction(map, request, keyspace, op.ttlMs);
+    const transaction = resolveTransaction(map, request, keyspace);
     if (transaction === undefined) return 'keyspace';
     const { checks, success, failure } = transaction;
     let last = -1;
@@ -277,7 +277,7 @@ function resolveLeaderless(op: PendingOp, route: Route): RoutingMiss | undefined
 /** Checks an operation against the limits of its keyspace before the first attempt. Returns the exceeded limit. */
 function applySettings(map: RangeMap, entry: KeyspaceEntry, op: PendingOp): RoutingMiss | undefined {
   const excess = excessOf(entry, op) ?? excessOfSteps(map, entry, op);
-  if (excess === undefined && op.ttlMs === 0 && entry.defaultTtlMs > 0) {
+  if (excess === undefined && op.takesDefaultTtl && entry.defaultTtlMs > 0) {
     op.ttlMs = entry.defaultTtlMs;
     op.ttlByDefault = true;
   }
@@ -318,7 +318,6 @@ function resolveTransaction(
   map: RangeMap,
   { checks, success, failure }: TransactionRequest,
   keyspace: KeyspaceId,
-  defaultTtlMs: number,
 ): Transaction | undefined {
   let known = true;
   const idOf = (name: string | KeyspaceId | undefined): KeyspaceId => {
@@ -328,24 +327,17 @@ function resolveTransaction(
     return id ?? keyspace;
   };
   const defaultOf = (name: string | KeyspaceId | undefined): number =>
-    name === undefined ? defaultTtlMs : (map.keyspace(name)?.defaultTtlMs ?? 0);
-  const step = ({
-    kind,
-    keyspace: name,
-    key,
-    value,
-    contentType,
-    ttlMs = 0,
-  }: RequestedStep): TransactionStep => {
+    map.keyspace(name ?? keyspace)?.defaultTtlMs ?? 0;
+  const step = ({ kind, keyspace: name, key, value, contentType, ttlMs }: RequestedStep): TransactionStep => {
     const mayExpire = mayCreateKey(kind);
-    const ownTtlMs = mayExpire && ttlMs === 0 ? defaultOf(name) : 0;
+    const ownTtlMs = mayExpire && ttlMs === undefined ? defaultOf(name) : 0;
     return {
       kind,
       keyspace: idOf(name),
       key,
       value: value ?? EMPTY_BYTES,
       contentType: contentType ?? EMPTY_BYTES,
-      ttlMs: mayExpire ? ttlMs || ownTtlMs : 0,
+      ttlMs: mayExpire && ttlMs !== 'never' ? (ttlMs ?? ownTtlMs) : 0,
       ttlByDefault: ownTtlMs > 0,
     };
   };

@@ -1,12 +1,6 @@
 import { utf8 } from '@holdfast/io';
 import type { JsonPath } from '@holdfast/index';
-import {
-  type DeleteStatement,
-  type Expression,
-  KEY_BYTES,
-  type SelectItem,
-  type UpdateStatement,
-} from '../language/ast.ts';
+import { type DeleteStatement, KEY_BYTES, type SelectItem, type UpdateStatement } from '../language/ast.ts';
 import { QueryError } from '../language/query-error.ts';
 import { planSelect, type RowsPlan } from '../plan/select-plan.ts';
 import { setField } from './set-field.ts';
@@ -34,7 +28,8 @@ export function planChange(text: string, statement: UpdateStatement | DeleteStat
   const assignments = statement.kind === 'update' ? statement.assignments : [];
   const values = assignments.map(({ value }, i): SelectItem => ({
     name: `$${i}`,
-    expression: orNull(value),
+    expression: value,
+    isAssigned: true,
   }));
   const items = [
     KEY,
@@ -60,12 +55,6 @@ export function planChange(text: string, statement: UpdateStatement | DeleteStat
     select,
     assignments: statement.kind === 'update' ? assignments.map(({ path }) => path) : undefined,
   };
-}
-
-/** A field is set to null when the value of its expression is missing. */
-function orNull(expression: Expression): Expression {
-  const nothing: Expression = { kind: 'literal', at: expression.at, value: null };
-  return { kind: 'call', at: expression.at, name: 'COALESCE', operands: [expression, nothing] };
 }
 
 /**

@@ -1,8 +1,9 @@
 import { decodeUtf8, EMPTY_BYTES, utf8 } from '@holdfast/io';
-import { FieldReader, type JsonPath } from '@holdfast/index';
+import { FieldReader, formatPath, type JsonPath } from '@holdfast/index';
 import { bytesOf } from '../message/question.ts';
 import type { WorkBudget } from '../value/work-budget.ts';
 import { changedDocument } from './change-plan.ts';
+import { FieldError } from './set-field.ts';
 
 /** One row of a change, as the query returned it. */
 export interface FoundRow {
@@ -12,11 +13,13 @@ export interface FoundRow {
   readonly contentType: string;
   /** Milliseconds since 1970; 0 = never. */
   readonly expiresAtMs: number;
-  /** The document, and the new values of the assignments, as JSON texts. */
   readonly document: Uint8Array;
+  /** The results of the assignments: see `compileAssignment`. */
   readonly values: readonly string[];
 }
 
+/** The row is an object, and a new value is in an array. */
+const ENVELOPE_LEVELS = 2;
 const HEAD = ['key', 'revision', 'content_type', 'expires_at'];
 
 /**
@@ -29,12 +32,12 @@ export function readFoundRow(text: string, assignments: number): FoundRow {
   const bytes = utf8(text);
   const names = ['value', ...Array.from({ length: assignments }, (_, i) => `$${i}`)];
   const reader = new FieldReader(names.map((name) => [name]));
-  reader.read(bytes);
+  reader.read(bytes, 0, bytes.length, ENVELOPE_LEVELS);
   const [document = EMPTY_BYTES, ...values] = names.map((_, i) =>
     reader.start(i) < 0 ? undefined : bytes.slice(reader.start(i), reader.end(i)),
   );
   const head = new FieldReader(HEAD.map((name) => [name]));
-  head.read(bytes);
+  head.read(bytes, 0, bytes.length, ENVELOPE_LEVELS);
   const member = (i: number): unknown =>
     head.start(i) < 0 ? undefined : JSON.parse(textOf(bytes.subarray(head.start(i), head.end(i))));
   const expiresAt = member(3);
@@ -44,7 +47,7 @@ export function readFoundRow(text: string, assignments: number): FoundRow {
     contentType: (member(2) as string | undefined) ?? '',
     expiresAtMs: typeof expiresAt === 'string' ? Date.parse(expiresAt) : 0,
     document,
-    values: values.map((value) => (value === undefined ? 'null' : textOf(value))),
+    values: values.map((value) => textOf(value ?? EMPTY_BYTES)),
   };
 }
 
@@ -56,8 +59,12 @@ export function newDocumentOf(
   assignments: readonly JsonPath[],
   budget: WorkBudget,
 ): Uint8Array {
+  const texts = values.map((value, i) => {
+    if (value.startsWith('[')) return value.slice(1, -1);
+    throw new FieldError(`${formatPath(assignments[i])} cannot be set: ${JSON.parse(value) as string}`);
+  });
   const bytes = values.reduce((sum, { length }) => sum + length, document.length);
   // An assignment searches the document at most once per step of its path, and copies it.
   for (const path of assignments) budget.charge((bytes >>> 2) * (path.length + 1));
-  return changedDocument(document, assignments, values);
+  return changedDocument(document, assignments, texts);
 }

@@ -2,9 +2,9 @@ import { AssertionError, decodeUtf8, keyText, utf8 } from '@holdfast/io';
 import { Char, nextItem, OrderedWriter, skipSpace, Tag } from '@holdfast/index';
 import type { ArithmeticOperator, ComparisonOperator, Expression } from '../language/ast.ts';
 import { isLookedUp } from '../plan/statement-steps.ts';
-import { calculatorOf } from '../value/arithmetic.ts';
-import { Decimal, negate } from '../value/decimal.ts';
-import { callFunction, FUNCTIONS, isNumeric } from '../value/functions.ts';
+import { calculatorOf, opposite } from '../value/arithmetic.ts';
+import { Decimal } from '../value/decimal.ts';
+import { callFunction, FUNCTIONS } from '../value/functions.ts';
 import { LikePattern, PART_STEPS } from '../value/like.ts';
 import { stepsOf, stepsOfJson } from '../value/steps.ts';
 import {
@@ -28,15 +28,23 @@ export type Write = (view: RowView) => string | undefined;
 /** Appends the value in its ordered form. */
 export type Order = (view: RowView, writer: OrderedWriter) => void;
 
+/** An operator or a function has no result for its operands, although none of them is NULL. */
+export class OperandError extends Error {
+  override readonly name = 'OperandError';
+}
+
 /**
  * Compiles the expressions of one statement to functions over a {@link RowView} with the same fields. Every
  * function charges the budget of the view for the operands that it reads, and throws a `CostError` when that is spent.
  */
 export class Compiler {
   readonly #fields: FieldList;
+  readonly #isStrict: boolean;
 
-  constructor(fields: FieldList) {
+  /** @param isStrict an operator or a function without a result throws an {@link OperandError} instead of returning null */
+  constructor(fields: FieldList, { isStrict = false } = {}) {
     this.#fields = fields;
+    this.#isStrict = isStrict;
   }
 
   value(expression: Expression): Evaluate {
@@ -69,7 +77,7 @@ export class Compiler {
         const operand = this.value(expression.operand);
         return (view) => {
           const value = operand(view);
-          return isNumeric(value) ? negate(value) : null;
+          return opposite(value, view.budget) ?? this.#noResult('-', [value]);
         };
       }
       case 'arithmetic':
@@ -79,14 +87,14 @@ export class Compiler {
           this.value(expression.right),
         );
       case 'call': {
-        const called = FUNCTIONS[expression.name];
+        const { name } = expression;
+        const called = FUNCTIONS[name];
         const operands = expression.operands.map((operand) => this.value(operand));
-        return (view) =>
-          callFunction(
-            called,
-            operands.map((operand) => operand(view)),
-            view.budget,
-          );
+        if (name === 'COALESCE') return firstValue(operands);
+        return (view) => {
+          const values = operands.map((operand) => operand(view));
+          return callFunction(called, values, view.budget) ?? this.#noResult(name, values);
+        };
       }
       case 'aggregate':
         // The planner has replaced aggregates by slots.
@@ -186,7 +194,16 @@ export class Compiler {
 
   #arithmetic(operator: ArithmeticOperator, left: Evaluate, right: Evaluate): Evaluate {
     const calculate = calculatorOf(operator);
-    return (view) => calculate(left(view), right(view), view.budget);
+    return (view) => {
+      const [a, b] = [left(view), right(view)];
+      return calculate(a, b, view.budget) ?? this.#noResult(operator, [a, b]);
+    };
+  }
+
+  /** @throws OperandError */
+  #noResult(operation: string, operands: readonly Value[]): null {
+    if (!this.#isStrict || operands.some(isNull)) return null;
+    throw new OperandError(`${operation} has no result for ${operands.map(describe).join(' and ')}`);
   }
 
   #comparison(operator: ComparisonOperator, left: Expression, right: Expression): Test {
@@ -230,8 +247,8 @@ export class Compiler {
     const item = newWriter();
     return (view) => {
       const [value, elements] = [evaluate(view), list(view)];
-      if (isNull(value) || isNull(elements)) return null;
-      if (!(elements instanceof JsonText) || typeOf(elements) !== 'array') return false;
+      // Without an array the result is unknown, so NOT IN does not match either.
+      if (isNull(value) || !(elements instanceof JsonText) || typeOf(elements) !== 'array') return null;
       const wanted = orderedOf(value);
       const json = utf8(elements.text);
       for (let next = skipSpace(json, 1, json.length); json[next] !== Char.closeArray;) {
@@ -262,6 +279,24 @@ export class Compiler {
       return matches(view, new LikePattern(written, escape));
     };
   }
+}
+
+/** COALESCE does not evaluate the operands after the first value. */
+function firstValue(operands: readonly Evaluate[]): Evaluate {
+  return (view) => {
+    for (const operand of operands) {
+      const value = operand(view);
+      if (!isNull(value)) return value;
+    }
+    return null;
+  };
+}
+
+/** Names only the type, and zero: a caller who may change a row need not have the right to read it. */
+function describe(value: Value): string {
+  if (value === 0) return 'zero';
+  const type = typeOf(value);
+  return `${type === 'array' || type === 'object' ? 'an' : 'a'} ${type}`;
 }
 
 function newWriter(): OrderedWriter {

@@ -21,7 +21,8 @@ export function fieldAgainstConstant(
 ): (view: RowView) => Truth {
   const general = compareInGeneral(field, operator, constant);
   if (typeof constant === 'number') return compareIntegers(field, operator, constant, general);
-  if (typeof constant === 'string') return compareStrings(field, operator, utf8(constant), general);
+  if (typeof constant === 'string' && constant.isWellFormed())
+    return compareStrings(field, operator, utf8(constant), general);
   return general;
 }
 

@@ -1,9 +1,18 @@
 import { compareBytes, keyText } from '@holdfast/io';
 import type { Aggregate } from '../plan/select-plan.ts';
-import { add, digitsOf, divide, type Numeric, numericText, parseNumeric } from '../value/decimal.ts';
+import {
+  add,
+  digitsOf,
+  divide,
+  isInteger,
+  type Numeric,
+  numericText,
+  parseNumeric,
+  toResult,
+} from '../value/decimal.ts';
 import { isNumeric } from '../value/functions.ts';
 import { stepsOfArithmetic } from '../value/steps.ts';
-import { isNull, jsonOf, orderedOf, type Value, valueOfJson } from '../value/value.ts';
+import { isNull, jsonOf, orderedOf, typeOf, type Value, valueOfJson } from '../value/value.ts';
 import type { WorkBudget } from '../value/work-budget.ts';
 
 /** The partial result of an aggregate in one place, as JSON. Parts can be merged in any order. */
@@ -63,12 +72,14 @@ class Count implements Accumulator {
   }
 }
 
-/** An exact sum: rounded intermediate results would depend on the number of places. */
+/** An exact sum that is rounded once, at the end: rounded intermediate results would depend on the number of places. */
 class Sum implements Accumulator {
   readonly #isAverage: boolean;
   readonly #budget: WorkBudget;
+  /** Undefined when it has too many digits. */
   #sum: Numeric | undefined = 0;
   #count = 0;
+  #ofIntegers = true;
 
   constructor(isAverage: boolean, budget: WorkBudget) {
     this.#isAverage = isAverage;
@@ -86,25 +97,31 @@ class Sum implements Accumulator {
   }
 
   add(value: Value): void {
-    if (!isNumeric(value)) return;
+    if (typeOf(value) !== 'number') return;
     this.#count++;
-    this.#add(value);
+    if (isNumeric(value)) {
+      this.#ofIntegers &&= isInteger(value);
+      this.#add(value);
+    } else {
+      this.#sum = undefined;
+    }
   }
 
-  merge([sum, count]: PartialAggregate): void {
+  merge([sum, count, ofIntegers]: PartialAggregate): void {
+    this.#ofIntegers &&= ofIntegers === 1;
     this.#count += Number(count);
     if (sum === '') this.#sum = undefined;
     else this.#add(parseNumeric(String(sum)));
   }
 
   part(): PartialAggregate {
-    return [this.#sum === undefined ? '' : numericText(this.#sum), this.#count];
+    return [this.#sum === undefined ? '' : numericText(this.#sum), this.#count, this.#ofIntegers ? 1 : 0];
   }
 
   result(): Value {
     if (this.#count === 0 || this.#sum === undefined) return null;
     this.#budget.charge(stepsOfArithmetic(this.#sum, this.#count));
-    return this.#isAverage ? divide(this.#sum, this.#count) : this.#sum;
+    return toResult(this.#isAverage ? divide(this.#sum, this.#count) : this.#sum, this.#ofIntegers) ?? null;
   }
 }
 

@@ -1,6 +1,6 @@
-import { compareBytes } from '@holdfast/io';
 import type { GroupsPlan, RowsPlan, SelectPlan } from '../plan/select-plan.ts';
 import { GroupResults } from './group-results.ts';
+import { compareOrders } from './order-keys.ts';
 import type { Page, PageRequest, ResumePoint } from './page.ts';
 import { type ResultRow, TopRows } from './top-rows.ts';
 import { type Pacing, Turns } from './turns.ts';
@@ -75,9 +75,7 @@ async function* gatherRows(
     yield* follow(feeds);
     return;
   }
-  const opened = await openAll(feeds);
-  if (opened.every(({ isSorted }) => isSorted)) yield* merge(opened);
-  else yield* sort(opened, rowsMax, plan.offset > 0 && after === undefined);
+  yield* merge(await openAll(feeds), rowsMax, plan.offset > 0 && after === undefined);
 }
 
 /** Reads the first page of each feed. The result includes the feeds of their remainders. */
@@ -104,27 +102,44 @@ async function* follow(feeds: readonly Feed[]): AsyncGenerator<ResultRow, void, 
   }
 }
 
-/** Reads all places completely, one after the other, and keeps only the first rows of the order. */
+/** Reads the places one after the other, and keeps only the first rows of the order. */
 async function* sort(
-  feeds: readonly Feed[],
+  opened: readonly Feed[],
   wanted: number,
   hasOffset: boolean,
 ): AsyncGenerator<ResultRow, void, undefined> {
   const top = new TopRows(wanted, hasOffset, () => 'make an index on the fields of ORDER BY');
-  for (const feed of feeds) for await (const row of feed.rest()) top.add(row);
+  const feeds = [...opened];
+  for (const feed of feeds) {
+    while (await feed.hasRow()) {
+      const row = feed.take();
+      if (feed.isSorted && !top.wants(row.order)) break;
+      top.add(row);
+    }
+    feeds.push(...feed.remainders.splice(0));
+  }
   yield* top.sorted();
 }
 
-async function* merge(opened: readonly Feed[]): AsyncGenerator<ResultRow, void, undefined> {
+/**
+ * Merges the places as long as their pages are sorted, and sorts all remaining rows from the first page that is not. That can be
+ * a later page, because an index does not order the values that it truncates.
+ */
+async function* merge(
+  opened: readonly Feed[],
+  wanted: number,
+  hasOffset: boolean,
+): AsyncGenerator<ResultRow, void, undefined> {
   const feeds = [...opened];
-  for (;;) {
+  for (let left = wanted; ; left--) {
     let first: Feed | undefined;
     for (const feed of feeds) {
       const hasRow = await feed.hasRow();
-      // A remainder continues on the same path, so it is sorted too. This loop reaches it.
+      // This loop reaches the remainders too.
       if (feed.remainders.length > 0) feeds.push(...feed.remainders.splice(0));
       if (!hasRow) continue;
-      if (first === undefined || compareBytes(feed.row.order, first.row.order) < 0) first = feed;
+      if (!feed.isSorted) return yield* sort(feeds, left, hasOffset);
+      if (first === undefined || compareOrders(feed.row.order, first.row.order) < 0) first = feed;
     }
     if (first === undefined) return;
     yield first.take();

@@ -35,9 +35,8 @@ export class GroupResults {
     const compiler = new Compiler(fields);
     this.#plan = plan;
     this.#pacing = pacing;
-    this.#columns = columnsOf(plan.items, compiler);
-    // The order of groups is in no index and in no cursor, so it can use complete values.
-    this.#order = new OrderKeys(compiler, plan.orderBy, Number.POSITIVE_INFINITY);
+    this.#columns = columnsOf(plan.items, fields);
+    this.#order = new OrderKeys(compiler, plan.orderBy);
     this.#having = plan.having === undefined ? undefined : compiler.test(plan.having);
     this.#view = new RowView(fields);
     this.#groups = new Groups(plan.aggregates, this.#view.budget);
@@ -93,7 +92,8 @@ export class GroupResults {
     view.budget.charge(SLOT_STEPS);
     if (isSorted || this.#having !== undefined) this.#load(group);
     if (this.#having !== undefined && this.#having(view) !== true) return;
-    const order = isSorted ? this.#order.of(view).slice() : EMPTY_BYTES;
+    // The order of groups is in no cursor, so its length needs no limit.
+    const order = isSorted ? this.#order.itemsOf(view).slice() : EMPTY_BYTES;
     this.#groups.grow(order.length);
     this.#heap.push({ order, group });
   }

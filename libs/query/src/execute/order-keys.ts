@@ -1,9 +1,37 @@
-import { OrderedReader, OrderedWriter, Tag } from '@holdfast/index';
-import { concatBytes, prefixEnd } from '@holdfast/io';
+import { ORDERED_BYTES_MAX, OrderedReader, OrderedWriter, Tag } from '@holdfast/index';
+import { compareBytes, concatBytes, equalBytes, prefixEnd, pureKernels } from '@holdfast/io';
 import type { Compiler, Order } from '../evaluate/compiler.ts';
 import type { RowView } from '../evaluate/row-view.ts';
 import type { OrderItem } from '../language/ast.ts';
 import type { IndexPath, KeyPath } from '../plan/access-path.ts';
+import { CostError } from '../value/cost-error.ts';
+
+/** Rows are ordered by this many bytes of their values. An order key travels in cursors and requests, so it needs a limit. */
+export const ORDER_BYTES_MAX = 100 * 1024;
+/** The longest order key without a digest: the key of a row adds at most twice its 4,096 bytes, and its end. */
+const PLAIN_BYTES_MAX = ORDER_BYTES_MAX + 2 * 4096 + 2;
+const DIGEST_BYTES = 32;
+/** Steps to hash one byte. */
+const DIGEST_STEPS = 2;
+
+/**
+ * Compares the order keys of two rows.
+ *
+ * @throws CostError when their values differ only after the part that the keys contain. A sort compares every pair of
+ * neighbours, so it never returns a wrong order instead.
+ */
+export function compareOrders(a: Uint8Array, b: Uint8Array): number {
+  if (a.length > PLAIN_BYTES_MAX && b.length > PLAIN_BYTES_MAX) {
+    const areEqual = (start: number, end: number): boolean =>
+      equalBytes(a.subarray(start, end), b.subarray(start, end));
+    if (!areEqual(PLAIN_BYTES_MAX, PLAIN_BYTES_MAX + DIGEST_BYTES) && areEqual(0, PLAIN_BYTES_MAX)) {
+      throw new CostError(
+        `two rows have different values in ORDER BY whose first ${ORDER_BYTES_MAX} bytes are equal: sort by a part of them, such as SUBSTRING(text, 1, 1000)`,
+      );
+    }
+  }
+  return compareBytes(a, b);
+}
 
 interface Part {
   readonly write: Order;
@@ -13,20 +41,18 @@ interface Part {
 }
 
 /**
- * The position of rows in ORDER BY as bytes: the items, then the key of the row in the direction of the last item. Long
- * values are truncated as in an index, so that both have the same order.
+ * The position of rows in ORDER BY as bytes: the items, then the key of the row in the direction of the last item. If
+ * the items are longer than {@link ORDER_BYTES_MAX}, their end is replaced by its digest: see {@link compareOrders}.
  *
  * The item `key` stands for all bytes of the key, not for the column, which is NULL unless they are UTF-8. Keys are unique,
  * so it is the last item that has an effect.
  */
 export class OrderKeys {
   readonly #parts: readonly Part[];
-  readonly #writer: OrderedWriter;
+  readonly #writer = new OrderedWriter(Number.POSITIVE_INFINITY);
   readonly #keyDescending: boolean;
 
-  /** @param valueBytesMax the length at which values are truncated; by default that of an index */
-  constructor(compiler: Compiler, orderBy: readonly OrderItem[], valueBytesMax?: number) {
-    this.#writer = new OrderedWriter(valueBytesMax);
+  constructor(compiler: Compiler, orderBy: readonly OrderItem[]) {
     const keyAt = orderBy.findIndex(
       ({ expression }) => expression.kind === 'column' && expression.name === 'key',
     );
@@ -39,13 +65,33 @@ export class OrderKeys {
     this.#keyDescending = orderBy.at(keyAt)?.descending ?? false;
   }
 
-  /** A view that is valid until the next call. */
+  /** The items alone, whatever their length. A view that is valid until the next call. */
+  itemsOf(view: RowView): Uint8Array {
+    this.#writeItems(view);
+    return this.#writer.view();
+  }
+
+  /** The order key of a row. A view that is valid until the next call. */
   of(view: RowView): Uint8Array {
     const writer = this.#writer;
-    writer.clear();
-    for (const part of this.#parts) writePart(part, view, writer);
+    this.#writeItems(view);
+    if (writer.length > ORDER_BYTES_MAX) {
+      view.budget.charge(DIGEST_STEPS * writer.length);
+      // Padding keeps the order, because no value is a prefix of another.
+      const head = new Uint8Array(PLAIN_BYTES_MAX);
+      head.set(writer.view().subarray(0, PLAIN_BYTES_MAX));
+      const digest = pureKernels.sha256(writer.view().subarray(PLAIN_BYTES_MAX));
+      writer.clear();
+      writer.bytes(head);
+      writer.bytes(digest);
+    }
     writer.rowKey(view.row.key, this.#keyDescending);
     return writer.view();
+  }
+
+  #writeItems(view: RowView): void {
+    this.#writer.clear();
+    for (const part of this.#parts) writePart(part, view, this.#writer);
   }
 
   /**
@@ -55,7 +101,7 @@ export class OrderKeys {
   keyIn(path: KeyPath | IndexPath, order: Uint8Array): Uint8Array | undefined {
     const { sortedItems, isWhole, reverse } = path.order;
     if (sortedItems === 0) return undefined;
-    const length = this.lengthOf(order, sortedItems);
+    const { length, isTruncated } = this.indexedPart(order, sortedItems);
     // An order key comes from a cursor, so it can be malformed.
     if (order.length < length + (this.#keyDescending ? 2 : 0)) return undefined;
     const reader = new OrderedReader();
@@ -64,19 +110,23 @@ export class OrderKeys {
     if (path.prefix === undefined) return undefined;
     const values = order.subarray(0, length).map((byte) => (reverse ? 0xff - byte : byte));
     const start = concatBytes([path.prefix, values]);
-    if (isWhole) return entryOf(path, start, reader.rowKey(this.#keyDescending));
+    if (isWhole && !isTruncated) return entryOf(path, start, reader.rowKey(this.#keyDescending));
     return reverse ? prefixEnd(start) : start;
   }
 
-  /** The length of the first `items` of an order key, in bytes. */
-  lengthOf(order: Uint8Array, items: number): number {
+  /**
+   * The beginning of an order key by which an index on its first `items` sorts, in bytes. It ends inside the first value that the
+   * index truncates: the entries with that beginning are in no useful order.
+   */
+  indexedPart(order: Uint8Array, items: number): { readonly length: number; readonly isTruncated: boolean } {
     const reader = new OrderedReader();
     reader.begin(order, 0);
-    for (const { descending, nullsAside } of this.#parts.slice(0, items)) {
-      if (nullsAside) reader.begin(order, reader.position + 1);
+    for (const { descending } of this.#parts.slice(0, items)) {
+      const start = reader.position;
       reader.skip(descending);
+      if (reader.position - start >= ORDERED_BYTES_MAX) return { length: reader.position, isTruncated: true };
     }
-    return reader.position;
+    return { length: reader.position, isTruncated: false };
   }
 }
 

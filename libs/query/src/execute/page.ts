@@ -1,4 +1,6 @@
+import { ORDERED_BYTES_MAX } from '@holdfast/index';
 import { compareBytes, type Kernels, type KeyInterval, keyText, pureKernels } from '@holdfast/io';
+import { compileAssignment } from '../evaluate/assignment.ts';
 import { Compiler, type Evaluate, type Test, type Write } from '../evaluate/compiler.ts';
 import { RawFilter } from '../evaluate/raw-filter.ts';
 import { FieldList, RowView } from '../evaluate/row-view.ts';
@@ -16,7 +18,7 @@ import { PAGE_ROWS_MAX } from '../plan/single-paths.ts';
 import { CostError } from '../value/cost-error.ts';
 import { jsonOf, orderedOf } from '../value/value.ts';
 import { Groups, type PartialGroup } from './groups.ts';
-import { OrderKeys } from './order-keys.ts';
+import { compareOrders, OrderKeys } from './order-keys.ts';
 import { RESULT_CHARS_ENOUGH, ROW_CHARS_MAX } from './result-size.ts';
 import { type Position, ReadBudget, RowReader, type Visit } from './row-reader.ts';
 import type { Source } from './source.ts';
@@ -50,7 +52,7 @@ export interface Page {
   readonly groups: readonly PartialGroup[];
   /** Undefined after the last page. */
   readonly resume: ResumePoint | undefined;
-  /** True when the rows are in order across all pages of this place. Otherwise each page is sorted by itself. */
+  /** True when the rows of all later pages of this place come after these. Otherwise the page is only sorted by itself. */
   readonly isSorted: boolean;
   readonly work: PageWork;
 }
@@ -96,7 +98,7 @@ export class SelectRunner {
     this.#where = plan.where === undefined ? () => true : compiler.test(plan.where);
     this.#sides = plan.where?.kind === 'or' ? plan.where.operands.map((side) => compiler.test(side)) : [];
     this.#orderKeys = new OrderKeys(compiler, isRows ? plan.orderBy : []);
-    this.#columns = isRows ? columnsOf(plan.items, compiler) : [];
+    this.#columns = isRows ? columnsOf(plan.items, this.#fields) : [];
     this.#groupBy = isRows ? [] : plan.groupBy.map((expression) => compiler.operand(expression));
     this.#operands = isRows
       ? []
@@ -183,47 +185,50 @@ export class SelectRunner {
   async #collect(
     plan: RowsPlan,
     access: AccessPath,
-    { after, resume, rowsMax }: PageRequest,
+    { after, rowsMax }: PageRequest,
     read: (visit: Visit) => Promise<Position | undefined>,
   ): Promise<Pick<Page, 'rows' | 'groups' | 'isSorted'> & { readonly position: Position | undefined }> {
     const order = 'order' in access ? access.order : undefined;
-    const isSorted = plan.orderBy.length === 0 || order?.isWhole === true;
-    if (isSorted) return this.#stream(after, Math.min(rowsMax, PAGE_ROWS_MAX), read);
-    const top = new TopRows(rowsMax, plan.offset > 0 && after === undefined, () => adviceFor(plan));
     const sortedItems = order?.sortedItems ?? 0;
-    const position = await read(() => {
-      const key = this.#orderKeys.of(this.#view);
-      if (after !== undefined && compareBytes(key, after) <= 0) return 'next';
-      if (top.wants(key)) {
-        top.add({ order: key.slice(), text: this.#text() });
-        return 'next';
-      }
-      // Rows are sorted by the first items. Once these are after the last kept row, no later row can be kept.
-      if (sortedItems === 0 || top.last === undefined) return 'next';
-      const length = this.#orderKeys.lengthOf(key, sortedItems);
-      return compareBytes(key.subarray(0, length), top.last.order.subarray(0, length)) > 0 ? 'end' : 'next';
-    });
-    const isOnlyPage = resume === undefined && position === undefined;
-    return { rows: top.sorted(), groups: [], isSorted: isOnlyPage, position };
-  }
-
-  async #stream(
-    after: Uint8Array | undefined,
-    rowsMax: number,
-    read: (visit: Visit) => Promise<Position | undefined>,
-  ): Promise<Pick<Page, 'rows' | 'groups' | 'isSorted'> & { readonly position: Position | undefined }> {
+    const newTop = (): TopRows =>
+      new TopRows(rowsMax, plan.offset > 0 && after === undefined, () => adviceFor(plan));
+    const arrivesInOrder = plan.orderBy.length === 0 || order?.isWhole === true;
+    // Rows are appended as long as they arrive in order, and sorted from then on.
     const rows: ResultRow[] = [];
     let size = 0;
+    let top = arrivesInOrder ? undefined : newTop();
     const position = await read(() => {
-      const order = this.#orderKeys.of(this.#view).slice();
-      if (after === undefined || compareBytes(order, after) > 0) {
-        const text = this.#text();
-        rows.push({ order, text });
-        size += order.length + text.length;
+      const key = this.#orderKeys.of(this.#view);
+      if (after !== undefined && compareOrders(key, after) <= 0) return 'next';
+      if (top === undefined && this.#isTruncated(key, sortedItems)) {
+        top = newTop();
+        for (const row of rows) top.add(row);
       }
-      return rows.length < rowsMax && size < RESULT_CHARS_ENOUGH ? 'next' : 'pause';
+      if (top !== undefined) return this.#offer(top, key, sortedItems);
+      const text = this.#text();
+      rows.push({ order: key.slice(), text });
+      size += key.length + text.length;
+      return rows.length < Math.min(rowsMax, PAGE_ROWS_MAX) && size < RESULT_CHARS_ENOUGH ? 'next' : 'pause';
     });
-    return { rows, groups: [], isSorted: true, position };
+    if (top === undefined) return { rows, groups: [], isSorted: true, position };
+    return { rows: top.sorted(), groups: [], isSorted: position === undefined, position };
+  }
+
+  /** Whether an index has only the beginning of a value of this order key. */
+  #isTruncated(key: Uint8Array, sortedItems: number): boolean {
+    return key.length >= ORDERED_BYTES_MAX && this.#orderKeys.indexedPart(key, sortedItems).isTruncated;
+  }
+
+  /** Keeps the current row if it is among the first. */
+  #offer(top: TopRows, key: Uint8Array, sortedItems: number): ReturnType<Visit> {
+    if (top.wants(key)) {
+      top.add({ order: key.slice(), text: this.#text() });
+      return 'next';
+    }
+    // Rows arrive sorted by the indexed part. Once that is after the last kept row, no later row can be kept.
+    if (sortedItems === 0 || top.last === undefined) return 'next';
+    const { length } = this.#orderKeys.indexedPart(key, sortedItems);
+    return compareBytes(key.subarray(0, length), top.last.order.subarray(0, length)) > 0 ? 'end' : 'next';
   }
 
   #isVisible(): boolean {
@@ -255,9 +260,13 @@ export function objectText(
 
 export function columnsOf(
   items: readonly SelectItem[],
-  compiler: Compiler,
+  fields: FieldList,
 ): readonly (readonly [name: string, write: Write])[] {
-  return items.map(({ name, expression }) => [JSON.stringify(name), compiler.json(expression)]);
+  const compiler = new Compiler(fields);
+  return items.map(({ name, expression, isAssigned }) => [
+    JSON.stringify(name),
+    isAssigned === true ? compileAssignment(expression, fields) : compiler.json(expression),
+  ]);
 }
 
 /** Whether the rows of a statement are returned in the order of their keys, because it names no other. */

@@ -1,5 +1,5 @@
-import { compareBytes } from '@holdfast/io';
 import { CostError } from '../value/cost-error.ts';
+import { compareOrders } from './order-keys.ts';
 import { RESULT_CHARS_ENOUGH, ROW_CHARS_MAX } from './result-size.ts';
 
 /** A row of a result. */
@@ -47,7 +47,7 @@ export class TopRows {
 
   /** Whether a row with this order key would be kept. */
   wants(order: Uint8Array): boolean {
-    return !this.#isFull || (this.#rowsMax > 0 && compareBytes(order, this.#heap[0].order) < 0);
+    return !this.#isFull || (this.#rowsMax > 0 && compareOrders(order, this.#heap[0].order) < 0);
   }
 
   /** @throws CostError */
@@ -71,7 +71,7 @@ export class TopRows {
   }
 
   sorted(): readonly ResultRow[] {
-    return this.#heap.toSorted((a, b) => compareBytes(a.order, b.order));
+    return this.#heap.toSorted((a, b) => compareOrders(a.order, b.order));
   }
 
   #dropLast(): void {
@@ -88,7 +88,7 @@ export class TopRows {
     const heap = this.#heap;
     for (let at = from; at > 0;) {
       const parent = (at - 1) >> 1;
-      if (compareBytes(heap[at].order, heap[parent].order) <= 0) return;
+      if (compareOrders(heap[at].order, heap[parent].order) <= 0) return;
       [heap[at], heap[parent]] = [heap[parent], heap[at]];
       at = parent;
     }
@@ -99,7 +99,7 @@ export class TopRows {
     for (let at = from; ;) {
       let last = at;
       for (const child of [2 * at + 1, 2 * at + 2]) {
-        if (child < heap.length && compareBytes(heap[child].order, heap[last].order) > 0) last = child;
+        if (child < heap.length && compareOrders(heap[child].order, heap[last].order) > 0) last = child;
       }
       if (last === at) return;
       [heap[at], heap[last]] = [heap[last], heap[at]];

@@ -77,6 +77,8 @@ export interface SelectItem {
   readonly expression: Expression;
   /** Name of the member in the result. */
   readonly name: string;
+  /** The item is the new value of an assignment, and has the form of `compileAssignment`. Created by the planner only. */
+  readonly isAssigned?: true;
 }
 
 export interface OrderItem {

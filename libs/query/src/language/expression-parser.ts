@@ -3,7 +3,15 @@ import { calculatorOf } from '../value/arithmetic.ts';
 import { negate } from '../value/decimal.ts';
 import { callFunction, FUNCTIONS, isNumeric, MOMENTS } from '../value/functions.ts';
 import { PATTERN_CHARS_MAX } from '../value/like.ts';
-import { isNull, JsonText, type TypeName, typeOf, type Value, valueOfJson } from '../value/value.ts';
+import {
+  elementTypes,
+  isNull,
+  JsonText,
+  type TypeName,
+  typeOf,
+  type Value,
+  valueOfJson,
+} from '../value/value.ts';
 import { WorkBudget } from '../value/work-budget.ts';
 import {
   type AggregateName,
@@ -17,15 +25,16 @@ import {
 import { OTHER_FUNCTIONS } from './dialects.ts';
 import type { TokenStream } from './token-stream.ts';
 
-/** Keywords that begin or join parts of a statement. A field with such a name needs double quotes. */
+/** Keywords that begin or join parts of a statement, or are values in standard SQL. A field with such a name needs double quotes. */
 const RESERVED = new Set(
   (
-    'AND AS ASC BETWEEN BY CURRENT_TIMESTAMP DELETE DESC DISTINCT ESCAPE EXPLAIN FALSE FROM GROUP HAVING IN IS LIKE LIMIT MISSING NOT NULL ' +
-    'OFFSET OR ORDER SELECT SET TRUE UPDATE WHERE'
+    'ALL AND AS ASC BETWEEN BY CURRENT_DATE CURRENT_TIME CURRENT_TIMESTAMP DELETE DESC DISTINCT ESCAPE EXPLAIN FALSE FROM GROUP HAVING ' +
+    'IN IS LIKE LIMIT LOCALTIME LOCALTIMESTAMP MISSING NOT NULL OFFSET OR ORDER SELECT SET TRUE UPDATE WHERE'
   ).split(' '),
 );
 const AGGREGATES: ReadonlySet<string> = new Set<AggregateName>(['COUNT', 'SUM', 'AVG', 'MIN', 'MAX']);
 const COMPARISONS: ReadonlySet<string> = new Set(['=', '<>', '!=', '<', '<=', '>', '>=']);
+const NULL_COMPARED = 'nothing compares with NULL: use IS NULL or IS NOT NULL';
 const ITEMS_MAX = 1000;
 const TIME = /^\d{4}-\d\d-\d\dT/;
 /** Maximum number of arithmetic operators and `||` in a statement: each one nests the expressions before it. */
@@ -169,7 +178,7 @@ export class ExpressionParser {
 
   #in(operand: Expression, at: number): Expression {
     const tokens = this.#tokens;
-    if (!tokens.tookSymbol('(')) return { kind: 'element', at, operand, array: this.#unary() };
+    if (!tokens.tookSymbol('(')) return { kind: 'element', at, operand, array: this.#array(operand) };
     const items = tokens.list(() => this.#compared(operand));
     if (items.length > ITEMS_MAX) tokens.fail(at, `IN has ${items.length} items, the limit is ${ITEMS_MAX}`);
     tokens.expectSymbol(')');
@@ -177,6 +186,31 @@ export class ExpressionParser {
       tokens.fail(items[0].at, 'an array is searched without parentheses: x IN tags, x IN $1');
     }
     return { kind: 'in', at, operand, items };
+  }
+
+  /** The right side of IN without parentheses. A constant must be an array, whose elements follow the rules of a list. */
+  #array(operand: Expression): Expression {
+    const array = this.#unary();
+    if (array.kind !== 'literal') return array;
+    const { value, at } = array;
+    if (!(value instanceof JsonText) || typeOf(value) !== 'array') {
+      return this.#tokens.fail(
+        at,
+        `IN takes an array or a list in parentheses, and this is of type ${typeOf(value)}`,
+      );
+    }
+    this.#budget.charge(value.text.length);
+    for (const type of elementTypes(value)) {
+      if (type === 'null') this.#tokens.fail(at, NULL_COMPARED);
+      this.#checkColumnType(operand, type, at);
+    }
+    return array;
+  }
+
+  #checkColumnType(column: Expression, found: TypeName, at: number): void {
+    if (column.kind !== 'column' || column.name === KEY_BYTES) return;
+    const type = COLUMN_TYPES[column.name];
+    if (found !== type) this.#tokens.fail(at, `${column.name} is a ${type}, and never equal to a ${found}`);
   }
 
   #between(operand: Expression, at: number): Expression {
@@ -357,7 +391,7 @@ export class ExpressionParser {
       tokens.expectSymbol(')');
       return { kind: 'aggregate', at, name, distinct: false, operand: undefined };
     }
-    const distinct = tokens.tookWords('DISTINCT');
+    const distinct = !tokens.tookWords('ALL') && tokens.tookWords('DISTINCT');
     const operand = tokens.nested(() => this.expression());
     tokens.expectSymbol(')');
     return { kind: 'aggregate', at, name, distinct, operand };
@@ -388,10 +422,7 @@ export class ExpressionParser {
       [operand, other],
       [other, operand],
     ]) {
-      if (column.kind !== 'column' || column.name === KEY_BYTES || constant.kind !== 'literal') continue;
-      const [type, found] = [COLUMN_TYPES[column.name], typeOf(constant.value)];
-      if (found !== type)
-        tokens.fail(constant.at, `${column.name} is a ${type}, and never equal to a ${found}`);
+      if (constant.kind === 'literal') this.#checkColumnType(column, typeOf(constant.value), constant.at);
     }
     return other;
   }
@@ -407,7 +438,7 @@ export class ExpressionParser {
   /** In SQL, a comparison with NULL is never true, and NULL in the list of NOT IN excludes every row. */
   #notNull(expression: Expression): Expression {
     if (expression.kind === 'literal' && isNull(expression.value)) {
-      this.#tokens.fail(expression.at, 'nothing compares with NULL: use IS NULL or IS NOT NULL');
+      this.#tokens.fail(expression.at, NULL_COMPARED);
     }
     return expression;
   }

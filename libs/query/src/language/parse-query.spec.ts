@@ -99,6 +99,16 @@ describe('an error has a position and the expected tokens', () => {
       "UPDATE k SET key = 'x' WHERE TRUE",
       'key is no part of the document; a member of that name is value.key',
     ],
+    [
+      'DELETE FROM k WHERE a NOT IN $1',
+      'IN takes an array or a list in parentheses, and this is of type string',
+    ],
+    ['DELETE FROM k WHERE a NOT IN $2', 'IN takes an array'],
+    ['UPDATE k SET a.y = 2, a = 3 WHERE TRUE', 'SET has both a.y and a, and one contains the other'],
+    ['UPDATE k SET a = 3, value.a[0] = 2 WHERE TRUE', 'SET has both a and a[0]'],
+    ['UPDATE k SET a = 3, value.a = 2 WHERE TRUE', 'SET has a twice'],
+    ['DELETE FROM k WHERE day < CURRENT_DATE', 'today is SUBSTRING(NOW(), 1, 10)'],
+    ['SELECT a, all FROM k', 'needs double quotes'],
     ['INSERT INTO k VALUES (1)', 'rows are written by their keys'],
     // Syntax of other dialects.
     ['SELECT o.a FROM k o', 'line 1, column 19: a keyspace has no second name'],

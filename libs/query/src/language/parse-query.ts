@@ -1,4 +1,4 @@
-import { formatPath } from '@holdfast/index';
+import { formatPath, type JsonPath } from '@holdfast/index';
 import type {
   Assignment,
   DeleteStatement,
@@ -77,7 +77,7 @@ class StatementParser {
 
   #select(): SelectStatement {
     const tokens = this.#tokens;
-    const distinct = tokens.tookWords('DISTINCT');
+    const distinct = !tokens.tookWords('ALL') && tokens.tookWords('DISTINCT');
     const items = tokens.tookSymbol('*') ? undefined : this.#items();
     if (items === undefined && tokens.isSymbol(',')) tokens.fail(tokens.peek().at, STAR_ALONE);
     if (!tokens.tookWords('FROM')) tokens.unexpected(items === undefined ? 'FROM' : 'a comma, AS or FROM');
@@ -122,9 +122,13 @@ class StatementParser {
 
   #orderItem(items: readonly SelectItem[] | undefined): OrderItem {
     const tokens = this.#tokens;
+    let ahead = 0;
+    while (tokens.isSymbol('(', ahead)) ahead++;
+    const { text } = tokens.peek(ahead);
+    const isPath = tokens.isSymbol('.', ahead + 1) || tokens.isSymbol('[', ahead + 1);
     const written = this.#expressions.sortable();
-    // The name of a result column takes precedence over a field.
-    const named = written.kind === 'path' && written.path.length === 1 ? written.path[0] : undefined;
+    // The name of a result column takes precedence over a field, and over `key` and `value`.
+    const named = !isPath && (written.kind === 'path' || written.kind === 'column') ? text : undefined;
     const expression = items?.find(({ name }) => name === named)?.expression ?? written;
     const descending = tokens.tookWords('DESC');
     if (!descending) tokens.tookWords('ASC');
@@ -152,9 +156,14 @@ class StatementParser {
       tokens.expectSymbol('=');
       return { path: inner, value: this.#expressions.expression() };
     });
-    const paths = assignments.map(({ path }) => formatPath(path));
-    const twice = paths.find((path, i) => paths.indexOf(path) < i);
-    if (twice !== undefined) tokens.fail(tokens.peek().at, `SET has ${twice} twice`);
+    for (const [i, { path, value }] of assignments.entries()) {
+      const earlier = assignments.slice(0, i).find((other) => overlap(other.path, path));
+      if (earlier === undefined) continue;
+      const [first, second] = [formatPath(earlier.path), formatPath(path)];
+      const reason =
+        first === second ? `${first} twice` : `both ${first} and ${second}, and one contains the other`;
+      tokens.fail(value.at, `SET has ${reason}`);
+    }
     return { kind: 'update', keyspace, assignments, where: this.#requiredWhere('UPDATE') };
   }
 
@@ -213,6 +222,11 @@ class StatementParser {
     if (items.length > LIST_MAX) this.#tokens.fail(at, `a list of ${items.length}, the limit is ${LIST_MAX}`);
     return items;
   }
+}
+
+/** Whether one path begins with the other. */
+function overlap(a: JsonPath, b: JsonPath): boolean {
+  return a.every((step, i) => i >= b.length || step === b[i]);
 }
 
 function isClause(word: string): boolean {

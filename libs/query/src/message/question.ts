@@ -1,5 +1,6 @@
 import { QUERY_CHARS_MAX } from '../language/token-stream.ts';
-import { decodeUtf8, type KeyInterval, keyText, utf8 } from '@holdfast/io';
+import { findJsonProblem } from '@holdfast/index';
+import { decodeUtf8, encodeUtf8, type KeyInterval, keyText, utf8 } from '@holdfast/io';
 import type { ResumePoint } from '../execute/page.ts';
 import { valueOfJson } from '../value/value.ts';
 import type { Givens } from '../language/expression-parser.ts';
@@ -171,9 +172,16 @@ export function decodeQuestion(bytes: Uint8Array): Question {
   }
 }
 
-/** The values that the parser needs besides the text. */
+/** The values that the parser needs besides the text. @throws QuestionError for a parameter that could not be stored */
 export function givensOf({ parameters, nowMs }: Pick<SentStatement, 'parameters' | 'nowMs'>): Givens {
-  return { parameters: parameters.map(valueOfJson), nowMs };
+  const values = parameters.map((json, i) => {
+    const bytes = encodeUtf8(json);
+    const problem = bytes === undefined ? 'it is not UTF-8' : findJsonProblem(bytes);
+    if (problem !== undefined)
+      throw new QuestionError(`the parameter $${i + 1} is not valid JSON: ${problem}`);
+    return valueOfJson(json);
+  });
+  return { parameters: values, nowMs };
 }
 
 type Json = Readonly<Record<string, unknown>>;
@@ -183,11 +191,7 @@ function statementOf({ text, parameters, nowMs, keys }: Json): SentStatement {
     throw new QuestionError('the statement is too long');
   return {
     text,
-    parameters: listOf(parameters, PARAMETERS_MAX).map((parameter) => {
-      const json = textOf(parameter);
-      JSON.parse(json);
-      return json;
-    }),
+    parameters: listOf(parameters, PARAMETERS_MAX).map(textOf),
     nowMs: numberOf(nowMs),
     keys: keys === undefined ? undefined : listOf(keys, SPANS_MAX).map(spanOf),
   };

@@ -1,9 +1,9 @@
 import type { ArithmeticOperator } from '../language/ast.ts';
 import { CostError } from './cost-error.ts';
-import { add, Decimal, divide, multiply, negate, type Numeric, remainder } from './decimal.ts';
+import { add, divide, isInteger, multiply, negate, type Numeric, remainder, toResult } from './decimal.ts';
 import { isNumeric } from './functions.ts';
-import { stepsOfArithmetic } from './steps.ts';
-import { DIGITS_MAX, type Value } from './value.ts';
+import { stepsOf, stepsOfArithmetic } from './steps.ts';
+import type { Value } from './value.ts';
 import type { WorkBudget } from './work-budget.ts';
 
 const OF_NUMBERS: Readonly<
@@ -18,9 +18,8 @@ const OF_NUMBERS: Readonly<
 
 /** Longest result of `||`, in characters. */
 const STRING_CHARS_MAX = 1024 * 1024;
-const COEFFICIENT_END = 10n ** BigInt(DIGITS_MAX);
 
-/** The result is null if the operator has no meaning, such as `'x' + 1` and `1 / 0`, or if there are too many digits. */
+/** The result is null if the operator has no meaning, such as `'x' + 1` and `1 / 0`, or if it is too large. */
 export function calculatorOf(
   operator: ArithmeticOperator,
 ): (a: Value, b: Value, budget: WorkBudget) => Value {
@@ -29,10 +28,15 @@ export function calculatorOf(
   return (a, b, budget) => {
     if (!isNumeric(a) || !isNumeric(b)) return null;
     budget.charge(stepsOfArithmetic(a, b));
-    const result = calculate(a, b) ?? null;
-    if (!(result instanceof Decimal)) return result;
-    return -COEFFICIENT_END < result.coefficient && result.coefficient < COEFFICIENT_END ? result : null;
+    return toResult(calculate(a, b), isInteger(a) && isInteger(b)) ?? null;
   };
+}
+
+/** The unary minus. */
+export function opposite(value: Value, budget: WorkBudget): Value {
+  if (!isNumeric(value)) return null;
+  budget.charge(stepsOf(value));
+  return toResult(negate(value), isInteger(value)) ?? null;
 }
 
 /** Copies nothing: the operation that uses the result is charged for its characters. */

@@ -1,20 +1,28 @@
 import { assert } from '@holdfast/io';
 import { decimalText } from '@holdfast/index';
 
+// The number model. Every operation is first computed exactly, in decimal. If its operands and its result are integers, that
+// is the result. Every other result is rounded to the nearest double: see `toResult`.
+
 /** A number that is not a safe integer: `coefficient x 10^exponent`, where the coefficient is not divisible by 10. */
 export class Decimal {
   readonly coefficient: bigint;
   readonly exponent: number;
+  /** It is written with digits only. `1e30` is not an integer in this sense: the program that wrote it had a double. */
+  readonly isInteger: boolean;
 
-  constructor(coefficient: bigint, exponent: number) {
+  constructor(coefficient: bigint, exponent: number, isInteger = false) {
     this.coefficient = coefficient;
     this.exponent = exponent;
+    this.isInteger = isInteger;
   }
 }
 
 /** An exact number: a JavaScript number for safe integers, otherwise a {@link Decimal}. */
 export type Numeric = number | Decimal;
 
+/** Longest number for calculations, in digits: the time grows with the square of the length. */
+export const DIGITS_MAX = 1000;
 /** Digits of a quotient before it is rounded to a double. */
 const QUOTIENT_DIGITS = 34;
 /** Larger exponents are reduced to this one, as in an index. */
@@ -28,10 +36,40 @@ export const DIGITS_APART_MAX = 2000;
 const SHORT_DIGITS = 20;
 const SHORT_END = 10n ** BigInt(SHORT_DIGITS);
 
-/** An estimate of the digits of a number without its exponent, in linear time. */
+/** A decimal number with at most 15 digits survives the conversion to a normal double and back. */
+const DOUBLE_COEFFICIENT_END = 10n ** 15n;
+const DOUBLE_EXPONENT_MAX = 290;
+
+/** An estimate of the digits that are written for a number, in linear time. */
 export function digitsOf(value: Numeric): number {
-  if (typeof value === 'number' || magnitude(value.coefficient) < SHORT_END) return SHORT_DIGITS;
-  return Math.ceil(value.coefficient.toString(16).length * Math.log10(16));
+  if (typeof value === 'number') return SHORT_DIGITS;
+  const zeros = value.isInteger ? value.exponent : 0;
+  if (magnitude(value.coefficient) < SHORT_END) return SHORT_DIGITS + zeros;
+  return Math.ceil(value.coefficient.toString(16).length * Math.log10(16)) + zeros;
+}
+
+export function isInteger(value: Numeric): boolean {
+  return typeof value === 'number' || value.isInteger;
+}
+
+/**
+ * Converts an exact value to the result of an operation, which every client can read: an integer with all its digits, or the
+ * nearest double. Undefined when it is too large for that.
+ *
+ * @param ofIntegers all operands were integers
+ */
+export function toResult(exact: Numeric | undefined, ofIntegers: boolean): Numeric | undefined {
+  if (exact === undefined || typeof exact === 'number') return exact;
+  const { coefficient, exponent } = exact;
+  if (ofIntegers && exponent >= 0) {
+    const digits = magnitude(coefficient).toString().length + exponent;
+    return digits <= DIGITS_MAX ? new Decimal(coefficient, exponent, true) : undefined;
+  }
+  if (magnitude(coefficient) < DOUBLE_COEFFICIENT_END && Math.abs(exponent) <= DOUBLE_EXPONENT_MAX) {
+    return new Decimal(coefficient, exponent);
+  }
+  const double = Number(`${coefficient}e${exponent}`);
+  return Number.isFinite(double) ? parseNumeric(double.toExponential()) : undefined;
 }
 
 export function parseNumeric(text: string): Numeric {
@@ -41,7 +79,9 @@ export function parseNumeric(text: string): Numeric {
   assert(match !== null, 'a number has the form of JSON');
   const [, sign, whole, fraction = '', exponent = '0'] = match;
   const power = Math.max(-EXPONENT_MAX, Math.min(EXPONENT_MAX, Number(exponent)));
-  return numericOf(BigInt(`${sign}${whole}${fraction}`), power - fraction.length);
+  const value = numericOf(BigInt(`${sign}${whole}${fraction}`), power - fraction.length);
+  if (typeof value === 'number' || text.length > sign.length + whole.length) return value;
+  return new Decimal(value.coefficient, value.exponent, true);
 }
 
 function numericOf(coefficient: bigint, exponent: number): Numeric {
@@ -50,26 +90,34 @@ function numericOf(coefficient: bigint, exponent: number): Numeric {
   // A regular expression for trailing zeros takes quadratic time on zeros in the middle.
   let zeros = 0;
   while (digits[digits.length - 1 - zeros] === '0') zeros++;
-  if (exponent + zeros >= 0 && exponent >= -zeros && digits.length + exponent <= 16) {
+  if (
+    exponent + zeros >= 0 &&
+    exponent >= -zeros &&
+    digits.length + exponent <= (coefficient < 0n ? 17 : 16)
+  ) {
     const integer = Number(digits.slice(0, digits.length - zeros)) * 10 ** (exponent + zeros);
     if (Number.isSafeInteger(integer)) return integer;
   }
   return new Decimal(zeros === 0 ? coefficient : BigInt(digits.slice(0, -zeros)), exponent + zeros);
 }
 
-/** Formats a number as JavaScript does, but with all digits. */
+/** Formats a number with all its digits. Beyond the safe integers, only an integer is written without point and exponent. */
 export function numericText(value: Numeric): string {
   if (typeof value === 'number') return String(value);
   const isNegative = value.coefficient < 0n;
   const digits = (isNegative ? -value.coefficient : value.coefficient).toString();
-  return (isNegative ? '-' : '') + decimalText(digits, digits.length + value.exponent);
+  const sign = isNegative ? '-' : '';
+  const places = digits.length + value.exponent;
+  if (value.isInteger) return sign + digits.padEnd(places, '0');
+  if (value.exponent < 0) return sign + decimalText(digits, places);
+  return `${sign}${digits[0]}${digits.length > 1 ? '.' : ''}${digits.slice(1)}e+${places - 1}`;
 }
 
 function partsOf(value: Numeric): Decimal {
   return typeof value === 'number' ? new Decimal(BigInt(value), 0) : value;
 }
 
-/** Undefined when the digits are too far apart. */
+/** The exact sum. Undefined when the digits are too far apart. */
 export function add(a: Numeric, b: Numeric): Numeric | undefined {
   if (typeof a === 'number' && typeof b === 'number') {
     const sum = a + b;
@@ -83,7 +131,7 @@ export function add(a: Numeric, b: Numeric): Numeric | undefined {
 
 export function negate(value: Numeric): Numeric {
   if (typeof value === 'number') return value === 0 ? 0 : -value;
-  return new Decimal(-value.coefficient, value.exponent);
+  return new Decimal(-value.coefficient, value.exponent, value.isInteger);
 }
 
 export function multiply(a: Numeric, b: Numeric): Numeric | undefined {
@@ -96,29 +144,21 @@ export function multiply(a: Numeric, b: Numeric): Numeric | undefined {
   return Number.isSafeInteger(exponent) ? numericOf(x.coefficient * y.coefficient, exponent) : undefined;
 }
 
-/** An exact integer if there is one, otherwise the nearest double. Undefined for a division by 0. */
+/**
+ * The exact quotient if it is an integer. Any other quotient is a fraction with enough digits for {@link toResult} to round it.
+ * Undefined for a division by 0.
+ */
 export function divide(a: Numeric, b: Numeric): Numeric | undefined {
   if (b === 0) return undefined;
   if (typeof a === 'number' && typeof b === 'number' && a % b === 0) return a / b === 0 ? 0 : a / b;
-  const [x, y] = [partsOf(a), partsOf(b)];
+  const [x, y] = aligned(partsOf(a), partsOf(b)) ?? [partsOf(a), partsOf(b)];
   const lengthOf = (value: bigint): number => magnitude(value).toString().length;
-  let shift = Math.max(0, QUOTIENT_DIGITS + lengthOf(y.coefficient) - lengthOf(x.coefficient));
-  if (shift > 0 && lengthOf((x.coefficient * 10n ** BigInt(shift)) / y.coefficient) > QUOTIENT_DIGITS)
-    shift--;
+  const shift = Math.max(0, QUOTIENT_DIGITS + lengthOf(y.coefficient) - lengthOf(x.coefficient));
   const dividend = x.coefficient * 10n ** BigInt(shift);
-  let quotient = dividend / y.coefficient;
-  const isHalfOrMore = 2n * magnitude(dividend % y.coefficient) >= magnitude(y.coefficient);
-  if (isHalfOrMore) quotient += dividend < 0n === y.coefficient < 0n ? 1n : -1n;
-  const result = numericOf(quotient, x.exponent - y.exponent - shift);
-  const isWhole = typeof result === 'number' || result.exponent >= 0;
-  return isWhole && dividend % y.coefficient === 0n ? result : nearestDouble(result);
-}
-
-/** Values beyond the range of doubles stay unchanged. */
-function nearestDouble(value: Numeric): Numeric {
-  const double = Number(numericText(value));
-  const size = Math.abs(double);
-  return size > 1e-300 && size < Number.POSITIVE_INFINITY ? parseNumeric(String(double)) : value;
+  const quotient = dividend / y.coefficient;
+  // One more digit stands for the remainder, so that an inexact quotient looks neither like an integer nor like a tie.
+  const sticky = dividend % y.coefficient === 0n ? 0n : quotient < 0n ? -1n : 1n;
+  return numericOf(quotient * 10n + sticky, x.exponent - y.exponent - shift - 1);
 }
 
 /** The result has the sign of the left side. Undefined for a division by 0. */
@@ -133,7 +173,7 @@ export function remainder(a: Numeric, b: Numeric): Numeric | undefined {
 
 /** Rounds to this many decimal places, half away from zero. */
 export function roundTo(value: Numeric, digits: number): Numeric {
-  if (typeof value === 'number') return value;
+  if (typeof value === 'number' || value.exponent >= 0) return value;
   const shifted = toInteger(numericOf(value.coefficient, value.exponent + digits), 'round');
   const { coefficient, exponent } = partsOf(shifted);
   return numericOf(coefficient, exponent - digits);

@@ -1,4 +1,4 @@
-import { Decimal, negate, type Numeric, roundTo, toInteger } from './decimal.ts';
+import { Decimal, isInteger, negate, type Numeric, roundTo, toInteger, toResult } from './decimal.ts';
 import { stepsOf, stepsOfArithmetic } from './steps.ts';
 import { isNull, JsonText, typeOf, type Value } from './value.ts';
 import type { WorkBudget } from './work-budget.ts';
@@ -39,8 +39,20 @@ function ofText(usage: string, call: (text: string) => Value): ScalarFunction {
   };
 }
 
-function ofNumber(usage: string, call: (value: Numeric) => Value): ScalarFunction {
-  return { usage, operands: [1, 1], call: ([value]) => (isNumeric(value) ? call(value) : null) };
+function ofNumber(usage: string, call: (value: Numeric) => Numeric | undefined): ScalarFunction {
+  return { usage, operands: [1, 1], call: ([value]) => (isNumeric(value) ? (call(value) ?? null) : null) };
+}
+
+/** A fraction is rounded to an exact integer. A double such as 1e300 has no fraction, and stays a double. */
+function rounded(value: Numeric, direction: 'floor' | 'ceil' | 'round'): Numeric | undefined {
+  const isLargeDouble = value instanceof Decimal && !value.isInteger && value.exponent >= 0;
+  return toResult(toInteger(value, direction), !isLargeDouble);
+}
+
+/** `Date.parse` takes 30 February for a day of March. */
+function isCalendarDay(day: string): boolean {
+  const ms = Date.parse(day);
+  return !Number.isNaN(ms) && new Date(ms).toISOString().startsWith(day);
 }
 
 const isNegative = (value: Numeric): boolean =>
@@ -53,16 +65,22 @@ const TIME_MS_MAX = 8.64e15;
 const ISO_TIME = /^\d{4}-\d\d-\d\d(?:T\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d))?$/;
 
 export const FUNCTIONS: Readonly<Record<string, ScalarFunction>> = {
-  ABS: ofNumber('ABS(number)', (value) => (isNegative(value) ? negate(value) : value)),
-  CEIL: ofNumber('CEIL(number)', (value) => toInteger(value, 'ceil')),
-  FLOOR: ofNumber('FLOOR(number)', (value) => toInteger(value, 'floor')),
+  ABS: ofNumber('ABS(number)', (value) =>
+    toResult(isNegative(value) ? negate(value) : value, isInteger(value)),
+  ),
+  CEIL: ofNumber('CEIL(number)', (value) => rounded(value, 'ceil')),
+  FLOOR: ofNumber('FLOOR(number)', (value) => rounded(value, 'floor')),
   ROUND: {
     usage: 'ROUND(number[, digits behind the point])',
     operands: [1, 2],
-    call: ([value, digits = 0]) =>
-      isNumeric(value) && typeof digits === 'number' && digits >= 0 && digits <= ROUND_DIGITS_MAX
-        ? roundTo(value, digits)
-        : null,
+    call: (operands) => {
+      const [value, digits] = operands.length === 1 ? [operands[0], 0] : operands;
+      if (!isNumeric(value) || typeof digits !== 'number' || digits < 0 || digits > ROUND_DIGITS_MAX)
+        return null;
+      return (
+        (digits === 0 ? rounded(value, 'round') : toResult(roundTo(value, digits), isInteger(value))) ?? null
+      );
+    },
   },
   LOWER: ofText('LOWER(string)', (text) => text.toLowerCase()),
   UPPER: ofText('UPPER(string)', (text) => text.toUpperCase()),
@@ -80,11 +98,12 @@ export const FUNCTIONS: Readonly<Record<string, ScalarFunction>> = {
   SUBSTRING: {
     usage: 'SUBSTRING(string, first character from 1[, characters])',
     operands: [2, 3],
-    call: ([text, from, length]) => {
+    call: (operands) => {
+      const [text, from, length] = operands.length === 2 ? [...operands, Number.POSITIVE_INFINITY] : operands;
       if (typeof text !== 'string' || typeof from !== 'number') return null;
-      if (length !== undefined && typeof length !== 'number') return null;
+      if (typeof length !== 'number' || length < 0) return null;
       const start = Math.max(0, from - 1);
-      const end = length === undefined ? undefined : Math.max(start, from - 1 + length);
+      const end = Math.max(start, from - 1 + length);
       return Array.from(text).slice(start, end).join('');
     },
   },
@@ -101,7 +120,7 @@ export const FUNCTIONS: Readonly<Record<string, ScalarFunction>> = {
       typeof ms === 'number' && Math.abs(ms) <= TIME_MS_MAX ? new Date(ms).toISOString() : null,
   },
   TIME_MS: ofText('TIME_MS(time such as 2026-12-18T09:30:00Z)', (text) => {
-    const ms = ISO_TIME.test(text) ? Date.parse(text) : Number.NaN;
+    const ms = ISO_TIME.test(text) && isCalendarDay(text.slice(0, 10)) ? Date.parse(text) : Number.NaN;
     return Number.isNaN(ms) ? null : ms;
   }),
   TYPE: { usage: 'TYPE(value)', operands: [1, 1], isShallow: true, call: ([value]) => typeOf(value) },

@@ -112,5 +112,8 @@ function characterLength(text: string, at: number): number {
 }
 
 function lengthAt(text: string, at: number, wanted: Part | undefined): number {
-  return typeof wanted === 'object' && text.startsWith(wanted.text, at) ? wanted.text.length : 0;
+  if (typeof wanted !== 'object' || !text.startsWith(wanted.text, at)) return 0;
+  // A lone surrogate in the pattern is a character of its own, and does not match half of a pair.
+  const { length } = wanted.text;
+  return characterLength(text, at - 1) === 2 || characterLength(text, at + length - 1) === 2 ? 0 : length;
 }

@@ -1,27 +1,42 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { add, divide, multiply, numericText, parseNumeric, remainder, toInteger } from './decimal.ts';
+import { calculatorOf } from './arithmetic.ts';
+import { numericText, parseNumeric, toInteger } from './decimal.ts';
+import { jsonOf } from './value.ts';
 import { LikePattern } from './like.ts';
 import { WorkBudget } from './work-budget.ts';
 
 const text = (value: Parameters<typeof numericText>[0] | undefined): string | undefined =>
   value === undefined ? undefined : numericText(value);
-const calculate = (a: string, operation: typeof add, b: string): string | undefined =>
-  text(operation(parseNumeric(a), parseNumeric(b)));
+it.each([
+  ['0.1 + 0.2', '0.3'],
+  ['9007199254740991 + 2', '9007199254740993'],
+  ['-1234567890123456 - 1', '-1234567890123457'],
+  ['99999999999999 * 99999999999999', '9999999999999800000000000001'],
+  ['27021597764222979 / 3', '9007199254740993'],
+  [`${10n ** 200n} / ${2n ** 150n}`, String(10n ** 200n / 2n ** 150n)],
+  ['-7 % 3', '-1'],
+  ['7 / 2', '3.5'],
+  ['5.5 % 2', '1.5'],
+  ['1 / 3', String(1 / 3)],
+  ['-2 / 3', String(-2 / 3)],
+  ['3.3333333333333335 + 100', '103.33333333333333'],
+  ['12345678901234567891 / 100', '1.2345678901234568e+17'],
+  [`${10n ** 60n + 1n} / 2`, '5e+59'],
+  ['1e300 + 1', '1e+300'],
+  ['1e400 * 1e-399', '10'],
+  ['1e-200 * 1e-200', '0'],
+  ['1e308 * 10', 'null'],
+  [`${10n ** 999n} * 10`, 'null'],
+  ['1e9000 + 1', 'null'],
+  ['1 / 0', 'null'],
+])('computes integers exactly, and all other results as doubles: case %#', (expression, expected) => {
+  const [a, operator, b] = expression.split(' ');
+  const calculate = calculatorOf(operator as '+');
+  expect(jsonOf(calculate(parseNumeric(a), parseNumeric(b), new WorkBudget('one row')))).toBe(expected);
+});
 
-it('computes exactly', () => {
-  expect(calculate('0.1', add, '0.2')).toBe('0.3');
-  expect(calculate('9007199254740991', add, '2')).toBe('9007199254740993');
-  expect(calculate('7', divide, '2')).toBe('3.5');
-  expect(calculate('1', divide, '3')).toBe(String(1 / 3));
-  expect(calculate('-2', divide, '3')).toBe(String(-2 / 3));
-  expect(calculate('27021597764222979', divide, '3')).toBe('9007199254740993');
-  expect(calculate('2e400', divide, '3')).toMatch(/^6\.6{32}7e\+399$/);
-  expect(calculate('1', divide, '0')).toBeUndefined();
-  expect(calculate('-7', remainder, '3')).toBe('-1');
-  expect(calculate('5.5', remainder, '2')).toBe('1.5');
-  expect(calculate('1e400', multiply, '1e-399')).toBe('10');
-  expect(calculate('1e9000', add, '1')).toBeUndefined();
+it('rounds negative numbers to integers', () => {
   expect(
     ['floor', 'ceil', 'round'].map((to) => text(toInteger(parseNumeric('-2.5'), to as 'floor'))),
   ).toEqual(['-3', '-2', '-3']);

@@ -1,6 +1,6 @@
 import { decodeUtf8, encodeUtf8, utf8 } from '@holdfast/io';
-import { Char, OrderedWriter, unescapeString } from '@holdfast/index';
-import { Decimal, numericText, parseNumeric } from './decimal.ts';
+import { Char, nextItem, OrderedWriter, skipSpace, unescapeString } from '@holdfast/index';
+import { Decimal, DIGITS_MAX, numericText, parseNumeric } from './decimal.ts';
 
 /** The JSON text of an array, an object, or a number with more than {@link DIGITS_MAX} characters. */
 export class JsonText {
@@ -23,7 +23,7 @@ export function isNull(value: Value): value is undefined | null {
 export function readValue(json: Uint8Array, start: number, end: number): Value {
   switch (json[start]) {
     case Char.quote:
-      return decodeUtf8(unescapeString(json.subarray(start + 1, end - 1))) ?? '';
+      return readString(json, start, end);
     case Char.openObject:
     case Char.openArray:
       return new JsonText(decodeUtf8(json.subarray(start, end)) ?? 'null');
@@ -38,8 +38,11 @@ export function readValue(json: Uint8Array, start: number, end: number): Value {
   }
 }
 
-/** Longest number for calculations, in characters: the time grows with the square of the length. */
-export const DIGITS_MAX = 1000;
+/** A string with a lone surrogate has no UTF-8 form, but it is valid JSON and a valid JavaScript string. */
+function readString(json: Uint8Array, start: number, end: number): string | null {
+  const text = decodeUtf8(unescapeString(json.subarray(start + 1, end - 1)));
+  return text ?? (JSON.parse(decodeUtf8(json.subarray(start, end)) ?? 'null') as string | null);
+}
 
 /** Any number with at most this many digits is a safe integer. */
 const SHORT_DIGITS_MAX = 15;
@@ -58,7 +61,7 @@ function readNumber(json: Uint8Array, start: number, end: number): number | Deci
     if (at === end) return isNegative && value !== 0 ? -value : value;
   }
   const text = decodeUtf8(json.subarray(start, end)) ?? '0';
-  return text.length > DIGITS_MAX ? new JsonText(text) : parseNumeric(text);
+  return end - first > DIGITS_MAX ? new JsonText(text) : parseNumeric(text);
 }
 
 /** @param text valid JSON */
@@ -102,4 +105,23 @@ export function typeOf(value: Value): TypeName {
   }
   if (value instanceof Decimal) return 'number';
   return typeof value as 'boolean' | 'number' | 'string';
+}
+
+const TYPES_BY_FIRST_BYTE: ReadonlyMap<number, TypeName> = new Map([
+  [Char.quote, 'string'],
+  [Char.openArray, 'array'],
+  [Char.openObject, 'object'],
+  [Char.lowerT, 'boolean'],
+  [Char.lowerF, 'boolean'],
+  [Char.lowerN, 'null'],
+]);
+
+/** The types that occur among the elements of an array. */
+export function elementTypes({ text }: JsonText): ReadonlySet<TypeName> {
+  const json = utf8(text);
+  const types = new Set<TypeName>();
+  for (let at = skipSpace(json, 1, json.length); json[at] !== Char.closeArray; at = nextItem(json, at)) {
+    types.add(TYPES_BY_FIRST_BYTE.get(json[at]) ?? 'number');
+  }
+  return types;
 }

@@ -206,8 +206,7 @@ export class ClientOperations {
 
   /** The value of a put, in the format of the tree. */
   #stored({ reader }: DataCall, op: number): Uint8Array {
-    const ttlMs = reader.ttlMs(op);
-    const expiresAtMs = this.#context.time.expiryOf(ttlMs);
+    const expiresAtMs = reader.expiresAtMs(op) ?? this.#context.time.expiryOf(reader.ttlMs(op));
     return encodeStoredValue(reader.contentType(op), reader.value(op), expiresAtMs);
   }
 

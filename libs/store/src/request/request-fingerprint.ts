@@ -37,7 +37,7 @@ export class RequestFingerprints {
     storeU32(bytes, 8, reader.keyspaceId(op));
     storeU32(bytes, 12, reader.limit(op));
     storeU53(bytes, 16, reader.revision(op));
-    storeU53(bytes, 24, reader.ttlByDefault(op) ? 0 : reader.ttlMs(op));
+    storeU53(bytes, 24, reader.ttlByDefault(op) ? 0 : (reader.expiresAtMs(op) ?? reader.ttlMs(op)));
     storeU53(bytes, 32, reader.valueLength(op));
     bytes.set(content, HEAD_BYTES);
     if (reader.kind(op) === OpKind.transaction) {

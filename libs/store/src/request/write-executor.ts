@@ -101,7 +101,7 @@ export class WriteExecutor {
     const put = { kind: OpKind.put, keyspace, key, value: EMPTY_BYTES, contentType: EMPTY_BYTES, ttlMs };
     const transaction = { checks: [], success: [put], failure: [] };
     this.#begin(call, op, replica, waiter, transaction, (command) =>
-      addPut(command, reader, op, this.expiryOf(ttlMs)),
+      addPut(command, reader, op, this.expiryOfPut(reader, op)),
     );
   }
 
@@ -199,6 +199,11 @@ export class WriteExecutor {
   /** The time of expiry; 0 = never. At or after the requested one, because the log entry has this time or a later one. */
   expiryOf(ttlMs: number): number {
     return this.#context.time.expiryOf(ttlMs);
+  }
+
+  /** As {@link expiryOf}, unless the put names its time of expiry. */
+  expiryOfPut(reader: DataRequestReader, op: number): number {
+    return reader.expiresAtMs(op) ?? this.expiryOf(reader.ttlMs(op));
   }
 
   /** At or above every revision that this node has assigned or received. */

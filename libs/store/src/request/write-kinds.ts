@@ -45,7 +45,7 @@ const KINDS: Readonly<Partial<Record<number, WriteKind>>> = {
   [OpKind.put]: {
     frees: never,
     propose(writes, { reader }, op, replica, waiter) {
-      addPut(writes.command(reader, op, replica, waiter, 1), reader, op, writes.expiryOf(reader.ttlMs(op)));
+      addPut(writes.command(reader, op, replica, waiter, 1), reader, op, writes.expiryOfPut(reader, op));
       writes.wake(replica);
     },
     answer: written,

@@ -1,3 +1,5 @@
+import { describe, tagOf } from '../arguments/rules.ts';
+
 /** Functions for the source text of JSON (Node 22, browsers of 2025), which the TypeScript types lack. */
 interface SourceTextAccess {
   parse(
@@ -49,27 +51,40 @@ export function losesDigits(text: string): boolean {
 const CHANGED = 'a number in it has more digits than a JavaScript number can hold';
 
 /**
- * Like `JSON.stringify`, but never changes a number: it would write `NaN` and infinities as `null`.
+ * Like `JSON.stringify`, but never loses a value: it would write `NaN`, infinities and invalid dates as `null`, a `Map` or a
+ * promise as `{}`, and a typed array as an object.
  *
  * @param bigint write a `bigint` as an integer
- * @throws RangeError for such a number. TypeError for a value without a JSON form.
+ * @throws RangeError for such a value. TypeError for a value without a JSON form.
  */
 export function stringifyExactJson(value: unknown, bigint = false): string | undefined {
   const text = bigint
     ? json.stringify(value, (_name, part) => (typeof part === 'bigint' ? rawJson(String(part)) : part))
     : (JSON.stringify(value) as string | undefined);
-  if (text?.includes('null') === true && !isFinite(value))
-    throw new RangeError('it has a number that is not finite');
+  if (text !== undefined && MAY_BE_LOST.test(text)) checkKept(value);
   return text;
 }
 
-/** Whether all numbers of a value with a JSON form are finite. */
-function isFinite(value: unknown): boolean {
-  if (typeof value === 'number') return Number.isFinite(value);
-  if (typeof value !== 'object' || value === null) return true;
+/** What `JSON.stringify` writes for the values that it loses. Documents without any need no further check. */
+const MAY_BE_LOST = /null|\{(?:\}|"0":)/;
+/** The built-in classes whose content is in their JSON form. */
+const KEPT = new Set(['Object', 'Array', 'String', 'Number', 'Boolean']);
+
+/** @throws RangeError when the JSON form of a value lacks a part of it. */
+function checkKept(value: unknown): void {
+  if (typeof value === 'number' && !Number.isFinite(value))
+    throw new RangeError('it has a number that is not finite');
+  if (typeof value !== 'object' || value === null) return;
+  const tag = tagOf(value);
+  if (tag === 'Date' && Number.isNaN((value as Date).getTime()))
+    throw new RangeError('it has an invalid date');
   const { toJSON } = value as { readonly toJSON?: unknown };
-  if (typeof toJSON === 'function') return isFinite(toJSON.call(value, ''));
-  return Object.values(value).every(isFinite);
+  const shown: unknown = typeof toJSON === 'function' ? toJSON.call(value, '') : value;
+  if (shown !== value) return checkKept(shown);
+  const parts = Object.values(value);
+  if (!KEPT.has(tag) && (parts.length === 0 || ArrayBuffer.isView(value)))
+    throw new RangeError(`it has ${describe(value)}`);
+  for (const part of parts) checkKept(part);
 }
 
 /** Whether this runtime supports `bigint` in JSON. */

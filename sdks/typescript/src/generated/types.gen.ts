@@ -768,7 +768,7 @@ export type PutKeyData = {
          */
         'If-None-Match'?: '*';
         /**
-         * Time to live; in place of `ttl`. Whole seconds, or with a unit: ms, s, m, h, d.
+         * Time to live; in place of `ttl`. Whole seconds, a number with a unit (ms, s, m, h, d), or `never`. Default: that of the keyspace.
          */
         'Holdfast-TTL'?: string;
         /**
@@ -816,7 +816,7 @@ export type PutKeyData = {
          */
         key_encoding?: 'base64url' | 'form';
         /**
-         * Time to live. Whole seconds, or with a unit: ms, s, m, h, d.
+         * Time to live. Whole seconds, a number with a unit (ms, s, m, h, d), or `never`. Default: that of the keyspace.
          */
         ttl?: string;
         /**
@@ -927,7 +927,7 @@ export type IncrementKeyData = {
          */
         'If-None-Match'?: '*';
         /**
-         * Time to live; in place of `ttl`. Whole seconds, or with a unit: ms, s, m, h, d.
+         * Time to live; in place of `ttl`. Whole seconds, a number with a unit (ms, s, m, h, d), or `never`. Default: that of the keyspace.
          */
         'Holdfast-TTL'?: string;
         /**
@@ -971,7 +971,7 @@ export type IncrementKeyData = {
          */
         key_encoding?: 'base64url' | 'form';
         /**
-         * Time to live. Whole seconds, or with a unit: ms, s, m, h, d.
+         * Time to live. Whole seconds, a number with a unit (ms, s, m, h, d), or `never`. Default: that of the keyspace.
          */
         ttl?: string;
         /**
@@ -1523,7 +1523,7 @@ export type ExecuteBatchData = {
              */
             content_type?: string;
             /**
-             * Time to live, in milliseconds.
+             * Time to live, in milliseconds; 0: no expiry. Default: that of the keyspace.
              */
             ttl_ms?: number;
             /**
@@ -1804,7 +1804,7 @@ export type ExecuteTransactionData = {
              */
             content_type?: string;
             /**
-             * Time to live, in milliseconds.
+             * Time to live, in milliseconds; 0: no expiry. Default: that of the keyspace.
              */
             ttl_ms?: number;
         } | {
@@ -1877,7 +1877,7 @@ export type ExecuteTransactionData = {
              */
             content_type?: string;
             /**
-             * Time to live, in milliseconds.
+             * Time to live, in milliseconds; 0: no expiry. Default: that of the keyspace.
              */
             ttl_ms?: number;
         } | {
@@ -2091,11 +2091,11 @@ export type GetOperationResponses = {
      * It was decided.
      */
     200: {
-        operation: 'put' | 'delete' | 'increment' | 'transaction' | 'delete_range';
+        operation: 'put' | 'delete' | 'increment' | 'transaction' | 'delete_range' | 'statement';
         /**
-         * What the write did.
+         * What the write did. `unknown`: a statement has begun, and has not been completed.
          */
-        outcome: 'applied' | 'not_applied';
+        outcome: 'applied' | 'not_applied' | 'unknown';
         /**
          * Of the first answer.
          */
@@ -2117,7 +2117,7 @@ export type GetOperationResponses = {
          */
         existed?: boolean;
         /**
-         * Of a transaction: every check held.
+         * Of a transaction: every check held. Of a statement: it has been completed.
          */
         succeeded?: boolean;
         /**

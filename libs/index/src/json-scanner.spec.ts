@@ -1,15 +1,8 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { checkJsonSyntax } from './json-syntax.ts';
+import { findJsonProblem, JSON_DEPTH_MAX } from './json-scanner.ts';
 
-const accepts = (text: string): boolean => {
-  try {
-    checkJsonSyntax(Buffer.from(text));
-    return true;
-  } catch {
-    return false;
-  }
-};
+const accepts = (text: string): boolean => findJsonProblem(Buffer.from(text)) === undefined;
 const isJson = (text: string): boolean => {
   try {
     JSON.parse(text);
@@ -31,17 +24,18 @@ it.each([
   ['nul', 'ends too early'],
   ['\ufeff{}', 'byte 0'],
 ])('%j is refused: %s', (text, where) => {
-  expect(() => checkJsonSyntax(Buffer.from(text))).toThrow(where);
+  expect(findJsonProblem(Buffer.from(text))).toContain(where);
 });
 
 it('refuses bytes that are not UTF-8', () => {
-  expect(() => checkJsonSyntax(Buffer.from([0x22, 0xff, 0x22]))).toThrow('not UTF-8');
+  expect(findJsonProblem(Buffer.from([0x22, 0xff, 0x22]))).toContain('not UTF-8');
 });
 
-it('takes any depth', () => {
-  const deep = 500_000;
-  expect(accepts('['.repeat(deep) + ']'.repeat(deep))).toBe(true);
-  expect(accepts('['.repeat(deep) + ']'.repeat(deep - 1))).toBe(false);
+it('accepts 256 levels and no more', () => {
+  const nested = (levels: number): Buffer => Buffer.from('['.repeat(levels) + ']'.repeat(levels));
+  expect(findJsonProblem(nested(JSON_DEPTH_MAX))).toBeUndefined();
+  expect(findJsonProblem(nested(JSON_DEPTH_MAX + 1))).toBe('it is nested deeper than 256 levels');
+  expect(findJsonProblem(nested(500_000))).toBe('it is nested deeper than 256 levels');
 });
 
 it('takes what JSON.parse takes, and nothing else', () => {

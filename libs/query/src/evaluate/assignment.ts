@@ -1,0 +1,58 @@
+import type { Expression } from '../language/ast.ts';
+import { formatExpression } from '../language/format-expression.ts';
+import { operandsOf } from '../language/operands.ts';
+import { Compiler, OperandError, type Write } from './compiler.ts';
+import type { FieldList, RowView } from './row-view.ts';
+
+/** Longest name of a field in the reason of a failure, in characters. */
+const NAME_CHARS_MAX = 100;
+
+/**
+ * Compiles the right side of an assignment. In a query, an expression without a value is NULL, but writing that would erase
+ * data. So the result is JSON in one of two forms: an array with the new value, or a string that says why there is none.
+ */
+export function compileAssignment(expression: Expression, fields: FieldList): Write {
+  const compiler = new Compiler(fields, { isStrict: true });
+  const write = compiler.json(expression);
+  const sources = nullSources(expression).map((source) => compiler.value(source));
+  const operands = fieldsIn(expression).map((field) => ({ field, evaluate: compiler.value(field) }));
+  const whyNull = (view: RowView): string => {
+    for (const { field, evaluate } of operands) {
+      const value = evaluate(view);
+      if (value !== undefined && value !== null) continue;
+      const name = formatExpression(field).slice(0, NAME_CHARS_MAX);
+      if (value === null) return `${name} is null; COALESCE gives it a default`;
+      return `the row has no field ${name}; COALESCE gives it a default, and a string has single quotes`;
+    }
+    return 'the expression is NULL';
+  };
+  return (view) => {
+    try {
+      const json = write(view) ?? 'null';
+      const hasValue = json !== 'null' || sources.some((source) => source(view) === null);
+      return hasValue ? `[${json}]` : JSON.stringify(whyNull(view));
+    } catch (error) {
+      if (!(error instanceof OperandError)) throw error;
+      return JSON.stringify(error.message);
+    }
+  };
+}
+
+/** The parts of an expression whose null it passes on unchanged. Any other null is the absence of a result. */
+function nullSources(expression: Expression): readonly Expression[] {
+  switch (expression.kind) {
+    case 'literal':
+    case 'path':
+      return [expression];
+    case 'column':
+      return expression.name === 'expires_at' ? [expression] : [];
+    case 'call':
+      return expression.name === 'COALESCE' ? expression.operands.flatMap(nullSources) : [];
+    default:
+      return [];
+  }
+}
+
+function fieldsIn(expression: Expression): readonly Expression[] {
+  return expression.kind === 'path' ? [expression] : operandsOf(expression).flatMap(fieldsIn);
+}

@@ -1,0 +1,142 @@
+import { bytes, type Client, json, OpKind } from '@holdfast/client';
+import { utf8 } from '@holdfast/io';
+import { beforeAll, expect, it } from 'vitest';
+import { CalmCluster } from '../../testing/calm-cluster.ts';
+
+const calm = new CalmCluster({ skewMsMax: 50 });
+let client: Client;
+
+beforeAll(() => {
+  client = calm.start().connect(0);
+});
+
+const within = <T>(work: Promise<T>): Promise<T> => calm.within(work);
+const failure = (work: Promise<unknown>): Promise<unknown> => within(work.catch((error: unknown) => error));
+const change = (text: string, idempotencyKey?: string): ReturnType<ReturnType<Client['query']>['changes']> =>
+  client.query(text, [], { idempotencyKey }).changes();
+
+async function createIndex(keyspace: string, name: string, field: string, unique: boolean): Promise<void> {
+  await within(client.indexes.create(keyspace, name, [field], { unique }));
+  while ((await within(client.indexes.describe(keyspace, name))).state !== 'ready') await calm.pass(100);
+}
+
+it.each([false, true])('an UPDATE keeps every expiry exactly (unique index: %s)', async (unique) => {
+  const name = `expiring_${unique}`;
+  await within(client.keyspaces.create(name, { defaultTtlMs: 600_000 }));
+  if (unique) await createIndex(name, 'by_n', 'n', true);
+  const rows = client.keyspace(name, json<unknown>());
+  await within(rows.set('default', { n: 1 }));
+  await within(rows.set('own', { n: 2 }, { ttlMs: 900_000 }));
+  await within(rows.set('never', { n: 3 }, { ttlMs: 'never' }));
+  await within(rows.set('zero', { n: 4 }, { ttlMs: 0 }));
+  await within(
+    rows.atomic().set('step', { n: 5 }, { ttlMs: 'never' }).set('default step', { n: 6 }).commit(),
+  );
+  await within(rows.increment('counter', 1, { ttlMs: 'never' }));
+  const keys = ['default', 'own', 'default step', 'never', 'zero', 'step', 'counter'];
+  const expiries = (): Promise<readonly unknown[]> =>
+    within(Promise.all(keys.map(async (key) => (await rows.get(key))?.expiresAtMs)));
+  const before = await expiries();
+  expect(before.map((ms) => ms !== undefined)).toEqual([true, true, true, false, false, false, false]);
+  await calm.pass(1_000);
+  expect(await within(change(`UPDATE ${name} SET n = n + 10 WHERE n > 0`))).toMatchObject({ changed: 6 });
+  expect(await expiries()).toEqual(before);
+});
+
+it('an idempotency key belongs to one statement, whose outcome can be looked up', async () => {
+  await within(client.keyspaces.create('once'));
+  const rows = client.keyspace('once', json<unknown>());
+  await within(
+    rows.setMany([
+      ['a', { n: 1 }],
+      ['b', { n: 1 }],
+    ]),
+  );
+  await within(client.cluster.split('once', 'b'));
+  await within(rows.set('c', 0, { idempotencyKey: 'of a put' }));
+  const text = 'UPDATE once SET n = n + 1 WHERE n > 0';
+  const request = { text, parameters: [], idempotencyKey: utf8('raise'), rowsMax: 1 };
+  await within(client.statements.page(request));
+  expect(await within(client.operation('raise'))).toMatchObject({ kind: OpKind.query, succeeded: false });
+  for (let i = 0; i < 2; i++) expect(await within(change(text, 'raise'))).toMatchObject({ changed: 2 });
+  expect(await within(client.operation('raise'))).toMatchObject({ kind: OpKind.query, succeeded: true });
+  const mismatch = { code: 'HF_IDEMPOTENCY_MISMATCH' };
+  expect(await failure(change('UPDATE once SET n = 7 WHERE n > 0', 'raise'))).toMatchObject(mismatch);
+  expect(await failure(change('DELETE FROM "default" WHERE TRUE', 'raise'))).toMatchObject(mismatch);
+  expect(await failure(change(text, 'of a put'))).toMatchObject(mismatch);
+  expect(await failure(rows.set('a', 0, { idempotencyKey: 'raise' }))).toMatchObject(mismatch);
+  expect(await within(client.query('SELECT n FROM once WHERE n > 0').all())).toEqual([{ n: 2 }, { n: 2 }]);
+});
+
+it('every write has the same depth limit, and the deepest documents are in queries and unique indexes', async () => {
+  await within(client.keyspaces.create('deep'));
+  await createIndex('deep', 'by_mail', 'value.mail', true);
+  const rows = client.keyspace('deep', json<unknown>());
+  const document = (levels: number): string =>
+    `{"mail":"a","x":${'['.repeat(levels - 1)}${']'.repeat(levels - 1)}}`;
+  const [deepest, tooDeep] = [256, 257].map((levels) => JSON.parse(document(levels)) as unknown);
+  const refused = {
+    code: 'HF_BAD_REQUEST',
+    detail: expect.stringContaining('deeper than 256 levels') as unknown,
+  };
+  await within(rows.set('a', deepest));
+  expect(await failure(rows.set('b', deepest))).toMatchObject({ code: 'HF_NOT_UNIQUE' });
+  expect(await failure(rows.set('b', tooDeep))).toMatchObject(refused);
+  expect(await failure(rows.atomic().set('b', tooDeep).commit())).toMatchObject(refused);
+  const raw = client
+    .keyspace('deep', bytes)
+    .set('b', utf8(document(257)), { contentType: 'model/gltf+json' });
+  expect(await failure(raw)).toMatchObject(refused);
+  expect(await failure(client.query('SELECT key FROM deep WHERE x = $1', [tooDeep]).all())).toMatchObject(
+    refused,
+  );
+  expect(await within(change("UPDATE deep SET y = x WHERE mail = 'a'"))).toMatchObject({ changed: 1 });
+  expect(
+    await within(
+      change('UPDATE deep SET z.z = x WHERE TRUE').catch((error: { changes?: unknown }) => error.changes),
+    ),
+  ).toMatchObject({ failures: [refused] });
+});
+
+it.each(['LOWER(email)', '$.email', 'email,name', 'tags.*', 'items.0', 'value', 'key', 'default.email'])(
+  'rejects an index on %s, which is not a field',
+  async (field) => {
+    const created = client.indexes.create('default', 'wrong', [field], { unique: true });
+    expect(await failure(created)).toMatchObject({ code: 'HF_INDEX_INVALID' });
+  },
+);
+
+it('cursors continue between values that an index truncates', async () => {
+  await within(client.keyspaces.create('long'));
+  const texts = Array.from(
+    { length: 60 },
+    (_, i) => `${'amz'[i % 3]}${i % 3 === 1 ? 'x'.repeat(2000) : ''}${(i * 37) % 60}`,
+  );
+  await within(
+    client.keyspace('long', json<unknown>()).setMany(texts.map((text, i) => [`k${i}`, { text }] as const)),
+  );
+  await createIndex('long', 'by_text', 'text', false);
+  await within(client.cluster.split('long', 'k4'));
+  for (const order of ['ASC', 'DESC']) {
+    const statement = `SELECT text FROM long ORDER BY text ${order}`;
+    expect(JSON.stringify(await within(client.query(`EXPLAIN ${statement}`).plan()))).toContain('by_text');
+    const found = await within(client.query<{ readonly text: string }>(statement, [], { pageSize: 7 }).all());
+    expect(found.map(({ text }) => text)).toEqual(
+      order === 'ASC' ? texts.toSorted() : texts.toSorted().toReversed(),
+    );
+  }
+});
+
+it('the client reads every number that a statement computes', async () => {
+  await within(client.keyspaces.create('numbers'));
+  const rows = client.keyspace('numbers', json<unknown>());
+  const doubles = [10, 0.1, 1 / 3, -2 / 7, 2 ** 85 / 3, 5e-324, 1e300, 123_456.789_012_345_67];
+  await within(rows.setMany(doubles.map((n, i) => [`k${i}`, { n }] as const)));
+  for (const value of ['n / 3 + 100', 'n * 1.1', 'ROUND(n / 7, 18)', '-n % 0.7 - n']) {
+    expect(await within(change(`UPDATE numbers SET n = ${value} WHERE TRUE`))).toMatchObject({
+      changed: doubles.length,
+    });
+    expect(await within(client.query('SELECT * FROM numbers').all())).toHaveLength(doubles.length);
+    expect(await within(client.query('SELECT SUM(n), AVG(n), MAX(n) FROM numbers').all())).toHaveLength(1);
+  }
+});

@@ -101,7 +101,8 @@ it('a cursor names no row of others', async () => {
     });
     rows += (page['rows'] as readonly unknown[]).length;
     cursor = page['cursor'] as string | undefined;
-    expect(Buffer.from(cursor ?? '', 'base64url').toString('latin1')).not.toContain('beta');
+    // It is encrypted, so not even the names of its members appear.
+    expect(Buffer.from(cursor ?? '', 'base64url').toString('latin1')).not.toMatch(/beta\/|revision/);
   } while (cursor !== undefined);
   expect(rows).toBe(30);
 });

@@ -83,7 +83,7 @@ export async function createGatewayApp(
   const requests = new HttpRequests();
   const faults = new Faults(log);
   fastify.decorate('faults', faults);
-  limitConnections(fastify);
+  const connections = limitConnections(fastify);
   addEdgeHook(fastify);
   fastify.addHook('onRequest', ({ raw }, reply, done) => {
     if (readiness.isDraining && raw.httpVersionMajor === 1) reply.header('connection', 'close');
@@ -93,7 +93,16 @@ export async function createGatewayApp(
   traces?.follow(fastify);
   QUERY_NAMES.check(fastify);
   requests.follow(fastify, traces && ((answered, ms, { trace }) => traces.ended(answered, ms, trace)));
-  const fastPath = new FastPath({ client, authenticator, exchanges, requests, traces, faults, readiness });
+  const fastPath = new FastPath({
+    client,
+    authenticator,
+    connections,
+    exchanges,
+    requests,
+    traces,
+    faults,
+    readiness,
+  });
   fastify.decorate('fastPath', fastPath);
   fastPath.attach(fastify.server);
   fastify.addHook('preClose', () => fastPath.close());

@@ -60,7 +60,10 @@ export class ConnectionLimits {
 }
 
 /** Limits the connections of a server. Call this before other hooks are added. */
-export function limitConnections(fastify: FastifyInstance, limits = new ConnectionLimits()): void {
+export function limitConnections(
+  fastify: FastifyInstance,
+  limits = new ConnectionLimits(),
+): ConnectionLimits {
   fastify.decorate('connections', limits);
   fastify.server.on('connection', (socket: Socket) => limits.accept(socket));
   // Node.js begins all requests that it has read, which can be thousands, and keeps their responses in memory.
@@ -77,6 +80,7 @@ export function limitConnections(fastify: FastifyInstance, limits = new Connecti
     }
     done();
   });
+  return limits;
 }
 
 /**

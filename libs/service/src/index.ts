@@ -8,6 +8,7 @@ export {
 export {
   AUTHENTICATED_CONNECTIONS_MAX,
   awaitEarlierResponses,
+  type ConnectionLimits,
   limitConnections,
   UNAUTHENTICATED_CONNECTIONS_MAX,
   UNAUTHENTICATED_PIPELINED_REQUESTS_MAX,

@@ -2,7 +2,7 @@ import { type Access, Accounts, addTokenGate, Caller, type Limits } from '@holdf
 import { HoldfastError } from '@holdfast/wire';
 import Fastify from 'fastify';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { CallerLimits } from './caller-limits.ts';
+import { ADMIN_OPEN_REQUESTS_MAX, CallerLimits } from './caller-limits.ts';
 
 /** Starts a server at which every request has the same token. */
 async function start(limits: Limits) {
@@ -28,6 +28,17 @@ it('rejects requests beyond the rate limit of the token', async () => {
   const statuses: number[] = [];
   for (let i = 0; i < 3; i++) statuses.push((await fetch(url)).status);
   expect(statuses).toEqual([200, 200, 429]);
+});
+
+it('lets one token have half of the requests in progress', async () => {
+  const { url } = await start({});
+  const streams = await Promise.all(
+    Array.from({ length: ADMIN_OPEN_REQUESTS_MAX / 2 }, () => fetch(`${url}/stream`)),
+  );
+  expect((await fetch(url)).status).toBe(429);
+  await streams[0].body?.cancel();
+  await expect.poll(async () => (await fetch(url)).status).toBe(200);
+  expect(streams.every(({ ok }) => ok)).toBe(true);
 });
 
 it('ends a stream when its token is revoked', async () => {

@@ -2,7 +2,7 @@ import { OpenAccess } from '@holdfast/access';
 import { expect, it } from 'vitest';
 import type { Conversation } from './conversation.ts';
 import { Exchange } from './exchange.ts';
-import { HeldBytes } from './held-bytes.ts';
+import { HeldBytes, OVERDRAFT_REQUESTS_MAX } from './held-bytes.ts';
 
 /** Reserves one byte at a time until there is no memory left. */
 function takeAll(memory: HeldBytes, principal: string): number {
@@ -62,7 +62,7 @@ it('grants two overdrafts at a time, one per principal, and lets principals take
   const [a1, , b1, c1] = ['a1', 'a2', 'b1', 'c1'].map((name) =>
     memory.requestOverdraft(name[0], () => granted.push(name)),
   );
-  expect(granted).toEqual(['a1', 'b1']);
+  expect(granted).toEqual(['a1', 'b1', 'c1'].slice(0, OVERDRAFT_REQUESTS_MAX));
   a1();
   expect(granted).toEqual(['a1', 'b1', 'c1']);
   b1();

@@ -318,6 +318,16 @@ describe('a connection', () => {
   const GET = request(`GET ${KEYS}/k`);
   const PUT = request(`PUT ${KEYS}/k`, { body: 'value' });
 
+  it('is authenticated by a request on the fast path', async () => {
+    const accepted = new Promise<Socket>((resolve) => app.getHttpServer().once('connection', resolve));
+    const connection = new Connection();
+    const { connections } = app.getHttpAdapter().getInstance();
+    await connection.ask(request('GET /healthz'));
+    expect(connections?.isUnauthenticated(await accepted)).toBe(true);
+    await connection.ask(GET);
+    expect(connections?.isUnauthenticated(await accepted)).toBe(false);
+  });
+
   it('returns to the fast path after requests of any kind, cut anywhere', async () => {
     const connection = new Connection();
     const framework = prefixOf(await connection.ask(GET));

@@ -1,7 +1,7 @@
 import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Authenticator, Caller } from '@holdfast/access';
-import { type HttpRequests, requestIds } from '@holdfast/service';
+import { type ConnectionLimits, type HttpRequests, requestIds } from '@holdfast/service';
 import type { Exchange } from '../exchange/exchange.ts';
 import type { Exchanges } from '../exchange/exchanges.ts';
 import { SMALL_BODY_BYTES } from '../exchange/held-bytes.ts';
@@ -42,6 +42,7 @@ const NO_QUERY: KeyQuery = {};
 export interface FastPathParts {
   readonly client: StoreClient;
   readonly authenticator: Authenticator;
+  readonly connections: ConnectionLimits;
   readonly exchanges: Exchanges;
   readonly requests: HttpRequests;
   readonly traces: RequestTraces | undefined;
@@ -129,6 +130,7 @@ export class FastPath {
         caller.catch(() => undefined);
         return undefined;
       }
+      this.#parts.connections.authenticated(connection.socket, caller.principal.id);
       operation = method.operationOf({ url, headers, query, body, caller, trace });
     } catch {
       return undefined;

@@ -2,7 +2,7 @@ import { Caller, grantOf } from '@holdfast/access';
 import type { Keyspaces } from '@holdfast/client';
 import type { FastifyRequest } from 'fastify';
 import { expect, it } from 'vitest';
-import { KeyspaceController } from './keyspace-controller.ts';
+import { KeyspaceController, TENANT_RETENTION_MS_MAX } from './keyspace-controller.ts';
 
 it('shows the replicas of a keyspace only to callers that may read all its keys', async () => {
   const keyspaces = { describe: async () => ({ name: 'carts', id: 7 }), replicas: async () => [] };
@@ -18,8 +18,8 @@ it('shows the replicas of a keyspace only to callers that may read all its keys'
 });
 
 it.each([
-  ['carts', 0, 600_000, 'updated'],
-  ['carts', 0, 600_001, 'HF_FORBIDDEN'],
+  ['carts', 0, TENANT_RETENTION_MS_MAX, 'updated'],
+  ['carts', 0, TENANT_RETENTION_MS_MAX + 1, 'HF_FORBIDDEN'],
   ['carts', 900_000, 800_000, 'updated'],
   ['carts', 900_000, 900_001, 'HF_FORBIDDEN'],
   ['*', 0, 900_001, 'updated'],

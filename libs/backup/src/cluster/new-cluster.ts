@@ -75,7 +75,7 @@ export class NewCluster {
       await this.#put({ key: keyspaceRecordKey(record.name), value });
     }
     await this.#removeOthers(new Set(keyspaces.map(({ name }) => name)));
-    await this.#put({ key: KEYSPACE_CHANGES_KEY, value: EMPTY_BYTES });
+    await this.#put({ key: KEYSPACE_CHANGES_KEY, value: EMPTY_BYTES, contentType: EMPTY_BYTES });
     for (const record of indexes) {
       // A unique index is complete when the restored rows have their claims, which are not part of the backup.
       const value = encodeIndexRecord({

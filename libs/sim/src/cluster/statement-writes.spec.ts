@@ -1,4 +1,4 @@
-import { bytes, type Client, json, OpKind } from '@holdfast/client';
+import { bytes, type Client, json, OpKind, type RequestedStep } from '@holdfast/client';
 import { utf8 } from '@holdfast/io';
 import { beforeAll, expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
@@ -139,4 +139,30 @@ it('the client reads every number that a statement computes', async () => {
     expect(await within(client.query('SELECT * FROM numbers').all())).toHaveLength(doubles.length);
     expect(await within(client.query('SELECT SUM(n), AVG(n), MAX(n) FROM numbers').all())).toHaveLength(1);
   }
+});
+
+it('names the unique index that two rows of a transaction violate, whichever range decides it', async () => {
+  for (const name of ['members', 'later']) await within(client.keyspaces.create(name));
+  await createIndex('members', 'by_mail', 'mail', true);
+  for (const key of ['a', 'b']) await within(client.cluster.split('later', key));
+  await calm.pass(3_000);
+  const put = (keyspace: string, key: string): RequestedStep => ({
+    kind: OpKind.put,
+    keyspace,
+    key: utf8(key),
+    value: utf8('{"mail":"m"}'),
+    contentType: utf8('application/json'),
+  });
+  const transaction = {
+    checks: [],
+    success: [put('members', 'a'), put('members', 'b'), put('later', 'c')],
+    failure: [],
+  };
+  const written = client.execute({
+    kind: OpKind.transaction,
+    keyspace: 'members',
+    key: utf8('a'),
+    transaction,
+  });
+  expect(await failure(written)).toMatchObject({ code: 'HF_NOT_UNIQUE', conflict: { index: 'by_mail' } });
 });

@@ -92,8 +92,8 @@ export class ClaimLocks {
     if (claimed.length > CLAIMS_MAX || claimed.some(({ key }) => key.length === UNCLAIMABLE.length)) {
       return { kind: 'failed', code: 'HF_BATCH_TOO_LARGE' };
     }
-    const twice = this.#claimedTwice(claimed);
-    if (twice.length > 0) return { kind: 'taken', conflicts: twice };
+    const twice = claimedTwice(claimed);
+    if (twice.length > 0) return this.#refuseTwice(twice);
     const giving = new Map(left.map(({ key, row }) => [keyText(key), row]));
     const groups = new Map<RangeId, WantedClaim[]>();
     for (const claim of claimed) {
@@ -219,14 +219,25 @@ export class ClaimLocks {
     return resolution === 0 ? undefined : (decodeUtf8(content) ?? '');
   }
 
-  #claimedTwice(claimed: readonly Claim[]): readonly UniqueConflict[] {
-    const rows = new Map<string, Uint8Array>();
-    return claimed.flatMap(({ key, row }) => {
-      const owner = rows.get(keyText(key));
-      rows.set(keyText(key), owner ?? row);
-      if (owner === undefined || equalBytes(owner, row)) return [];
-      return [{ index: this.#replica.unique?.nameOf({ key, row }) ?? '', row, owner }];
+  /** The range that decides knows only the indexes of its own keyspaces. The range of the row knows the name otherwise. */
+  async #refuseTwice(twice: readonly RivalClaim[]): Promise<ClaimResult> {
+    const conflicts = twice.map(({ key, row, owner }) => ({
+      index: this.#replica.unique?.nameOf({ key, row }) ?? '',
+      row,
+      owner,
+    }));
+    // The error of a transaction names its first conflict only.
+    const [first, ...others] = conflicts;
+    if (first.index !== '') return { kind: 'taken', conflicts };
+    const [{ key, owner }] = twice;
+    const { refusal, content } = await this.#call({
+      kind: TransactionMessageKind.holds,
+      key: owner,
+      lastKey: owner,
+      content: key,
     });
+    if (refusal !== undefined) return { kind: 'failed', code: refusal };
+    return { kind: 'taken', conflicts: [{ ...first, index: decodeUtf8(content) ?? '' }, ...others] };
   }
 
   #call(
@@ -246,4 +257,19 @@ function granted(
   how: (claim: number) => GrantedClaim['granted'],
 ): ClaimResult & { readonly kind: 'granted' } {
   return { kind: 'granted', claims: wanted.map(({ key, row }, i) => ({ key, row, granted: how(i) })) };
+}
+
+/** A claim that an earlier row of the same transaction needs too. */
+interface RivalClaim extends Claim {
+  /** Tree key of that row. */
+  readonly owner: Uint8Array;
+}
+
+function claimedTwice(claimed: readonly Claim[]): readonly RivalClaim[] {
+  const rows = new Map<string, Uint8Array>();
+  return claimed.flatMap(({ key, row }) => {
+    const owner = rows.get(keyText(key)) ?? row;
+    rows.set(keyText(key), owner);
+    return equalBytes(owner, row) ? [] : [{ key, row, owner }];
+  });
 }

@@ -66,15 +66,17 @@ export class UniqueCalls {
       const rows = this.#context.tree.snapshot();
       try {
         const found = await rows.get(row);
-        const isFreed = { ...NOTHING, revision: applied.revision };
+        // Every answer names the index, because the range that asks can be in another keyspace.
+        const named = { ...NOTHING, content: utf8(unique?.nameOf({ key: claim, row }) ?? '') };
+        const isFreed = { ...named, revision: applied.revision };
         if (found === undefined || descriptor.closed.has(keyspaceOf(row))) return isFreed;
         const dueMs = expiryOf(found.value);
         if (dueMs !== 0 && dueMs <= timeMs) {
-          return { ...NOTHING, revision: Math.max(applied.revision, revisionOfWallMs(dueMs)) };
+          return { ...named, revision: Math.max(applied.revision, revisionOfWallMs(dueMs)) };
         }
         if (dueMs === 0 || dueMs > this.#context.time.nowMs()) {
           if (unique?.holds({ key: claim, row }, found.value) !== true) return isFreed;
-          return { ...NOTHING, resolution: HOLDS, content: utf8(unique.nameOf({ key: claim, row }) ?? '') };
+          return { ...named, resolution: HOLDS };
         }
         await this.#expire(replica, row, found);
       } finally {

@@ -207,6 +207,11 @@ describe.each([
     expect(updated).toBe(await ofApi('?settings'));
     expect(JSON.parse(updated)).toMatchObject({ default_ttl_ms: 3_600_000, key_bytes_max: 99 });
     expect(await done('keyspace', 'list')).toMatch(new RegExp(`${name} +active +3600000 +99 +none +default`));
+    writeFileSync(file('permanent.ndjson'), '{"key":"kept","text":"x"}\n');
+    await done('import', file('permanent.ndjson'), '--keyspace', name);
+    expect(JSON.parse(await done('get', 'kept', '--keyspace', name, '--json'))).not.toHaveProperty(
+      'expires_at',
+    );
     expect(await done('keyspace', 'status', name)).toMatch(/^NODE .*(\n\d .*){3}\n$/);
     expect(await done('keyspace', 'delete', name)).toContain('deleting');
     expect((await holdfast('keyspace', 'describe', name)).code).toBe(3);

@@ -129,11 +129,10 @@ export class ClientStore implements AsyncDisposable {
     const values = this.#client.keyspace(keyspace, asBytes);
     const batch = this.#client.batch();
     const invalid = entries.map((entry) => {
-      const ttlMs = ttlMsOf(entry);
       try {
         batch.set(values, entry.key, entry.bytes, {
           contentType: entry.contentType,
-          ...(ttlMs !== undefined && { ttlMs }),
+          ttlMs: ttlMsOf(entry),
         });
         return undefined;
       } catch (error) {

@@ -85,13 +85,13 @@ export interface Entry {
   readonly key: Buffer;
   readonly bytes: Buffer;
   readonly contentType: string;
-  /** Time of expiry, in milliseconds since 1970; undefined = never, or the default of the keyspace. */
+  /** Time of expiry, in milliseconds since 1970; undefined = never, also in a keyspace with a default time to live. */
   readonly expiresAtMs?: number | undefined;
 }
 
-/** The remaining time to live of an entry, in milliseconds, at least 1; undefined = unlimited. */
-export function ttlMsOf({ expiresAtMs }: Entry): number | undefined {
-  return expiresAtMs === undefined ? undefined : Math.max(1, expiresAtMs - Date.now());
+/** The remaining time to live of an entry, in milliseconds, at least 1. */
+export function ttlMsOf({ expiresAtMs }: Entry): number | 'never' {
+  return expiresAtMs === undefined ? 'never' : Math.max(1, expiresAtMs - Date.now());
 }
 
 export function hasExpired({ expiresAtMs = Number.POSITIVE_INFINITY }: Entry): boolean {

@@ -60,6 +60,7 @@ export type {
   TransactionRequest,
   Ttl,
 } from './operation.ts';
+export { JSON_DEPTH_MAX } from '@holdfast/index';
 export { keepExpiry } from './operation.ts';
 export { findOperation } from './query/statement-record.ts';
 export type { Indexes } from './indexes/indexes.ts';

@@ -45,7 +45,7 @@ it.each([
   ['one object twice', [shared, shared]],
   ['bytes', new Uint8Array(2)],
   ['a bigint inside', [1n]],
-  ['deep nesting', Array.from({ length: 200 }).reduce((inner) => [inner], 1)],
+  ['deep nesting', Array.from({ length: 257 }).reduce((inner) => [inner], 1)],
 ])('has no JSON for %s', (_, value) => {
   expect(jsonOfV8(serialize(value))).toBeUndefined();
 });
@@ -66,4 +66,9 @@ it('ends with any bytes, and leaves unknown versions alone', () => {
       bigintOfV8(Uint8Array.of(0xff, 15, ...bytes));
     }),
   );
+});
+
+it('converts values as deep as any other JSON value can be', () => {
+  const deepest = Array.from({ length: 256 }).reduce((inner) => [inner], 1);
+  expect(jsonOfV8(serialize(deepest))).toBe(JSON.stringify(deepest));
 });

@@ -1,3 +1,5 @@
+import { JSON_DEPTH_MAX } from '@holdfast/client';
+
 /**
  * Versions of V8's format for structured clones whose simple values are written alike: Node 20 to 26 write 15, Deno 2.9
  * writes 16. Values of a later one stay as they are.
@@ -5,8 +7,6 @@
 const VERSION_MIN = 13;
 const VERSION_MAX = 16;
 const VERSION_TAG = 0xff;
-/** Deeper values stay as they are. */
-const DEPTH_MAX = 100;
 /** Longer integers stay as they are: their decimal digits take a time that grows with the square of the length. Bytes. */
 const BIGINT_BYTES_MAX = 128;
 
@@ -87,11 +87,11 @@ class V8Reader {
         return text === undefined ? undefined : JSON.stringify(text);
       }
       case Tag.object:
-        return depth < DEPTH_MAX ? this.#object(depth) : undefined;
+        return depth < JSON_DEPTH_MAX ? this.#object(depth) : undefined;
       case Tag.array:
-        return depth < DEPTH_MAX ? this.#array(depth) : undefined;
+        return depth < JSON_DEPTH_MAX ? this.#array(depth) : undefined;
       case Tag.sparseArray:
-        return depth < DEPTH_MAX ? this.#sparseArray(depth) : undefined;
+        return depth < JSON_DEPTH_MAX ? this.#sparseArray(depth) : undefined;
       default:
         return undefined;
     }

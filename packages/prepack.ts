@@ -74,6 +74,7 @@ const BUNDLES: Readonly<Record<string, Bundle>> = {
       'data-node': 'apps/data-node/src/main.ts',
       pod: 'apps/data-node/src/pod/main.ts',
       gateway: 'apps/gateway/src/main.ts',
+      handler: 'apps/gateway/src/create-handler.ts',
       admin: 'apps/admin/src/main.ts',
       cli: 'apps/cli/src/main.ts',
       'compaction-worker': 'libs/lsm-node/src/compaction-worker.ts',
@@ -161,6 +162,8 @@ await build({
 });
 if (isServer) {
   writeFileSync(join(directory, 'dist', 'licences.txt'), licencesOf(modules));
+  // Declarations cannot be generated for the whole bundle, and only this entry is imported by applications.
+  copyFileSync(join(directory, 'handler.d.ts'), join(directory, 'dist', 'handler.d.ts'));
   execFileSync(process.execPath, [join(ROOT, 'apps', 'admin', 'web', 'build.mjs')], { stdio: 'inherit' });
   cpSync(join(ROOT, 'apps', 'admin', 'dist', 'web'), join(directory, 'dist', 'web'), { recursive: true });
 }

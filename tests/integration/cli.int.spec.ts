@@ -42,6 +42,34 @@ describe.each([
     return out;
   };
 
+  it('points out that a JSON document is stored as text, and rejects options that contradict each other', async () => {
+    const key = `${prefix}document`;
+    expect(await holdfast('put', key, '{"a":1}')).toMatchObject({
+      code: 0,
+      err: expect.stringContaining('--content-type application/json') as string,
+    });
+    await done('put', key, '{"a":1}', '--content-type', 'text/plain');
+    for (const options of [
+      ['--file', 'any'],
+      ['--if-absent', '--if-revision', '1'],
+      ['--ttl', '0s'],
+    ])
+      expect((await holdfast('put', key, 'other', ...options)).code).toBe(2);
+    expect(await done('get', key)).toBe('{"a":1}');
+    await done('del', key);
+  });
+
+  it('splits, lists, explains and merges ranges', async () => {
+    const key = `${prefix}bound`;
+    const begins = async (): Promise<boolean> => (await done('range', 'list')).includes(`default/${key}`);
+    await done('range', 'split', 'default', key);
+    await expect.poll(begins).toBe(true);
+    expect(await done('range', 'explain', 'default', `${key}+`)).toContain(`default/${key}`);
+    expect((await holdfast('range', 'move', 'default', key, '1,2,9')).err).toContain('HF_BAD_REQUEST');
+    await expect.poll(async () => (await holdfast('range', 'merge', 'default', key)).code).toBe(0);
+    await expect.poll(begins).toBe(false);
+  });
+
   it('puts, gets, counts and deletes', async () => {
     const key = `${prefix}..`;
     expect(await done('put', key, 'a value')).toMatch(/^revision \d+\n$/);
@@ -213,7 +241,11 @@ describe.each([
       'expires_at',
     );
     expect(await done('keyspace', 'status', name)).toMatch(/^NODE .*(\n\d .*){3}\n$/);
-    expect(await done('keyspace', 'delete', name)).toContain('deleting');
+    expect(await holdfast('keyspace', 'delete', name)).toMatchObject({
+      code: 2,
+      err: expect.stringContaining('--yes') as string,
+    });
+    expect(await done('keyspace', 'delete', name, '--yes')).toContain('deleting');
     expect((await holdfast('keyspace', 'describe', name)).code).toBe(3);
   });
 

@@ -13,6 +13,8 @@ const NOT_GENERATED: Readonly<Record<string, RegExp>> = {
   'access control, which has tests of its own':
     /^(createApiKey|listApiKeys|getApiKey|revokeApiKey|createToken)\b|^watchKeys access_token$/,
   'the simulator changes members, which needs more machines': /^(changeCluster|cancelClusterChange)\b/,
+  'the simulator changes ranges over its connection to the nodes':
+    /^(listRanges|(get|split|merge|move)Range)\b/,
   'another spelling of an option that is generated': new RegExp(
     [
       '^(putKey|incrementKey) ttl$',

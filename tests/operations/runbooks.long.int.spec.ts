@@ -53,6 +53,8 @@ it('the commands show and do what the pages say', { timeout: START_MS }, async (
   for (const [line, output] of Object.entries(COMMANDS)) {
     const [program, ...args] = line
       .replace(/\bID\b/, failed.id)
+      // In a terminal, the command would ask.
+      .replace('delete NAME', 'delete NAME --yes')
       .replace('NAME', 'carts')
       .replace('NODE:7721', cluster.metricsTargets.node[0] ?? '')
       .replace('http://GATEWAY:7700', cluster.gatewayUrl)

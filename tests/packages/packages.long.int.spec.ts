@@ -117,6 +117,24 @@ it.each([
   expect((await stranger.run(`${name}.ts`, atThisRun(program), process.execPath)).stdout).toBe(printed);
 });
 
+it('runs the gateway as a function, as its guide shows', async () => {
+  const [example] = await examplesOf('docs/guide/serverless.md');
+  const key = 'root-key-of-this-test-0123456789abcdef';
+  const settings = {
+    HOLDFAST_SEEDS: cluster.addresses.join(),
+    HOLDFAST_ROOT_KEY: key,
+    HOLDFAST_LOG_LEVEL: 'error',
+  };
+  const program = `
+    Object.assign(process.env, ${JSON.stringify(settings)});
+    ${example}
+    const init = { method: 'PUT', headers: { authorization: 'Bearer ${key}' }, body: 'value' };
+    console.log((await handle(new Request('http://function/v1/keyspaces/default/keys/function', init))).ok);
+    await handle.close();
+  `;
+  expect((await stranger.run('function.ts', program, process.execPath)).stdout).toBe('true\n');
+});
+
 it('connects to what the environment names', async () => {
   const program = `
     import { connect } from '@holdfast/client/node';

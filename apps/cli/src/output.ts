@@ -7,18 +7,29 @@ export interface Output {
   note(text: string): void;
   /** Whether progress can be overwritten. */
   readonly interactive: boolean;
+  /** Calls `erase` once, before the next output, which must not share a line with a progress bar. */
+  beforeNext?(erase: () => void): void;
 }
 
 const LINE_FEED = 0x0a;
 
+let eraseProgress: (() => void) | undefined;
+
+function write(stream: NodeJS.WriteStream, data: string | Uint8Array): void {
+  eraseProgress?.();
+  eraseProgress = undefined;
+  stream.write(data);
+}
+
 export const standardOutput: Output = {
-  line: (text) => void process.stdout.write(`${text}\n`),
-  json: (value) => void process.stdout.write(`${JSON.stringify(value)}\n`),
+  line: (text) => write(process.stdout, `${text}\n`),
+  json: (value) => write(process.stdout, `${JSON.stringify(value)}\n`),
   bytes(bytes) {
-    process.stdout.write(bytes);
+    write(process.stdout, bytes);
     // Otherwise the prompt of the terminal would follow the value directly. Pipes and files get the exact bytes.
-    if (process.stdout.isTTY && bytes.at(-1) !== LINE_FEED) process.stdout.write('\n');
+    if (process.stdout.isTTY && bytes.at(-1) !== LINE_FEED) write(process.stdout, '\n');
   },
-  note: (text) => void process.stderr.write(`${text}\n`),
+  note: (text) => write(process.stderr, `${text}\n`),
   interactive: process.stderr.isTTY,
+  beforeNext: (erase) => void (eraseProgress = erase),
 };

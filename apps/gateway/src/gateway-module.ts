@@ -6,6 +6,7 @@ import { type DynamicModule, Module } from '@nestjs/common';
 import { APP_FILTER } from '@nestjs/core';
 import { AccessModule } from './access/access-module.ts';
 import { ClusterController } from './cluster/cluster-controller.ts';
+import { ClusterRangeController } from './cluster/cluster-range-controller.ts';
 import { HealthController } from './health-controller.ts';
 import { type KeyspaceManagement, KeyspaceModule } from './keyspaces/keyspace-module.ts';
 import type { Readiness } from './readiness.ts';
@@ -41,7 +42,10 @@ export class GatewayModule {
         ...(management === undefined ? [] : [AccessModule.of(management)]),
         ...(keyspaces === undefined ? [] : [KeyspaceModule.of(keyspaces)]),
       ],
-      controllers: [HealthController, ...(cluster === undefined ? [] : [ClusterController])],
+      controllers: [
+        HealthController,
+        ...(cluster === undefined ? [] : [ClusterController, ClusterRangeController]),
+      ],
       providers: [
         { provide: CLIENT, useValue: client },
         { provide: READINESS, useValue: readiness },

@@ -26,6 +26,8 @@ export {
   type Role,
   ROLES,
 } from './principal.ts';
+export { RangeApi } from './ranges/range-api.ts';
+export { CLUSTER_RANGE_SCHEMAS, clusterRangePaths } from './ranges/range-paths.ts';
 export { type PutOptions, type RecordsChange, type SystemRecord, SystemRecords } from './system-records.ts';
 export { newTokenSchema } from './temporary/temporary-token.ts';
 export { TemporaryTokens } from './temporary/temporary-tokens.ts';

@@ -1,3 +1,4 @@
+import { CLUSTER_RANGE_SCHEMAS, clusterRangePaths } from '@holdfast/access';
 import { newTokenSchema } from '@holdfast/access';
 import {
   type ApiDocument,
@@ -13,7 +14,6 @@ import {
 import { ACCESS_PROBLEMS } from './access-problems.ts';
 import { BACKUP_PATHS, BACKUP_SCHEMAS } from './backup-paths.ts';
 import { JOB_PATHS, JOB_SCHEMAS } from './job-paths.ts';
-import { RANGE_PATHS, RANGE_SCHEMAS } from './range-paths.ts';
 
 const tags = ['Service'];
 
@@ -21,7 +21,7 @@ const tags = ['Service'];
 export const PATHS: Paths = {
   ...JOB_PATHS,
   ...BACKUP_PATHS,
-  ...RANGE_PATHS,
+  ...clusterRangePaths('/v1/ranges', ACCESS_PROBLEMS, ACCESS_PROBLEMS),
   '/v1/cluster': {
     get: {
       operationId: 'getCluster',
@@ -90,6 +90,6 @@ export function adminDocument(version: string): ApiDocument & Json {
     version,
     server: '/',
     paths: PATHS,
-    schemas: { ...JOB_SCHEMAS, ...BACKUP_SCHEMAS, ...RANGE_SCHEMAS },
+    schemas: { ...JOB_SCHEMAS, ...BACKUP_SCHEMAS, ...CLUSTER_RANGE_SCHEMAS },
   });
 }

@@ -1,85 +1,43 @@
-import { callerOf, readParameters } from '@holdfast/access';
+import { RangeApi, readParameters } from '@holdfast/access';
 import type { Cluster } from '@holdfast/client';
-import { nodeId, rangeId } from '@holdfast/io';
-import { HoldfastError } from '@holdfast/wire';
-import { Controller, Get, HttpCode, Inject, Param, Post, Query, Req } from '@nestjs/common';
+import { Controller, Get, HttpCode, Inject, Post, Req } from '@nestjs/common';
 import type { FastifyRequest } from 'fastify';
 import { CLUSTER } from '../tokens.ts';
-import {
-  boundSchema,
-  idSchema,
-  keyOf,
-  listSchema,
-  moveSchema,
-  rangeJson,
-  type RangeJson,
-} from './range-schema.ts';
 
 /** `/v1/ranges`: the parts into which the keys are divided, and where they live. */
 @Controller('v1/ranges')
 export class RangeController {
-  readonly #cluster: Cluster;
+  readonly #api: RangeApi;
 
   constructor(@Inject(CLUSTER) cluster: Cluster) {
-    this.#cluster = cluster;
+    this.#api = new RangeApi(cluster, (request, schema) => readParameters(request.body, schema));
   }
 
-  /** In the order of their keys. */
   @Get()
-  list(
-    @Req() request: FastifyRequest,
-    @Query() query: unknown,
-  ): { readonly ranges: readonly RangeJson[]; readonly next?: number } {
-    callerOf(request).permitCluster('read');
-    const { after, limit } = readParameters(query, listSchema);
-    const all = this.#cluster.ranges();
-    const first = after === undefined ? 0 : all.findIndex(({ id }) => id === after) + 1;
-    const page = all.slice(first, first + limit);
-    const isLast = first + limit >= all.length;
-    return { ranges: page.map(rangeJson), ...(!isLast && { next: page.at(-1)!.id }) };
+  list(@Req() request: FastifyRequest): object {
+    return this.#api.list(request);
   }
 
-  /** With the reason why it is on its nodes. */
   @Get(':id')
-  async explain(@Req() request: FastifyRequest, @Param() path: unknown): Promise<object> {
-    callerOf(request).permitCluster('read');
-    const { id } = readParameters(path, idSchema);
-    const range = this.#cluster.ranges().find((one) => one.id === id);
-    if (range === undefined) throw new HoldfastError('HF_NOT_FOUND', { detail: `there is no range ${id}` });
-    const decision = (await this.#cluster.placementOf(range.id))?.decision;
-    return {
-      ...rangeJson(range),
-      ...(decision !== undefined && {
-        decision: { reason: decision.reason, at: decision.at.toISOString() },
-      }),
-    };
+  explain(@Req() request: FastifyRequest): Promise<object> {
+    return this.#api.explain(request);
   }
 
-  /** A range begins at the key afterwards. */
   @Post('splits')
   @HttpCode(204)
-  async split(@Req() request: FastifyRequest): Promise<void> {
-    callerOf(request).permitCluster('admin');
-    const bound = readParameters(request.body, boundSchema);
-    await this.#cluster.split(bound.keyspace, keyOf(bound));
+  split(@Req() request: FastifyRequest): Promise<void> {
+    return this.#api.split(request);
   }
 
-  /** No range begins at the key afterwards. */
   @Post('merges')
   @HttpCode(204)
-  async merge(@Req() request: FastifyRequest): Promise<void> {
-    callerOf(request).permitCluster('admin');
-    const bound = readParameters(request.body, boundSchema);
-    await this.#cluster.merge(bound.keyspace, keyOf(bound));
+  merge(@Req() request: FastifyRequest): Promise<void> {
+    return this.#api.merge(request);
   }
 
-  /** Orders a move, which continues in the background. */
   @Post(':id/moves')
   @HttpCode(202)
-  async move(@Req() request: FastifyRequest, @Param() path: unknown): Promise<void> {
-    callerOf(request).permitCluster('admin');
-    const { id } = readParameters(path, idSchema);
-    const { nodes } = readParameters(request.body, moveSchema);
-    await this.#cluster.move(rangeId(id), nodes.map(nodeId));
+  move(@Req() request: FastifyRequest): Promise<void> {
+    return this.#api.move(request);
   }
 }

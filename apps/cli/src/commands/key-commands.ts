@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { randomUUID } from 'node:crypto';
-import { type Command, Option } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import { ClusterError } from '../cluster-error.ts';
 import { connectionOptions, type ConnectionOptions } from '../connection.ts';
 import type { Output } from '../output.ts';
 import { jsonRow, valueLine } from '../rows/json-row.ts';
 import { ClientStore } from '../store/client-store.ts';
 import { READ_LEVELS, type ReadLevel } from '../store/store.ts';
-import { duration, wholeNumber } from '../usage-error.ts';
+import { duration, UsageError, wholeNumber } from '../usage-error.ts';
 
 interface KeyOptions extends ConnectionOptions {
   readonly keyspace: string;
@@ -30,6 +30,7 @@ interface ScanOptions extends KeyOptions, ReadOptions {
   readonly limit?: number;
 }
 
+const TEXT_TYPE = 'text/plain; charset=utf-8';
 const revision = wholeNumber(1, Number.MAX_SAFE_INTEGER);
 
 /** `get`, `put`, `del`, `incr` and `scan`. */
@@ -47,8 +48,8 @@ export function addKeyCommands(program: Command, output: Output): void {
   writes(keys(program.command('put')).argument('<key>', 'the key'))
     .argument('[value]', 'the value as text; without it and without --file, standard input')
     .option('-f, --file <file>', 'the value is what this file holds')
-    .option('--content-type <type>', 'media type of the value', 'text/plain; charset=utf-8')
-    .option('--ttl <time>', 'the value ends after this long: 30s, 15m, 2h, 7d', duration)
+    .option('--content-type <type>', `media type of the value (default: ${TEXT_TYPE})`)
+    .option('--ttl <time>', 'the value ends after this long: 30s, 15m, 2h, 7d', timeToLive)
     .description('write a value')
     .action(
       async (
@@ -56,15 +57,24 @@ export function addKeyCommands(program: Command, output: Output): void {
         value: string | undefined,
         options: WriteOptions & {
           readonly file?: string;
-          readonly contentType: string;
+          readonly contentType?: string;
           readonly ttl?: number;
         },
       ) => {
-        const { keyspace, file, ttl: ttlMs } = options;
+        const { keyspace, file, ttl: ttlMs, contentType = TEXT_TYPE } = options;
+        if (value !== undefined && file !== undefined) throw new UsageError('give either a value or --file');
         const bytes = value === undefined ? readFileSync(file ?? 0) : Buffer.from(value);
         await using store = await ClientStore.open(options);
-        const written = await store.put(keyspace, Buffer.from(key), bytes, { ...options, ttlMs });
+        const written = await store.put(keyspace, Buffer.from(key), bytes, {
+          ...options,
+          contentType,
+          ttlMs,
+        });
         printRevision(output, options, { key, revision: written });
+        if (options.contentType === undefined && isDocument(bytes))
+          output.note(
+            'The value was stored as text. For queries and indexes to see its fields, add --content-type application/json.',
+          );
       },
     );
 
@@ -85,7 +95,7 @@ export function addKeyCommands(program: Command, output: Output): void {
       '--idempotency-key <key>',
       'count once, however often this is sent; a new one with the value "new"',
     )
-    .option('--ttl <time>', 'delete the counter this long after its creation: 500ms, 90s, 15m', duration)
+    .option('--ttl <time>', 'delete the counter this long after its creation: 500ms, 90s, 15m', timeToLive)
     .description('add to a counter; -- before a negative number')
     .action(
       async (
@@ -125,6 +135,23 @@ export function addKeyCommands(program: Command, output: Output): void {
     });
 }
 
+/** A value with a time to live of 0 would not expire at all. */
+function timeToLive(text: string): number {
+  const ms = duration(text);
+  if (ms === 0) throw new InvalidArgumentError('at least 1ms.');
+  return ms;
+}
+
+/** Whether the bytes are a JSON object or array. */
+function isDocument(bytes: Buffer): boolean {
+  try {
+    const value: unknown = JSON.parse(bytes.toString());
+    return typeof value === 'object' && value !== null;
+  } catch {
+    return false;
+  }
+}
+
 function keys(command: Command): Command {
   return connectionOptions(command).option('-k, --keyspace <name>', 'keyspace', 'default');
 }
@@ -142,7 +169,7 @@ function writes(command: Command): Command {
       'only if this is the current revision; 0: only if the key has no value',
       wholeNumber(0, Number.MAX_SAFE_INTEGER),
     )
-    .option('--if-absent', 'only if the key has no value')
+    .addOption(new Option('--if-absent', 'only if the key has no value').conflicts('ifRevision'))
     .option('--idempotency-key <key>', 'apply once, however often this is sent');
 }
 

@@ -1,6 +1,7 @@
 import { HoldfastError, type KeyspaceInfo, type KeyspaceSettings, type ReplicaState } from '@holdfast/client';
 import { type Command, Option } from 'commander';
 import { columns } from '../columns.ts';
+import { confirmName } from '../confirm.ts';
 import { connectionOptions, type ConnectionOptions, openClient } from '../connection.ts';
 import type { Output } from '../output.ts';
 import { duration, UsageError, wholeNumber } from '../usage-error.ts';
@@ -122,7 +123,10 @@ export function addKeyspaceCommands(program: Command, output: Output): void {
   connectionOptions(keyspaces.command('delete'))
     .description('delete a keyspace with all its values; its name is free at once (administrators)')
     .argument('<name>')
-    .action(async (name: string, options: ConnectionOptions) => {
+    .option('-y, --yes', 'do not ask for confirmation')
+    .action(async (name: string, options: ConnectionOptions & { readonly yes?: boolean }) => {
+      if (options.yes !== true)
+        await confirmName(output, `This deletes the keyspace ${name} with all its values`, name);
       await using client = await openClient(options);
       show(options, await client.keyspaces.delete(name));
     });

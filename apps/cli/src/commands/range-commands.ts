@@ -3,8 +3,9 @@ import { type NodeId, nodeId } from '@holdfast/io';
 import { type Command, InvalidArgumentError } from 'commander';
 import { ClusterError } from '../cluster-error.ts';
 import { columns } from '../columns.ts';
-import { connectionOptions, type ConnectionOptions, withClient } from '../connection.ts';
+import { connectionOptions, type ConnectionOptions, connectTo, targetOf } from '../connection.ts';
 import type { Output } from '../output.ts';
+import { openRangeAdmin, type RangeAdmin } from '../range-admin.ts';
 
 /** A range with the names of its keyspaces. */
 interface RangeRow {
@@ -20,15 +21,13 @@ interface RangeRow {
 export function addRangeCommands(program: Command, output: Output): void {
   const ranges = program
     .command('range')
-    .description(
-      'show, split, merge and move the ranges of the cluster; needs --url holdfast://... (administrators)',
-    );
+    .description('show, split, merge and move the ranges of the cluster (administrators)');
 
   connectionOptions(ranges.command('list'))
     .description('all ranges in the order of their keys')
     .action((options: ConnectionOptions) =>
-      withClient(options, async (client) => {
-        const rows = await rowsOf(client, client.cluster.ranges());
+      withRanges(options, async (admin, client) => {
+        const rows = await rowsOf(client, await admin.list());
         if (options.json === true) output.json(rows);
         else output.line(tableOf(rows));
       }),
@@ -37,8 +36,8 @@ export function addRangeCommands(program: Command, output: Output): void {
   keyOptions(ranges.command('split'))
     .description('split a range at this key; ranges also split by themselves')
     .action((keyspace: string, key: string, options: ConnectionOptions) =>
-      withClient(options, async (client) => {
-        await client.cluster.split(keyspace, key);
+      withRanges(options, async (admin) => {
+        await admin.split(keyspace, key);
         if (options.json === true) output.json({ keyspace, key });
         else output.line(`a range begins at ${keyspace}/${key}`);
       }),
@@ -47,8 +46,8 @@ export function addRangeCommands(program: Command, output: Output): void {
   keyOptions(ranges.command('merge'))
     .description('merge the range that begins at this key into the one before it')
     .action((keyspace: string, key: string, options: ConnectionOptions) =>
-      withClient(options, async (client) => {
-        await client.cluster.merge(keyspace, key);
+      withRanges(options, async (admin) => {
+        await admin.merge(keyspace, key);
         if (options.json === true) output.json({ keyspace, key });
         else output.line(`no range begins at ${keyspace}/${key}`);
       }),
@@ -58,9 +57,9 @@ export function addRangeCommands(program: Command, output: Output): void {
     .description('move the range of a key, in a cluster with more nodes than replicas')
     .argument('<nodes>', 'the ids of its nodes afterwards: 1,2,3', nodeIds)
     .action((keyspace: string, key: string, nodes: readonly NodeId[], options: ConnectionOptions) =>
-      withClient(options, async (client) => {
-        const { id } = await rangeOf(client, keyspace, key);
-        await client.cluster.move(id, nodes);
+      withRanges(options, async (admin, client) => {
+        const { id } = await rangeOf(admin, client, keyspace, key);
+        await admin.move(id, nodes);
         if (options.json === true) output.json({ range: id, nodes });
         else output.line(`range ${id} moves to nodes ${nodes.join(', ')}: see 'holdfast range explain'`);
       }),
@@ -69,14 +68,24 @@ export function addRangeCommands(program: Command, output: Output): void {
   keyOptions(ranges.command('explain'))
     .description('the range of a key, its nodes, and the reason for them')
     .action((keyspace: string, key: string, options: ConnectionOptions) =>
-      withClient(options, async (client) => {
-        const range = await rangeOf(client, keyspace, key);
+      withRanges(options, async (admin, client) => {
+        const range = await rangeOf(admin, client, keyspace, key);
         const [row] = await rowsOf(client, [range]);
-        const reason = (await client.cluster.placementOf(range.id))?.decision?.reason;
+        const reason = await admin.reasonOf(range.id);
         if (options.json === true) output.json({ ...row, reason });
         else output.line(`${tableOf([row])}\n${reason ?? 'It was never moved.'}`);
       }),
     );
+}
+
+async function withRanges(
+  options: ConnectionOptions,
+  work: (admin: RangeAdmin, client: Client) => Promise<void>,
+): Promise<void> {
+  const target = targetOf(options, process.env);
+  await using client = await connectTo(target);
+  await using admin = await openRangeAdmin(target, client);
+  await work(admin, client);
 }
 
 function nodeIds(text: string): readonly NodeId[] {
@@ -89,12 +98,12 @@ function keyOptions(command: Command): Command {
   return connectionOptions(command).argument('<keyspace>').argument('<key>');
 }
 
-async function rangeOf(client: Client, name: string, key: string): Promise<ClusterRange> {
+async function rangeOf(admin: RangeAdmin, client: Client, name: string, key: string): Promise<ClusterRange> {
   const keyspace = (await client.keyspaces.list()).find((one) => one.name === name);
   if (keyspace === undefined) throw new ClusterError({ status: 404, code: 'HF_KEYSPACE_NOT_FOUND' });
   const wanted = { keyspace: keyspace.id, key: new TextEncoder().encode(key) };
   // The last range that does not begin after the key.
-  return client.cluster.ranges().findLast(({ start }) => compare(start, wanted) <= 0)!;
+  return (await admin.list()).findLast(({ start }) => compare(start, wanted) <= 0)!;
 }
 
 interface Place {

@@ -141,7 +141,9 @@ async function exportFile(file: string, options: ExportOptions, output: Output):
   const bounds = tail?.key === undefined ? whole : rest(tail.key, whole.prefix);
   await using store = await ClientStore.open(options);
   const target = standard ? undefined : openSync(file, 'a');
-  using progress = new Progress(output, 'export', 0, 'rows');
+  // Rows that go to the terminal show the progress themselves, and a bar would overwrite them.
+  const interactive = output.interactive && !(file === STANDARD_STREAM && process.stdout.isTTY);
+  using progress = new Progress({ ...output, interactive }, 'export', 0, 'rows');
   let text = tail === undefined ? headOf(format) : '';
   let rows = 0;
   const flush = (): void => {

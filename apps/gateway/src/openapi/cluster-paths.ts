@@ -1,3 +1,4 @@
+import { CLUSTER_RANGE_SCHEMAS, clusterRangePaths } from '@holdfast/access';
 import {
   json,
   type Json,
@@ -15,6 +16,7 @@ import { PROBLEMS, WRITE_PROBLEMS } from './parts.ts';
 const ID: Json = { type: 'integer' };
 
 export const CLUSTER_SCHEMAS: Readonly<Record<string, Json>> = {
+  ...CLUSTER_RANGE_SCHEMAS,
   ClusterStatus: {
     type: 'object',
     required: ['members', 'ranges', 'formats'],
@@ -59,7 +61,7 @@ export const CLUSTER_SCHEMAS: Readonly<Record<string, Json>> = {
 
 const tags = ['Cluster'];
 
-/** Members of the cluster. */
+/** The members and the ranges of the cluster. */
 export const CLUSTER_PATHS: Paths = {
   '/v1/cluster': {
     get: {
@@ -94,4 +96,5 @@ export const CLUSTER_PATHS: Paths = {
       responses: { ...WRITE_PROBLEMS, 200: success('It is taken back.', ref('ClusterStatus')) },
     },
   },
+  ...clusterRangePaths('/v1/cluster/ranges', PROBLEMS, WRITE_PROBLEMS),
 };

@@ -2,7 +2,7 @@
 
 import { client } from './client.gen.js';
 import type { Client, ClientMeta, Options as Options2, RequestResult, ServerSentEventsResult, TDataShape } from './client/index.js';
-import type { CancelClusterChangeData, CancelClusterChangeErrors, CancelClusterChangeResponses, ChangeClusterData, ChangeClusterErrors, ChangeClusterResponses, ChangeSetData, ChangeSetErrors, ChangeSetResponses, CreateApiKeyData, CreateApiKeyErrors, CreateApiKeyResponses, CreateIndexData, CreateIndexErrors, CreateIndexResponses, CreateKeyspaceData, CreateKeyspaceErrors, CreateKeyspaceResponses, CreateTokenData, CreateTokenErrors, CreateTokenResponses, DeleteIndexData, DeleteIndexErrors, DeleteIndexResponses, DeleteKeyData, DeleteKeyErrors, DeleteKeyResponses, DeleteKeysData, DeleteKeysErrors, DeleteKeyspaceData, DeleteKeyspaceErrors, DeleteKeyspaceResponses, DeleteKeysResponses, ExecuteBatchData, ExecuteBatchErrors, ExecuteBatchResponses, ExecuteTransactionData, ExecuteTransactionErrors, ExecuteTransactionResponses, GetApiKeyData, GetApiKeyErrors, GetApiKeyResponses, GetClusterData, GetClusterErrors, GetClusterResponses, GetHealthData, GetHealthResponses, GetIndexData, GetIndexErrors, GetIndexResponses, GetKeyData, GetKeyErrors, GetKeyResponses, GetKeyspaceData, GetKeyspaceErrors, GetKeyspaceReplicasData, GetKeyspaceReplicasErrors, GetKeyspaceReplicasResponses, GetKeyspaceResponses, GetMetricsData, GetMetricsResponses, GetOperationData, GetOperationErrors, GetOperationResponses, GetReadinessData, GetReadinessErrors, GetReadinessResponses, GetUsageData, GetUsageErrors, GetUsageResponses, HeadKeyData, HeadKeyErrors, HeadKeyResponses, IncrementKeyData, IncrementKeyErrors, IncrementKeyResponses, ListApiKeysData, ListApiKeysErrors, ListApiKeysResponses, ListIndexesData, ListIndexesErrors, ListIndexesResponses, ListKeysData, ListKeysErrors, ListKeyspacesData, ListKeyspacesErrors, ListKeyspacesResponses, ListKeysResponses, PutKeyData, PutKeyErrors, PutKeyResponses, QueryData, QueryErrors, QueryResponses, RebuildIndexData, RebuildIndexErrors, RebuildIndexResponses, RepairKeyspaceData, RepairKeyspaceErrors, RepairKeyspaceResponses, RevokeApiKeyData, RevokeApiKeyErrors, RevokeApiKeyResponses, UpdateKeyspaceData, UpdateKeyspaceErrors, UpdateKeyspaceResponses, VerifyIndexData, VerifyIndexErrors, VerifyIndexResponses, WatchKeysData, WatchKeysErrors, WatchKeysResponse, WatchKeysResponses } from './types.gen.js';
+import type { CancelClusterChangeData, CancelClusterChangeErrors, CancelClusterChangeResponses, ChangeClusterData, ChangeClusterErrors, ChangeClusterResponses, ChangeSetData, ChangeSetErrors, ChangeSetResponses, CreateApiKeyData, CreateApiKeyErrors, CreateApiKeyResponses, CreateIndexData, CreateIndexErrors, CreateIndexResponses, CreateKeyspaceData, CreateKeyspaceErrors, CreateKeyspaceResponses, CreateTokenData, CreateTokenErrors, CreateTokenResponses, DeleteIndexData, DeleteIndexErrors, DeleteIndexResponses, DeleteKeyData, DeleteKeyErrors, DeleteKeyResponses, DeleteKeysData, DeleteKeysErrors, DeleteKeyspaceData, DeleteKeyspaceErrors, DeleteKeyspaceResponses, DeleteKeysResponses, ExecuteBatchData, ExecuteBatchErrors, ExecuteBatchResponses, ExecuteTransactionData, ExecuteTransactionErrors, ExecuteTransactionResponses, GetApiKeyData, GetApiKeyErrors, GetApiKeyResponses, GetClusterData, GetClusterErrors, GetClusterResponses, GetHealthData, GetHealthResponses, GetIndexData, GetIndexErrors, GetIndexResponses, GetKeyData, GetKeyErrors, GetKeyResponses, GetKeyspaceData, GetKeyspaceErrors, GetKeyspaceReplicasData, GetKeyspaceReplicasErrors, GetKeyspaceReplicasResponses, GetKeyspaceResponses, GetMetricsData, GetMetricsResponses, GetOperationData, GetOperationErrors, GetOperationResponses, GetRangeData, GetRangeErrors, GetRangeResponses, GetReadinessData, GetReadinessErrors, GetReadinessResponses, GetUsageData, GetUsageErrors, GetUsageResponses, HeadKeyData, HeadKeyErrors, HeadKeyResponses, IncrementKeyData, IncrementKeyErrors, IncrementKeyResponses, ListApiKeysData, ListApiKeysErrors, ListApiKeysResponses, ListIndexesData, ListIndexesErrors, ListIndexesResponses, ListKeysData, ListKeysErrors, ListKeyspacesData, ListKeyspacesErrors, ListKeyspacesResponses, ListKeysResponses, ListRangesData, ListRangesErrors, ListRangesResponses, MergeRangeData, MergeRangeErrors, MergeRangeResponses, MoveRangeData, MoveRangeErrors, MoveRangeResponses, PutKeyData, PutKeyErrors, PutKeyResponses, QueryData, QueryErrors, QueryResponses, RebuildIndexData, RebuildIndexErrors, RebuildIndexResponses, RepairKeyspaceData, RepairKeyspaceErrors, RepairKeyspaceResponses, RevokeApiKeyData, RevokeApiKeyErrors, RevokeApiKeyResponses, SplitRangeData, SplitRangeErrors, SplitRangeResponses, UpdateKeyspaceData, UpdateKeyspaceErrors, UpdateKeyspaceResponses, VerifyIndexData, VerifyIndexErrors, VerifyIndexResponses, WatchKeysData, WatchKeysErrors, WatchKeysResponse, WatchKeysResponses } from './types.gen.js';
 
 export type Options<TData extends TDataShape = TDataShape, ThrowOnError extends boolean = boolean, TResponse = unknown> = Options2<TData, ThrowOnError, TResponse> & {
     /**
@@ -428,6 +428,73 @@ export const cancelClusterChange = <ThrowOnError extends boolean = false>(option
 export const changeCluster = <ThrowOnError extends boolean = false>(options: Options<ChangeClusterData, ThrowOnError>): RequestResult<ChangeClusterResponses, ChangeClusterErrors, ThrowOnError> => (options.client ?? client).post<ChangeClusterResponses, ChangeClusterErrors, ThrowOnError>({
     security: [{ scheme: 'bearer', type: 'http' }],
     url: '/v1/cluster/changes',
+    ...options,
+    headers: {
+        'Content-Type': 'application/json',
+        ...options.headers
+    }
+});
+
+/**
+ * List ranges
+ *
+ * For callers that may read everything. In the order of their keys.
+ */
+export const listRanges = <ThrowOnError extends boolean = false>(options?: Options<ListRangesData, ThrowOnError>): RequestResult<ListRangesResponses, ListRangesErrors, ThrowOnError> => (options?.client ?? client).get<ListRangesResponses, ListRangesErrors, ThrowOnError>({
+    security: [{ scheme: 'bearer', type: 'http' }],
+    url: '/v1/cluster/ranges',
+    ...options
+});
+
+/**
+ * A range, and the reason for its nodes
+ *
+ * For callers that may read everything.
+ */
+export const getRange = <ThrowOnError extends boolean = false>(options: Options<GetRangeData, ThrowOnError>): RequestResult<GetRangeResponses, GetRangeErrors, ThrowOnError> => (options.client ?? client).get<GetRangeResponses, GetRangeErrors, ThrowOnError>({
+    security: [{ scheme: 'bearer', type: 'http' }],
+    url: '/v1/cluster/ranges/{id}',
+    ...options
+});
+
+/**
+ * Let a range begin at a key
+ *
+ * For administrators of the cluster. Ranges also split by themselves.
+ */
+export const splitRange = <ThrowOnError extends boolean = false>(options: Options<SplitRangeData, ThrowOnError>): RequestResult<SplitRangeResponses, SplitRangeErrors, ThrowOnError> => (options.client ?? client).post<SplitRangeResponses, SplitRangeErrors, ThrowOnError>({
+    security: [{ scheme: 'bearer', type: 'http' }],
+    url: '/v1/cluster/ranges/splits',
+    ...options,
+    headers: {
+        'Content-Type': 'application/json',
+        ...options.headers
+    }
+});
+
+/**
+ * Let no range begin at a key
+ *
+ * For administrators of the cluster. The range before it takes over the one that does. Both must be on the same nodes.
+ */
+export const mergeRange = <ThrowOnError extends boolean = false>(options: Options<MergeRangeData, ThrowOnError>): RequestResult<MergeRangeResponses, MergeRangeErrors, ThrowOnError> => (options.client ?? client).post<MergeRangeResponses, MergeRangeErrors, ThrowOnError>({
+    security: [{ scheme: 'bearer', type: 'http' }],
+    url: '/v1/cluster/ranges/merges',
+    ...options,
+    headers: {
+        'Content-Type': 'application/json',
+        ...options.headers
+    }
+});
+
+/**
+ * Move a range to other nodes
+ *
+ * For administrators of the cluster. It continues in the background. The cluster can move the range again, to repair or to balance.
+ */
+export const moveRange = <ThrowOnError extends boolean = false>(options: Options<MoveRangeData, ThrowOnError>): RequestResult<MoveRangeResponses, MoveRangeErrors, ThrowOnError> => (options.client ?? client).post<MoveRangeResponses, MoveRangeErrors, ThrowOnError>({
+    security: [{ scheme: 'bearer', type: 'http' }],
+    url: '/v1/cluster/ranges/{id}/moves',
     ...options,
     headers: {
         'Content-Type': 'application/json',

@@ -362,6 +362,43 @@ export type UsageOfDay = {
     watches: number;
 };
 
+export type ClusterRange = {
+    id: number;
+    /**
+     * The first key.
+     */
+    start: {
+        /**
+         * Id of the keyspace.
+         */
+        keyspace: number;
+        /**
+         * Absent when the key is not UTF-8.
+         */
+        key?: string;
+        key_base64url: string;
+    };
+    /**
+     * The first key after it. Absent: it is the last range.
+     */
+    end?: {
+        /**
+         * Id of the keyspace.
+         */
+        keyspace: number;
+        /**
+         * Absent when the key is not UTF-8.
+         */
+        key?: string;
+        key_base64url: string;
+    };
+    /**
+     * 0 when unknown.
+     */
+    leader: number;
+    nodes: Array<number>;
+};
+
 export type ClusterStatus = {
     members: Array<{
         id: number;
@@ -4352,6 +4389,439 @@ export type ChangeClusterResponses = {
 };
 
 export type ChangeClusterResponse = ChangeClusterResponses[keyof ChangeClusterResponses];
+
+export type ListRangesData = {
+    body?: never;
+    headers?: {
+        /**
+         * Id of the request in responses and logs.
+         */
+        'X-Request-Id'?: string;
+    };
+    path?: never;
+    query?: {
+        /**
+         * Continue after the range with this id: `next` of the last answer.
+         */
+        after?: number;
+        /**
+         * Most ranges, up to 10,000. Default: 1,000.
+         */
+        limit?: number;
+    };
+    url: '/v1/cluster/ranges';
+};
+
+export type ListRangesErrors = {
+    /**
+     * The request is malformed.
+     */
+    400: Problem;
+    /**
+     * The token is missing or invalid.
+     */
+    401: Problem;
+    /**
+     * The token does not grant this.
+     */
+    403: Problem;
+    /**
+     * There is no such range or keyspace.
+     */
+    404: Problem;
+    /**
+     * Overloaded, or a limit is exceeded; retry after `Retry-After`.
+     */
+    429: Problem;
+    /**
+     * An internal error, or damaged data; the server log has the details.
+     */
+    500: Problem;
+    /**
+     * The cluster does not support this.
+     */
+    501: Problem;
+    /**
+     * The cluster does not answer; see `outcome`.
+     */
+    503: Problem;
+};
+
+export type ListRangesError = ListRangesErrors[keyof ListRangesErrors];
+
+export type ListRangesResponses = {
+    /**
+     * The ranges.
+     */
+    200: {
+        ranges: Array<ClusterRange>;
+        next?: number;
+    };
+};
+
+export type ListRangesResponse = ListRangesResponses[keyof ListRangesResponses];
+
+export type GetRangeData = {
+    body?: never;
+    headers?: {
+        /**
+         * Id of the request in responses and logs.
+         */
+        'X-Request-Id'?: string;
+    };
+    path: {
+        id: number;
+    };
+    query?: never;
+    url: '/v1/cluster/ranges/{id}';
+};
+
+export type GetRangeErrors = {
+    /**
+     * The request is malformed.
+     */
+    400: Problem;
+    /**
+     * The token is missing or invalid.
+     */
+    401: Problem;
+    /**
+     * The token does not grant this.
+     */
+    403: Problem;
+    /**
+     * There is no such range or keyspace.
+     */
+    404: Problem;
+    /**
+     * Overloaded, or a limit is exceeded; retry after `Retry-After`.
+     */
+    429: Problem;
+    /**
+     * An internal error, or damaged data; the server log has the details.
+     */
+    500: Problem;
+    /**
+     * The cluster does not support this.
+     */
+    501: Problem;
+    /**
+     * The cluster does not answer; see `outcome`.
+     */
+    503: Problem;
+};
+
+export type GetRangeError = GetRangeErrors[keyof GetRangeErrors];
+
+export type GetRangeResponses = {
+    /**
+     * The range.
+     */
+    200: {
+        id: number;
+        /**
+         * The first key.
+         */
+        start: {
+            /**
+             * Id of the keyspace.
+             */
+            keyspace: number;
+            /**
+             * Absent when the key is not UTF-8.
+             */
+            key?: string;
+            key_base64url: string;
+        };
+        /**
+         * The first key after it. Absent: it is the last range.
+         */
+        end?: {
+            /**
+             * Id of the keyspace.
+             */
+            keyspace: number;
+            /**
+             * Absent when the key is not UTF-8.
+             */
+            key?: string;
+            key_base64url: string;
+        };
+        /**
+         * 0 when unknown.
+         */
+        leader: number;
+        nodes: Array<number>;
+        decision?: {
+            reason: string;
+            at: string;
+        };
+    };
+};
+
+export type GetRangeResponse = GetRangeResponses[keyof GetRangeResponses];
+
+export type SplitRangeData = {
+    body: {
+        keyspace: string;
+        /**
+         * Empty: the first key of the keyspace.
+         */
+        key?: string;
+        /**
+         * Instead of `key`, for keys that are not UTF-8.
+         */
+        key_base64url?: string;
+    };
+    headers?: {
+        /**
+         * Id of the request in responses and logs.
+         */
+        'X-Request-Id'?: string;
+    };
+    path?: never;
+    query?: never;
+    url: '/v1/cluster/ranges/splits';
+};
+
+export type SplitRangeErrors = {
+    /**
+     * The request is malformed, or the range cannot be there.
+     */
+    400: Problem;
+    /**
+     * The token is missing or invalid.
+     */
+    401: Problem;
+    /**
+     * The token does not grant this.
+     */
+    403: Problem;
+    /**
+     * There is no such range or keyspace.
+     */
+    404: Problem;
+    /**
+     * The range is changing: try again.
+     */
+    409: Problem;
+    /**
+     * The key, the value or the body is too large.
+     */
+    413: Problem;
+    /**
+     * The media type of the body is not supported.
+     */
+    415: Problem;
+    /**
+     * The idempotency key was used for another request, or the value is not an integer.
+     */
+    422: Problem;
+    /**
+     * Overloaded, or a limit is exceeded; retry after `Retry-After`.
+     */
+    429: Problem;
+    /**
+     * An internal error, or damaged data; the server log has the details.
+     */
+    500: Problem;
+    /**
+     * The cluster does not support this.
+     */
+    501: Problem;
+    /**
+     * The cluster does not answer; see `outcome`.
+     */
+    503: Problem;
+    /**
+     * The disk is full; reads still work.
+     */
+    507: Problem;
+};
+
+export type SplitRangeError = SplitRangeErrors[keyof SplitRangeErrors];
+
+export type SplitRangeResponses = {
+    /**
+     * The change is complete.
+     */
+    204: void;
+};
+
+export type SplitRangeResponse = SplitRangeResponses[keyof SplitRangeResponses];
+
+export type MergeRangeData = {
+    body: {
+        keyspace: string;
+        /**
+         * Empty: the first key of the keyspace.
+         */
+        key?: string;
+        /**
+         * Instead of `key`, for keys that are not UTF-8.
+         */
+        key_base64url?: string;
+    };
+    headers?: {
+        /**
+         * Id of the request in responses and logs.
+         */
+        'X-Request-Id'?: string;
+    };
+    path?: never;
+    query?: never;
+    url: '/v1/cluster/ranges/merges';
+};
+
+export type MergeRangeErrors = {
+    /**
+     * The request is malformed, or the range cannot be there.
+     */
+    400: Problem;
+    /**
+     * The token is missing or invalid.
+     */
+    401: Problem;
+    /**
+     * The token does not grant this.
+     */
+    403: Problem;
+    /**
+     * There is no such range or keyspace.
+     */
+    404: Problem;
+    /**
+     * The range is changing: try again.
+     */
+    409: Problem;
+    /**
+     * The key, the value or the body is too large.
+     */
+    413: Problem;
+    /**
+     * The media type of the body is not supported.
+     */
+    415: Problem;
+    /**
+     * The idempotency key was used for another request, or the value is not an integer.
+     */
+    422: Problem;
+    /**
+     * Overloaded, or a limit is exceeded; retry after `Retry-After`.
+     */
+    429: Problem;
+    /**
+     * An internal error, or damaged data; the server log has the details.
+     */
+    500: Problem;
+    /**
+     * The cluster does not support this.
+     */
+    501: Problem;
+    /**
+     * The cluster does not answer; see `outcome`.
+     */
+    503: Problem;
+    /**
+     * The disk is full; reads still work.
+     */
+    507: Problem;
+};
+
+export type MergeRangeError = MergeRangeErrors[keyof MergeRangeErrors];
+
+export type MergeRangeResponses = {
+    /**
+     * The change is complete.
+     */
+    204: void;
+};
+
+export type MergeRangeResponse = MergeRangeResponses[keyof MergeRangeResponses];
+
+export type MoveRangeData = {
+    body: {
+        /**
+         * As many as ranges have replicas.
+         */
+        nodes: Array<number>;
+    };
+    headers?: {
+        /**
+         * Id of the request in responses and logs.
+         */
+        'X-Request-Id'?: string;
+    };
+    path: {
+        id: number;
+    };
+    query?: never;
+    url: '/v1/cluster/ranges/{id}/moves';
+};
+
+export type MoveRangeErrors = {
+    /**
+     * The request is malformed, or the range cannot be there.
+     */
+    400: Problem;
+    /**
+     * The token is missing or invalid.
+     */
+    401: Problem;
+    /**
+     * The token does not grant this.
+     */
+    403: Problem;
+    /**
+     * There is no such range or keyspace.
+     */
+    404: Problem;
+    /**
+     * The range is changing: try again.
+     */
+    409: Problem;
+    /**
+     * The key, the value or the body is too large.
+     */
+    413: Problem;
+    /**
+     * The media type of the body is not supported.
+     */
+    415: Problem;
+    /**
+     * The idempotency key was used for another request, or the value is not an integer.
+     */
+    422: Problem;
+    /**
+     * Overloaded, or a limit is exceeded; retry after `Retry-After`.
+     */
+    429: Problem;
+    /**
+     * An internal error, or damaged data; the server log has the details.
+     */
+    500: Problem;
+    /**
+     * The cluster does not support this.
+     */
+    501: Problem;
+    /**
+     * The cluster does not answer; see `outcome`.
+     */
+    503: Problem;
+    /**
+     * The disk is full; reads still work.
+     */
+    507: Problem;
+};
+
+export type MoveRangeError = MoveRangeErrors[keyof MoveRangeErrors];
+
+export type MoveRangeResponses = {
+    /**
+     * The order is recorded.
+     */
+    202: unknown;
+};
 
 export type GetHealthData = {
     body?: never;

@@ -5,6 +5,7 @@ import { z } from 'zod';
 const RANGES_MAX = 10_000;
 const RANGES_DEFAULT = 1000;
 const NODES_MAX = 7;
+const ID_MAX = 0xffff_ffff;
 
 const placeSchema = z.strictObject({
   keyspace: z.int().min(0).describe('Id of the keyspace.'),
@@ -19,7 +20,7 @@ export const rangeSchema = z.strictObject({
   leader: z.int().describe('0 when unknown.'),
   nodes: z.array(z.int()),
 });
-export type RangeJson = z.output<typeof rangeSchema>;
+type RangeJson = z.output<typeof rangeSchema>;
 
 export const decisionSchema = z.strictObject({
   reason: z.string(),
@@ -43,13 +44,20 @@ export const boundSchema = z
   });
 
 export const moveSchema = z.strictObject({
-  nodes: z.array(z.int().min(1)).min(1).max(NODES_MAX).describe('As many as ranges have replicas.'),
+  nodes: z
+    .array(z.int().min(1).max(ID_MAX))
+    .min(1)
+    .max(NODES_MAX)
+    .describe('As many as ranges have replicas.'),
 });
 
-export const idSchema = z.object({ id: z.coerce.number().int().min(1) });
+export const idSchema = z.object({ id: z.coerce.number().int().min(1).max(ID_MAX) });
 
-export function keyOf({ key = '', key_base64url: encoded }: z.output<typeof boundSchema>): Uint8Array {
-  return encoded === undefined ? Buffer.from(key) : Buffer.from(encoded, 'base64url');
+export function keyOf({
+  key = '',
+  key_base64url: encoded,
+}: z.output<typeof boundSchema>): string | Uint8Array {
+  return encoded === undefined ? key : Buffer.from(encoded, 'base64url');
 }
 
 export function rangeJson({ id, start, end, leader, nodes }: ClusterRange): RangeJson {

@@ -1,0 +1,46 @@
+import { RangeApi } from '@holdfast/access';
+import type { Cluster } from '@holdfast/client';
+import { Controller, Get, HttpCode, Inject, Post, Req } from '@nestjs/common';
+import type { FastifyRequest } from 'fastify';
+import { readJsonBody } from '../json-body.ts';
+import { CLUSTER_NODES } from '../tokens.ts';
+
+const BODY = { bytesMax: 64 * 1024 };
+
+/** `/v1/cluster/ranges`: the parts into which the keys are divided, and where they live. */
+@Controller('v1/cluster/ranges')
+export class ClusterRangeController {
+  readonly #api: RangeApi;
+
+  constructor(@Inject(CLUSTER_NODES) cluster: Cluster) {
+    this.#api = new RangeApi(cluster, (request, schema) => readJsonBody(request, schema, BODY));
+  }
+
+  @Get()
+  list(@Req() request: FastifyRequest): object {
+    return this.#api.list(request);
+  }
+
+  @Get(':id')
+  explain(@Req() request: FastifyRequest): Promise<object> {
+    return this.#api.explain(request);
+  }
+
+  @Post('splits')
+  @HttpCode(204)
+  split(@Req() request: FastifyRequest): Promise<void> {
+    return this.#api.split(request);
+  }
+
+  @Post('merges')
+  @HttpCode(204)
+  merge(@Req() request: FastifyRequest): Promise<void> {
+    return this.#api.merge(request);
+  }
+
+  @Post(':id/moves')
+  @HttpCode(202)
+  move(@Req() request: FastifyRequest): Promise<void> {
+    return this.#api.move(request);
+  }
+}

@@ -7,7 +7,7 @@
  * ```
  */
 import 'reflect-metadata';
-import { HoldfastStore } from '@holdfast/adapters/keyv';
+import { createKeyv } from '@holdfast/adapters/keyv';
 import { Client } from '@holdfast/client';
 import { HoldfastModule, HoldfastThrottlerStorage } from '@holdfast/nest';
 import { CacheInterceptor, CacheModule } from '@nestjs/cache-manager';
@@ -15,7 +15,6 @@ import { Controller, Get, type INestApplication, Module, Param, UseInterceptors 
 import { APP_GUARD, NestFactory } from '@nestjs/core';
 import { FastifyAdapter } from '@nestjs/platform-fastify';
 import { ThrottlerGuard, ThrottlerModule } from '@nestjs/throttler';
-import { Keyv } from 'keyv';
 
 const MINUTE_MS = 60_000;
 /** Requests of one address per minute, in all processes together. */
@@ -42,7 +41,7 @@ class ReportsController {
       inject: [Client],
       useFactory: (client: Client) => ({
         ttl: MINUTE_MS,
-        stores: [new Keyv({ store: new HoldfastStore(undefined, { client }) })],
+        stores: [createKeyv(undefined, { client })],
       }),
     }),
     ThrottlerModule.forRootAsync({

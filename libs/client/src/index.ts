@@ -102,5 +102,6 @@ export {
   type StepResult,
   type TransactionAnswer,
   ScanRowsReader,
+  TTL_MS_MAX,
 } from '@holdfast/wire';
 export type { KeyInterval as KeySpan } from '@holdfast/io';

@@ -1,4 +1,4 @@
-import type { Client, Counted, Keyspace, StoredItem } from '@holdfast/client';
+import { type Client, type Counted, type Keyspace, type StoredItem, TTL_MS_MAX } from '@holdfast/client';
 
 export interface HoldfastThrottlerOptions {
   /** Default `default`. */
@@ -51,7 +51,7 @@ export class HoldfastThrottlerStorage {
     const { committed, results } = await this.#counters
       .atomic()
       .check(block, { exists: false })
-      .increment(hits, 1, { ttlMs: ttl })
+      .increment(hits, 1, { ttlMs: ttlOf(ttl) })
       .get(hits)
       .otherwise((steps) => steps.get(block))
       .commit();
@@ -67,11 +67,16 @@ export class HoldfastThrottlerStorage {
     await this.#counters
       .atomic()
       .check(block, { exists: false })
-      .set(block, totalHits, { ttlMs: Math.max(1, blockMs) })
+      .set(block, totalHits, { ttlMs: ttlOf(blockMs) })
       .delete(hits)
       .commit();
     return blocked(totalHits, blockMs);
   }
+}
+
+/** A counter with a time to live of 0 would never expire, and would block its sender for good. */
+function ttlOf(ms: number): number {
+  return Math.min(Math.max(1, Math.ceil(ms)), TTL_MS_MAX);
 }
 
 function blocked(totalHits: number, leftMs: number): ThrottlerRecord {

@@ -1,16 +1,13 @@
 import { EventEmitter } from 'node:events';
-import { type Client, type Keyspace, type StoredItem, text } from '@holdfast/client';
-import { type ConnectOptions, open } from '@holdfast/client/node';
-import {
-  type KeyvStorageAdapter,
-  type KeyvStorageCapability,
-  keyvStorageCapability,
-  type KeyvStorageEntry,
-} from 'keyv';
-import { textType } from '../text-type.ts';
+import { type Client, json, type Keyspace, type StoredItem, text } from '@holdfast/client';
+import type { ConnectOptions } from '@holdfast/client/node';
+import { Keyv } from 'keyv';
+import { clientOf, keyText, ttlOf } from '../adapter-options.ts';
+import { OBJECT_TYPE, textType } from '../text-type.ts';
 
-/** Of values that Keyv passes without a serializer: they come back as objects, not as text. */
-const OBJECT_TYPE = 'application/json; shape=object';
+/** The result of a method that the two versions of Keyv declare with incompatible types. */
+// oxlint-disable-next-line typescript/no-explicit-any
+type ResultForKeyv = any;
 
 export interface HoldfastStoreOptions extends ConnectOptions {
   /** A client of the application, which `disconnect` leaves open. Instead of a target. */
@@ -24,13 +21,17 @@ export interface HoldfastStoreOptions extends ConnectOptions {
 }
 
 /**
- * A storage adapter for Keyv 6. Entries are at `<prefix><namespace>/<key>`, with `/` and `%` of the namespace
+ * A storage adapter for Keyv 5 and 6. Entries are at `<prefix><namespace>/<key>`, with `/` and `%` of the namespace
  * percent-encoded, so that no two namespaces share a key. The store deletes expired entries by itself.
+ *
+ * Times to live are durations, as Keyv 5 passes them. Keyv 6 converts its absolute times for every adapter that does not
+ * declare the capability `expires`.
  *
  * Failed operations throw `HoldfastError`, and Keyv emits them as `error`.
  */
-export class HoldfastStore extends EventEmitter implements KeyvStorageAdapter {
-  readonly capabilities: KeyvStorageCapability;
+export class HoldfastStore extends EventEmitter {
+  /** Keyv 5 offers `iterator` only for a fixed list of dialects. It uses the dialect for nothing else. */
+  readonly opts = { dialect: 'etcd' };
   readonly #client: Client;
   readonly #ownsClient: boolean;
   readonly #entries: Keyspace<string>;
@@ -38,6 +39,7 @@ export class HoldfastStore extends EventEmitter implements KeyvStorageAdapter {
   #namespace: string | undefined;
   /** First part of each key. */
   #root = '';
+  #isForKeyv6 = false;
 
   /**
    * @param target as for `connect`: `holdfast://host:port[,…]` or `http://gateway`. Default: `HOLDFAST_URL`.
@@ -45,12 +47,17 @@ export class HoldfastStore extends EventEmitter implements KeyvStorageAdapter {
   constructor(target?: string, options: HoldfastStoreOptions = {}) {
     super();
     const { client, keyspace = 'default', prefix = 'keyv/', namespace, ...connecting } = options;
-    this.#client = client ?? open(target, connecting);
+    this.#client = clientOf(client, target, connecting);
     this.#ownsClient = client === undefined;
     this.#entries = this.#client.keyspace(keyspace, text);
-    this.#prefix = prefix;
+    this.#prefix = keyText(prefix);
     this.namespace = namespace;
-    this.capabilities = keyvStorageCapability(this);
+  }
+
+  /** Only Keyv 6 asks for this. It is the only sign of the version, which {@link deleteMany} has to know. */
+  get capabilities(): undefined {
+    this.#isForKeyv6 = true;
+    return undefined;
   }
 
   get namespace(): string | undefined {
@@ -63,36 +70,38 @@ export class HoldfastStore extends EventEmitter implements KeyvStorageAdapter {
   }
 
   async get<Value>(key: string): Promise<Value | undefined> {
-    return valueOf<Value>(await this.#entries.get(this.#root + key));
+    return valueOf<Value>(await this.#entries.get(this.#root + keyText(key)));
   }
 
   async getMany<Value>(keys: string[]): Promise<(Value | undefined)[]> {
-    const items = await this.#entries.getMany(keys.map((key) => this.#root + key));
+    const items = await this.#entries.getMany(keys.map((key) => this.#root + keyText(key)));
     return items.map((item) => valueOf<Value>(item));
   }
 
-  /** @param expires milliseconds since 1970 by the clock of this machine */
-  async set(key: string, value: unknown, expires?: number): Promise<boolean> {
-    const ttlMs = expires === undefined ? undefined : expires - Date.now();
-    if (ttlMs !== undefined && ttlMs <= 0) {
-      await this.#entries.delete(this.#root + key);
-      return true;
-    }
-    if (typeof value === 'string') {
-      await this.#entries.set(this.#root + key, value, { ttlMs, contentType: textType(value) });
+  /** @param ttl in milliseconds. Above ten years, the entry does not expire */
+  async set(key: string, value: unknown, ttl?: number): Promise<boolean> {
+    const ttlMs = ttlOf(ttl);
+    if (ttl !== undefined && ttl <= 0) {
+      await this.delete(key);
+    } else if (typeof value === 'string') {
+      await this.#entries.set(this.#root + keyText(key), value, { ttlMs, contentType: textType(value) });
     } else {
-      await this.#entries.set(this.#root + key, JSON.stringify(value), { ttlMs, contentType: OBJECT_TYPE });
+      await this.#entries
+        .with(json())
+        .set(this.#root + keyText(key), value, { ttlMs, contentType: OBJECT_TYPE });
     }
     return true;
   }
 
   /** Each entry is written separately. False for those that failed. */
-  async setMany<Value>(entries: KeyvStorageEntry<Value>[]): Promise<boolean[]> {
-    return this.#each(entries, ({ key, value, expires }) => this.set(key, value, expires));
+  async setMany(
+    entries: readonly { key: string; value: unknown; ttl?: number | undefined }[],
+  ): Promise<ResultForKeyv> {
+    return this.#each(entries, ({ key, value, ttl }) => this.set(key, value, ttl));
   }
 
   async has(key: string): Promise<boolean> {
-    return (await this.#entries.get(this.#root + key)) !== undefined;
+    return (await this.#entries.get(this.#root + keyText(key))) !== undefined;
   }
 
   async hasMany(keys: string[]): Promise<boolean[]> {
@@ -101,11 +110,13 @@ export class HoldfastStore extends EventEmitter implements KeyvStorageAdapter {
 
   /** True if the key had a value. */
   async delete(key: string): Promise<boolean> {
-    return (await this.#entries.delete(this.#root + key)).existed === true;
+    return (await this.#entries.delete(this.#root + keyText(key))).existed === true;
   }
 
-  async deleteMany(keys: string[]): Promise<boolean[]> {
-    return this.#each(keys, (key) => this.delete(key));
+  /** Keyv 6 expects a result for each key, and Keyv 5 one for all of them. */
+  async deleteMany(keys: string[]): Promise<ResultForKeyv> {
+    const results = await this.#each(keys, (key) => this.delete(key));
+    return this.#isForKeyv6 ? results : results.every(Boolean);
   }
 
   /** Deletes the entries of the namespace, a thousand at a time. */
@@ -130,6 +141,24 @@ export class HoldfastStore extends EventEmitter implements KeyvStorageAdapter {
     for (const result of settled) if (result.status === 'rejected') this.emit('error', result.reason);
     return settled.map((result) => result.status === 'fulfilled' && result.value);
   }
+}
+
+/**
+ * A `Keyv` of the installed version, 5 or 6, with a {@link HoldfastStore}. It also works with cache-manager 7, which reads
+ * entries with `get(key, { raw: true })`. Keyv 6 ignores that option, so that `wrap` would never find a value.
+ */
+export function createKeyv(target?: string, options: HoldfastStoreOptions = {}): Keyv {
+  const { namespace } = options;
+  const keyv = new Keyv({
+    store: new HoldfastStore(target, options),
+    ...(namespace !== undefined && { namespace }),
+  });
+  const plain = keyv.get.bind(keyv) as (key: string | string[]) => Promise<unknown>;
+  const get = (key: string | string[], how?: { readonly raw?: boolean }): Promise<unknown> => {
+    if (how?.raw !== true) return plain(key);
+    return Array.isArray(key) ? keyv.getManyRaw(key) : keyv.getRaw(key);
+  };
+  return Object.assign(keyv, { get });
 }
 
 function valueOf<Value>(

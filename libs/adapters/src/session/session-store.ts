@@ -1,6 +1,7 @@
 import type { Client, Keyspace } from '@holdfast/client';
-import { type ConnectOptions, open } from '@holdfast/client/node';
+import type { ConnectOptions } from '@holdfast/client/node';
 import { type SessionData, Store } from 'express-session';
+import { clientOf, keyText, ttlOf } from '../adapter-options.ts';
 
 /** Of sessions whose cookie ends with the browser, in milliseconds: one day. */
 const TTL_MS_DEFAULT = 24 * 60 * 60 * 1000;
@@ -41,10 +42,10 @@ export class HoldfastSessionStore extends Store {
       ttlMs = TTL_MS_DEFAULT,
       ...connecting
     } = options;
-    this.#client = client ?? open(target, connecting);
+    this.#client = clientOf(client, target, connecting);
     this.#ownsClient = client === undefined;
     this.#sessions = this.#client.keyspace<SessionData>(keyspace);
-    this.#prefix = prefix;
+    this.#prefix = keyText(prefix);
     this.#ttlMs = ttlMs;
   }
 
@@ -56,9 +57,13 @@ export class HoldfastSessionStore extends Store {
   }
 
   override set(id: string, session: SessionData, done?: Done<void>): void {
-    const ttlMs = this.#leftMs(session);
-    const key = this.#prefix + id;
-    settle(ttlMs > 0 ? this.#sessions.set(key, session, { ttlMs }) : this.#sessions.delete(key), done);
+    settle(this.#write(this.#prefix + id, session), done);
+  }
+
+  async #write(key: string, session: SessionData): Promise<void> {
+    const leftMs = this.#leftMs(session);
+    if (leftMs <= 0) await this.#sessions.delete(key);
+    else await this.#sessions.set(key, session, { ttlMs: ttlOf(leftMs) });
   }
 
   override destroy(id: string, done?: Done<void>): void {
@@ -74,7 +79,7 @@ export class HoldfastSessionStore extends Store {
     const item = await this.#sessions.get(key);
     if (item === undefined) return;
     const value = { ...item.value, cookie: session.cookie };
-    const ttlMs = Math.max(1, this.#leftMs(session));
+    const ttlMs = ttlOf(Math.max(1, this.#leftMs(session)));
     await this.#sessions.compareAndSet(key, value, { ifRevision: item.revision, ttlMs });
   }
 

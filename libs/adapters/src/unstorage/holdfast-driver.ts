@@ -1,8 +1,12 @@
 import { emitWarning } from 'node:process';
-import { bytes, type Client, type Item, text } from '@holdfast/client';
-import { type ConnectOptions, open } from '@holdfast/client/node';
+import { bytes, type Client, type Item, json, text } from '@holdfast/client';
+import type { ConnectOptions } from '@holdfast/client/node';
 import type { Driver, StorageMeta, WatchCallback } from 'unstorage';
-import { textType } from '../text-type.ts';
+import { clientOf, keyText, ttlOf } from '../adapter-options.ts';
+import { OBJECT_TYPE, textType } from '../text-type.ts';
+
+/** The content type of a string that `setItemRaw` has stored. Other text is returned by `getItemRaw` as bytes. */
+const STRING_TYPE = `${text.contentType}; shape=string`;
 
 export interface HoldfastDriverOptions extends ConnectOptions {
   /** As for `connect`: `holdfast://host:port[,…]` or `http://gateway`. Default: `HOLDFAST_URL`. */
@@ -13,8 +17,10 @@ export interface HoldfastDriverOptions extends ConnectOptions {
   readonly keyspace?: string | undefined;
   /** Before every key: `clear` deletes nothing else. Default `unstorage/`. */
   readonly prefix?: string | undefined;
-  /** Time to live of items in seconds, unless a call has its own `ttl`. Default: no expiry. */
+  /** Time to live of items in seconds, unless a call has its own `ttl`. Default: no expiry; likewise above ten years. */
   readonly ttl?: number | undefined;
+  /** Ignored. Nitro passes the whole configuration of a mount, which includes the name of its driver. */
+  readonly driver?: string | undefined;
 }
 
 /** Options of a call that this driver respects. */
@@ -28,14 +34,16 @@ interface ItemOptions {
  * itself. `watch` also reports the changes of other processes.
  */
 export function holdfastDriver(options: HoldfastDriverOptions = {}): Driver<HoldfastDriverOptions, Client> {
-  const { url, client: shared, keyspace = 'default', prefix = 'unstorage/', ttl, ...connecting } = options;
-  const client = shared ?? open(url, connecting);
+  const { url, client: shared, keyspace = 'default', prefix = 'unstorage/', ttl, ...others } = options;
+  const { driver: _, ...connecting } = others;
+  const root = keyText(prefix);
+  const client = clientOf(shared, url, connecting);
   const items = client.keyspace(keyspace, text);
   const raw = items.with(bytes);
-  const keyOf = (key: string): string => prefix + key;
+  const keyOf = (key: string): string => root + key;
   const writing = (call: ItemOptions | undefined, contentType?: string) => {
     const seconds = call?.ttl ?? ttl;
-    return { ttlMs: seconds === undefined ? undefined : Math.ceil(seconds * 1000), contentType };
+    return { ttlMs: ttlOf(seconds === undefined ? undefined : seconds * 1000), contentType };
   };
 
   return {
@@ -49,7 +57,7 @@ export function holdfastDriver(options: HoldfastDriverOptions = {}): Driver<Hold
       const found = await items.getMany(wanted.map(({ key }) => keyOf(key)));
       return wanted.map(({ key }, i) => ({ key, value: found[i]?.value ?? null }));
     },
-    getItemRaw: async (key) => (await raw.get(keyOf(key)))?.value ?? null,
+    getItemRaw: async (key) => rawValueOf(await raw.get(keyOf(key))),
     setItem: async (key, value, call: ItemOptions) => {
       await items.set(keyOf(key), value, writing(call, textType(value)));
     },
@@ -58,14 +66,11 @@ export function holdfastDriver(options: HoldfastDriverOptions = {}): Driver<Hold
         items.set(keyOf(key), value, writing({ ...common, ...own }, textType(value)));
       await Promise.all(written.map(set));
     },
-    setItemRaw: async (key, value: Uint8Array | ArrayBuffer | string, call: ItemOptions) => {
-      if (typeof value === 'string') await items.set(keyOf(key), value, writing(call));
-      else
-        await raw.set(
-          keyOf(key),
-          value instanceof ArrayBuffer ? new Uint8Array(value) : value,
-          writing(call),
-        );
+    setItemRaw: async (key, value: unknown, call: ItemOptions) => {
+      const binary = bytesOf(value);
+      if (binary !== undefined) await raw.set(keyOf(key), binary, writing(call));
+      else if (typeof value === 'string') await items.set(keyOf(key), value, writing(call, STRING_TYPE));
+      else await items.with(json()).set(keyOf(key), value, writing(call, OBJECT_TYPE));
     },
     removeItem: async (key) => {
       await items.delete(keyOf(key));
@@ -99,6 +104,18 @@ export function holdfastDriver(options: HoldfastDriverOptions = {}): Driver<Hold
     follow().catch((error: unknown) => emitWarning(error as Error));
     return () => ended.abort();
   }
+}
+
+function bytesOf(value: unknown): Uint8Array | undefined {
+  if (ArrayBuffer.isView(value)) return new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
+  return value instanceof ArrayBuffer ? new Uint8Array(value) : undefined;
+}
+
+/** A raw item has the type with which it was written: Auth.js stores strings and objects that way. */
+function rawValueOf(item: Item<Uint8Array> | undefined): unknown {
+  if (item === undefined) return null;
+  if (item.contentType === STRING_TYPE) return text.decode(item.value);
+  return item.contentType === OBJECT_TYPE ? json().decode(item.value) : item.value;
 }
 
 function metaOf(item: Item<Uint8Array> | undefined): StorageMeta | null {

@@ -1,5 +1,6 @@
 import { bytes, type Client, HoldfastError, json, OpKind, sql, text } from '@holdfast/client';
 import { connect, open } from '@holdfast/client/node';
+import { SyncClient } from '@holdfast/client/sync';
 import { startTestCluster, type TestCluster } from '@holdfast/testing';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -147,6 +148,10 @@ const ofKeyspace = [name, call()];
 const ofIndex = [nameOrId, name, call()];
 const settings = record({ defaultTtlMs: count, retentionMs: count, replication: instance('raft') });
 
+/** A blocking call would stop the cluster of this thread. This client cannot call its thread, so a call that passes its checks fails. */
+const blocking = new SyncClient({} as never, 1000);
+const blockingScan = [options({ ...SCAN, signal: unsupported })];
+
 const SURFACES: Readonly<Record<string, Surface>> = {
   client: {
     visit: (db, work) => work(db),
@@ -213,6 +218,24 @@ const SURFACES: Readonly<Record<string, Surface>> = {
       deleteRange: [record({ ...CALL, ...BOUNDS, limit: SCAN.limit, reverse: unsupported }, { prefix: '' })],
       atomic: [],
       watch: [options({ ...BOUNDS, key, from: count, progress: flag })],
+    }),
+  },
+  'blocking client': {
+    visit: (_, work) => work(blocking),
+    others: ['close'],
+    methods: () => ({ keyspace: [name, optional(instance(text))] }),
+  },
+  'blocking keyspace': {
+    visit: (_, work) => work(blocking.keyspace('default')),
+    methods: () => ({
+      with: [instance(text)],
+      get: [key, options(READ)],
+      set: [key, value, options({ ...SET, ifAbsent: unsupported })],
+      delete: [key, options(WRITE)],
+      compareAndSet: [key, value, compare],
+      increment: [key, delta, options(WRITE)],
+      scan: blockingScan,
+      scanPage: blockingScan,
     }),
   },
   batch: {

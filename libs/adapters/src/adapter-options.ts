@@ -39,5 +39,5 @@ export function ttlOf(ms: number | undefined): SetOptions['ttlMs'] {
   if (ms === undefined) return undefined;
   if (typeof ms !== 'number' || Number.isNaN(ms))
     throw new HoldfastError('HF_BAD_REQUEST', { detail: 'a time to live must be a number' });
-  return ms > TTL_MS_MAX ? 0 : Math.ceil(ms);
+  return ms > TTL_MS_MAX ? 'never' : Math.ceil(ms);
 }

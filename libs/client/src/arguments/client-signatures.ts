@@ -112,8 +112,11 @@ const sink = implementing('an OpSink', 'done', 'failed');
 
 const parameters = arrayOf(rule('a JSON value (use null for NULL)', (given) => given !== undefined));
 
+/** `submit` applies this itself, because a proxy skips it. */
+export const SUBMIT = throws({ operation, sink, tag: optional(number) });
+
 /** `close` is missing on purpose: it is also used as a listener, and must not fail. */
-export const CLIENT: Signatures<Omit<Client, 'close'>> = {
+export const CLIENT: Signatures<Omit<Client, 'close' | 'submit'>> = {
   parts: throws({ keyspace: nameOrId }),
   ready: rejects({ deadlineMs: optional(milliseconds) }),
   keyspace: throws({ name: unicode, codec: optional(codec) }),
@@ -142,12 +145,11 @@ export const CLIENT: Signatures<Omit<Client, 'close'>> = {
     ),
     sink: implementing('a WatchSink', 'change', 'progress', 'ended'),
   }),
-  submit: throws({ operation, sink, tag: optional(number) }),
   inOrder: throws(),
 };
 
 export const IN_ORDER: Signatures<ReturnType<Client['inOrder']>> = {
-  submit: CLIENT.submit,
+  submit: SUBMIT,
   cancel: throws({ ticket: implementing('a ticket of submit()', 'fail'), serial: number, cause: anything }),
 };
 

@@ -35,7 +35,7 @@ export function describe(value: unknown): string {
 }
 
 /** The built-in class of a value, such as `Map`. Unlike `instanceof`, this also works for values of other realms. */
-export function tagOf(value: unknown): string {
+function tagOf(value: unknown): string {
   return Object.prototype.toString.call(value).slice('[object '.length, -1);
 }
 

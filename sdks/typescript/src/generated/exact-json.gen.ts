@@ -1,4 +1,4 @@
-import { describe, tagOf } from '../arguments/rules.ts';
+// The SDK has a copy of this file, so it must not import anything.
 
 /** Functions for the source text of JSON (Node 22, browsers of 2025), which the TypeScript types lack. */
 interface SourceTextAccess {
@@ -75,7 +75,7 @@ function checkKept(value: unknown): void {
   if (typeof value === 'number' && !Number.isFinite(value))
     throw new RangeError('it has a number that is not finite');
   if (typeof value !== 'object' || value === null) return;
-  const tag = tagOf(value);
+  const tag = Object.prototype.toString.call(value).slice('[object '.length, -1);
   if (tag === 'Date' && Number.isNaN((value as Date).getTime()))
     throw new RangeError('it has an invalid date');
   const { toJSON } = value as { readonly toJSON?: unknown };
@@ -83,7 +83,7 @@ function checkKept(value: unknown): void {
   if (shown !== value) return checkKept(shown);
   const parts = Object.values(value);
   if (!KEPT.has(tag) && (parts.length === 0 || ArrayBuffer.isView(value)))
-    throw new RangeError(`it has ${describe(value)}`);
+    throw new RangeError(`it has an instance of ${tag}`);
   for (const part of parts) checkKept(part);
 }
 

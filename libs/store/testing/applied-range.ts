@@ -1,5 +1,6 @@
 import { EMPTY_BYTES, rangeId, utf8 } from '@holdfast/io';
 import type { Tree } from '@holdfast/lsm';
+import { Turns } from '@holdfast/query';
 import { CommandBuilder } from '../src/command/command-builder.ts';
 import { CommandReader } from '../src/command/command-reader.ts';
 import type { MutationOutcome } from '../src/command/outcome.ts';
@@ -21,13 +22,18 @@ export class AppliedRange {
   revision = 10;
   /** How often a command has let other work run. */
   turns = 0;
+  /** What happens meanwhile. */
+  onTurn = (): Promise<void> => Promise.resolve();
 
   /** @param different what differs from the usual descriptor */
   constructor(tree: Tree, different: Partial<RangeDescriptor> = {}) {
     const conf = { voters: [], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
     this.tree = tree;
     this.#machine = new StateMachine(tree, different.id ?? AppliedRange.id, {
-      turn: async () => void this.turns++,
+      pacing: new Turns(() => {
+        this.turns++;
+        return this.onTurn();
+      }),
     });
     this.#descriptor = {
       id: AppliedRange.id,

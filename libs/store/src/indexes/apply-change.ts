@@ -27,7 +27,8 @@ export async function applyIndexChange(
     const bounds = rowBoundsOf(descriptor, keyspace);
     // A transaction can still write a row at a revision below that of this op.
     const fixed = command.version < 3 ? revision : undefined;
-    await fillEntries(tree, range, bounds, index, change.end, fixed, batch, rows.right);
+    await fillEntries(tree, range, bounds, index, change.end, fixed, rows.entries.batch, rows.right);
+    rows.entries.batch.finish(batch);
   } else if (change.kind === 'clear' && index?.state === 'dropping') {
     await clearEntries(tree, range, index, change.end, revision, batch);
   }

@@ -1,12 +1,15 @@
 import { compareBytes, keyText, type RangeId } from '@holdfast/io';
-import { changesOf } from '@holdfast/index';
+import { changesOf, type IndexEntry } from '@holdfast/index';
 import type { Tree, WriteBatch } from '@holdfast/lsm';
+import type { Pacing } from '@holdfast/query';
 import { entryKeyOf, isDataKey, keyspaceOf, userKeyOf } from '../tree-keys.ts';
 import type { ReplicaCanary } from '../faults/canary.ts';
 import { hasRow, type Origin } from '../split/entry-space.ts';
 import type { RightLocals } from '../split/right-locals.ts';
 import { LeftValues } from '../unique/left-values.ts';
 import type { UniqueRows } from '../unique/unique-rows.ts';
+import { EntryBatch } from './entry-batch.ts';
+import { finish, rowSteps, type Work } from './paced-work.ts';
 import { isMaintained, type RangeIndex } from './range-index.ts';
 import { RowEntries } from './row-entries.ts';
 
@@ -15,15 +18,12 @@ interface RowChange {
   /** Undefined: deleted. */
   readonly value: Uint8Array | undefined;
   readonly revision: number;
+  /** The row has no other version. The tree is not read, because it may have this one already. */
+  readonly isRestored?: boolean;
 }
 
-/** Rows whose old versions are in memory at the same time. */
-const READ_ROWS_MAX = 128;
-/** Bytes of rows, counted once for each index, after which other work gets a turn. */
-const TURN_BYTES = 256 * 1024;
-
-/** Resolves in a later turn of the event loop. */
-export type Turn = () => Promise<void>;
+/** Rows whose old versions are read together, and are in memory at the same time. */
+const READ_ROWS_MAX = 16;
 
 /**
  * Keeps the entries of indexes right: whatever writes a row, its entries change in the same command, so that they cannot
@@ -33,7 +33,7 @@ export class EntryWriter {
   readonly #tree: Tree;
   readonly #range: RangeId;
   readonly #canary: ReplicaCanary | undefined;
-  readonly #turn: Turn | undefined;
+  readonly batch: EntryBatch;
   /** Set while a split is prepared. */
   right: RightLocals | undefined;
   /** Undefined when no index of the range is unique. */
@@ -43,9 +43,8 @@ export class EntryWriter {
   #maintained: ReadonlyMap<number, readonly RowEntries[]> = new Map();
   #changes: RowChange[] = [];
 
-  /** @param turn lets other work run during a long command. Default: it does not */
-  constructor(tree: Tree, range: RangeId, canary?: ReplicaCanary, turn?: Turn) {
-    this.#turn = turn;
+  constructor(tree: Tree, range: RangeId, pacing: Pacing, canary?: ReplicaCanary) {
+    this.batch = new EntryBatch(tree, pacing);
     this.#tree = tree;
     this.#range = range;
     this.#canary = canary;
@@ -84,34 +83,27 @@ export class EntryWriter {
     if (this.#changes.length === 0) return undefined;
     const changes = this.#changes;
     this.#changes = [];
-    return finish(this.#write(batch, changes));
+    const pending = finish(this.#write(batch, changes));
+    return pending instanceof Promise ? pending : undefined;
   }
 
   /**
-   * Adds the entries of a row that has no other version. Does not read the tree, which may have the row already: a
-   * restore can write it twice. Ranges are not split meanwhile, and earlier revisions are not readable afterwards.
+   * As {@link changed}, for a row that has no other version. A restore can write it twice. Ranges are not split meanwhile, and
+   * earlier revisions are not readable afterwards.
    */
-  restored(batch: WriteBatch, key: Uint8Array, value: Uint8Array, revision: number): void {
-    const userKey = userKeyOf(key);
-    for (const entries of this.#maintained.get(keyspaceOf(key)) ?? []) {
-      if (this.#isAhead(entries, userKey)) continue;
-      for (const entry of entries.of(userKey, value)) {
-        const entryKey = entryKeyOf(this.#range, entries.index.id, entry.key);
-        batch.put(entryKey, revision, Uint8Array.of(entry.value));
-      }
-    }
+  restored(key: Uint8Array, value: Uint8Array, revision: number): void {
+    this.#changes.push({ key: key.slice(), value: value.slice(), revision, isRestored: true });
   }
 
   /** The command is not applied to its end. */
   discard(): void {
     this.#changes = [];
+    this.batch.piece.clear();
   }
 
-  /** Yields what it has to wait for. */
-  *#write(batch: WriteBatch, changes: readonly RowChange[]): Generator<Promise<unknown>, void, undefined> {
+  *#write(batch: WriteBatch, changes: readonly RowChange[]): Work {
     /** Of keys that changed, what they hold by now. Only where one may change twice. */
     const written = changes.length > 1 ? new Map<string, Uint8Array | undefined>() : undefined;
-    let turnBytes = 0;
     for (let first = 0; first < changes.length; first += READ_ROWS_MAX) {
       const some = changes.slice(first, first + READ_ROWS_MAX);
       let before: readonly (Uint8Array | undefined)[] = [];
@@ -119,39 +111,42 @@ export class EntryWriter {
         // What the tree returns can be a view that is not valid after a turn.
         before = found.map((row) => row?.value.slice());
       };
-      const found = this.#tree.multiGet(some.map(({ key }) => key));
+      // Restored rows are the only ones of their command.
+      const found = some[0].isRestored === true ? [] : this.#tree.multiGet(some.map(({ key }) => key));
       if (found instanceof Promise) yield found.then(keep);
       else keep(found);
       for (const [i, change] of some.entries()) {
         const { key, value, revision } = change;
         const text = written === undefined ? '' : keyText(key);
-        const old = written?.has(text) === true ? written.get(text) : before[i];
+        const old = written?.has(text) === true ? written.get(text) : before.at(i);
         written?.set(text, value);
-        if (this.unique !== undefined)
-          this.leftValues.add(batch, this.unique.changes(key, old, value).left, revision);
+        if (this.unique !== undefined && old !== undefined)
+          this.leftValues.add(batch, (yield* this.unique.changes(key, old, value)).left, revision);
+        const userKey = userKeyOf(key);
         for (const entries of this.#maintained.get(keyspaceOf(key)) ?? []) {
-          if (turnBytes >= TURN_BYTES && this.#turn !== undefined) {
-            yield this.#turn();
-            turnBytes = 0;
+          if (this.#isAhead(entries, userKey)) continue;
+          const versions: (readonly IndexEntry[])[] = [];
+          for (const stored of [old, value]) {
+            const pause = this.batch.admit(rowSteps(stored));
+            if (pause !== undefined) yield pause;
+            versions.push(entries.of(userKey, stored));
           }
-          turnBytes += key.length + (old?.length ?? 0) + (value?.length ?? 0);
-          this.#writeEntries(batch, entries, change, old);
+          this.#writeEntries(entries.index.id, change, versions[0], versions[1]);
         }
       }
     }
+    this.batch.finish(batch);
   }
 
-  /** Adds the changes of one row in one index. @param old the stored value that it replaces */
+  /** Adds the changes of one row in one index. */
   #writeEntries(
-    batch: WriteBatch,
-    entries: RowEntries,
+    id: number,
     { key, value, revision }: RowChange,
-    old: Uint8Array | undefined,
+    before: readonly IndexEntry[],
+    after: readonly IndexEntry[],
   ): void {
-    const userKey = userKeyOf(key);
-    if (this.#isAhead(entries, userKey)) return;
-    const { id } = entries.index;
-    const { removed, added } = changesOf(entries.of(userKey, old), entries.of(userKey, value));
+    const batch = this.batch.piece;
+    const { removed, added } = changesOf(before, after);
     const keepsOld = this.#canary === 'entry-outlives-overwrite' && value !== undefined;
     for (const entry of keepsOld ? [] : removed) {
       batch.delete(entryKeyOf(this.#range, id, entry), revision);
@@ -183,10 +178,4 @@ export class EntryWriter {
       state === 'building' && (compareBytes(userKey, next) >= 0 || this.#canary === 'build-misses-writes')
     );
   }
-}
-
-/** Runs work to its end. A promise only when it has to wait. */
-function finish(work: Iterator<Promise<unknown>, void>): Promise<void> | undefined {
-  const step = work.next();
-  return step.done === true ? undefined : step.value.then(() => finish(work));
 }

@@ -208,9 +208,38 @@ it('lets other work run while it computes the entries of large rows, and writes 
     range.apply((command) => {
       for (let i = 0; i < rows; i++) put(command, `k${i % 150}`, { a: [i, text.length], text });
     });
-  await write(300, '');
+  await write(200, '');
   expect(range.turns).toBe(0);
   await write(300, 'x'.repeat(3000));
   expect(range.turns).toBeGreaterThan(3);
   expect(await verify(range)).toMatchObject({ rows: 150, missing: [], foreign: [] });
+});
+
+it('writes many entries in pieces that no reader sees, and repeats them after a crash', async () => {
+  const range = await newRange();
+  await define(range, '+a');
+  while (await step(range));
+  const write = (to: AppliedRange, length: number): Promise<unknown> =>
+    to.apply((command) => {
+      const a = Array.from({ length }, (_, i) => i + 1);
+      for (let i = 0; i < 60; i++) put(command, `k${i % 50}`, { a: [...a, -i] });
+    });
+  await write(range, 10);
+  const before = await verify(range);
+  const entries = await entriesLeft(range);
+  // The process ends at the first turn after a piece. Rows are written last, so the tree has only new entries.
+  const crash = Promise.withResolvers<void>();
+  range.onTurn = async () => {
+    if ((await entriesLeft(range)) === entries) return;
+    crash.resolve();
+    await new Promise(() => undefined);
+  };
+  void write(range, 100).catch(crash.reject);
+  await crash.promise;
+  const restarted = new AppliedRange(range.tree, range.descriptor);
+  restarted.revision = range.revision - 1;
+  expect(await verify(restarted)).toEqual(before);
+  restarted.revision++;
+  await write(restarted, 100);
+  expect(await verify(restarted)).toEqual({ rows: 50, entries: 50 * 102, missing: [], foreign: [] });
 });

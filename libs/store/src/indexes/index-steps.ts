@@ -2,6 +2,8 @@ import { EMPTY_BYTES, intersection, type KeyInterval, type RangeId } from '@hold
 import type { Tree, WriteBatch } from '@holdfast/lsm';
 import { dataKey, entryKeyOf, entryKeys, userKeyOf } from '../tree-keys.ts';
 import type { RightLocals } from '../split/right-locals.ts';
+import type { EntryBatch } from './entry-batch.ts';
+import { rowSteps } from './paced-work.ts';
 import type { RangeIndex } from './range-index.ts';
 import { RowEntries } from './row-entries.ts';
 
@@ -30,9 +32,10 @@ export async function fillEntries(
   index: RangeIndex,
   end: Uint8Array,
   revision: number | undefined,
-  batch: WriteBatch,
+  output: EntryBatch,
   right?: RightLocals,
 ): Promise<void> {
+  const batch = output.piece;
   const entries = new RowEntries(index);
   const cursor = tree.iterator(rowsFrom(bounds, index.keyspace, index.next, end));
   try {
@@ -44,6 +47,9 @@ export async function fillEntries(
         batch.put(entryKeyOf(range, index.id, key), at, content);
         right?.entryChanged(row, index.id, key, content, at, batch);
       }
+      // Afterwards, because the row is a view that is not valid after a turn.
+      const pause = output.admit(rowSteps(cursor.value));
+      if (pause !== undefined) await pause;
     }
   } finally {
     cursor.close();

@@ -9,6 +9,7 @@ import {
   type RangeId,
 } from '@holdfast/io';
 import type { Tree, TreeEvent } from '@holdfast/lsm';
+import { Turns } from '@holdfast/query';
 import type { EntryPlace } from '@holdfast/wire';
 import { Activity, type KeyHeat, type NodeActivity } from '../activity/activity.ts';
 import { Explanations } from '../activity/explanations.ts';
@@ -145,6 +146,7 @@ export class Node {
         ...context,
         builders: new CommandBuilders(),
         layout: new RangeLayout(),
+        pacing: new Turns(() => new Promise((resolve) => context.clock.defer(resolve))),
       };
       const founders = options.join === true ? undefined : options.members;
       const { replicas, unborn } = await openReplicas(replicaParts, log, groups, founders);

@@ -7,13 +7,13 @@ import {
   type RangeId,
 } from '@holdfast/io';
 import type { Reads } from '@holdfast/lsm';
+import { TURN_STEPS } from '@holdfast/query';
 import { EntryRowKeys } from '../indexes/entry-row-key.ts';
+import { ENTRY_STEPS, rowSteps } from '../indexes/paced-work.ts';
 import type { RangeIndex } from '../indexes/range-index.ts';
 import { RowEntries } from '../indexes/row-entries.ts';
 import { dataKey, ENTRY_PREFIX_BYTES, entryKeyOf, entryKeys, userKeyOf } from '../tree-keys.ts';
 
-/** Maximum number of rows or entries that one step compares. */
-const STEP_MAX = 2000;
 /** Maximum number of differences in a result. */
 const NAMED_MAX = 20;
 
@@ -33,7 +33,7 @@ export interface VerifiedPart {
 const ENTRIES_MARK = 0;
 
 /**
- * Compares one part of an index with the rows at a revision.
+ * Compares one part of an index with the rows at a revision: as much as fits into one turn of the event loop.
  *
  * @param from `next` of the previous step; empty at first
  */
@@ -62,15 +62,17 @@ async function missingEntries(
   const maker = new RowEntries(index);
   const missing: string[] = [];
   let rows = 0;
+  let steps = 0;
   const start = from.length === 0 ? bounds.start : dataKey(index.keyspace, from.subarray(1));
   const cursor = tree.iterator({ ...intersection(bounds, { start, end: bounds.end }), revision });
   try {
     while (cursor.next() || (await cursor.load())) {
       const userKey = userKeyOf(cursor.key).slice();
-      if (rows === STEP_MAX)
+      if (steps >= TURN_STEPS)
         return { rows, entries: 0, missing, foreign: [], next: keyText(withMark(1, userKey)) };
       rows++;
       const owed = maker.of(userKey, cursor.value);
+      steps += rowSteps(cursor.value) + ENTRY_STEPS * owed.length;
       const found = await tree.multiGet(
         owed.map(({ key }) => entryKeyOf(range, index.id, key)),
         revision,
@@ -97,6 +99,7 @@ async function foreignEntries(
   const rowKeys = new EntryRowKeys(fields);
   const foreign: string[] = [];
   let entries = 0;
+  let steps = 0;
   /** Entries of rows that left with a split and are not removed yet. */
   let left = 0;
   const cursor = tree.iterator({
@@ -107,11 +110,12 @@ async function foreignEntries(
   try {
     while (cursor.next() || (await cursor.load())) {
       const entry = cursor.key.slice(ENTRY_PREFIX_BYTES);
-      if (entries === STEP_MAX) {
+      if (steps >= TURN_STEPS) {
         const next = keyText(withMark(ENTRIES_MARK, entry));
         return { rows: 0, entries: entries - left, missing: [], foreign, next };
       }
       entries++;
+      steps += ENTRY_STEPS;
       const userKey = rowKeys.of(entry).slice();
       const key = dataKey(keyspace, userKey);
       if (compareBytes(key, bounds.start) < 0 || compareBytes(key, bounds.end) >= 0) {
@@ -119,7 +123,9 @@ async function foreignEntries(
         continue;
       }
       const row = await tree.get(key, revision);
-      const isOwed = maker.of(userKey, row?.value).some((owed) => compareBytes(owed.key, entry) === 0);
+      const owed = maker.of(userKey, row?.value);
+      steps += rowSteps(row?.value) + ENTRY_STEPS * Math.max(0, owed.length - 1);
+      const isOwed = owed.some((other) => compareBytes(other.key, entry) === 0);
       if (!isOwed && foreign.length < NAMED_MAX) foreign.push(keyText(userKey));
     }
   } finally {

@@ -1,7 +1,8 @@
 import type { KeyInterval, RangeId } from '@holdfast/io';
 import { type Tree, WriteBatch } from '@holdfast/lsm';
+import type { Pacing } from '@holdfast/query';
 import type { ReplicaCanary } from '../faults/canary.ts';
-import type { Turn } from '../indexes/entry-writer.ts';
+import { UNPACED } from '../indexes/paced-work.ts';
 import { wallMsOfRevision } from '../time/hybrid-clock.ts';
 import { RangeTransactions, type TransactionState } from '../transactions/range-transactions.ts';
 import { type AppliedMark, appliedMarkOf, descriptorMarkOf, encodeAppliedMark } from './applied-mark.ts';
@@ -19,7 +20,7 @@ export interface ApplyOptions {
   readonly wrote?: WroteListener;
   readonly canary?: ReplicaCanary;
   /** Lets other work run while the index entries of a long command are computed. Default: it does not. */
-  readonly turn?: Turn;
+  readonly pacing?: Pacing;
 }
 
 /** An interval `[start, end)` of tree keys that a command has deleted completely. */
@@ -49,14 +50,14 @@ export class RangeState {
   #timeMs: number | undefined;
   readonly #wrote: WroteListener | undefined;
 
-  constructor(tree: Tree, range: RangeId, { wrote, canary, turn }: ApplyOptions = {}) {
+  constructor(tree: Tree, range: RangeId, { wrote, canary, pacing = UNPACED }: ApplyOptions = {}) {
     this.tree = tree;
     this.range = range;
     this.canary = canary;
     this.#wrote = wrote;
     this.transactions = new RangeTransactions(range);
     this.rules = new WriteRules(this.transactions.locks, canary);
-    this.rows = new RowWriter(tree, range, this.batch, canary, turn);
+    this.rows = new RowWriter(tree, range, this.batch, pacing, canary);
   }
 
   /** Undefined only before the first {@link follow}. */

@@ -1,5 +1,6 @@
 import { EMPTY_BYTES, type RangeId, Slab } from '@holdfast/io';
 import type { Tree, WriteBatch } from '@holdfast/lsm';
+import type { Pacing } from '@holdfast/query';
 import { ChangeKind } from '@holdfast/wire';
 import type { CommandOverlay } from '../command/command-overlay.ts';
 import { encodeIdempotencyRecord } from '../command/idempotency-record.ts';
@@ -7,7 +8,7 @@ import type { MutationOutcome } from '../command/outcome.ts';
 import { expiryOf } from '../command/stored-value.ts';
 import { touchedKeys } from '../command/touched-keys.ts';
 import type { Once, Unit } from '../command/unit.ts';
-import { EntryWriter, type Turn } from '../indexes/entry-writer.ts';
+import { EntryWriter } from '../indexes/entry-writer.ts';
 import type { ReplicaCanary } from '../faults/canary.ts';
 import { RightLocals } from '../split/right-locals.ts';
 import { expiryKeyOf, idempotencyKeyOf, isDataKey } from '../tree-keys.ts';
@@ -28,6 +29,7 @@ export class RowWriter {
   /** Receives every change while there are watches. */
   tap: ChangeTap | undefined;
   readonly #range: RangeId;
+  readonly #pacing: Pacing;
   readonly #canary: ReplicaCanary | undefined;
   /** Memory for idempotency records until the command is applied. */
   readonly #records = new Slab();
@@ -35,11 +37,12 @@ export class RowWriter {
   #right: RightLocals | undefined;
   #unique: UniqueRows | undefined;
 
-  constructor(tree: Tree, range: RangeId, batch: WriteBatch, canary?: ReplicaCanary, turn?: Turn) {
+  constructor(tree: Tree, range: RangeId, batch: WriteBatch, pacing: Pacing, canary?: ReplicaCanary) {
+    this.#pacing = pacing;
     this.#range = range;
     this.batch = batch;
     this.#canary = canary;
-    this.entries = new EntryWriter(tree, range, canary, turn);
+    this.entries = new EntryWriter(tree, range, pacing, canary);
   }
 
   get right(): RightLocals | undefined {
@@ -60,7 +63,7 @@ export class RowWriter {
       this.entries.right = this.#right;
     }
     if (indexes === before) return;
-    this.#unique = UniqueRows.of(indexes);
+    this.#unique = UniqueRows.of(indexes, this.#pacing);
     this.entries.unique = this.#unique;
     const isLate = this.#canary === 'index-change-late' && before !== undefined;
     this.entries.follow(isLate ? before : indexes, origins);

@@ -10,6 +10,7 @@ import { RecoveredGroup } from '../log/recovered-group.ts';
 import { appliedMarkOf, encodeAppliedMark } from '../range/applied-mark.ts';
 import { CommandBuilders } from '../command/command-builders.ts';
 import { NodeTime } from '../time/node-time.ts';
+import { UNPACED } from '../indexes/paced-work.ts';
 import { RangeLayout } from '../range/range-layout.ts';
 import { META_RANGE } from '../membership/bootstrap.ts';
 import { handshakeSelf } from '../peers/handshake-self.ts';
@@ -76,6 +77,7 @@ class Directory {
       observer: {},
       builders: new CommandBuilders(),
       layout: new RangeLayout(),
+      pacing: UNPACED,
     };
     const founders = Array.from({ length: this.#nodes }, (_, i) => ({
       id: nodeId(i + 1),

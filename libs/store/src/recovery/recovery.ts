@@ -1,5 +1,6 @@
 import { assert, type RangeId } from '@holdfast/io';
 import { CorruptionError, type Tree, WriteBatch } from '@holdfast/lsm';
+import type { Pacing } from '@holdfast/query';
 import { confStateOf, type HardState, Raft } from '@holdfast/raft';
 import { wallMsOfRevision } from '../time/hybrid-clock.ts';
 import { GroupLog } from '../log/group-log.ts';
@@ -46,6 +47,8 @@ export interface ReplicaParts extends Pick<
   'tree' | 'self' | 'settings' | 'random' | 'clock' | 'hybridClock' | 'time' | 'observer'
 > {
   readonly builders: CommandBuilders;
+  /** Divides the work of all ranges on their indexes into turns of the event loop. */
+  readonly pacing: Pacing;
   readonly layout: RangeLayout;
 }
 
@@ -283,7 +286,7 @@ function makeReplica(
     log,
     stateMachine: new StateMachine(tree, descriptor.id, {
       ...planted,
-      turn: () => new Promise((resolve) => parts.clock.defer(resolve)),
+      pacing: parts.pacing,
       ...(observer.wrote !== undefined && { wrote: observer.wrote.bind(observer, descriptor.id) }),
     }),
     buggify,

@@ -33,7 +33,7 @@ export class RestoredRows {
 
   /**
    * Adds the rows to the batch, or loads them past it as the table that the leader has made of them. Entries of indexes
-   * and of expiry are always in the batch.
+   * and of expiry are never in that table.
    *
    * @param first the first tree key of the keyspace
    * @param value of the command: `RestoreFlag`s, then rows or a table
@@ -105,7 +105,7 @@ export class RestoredRows {
     revision: number,
     isIndexed: boolean,
   ): void {
-    if (isIndexed) this.#entries.restored(batch, key, value, revision);
+    if (isIndexed) this.#entries.restored(key, value, revision);
     const dueMs = expiryOf(value);
     if (dueMs === 0) return;
     batch.put(expiryKeyOf(this.#range, dueMs, key), revision, EMPTY_BYTES);

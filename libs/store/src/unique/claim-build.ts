@@ -19,7 +19,7 @@ import { UniqueRows } from './unique-rows.ts';
 /** Most rows that one step reads. */
 const STEP_ROWS_MAX = 1000;
 /** A step ends when it has read this many bytes. */
-const STEP_BYTES_MAX = 1024 * 1024;
+const STEP_BYTES_MAX = 256 * 1024;
 /** Deadline of one step, in milliseconds. */
 const STEP_MS = 10_000;
 /** Most pairs of rows that the reason of a failure names, and most characters of each key. */
@@ -117,7 +117,7 @@ export class ClaimBuild {
         bytes += value.length;
         const dueMs = expiryOf(value);
         if (dueMs !== 0 && dueMs <= nowMs) continue;
-        const { claimed = [] } = unique?.changes(key, undefined, value) ?? {};
+        const claimed = unique?.needed(key, value) ?? [];
         if (claimed.some((claim) => claim.key.length === UNCLAIMABLE.length)) {
           const reason = mayHideUniqueValue(index.fields, value)
             ? `the row ${nameOf(key)} is a Deno KV value that JSON cannot represent`

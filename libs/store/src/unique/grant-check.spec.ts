@@ -40,7 +40,7 @@ const put = (command: CommandBuilder, key: string, mail: string): void =>
 function claimOf(key: string, mail: string): Claim {
   const stored = Uint8Array.of(0, JSON_TYPE.length, ...JSON_TYPE, ...utf8(JSON.stringify({ mail })));
   const row = dataKey(KEYSPACE, utf8(key));
-  const [claim] = UniqueRows.of(range.descriptor.indexes)?.changes(row, undefined, stored).claimed ?? [];
+  const [claim] = UniqueRows.of(range.descriptor.indexes)?.needed(row, stored) ?? [];
   if (claim === undefined) throw new Error('no claim');
   return claim;
 }

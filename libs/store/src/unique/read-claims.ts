@@ -1,12 +1,11 @@
 import { intersection, type KeyInterval, keyText } from '@holdfast/io';
 import type { Reads } from '@holdfast/lsm';
+import { TURN_STEPS } from '@holdfast/query';
 import { expiryOf } from '../command/stored-value.ts';
+import { ENTRY_STEPS, rowSteps } from '../indexes/paced-work.ts';
 import type { RangeIndex } from '../indexes/range-index.ts';
 import { dataKey, userKeyOf } from '../tree-keys.ts';
 import { UniqueRows } from './unique-rows.ts';
-
-/** Most rows of one answer. */
-const ROWS_MAX = 1000;
 
 /** The claims that rows need, as JSON. Byte strings have one character per byte. */
 export interface ReadClaims {
@@ -29,12 +28,14 @@ export async function readClaims(
   const start = from.length === 0 ? bounds.start : dataKey(index.keyspace, from);
   const cursor = tree.iterator({ ...intersection(bounds, { start, end: bounds.end }), revision });
   try {
-    for (let rows = 0; cursor.next() || (await cursor.load()); rows++) {
+    for (let steps = 0; cursor.next() || (await cursor.load());) {
       const row = userKeyOf(cursor.key);
-      if (rows === ROWS_MAX) return { claims, next: keyText(row) };
+      if (steps >= TURN_STEPS) return { claims, next: keyText(row) };
+      steps += rowSteps(cursor.value);
       const dueMs = expiryOf(cursor.value);
       if (dueMs !== 0 && dueMs <= nowMs) continue;
-      const { claimed = [] } = unique?.changes(cursor.key, undefined, cursor.value) ?? {};
+      const claimed = unique?.needed(cursor.key, cursor.value) ?? [];
+      steps += ENTRY_STEPS * claimed.length;
       for (const { key } of claimed) claims.push([keyText(userKeyOf(key)), keyText(row)]);
     }
   } finally {

@@ -1,12 +1,14 @@
 import { equalBytes, keyText, pureKernels } from '@holdfast/io';
 import { type IndexFields, UNIQUE_VALUES_MAX, UniqueValues } from '@holdfast/index';
+import type { Pacing } from '@holdfast/query';
 import { StepKind, type TransactionStep } from '@holdfast/wire';
 import type { LiveVersion } from '../command/command-overlay.ts';
 import type { Decision, LiveOf } from '../command/decide.ts';
+import { ENTRY_STEPS, finish, rowSteps, UNPACED, type Work } from '../indexes/paced-work.ts';
 import type { RangeIndex } from '../indexes/range-index.ts';
 import { documentOf } from '../indexes/row-entries.ts';
 import { dataKey, keyspaceOf } from '../tree-keys.ts';
-import { type Claim, type ClaimChanges, NO_CLAIMS, UNCLAIMABLE } from './claim.ts';
+import { type Claim, type ClaimChanges, UNCLAIMABLE } from './claim.ts';
 import { mayHideUniqueValue } from './opaque-rows.ts';
 
 interface UniqueIndex {
@@ -26,13 +28,15 @@ function claimKey(claims: number, value: Uint8Array): Uint8Array {
 /** The claims that rows of a range need, according to its unique indexes. */
 export class UniqueRows {
   readonly #indexes: ReadonlyMap<number, readonly UniqueIndex[]>;
+  readonly #pacing: Pacing;
 
-  private constructor(indexes: ReadonlyMap<number, readonly UniqueIndex[]>) {
+  private constructor(indexes: ReadonlyMap<number, readonly UniqueIndex[]>, pacing: Pacing) {
+    this.#pacing = pacing;
     this.#indexes = indexes;
   }
 
   /** Undefined when no index of the range is unique: its writes cost nothing more then. */
-  static of(indexes: readonly RangeIndex[]): UniqueRows | undefined {
+  static of(indexes: readonly RangeIndex[], pacing: Pacing = UNPACED): UniqueRows | undefined {
     const byKeyspace = new Map<number, UniqueIndex[]>();
     for (const { keyspace, name, fields, claims, state } of indexes) {
       if (claims === undefined || state === 'dropping' || state === 'failed') continue;
@@ -40,7 +44,7 @@ export class UniqueRows {
       byKeyspace.set(keyspace, own);
       own.push({ name, claims, fields, values: new UniqueValues(fields) });
     }
-    return byKeyspace.size === 0 ? undefined : new UniqueRows(byKeyspace);
+    return byKeyspace.size === 0 ? undefined : new UniqueRows(byKeyspace, pacing);
   }
 
   has(keyspace: number): boolean {
@@ -58,28 +62,41 @@ export class UniqueRows {
   }
 
   /**
-   * What a write of a row changes.
+   * What a write of a row changes. It pauses between the indexes.
    * @param key tree key
-   * @param before stored value; undefined: there is no row
+   * @param before stored value; undefined: there is no row. All three must stay valid until the work has ended
    */
-  changes(key: Uint8Array, before: Uint8Array | undefined, after: Uint8Array | undefined): ClaimChanges {
-    const indexes = this.#indexes.get(keyspaceOf(key));
-    if (indexes === undefined) return NO_CLAIMS;
+  *changes(
+    key: Uint8Array,
+    before: Uint8Array | undefined,
+    after: Uint8Array | undefined,
+  ): Work<ClaimChanges> {
     const claimed: Claim[] = [];
     const left: Claim[] = [];
-    let row: Uint8Array | undefined;
-    for (const { claims, fields, values } of indexes) {
-      const [old, now] = [valuesOf(values, before), valuesOf(values, after)];
-      const add = (to: Claim[], value: Uint8Array): void => {
-        row ??= key.slice();
-        to.push({ key: claimKey(claims, value), row });
-      };
-      const isOpaque = after !== undefined && mayHideUniqueValue(fields, after);
-      if (isOpaque || now.length > UNIQUE_VALUES_MAX) claimed.push({ key: UNCLAIMABLE, row: key.slice() });
-      else for (const value of now) if (!includes(old, value)) add(claimed, value);
-      for (const value of old) if (!includes(now, value)) add(left, value);
+    const row = key.slice();
+    for (const index of this.#indexes.get(keyspaceOf(key)) ?? []) {
+      const { claims, values } = index;
+      const old = yield* this.#pacedValues(values, before);
+      const now = yield* this.#pacedValues(values, after);
+      if (after !== undefined) claimed.push(...claimsFor(index, row, after, now, old));
+      for (const value of old) if (!includes(now, value)) left.push({ key: claimKey(claims, value), row });
     }
     return { claimed, left };
+  }
+
+  *#pacedValues(values: UniqueValues, stored: Uint8Array | undefined): Work<readonly Uint8Array[]> {
+    if (stored === undefined) return NO_VALUES;
+    if (this.#pacing.isOver) yield this.#pacing.wait();
+    const found = valuesOf(values, stored);
+    this.#pacing.charge(rowSteps(stored) + ENTRY_STEPS * found.length);
+    return found;
+  }
+
+  /** The claims that a row needs, without a pause. The caller limits its rows and indexes. */
+  needed(key: Uint8Array, stored: Uint8Array): readonly Claim[] {
+    return (this.#indexes.get(keyspaceOf(key)) ?? []).flatMap((index) =>
+      claimsFor(index, key.slice(), stored, valuesOf(index.values, stored), NO_VALUES),
+    );
   }
 
   /** Whether a row has the value of a claim. @param stored its value */
@@ -107,27 +124,36 @@ export function claimsOf(
   const rows = [...new Map(writes.map((write) => [keyText(write.key), write])).values()].filter(({ key }) =>
     unique.has(keyspaceOf(key)),
   );
-  const claimed: Claim[] = [];
-  const left: Claim[] = [];
-  const add = (at: number, { value }: LiveVersion): void => {
-    const changes = unique.changes(rows[at].key, value, rows[at].value);
-    claimed.push(...changes.claimed);
-    left.push(...changes.left);
-  };
-  const goOn = (from: number): ClaimChanges | Promise<ClaimChanges> => {
-    for (let at = from; at < rows.length; at++) {
-      const live = liveOf(rows[at].key);
-      if (live instanceof Promise) {
-        return live.then((late) => {
-          add(at, late);
-          return goOn(at + 1);
-        });
-      }
-      add(at, live);
+  function* collect(): Work<ClaimChanges> {
+    const claimed: Claim[] = [];
+    const left: Claim[] = [];
+    for (const { key, value } of rows) {
+      let before: Uint8Array | undefined;
+      // What the tree returns can be a view that is not valid after a turn.
+      const keep = (version: LiveVersion): void => void (before = version.value?.slice());
+      const live = liveOf(key);
+      if (live instanceof Promise) yield live.then(keep);
+      else keep(live);
+      const changes = yield* unique.changes(key, before, value);
+      claimed.push(...changes.claimed);
+      left.push(...changes.left);
     }
     return { claimed, left };
-  };
-  return goOn(0);
+  }
+  return finish(collect());
+}
+
+/** The claims of the values that a row gets. @param stored its new version */
+function claimsFor(
+  { claims, fields }: UniqueIndex,
+  row: Uint8Array,
+  stored: Uint8Array,
+  now: readonly Uint8Array[],
+  old: readonly Uint8Array[],
+): readonly Claim[] {
+  if (now.length > UNIQUE_VALUES_MAX || mayHideUniqueValue(fields, stored))
+    return [{ key: UNCLAIMABLE, row }];
+  return now.filter((value) => !includes(old, value)).map((value) => ({ key: claimKey(claims, value), row }));
 }
 
 function valuesOf(values: UniqueValues, stored: Uint8Array | undefined): readonly Uint8Array[] {

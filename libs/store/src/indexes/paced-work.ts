@@ -1,0 +1,23 @@
+import type { Pacing } from '@holdfast/query';
+
+/** Work that usually ends at once, and otherwise yields what it has to wait for: the disk, or its next turn. */
+export type Work<T = void> = Generator<Promise<unknown>, T, undefined>;
+
+/** Never pauses. */
+export const UNPACED: Pacing = { charge: () => undefined, isOver: false, wait: () => Promise.resolve() };
+
+/** The steps of a `WorkBudget` that one index needs for a version of a row, and for each entry or claim. */
+const ROW_STEPS = 200;
+const BYTE_STEPS = 2;
+export const ENTRY_STEPS = 400;
+
+/** The steps to find and encode the fields of one index in a stored value. */
+export function rowSteps(stored: Uint8Array | undefined): number {
+  return stored === undefined ? 0 : ROW_STEPS + BYTE_STEPS * stored.length;
+}
+
+/** Runs work to its end. Returns a promise only when it has to wait. */
+export function finish<T>(work: Work<T>): T | Promise<T> {
+  const step = work.next();
+  return step.done === true ? step.value : step.value.then(() => finish(work));
+}

@@ -93,6 +93,20 @@ describe('parseStrictJson', () => {
     expect(JSON.stringify(step.value)).toBe(text);
   });
 
+  it('checks one large raw member in steps', () => {
+    const value = JSON.stringify([
+      { a: Array.from({ length: 200_000 }, (_, i) => (i % 2 === 0 ? [] : { i })) },
+    ]);
+    const steps = [...strictJsonSteps(Buffer.from(`{"a":[{"value":${value}}]}`), new Set(['value']))];
+    expect(steps.length).toBeGreaterThan(value.length / 64_000);
+  });
+
+  it('limits the values that it creates, but not those inside raw members', () => {
+    const text = `{"value":[${'0,'.repeat(40_000)}0]}`;
+    expect(() => parse(text)).toThrow('more than 32768 JSON values');
+    expect(parse(text, ['value'])).toEqual({ value: new RawJson(text.slice(9, -1)) });
+  });
+
   it('takes __proto__ for a name, and changes no prototype', () => {
     const value = parse('{"__proto__":{"polluted":true}}') as Record<string, unknown>;
     expect(Object.keys(value)).toEqual(['__proto__']);

@@ -20,11 +20,15 @@ export type StrictJson =
   | readonly StrictJson[]
   | { readonly [name: string]: StrictJson };
 
+type Steps<T> = Generator<undefined, T, undefined>;
+
 /** A raw member of the document itself can be a list of values, such as the parameters of a statement. */
 const LIST_LEVELS = 1;
 const NO_MEMBERS: ReadonlySet<string> = new Set();
 /** Length of a step of {@link strictJsonSteps}, in characters. */
-const STEP_CHARS = 128 * 1024;
+const STEP_CHARS = 32 * 1024;
+/** Most JSON values in the body of a request, not counting what is inside the values to store and the parameters of a query. */
+const BODY_VALUES_MAX = 32_768;
 /** Longer strings are parsed by the engine, which is faster for them. */
 const PLAIN_LENGTH_MAX = 64;
 const ESCAPE = /\\(?:["\\/bfnrt]|u[0-9a-fA-F]{4})/y;
@@ -45,7 +49,8 @@ const WORDS = [
  * `__proto__` is a name like any other.
  *
  * @param rawMembers names of members whose values are returned as {@link RawJson}.
- * @throws HoldfastError HF_BAD_REQUEST, with the position but without the text.
+ * @throws HoldfastError HF_BAD_REQUEST, with the position but without the text; HF_BATCH_TOO_LARGE beyond
+ * {@link BODY_VALUES_MAX}, because schemas validate every element of an array before they look at its length.
  */
 export function parseStrictJson(bytes: Uint8Array, rawMembers = NO_MEMBERS): StrictJson {
   const steps = strictJsonSteps(bytes, rawMembers);
@@ -56,13 +61,10 @@ export function parseStrictJson(bytes: Uint8Array, rawMembers = NO_MEMBERS): Str
 }
 
 /**
- * {@link parseStrictJson} in steps, so that a large document does not delay other requests. A step can end between two
- * elements of an array that is a member of the document; each element is parsed without interruption.
+ * {@link parseStrictJson} in steps, so that a large document does not delay other requests. A step can end before
+ * any member or element.
  */
-export function* strictJsonSteps(
-  bytes: Uint8Array,
-  rawMembers = NO_MEMBERS,
-): Generator<undefined, StrictJson, undefined> {
+export function* strictJsonSteps(bytes: Uint8Array, rawMembers = NO_MEMBERS): Steps<StrictJson> {
   const text = decodeUtf8(bytes);
   if (text === undefined) throw new HoldfastError('HF_BAD_REQUEST', { detail: 'the body is not UTF-8' });
   return yield* new Parser(text, rawMembers).document();
@@ -73,6 +75,7 @@ class Parser {
   readonly #rawMembers: ReadonlySet<string>;
   #at = 0;
   #depth = 0;
+  #values = 0;
   #stepEndsAt = STEP_CHARS;
 
   constructor(text: string, rawMembers: ReadonlySet<string>) {
@@ -80,90 +83,59 @@ class Parser {
     this.#rawMembers = rawMembers;
   }
 
-  *document(): Generator<undefined, StrictJson, undefined> {
+  *document(): Steps<StrictJson> {
     this.#skip();
-    const value = this.#next() === OPEN_BRACE ? yield* this.#topObject() : this.#value();
+    const value = this.#isAtContainer() ? yield* this.#container() : this.#scalar();
     this.#skip();
     if (this.#at < this.#text.length) this.#fail('text behind the end of the document');
     return value;
   }
 
-  *#topObject(): Generator<undefined, StrictJson, undefined> {
-    const object = Object.create(null) as Record<string, StrictJson>;
-    this.#open();
-    if (!this.#took(CLOSE_BRACE)) {
-      do {
-        const name = this.#name(object);
-        const isRaw = this.#rawMembers.has(name);
-        if (!isRaw && this.#next() === OPEN_BRACKET) object[name] = yield* this.#topArray();
-        else object[name] = isRaw ? this.#rawValue(LIST_LEVELS) : this.#value();
-      } while (this.#more(CLOSE_BRACE));
-    }
-    this.#depth--;
-    return object;
+  #isAtContainer(): boolean {
+    return this.#next() === OPEN_BRACE || this.#next() === OPEN_BRACKET;
   }
 
-  *#topArray(): Generator<undefined, StrictJson[], undefined> {
+  /** Whether the current step is over. The next one begins. */
+  #endsStep(): boolean {
+    if (this.#at <= this.#stepEndsAt) return false;
+    this.#stepEndsAt = this.#at + STEP_CHARS;
+    return true;
+  }
+
+  *#container(): Steps<StrictJson> {
+    const object =
+      this.#next() === OPEN_BRACE ? (Object.create(null) as Record<string, StrictJson>) : undefined;
     const items: StrictJson[] = [];
+    const end = object === undefined ? CLOSE_BRACKET : CLOSE_BRACE;
     this.#open();
-    if (!this.#took(CLOSE_BRACKET)) {
+    if (!this.#took(end)) {
       do {
-        if (this.#at > this.#stepEndsAt) {
-          this.#stepEndsAt = this.#at + STEP_CHARS;
-          yield;
+        if (this.#endsStep()) yield;
+        if (++this.#values > BODY_VALUES_MAX) {
+          const detail = `the body has more than ${BODY_VALUES_MAX} JSON values`;
+          throw new HoldfastError('HF_BATCH_TOO_LARGE', { detail });
         }
         this.#skip();
-        items.push(this.#value());
-      } while (this.#more(CLOSE_BRACKET));
+        const name = object === undefined ? '' : this.#name(object);
+        let value: StrictJson;
+        if (object !== undefined && this.#rawMembers.has(name)) value = yield* this.#rawValue();
+        else value = this.#isAtContainer() ? yield* this.#container() : this.#scalar();
+        if (object === undefined) items.push(value);
+        else object[name] = value;
+      } while (this.#more(end));
     }
     this.#depth--;
-    return items;
+    return object ?? items;
   }
 
-  #value(): StrictJson {
-    switch (this.#next()) {
-      case OPEN_BRACE:
-        return this.#object();
-      case OPEN_BRACKET:
-        return this.#array();
-      case QUOTE:
-        return this.#string();
-      default: {
-        const word = this.#word();
-        return word === undefined ? this.#number() : word;
-      }
-    }
-  }
-
-  #object(): StrictJson {
-    const object = Object.create(null) as Record<string, StrictJson>;
-    this.#open();
-    if (!this.#took(CLOSE_BRACE)) {
-      do {
-        const name = this.#name(object);
-        object[name] = this.#rawMembers.has(name) ? this.#rawValue() : this.#value();
-      } while (this.#more(CLOSE_BRACE));
-    }
-    this.#depth--;
-    return object;
-  }
-
-  #array(): StrictJson {
-    const items: StrictJson[] = [];
-    this.#open();
-    if (!this.#took(CLOSE_BRACKET)) {
-      do {
-        this.#skip();
-        items.push(this.#value());
-      } while (this.#more(CLOSE_BRACKET));
-    }
-    this.#depth--;
-    return items;
+  #scalar(): StrictJson {
+    if (this.#next() === QUOTE) return this.#string();
+    const word = this.#word();
+    return word === undefined ? this.#number() : word;
   }
 
   /** Parses a name that is not yet in `object`, up to its value. */
   #name(object: Readonly<Record<string, unknown>>): string {
-    this.#skip();
     const at = this.#at;
     if (this.#next() !== QUOTE) this.#fail('the name of a member was expected');
     const name = this.#string();
@@ -174,60 +146,55 @@ class Parser {
     return name;
   }
 
-  /** @param envelope levels that enclose the values */
-  #rawValue(envelope = 0): RawJson {
+  /** Checks the syntax of a value without creating it. */
+  *#rawValue(): Steps<RawJson> {
     const start = this.#at;
     // A value may be as deep here as in a request of its own.
     const depth = this.#depth;
-    this.#depth = -envelope;
-    this.#check();
+    this.#depth = depth === 1 ? -LIST_LEVELS : 0;
+    /** The containers around the position: the names of an object so far, or undefined for an array. */
+    const open: (Set<string> | undefined)[] = [];
+    do {
+      if (this.#endsStep()) yield;
+      if (open.length > 0) this.#beginItem(open.at(-1));
+      if (this.#isAtContainer()) {
+        const isObject = this.#next() === OPEN_BRACE;
+        this.#open();
+        if (!this.#took(isObject ? CLOSE_BRACE : CLOSE_BRACKET)) {
+          open.push(isObject ? new Set() : undefined);
+          continue;
+        }
+        this.#depth--;
+      } else {
+        this.#checkScalar();
+      }
+      while (open.length > 0 && !this.#more(open.at(-1) === undefined ? CLOSE_BRACKET : CLOSE_BRACE)) {
+        open.pop();
+        this.#depth--;
+      }
+    } while (open.length > 0);
     this.#depth = depth;
     return new RawJson(this.#text.slice(start, this.#at));
   }
 
-  /** Checks the syntax of a value without creating it. */
-  #check(): void {
-    switch (this.#next()) {
-      case OPEN_BRACE:
-        this.#checkObject();
-        return;
-      case OPEN_BRACKET:
-        this.#open();
-        if (!this.#took(CLOSE_BRACKET)) {
-          do {
-            this.#skip();
-            this.#check();
-          } while (this.#more(CLOSE_BRACKET));
-        }
-        this.#depth--;
-        return;
-      case QUOTE:
-        this.#unquoted();
-        return;
-      default:
-        if (!this.#tookDigits() && this.#word() === undefined && this.#match(NUMBER) === undefined)
-          this.#fail('a value was expected');
-    }
+  /** Goes on to the next value of a container. @param names of the earlier members; undefined in an array */
+  #beginItem(names: Set<string> | undefined): void {
+    this.#skip();
+    if (names === undefined) return;
+    const at = this.#at;
+    if (this.#next() !== QUOTE) this.#fail('the name of a member was expected');
+    const name = this.#unquoted();
+    if (names.has(name)) this.#fail('duplicate member', at);
+    names.add(name);
+    this.#skip();
+    if (!this.#took(COLON)) this.#fail('":" was expected');
+    this.#skip();
   }
 
-  #checkObject(): void {
-    const names = new Set<string>();
-    this.#open();
-    if (!this.#took(CLOSE_BRACE)) {
-      do {
-        this.#skip();
-        const at = this.#at;
-        if (this.#next() !== QUOTE) this.#fail('the name of a member was expected');
-        const name = this.#unquoted();
-        if (names.has(name)) this.#fail('duplicate member', at);
-        names.add(name);
-        this.#skip();
-        if (!this.#took(COLON)) this.#fail('":" was expected');
-        this.#skip();
-        this.#check();
-      } while (this.#more(CLOSE_BRACE));
-    }
-    this.#depth--;
+  #checkScalar(): void {
+    if (this.#next() === QUOTE) this.#unquoted();
+    else if (!this.#tookDigits() && this.#word() === undefined && this.#match(NUMBER) === undefined)
+      this.#fail('a value was expected');
   }
 
   #string(): string {

@@ -1,3 +1,4 @@
+import { findJsonProblem } from '@holdfast/index';
 import { decodeUtf8, encodeUtf8, utf8 } from '@holdfast/io';
 import { CONTENT_TYPE_BYTES_MAX, HoldfastError, VALUE_BYTES_MAX } from '@holdfast/wire';
 import { z } from 'zod';
@@ -63,20 +64,11 @@ export function valueMembers(bytes: Uint8Array, contentType: Uint8Array): string
   const head = type === '' ? '' : `"content_type":${JSON.stringify(type)},`;
   const isJson = JSON_TYPE.test(type);
   const text = isJson || TEXT_TYPE.test(type) ? decodeUtf8(bytes) : undefined;
-  if (text !== undefined && isJson && isJsonText(text)) {
+  if (text !== undefined && isJson && findJsonProblem(bytes) === undefined) {
     // In JSON, a line break can only stand between two tokens.
     return `${head}"value":${text.replaceAll(/[\r\n]/g, ' ')}`;
   }
   if (text !== undefined && !isJson) return `${head}"text":${JSON.stringify(text)}`;
   const { buffer, byteOffset, byteLength } = bytes;
   return `${head}"base64":"${Buffer.from(buffer, byteOffset, byteLength).toString('base64')}"`;
-}
-
-function isJsonText(text: string): boolean {
-  try {
-    JSON.parse(text);
-    return true;
-  } catch {
-    return false;
-  }
 }

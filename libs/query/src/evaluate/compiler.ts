@@ -252,6 +252,7 @@ export class Compiler {
       const wanted = orderedOf(value);
       const json = utf8(elements.text);
       for (let next = skipSpace(json, 1, json.length); json[next] !== Char.closeArray;) {
+        view.budget.charge(ELEMENT_STEPS);
         item.clear();
         item.value(json, next);
         if (compareOrdered('=', item.view(), wanted) === true) return true;
@@ -280,6 +281,9 @@ export class Compiler {
     };
   }
 }
+
+/** Steps to compare one element of an array, besides those for its characters. */
+const ELEMENT_STEPS = 60;
 
 /** COALESCE does not evaluate the operands after the first value. */
 function firstValue(operands: readonly Evaluate[]): Evaluate {

@@ -45,6 +45,7 @@ export const OpKind = {
   changeSet: 19,
 } as const;
 export type OpKind = (typeof OpKind)[keyof typeof OpKind];
+/** The greatest number of a kind of operation. */
 export const OP_KIND_MAX = 19;
 
 /**

@@ -22,7 +22,7 @@ export const TRANSACTION_STEPS_MAX_V3 = 256;
 export const TRANSACTION_BYTES_MAX = 4 * 1024 * 1024;
 /** Rows of a backup in one request, in bytes. Nodes can write them as a table of their own. */
 export const RESTORED_ROWS_BYTES_TARGET = 6 * 1024 * 1024;
-/** Likewise, with one more page of an export. */
+/** Most bytes of the rows in one request of a restore: the usual size, and one more page of an export. */
 export const RESTORED_ROWS_BYTES_MAX = 8 * 1024 * 1024;
 /** Keys that one range deletion removes. The client repeats it for the rest. */
 export const DELETE_RANGE_KEYS_MAX = 1000;

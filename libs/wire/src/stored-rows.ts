@@ -25,7 +25,7 @@ const STORED_OVERHEAD_BYTES = 1024;
 
 /** Bytes of rows in one response to an export, and in one request to restore. The first row is always included. */
 export const STORED_ROWS_BYTES_TARGET = 512 * 1024;
-/** Likewise, with one more row of the largest size. */
+/** Most bytes of a page of an export: the usual size, and one more row of the largest size. */
 export const STORED_ROWS_BYTES_MAX = 3 * 1024 * 1024;
 
 /** Builds stored rows. Reusable after `reset`. */

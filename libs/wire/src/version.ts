@@ -3,6 +3,7 @@
  * `schema.spec.ts` fails until it is recorded. See docs/formats/frame.md, "Evolution".
  */
 export const PROTOCOL_VERSION_MIN = 1;
+/** The newest version of the protocol that this build speaks. */
 export const PROTOCOL_VERSION_MAX = 5;
 /** Version of the protocol and of the formats since which there are leaderless keyspaces. */
 export const LEADERLESS_VERSION = 4;

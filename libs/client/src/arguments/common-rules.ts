@@ -29,6 +29,7 @@ import {
   unicode,
 } from './rules.ts';
 
+/** The greatest count or id that the protocol can carry. */
 export const U32_MAX = 0xffff_ffff;
 
 /** `keyBytes` checks keys, because they also occur in iterables, which can be read only once. */

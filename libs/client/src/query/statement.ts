@@ -63,6 +63,7 @@ export interface ChangedRows {
   readonly failures: readonly { readonly key: string; readonly code: string; readonly detail: string }[];
 }
 
+/** Most rows whose failure the result of an UPDATE or a DELETE explains. All are counted. */
 export const FAILED_ROWS_MAX = 10;
 
 /** Adds the results of two pages. */

@@ -1,5 +1,6 @@
 /** LEB128 for integers in 0 .. 2^31-1: seven bits per byte, low bits first, high bit set on all but the last byte. */
 
+/** Longest encoded integer in a table, in bytes. */
 export const VARINT_BYTES_MAX = 5;
 
 /** Writes `value` and returns the offset after it. */

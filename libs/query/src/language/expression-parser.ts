@@ -35,6 +35,7 @@ const RESERVED = new Set(
 const AGGREGATES: ReadonlySet<string> = new Set<AggregateName>(['COUNT', 'SUM', 'AVG', 'MIN', 'MAX']);
 const COMPARISONS: ReadonlySet<string> = new Set(['=', '<>', '!=', '<', '<=', '>', '>=']);
 const NULL_COMPARED = 'nothing compares with NULL: use IS NULL or IS NOT NULL';
+/** Most items in the list of `IN (…)`. */
 const ITEMS_MAX = 1000;
 const TIME = /^\d{4}-\d\d-\d\dT/;
 /** Maximum number of arithmetic operators and `||` in a statement: each one nests the expressions before it. */

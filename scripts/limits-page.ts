@@ -1,0 +1,112 @@
+import { globSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { runInNewContext } from 'node:vm';
+
+const HEAD = `# Limits
+
+This page is generated from the constants in the source by \`UPDATE=1 npx vitest run tests/scripts/limits-page.spec.ts\`.
+
+A request beyond a limit fails with a status of 4xx and changes nothing, and its error names the limit. The limits of a page are different: the response then ends early and has a cursor. None of these limits can be raised. Keyspaces can lower the sizes of [keys and values](guide/keyspaces.md), tokens can have [rate limits](guide/auth.md), and [settings.md](settings.md) has the limits that depend on the machine.
+`;
+
+/** Each limit belongs to the first section whose pattern matches its file. */
+const SECTIONS: readonly (readonly [title: string, files: RegExp])[] = [
+  ['Deno KV', /^(apps\/gateway\/src\/kv-connect|libs\/deno-kv)\//],
+  ['Keys, values, batches and transactions', /^libs\/(wire\/src\/(limits|seen-rows|number-types)|json\/)/],
+  ['Queries', /^(libs\/(query|client\/src\/query)|apps\/gateway\/src\/statements)\//],
+  ['Keyspaces and indexes', /^libs\/(catalog|index|store\/src\/(indexes|unique))\//],
+  ['Leaderless keyspaces', /^libs\/(eventual|store\/src\/eventual)\//],
+  ['HTTP', /^(apps\/gateway|libs\/service)\//],
+  ['Tokens', /^libs\/access\//],
+  ['Jobs and backups', /^(apps\/admin|libs\/backup)\//],
+  ['Client library, adapters and command line', /^(libs\/(client|adapters|nest)|apps\/cli)\//],
+  ['Inside the cluster', /^(libs\/(store|wire|gossip|raft|io-node)|apps\/data-node)\//],
+  ['Storage engine', /^libs\/(lsm|lsm-node|level)\//],
+];
+/** The order on the page, where it differs from the order of matching. */
+const DENO_KV_POSITION = 5;
+
+const CONSTANT =
+  /^(?:\/\*\*((?:(?!\*\/)[^])*)\*\/\n)?(export )?const ([A-Z][A-Z\d_]*)(?:: number)? =\s([^;{['`]+);/gm;
+
+interface Constant {
+  readonly file: string;
+  readonly name: string;
+  readonly expression: string;
+  readonly description: string;
+  /** It bounds something, and other files or error messages refer to it. The others are details of one file. */
+  readonly isLimit: boolean;
+}
+
+function readConstants(root: string): readonly Constant[] {
+  const files = globSync('{libs,apps}/*/src/**/*.ts', { cwd: root }).filter(
+    (file) => !file.endsWith('.spec.ts'),
+  );
+  return files.sort().flatMap((file) => {
+    const source = readFileSync(join(root, file), 'utf8');
+    return [...source.matchAll(CONSTANT)].map(([, comment = '', exported, name, expression]) => ({
+      file,
+      name,
+      expression,
+      description: comment
+        .replaceAll(/^\s*\* ?/gm, '')
+        .replaceAll(/\{@link (\S+)\}/g, '`$1`')
+        .replaceAll(/\s+/g, ' ')
+        .trim(),
+      isLimit: name.endsWith('_MAX') && (exported !== undefined || source.includes(`\${${name}`)),
+    }));
+  });
+}
+
+/** A name refers to the constant of the same file, or else to one of the same package, or else to any. */
+function evaluate({ file, expression }: Constant, all: readonly Constant[]): number {
+  const scopes = [file, file.slice(0, file.indexOf('/src/') + 1), ''];
+  const resolved = expression.replaceAll(/(?<![.\w])[A-Z][A-Z\d_]+\b/g, (name) => {
+    const [found] = scopes.flatMap((scope) =>
+      all.filter((one) => one.name === name && one.file.startsWith(scope)),
+    );
+    return String(evaluate(found, all));
+  });
+  return Number(runInNewContext(resolved));
+}
+
+function formatValue(name: string, value: number): string {
+  const units: readonly (readonly [number, string])[] = /(^|_)BYTES_/.test(name)
+    ? [
+        [2 ** 30, 'GiB'],
+        [2 ** 20, 'MiB'],
+        [2 ** 10, 'KiB'],
+        [1, 'bytes'],
+      ]
+    : /(^|_)MS_/.test(name)
+      ? [
+          [86_400_000, 'days'],
+          [60_000, 'min'],
+          [1000, 's'],
+          [1, 'ms'],
+        ]
+      : [[1, '']];
+  const [size, unit] = units.find(([one]) => value % one === 0) ?? [1, ''];
+  return `${(value / size).toLocaleString('en-US')} ${unit}`.trim();
+}
+
+/** `docs/limits.md`: every limit of the product, with the docstring of its constant. */
+export function limitsPage(root: string): string {
+  const all = readConstants(root);
+  const sections = Map.groupBy(
+    all.filter(({ isLimit }) => isLimit),
+    ({ file }) => SECTIONS.find(([, files]) => files.test(file))?.[0],
+  );
+  const [denoKv, ...titles] = SECTIONS.map(([title]) => title);
+  const tables = titles.toSpliced(DENO_KV_POSITION, 0, denoKv).flatMap((title) => [
+    `## ${title}\n`,
+    '| limit | value | description |',
+    '| --- | --- | --- |',
+    ...(sections.get(title) ?? []).map((limit) => {
+      const value = formatValue(limit.name, evaluate(limit, all));
+      return `| [\`${limit.name}\`](../${limit.file}) | ${value} | ${limit.description.replaceAll('|', String.raw`\|`)} |`;
+    }),
+    '',
+  ]);
+  return [HEAD, ...tables].join('\n');
+}

@@ -63,3 +63,15 @@ jobs:
       - run: npm ci --ignore-scripts
       - run: npm run chaos -- --minutes 30 --seed "$GITHUB_RUN_NUMBER"
       - run: npm run model -- --minutes 10 --seed "$GITHUB_RUN_NUMBER"
+
+  cost:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version-file: .nvmrc
+          cache: npm
+      - run: npm ci --ignore-scripts
+      - run: npm run fuzz:cost -- --minutes 30 --seed "$GITHUB_RUN_NUMBER"

@@ -23,6 +23,7 @@ export interface StageContext {
 type Stage = (context: StageContext) => StageResult;
 
 const SIMULATOR = ['--conditions=source', 'libs/sim/src/bin/sim.ts'];
+const COST_FUZZER = ['--conditions=source', 'tests/cost/cost.ts'];
 const GATE = [
   '--conditions=source',
   '--disable-warning=ExperimentalWarning',
@@ -61,6 +62,7 @@ export const THOROUGH: Readonly<Record<string, Stage>> = {
   e2e: vitest('e2e', LONG_SILENCE_MS_MAX),
   'sim-raft': simulate('--world', 'raft', '--seeds', '200'),
   'long-unit': vitest('long-unit'),
+  cost: command(process.execPath, ...COST_FUZZER, '--minutes', '0.5', '--seed', '1'),
   // Last: every process of the stages before is gone, so that the ratios are those of an idle machine.
   gate: command(process.execPath, ...GATE),
 };

@@ -1,0 +1,118 @@
+/** Texts whose processing can be expensive: JSON values, documents and SQL statements. */
+import type { Genes } from './genes.ts';
+
+/** Each as it is written in a JSON string. */
+const CHARACTERS = ['a', 'a', ' ', '%', '1', 'é', 'İ', '😀', String.raw`\n`, String.raw`\u0000`];
+const ITEMS: readonly ((i: number) => string)[] = [
+  () => '1',
+  (i) => String(i),
+  (i) => `"${i.toString(36)}"`,
+  (i) => `${i}.5e300`,
+  (i) => `{"a":${i}}`,
+  () => '{}',
+  () => '[]',
+];
+const NAMES: readonly ((i: number) => string)[] = [
+  (i) => i.toString(36),
+  (i) => String(1e7 - i),
+  (i) => (Math.imul(i, 0x9e3779b1) >>> 0).toString(36),
+  (i) => `\\u0061${i.toString(36)}`,
+];
+
+/** As many items as fit into `bytesMax`, and at least one. */
+export function fill(countMax: number, bytesMax: number, item: (i: number) => string): readonly string[] {
+  const items: string[] = [];
+  for (let bytes = 0; items.length < countMax;) {
+    const next = item(items.length);
+    bytes += Buffer.byteLength(next) + 1;
+    if (bytes > bytesMax && items.length > 0) break;
+    items.push(next);
+  }
+  return items;
+}
+
+/** The content of a JSON string of at most `bytesMax`. */
+export function characters(genes: Genes, name: string, bytesMax: number): string {
+  const character = genes.pick(`${name}.character`, CHARACTERS);
+  return character.repeat(genes.size(`${name}.length`, Math.floor(bytesMax / Buffer.byteLength(character))));
+}
+
+/** A JSON value of about `bytesMax` or less. */
+export function jsonValue(genes: Genes, name: string, bytesMax: number): string {
+  const depth = genes.pick(`${name}.depth`, [0, 0, 0, 0, 1, 15, 60]);
+  const [open, close] = genes.flag(`${name}.inObjects`) ? ['{"a":', '}'] : ['[', ']'];
+  return open.repeat(depth) + flatValue(genes, name, bytesMax - 6 * depth) + close.repeat(depth);
+}
+
+function flatValue(genes: Genes, name: string, bytesMax: number): string {
+  const shape = genes.pick(`${name}.shape`, ['string', 'number', 'array', 'array', 'object', 'object']);
+  if (shape === 'string') return `"${characters(genes, name, bytesMax)}"`;
+  if (shape === 'number') {
+    const exponent = genes.pick(`${name}.exponent`, ['', '.5', 'e308', 'e1999', 'e-1999']);
+    return (
+      '7'.repeat(genes.size(`${name}.length`, genes.flag(`${name}.isShort`) ? 900 : bytesMax)) + exponent
+    );
+  }
+  // Indexes treat arrays beyond a few hundred elements in another way.
+  const count = genes.size(`${name}.length`, genes.pick(`${name}.lengthMax`, [100, 256, bytesMax, bytesMax]));
+  const item = genes.pick(`${name}.item`, ITEMS);
+  if (shape === 'array') return `[${fill(count, bytesMax, item).join()}]`;
+  const member = genes.pick(`${name}.names`, NAMES);
+  return `{${fill(count, bytesMax, (i) => `"${member(i)}":${item(i)}`).join()}}`;
+}
+
+/** Documents of about `bytesMax` or less. They have the same `a` and `b`, and differ in `n`. */
+export function documents(genes: Genes, name: string, bytesMax: number): (n: number) => string {
+  const [first, second] = genes.flag(`${name}.beginsWithB`) ? ['b', 'a'] : ['a', 'b'];
+  const large = jsonValue(genes, `${name}.${first}`, bytesMax * genes.pick(`${name}.share`, [0.5, 0.98]));
+  const rest = jsonValue(genes, `${name}.${second}`, bytesMax - Buffer.byteLength(large) - 64);
+  return (n) => `{"${first}":${large},"${second}":${rest},"n":${n}}`;
+}
+
+const OPERANDS = ['a', 'a', 'b', 'n', 'key', 'value', '$1', '$1', '1e1999', '0.1', 'a.a', 'b[0]'];
+const FUNCTIONS = ['#', '#', '#', '#', 'LOWER(#)', 'TRIM(#)', 'LENGTH(#)', 'SUBSTRING(#, 2, 5)', 'ROUND(#)'];
+const OPERATORS = ['+', '*', '/', '%', '||', '||', '=', '<', 'IN', 'LIKE'];
+const AGGREGATES = ['MAX(#)', 'MIN(#)', 'SUM(#)', 'AVG(#)', 'COUNT(#)', 'COUNT(DISTINCT #)'];
+const STATEMENT_CHARS_MAX = 16_000;
+
+/** A statement that repeats one expression in one of its clauses. It may use the parameter `$1`. */
+export function statement(genes: Genes, keyspace: string): string {
+  const operand = (side: string): string =>
+    genes.pick(`sql.${side}.function`, FUNCTIONS).replace('#', () => genes.pick(`sql.${side}`, OPERANDS));
+  const term = `${operand('left')} ${genes.pick('sql.operator', OPERATORS)} ${operand('right')}`;
+  const aggregate = (): string => genes.pick('sql.aggregate', AGGREGATES).replace('#', () => term);
+  const list = (item: (i: number) => string, separator: string, countMax: number): string =>
+    fill(genes.size('sql.terms', countMax), STATEMENT_CHARS_MAX, (i) => item(i) + separator)
+      .join('')
+      .slice(0, -separator.length);
+  const condition = (text: string): string => {
+    const [test, separator] = genes.pick('sql.test', [
+      ['IS NULL', ' AND '],
+      ['IS NOT NULL', ' AND '],
+      ['IS NULL', ' OR '],
+      ['= 0', ' OR '],
+    ]);
+    const isComparison = /[=<]| IN | LIKE /.test(text);
+    return list(() => `${isComparison ? `(${text})` : text} ${test}`, separator, 490);
+  };
+  const columns = (text: string): string => list((i) => `${text} AS c${i}`, ', ', 63);
+  const where = (): string => `WHERE ${genes.pick('sql.row', ['', "key >= '0' AND "])}${condition(term)}`;
+  const limit = (): string => genes.pick('sql.limit', ['', ' LIMIT 1']);
+  const from = `FROM ${keyspace}`;
+  return genes.pick('sql.form', [
+    () => `SELECT key ${from} ${where()}`,
+    () => `SELECT ${columns(term)} ${from}${limit()}`,
+    () => `SELECT DISTINCT ${columns(term)} ${from}${limit()}`,
+    () => `SELECT ${columns(aggregate())} ${from}`,
+    () => `SELECT ${columns(`key || ${operand('right')}`)} ${from} GROUP BY key${limit()}`,
+    () => `SELECT COUNT(*) ${from} GROUP BY ${list(() => term, ', ', 16)}${limit()}`,
+    () => `SELECT COUNT(*) ${from} GROUP BY key HAVING ${condition(aggregate())}`,
+    () => `SELECT * ${from} ORDER BY ${list(() => term, ', ', 16)}${limit()}`,
+    () => `SELECT * ${from} ORDER BY ${operand('left')}${limit()}`,
+    () => `SELECT key ${from} WHERE ${list((i) => `a IN $1 AND b IN $1 AND n > ${i}`, ' OR ', 490)}`,
+    () =>
+      `SELECT key ${from} WHERE ${list(() => `${genes.pick('sql.field', ['a', 'key'])} IN $1`, ' AND ', 490)}`,
+    () => `UPDATE ${keyspace} SET ${list((i) => `c${i} = ${term}`, ', ', 64)} WHERE n >= 0`,
+    () => `DELETE ${from} ${where()}`,
+  ])();
+}

@@ -38,7 +38,7 @@ const DURATION = {
   type: 'string',
   pattern: '^[1-9][0-9]{0,12}(ms|s|m|h|d)?$',
 };
-export const duration = (name: string, place: 'query' | 'header', description: string): Json =>
+const duration = (name: string, place: 'query' | 'header', description: string): Json =>
   parameter(place, name, `${description} Whole seconds, or with a unit: ms, s, m, h, d.`, DURATION);
 
 /** The header fields for idempotent writes. */

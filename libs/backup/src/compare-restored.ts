@@ -8,6 +8,7 @@ import { type Manifest, manifestName } from './format/manifest.ts';
 import { rowsAt, type StreamedRow } from './format/row-stream.ts';
 import { readStoredValue } from './format/stored-value.ts';
 import { systemRowsAt } from './format/system-rows.ts';
+import { replicationSettings } from './replication-settings.ts';
 import { newestAt, valuesOf } from './restore-backup.ts';
 import type { BackupWorld, TaskOptions } from './task.ts';
 import type { BackupProblem } from './verify-backup.ts';
@@ -35,7 +36,7 @@ export async function compareRestored(
   let [rows, bytes] = [0, 0];
   for (const keyspace of keyspaces) {
     const name = `${SCRATCH_PREFIX}${id}-${keyspace.id}`;
-    const { replication } = keyspace;
+    const replication = replicationSettings(keyspace);
     const isLeaderless = replication !== 'raft';
     const scratch = (await client.keyspaces.create(name, { replication })).id as KeyspaceId;
     const source: Source = isLeaderless

@@ -17,6 +17,7 @@ import { readChain } from './format/read-manifests.ts';
 import { blocksOf, rowsAt, type StreamedRow } from './format/row-stream.ts';
 import { readStoredValue } from './format/stored-value.ts';
 import { type SystemRows, systemRowsAt } from './format/system-rows.ts';
+import { replicationSettings } from './replication-settings.ts';
 import type { BackupWorld, Json, TaskOptions } from './task.ts';
 
 export interface RestoreBackupOptions extends TaskOptions {
@@ -235,7 +236,7 @@ class RestoreRun {
     const existing = await client.keyspaces.describe(name);
     if (existing?.state === 'active') return { target: existing, isNew: false };
     const target = await client.keyspaces.create(name, {
-      replication,
+      replication: replicationSettings({ replication }),
       defaultTtlMs,
       keyBytesMax,
       valueBytesMax,

@@ -166,7 +166,7 @@ describe.each(WAYS)('a watch over %s', (way) => {
 
   it('is rejected with a reason', async () => {
     const values = db.keyspace('default');
-    expect(() => values.watch({ key: 'a', prefix: 'a' })).toThrow('give either key');
+    expect(() => values.watch({ key: 'a', prefix: 'a' })).toThrow('key cannot be combined');
     expect(() => values.watch({ start: 'b', end: 'a' })).toThrow('start must be before end');
     const nowhere = db.keyspace('nowhere').watch();
     await expect(nowhere.next()).rejects.toMatchObject({ code: 'HF_KEYSPACE_NOT_FOUND' });

@@ -99,13 +99,18 @@ function statements(genes: Genes): readonly Request[] {
   const batches = Array.from({ length: genes.size('batches', 3) }, (_, i) =>
     batch(rows.puts(i * rows.length)),
   );
-  const query = statement(genes, KEYSPACE);
-  const parameters = query.includes('$1') ? jsonValue(genes, 'parameter', MIB - 20_000) : '';
+  // Several of them, because loading the rows takes longer than most statements.
+  const queries = Array.from({ length: 5 }, (_, i) => {
+    const own = genes.part(`statement${i}`);
+    const query = statement(own, KEYSPACE);
+    const parameters = query.includes('$1') ? jsonValue(own, 'parameter', MIB - 20_000) : '';
+    return post('/v1/query', `{"query":${JSON.stringify(query)},"parameters":[${parameters}]}`);
+  });
   return [
     createKeyspace(),
     ...(genes.pick('isIndexed', [false, false, true]) ? createIndexes(genes) : []),
     ...batches,
-    post('/v1/query', `{"query":${JSON.stringify(query)},"parameters":[${parameters}]}`),
+    ...queries,
   ];
 }
 

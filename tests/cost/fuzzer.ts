@@ -7,13 +7,13 @@ import { type Cost, ProbedCluster } from './probed-cluster.ts';
  * The longest iteration of an event loop that a request may cause, in milliseconds of processor time: a quarter of the shortest
  * election timeout. The work on one large row cannot pause, and can exceed the target.
  */
-export const BLOCK_MS_MAX = 250;
+const BLOCK_MS_MAX = 250;
 /** Longer blocks are counted, but do not fail a run. */
 export const BLOCK_MS_TARGET = 50;
 /** A process may grow by this many times the bytes that a case has sent, and by {@link GROWTH_BYTES_FREE}. */
-export const GROWTH_FACTOR_MAX = 32;
+const GROWTH_FACTOR_MAX = 32;
 /** The young generation of the heap, memtables, and the groups of one statement. */
-export const GROWTH_BYTES_FREE = 192 * 1024 * 1024;
+const GROWTH_BYTES_FREE = 192 * 1024 * 1024;
 /** A cost counts only if it occurs in this many runs of its case, because compilation and garbage collection pause too. */
 const CONFIRMATIONS = 3;
 /** Added to the size of a case, so that the fixed cost of a request does not make the smallest ones the fittest. */
@@ -39,7 +39,7 @@ export interface Trial extends Case, Fitness {
 
 const GOALS = ['blockMs', 'growth', 'cpuMsPerByte', 'grownPerByte'] as const;
 
-export function requestBytes({ path, headers, body = '' }: Request): number {
+function requestBytes({ path, headers, body = '' }: Request): number {
   return path.length + JSON.stringify(headers ?? {}).length + Buffer.byteLength(body);
 }
 

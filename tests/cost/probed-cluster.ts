@@ -22,9 +22,9 @@ export interface Cost extends Reading {
 }
 
 /** A process whose event loop does not answer its probe for this long counts as blocked for ever. */
-const HANG_MS = 60_000;
+const HANG_MS = 30_000;
 /** Long work that yields is legitimate, so the fuzzer does not wait for its end. */
-const DEADLINE_MS = 3_000;
+const DEADLINE_MS = 2_000;
 const POLL_MS = 50;
 const DEAD: Reading = { blockMs: Infinity, cpuMs: Infinity, grownBytes: 0 };
 

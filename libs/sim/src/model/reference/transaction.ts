@@ -12,7 +12,7 @@ import { list } from './listing.ts';
 import type { Row, Snapshot } from './versioned-map.ts';
 
 /** Revision 0 stands for a key without a value. */
-export type Condition =
+type Condition =
   | { readonly revision: number }
   | { readonly exists: boolean }
   | { readonly value: Value };

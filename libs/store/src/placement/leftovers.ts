@@ -79,7 +79,7 @@ export class Leftovers implements Service {
       if (replica.leader !== 0 || ranges.get(replica.id) !== replica) this.#silent.delete(replica);
     }
     for (const replica of this.#rounds.next()) {
-      if (this.#isAbsorbed(replica)) this.#remove(replica);
+      if (this.#isAbsorbed(replica) || this.#isAbandoned(replica)) this.#remove(replica);
       else if (this.#isDoubtful(replica)) this.#ask(replica);
     }
   }
@@ -92,6 +92,16 @@ export class Leftovers implements Service {
     if (record === undefined || record.id === descriptor.id || record.generation <= descriptor.generation)
       return false;
     return ![...record.voters, ...record.learners].includes(this.#context.self.nodeId);
+  }
+
+  /**
+   * The replica is empty, and its range is not on the map: it was merged before its snapshot arrived, so nobody answers a
+   * question. Should the range be new instead, the next message of its leader creates the replica again.
+   */
+  #isAbandoned(replica: Replica): boolean {
+    const { id, descriptor, applier, raft, log } = replica;
+    if (descriptor.generation > 0 || log.lastIndex() > 0 || applier.applying || raft.hasReady()) return false;
+    return (this.#silent.get(replica) ?? 0) >= SILENT_LOOKS && !this.#parts.records.ranges.has(id);
   }
 
   #isDoubtful(replica: Replica): boolean {

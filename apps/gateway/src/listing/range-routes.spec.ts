@@ -192,6 +192,15 @@ describe('the removal of a part', () => {
     expect(store.asked).toEqual(['a', 'm', 'm']);
   });
 
+  it('fails when a later part has an unknown outcome, because its count is unknown too', async () => {
+    store.answers = [{ count: 1000, resume: 'm' }, new HoldfastError('HF_NO_QUORUM', { outcome: 'unknown' })];
+    const { body } = await http.delete(`${KEYS}?start=a&limit=5000`).expect(503);
+    expect(body).toMatchObject({
+      outcome: 'unknown',
+      detail: expect.stringContaining('1000 keys were deleted') as string,
+    });
+  });
+
   it('has the level that it has reached, which is not strong without a leader', async () => {
     store.answers = [{ count: 1 }, { count: 1, level: Consistency.one }];
     const served: (string | undefined)[] = [];

@@ -1,5 +1,5 @@
 import { callerOf } from '@holdfast/access';
-import { type OpResult } from '@holdfast/client';
+import { type OpResult, RangeDeletionError } from '@holdfast/client';
 import { copyBytes } from '@holdfast/io';
 import { holdfastErrorOf, problemOf } from '@holdfast/service';
 import {
@@ -127,6 +127,8 @@ class RangeRoutes {
         });
       } catch (error) {
         if (deleted === 0 || !(error instanceof HoldfastError)) throw error;
+        // A successful response has the exact number of deleted keys.
+        if (error.outcome !== 'not_applied') throw new RangeDeletionError(deleted, error);
         break;
       }
       keyspaceId = result.keyspaceId ?? keyspaceId;

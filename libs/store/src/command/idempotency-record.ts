@@ -161,23 +161,25 @@ export function joinRecords(
 }
 
 /** The first outcome, or undefined when the key was used for another request. */
-export function replay(stored: Uint8Array, unit: Unit, once: Once): MutationOutcome | undefined {
+export function replay(
+  stored: Uint8Array,
+  kind: OpKind,
+  fingerprint: Uint8Array,
+): MutationOutcome | undefined {
   for (const one of eachOf(stored)) {
-    const outcome = replayOne(one, unit, once);
+    const outcome = replayOne(one, kind, fingerprint);
     if (outcome !== undefined) return outcome;
   }
   return undefined;
 }
 
-function replayOne(stored: Uint8Array, unit: Unit, once: Once): MutationOutcome | undefined {
+function replayOne(stored: Uint8Array, kind: OpKind, repeated: Uint8Array): MutationOutcome | undefined {
   const { fingerprint, record: bytes } = split(stored);
   const record = readOperationRecord(bytes);
   // Fingerprints of different versions cannot be compared. The request was written before an upgrade and is repeated
   // after it: applying it twice would be worse than trusting its key.
   const isSame =
-    fingerprint.length === once.fingerprint.length
-      ? equalBytes(fingerprint, once.fingerprint)
-      : record.kind === opKindOf(unit.kind);
+    fingerprint.length === repeated.length ? equalBytes(fingerprint, repeated) : record.kind === kind;
   if (!isSame) return undefined;
   const lacksAnswer = record.kind === OpKind.transaction && record.payload.length === 0;
   return {

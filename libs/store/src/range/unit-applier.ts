@@ -8,6 +8,7 @@ import { isRefusedForSize, isVoid, replay } from '../command/idempotency-record.
 import type { MutationSink } from '../command/mutation-sink.ts';
 import { type MutationOutcome, refused } from '../command/outcome.ts';
 import { atRevision } from '../command/planned-write.ts';
+import { opKindOf } from '../command/protocol-numbers.ts';
 import { checkedInterval, comparesRows, withRowsCompared } from '../command/row-checks.ts';
 import { hasSucceeded, readUnit, type Unit } from '../command/unit.ts';
 import { restoreRows } from '../restore/restore-steps.ts';
@@ -93,7 +94,10 @@ export class UnitApplier {
     const settle = (found: LiveVersion | undefined): Promise<void> | undefined => {
       const record = found?.value;
       if (once !== undefined && record !== undefined && !isVoid(record, rules.closed)) {
-        sink?.settled(unit.op, replay(record, unit, once) ?? refused('key-reused', 0));
+        sink?.settled(
+          unit.op,
+          replay(record, opKindOf(unit.kind), once.fingerprint) ?? refused('key-reused', 0),
+        );
         return undefined;
       }
       if (unit.votes !== undefined && !this.#isDecidable(unit.votes)) {

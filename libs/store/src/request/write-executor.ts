@@ -4,6 +4,7 @@ import type { Tree } from '@holdfast/lsm';
 import {
   type DataRequestReader,
   DEADLINE_MS_DEFAULT,
+  type ErrorCode,
   IDEMPOTENCY_BRIEF_WINDOW_MS,
   IDEMPOTENCY_WINDOW_MS,
   OpKind,
@@ -13,6 +14,8 @@ import {
 import type { CommandBuilder } from '../command/command-builder.ts';
 import type { CommandVersion } from '../command/command.ts';
 import { endOfDeletion } from '../command/delete-range.ts';
+import { isVoid, replay } from '../command/idempotency-record.ts';
+import { expiryOf } from '../command/stored-value.ts';
 import { entryRowsMax, TRANSACTION_INDEX_BYTES_MAX } from '../indexes/index-limits.ts';
 import type { Catalog } from '../membership/catalog.ts';
 import type { DiskRoom } from '../space/disk-room.ts';
@@ -23,12 +26,13 @@ import type { Replica } from '../range/replica.ts';
 import type { Transactions } from '../transactions/transactions.ts';
 import type { Merges } from '../merge/merges.ts';
 import type { Splits } from '../split/splits.ts';
-import { dataKey, keyspaceOf, userKeyOf } from '../tree-keys.ts';
+import { dataKey, idempotencyKeyOf, keyspaceOf, userKeyOf } from '../tree-keys.ts';
 import { CLAIMS_MAX, type UniqueConflict } from '../unique/claim-locks.ts';
 import { type DataCall, OpWait } from './data-call.ts';
 import { refuseWhatFails } from './failed-read.ts';
 import { excessOf } from './keyspace-limits.ts';
 import { blockerOfWrite } from './lock-wait.ts';
+import { READ_FAILURE } from './read-rounds.ts';
 import { firstFingerprintOf, RequestFingerprints } from './request-fingerprint.ts';
 import { addPut, refusesTtl, writeKindOf } from './write-kinds.ts';
 import { RETRY_AFTER_MS } from './write-waiter.ts';
@@ -151,11 +155,12 @@ export class WriteExecutor {
       settled: (outcome) => waiter.settled(op, outcome),
       failed: (failure, leader) => waiter.failed(op, failure, leader),
       refused: (code, conflicts) => {
+        if (code === 'HF_BATCH_TOO_LARGE')
+          return this.refuseByLimit(call, op, replica, waiter, { code, detail: INDEX_RULES });
         const conflict = conflicts?.[0];
         call.refuse(op, code, {
           outcome: 'not_applied',
           retryAfterMs: RETRY_AFTER_MS,
-          ...(code === 'HF_BATCH_TOO_LARGE' && { detail: INDEX_RULES }),
           ...(conflict !== undefined && {
             detail: `index ${conflict.index}`,
             conflict: this.#conflictOf(conflict),
@@ -176,9 +181,48 @@ export class WriteExecutor {
     this.proposeAfter(this.#keyspaces.current(), call, op, replica, waiter, (isCurrent) => {
       const excess = excessOf(reader, op, this.#keyspaces.limitsOf);
       if (excess === undefined) this.#propose(call, op, replica, waiter);
-      else if (isCurrent) call.refuse(op, excess.code, { detail: excess.detail });
+      else if (isCurrent) this.refuseByLimit(call, op, replica, waiter, excess);
       else call.refuse(op, 'HF_UNAVAILABLE', { retryAfterMs: RETRY_AFTER_MS });
     });
+  }
+
+  /**
+   * Rejects a write because of the settings or the indexes of its keyspace. They can have changed since an earlier request with
+   * the same idempotency key was applied: then the write gets the recorded response instead.
+   */
+  refuseByLimit(
+    call: DataCall,
+    op: number,
+    replica: Replica,
+    waiter: WriteWaiter,
+    { code, detail }: { readonly code: ErrorCode; readonly detail: string },
+  ): void {
+    const { reader } = call;
+    const refuse = (): void => call.refuse(op, code, { outcome: 'not_applied', detail });
+    if (reader.idempotencyLength(op) === 0) return refuse();
+    const { end } = replica.descriptor;
+    const answer = async (): Promise<void> => {
+      if (!call.waitsFor(op)) return;
+      const found = await this.#context.tree.get(idempotencyKeyOf(replica.id, reader.idempotencyKey(op)));
+      if (!call.waitsFor(op)) return;
+      // A split may have given the record to another range.
+      if (replica.descriptor.end !== end) return call.refuse(op, 'HF_WRONG_RANGE');
+      const isValid =
+        found !== undefined &&
+        expiryOf(found.value) > this.#context.time.nowMs() &&
+        !isVoid(found.value, replica.descriptor.closed);
+      const outcome = isValid
+        ? replay(found.value, reader.kind(op), this.#fingerprints.of(reader, op))
+        : undefined;
+      if (outcome === undefined) refuse();
+      else waiter.settled(op, outcome);
+    };
+    replica.read({
+      minIndex: replica.raft.last,
+      readable: () => refuseWhatFails(this.#ranges, call, op, replica, answer()),
+      failed: (failure) => call.refuse(op, READ_FAILURE[failure], { outcome: 'not_applied' }),
+    });
+    this.#ranges.wake(replica);
   }
 
   wake(replica: Replica): void {

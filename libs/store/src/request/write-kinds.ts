@@ -178,7 +178,7 @@ function proposeTransaction(
   const indexBytes = transactionIndexBytes(descriptor.indexes, transaction);
   if (indexBytes > TRANSACTION_INDEX_BYTES_MAX) {
     const detail = `the writes of the transaction count as ${indexBytes} bytes in indexes, the limit is ${TRANSACTION_INDEX_BYTES_MAX}: write fewer rows at once`;
-    call.refuse(op, 'HF_BATCH_TOO_LARGE', { detail });
+    writes.refuseByLimit(call, op, replica, waiter, { code: 'HF_BATCH_TOO_LARGE', detail });
     return;
   }
   const isElsewhere = ({ keyspace, key }: { readonly keyspace: number; readonly key: Uint8Array }): boolean =>
@@ -186,7 +186,7 @@ function proposeTransaction(
   const isUnique = unique !== undefined && steps.some(({ keyspace }) => unique.has(keyspace));
   if (isUnique && steps.some((step) => unique.forbids(step))) {
     const detail = 'keys with their revision cannot be in a keyspace with a unique index';
-    call.refuse(op, 'HF_UNSUPPORTED', { detail });
+    writes.refuseByLimit(call, op, replica, waiter, { code: 'HF_UNSUPPORTED', detail });
     return;
   }
   if (isUnique || checks.some(isElsewhere) || steps.some(isElsewhere)) {

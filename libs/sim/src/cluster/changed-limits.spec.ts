@@ -1,0 +1,40 @@
+import { type Client, json, type Keyspace } from '@holdfast/client';
+import { beforeEach, describe, expect, it } from 'vitest';
+import { CalmCluster } from '../../testing/calm-cluster.ts';
+
+let calm: CalmCluster;
+let client: Client;
+let rows: Keyspace<unknown>;
+beforeEach(async () => {
+  calm = new CalmCluster().start();
+  client = calm.connect(0);
+  await calm.within(client.keyspaces.create('rows'));
+  rows = client.keyspace('rows', json<unknown>());
+});
+
+describe('a write that is repeated under its idempotency key gets its first response', () => {
+  it('after the limit on values was lowered', async () => {
+    const set = (idempotencyKey: string) => calm.within(rows.set('a', 'x'.repeat(100), { idempotencyKey }));
+    const { revision } = await set('first');
+    await calm.within(client.keyspaces.update('rows', { valueBytesMax: 10 }));
+    await calm.pass(2_000);
+    await expect(set('second')).rejects.toMatchObject({ code: 'HF_VALUE_TOO_LARGE', outcome: 'not_applied' });
+    expect(await set('first')).toMatchObject({ revision, replayed: true });
+  });
+
+  it.each([
+    ['in one range', false],
+    ['in two ranges', true],
+  ])('after new indexes have made the transaction too large, %s', async (_, isSplit) => {
+    if (isSplit) await calm.within(client.cluster.split('rows', 'y'));
+    const commit = (idempotencyKey: string) => {
+      const transaction = rows.atomic().increment('z');
+      for (let i = 0; i < 999; i++) transaction.increment(`k${i}`);
+      return calm.within(transaction.commit({ idempotencyKey }));
+    };
+    const { revision } = await commit('first');
+    for (let i = 0; i < 9; i++) await calm.within(client.indexes.create('rows', `i${i}`, [`f${i}`]));
+    await expect(commit('second')).rejects.toMatchObject({ code: 'HF_BATCH_TOO_LARGE' });
+    expect(await commit('first')).toMatchObject({ revision, replayed: true });
+  });
+});

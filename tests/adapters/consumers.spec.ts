@@ -141,3 +141,17 @@ it('rejects options that would be ignored, and keys that would collide', async (
   const keyv = new Keyv6({ store: store(), throwOnErrors: true });
   await expect(keyv.set({ id: 1 } as never, 1)).rejects.toThrow('HF_KEY_INVALID');
 });
+
+it('no adapter takes the default time to live of its keyspace for "never"', async () => {
+  await client.keyspaces.create('expiring', { defaultTtlMs: MINUTE_MS });
+  const options = { client, keyspace: 'expiring' };
+  const storage = createStorage({ driver: holdfastDriver(options) });
+  for (const ttl of [undefined, 0, Number.POSITIVE_INFINITY]) {
+    await new Keyv5({ store: new HoldfastStore(undefined, options) }).set(`five ${ttl}`, 1, ttl);
+    await createKeyv(undefined, options).set(`six ${ttl}`, 1, ttl);
+    await storage.setItem(`item ${ttl}`, 1, { ttl });
+  }
+  const expiries: unknown[] = [];
+  for await (const { expiresAtMs } of client.keyspace('expiring', bytes).scan()) expiries.push(expiresAtMs);
+  expect(expiries).toEqual(Array.from({ length: 9 }));
+});

@@ -240,6 +240,7 @@ const SURFACES: Readonly<Record<string, Surface>> = {
   },
   batch: {
     visit: (db, work) => work(db.batch().delete(keysOf(db), 'a')),
+    others: ['then'],
     methods: (db) => ({
       get: [space(db), key, options({ ...READ, deadlineMs: unsupported })],
       set: [space(db), key, value, options(SET)],
@@ -251,6 +252,7 @@ const SURFACES: Readonly<Record<string, Surface>> = {
   },
   atomic: {
     visit: (db, work) => work(keysOf(db).atomic().delete('a')),
+    others: ['then'],
     methods: (db) => ({
       ...steps,
       in: [space(db)],

@@ -249,6 +249,19 @@ describe.each([
     expect((await holdfast('keyspace', 'describe', name)).code).toBe(3);
   });
 
+  it('imports a time of expiry', async () => {
+    const expiresAtMs = Date.now() + 3_600_000;
+    const row = { key: 'expiring', text: 'x', expires_at: new Date(expiresAtMs).toISOString() };
+    writeFileSync(file('expiring.ndjson'), `${JSON.stringify(row)}\n`);
+    await done('import', file('expiring.ndjson'));
+    const stored = JSON.parse((await holdfast('export', '-', '--prefix', 'expiring')).out) as typeof row;
+    await done('del', 'expiring');
+    // A gateway takes only durations.
+    expect(Math.abs(Date.parse(stored.expires_at) - expiresAtMs)).toBeLessThanOrEqual(
+      scheme === 'http://' ? 60_000 : 0,
+    );
+  });
+
   it('measures', async () => {
     const args = ['bench', '--seconds', '1', '--clients', '8', '--keys', '100', '--json'];
     const put = JSON.parse(await done(...args, '--workload', 'put')) as { operations: number };

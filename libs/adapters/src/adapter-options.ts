@@ -31,12 +31,13 @@ export function keyText(key: string | number): string {
 }
 
 /**
- * The `ttlMs` of a write. Other libraries allow fractions, and use `Infinity` or a huge number for "never".
+ * The `ttlMs` of a write. Other libraries allow fractions, and use 0, `Infinity` or a huge number for "never".
+ * No time to live means the same, not the default of the keyspace, because Keyv 6 passes none for 0 and `Infinity`.
  *
  * @throws HoldfastError `HF_BAD_REQUEST` for what is not a number
  */
 export function ttlOf(ms: number | undefined): SetOptions['ttlMs'] {
-  if (ms === undefined) return undefined;
+  if (ms === undefined || ms === 0) return 'never';
   if (typeof ms !== 'number' || Number.isNaN(ms))
     throw new HoldfastError('HF_BAD_REQUEST', { detail: 'a time to live must be a number' });
   return ms > TTL_MS_MAX ? 'never' : Math.ceil(ms);

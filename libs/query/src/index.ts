@@ -28,7 +28,7 @@ export type {
   UpdateStatement,
 } from './language/ast.ts';
 export { COLUMNS } from './language/ast.ts';
-export { beginsWithExplain, parseQuery } from './language/parse-query.ts';
+export { beginsWithExplain, beginsWithWrite, parseQuery } from './language/parse-query.ts';
 export { QueryError } from './language/query-error.ts';
 export { QUERY_CHARS_MAX } from './language/token-stream.ts';
 export type { AccessPath, IndexPath, Surroundings, UsableIndex } from './plan/access-path.ts';

@@ -270,6 +270,15 @@ export const ERRORS = {
     'The key has several values, which were written at the same time. Read all of them, and replace them by a write with their context.',
   ),
 
+  HF_VALUE_NOT_INDEXABLE: define(
+    214,
+    422,
+    false,
+    'not_applied',
+    'Value cannot be indexed',
+    'A unique index cannot check the row: it has more than 100 values for the index, or it is a Deno KV value that JSON cannot represent, such as one with a Date, a Map or undefined.',
+  ),
+
   // 3xx: routing; the client library handles these.
   HF_NOT_LEADER: define(
     301,

@@ -36,9 +36,10 @@ function sameValue(a: Buffer, b: Buffer, contentType: string): boolean {
   return JSON.stringify(parseExactJson(a.toString())) === JSON.stringify(parseExactJson(b.toString()));
 }
 
-async function through(format: Format, text: string) {
+async function through(format: Format, text: string, encoding: BufferEncoding = 'utf8') {
   const entries = [];
-  for await (const { entry } of readEntries(format, Readable.from([Buffer.from(text)]))) entries.push(entry);
+  for await (const { entry } of readEntries(format, Readable.from([Buffer.from(text, encoding)])))
+    entries.push(entry);
   return entries;
 }
 
@@ -83,11 +84,23 @@ describe('a row', () => {
     '{"key":"a","key_base64url":"YQ","text":"x"}',
     '{"key":"a","base64":"%"}',
     '{"key":1,"text":"x"}',
+    '{"key":"a","text":"x","expires_at":"2030-02-31T00:00:00Z"}',
+    '{"key":"a","text":"x","expires_at":"12/01/30"}',
+    '{"key":"a","text":"x","expires_at":1}',
     'null',
     '7',
     '{',
   ])('is not %s', async (text) => {
     await expect(through('ndjson', `{"key":"a","text":"x"}\n${text}\n`)).rejects.toThrow('line 2 is no row');
+  });
+
+  it.each([
+    ['ndjson', '{"key":"a","text":"x"}\n{"key":"\xff","text":"x"}\n', 'line 2 is not valid UTF-8'],
+    ['csv', 'key,value\na,\xc3', 'line 2 is not valid UTF-8'],
+    ['ndjson', '{"key":"a","text":"x","ttl":5}\n', '"ttl" is unknown'],
+    ['csv', 'key,value,expiresAt\na,x,1\n', '"expiresAt" is unknown'],
+  ] as const)('is not altered to fit: %s %j', async (format, text, message) => {
+    await expect(through(format, text, 'latin1')).rejects.toThrow(message);
   });
 
   it('keeps digits that a double cannot hold', () => {

@@ -1,4 +1,4 @@
-import type { Readable } from 'node:stream';
+import { Readable } from 'node:stream';
 import { parse } from 'csv-parse';
 import { stringify } from 'csv-stringify/sync';
 import type { Entry, Row } from '../store/store.ts';
@@ -13,6 +13,17 @@ export type Format = (typeof FORMATS)[number];
 /** `key` and `value` are text unless `encoding` is `base64`. The default content type is plain text. */
 const CSV_COLUMNS = ['key', 'value', 'content_type', 'encoding', 'expires_at'] as const;
 type CsvRow = Readonly<Partial<Record<(typeof CSV_COLUMNS)[number], string>>>;
+const JSON_MEMBERS: readonly (keyof JsonRow)[] = [
+  'key',
+  'key_base64url',
+  'revision',
+  'expires_at',
+  'content_type',
+  'value',
+  'text',
+  'base64',
+];
+const LINE_FEED = 0x0a;
 const CSV_RECORD_CHARS_MAX = 4 * 1024 * 1024;
 
 /** The format for the extension of a file; default: NDJSON. */
@@ -43,11 +54,44 @@ export async function* readEntries(
   format: Format,
   input: Readable,
 ): AsyncGenerator<{ readonly entry: Entry; readonly line: number }> {
-  if (format === 'csv') yield* readCsv(input);
-  else yield* readLines(input);
+  if (format === 'csv') yield* readCsv(Readable.from(validUtf8(input)));
+  else yield* readLines(validUtf8(input));
 }
 
-async function* readLines(input: Readable) {
+/** Passes on the chunks of valid UTF-8. The parsers would replace invalid bytes, and so merge different keys. */
+async function* validUtf8(input: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  const decoder = new TextDecoder('utf-8', { fatal: true });
+  let line = 1;
+  const check = (bytes?: Uint8Array): void => {
+    try {
+      decoder.decode(bytes, { stream: bytes !== undefined });
+    } catch {
+      throw new UsageError(`line ${line} is not valid UTF-8`);
+    }
+  };
+  for await (const chunk of input) {
+    for (let start = 0; start < chunk.length;) {
+      const next = chunk.indexOf(LINE_FEED, start) + 1;
+      check(chunk.subarray(start, next || chunk.length));
+      if (next === 0) break;
+      line += 1;
+      start = next;
+    }
+    yield chunk;
+  }
+  check();
+}
+
+/** @throws UsageError for a name that would be ignored, such as `ttl`. */
+function checkNames(names: readonly string[], known: readonly string[], place: string): void {
+  const wrong = names.find((name, i) => !known.includes(name) || names.indexOf(name) !== i);
+  if (wrong !== undefined)
+    throw new UsageError(
+      `${place} ${JSON.stringify(wrong)} is unknown or repeated; the names are ${known.join(', ')}`,
+    );
+}
+
+async function* readLines(input: AsyncIterable<Uint8Array>) {
   let line = 0;
   for await (const text of linesOf(input)) {
     line += 1;
@@ -60,6 +104,7 @@ async function* readLines(input: Readable) {
     }
     const entry = typeof row === 'object' && row !== null ? entryOf(row as JsonRow) : undefined;
     if (entry === undefined) throw notUnderstood(line);
+    checkNames(Object.keys(row as JsonRow), JSON_MEMBERS, `line ${line}: the member`);
     yield { entry, line };
   }
 }
@@ -67,7 +112,10 @@ async function* readLines(input: Readable) {
 async function* readCsv(input: Readable) {
   const parser = input.pipe(
     parse({
-      columns: true,
+      columns: (names: string[]) => {
+        checkNames(names, CSV_COLUMNS, 'the column');
+        return names;
+      },
       bom: true,
       skip_empty_lines: true,
       max_record_size: CSV_RECORD_CHARS_MAX,
@@ -103,5 +151,7 @@ function entryOfCsv(row: CsvRow): Entry | undefined {
 }
 
 function notUnderstood(line: number): UsageError {
-  return new UsageError(`line ${line} is no row: a key, and one of value, text and base64`);
+  return new UsageError(
+    `line ${line} is no row: a key, one of value, text and base64, and optionally expires_at as in 2030-01-31T12:00:00Z`,
+  );
 }

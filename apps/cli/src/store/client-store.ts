@@ -128,7 +128,9 @@ export class ClientStore implements AsyncDisposable {
   async putMany(keyspace: string, entries: readonly Entry[]): Promise<readonly (WriteFailure | undefined)[]> {
     const values = this.#client.keyspace(keyspace, asBytes);
     const batch = this.#client.batch();
-    const invalid = entries.map((entry) => {
+    const exact = await Promise.all(entries.map((entry) => this.#putWithExactExpiry(keyspace, entry)));
+    const settled = entries.map((entry, i) => {
+      if (exact[i] !== undefined) return exact[i];
       try {
         batch.set(values, entry.key, entry.bytes, {
           contentType: entry.contentType,
@@ -145,13 +147,28 @@ export class ClientStore implements AsyncDisposable {
       throw error;
     });
     let next = 0;
-    return invalid.map((refusal) => {
-      const result = refusal ?? results[next++];
+    return settled.map((outcome) => {
+      const result = outcome ?? results[next++];
       if (!(result instanceof HoldfastError)) return undefined;
       const failure = clusterErrorOf(result);
       if (isOfConnection(result)) throw failure;
       return failure;
     });
+  }
+
+  /** Undefined when the entry is left to a batch: it does not expire, or a gateway is used, which takes only durations. */
+  async #putWithExactExpiry(keyspace: string, entry: Entry): Promise<HoldfastError | 'written' | undefined> {
+    const { key, bytes: value, contentType, expiresAtMs } = entry;
+    // A batch reports an invalid content type.
+    if (expiresAtMs === undefined || !/^[ -~]*$/.test(contentType)) return undefined;
+    const put = { kind: OpKind.put, keyspace, key, value, contentType: Buffer.from(contentType) };
+    try {
+      await this.#client.execute({ ...put, ttlMs: { atMs: expiresAtMs } });
+      return 'written';
+    } catch (error) {
+      if (!(error instanceof HoldfastError)) throw error;
+      return error.code === 'HF_UNSUPPORTED' ? undefined : error;
+    }
   }
 
   /** Changes in the order of their revisions, each exactly once. Reconnects when necessary. */

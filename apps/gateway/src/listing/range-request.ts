@@ -130,6 +130,13 @@ export function readDeleteRequest(target: string, cipher: CursorCipher): DeleteR
       detail: 'prefix, start or end is required; prefix= selects every key',
     });
   }
+  for (const name of ['start', 'end']) {
+    // An unset variable of a script must not extend a deletion to the edge of the keyspace.
+    if (query.bytes(name)?.length === 0)
+      throw new HoldfastError('HF_BAD_REQUEST', {
+        detail: `${name} must not be empty; prefix= selects every key`,
+      });
+  }
   const listing = listingOf(span, 'delete');
   const cursor = query.text('cursor');
   return {

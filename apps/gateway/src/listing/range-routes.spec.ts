@@ -125,6 +125,14 @@ describe('a listing that meets many deleted keys', () => {
   });
 });
 
+it.each(['end=', 'start=', 'start=&end=', 'start=a&end=', 'start=&end=b'])(
+  'a deletion rejects the empty bound in %s',
+  async (bounds) => {
+    store.answers = [{ count: 0 }];
+    await http.delete(`${KEYS}?${bounds}`).expect(400);
+  },
+);
+
 describe('a cursor', () => {
   async function cursorOf(method: 'get' | 'delete'): Promise<string> {
     store.answers = [{ count: 1, resume: 'b' }, late];

@@ -162,7 +162,8 @@ export const RANGE_PATHS: Paths = {
       summary: 'Delete a part of a keyspace',
       description:
         'The keys are deleted in parts. Each part is atomic, the whole is not. Repeat with `cursor` until it is absent; when a ' +
-        'part fails, the response has the progress so far. With an `Idempotency-Key`, part i has the key `<key>#<i>`. Needs one of `prefix`, `start` and `end`.',
+        'part fails, the response has the progress so far. With an `Idempotency-Key`, part i has the key `<key>#<i>`. Needs one of `prefix`, `start` and `end`; ' +
+        'only `prefix` can be empty.',
       tags,
       parameters: [
         ...SPAN,

@@ -78,10 +78,10 @@ export class HoldfastStore extends EventEmitter {
     return items.map((item) => valueOf<Value>(item));
   }
 
-  /** @param ttl in milliseconds. Above ten years, the entry does not expire */
+  /** @param ttl in milliseconds. Without one, with 0 and above ten years, the entry does not expire */
   async set(key: string, value: unknown, ttl?: number): Promise<boolean> {
     const ttlMs = ttlOf(ttl);
-    if (ttl !== undefined && ttl <= 0) {
+    if (ttl !== undefined && ttl < 0) {
       await this.delete(key);
     } else if (typeof value === 'string') {
       await this.#entries.set(this.#root + keyText(key), value, { ttlMs, contentType: textType(value) });

@@ -2,7 +2,7 @@ import { type Revision, viewOf } from '@holdfast/io';
 import { Condition, HoldfastError, OpKind, type StepResult } from '@holdfast/wire';
 import { ATOMIC, ATOMIC_STEPS } from '../arguments/data-signatures.ts';
 import { badRequest } from '../arguments/rules.ts';
-import { checkMethods } from '../arguments/signature.ts';
+import { checkMethods, rejectAwait } from '../arguments/signature.ts';
 import type { Operation, OpResult, RequestedCheck, RequestedStep } from '../operation.ts';
 import type { Transport } from '../transport.ts';
 import { idempotencyKeyBytes } from './idempotency-key.ts';
@@ -18,7 +18,10 @@ export type Check<T> =
   | { readonly revision: number }
   /** The key has a value, or has none. */
   | { readonly exists: boolean }
-  /** The key's value has the same bytes as this one after encoding. */
+  /**
+   * The stored bytes equal the encoding of this value. JSON that was stored with other white space, member order or spelling
+   * of numbers does not match, even if the value comes from a `get`. Check the revision to detect a change since a read.
+   */
   | { readonly value: T };
 
 /** The result of a transaction. */
@@ -88,6 +91,7 @@ class StepList {
 export class Atomic<T> {
   static {
     checkMethods(this.prototype, ATOMIC);
+    rejectAwait(this.prototype, 'a transaction cannot be awaited: call commit() to send it');
   }
 
   readonly #transport: Transport;

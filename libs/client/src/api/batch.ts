@@ -2,7 +2,7 @@ import { HoldfastError, isWrite } from '@holdfast/wire';
 import type { PerCall } from '../arguments/common-rules.ts';
 import { BATCH } from '../arguments/data-signatures.ts';
 import { badRequest } from '../arguments/rules.ts';
-import { checkMethods } from '../arguments/signature.ts';
+import { checkMethods, rejectAwait } from '../arguments/signature.ts';
 import { BATCH_ENTRIES_MAX } from '../limits.ts';
 import type { Operation, OpResult } from '../operation.ts';
 import type { Transport } from '../transport.ts';
@@ -48,6 +48,7 @@ interface Entry {
 export class Batch<R extends readonly unknown[] = []> {
   static {
     checkMethods(this.prototype, BATCH);
+    rejectAwait(this.prototype, 'a batch cannot be awaited: call send() to send it');
   }
 
   readonly #transport: Transport;

@@ -35,6 +35,7 @@ import { RangeIndexes } from '../indexes/range-indexes.ts';
 import { type Query, queryOver, type QueryOptions, type Statement } from '../query/query.ts';
 import { RangeStatements } from '../query/range-statements.ts';
 import type { StatementRunner } from '../query/statement.ts';
+import { capture } from '../arguments/capture.ts';
 import { findOperation } from '../query/statement-record.ts';
 import { NamedWrites } from '../retry/named-writes.ts';
 import type { OperationTrace } from '../trace.ts';
@@ -304,18 +305,18 @@ export class Client {
   }
 
   /**
-   * One operation on bytes. Keys and values are not copied: do not change them until the promise settles. The result
+   * One operation on bytes. Keys and values are copied at the call. The result
    * has views of the received frame: copy what you keep.
    *
    * @throws HoldfastError with its code and outcome, at the latest shortly after the deadline.
    */
   execute(operation: Operation, signal?: AbortSignalLike): Promise<OpResult> {
-    return execute(this.#transport, operation, asIs, signal);
+    return execute(this.#transport, capture(operation), asIs, signal);
   }
 
   /** Watches changes as bytes. `sink` is never called before this returns. */
   watch(query: WatchQuery, sink: WatchSink): WatchHandle {
-    return this.#transport.watch(query, sink);
+    return this.#transport.watch(capture(query), sink);
   }
 
   /** {@link execute} without a promise: `sink` is called once with `tag`, and never before this returns. */

@@ -16,7 +16,7 @@ export interface Codec<T> {
   decode(bytes: Uint8Array): T;
 }
 
-/** Unchanged bytes. Values that are read are copies. */
+/** Unchanged bytes. Values are copied when they are written and when they are read. */
 export const bytes: Codec<Uint8Array> = {
   contentType: 'application/octet-stream',
   encode(value) {
@@ -92,11 +92,18 @@ function jsonCodec(bigint: boolean): Codec<unknown> {
   };
 }
 
-/** @throws HoldfastError `HF_BAD_REQUEST` also when a codec of the application returns something other than bytes. */
+/** These return new bytes for each value. Any other codec can return a buffer that the application reuses. */
+const ALLOCATING_CODECS: ReadonlySet<unknown> = new Set([text, JSON_CODEC, BIGINT_JSON_CODEC]);
+
+/**
+ * Returns bytes that the application does not own.
+ *
+ * @throws HoldfastError `HF_BAD_REQUEST` also when a codec of the application returns something other than bytes.
+ */
 export function encodeValue<T>(codec: Codec<T>, value: T): Uint8Array {
   const encoded = codec.encode(value);
   check('the result of the codec', encoded, byteArray);
-  return encoded;
+  return ALLOCATING_CODECS.has(codec) ? encoded : copyBytes(encoded);
 }
 
 /** Why `JSON.stringify` failed: a cycle, a `bigint`, or an error thrown by a `toJSON` method. */

@@ -1,5 +1,6 @@
 import { type Cancel, compareBytes, EMPTY_BYTES, keyText, type Random, type Revision } from '@holdfast/io';
 import { Condition, HoldfastError, keyBehind, OpKind, SEEN_ROWS_MAX, SeenRowsBuilder } from '@holdfast/wire';
+import { capture } from '../arguments/capture.ts';
 import { TRANSACTION, TRANSACTION_KEYS } from '../arguments/data-signatures.ts';
 import { badRequest } from '../arguments/rules.ts';
 import { checkMethods } from '../arguments/signature.ts';
@@ -152,9 +153,14 @@ export class TransactionKeys<T> {
    *
    * @throws HoldfastError `HF_UNSUPPORTED` over a gateway; `HF_BAD_REQUEST` for other options, such as `reverse`
    */
-  async *scan(
+  scan(
     options: Pick<ScanCallOptions, 'start' | 'end' | 'prefix' | 'limit' | 'pageSize'> = {},
   ): AsyncGenerator<Row<T>, void, undefined> {
+    // A generator would read the bounds only when its first row is requested.
+    return this.#scan(capture(options));
+  }
+
+  async *#scan(options: ScanCallOptions): AsyncGenerator<Row<T>, void, undefined> {
     const attempt = this.#open();
     const { keyspace } = this.#requests;
     const { start: first, end } = intervalOf(options);

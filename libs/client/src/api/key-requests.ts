@@ -108,7 +108,7 @@ export class KeyRequests<T> {
     idempotencyKey: idempotencyKeyBytes(options.idempotencyKey),
     consistency: levelOf(options),
     minRevision: options.minRevision,
-    context: options.context,
+    context: options.context && copyBytes(options.context),
     deadlineMs: options.deadlineMs,
   });
 
@@ -122,7 +122,7 @@ export class KeyRequests<T> {
     idempotencyKey: idempotencyKeyBytes(options.idempotencyKey),
     consistency: levelOf(options),
     minRevision: options.minRevision,
-    context: options.context,
+    context: options.context && copyBytes(options.context),
     deadlineMs: options.deadlineMs,
   });
 

@@ -56,7 +56,7 @@ export interface DeleteRangeCallOptions
 
 export interface DeleteOptions extends WriteCallOptions {
   /** Only if the key has exactly this revision; otherwise `HF_PRECONDITION_FAILED`. */
-  readonly ifRevision?: number | undefined;
+  readonly ifRevision?: number;
 }
 
 export interface SetOptions extends WriteCallOptions {
@@ -79,9 +79,9 @@ export interface IncrementOptions extends Omit<WriteCallOptions, 'context'> {
 /** The condition of a `compareAndSet`: exactly one of the two. */
 export interface CompareOptions extends SetOptions {
   /** The key has exactly this revision. */
-  readonly ifRevision?: number | undefined;
+  readonly ifRevision?: number;
   /** The key has no value. */
-  readonly ifAbsent?: boolean | undefined;
+  readonly ifAbsent?: boolean;
 }
 
 export interface WatchCallOptions extends Bounds {

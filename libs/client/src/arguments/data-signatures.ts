@@ -85,11 +85,14 @@ export const ATOMIC_STEPS: Signatures<AtomicSteps<unknown>> = {
 };
 
 const conditions = object({ revision, exists: boolean, value });
-const condition: Rule = (given) =>
-  conditions(given) ??
-  (Object.values(given as object).filter((part) => part !== undefined).length === 1
+const condition: Rule = (given) => {
+  const problem = conditions(given);
+  if (problem !== undefined) return problem;
+  const parts = Object.values(given as object);
+  return parts.length === 1 && parts[0] !== undefined
     ? undefined
-    : ' must have exactly one of revision, exists and value');
+    : ' must have exactly one of revision, exists and value, which must not be undefined';
+};
 
 export const ATOMIC: Signatures<Atomic<unknown>> = {
   ...ATOMIC_STEPS,

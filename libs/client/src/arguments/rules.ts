@@ -102,9 +102,12 @@ export function implementing(expected: string, ...methods: readonly string[]): R
   );
 }
 
+/** Ignoring one of these, as in `{ ifRevision: item?.revision }`, would make a conditional write unconditional. */
+const CONDITIONS: ReadonlySet<string> = new Set(['ifRevision', 'ifAbsent']);
+
 /**
- * An object with no other properties than `fields`. A property whose value is undefined counts as absent. The cost depends on
- * the properties that the object has, and not on those that it could have.
+ * An object with no other properties than `fields`. A property whose value is undefined counts as absent, unless it is a
+ * condition. The cost depends on the properties that the object has, and not on those that it could have.
  */
 export function object<T>(fields: Fields<T>, ...required: readonly (keyof T & string)[]): Rule {
   const rules = new Map<string, Rule>(Object.entries(fields));
@@ -121,6 +124,7 @@ export function object<T>(fields: Fields<T>, ...required: readonly (keyof T & st
     if (!isObject(value) || (!isLiteral && tagOf(value) !== 'Object'))
       return ` must be an object, not ${describe(value)}`;
     for (const name in value) {
+      if (value[name] === undefined && CONDITIONS.has(name)) return `.${name} must not be undefined`;
       const problem = checkField(name, value[name]);
       if (problem !== undefined) return problem;
     }

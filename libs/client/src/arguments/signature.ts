@@ -68,6 +68,17 @@ export function checked<T extends object>(target: T, signatures: NoInfer<Signatu
   return view;
 }
 
+/**
+ * Makes `await` of a builder reject, because it would otherwise succeed without sending anything. The method is not part of
+ * the type, so that linters do not take each step of the builder for a promise.
+ */
+export function rejectAwait(prototype: object, detail: string): void {
+  const value = (_: unknown, rejected?: (reason: unknown) => unknown): Promise<unknown> =>
+    Promise.reject(badRequest(detail)).catch(rejected);
+  // oxlint-disable-next-line unicorn/no-thenable -- This is how an `await` is detected.
+  Object.defineProperty(prototype, 'then', { value });
+}
+
 function checking(name: string, signature: Signature, method: Callable): Callable {
   return function (...given) {
     try {

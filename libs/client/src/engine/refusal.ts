@@ -86,13 +86,21 @@ export function refusalOf(operation: Operation): HoldfastError | undefined {
   return jsonRefusal(operation);
 }
 
+const SPACE = 0x20;
+
 /** Every value that queries and indexes take for JSON must be readable for them. */
 function jsonRefusal({
   kind,
   contentType,
   value = EMPTY_BYTES,
 }: Operation | RequestedStep): HoldfastError | undefined {
-  if (!writesValue(kind) || contentType === undefined || !isJsonType(keyText(contentType))) return undefined;
+  if (!writesValue(kind) || contentType === undefined) return undefined;
+  // HTTP trims the value of a header field, so such a type could not be stored or returned through a gateway.
+  if (contentType[0] === SPACE || contentType.at(-1) === SPACE)
+    return new HoldfastError('HF_BAD_REQUEST', {
+      detail: 'a content type must not begin or end with a space',
+    });
+  if (!isJsonType(keyText(contentType))) return undefined;
   const problem = findJsonProblem(value);
   if (problem === undefined) return undefined;
   return new HoldfastError('HF_BAD_REQUEST', { detail: `the value is not valid JSON: ${problem}` });

@@ -39,12 +39,12 @@ export interface ChangingStatement {
 
 /**
  * Changes each row independently. The write requires the revision that matched the condition; after a conflict, the row
- * is evaluated again.
+ * is evaluated again. The page is complete unless a repetition could still change one of its rows.
  */
 export async function changePage(
   statement: ChangingStatement,
   rows: readonly string[],
-): Promise<ChangedRows> {
+): Promise<{ readonly changes: ChangedRows; readonly isComplete: boolean }> {
   const changes: Promise<Fate>[] = [];
   for (const text of rows) {
     if (statement.pacing.isOver) await statement.pacing.wait();
@@ -60,12 +60,15 @@ export async function changePage(
       : [],
   );
   const count = (of: Fate): number => fates.filter((fate) => fate === of).length;
-  return {
+  const isOpen = (fate: Fate): boolean =>
+    fate === 'unknown' || (fate instanceof HoldfastError && fate.retryable);
+  const counts = {
     changed: count('changed'),
     unknown: count('unknown'),
     failed: failures.length,
     failures: failures.slice(0, FAILED_ROWS_MAX),
   };
+  return { changes: counts, isComplete: !fates.some(isOpen) };
 }
 
 function keyOf(text: string): string {

@@ -1,5 +1,5 @@
 import { asError, type Revision } from '@holdfast/io';
-import { beginsWithExplain, QueryError } from '@holdfast/query';
+import { beginsWithExplain, beginsWithWrite, QueryError } from '@holdfast/query';
 import { HoldfastError, Consistency } from '@holdfast/wire';
 import type { ConsistencyName, WriteCallOptions } from '../api/options.ts';
 import { parseExactJson, stringifyExactJson } from '../api/exact-json.ts';
@@ -33,13 +33,13 @@ export function sql(parts: TemplateStringsArray, ...parameters: readonly unknown
 }
 
 export interface QueryOptions extends Omit<WriteCallOptions, 'consistency' | 'context'> {
-  /** Default `strong`. */
+  /** Default `strong`, which is the only level of an `UPDATE` or `DELETE`. */
   readonly consistency?: ConsistencyName | undefined;
   /** With `bounded`: greatest age of the response, in milliseconds. */
   readonly maxStalenessMs?: number | undefined;
   /** With a weaker level: the lowest acceptable revision. */
   readonly minRevision?: number | undefined;
-  /** Read the state at this revision. */
+  /** Read the state at this revision. An `UPDATE` or `DELETE` rejects it. */
   readonly revision?: number | undefined;
   /** Rows per request, at most 1,000. */
   readonly pageSize?: number | undefined;
@@ -50,8 +50,10 @@ export interface QueryOptions extends Omit<WriteCallOptions, 'consistency' | 'co
 /**
  * The rows of a statement. Pages are loaded on demand and all show the same revision.
  *
- * Awaiting it runs the statement once and returns all rows, like {@link all}. Each iteration and each call of a method runs the
- * statement again. An `UPDATE` or `DELETE` that could not change all of its rows throws a {@link StatementError}, except in
+ * Awaiting it runs the statement once and returns all rows, like {@link all}. Each iteration and each call of a method runs a
+ * `SELECT` again. An `UPDATE` or `DELETE` runs at most once per object, and later uses share its result or its error.
+ *
+ * An `UPDATE` or `DELETE` that could not change all of its rows throws a {@link StatementError}, except in
  * {@link changes}, whose result has the failures.
  */
 export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
@@ -64,6 +66,7 @@ export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
   readonly #bigint: boolean;
   #revision: Revision | undefined;
   #awaited: Promise<T[]> | undefined;
+  #written: Promise<readonly StatementPage[]> | undefined;
 
   constructor(text: string, pages: () => AsyncGenerator<StatementPage, void, undefined>, bigint: boolean) {
     this.#text = text;
@@ -76,8 +79,21 @@ export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
     return this.#revision;
   }
 
-  /** The `changes` of each page include those of the earlier pages. */
   async *#pages(): AsyncGenerator<StatementPage, void, undefined> {
+    yield* holds(beginsWithWrite, this.#text) === true
+      ? await (this.#written ??= this.#write())
+      : this.#run();
+  }
+
+  /** Runs a writing statement to its end. It returns no rows, so only its last page is kept. */
+  async #write(): Promise<readonly StatementPage[]> {
+    let last: readonly StatementPage[] = [];
+    for await (const page of this.#run()) last = [page];
+    return last;
+  }
+
+  /** The `changes` of each page include those of the earlier pages. */
+  async *#run(): AsyncGenerator<StatementPage, void, undefined> {
     let changes: ChangedRows | undefined;
     try {
       for await (const page of this.#load()) {
@@ -134,7 +150,8 @@ export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
 
   /** For `EXPLAIN`: the execution plan. @throws HoldfastError `HF_BAD_REQUEST` for any other statement, which is not run. */
   async plan(): Promise<StatementPage['plan']> {
-    if (lacksExplain(this.#text)) throw badRequest('plan() needs a statement that begins with EXPLAIN');
+    if (holds(beginsWithExplain, this.#text) === false)
+      throw badRequest('plan() needs a statement that begins with EXPLAIN');
     for await (const { plan } of this.#pages()) return plan;
     return undefined;
   }
@@ -154,7 +171,6 @@ export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
   }
 }
 
-/** Each call of the returned function executes the statement again. */
 export function queryOver<T>(
   runner: StatementRunner,
   { text, parameters }: Statement,
@@ -185,12 +201,12 @@ export function queryOver<T>(
   );
 }
 
-/** False for an invalid statement, whose execution reports what is wrong with it. */
-function lacksExplain(text: string): boolean {
+/** Undefined for an invalid statement, whose execution reports what is wrong with it. */
+function holds(test: (text: string) => boolean, text: string): boolean | undefined {
   try {
-    return !beginsWithExplain(text);
+    return test(text);
   } catch (error) {
-    if (error instanceof QueryError) return false;
+    if (error instanceof QueryError) return undefined;
     throw error;
   }
 }

@@ -14,6 +14,7 @@ import {
 } from '@holdfast/query';
 import { Consistency, HoldfastError, OpKind } from '@holdfast/wire';
 import { execute } from '../api/promise-sink.ts';
+import { capture } from '../arguments/capture.ts';
 import type { OpResult } from '../operation.ts';
 import type { Transport } from '../transport.ts';
 import { changePage, spanOfKey } from './change-page.ts';
@@ -44,7 +45,8 @@ export class RangeStatements implements StatementRunner {
     this.#clock = clock;
   }
 
-  async page(request: StatementRequest): Promise<StatementPage> {
+  async page(given: StatementRequest): Promise<StatementPage> {
+    const request = capture(given);
     const cursor = decodeStatementCursor(request);
     const nowMs = cursor?.nowMs ?? this.#clock.wallMs();
     try {
@@ -64,6 +66,14 @@ export class RangeStatements implements StatementRunner {
       throw apiErrorOf(error);
     }
   }
+}
+
+/** @throws HoldfastError `HF_BAD_REQUEST` when a change would select its rows from an old state, and so miss some. */
+function checkReadsLatest({ consistency = Consistency.strong, revision = 0 }: StatementRequest): void {
+  if (consistency === Consistency.strong && revision === 0) return;
+  const detail =
+    'UPDATE and DELETE work on the latest state: they take no revision, and no consistency but strong';
+  throw new HoldfastError('HF_BAD_REQUEST', { detail });
 }
 
 /** Converts errors of the query library to those of the API. */
@@ -117,6 +127,7 @@ class StatementRun {
       const detail = 'EXPLAIN ANALYZE runs a SELECT only; EXPLAIN shows the plan of a change';
       throw new HoldfastError('HF_QUERY_INVALID', { detail });
     }
+    if (kind !== 'select') checkReadsLatest(this.#request);
     const { rowsMax, isStreamed = false } = this.#request;
     const pageRows =
       rowsMax === undefined && isStreamed && kind === 'select'
@@ -137,8 +148,9 @@ class StatementRun {
           };
     if (kind === 'select') return { ...page, ...next };
     const record = this.#record();
-    await record?.begin(this.#keyspaceId);
-    const changes = await changePage(
+    const completed = await record?.begin(this.#keyspaceId);
+    if (completed !== undefined) return { ...completed, rows: [], reads: page.reads };
+    const { changes, isComplete } = await changePage(
       {
         transport: this.#transport,
         clock: this.#clock,
@@ -154,8 +166,9 @@ class StatementRun {
       },
       page.rows,
     );
-    if (position === undefined && changes.unknown === 0) await record?.end();
-    return { rows: [], revision: page.revision, changes, reads: page.reads, ...next };
+    const result = { revision: page.revision, changes, ...next };
+    if (isComplete) await record?.complete(this.#keyspaceId, result);
+    return { ...result, rows: [], reads: page.reads };
   }
 
   #record(): StatementRecord | undefined {
@@ -163,7 +176,7 @@ class StatementRun {
     const leftMs = (): number => Math.max(1, this.#endsAtMs - this.#clock.monotonicMs());
     return (
       idempotencyKey &&
-      new StatementRecord(this.#transport, this.#request, idempotencyKey, this.#rows.keyspace, leftMs)
+      new StatementRecord(this.#transport, this.#request, idempotencyKey, this.#rows, leftMs)
     );
   }
 
@@ -171,7 +184,9 @@ class StatementRun {
     const refusal = revisionRefusal(this.#request);
     if (refusal !== undefined) throw refusal;
     const { revision = 0, consistency } = this.#request;
-    const run = this.#select(this.#rows.keys, consistency);
+    // A change must not take a weak default from its keyspace.
+    const level = this.#planned.kind === 'select' ? consistency : Consistency.strong;
+    const run = this.#select(this.#rows.keys, level);
     try {
       return await run.page(cursor, pageRows, revision);
     } catch (error) {

@@ -1,6 +1,7 @@
 import { decodeUtf8, type Random, type Revision, utf8 } from '@holdfast/io';
 import { HoldfastError, OpKind } from '@holdfast/wire';
 import { execute } from '../api/promise-sink.ts';
+import { capture } from '../arguments/capture.ts';
 import type { StatementPage, StatementRequest, StatementRunner } from '../query/statement.ts';
 import type { Transport } from '../transport.ts';
 import { jsonOf } from './rest-problem.ts';
@@ -22,7 +23,14 @@ export class RestStatements implements StatementRunner {
   }
 
   async page(request: StatementRequest): Promise<StatementPage> {
-    const { text, parameters, cursor, rowsMax = 1000, idempotencyKey = this.#newKey(), ...others } = request;
+    const {
+      text,
+      parameters,
+      cursor,
+      rowsMax = 1000,
+      idempotencyKey = this.#newKey(),
+      ...others
+    } = capture(request);
     const { isStreamed: _, ...options } = others;
     const members = JSON.stringify({ query: text, cursor, limit: rowsMax }).slice(0, -1);
     const value = utf8(`${members},"parameters":[${parameters.join(',')}]}`);

@@ -38,6 +38,12 @@ export function beginsWithExplain(text: string): boolean {
   return new TokenStream(text).tookWords('EXPLAIN');
 }
 
+/** Whether a statement begins with `UPDATE` or `DELETE`. @throws QueryError like {@link beginsWithExplain} */
+export function beginsWithWrite(text: string): boolean {
+  const tokens = new TokenStream(text);
+  return tokens.tookWords('UPDATE') || tokens.tookWords('DELETE');
+}
+
 class StatementParser {
   readonly #tokens: TokenStream;
   readonly #expressions: ExpressionParser;

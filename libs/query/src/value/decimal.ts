@@ -54,7 +54,7 @@ export function isInteger(value: Numeric): boolean {
 
 /**
  * Converts an exact value to the result of an operation, which every client can read: an integer with all its digits, or the
- * nearest double. Undefined when it is too large for that.
+ * nearest double. Undefined when it is too large for that, or so small that it would become 0.
  *
  * @param ofIntegers all operands were integers
  */
@@ -69,7 +69,7 @@ export function toResult(exact: Numeric | undefined, ofIntegers: boolean): Numer
     return new Decimal(coefficient, exponent);
   }
   const double = Number(`${coefficient}e${exponent}`);
-  return Number.isFinite(double) ? parseNumeric(double.toExponential()) : undefined;
+  return Number.isFinite(double) && double !== 0 ? parseNumeric(double.toExponential()) : undefined;
 }
 
 export function parseNumeric(text: string): Numeric {

@@ -130,9 +130,9 @@ it('cursors continue between values that an index truncates', async () => {
 it('the client reads every number that a statement computes', async () => {
   await within(client.keyspaces.create('numbers'));
   const rows = client.keyspace('numbers', json<unknown>());
-  const doubles = [10, 0.1, 1 / 3, -2 / 7, 2 ** 85 / 3, 5e-324, 1e300, 123_456.789_012_345_67];
+  const doubles = [10, 0.1, 1 / 3, -2 / 7, 2 ** 85 / 3, 1e-320, 1e20, 1e300, 123_456.789_012_345_67];
   await within(rows.setMany(doubles.map((n, i) => [`k${i}`, { n }] as const)));
-  for (const value of ['n / 3 + 100', 'n * 1.1', 'ROUND(n / 7, 18)', '-n % 0.7 - n']) {
+  for (const value of ['n + 1', 'n / 3 + 100', 'n * 1.1', 'ROUND(n / 7, 18)', '-n % 0.7 - n']) {
     expect(await within(change(`UPDATE numbers SET n = ${value} WHERE TRUE`))).toMatchObject({
       changed: doubles.length,
     });
@@ -165,4 +165,77 @@ it('names the unique index that two rows of a transaction violate, whichever ran
     transaction,
   });
   expect(await failure(written)).toMatchObject({ code: 'HF_NOT_UNIQUE', conflict: { index: 'by_mail' } });
+});
+
+it.each([
+  ['repeated_delete', 'DELETE FROM repeated_delete WHERE z = 8'],
+  ['repeated_update', 'UPDATE repeated_update SET z = 9 WHERE z = 8'],
+])('repeating a completed statement changes nothing and returns its first counts: %s', async (name, text) => {
+  await within(client.keyspaces.create(name));
+  const rows = client.keyspace(name, json<unknown>());
+  const write = (...keys: string[]): Promise<unknown> =>
+    within(rows.setMany(keys.map((key) => [key, { z: 8 }] as const)));
+  const run = (): Promise<unknown> =>
+    within(client.query(text, [], { idempotencyKey: name, pageSize: 1 }).changes());
+  // The cursor after the long key does not fit into one key of the record.
+  await write('a'.repeat(1000), 'c');
+  const first = await run();
+  expect(first).toMatchObject({ changed: 2 });
+  await write('a', 'b', 'c', 'd');
+  expect(await run()).toEqual(first);
+  expect(await within(client.query(`SELECT key FROM ${name} WHERE z = 8`).all())).toHaveLength(4);
+  expect(await within(client.operation(name))).toMatchObject({
+    succeeded: true,
+    keys: [{ key: new Uint8Array(0) }],
+    payload: new Uint8Array(0),
+  });
+});
+
+it('a writing statement runs once per query object, on the latest state only, and does not underflow', async () => {
+  await within(client.keyspaces.create('single'));
+  const rows = client.keyspace('single', json<unknown>());
+  const { revision } = await within(rows.set('a', { n: 0, tiny: 1e-300 }));
+  const text = 'UPDATE single SET n = n + 1 WHERE TRUE';
+  const query = client.query(text);
+  await within(Promise.all([query, query.all(), query.first()]));
+  expect(await within(query.changes())).toMatchObject({ changed: 1 });
+  for (const options of [{ consistency: 'eventual' }, { revision }] as const)
+    expect(await failure(client.query(text, [], options).all())).toMatchObject({ code: 'HF_BAD_REQUEST' });
+  expect(await within(change('UPDATE single SET tiny = tiny * tiny WHERE TRUE'))).toMatchObject({
+    failed: 1,
+  });
+  expect((await within(rows.get('a')))?.value).toEqual({ n: 1, tiny: 1e-300 });
+});
+
+it('a buffer can be reused as soon as a method returns', async () => {
+  await within(client.keyspaces.create('reused'));
+  const rows = client.keyspace('reused', bytes);
+  const writes: readonly ((buffer: Uint8Array) => Promise<unknown>)[] = [
+    (buffer) => rows.set(buffer, buffer),
+    (buffer) => rows.atomic().set(buffer, buffer).commit(),
+    (buffer) => client.batch().set(rows, buffer, buffer).send(),
+    (buffer) => client.execute({ kind: OpKind.put, keyspace: 'reused', key: buffer, value: buffer }),
+  ];
+  for (const [i, write] of writes.entries()) {
+    const buffer = Uint8Array.of(i + 1);
+    const written = write(buffer);
+    buffer.fill(99);
+    await within(written);
+    expect((await within(rows.get(Uint8Array.of(i + 1))))?.value).toEqual(Uint8Array.of(i + 1));
+  }
+});
+
+it('rejects an undefined condition, an awaited builder and a content type with surrounding space', async () => {
+  const rows = client.keyspace('default', json<unknown>());
+  const missing = { ifRevision: undefined } as never;
+  for (const call of [
+    () => rows.delete('a', missing),
+    () => rows.set('a', 1, missing),
+    () => client.batch().delete(rows, 'a', missing).send(),
+    () => rows.atomic().set('a', 1),
+    () => client.batch().set(rows, 'a', 1),
+    () => rows.set('a', 1, { contentType: ' text/plain' }),
+  ]) {
+    expect(await failure(Promise.resolve().then<unknown>(call))).toMatchObject({ code: 'HF_BAD_REQUEST' });
+  }
 });

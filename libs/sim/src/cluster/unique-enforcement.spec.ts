@@ -60,7 +60,7 @@ describe('a unique index', () => {
           contentType: V8_TYPE,
         }),
       );
-    expect(await put({ mail: 'a@x', since: new Date(0) })).toBe('HF_BATCH_TOO_LARGE');
+    expect(await put({ mail: 'a@x', since: new Date(0) })).toBe('HF_VALUE_NOT_INDEXABLE');
     expect(await put({ 'größe€': 1, since: new Date(0) })).toBe('ok');
     await calm.within(client.indexes.create('default', 'size', ['"größe€"'], { unique: true }));
     const { state, reason } = await built('size');

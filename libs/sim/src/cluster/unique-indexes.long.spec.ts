@@ -138,7 +138,7 @@ describe('a unique index', () => {
     expect(await outcome(users.set('zoe', { mails: ['b', `${long}2`] }))).toBe('ok');
     expect(await outcome(users.set('kim', { mails: ['c', `${long}2`] }))).toBe('by-mail default zoe');
     expect(await outcome(users.set('kim', { mails: Array.from({ length: 200 }, (_, i) => `${i}`) }))).toBe(
-      'HF_BATCH_TOO_LARGE',
+      'HF_VALUE_NOT_INDEXABLE',
     );
   });
 

@@ -1,5 +1,4 @@
 import { EMPTY_BYTES } from '@holdfast/io';
-import { UNIQUE_VALUES_MAX } from '@holdfast/index';
 import type { Tree } from '@holdfast/lsm';
 import {
   type DataRequestReader,
@@ -37,7 +36,7 @@ import { firstFingerprintOf, RequestFingerprints } from './request-fingerprint.t
 import { addPut, refusesTtl, writeKindOf } from './write-kinds.ts';
 import { RETRY_AFTER_MS } from './write-waiter.ts';
 
-const INDEX_RULES = `in unique indexes, a row must not be a Deno KV value that JSON cannot represent (with a Date, Map or undefined), it has at most ${UNIQUE_VALUES_MAX} values, and a write adds at most ${CLAIMS_MAX}; the writes of a transaction count as at most ${TRANSACTION_INDEX_BYTES_MAX} bytes in indexes`;
+const INDEX_RULES = `in unique indexes, a write adds at most ${CLAIMS_MAX} values; the writes of a transaction count as at most ${TRANSACTION_INDEX_BYTES_MAX} bytes in indexes`;
 
 /** Adds writes of calls to the next commands of their ranges. */
 export class WriteExecutor {

@@ -89,9 +89,9 @@ export class ClaimLocks {
    * wait for its locks could have them
    */
   async lock({ claimed, left }: ClaimChanges, isFirst: boolean): Promise<ClaimResult> {
-    if (claimed.length > CLAIMS_MAX || claimed.some(({ key }) => key.length === UNCLAIMABLE.length)) {
-      return { kind: 'failed', code: 'HF_BATCH_TOO_LARGE' };
-    }
+    if (claimed.some(({ key }) => key.length === UNCLAIMABLE.length))
+      return { kind: 'failed', code: 'HF_VALUE_NOT_INDEXABLE' };
+    if (claimed.length > CLAIMS_MAX) return { kind: 'failed', code: 'HF_BATCH_TOO_LARGE' };
     const twice = claimedTwice(claimed);
     if (twice.length > 0) return this.#refuseTwice(twice);
     const giving = new Map(left.map(({ key, row }) => [keyText(key), row]));

@@ -45,24 +45,48 @@ export function parseExactJson(text: string, bigint = false): unknown {
 
 /** Whether `JSON.parse` would change a number of this valid document. */
 export function losesDigits(text: string): boolean {
-  return LONG_NUMBER.test(text) && !numbersOf(text).every(isExact);
+  return LONG_NUMBER.test(text) && !numbersOf(text).every(([source]) => isExact(source));
 }
 
 const CHANGED = 'a number in it has more digits than a JavaScript number can hold';
 
 /**
  * Like `JSON.stringify`, but never loses a value: it would write `NaN`, infinities and invalid dates as `null`, a `Map` or a
- * promise as `{}`, and a typed array as an object.
+ * promise as `{}`, and a typed array as an object. A number beyond 2^53 is written with an exponent, because a statement
+ * takes plain digits for an exact integer, and would compute results from it that no double can hold.
  *
  * @param bigint write a `bigint` as an integer
  * @throws RangeError for such a value. TypeError for a value without a JSON form.
  */
 export function stringifyExactJson(value: unknown, bigint = false): string | undefined {
-  const text = bigint
-    ? json.stringify(value, (_name, part) => (typeof part === 'bigint' ? rawJson(String(part)) : part))
-    : (JSON.stringify(value) as string | undefined);
-  if (text !== undefined && MAY_BE_LOST.test(text)) checkKept(value);
-  return text;
+  const text = bigint ? json.stringify(value, withRawNumbers) : (JSON.stringify(value) as string | undefined);
+  if (text === undefined) return undefined;
+  if (MAY_BE_LOST.test(text)) checkKept(value);
+  return (bigint && hasBigintJson) || !LONG_INTEGER.test(text) ? text : withExponents(text);
+}
+
+const LONG_INTEGER = /(?:^|[:,[])-?\d{16}/;
+
+function isLargeDouble(value: unknown): value is number {
+  return Number.isInteger(value) && !Number.isSafeInteger(value);
+}
+
+function withRawNumbers(_name: string, part: unknown): unknown {
+  if (typeof part === 'bigint') return rawJson(String(part));
+  return hasBigintJson && isLargeDouble(part) ? rawJson(part.toExponential()) : part;
+}
+
+/** Rewrites the doubles beyond 2^53 in a valid document. Other digits, from `JSON.rawJSON`, are kept. */
+function withExponents(text: string): string {
+  let result = '';
+  let copied = 0;
+  for (const { 0: source, index } of numbersOf(text)) {
+    const value = Number(source);
+    if (!isLargeDouble(value) || String(value) !== source) continue;
+    result += text.slice(copied, index) + value.toExponential();
+    copied = index + source.length;
+  }
+  return result + text.slice(copied);
 }
 
 /** What `JSON.stringify` writes for the values that it loses. Documents without any need no further check. */
@@ -95,12 +119,12 @@ function rawJson(text: string): unknown {
   return json.rawJSON(text);
 }
 
-function numbersOf(text: string): string[] {
-  const numbers: string[] = [];
+function numbersOf(text: string): RegExpExecArray[] {
+  const numbers: RegExpExecArray[] = [];
   STRING_OR_NUMBER.lastIndex = 0;
   for (let found = STRING_OR_NUMBER.exec(text); found !== null; found = STRING_OR_NUMBER.exec(text)) {
     if (found[0] === '"') STRING_OR_NUMBER.lastIndex = stringEnd(text, STRING_OR_NUMBER.lastIndex);
-    else numbers.push(found[0]);
+    else numbers.push(found);
   }
   return numbers;
 }

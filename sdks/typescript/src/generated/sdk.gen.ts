@@ -93,7 +93,7 @@ export const changeSet = <ThrowOnError extends boolean = false>(options: Options
 /**
  * Delete a part of a keyspace
  *
- * The keys are deleted in parts. Each part is atomic, the whole is not. Repeat with `cursor` until it is absent; when a part fails, the response has the progress so far. With an `Idempotency-Key`, part i has the key `<key>#<i>`. Needs one of `prefix`, `start` and `end`.
+ * The keys are deleted in parts. Each part is atomic, the whole is not. Repeat with `cursor` until it is absent; when a part fails, the response has the progress so far. With an `Idempotency-Key`, part i has the key `<key>#<i>`. Needs one of `prefix`, `start` and `end`; only `prefix` can be empty.
  */
 export const deleteKeys = <ThrowOnError extends boolean = false>(options: Options<DeleteKeysData, ThrowOnError>): RequestResult<DeleteKeysResponses, DeleteKeysErrors, ThrowOnError> => (options.client ?? client).delete<DeleteKeysResponses, DeleteKeysErrors, ThrowOnError>({
     security: [{ scheme: 'bearer', type: 'http' }],

@@ -192,7 +192,8 @@ export async function batch(
       calls.increment(keyspace, key, item.delta, { ...named, ttlMs: item.ttlMs });
       return { ...item, condition: undefined };
     }
-    if (item.op === 'delete') calls.delete(keyspace, key, { ...named, ifRevision });
+    if (item.op === 'delete')
+      calls.delete(keyspace, key, { ...named, ...(ifRevision !== undefined && { ifRevision }) });
     else {
       const options = { ...named, ttlMs: item.ttlMs, contentType: item.contentType };
       if (ifAbsent) calls.compareAndSet(keyspace, key, item.value, { ...options, ifAbsent });

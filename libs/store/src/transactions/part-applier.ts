@@ -46,7 +46,8 @@ export class PartApplier {
     sink: MutationSink | undefined,
   ): Promise<void> | undefined {
     const { rules, rows, transactions, batch } = this.#state;
-    const refusal = rules.refusalOfUnit(unit);
+    // The end of the command would drop the new locks from memory together with the old ones, but not from the tree.
+    const refusal = transactions.isReleased(id) ? 'locked' : rules.refusalOfUnit(unit);
     if (refusal !== undefined) {
       sink?.settled(unit.op, refused(refusal, 0));
       return undefined;

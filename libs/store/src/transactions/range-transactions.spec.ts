@@ -63,6 +63,19 @@ async function valueOf(key: string, revision?: number): Promise<string | undefin
 }
 
 describe('a prepared part', () => {
+  it('is the same in memory and in the tree when one command ends it and prepares it again', async () => {
+    await outcomeOf(prepare());
+    await range.apply((command) => {
+      resolve(Resolution.dropped, 0)(command);
+      command.note(MutationKind.prepare, Uint8Array.of(...ID, ...ANCHOR));
+      command.transaction(0, 1, 0);
+      put('m', 'late')(command);
+    });
+    const stored = new RangeTransactions(AppliedRange.id);
+    await stored.load(tree);
+    expect(stored.locks.held.values()).toEqual(range.transactions.locks.held.values());
+  });
+
   it('carries out all parts of a transaction that was divided with the bounds from before a merge', async () => {
     const another: Fill = (command) => {
       command.note(MutationKind.prepare, Uint8Array.of(...ID, ...ANCHOR));

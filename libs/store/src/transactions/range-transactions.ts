@@ -61,6 +61,11 @@ export class RangeTransactions {
     return this.#released.has(id) ? undefined : this.locks.held.get(id);
   }
 
+  /** Whether the current command has ended the locks of a transaction. */
+  isReleased(id: Uint8Array): boolean {
+    return this.#released.has(id);
+  }
+
   /** Ends the locks of a transaction with the current command. Keeps `id` until that is applied. */
   release(id: Uint8Array, revision: number, batch: WriteBatch): void {
     batch.delete(lockKeyOf(this.#range, id), revision);

@@ -1,4 +1,5 @@
 import { assert } from '@holdfast/io';
+import { WriteBatch } from '@holdfast/lsm';
 import type { CommandReader } from '../command/command-reader.ts';
 import type { MutationSink } from '../command/mutation-sink.ts';
 import { APPLIED, refused } from '../command/outcome.ts';
@@ -24,7 +25,11 @@ export async function applySplitStep(
   }
   if (step.kind === 'trim') {
     const end = step.end.length === 0 ? endOfEntryKeys(range) : step.end;
-    await trimLocalKeys(tree, descriptor, descriptor.foreignFrom ?? end, end, revision, batch);
+    // Replicas can find different entries: the right half removes some when it resolves a transaction from before the split,
+    // on the nodes that have it and in its own time. The result is the same, so this is not part of the command's batch.
+    const trimmed = new WriteBatch();
+    await trimLocalKeys(tree, descriptor, descriptor.foreignFrom ?? end, end, revision, trimmed);
+    tree.apply(trimmed);
   } else {
     const { start, end } = localKeys(range);
     const splitting = descriptor.splitting ?? { right: step.right, key, copied: start };

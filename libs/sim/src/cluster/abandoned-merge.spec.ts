@@ -25,3 +25,36 @@ it('an abandoned merge ends although its right range has just left the node that
   await calm.pass(5_000);
   expect(left.descriptor.merging).toBeUndefined();
 });
+
+it('an abandoned merge ends although the leader of its right range does not have the left one', async () => {
+  const calm = new CalmCluster({ nodes: 4 }).start();
+  const client = calm.connect(0);
+  await calm.within(client.cluster.split('default', 'mango'));
+  await calm.pass(10_000);
+  const { server, replica: left } = leaderOf(calm.cluster, 'man');
+  const { voters } = left.descriptor.conf;
+  const stranger = calm.cluster.servers.find(({ id }) => !voters.includes(id))!;
+  const nodes = [server.id, stranger.id, voters.find((id) => id !== server.id)!];
+  await calm.within(client.cluster.move(leaderOf(calm.cluster, 'mango').replica.id, nodes));
+  const hasMoved = (): boolean => {
+    const conf = stranger.node!.ranges.at(left.descriptor.end)?.descriptor.conf;
+    return (
+      conf?.voters.includes(stranger.id) === true && conf.votersOutgoing.length + conf.learners.length === 0
+    );
+  };
+  await calm.scheduler.runUntil(calm.scheduler.nowUs + 60_000_000, hasMoved);
+  await calm.pass(100);
+  const { server: before, replica: right } = leaderOf(calm.cluster, 'mango');
+  expect(right.descriptor.conf.voters).toContain(stranger.id);
+  right.raft.transferLeadership(stranger.id);
+  before.node!.ranges.wake(right);
+  await calm.pass(300);
+  expect([leaderOf(calm.cluster, 'mango').server.id, left.isLeader]).toEqual([stranger.id, true]);
+
+  // As if the leader had requested the merge just before the last change of the members of the left range.
+  left.proposeStep({ kind: 'begin', right: right.id, generation: right.descriptor.generation });
+  server.node!.ranges.wake(left);
+  const { index } = left.applied;
+  await calm.pass(500);
+  expect([left.applied.index - index, left.descriptor.merging]).toEqual([3, undefined]);
+});

@@ -1,4 +1,5 @@
 import { equalBytes } from '@holdfast/io';
+import { isSettled } from '../membership/next-change.ts';
 import type { RangeDescriptor } from '../range/descriptor.ts';
 
 /** The state of a merge at the leader of the left range: the descriptors that its replicas have applied. */
@@ -40,10 +41,16 @@ export function nextStep(view: MergeView): 'freeze' | 'absorb' | 'abandon' | 'en
  * @param right from a replica or a record, which can be old
  */
 export function isFree(
-  { merging }: Pick<RangeDescriptor, 'merging'>,
-  right: Pick<RangeDescriptor, 'generation' | 'frozen'> | undefined,
+  { merging, conf }: Pick<RangeDescriptor, 'merging' | 'conf'>,
+  right:
+    | (Pick<RangeDescriptor, 'generation' | 'frozen'> & Partial<Pick<RangeDescriptor, 'conf'>>)
+    | undefined,
 ): boolean {
   if (merging === undefined || right === undefined) return false;
+  // A freeze needs this generation and the voters of the left range, which do not change during a merge. The leader of a
+  // right range on other nodes may not have the left one, and would never thaw it.
+  if (right.generation === merging.generation)
+    return right.conf !== undefined && !isSettled(right.conf, conf.voters);
   return right.generation > merging.generation && right.frozen?.attempt !== merging.attempt;
 }
 

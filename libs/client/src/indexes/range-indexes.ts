@@ -206,8 +206,9 @@ export class RangeIndexes implements Indexes {
         else if (record.state === 'dropping') await this.#drop(one, options);
         else if (isUnfinished(record)) await this.#conclude(one, options);
       } catch (error) {
-        // On a conflict, another client is already completing the change.
-        if (!(error instanceof HoldfastError) || error.code !== 'HF_CONFLICT') throw error;
+        // On a conflict, another client is already completing the change. A keyspace can be deleted meanwhile.
+        const code = error instanceof HoldfastError ? error.code : undefined;
+        if (code !== 'HF_CONFLICT' && code !== 'HF_KEYSPACE_NOT_FOUND') throw error;
       }
     }
   }

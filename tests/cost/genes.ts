@@ -57,7 +57,11 @@ export class Genes {
 /** A copy in which a few choices are drawn again or increased. */
 export function mutate(genome: Genome, random: Random): Genome {
   const mutated = { ...genome };
-  for (let changes = randomInteger(random, 1, 2 + (Object.keys(genome).length >> 3)); changes > 0; changes--) {
+  for (
+    let changes = randomInteger(random, 1, 2 + (Object.keys(genome).length >> 3));
+    changes > 0;
+    changes--
+  ) {
     const name = randomPick(random, Object.keys(genome));
     const increased = Math.min(1, mutated[name] + randomInteger(random, 1, 3) / 10);
     mutated[name] = randomChance(random, 0.3) ? increased : draw(random);

@@ -58,7 +58,10 @@ describe.skipIf(!hasScript)('in a terminal (skipped without `script` of util-lin
   beforeAll(async () => {
     cluster = await sharedCluster();
     await holdfast('keyspace', 'create', 'terminal');
-    writeFileSync(join(folder, 'in.ndjson'), '{"key":"a","value":1}\n{"key":"b","value":1,"content_type":"\u00e4"}\n');
+    writeFileSync(
+      join(folder, 'in.ndjson'),
+      '{"key":"a","value":1}\n{"key":"b","value":1,"content_type":"\u00e4"}\n',
+    );
   }, 2 * PATIENCE_MS);
 
   it.each([

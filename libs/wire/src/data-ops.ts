@@ -143,6 +143,11 @@ export function valueBytesMaxOf(kind: number): number {
 export const OpFlag = {
   /** Scan: from the last key to the first. */
   reverse: 1,
+  /**
+   * Write, in the same bit: the sender knows of a limit of the keyspace that the write exceeds, which the node may not have
+   * learned yet. It is sent only because its idempotency key can have a record.
+   */
+  exceedsLimits: 1,
   /** Scan: keys and revisions, no values. */
   keysOnly: 2,
   /** Write: return whether the key had a value before. Costs a read where the write is applied. */

@@ -61,6 +61,8 @@ export class PendingOp
   takesDefaultTtl = false;
   /** The time to live is the default of the keyspace. */
   ttlByDefault = false;
+  /** The write exceeds a limit of its keyspace, and its range has to refuse it unless it has a record of it. */
+  exceedsLimits = false;
   /** The idempotency key belongs to this call only. */
   briefRecord = false;
   /** The idempotency key belongs to this call, which can outlast a brief record. */
@@ -183,6 +185,7 @@ export class PendingOp
     this.expiresAtMs = typeof ttlMs === 'object' ? ttlMs.atMs : 0;
     this.takesDefaultTtl = ttlMs === undefined;
     this.ttlByDefault = false;
+    this.exceedsLimits = false;
     this.briefRecord = operation.briefRecord === true;
     this.isLongCall = operation.briefRecord === 'long-call';
     this.requiredKeyspace = operation.keyspaceId ?? 0;

@@ -75,7 +75,8 @@ export class WriteExecutor {
     const { reader } = call;
     if (refusesTtl(call, op, reader.ttlMs(op))) return;
     const keyspaces = this.#keyspaces;
-    if (keyspaces.hasLimits && excessOf(reader, op, keyspaces.limitsOf) !== undefined) {
+    const exceeds = keyspaces.hasLimits && excessOf(reader, op, keyspaces.limitsOf) !== undefined;
+    if (exceeds || reader.exceedsLimits(op)) {
       this.#refuseExcess(call, op, replica, waiter);
       return;
     }

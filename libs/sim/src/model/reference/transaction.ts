@@ -12,10 +12,7 @@ import { list } from './listing.ts';
 import type { Row, Snapshot } from './versioned-map.ts';
 
 /** Revision 0 stands for a key without a value. */
-type Condition =
-  | { readonly revision: number }
-  | { readonly exists: boolean }
-  | { readonly value: Value };
+type Condition = { readonly revision: number } | { readonly exists: boolean } | { readonly value: Value };
 
 export type KeyCheck = RowKey & Condition;
 

@@ -237,9 +237,11 @@ describe.each([
     expect(await done('keyspace', 'list')).toMatch(new RegExp(`${name} +active +3600000 +99 +none +default`));
     writeFileSync(file('permanent.ndjson'), '{"key":"kept","text":"x"}\n');
     await done('import', file('permanent.ndjson'), '--keyspace', name);
-    expect(JSON.parse(await done('get', 'kept', '--keyspace', name, '--json'))).not.toHaveProperty(
-      'expires_at',
+    const kept: unknown = JSON.parse(
+      (await holdfast('export', '-', '--keyspace', name, '--prefix', 'kept')).out,
     );
+    expect(kept).toMatchObject({ key: 'kept' });
+    expect(kept).not.toHaveProperty('expires_at');
     expect(await done('keyspace', 'status', name)).toMatch(/^NODE .*(\n\d .*){3}\n$/);
     expect(await holdfast('keyspace', 'delete', name)).toMatchObject({
       code: 2,

@@ -5,7 +5,7 @@ import type { RunOptions, RunReport } from './report.ts';
 import { shrink } from './shrink.ts';
 
 /** Finds the planted bug within a moment, after several times the steps that it needs. */
-const SEED = 8;
+const SEED = 6;
 const PLANTED = { canary: 'apply-past-gap' };
 
 describe('shrink', () => {

@@ -114,12 +114,18 @@ class Replay {
     );
   }
 
-  /** The execution of a write at a revision, if it gives the response of the client and the changes of the log. */
-  #executeAt(write: Write, revision: number, endMs: number): Execution | undefined {
+  /**
+   * The execution of a write at a revision, if it gives the response of the client and the changes of the log.
+   * @param written a key that it must write. Whether a row has expired can decide which branch of an unanswered write runs
+   */
+  #executeAt(write: Write, revision: number, endMs: number, written?: Version): Execution | undefined {
     const view = { startMs: write.startMs, endMs };
     for (const before of this.#timeline.snapshots(keysNamed(write.transaction), revision - 1, view)) {
       const execution = execute(before, write.transaction, revision);
       if (execution === undefined || !predicts(execution, write)) continue;
+      const isWritten = (key: Version): boolean =>
+        execution.effects.some((effect) => formatKey(effect) === formatKey(key));
+      if (written !== undefined && !isWritten(written)) continue;
       const isStored = execution.effects.every(({ row, ...key }) => {
         const stored = this.#timeline.at(key, revision);
         if (row === undefined) return stored?.value === undefined;
@@ -149,10 +155,8 @@ class Replay {
     const { revision, committedByMs } = version;
     for (const write of this.#unplaced.get(formatKey(version)) ?? []) {
       if (this.#revisions.has(write) || write.startMs > committedByMs) continue;
-      const execution = this.#executeAt(write, revision, committedByMs);
-      if (execution?.effects.some((effect) => formatKey(effect) === formatKey(version)) === true) {
-        yield [write, execution];
-      }
+      const execution = this.#executeAt(write, revision, committedByMs, version);
+      if (execution !== undefined) yield [write, execution];
     }
   }
 

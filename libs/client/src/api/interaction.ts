@@ -132,9 +132,16 @@ export class TransactionKeys<T> {
     const { keyspace } = this.#requests;
     const revision = await attempt.snapshot(keyspace, bytes);
     const read = { ...this.#requests.get(bytes, {}, revision), deadlineMs: attempt.deadlineMs };
-    const item = await execute(attempt.transport, read, this.#requests.item, attempt.signal);
-    attempt.reads.set(this.#nameOf(bytes), { keyspace, key: bytes, revision: item?.revision ?? 0 });
-    return item;
+    // Before the value is decoded: a function that catches that error has also read the key.
+    const record: KeyRequests<T>['item'] = (result, operation) => {
+      attempt.reads.set(this.#nameOf(bytes), {
+        keyspace,
+        key: bytes,
+        revision: result.found ? result.revision : 0,
+      });
+      return this.#requests.item(result, operation);
+    };
+    return execute(attempt.transport, read, record, attempt.signal);
   }
 
   set(key: Key, value: T, options: Pick<SetOptions, 'ttlMs' | 'contentType'> = {}): void {

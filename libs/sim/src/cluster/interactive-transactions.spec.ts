@@ -1,4 +1,4 @@
-import { type Client, json, type Keyspace } from '@holdfast/client';
+import { type Client, json, type Keyspace, text } from '@holdfast/client';
 import { utf8 } from '@holdfast/io';
 import { Condition, OpKind, SeenRowsBuilder } from '@holdfast/wire';
 import { beforeEach, describe, expect, it } from 'vitest';
@@ -25,6 +25,21 @@ describe('an interactive transaction', () => {
     const options = { limit: 1, reverse: true };
     const last = db.transaction((tx) => tx.in(numbers).scan(options).next());
     await expect(calm.within(last)).rejects.toMatchObject({ code: 'HF_BAD_REQUEST' });
+  });
+
+  it('runs again when a value that it could not decode has changed', async () => {
+    await calm.within(db.keyspace('default', text).set('ant', '{x'));
+    let runs = 0;
+    const increment = db.transaction(async (tx) => {
+      const item = await tx
+        .in(numbers)
+        .get('ant')
+        .catch(() => undefined);
+      if (++runs === 1) await numbers.set('ant', 100);
+      tx.in(numbers).set('ant', (item?.value ?? 0) + 1);
+    });
+    await calm.within(increment);
+    expect((await calm.within(numbers.get('ant')))?.value).toBe(101);
   });
 
   it('sees one state and its own writes, and runs again when that has changed', async () => {

@@ -96,8 +96,6 @@ export class StatementRecord {
    */
   async begin(keyspaceId: number): Promise<PageResult | undefined> {
     const { briefRecord = false } = this.#request;
-    // Nobody can reuse or look up a key that was generated for one call.
-    if (briefRecord === 'long-call') return undefined;
     const lookupMs = Math.min(LOOKUP_MS_MAX, Math.ceil(this.#leftMs() / 4));
     const earlier = briefRecord
       ? undefined
@@ -106,7 +104,7 @@ export class StatementRecord {
     if (earlier !== undefined && (key === undefined || !equalBytes(key, this.#statementKey))) {
       throw new HoldfastError('HF_IDEMPOTENCY_MISMATCH');
     }
-    if (earlier?.keys[0]?.keyspace !== keyspaceId) await this.#write(this.#idempotencyKey);
+    if (this.#isPublic && earlier?.keys[0]?.keyspace !== keyspaceId) await this.#write(this.#idempotencyKey);
     // A lookup needs all ranges to prove that there is no result, so only a repeated page depends on one.
     const isRepeated = await this.#write(this.#pageKey('page', keyspaceId));
     const record = isRepeated
@@ -120,7 +118,6 @@ export class StatementRecord {
 
   /** Call this after the last row of a page. A failure is not reported, because the caller needs the counts. */
   async complete(keyspaceId: number, result: PageResult): Promise<void> {
-    if (this.#request.briefRecord === 'long-call') return;
     try {
       await this.#write(this.#pageKey('result', keyspaceId), this.#keysFor(result));
       await this.#endAfter(result);
@@ -129,8 +126,13 @@ export class StatementRecord {
     }
   }
 
+  /** Nobody can reuse or look up a key that was generated for one call, so only the retries of its page need records. */
+  get #isPublic(): boolean {
+    return this.#request.briefRecord !== 'long-call';
+  }
+
   async #endAfter({ cursor }: PageResult): Promise<void> {
-    if (cursor === undefined)
+    if (cursor === undefined && this.#isPublic)
       await this.#write(derivedKey('end', [this.#idempotencyKey])).catch(ignoreFailure);
   }
 

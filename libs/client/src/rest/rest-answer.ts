@@ -13,6 +13,7 @@ import {
 import type { Operation, OpResult, ReplicaRole } from '../operation.ts';
 import { fromBase64 } from './base64-url.ts';
 import type { HttpAnswer } from './http-exchange.ts';
+import { changesData } from './rest-call.ts';
 import { JsonReader } from './json-reader.ts';
 import { readOperationRecord } from './rest-lookup.ts';
 import { errorOfAnswer, jsonOf, strangerError } from './rest-problem.ts';
@@ -100,7 +101,7 @@ class RestResult implements OpResult {
 export function readRestAnswer(operation: Operation, answer: HttpAnswer): OpResult | HoldfastError {
   const { status } = answer;
   const { kind } = operation;
-  const writes = isWrite(kind);
+  const writes = changesData(operation);
   if (status === 200) {
     if (isRange(operation)) return readRange(operation, answer);
     if (kind === OpKind.lookup) return readLookup(operation, answer);

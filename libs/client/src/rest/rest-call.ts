@@ -4,6 +4,11 @@ import type { Operation, OpSink } from '../operation.ts';
 import type { WindowedWrite } from '../retry/write-windows.ts';
 import type { Ticket } from '../transport.ts';
 
+/** Whether a lost response leaves the outcome unknown. A statement has an idempotency key if it may change rows. */
+export function changesData({ kind, idempotencyKey }: Operation): boolean {
+  return isWrite(kind) || (kind === OpKind.query && idempotencyKey !== undefined);
+}
+
 /** One operation in progress through a gateway. */
 export class RestCall implements Ticket, WindowedWrite {
   readonly serial = 0;
@@ -11,6 +16,8 @@ export class RestCall implements Ticket, WindowedWrite {
   readonly sink: OpSink;
   readonly tag: number;
   readonly isWrite: boolean;
+  /** Its attempts have a `WriteWindow`. Those of a statement do not, because the gateway writes its rows. */
+  readonly hasWindow: boolean;
   readonly idempotent: boolean;
   /** Its size for the limits of the client. */
   readonly bytes: number;
@@ -37,7 +44,8 @@ export class RestCall implements Ticket, WindowedWrite {
     this.operation = operation;
     this.sink = sink;
     this.tag = tag;
-    this.isWrite = isWrite(operation.kind);
+    this.isWrite = changesData(operation);
+    this.hasWindow = isWrite(operation.kind);
     this.idempotent = (operation.idempotencyKey?.length ?? 0) > 0 || operation.kind === OpKind.changeSet;
     this.bytes = 64 + operation.key.length + (operation.value?.length ?? 0);
   }

@@ -1,4 +1,5 @@
 import { decodeUtf8, type Random, type Revision, utf8 } from '@holdfast/io';
+import { beginsWithWrite, QueryError } from '@holdfast/query';
 import { HoldfastError, OpKind } from '@holdfast/wire';
 import { execute } from '../api/promise-sink.ts';
 import { capture } from '../arguments/capture.ts';
@@ -28,7 +29,7 @@ export class RestStatements implements StatementRunner {
       parameters,
       cursor,
       rowsMax = 1000,
-      idempotencyKey = this.#newKey(),
+      idempotencyKey = mayWrite(text) ? this.#newKey() : undefined,
       ...others
     } = capture(request);
     const { isStreamed: _, ...options } = others;
@@ -56,5 +57,15 @@ export class RestStatements implements StatementRunner {
   #newKey(): Uint8Array {
     const digits = Array.from({ length: 4 }, () => this.#random.nextU32().toString(36));
     return utf8(`query-${digits.join('')}`);
+  }
+}
+
+/** A statement that cannot be read here is left to the gateway, which explains the error. */
+function mayWrite(text: string): boolean {
+  try {
+    return beginsWithWrite(text);
+  } catch (error) {
+    if (error instanceof QueryError) return true;
+    throw error;
   }
 }

@@ -15,6 +15,7 @@ import type {
   HttpSending,
   HttpStream,
 } from './http-exchange.ts';
+import { RestStatements } from './rest-statements.ts';
 import { RestTransport } from './rest-transport.ts';
 
 type Outcome = HttpAnswer | HttpFailure;
@@ -77,7 +78,7 @@ beforeEach(() => {
     token: 'secret',
     deadlineMs: 5000,
   });
-  client = new Client({ transport, clock });
+  client = new Client({ transport, clock, statements: new RestStatements(transport, random) });
 });
 
 const failing = (promise: Promise<unknown>): Promise<HoldfastError> =>
@@ -551,4 +552,13 @@ it('reports not_applied for writes whose connection was not established before t
     results: [unsent, unsent],
   });
   expect(http.cancelled).toBe(2);
+});
+
+it.each([
+  ['UPDATE t SET n = n + 1 WHERE TRUE', 'unknown'],
+  ['SELECT n FROM t', 'not_applied'],
+])('after a lost response and a refused retry, %s has the outcome %s', async (text, outcome) => {
+  http.answers = [failure(true), problem('HF_UNAUTHENTICATED', 'not_applied')];
+  const failed = failing(client.statements.page({ text, parameters: [] }));
+  expect(await failed).toMatchObject({ code: 'HF_UNAUTHENTICATED', outcome });
 });

@@ -197,7 +197,7 @@ export class RestTransport implements Transport {
       calls.length === 1
         ? restRequest(first.operation, leftMs, this.#authorization, first.maybeApplied)
         : batchRequest(calls.map(operationOf), leftMs, this.#authorization);
-    const headers = first.isWrite ? { ...request.headers, ...this.#openWindow(calls) } : request.headers;
+    const headers = first.hasWindow ? { ...request.headers, ...this.#openWindow(calls) } : request.headers;
     const cancel = http.send({ ...request, headers }, (outcome) => this.#answered(calls, outcome));
     const leave = byTheLast(calls.length, cancel);
     const withdraw = (): void => {
@@ -239,7 +239,8 @@ export class RestTransport implements Transport {
       if (!call.isWrite || result === 'alone') continue;
       const hasClock =
         result instanceof HoldfastError ? result.code === 'HF_WRITE_EXPIRED' : !result.replayed;
-      if (hasClock) this.#windows.executed(call, result.revision ?? 0, this.#options.clock.monotonicMs());
+      if (hasClock && call.hasWindow)
+        this.#windows.executed(call, result.revision ?? 0, this.#options.clock.monotonicMs());
       if (result.outcome === 'not_applied') continue;
       call.maybeApplied = true;
       supersedeAttempt(call);

@@ -239,3 +239,16 @@ it('rejects an undefined condition, an awaited builder and a content type with s
     expect(await failure(Promise.resolve().then<unknown>(call))).toMatchObject({ code: 'HF_BAD_REQUEST' });
   }
 });
+
+it('the retry of a page under a key that belongs to one call returns the first counts', async () => {
+  await within(client.keyspaces.create('retried'));
+  await within(client.keyspace('retried', json<unknown>()).set('a', { n: 0 }));
+  const request = {
+    text: 'UPDATE retried SET n = 1 WHERE n = 0',
+    parameters: [],
+    idempotencyKey: utf8('generated'),
+    briefRecord: 'long-call',
+  } as const;
+  await within(client.statements.page(request));
+  expect((await within(client.statements.page(request))).changes).toMatchObject({ changed: 1 });
+});

@@ -38,3 +38,16 @@ describe('a write that is repeated under its idempotency key gets its first resp
     expect(await commit('first')).toMatchObject({ revision, replayed: true });
   });
 });
+
+it('a transaction is not applied again to one keyspace after another of its keyspaces was recreated', async () => {
+  await calm.within(client.keyspaces.create('other'));
+  const commit = (): Promise<unknown> => {
+    const transaction = rows.atomic().increment('paid');
+    transaction.in(client.keyspace('other', json<number>())).set('receipt', 1);
+    return calm.within(transaction.commit({ idempotencyKey: 'payment' }));
+  };
+  await commit();
+  await calm.within(client.keyspaces.delete('other'));
+  await calm.within(client.keyspaces.create('other'));
+  await expect(commit()).rejects.toMatchObject({ code: 'HF_IDEMPOTENCY_MISMATCH' });
+});

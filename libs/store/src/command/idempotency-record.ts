@@ -122,12 +122,14 @@ export function writtenKeysIn(stored: Uint8Array): readonly (readonly TouchedKey
 }
 
 /**
- * Whether the record belongs to a deleted keyspace. Nothing is left of that write, so the same request counts as new.
+ * Whether all keys of the record are in deleted keyspaces. Nothing is left of that write, so the same request counts as new.
  */
 export function isVoid(stored: Uint8Array, closed: ClosedKeyspaces): boolean {
   return (
     closed.runs > 0 &&
-    writtenKeysIn(stored).every((keys) => keys.some(({ keyspace }) => closed.has(keyspace)))
+    writtenKeysIn(stored).every(
+      (keys) => keys.length > 0 && keys.every(({ keyspace }) => closed.has(keyspace)),
+    )
   );
 }
 

@@ -245,3 +245,13 @@ it('the document spells header fields as answers do', () => {
   expect(names).toContain('ETag');
   expect([...new Set(names)].filter((name) => headerName(name.toLowerCase()) !== name)).toEqual([]);
 });
+
+it.each([
+  ['delete', '/v1/keyspaces/default/keys?prefix=', 'If-Match'],
+  ['post', '/v1/transactions', 'If-None-Match'],
+  ['post', '/v1/batch', 'Holdfast-TTL'],
+  ['post', '/v1/query', 'Holdfast-Keyspace-Id'],
+] as const)('%s %s rejects %s instead of ignoring it', async (method, target, header) => {
+  const { status, body } = await http[method](target).set(header, '1');
+  expect([status, body]).toMatchObject([400, { detail: `this request does not support ${header}` }]);
+});

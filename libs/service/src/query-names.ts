@@ -1,11 +1,17 @@
+import { HoldfastError } from '@holdfast/wire';
 import type { FastifyInstance } from 'fastify';
 import type { Paths } from './openapi.ts';
 import { unknownParameter } from './unknown-parameter.ts';
+
+/** Header fields that restrict or change a write, so that ignoring one would do something else than what was asked. */
+const WRITE_HEADERS = ['If-Match', 'If-None-Match', 'Holdfast-TTL', 'Holdfast-Keyspace-Id'];
 
 /** The query parameters of each route, as an API document lists them. Only paths of `/v1/` are included. */
 export class QueryNames {
   /** `GET /v1/keyspaces/*` → its parameters. Keys with and without an action have the same route. */
   readonly #names = new Map<string, Set<string>>();
+  /** The header fields of each route, as `route name`. */
+  readonly #headers = new Set<string>();
 
   constructor(paths: Paths) {
     for (const [path, item] of Object.entries(paths)) {
@@ -18,6 +24,7 @@ export class QueryNames {
           readonly name: string;
         }[]) {
           if (place === 'query') names.add(name);
+          if (place === 'header') this.#headers.add(`${route} ${name}`);
         }
         this.#names.set(route, names);
       }
@@ -31,12 +38,17 @@ export class QueryNames {
 
   /**
    * Rejects query parameters that a route does not have: a misspelled one would be ignored, and `?tll=30m` would store a
-   * value for ever. Must be called after the access gate and before any route is added.
+   * value for ever. Likewise for conditions and times to live in the header of a write. Must be called after the access gate and before any route is added.
    */
   check(fastify: FastifyInstance): void {
     fastify.addHook('onRoute', (route) => {
-      const names = this.of([route.method].flat()[0], route.url);
+      const [method] = [route.method].flat();
+      const names = this.of(method, route.url);
       if (names === undefined) return;
+      const isKnown = (name: string): boolean =>
+        this.#headers.has(`${method} ${patternOf(route.url)} ${name}`);
+      const unsupported =
+        method === 'GET' || method === 'HEAD' ? [] : WRITE_HEADERS.filter((name) => !isKnown(name));
       const others = route.onRequest ?? [];
       route.onRequest = [
         ...(Array.isArray(others) ? others : [others]),
@@ -46,7 +58,10 @@ export class QueryNames {
             done(unknownParameter(name, names));
             return;
           }
-          done();
+          const header = unsupported.find((name) => name.toLowerCase() in request.headers);
+          if (header === undefined) done();
+          else
+            done(new HoldfastError('HF_BAD_REQUEST', { detail: `this request does not support ${header}` }));
         },
       ];
     });

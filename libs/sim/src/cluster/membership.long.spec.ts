@@ -25,7 +25,9 @@ class World extends LoadedCluster {
 
   /** Begins the change and waits for its end. */
   async change(change: Parameters<Client['cluster']['change']>[0]): Promise<void> {
-    await this.until(this.admin.cluster.change(change));
+    // The tests pass whole servers.
+    const add = change.add?.map(({ id, address }) => ({ id, address }));
+    await this.until(this.admin.cluster.change({ ...change, ...(add && { add }) }));
     await this.until(this.admin.cluster.settled());
   }
 

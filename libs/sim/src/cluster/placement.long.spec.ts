@@ -92,7 +92,9 @@ describe('ranges on some of the nodes', () => {
     const world = new World(3, 3);
     await world.pass(3_000);
     const added = [1, 2].map(() => world.cluster.addServer());
-    await world.within(world.admin.cluster.change({ add: added }));
+    await world.within(
+      world.admin.cluster.change({ add: added.map(({ id, address }) => ({ id, address })) }),
+    );
     await world.within(world.admin.cluster.settled());
     await world.placed();
     await world.until(() =>
@@ -105,7 +107,7 @@ describe('ranges on some of the nodes', () => {
     await world.placed([first]);
     // Too few of the others stay to replace two nodes: the new ones must do it before they are full members.
     const gone = world.cluster.servers.slice(1, 3);
-    const add = [1, 2].map(() => world.cluster.addServer());
+    const add = [1, 2].map(() => world.cluster.addServer()).map(({ id, address }) => ({ id, address }));
     await world.within(world.admin.cluster.change({ add, remove: gone.map(({ id }) => id) }));
     await world.within(world.admin.cluster.settled(), 120_000);
     await world.until(() => gone.every(({ out }) => out));

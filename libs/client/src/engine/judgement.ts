@@ -16,11 +16,13 @@ export const NODE_TROUBLE: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['HF_UNAV
 /** Responses of a node that is currently not able to lead. */
 export const LEADER_TROUBLE: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['HF_UNAVAILABLE', 'HF_NO_QUORUM']);
 
-/** Results of a write that the log has decided, and that are stored under its idempotency key. */
+/**
+ * Results of a write that the log has decided, and that are stored under its idempotency key. A mismatch is not one of them:
+ * the other request can be an earlier attempt, from before one of its keyspaces was recreated.
+ */
 const VERDICTS: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'HF_PRECONDITION_FAILED',
   'HF_VALUE_NOT_INTEGER',
-  'HF_IDEMPOTENCY_MISMATCH',
 ]);
 
 /**

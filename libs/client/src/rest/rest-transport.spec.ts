@@ -562,3 +562,11 @@ it.each([
   const failed = failing(client.statements.page({ text, parameters: [] }));
   expect(await failed).toMatchObject({ code: 'HF_UNAUTHENTICATED', outcome });
 });
+
+it('a mismatch after a lost response leaves the outcome unknown', async () => {
+  http.answers = [failure(true), problem('HF_IDEMPOTENCY_MISMATCH', 'not_applied')];
+  expect(await failing(client.keyspace('users').increment('n', 1, { idempotencyKey: 'k' }))).toMatchObject({
+    code: 'HF_IDEMPOTENCY_MISMATCH',
+    outcome: 'unknown',
+  });
+});

@@ -255,3 +255,8 @@ it.each([
   const { status, body } = await http[method](target).set(header, '1');
   expect([status, body]).toMatchObject([400, { detail: `this request does not support ${header}` }]);
 });
+
+it('a deletion rejects a body instead of ignoring its bounds', async () => {
+  const { status, body } = await http.delete('/v1/keyspaces/default/keys?prefix=l').send({ end: 'l2' });
+  expect([status, body]).toMatchObject([400, { detail: 'this request does not support a body' }]);
+});

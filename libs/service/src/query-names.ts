@@ -58,10 +58,13 @@ export class QueryNames {
             done(unknownParameter(name, names));
             return;
           }
-          const header = unsupported.find((name) => name.toLowerCase() in request.headers);
-          if (header === undefined) done();
+          const { headers } = request;
+          // Bounds or conditions in the body of a deletion would be ignored too.
+          const hasBody = method === 'DELETE' && Number(headers['content-length'] ?? 0) > 0;
+          const ignored = hasBody ? 'a body' : unsupported.find((name) => name.toLowerCase() in headers);
+          if (ignored === undefined) done();
           else
-            done(new HoldfastError('HF_BAD_REQUEST', { detail: `this request does not support ${header}` }));
+            done(new HoldfastError('HF_BAD_REQUEST', { detail: `this request does not support ${ignored}` }));
         },
       ];
     });

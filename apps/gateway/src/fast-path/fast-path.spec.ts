@@ -233,6 +233,8 @@ const PASSED_ON: readonly (readonly [string, Parts?])[] = [
   [`GET ${KEYS}/k`, { fields: ['Host: y'] }],
   [`PUT ${KEYS}/k`, { body: 'x', fields: ['Content-Type: text'] }],
   [`DELETE ${KEYS}/k`, { fields: ['Content-Type: a b/c'] }],
+  [`DELETE ${KEYS}/k`, { fields: ['Holdfast-Keyspace-Id: 9'] }],
+  [`DELETE ${KEYS}/k`, { body: '{"if_revision":5}' }],
   [`PUT ${KEYS}/k`, { body: 'x'.repeat(20_000) }],
   [`GET ${KEYS}/k`, { fields: ['Connection: close'] }],
 ];

@@ -117,6 +117,10 @@ export class FastPath {
     const method = METHODS[request.method];
     const bodyBytes = body?.length ?? 0;
     if (method === undefined || bodyBytes > SMALL_BODY_BYTES || !KEY_PATH.test(url)) return undefined;
+    // The framework rejects these, because the operation would ignore them.
+    if (headers['holdfast-keyspace-id'] !== undefined) return undefined;
+    if (request.method === 'DELETE' && (bodyBytes > 0 || headers['holdfast-ttl'] !== undefined))
+      return undefined;
     const mediaType = headers['content-type'];
     if (mediaType !== undefined && !PLAIN_MEDIA_TYPE.test(mediaType)) return undefined;
     const query = queryOf(url, method.parameters);

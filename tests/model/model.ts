@@ -23,7 +23,14 @@ async function injectFaults(
   random: Prng,
   endMs: number,
 ): Promise<void> {
-  while (performance.now() < endMs) {
+  for (let reportMs = performance.now() + 60_000; performance.now() < endMs;) {
+    if (performance.now() > reportMs) {
+      reportMs += 60_000;
+      const changes = recorder.coverage.entries().filter(([name]) => /^event: (split|merge)$/.test(name));
+      console.log(
+        `${recorder.answers} answers, ${changes.map(([name, count]) => `${count} ${name.slice(7)}s`).join(', ')}`,
+      );
+    }
     await sleep(randomInteger(random, 1_000, 8_000));
     const name = randomPick(random, [...cluster.nodes, ...cluster.nodes, 'gateway']);
     const startMs = performance.now();
@@ -53,7 +60,7 @@ async function main(args: string[]): Promise<number> {
       process.exit(1);
     });
   }
-  const options = { seed, gatewayUrl: cluster.gatewayUrl, thinkMs: 100, deadlineMs: 5_000 };
+  const options = { seed, gatewayUrl: cluster.gatewayUrl, thinkMs: 200, deadlineMs: 5_000 };
   const { test, violations } = await runRealModelTest(cluster, options, (running) =>
     injectFaults(cluster, running, new Prng(seed).fork(), performance.now() + minutes * 60_000),
   );

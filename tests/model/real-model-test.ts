@@ -20,8 +20,9 @@ export interface RealModelTestOptions {
   readonly isMixEven?: boolean;
 }
 
-/** Four changes a second, after the time that the changes themselves take. */
-const RANGE_CHANGE_MS = 100;
+/** More than four changes a second succeed, although many conflict or wait for a node that is down. */
+const RANGE_CHANGE_MS = 40;
+const RANGE_OPERATORS = 16;
 const SESSIONS = 8;
 
 /**
@@ -51,7 +52,8 @@ export async function runRealModelTest(
     thinkMs,
     deadlineMs,
     isMixEven,
-    rangeChangeMs: RANGE_CHANGE_MS,
+    rangeChangeMs: isMixEven === true ? 10 * RANGE_CHANGE_MS : RANGE_CHANGE_MS,
+    rangeOperators: RANGE_OPERATORS,
     onFailure: (error) =>
       exceptions.push(error instanceof Error ? (error.stack ?? error.message) : String(error)),
   });

@@ -42,6 +42,8 @@ export interface ModelTestOptions {
   readonly deadlineMs: number;
   /** The mean pause between two splits, merges or moves, in milliseconds. */
   readonly rangeChangeMs: number;
+  /** Number of operators that change ranges concurrently. Default: 4. */
+  readonly rangeOperators?: number | undefined;
   /** Called when a session meets an exception that is neither an error of the API nor a violation. */
   readonly onFailure: (error: unknown) => void;
   /** Draw every operation and option equally often, so that the rare ones are sent soon. By default, the seed chooses the mix. */
@@ -175,11 +177,12 @@ export class ModelTest {
         return (own) => leaderless.step(own);
       });
     }
+    const { rangeOperators = RANGE_OPERATORS } = this.#options;
     // Several operators, so that ranges go on changing while one waits for a range without a leader.
-    for (let i = 0; i < RANGE_OPERATORS; i++) {
+    for (let i = 0; i < rangeOperators; i++) {
       this.#loop(
         backups.client,
-        2 * RANGE_OPERATORS * rangeChangeMs,
+        2 * rangeOperators * rangeChangeMs,
         (session) => (own) => changeRange(session, own, focus()),
       );
     }

@@ -13,8 +13,8 @@ import type { Server, StoreCluster } from './store-cluster.ts';
 const CONVERGE_MS = 10_000;
 /** Longest time until ranges are where they should be, and nothing is left elsewhere. */
 const PLACED_MS = 120_000;
-/** A read whose message to the leader was lost is abandoned after an election timeout, which is half of this. */
-const REQUESTS_MS = 2_000;
+/** A request whose client has left can wait until its deadline, which is at most 5 s for those of the workloads. */
+const REQUESTS_MS = 6_000;
 /** Longest time for the repair of damaged data, and the interval of checks. */
 const REPAIR_MS = 30_000;
 const REPAIR_LOOK_MS = 500;

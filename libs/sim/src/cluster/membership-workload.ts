@@ -71,12 +71,18 @@ export class MembershipWorkload extends RecordedWorkload<MembershipCall, Members
       this.history.ok(operation, { kind: 'begun' });
     };
     await perform({ kind: 'take back' }, () => cluster.cancelChange());
-    const add = lost.map(() => this.#cluster.addServer());
+    const add = lost.map(() => addNode(this.#cluster));
     const remove = lost.map(({ id }) => id);
     const call = { kind: 'change', add: add.map(({ id }) => id), remove } as const;
     await perform(call, () => cluster.change({ add, remove }));
     this.#coverage.hit('lost member replaced');
   }
+}
+
+/** Starts a server, and returns what a change of members accepts of it. */
+function addNode(cluster: StoreCluster): { readonly id: NodeId; readonly address: string } {
+  const { id, address } = cluster.addServer();
+  return { id, address };
 }
 
 class MembershipWorker extends Worker {
@@ -105,7 +111,7 @@ class MembershipWorker extends Worker {
       return;
     }
     const { comes, goes } = this.#choose(random, members);
-    const add = Array.from({ length: comes }, () => this.#cluster.addServer());
+    const add = Array.from({ length: comes }, () => addNode(this.#cluster));
     // Clients without other addresses use their seeds, the founders, so the last founder stays.
     const stays = members.find((id) => this.#cluster.isFounder(id));
     const may = members.filter((id) => id !== stays);

@@ -141,3 +141,9 @@ COMP_WORDS=(${words.map((one) => `'${one}'`).join(' ')}); COMP_CWORD=${words.len
     }
   });
 });
+
+it('refuses an argument whose bytes were not UTF-8', async () => {
+  const notes: string[] = [];
+  await runCommand(['put', 'k\uFFFD', 'v'], { ...silent, note: (text) => void notes.push(text) });
+  expect(notes[0]).toContain('not valid UTF-8');
+});

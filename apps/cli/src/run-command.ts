@@ -3,6 +3,7 @@ import { ClusterError, EXIT, exitCodeOf } from './cluster-error.ts';
 import { hintOf } from './hint.ts';
 import type { Output } from './output.ts';
 import { createProgram } from './program.ts';
+import { UsageError } from './usage-error.ts';
 
 /**
  * Runs one command and reports its error, if any. Address and token come from `process.env`.
@@ -13,6 +14,11 @@ import { createProgram } from './program.ts';
 export async function runCommand(args: readonly string[], output: Output): Promise<number> {
   process.exitCode = EXIT.done;
   try {
+    // Node.js has replaced invalid bytes already, so different keys would become the same one.
+    if (args.some((arg) => arg.includes('\uFFFD')))
+      throw new UsageError(
+        'an argument is not valid UTF-8, or contains U+FFFD: use --file or import for such data',
+      );
     const program = await createProgram(output, args[0]);
     await program.parseAsync(args, { from: 'user' });
     return process.exitCode;

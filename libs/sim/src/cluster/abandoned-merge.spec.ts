@@ -1,3 +1,5 @@
+import { rangeId } from '@holdfast/io';
+import { type Message, MessageKind } from '@holdfast/raft';
 import { expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
 import { leaderOf } from '../../testing/range-leader.ts';
@@ -57,4 +59,23 @@ it('an abandoned merge ends although the leader of its right range does not have
   const { index } = left.applied;
   await calm.pass(500);
   expect([left.applied.index - index, left.descriptor.merging]).toEqual([3, undefined]);
+});
+
+it('a node removes the empty replica that a delayed heartbeat of a merged range has created', async () => {
+  const calm = new CalmCluster().start();
+  await calm.within(calm.connect(0).keyspace('default').set('key', 1));
+  const merged = rangeId(999);
+  const { onReady, servers } = calm.cluster;
+  const addHeartbeat: Parameters<typeof onReady.add>[0] = (_server, _range, { messages }) => {
+    const heartbeat = messages.find(({ kind }) => kind === MessageKind.heartbeatRequest);
+    if (heartbeat === undefined) return;
+    (messages as Message[]).push({ ...heartbeat, group: merged, commit: 0, reject: false });
+    onReady.delete(addHeartbeat);
+  };
+  onReady.add(addHeartbeat);
+  const exists = (): boolean => servers.some(({ node }) => node!.ranges.get(merged) !== undefined);
+  await calm.scheduler.runUntil(calm.scheduler.nowUs + 10_000_000, exists);
+  expect(exists()).toBe(true);
+  await calm.scheduler.runUntil(calm.scheduler.nowUs + 120_000_000, () => !exists());
+  expect(exists()).toBe(false);
 });

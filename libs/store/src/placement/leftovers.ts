@@ -76,7 +76,7 @@ export class Leftovers implements Service {
     if (++this.#ticks % LOOK_TICKS !== 0) return;
     const { ranges } = this.#parts;
     for (const replica of this.#silent.keys()) {
-      if (!this.#isUnled(replica) || ranges.get(replica.id) !== replica) this.#silent.delete(replica);
+      if (!this.#hasNoLeader(replica) || ranges.get(replica.id) !== replica) this.#silent.delete(replica);
     }
     for (const replica of this.#rounds.next()) {
       if (this.#isAbsorbed(replica) || this.#isAbandoned(replica)) this.#remove(replica);
@@ -105,14 +105,14 @@ export class Leftovers implements Service {
   }
 
   /** A replica without a state has no election timer, so it remembers its leader even when the range has ended. */
-  #isUnled({ id, leader, descriptor }: Replica): boolean {
+  #hasNoLeader({ id, leader, descriptor }: Replica): boolean {
     return leader === 0 || (descriptor.generation === 0 && !this.#parts.records.ranges.has(id));
   }
 
   #isDoubtful(replica: Replica): boolean {
     const { nodeId } = this.#context.self;
     if (replica.isLeader) return false;
-    if (this.#isUnled(replica)) {
+    if (this.#hasNoLeader(replica)) {
       const looks = (this.#silent.get(replica) ?? 0) + 1;
       this.#silent.set(replica, looks);
       if (looks >= SILENT_LOOKS) return true;

@@ -16,6 +16,7 @@ import type { Keyspace, StoredItem } from './keyspace.ts';
 import type { CallOptions, ScanCallOptions, SetOptions } from './options.ts';
 import { execute } from './promise-sink.ts';
 import { type Row, scanPages } from './scan.ts';
+import { UnreadableValueError } from './unreadable-value.ts';
 
 /** The part of an attempt in one keyspace, for {@link Transaction.in}. */
 type Read = Pick<RequestedCheck, 'keyspace' | 'key' | 'revision'>;
@@ -38,6 +39,8 @@ class Attempt {
   readonly reads = new Map<string, Read>();
   readonly intervals: ReadInterval[] = [];
   readonly writes = new Map<string, RequestedStep>();
+  /** The first error of a read. What the function has concluded from it cannot be checked, so the attempt must not commit. */
+  failure: HoldfastError | undefined;
   isOver = false;
   readonly #operationMs: number;
 
@@ -54,6 +57,12 @@ class Attempt {
     if (leftMs > 0) return Math.max(1, Math.min(leftMs, this.#operationMs));
     throw new HoldfastError('HF_DEADLINE_EXCEEDED', { detail: 'the transaction has not ended in time' });
   }
+
+  /** Records the error of a read, and throws it. A value that cannot be decoded has been read, and is checked like any other. */
+  readonly abort = (error: unknown): never => {
+    if (error instanceof HoldfastError && !(error instanceof UnreadableValueError)) this.failure ??= error;
+    throw error;
+  };
 
   /** Whether this attempt has read nothing but what an earlier one has read. */
   readsWithin(earlier: Attempt): boolean {
@@ -83,7 +92,7 @@ class Attempt {
       },
       ({ revision }) => revision,
       this.signal,
-    );
+    ).catch(this.abort);
     return this.revision;
   }
 }
@@ -141,7 +150,7 @@ export class TransactionKeys<T> {
       });
       return this.#requests.item(result, operation);
     };
-    return execute(attempt.transport, read, record, attempt.signal);
+    return execute(attempt.transport, read, record, attempt.signal).catch(attempt.abort);
   }
 
   set(key: Key, value: T, options: Pick<SetOptions, 'ttlMs' | 'contentType'> = {}): void {
@@ -186,11 +195,15 @@ export class TransactionKeys<T> {
     const { rows } = interval;
     const pages = scanPages(attempt.transport, read, end, { limit, pageSize, signal: attempt.signal }, rowOf);
     // Each row is recorded before the caller gets it, because the caller may never resume or close this generator.
-    for await (const row of pages) {
-      if (rows.length === 0) attempt.intervals.push(interval);
-      rows.push({ key: row.keyBytes, revision: row.revision });
-      interval.end = keyBehind(row.keyBytes) ?? EMPTY_BYTES;
-      yield row as Row<T>;
+    try {
+      for await (const row of pages) {
+        if (rows.length === 0) attempt.intervals.push(interval);
+        rows.push({ key: row.keyBytes, revision: row.revision });
+        interval.end = keyBehind(row.keyBytes) ?? EMPTY_BYTES;
+        yield row as Row<T>;
+      }
+    } catch (error) {
+      attempt.abort(error);
     }
     if (limit !== undefined && rows.length >= limit) return;
     if (rows.length === 0) attempt.intervals.push(interval);
@@ -280,6 +293,7 @@ export class Interactions {
       try {
         const result = await perform(new Transaction(attempt));
         attempt.isOver = true;
+        if (attempt.failure !== undefined) throw attempt.failure;
         conflict = await commit(attempt, current?.attempt);
         if (conflict === undefined) return result;
       } catch (error) {

@@ -27,6 +27,20 @@ describe('an interactive transaction', () => {
     await expect(calm.within(last)).rejects.toMatchObject({ code: 'HF_BAD_REQUEST' });
   });
 
+  it('is aborted by a read that fails, even if the function catches the error', async () => {
+    const missing = db.keyspace('missing', json<number>());
+    const fallback = db.transaction(async (tx) => {
+      await tx.in(numbers).get('ant');
+      const item = await tx
+        .in(missing)
+        .get('ant')
+        .catch(() => undefined);
+      tx.in(numbers).set('ant', item?.value ?? 0);
+    });
+    await expect(calm.within(fallback)).rejects.toMatchObject({ code: 'HF_KEYSPACE_NOT_FOUND' });
+    expect((await calm.within(numbers.get('ant')))?.value).toBe(1);
+  });
+
   it('runs again when a value that it could not decode has changed', async () => {
     await calm.within(db.keyspace('default', text).set('ant', '{x'));
     let runs = 0;

@@ -7,7 +7,7 @@ import {
   type HoldfastError,
   OpKind,
 } from '@holdfast/client';
-import { nodeId } from '@holdfast/io';
+import { nodeId, utf8 } from '@holdfast/io';
 import { PROTOCOL_VERSION_MAX } from '@holdfast/wire';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { StoreNodes } from './store-nodes.ts';
@@ -39,6 +39,20 @@ describe.each(WAYS)('over %s', (way) => {
     await db.keyspace('default').deleteRange({ prefix: '' });
   });
   afterAll(() => db.close());
+
+  it('returns the white space of a JSON value from scans, transactions and watches', async () => {
+    const stored = utf8(' {\r\n  "line": "a\u2028b"\n}\n');
+    const raw = db.keyspace('default', bytes);
+    const { revision } = await raw.set('spaced', stored, { contentType: 'application/json' });
+    const read = await raw.atomic().get('spaced').commit();
+    const values = [(read.results[0] as { readonly value: Uint8Array }).value];
+    for await (const { value } of raw.scan({ prefix: 'spaced' })) values.push(value);
+    for await (const event of raw.watch({ key: 'spaced', from: revision - 1 })) {
+      if (event.type === 'put') values.push(event.value);
+      break;
+    }
+    expect(values.map((value) => Uint8Array.from(value))).toEqual([stored, stored, stored]);
+  });
 
   describe('a transaction', () => {
     it('commits every one of many functions that update one key at the same time', async () => {
@@ -593,5 +607,49 @@ describe.each(WAYS)('over %s', (way) => {
       await expect(db.cluster.removeNode(nodeId(9))).rejects.toMatchObject(refusal);
       await expect(db.cluster.cancelChange()).rejects.toMatchObject(refusal);
     });
+  });
+});
+
+describe('requests that are repeated over HTTP', () => {
+  const send = (
+    method: string,
+    path: string,
+    headers: Record<string, string>,
+    body: string | null = null,
+  ): Promise<Response> =>
+    fetch(`${gateway.url}/v1/${path}`, {
+      method,
+      headers: { 'content-type': 'application/json', ...headers },
+      body,
+    });
+
+  it('do not apply a transaction again after one of its keyspaces was recreated', async () => {
+    await using db = await connect(cluster.target, { deadlineMs: PATIENCE_MS });
+    for (const name of ['accounts', 'receipts', 'later']) await db.keyspaces.create(name);
+    // Newer keyspaces are in another range, which has no record of the transaction.
+    await db.cluster.split('later', 'a');
+    const steps = ['accounts', 'receipts'].map((keyspace) => ({ op: 'increment', keyspace, key: 'paid' }));
+    const headers = { 'idempotency-key': 'payment', 'holdfast-repeated': 'true' };
+    const pay = async (): Promise<number> =>
+      (await send('POST', 'transactions', headers, `{"then":${JSON.stringify(steps)}}`)).status;
+    expect([await pay(), await pay()]).toEqual([200, 200]);
+    await db.keyspaces.delete('receipts');
+    await db.keyspaces.create('receipts');
+    expect(await pay()).toBe(422);
+    expect(await db.keyspace('accounts').get('paid')).toMatchObject({ value: 1 });
+  });
+
+  it('have the outcome unknown until the deletion of a range has reached its end', async () => {
+    await using db = await connect(cluster.target, { deadlineMs: PATIENCE_MS });
+    await db.keyspace('default').setMany(['a', 'b', 'c'].map((key) => [`partial/${key}`, 1]));
+    const outcomeWith = async (limit: number): Promise<unknown> => {
+      const key = `delete-${limit}`;
+      await send('DELETE', `keyspaces/default/keys?prefix=partial/&limit=${limit}`, {
+        'idempotency-key': key,
+      });
+      return (await send('GET', `operations/${key}`, {})).json();
+    };
+    expect(await outcomeWith(1)).toMatchObject({ outcome: 'unknown', value: 1 });
+    expect(await outcomeWith(10)).toMatchObject({ outcome: 'applied', value: 2 });
   });
 });

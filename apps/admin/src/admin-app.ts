@@ -5,7 +5,7 @@ import {
   HttpRequests,
   httpEdgeOptions,
   limitConnections,
-  QueryNames,
+  RouteInputs,
   refuseUnknownRoutes,
 } from '@holdfast/service';
 import { FrameworkLog } from '@holdfast/telemetry';
@@ -39,7 +39,7 @@ export async function createAdminApp(parts: AdminParts): Promise<NestFastifyAppl
     isPublic: (route) => SERVICE_ROUTE.test(route) || PAGE_ROUTE.test(route),
     admit: new CallerLimits(parts.access).admit,
   });
-  new QueryNames(PATHS).check(fastify);
+  new RouteInputs(PATHS).check(fastify);
   for (const area of parts.routes) area.addTo(fastify);
   return NestFactory.create<NestFastifyApplication>(
     AdminModule.of({ ...parts, metrics: [requests, ...parts.metrics] }),

@@ -25,13 +25,15 @@ export function contextFields({ context }: Pick<OpResult, 'context'>): readonly 
 }
 
 /** Several values of one key, from the first written to the last. */
-export function concurrentJson(result: OpResult): Buffer {
+export function concurrentJson(result: OpResult, asBase64: boolean): Buffer {
   const values: string[] = [];
   const rows = result.rows();
   while (rows.next()) {
     const { expiresAtMs } = rows;
     const expiry = expiresAtMs === 0 ? '' : `"expires_at":"${new Date(expiresAtMs).toISOString()}",`;
-    values.push(`{"revision":${rows.revision},${expiry}${valueMembers(rows.value, rows.contentType)}}`);
+    values.push(
+      `{"revision":${rows.revision},${expiry}${valueMembers(rows.value, rows.contentType, asBase64)}}`,
+    );
   }
   return Buffer.from(`{"values":[${values.join(',')}]}`);
 }

@@ -260,3 +260,9 @@ it('a deletion rejects a body instead of ignoring its bounds', async () => {
   const { status, body } = await http.delete('/v1/keyspaces/default/keys?prefix=l').send({ end: 'l2' });
   expect([status, body]).toMatchObject([400, { detail: 'this request does not support a body' }]);
 });
+
+it('a deletion rejects a chunked body', async () => {
+  const deletion = http.delete('/v1/keyspaces/default/keys?prefix=l').set('transfer-encoding', 'chunked');
+  deletion.write('{"end":"l2"}');
+  expect((await deletion).body).toMatchObject({ detail: 'this request does not support a body' });
+});

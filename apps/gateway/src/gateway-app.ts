@@ -31,13 +31,14 @@ import { addKeyRoutes } from './key-routes.ts';
 import { KeyspaceNames } from './operations/keyspace-names.ts';
 import { addOperationRoute } from './operations/operation-routes.ts';
 import { addRangeRoutes } from './listing/range-routes.ts';
-import { QUERY_NAMES } from './query-names.ts';
+import { ROUTE_INPUTS } from './route-inputs.ts';
 import type { Readiness } from './readiness.ts';
 import { errorAtRoute } from './routing-error.ts';
 import type { StoreClient, WatchClient } from './store-client.ts';
 import { addStatementRoute } from './statements/statement-routes.ts';
 import type { RequestTraces } from './tracing/request-traces.ts';
 import { addWatchRoute } from './watch/watch-routes.ts';
+import type { KeyspaceList } from './transactions/repetition.ts';
 import { addTransactionRoute } from './transactions/transaction-routes.ts';
 
 declare module 'fastify' {
@@ -91,7 +92,7 @@ export async function createGatewayApp(
   });
   const exchanges = addAccessGate(fastify, authenticator, management);
   traces?.follow(fastify);
-  QUERY_NAMES.check(fastify);
+  ROUTE_INPUTS.check(fastify);
   requests.follow(fastify, traces && ((answered, ms, { trace }) => traces.ended(answered, ms, trace)));
   const fastPath = new FastPath({
     client,
@@ -123,12 +124,9 @@ export async function createGatewayApp(
     addKeyRoutes(routes, client);
     addRangeRoutes(routes, client, cursors);
     addBatchRoute(routes, client);
-    addTransactionRoute(routes, client);
-    addOperationRoute(
-      routes,
-      client,
-      new KeyspaceNames(async () => (await keyspaces?.keyspaces.list()) ?? []),
-    );
+    const listKeyspaces: KeyspaceList = async () => (await keyspaces?.keyspaces.list()) ?? [];
+    addTransactionRoute(routes, client, listKeyspaces);
+    addOperationRoute(routes, client, new KeyspaceNames(listKeyspaces));
     if (keyspaces !== undefined) addStatementRoute(routes, keyspaces.statements, cursors);
     addWatchRoute(routes, client);
     addConnectRoutes(routes, client, operations);

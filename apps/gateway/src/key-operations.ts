@@ -14,6 +14,7 @@ import {
   returnsExisted,
   single,
   ttlMs,
+  wantsBase64,
   writeLevel,
 } from './request-options.ts';
 
@@ -47,6 +48,8 @@ export function readOperation(request: KeyRequest): KeyOperation {
   if (headers['if-match'] !== undefined) {
     throw new HoldfastError('HF_BAD_REQUEST', { detail: 'If-Match applies to writes only' });
   }
+  // Validated here, because the response uses it only when the key has concurrent values.
+  wantsBase64(headers);
   const level = readLevel(query, headers['holdfast-min-revision']);
   const { keyspace, key } = targetOf(request);
   return {

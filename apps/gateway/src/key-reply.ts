@@ -1,3 +1,4 @@
+import type { IncomingHttpHeaders } from 'node:http';
 import type { Operation, OpResult } from '@holdfast/client';
 import { copyBytes, EMPTY_BYTES, equalBytes, viewOf } from '@holdfast/io';
 import { freeMemory } from '@holdfast/io-node';
@@ -7,7 +8,7 @@ import type { FastifyReply } from 'fastify';
 import { concurrentJson, contextFields } from './concurrent-values.ts';
 import { entityTag, matchesEntityTag } from './entity-tag.ts';
 import { ReplySink } from './reply-sink.ts';
-import { CONSISTENCY_NAMES } from './request-options.ts';
+import { CONSISTENCY_NAMES, wantsBase64 } from './request-options.ts';
 import { replyWhole } from './whole-reply.ts';
 
 const DEFAULT_CONTENT_TYPE = 'application/octet-stream';
@@ -48,14 +49,15 @@ export function respondToRead(
   responder: KeyResponder,
   result: OpResult,
   asked: Consistency | undefined,
-  ifNoneMatch: string | undefined,
+  headers: IncomingHttpHeaders,
 ): void {
+  const ifNoneMatch = headers['if-none-match'];
   const { found, revision, value, contentType, expiresAtMs, rowCount } = result;
   const served = servedText(asked, result);
   if (rowCount > 1) {
     const fields = ['Holdfast-Consistency', served, ...contextFields(result)];
     fields.push('Holdfast-Revision', String(revision), 'Content-Type', JSON_CONTENT_TYPE);
-    responder.sendConcurrent(fields, concurrentJson(result));
+    responder.sendConcurrent(fields, concurrentJson(result, wantsBase64(headers)));
     return;
   }
   if (!found) {
@@ -167,16 +169,14 @@ abstract class KeyReply extends ReplySink implements KeyResponder {
 /** Responds to a read. */
 export class ReadReply extends KeyReply {
   readonly #asked: Consistency | undefined;
-  readonly #ifNoneMatch: string | undefined;
 
-  constructor(reply: FastifyReply, asked: Consistency | undefined, ifNoneMatch: string | undefined) {
+  constructor(reply: FastifyReply, asked: Consistency | undefined) {
     super(reply);
     this.#asked = asked;
-    this.#ifNoneMatch = ifNoneMatch;
   }
 
   protected answer(result: OpResult): void {
-    respondToRead(this, result, this.#asked, this.#ifNoneMatch);
+    respondToRead(this, result, this.#asked, this.reply.request.headers);
   }
 }
 

@@ -70,7 +70,7 @@ class KeyRoutes {
 
   readonly read = (request: KeyHttpRequest, reply: FastifyReply): void => {
     const operation = readOperation(request);
-    const sink = new ReadReply(reply, operation.consistency, request.headers['if-none-match']);
+    const sink = new ReadReply(reply, operation.consistency);
     this.#client.submit(callerOf(request).permit(operation), sink);
   };
 

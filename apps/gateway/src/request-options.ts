@@ -192,6 +192,13 @@ export function isRepeated(header: Multiple): boolean {
   return isTrue(header, 'Holdfast-Repeated');
 }
 
+/** `Holdfast-Value-Encoding`: `base64`, or absent. @throws HoldfastError HF_BAD_REQUEST. */
+export function wantsBase64(headers: Headers): boolean {
+  const value = single(headers['holdfast-value-encoding'], 'Holdfast-Value-Encoding');
+  if (value === undefined || value === 'base64') return value !== undefined;
+  throw new HoldfastError('HF_BAD_REQUEST', { detail: 'Holdfast-Value-Encoding must be base64' });
+}
+
 function isTrue(header: Multiple, name: string): boolean {
   const value = single(header, name);
   if (value === undefined || value === 'true') return value !== undefined;

@@ -39,7 +39,7 @@ export interface Operation extends WriteWindow {
   /** Its name, or its id if known. */
   readonly keyspace: string | KeyspaceId;
   /**
-   * Scan, query or deletion of a range that continues an earlier one: its {@link OpResult.keyspaceId}. If `keyspace` has
+   * For an operation that continues an earlier one, such as the next page of a scan: its {@link OpResult.keyspaceId}. If `keyspace` has
    * another id now, the operation fails with `HF_KEYSPACE_NOT_FOUND`. Default 0: any id.
    */
   readonly keyspaceId?: number | undefined;

@@ -45,7 +45,7 @@ export { logSettings } from './log-settings.ts';
 export { missingValue } from './missing-value.ts';
 export { nearestName } from './nearest-name.ts';
 export { TLS_METRICS, TlsFiles } from './tls-files.ts';
-export { QueryNames } from './query-names.ts';
+export { type RouteInput, RouteInputs } from './route-inputs.ts';
 export { unknownParameter } from './unknown-parameter.ts';
 export { unknownVariables } from './unknown-variables.ts';
 export { type KeyHeat, keyHeatSchema, type NodeActivity, nodeActivitySchema } from './node-activity.ts';

@@ -161,7 +161,7 @@ export const OpFlag = {
    * 2.
    */
   briefRecord: 32,
-  /** Write: the time to live is the default of the keyspace. Since version 2. */
+  /** Write: the caller has given no time to live, so it is the default of the keyspace. Since version 2. */
   ttlByDefault: 64,
   /** Put: the field of the time to live holds the time of expiry instead, in milliseconds since 1970. */
   expiresAt: 128,

@@ -85,8 +85,8 @@ export interface TransactionStep {
   readonly contentType: Uint8Array;
   /** Put and {@link StepKind}: time to live in milliseconds; 0 = no expiry. */
   readonly ttlMs: number;
-  /** Put: `ttlMs` is the default of the keyspace. Since version 2. */
-  readonly ttlByDefault?: boolean;
+  /** The caller has given no time to live, so `ttlMs` is the default of the keyspace. Since version 2. */
+  readonly ttlByDefault?: boolean | undefined;
 }
 
 /** The result of one step. */
@@ -204,16 +204,16 @@ export function readTransaction(bytes: Uint8Array): Transaction {
 }
 
 /**
- * Removes defaults from the steps of a transaction in place: times to live of the keyspace, and their flags.
- * @param keepTtl remove the flags only, for peers of version 1
+ * Changes, in place, the steps of a transaction whose time to live is the default of their keyspace.
+ * @param part `times` leaves only what the caller has requested; `flags` is for peers of version 1
  */
-export function clearDefaults(steps: Uint8Array, keepTtl: boolean): void {
+export function clearDefaults(steps: Uint8Array, part: 'times' | 'flags'): void {
   const view = viewOf(steps);
   for (let at: number = HEAD.bytes; at + STEP.bytes <= steps.length;) {
     const kind = steps[at + STEP.kind];
     if ((kind & TTL_BY_DEFAULT) !== 0) {
-      steps[at + STEP.kind] = kind & ~TTL_BY_DEFAULT;
-      if (!keepTtl) putU53(view, at + STEP.ttlMs, 0);
+      if (part === 'flags') steps[at + STEP.kind] = kind & ~TTL_BY_DEFAULT;
+      else putU53(view, at + STEP.ttlMs, 0);
     }
     const { keyLength, contentTypeLength, valueLength } = STEP;
     const bytes = view.getUint16(at + keyLength, true) + view.getUint32(at + valueLength, true);
@@ -231,8 +231,10 @@ function readStep(bytes: Uint8Array, at: number): AnyStep {
   const value = contentType + bytes[at + STEP.contentTypeLength];
   const end = value + loadU32(bytes, at + STEP.valueLength);
   if (end > bytes.length) throw new ProtocolError('malformed', 'step longer than its transaction');
-  const step = {
-    kind: bytes[at + STEP.kind],
+  const kind = bytes[at + STEP.kind];
+  return {
+    kind: kind & ~TTL_BY_DEFAULT,
+    ttlByDefault: (kind & TTL_BY_DEFAULT) === 0 ? undefined : true,
     condition: bytes[at + STEP.condition] as Condition,
     revision,
     ttlMs,
@@ -241,11 +243,6 @@ function readStep(bytes: Uint8Array, at: number): AnyStep {
     contentType: partOf(bytes, contentType, value),
     value: partOf(bytes, value, end),
   };
-  return (step.kind & TTL_BY_DEFAULT) === 0 ? step : withDefaultTtl(step);
-}
-
-function withDefaultTtl({ kind, ...rest }: AnyStep): AnyStep {
-  return { kind: kind & ~TTL_BY_DEFAULT, ttlByDefault: true, ...rest };
 }
 
 /** Most fields are empty, and a view costs more than reading a step. */

@@ -139,7 +139,7 @@ export class FastExchange extends ResultSink implements AnsweredRequest, Convers
   protected answer(result: OpResult): void {
     const { kind, consistency } = this.#operation;
     if (kind === OpKind.get) {
-      respondToRead(this, result, consistency, this.#request.headers['if-none-match']);
+      respondToRead(this, result, consistency, this.#request.headers);
     } else {
       respondToWrite(this, result, this.#operation);
     }

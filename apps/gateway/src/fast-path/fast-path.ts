@@ -1,7 +1,7 @@
 import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Authenticator, Caller } from '@holdfast/access';
-import { type ConnectionLimits, type HttpRequests, requestIds } from '@holdfast/service';
+import { type ConnectionLimits, type HttpRequests, requestIds, type RouteInput } from '@holdfast/service';
 import type { Exchange } from '../exchange/exchange.ts';
 import type { Exchanges } from '../exchange/exchanges.ts';
 import { SMALL_BODY_BYTES } from '../exchange/held-bytes.ts';
@@ -15,7 +15,7 @@ import {
   readOperation,
 } from '../key-operations.ts';
 import { KEY_ROUTE } from '../key-routes.ts';
-import { QUERY_NAMES } from '../query-names.ts';
+import { ROUTE_INPUTS } from '../route-inputs.ts';
 import type { Readiness } from '../readiness.ts';
 import type { StoreClient } from '../store-client.ts';
 import type { RequestTraces } from '../tracing/request-traces.ts';
@@ -25,12 +25,12 @@ import type { PlainRequest } from './plain-request.ts';
 
 interface Method {
   readonly operationOf: (request: KeyRequest) => KeyOperation;
-  readonly parameters: ReadonlySet<string> | undefined;
+  readonly input: RouteInput | undefined;
 }
 const METHODS: Readonly<Partial<Record<string, Method>>> = {
-  GET: { operationOf: readOperation, parameters: QUERY_NAMES.of('GET', KEY_ROUTE) },
-  PUT: { operationOf: putOperation, parameters: QUERY_NAMES.of('PUT', KEY_ROUTE) },
-  DELETE: { operationOf: deleteOperation, parameters: QUERY_NAMES.of('DELETE', KEY_ROUTE) },
+  GET: { operationOf: readOperation, input: ROUTE_INPUTS.of('GET', KEY_ROUTE) },
+  PUT: { operationOf: putOperation, input: ROUTE_INPUTS.of('PUT', KEY_ROUTE) },
+  DELETE: { operationOf: deleteOperation, input: ROUTE_INPUTS.of('DELETE', KEY_ROUTE) },
 };
 const KEY_PATH = /^\/v1\/keyspaces\/[\w.~-]+\/keys\/[^?]/;
 /** Parameters without any encoding. */
@@ -117,13 +117,11 @@ export class FastPath {
     const method = METHODS[request.method];
     const bodyBytes = body?.length ?? 0;
     if (method === undefined || bodyBytes > SMALL_BODY_BYTES || !KEY_PATH.test(url)) return undefined;
-    // The framework rejects these, because the operation would ignore them.
-    if (headers['holdfast-keyspace-id'] !== undefined) return undefined;
-    if (request.method === 'DELETE' && (bodyBytes > 0 || headers['holdfast-ttl'] !== undefined))
-      return undefined;
+    const { input } = method;
+    if (input === undefined || input.findIgnored(headers, bodyBytes > 0) !== undefined) return undefined;
     const mediaType = headers['content-type'];
     if (mediaType !== undefined && !PLAIN_MEDIA_TYPE.test(mediaType)) return undefined;
-    const query = queryOf(url, method.parameters);
+    const query = queryOf(url, input.parameters);
     if (query === undefined || !this.#isOpen) return undefined;
     let caller: Caller | Promise<Caller>;
     let operation: KeyOperation;
@@ -173,11 +171,11 @@ export class FastPath {
 }
 
 /** The parameters of a request target; undefined unless they are plain and known to the route. */
-function queryOf(url: string, names: ReadonlySet<string> | undefined): KeyQuery | undefined {
+function queryOf(url: string, names: ReadonlySet<string>): KeyQuery | undefined {
   const start = url.indexOf('?') + 1;
   if (start === 0) return NO_QUERY;
   const text = url.slice(start);
-  if (names === undefined || !PLAIN_QUERY.test(text)) return undefined;
+  if (!PLAIN_QUERY.test(text)) return undefined;
   const query: Record<string, string> = {};
   for (const part of text.split('&')) {
     const equals = part.indexOf('=');

@@ -17,7 +17,7 @@ import { MemoryRefusal } from '../exchange/held-bytes.ts';
 import { PER_OPERATION } from '../exchange/per-operation.ts';
 import { idempotencyKeyText, isBrief, scopedKey } from '../idempotency.ts';
 import { servedText, WRITTEN_TEXT } from '../key-reply.ts';
-import { deadlineOf, weakerOf, writeLevel } from '../request-options.ts';
+import { deadlineOf, wantsBase64, weakerOf, writeLevel } from '../request-options.ts';
 import type { StoreClient } from '../store-client.ts';
 import { LineStream } from './line-stream.ts';
 import { Listing } from './listing.ts';
@@ -32,7 +32,7 @@ import {
   readListRequest,
 } from './range-request.ts';
 import { replyWhole } from '../whole-reply.ts';
-import { rowTexts } from './row-text.ts';
+import { type RowForm, rowTexts } from './row-text.ts';
 
 const NDJSON = 'application/x-ndjson';
 /** Limit of one JSON page, in bytes of stored rows. The first row is always returned. */
@@ -164,7 +164,7 @@ class RangeRoutes {
     while (texts.length < limit && bytesLeft > 0 && !listing.complete) {
       const page = await listing.nextInTime({ rows: limit - texts.length, bytes: bytesLeft, endsAtMs });
       if (page === undefined) break;
-      const rows = await longWork.begin(rowTexts(page, wanted));
+      const rows = await longWork.begin(rowTexts(page, formOf(wanted, reply)));
       bytesLeft -= rows.storedBytes;
       try {
         exchange.hold(rows.texts.reduce((chars, { length }) => chars + length, 0));
@@ -213,7 +213,7 @@ class RangeRoutes {
       });
       count += page.rowCount;
       exchange.spendOperations(page.rowCount / PER_OPERATION.returned);
-      const { texts } = await reply.server.longWork.begin(rowTexts(page, wanted));
+      const { texts } = await reply.server.longWork.begin(rowTexts(page, formOf(wanted, reply)));
       return texts.length === 0 ? '' : `${texts.join('\n')}\n`;
     };
     // Until the first page is complete, a failure can be reported by the status.
@@ -235,6 +235,10 @@ class RangeRoutes {
       breakOff(holdfastErrorOf(error));
     }
   }
+}
+
+function formOf({ keysOnly, keysAsBase64 }: ListRequest, { request }: FastifyReply): RowForm {
+  return { keysOnly, keysAsBase64, valuesAsBase64: wantsBase64(request.headers) };
 }
 
 function addHead(reply: FastifyReply, listing: Listing, { level }: ListRequest): FastifyReply {

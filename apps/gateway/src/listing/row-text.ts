@@ -3,17 +3,22 @@ import type { OpResult } from '@holdfast/client';
 import type { ScanRowsReader } from '@holdfast/wire';
 import { valueMembers } from '../values/json-value.ts';
 
-export interface RowForm {
-  readonly keysOnly: boolean;
+/** How keys and values appear in a JSON document. */
+export interface Encodings {
   readonly keysAsBase64: boolean;
+  readonly valuesAsBase64: boolean;
+}
+
+export interface RowForm extends Encodings {
+  readonly keysOnly: boolean;
 }
 
 /** The current row as a JSON object on one line. */
-function rowText(rows: ScanRowsReader, { keysOnly, keysAsBase64 }: RowForm): string {
+function rowText(rows: ScanRowsReader, { keysOnly, keysAsBase64, valuesAsBase64 }: RowForm): string {
   const { expiresAtMs } = rows;
   const expiry = expiresAtMs === 0 ? '' : `,"expires_at":"${new Date(expiresAtMs).toISOString()}"`;
   const head = `{${keyMember(rows.key, keysAsBase64)},"revision":${rows.revision}${expiry}`;
-  if (!keysOnly) return `${head},${valueMembers(rows.value, rows.contentType)}}`;
+  if (!keysOnly) return `${head},${valueMembers(rows.value, rows.contentType, valuesAsBase64)}}`;
   return `${head}}`;
 }
 

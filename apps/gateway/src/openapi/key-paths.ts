@@ -24,6 +24,7 @@ import {
   REVISION_HEADERS,
   WRITE_LEVEL,
   WRITE_PROBLEMS,
+  VALUE_ENCODING,
 } from './parts.ts';
 
 const ADDRESS = [
@@ -133,7 +134,7 @@ export const KEY_PATHS: Paths = {
       operationId: 'getKey',
       summary: 'Read a value',
       tags,
-      parameters: [...ADDRESS, ...READ_LEVEL, IF_NONE_MATCH],
+      parameters: [...ADDRESS, ...READ_LEVEL, IF_NONE_MATCH, VALUE_ENCODING],
       responses: {
         ...READ_PROBLEMS,
         ...NOT_MODIFIED,

@@ -56,6 +56,13 @@ export const IDEMPOTENCY: readonly Json[] = [
   ),
 ];
 
+export const VALUE_ENCODING = parameter(
+  'header',
+  'Holdfast-Value-Encoding',
+  'Return every value inside a JSON document as `base64`, byte for byte. Otherwise, line breaks in JSON values are replaced by spaces.',
+  oneOf('base64'),
+);
+
 const READ_LEVELS =
   'Read level: `strong` (the default), `bounded` or `eventual`; in a leaderless keyspace `one`, `quorum` or `all` of its replicas, by default that of the keyspace.';
 

@@ -28,6 +28,7 @@ import {
   READ_PROBLEMS,
   WRITE_LEVEL,
   WRITE_PROBLEMS,
+  VALUE_ENCODING,
 } from './parts.ts';
 
 const SPAN = [
@@ -143,6 +144,7 @@ export const RANGE_PATHS: Paths = {
           { type: 'boolean', default: true },
         ),
         ...READ_LEVEL,
+        VALUE_ENCODING,
         KEYSPACE_ID,
       ],
       responses: {

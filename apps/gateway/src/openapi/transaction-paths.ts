@@ -1,6 +1,7 @@
 import {
   json,
   type Json,
+  oneOf,
   parameter,
   type Paths,
   ref,
@@ -20,6 +21,7 @@ import {
   REPLAYED_HEADER,
   REVISION_HEADERS,
   WRITE_PROBLEMS,
+  VALUE_ENCODING,
 } from './parts.ts';
 
 export const TRANSACTION_SCHEMAS: Readonly<Record<string, Json>> = {
@@ -44,6 +46,13 @@ export const TRANSACTION_SCHEMAS: Readonly<Record<string, Json>> = {
   },
 };
 
+const REPEATED = parameter(
+  'header',
+  'Holdfast-Repeated',
+  'This request was sent before with the same idempotency key, and got no answer. If one of its keyspaces has been deleted and created again since it was applied, it is rejected with 422 instead of being applied to the others again.',
+  oneOf('true'),
+);
+
 export const TRANSACTION_PATHS: Paths = {
   '/v1/transactions': {
     post: {
@@ -54,7 +63,7 @@ export const TRANSACTION_PATHS: Paths = {
         'one revision, each seeing what the ones before it wrote; else those of `else` do, or, without them, nothing. ' +
         'The keys can be in any keyspaces.',
       tags: ['Transactions'],
-      parameters: [DEADLINE, REQUEST_ID, ...IDEMPOTENCY],
+      parameters: [DEADLINE, REQUEST_ID, ...IDEMPOTENCY, REPEATED, VALUE_ENCODING],
       requestBody: { required: true, content: json(schemaOf(transactionSchema, 'input')) },
       responses: {
         ...WRITE_PROBLEMS,

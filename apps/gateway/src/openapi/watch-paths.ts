@@ -1,5 +1,5 @@
 import { header, oneOf, parameter, type Paths, REQUEST_ID, text } from '@holdfast/service/openapi';
-import { DEADLINE, KEYSPACE, READ_PROBLEMS } from './parts.ts';
+import { DEADLINE, KEYSPACE, READ_PROBLEMS, VALUE_ENCODING } from './parts.ts';
 
 const revision = { type: 'integer', minimum: 0 };
 
@@ -37,6 +37,7 @@ export const WATCH_PATHS: Paths = {
           'A token of `POST /v1/tokens`, where no header field can be sent.',
           text,
         ),
+        VALUE_ENCODING,
         DEADLINE,
         REQUEST_ID,
       ],

@@ -1,6 +1,5 @@
 import { callerOf } from '@holdfast/access';
 import { findOperation } from '@holdfast/client';
-import { keyspaceId } from '@holdfast/io';
 import {
   ERRORS,
   HoldfastError,
@@ -10,12 +9,12 @@ import {
 } from '@holdfast/wire';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { z } from 'zod';
-import { exchangeOf } from '../exchange/exchange.ts';
 import { scopedKey } from '../idempotency.ts';
 import { WRITTEN_TEXT } from '../key-reply.ts';
 import { percentDecoded } from '../percent-encoding.ts';
 import { deadlineOf } from '../request-options.ts';
 import type { StoreClient } from '../store-client.ts';
+import { findRecord } from './find-record.ts';
 import type { KeyspaceNames } from './keyspace-names.ts';
 import { type FindRecord, mayKnow, recordedWrite } from './recorded-write.ts';
 
@@ -37,7 +36,9 @@ export const operationRecordSchema = z.object({
   operation: z.enum(['put', 'delete', 'increment', 'transaction', 'delete_range', 'statement']),
   outcome: z
     .enum(['applied', 'not_applied', 'unknown'])
-    .describe('What the write did. `unknown`: a statement has begun, and has not been completed.'),
+    .describe(
+      'What the write did. `unknown`: a statement or the deletion of a range has begun, and has not reached its end. `applied` for a statement does not mean that every row was changed.',
+    ),
   status: z.int().describe('Of the first answer.'),
   code: z.string().optional().describe('The code of a refusal.'),
   revision: z.int().describe('Of the write; of a refused one: the current one then.'),
@@ -46,10 +47,7 @@ export const operationRecordSchema = z.object({
     .optional()
     .describe('After an increment: the counter. Of a range: the number of deleted keys.'),
   existed: z.boolean().optional().describe('The key had a value before, where the write looked.'),
-  succeeded: z
-    .boolean()
-    .optional()
-    .describe('Of a transaction: every check held. Of a statement: it has been completed.'),
+  succeeded: z.boolean().optional().describe('Of a transaction: every check held.'),
   expires_at: z.iso.datetime().describe('When the record is deleted.'),
 });
 
@@ -71,20 +69,9 @@ async function lookUp(
   reply: FastifyReply,
 ): Promise<unknown> {
   const caller = callerOf(request);
-  const waitMs = deadlineOf(request);
-  const endsAtMs = performance.now() + waitMs;
-  const exchange = exchangeOf(request);
-  const findScoped = async (key: Uint8Array): Promise<OperationRecord | undefined> => {
-    // Every range is asked.
-    exchange.spendOperations((client.sight?.leaders.length ?? 1) - 1);
-    const result = await client.execute({
-      kind: OpKind.lookup,
-      keyspace: keyspaceId(0),
-      key,
-      deadlineMs: Math.max(1, Math.floor(endsAtMs - performance.now())),
-    });
-    return result.found ? result.record() : undefined;
-  };
+  const endsAtMs = performance.now() + deadlineOf(request);
+  const findScoped = (key: Uint8Array): Promise<OperationRecord | undefined> =>
+    findRecord(client, request, key, endsAtMs);
   const find: FindRecord = (key) => findOperation(findScoped, scopedKey(caller, key));
   const record = await recordedWrite(find, keyIn(request.raw.url ?? ''));
   if (record === undefined || !(await mayKnow(caller, record, keyspaces))) {
@@ -97,10 +84,11 @@ async function lookUp(
 }
 
 function describe(record: OperationRecord): z.output<typeof operationRecordSchema> {
-  const { kind, refusal, revision, counter, existed, succeeded, expiresAtMs } = record;
+  const { kind, refusal, revision, counter, existed, succeeded, expiresAtMs, payload } = record;
   const operation = operationRecordSchema.shape.operation.parse(OPERATION_NAMES[kind]);
   const counts = operation === 'increment' || operation === 'delete_range';
-  const isOpen = operation === 'statement' && !succeeded;
+  // The payload of a deletion is the key at which it continues.
+  const isOpen = operation === 'statement' ? !succeeded : operation === 'delete_range' && payload.length > 0;
   return {
     operation,
     outcome: refusal !== undefined ? 'not_applied' : isOpen ? 'unknown' : 'applied',
@@ -109,7 +97,7 @@ function describe(record: OperationRecord): z.output<typeof operationRecordSchem
     revision,
     ...(counts && refusal === undefined ? { value: counter } : {}),
     ...(existed ? { existed } : {}),
-    ...(operation === 'transaction' || operation === 'statement' ? { succeeded } : {}),
+    ...(operation === 'transaction' ? { succeeded } : {}),
     expires_at: new Date(expiresAtMs).toISOString(),
   };
 }

@@ -3,6 +3,7 @@ import { HoldfastError, OpKind } from '@holdfast/wire';
 import type { FastifyReply } from 'fastify';
 import { counterOf, replyWritten } from '../key-reply.ts';
 import { ReplySink } from '../reply-sink.ts';
+import { wantsBase64 } from '../request-options.ts';
 import { valueMembers } from '../values/json-value.ts';
 import type { Transaction } from './transaction-schema.ts';
 
@@ -10,11 +11,13 @@ import type { Transaction } from './transaction-schema.ts';
 export class TransactionReply extends ReplySink {
   readonly #transaction: Transaction;
   readonly #hasElse: boolean;
+  readonly #asBase64: boolean;
 
   constructor(reply: FastifyReply, transaction: Transaction, hasElse: boolean) {
     super(reply);
     this.#transaction = transaction;
     this.#hasElse = hasElse;
+    this.#asBase64 = wantsBase64(reply.request.headers);
   }
 
   protected answer(result: OpResult): void {
@@ -26,7 +29,7 @@ export class TransactionReply extends ReplySink {
       return;
     }
     const steps = succeeded ? this.#transaction.success : this.#transaction.failure;
-    const texts = results.map((step, i) => stepText(steps[i], step));
+    const texts = results.map((step, i) => stepText(steps[i], step, this.#asBase64));
     const failed = failedCheck === undefined ? '' : `"failed_check":${failedCheck},`;
     const json = `{"succeeded":${succeeded},${failed}"revision":${result.revision},"results":[${texts.join(',')}]}`;
     this.reply.request.exchange?.holdLarge(json.length);
@@ -35,13 +38,13 @@ export class TransactionReply extends ReplySink {
 }
 
 /** The result of one step as a JSON object. */
-function stepText({ kind }: RequestedStep, result: StepResult): string {
+function stepText({ kind }: RequestedStep, result: StepResult, asBase64: boolean): string {
   const { revision, found, value, contentType, expiresAtMs } = result;
   switch (kind) {
     case OpKind.get: {
       if (!found) return '{"found":false}';
       const expires = expiresAtMs === 0 ? '' : `"expires_at":"${new Date(expiresAtMs).toISOString()}",`;
-      return `{"found":true,"revision":${revision},${expires}${valueMembers(value, contentType)}}`;
+      return `{"found":true,"revision":${revision},${expires}${valueMembers(value, contentType, asBase64)}}`;
     }
     case OpKind.increment:
       return `{"revision":${revision},"value":${counterOf(result)}}`;

@@ -58,12 +58,14 @@ const TEXT_TYPE = /^text\/[^;]+(?:;\s*charset="?utf-8"?\s*)?$/i;
 /**
  * A stored value as members of a JSON object, without braces: `value` when its type is JSON, digit for digit as stored;
  * `text` when it is text; else `base64`. Has no line breaks.
+ *
+ * @param asBase64 use `base64` for every type, which is the only form that keeps the white space of JSON
  */
-export function valueMembers(bytes: Uint8Array, contentType: Uint8Array): string {
+export function valueMembers(bytes: Uint8Array, contentType: Uint8Array, asBase64 = false): string {
   const type = Buffer.from(contentType).toString('latin1');
   const head = type === '' ? '' : `"content_type":${JSON.stringify(type)},`;
   const isJson = JSON_TYPE.test(type);
-  const text = isJson || TEXT_TYPE.test(type) ? decodeUtf8(bytes) : undefined;
+  const text = !asBase64 && (isJson || TEXT_TYPE.test(type)) ? decodeUtf8(bytes) : undefined;
   if (text !== undefined && isJson && findJsonProblem(bytes) === undefined) {
     // In JSON, a line break can only stand between two tokens.
     return `${head}"value":${text.replaceAll(/[\r\n]/g, ' ')}`;

@@ -39,6 +39,8 @@ it('keeps a change on one line for readers that end lines at other characters, t
     contentType: utf8('text/plain'),
     value: utf8(text),
   };
-  const [, data] = changeText(change, false).split(/[\n\u0085\u2028\u2029]/);
+  const [, data] = changeText(change, { keysAsBase64: false, valuesAsBase64: false }).split(
+    /[\n\u0085\u2028\u2029]/,
+  );
   expect(JSON.parse(data.slice('data: '.length))).toMatchObject({ key: text, text });
 });

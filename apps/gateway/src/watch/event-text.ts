@@ -1,7 +1,7 @@
 import { ChangeKind, type ChangeRecord } from '@holdfast/client';
 import { problemOf } from '@holdfast/service';
 import type { HoldfastError } from '@holdfast/wire';
-import { keyMember } from '../listing/row-text.ts';
+import { type Encodings, keyMember } from '../listing/row-text.ts';
 import { valueMembers } from '../values/json-value.ts';
 import { onOneLine } from '../values/one-line.ts';
 
@@ -21,10 +21,11 @@ export const RETRY_TEXT = 'retry: 1000\n';
 export const HEARTBEAT_TEXT = ':\n';
 
 /** A change without its id, which is the same for all watches. */
-export function changeText(record: ChangeRecord, keysAsBase64: boolean): string {
+export function changeText(record: ChangeRecord, { keysAsBase64, valuesAsBase64 }: Encodings): string {
   const { kind, key, revision } = record;
   const head = `{${keyMember(key, keysAsBase64)},"revision":${revision}`;
-  const tail = kind === ChangeKind.put ? `,${valueMembers(record.value, record.contentType)}}` : '}';
+  const tail =
+    kind === ChangeKind.put ? `,${valueMembers(record.value, record.contentType, valuesAsBase64)}}` : '}';
   return `event: ${NAMES[kind]}\ndata: ${onOneLine(head + tail)}\n`;
 }
 

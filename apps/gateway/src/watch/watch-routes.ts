@@ -2,7 +2,8 @@ import { callerOf } from '@holdfast/access';
 import type { ChangeRecord } from '@holdfast/client';
 import { HoldfastError } from '@holdfast/wire';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { deadlineOf, single } from '../request-options.ts';
+import type { Encodings } from '../listing/row-text.ts';
+import { deadlineOf, single, wantsBase64 } from '../request-options.ts';
 import type { WatchClient } from '../store-client.ts';
 import { EventStream } from './event-stream.ts';
 import { changeText } from './event-text.ts';
@@ -33,8 +34,8 @@ class EventStreams {
   readonly #client: WatchClient;
   readonly #watchesMax: number;
   readonly #open = new Set<EventStream>();
-  /** Encoded changes for as long as they are being sent: with keys as text, and as base64url. */
-  readonly #texts = [new WeakMap<ChangeRecord, string>(), new WeakMap<ChangeRecord, string>()] as const;
+  /** Encoded changes for as long as they are being sent, for each combination of {@link Encodings}. */
+  readonly #texts = Array.from({ length: 4 }, () => new WeakMap<ChangeRecord, string>());
   #timer: NodeJS.Timeout | undefined;
   #draining = false;
 
@@ -47,6 +48,7 @@ class EventStreams {
     const { headers, raw } = request;
     const wanted = readWatchRequest(raw.url ?? '', single(headers['last-event-id'], 'Last-Event-ID'));
     const { start, end, after, keysAsBase64 } = wanted;
+    const encodings = { keysAsBase64, valuesAsBase64: wantsBase64(headers) };
     const caller = callerOf(request);
     const keyspace = caller.permitWatch(wanted.keyspace, start, end);
     const standMs = deadlineOf(request);
@@ -54,7 +56,7 @@ class EventStreams {
     if (this.#open.size >= this.#watchesMax) {
       throw new HoldfastError('HF_OVERLOADED', { retryAfterMs: TICK_MS, detail: 'too many watches' });
     }
-    const textOf = (record: ChangeRecord): string => this.#textOf(record, keysAsBase64);
+    const textOf = (record: ChangeRecord): string => this.#textOf(record, encodings);
     const stream = new EventStream(reply, standMs, textOf, (closed) => this.#closed(closed));
     this.#open.add(stream);
     this.#timer ??= setInterval(() => this.#tick(), TICK_MS);
@@ -68,11 +70,11 @@ class EventStreams {
   }
 
   /** All watches get the same object for a change, so it is encoded once. */
-  #textOf(record: ChangeRecord, keysAsBase64: boolean): string {
-    const texts = this.#texts[keysAsBase64 ? 1 : 0];
+  #textOf(record: ChangeRecord, encodings: Encodings): string {
+    const texts = this.#texts[(encodings.keysAsBase64 ? 1 : 0) + (encodings.valuesAsBase64 ? 2 : 0)];
     const known = texts.get(record);
     if (known !== undefined) return known;
-    const text = changeText(record, keysAsBase64);
+    const text = changeText(record, encodings);
     texts.set(record, text);
     return text;
   }

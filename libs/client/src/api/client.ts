@@ -253,7 +253,8 @@ export class Client {
    *
    * **The function may run several times**: again whenever something that it has read was changed before its writes
    * were applied. It should have no other effects. It runs until the deadline; then `HF_CONFLICT` is thrown, and nothing
-   * was applied. After an exception in the function, nothing is applied either.
+   * was applied. After an exception in the function, nothing is applied either. A read that fails aborts the attempt
+   * with its error, even if the function catches it.
    *
    * `deadlineMs` covers all attempts. Without it, each read and the commit have the deadline of the client, and the whole
    * call has six times as long: 30 seconds by default.
@@ -287,7 +288,7 @@ export class Client {
   /**
    * The stored outcome of the write with this idempotency key, kept for a day. Undefined when there is no record: the
    * write was not applied so far, but one in progress may still be. For an UPDATE or DELETE, `kind` is `OpKind.query`, and
-   * `succeeded` says whether it has been completed.
+   * `succeeded` says whether its last page has been completed, even if single rows have failed.
    */
   async operation(idempotencyKey: string, options: CallOptions = {}): Promise<OperationRecord | undefined> {
     const key = idempotencyKeyBytes(idempotencyKey) ?? EMPTY_BYTES;

@@ -3,9 +3,11 @@ import {
   Condition,
   Consistency,
   isWrite,
+  mayCreateKey,
   OpKind,
   type ScanOptions,
   stepsOf,
+  type Transaction,
   type WriteOptions,
 } from '@holdfast/wire';
 import type { SentBatch } from '../link/sent-batch.ts';
@@ -57,9 +59,7 @@ export class PendingOp
   /** As on the wire: 0 = no expiry. */
   ttlMs = 0;
   expiresAtMs = 0;
-  /** The caller has said nothing about the expiry, so the keyspace decides. */
-  takesDefaultTtl = false;
-  /** The time to live is the default of the keyspace. */
+  /** The caller has said nothing about the expiry of a new value, so `ttlMs` is the default of the keyspace. */
   ttlByDefault = false;
   /** The write exceeds a limit of its keyspace, and its range has to refuse it unless it has a record of it. */
   exceedsLimits = false;
@@ -77,6 +77,8 @@ export class PendingOp
   pinned = false;
   returnExisted = false;
   transaction: TransactionRequest | undefined = undefined;
+  /** The transaction of the latest attempt, with the ids of its keyspaces. */
+  resolved: Transaction | undefined = undefined;
   /** Lookup: the range to ask; 0 = any. */
   range: RangeId | 0 = 0;
   consistency: Consistency = Consistency.strong;
@@ -183,8 +185,7 @@ export class PendingOp
     const { ttlMs } = operation;
     this.ttlMs = typeof ttlMs === 'number' ? ttlMs : 0;
     this.expiresAtMs = typeof ttlMs === 'object' ? ttlMs.atMs : 0;
-    this.takesDefaultTtl = ttlMs === undefined;
-    this.ttlByDefault = false;
+    this.ttlByDefault = ttlMs === undefined && mayCreateKey(kind);
     this.exceedsLimits = false;
     this.briefRecord = operation.briefRecord === true;
     this.isLongCall = operation.briefRecord === 'long-call';
@@ -231,12 +232,14 @@ export class PendingOp
     this.lastTrouble = '';
   }
 
-  /** The keyspace was deleted; another one may have its name now. False when the caller specified it by id. */
+  /**
+   * The keyspace was deleted; another one may have its name now. False when the caller specified it by id, and when an earlier
+   * attempt may have been applied: the write would be applied a second time, a transaction also in its other keyspaces.
+   */
   findKeyspaceAnew(): boolean {
-    if (this.keyspaceName === '') return false;
+    if (this.keyspaceName === '' || this.maybeApplied) return false;
     this.keyspace = KEYSPACE_UNRESOLVED;
     if (this.ttlByDefault) this.ttlMs = 0;
-    this.ttlByDefault = false;
     this.isLeaderless = false;
     this.level = 0;
     this.beforeRevision = 0;
@@ -257,6 +260,7 @@ export class PendingOp
     this.clipEnd = EMPTY_BYTES;
     this.clipNext = undefined;
     this.transaction = undefined;
+    this.resolved = undefined;
     this.sink = undefined;
     this.trace = undefined;
     this.route = undefined;

@@ -95,7 +95,7 @@ function sameLevel(a: PendingOp, b: PendingOp): boolean {
 function asOfVersionOne(op: PendingOp): void {
   op.briefRecord = false;
   op.ttlByDefault = false;
-  if (op.kind === OpKind.transaction) clearDefaults(op.value, true);
+  if (op.kind === OpKind.transaction) clearDefaults(op.value, 'flags');
 }
 
 function encodeOp(builder: DataRequestBuilder, op: PendingOp): void {

@@ -32,6 +32,8 @@ export interface ChangingStatement {
   readonly record: StatementRecord | undefined;
   readonly planned: PlannedStatement;
   readonly keyspace: string | KeyspaceId;
+  /** The keyspace in which the rows were found. They are not written to another one with its name. */
+  readonly keyspaceId: number;
   readonly endsAtMs: number;
   /** The current row if it still matches the condition. */
   readonly again: (key: Uint8Array) => Promise<string | undefined>;
@@ -126,10 +128,11 @@ class RowChange {
   }
 
   #operation(row: FoundRow, idempotencyKey: Uint8Array | undefined): Operation {
-    const { clock, pacing, request, planned, keyspace, endsAtMs } = this.#statement;
+    const { clock, pacing, request, planned, keyspace, keyspaceId, endsAtMs } = this.#statement;
     const { tenant } = request;
     const common = {
       keyspace,
+      keyspaceId,
       key: row.key,
       condition: Condition.revisionEquals,
       revision: row.revision,

@@ -159,6 +159,7 @@ class StatementRun {
         record,
         planned: this.#planned,
         keyspace: this.#rows.keyspace,
+        keyspaceId: this.#keyspaceId,
         endsAtMs: this.#endsAtMs,
         // A weak read could return the version that has just failed the condition of the write.
         again: async (key) =>

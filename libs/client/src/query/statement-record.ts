@@ -78,7 +78,9 @@ export class StatementRecord {
     this.#idempotencyKey = idempotencyKey;
     this.#rows = rows;
     this.#leftMs = leftMs;
-    const digest = pureKernels.sha256(utf8(JSON.stringify([request.text, request.parameters])));
+    // With other rights, the same text is another statement: it has other rows, and must not see the results of this one.
+    const granted = rows.keys?.map(({ start, end }) => [base64Url(start), base64Url(end)]);
+    const digest = pureKernels.sha256(utf8(JSON.stringify([request.text, request.parameters, granted])));
     this.#statementKey = concatBytes([PREFIX, digest]);
   }
 
@@ -136,10 +138,8 @@ export class StatementRecord {
       await this.#write(derivedKey('end', [this.#idempotencyKey])).catch(ignoreFailure);
   }
 
-  /** The granted keys are a part of it, because a result names rows that another caller may have no right to see. */
   #pageKey(purpose: 'page' | 'result', keyspaceId: number): Uint8Array {
-    const granted = this.#rows.keys?.map(({ start, end }) => [base64Url(start), base64Url(end)]);
-    const page = utf8(JSON.stringify([keyspaceId, this.#request.cursor, granted]));
+    const page = utf8(JSON.stringify([keyspaceId, this.#request.cursor]));
     return derivedKey(purpose, [this.#statementKey, page, this.#idempotencyKey]);
   }
 

@@ -17,7 +17,7 @@ const KINDS: ReadonlyMap<unknown, OpKind> = new Map<unknown, OpKind>([
  * keys nor payload.
  */
 export function readOperationRecord(body: JsonObject | undefined): OperationRecord | undefined {
-  const { operation, code, revision, value = 0, existed = false, succeeded = false } = body ?? {};
+  const { operation, outcome, code, revision, value = 0, existed = false, succeeded = false } = body ?? {};
   const kind = KINDS.get(operation);
   const expiresAtMs = Date.parse(String(body?.['expires_at']));
   if (kind === undefined || !Number.isSafeInteger(revision) || Number.isNaN(expiresAtMs)) return undefined;
@@ -28,7 +28,7 @@ export function readOperationRecord(body: JsonObject | undefined): OperationReco
     revision: Number(revision),
     counter: Number(value),
     existed: existed === true,
-    succeeded: succeeded === true,
+    succeeded: kind === OpKind.query ? outcome === 'applied' : succeeded === true,
     expiresAtMs,
     keys: [],
     payload: EMPTY_BYTES,

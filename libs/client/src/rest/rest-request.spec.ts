@@ -52,7 +52,11 @@ describe('restRequest', () => {
       body: undefined,
       target: expect.stringMatching(/\?consistency=eventual$/),
     });
-    expect(read.headers).toEqual({ 'holdfast-deadline-ms': '2', authorization: 'Bearer t' });
+    expect(read.headers).toEqual({
+      'holdfast-value-encoding': 'base64',
+      'holdfast-deadline-ms': '2',
+      authorization: 'Bearer t',
+    });
     expect(restRequest(get('k'), 1e9, '').headers['holdfast-deadline-ms']).toBe('60000');
     const absent = put({ condition: Condition.absent, contentType: utf8('text/plain') });
     expect(restRequest(absent, 9, '')).toMatchObject({

@@ -23,6 +23,11 @@ export const PAGE_BYTES_MAX = 32 * 1024 * 1024;
 /** Keys that no proxy changes in a path. */
 const PLAIN_KEY = /^[A-Za-z0-9_~-][A-Za-z0-9._~-]*$/;
 
+/** Requests values in JSON documents byte for byte. Otherwise a gateway changes the white space of JSON values. */
+export const EXACT_VALUES = { 'holdfast-value-encoding': 'base64' } as const;
+/** Operations whose response can have values in a JSON document; for a get, those are concurrent values. */
+const RETURN_VALUES: ReadonlySet<OpKind> = new Set([OpKind.get, OpKind.scan, OpKind.transaction]);
+
 const METHODS: { readonly [K in OpKind]?: HttpRequest['method'] } = {
   [OpKind.get]: 'GET',
   [OpKind.getRevision]: 'HEAD',
@@ -100,12 +105,14 @@ export function restRequest(
 ): HttpRequest {
   const { kind, keyspace, key, value, contentType, idempotencyKey, ttlMs } = operation;
   const headers = commonHeaders(leftMs, authorization);
+  if (RETURN_VALUES.has(kind)) Object.assign(headers, EXACT_VALUES);
   if (idempotencyKey !== undefined && idempotencyKey.length > 0) {
     headers['idempotency-key'] = String.fromCharCode(...idempotencyKey);
     addWindow(headers, operation);
   }
   if (kind === OpKind.transaction) {
     headers['content-type'] = JSON_TYPE;
+    if (maybeApplied) headers['holdfast-repeated'] = 'true';
     const body = utf8(transactionBody(operation));
     return { method: 'POST', target: '/v1/transactions', headers, body, answerBytesMax: PAGE_BYTES_MAX };
   }

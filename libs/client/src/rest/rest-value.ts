@@ -11,7 +11,7 @@ export interface ShownValue {
   /** 0 if there is none. */
   readonly revision: number;
   readonly contentType: Uint8Array;
-  /** Empty if there is none. JSON is unchanged, except for line breaks, which a gateway replaces by blanks. */
+  /** Empty if there is none. */
   readonly value: Uint8Array;
   /** Milliseconds since 1970; 0 = never. */
   readonly expiresAtMs: number;

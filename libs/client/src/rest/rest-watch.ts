@@ -23,7 +23,7 @@ import type {
 } from './http-exchange.ts';
 import { JsonReader } from './json-reader.ts';
 import { errorOfAnswer, errorOfProblem, jsonIn } from './rest-problem.ts';
-import { keyspacePath } from './rest-request.ts';
+import { EXACT_VALUES, keyspacePath } from './rest-request.ts';
 import { readShownRow } from './rest-value.ts';
 
 /** The environment of a watch. */
@@ -155,6 +155,7 @@ export class RestWatch implements WatchHandle, HttpStreamReader {
       accept: 'text/event-stream',
       'holdfast-deadline-ms': String(STREAM_STAND_MS),
     };
+    Object.assign(headers, EXACT_VALUES);
     if (authorization !== '') headers['authorization'] = authorization;
     return {
       method: 'GET',

@@ -175,7 +175,9 @@ export class Router {
     request: TransactionRequest,
     keyspace: KeyspaceId,
   ): RoutingMiss | undefined {
-    const transaction = resolveTransaction(map, request, keyspace);
+    // A retry must be the same request as an attempt that may have been applied, even if a name has a new keyspace.
+    const transaction =
+      (op.maybeApplied ? op.resolved : undefined) ?? resolveTransaction(map, request, keyspace);
     if (transaction === undefined) return 'keyspace';
     const { checks, success, failure } = transaction;
     let last = -1;
@@ -187,6 +189,7 @@ export class Router {
       last = Math.max(last, index);
     }
     op.route = this.#routes[last];
+    op.resolved = transaction;
     op.value = encodeTransaction(transaction);
     return undefined;
   }
@@ -280,10 +283,7 @@ function applySettings(map: RangeMap, entry: KeyspaceEntry, op: PendingOp): Rout
   op.exceedsLimits = excess !== undefined;
   // An earlier request with this idempotency key may have been applied under other limits. Only its range knows that.
   if (op.exceedsLimits && (op.idempotencyKey.length === 0 || entry.replicas !== undefined)) return excess;
-  if (op.takesDefaultTtl && entry.defaultTtlMs > 0) {
-    op.ttlMs = entry.defaultTtlMs;
-    op.ttlByDefault = true;
-  }
+  if (op.ttlByDefault) op.ttlMs = entry.defaultTtlMs;
   return undefined;
 }
 
@@ -333,15 +333,14 @@ function resolveTransaction(
     map.keyspace(name ?? keyspace)?.defaultTtlMs ?? 0;
   const step = ({ kind, keyspace: name, key, value, contentType, ttlMs }: RequestedStep): TransactionStep => {
     const mayExpire = mayCreateKey(kind);
-    const ownTtlMs = mayExpire && ttlMs === undefined ? defaultOf(name) : 0;
     return {
       kind,
       keyspace: idOf(name),
       key,
       value: value ?? EMPTY_BYTES,
       contentType: contentType ?? EMPTY_BYTES,
-      ttlMs: mayExpire && ttlMs !== 'never' ? (ttlMs ?? ownTtlMs) : 0,
-      ttlByDefault: ownTtlMs > 0,
+      ttlMs: mayExpire && ttlMs !== 'never' ? (ttlMs ?? defaultOf(name)) : 0,
+      ttlByDefault: mayExpire && ttlMs === undefined,
     };
   };
   const transaction: Transaction = {

@@ -1,4 +1,4 @@
-import { type Client, json, type Keyspace } from '@holdfast/client';
+import { type Client, json, type Keyspace, type SetOptions } from '@holdfast/client';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
 
@@ -51,3 +51,24 @@ it('a transaction is not applied again to one keyspace after another of its keys
   await calm.within(client.keyspaces.create('other'));
   await expect(commit()).rejects.toMatchObject({ code: 'HF_IDEMPOTENCY_MISMATCH' });
 });
+
+it.each([
+  ['a put', (options: SetOptions) => rows.set('a', 1, options)],
+  [
+    'a transaction',
+    ({ ttlMs, idempotencyKey }: SetOptions) =>
+      rows.atomic().set('a', 1, { ttlMs }).commit({ idempotencyKey }),
+  ],
+])(
+  '%s without a time to live is repeated after the default has changed, and differs from one that never expires',
+  async (_, write) => {
+    const idempotencyKey = 'once';
+    await calm.within<unknown>(write({ idempotencyKey }));
+    await calm.within(client.keyspaces.update('rows', { defaultTtlMs: 60_000 }));
+    await calm.pass(2_000);
+    expect(await calm.within<unknown>(write({ idempotencyKey }))).toMatchObject({ replayed: true });
+    await expect(calm.within<unknown>(write({ idempotencyKey, ttlMs: 'never' }))).rejects.toMatchObject({
+      code: 'HF_IDEMPOTENCY_MISMATCH',
+    });
+  },
+);

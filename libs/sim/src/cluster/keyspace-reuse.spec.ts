@@ -1,6 +1,9 @@
-import { type Client, type Keyspace, text } from '@holdfast/client';
+import { Client, type HoldfastError, type Keyspace, text } from '@holdfast/client';
+import { utf8 } from '@holdfast/io';
+import { dataKey } from '@holdfast/store';
 import { describe, expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
+import { CLUSTER_ID } from './store-cluster.ts';
 
 /** Two clients: one changes keyspaces, and the other one has an old map. Each test has a name of its own. */
 class World extends CalmCluster {
@@ -113,4 +116,60 @@ describe('a watch', () => {
       break;
     }
   });
+});
+
+it.each(['check', 'write'])(
+  'a transaction whose response was lost is not applied again after the keyspace of a %s was recreated',
+  async (use) => {
+    const calm = new CalmCluster().start();
+    const { network, servers, addresses: seeds } = calm.cluster;
+    const admin = calm.connect(0);
+    const client = new Client({ ...calm.cluster.client(1), seeds, clusterId: CLUSTER_ID });
+    await calm.within(admin.keyspaces.create('accounts'));
+    const { id } = await calm.within(admin.keyspaces.create('receipts'));
+    // Newer keyspaces are in another range, which has no record of the transaction.
+    await calm.within(admin.keyspaces.create('later'));
+    await calm.within(admin.cluster.split('later', 'a'));
+    const accounts = client.keyspace<number>('accounts');
+    await calm.within(client.keyspace<number>('receipts').get('warm-up'));
+    const leader = servers.find(({ node }) => node!.ranges.at(dataKey(id, utf8('receipt')))?.isLeader)!;
+    const responses = network.link(leader.machine.host, '10.0.1.1');
+    responses.sever();
+    const transaction = accounts.atomic().increment('paid');
+    const receipts = transaction.in(client.keyspace<number>('receipts'));
+    if (use === 'check') receipts.check('receipt', { exists: false });
+    else receipts.set('receipt', 1);
+    const outcome = transaction.commit({ idempotencyKey: 'payment', deadlineMs: 25_000 }).then(
+      () => 'applied',
+      (error: HoldfastError) => error.outcome,
+    );
+    await calm.pass(200);
+    expect(await calm.within(admin.keyspace('accounts').get('paid'))).toMatchObject({ value: 1 });
+    await calm.within(admin.keyspaces.delete('receipts'));
+    await calm.within(admin.keyspaces.create('receipts'));
+    await calm.pass(10_000);
+    // An unknown name makes the client fetch the new map.
+    await calm.within(
+      client
+        .keyspace('unknown')
+        .get('key')
+        .catch(() => undefined),
+    );
+    responses.heal();
+    expect(await calm.within(outcome)).not.toBe('not_applied');
+    expect(await calm.within(admin.keyspace('accounts').get('paid'))).toMatchObject({ value: 1 });
+  },
+);
+
+it('the completion of index changes continues when a keyspace is deleted meanwhile', async () => {
+  const calm = new CalmCluster().start();
+  const [admin, gateway] = [calm.connect(0), calm.connect(1)];
+  for (let delayMs = 0; delayMs < 16; delayMs += 2) {
+    const name = `users-${delayMs}`;
+    await calm.within(admin.keyspaces.create(name));
+    await calm.within(admin.indexes.create(name, 'by-mail', ['mail'], { unique: true }));
+    const deletion = admin.keyspaces.delete(name);
+    await calm.pass(delayMs);
+    await expect(calm.within(Promise.all([gateway.indexes.settle(), deletion]))).resolves.toHaveLength(2);
+  }
 });

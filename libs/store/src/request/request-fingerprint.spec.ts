@@ -35,8 +35,9 @@ it('covers the request of the caller, and nothing that the system adds', () => {
   expect(put('v', { idempotencyKey: utf8('x'), deadlineMs: 9, briefRecord: true, returnExisted: true })).toBe(
     asked,
   );
-  expect(put('v', { ttlMs: 60_000, ttlByDefault: true })).toBe(asked);
-  expect(put('v', { ttlMs: 30_000, ttlByDefault: true })).toBe(asked);
+  const byDefault = put('v', { ttlByDefault: true });
+  expect(put('v', { ttlMs: 60_000, ttlByDefault: true })).toBe(byDefault);
+  expect(byDefault).not.toBe(asked);
 });
 
 it('is another for everything that a caller can ask otherwise', () => {
@@ -82,7 +83,7 @@ it('distinguishes the default time to live from one in the steps of a transactio
       ),
     );
   const asked = { ...step, key: utf8('b'), ttlMs: 5 };
-  const forever = transaction({ ...step, ttlMs: 0 }, asked);
-  expect(transaction({ ...step, ttlMs: 60_000, ttlByDefault: true }, asked)).toBe(forever);
-  expect(transaction({ ...step, ttlMs: 60_000 }, asked)).not.toBe(forever);
+  const byDefault = transaction({ ...step, ttlMs: 0, ttlByDefault: true }, asked);
+  expect(transaction({ ...step, ttlMs: 60_000, ttlByDefault: true }, asked)).toBe(byDefault);
+  for (const ttlMs of [0, 60_000]) expect(transaction({ ...step, ttlMs }, asked)).not.toBe(byDefault);
 });

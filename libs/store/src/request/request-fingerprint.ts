@@ -3,7 +3,7 @@ import { clearDefaults, type DataRequestReader, OpKind } from '@holdfast/wire';
 import { FINGERPRINT_BYTES } from '../command/idempotency-record.ts';
 import { FirstFingerprint } from '../command/first-fingerprint.ts';
 
-const HEAD_BYTES = 40;
+const HEAD_BYTES = 41;
 /** Requests up to this size are hashed in a reusable buffer. Bytes. */
 const KEPT_BYTES = 16 * 1024;
 
@@ -39,9 +39,11 @@ export class RequestFingerprints {
     storeU53(bytes, 16, reader.revision(op));
     storeU53(bytes, 24, reader.ttlByDefault(op) ? 0 : (reader.expiresAtMs(op) ?? reader.ttlMs(op)));
     storeU53(bytes, 32, reader.valueLength(op));
+    // A write that leaves the expiry to its keyspace is not the same request as one that must never expire.
+    bytes[40] = reader.ttlByDefault(op) ? 1 : 0;
     bytes.set(content, HEAD_BYTES);
     if (reader.kind(op) === OpKind.transaction) {
-      clearDefaults(bytes.subarray(length - reader.valueLength(op)), false);
+      clearDefaults(bytes.subarray(length - reader.valueLength(op)), 'times');
     }
     return this.#kernels.sha256(bytes).subarray(0, FINGERPRINT_BYTES);
   }

@@ -595,6 +595,10 @@ export type GetKeyData = {
          * Answer 304 when this is the revision. Not in leaderless keyspaces.
          */
         'If-None-Match'?: string;
+        /**
+         * Return every value inside a JSON document as `base64`, byte for byte. Otherwise, line breaks in JSON values are replaced by spaces.
+         */
+        'Holdfast-Value-Encoding'?: 'base64';
     };
     path: {
         /**
@@ -1390,6 +1394,10 @@ export type ListKeysData = {
          */
         'Holdfast-Min-Revision'?: number;
         /**
+         * Return every value inside a JSON document as `base64`, byte for byte. Otherwise, line breaks in JSON values are replaced by spaces.
+         */
+        'Holdfast-Value-Encoding'?: 'base64';
+        /**
          * The `id` that the keyspace must have, for a request that continues an earlier one without its cursor. If the keyspace was deleted and created again, the request fails with 404.
          */
         'Holdfast-Keyspace-Id'?: number;
@@ -1974,6 +1982,14 @@ export type ExecuteTransactionData = {
          * How long the key must be remembered, a day by default. `5m` is right for a key that a client makes for the tries of one call, and takes less room. Whole seconds, or with a unit: ms, s, m, h, d.
          */
         'Holdfast-Idempotency-Window'?: string;
+        /**
+         * This request was sent before with the same idempotency key, and got no answer. If one of its keyspaces has been deleted and created again since it was applied, it is rejected with 422 instead of being applied to the others again.
+         */
+        'Holdfast-Repeated'?: 'true';
+        /**
+         * Return every value inside a JSON document as `base64`, byte for byte. Otherwise, line breaks in JSON values are replaced by spaces.
+         */
+        'Holdfast-Value-Encoding'?: 'base64';
     };
     path?: never;
     query?: never;
@@ -2130,7 +2146,7 @@ export type GetOperationResponses = {
     200: {
         operation: 'put' | 'delete' | 'increment' | 'transaction' | 'delete_range' | 'statement';
         /**
-         * What the write did. `unknown`: a statement has begun, and has not been completed.
+         * What the write did. `unknown`: a statement or the deletion of a range has begun, and has not reached its end. `applied` for a statement does not mean that every row was changed.
          */
         outcome: 'applied' | 'not_applied' | 'unknown';
         /**
@@ -2154,7 +2170,7 @@ export type GetOperationResponses = {
          */
         existed?: boolean;
         /**
-         * Of a transaction: every check held. Of a statement: it has been completed.
+         * Of a transaction: every check held.
          */
         succeeded?: boolean;
         /**
@@ -2298,6 +2314,10 @@ export type WatchKeysData = {
          * Goes before `from`.
          */
         'Last-Event-ID'?: number;
+        /**
+         * Return every value inside a JSON document as `base64`, byte for byte. Otherwise, line breaks in JSON values are replaced by spaces.
+         */
+        'Holdfast-Value-Encoding'?: 'base64';
         /**
          * Longest wait for an answer.
          */

@@ -1,0 +1,4 @@
+import { RouteInputs } from '@holdfast/service';
+import { PATHS } from './openapi/api-document.ts';
+
+export const ROUTE_INPUTS = new RouteInputs(PATHS);

@@ -64,6 +64,20 @@ jobs:
       - run: npm run chaos -- --minutes 30 --seed "$GITHUB_RUN_NUMBER"
       - run: npm run model -- --minutes 10 --seed "$GITHUB_RUN_NUMBER"
 
+  restore:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version-file: .nvmrc
+          cache: npm
+      - run: npm ci --ignore-scripts
+      - run: npx vitest run --project unit libs/sim/src/cluster/restore.fuzz.spec.ts
+        env:
+          HOLDFAST_TEST_RESTORE_SEEDS: 300
+
   cost:
     runs-on: ubuntu-latest
     timeout-minutes: 60

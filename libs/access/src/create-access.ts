@@ -17,6 +17,7 @@ import {
 import { JwtKeyFile } from './jwt-key-file.ts';
 import { keysOfIssuer, keysOfUrl } from './jwt-keys.ts';
 import { type JwtOptions, JwtTokens } from './jwt-tokens.ts';
+import { RestoredKeyspaces } from './restored-keyspaces.ts';
 import { SystemRecords } from './system-records.ts';
 import { TemporaryTokens } from './temporary/temporary-tokens.ts';
 import { UsageStore } from './usage-store.ts';
@@ -70,7 +71,9 @@ export function createAccess(
   if (settings.rootKey !== undefined) sources.unshift(new RootKey(settings.rootKey));
   const jwts = jwtTokens(settings, clock, log, recalled);
   if (jwts !== undefined) sources.push(jwts);
-  return { authenticator: new TokenAuthenticator(sources), management, jwts };
+  const restored = new RestoredKeyspaces(recalled, clock);
+  const authenticator = new TokenAuthenticator(sources.map((source) => restored.following(source)));
+  return { authenticator, management, jwts };
 }
 
 function jwtTokens(

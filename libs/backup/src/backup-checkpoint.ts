@@ -25,6 +25,8 @@ const VERSION = 1;
 interface SectionJson {
   readonly keyspace?: number;
   readonly range?: number;
+  readonly generation?: number;
+  readonly readAt?: number | undefined;
   readonly start?: string;
   readonly end?: string;
   readonly isLeaderless?: boolean;
@@ -49,7 +51,7 @@ export function encodeCheckpoint({ backup, seal, sections }: BackupCheckpoint): 
     ...(seal !== undefined && { seal }),
     sections: sections.map(({ section, parts, next, isDone }) => ({
       ...('range' in section
-        ? { range: section.range }
+        ? section
         : { ...section, start: hexOf(section.start), end: hexOf(section.end) }),
       parts,
       ...(next && { next: { key: hexOf(next.key), below: next.below } }),
@@ -69,7 +71,19 @@ export function decodeCheckpoint(checkpoint: Json): BackupCheckpoint {
     backup: { ...json.backup, base: json.backup.base },
     seal: json.seal,
     sections: json.sections.map(
-      ({ keyspace, range, start = '', end = '', isLeaderless, replicas, parts, next, isDone }) => ({
+      ({
+        keyspace,
+        range,
+        generation = 0,
+        readAt,
+        start = '',
+        end = '',
+        isLeaderless,
+        replicas,
+        parts,
+        next,
+        isDone,
+      }) => ({
         section:
           range === undefined
             ? {
@@ -79,7 +93,7 @@ export function decodeCheckpoint(checkpoint: Json): BackupCheckpoint {
                 isLeaderless,
                 replicas,
               }
-            : { range: range as RangeId },
+            : { range: range as RangeId, generation, readAt },
         parts: [...parts],
         next: next && { key: bytesOf(next.key), below: next.below },
         isDone,

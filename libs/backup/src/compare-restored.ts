@@ -1,20 +1,24 @@
-import { equalBytes, type KeyspaceId } from '@holdfast/io';
-import { readJoinedRecords, StoredRowsReader } from '@holdfast/wire';
-import { exported, type RowSection } from './cluster/exported.ts';
+import type { AbortSignalLike, KeyspaceInfo } from '@holdfast/client';
+import { compareBytes, EMPTY_BYTES, equalBytes, type KeyspaceId } from '@holdfast/io';
+import { HoldfastError, readJoinedRecords } from '@holdfast/wire';
+import { rowsIn } from './cluster/changed-rows.ts';
+import { exported } from './cluster/exported.ts';
+import { Hold } from './cluster/hold.ts';
 import { CONCURRENT_VALUES_TYPE, mergeReplicas } from './cluster/leaderless-rows.ts';
-import { LeaderlessWrites } from './cluster/leaderless-writes.ts';
-import { RestoredRows } from './cluster/restored-rows.ts';
+import { uniqueName } from './cluster/restored-rows.ts';
 import { type Manifest, manifestName } from './format/manifest.ts';
-import { rowsAt, type StreamedRow } from './format/row-stream.ts';
+import { VersionStream } from './format/row-stream.ts';
 import { readStoredValue } from './format/stored-value.ts';
 import { systemRowsAt } from './format/system-rows.ts';
-import { replicationSettings } from './replication-settings.ts';
-import { newestAt, valuesOf } from './restore-backup.ts';
+import { type BackedUpRows, hasExpired, type SelectedBlock, selectedRows } from './restore/backed-up-rows.ts';
+import { backedUpIndexes, buildIndexes } from './restore/restored-indexes.ts';
+import { createStaging, removeStaging, settingsOf, stagingName } from './restore/staging.ts';
+import { writeRows } from './restore/write-rows.ts';
 import type { BackupWorld, TaskOptions } from './task.ts';
 import type { BackupProblem } from './verify-backup.ts';
 
-/** Prefix of the temporary keyspaces. */
-const SCRATCH_PREFIX = 'holdfast-drill-';
+/** Values that expire within this time are not compared, because the clocks of the nodes can be ahead. Milliseconds. */
+const CLOCK_ERROR_MS = 5000;
 
 export interface ComparedBackup {
   readonly problems: readonly BackupProblem[];
@@ -22,104 +26,100 @@ export interface ComparedBackup {
   readonly restoreMs: number;
 }
 
-/** Restores each keyspace of a backup into a temporary one, compares its rows with the backup, and deletes it. */
+/**
+ * A drill: restores each keyspace of a backup into a staging keyspace as a restore does, with its settings and its indexes. It
+ * then compares the rows with the backup, and deletes the keyspace instead of giving it a name.
+ */
 export async function compareRestored(
   world: BackupWorld,
   chain: readonly Manifest[],
   { signal, onProgress }: Pick<TaskOptions, 'signal' | 'onProgress'>,
 ): Promise<ComparedBackup> {
-  const { client, clock } = world;
+  const { clock } = world;
   const { revision, id, bytes: totalBytes } = chain[chain.length - 1];
-  const { keyspaces } = await systemRowsAt(world, chain, revision, signal);
+  const { keyspaces, indexes } = await systemRowsAt(world, chain, revision, signal);
   const problems: BackupProblem[] = [];
   let restoreMs = 0;
   let [rows, bytes] = [0, 0];
+  const onBlock = (block: SelectedBlock): void => {
+    rows += block.count;
+    bytes += block.rows.length;
+    onProgress?.({ phase: 'writing', rows, bytes, totalBytes });
+  };
   for (const keyspace of keyspaces) {
-    const name = `${SCRATCH_PREFIX}${id}-${keyspace.id}`;
-    const replication = replicationSettings(keyspace);
-    const isLeaderless = replication !== 'raft';
-    const scratch = (await client.keyspaces.create(name, { replication })).id as KeyspaceId;
-    const source: Source = isLeaderless
-      ? { chain: [newestAt(chain, revision)], keyspace: keyspace.id, revision: Number.POSITIVE_INFINITY }
-      : { chain, keyspace: keyspace.id, revision };
+    const sinceMs = clock.monotonicMs();
+    const name = stagingName('drill', `${id}-${keyspace.id}`);
+    // The longest retention of any keyspace applies to the disks of the nodes.
+    const staging = await createStaging(
+      world,
+      name,
+      'drill',
+      { ...settingsOf(keyspace), retentionMs: 0 },
+      signal,
+    );
+    const selection = { chain, revision, keyspace, prefix: EMPTY_BYTES, nowMs: clock.wallMs() };
+    let problem: string | undefined;
     try {
-      const sinceMs = clock.monotonicMs();
-      const restored = isLeaderless
-        ? new LeaderlessWrites(world, scratch, valuesOf(keyspace), signal)
-        : new RestoredRows(world, scratch, 0, `drill-${world.random.nextU32()}`, signal);
-      const add = (row: StreamedRow): Promise<void> | undefined => {
-        rows++;
-        bytes += row.key.length + row.value.length;
-        if (rows % 10_000 === 0) onProgress?.({ phase: 'writing', rows, bytes, totalBytes });
-        return restored.add(row.key, row.value, row.revision);
-      };
-      await rowsAt(world, source.chain, source.keyspace, source.revision, add, signal);
-      await restored.finish();
+      await writeRows(world, selection, staging, { signal, onBlock });
+      await buildIndexes(world, staging.id as KeyspaceId, backedUpIndexes(indexes, keyspace.id), signal);
       restoreMs += clock.monotonicMs() - sinceMs;
-      const replicas = isLeaderless ? await mergeReplicas(world, scratch, signal) : undefined;
-      const target = { keyspace: scratch, isLeaderless, replicas, revision: restored.revision };
-      const difference = await differenceOf(world, source, target, signal);
-      if (difference !== undefined) {
-        problems.push({ object: manifestName(id), problem: `keyspace ${keyspace.name}: ${difference}` });
-      }
+      problem = await differenceOf(world, selection, staging, signal);
+    } catch (error) {
+      if (!(error instanceof HoldfastError) || error.code !== 'HF_NOT_UNIQUE') throw error;
+      problem = error.message;
     } finally {
-      await client.keyspaces.delete(name);
-      await client.keyspaces.purge(name);
+      await removeStaging(world, staging);
     }
+    if (problem !== undefined)
+      problems.push({ object: manifestName(id), problem: `keyspace ${keyspace.name}: ${problem}` });
   }
   return { problems, restoreMs };
 }
 
-/** A keyspace in a chain of backups. */
-interface Source {
-  readonly chain: readonly Manifest[];
-  readonly keyspace: number;
-  readonly revision: number;
-}
-
-/** Undefined when the keyspace has the same rows as the backup, except for those that have expired since. */
+/** Undefined when the keyspace has the same rows as the backup, with the same expiries. */
 async function differenceOf(
   world: BackupWorld,
-  source: Source,
-  {
-    revision,
-    ...scratch
-  }: Pick<RowSection, 'keyspace' | 'isLeaderless' | 'replicas'> & { readonly revision: number },
-  signal: TaskOptions['signal'],
+  selection: BackedUpRows,
+  { id, replication }: KeyspaceInfo,
+  signal: AbortSignalLike | undefined,
 ): Promise<string | undefined> {
-  if (revision === 0) return undefined;
-  const nothing = new Uint8Array(0);
-  const section = { ...scratch, start: nothing, end: nothing };
-  const pages = exported(world, section, { after: 0, revision }, undefined, signal);
-  let found = new StoredRowsReader(nothing);
-  const advance = async (): Promise<boolean> => {
-    while (!found.next()) {
-      const page = await pages.next();
-      if (page.done === true) return false;
-      found = new StoredRowsReader(page.value.rows);
-    }
-    return true;
-  };
-  let missing = 0;
-  let isOver = !(await advance());
-  const compare = async ({ key, value }: StreamedRow): Promise<void> => {
-    if (!isOver && equalBytes(found.key, key) && equalBytes(found.value, value)) isOver = !(await advance());
-    else if (!mayHaveExpired(value)) missing++;
-  };
+  const keyspace = id as KeyspaceId;
+  const isLeaderless = replication !== 'raft';
+  const replicas = isLeaderless ? await mergeReplicas(world, keyspace, signal) : undefined;
+  const section = { keyspace, start: EMPTY_BYTES, end: EMPTY_BYTES, isLeaderless, replicas };
+  const { hold, now: revision } = await Hold.take(world, uniqueName(world), 0, signal);
+  const found = new VersionStream(
+    rowsIn(exported(world, section, { after: 0, revision }, undefined, signal)),
+  );
+  const wanted = new VersionStream(selectedRows(world, selection, signal));
+  let different = 0;
   try {
-    await rowsAt(world, source.chain, source.keyspace, source.revision, compare, signal);
+    await found.next();
+    await wanted.next();
+    while (!found.isOver || !wanted.isOver) {
+      const order = found.isOver ? 1 : wanted.isOver ? -1 : compareBytes(found.row.key, wanted.row.key);
+      if (order !== 0 || !equalBytes(found.row.value, wanted.row.value)) {
+        const atMs = world.clock.wallMs() + CLOCK_ERROR_MS;
+        const actual = order <= 0 ? valuesAt(found.row.value, atMs) : [];
+        const expected = order >= 0 ? valuesAt(wanted.row.value, atMs) : [];
+        const isSame =
+          actual.length === expected.length && actual.every((value, i) => equalBytes(value, expected[i]));
+        if (!isSame) different++;
+      }
+      if (order <= 0) await found.next();
+      if (order >= 0) await wanted.next();
+    }
   } finally {
-    await pages.return(undefined);
+    found.close();
+    wanted.close();
+    await hold.release();
   }
-  if (missing > 0) return `${missing} rows came back differently, or not at all`;
-  return isOver ? undefined : 'there are rows that the backup does not have';
+  return different === 0 ? undefined : `${different} restored rows differ from the backup`;
 }
 
-/** Such a value ends at another moment after the restore, or is gone. */
-function mayHaveExpired(stored: Uint8Array): boolean {
-  if (stored[0] !== 0) return true;
+/** The stored values of a row that have not expired, sorted. Only a key with concurrent values has several. */
+function valuesAt(stored: Uint8Array, atMs: number): readonly Uint8Array[] {
   const { contentType, value } = readStoredValue(stored);
-  return (
-    equalBytes(contentType, CONCURRENT_VALUES_TYPE) && readJoinedRecords(value).some(([flags]) => flags !== 0)
-  );
+  const values = equalBytes(contentType, CONCURRENT_VALUES_TYPE) ? readJoinedRecords(value) : [stored];
+  return values.filter((each) => !hasExpired(each, atMs)).sort(compareBytes);
 }

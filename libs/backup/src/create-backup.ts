@@ -6,17 +6,22 @@ import {
   exported,
   type ExportedBlock,
   type Position,
+  type RecordSection,
+  type RowSection,
   type Section,
   type Versions,
 } from './cluster/exported.ts';
+import { changedRows } from './cluster/changed-rows.ts';
 import { Hold } from './cluster/hold.ts';
-import { mergeReplicas } from './cluster/leaderless-rows.ts';
+import { mergeReplicas, whileExisting } from './cluster/leaderless-rows.ts';
+import { isGone } from './cluster/patience.ts';
 import { recordsOf, sectionsOf } from './cluster/sections.ts';
 import { clusterTag, newBackupId, partsOf, sixDigits } from './format/backup-id.ts';
 import { DamagedObjectError } from './format/damaged-object-error.ts';
 import { encodeManifest, infoOf, type Manifest, manifestName, type PartRecord } from './format/manifest.ts';
 import { encodeBlock, partHead } from './format/part.ts';
-import { backupIds, readManifest } from './format/read-manifests.ts';
+import { backupIds, readChain, readManifest } from './format/read-manifests.ts';
+import { blocksAt } from './format/row-stream.ts';
 import {
   type BackupCheckpoint,
   decodeCheckpoint,
@@ -39,14 +44,18 @@ const PART_ROW_BYTES = 64 * 1024 * 1024;
 const SECTIONS_AT_ONCE = 2;
 /** Blocks of a section that are compressed at the same time. */
 const BLOCKS_AT_ONCE = 3;
+/** How often a backup begins, if what it has to read disappears. */
+const ATTEMPTS_MAX = 3;
+/** How often the records of ranges that have changed are read, if each time one of them is merged away. */
+const RECORD_ROUNDS_MAX = 100;
 
 /**
  * Copies the state of the cluster at one revision, while writes continue. Of a leaderless keyspace, it copies everything that a
  * majority of the replicas had before, and possibly later writes. A backup exists once its manifest is written,
- * so an interrupted one is never used. It starts again, once, if the nodes have dropped required versions, or if a range
- * was merged with another one before its records were read.
+ * so an interrupted one is never used. It starts again at a later revision if the nodes have dropped required versions, or
+ * if a leaderless keyspace was deleted before it was read completely.
  *
- * @throws HoldfastError `HF_COMPACTED` when that happens again
+ * @throws HoldfastError `HF_COMPACTED` or `HF_KEYSPACE_NOT_FOUND` when that happens three times
  */
 export async function createBackup(
   world: BackupWorld,
@@ -57,14 +66,15 @@ export async function createBackup(
     try {
       return await finish(world, options, await resume(world, decodeCheckpoint(checkpoint), signal));
     } catch (error) {
-      if (!isCompacted(error)) throw error;
+      if (!isOvertaken(error)) throw error;
     }
   }
-  try {
-    return await finish(world, options, await begin(world, options));
-  } catch (error) {
-    if (!isCompacted(error)) throw error;
-    return finish(world, options, await begin(world, options));
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await finish(world, options, await begin(world, options));
+    } catch (error) {
+      if (!isOvertaken(error) || attempt === ATTEMPTS_MAX) throw error;
+    }
   }
 }
 
@@ -74,7 +84,7 @@ async function finish(
   { hold, state }: Begun,
 ): Promise<BackupInfo> {
   try {
-    return infoOf(await new BackupRun(world, options, state).run());
+    return infoOf(await new BackupRun(world, options, state).run(hold));
   } finally {
     await hold.release();
   }
@@ -82,6 +92,11 @@ async function finish(
 
 function isCompacted(error: unknown): boolean {
   return error instanceof HoldfastError && error.code === 'HF_COMPACTED';
+}
+
+/** The state at the revision of the backup is no longer readable. */
+function isOvertaken(error: unknown): boolean {
+  return isCompacted(error) || (error instanceof HoldfastError && error.code === 'HF_KEYSPACE_NOT_FOUND');
 }
 
 interface Begun {
@@ -107,9 +122,10 @@ async function begin(world: BackupWorld, { incremental, signal }: CreateBackupOp
     await hold.moveTo(goesOn ? after : revision, signal);
     const sections: Section[] = [];
     for (const section of await sectionsOf(world, { after, revision }, signal)) {
-      const isLeaderless = 'keyspace' in section && section.isLeaderless === true;
-      const replicas = isLeaderless ? await mergeReplicas(world, section.keyspace, signal) : undefined;
-      sections.push(isLeaderless ? { ...section, replicas } : section);
+      const replicas = isLeaderless(section)
+        ? await mergeReplicas(world, section.keyspace, signal)
+        : undefined;
+      sections.push(replicas === undefined ? section : { ...section, replicas });
     }
     const state = {
       backup: { id, createdAtMs, revision, after, base: goesOn ? base.id : undefined, cluster },
@@ -215,20 +231,24 @@ class BackupRun {
     return this.#state.sections.flatMap(({ parts }) => parts);
   }
 
-  async run(): Promise<Manifest> {
+  async run(hold: Hold): Promise<Manifest> {
     const { codec, cipher, objects } = this.#world;
     const { sections } = this.#state;
     await this.#checkpoint();
-    // Ranges can be merged, and then have no records of their own. So these come first.
-    const isOfRange = ({ section }: SectionState): boolean => 'range' in section;
-    await this.#write(sections.filter(isOfRange));
-    await this.#write(sections.filter((section) => !isOfRange(section)));
+    // Leaderless keyspaces come first, because they keep no old versions.
+    const leaderless = sections.filter(({ section, isDone }) => isLeaderless(section) && !isDone);
+    const ids = sections.flatMap(({ section }) => (isLeaderless(section) ? [section.keyspace] : []));
+    await whileExisting(this.#world, ids, this.#options.signal, () => this.#write(leaderless));
+    await this.#writeRecords(hold);
+    await this.#write(sections.filter(({ section }) => 'keyspace' in section));
     // Reading all rows has shown the ranges that were new to the client.
     const known = new Set(sections.map(({ section }) => 'range' in section && section.range));
-    const others = recordsOf(this.#world).filter(({ range }) => !known.has(range));
-    const states = others.map(newState);
-    sections.push(...states);
-    await this.#write(states);
+    sections.push(
+      ...recordsOf(this.#world)
+        .filter(({ range }) => !known.has(range))
+        .map(newState),
+    );
+    await this.#writeRecords(hold);
     const parts = this.#parts;
     const manifest: Manifest = {
       ...this.#state.backup,
@@ -245,6 +265,45 @@ class BackupRun {
       this.#options.signal,
     );
     return manifest;
+  }
+
+  /**
+   * Reads the records of idempotency keys of the planned ranges. When one has been merged away, its records are in a range whose
+   * generation has changed since, so all of those are read again.
+   */
+  async #writeRecords(hold: Hold): Promise<void> {
+    const { client } = this.#world;
+    const { sections } = this.#state;
+    for (let round = 0; round < RECORD_ROUNDS_MAX; round++) {
+      const planned = sections.filter(({ section, isDone }) => 'range' in section && !isDone);
+      const gone: SectionState[] = [];
+      await each(planned, SECTIONS_AT_ONCE, (state) =>
+        this.#write([state]).catch((error: unknown) => {
+          if (!('range' in state.section && isGone(client, state.section.range))) throw error;
+          gone.push(state);
+        }),
+      );
+      if (gone.length === 0) return;
+      const known = new Set(sections.map(({ section }) => 'range' in section && versionOf(section)));
+      const changed = recordsOf(this.#world).filter((section) => !known.has(versionOf(section)));
+      const readAt = await hold.latest(this.#options.signal);
+      sections.push(...changed.map((section) => newState({ ...section, readAt })));
+      for (const state of gone) state.isDone = true;
+    }
+    throw new HoldfastError('HF_COMPACTED', { detail: 'ranges are merged faster than they can be read' });
+  }
+
+  #exported(section: Section, from: Position | undefined): AsyncGenerator<ExportedBlock> {
+    const world = this.#world;
+    const { signal } = this.#options;
+    const { base, revision } = this.#state.backup;
+    const source = exported(world, section, this.#versions, from, signal);
+    if (base === undefined || !isLeaderless(section)) return source;
+    const before = async function* (): AsyncGenerator<Uint8Array> {
+      const chain = await readChain(world, base, signal);
+      yield* blocksAt(world, chain, section.keyspace, Number.POSITIVE_INFINITY, signal);
+    };
+    return changedRows(source, before(), from?.key, revision);
   }
 
   #write(sections: readonly SectionState[]): Promise<void> {
@@ -270,7 +329,7 @@ class BackupRun {
   ): Promise<{ readonly part: PartRecord | undefined; readonly next: Position | undefined }> {
     const { objects, codec } = this.#world;
     const { signal } = this.#options;
-    const source = exported(this.#world, section, this.#versions, from, signal);
+    const source = this.#exported(section, from);
     let first = await source.next();
     while (first.done !== true && first.value.count === 0 && first.value.next !== undefined) {
       first = await source.next();
@@ -326,6 +385,14 @@ class BackupRun {
   async #checkpoint(): Promise<void> {
     await this.#options.onCheckpoint?.(encodeCheckpoint(this.#state));
   }
+}
+
+function isLeaderless(section: Section): section is RowSection {
+  return 'keyspace' in section && section.isLeaderless === true;
+}
+
+function versionOf({ range, generation }: RecordSection): string {
+  return `${range}/${generation}`;
 }
 
 function newState(section: Section): SectionState {

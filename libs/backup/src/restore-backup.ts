@@ -1,23 +1,24 @@
-import type { IndexRecord, KeyspaceRecord, KeyspaceValues } from '@holdfast/catalog';
-import type { IndexFieldOption, KeyspaceInfo } from '@holdfast/client';
-import { compareBytes, EMPTY_BYTES, type KeyspaceId, utf8 } from '@holdfast/io';
-import { HoldfastError, RestoreFlag, StoredRowsReader } from '@holdfast/wire';
+import { isKeyspaceName, type KeyspaceRecord } from '@holdfast/catalog';
+import type { KeyspaceInfo } from '@holdfast/client';
+import { EMPTY_BYTES, type KeyspaceId, utf8 } from '@holdfast/io';
+import { HoldfastError, OpKind, RestoreFlag } from '@holdfast/wire';
 import { bytesOf, hexOf } from './backup-checkpoint.ts';
 import type { BackupInfo } from './backup-info.ts';
 import { backupAt, latestBackup } from './choose-backup.ts';
 import { mergeReplicas } from './cluster/leaderless-rows.ts';
-import { LeaderlessWrites } from './cluster/leaderless-writes.ts';
 import { isEmpty, NewCluster } from './cluster/new-cluster.ts';
+import { throwIfAborted } from './cluster/patience.ts';
 import { RestoredRecords } from './cluster/restored-records.ts';
-import { RestoredRows } from './cluster/restored-rows.ts';
-import { SingleRows } from './cluster/single-rows.ts';
 import { infoOf, type Manifest } from './format/manifest.ts';
 import { momentOf, revisionAt } from './format/moment.ts';
 import { readChain } from './format/read-manifests.ts';
-import { blocksOf, rowsAt, type StreamedRow } from './format/row-stream.ts';
-import { readStoredValue } from './format/stored-value.ts';
+import { rowsAt, type StreamedRow } from './format/row-stream.ts';
 import { type SystemRows, systemRowsAt } from './format/system-rows.ts';
-import { replicationSettings } from './replication-settings.ts';
+import { type BackedUpRows, hasExpired, type SelectedBlock, selectedRows } from './restore/backed-up-rows.ts';
+import { KeptRows, type RestoreMode } from './restore/kept-rows.ts';
+import { backedUpIndexes, buildIndexes, currentIndexes } from './restore/restored-indexes.ts';
+import { createStaging, removeStaging, settingsOf, stagingName } from './restore/staging.ts';
+import { valuesOf, writeAtOnce, writeRows } from './restore/write-rows.ts';
 import type { BackupWorld, Json, TaskOptions } from './task.ts';
 
 export interface RestoreBackupOptions extends TaskOptions {
@@ -29,6 +30,11 @@ export interface RestoreBackupOptions extends TaskOptions {
   readonly part?: RestoredPart | undefined;
   /** For a part: write even if there are rows already. Rows with the same keys are replaced, and others stay. */
   readonly overwrite?: boolean | undefined;
+  /**
+   * For a part: return to the state of the backup, which also removes the rows that were written later. Without a prefix, the
+   * keyspace gets the settings and the indexes of the backup too.
+   */
+  readonly rollback?: boolean | undefined;
   /** For everything: restore API keys too. A key that was revoked after the backup becomes valid again. */
   readonly apiKeys?: boolean | undefined;
 }
@@ -50,9 +56,6 @@ export interface RestoredBackup {
   readonly ms: number;
 }
 
-/** Size of the rows between two checkpoints, in bytes: into a cluster in use, and into a new one, which is faster. */
-const CHECKPOINT_BYTES = { inUse: 64 * 1024 * 1024, new: 256 * 1024 * 1024 };
-
 /** The progress of a restore: all keyspaces with smaller ids, and all rows up to a key. */
 interface RestoreCheckpoint {
   /** The cluster that has these rows. */
@@ -61,21 +64,23 @@ interface RestoreCheckpoint {
   readonly backup: string;
   readonly keyspace: number;
   readonly key: string;
-  /** Of a complete restore: all rows are written. */
+  /** All rows of the backup are written. */
   readonly isWritten?: boolean;
-  /** Of a part: the restore has created the keyspace. */
-  readonly isNew?: boolean;
+  /** Of a part: the id of the keyspace that has the written rows, the target or a staging keyspace. */
+  readonly into?: number;
   /** The options that determine what is restored. */
-  readonly asked: Pick<RestoreBackupOptions, 'part' | 'overwrite' | 'apiKeys'>;
+  readonly asked: Pick<RestoreBackupOptions, 'part' | 'overwrite' | 'rollback' | 'apiKeys'>;
 }
 
 /**
  * Writes the rows of a backup into a cluster.
  *
  * A complete restore needs a new cluster and keeps the revisions; the cluster rejects other writes until the end. A
- * part is restored into a cluster in use, with new revisions.
+ * part is restored into a cluster in use, with new revisions; what replaces rows of a strong keyspace takes effect
+ * atomically. When this resolves, all indexes are complete.
  *
- * @throws HoldfastError `HF_CONFLICT` when there are rows already; `HF_NOT_FOUND` when no backup covers the requested
+ * @throws HoldfastError `HF_NOT_UNIQUE` when a restored row and one that stays have the same value of a unique index;
+ * `HF_CONFLICT` when there are rows already; `HF_NOT_FOUND` when no backup covers the requested
  * time; DamagedObjectError with the name of a damaged object
  */
 export async function restoreBackup(
@@ -83,6 +88,7 @@ export async function restoreBackup(
   given: RestoreBackupOptions = {},
 ): Promise<RestoredBackup> {
   const sinceMs = world.clock.monotonicMs();
+  checkMode(given);
   const checkpoint = given.checkpoint as unknown as RestoreCheckpoint | undefined;
   const options = checkpoint === undefined ? given : continued(world, given, checkpoint);
   const { chain, revision } =
@@ -94,6 +100,18 @@ export async function restoreBackup(
   const { rows, bytes } = run;
   const ms = world.clock.monotonicMs() - sinceMs;
   return { backup: infoOf(chain[chain.length - 1]), rows, bytes, revision: readableAt, ms };
+}
+
+function checkMode({ part, overwrite, rollback, checkpoint }: RestoreBackupOptions): void {
+  if (overwrite === true && rollback === true) {
+    const detail = 'overwriting keeps later rows and a rollback removes them: choose one';
+    throw new HoldfastError('HF_BAD_REQUEST', { detail });
+  }
+  if ((overwrite === true || rollback === true) && part === undefined && checkpoint === undefined) {
+    const detail =
+      'overwriting and a rollback need a keyspace: everything is restored only into an empty cluster';
+    throw new HoldfastError('HF_BAD_REQUEST', { detail });
+  }
 }
 
 /** What an interrupted restore wrote is completed: rows of another one must not follow. */
@@ -111,8 +129,8 @@ function continued(
     const detail = `the interrupted restore was of ${keyspace} to ${to}: complete it first, or begin without its checkpoint`;
     throw new HoldfastError('HF_BAD_REQUEST', { detail });
   }
-  const { part, overwrite, apiKeys } = asked;
-  return { ...given, part, overwrite, apiKeys };
+  const { part, overwrite, rollback, apiKeys } = asked;
+  return { ...given, part, overwrite, rollback, apiKeys };
 }
 
 /** The backup that covers the requested time, with those that it is based on. */
@@ -142,8 +160,6 @@ class RestoreRun {
   readonly #chain: readonly Manifest[];
   readonly #revision: number;
   readonly #from: RestoreCheckpoint | undefined;
-  readonly #name: string;
-  #isNew = false;
   rows = 0;
   bytes = 0;
 
@@ -159,7 +175,6 @@ class RestoreRun {
     this.#chain = chain;
     this.#revision = revision;
     this.#from = from;
-    this.#name = `restore-${world.random.nextU32()}-${world.random.nextU32()}`;
   }
 
   async everything(): Promise<number> {
@@ -174,148 +189,172 @@ class RestoreRun {
       const records = system.keyspaces.toSorted((a, b) => a.id - b.id);
       for (const record of records) {
         if (record.id < (this.#from?.keyspace ?? 0)) continue;
-        const target = { ...record, id: record.id as KeyspaceId };
-        await this.#keyspace(record, target, RestoreFlag.keepRevisions, EMPTY_BYTES);
+        const after = this.#from?.keyspace === record.id ? bytesOf(this.#from.key) : undefined;
+        await writeRows(this.#world, this.#selection(record, EMPTY_BYTES), record, {
+          signal,
+          flags: RestoreFlag.keepRevisions,
+          after,
+          onBlock: this.#count,
+          onReached: (key) => this.#checkpoint(record.id, key),
+        });
       }
       await this.#records(records.map(({ id }) => id));
       // From here on, ranges accept no rows of the backup any more.
-      await this.#checkpoint(0, EMPTY_BYTES, true);
+      await this.#checkpoint(0, EMPTY_BYTES, { isWritten: true });
     }
-    const readableAt = await cluster.close();
+    const readableAt = await cluster.close(system);
+    await cluster.addSchedules(system);
     if (apiKeys) await cluster.addApiKeys(system);
     return readableAt;
   }
 
   async part({ keyspace, prefix = '', to = keyspace }: RestoredPart): Promise<number> {
-    const { overwrite = false, signal } = this.#options;
+    const world = this.#world;
+    const { overwrite, rollback, signal } = this.#options;
+    const mode: RestoreMode = rollback === true ? 'rollback' : overwrite === true ? 'overwrite' : 'add';
     const system = await this.#system();
     const source = system.keyspaces.find(({ name }) => name === keyspace);
     if (source === undefined) {
       const detail = `the backup has no keyspace ${keyspace} at ${momentOf(this.#revision)}`;
       throw new HoldfastError('HF_KEYSPACE_NOT_FOUND', { detail });
     }
-    const { target, isNew } = await this.#target(to, source, system.indexes);
-    if (valuesOf(target) !== valuesOf(source)) {
-      const detail = `the values of ${to} are ${valuesOf(target)}, those of the backup are ${valuesOf(source)}`;
-      throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
-    }
-    // So that the rows get later revisions than everything that is there.
-    if (target.replication !== 'raft') await mergeReplicas(this.#world, target.id as KeyspaceId, signal);
-    const start = utf8(prefix);
-    if (!overwrite && this.#from === undefined && !(await isEmpty(this.#world, to, start, signal))) {
+    const selection = this.#selection(source, utf8(prefix));
+    const target = await this.#target(to);
+    if (target === undefined) return this.#staged(selection, to, undefined, mode, system);
+    const isResumed = this.#from?.into === target.id;
+    // The process has ended between the switch and its own end.
+    if (isResumed && this.#from?.isWritten === true) return target.revision;
+    checkTarget(source, target, mode, prefix);
+    if (mode === 'add' && !isResumed && !(await isEmpty(world, to, selection.prefix, signal))) {
       const where = prefix === '' ? to : `${to} under ${prefix}`;
-      const detail = `${where} has rows: allow overwriting, or restore into another keyspace`;
+      const detail = `${where} has rows: overwrite them, roll them back, or restore into another keyspace`;
       throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
     }
-    // After this, the keyspace can contain rows of this restore: without a checkpoint, a retry would refuse them.
-    this.#isNew = this.#from?.isNew ?? isNew;
-    if (this.#from === undefined) await this.#checkpoint(source.id, EMPTY_BYTES);
-    const flags = overwrite ? 0 : RestoreFlag.onlyAbsent;
-    const { client } = this.#world;
-    const isUnique = (await client.indexes.list(to)).some(({ unique }) => unique);
-    const readableAt = await this.#keyspace(source, target, flags, start, isUnique);
-    // After the rows, which are written faster without them.
-    for (const index of system.indexes) {
-      if (!this.#isNew || index.keyspace !== source.id || index.claims === undefined) continue;
-      await client.indexes.create(to, index.name, index.fields.map(fieldOf), { unique: true });
+    const id = target.id as KeyspaceId;
+    if (mode === 'rollback') return this.#staged(selection, to, target, mode, system);
+    if (target.replication !== 'raft') return this.#inPlace(selection, target, 0);
+    if (mode === 'overwrite') {
+      const revision = await writeAtOnce(world, selection, id, { signal, onBlock: this.#count });
+      return revision ?? this.#staged(selection, to, target, mode, system);
     }
-    return readableAt;
+    return (await currentIndexes(world, id, signal)).some(({ unique }) => unique)
+      ? this.#staged(selection, to, target, mode, system)
+      : this.#inPlace(selection, target, RestoreFlag.onlyAbsent);
+  }
+
+  /** The keyspace with this name, after an interrupted deletion or switch has been completed. */
+  async #target(name: string): Promise<KeyspaceInfo | undefined> {
+    const { keyspaces } = this.#world.client;
+    const options = { signal: this.#options.signal };
+    if (!isKeyspaceName(name)) {
+      throw new HoldfastError('HF_KEYSPACE_INVALID', {
+        detail: `${JSON.stringify(name)} is not a name of a keyspace`,
+      });
+    }
+    const found = await keyspaces.describe(name, options);
+    if (found?.state !== 'deleting') return found;
+    await keyspaces.purge(name, options);
+    return keyspaces.describe(name, options);
+  }
+
+  /** Writes into a keyspace in use that can refuse no row. The rows appear one after the other. */
+  async #inPlace(selection: BackedUpRows, target: KeyspaceInfo, flags: number): Promise<number> {
+    const world = this.#world;
+    const { signal } = this.#options;
+    const after = this.#from?.into === target.id ? bytesOf(this.#from.key) : undefined;
+    // So that the rows get later revisions than everything that is there.
+    if (target.replication !== 'raft') await mergeReplicas(world, target.id as KeyspaceId, signal);
+    const onReached = (key: Uint8Array): Promise<void> =>
+      this.#checkpoint(selection.keyspace.id, key, { into: target.id });
+    if (after === undefined) {
+      // A damaged backup must be noticed before the first write.
+      for await (const _ of selectedRows(world, selection, signal)) throwIfAborted(signal);
+      // After this, the keyspace can contain rows of this restore: without a checkpoint, a retry would refuse them.
+      await onReached(EMPTY_BYTES);
+    }
+    return writeRows(world, selection, target, { signal, flags, after, onBlock: this.#count, onReached });
+  }
+
+  /** Fills a staging keyspace, which then gets the name in one step. @param target the keyspace that has the name */
+  async #staged(
+    selection: BackedUpRows,
+    name: string,
+    target: KeyspaceInfo | undefined,
+    mode: RestoreMode,
+    { indexes }: SystemRows,
+  ): Promise<number> {
+    const world = this.#world;
+    const { keyspaces } = world.client;
+    const { signal, onCheckpoint } = this.#options;
+    const source = selection.keyspace;
+    const kept = mode === 'rollback' && selection.prefix.length === 0 ? undefined : target;
+    const temporary = stagingName('restore', name);
+    const left = await keyspaces.describe(temporary, { signal });
+    // Rows that were copied from the target may have changed since, so that phase begins with a new staging keyspace.
+    const from =
+      left?.state === 'active' && left.id === this.#from?.into && this.#from.isWritten !== true
+        ? this.#from
+        : undefined;
+    const staging =
+      (from && left) ??
+      (await createStaging(world, temporary, 'restore', settingsOf(kept ?? source), signal));
+    const into = staging.id;
+    let isResumable = from !== undefined;
+    try {
+      const written = await writeRows(world, selection, staging, {
+        signal,
+        after: from && bytesOf(from.key),
+        onBlock: this.#count,
+        onReached: async (key) => {
+          await this.#checkpoint(source.id, key, { into });
+          isResumable = onCheckpoint !== undefined;
+        },
+      });
+      isResumable = false;
+      await this.#checkpoint(source.id, EMPTY_BYTES, { into, isWritten: true });
+      if (kept === undefined) {
+        if (staging.replication === 'raft')
+          await buildIndexes(world, into as KeyspaceId, backedUpIndexes(indexes, source.id), signal);
+        // Otherwise a read from one replica could miss a row after the switch.
+        else await mergeReplicas(world, into as KeyspaceId, signal);
+        await keyspaces.publish(staging, name, target?.id);
+      } else {
+        await new KeptRows(world, selection, mode, { target: kept, staging }, signal).copyAndSwitch();
+      }
+      await this.#awaitName(name, into);
+      return Math.max(written, (await keyspaces.describe(name))?.revision ?? 0);
+    } catch (error) {
+      // If this fails too, the next restore into the keyspace removes it.
+      if (!isResumable) await removeStaging(world, staging).catch(() => undefined);
+      throw error;
+    }
+  }
+
+  /** Makes the client learn the new id of the name, so that its next operation does not go to the replaced keyspace. */
+  async #awaitName(keyspace: string, keyspaceId: number): Promise<void> {
+    const scan = { kind: OpKind.scan, keyspace, keyspaceId, key: EMPTY_BYTES, limit: 1, keysOnly: true };
+    await this.#world.client.execute(scan).catch(() => undefined);
   }
 
   #system(): Promise<SystemRows> {
     return systemRowsAt(this.#world, this.#chain, this.#revision, this.#options.signal);
   }
 
-  /** The target keyspace. A new one gets the settings and the indexes of the original; the unique ones later. */
-  async #target(
-    name: string,
-    { id, replication, defaultTtlMs, keyBytesMax, valueBytesMax, retentionMs }: KeyspaceRecord,
-    indexes: readonly IndexRecord[],
-  ): Promise<{ readonly target: KeyspaceInfo; readonly isNew: boolean }> {
-    const { client } = this.#world;
-    const existing = await client.keyspaces.describe(name);
-    if (existing?.state === 'active') return { target: existing, isNew: false };
-    const target = await client.keyspaces.create(name, {
-      replication: replicationSettings({ replication }),
-      defaultTtlMs,
-      keyBytesMax,
-      valueBytesMax,
-      retentionMs,
-    });
-    for (const index of indexes) {
-      if (index.keyspace !== id || index.claims !== undefined) continue;
-      await client.indexes.create(name, index.name, index.fields.map(fieldOf));
-    }
-    return { target, isNew: true };
+  #selection(keyspace: KeyspaceRecord, prefix: Uint8Array): BackedUpRows {
+    return {
+      chain: this.#chain,
+      revision: this.#revision,
+      keyspace,
+      prefix,
+      nowMs: this.#world.clock.wallMs(),
+    };
   }
 
-  /** @returns the revision of the last write */
-  async #keyspace(
-    { id: source, replication }: KeyspaceRecord,
-    target: Pick<KeyspaceInfo, 'id' | 'replication'>,
-    flags: number,
-    prefix: Uint8Array,
-    isUnique = false,
-  ): Promise<number> {
-    const { signal } = this.#options;
-    const from = this.#from?.keyspace === source ? bytesOf(this.#from.key) : undefined;
-    const id = target.id as KeyspaceId;
-    const restored = new RestoredRows(this.#world, id, flags, this.#name, signal);
-    const singles =
-      target.replication !== 'raft'
-        ? new LeaderlessWrites(this.#world, id, valuesOf(target), signal)
-        : isUnique
-          ? new SingleRows(this.#world, id, flags, this.#name, signal)
-          : undefined;
-    // Each backup has all of a leaderless keyspace.
-    const chain = replication === 'raft' ? this.#chain : [newestAt(this.#chain, this.#revision)];
-    const nowMs = this.#world.clock.wallMs();
-    const isNew = flags === RestoreFlag.keepRevisions;
-    let sinceCheckpoint = 0;
-    /** Everything up to `key` was sent. */
-    const reached = (key: Uint8Array, size: number): Promise<void> | undefined => {
-      sinceCheckpoint += size;
-      if (sinceCheckpoint < (isNew ? CHECKPOINT_BYTES.new : CHECKPOINT_BYTES.inUse)) return undefined;
-      sinceCheckpoint = 0;
-      return (singles ?? restored).finish().then(() => this.#checkpoint(source, key));
-    };
-    const use = (row: StreamedRow): Promise<void> | undefined => {
-      const { key, value, revision } = row;
-      if (!startsWith(key, prefix)) return undefined;
-      if (from !== undefined && compareBytes(key, from) <= 0) return undefined;
-      if (hasExpired(value, nowMs)) return undefined;
-      const size = key.length + value.length;
-      this.rows++;
-      this.bytes += size;
-      const added = singles === undefined ? restored.add(key, value, revision) : singles.add(key, value);
-      return added === undefined ? reached(key, size) : added.then(() => reached(key, size));
-    };
-    const [whole] = chain;
-    if (chain.length === 1) {
-      for await (const block of blocksOf(this.#world, whole, source, signal)) {
-        const { first, last, rows, expires } = extentOf(block);
-        if (prefix.length > 0 && compareBytes(first.subarray(0, prefix.length), prefix) > 0) break;
-        const isNext = from === undefined || compareBytes(first, from) > 0;
-        const isWanted = startsWith(first, prefix) && startsWith(last, prefix);
-        const isWhole = singles === undefined && isNext && isWanted && !expires;
-        const sent = isWhole && restored.addBlock(block, first, last);
-        if (sent === false) {
-          for (const each = new StoredRowsReader(block, true); each.next();) await use(each);
-          continue;
-        }
-        await sent;
-        this.rows += rows;
-        this.bytes += block.length;
-        this.#progress();
-        await reached(last, block.length);
-      }
-    } else {
-      await rowsAt(this.#world, chain, source, this.#revision, use, signal);
-    }
-    await (singles ?? restored).finish();
+  readonly #count = ({ count, rows }: SelectedBlock): void => {
+    this.rows += count;
+    this.bytes += rows.length;
     this.#progress();
-    return (singles ?? restored).revision;
-  }
+  };
 
   /** Repeated requests from before the backup get their original responses. */
   async #records(keyspaces: readonly number[]): Promise<void> {
@@ -328,18 +367,21 @@ class RestoreRun {
     await restored.finish();
   }
 
-  async #checkpoint(keyspace: number, key: Uint8Array, isWritten = false): Promise<void> {
+  async #checkpoint(
+    keyspace: number,
+    key: Uint8Array,
+    stage: Pick<RestoreCheckpoint, 'into' | 'isWritten'> = {},
+  ): Promise<void> {
     this.#progress();
-    const { part, overwrite, apiKeys } = this.#options;
+    const { part, overwrite, rollback, apiKeys } = this.#options;
     const checkpoint: RestoreCheckpoint = {
       cluster: this.#world.client.sight?.cluster ?? '',
       revision: this.#revision,
       backup: this.#chain[this.#chain.length - 1].id,
       keyspace,
       key: hexOf(key),
-      ...(isWritten && { isWritten }),
-      ...(this.#isNew && { isNew: true }),
-      asked: { part, overwrite, apiKeys },
+      ...stage,
+      asked: { part, overwrite, rollback, apiKeys },
     };
     await this.#options.onCheckpoint?.(JSON.parse(JSON.stringify(checkpoint)) as Json);
   }
@@ -351,44 +393,21 @@ class RestoreRun {
   }
 }
 
-/** The first and the last key of a block, and whether one of its rows can have expired. */
-function extentOf(block: Uint8Array): {
-  readonly first: Uint8Array;
-  readonly last: Uint8Array;
-  readonly rows: number;
-  readonly expires: boolean;
-} {
-  // The node that leads the range checks the rows.
-  const reader = new StoredRowsReader(block, true);
-  let first: Uint8Array | undefined;
-  let [rows, expires] = [0, false];
-  for (; reader.next(); rows++) {
-    first ??= reader.key;
-    expires ||= reader.expires;
+/** @throws HoldfastError when the rows of `source` cannot be restored into `target` in this way */
+function checkTarget(source: KeyspaceRecord, target: KeyspaceInfo, mode: RestoreMode, prefix: string): void {
+  const { name } = target;
+  if (valuesOf(target) !== valuesOf(source)) {
+    const detail = `the values of ${name} are ${valuesOf(target)}, those of the backup are ${valuesOf(source)}`;
+    throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
   }
-  return { first: first ?? EMPTY_BYTES, last: first === undefined ? EMPTY_BYTES : reader.key, rows, expires };
-}
-
-/** What becomes of several writes to one key. */
-export function valuesOf({ replication }: Pick<KeyspaceInfo, 'replication'>): KeyspaceValues {
-  return replication === 'raft' ? 'latest' : (replication.values ?? 'latest');
-}
-
-/** The latest backup of a chain that was made by this revision. */
-export function newestAt(chain: readonly Manifest[], revision: number): Manifest {
-  return chain.findLast((manifest) => manifest.revision <= revision) ?? chain[0];
-}
-
-function startsWith(key: Uint8Array, prefix: Uint8Array): boolean {
-  return compareBytes(key.subarray(0, prefix.length), prefix) === 0;
-}
-
-function hasExpired(stored: Uint8Array, nowMs: number): boolean {
-  if (stored[0] === 0) return false;
-  const { expiresAtMs } = readStoredValue(stored);
-  return expiresAtMs !== 0 && expiresAtMs <= nowMs;
-}
-
-function fieldOf(field: string): IndexFieldOption {
-  return { path: field.slice(1), order: field.startsWith('-') ? 'desc' : 'asc' };
+  if (mode !== 'rollback') return;
+  const isStrong = target.replication === 'raft';
+  if (prefix === '' && isStrong !== (source.replication === 'raft')) {
+    const detail = `a rollback cannot change ${name} from a strong to a leaderless keyspace, or back`;
+    throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
+  }
+  if (prefix !== '' && !isStrong) {
+    const detail = 'a leaderless keyspace is rolled back as a whole: omit the prefix, or overwrite its rows';
+    throw new HoldfastError('HF_UNSUPPORTED', { detail });
+  }
 }

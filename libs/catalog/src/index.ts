@@ -15,6 +15,7 @@ export {
   KEYSPACE_INDEXES_MAX,
 } from './index-record.ts';
 export {
+  decodeKeyspaceEnd,
   decodeKeyspaceRecord,
   DROPPED_KEYSPACE_RECORDS,
   droppedKeyspaceRecordKey,
@@ -30,6 +31,7 @@ export {
   type KeyspaceRecord,
   keyspaceRecordKey,
   RETENTION_MS_MAX,
+  type StagingState,
   SYSTEM_KEYSPACE_ID,
 } from './keyspace-record.ts';
 export {

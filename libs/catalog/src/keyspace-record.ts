@@ -19,7 +19,21 @@ export interface KeyspaceRecord {
   readonly valueBytesMax: number;
   /** How long old versions stay readable, in milliseconds; 0 = the setting of the nodes. */
   readonly retentionMs: number;
+  /** Only of a keyspace that a restore fills under a temporary name. */
+  readonly staging?: StagingState | undefined;
+  /** With `deleting`: the name of the staging keyspace that gets this name when all ranges have closed this one. */
+  readonly successor?: string | undefined;
+  /** After a restore has replaced the keyspace: its first id. Grants for this id and later ones apply to it. */
+  readonly origin?: number | undefined;
+  /** After a restore has replaced the keyspace: the revision of that decision. It cannot be read at earlier ones. */
+  readonly replacedAt?: number | undefined;
 }
+
+/**
+ * `drill`: it will be deleted, so backups omit it. `restore`: it will get its final name. `switching`: it is the successor of a
+ * keyspace that is being closed, and cannot be deleted.
+ */
+export type StagingState = 'drill' | 'restore' | 'switching';
 
 export const SYSTEM_KEYSPACE_ID = 0;
 /** Longest time for which a keyspace keeps old versions, in milliseconds: a year. */
@@ -58,6 +72,11 @@ export interface KeyspaceEnd {
   readonly id: number;
   /** By the wall clock of the client that has deleted it, in milliseconds since 1970. */
   readonly endedMs: number;
+}
+
+/** @param bytes from {@link encodeKeyspaceEnd} */
+export function decodeKeyspaceEnd(bytes: Uint8Array): KeyspaceEnd {
+  return JSON.parse(decodeUtf8(bytes) ?? '') as KeyspaceEnd;
 }
 
 export function encodeKeyspaceEnd(end: KeyspaceEnd): Uint8Array {
@@ -101,5 +120,16 @@ export function decodeKeyspaceRecord(bytes: Uint8Array): KeyspaceRecord | undefi
     valueBytesMax,
     retentionMs,
   };
-  return { id, name, replication, state, ...limits };
+  const { staging, successor, origin, replacedAt } = json;
+  return {
+    id,
+    name,
+    replication,
+    state,
+    ...limits,
+    ...(staging !== undefined && { staging }),
+    ...(successor !== undefined && { successor }),
+    ...(origin !== undefined && { origin }),
+    ...(replacedAt !== undefined && { replacedAt }),
+  };
 }

@@ -65,6 +65,8 @@ export interface Operation extends WriteWindow {
   readonly briefRecord?: boolean | 'long-call' | undefined;
   /** An earlier attempt of the caller may have been applied. Leaderless keyspaces then reject an increment as `unknown`. */
   readonly maybeApplied?: boolean | undefined;
+  /** For restores into leaderless keyspaces: the limits of the keyspace are for new values, not for those that it had. */
+  readonly ignoresLimits?: boolean | undefined;
   /** Read: default strong. */
   readonly consistency?: Consistency | undefined;
   /** Bounded read: greatest age of the response. */

@@ -30,15 +30,20 @@ const restored = z
       .describe('Only this keyspace, into this cluster. Without it: everything, into a new, empty cluster.'),
     prefix: z.string().optional().describe('Only keys that begin with this.'),
     to: keyspaceName.optional().describe('Keyspace to restore into; made when there is none.'),
-    overwrite: z.boolean().default(false).describe('Write although there are rows already.'),
+    overwrite: z.boolean().default(false).describe('Replace rows with the same keys, and keep the others.'),
+    rollback: z
+      .boolean()
+      .default(false)
+      .describe('Return to the state of the backup: also remove rows that were written later.'),
     api_keys: z
       .boolean()
       .default(false)
       .describe('With everything: API keys too. Those that were revoked since the backup work again.'),
   })
-  .refine(({ keyspace, prefix, to, overwrite }) => {
-    return keyspace !== undefined || (prefix === undefined && to === undefined && !overwrite);
-  }, '`prefix`, `to` and `overwrite` need `keyspace`: everything is restored only into an empty cluster')
+  .refine(({ keyspace, prefix, to, overwrite, rollback }) => {
+    return keyspace !== undefined || (prefix === undefined && to === undefined && !overwrite && !rollback);
+  }, '`prefix`, `to`, `overwrite` and `rollback` need `keyspace`: everything is restored only into an empty cluster')
+  .refine(({ overwrite, rollback }) => !overwrite || !rollback, '`overwrite` or `rollback`, but not both')
   .refine(({ keyspace, api_keys: apiKeys }) => keyspace === undefined || !apiKeys, {
     message: '`api_keys` is for everything, without `keyspace`',
   });
@@ -89,10 +94,10 @@ export function backupKinds({ backups, ledger, clock }: BackupKindsParts): reado
     target: ({ keyspace, to = keyspace }) => (to === undefined ? 'restore' : `restore/${to}`),
     permit,
     async run(context) {
-      const { keyspace, prefix, to, backup, at, overwrite, api_keys: apiKeys } = context.parameters;
+      const { keyspace, prefix, to, backup, at, overwrite, rollback, api_keys: apiKeys } = context.parameters;
       const atMs = at === undefined ? undefined : Date.parse(at);
       const part = keyspace === undefined ? undefined : { keyspace, prefix, to };
-      const options = { ...taskOf(context), part, backup, atMs, overwrite, apiKeys };
+      const options = { ...taskOf(context), part, backup, atMs, overwrite, rollback, apiKeys };
       return sound(restoreBackup(await backups.world(), options));
     },
   };

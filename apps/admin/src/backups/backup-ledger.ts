@@ -3,6 +3,7 @@ import type { BackupInfo, VerifiedBackup } from '@holdfast/backup';
 import { z } from 'zod';
 
 const MADE = 'backup-state/made';
+const WATCHED = 'backup-state/watched';
 const PROVEN = 'backup-state/proven';
 
 const madeSchema = z.object({
@@ -13,6 +14,8 @@ const madeSchema = z.object({
   storedBytes: z.number(),
 });
 export type MadeBackup = z.output<typeof madeSchema>;
+
+const watchedSchema = z.object({ sinceMs: z.number() });
 
 const provenSchema = z.object({
   backup: z.string(),
@@ -42,6 +45,13 @@ export class BackupLedger {
     const { id, createdAtMs } = backup;
     const proven: ProvenBackup = { backup: id, createdAtMs, provenAtMs, rows, bytes, restoreMs };
     await this.#records.put(PROVEN, proven);
+  }
+
+  /** When an admin app first found the cluster without a backup, in milliseconds since 1970. Restarts do not reset it. */
+  async missingSince(nowMs: number): Promise<number> {
+    const known = watchedSchema.safeParse((await this.#records.get(WATCHED))?.json).data;
+    if (known === undefined) await this.#records.put(WATCHED, { sinceMs: nowMs });
+    return known?.sinceMs ?? nowMs;
   }
 
   async read(): Promise<{

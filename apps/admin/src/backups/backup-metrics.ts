@@ -2,7 +2,10 @@ import type { Clock } from '@holdfast/io';
 import type { Metric, MetricSource, MetricsText } from '@holdfast/telemetry';
 import type { BackupLedger } from './backup-ledger.ts';
 
-type State = Awaited<ReturnType<BackupLedger['read']>>;
+type State = Awaited<ReturnType<BackupLedger['read']>> & {
+  /** The time of the last backup, or since when there has been none. */
+  readonly sinceMs?: number;
+};
 
 /** The ages of the last backup and of the last proven one. A scrape returns the values of the previous one. */
 export class BackupMetrics implements MetricSource {
@@ -26,7 +29,9 @@ export class BackupMetrics implements MetricSource {
     if (this.#isReading) return;
     this.#isReading = true;
     try {
-      this.#state = await this.#ledger.read();
+      const state = await this.#ledger.read();
+      const sinceMs = state.made?.createdAtMs ?? (await this.#ledger.missingSince(this.#clock.wallMs()));
+      this.#state = { ...state, sinceMs };
     } catch {
       // The old values stay until the cluster responds.
     } finally {
@@ -35,13 +40,13 @@ export class BackupMetrics implements MetricSource {
   }
 }
 
-/** Without a backup there is no sample, which `absent()` detects. */
+/** The age has a sample before the first backup too, so that its alert fires for a cluster that makes none. */
 export const BACKUP_METRICS: readonly Metric<State & { readonly nowMs: number }>[] = [
   {
     kind: 'gauge',
     name: 'holdfast_backup_age_seconds',
-    help: 'Age of the state in the last backup.',
-    read: ({ made, nowMs }) => made && Math.max(0, nowMs - made.createdAtMs) / 1000,
+    help: 'Age of the state in the last backup. Before the first one: time since the admin app first ran.',
+    read: ({ sinceMs, nowMs }) => (sinceMs === undefined ? undefined : Math.max(0, nowMs - sinceMs) / 1000),
   },
   {
     kind: 'gauge',

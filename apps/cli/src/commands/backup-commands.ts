@@ -41,6 +41,7 @@ interface RestoreFlags extends TaskFlags {
   readonly prefix?: string;
   readonly to?: string;
   readonly overwrite?: boolean;
+  readonly rollback?: boolean;
   readonly apiKeys?: boolean;
 }
 
@@ -125,17 +126,26 @@ export function addBackupCommands(program: Command, output: Output): void {
     .option('--keyspace <name>', 'only this one, into a cluster in use; default: everything, into a new one')
     .option('--prefix <prefix>', 'only keys that begin with this')
     .option('--to <name>', 'keyspace to restore into; made when there is none')
-    .option('--overwrite', 'write although there are rows already')
+    .option('--overwrite', 'replace rows with the same keys, and keep the others')
+    .option('--rollback', 'return to the state of the backup: also remove rows that were written later')
     .option('--api-keys', 'API keys too; those that were revoked since work again')
     .description('write a backup, or a part of it, into a cluster')
     .action((directory: string, flags: RestoreFlags) => {
-      const { keyspace, prefix, to, backup, at: atMs, overwrite, apiKeys } = flags;
+      const { keyspace, prefix, to, backup, at: atMs, overwrite, rollback, apiKeys } = flags;
       if (keyspace === undefined && (prefix ?? to) !== undefined) {
         throw new UsageError('--prefix and --to need --keyspace');
       }
       const part = keyspace === undefined ? undefined : { keyspace, prefix, to };
       return runTask('restore', directory, flags, output, async (options, world) => {
-        const restored = await restoreBackup(world, { ...options, backup, atMs, part, overwrite, apiKeys });
+        const restored = await restoreBackup(world, {
+          ...options,
+          backup,
+          atMs,
+          part,
+          overwrite,
+          rollback,
+          apiKeys,
+        });
         if (flags.json === true) output.json(restored);
         else output.line(`${restored.rows} rows restored`);
       });

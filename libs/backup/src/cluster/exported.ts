@@ -10,6 +10,7 @@ import {
 import type { RowBlock } from '../format/part.ts';
 import type { BackupWorld } from '../task.ts';
 import { listed } from './leaderless-rows.ts';
+import { recordsUpTo } from './merged-records.ts';
 import { execute, kept } from './patience.ts';
 
 /** Rows of a keyspace between two keys. */
@@ -24,8 +25,16 @@ export interface RowSection {
   readonly replicas?: readonly NodeId[] | undefined;
 }
 
-/** Rows, or the records of idempotency keys of a range. */
-export type Section = RowSection | { readonly range: RangeId };
+/** The records of idempotency keys of a range. */
+export interface RecordSection {
+  readonly range: RangeId;
+  /** Of the range when the section was planned. */
+  readonly generation: number;
+  /** After a merge: the revision at which the records are read, see `recordsUpTo`. */
+  readonly readAt?: number | undefined;
+}
+
+export type Section = RowSection | RecordSection;
 
 /** A position in a section: a key, and the revision below which its versions continue. */
 export interface Position {
@@ -63,6 +72,13 @@ export async function* exported(
 ): AsyncGenerator<ExportedBlock> {
   if ('keyspace' in section && section.isLeaderless === true) {
     yield* listed(world, section, from?.key, signal);
+    return;
+  }
+  if ('range' in section && section.readAt !== undefined) {
+    const latest = { after: 0, revision: section.readAt };
+    for await (const block of exported(world, { ...section, readAt: undefined }, latest, from, signal)) {
+      yield { ...recordsUpTo(block.rows, versions), next: block.next };
+    }
     return;
   }
   let isOver = false;

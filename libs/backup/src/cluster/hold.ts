@@ -36,7 +36,7 @@ export class Hold {
   ): Promise<{ readonly hold: Hold; readonly now: number }> {
     const hold = new Hold(world, name, revision);
     await hold.#write(signal);
-    const now = await hold.#latest(signal);
+    const now = await hold.latest(signal);
     hold.#plan();
     return { hold, now };
   }
@@ -55,8 +55,11 @@ export class Hold {
       .catch(() => undefined);
   }
 
-  /** The revision of the record can be below those of other ranges, whose leaders have other clocks. */
-  async #latest(signal: AbortSignalLike | undefined): Promise<number> {
+  /**
+   * A revision that includes all acknowledged writes. That of the record can be below those of other ranges, whose leaders have
+   * other clocks.
+   */
+  async latest(signal: AbortSignalLike | undefined): Promise<number> {
     const [key, endKey] = [this.#key, concatBytes([this.#key, Uint8Array.of(0)])];
     const read = { kind: OpKind.scan, keyspace, key, endKey, keysOnly: true, pinned: true };
     return (await execute(this.#world, read, signal)).revision;

@@ -27,8 +27,8 @@ const PAUSE_MS = 250;
  * Gives each replica of a leaderless keyspace what any of them has. Afterwards each has every write that a majority has
  * acknowledged, and every deletion; and every new write gets a later revision.
  *
- * @returns the replicas that have compared everything with all others that run; empty when the keyspace was deleted
- * @throws HoldfastError `HF_NO_QUORUM` when a majority cannot be reached, or its replicas cannot reach each other
+ * @returns the replicas that have compared everything with all others that run
+ * @throws HoldfastError `HF_KEYSPACE_NOT_FOUND`; `HF_NO_QUORUM` when a majority cannot be reached, or its replicas cannot reach each other
  */
 export async function mergeReplicas(
   { client, clock }: Pick<BackupWorld, 'client' | 'clock'>,
@@ -36,7 +36,7 @@ export async function mergeReplicas(
   signal: AbortSignalLike | undefined,
 ): Promise<readonly NodeId[]> {
   const info = (await client.keyspaces.list({ signal })).find(({ id }) => id === keyspace);
-  if (info === undefined || info.state !== 'active' || info.replication === 'raft') return [];
+  if (info?.state !== 'active' || info.replication === 'raft') throw deleted();
   const { length } = info.replication.replicas;
   const sinceMs = clock.monotonicMs();
   for (;;) {
@@ -56,6 +56,30 @@ export async function mergeReplicas(
     }
     await pause(clock, PAUSE_MS);
   }
+}
+
+/**
+ * Runs work that reads leaderless keyspaces. They keep no old versions, and a listing of one that is being deleted can end early
+ * without an error, so the result counts only if all of them still exist afterwards.
+ *
+ * @throws HoldfastError `HF_KEYSPACE_NOT_FOUND`, also instead of an error of the work
+ */
+export async function whileExisting(
+  { client }: Pick<BackupWorld, 'client'>,
+  keyspaces: readonly KeyspaceId[],
+  signal: AbortSignalLike | undefined,
+  work: () => Promise<unknown>,
+): Promise<void> {
+  if (keyspaces.length === 0) return;
+  const [result] = await Promise.allSettled([work()]);
+  const existing = (await client.keyspaces.list({ signal })).filter(({ state }) => state === 'active');
+  if (keyspaces.some((keyspace) => !existing.some(({ id }) => id === keyspace))) throw deleted();
+  if (result.status === 'rejected') throw result.reason;
+}
+
+function deleted(): HoldfastError {
+  const detail = 'a leaderless keyspace was deleted while it was being read';
+  return new HoldfastError('HF_KEYSPACE_NOT_FOUND', { detail });
 }
 
 /** Whether the replica has everything that the running ones had `elapsedMs` ago. */
@@ -90,14 +114,12 @@ export async function* listed(
   const nodes = [...replicas];
   let key: Uint8Array | undefined = from ?? EMPTY_BYTES;
   while (key !== undefined) {
-    let page: OpResult;
-    try {
-      page = await execute(world, { ...scan, key, limitBytes: STORED_ROWS_BYTES_TARGET }, signal, nodes);
-    } catch (error) {
-      // It was deleted since.
-      if (error instanceof HoldfastError && error.code === 'HF_KEYSPACE_NOT_FOUND') return;
-      throw error;
-    }
+    const page: OpResult = await execute(
+      world,
+      { ...scan, key, limitBytes: STORED_ROWS_BYTES_TARGET },
+      signal,
+      nodes,
+    );
     key = kept(page.resumeKey);
     yield { ...rowsOf(page), next: key && { key, below: 0 } };
   }

@@ -21,8 +21,8 @@ const ATTEMPTS_MAX = 5;
 type Step = Pick<Operation, 'kind' | 'value' | 'contentType' | 'ttlMs'>;
 
 /**
- * Writes rows into a leaderless keyspace, like other clients: with new revisions, each on a majority of the replicas. What a key
- * had before is replaced.
+ * Writes rows into a leaderless keyspace with new revisions, each on a majority of the replicas. They keep their expiry, and
+ * neither the limits nor the default time to live of the keyspace apply. What a key had before is replaced.
  */
 export class LeaderlessWrites {
   readonly #world: Pick<BackupWorld, 'client' | 'clock'>;
@@ -75,7 +75,7 @@ export class LeaderlessWrites {
   /** @param after the revision before it */
   async #execute(step: Step, key: Uint8Array, after: number): Promise<number> {
     const place = { keyspace: this.#keyspace, key, consistency: Consistency.quorum, minRevision: after };
-    const operation: Operation = { ...place, ...step };
+    const operation: Operation = { ...place, ...step, ignoresLimits: true };
     const { client } = this.#world;
     const { revision } =
       step.kind === OpKind.increment

@@ -9,6 +9,7 @@ import {
 import { type AbortSignalLike, keepExpiry } from '@holdfast/client';
 import { EMPTY_BYTES, type KeyspaceId, type RangeId, utf8 } from '@holdfast/io';
 import {
+  Condition,
   encodeRestoreRequest,
   HoldfastError,
   OpKind,
@@ -17,14 +18,19 @@ import {
   type RestoreStep,
 } from '@holdfast/wire';
 import type { SystemRow, SystemRows } from '../format/system-rows.ts';
+import { awaitIndexes, backedUpIndexes } from '../restore/restored-indexes.ts';
 import type { BackupWorld } from '../task.ts';
 import { execute } from './patience.ts';
+import { fenceWrites } from './write-fence.ts';
 
 /** Contains the metadata of the cluster, which is not restored. */
 const META_RANGE = 1;
 const DEFAULT_KEYSPACE = 'default';
 const JSON_TYPE = utf8('application/json');
 const SYSTEM = SYSTEM_KEYSPACE_ID as KeyspaceId;
+
+/** The longest lease of a fence, 49 days: only the restore, or its continuation, lifts it. Milliseconds. */
+const UNTIL_LIFTED_MS = 0xffff_ffff;
 
 type Cluster = Pick<BackupWorld, 'client' | 'clock'>;
 
@@ -50,6 +56,7 @@ export class NewCluster {
     const isOurs = states.includes('cleared');
     if (!isOurs) await this.#checkEmpty();
     const { client } = this.#cluster;
+    if (!isOurs) await this.#purgeDeleted();
     const ranges = (): string => client.sight?.leaders.map(({ range }) => range).join() ?? '';
     // Ranges that have begun are neither split nor merged, but one can have been split just before.
     for (let before = ''; before !== ranges();) {
@@ -66,6 +73,13 @@ export class NewCluster {
     await this.#step('clear', 0);
   }
 
+  /** A later purge would remove the restored keyspaces that have the same ids. */
+  async #purgeDeleted(): Promise<void> {
+    const { keyspaces, indexes } = this.#cluster.client;
+    await indexes.settle();
+    for (const { name } of await keyspaces.deleted()) await keyspaces.purge(name);
+  }
+
   /** Writes the keyspaces with their ids, and the indexes. The rows will fill the indexes. */
   async describe({ keyspaces, indexes, counters }: SystemRows): Promise<void> {
     for (const row of counters) await this.#put(row);
@@ -80,7 +94,7 @@ export class NewCluster {
       // A unique index is complete when the restored rows have their claims, which are not part of the backup.
       const value = encodeIndexRecord({
         ...record,
-        state: 'defining',
+        state: record.state === 'failed' ? 'failed' : 'defining',
         isBuilt: undefined,
         replaces: undefined,
       });
@@ -103,10 +117,41 @@ export class NewCluster {
     for (const row of apiKeys) await this.#put(row);
   }
 
-  /** Can be repeated. @returns the revision from which on all data are readable */
-  async close(): Promise<number> {
+  /** After {@link close}, so that no job runs on a partly restored cluster. A schedule that this cluster has itself stays. */
+  async addSchedules({ schedules }: SystemRows): Promise<void> {
+    for (const { key, value, contentType } of schedules) {
+      const put = {
+        kind: OpKind.put,
+        keyspace: SYSTEM,
+        key,
+        value,
+        contentType,
+        condition: Condition.absent,
+      };
+      await execute(this.#cluster, put, this.#signal).catch((error: unknown) => {
+        if (!(error instanceof HoldfastError) || error.code !== 'HF_PRECONDITION_FAILED') throw error;
+      });
+    }
+  }
+
+  /**
+   * Opens the cluster for writes, and waits until all indexes are complete. A keyspace with a unique index stays fenced until all
+   * its rows have their claims, because the index would accept a duplicate of a row without them. Can be repeated.
+   *
+   * @returns the revision from which on all data are readable
+   */
+  async close({ keyspaces, indexes }: SystemRows): Promise<number> {
+    const [cluster, signal] = [this.#cluster, this.#signal];
+    const all = keyspaces.map(({ id }) => ({ id: id as KeyspaceId, own: backedUpIndexes(indexes, id) }));
+    const fenced = all.filter(({ own }) => own.some(({ unique }) => unique));
+    for (const { id } of fenced) await fenceWrites(cluster, id, UNTIL_LIFTED_MS, signal);
     let last = 0;
     await this.#step('end', 0, (revision) => (last = Math.max(last, revision)));
+    for (const keyspace of all) {
+      await awaitIndexes(cluster, keyspace.id, keyspace.own, signal);
+      if (fenced.includes(keyspace)) await fenceWrites(cluster, keyspace.id, 0, signal);
+    }
+    if (fenced.length > 0) await cluster.client.indexes.settle();
     return last;
   }
 

@@ -48,7 +48,8 @@ export async function execute(
   }
 }
 
-function isGone({ sight }: Client, range: Operation['range']): boolean {
+/** Whether the range was merged into another one. */
+export function isGone({ sight }: Client, range: Operation['range']): boolean {
   return range !== undefined && sight?.leaders.every((known) => known.range !== range) === true;
 }
 
@@ -56,7 +57,7 @@ export function pause(clock: Clock, ms: number): Promise<void> {
   return new Promise((resolve) => void clock.schedule(ms, resolve));
 }
 
-function throwIfAborted(signal: AbortSignalLike | undefined): void {
+export function throwIfAborted(signal: AbortSignalLike | undefined): void {
   if (signal?.aborted === true) throw new HoldfastError('HF_CANCELLED', { cause: signal.reason });
 }
 

@@ -13,10 +13,9 @@ import {
 import type { StreamedRow } from '../format/row-stream.ts';
 import { readStoredValue } from '../format/stored-value.ts';
 import type { BackupWorld } from '../task.ts';
+import { FINGERPRINT_BYTES } from './merged-records.ts';
 import { execute } from './patience.ts';
 
-/** Length of the request fingerprint before the record. */
-const FINGERPRINT_BYTES = 16;
 const FLAGS = Uint8Array.of(RestoreFlag.keepRevisions | RestoreFlag.records);
 
 /** Collected records of one range. */

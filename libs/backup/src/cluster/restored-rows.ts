@@ -20,8 +20,11 @@ interface Blocks {
   readonly atOnce: number;
 }
 
+/** Size of one write into a cluster in use, in bytes. */
+export const BLOCK_BYTES: number = 128 * 1024;
+
 /** Into a cluster in use. Nodes process 512 KiB of requests at a time. */
-const BESIDE_OTHERS: Blocks = { bytes: 128 * 1024, atOnce: 8 };
+const BESIDE_OTHERS: Blocks = { bytes: BLOCK_BYTES, atOnce: 8 };
 /** Into a new cluster: nodes write each block as a table. */
 const AS_TABLES: Blocks = { bytes: RESTORED_ROWS_BYTES_TARGET, atOnce: 5 };
 
@@ -33,6 +36,7 @@ export class RestoredRows {
   readonly #keepsRevisions: boolean;
   /** The bounds between the ranges of the keyspace. */
   readonly #borders: readonly Uint8Array[];
+  /** Begins the idempotency keys of the blocks, so that a repeated one is written once. */
   readonly #name: string;
   readonly #signal: AbortSignalLike | undefined;
   readonly #block: Blocks;
@@ -49,12 +53,11 @@ export class RestoredRows {
   /** The highest revision of a write. */
   revision = 0;
 
-  /** @param flags `RestoreFlag`s @param name of the task: a repeated block is written once */
+  /** @param flags `RestoreFlag`s */
   constructor(
-    world: Pick<BackupWorld, 'client' | 'clock'>,
+    world: Pick<BackupWorld, 'client' | 'clock' | 'random'>,
     keyspace: KeyspaceId,
     flags: number,
-    name: string,
     signal: AbortSignalLike | undefined,
   ) {
     this.#world = world;
@@ -63,7 +66,7 @@ export class RestoredRows {
     this.#flags = Uint8Array.of(flags);
     this.#block = this.#keepsRevisions ? AS_TABLES : BESIDE_OTHERS;
     this.#borders = (world.client.parts(keyspace) ?? []).slice(1).map(({ start }) => start);
-    this.#name = name;
+    this.#name = uniqueName(world);
     this.#signal = signal;
   }
 
@@ -169,6 +172,11 @@ export class RestoredRows {
       }
     }
   }
+}
+
+/** A name for an idempotency key, a hold or the like, which no other task has. */
+export function uniqueName({ random }: Pick<BackupWorld, 'random'>): string {
+  return `restore-${random.nextU32()}-${random.nextU32()}`;
 }
 
 function isDivided(error: unknown): boolean {

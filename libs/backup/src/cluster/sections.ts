@@ -1,10 +1,10 @@
 import { decodeKeyspaceRecord, KEYSPACE_RECORDS, SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
 import type { AbortSignalLike } from '@holdfast/client';
-import { copyBytes, EMPTY_BYTES, type KeyspaceId, type RangeId } from '@holdfast/io';
+import { copyBytes, EMPTY_BYTES, type KeyspaceId } from '@holdfast/io';
 import { OpKind, StoredRowsReader } from '@holdfast/wire';
 import { readStoredValue } from '../format/stored-value.ts';
 import type { BackupWorld } from '../task.ts';
-import { exported, type RowSection, type Section, type Versions } from './exported.ts';
+import { exported, type RecordSection, type RowSection, type Section, type Versions } from './exported.ts';
 import { middleKey } from './middle-key.ts';
 import { execute } from './patience.ts';
 
@@ -15,7 +15,8 @@ const DIVIDED_RANGES_MAX = 16;
 const DIVIDED_KEYS_MIN = 10_000;
 
 /**
- * All sections of a backup in the order of its parts: the keyspaces that existed between the two revisions, divided at
+ * All sections of a backup in the order of its parts: the keyspaces that existed between the two revisions, except
+ * the copies of drills, divided at
  * the bounds of their ranges, and the records of idempotency keys of each range.
  */
 export async function sectionsOf(
@@ -33,7 +34,7 @@ export async function sectionsOf(
     for await (const { rows } of exported(world, records, state, undefined, signal)) {
       for (const reader = new StoredRowsReader(rows); reader.next();) {
         const record = reader.isValue ? decodeKeyspaceRecord(readStoredValue(reader.value).value) : undefined;
-        if (record === undefined) continue;
+        if (record === undefined || record.staging === 'drill') continue;
         if (record.replication === 'raft') ids.add(record.id);
         else if (state.after === 0 && record.state === 'active') leaderless.push(wholeOf(record.id));
       }
@@ -87,6 +88,6 @@ async function halvesOf(
 }
 
 /** The records of idempotency keys of each range in the map of the client. */
-export function recordsOf({ client }: Pick<BackupWorld, 'client'>): readonly { readonly range: RangeId }[] {
-  return client.sight?.leaders.map(({ range }) => ({ range })) ?? [];
+export function recordsOf({ client }: Pick<BackupWorld, 'client'>): readonly RecordSection[] {
+  return client.sight?.ranges.map(({ rangeId: range, generation }) => ({ range, generation })) ?? [];
 }

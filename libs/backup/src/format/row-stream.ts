@@ -1,6 +1,6 @@
 import type { AbortSignalLike } from '@holdfast/client';
 import { compareBytes } from '@holdfast/io';
-import { StoredRowsReader } from '@holdfast/wire';
+import { STORED_ROWS_BYTES_TARGET, StoredRowsBuilder, StoredRowsReader } from '@holdfast/wire';
 import { ahead } from '../ahead.ts';
 import type { ObjectStore } from '../objects/object-store.ts';
 import { DamagedObjectError } from './damaged-object-error.ts';
@@ -45,8 +45,8 @@ export interface StreamedRow {
   readonly revision: number;
 }
 
-/** The versions of one keyspace in one backup, sorted by key and then from new to old. */
-class VersionStream {
+/** A cursor over blocks of stored rows, which are sorted by key and then from new to old. */
+export class VersionStream {
   readonly #blocks: AsyncIterator<Uint8Array>;
   #reader = new StoredRowsReader(new Uint8Array(0));
   isOver = false;
@@ -64,6 +64,12 @@ class VersionStream {
     return this.#reader.next() ? undefined : this.#load();
   }
 
+  /** Moves forward to the first row at or after `key`. @returns that row if it has this key */
+  async seek(key: Uint8Array): Promise<StreamedRow | undefined> {
+    while (!this.isOver && compareBytes(this.#reader.key, key) < 0) await this.next();
+    return !this.isOver && compareBytes(this.#reader.key, key) === 0 ? this.#reader : undefined;
+  }
+
   async #load(): Promise<void> {
     do {
       const block = await this.#blocks.next();
@@ -76,7 +82,7 @@ class VersionStream {
   }
 
   close(): void {
-    void this.#blocks.return?.();
+    this.#blocks.return?.().catch(() => undefined);
   }
 }
 
@@ -95,15 +101,59 @@ export async function rowsAt(
   use: (row: StreamedRow) => Promise<void> | undefined,
   signal: AbortSignalLike | undefined,
 ): Promise<void> {
-  const streams = chain
+  if (keyspace !== undefined) {
+    for await (const block of blocksAt(source, chain, keyspace, revision, signal)) {
+      for (const rows = new StoredRowsReader(block, true); rows.next();) await use(rows);
+    }
+    return;
+  }
+  // Sections with records of different ranges overlap, and a record is never changed.
+  for (const manifest of chain.toReversed().filter(({ after }) => after < revision)) {
+    for await (const block of blocksOf(source, manifest, undefined, signal)) {
+      for (const rows = new StoredRowsReader(block); rows.next();) {
+        if (rows.isValue && rows.revision <= revision) await use(rows);
+      }
+    }
+  }
+}
+
+/** The rows of {@link rowsAt} of a keyspace, in blocks. */
+export async function* blocksAt(
+  source: PartSource,
+  chain: readonly Manifest[],
+  keyspace: number,
+  revision: number,
+  signal: AbortSignalLike | undefined,
+): AsyncGenerator<Uint8Array> {
+  const [whole, ...increments] = chain.filter(({ after }) => after < revision);
+  if (!increments.some(({ parts }) => parts.some((part) => part.keyspace === keyspace))) {
+    yield* blocksOf(source, whole, keyspace, signal);
+    return;
+  }
+  const streams = [whole, ...increments]
     .toReversed()
-    .filter(({ after }) => after < revision)
     .map((manifest) => new VersionStream(blocksOf(source, manifest, keyspace, signal)));
   try {
     await Promise.all(streams.map(async (stream) => stream.next()));
-    // Sections with records of different ranges overlap, but each record is in one of them only.
-    if (keyspace === undefined) await oneByOne(streams, revision, use);
-    else await merged(streams, revision, use);
+    const live = streams.filter(({ isOver }) => !isOver);
+    const rows = new StoredRowsBuilder();
+    let last: Uint8Array | undefined;
+    for (let stream = firstOf(live); stream !== undefined; stream = firstOf(live)) {
+      const { row } = stream;
+      const isNewKey = last === undefined || compareBytes(row.key, last) !== 0;
+      if (isNewKey && row.revision <= revision) {
+        last = row.key;
+        if (row.isValue) rows.add(row.key, row.value, row.revision);
+      }
+      if (rows.byteLength >= STORED_ROWS_BYTES_TARGET) {
+        yield rows.bytes.slice();
+        rows.reset();
+      }
+      // An unnecessary await would cost a turn of the microtask queue per row.
+      const moved = stream.next();
+      if (moved !== undefined) await moved;
+    }
+    if (rows.count > 0) yield rows.bytes;
   } finally {
     for (const stream of streams) stream.close();
   }
@@ -117,46 +167,6 @@ export async function* blocksOf(
   signal: AbortSignalLike | undefined,
 ): AsyncGenerator<Uint8Array> {
   for (const part of parts) if (part.keyspace === keyspace) yield* rowsOfPart(source, part, signal);
-}
-
-async function oneByOne(
-  streams: readonly VersionStream[],
-  revision: number,
-  use: (row: StreamedRow) => Promise<void> | undefined,
-): Promise<void> {
-  for (const stream of streams) {
-    while (!stream.isOver) {
-      const { row } = stream;
-      if (row.isValue && row.revision <= revision) await use(row);
-      await stream.next();
-    }
-  }
-}
-
-/** @param streams one per backup, the latest first */
-async function merged(
-  streams: readonly VersionStream[],
-  revision: number,
-  use: (row: StreamedRow) => Promise<void> | undefined,
-): Promise<void> {
-  const only = streams.length === 1 ? streams[0] : undefined;
-  let last: Uint8Array | undefined;
-  for (;;) {
-    const stream = only ?? firstOf(streams);
-    if (stream === undefined || stream.isOver) return;
-    const { row } = stream;
-    const isNewKey = last === undefined || compareBytes(row.key, last) !== 0;
-    if (isNewKey && row.revision <= revision) {
-      last = row.key;
-      if (row.isValue) {
-        // An unnecessary await would cost a turn of the microtask queue per row.
-        const used = use(row);
-        if (used !== undefined) await used;
-      }
-    }
-    const moved = stream.next();
-    if (moved !== undefined) await moved;
-  }
 }
 
 /** The stream with the smallest key; of equal keys, that of the latest backup. */

@@ -20,6 +20,8 @@ export interface SystemRows {
   /** Counters of ids, so that no id is reused, and API keys, both in their storage format. */
   readonly counters: readonly SystemRow[];
   readonly apiKeys: readonly SystemRow[];
+  /** The schedules of the admin app's jobs. */
+  readonly schedules: readonly SystemRow[];
 }
 
 export interface SystemRow extends StoredValue {
@@ -27,6 +29,7 @@ export interface SystemRow extends StoredValue {
 }
 
 const API_KEYS = 'api-key/';
+const SCHEDULES = 'job-schedule/';
 const COUNTERS = [KEYSPACE_COUNTER_KEY, INDEX_COUNTER_KEY].map((key) => decodeUtf8(key));
 
 export async function systemRowsAt(
@@ -35,7 +38,8 @@ export async function systemRowsAt(
   revision: number,
   signal: AbortSignalLike | undefined,
 ): Promise<SystemRows> {
-  const keyspaces: KeyspaceRecord[] = [];
+  const records = new Map<string, KeyspaceRecord>();
+  const schedules: SystemRow[] = [];
   const indexes: IndexRecord[] = [];
   const counters: SystemRow[] = [];
   const apiKeys: SystemRow[] = [];
@@ -44,7 +48,7 @@ export async function systemRowsAt(
     const stored = readStoredValue(row.value);
     if (name.startsWith('keyspace/')) {
       const record = decodeKeyspaceRecord(stored.value);
-      if (record?.state === 'active') keyspaces.push(record);
+      if (record !== undefined) records.set(record.name, record);
     } else if (name.startsWith('index/')) {
       const record = decodeIndexRecord(stored.value);
       if (record !== undefined && record.state !== 'dropping') indexes.push(record);
@@ -52,8 +56,29 @@ export async function systemRowsAt(
       counters.push({ key: utf8(name), ...stored });
     } else if (name.startsWith(API_KEYS)) {
       apiKeys.push({ key: utf8(name), ...stored });
+    } else if (name.startsWith(SCHEDULES)) {
+      schedules.push({ key: utf8(name), ...stored });
     }
   };
   await rowsAt(source, chain, SYSTEM_KEYSPACE_ID, revision, use, signal);
-  return { keyspaces, indexes, counters, apiKeys };
+  const keyspaces = [...records.values()].flatMap((record) => visibleOf(record, records));
+  const ids = new Set(keyspaces.map(({ id }) => id));
+  return {
+    keyspaces,
+    indexes: indexes.filter(({ keyspace }) => ids.has(keyspace)),
+    counters,
+    apiKeys,
+    schedules,
+  };
+}
+
+/** What applications know under the name of a record. The switch to a successor was already decided. */
+function visibleOf(
+  record: KeyspaceRecord,
+  records: ReadonlyMap<string, KeyspaceRecord>,
+): readonly KeyspaceRecord[] {
+  const { id, name, state, staging, successor, origin = id } = record;
+  if (state === 'active') return staging === undefined ? [record] : [];
+  const next = successor === undefined ? undefined : records.get(successor);
+  return next === undefined ? [] : [{ ...next, name, origin, staging: undefined }];
 }

@@ -60,6 +60,7 @@ export class ClusterRecords<R> {
 
   /**
    * Executes the steps if the record at `key` has the revision `before`; 0: if there is none.
+   * @param other a second record that must be unchanged
    * @returns undefined after a concurrent change
    */
   async write(
@@ -67,9 +68,13 @@ export class ClusterRecords<R> {
     before: number,
     steps: readonly RequestedStep[],
     options: CallOptions,
+    other?: { readonly key: Uint8Array; readonly revision: number },
   ): Promise<Revision | undefined> {
-    const check = { key, condition: Condition.revisionEquals, revision: before };
-    const transaction = { checks: [check], success: steps, failure: [] };
+    const checks = [{ key, revision: before }, ...(other === undefined ? [] : [other])].map((check) => ({
+      ...check,
+      condition: Condition.revisionEquals,
+    }));
+    const transaction = { checks, success: steps, failure: [] };
     const result = await this.#execute({ kind: OpKind.transaction, key, transaction }, options);
     return result.succeeded ? result.revision : undefined;
   }

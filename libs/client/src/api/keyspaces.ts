@@ -1,4 +1,5 @@
 import {
+  decodeKeyspaceEnd,
   decodeKeyspaceRecord,
   decodeMembership,
   DROPPED_KEYSPACE_RECORDS,
@@ -19,6 +20,7 @@ import {
   placeKeyspace,
   type Replication,
   RETENTION_MS_MAX,
+  type StagingState,
   wantedVoters,
 } from '@holdfast/catalog';
 import { EMPTY_BYTES, type KeyspaceId, type NodeId, type Revision } from '@holdfast/io';
@@ -88,6 +90,8 @@ export interface KeyspaceInfo extends Required<Omit<KeyspaceSettings, 'replicati
   readonly state: 'active' | 'deleting';
   /** Revision of the last change of these settings. */
   readonly revision: Revision;
+  /** Only of a temporary keyspace of a restore or a drill. Not reported over a gateway. */
+  readonly staging?: StagingState | undefined;
 }
 
 type Stored = StoredRecord<KeyspaceRecord>;
@@ -117,10 +121,74 @@ export class Keyspaces {
    *
    * @throws HoldfastError `HF_KEYSPACE_INVALID`, `HF_KEYSPACE_EXISTS`, `HF_UNSUPPORTED`.
    */
-  async create(
+  create(name: string, settings: KeyspaceSettings = {}, options: CallOptions = {}): Promise<KeyspaceInfo> {
+    return this.#create(name, settings, {}, options);
+  }
+
+  /** Creates a keyspace that a restore or a drill fills. @internal */
+  stage(
     name: string,
-    settings: KeyspaceSettings = {},
+    settings: KeyspaceSettings,
+    staging: 'restore' | 'drill',
     options: CallOptions = {},
+  ): Promise<KeyspaceInfo> {
+    return this.#create(name, settings, { staging }, options);
+  }
+
+  /**
+   * Gives a staging keyspace its final name. A keyspace with that name is closed in all its ranges first, so that none
+   * acknowledges a write after the switch; meanwhile the name is not found. The switch is final after its first step, and whoever
+   * completes deletions completes it too.
+   *
+   * @param replaced the id of the keyspace that has the name; undefined: the name must be free
+   * @throws HoldfastError `HF_CONFLICT` when one of the keyspaces is not the expected one
+   * @internal
+   */
+  async publish(
+    staged: Pick<KeyspaceInfo, 'name' | 'id'>,
+    name: string,
+    replaced: number | undefined,
+    options: CallOptions = {},
+  ): Promise<void> {
+    checkKeyspaceName(name);
+    const staging = await this.#read(staged.name, options);
+    const old = await this.#read(name, options);
+    const conflict = new HoldfastError('HF_CONFLICT', {
+      detail: `the keyspace ${name} or its staging keyspace was changed during the restore`,
+    });
+    const isExpected = old?.record.id === replaced && old?.record.state !== 'deleting';
+    const { id, state, staging: purpose } = staging?.record ?? {};
+    if (
+      staging === undefined ||
+      id !== staged.id ||
+      state !== 'active' ||
+      purpose !== 'restore' ||
+      !isExpected
+    )
+      throw conflict;
+    if (old === undefined) {
+      const steps = renaming(staging.record, name);
+      if ((await this.#write(name, 0, steps, options, staging)) === undefined) throw conflict;
+      return;
+    }
+    const record: KeyspaceRecord = { ...old.record, state: 'deleting', successor: staged.name };
+    const steps = [putOf(record), putOf({ ...staging.record, staging: 'switching' })];
+    const revision = await this.#write(name, old.revision, steps, options, staging);
+    if (revision === undefined) throw conflict;
+    try {
+      await this.#close({ record, revision }, options);
+    } catch (error) {
+      if (!(error instanceof HoldfastError)) throw error;
+      const detail = `the keyspace is being replaced; this step failed and will be retried: ${error.message}`;
+      throw new HoldfastError(error.code, { outcome: 'unknown', detail, cause: error });
+    }
+  }
+
+  async #create(
+    name: string,
+    settings: KeyspaceSettings,
+    marks: Pick<KeyspaceRecord, 'staging'>,
+    options: CallOptions,
   ): Promise<KeyspaceInfo> {
     checkKeyspaceName(name);
     const wanted = checkedSettings(settings);
@@ -129,7 +197,7 @@ export class Keyspaces {
     if (existing !== undefined) await this.#close(existing, options);
     const id = (await this.#records.count(KEYSPACE_COUNTER_KEY, options)) + 1;
     const replication = await this.place(wanted.replication, id, options);
-    const record: KeyspaceRecord = { id, name, state: 'active', ...wanted, replication };
+    const record: KeyspaceRecord = { id, name, state: 'active', ...wanted, replication, ...marks };
     const revision = await this.#change(record, 0, options);
     if (revision !== undefined) return infoOf({ record, revision });
     const winner = await this.#read(name, options);
@@ -185,6 +253,13 @@ export class Keyspaces {
       throw new HoldfastError('HF_KEYSPACE_INVALID', { detail: 'the default keyspace cannot be deleted' });
     const stored = await this.#read(name, options);
     if (stored === undefined) throw new HoldfastError('HF_KEYSPACE_NOT_FOUND');
+    if (stored.record.staging === 'switching') {
+      throw new HoldfastError('HF_CONFLICT', { detail: 'this keyspace is about to replace another one' });
+    }
+    if (stored.record.successor !== undefined) {
+      await this.#close(stored, options);
+      return this.delete(name, options);
+    }
     const doomed = stored.record.state === 'active' ? await this.#doom(stored, options) : stored;
     try {
       await this.#close(doomed, options);
@@ -239,17 +314,31 @@ export class Keyspaces {
   }
 
   /**
-   * Closes the id of a `deleting` keyspace in every range, and then frees its name. Can be repeated, also concurrently.
+   * Closes the id of a `deleting` keyspace in every range, and then frees its name or gives it to the successor. Can be
+   * repeated, also concurrently.
    */
   async #close({ record, revision }: Stored, options: CallOptions): Promise<void> {
     await dropPages(this.#transport, record.id as KeyspaceId, 0, options);
-    const end = encodeKeyspaceEnd({ id: record.id, endedMs: this.#transport.clock.wallMs() });
-    const steps: readonly RequestedStep[] = [
-      { kind: OpKind.delete, key: keyspaceRecordKey(record.name) },
-      { kind: OpKind.put, key: droppedKeyspaceRecordKey(record.id), value: encodeKeyspaceRecord(record) },
-      { kind: OpKind.put, key: endedKeyspaceKey(record.name), value: end, ttlMs: KEYSPACE_END_KNOWN_MS },
-    ];
+    if (record.successor !== undefined) return this.#switch({ record, revision }, record.successor, options);
+    const free = { kind: OpKind.delete, key: keyspaceRecordKey(record.name) };
+    const steps = [free, ...ending(record, this.#transport.clock.wallMs())];
     await this.#write(record.name, revision, steps, options);
+  }
+
+  /** Gives the name of a closed keyspace to its successor. */
+  async #switch({ record, revision }: Stored, successor: string, options: CallOptions): Promise<void> {
+    const { name, id, origin = id } = record;
+    const ends = new ClusterRecords(this.#transport, decodeKeyspaceEnd);
+    // Tokens stay valid, so the time is that of the last deletion. Watches compare the revision, and cannot resume.
+    const endedMs = (await ends.read(endedKeyspaceKey(name), options))?.record.endedMs ?? 0;
+    const staging = await this.#read(successor, options);
+    if (staging?.record.staging === 'switching') {
+      const next = { ...staging.record, origin, replacedAt: revision };
+      const steps = [...renaming(next, name), ...ending(record, endedMs)];
+      if ((await this.#write(name, revision, steps, options, staging)) !== undefined) return;
+    }
+    // Either another client has made the switch, or the replicas of the successor were changed.
+    if ((await this.#read(name, options))?.record.id === id) throw new HoldfastError('HF_CONFLICT');
   }
 
   /** Chooses the nodes of a leaderless keyspace. @internal also for one of another cluster, which is restored */
@@ -289,9 +378,7 @@ export class Keyspaces {
 
   /** Undefined after a concurrent change. */
   #change(record: KeyspaceRecord, before: number, options: CallOptions): Promise<Revision | undefined> {
-    const key = keyspaceRecordKey(record.name);
-    const put: RequestedStep = { kind: OpKind.put, key, value: encodeKeyspaceRecord(record) };
-    return this.#write(record.name, before, [put], options);
+    return this.#write(record.name, before, [putOf(record)], options);
   }
 
   #write(
@@ -299,9 +386,35 @@ export class Keyspaces {
     before: number,
     steps: readonly RequestedStep[],
     options: CallOptions,
+    unchanged?: Stored,
   ): Promise<Revision | undefined> {
-    return this.#records.write(keyspaceRecordKey(name), before, [...steps, CHANGED], options);
+    const other = unchanged && {
+      key: keyspaceRecordKey(unchanged.record.name),
+      revision: unchanged.revision,
+    };
+    return this.#records.write(keyspaceRecordKey(name), before, [...steps, CHANGED], options, other);
   }
+}
+
+function putOf(record: KeyspaceRecord): RequestedStep {
+  return { kind: OpKind.put, key: keyspaceRecordKey(record.name), value: encodeKeyspaceRecord(record) };
+}
+
+/** The steps that make a staging keyspace an ordinary one. */
+function renaming(staged: KeyspaceRecord, name: string): readonly RequestedStep[] {
+  return [
+    { kind: OpKind.delete, key: keyspaceRecordKey(staged.name) },
+    putOf({ ...staged, name, staging: undefined }),
+  ];
+}
+
+/** The steps that leave a closed keyspace to the purger. */
+function ending(record: KeyspaceRecord, endedMs: number): readonly RequestedStep[] {
+  const end = encodeKeyspaceEnd({ id: record.id, endedMs });
+  return [
+    { kind: OpKind.put, key: droppedKeyspaceRecordKey(record.id), value: encodeKeyspaceRecord(record) },
+    { kind: OpKind.put, key: endedKeyspaceKey(record.name), value: end, ttlMs: KEYSPACE_END_KNOWN_MS },
+  ];
 }
 
 const MERGING_VALUES = ['counter', 'set', 'concurrent'] as const;

@@ -60,6 +60,8 @@ export const KEYSPACES: Signatures<Keyspaces> = {
   purge: ofKeyspace,
   // Internal: the settings are those of a record in a backup.
   place: rejects({ replication: anything, id, options: callOptions }),
+  stage: rejects({ name: string, settings, staging: oneOf('restore', 'drill'), options: callOptions }),
+  publish: rejects({ staged: anything, name: string, replaced: optional(id), options: callOptions }),
 };
 
 const ofIndex = rejects({ keyspace: nameOrId, name: unicode, options: callOptions });

@@ -78,6 +78,7 @@ const operation = object<Operation>(
     idempotencyKey: byteArray,
     briefRecord: oneOf(true, false, 'long-call'),
     maybeApplied: boolean,
+    ignoresLimits: boolean,
     beforeRevision: number,
     afterRevision: number,
     consistency,

@@ -63,6 +63,7 @@ export class PendingOp
   ttlByDefault = false;
   /** The write exceeds a limit of its keyspace, and its range has to refuse it unless it has a record of it. */
   exceedsLimits = false;
+  ignoresLimits = false;
   /** The idempotency key belongs to this call only. */
   briefRecord = false;
   /** The idempotency key belongs to this call, which can outlast a brief record. */
@@ -187,6 +188,7 @@ export class PendingOp
     this.expiresAtMs = typeof ttlMs === 'object' ? ttlMs.atMs : 0;
     this.ttlByDefault = ttlMs === undefined && mayCreateKey(kind);
     this.exceedsLimits = false;
+    this.ignoresLimits = operation.ignoresLimits === true;
     this.briefRecord = operation.briefRecord === true;
     this.isLongCall = operation.briefRecord === 'long-call';
     this.requiredKeyspace = operation.keyspaceId ?? 0;

@@ -310,12 +310,13 @@ describe('a backup', () => {
     const failing: ObjectStore = {
       put: (...asked) => objects.put(...asked),
       async *get(name, ...asked) {
-        if (name.startsWith('parts/') && ++parts === 5) throw new Error('out of reach');
+        if (name.startsWith('parts/') && ++parts === 9) throw new Error('out of reach');
         yield* objects.get(name, ...asked);
       },
       list: (...asked) => objects.list(...asked),
       delete: (name) => objects.delete(name),
     };
+    await world.within(world.client.keyspaces.create('copy'));
     let checkpoint: Json | undefined;
     const options = {
       part: { keyspace: 'default', to: 'copy' },

@@ -204,7 +204,8 @@ export class Catalog implements Service {
   async #readNamesFreed(keyspaces: readonly Keyspace[]): Promise<ReadonlyMap<KeyspaceId, number>> {
     const freed = new Map<KeyspaceId, number>();
     for (const { keyspaceId: id, name } of keyspaces) {
-      const known = this.#nameFreed.get(id);
+      // A staging keyspace gets another name.
+      const known = this.keyspaceName(id) === name ? this.#nameFreed.get(id) : undefined;
       const end =
         known === undefined
           ? await this.#context.tree.get(dataKey(SYSTEM_KEYSPACE, endedKeyspaceKey(name)))
@@ -238,7 +239,8 @@ export class Catalog implements Service {
         const keyspace = { keyspaceId: keyspaceId(id), name, ...replicationInMap(replication) };
         if (replication !== 'raft') leaderless.set(keyspace.keyspaceId, replication);
         keyspaces.push({ ...keyspace, defaultTtlMs, keyBytesMax, valueBytesMax });
-        retentions.push({ keyspace: keyspace.keyspaceId, retentionMs: record.retentionMs });
+        const { retentionMs, replacedAt } = record;
+        retentions.push({ keyspace: keyspace.keyspaceId, retentionMs, replacedAt });
       }
     } finally {
       cursor.close();

@@ -15,6 +15,8 @@ export interface KeyspaceRetention {
   readonly keyspace: KeyspaceId;
   /** In milliseconds; 0 = the node's own setting. */
   readonly retentionMs: number;
+  /** The revision at which a restore has replaced the keyspace. Earlier versions are those of the staging keyspace. */
+  readonly replacedAt?: number | undefined;
 }
 
 /** Versions that a backup needs while it reads: see `RetentionHold`. */
@@ -65,7 +67,7 @@ export class Retention implements Service {
   /** Sets the keyspaces with their own retention, and the versions that backups need. */
   learn(keyspaces: readonly KeyspaceRetention[], held: readonly HeldVersions[] = []): void {
     this.#held = held;
-    const own = keyspaces.filter(({ retentionMs }) => retentionMs > 0);
+    const own = keyspaces.filter(({ retentionMs, replacedAt = 0 }) => retentionMs > 0 || replacedAt > 0);
     this.#own = new Map(own.map((retention) => [retention.keyspace, retention]));
     this.#longestMs = own.reduce(
       (longest, { retentionMs }) => Math.max(longest, retentionMs),
@@ -76,8 +78,9 @@ export class Retention implements Service {
   /** Versions at or below this revision may be missing, so reads below it are rejected. */
   horizon(keyspace: KeyspaceId): number {
     // A longer retention does not restore versions that the tree has dropped.
-    const retentionMs = this.#own.get(keyspace)?.retentionMs ?? this.#defaultMs;
-    return Math.max(this.#context.tree.horizon, this.#before(retentionMs));
+    const own = this.#own.get(keyspace);
+    const retentionMs = own === undefined || own.retentionMs === 0 ? this.#defaultMs : own.retentionMs;
+    return Math.max(this.#context.tree.horizon, this.#before(retentionMs), own?.replacedAt ?? 0);
   }
 
   /**

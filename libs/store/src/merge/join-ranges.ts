@@ -2,6 +2,7 @@ import { compareBytes } from '@holdfast/io';
 import type { RangeIndex } from '../indexes/range-index.ts';
 import { rowBoundsOf } from '../indexes/row-bounds.ts';
 import type { RangeDescriptor } from '../range/descriptor.ts';
+import { joinFences } from '../range/write-fence.ts';
 import { originsAfterMerge } from '../split/entry-space.ts';
 
 /**
@@ -24,6 +25,7 @@ export function joinRanges(
     absorbed: (left.absorbed ?? 0) + (right.absorbed ?? 0) + less,
     confRevision: Math.max(left.confRevision, right.confRevision),
     closed: left.closed.union(right.closed),
+    fences: joinFences(left.fences, right.fences, revision),
     merging: undefined,
     ...originsAfterMerge(left, right, indexes, revision),
   };

@@ -12,8 +12,11 @@ import { mergedBy } from '../merge/merged-by.ts';
 import { decodeMergeStep } from '../merge/merging.ts';
 import { rightHalf, splitBy } from '../split/halves.ts';
 import { decodeSplitStep } from '../split/splitting.ts';
+import { REVISIONS_PER_MS } from '../time/hybrid-clock.ts';
 import type { AppliedMark } from './applied-mark.ts';
+import { ClosedKeyspaces } from './closed-keyspaces.ts';
 import { type RangeDescriptor, rangeCovers } from './descriptor.ts';
+import { withFence } from './write-fence.ts';
 
 /**
  * Whether the range may have been split between the proposal of a command and its place in the log. Only then are the
@@ -49,7 +52,9 @@ export function describedBy(
     return indexes === descriptor.indexes ? undefined : { ...descriptor, indexes };
   }
   const restoring = command.onlyOp(MutationKind.restoreStep);
-  if (restoring !== undefined) return restoredBy(readRestoreRequest(restoring.value), descriptor);
+  if (restoring !== undefined) {
+    return restoredBy(readRestoreRequest(restoring.value), descriptor, restoring.revision);
+  }
   const splitting = command.onlyOp(MutationKind.split);
   if (splitting !== undefined) return splitBy(descriptor, splitting.key, decodeSplitStep(splitting.value));
   const merging = command.onlyOp(MutationKind.merge);
@@ -77,7 +82,11 @@ export function createdBy(command: CommandReader, descriptor: RangeDescriptor): 
 }
 
 /** Ignores steps in the wrong order. */
-function restoredBy({ step }: RestoreRequest, descriptor: RangeDescriptor): RangeDescriptor | undefined {
+function restoredBy(
+  { step, fence }: RestoreRequest,
+  descriptor: RangeDescriptor,
+  revision: number,
+): RangeDescriptor | undefined {
   const { restoring } = descriptor;
   switch (step) {
     case 'begin':
@@ -86,11 +95,21 @@ function restoredBy({ step }: RestoreRequest, descriptor: RangeDescriptor): Rang
         ? { ...descriptor, restoring: 'begun', splitting: undefined }
         : undefined;
     case 'clear':
-      return restoring === undefined ? undefined : { ...descriptor, restoring: 'cleared' };
+      if (restoring === undefined) return undefined;
+      // The keyspaces of the backup keep their ids, which deleted keyspaces of this cluster may have had.
+      return { ...descriptor, restoring: 'cleared', closed: ClosedKeyspaces.NONE, fences: undefined };
     case 'abandon':
       return restoring === 'begun' ? { ...descriptor, restoring: undefined } : undefined;
     case 'end':
       if (restoring === undefined) return undefined;
       return { ...descriptor, restoring: undefined, indexes: withoutClaims(descriptor.indexes) };
+    case 'fence': {
+      if (fence === undefined) return undefined;
+      const until = revision + fence.leaseMs * REVISIONS_PER_MS;
+      return {
+        ...descriptor,
+        fences: withFence(descriptor.fences, { keyspace: fence.keyspace, until }, revision),
+      };
+    }
   }
 }

@@ -13,6 +13,7 @@ import type { Splitting } from '../split/splitting.ts';
 import { compareDataKey } from '../tree-keys.ts';
 import { ClosedKeyspaces } from './closed-keyspaces.ts';
 import { fromHex, toHex } from './hex.ts';
+import type { WriteFences } from './write-fence.ts';
 
 /** The bounds of a range, its members, and its closed keyspaces. Replicated state of the range itself. */
 export interface RangeDescriptor {
@@ -32,6 +33,8 @@ export interface RangeDescriptor {
   readonly indexes: readonly RangeIndex[];
   /** The range accepts only rows of a backup, with their original revisions. Absent in normal operation. */
   readonly restoring?: Exclude<RestoreState, 'none'> | undefined;
+  /** Keyspaces whose writes are refused for a time. Absent: none. */
+  readonly fences?: WriteFences;
   /** The split in preparation. */
   readonly splitting?: Splitting | undefined;
   /** From this local key on, some can belong to rows that left with a split. Absent: there are none. */
@@ -76,6 +79,7 @@ interface DescriptorJson {
   readonly indexes?: readonly RangeIndexJson[];
   /** Absent in normal operation. */
   readonly restoring?: RangeDescriptor['restoring'];
+  readonly fences?: WriteFences;
   readonly splitting?: {
     readonly right: number;
     readonly key: string;
@@ -114,6 +118,7 @@ export function encodeDescriptor(descriptor: RangeDescriptor): Uint8Array {
     ...(descriptor.closed.runs > 0 && { closed: descriptor.closed.toString() }),
     ...(descriptor.indexes.length > 0 && { indexes: descriptor.indexes.map(encodeRangeIndex) }),
     ...(descriptor.restoring !== undefined && { restoring: descriptor.restoring }),
+    ...(descriptor.fences !== undefined && { fences: descriptor.fences }),
     ...(splitting !== undefined && {
       splitting: {
         right: splitting.right,
@@ -162,6 +167,7 @@ export function decodeDescriptor(bytes: Uint8Array): RangeDescriptor | undefined
     closed: ClosedKeyspaces.parse(json.closed ?? ''),
     indexes: (json.indexes ?? []).map(decodeRangeIndex),
     ...(json.restoring !== undefined && { restoring: json.restoring }),
+    ...(json.fences !== undefined && { fences: json.fences }),
     ...(splitting !== undefined && {
       splitting: {
         right: rangeId(splitting.right),

@@ -10,6 +10,7 @@ import type { RangeLocks } from '../transactions/range-locks.ts';
 import { dataKey, keyspaceOf } from '../tree-keys.ts';
 import { ClosedKeyspaces } from './closed-keyspaces.ts';
 import { rangeCovers, type RangeDescriptor } from './descriptor.ts';
+import { isFenced } from './write-fence.ts';
 
 export type Refusal = 'keyspace-closed' | 'restoring' | 'locked' | 'moved';
 
@@ -38,9 +39,12 @@ export class WriteRules {
   }
 
   /** The reason why a write without a condition is refused. */
-  refusalOfWrite({ keyspace, key }: CommandReader): Refusal | undefined {
+  refusalOfWrite(command: CommandReader): Refusal | undefined {
+    const { keyspace, key } = command;
     const refusal = this.#refusal(keyspace, key);
     if (refusal !== undefined) return refusal;
+    const fences = this.#descriptor?.fences;
+    if (fences !== undefined && isFenced(fences, keyspace, command.revision)) return 'restoring';
     const { held } = this.#locks;
     return held.size > 0 && held.holderOf(key) !== undefined ? 'locked' : undefined;
   }
@@ -49,7 +53,9 @@ export class WriteRules {
   refusalOfUnit(unit: Unit): Refusal | undefined {
     const refusal =
       unit.kind === MutationKind.restoreRows ? this.#refusalOfRows(unit) : this.#refusalOfSteps(unit);
-    return refusal ?? (this.#isLocked(unit) ? 'locked' : undefined);
+    if (refusal !== undefined) return refusal;
+    if (this.#isFenced(unit)) return 'restoring';
+    return this.#isLocked(unit) ? 'locked' : undefined;
   }
 
   /** Whether a split has given a part of the interval to another range. */
@@ -105,6 +111,15 @@ export class WriteRules {
     if (this.restoring !== undefined) return 'restoring';
     // The key of the step is the first one of the keyspace, not one of the rows.
     return this.isOutdated ? 'moved' : this.#refusalOfKeyspace(keyspaceOf(key));
+  }
+
+  /** Checks and reads pass a fence, because the build of a unique index consists of them. */
+  #isFenced({ revision, success, failure }: Unit): boolean {
+    const fences = this.#descriptor?.fences;
+    if (fences === undefined) return false;
+    return [...success, ...failure].some(
+      ({ kind, key }) => kind !== MutationKind.get && isFenced(fences, keyspaceOf(key), revision),
+    );
   }
 
   #isLocked(unit: Unit): boolean {

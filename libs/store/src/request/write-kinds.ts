@@ -12,7 +12,7 @@ import type { CommandBuilder } from '../command/command-builder.ts';
 import type { MutationOutcome } from '../command/outcome.ts';
 import { conditionInLog } from '../command/protocol-numbers.ts';
 import { proposeIndexChange } from '../indexes/propose-change.ts';
-import { DEFAULT_KEYSPACE } from '../membership/bootstrap.ts';
+import { SYSTEM_KEYSPACE } from '../membership/bootstrap.ts';
 import { CLOSED_RUNS_MAX } from '../range/closed-keyspaces.ts';
 import { rangeContains } from '../range/descriptor.ts';
 import { TRANSACTION_INDEX_BYTES_MAX, transactionIndexBytes } from '../indexes/index-limits.ts';
@@ -246,8 +246,8 @@ function proposeDrop(
   const { reader } = call;
   const { descriptor } = replica;
   const keyspace = reader.keyspaceId(op);
-  if (keyspace <= DEFAULT_KEYSPACE.id) {
-    call.refuse(op, 'HF_UNSUPPORTED', { detail: 'the default keyspace cannot be deleted' });
+  if (keyspace === SYSTEM_KEYSPACE) {
+    call.refuse(op, 'HF_UNSUPPORTED', { detail: 'the system keyspace cannot be deleted' });
     return;
   }
   if (writes.refusesOldRange(call, op, replica)) return;

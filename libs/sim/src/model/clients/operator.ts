@@ -201,8 +201,7 @@ export async function backUpAndRestore(session: Session, world: BackupWorld, ran
       answer,
     });
   };
-  // A backup fails with HF_COMPACTED when ranges are merged under two of its attempts.
-  await session.attempt(work(), 'HF_CONFLICT', 'HF_COMPACTED');
+  await session.attempt(work(), 'HF_CONFLICT');
   const remove = async (): Promise<void> => {
     await client.keyspaces.delete(copy, call);
     await client.keyspaces.purge(copy, call);

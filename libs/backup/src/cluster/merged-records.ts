@@ -1,0 +1,47 @@
+import { equalBytes } from '@holdfast/io';
+import {
+  encodeJoinedRecords,
+  JOINED_RECORDS_TYPE,
+  readJoinedRecords,
+  readOperationRecord,
+  StoredRowsBuilder,
+  StoredRowsReader,
+} from '@holdfast/wire';
+import type { RowBlock } from '../format/part.ts';
+import { encodeStoredValue, readStoredValue } from '../format/stored-value.ts';
+
+/** Length of the request fingerprint before the record. */
+export const FINGERPRINT_BYTES = 16;
+
+/**
+ * Selects the records of idempotency keys that belong to a backup from those that a range has later. A merge stores the records
+ * that it moves at its own revision, so the revision of the recorded write decides.
+ */
+export function recordsUpTo(
+  block: Uint8Array,
+  { after, revision }: { readonly after: number; readonly revision: number },
+): RowBlock {
+  const rows = new StoredRowsBuilder(block.length);
+  for (const reader = new StoredRowsReader(block); reader.next();) {
+    const stored = readStoredValue(reader.value);
+    const all = equalBytes(stored.contentType, JOINED_RECORDS_TYPE)
+      ? readJoinedRecords(stored.value)
+      : [reader.value];
+    let latest = after + 1;
+    const wanted = all.filter((record) => {
+      const { contentType, value } = readStoredValue(record);
+      if (contentType.length === 0) return false;
+      const outcome = readOperationRecord(value.subarray(FINGERPRINT_BYTES));
+      // A refusal has the revision of the row that it has found, which can be older than the base.
+      if (outcome.revision > revision || (outcome.revision <= after && outcome.refusal === undefined))
+        return false;
+      latest = Math.max(latest, outcome.revision);
+      return true;
+    });
+    if (wanted.length === 0) continue;
+    const value =
+      wanted.length === 1 ? wanted[0] : encodeStoredValue({ ...stored, value: encodeJoinedRecords(wanted) });
+    rows.add(reader.key, value, latest);
+  }
+  return { rows: rows.bytes, count: rows.count };
+}

@@ -1,0 +1,90 @@
+import type { IndexRecord } from '@holdfast/catalog';
+import type { AbortSignalLike, IndexInfo } from '@holdfast/client';
+import type { KeyspaceId } from '@holdfast/io';
+import { HoldfastError } from '@holdfast/wire';
+import { pause, throwIfAborted } from '../cluster/patience.ts';
+import type { BackupWorld } from '../task.ts';
+
+const POLL_MS = { first: 20, longest: 1000 } as const;
+/** The longest wait for the indexes of one keyspace, in milliseconds. */
+const BUILD_MS_MAX = 24 * 60 * 60_000;
+
+type Cluster = Pick<BackupWorld, 'client' | 'clock'>;
+
+export interface IndexDefinition extends Pick<IndexInfo, 'name' | 'fields' | 'unique'> {
+  /** False for a unique index whose build had not ended: its rows can have equal values, so it may fail again. */
+  readonly mustSucceed: boolean;
+}
+
+/** The indexes of a keyspace in a backup. One that had failed enforced nothing, and is left out. */
+export function backedUpIndexes(
+  records: readonly IndexRecord[],
+  keyspace: number,
+): readonly IndexDefinition[] {
+  return records
+    .filter((record) => record.keyspace === keyspace && record.state !== 'failed')
+    .map(({ name, fields, claims, isBuilt, replaces }) => ({
+      name,
+      fields: fields.map((field) => ({
+        path: field.slice(1),
+        order: field.startsWith('-') ? 'desc' : 'asc',
+      })),
+      unique: claims !== undefined,
+      mustSucceed: claims === undefined || isBuilt === true || replaces !== undefined,
+    }));
+}
+
+/** The indexes that a keyspace has now. */
+export async function currentIndexes(
+  { client }: Cluster,
+  keyspace: KeyspaceId,
+  signal: AbortSignalLike | undefined,
+): Promise<readonly IndexDefinition[]> {
+  return (await client.indexes.list(keyspace, { signal }))
+    .filter(({ state }) => state === 'ready' || state === 'building')
+    .map(({ name, fields, unique }) => ({ name, fields, unique, mustSucceed: true }));
+}
+
+/** Creates indexes, and waits until they are complete. @throws as {@link awaitIndexes} */
+export async function buildIndexes(
+  world: Cluster,
+  keyspace: KeyspaceId,
+  indexes: readonly IndexDefinition[],
+  signal: AbortSignalLike | undefined,
+): Promise<void> {
+  for (const { name, fields, unique } of indexes) {
+    try {
+      await world.client.indexes.create(keyspace, name, fields, { unique, signal });
+    } catch (error) {
+      // A gateway, which completes changes of indexes, has been faster.
+      if (!(error instanceof HoldfastError) || error.code !== 'HF_CONFLICT') throw error;
+    }
+  }
+  await awaitIndexes(world, keyspace, indexes, signal);
+}
+
+/** @throws HoldfastError `HF_NOT_UNIQUE` with the keys of rows that have equal values; `HF_INDEX_INVALID` */
+export async function awaitIndexes(
+  { client, clock }: Cluster,
+  keyspace: KeyspaceId,
+  indexes: readonly IndexDefinition[],
+  signal: AbortSignalLike | undefined,
+): Promise<void> {
+  const sinceMs = clock.monotonicMs();
+  let pauseMs: number = POLL_MS.first;
+  for (const { name, unique, mustSucceed } of indexes) {
+    let info = await client.indexes.describe(keyspace, name, { signal });
+    while (info.state === 'building') {
+      if (clock.monotonicMs() - sinceMs > BUILD_MS_MAX) {
+        throw new HoldfastError('HF_TIMEOUT', { detail: `the index ${name} is not complete after a day` });
+      }
+      await pause(clock, pauseMs);
+      throwIfAborted(signal);
+      pauseMs = Math.min(POLL_MS.longest, 1.5 * pauseMs);
+      info = await client.indexes.describe(keyspace, name, { signal });
+    }
+    if (info.state === 'ready' || !mustSucceed) continue;
+    const detail = `index ${name}: ${info.reason ?? 'it was deleted'}`;
+    throw new HoldfastError(unique ? 'HF_NOT_UNIQUE' : 'HF_INDEX_INVALID', { detail });
+  }
+}

@@ -1,0 +1,51 @@
+import type { KeyspaceRecord } from '@holdfast/catalog';
+import type { AbortSignalLike, KeyspaceInfo, KeyspaceSettings } from '@holdfast/client';
+import { crc32, utf8 } from '@holdfast/io';
+import { HoldfastError, KEYSPACE_NAME_BYTES_MAX } from '@holdfast/wire';
+import type { BackupWorld } from '../task.ts';
+
+type Purpose = 'restore' | 'drill';
+
+/** One name for each subject, so that the next attempt finds and removes what a killed process has left. */
+export function stagingName(purpose: Purpose, subject: string): string {
+  const name = `holdfast-${purpose}-${subject}`;
+  if (name.length <= KEYSPACE_NAME_BYTES_MAX) return name;
+  const suffix = `-${crc32(utf8(subject)).toString(16)}`;
+  return name.slice(0, KEYSPACE_NAME_BYTES_MAX - suffix.length) + suffix;
+}
+
+/** Creates an empty staging keyspace. @throws HoldfastError `HF_CONFLICT` when an ordinary keyspace has the name */
+export async function createStaging(
+  { client }: Pick<BackupWorld, 'client'>,
+  name: string,
+  purpose: Purpose,
+  settings: KeyspaceSettings,
+  signal: AbortSignalLike | undefined,
+): Promise<KeyspaceInfo> {
+  const left = await client.keyspaces.describe(name, { signal });
+  if (left !== undefined && left.staging === undefined) {
+    const detail = `the keyspace ${name} exists, and the ${purpose} needs this name for its staging keyspace`;
+    throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
+  }
+  if (left !== undefined) await removeStaging({ client }, left);
+  return client.keyspaces.stage(name, settings, purpose, { signal });
+}
+
+/** Deletes a staging keyspace with its data, unless it has got its final name or another task has replaced it. */
+export async function removeStaging(
+  { client }: Pick<BackupWorld, 'client'>,
+  { name, id }: Pick<KeyspaceInfo, 'name' | 'id'>,
+): Promise<void> {
+  if ((await client.keyspaces.describe(name))?.id !== id) return;
+  await client.keyspaces.delete(name);
+  await client.keyspaces.purge(name);
+}
+
+/** The settings for a new keyspace like this one. The cluster chooses its replicas anew. */
+export function settingsOf(keyspace: KeyspaceRecord | KeyspaceInfo): KeyspaceSettings {
+  const { replication, defaultTtlMs, keyBytesMax, valueBytesMax, retentionMs } = keyspace;
+  const limits = { defaultTtlMs, keyBytesMax, valueBytesMax, retentionMs };
+  if (replication === 'raft') return { replication, ...limits };
+  const { mode, factor, write, read, values } = replication;
+  return { replication: { mode, factor, write, read, values }, ...limits };
+}

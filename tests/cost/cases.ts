@@ -95,17 +95,15 @@ function writes(genes: Genes): readonly Request[] {
 }
 
 function statements(genes: Genes): readonly Request[] {
-  const rows = drawRows(genes, 2 * MIB);
+  const isLarge = genes.pick('isLarge', [false, false, true]);
+  const rows = drawRows(genes, isLarge ? 2 * MIB : MIB / 8);
   const batches = Array.from({ length: genes.size('batches', 3) }, (_, i) =>
     batch(rows.puts(i * rows.length)),
   );
   // Several of them, because loading the rows takes longer than most statements.
-  const queries = Array.from({ length: 5 }, (_, i) => {
-    const own = genes.part(`statement${i}`);
-    const query = statement(own, KEYSPACE);
-    const parameters = query.includes('$1') ? jsonValue(own, 'parameter', MIB - 20_000) : '';
-    return post('/v1/query', `{"query":${JSON.stringify(query)},"parameters":[${parameters}]}`);
-  });
+  const queries = Array.from({ length: isLarge ? 12 : 36 }, (_, i) =>
+    post('/v1/query', statement(genes.part(`statement${i}`), KEYSPACE, MIB - 20_000)),
+  );
   return [
     createKeyspace(),
     ...(genes.pick('isIndexed', [false, false, true]) ? createIndexes(genes) : []),

@@ -37,15 +37,18 @@ export function characters(genes: Genes, name: string, bytesMax: number): string
   return character.repeat(genes.size(`${name}.length`, Math.floor(bytesMax / Buffer.byteLength(character))));
 }
 
+const SHAPES = ['string', 'number', 'array', 'array', 'object', 'object'] as const;
+type Shape = (typeof SHAPES)[number];
+
 /** A JSON value of about `bytesMax` or less. */
 export function jsonValue(genes: Genes, name: string, bytesMax: number): string {
   const depth = genes.pick(`${name}.depth`, [0, 0, 0, 0, 1, 15, 60]);
   const [open, close] = genes.flag(`${name}.inObjects`) ? ['{"a":', '}'] : ['[', ']'];
-  return open.repeat(depth) + flatValue(genes, name, bytesMax - 6 * depth) + close.repeat(depth);
+  const shape = genes.pick(`${name}.shape`, SHAPES);
+  return open.repeat(depth) + flatValue(genes, name, shape, bytesMax - 6 * depth) + close.repeat(depth);
 }
 
-function flatValue(genes: Genes, name: string, bytesMax: number): string {
-  const shape = genes.pick(`${name}.shape`, ['string', 'number', 'array', 'array', 'object', 'object']);
+function flatValue(genes: Genes, name: string, shape: Shape, bytesMax: number): string {
   if (shape === 'string') return `"${characters(genes, name, bytesMax)}"`;
   if (shape === 'number') {
     const exponent = genes.pick(`${name}.exponent`, ['', '.5', 'e308', 'e1999', 'e-1999']);
@@ -69,17 +72,56 @@ export function documents(genes: Genes, name: string, bytesMax: number): (n: num
   return (n) => `{"${first}":${large},"${second}":${rest},"n":${n}}`;
 }
 
-const OPERANDS = ['a', 'a', 'b', 'n', 'key', 'value', '$1', '$1', '1e1999', '0.1', 'a.a', 'b[0]'];
-const FUNCTIONS = ['#', '#', '#', '#', 'LOWER(#)', 'TRIM(#)', 'LENGTH(#)', 'SUBSTRING(#, 2, 5)', 'ROUND(#)'];
-const OPERATORS = ['+', '*', '/', '%', '||', '||', '=', '<', 'IN', 'LIKE'];
+/** The parts of expressions that fit together, and the shape of their parameter. */
+interface Vocabulary {
+  readonly operands: readonly string[];
+  readonly functions: readonly string[];
+  readonly operators: readonly string[];
+  readonly parameter?: Shape;
+}
+
+const TEXTS: Vocabulary = {
+  operands: ['key', 'key', 'a', '$1', '$1'],
+  functions: ['#', '#', '#', 'LOWER(#)', 'TRIM(#)', 'SUBSTRING(#, 2, 5)'],
+  operators: ['||', '||', '||', '<', 'LIKE'],
+  parameter: 'string',
+};
+const NUMBERS: Vocabulary = {
+  operands: ['n', 'n', 'a', '$1', '1e1999', '1e-1999', '0.1'],
+  functions: ['#', '#', '#', 'ROUND(#)'],
+  operators: ['+', '+', '*', '/', '%', '<'],
+  parameter: 'number',
+};
+/** Most of these combinations are NULL at once, because their types do not fit. */
+const MIXED: Vocabulary = {
+  operands: ['a', 'a', 'b', 'n', 'key', 'value', '$1', '$1', '1e1999', 'a.a', 'b[0]'],
+  functions: [...TEXTS.functions, 'LENGTH(#)', 'ROUND(#)'],
+  operators: ['+', '||', '=', '=', '<', 'IN', 'IN', 'LIKE'],
+};
 const AGGREGATES = ['MAX(#)', 'MIN(#)', 'SUM(#)', 'AVG(#)', 'COUNT(#)', 'COUNT(DISTINCT #)'];
 const STATEMENT_CHARS_MAX = 16_000;
 
-/** A statement that repeats one expression in one of its clauses. It may use the parameter `$1`. */
-export function statement(genes: Genes, keyspace: string): string {
+/** The body of a request for a statement, with a parameter of about `bytesMax` or less if the statement uses one. */
+export function statement(genes: Genes, keyspace: string, bytesMax: number): string {
+  const vocabulary = genes.pick('sql.types', [TEXTS, NUMBERS, MIXED]);
+  const query = statementText(genes, keyspace, vocabulary);
+  const parameter = (shape: Shape | undefined): string =>
+    shape === undefined
+      ? jsonValue(genes, 'parameter', bytesMax)
+      : flatValue(genes, 'parameter', shape, bytesMax);
+  const parameters = query.includes('$1') ? parameter(vocabulary.parameter) : '';
+  return `{"query":${JSON.stringify(query)},"parameters":[${parameters}]}`;
+}
+
+/** A statement that repeats one expression in one of its clauses. */
+function statementText(
+  genes: Genes,
+  keyspace: string,
+  { operands, functions, operators }: Vocabulary,
+): string {
   const operand = (side: string): string =>
-    genes.pick(`sql.${side}.function`, FUNCTIONS).replace('#', () => genes.pick(`sql.${side}`, OPERANDS));
-  const term = `${operand('left')} ${genes.pick('sql.operator', OPERATORS)} ${operand('right')}`;
+    genes.pick(`sql.${side}.function`, functions).replace('#', () => genes.pick(`sql.${side}`, operands));
+  const term = `${operand('left')} ${genes.pick('sql.operator', operators)} ${operand('right')}`;
   const aggregate = (): string => genes.pick('sql.aggregate', AGGREGATES).replace('#', () => term);
   const list = (item: (i: number) => string, separator: string, countMax: number): string =>
     fill(genes.size('sql.terms', countMax), STATEMENT_CHARS_MAX, (i) => item(i) + separator)
@@ -105,8 +147,10 @@ export function statement(genes: Genes, keyspace: string): string {
     () => `SELECT DISTINCT ${columns(term)} ${from}${limit()}`,
     () => `SELECT ${columns(aggregate())} ${from}`,
     () => `SELECT ${columns(`key || ${operand('right')}`)} ${from} GROUP BY key${limit()}`,
+    () => `SELECT ${columns(term)} ${from} GROUP BY key, n${limit()}`,
     () => `SELECT COUNT(*) ${from} GROUP BY ${list(() => term, ', ', 16)}${limit()}`,
     () => `SELECT COUNT(*) ${from} GROUP BY key HAVING ${condition(aggregate())}`,
+    () => `SELECT COUNT(*) ${from} GROUP BY key, n HAVING ${condition(term)}`,
     () => `SELECT * ${from} ORDER BY ${list(() => term, ', ', 16)}${limit()}`,
     () => `SELECT * ${from} ORDER BY ${operand('left')}${limit()}`,
     () => `SELECT key ${from} WHERE ${list((i) => `a IN $1 AND b IN $1 AND n > ${i}`, ' OR ', 490)}`,

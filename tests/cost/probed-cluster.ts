@@ -22,7 +22,7 @@ export interface Cost extends Reading {
 }
 
 /** A process whose event loop does not answer its probe for this long counts as blocked for ever. */
-const HANG_MS = 30_000;
+const HANG_MS = 20_000;
 /** Long work that yields is legitimate, so the fuzzer does not wait for its end. */
 const DEADLINE_MS = 2_000;
 const POLL_MS = 50;

@@ -35,7 +35,7 @@ const ELEMENT_BYTES_MAX = 64 * 1024;
 const FURTHER_ELEMENTS = 0x01;
 
 /** The most bytes that the entries for elements have in one index, for a row whose key and value have these bytes. */
-export function elementBytesMax(rowBytes: number): number {
+function elementBytesMax(rowBytes: number): number {
   return Math.min(ELEMENT_BYTES_MAX, ELEMENT_GROWTH_MAX * rowBytes);
 }
 

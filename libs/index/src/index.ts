@@ -7,7 +7,6 @@ export {
 } from './definition.ts';
 export {
   changesOf,
-  elementBytesMax,
   ELEMENTS_MAX,
   elementSpace,
   type EntryChanges,
@@ -18,7 +17,16 @@ export {
   VALUE_SPACE,
 } from './entries.ts';
 export { FieldReader } from './field-reader.ts';
-export { Char, findJsonProblem, JSON_DEPTH_MAX, nextItem, skipSpace, skipValue } from './json-scanner.ts';
+export {
+  Char,
+  findJsonProblem,
+  isDigit,
+  JSON_DEPTH_MAX,
+  nextItem,
+  skipComma,
+  skipSpace,
+  skipValue,
+} from './json-scanner.ts';
 export { unescapeString } from './json-string.ts';
 export { equalPaths, formatPath, type JsonPath, parsePath, PathError } from './json-path.ts';
 export { decimalText, OrderedReader } from './ordered-reader.ts';
@@ -40,4 +48,4 @@ export {
   spanOfTypeOf,
   spanUpTo,
 } from './span.ts';
-export { UNIQUE_VALUES_MAX, UniqueValues } from './unique-values.ts';
+export { UNIQUE_COMPOUND_BYTES_MAX, UNIQUE_VALUES_MAX, UniqueValues } from './unique-values.ts';

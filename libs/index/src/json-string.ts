@@ -1,3 +1,4 @@
+import { briefBytes } from '@holdfast/io';
 import { Char, hexDigit } from './json-scanner.ts';
 
 const PLAIN_ESCAPES = new Uint8Array(256);
@@ -15,7 +16,7 @@ export function unescapeString(written: Uint8Array): Uint8Array {
   let from = written.indexOf(Char.backslash);
   if (from === -1) return written;
   // An escape sequence is never shorter than its character.
-  const text = new Uint8Array(written.length);
+  const text = briefBytes(written.length);
   text.set(written.subarray(0, from));
   let to = from;
   while (from < written.length) {

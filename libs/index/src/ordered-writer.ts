@@ -59,6 +59,8 @@ const EXPONENT_BYTES_MAX = 6;
 /** Larger exponents are reduced to this one. No program writes them. */
 const EXPONENT_MAX = 2 ** (8 * EXPONENT_BYTES_MAX) - 1;
 const FIRST_CAPACITY = 64;
+/** Shorter strings are written byte by byte, which costs less than the views for a copy. */
+const COPIED_BYTES_MIN = 64;
 /** An empty name and a value of one byte. */
 const MEMBER_BYTES_MIN = 4;
 
@@ -154,6 +156,14 @@ export class OrderedWriter {
     if (descending) this.invert(start);
   }
 
+  /** Appends a string, given as UTF-8 without quotes and escapes. */
+  text(text: Uint8Array): void {
+    const bytesMax = Math.min(this.#valueBytesMax, GROWTH_MAX * (text.length + FIRST_CAPACITY));
+    this.#reserve(bytesMax);
+    this.#end = this.#length + bytesMax;
+    this.#string(text);
+  }
+
   /** Reverses the order of everything from `start` on. */
   invert(start: number): void {
     for (let i = start; i < this.#length; i++) this.#bytes[i] = 0xff - this.#bytes[i];
@@ -180,6 +190,11 @@ export class OrderedWriter {
   #value(json: Uint8Array, at: number): number {
     switch (json[at]) {
       case Char.quote: {
+        const plainEnd = skipPlain(json, at + 1, json.length);
+        if (json[plainEnd] === Char.quote) {
+          this.#string(json, at + 1, plainEnd);
+          return plainEnd + 1;
+        }
         const end = skipString(json, at, json.length);
         this.#string(unescapeString(json.subarray(at + 1, end - 1)));
         return end;
@@ -203,12 +218,22 @@ export class OrderedWriter {
     return skipValue(json, at, this.#textEnd, 0);
   }
 
-  #string(text: Uint8Array): void {
+  /** Appends the string `text[from .. end)`. */
+  #string(text: Uint8Array, from = 0, end = text.length): void {
     this.#push(Tag.string);
-    for (const byte of text) {
-      if (this.#isFull) break;
-      this.#push(byte);
-      if (byte === 0) this.#push(0xff);
+    let start = from;
+    if (end - start >= COPIED_BYTES_MIN) {
+      // The part before the first zero byte needs no escapes.
+      const fitting = text.subarray(start, Math.min(end, start + this.#end - this.#length));
+      const zero = fitting.indexOf(0);
+      const plain = zero === -1 ? fitting : fitting.subarray(0, zero);
+      this.#bytes.set(plain, this.#length);
+      this.#length += plain.length;
+      start += plain.length;
+    }
+    for (let i = start; i < end && !this.#isFull; i++) {
+      this.#push(text[i]);
+      if (text[i] === 0) this.#push(0xff);
     }
     this.#push(END);
     this.#push(STRING_END);
@@ -228,7 +253,7 @@ export class OrderedWriter {
     const { members, behind } = membersOf(json, at, membersMax, this.#ends);
     for (const { bytes, start, end, value } of members) {
       if (this.#isFull) break;
-      this.#string(bytes.subarray(start, end));
+      this.#string(bytes, start, end);
       this.#value(json, value);
     }
     this.#push(END);

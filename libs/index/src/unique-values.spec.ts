@@ -3,10 +3,11 @@ import { describe, expect, it } from 'vitest';
 import { parsePath } from './json-path.ts';
 import { UNIQUE_VALUES_MAX, UniqueValues } from './unique-values.ts';
 
+const BEYOND_LIMITS: readonly string[] = ['beyond the limits'];
 const valuesOf = (document: unknown, ...paths: readonly string[]): readonly string[] => {
   const fields = paths.map((path) => ({ path: parsePath(path), descending: false }));
   const text = typeof document === 'string' ? document : JSON.stringify(document);
-  return new UniqueValues(fields).of(utf8(text)).map(keyText);
+  return new UniqueValues(fields).of(utf8(text))?.map(keyText) ?? BEYOND_LIMITS;
 };
 const isSame = (a: unknown, b: unknown, ...paths: readonly string[]): boolean =>
   valuesOf(a, ...paths).some((value) => valuesOf(b, ...paths).includes(value));
@@ -46,7 +47,7 @@ describe('the values of a row in a unique index', () => {
     expect(isSame(row, { a: 1, b: 'y' }, 'a', 'b')).toBe(true);
     expect(isSame(row, { a: [1, 2], b: ['z'] }, 'a', 'b')).toBe(false);
     const many = Array.from({ length: 1000 }, (_, i) => i);
-    expect(valuesOf({ a: many, b: many }, 'a', 'b')).toHaveLength(UNIQUE_VALUES_MAX + 1);
+    expect(valuesOf({ a: many, b: many }, 'a', 'b')).toBe(BEYOND_LIMITS);
     expect(valuesOf({ a: many, b: [] }, 'a', 'b')).toEqual([]);
   });
 
@@ -71,7 +72,10 @@ describe('the values of a row in a unique index', () => {
 
   it('are found once each, and not without end', () => {
     expect(valuesOf({ a: [1, 1, 2] }, 'a')).toHaveLength(2);
-    const many = Array.from({ length: 100_000 }, (_, i) => i);
-    expect(valuesOf({ a: many }, 'a')).toHaveLength(UNIQUE_VALUES_MAX + 1);
+    const distinct = (length: number): number[] => Array.from({ length }, (_, i) => i);
+    expect(valuesOf({ a: distinct(UNIQUE_VALUES_MAX) }, 'a')).toHaveLength(UNIQUE_VALUES_MAX);
+    expect(valuesOf({ a: distinct(UNIQUE_VALUES_MAX + 1) }, 'a')).toBe(BEYOND_LIMITS);
+    expect(valuesOf({ a: Array<number>(100_000).fill(1) }, 'a')).toBe(BEYOND_LIMITS);
+    expect(valuesOf({ a: { b: 'x'.repeat(70_000) } }, 'a')).toBe(BEYOND_LIMITS);
   });
 });

@@ -7,6 +7,12 @@ import { OrderedWriter } from './ordered-writer.ts';
 /** Most values of one row in a unique index. */
 export const UNIQUE_VALUES_MAX = 100;
 
+/**
+ * Most bytes of JSON in the arrays and objects among the fields of one row in a unique index. Their members are sorted and their
+ * repeated elements are found without a pause.
+ */
+export const UNIQUE_COMPOUND_BYTES_MAX = 64 * 1024;
+
 /** A longer value of a field is replaced by its SHA-256 digest, so that combinations do not multiply its bytes. */
 const PLAIN_BYTES_MAX = 64;
 /** Precedes a digest. No ordered value begins with this byte. */
@@ -33,25 +39,32 @@ export class UniqueValues {
   }
 
   /**
-   * Returns the values of a document, each once. Stops after one more than {@link UNIQUE_VALUES_MAX}. A value has at
-   * most 64 bytes per field.
+   * Returns the values of a document, each once; undefined beyond {@link UNIQUE_VALUES_MAX} or
+   * {@link UNIQUE_COMPOUND_BYTES_MAX}. A value has at most 64 bytes per field.
    * @param document JSON, else empty
    */
-  of(document: Uint8Array): readonly Uint8Array[] {
+  of(document: Uint8Array): readonly Uint8Array[] | undefined {
     const reader = this.#reader;
     reader.read(document);
+    let compoundBytes = 0;
+    for (const field of this.#fields.keys()) {
+      const start = reader.start(field);
+      if (start === -1 || document[start] === Char.lowerN) return NONE;
+      if (document[start] === Char.openArray || document[start] === Char.openObject)
+        compoundBytes += reader.end(field) - start;
+    }
+    if (compoundBytes > UNIQUE_COMPOUND_BYTES_MAX) return undefined;
     let values: readonly Uint8Array[] | undefined;
     for (const field of this.#fields.keys()) {
       const own = this.#valuesOfField(document, reader.start(field), reader.end(field));
       if (own.length === 0) return NONE;
       values = values === undefined ? own : combinations(values, own);
     }
-    return values ?? NONE;
+    return values !== undefined && values.length > UNIQUE_VALUES_MAX ? undefined : (values ?? NONE);
   }
 
-  /** The distinct values of one field; at most one more than the limit. @param start -1: the field is missing */
+  /** The distinct values of one field; at most one more than the limit. */
   #valuesOfField(document: Uint8Array, start: number, end: number): readonly Uint8Array[] {
-    if (start === -1 || document[start] === Char.lowerN) return NONE;
     if (document[start] !== Char.openArray) return [this.#value(document, start, end)];
     const values = new Map<string, Uint8Array>();
     let element = skipSpace(document, start + 1, end);

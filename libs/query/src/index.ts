@@ -59,4 +59,4 @@ export { rowKeysOf } from './plan/row-keys.ts';
 export { planSelect, type SelectPlan } from './plan/select-plan.ts';
 export type { KeyStatistics } from './plan/statistics.ts';
 export { type Value, valueOfJson } from './value/value.ts';
-export { WorkBudget } from './value/work-budget.ts';
+export { STEPS_MAX, WorkBudget } from './value/work-budget.ts';

@@ -276,7 +276,7 @@ export const ERRORS = {
     false,
     'not_applied',
     'Value cannot be indexed',
-    'A unique index cannot check the row: it has more than 100 values for the index, or it is a Deno KV value that JSON cannot represent, such as one with a Date, a Map or undefined.',
+    'A unique index cannot check the row: it has more than 100 values for the index or more than 64 KiB of arrays and objects in its fields, or it is a Deno KV value that JSON cannot represent, such as one with a Date, a Map or undefined.',
   ),
 
   // 3xx: routing; the client library handles these.

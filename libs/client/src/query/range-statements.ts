@@ -3,6 +3,7 @@ import {
   encodeQuestion,
   givensOf,
   CostError,
+  type Pacing,
   PARAMETERS_MAX,
   type PlannedStatement,
   type PlanStep,
@@ -10,6 +11,7 @@ import {
   QUERY_CHARS_MAX,
   QueryError,
   QuestionError,
+  STEPS_MAX,
   Turns,
 } from '@holdfast/query';
 import { Consistency, HoldfastError, OpKind } from '@holdfast/wire';
@@ -31,6 +33,9 @@ import {
 import { decodeStatementCursor, encodeStatementCursor, type StatementCursor } from './statement-cursor.ts';
 import { StatementRecord } from './statement-record.ts';
 
+/** Steps to parse one character of a statement. */
+const TEXT_STEPS = 64;
+
 const asIs = (result: OpResult): OpResult => result;
 
 /** Executes statements on the nodes: each range processes its own rows, and the results are merged here. */
@@ -39,6 +44,8 @@ export class RangeStatements implements StatementRunner {
   readonly #clock: Clock;
   /** Shared by all statements of the client. */
   readonly #turns = new Turns(() => new Promise((resolve) => this.#clock.defer(resolve)));
+  /** Parsing and planning cannot pause, so concurrent statements take turns. They do not wait for running ones. */
+  readonly #planning = new Turns(() => new Promise((resolve) => this.#clock.defer(resolve)));
 
   constructor(transport: Transport, clock: Clock) {
     this.#transport = transport;
@@ -50,7 +57,8 @@ export class RangeStatements implements StatementRunner {
     const cursor = decodeStatementCursor(request);
     const nowMs = cursor?.nowMs ?? this.#clock.wallMs();
     try {
-      const planned = planOf(request, nowMs);
+      if (this.#planning.isOver) await this.#planning.wait();
+      const planned = planOf(request, nowMs, this.#planning);
       const { keyspace } = planned.plan;
       const rows = request.permit?.(keyspace, planned.kind) ?? { keyspace, keys: undefined };
       return await new StatementRun(
@@ -259,10 +267,18 @@ class StatementRun {
 }
 
 /** @throws HoldfastError HF_QUERY_INVALID, QueryError, CostError */
-function planOf({ text, parameters }: StatementRequest, nowMs: number): PlannedStatement {
+function planOf({ text, parameters }: StatementRequest, nowMs: number, pacing: Pacing): PlannedStatement {
   if (text.length > QUERY_CHARS_MAX || parameters.length > PARAMETERS_MAX) {
     const detail = `a statement has at most ${QUERY_CHARS_MAX} characters and ${PARAMETERS_MAX} parameters`;
     throw new HoldfastError('HF_QUERY_INVALID', { detail });
   }
-  return planStatement(text, givensOf({ parameters, nowMs }));
+  pacing.charge(parameters.reduce((sum, { length }) => sum + length, TEXT_STEPS * text.length));
+  try {
+    const planned = planStatement(text, givensOf({ parameters, nowMs }));
+    pacing.charge(planned.plan.steps);
+    return planned;
+  } catch (error) {
+    if (error instanceof CostError) pacing.charge(STEPS_MAX);
+    throw error;
+  }
 }

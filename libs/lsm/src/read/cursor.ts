@@ -67,6 +67,8 @@ export interface CursorWorld {
 const STEPS_MAX = 32;
 /** More than the steps for any single key. */
 export const READS_MIN: number = 2 * STEPS_MAX;
+/** As a shift: forwards, each 256 bytes of a deleted or expired key count as one more read. */
+const HIDDEN_KEY_SHIFT = 8;
 
 /**
  * Iterates over the entries of a tree or snapshot in key order. Starts before the first one:
@@ -271,6 +273,8 @@ export class Cursor {
         return true;
       }
       if (source.kind === KIND_DELETE) source.tombstonesMet++;
+      // The caller can limit the bytes of what it is shown, but not of hidden keys.
+      this.#reads += (source.keyEnd - source.keyStart) >>> HIDDEN_KEY_SHIFT;
       const jump = this.#run?.isDue === true ? this.#run.jumpFrom(successorOf(keyOf(source))) : undefined;
       status = jump === undefined ? merge.next() : this.#seekForwards(jump);
     }

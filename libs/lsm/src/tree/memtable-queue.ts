@@ -86,6 +86,14 @@ export class MemtableQueue {
     return this.#full.length;
   }
 
+  /** See `Tree.isNearStall`. */
+  get isNearStall(): boolean {
+    const { memtableQueueMax, level0CompactionTables, level0StallTables } = this.#world.options;
+    if (this.#full.length >= Math.max(1, memtableQueueMax - 1)) return true;
+    const [level0 = []] = this.#versions.current.levels;
+    return 2 * level0.length >= level0CompactionTables + level0StallTables;
+  }
+
   /** The last flush found no space, and none has succeeded since. */
   get isDiskFull(): boolean {
     return this.#diskFull !== undefined;

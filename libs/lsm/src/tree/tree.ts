@@ -181,6 +181,14 @@ export class Tree implements Reads {
   }
 
   /**
+   * Writes will stall if the active memtable fills up before the running flush ends, or level 0 is halfway from its compaction to
+   * a stall. Writers of bulk data can slow down now, so that others do not have to wait later.
+   */
+  get isNearStall(): boolean {
+    return this.#memtables.isNearStall;
+  }
+
+  /**
    * Writes a batch through the WAL (only with `wal: true`), and waits while the tree is not `writable`. When the
    * promise resolves, the batch is visible and with the operating system, so it survives the end of the process. With
    * `sync` it is also durable, and not visible earlier; without, it becomes durable soon afterwards. Writes of one turn

@@ -1,12 +1,12 @@
 import { AssertionError, decodeUtf8, keyText, utf8 } from '@holdfast/io';
-import { Char, nextItem, OrderedWriter, skipSpace, Tag } from '@holdfast/index';
+import { OrderedWriter, Tag } from '@holdfast/index';
 import type { ArithmeticOperator, ComparisonOperator, Expression } from '../language/ast.ts';
 import { isLookedUp } from '../plan/statement-steps.ts';
 import { calculatorOf, opposite } from '../value/arithmetic.ts';
 import { Decimal } from '../value/decimal.ts';
 import { callFunction, FUNCTIONS } from '../value/functions.ts';
 import { LikePattern, PART_STEPS } from '../value/like.ts';
-import { stepsOf, stepsOfJson } from '../value/steps.ts';
+import { stepsOf, stepsOfJson, stepsOfScan } from '../value/steps.ts';
 import {
   isNull,
   jsonOf,
@@ -17,8 +17,9 @@ import {
   type Value,
   writeOrdered,
 } from '../value/value.ts';
-import { compareOrdered, compareValues, MIRRORED, not, type Truth } from './compare.ts';
+import { compareValues, MIRRORED, not, type Truth } from './compare.ts';
 import { fieldAgainstConstant, fieldIsNull } from './field-comparison.ts';
+import { hasElement } from './has-element.ts';
 import type { FieldList, RowView } from './row-view.ts';
 
 export type Evaluate = (view: RowView) => Value;
@@ -67,9 +68,11 @@ export class Compiler {
           const start = view.start(field);
           if (start === -1) return undefined;
           const end = view.end(field);
-          view.budget.charge(end - start);
+          view.budget.charge((end - start) >>> 1);
           const value = readValue(view.json, start, end);
           if (value instanceof Decimal) view.budget.charge(stepsOf(value));
+          // Escapes and characters of several bytes take longer to decode.
+          else if (typeof value === 'string') view.budget.charge(end - start - value.length);
           return value;
         };
       }
@@ -104,7 +107,7 @@ export class Compiler {
     }
   }
 
-  /** As {@link value}, for a caller that reads all of the value: to compare, sort, group or write it. */
+  /** As {@link value}, for a caller that reads all of the value: to compare, sort or group it. */
   operand(expression: Expression): Evaluate {
     const evaluate = this.value(expression);
     return (view) => {
@@ -163,14 +166,18 @@ export class Compiler {
   /** A field is returned as it was written, with all digits. */
   json(expression: Expression): Write {
     if (expression.kind !== 'path') {
-      const evaluate = this.operand(expression);
-      return (view) => jsonOf(evaluate(view));
+      const evaluate = this.value(expression);
+      return (view) => {
+        const value = evaluate(view);
+        view.budget.charge(stepsOfScan(value));
+        return jsonOf(value);
+      };
     }
     const field = this.#fields.numberOf(expression.path);
     return (view) => {
       const start = view.start(field);
       if (start === -1) return undefined;
-      view.budget.charge(view.end(field) - start);
+      view.budget.charge((view.end(field) - start) >>> 1);
       return decodeUtf8(view.json.subarray(start, view.end(field)));
     };
   }
@@ -243,22 +250,14 @@ export class Compiler {
   }
 
   #element(operand: Expression, array: Expression): Test {
-    const [evaluate, list] = [this.operand(operand), this.operand(array)];
+    const [evaluate, list] = [this.operand(operand), this.value(array)];
     const item = newWriter();
     return (view) => {
       const [value, elements] = [evaluate(view), list(view)];
       // Without an array the result is unknown, so NOT IN does not match either.
       if (isNull(value) || !(elements instanceof JsonText) || typeOf(elements) !== 'array') return null;
-      const wanted = orderedOf(value);
-      const json = utf8(elements.text);
-      for (let next = skipSpace(json, 1, json.length); json[next] !== Char.closeArray;) {
-        view.budget.charge(ELEMENT_STEPS);
-        item.clear();
-        item.value(json, next);
-        if (compareOrdered('=', item.view(), wanted) === true) return true;
-        next = nextItem(json, next);
-      }
-      return false;
+      view.budget.charge(stepsOfScan(elements));
+      return hasElement(utf8(elements.text), value, item, view.budget);
     };
   }
 
@@ -281,9 +280,6 @@ export class Compiler {
     };
   }
 }
-
-/** Steps to compare one element of an array, besides those for its characters. */
-const ELEMENT_STEPS = 60;
 
 /** COALESCE does not evaluate the operands after the first value. */
 function firstValue(operands: readonly Evaluate[]): Evaluate {

@@ -12,7 +12,7 @@ export const ORDER_BYTES_MAX = 100 * 1024;
 const PLAIN_BYTES_MAX = ORDER_BYTES_MAX + 2 * 4096 + 2;
 const DIGEST_BYTES = 32;
 /** Steps to hash one byte. */
-const DIGEST_STEPS = 2;
+const DIGEST_STEPS = 1.5;
 
 /**
  * Compares the order keys of two rows.

@@ -39,6 +39,37 @@ describe('work that cannot be split', () => {
   });
 });
 
+describe('the largest document', () => {
+  const text = new MemorySource([rowOf('a', { a: 'X'.repeat(1_048_000) })]);
+  const array = new MemorySource([rowOf('a', { a: [...Array<number>(524_000).fill(1), 7] })]);
+
+  it.each([
+    [text, "SELECT a FROM q WHERE LOWER(a) LIKE 'x%'"],
+    [text, 'SELECT a FROM q ORDER BY a'],
+    [text, 'SELECT COUNT(*) FROM q GROUP BY a'],
+    [array, 'SELECT * FROM q WHERE 7 IN a'],
+    [array, 'SELECT LENGTH(a) FROM q'],
+  ])('is within the limit of ordinary statements: %$', async (source, statement) => {
+    expect(await runQuery(statement, [source])).toHaveLength(1);
+  });
+});
+
+it.each([
+  ['1', '[2, 1.0]', true],
+  ['100', '[1e2]', true],
+  ['1e21', '[1000000000000000000000]', true],
+  ['0', '[-0]', true],
+  ['-1', '[1, -1 ]', true],
+  ['1', '[11, "1", [1], 1.5, true]', false],
+  ["'a'", String.raw`["b", "\u0061"]`, true],
+  [`'"'`, String.raw`["\""]`, true],
+  ["'a'", '["ab", ""]', false],
+  ['TRUE', '[false, true]', true],
+])('finds %s in %s, however it is spelled: %s', async (value, array, isFound) => {
+  const source = new MemorySource([rowOf('a', `{"a":${array}}`)]);
+  expect(await runQuery(`SELECT key FROM q WHERE ${value} IN a`, [source])).toHaveLength(isFound ? 1 : 0);
+});
+
 describe('groups', () => {
   const source = new MemorySource(Array.from({ length: 200 }, (_, i) => rowOf(`k${100 + i}`, {})));
 
@@ -78,7 +109,7 @@ describe('groups', () => {
       'SELECT key FROM q GROUP BY key HAVING LOWER(key || $1) IS NOT NULL',
     );
     expect(rows).toHaveLength(200);
-    expect(stepsOfTurns.length).toBeGreaterThan(10);
+    expect(stepsOfTurns.length).toBeGreaterThan(5);
     expect(Math.max(...stepsOfTurns)).toBeLessThan(2 * TURN_STEPS);
   });
 });

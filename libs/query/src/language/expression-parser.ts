@@ -12,6 +12,7 @@ import {
   type Value,
   valueOfJson,
 } from '../value/value.ts';
+import { stepsOfScan } from '../value/steps.ts';
 import { WorkBudget } from '../value/work-budget.ts';
 import {
   type AggregateName,
@@ -68,6 +69,8 @@ export class ExpressionParser {
   readonly #paths: { readonly path: JsonPath; readonly at: number }[] = [];
   /** For the computation of constants. */
   readonly #budget = new WorkBudget('parsing the statement');
+  /** Of the arrays after IN, because a parameter can be used many times. */
+  readonly #elementTypes = new Map<JsonText, ReadonlySet<TypeName>>();
   #insertedChars = 0;
   #operators = 0;
 
@@ -200,8 +203,10 @@ export class ExpressionParser {
         `IN takes an array or a list in parentheses, and this is of type ${typeOf(value)}`,
       );
     }
-    this.#budget.charge(value.text.length);
-    for (const type of elementTypes(value)) {
+    if (!this.#elementTypes.has(value)) this.#budget.charge(stepsOfScan(value));
+    const types = this.#elementTypes.get(value) ?? elementTypes(value);
+    this.#elementTypes.set(value, types);
+    for (const type of types) {
       if (type === 'null') this.#tokens.fail(at, NULL_COMPARED);
       this.#checkColumnType(operand, type, at);
     }

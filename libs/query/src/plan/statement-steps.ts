@@ -1,6 +1,6 @@
 import type { Expression } from '../language/ast.ts';
 import { operandsOf } from '../language/operands.ts';
-import { stepsOf } from '../value/steps.ts';
+import { stepsOf, stepsOfScan } from '../value/steps.ts';
 import { WorkBudget } from '../value/work-budget.ts';
 
 /** Steps to plan and compile one operator or operand. */
@@ -13,6 +13,11 @@ export function isLookedUp(items: readonly Expression[]): boolean {
   return items.length >= LOOKED_UP_ITEMS_MIN && items.every(({ kind }) => kind === 'literal');
 }
 
+/** Whether the planner can need the ordered form of an operand, if it is a constant. */
+function isCompared({ kind }: Expression, operand: number): boolean {
+  return kind === 'comparison' || kind === 'in' || (kind === 'element' && operand === 0);
+}
+
 /**
  * The steps to plan and compile expressions. BETWEEN, IN and the names of columns repeat an expression, so nesting them makes
  * a short text stand for exponentially many operators. Every repetition is charged.
@@ -21,13 +26,13 @@ export function isLookedUp(items: readonly Expression[]): boolean {
  */
 export function stepsOfExpressions(expressions: readonly (Expression | undefined)[]): number {
   const budget = new WorkBudget('planning the statement');
-  const visit = (expression: Expression, times: number): void => {
+  const visit = (expression: Expression, times: number, stepsOfConstant = stepsOfScan): void => {
     budget.charge(
-      times * (EXPRESSION_STEPS + (expression.kind === 'literal' ? stepsOf(expression.value) : 0)),
+      times * (EXPRESSION_STEPS + (expression.kind === 'literal' ? stepsOfConstant(expression.value) : 0)),
     );
     const repeats = expression.kind === 'in' && !isLookedUp(expression.items) ? expression.items.length : 1;
     for (const [i, operand] of operandsOf(expression).entries())
-      visit(operand, i === 0 ? times * repeats : times);
+      visit(operand, i === 0 ? times * repeats : times, isCompared(expression, i) ? stepsOf : stepsOfScan);
   };
   for (const expression of expressions) if (expression !== undefined) visit(expression, 1);
   return budget.take();

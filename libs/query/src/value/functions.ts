@@ -1,6 +1,7 @@
 import { Decimal, isInteger, negate, type Numeric, roundTo, toInteger, toResult } from './decimal.ts';
-import { stepsOf, stepsOfArithmetic } from './steps.ts';
-import { isNull, JsonText, typeOf, type Value } from './value.ts';
+import { characterLength } from './like.ts';
+import { stepsOfArithmetic, stepsOfScan } from './steps.ts';
+import { countElements, isNull, JsonText, typeOf, type Value } from './value.ts';
 import type { WorkBudget } from './work-budget.ts';
 
 /** A function of the language. It returns null for operands without a meaning. */
@@ -13,6 +14,9 @@ export interface ScalarFunction {
   readonly isShallow?: true;
 }
 
+/** Steps for each character that a change of case turns into several, such as İ and ß. */
+const EXPANSION_STEPS = 4;
+
 /** Calls a function after charging for its operands. @throws CostError */
 export function callFunction(
   { call, isShallow }: ScalarFunction,
@@ -22,9 +26,13 @@ export function callFunction(
   if (isShallow !== true) {
     // Rounding aligns a number with an integer.
     for (const value of operands)
-      budget.charge(value instanceof Decimal ? stepsOfArithmetic(value, 1) : stepsOf(value));
+      budget.charge(value instanceof Decimal ? stepsOfArithmetic(value, 1) : stepsOfScan(value));
   }
-  return call(operands);
+  const result = call(operands);
+  const [first] = operands;
+  if (typeof result === 'string' && typeof first === 'string' && result.length > first.length)
+    budget.charge(EXPANSION_STEPS * (result.length - first.length));
+  return result;
 }
 
 export function isNumeric(value: Value): value is Numeric {
@@ -53,6 +61,19 @@ function rounded(value: Numeric, direction: 'floor' | 'ceil' | 'round'): Numeric
 function isCalendarDay(day: string): boolean {
   const ms = Date.parse(day);
   return !Number.isNaN(ms) && new Date(ms).toISOString().startsWith(day);
+}
+
+/** The position after `count` code points from `from`, or the end of the text. */
+function skipCharacters(text: string, from: number, count: number): number {
+  let at = from;
+  for (let i = 0; i < count && at < text.length; i++) at += characterLength(text, at);
+  return at;
+}
+
+function countCharacters(text: string): number {
+  let count = 0;
+  for (let at = 0; at < text.length; at += characterLength(text, at)) count++;
+  return count;
 }
 
 const isNegative = (value: Numeric): boolean =>
@@ -89,10 +110,8 @@ export const FUNCTIONS: Readonly<Record<string, ScalarFunction>> = {
     usage: 'LENGTH(string or array)',
     operands: [1, 1],
     call: ([value]) => {
-      if (typeof value === 'string') return Array.from(value).length;
-      return value instanceof JsonText && typeOf(value) === 'array'
-        ? (JSON.parse(value.text) as unknown[]).length
-        : null;
+      if (typeof value === 'string') return countCharacters(value);
+      return value instanceof JsonText && typeOf(value) === 'array' ? countElements(value) : null;
     },
   },
   SUBSTRING: {
@@ -104,7 +123,8 @@ export const FUNCTIONS: Readonly<Record<string, ScalarFunction>> = {
       if (typeof length !== 'number' || length < 0) return null;
       const start = Math.max(0, from - 1);
       const end = Math.max(start, from - 1 + length);
-      return Array.from(text).slice(start, end).join('');
+      const first = skipCharacters(text, 0, start);
+      return text.slice(first, skipCharacters(text, first, end - start));
     },
   },
   COALESCE: {

@@ -106,7 +106,7 @@ export class LikePattern {
 }
 
 /** 1 or 2 code units; 0 at the end. */
-function characterLength(text: string, at: number): number {
+export function characterLength(text: string, at: number): number {
   const point = text.codePointAt(at);
   return point === undefined ? 0 : point > 0xffff ? 2 : 1;
 }

@@ -5,16 +5,22 @@ import { JsonText, type Value } from './value.ts';
 // The cost of values in the steps of a `WorkBudget`.
 
 /** Steps per character. Arrays and objects cost more, because they are taken apart and their members are sorted. */
-const TEXT_STEPS = 2;
+const TEXT_STEPS = 1;
 const COMPOUND_STEPS = 8;
+const SCAN_STEPS = 2;
 /** Steps of any operation on big integers. */
 const DECIMAL_STEPS = 100;
 
-/** The steps to compare, sort, group or write a value, or to apply a function to it. */
+/** The steps to compare, sort or group a value. */
 export function stepsOf(value: Value): number {
   if (typeof value === 'string') return TEXT_STEPS * value.length;
   if (typeof value !== 'object' || value === null) return 1;
   return value instanceof JsonText ? COMPOUND_STEPS * value.text.length : stepsOfDigits(digitsOf(value));
+}
+
+/** The steps of one pass over a value, which does not take it apart: to write it, or to apply a function to it. */
+export function stepsOfScan(value: Value): number {
+  return value instanceof JsonText ? SCAN_STEPS * value.text.length : stepsOf(value);
 }
 
 /** As {@link stepsOf}, for the JSON value in `[start, end)`. */
@@ -36,5 +42,5 @@ function exponentOf(value: Numeric): number {
 
 /** The conversion between binary and decimal digits takes more than linear time. */
 function stepsOfDigits(digits: number): number {
-  return DECIMAL_STEPS + digits * (4 + (digits >>> 10));
+  return DECIMAL_STEPS + digits * (6 + (digits >>> 10));
 }

@@ -79,9 +79,9 @@ it('matches patterns as a regular expression does', () => {
 it('the LIKEs of a statement share the steps for a row', () => {
   const like = new LikePattern(`%${'a_'.repeat(10)}b%`, '\\');
   const steps = new WorkBudget('one row');
-  const text = 'a'.repeat(80_000);
+  const text = 'a'.repeat(20_000);
   expect(like.matches(text, steps)).toBe(false);
-  expect(() => like.matches(text, steps)).toThrow('one row needs more than the limit of 16777216 steps');
+  expect(() => like.matches(text, steps)).toThrow('one row needs more than the limit of 4194304 steps');
   steps.take();
   expect(like.matches(text, steps)).toBe(false);
 });

@@ -80,6 +80,7 @@ export function jsonOf(value: Value): string | undefined {
 
 /** Appends the complete ordered form of a value, without truncation. */
 export function writeOrdered(writer: OrderedWriter, value: Value): void {
+  if (typeof value === 'string' && value.isWellFormed()) return writer.text(utf8(value));
   const text = jsonOf(value);
   if (text === undefined) writer.missing();
   else writer.value(utf8(text), 0);
@@ -116,12 +117,24 @@ const TYPES_BY_FIRST_BYTE: ReadonlyMap<number, TypeName> = new Map([
   [Char.lowerN, 'null'],
 ]);
 
+/** The number of elements of an array. */
+export function countElements({ text }: JsonText): number {
+  const json = utf8(text);
+  let count = 0;
+  for (let at = skipSpace(json, 1, json.length); json[at] !== Char.closeArray; at = nextItem(json, at))
+    count++;
+  return count;
+}
+
 /** The types that occur among the elements of an array. */
 export function elementTypes({ text }: JsonText): ReadonlySet<TypeName> {
   const json = utf8(text);
-  const types = new Set<TypeName>();
+  const firstBytes = new Uint8Array(256);
   for (let at = skipSpace(json, 1, json.length); json[at] !== Char.closeArray; at = nextItem(json, at)) {
-    types.add(TYPES_BY_FIRST_BYTE.get(json[at]) ?? 'number');
+    firstBytes[json[at]] = 1;
   }
+  const types = new Set<TypeName>();
+  for (const [byte, occurs] of firstBytes.entries())
+    if (occurs === 1) types.add(TYPES_BY_FIRST_BYTE.get(byte) ?? 'number');
   return types;
 }

@@ -2,9 +2,9 @@ import { CostError } from './cost-error.ts';
 
 /**
  * Most steps of work that cannot be split: parsing or planning a statement, and computing one row or one group. A step is
- * about ten nanoseconds, which is what it takes to decode or compare one character.
+ * at most about ten nanoseconds, which is what it takes to decode or compare one character.
  */
-export const STEPS_MAX = 2 ** 24;
+export const STEPS_MAX = 2 ** 22;
 
 /** Counts the steps of one piece of work at a time. Operations charge it before they run, by the size of their operands. */
 export class WorkBudget {

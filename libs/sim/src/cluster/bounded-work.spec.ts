@@ -1,6 +1,12 @@
 import { json, sql } from '@holdfast/client';
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
+
+const TAGS = Array.from({ length: 256 }, (_, i) => i);
+/** Under {@link ARRAY_INDEXES}, a row with a key of 4 KiB and this document needs a quarter of what a range admits at a time. */
+const COSTLY = { f0: TAGS.slice(0, 15) };
+const ARRAY_INDEXES = Array.from({ length: 8 }, (_, i) => ['f0', `g${i}`]);
+const longKey = (i: number): string => `a${i}`.padEnd(4096, 'k');
 
 async function start(indexes: readonly (readonly string[])[]) {
   const calm = new CalmCluster().start();
@@ -14,53 +20,99 @@ async function start(indexes: readonly (readonly string[])[]) {
   return { calm, client, rows: client.keyspace('default', json<object>()) };
 }
 
-it('writes and deletes all rows of requests that are divided because of their indexes', async () => {
-  const { calm, client, rows } = await start(Array.from({ length: 8 }, (_, i) => [`f${i}`]));
-  const count = (): Promise<unknown> =>
-    calm.within(client.query(sql`SELECT COUNT(*) AS n FROM default WHERE f0 >= 0`).first());
-  await calm.within(rows.setMany(Array.from({ length: 300 }, (_, i) => [`a${i}`, { f0: i }] as const)));
-  expect(await count()).toEqual({ n: 300 });
-  await calm.within(rows.deleteRange({ prefix: 'a' }));
-  expect(await count()).toEqual({ n: 0 });
-  expect(await calm.within(client.indexes.verify('default', 'i0'))).toMatchObject({
-    missing: [],
-    foreign: [],
+describe('beside rows that cost their indexes much', () => {
+  const keys = Array.from({ length: 12 }, (_, i) => longKey(i));
+  type Started = Awaited<ReturnType<typeof start>>;
+  const load = ({ rows }: Started, options = {}) =>
+    Promise.all(keys.map((key) => rows.set(key, COSTLY, options)));
+
+  it.each<[string, boolean, (started: Started) => readonly Promise<unknown>[]]>([
+    ['puts', false, ({ rows }) => keys.map((key) => rows.set(key, COSTLY))],
+    ['deletions', true, ({ rows }) => keys.map((key) => rows.delete(key))],
+    ['transactions', true, ({ rows }) => keys.map((key) => rows.atomic().delete(key).commit())],
+  ])(
+    'a later write to another keyspace of the range does not wait for all %s',
+    async (_, isLoaded, write) => {
+      const started = await start(ARRAY_INDEXES);
+      const { calm, client } = started;
+      await calm.within(client.keyspaces.create('plain'));
+      const plain = client.keyspace('plain', json<number>());
+      await calm.within(plain.set('a', 0));
+      if (isLoaded) await calm.within(load(started));
+      const writes = write(started);
+      let ended = 0;
+      for (const one of writes) void one.then(() => ended++);
+      const endedBefore = await calm.within(
+        Promise.race(writes)
+          .then(() => plain.set('a', 1))
+          .then(() => ended),
+      );
+      expect(endedBefore).toBeLessThan(keys.length);
+      await calm.within(Promise.all(writes));
+    },
+  );
+
+  it('a range deletion and an expiry miss no row', async () => {
+    const started = await start(ARRAY_INDEXES);
+    const { calm, client, rows } = started;
+    const count = (): Promise<unknown> =>
+      calm.within(client.query(sql`SELECT COUNT(*) AS n FROM default WHERE 7 IN f0`).first());
+    await calm.within(load(started));
+    expect(await calm.within(rows.deleteRange({ prefix: 'a' }))).toBe(keys.length);
+    await calm.within(load(started, { ttlMs: 2000 }));
+    expect(await count()).toEqual({ n: keys.length });
+    await calm.pass(3000);
+    expect(await count()).toEqual({ n: 0 });
+    expect(await calm.within(client.indexes.verify('default', 'i0'))).toMatchObject({
+      missing: [],
+      foreign: [],
+    });
   });
 });
 
-it('refuses a transaction whose index entries could be too large, and writes none of its rows', async () => {
-  const { calm, rows } = await start(Array.from({ length: 8 }, (_, i) => [`f${i}`]));
-  const keys = Array.from({ length: 130 }, (_, i) => `a${i}`.padEnd(4096, 'k'));
-  const atomic = keys.reduce((all, key) => all.set(key, { f0: [1, 2] }), rows.atomic());
-  await expect(calm.within(atomic.commit())).rejects.toMatchObject({
+describe('a transaction with too much work in indexes', () => {
+  const keys = Array.from({ length: 70 }, (_, i) => longKey(i));
+  const REFUSED = {
     code: 'HF_BATCH_TOO_LARGE',
     outcome: 'not_applied',
-  });
-  expect(await calm.within(rows.deleteRange({ prefix: 'a' }))).toBe(0);
-});
+    detail: expect.stringContaining('134217728 steps of work in indexes') as string,
+  };
 
-it('refuses it too when the coordinating range does not have the indexes', async () => {
-  const { calm, client, rows } = await start(Array.from({ length: 8 }, (_, i) => [`f${i}`]));
-  await calm.within(client.keyspaces.create('plain'));
-  const plain = client.keyspace('plain', json<object>());
-  await calm.within(client.cluster.split('plain', 'm'));
-  const committed = client.transaction((transaction) => {
-    for (let i = 0; i < 130; i++) transaction.in(rows).set(`a${i}`.padEnd(4096, 'k'), { f0: [1, 2] });
-    transaction.in(plain).set('z', {});
+  it('is refused, and writes none of its rows', async () => {
+    const { calm, rows } = await start(ARRAY_INDEXES);
+    const atomic = keys.reduce((all, key) => all.set(key, COSTLY), rows.atomic());
+    await expect(calm.within(atomic.commit())).rejects.toMatchObject(REFUSED);
+    expect(await calm.within(rows.deleteRange({ prefix: 'a' }))).toBe(0);
   });
-  await expect(calm.within(committed)).rejects.toMatchObject({
-    code: 'HF_BATCH_TOO_LARGE',
-    detail: expect.stringContaining('count as at most') as string,
+
+  it('is refused when the coordinating range does not have the indexes', async () => {
+    const { calm, client, rows } = await start(ARRAY_INDEXES);
+    await calm.within(client.keyspaces.create('plain'));
+    const plain = client.keyspace('plain', json<object>());
+    await calm.within(client.cluster.split('plain', 'm'));
+    const committed = client.transaction((transaction) => {
+      for (const key of keys) transaction.in(rows).set(key, COSTLY);
+      transaction.in(plain).set('z', {});
+    });
+    await expect(calm.within(committed)).rejects.toMatchObject(REFUSED);
+    expect(await calm.within(plain.deleteRange({ prefix: '' }))).toBe(0);
   });
-  expect(await calm.within(plain.deleteRange({ prefix: '' }))).toBe(0);
+
+  it('is refused for the entries of the rows that it deletes', async () => {
+    const { calm, rows } = await start(ARRAY_INDEXES);
+    await calm.within(rows.set(keys[0], COSTLY));
+    const remove = (key: string) =>
+      calm.within(keys.reduce((all) => all.delete(key), rows.atomic()).commit());
+    await expect(remove(keys[0])).rejects.toMatchObject(REFUSED);
+    await remove(keys[1]);
+  });
 });
 
 it('shows a large row to the next query, although its entries take several turns', async () => {
   const { calm, client, rows } = await start([['city', 'tags'], ['tags'], ['city']]);
-  const tags = Array.from({ length: 256 }, (_, i) => i);
   const found = await calm.within(
     rows
-      .set('a', { city: 'x'.repeat(300_000), tags })
+      .set('a', { city: 'x'.repeat(300_000), tags: TAGS })
       .then(() => client.query(sql`SELECT key FROM default WHERE 7 IN tags`).all()),
   );
   expect(found).toEqual([{ key: 'a' }]);
@@ -72,6 +124,6 @@ it('ends a statement that needs too much work for one row', async () => {
   const query = client.query(sql`SELECT key FROM default WHERE text LIKE ${`%${'a'.repeat(4000)}_b`}`);
   await expect(calm.within(query.all())).rejects.toMatchObject({
     code: 'HF_QUERY_TOO_LARGE',
-    detail: expect.stringContaining('16777216 steps') as string,
+    detail: expect.stringContaining('4194304 steps') as string,
   });
 });

@@ -29,11 +29,11 @@ describe('a write that is repeated under its idempotency key gets its first resp
     if (isSplit) await calm.within(client.cluster.split('rows', 'y'));
     const commit = (idempotencyKey: string) => {
       const transaction = rows.atomic().increment('z');
-      for (let i = 0; i < 999; i++) transaction.increment(`k${i}`);
+      for (let i = 0; i < 40; i++) transaction.set('k', { tags: Array.from({ length: 256 }, (_, n) => n) });
       return calm.within(transaction.commit({ idempotencyKey }));
     };
     const { revision } = await commit('first');
-    for (let i = 0; i < 9; i++) await calm.within(client.indexes.create('rows', `i${i}`, [`f${i}`]));
+    for (let i = 0; i < 9; i++) await calm.within(client.indexes.create('rows', `i${i}`, ['tags', `f${i}`]));
     await expect(commit('second')).rejects.toMatchObject({ code: 'HF_BATCH_TOO_LARGE' });
     expect(await commit('first')).toMatchObject({ revision, replayed: true });
   });

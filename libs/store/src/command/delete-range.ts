@@ -19,18 +19,24 @@ export interface FoundKeys {
  */
 const DELETION_READS_MAX = 100_000;
 
-/** The tree key before which `[start, end)` has at most `limit` keys with a value; `end` if all of it does. */
+/**
+ * The tree key before which `[start, end)` has at most `limit` keys with a value; `end` if all of it does.
+ * @param isLast called for each of these rows; true ends the deletion after it
+ */
 export async function endOfDeletion(
   tree: Tree,
   start: Uint8Array,
   end: Uint8Array,
   limit: number,
   readsMax: number = DELETION_READS_MAX,
+  isLast?: (key: Uint8Array, stored: Uint8Array) => Promise<boolean>,
 ): Promise<Uint8Array> {
   const cursor = tree.iterator({ start, end, readsMax });
   try {
+    let isFull = false;
     for (let keys = 0; cursor.next() || (await cursor.load()); keys++) {
-      if (keys === limit) return cursor.key.slice();
+      if (keys === limit || isFull) return cursor.key.slice();
+      if (isLast !== undefined) isFull = await isLast(cursor.key, cursor.value);
     }
     return cursor.stoppedAt ?? end;
   } finally {

@@ -124,13 +124,19 @@ export function writtenKeysIn(stored: Uint8Array): readonly (readonly TouchedKey
 /**
  * Whether all keys of the record are in deleted keyspaces. Nothing is left of that write, so the same request counts as new.
  */
-export function isVoid(stored: Uint8Array, closed: ClosedKeyspaces): boolean {
+function isVoid(stored: Uint8Array, closed: ClosedKeyspaces): boolean {
   return (
     closed.runs > 0 &&
     writtenKeysIn(stored).every(
       (keys) => keys.length > 0 && keys.every(({ keyspace }) => closed.has(keyspace)),
     )
   );
+}
+
+/** Whether a record answers repetitions of its request at this time, in milliseconds since 1970. */
+export function isValidRecord(stored: Uint8Array, nowMs: number, closed: ClosedKeyspaces): boolean {
+  const dueMs = expiryOf(stored);
+  return (dueMs === 0 || dueMs > nowMs) && !isVoid(stored, closed);
 }
 
 /**
@@ -147,10 +153,9 @@ export function joinRecords(
 ): Uint8Array | undefined {
   const records = new Map<string, Uint8Array>();
   for (const one of stored.flatMap(eachOf)) {
-    const dueMs = expiryOf(one);
-    const isValid = (dueMs === 0 || dueMs > nowMs) && !isVoid(one, closed);
     const name = keyText(split(one).fingerprint);
-    if (isValid && !records.has(name) && records.size < JOINED_RECORDS_MAX) records.set(name, one);
+    if (isValidRecord(one, nowMs, closed) && !records.has(name) && records.size < JOINED_RECORDS_MAX)
+      records.set(name, one);
   }
   const all = [...records.values()];
   if (all.length <= 1) return all.at(0);

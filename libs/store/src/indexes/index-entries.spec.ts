@@ -35,7 +35,9 @@ async function step(range: AppliedRange): Promise<boolean> {
   if (index === undefined || index.state === 'ready') return false;
   const { tree, descriptor } = range;
   if (index.state === 'building') {
-    const { end, count } = await nextFill(tree, rowBoundsOf(descriptor, KEYSPACE), index, 1000);
+    const { end, count } = await nextFill(tree, rowBoundsOf(descriptor, KEYSPACE), index, 1000, {
+      ofStored: () => 0,
+    });
     await change(range, { kind: 'fill', id: INDEX, end, rows: count });
   } else {
     const { end } = await nextClear(tree, AppliedRange.id, index);

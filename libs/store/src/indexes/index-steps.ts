@@ -3,6 +3,8 @@ import type { Tree, WriteBatch } from '@holdfast/lsm';
 import { dataKey, entryKeyOf, entryKeys, userKeyOf } from '../tree-keys.ts';
 import type { RightLocals } from '../split/right-locals.ts';
 import type { EntryBatch } from './entry-batch.ts';
+import { UNAPPLIED_INDEX_STEPS_MAX } from './index-admission.ts';
+import type { IndexCosts } from './index-costs.ts';
 import { rowSteps } from './paced-work.ts';
 import type { RangeIndex } from './range-index.ts';
 import { RowEntries } from './row-entries.ts';
@@ -88,16 +90,22 @@ export interface StepBounds {
 const CLEAR_ENTRIES_MAX = 1000;
 /** Most bytes that one step reads. */
 const STEP_BYTES_MAX = 1024 * 1024;
+/** Most versions that one step reads, including deleted ones. */
+const STEP_READS_MAX = 16_384;
 
-/** The end of the next step of a build. Determined by the leader and stored in the entry. */
+/**
+ * The end of the next step of a build. Determined by the leader and stored in the entry.
+ * @param costs of this index alone
+ */
 export async function nextFill(
   tree: Tree,
   bounds: KeyInterval,
   index: RangeIndex,
   rowsMax: number,
+  costs: Pick<IndexCosts, 'ofStored'>,
 ): Promise<StepBounds> {
   const rows = rowsFrom(bounds, index.keyspace, index.next, EMPTY_BYTES);
-  return stepOf(tree, rows, rowsMax, userKeyOf);
+  return stepOf(tree, rows, rowsMax, userKeyOf, costs);
 }
 
 /** The end of the next step of a removal. */
@@ -112,18 +120,22 @@ async function stepOf(
   keys: KeyInterval,
   countMax: number,
   name: (key: Uint8Array) => Uint8Array,
+  costs?: Pick<IndexCosts, 'ofStored'>,
 ): Promise<StepBounds> {
   let count = 0;
   let bytes = 0;
-  const cursor = tree.iterator(keys);
+  let steps = 0;
+  const cursor = tree.iterator({ ...keys, readsMax: STEP_READS_MAX });
   try {
     while (cursor.next() || (await cursor.load())) {
-      if (count === countMax || bytes >= STEP_BYTES_MAX) return { end: name(cursor.key).slice(), count };
+      if (count === countMax || bytes >= STEP_BYTES_MAX || steps >= UNAPPLIED_INDEX_STEPS_MAX)
+        return { end: name(cursor.key).slice(), count };
       count++;
       bytes += cursor.key.length + cursor.value.length;
+      if (costs !== undefined) steps += await costs.ofStored(cursor.key, cursor.value);
     }
+    return { end: cursor.stoppedAt === undefined ? EMPTY_BYTES : name(cursor.stoppedAt).slice(), count };
   } finally {
     cursor.close();
   }
-  return { end: EMPTY_BYTES, count };
 }

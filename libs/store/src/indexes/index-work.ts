@@ -70,6 +70,7 @@ export class IndexWork implements Service {
         rowBoundsOf(replica.descriptor, keyspace),
         index,
         settings.stepRows,
+        replica.admission.costsOf([index]),
       );
       change = { kind: 'fill', id, end, rows: count };
     } else {

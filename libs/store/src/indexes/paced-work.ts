@@ -16,6 +16,11 @@ export function rowSteps(stored: Uint8Array | undefined): number {
   return stored === undefined ? 0 : ROW_STEPS + BYTE_STEPS * stored.length;
 }
 
+/** The steps to compute an entry with a key of these bytes and to store it, which includes flushes and compactions. */
+export function entrySteps(bytes: number): number {
+  return 2 * ENTRY_STEPS + 4 * bytes;
+}
+
 /** Runs work to its end. Returns a promise only when it has to wait. */
 export function finish<T>(work: Work<T>): T | Promise<T> {
   const step = work.next();

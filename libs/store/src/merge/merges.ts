@@ -225,7 +225,7 @@ export class Merges implements Service {
     const { start } = localKeys(right.id);
     const { tree, settings, life } = this.#context;
     const keysMax = LOCAL_STEPS_MAX * settings.stepRows;
-    nextStepEnd(tree, right.id, start, keysMax, LOCAL_BYTES_MAX, 1)
+    nextStepEnd(tree, right.id, start, keysMax, LOCAL_BYTES_MAX, 1, Number.POSITIVE_INFINITY)
       .then((more) => {
         if (life.isOver) return undefined;
         // Another leader may have merged them meanwhile. A merge with a range that has ended would never end.

@@ -1,5 +1,6 @@
 import { EMPTY_BYTES, equalBytes, type RangeId } from '@holdfast/io';
 import type { Tree } from '@holdfast/lsm';
+import { UNAPPLIED_INDEX_STEPS_MAX } from '../indexes/index-admission.ts';
 import type { DiskRoom } from '../space/disk-room.ts';
 import type { NodeContext } from '../node/node-context.ts';
 import type { Service } from '../node/service.ts';
@@ -88,7 +89,7 @@ export class ExpirySweeper implements Service {
       expiry.lower(fromMs);
       throw error;
     }
-    const { due, nextDueMs } = found;
+    let { due, nextDueMs } = found;
     const done = (removed: boolean): void => {
       expiry.lower(removed ? nextDueMs : fromMs);
       this.#sweeping.delete(replica);
@@ -103,12 +104,53 @@ export class ExpirySweeper implements Service {
       done(true);
       return;
     }
-    const waiter = new SweepWaiter(due.length, done);
-    for (const [op, { expiryKey, revision }] of due.entries()) {
-      replica.mutation(waiter, op).expire(expiryKey, revision);
-    }
-    this.#ranges.wake(replica);
+    const propose = (): void => {
+      this.#ranges.wake(replica);
+      if (!replica.isLeader) return done(false);
+      const waiter = new SweepWaiter(due.length, done);
+      for (const [op, { expiryKey, revision }] of due.entries()) {
+        replica.mutation(waiter, op).expire(expiryKey, revision);
+      }
+    };
+    const rows = due.map(({ expiryKey }) => readExpiryKey(expiryKey));
+    if (!rows.some(({ key }) => replica.admission.costs.concerns(key))) return propose();
+    replica.admission.add(this, {
+      estimate: async (costs) => {
+        let steps = 0;
+        for (const [i, { key, dueMs }] of rows.entries()) {
+          if (steps >= UNAPPLIED_INDEX_STEPS_MAX) {
+            // The next sweep removes the rest.
+            [due, nextDueMs] = [due.slice(0, i), dueMs];
+            break;
+          }
+          steps += await costs.ofWrites([{ key, value: undefined }]);
+        }
+        return steps;
+      },
+      start: propose,
+    });
   }
+}
+
+/**
+ * Proposes the removal of one expired version, after the earlier index work of the tenant if the row has any.
+ */
+export function proposeExpiry(
+  ranges: Pick<Ranges, 'wake'>,
+  replica: Replica,
+  tenant: unknown,
+  { key, dueMs, revision }: { readonly key: Uint8Array; readonly dueMs: number; readonly revision: number },
+  waiter: WriteWaiter,
+): void {
+  const expiryKey = expiryKeyOf(replica.id, dueMs, key);
+  const start = (): void => {
+    if (replica.isLeader) replica.mutation(waiter, 0).expire(expiryKey, revision);
+    else waiter.failed(0, 'not-leader', replica.likelyLeader);
+    ranges.wake(replica);
+  };
+  if (!replica.admission.costs.concerns(key)) return start();
+  const removal = { key: key.slice(), value: undefined };
+  replica.admission.add(tenant, { estimate: (costs) => costs.ofWrites([removal]), start });
 }
 
 class SweepWaiter implements WriteWaiter {

@@ -127,26 +127,11 @@ export class Proposals {
   /**
    * The builder for the next op of a request. The caller adds exactly `ops` ops to it in this turn.
    * @param alone the command gets no other op
-   * @param opsMax a command that would get more ops is followed by a new one
    */
-  next(
-    waiter: WriteWaiter,
-    requestOp: number,
-    ops = 1,
-    alone = false,
-    opsMax = Number.POSITIVE_INFINITY,
-  ): CommandBuilder {
+  next(waiter: WriteWaiter, requestOp: number, ops = 1, alone = false): CommandBuilder {
     let command = this.#open.at(-1);
     const isOutdated = command?.builder.generation !== this.generation;
-    const isFull = command !== undefined && command.builder.ops + ops > opsMax;
-    if (
-      command === undefined ||
-      command.sealed ||
-      alone ||
-      isOutdated ||
-      isFull ||
-      !command.builder.takes(ops)
-    ) {
+    if (command === undefined || command.sealed || alone || isOutdated || !command.builder.takes(ops)) {
       command = new OpenCommand(this.#builders.take(this.version, this.generation));
       command.sealed = alone;
       this.#open.push(command);

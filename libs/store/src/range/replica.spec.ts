@@ -14,6 +14,7 @@ import { SimDisk } from '@holdfast/sim';
 import { expect, it } from 'vitest';
 import { SetClock } from '../../testing/set-clock.ts';
 import { HybridClock } from '../time/hybrid-clock.ts';
+import { UNPACED } from '../indexes/paced-work.ts';
 import { GroupLog } from '../log/group-log.ts';
 import { NodeTime } from '../time/node-time.ts';
 import { ClosedKeyspaces } from './closed-keyspaces.ts';
@@ -63,6 +64,7 @@ async function follower(
     raft,
     log,
     stateMachine: new StateMachine(tree, RANGE),
+    admission: { tree, pacing: UNPACED },
     descriptor: {
       id: RANGE,
       start: EMPTY_BYTES,

@@ -12,7 +12,7 @@ import type { NodeObserver } from '../monitoring/observer.ts';
 import type { HybridClock } from '../time/hybrid-clock.ts';
 import type { RangeLocks } from '../transactions/range-locks.ts';
 import type { RangeTransactions } from '../transactions/range-transactions.ts';
-import { entryRowsMax } from '../indexes/index-limits.ts';
+import { type AdmissionParts, IndexAdmission } from '../indexes/index-admission.ts';
 import type { LeftValues } from '../unique/left-values.ts';
 import type { UniqueRows } from '../unique/unique-rows.ts';
 import { type AppliedMark, timeOf } from './applied-mark.ts';
@@ -42,6 +42,7 @@ export class Replica {
   readonly log: GroupLog;
   readonly proposals: Proposals;
   readonly applier: Applier;
+  readonly admission: IndexAdmission;
   readonly load: RangeLoad;
   readonly #reads = new Reads();
   readonly #stateMachine: StateMachine;
@@ -67,6 +68,7 @@ export class Replica {
     readonly raft: Raft;
     readonly log: GroupLog;
     readonly stateMachine: StateMachine;
+    readonly admission: AdmissionParts;
     readonly descriptor: RangeDescriptor;
     readonly applied: AppliedMark;
     readonly clock: HybridClock;
@@ -79,6 +81,7 @@ export class Replica {
     this.raft = parts.raft;
     this.log = parts.log;
     this.proposals = new Proposals(parts.builders);
+    this.admission = new IndexAdmission(parts.admission, this);
     this.#builders = parts.builders;
     this.#layout = parts.layout;
     this.load = new RangeLoad(parts.descriptor.id);
@@ -202,7 +205,7 @@ export class Replica {
 
   /** The builder to which the caller adds `ops` ops. They are proposed at the end of the turn. */
   mutation(waiter: WriteWaiter, requestOp: number, ops = 1, alone = false): CommandBuilder {
-    return this.proposals.next(waiter, requestOp, ops, alone, entryRowsMax(this.descriptor.indexes));
+    return this.proposals.next(waiter, requestOp, ops, alone);
   }
 
   /**
@@ -242,9 +245,10 @@ export class Replica {
     const { stable } = raft;
     this.#stalledTicks = raft.commit > stable && stable === this.#stable ? this.#stalledTicks + 1 : 0;
     this.#stable = stable;
+    const isAdmitting = this.admission.tick();
     if (raft.quiet) {
       this.#sleep.tickAsleep();
-      return false;
+      return isAdmitting;
     }
     // Not in a tick with heartbeats: their responses would wake the range at once.
     const maySleep = this.#sleep.tickAwake(quiesceTicks) || this.#buggify('sleep-now');
@@ -253,7 +257,7 @@ export class Replica {
     raft.tick();
     this.#leadTicks = raft.isLeader ? this.#leadTicks + 1 : 0;
     // A transfer may have been abandoned: propose the writes that waited for its end.
-    return raft.hasReady() || this.proposals.hasOpen;
+    return raft.hasReady() || this.proposals.hasOpen || isAdmitting;
   }
 
   /** The range sleeps, and nothing is unfinished: no check needs to visit it soon. */
@@ -304,6 +308,7 @@ export class Replica {
         this.#clock.time.nowMs(),
       );
     }
+    if (!proposals.hasOpen) this.admission.proposed(raft.last);
     if (this.#reads.hasCollected) this.#sleep.worked();
     do {
       this.#reads.submit((token) => raft.readIndex(token));
@@ -326,6 +331,7 @@ export class Replica {
   /** See {@link Applier.apply}. */
   apply(out: TurnOutput): void {
     this.applier.apply(this, out);
+    this.admission.applied(this.applier.applied.index);
   }
 
   /**
@@ -359,6 +365,7 @@ export class Replica {
     this.#isOver = true;
     if (!isComplete) this.proposals.abandonUpTo(Number.POSITIVE_INFINITY);
     this.applier.end();
+    this.admission.applied(this.applier.applied.index);
     this.proposals.end();
     this.#reads.failAll('moved');
     this.locks.restart();

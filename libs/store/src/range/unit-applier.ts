@@ -4,7 +4,7 @@ import type { CommandOverlay, LiveVersion } from '../command/command-overlay.ts'
 import type { CommandReader } from '../command/command-reader.ts';
 import { MutationKind } from '../command/command.ts';
 import { decide, type Decision } from '../command/decide.ts';
-import { isRefusedForSize, isVoid, replay } from '../command/idempotency-record.ts';
+import { isRefusedForSize, isValidRecord, replay } from '../command/idempotency-record.ts';
 import type { MutationSink } from '../command/mutation-sink.ts';
 import { type MutationOutcome, refused } from '../command/outcome.ts';
 import { atRevision } from '../command/planned-write.ts';
@@ -91,9 +91,10 @@ export class UnitApplier {
       return undefined;
     }
     const { once } = unit;
+    const nowMs = this.#state.timeAt(unit.revision);
     const settle = (found: LiveVersion | undefined): Promise<void> | undefined => {
       const record = found?.value;
-      if (once !== undefined && record !== undefined && !isVoid(record, rules.closed)) {
+      if (once !== undefined && record !== undefined && isValidRecord(record, nowMs, rules.closed)) {
         sink?.settled(
           unit.op,
           replay(record, opKindOf(unit.kind), once.fingerprint) ?? refused('key-reused', 0),
@@ -107,7 +108,7 @@ export class UnitApplier {
       return this.#perform(unit, deletion, overlay, sink);
     };
     if (once === undefined || canary === 'duplicate-apply') return settle(undefined);
-    const recorded = overlay.live(idempotencyKeyOf(range, once.key), this.#state.timeAt(unit.revision));
+    const recorded = overlay.live(idempotencyKeyOf(range, once.key), nowMs);
     return recorded instanceof Promise ? recorded.then(settle) : settle(recorded);
   }
 

@@ -289,6 +289,7 @@ function makeReplica(
       pacing: parts.pacing,
       ...(observer.wrote !== undefined && { wrote: observer.wrote.bind(observer, descriptor.id) }),
     }),
+    admission: { tree, pacing: parts.pacing },
     buggify,
     descriptor,
     applied,

@@ -43,6 +43,8 @@ export const OpWait = {
   transaction: 4,
   /** The client, which must accept earlier responses first. */
   client: 5,
+  /** The index work of earlier writes of its tenant. It has no effect until then. */
+  indexes: 6,
 } as const;
 export type OpWait = (typeof OpWait)[keyof typeof OpWait];
 
@@ -57,6 +59,10 @@ const LATE: Readonly<Record<Exclude<OpWait, 0>, { readonly code: ErrorCode; read
   [OpWait.node]: { code: 'HF_TIMEOUT', detail: 'the node has not finished the read in time' },
   [OpWait.transaction]: { code: 'HF_TIMEOUT', detail: 'a transaction has locked the keys for too long' },
   [OpWait.client]: { code: 'HF_OVERLOADED', detail: UNREAD },
+  [OpWait.indexes]: {
+    code: 'HF_OVERLOADED',
+    detail: 'the deadline passed while earlier writes of this tenant were being indexed',
+  },
 };
 
 /** A read with a shorter deadline, in milliseconds, can miss it in a healthy cluster: that does not show a lack of a quorum. */

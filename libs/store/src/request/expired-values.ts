@@ -3,7 +3,7 @@ import type { DiskRoom } from '../space/disk-room.ts';
 import type { WriteWaiter } from '../range/proposals.ts';
 import type { Ranges } from '../range/ranges.ts';
 import type { Replica } from '../range/replica.ts';
-import { expiryKeyOf } from '../tree-keys.ts';
+import { proposeExpiry } from '../range/expiry-sweep.ts';
 import { type DataCall, OpWait } from './data-call.ts';
 import { RETRY_AFTER_MS, WRITE_FAILURE } from './write-waiter.ts';
 
@@ -58,8 +58,7 @@ export class ExpiredValues {
       },
     };
     call.awaits(op, OpWait.quorum);
-    replica.mutation(waiter, 0).expire(expiryKeyOf(replica.id, due.dueMs, due.key), due.revision);
-    this.#ranges.wake(replica);
+    proposeExpiry(this.#ranges, replica, call.tenant, due, waiter);
     return promise;
   }
 }

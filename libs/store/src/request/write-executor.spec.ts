@@ -41,6 +41,15 @@ function frameOf(bytes: Uint8Array): Frame {
 
 /** The result of a write that the client has not checked itself. */
 function write(fill: (batch: DataRequestBuilder) => void, readsCommands = true): string {
+  return begin(fill, readsCommands)();
+}
+
+/** Returns a function that reports the result so far. */
+function begin(
+  fill: (batch: DataRequestBuilder) => void,
+  readsCommands = true,
+  keyspaces = NO_LIMITS,
+): () => string {
   let heard = 'taken';
   const batch = new DataRequestBuilder();
   fill(batch);
@@ -69,7 +78,14 @@ function write(fill: (batch: DataRequestBuilder) => void, readsCommands = true):
   const builder = new CommandBuilder();
   const descriptor = { start: new Uint8Array(0), end: Uint8Array.of(0xff), indexes: [] };
   const locks = new RangeLocks();
-  const replica = { isLeader: true, descriptor, locks, mutation: () => builder } as unknown as Replica;
+  const admission = { costs: { isEmpty: true, concerns: () => false }, hold: () => undefined };
+  const replica = {
+    isLeader: true,
+    descriptor,
+    locks,
+    admission,
+    mutation: () => builder,
+  } as unknown as Replica;
   const time = new NodeTime(new SetClock());
   const context = {
     kernels: pureKernels,
@@ -83,10 +99,12 @@ function write(fill: (batch: DataRequestBuilder) => void, readsCommands = true):
   const transactions = { begin: none };
   const requests = { splits: { request: none }, merges: { request: none } };
   const room = { hasRoomFor: () => true };
-  const writes = new WriteExecutor(context, ranges, room, NO_LIMITS, transactions, requests);
+  const writes = new WriteExecutor(context, ranges, room, keyspaces, transactions, requests);
   writes.execute(call, 0, replica, new CallWriteWaiter(call, neverBuggify, none));
-  call.flush();
-  return heard;
+  return () => {
+    call.flush();
+    return heard;
+  };
 }
 
 it.each([
@@ -111,3 +129,18 @@ it('takes rows of a backup only when every replica can apply them', () => {
     void batch.write(OpKind.restoreRows, range, keyspace, key, restored, {});
   expect([write(fill), write(fill, false)]).toEqual(['taken', 'HF_UNSUPPORTED']);
 });
+
+it.each([
+  [true, 'taken'],
+  [false, 'HF_UNAVAILABLE'],
+])(
+  'accepts a write that its client finds too large only if the catalog is current: %s',
+  async (isCurrent, expected) => {
+    const current = Promise.resolve(isCurrent);
+    const fill = (batch: DataRequestBuilder): void =>
+      void batch.put(range, keyspace, key, value, { exceedsLimits: true });
+    const result = begin(fill, true, { ...NO_LIMITS, current: () => current });
+    await current;
+    expect(result()).toBe(expected);
+  },
+);

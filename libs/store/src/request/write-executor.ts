@@ -7,18 +7,20 @@ import {
   IDEMPOTENCY_BRIEF_WINDOW_MS,
   IDEMPOTENCY_WINDOW_MS,
   OpKind,
+  stepsOf,
   type Transaction,
   type UniqueValueConflict,
 } from '@holdfast/wire';
 import type { CommandBuilder } from '../command/command-builder.ts';
 import type { CommandVersion } from '../command/command.ts';
 import { endOfDeletion } from '../command/delete-range.ts';
-import { isVoid, replay } from '../command/idempotency-record.ts';
-import { expiryOf } from '../command/stored-value.ts';
-import { entryRowsMax, TRANSACTION_INDEX_BYTES_MAX } from '../indexes/index-limits.ts';
+import { isValidRecord, replay } from '../command/idempotency-record.ts';
+import { type IndexedWrite, UNAPPLIED_INDEX_STEPS_MAX } from '../indexes/index-admission.ts';
+import { toRowWrite, TRANSACTION_INDEX_RULE, TRANSACTION_INDEX_STEPS_MAX } from '../indexes/index-costs.ts';
 import type { Catalog } from '../membership/catalog.ts';
 import type { DiskRoom } from '../space/disk-room.ts';
 import type { NodeContext } from '../node/node-context.ts';
+import { rangeContains } from '../range/descriptor.ts';
 import type { WriteWaiter } from '../range/proposals.ts';
 import type { Ranges } from '../range/ranges.ts';
 import type { Replica } from '../range/replica.ts';
@@ -33,10 +35,11 @@ import { excessOf } from './keyspace-limits.ts';
 import { blockerOfWrite } from './lock-wait.ts';
 import { READ_FAILURE } from './read-rounds.ts';
 import { firstFingerprintOf, RequestFingerprints } from './request-fingerprint.ts';
+import { transactionOf } from './transaction-of.ts';
 import { addPut, refusesTtl, writeKindOf } from './write-kinds.ts';
 import { RETRY_AFTER_MS } from './write-waiter.ts';
 
-const INDEX_RULES = `in unique indexes, a write adds at most ${CLAIMS_MAX} values; the writes of a transaction count as at most ${TRANSACTION_INDEX_BYTES_MAX} bytes in indexes`;
+const INDEX_RULES = `in unique indexes, a write adds at most ${CLAIMS_MAX} values; ${TRANSACTION_INDEX_RULE}`;
 
 /** Adds writes of calls to the next commands of their ranges. */
 export class WriteExecutor {
@@ -90,6 +93,45 @@ export class WriteExecutor {
   }
 
   #propose(call: DataCall, op: number, replica: Replica, waiter: WriteWaiter): void {
+    const estimate = estimateOf(call.reader, op, replica);
+    if (estimate === undefined) {
+      this.#proposeNow(call, op, replica, waiter);
+      return;
+    }
+    this.#admit(call, op, replica, waiter, estimate, (steps) => {
+      const excess = { code: 'HF_BATCH_TOO_LARGE', detail: TRANSACTION_INDEX_RULE } as const;
+      if (call.reader.kind(op) === OpKind.transaction && steps > TRANSACTION_INDEX_STEPS_MAX)
+        this.refuseByLimit(call, op, replica, waiter, excess);
+      else this.#proposeNow(call, op, replica, waiter);
+    });
+  }
+
+  /** Proposes when the range has room for the index work of the tenant. */
+  #admit(
+    call: DataCall,
+    op: number,
+    replica: Replica,
+    waiter: WriteWaiter,
+    estimate: IndexedWrite['estimate'],
+    propose: (steps: number) => void,
+  ): void {
+    const { end } = replica.descriptor;
+    call.awaits(op, OpWait.indexes);
+    replica.admission.add(call.tenant, {
+      isWanted: () => call.waitsFor(op),
+      estimate,
+      start: (steps) => {
+        this.#ranges.wake(replica);
+        try {
+          this.#resume(call, op, replica, waiter, end, () => propose(steps));
+        } catch (error) {
+          call.broke(op, 'request', error, 'not_applied');
+        }
+      },
+    });
+  }
+
+  #proposeNow(call: DataCall, op: number, replica: Replica, waiter: WriteWaiter): void {
     const { reader } = call;
     const { unique } = replica;
     const isUnique =
@@ -144,6 +186,12 @@ export class WriteExecutor {
   ): void {
     const { reader } = call;
     const deadlineMs = reader.opDeadlineMs(op) || DEADLINE_MS_DEFAULT;
+    const release = replica.admission.hold();
+    const ended = (): void => {
+      if (release === undefined) return;
+      release();
+      this.#ranges.wake(replica);
+    };
     this.#transactions.begin({
       replica,
       transaction,
@@ -152,9 +200,16 @@ export class WriteExecutor {
       isNamed: reader.idempotencyLength(op) > 0,
       command: (own, ops, isAlone) => this.command(reader, op, replica, own, ops, isAlone),
       wants: () => call.waitsFor(op),
-      settled: (outcome) => waiter.settled(op, outcome),
-      failed: (failure, leader) => waiter.failed(op, failure, leader),
+      settled: (outcome) => {
+        ended();
+        waiter.settled(op, outcome);
+      },
+      failed: (failure, leader) => {
+        ended();
+        waiter.failed(op, failure, leader);
+      },
       refused: (code, conflicts) => {
+        ended();
         if (code === 'HF_BATCH_TOO_LARGE')
           return this.refuseByLimit(call, op, replica, waiter, { code, detail: INDEX_RULES });
         const conflict = conflicts?.[0];
@@ -175,14 +230,17 @@ export class WriteExecutor {
     return { index, keyspace, key: userKeyOf(owner) };
   }
 
-  /** Before it rejects a write, this node reads all completed changes, because the limits may have been raised. */
+  /**
+   * This node or the client has found that the write exceeds a limit. Either can have outdated limits, so the node first reads
+   * all completed changes. If it cannot, it neither accepts the write nor rejects it for good.
+   */
   #refuseExcess(call: DataCall, op: number, replica: Replica, waiter: WriteWaiter): void {
     const { reader } = call;
     this.proposeAfter(this.#keyspaces.current(), call, op, replica, waiter, (isCurrent) => {
       const excess = excessOf(reader, op, this.#keyspaces.limitsOf);
-      if (excess === undefined) this.#propose(call, op, replica, waiter);
-      else if (isCurrent) this.refuseByLimit(call, op, replica, waiter, excess);
-      else call.refuse(op, 'HF_UNAVAILABLE', { retryAfterMs: RETRY_AFTER_MS });
+      if (!isCurrent) call.refuse(op, 'HF_UNAVAILABLE', { retryAfterMs: RETRY_AFTER_MS });
+      else if (excess === undefined) this.#propose(call, op, replica, waiter);
+      else this.refuseByLimit(call, op, replica, waiter, excess);
     });
   }
 
@@ -209,8 +267,7 @@ export class WriteExecutor {
       if (replica.descriptor.end !== end) return call.refuse(op, 'HF_WRONG_RANGE');
       const isValid =
         found !== undefined &&
-        expiryOf(found.value) > this.#context.time.nowMs() &&
-        !isVoid(found.value, replica.descriptor.closed);
+        isValidRecord(found.value, this.#context.time.nowMs(), replica.descriptor.closed);
       const outcome = isValid
         ? replay(found.value, reader.kind(op), this.#fingerprints.of(reader, op))
         : undefined;
@@ -312,10 +369,28 @@ export class WriteExecutor {
     { last, keysMax, propose }: Deletion,
   ): void {
     const { reader } = call;
+    const { tree } = this.#context;
     const start = dataKey(reader.keyspaceId(op), reader.key(op));
-    const rowsMax = entryRowsMax(replica.descriptor.indexes, reader.keyspaceId(op));
-    const end = endOfDeletion(this.#context.tree, start, last, Math.min(keysMax, rowsMax));
-    this.proposeAfter(end, call, op, replica, waiter, propose);
+    // The deletion of a keyspace leaves the entries to the removal of its indexes.
+    if (reader.kind(op) === OpKind.dropKeyspace || !replica.admission.costs.concerns(start)) {
+      this.proposeAfter(endOfDeletion(tree, start, last, keysMax), call, op, replica, waiter, propose);
+      return;
+    }
+    let end: Uint8Array | undefined;
+    const estimate: IndexedWrite['estimate'] = async (costs) => {
+      let steps = 0;
+      const isLast = async (key: Uint8Array, stored: Uint8Array): Promise<boolean> =>
+        (steps += await costs.ofStored(key, stored)) >= UNAPPLIED_INDEX_STEPS_MAX;
+      const found = endOfDeletion(tree, start, last, keysMax, undefined, isLast).then(
+        (key) => void (end = key),
+      );
+      refuseWhatFails(this.#ranges, call, op, replica, found);
+      await found;
+      return steps;
+    };
+    this.#admit(call, op, replica, waiter, estimate, () => {
+      if (end !== undefined) propose(end);
+    });
   }
 
   /** Proposes when `found` is there, if the client still waits and this node still leads. */
@@ -328,22 +403,61 @@ export class WriteExecutor {
     propose: (found: T) => void,
   ): void {
     const { end } = replica.descriptor;
-    const proposed = found.then((value) => {
-      // Since then, the client may have disconnected, or another node may have become the leader.
-      if (!call.waitsFor(op) || !this.#takesWrites(call, op, replica)) return;
-      if (replica.descriptor.end !== end) {
-        call.refuse(op, 'HF_WRONG_RANGE');
-        return;
-      }
-      try {
-        propose(value);
-      } catch (error) {
-        replica.proposals.withdraw(waiter, op);
-        throw error;
-      }
-    });
+    const proposed = found.then((value) =>
+      this.#resume(call, op, replica, waiter, end, () => propose(value)),
+    );
     refuseWhatFails(this.#ranges, call, op, replica, proposed);
   }
+
+  /** Proposes after a wait. @param end of the range before it */
+  #resume(
+    call: DataCall,
+    op: number,
+    replica: Replica,
+    waiter: WriteWaiter,
+    end: Uint8Array,
+    propose: () => void,
+  ): void {
+    // Since then, the client may have disconnected, or another node may have become the leader.
+    if (!call.waitsFor(op) || !this.#takesWrites(call, op, replica)) return;
+    if (replica.descriptor.end !== end) {
+      call.refuse(op, 'HF_WRONG_RANGE');
+      return;
+    }
+    call.awaits(op, OpWait.quorum);
+    try {
+      propose();
+    } catch (error) {
+      replica.proposals.withdraw(waiter, op);
+      throw error;
+    }
+  }
+}
+
+/** How to estimate the index work of a write of single keys; undefined: it has none. */
+function estimateOf(
+  reader: DataRequestReader,
+  op: number,
+  replica: Replica,
+): IndexedWrite['estimate'] | undefined {
+  const known = replica.admission.costs;
+  if (known.isEmpty) return undefined;
+  const kind = reader.kind(op);
+  if (kind === OpKind.transaction) {
+    const transaction = transactionOf(reader, op);
+    const isOwn = ({ keyspace, key }: { readonly keyspace: number; readonly key: Uint8Array }): boolean =>
+      rangeContains(replica.descriptor, keyspace, key);
+    if (transaction === undefined) return undefined;
+    const isIndexed = stepsOf(transaction).some(
+      (step) => step.kind !== OpKind.get && known.has(step.keyspace),
+    );
+    return isIndexed ? (costs) => costs.ofTransaction(transaction, isOwn) : undefined;
+  }
+  const keyspace = reader.keyspaceId(op);
+  const isOfRow = kind === OpKind.put || kind === OpKind.delete || kind === OpKind.increment;
+  if (!isOfRow || !known.has(keyspace)) return undefined;
+  return (costs) =>
+    costs.ofWrites([toRowWrite({ kind, keyspace, key: reader.key(op), value: reader.value(op) })]);
 }
 
 /** A deletion whose end must still be determined. */

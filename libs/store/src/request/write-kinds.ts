@@ -15,7 +15,6 @@ import { proposeIndexChange } from '../indexes/propose-change.ts';
 import { SYSTEM_KEYSPACE } from '../membership/bootstrap.ts';
 import { CLOSED_RUNS_MAX } from '../range/closed-keyspaces.ts';
 import { rangeContains } from '../range/descriptor.ts';
-import { TRANSACTION_INDEX_BYTES_MAX, transactionIndexBytes } from '../indexes/index-limits.ts';
 import type { WriteWaiter } from '../range/proposals.ts';
 import type { Replica } from '../range/replica.ts';
 import { proposeRestoredRows, proposeRestoreStep } from '../restore/propose-restore.ts';
@@ -175,12 +174,6 @@ function proposeTransaction(
   const version = commandVersionFor(transaction);
   if (version > 1 && writes.refusesOldRange(call, op, replica, version)) return;
   const { descriptor, unique } = replica;
-  const indexBytes = transactionIndexBytes(descriptor.indexes, transaction);
-  if (indexBytes > TRANSACTION_INDEX_BYTES_MAX) {
-    const detail = `the writes of the transaction count as ${indexBytes} bytes in indexes, the limit is ${TRANSACTION_INDEX_BYTES_MAX}: write fewer rows at once`;
-    writes.refuseByLimit(call, op, replica, waiter, { code: 'HF_BATCH_TOO_LARGE', detail });
-    return;
-  }
   const isElsewhere = ({ keyspace, key }: { readonly keyspace: number; readonly key: Uint8Array }): boolean =>
     !rangeContains(descriptor, keyspace, key);
   const isUnique = unique !== undefined && steps.some(({ keyspace }) => unique.has(keyspace));

@@ -22,8 +22,10 @@ import { isRecordOf } from './row-owner.ts';
 import { RightLocals } from './right-locals.ts';
 import type { Splitting } from './splitting.ts';
 
-/** Most bytes of values that one step reads. */
+/** Most bytes of values and index entries that one step reads. */
 const STEP_BYTES_MAX = 512 * 1024;
+/** Most versions that one step reads, including deleted ones. */
+const STEP_READS_MAX = 32_768;
 /** The cost of a key that a step only skips, as a share of one that it copies. Each write with an idempotency key adds one at the end. */
 const SKIPPED_SHARE = 1 / 16;
 
@@ -39,21 +41,22 @@ export async function nextStepEnd(
   keysMax: number,
   bytesMax: number = STEP_BYTES_MAX,
   skippedShare: number = SKIPPED_SHARE,
+  readsMax: number = STEP_READS_MAX,
 ): Promise<Uint8Array | undefined> {
   const { end } = localKeys(range);
   let keys = 0;
   let bytes = 0;
-  const cursor = tree.iterator({ start: from, end });
+  const cursor = tree.iterator({ start: from, end, readsMax });
   try {
     while (cursor.next() || (await cursor.load())) {
       if (keys >= keysMax || bytes >= bytesMax) return cursor.key.slice();
       keys += isExpiryOfRecord(cursor.key) ? skippedShare : 1;
-      bytes += cursor.value.length;
+      bytes += cursor.value.length + (isEntryKey(cursor.key) ? cursor.key.length : 0);
     }
+    return cursor.stoppedAt;
   } finally {
     cursor.close();
   }
-  return undefined;
 }
 
 /** Copies the local keys that are not copied yet, up to `end`, for the right half of a split. */

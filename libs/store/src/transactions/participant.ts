@@ -8,7 +8,7 @@ import {
 } from '@holdfast/wire';
 import { MutationKind, Resolution } from '../command/command.ts';
 import { type MutationOutcome, VERDICT_CODE } from '../command/outcome.ts';
-import { TRANSACTION_INDEX_BYTES_MAX, transactionIndexBytes } from '../indexes/index-limits.ts';
+import { TRANSACTION_INDEX_STEPS_MAX } from '../indexes/index-costs.ts';
 import type { DiskRoom } from '../space/disk-room.ts';
 import type { NodeContext } from '../node/node-context.ts';
 import type { WriteWaiter } from '../range/proposals.ts';
@@ -25,6 +25,7 @@ import {
   encodeWantedClaims,
   type WantedClaim,
 } from '../unique/claim-messages.ts';
+import type { PlannedWrite } from '../command/planned-write.ts';
 import { lookUpClaims, transactionOf } from '../unique/claimed-values.ts';
 import { hasIntervals, opsOf, partition, usedKeysOf } from './partition.ts';
 import { type RangeAnswer, type RangeCalls, type RangeRequest, refusal, type Reply } from './range-calls.ts';
@@ -169,7 +170,14 @@ export class Participant {
     this.#lock(request, readTransaction(request.content), endsAtMs, reply);
   }
 
-  #lock(request: RangeRequest, transaction: Transaction, endsAtMs: number, reply: Reply): void {
+  /** @param isAdmitted the range has room for the index work of the part */
+  #lock(
+    request: RangeRequest,
+    transaction: Transaction,
+    endsAtMs: number,
+    reply: Reply,
+    isAdmitted = false,
+  ): void {
     const again = (): void => {
       if (request.kind === TransactionMessageKind.claim) this.#claim(request, endsAtMs, reply);
       else this.#prepare(request, endsAtMs, reply);
@@ -184,9 +192,6 @@ export class Participant {
     const { unique } = replica;
     if (unique !== undefined && stepsOf(transaction).some((step) => unique.forbids(step)))
       return reply(refusal('HF_UNSUPPORTED'));
-    // The coordinator knows only the indexes of its own range.
-    if (transactionIndexBytes(replica.descriptor.indexes, transaction) > TRANSACTION_INDEX_BYTES_MAX)
-      return reply(refusal('HF_BATCH_TOO_LARGE'));
     const parts = partition(transaction, (key) => this.#locator.locate(key)?.id);
     if (parts?.length !== 1 || parts[0].range !== replica.id) return reply(refusal('HF_WRONG_RANGE'));
     // The range was divided after its rows were read.
@@ -206,6 +211,21 @@ export class Participant {
         if (!this.#waiting.delete(name)) return;
         if (this.#context.clock.monotonicMs() >= endsAtMs) reply(refusal('HF_TIMEOUT'));
         else again();
+      });
+      return;
+    }
+    const indexed = isAdmitted ? undefined : writes.find((key) => replica.admission.costs.concerns(key));
+    if (indexed !== undefined) {
+      replica.admission.add(tenantOfPart(indexed), {
+        estimate: (costs) =>
+          this.#context.clock.monotonicMs() < endsAtMs ? costs.ofTransaction(transaction) : 0,
+        start: (steps) => {
+          this.#ranges.wake(replica);
+          // The coordinator knows only the indexes of its own range.
+          if (steps > TRANSACTION_INDEX_STEPS_MAX) reply(refusal('HF_BATCH_TOO_LARGE'));
+          else if (this.#context.clock.monotonicMs() >= endsAtMs) reply(refusal('HF_OVERLOADED'));
+          else this.#lock(request, transaction, endsAtMs, reply, true);
+        },
       });
       return;
     }
@@ -247,12 +267,34 @@ export class Participant {
    * applied yet.
    */
   #end(replica: Replica, id: Uint8Array, resolution: Resolution, revision: number, reply: Reply): void {
-    // All later writes of the range are above the revision of the transaction.
-    this.#context.hybridClock.observe(revision);
-    const command = replica.mutation(new PartWaiter(reply), 0);
-    command.note(MutationKind.resolve, concatBytes([id, Uint8Array.of(resolution)]), revision);
-    this.#ranges.wake(replica);
+    const propose = (): void => {
+      // All later writes of the range are above the revision of the transaction.
+      this.#context.hybridClock.observe(revision);
+      const command = replica.mutation(new PartWaiter(reply), 0);
+      command.note(MutationKind.resolve, concatBytes([id, Uint8Array.of(resolution)]), revision);
+      this.#ranges.wake(replica);
+    };
+    const writes = (): readonly PlannedWrite[] => {
+      const part = resolution === Resolution.dropped ? undefined : replica.transactions.partOf(id);
+      return part?.[resolution === Resolution.success ? 'success' : 'failure'] ?? [];
+    };
+    const indexed = writes().find(({ key }) => replica.admission.costs.concerns(key));
+    if (indexed === undefined) return propose();
+    // The entries are written now. Parts that were prepared one after the other can all be decided at the same time.
+    replica.admission.add(tenantOfPart(indexed.key), {
+      estimate: (costs) => costs.ofPlanned(writes()),
+      start: () => {
+        this.#ranges.wake(replica);
+        if (replica.isLeader) propose();
+        else reply(refusal('HF_NOT_LEADER'));
+      },
+    });
   }
+}
+
+/** Messages between ranges name no tenant, so the parts of each keyspace share a queue. @param row tree key */
+function tenantOfPart(row: Uint8Array): string {
+  return `parts of ${keyspaceOf(row)}`;
 }
 
 function nameOf({ id }: Replica, transaction: Uint8Array): string {

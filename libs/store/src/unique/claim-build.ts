@@ -1,5 +1,5 @@
 import { compareBytes, decodeUtf8, EMPTY_BYTES, equalBytes, isWithin } from '@holdfast/io';
-import { UNIQUE_VALUES_MAX } from '@holdfast/index';
+import { UNIQUE_COMPOUND_BYTES_MAX, UNIQUE_VALUES_MAX } from '@holdfast/index';
 import { Condition } from '@holdfast/wire';
 import { expiryOf } from '../command/stored-value.ts';
 import type { IndexChange } from '../indexes/index-change.ts';
@@ -121,7 +121,7 @@ export class ClaimBuild {
         if (claimed.some((claim) => claim.key.length === UNCLAIMABLE.length)) {
           const reason = mayHideUniqueValue(index.fields, value)
             ? `the row ${nameOf(key)} is a Deno KV value that JSON cannot represent`
-            : `the row ${nameOf(key)} has more than ${UNIQUE_VALUES_MAX} values`;
+            : `the row ${nameOf(key)} has more than ${UNIQUE_VALUES_MAX} values, or more than ${UNIQUE_COMPOUND_BYTES_MAX} bytes of arrays and objects in the fields`;
           return { kind: 'fail', id, reason };
         }
         if (claimed.length === 0) continue;

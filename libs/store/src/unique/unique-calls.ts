@@ -4,13 +4,14 @@ import type { TransactionMessage } from '@holdfast/wire';
 import { ConditionKind } from '../command/command.ts';
 import { expiryOf } from '../command/stored-value.ts';
 import type { NodeContext } from '../node/node-context.ts';
+import { proposeExpiry } from '../range/expiry-sweep.ts';
 import type { WriteWaiter } from '../range/proposals.ts';
 import type { Ranges } from '../range/ranges.ts';
 import type { Replica } from '../range/replica.ts';
 import { type RangeAnswer, refusal, type Reply } from '../transactions/range-calls.ts';
 import type { RangeLocator } from '../transactions/range-locator.ts';
 import { revisionOfWallMs } from '../time/hybrid-clock.ts';
-import { expiryKeyOf, keyspaceOf, userKeyOf } from '../tree-keys.ts';
+import { keyspaceOf, userKeyOf } from '../tree-keys.ts';
 import { readOwner } from './claim.ts';
 import { decodeOwnedClaims, encodeOwnedClaims, type OwnedClaim } from './claim-messages.ts';
 
@@ -94,8 +95,7 @@ export class UniqueCalls {
         settled: () => resolve(),
         failed: (_, failure) => reject(asError(failure)),
       };
-      replica.mutation(waiter, 0).expire(expiryKeyOf(replica.id, expiryOf(value), row), revision);
-      this.#ranges.wake(replica);
+      proposeExpiry(this.#ranges, replica, this, { key: row, dueMs: expiryOf(value), revision }, waiter);
     });
   }
 

@@ -1,5 +1,10 @@
 import { equalBytes, keyText, pureKernels } from '@holdfast/io';
-import { type IndexFields, UNIQUE_VALUES_MAX, UniqueValues } from '@holdfast/index';
+import {
+  type IndexFields,
+  UNIQUE_COMPOUND_BYTES_MAX,
+  UNIQUE_VALUES_MAX,
+  UniqueValues,
+} from '@holdfast/index';
 import type { Pacing } from '@holdfast/query';
 import { StepKind, type TransactionStep } from '@holdfast/wire';
 import type { LiveVersion } from '../command/command-overlay.ts';
@@ -18,6 +23,9 @@ interface UniqueIndex {
   readonly fields: IndexFields;
   readonly values: UniqueValues;
 }
+
+/** Steps per byte of an array whose elements are all equal, which is the worst case. */
+const COMPOUND_STEPS = 16;
 
 const NO_VALUES: readonly Uint8Array[] = [];
 
@@ -76,19 +84,26 @@ export class UniqueRows {
     const row = key.slice();
     for (const index of this.#indexes.get(keyspaceOf(key)) ?? []) {
       const { claims, values } = index;
-      const old = yield* this.#pacedValues(values, before);
+      const old = (yield* this.#pacedValues(values, before)) ?? NO_VALUES;
       const now = yield* this.#pacedValues(values, after);
       if (after !== undefined) claimed.push(...claimsFor(index, row, after, now, old));
-      for (const value of old) if (!includes(now, value)) left.push({ key: claimKey(claims, value), row });
+      for (const value of old)
+        if (!includes(now ?? NO_VALUES, value)) left.push({ key: claimKey(claims, value), row });
     }
     return { claimed, left };
   }
 
-  *#pacedValues(values: UniqueValues, stored: Uint8Array | undefined): Work<readonly Uint8Array[]> {
+  *#pacedValues(
+    values: UniqueValues,
+    stored: Uint8Array | undefined,
+  ): Work<readonly Uint8Array[] | undefined> {
     if (stored === undefined) return NO_VALUES;
     if (this.#pacing.isOver) yield this.#pacing.wait();
     const found = valuesOf(values, stored);
-    this.#pacing.charge(rowSteps(stored) + ENTRY_STEPS * found.length);
+    const compoundSteps = COMPOUND_STEPS * Math.min(stored.length, UNIQUE_COMPOUND_BYTES_MAX);
+    this.#pacing.charge(
+      rowSteps(stored) + compoundSteps + ENTRY_STEPS * (found?.length ?? UNIQUE_VALUES_MAX),
+    );
     return found;
   }
 
@@ -103,7 +118,8 @@ export class UniqueRows {
   holds({ key, row }: Claim, stored: Uint8Array): boolean {
     const index = this.#indexOf(key, row);
     if (index === undefined) return false;
-    return valuesOf(index.values, stored).some((value) => equalBytes(claimKey(index.claims, value), key));
+    const values = valuesOf(index.values, stored) ?? NO_VALUES;
+    return values.some((value) => equalBytes(claimKey(index.claims, value), key));
   }
 
   #indexOf(claim: Uint8Array, row: Uint8Array): UniqueIndex | undefined {
@@ -148,16 +164,16 @@ function claimsFor(
   { claims, fields }: UniqueIndex,
   row: Uint8Array,
   stored: Uint8Array,
-  now: readonly Uint8Array[],
+  now: readonly Uint8Array[] | undefined,
   old: readonly Uint8Array[],
 ): readonly Claim[] {
-  if (now.length > UNIQUE_VALUES_MAX || mayHideUniqueValue(fields, stored))
-    return [{ key: UNCLAIMABLE, row }];
+  if (now === undefined || mayHideUniqueValue(fields, stored)) return [{ key: UNCLAIMABLE, row }];
   return now.filter((value) => !includes(old, value)).map((value) => ({ key: claimKey(claims, value), row }));
 }
 
-function valuesOf(values: UniqueValues, stored: Uint8Array | undefined): readonly Uint8Array[] {
-  return stored === undefined ? NO_VALUES : values.of(documentOf(stored));
+/** Undefined: the row is beyond the limits of the index. */
+function valuesOf(values: UniqueValues, stored: Uint8Array): readonly Uint8Array[] | undefined {
+  return values.of(documentOf(stored));
 }
 
 function includes(values: readonly Uint8Array[], sought: Uint8Array): boolean {

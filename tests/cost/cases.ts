@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { serialize } from 'node:v8';
 import type { Genes } from './genes.ts';
-import { characters, documents, fill, jsonValue, statement } from './inputs.ts';
+import { characters, documents, documentsWithArray, fill, jsonValue, statement } from './inputs.ts';
 
 export interface Request {
   readonly method: string;
@@ -49,11 +49,11 @@ function createIndexes(genes: Genes): readonly Request[] {
 }
 
 /** Rows that fit into one request of `bytesMax`, and the requests that write, read and delete them. */
-function drawRows(genes: Genes, bytesMax: number) {
+function drawRows(genes: Genes, bytesMax: number, drawDocuments = documents) {
   const padding = 'k'.repeat(genes.size('rows.keyLength', 4000) - 1);
   const count = genes.size('rows', 1000);
   const share = Math.max(256, Math.min(DOCUMENT_BYTES_MAX, bytesMax / count - padding.length - 100));
-  const document = documents(genes, 'row', share);
+  const document = drawDocuments(genes, 'row', share);
   const ttl = genes.pick('rows.ttl', ['', '', '', ',"ttl_ms":300']);
   const step = (op: string, i: number, rest = ''): string =>
     `{"op":"${op}","keyspace":"${KEYSPACE}","key":"${i}${padding}"${rest}}`;
@@ -71,7 +71,8 @@ const transaction = (steps: readonly string[]): Request =>
 /** Rows are written, replaced, read and deleted in every way, under indexes that are created before or after them. */
 function writes(genes: Genes): readonly Request[] {
   const way = genes.pick('way', ['put', 'put', 'batch', 'transaction', 'transaction']);
-  const rows = drawRows(genes, { put: MIB, batch: 8 * MIB - 1024, transaction: 4 * MIB - 1024 }[way] ?? 0);
+  const bytesMax = { put: MIB, batch: 8 * MIB - 1024, transaction: 4 * MIB - 1024 }[way] ?? 0;
+  const rows = drawRows(genes, bytesMax, genes.pick('documents', [documents, documentsWithArray]));
   const send = way === 'batch' ? batch : transaction;
   const write = way === 'put' ? post(`${KEYSPACE_PATH}/keys/k`, rows.document(0), 'PUT') : send(rows.puts());
   const indexes = createIndexes(genes);

@@ -72,6 +72,16 @@ export function documents(genes: Genes, name: string, bytesMax: number): (n: num
   return (n) => `{"${first}":${large},"${second}":${rest},"n":${n}}`;
 }
 
+/** As {@link documents}, with a large `a` beside an array `b`: a compound index repeats the one for each element of the other. */
+export function documentsWithArray(genes: Genes, name: string, bytesMax: number): (n: number) => string {
+  const item = genes.pick(`${name}.b.item`, ITEMS);
+  const elements = genes.size(`${name}.b.length`, genes.pick(`${name}.b.lengthMax`, [256, 256, bytesMax]));
+  const array = `[${fill(elements, bytesMax / 2, item).join()}]`;
+  const shape = genes.pick(`${name}.a.shape`, ['string', 'object', 'object'] as const);
+  const large = flatValue(genes, `${name}.a`, shape, bytesMax - array.length - 64);
+  return (n) => `{"a":${large},"b":${array},"n":${n}}`;
+}
+
 /** The parts of expressions that fit together, and the shape of their parameter. */
 interface Vocabulary {
   readonly operands: readonly string[];

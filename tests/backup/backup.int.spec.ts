@@ -203,6 +203,7 @@ describe('a backup of a cluster', () => {
       }
 
       borders.push('d', 'm', 'w');
+      await db.keyspaces.create('split');
       const part = { keyspace: 'default', to: 'split' };
       await restoreBackup(world, {
         part,

@@ -89,3 +89,6 @@ jobs:
           cache: npm
       - run: npm ci --ignore-scripts
       - run: npm run fuzz:cost -- --minutes 30 --seed "$GITHUB_RUN_NUMBER"
+      - run: npx vitest run libs/sim/src/cluster/backup-repository.fuzz.spec.ts
+        env:
+          HOLDFAST_TEST_BACKUP_SEEDS: '500'

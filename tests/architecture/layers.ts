@@ -11,6 +11,8 @@ export interface Layer {
   readonly typeImports?: readonly string[];
   /** Where `node:` modules may be imported, as a path prefix inside the package. Absent: nowhere. */
   readonly nodeUnder?: string;
+  /** Packages that a core may import in `src/platform/` only. */
+  readonly platformImports?: readonly string[];
   /** Single files that may, too. */
   readonly nodeFiles?: readonly string[];
   /** True for the libs that know neither clock, chance, timer, socket nor file. */
@@ -75,7 +77,12 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   'libs/testing': { imports: libs('io', 'client', 'sim', 'gateway'), nodeUnder: 'src/' },
   'libs/deno-kv': { imports: libs('io', 'wire', 'client'), nodeUnder: 'src/' },
   'libs/nest': { imports: [...libs('client'), '@nestjs/common'], nodeUnder: 'src/' },
-  'libs/backup': { core: true, imports: libs('io', 'wire', 'catalog', 'client'), nodeUnder: 'src/platform/' },
+  'libs/backup': {
+    core: true,
+    imports: libs('io', 'wire', 'catalog', 'client'),
+    nodeUnder: 'src/platform/',
+    platformImports: ['@aws-sdk/*'],
+  },
   'libs/io-node': { imports: libs('io'), nodeUnder: 'src/' },
   'libs/lsm-node': {
     imports: [...libs('io', 'lsm', 'io-node'), '@node-rs/crc32', 'lz4-napi'],
@@ -209,7 +216,10 @@ function importProblem(
     return `${specifier} is out of reach here`;
   }
   const name = packageNameOf(specifier);
-  const connects = layer.core === true && inside.startsWith(CONNECT_FOLDER) && name === CONNECT_IMPORT;
+  const connects =
+    layer.core === true &&
+    inside.startsWith(CONNECT_FOLDER) &&
+    matches([CONNECT_IMPORT, ...(layer.platformImports ?? [])], name);
   const allowed =
     connects || matches(layer.imports, name) || (typeOnly && matches(layer.typeImports ?? [], name));
   if (!allowed) {

@@ -111,8 +111,8 @@ describe('backups as jobs', () => {
     try {
       const held = Promise.withResolvers<void>();
       const writes = Promise.withResolvers<void>();
-      s3.fault = ({ method }) => {
-        if (method !== 'PUT' && method !== 'POST') return undefined;
+      s3.fault = ({ method, url = '' }) => {
+        if (method !== 'PUT' || !url.includes('/parts/')) return undefined;
         writes.resolve();
         return { until: held.promise };
       };

@@ -6,6 +6,7 @@ import {
   createBackup,
   type Json,
   listBackups,
+  readIdentity,
   restoreBackup,
   verifyBackup,
 } from '@holdfast/backup';
@@ -96,7 +97,7 @@ describe('a backup of a cluster', () => {
     expect(await verifyBackup(world)).toMatchObject({ problems: [], rows: backup.rows, backup });
 
     await using target = await clusterWith(directory);
-    const restored = await restoreBackup(target.world);
+    const restored = await restoreBackup(target.world, { backup: backup.id });
     for (const keyspace of ['default', 'users']) {
       const expected = await rowsOf(db, keyspace, backup.revision);
       expect(expected.length).toBeGreaterThan(290);
@@ -112,7 +113,7 @@ describe('a backup of a cluster', () => {
     expect((await target.db.keyspaces.describe('users'))?.valueBytesMax).toBe(4096);
     // It is no new cluster any more, and goes on taking writes while it refuses.
     let isRefused = false;
-    const refusal = expect(restoreBackup(target.world))
+    const refusal = expect(restoreBackup(target.world, { backup: backup.id }))
       .rejects.toMatchObject({ code: 'HF_CONFLICT', retryable: false })
       .finally(() => void (isRefused = true));
     for (let i = 0; !isRefused; i++) await copy.set('order', i);
@@ -137,7 +138,7 @@ describe('a backup of a cluster', () => {
     expect(await verifyBackup(world)).toMatchObject({ problems: [] });
     for (const { atMs, rows } of [states[1], states[2]]) {
       await using target = await clusterWith(directory);
-      await restoreBackup(target.world, { atMs });
+      await restoreBackup(target.world, { atMs, fromCluster: await readIdentity(world) });
       expect(await rowsOf(target.db, 'default')).toEqual(rows);
     }
     await expect(restoreBackup(world, { atMs: 0 })).rejects.toMatchObject({ code: 'HF_NOT_FOUND' });
@@ -194,7 +195,7 @@ describe('a backup of a cluster', () => {
       const expected = await rowsOf(db, 'default', backup.revision);
 
       await using target = await clusterWith(place);
-      await restoreBackup(target.world);
+      await restoreBackup(target.world, { backup: backup.id });
       expect(await rowsOf(target.db, 'default')).toEqual(expected);
       const copy = target.db.keyspace<number>('default');
       for (const [i, key] of orders.entries()) {
@@ -264,10 +265,7 @@ describe('a backup of a cluster', () => {
       }
       const stranger = backupWorld(db, openDirectory(place), new Uint8Array(32).fill(8));
       const manifest = join(place, 'manifests', backup.id);
-      const unsigned = {
-        object: `manifests/${backup.id}`,
-        problem: 'the manifest is not signed with this key',
-      };
+      const unsigned = { code: 'HF_BAD_REQUEST', detail: `${backup.id} is encrypted with another key` };
       await expect(verifyBackup(stranger)).rejects.toMatchObject(unsigned);
       await expect(restoreBackup(stranger)).rejects.toMatchObject(unsigned);
       await writeFile(manifest, flipped(await readFile(manifest), 200));

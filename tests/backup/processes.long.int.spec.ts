@@ -48,7 +48,7 @@ it(
       for (let i = 0; !isOver; i++) await rows.set(`moving-${i % 100}`, i);
     })();
 
-    const unfinished = join(directory, 'unfinished-backup.json');
+    const unfinished = join(directory, 'checkpoints', `backup-${db.sight?.cluster ?? ''}`);
     const complete = (): number => {
       const manifests = join(directory, 'manifests');
       return existsSync(manifests) ? readdirSync(manifests).length : 0;
@@ -76,8 +76,9 @@ it(
     expect(expected.length).toBeGreaterThanOrEqual(ROWS);
 
     await using target = await TestCluster.start();
-    expect(await json(target, 'backup', 'verify', directory)).toMatchObject({ problems: [], backup });
-    expect(await json(target, 'backup', 'restore', directory)).toMatchObject({ backup: { id: backup.id } });
+    const from = [directory, '--from-cluster', backup.identity];
+    expect(await json(target, 'backup', 'verify', ...from)).toMatchObject({ problems: [], backup });
+    expect(await json(target, 'backup', 'restore', ...from)).toMatchObject({ backup: { id: backup.id } });
     await using copy = await connect(target.nodesUrl);
     expect(await rowsAt(copy)).toEqual(expected);
     expect((await copy.keyspace('default').set('a0', 'new')).revision).toBeGreaterThan(backup.revision);

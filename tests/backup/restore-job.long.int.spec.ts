@@ -15,6 +15,7 @@ interface Job {
   readonly id: string;
   readonly state: string;
   readonly attempts: number;
+  readonly result?: { readonly id: string };
 }
 
 async function rowsOf(db: Client): Promise<readonly string[]> {
@@ -28,8 +29,8 @@ it(
   async () => {
     const directory = mkdtempSync(join(tmpdir(), 'holdfast-restore-'));
     const place = { HOLDFAST_BACKUP_TO: directory };
-    const call = async (admins: AdminProcesses, url: string, kind: string): Promise<Job> =>
-      admins.call<Job>(url, 'POST', '/v1/jobs', { kind });
+    const call = async (admins: AdminProcesses, url: string, kind: string, parameters = {}): Promise<Job> =>
+      admins.call<Job>(url, 'POST', '/v1/jobs', { kind, parameters });
     const watch = (
       admins: AdminProcesses,
       url: string,
@@ -43,6 +44,7 @@ it(
     const ends = ['done', 'failed'];
     try {
       let expected: readonly string[];
+      let backup: Job;
       {
         await using source = await TestCluster.start();
         await using db = await connect(source.nodesUrl);
@@ -53,13 +55,13 @@ it(
         expected = await rowsOf(db);
         using admins = new AdminProcesses(source);
         const { url } = await admins.start(place);
-        const backup = await watch(admins, url, await call(admins, url, 'backup'), ends);
+        backup = await watch(admins, url, await call(admins, url, 'backup'), ends);
         expect(backup.state).toBe('done');
       }
       await using target = await TestCluster.start();
       using admins = new AdminProcesses(target);
       const first = await admins.start(place);
-      const job = await call(admins, first.url, 'restore');
+      const job = await call(admins, first.url, 'restore', { backup: backup.result?.id });
       await watch(admins, first.url, job, ['running', ...ends]);
       first.process.signal('SIGKILL');
       const second = await admins.start(place);

@@ -1,8 +1,8 @@
 import { CreateMultipartUploadCommand, S3Client, UploadPartCommand } from '@aws-sdk/client-s3';
 import { objectStoreConformance } from '@holdfast/backup/conformance';
 import { afterAll, afterEach, describe, expect, it } from 'vitest';
-import { s3PlaceOf } from '../../apps/admin/src/backups/s3/s3-place.ts';
-import { S3Store } from '../../apps/admin/src/backups/s3/s3-store.ts';
+import { s3PlaceOf } from '../../libs/backup/src/platform/s3-place.ts';
+import { S3Store } from '../../libs/backup/src/platform/s3-store.ts';
 import { S3Server } from './s3-server.ts';
 
 const MIB = 1024 * 1024;
@@ -93,6 +93,28 @@ if (typeof server === 'string') {
       await expect(new S3Store(place).put('parts/a', whole())).rejects.toMatchObject(refusal);
     });
 
+    it('that denies an operation gets an error that names it', async () => {
+      server.fault = () => ({ status: 403 });
+      await expect(open().uploads('parts/')).rejects.toThrow(
+        /ListMultipartUploads of s3:.*parts\/ failed with 403/,
+      );
+    });
+
+    it.each<[string, (store: S3Store, signal: AbortSignal) => Promise<unknown>]>([
+      ['put', (store, signal) => store.put('parts/a', whole(), signal)],
+      ['get', (store, signal) => allOf(store.get('parts/a', undefined, signal))],
+      ['list', (store, signal) => allOf(store.list('parts/', signal))],
+      ['delete', (store, signal) => store.delete('parts/a', signal)],
+      ['uploads', (store, signal) => store.uploads('parts/', signal)],
+    ])('that never answers does not keep %s from being cancelled', async (_, request) => {
+      const abort = new AbortController();
+      server.fault = () => {
+        abort.abort();
+        return { until: new Promise(() => undefined) };
+      };
+      await expect(request(open(), abort.signal)).rejects.toMatchObject({ code: 'HF_CANCELLED' });
+    });
+
     it('what a killed process has left is found and removed', async ({ skip }) => {
       skip(!server.listsUploads, 'this service lists the uploads of one object only');
       const place = s3PlaceOf(server.place('killed'));
@@ -105,9 +127,10 @@ if (typeof server === 'string') {
       client.destroy();
       const store = new S3Store(place);
       expect(await allOf(store.list('parts/'))).toEqual([]);
-      expect(await store.removeUnfinished((name) => name === 'parts/of-another-cluster')).toBe(0);
-      expect(await store.removeUnfinished((name) => name === 'parts/a')).toBe(1);
-      expect(await store.removeUnfinished(() => true)).toBe(0);
+      const uploads = await store.uploads('parts/');
+      expect(uploads.map(({ name }) => name)).toEqual(['parts/a']);
+      await uploads[0].discard();
+      expect(await store.uploads('parts/')).toEqual([]);
     });
   });
 }

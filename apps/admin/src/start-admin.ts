@@ -43,7 +43,7 @@ export async function startAdmin(settings: Settings, log: Logger): Promise<Runni
   });
   const kinds = jobKinds([
     ...indexKinds(client),
-    ...backupKinds({ backups, ledger, clock }),
+    ...backupKinds({ backups, ledger, clock, log }),
     purgeKind(client),
     ...replicaKinds(client, () => clock.monotonicMs()),
   ]);

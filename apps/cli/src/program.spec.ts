@@ -109,6 +109,15 @@ it('a misspelled directory has no empty list of backups', async () => {
   ).rejects.toThrow('there is no such directory');
 });
 
+it.each(['gs://bucket/x', 'https://host/x', 'file:///tmp/x', 's3:/bucket', 's3//bucket', 'S3:bucket'])(
+  'does not take %s for a directory of backups',
+  async (place) => {
+    const program = await createProgram(silent, 'backup');
+    const creating = program.parseAsync(['backup', 'create', '--to', place], { from: 'user' });
+    await expect(creating).rejects.toThrow('s3://bucket/prefix');
+  },
+);
+
 it('lists backups without a cluster', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'holdfast-cli-'));
   const lines: unknown[] = [];

@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { setTimeout as delay } from 'node:timers/promises';
 import { constants as zlib, zstdCompressSync } from 'node:zlib';
-import { type BackupWorld, createBackup, restoreBackup, verifyBackup } from '@holdfast/backup';
+import { type BackupWorld, createBackup, listBackups, restoreBackup, verifyBackup } from '@holdfast/backup';
 import { backupWorld, openDirectory } from '@holdfast/backup/node';
 import { bytes, type Client } from '@holdfast/client';
 import { connect } from '@holdfast/client/node';
@@ -108,7 +108,7 @@ async function putsPerSecond(db: Client): Promise<number> {
 const TASKS: Readonly<Record<string, (world: BackupWorld) => Promise<unknown>>> = {
   create: (world) => createBackup(world),
   verify: (world) => verifyBackup(world),
-  restore: (world) => restoreBackup(world),
+  restore: async (world) => restoreBackup(world, { backup: (await listBackups(world)).backups.at(-1)?.id }),
   async repeat(world) {
     // Behind everything else, as the command.
     setPriority(constants.priority.PRIORITY_BELOW_NORMAL);

@@ -46,14 +46,14 @@ export function objectStoreConformance(name: string, open: () => Promise<ObjectS
       expect(await namesIn(store, 'parts/')).toEqual(['parts/a']);
     });
 
-    it('lists by prefix, in order, with sizes', async () => {
+    it('lists by prefix, with sizes', async () => {
       const store = await open();
       for (const object of ['parts/b-2', 'parts/a-1', 'parts/b-1', 'manifests/b']) {
         await store.put(object, chunks(object));
       }
       const found = [];
       for await (const object of store.list('parts/b')) found.push(object);
-      expect(found).toEqual([
+      expect(found.sort((a, b) => a.name.localeCompare(b.name))).toEqual([
         { name: 'parts/b-1', bytes: 9 },
         { name: 'parts/b-2', bytes: 9 },
       ]);
@@ -118,5 +118,5 @@ async function textOf(content: AsyncIterable<Uint8Array>): Promise<string> {
 async function namesIn(store: ObjectStore, prefix: string): Promise<string[]> {
   const names = [];
   for await (const { name } of store.list(prefix)) names.push(name);
-  return names;
+  return names.sort();
 }

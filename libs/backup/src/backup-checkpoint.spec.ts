@@ -5,7 +5,15 @@ import { encodeCheckpoint } from './backup-checkpoint.ts';
 import { createBackup } from './create-backup.ts';
 import { restoreBackup } from './restore-backup.ts';
 
-const BACKUP = { id: 'x', createdAtMs: 0, revision: 1, after: 0, base: undefined, cluster: THEIRS };
+const BACKUP = {
+  id: 'x',
+  createdAtMs: 0,
+  revision: 1,
+  after: 0,
+  base: undefined,
+  cluster: THEIRS,
+  identity: THEIRS,
+};
 
 it('a task of another cluster is not continued: its checkpoint leaves out what that one has', async () => {
   const place = new Place();

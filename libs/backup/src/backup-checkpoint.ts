@@ -6,7 +6,10 @@ import type { Json } from './task.ts';
 
 /** The progress of a backup. */
 export interface BackupCheckpoint {
-  readonly backup: Pick<Manifest, 'id' | 'createdAtMs' | 'revision' | 'after' | 'base' | 'cluster'>;
+  readonly backup: Pick<
+    Manifest,
+    'id' | 'createdAtMs' | 'revision' | 'after' | 'base' | 'cluster' | 'identity'
+  >;
   /** Proves the key of the parts that are written; undefined without encryption. */
   readonly seal?: string | undefined;
   readonly sections: SectionState[];

@@ -1,16 +1,18 @@
 /** The description of a backup in its manifest. */
 export interface BackupInfo {
-  /** Ids sort by the time at which the backup began. */
+  /** The time of the revision, and random digits. */
   readonly id: string;
-  /** Milliseconds since 1970. */
+  /** The time of the revision by the clock of the cluster, in milliseconds since 1970. */
   readonly createdAtMs: number;
   /** The backup contains the state of the cluster at this revision. */
   readonly revision: number;
   /** An increment contains every version above this revision, and needs `base` for the rest. 0 = a complete backup. */
   readonly after: number;
   readonly base: string | undefined;
-  /** Id of the cluster, in hexadecimal. */
+  /** The configured id of the cluster, in hexadecimal. Several clusters can have the same one. */
   readonly cluster: string;
+  /** The random identity of the cluster, 16 hexadecimal digits. It decides whose backup this is. */
+  readonly identity: string;
   /** Number of versions of keys and records of idempotency keys. */
   readonly rows: number;
   /** Size of keys and values. */

@@ -13,15 +13,19 @@ import {
 } from './cluster/exported.ts';
 import { changedRows } from './cluster/changed-rows.ts';
 import { Hold } from './cluster/hold.ts';
+import { ensureIdentity, readIdentity } from './cluster/identity.ts';
 import { mergeReplicas, whileExisting } from './cluster/leaderless-rows.ts';
 import { isGone } from './cluster/patience.ts';
 import { recordsOf, sectionsOf } from './cluster/sections.ts';
-import { clusterTag, newBackupId, partsOf, sixDigits } from './format/backup-id.ts';
-import { DamagedObjectError } from './format/damaged-object-error.ts';
-import { encodeManifest, infoOf, type Manifest, manifestName, type PartRecord } from './format/manifest.ts';
+import { newBackupId, partsOf, randomHex } from './format/backup-id.ts';
+import { infoOf, keyIdOf, type Manifest, type PartRecord, totalsOf } from './format/manifest.ts';
+import { timeOf } from './format/moment.ts';
 import { encodeBlock, partHead } from './format/part.ts';
-import { backupIds, readChain, readManifest } from './format/read-manifests.ts';
+import { readChain } from './format/read-manifests.ts';
 import { blocksAt } from './format/row-stream.ts';
+import { readCatalog } from './repository/catalog.ts';
+import { chooseBase } from './repository/choose-backup.ts';
+import { discardUploads, PendingBackup } from './repository/pending-backup.ts';
 import {
   type BackupCheckpoint,
   decodeCheckpoint,
@@ -32,8 +36,8 @@ import type { BackupWorld, TaskOptions } from './task.ts';
 
 export interface CreateBackupOptions extends TaskOptions {
   /**
-   * Copy only the changes since the latest backup of this cluster. Creates a complete backup if there is none, or if
-   * the cluster has dropped versions since then.
+   * Copy only the changes since the latest backup of this cluster. Creates a full backup, with a warning, if there is
+   * none, if it is damaged or has another key, or if the cluster has dropped versions since then.
    */
   readonly incremental?: boolean | undefined;
 }
@@ -61,10 +65,10 @@ export async function createBackup(
   world: BackupWorld,
   options: CreateBackupOptions = {},
 ): Promise<BackupInfo> {
-  const { checkpoint, signal } = options;
+  const { checkpoint } = options;
   if (checkpoint !== undefined) {
     try {
-      return await finish(world, options, await resume(world, decodeCheckpoint(checkpoint), signal));
+      return await finish(world, options, await resume(world, decodeCheckpoint(checkpoint), options));
     } catch (error) {
       if (!isOvertaken(error)) throw error;
     }
@@ -81,11 +85,15 @@ export async function createBackup(
 async function finish(
   world: BackupWorld,
   options: CreateBackupOptions,
-  { hold, state }: Begun,
+  { hold, pending, state }: Begun,
 ): Promise<BackupInfo> {
   try {
-    return infoOf(await new BackupRun(world, options, state).run(hold));
+    const manifest = await new BackupRun(world, options, state).run(hold);
+    await pending.commit(manifest, options.signal);
+    await discardUploads(world, options);
+    return infoOf(manifest);
   } finally {
+    await pending.release();
     await hold.release();
   }
 }
@@ -101,23 +109,37 @@ function isOvertaken(error: unknown): boolean {
 
 interface Begun {
   readonly hold: Hold;
+  readonly pending: PendingBackup;
   readonly state: BackupCheckpoint;
 }
 
-async function begin(world: BackupWorld, { incremental, signal }: CreateBackupOptions): Promise<Begun> {
-  const { client, clock, random } = world;
+async function begin(
+  world: BackupWorld,
+  { incremental, signal, onWarning }: CreateBackupOptions,
+): Promise<Begun> {
+  const { client, random } = world;
   const cluster = client.sight?.cluster;
   if (cluster === undefined) {
     const detail = 'a backup needs the nodes themselves: holdfast://host:port';
     throw new HoldfastError('HF_UNSUPPORTED', { detail });
   }
-  const base = incremental === true ? await newestOf(world, cluster) : undefined;
-  // Ids sort in the order of the backups, even after a change of the clock.
-  const createdAtMs = Math.max(clock.wallMs(), (base?.createdAtMs ?? 0) + 1);
+  const identity = await ensureIdentity(world, signal);
+  const found =
+    incremental === true ? chooseBase(await readCatalog(world, signal), identity, keyIdOf(world)) : undefined;
+  const base = typeof found === 'string' ? undefined : found;
+  const { hold, now: revision } = await Hold.take(world, randomHex(random, 16), base?.revision ?? 0, signal);
+  // The clock of this machine may be wrong, so it decides nothing.
+  const createdAtMs = timeOf(revision);
   const id = newBackupId(createdAtMs, random);
-  const { hold, now: revision } = await Hold.take(world, id, base?.revision ?? 0, signal);
+  let pending: PendingBackup | undefined;
   try {
-    const goesOn = base !== undefined && (await keepsSince(world, base.revision, revision, signal));
+    pending = await PendingBackup.begin(world, { id, base: base?.id }, signal);
+    let obstacle = typeof found === 'string' ? found : base && (await pending.checkBase(base.id, signal));
+    if (base !== undefined && !(await keepsSince(world, base.revision, revision, signal))) {
+      obstacle ??= `the nodes no longer have all changes since ${base.id}`;
+    }
+    if (obstacle !== undefined) onWarning?.(`This is a full backup instead of an increment: ${obstacle}.`);
+    const goesOn = base !== undefined && obstacle === undefined;
     const after = goesOn ? base.revision : 0;
     await hold.moveTo(goesOn ? after : revision, signal);
     const sections: Section[] = [];
@@ -128,33 +150,43 @@ async function begin(world: BackupWorld, { incremental, signal }: CreateBackupOp
       sections.push(replicas === undefined ? section : { ...section, replicas });
     }
     const state = {
-      backup: { id, createdAtMs, revision, after, base: goesOn ? base.id : undefined, cluster },
+      backup: { id, createdAtMs, revision, after, base: goesOn ? base.id : undefined, cluster, identity },
       seal: sealOf(world, id),
       sections: sections.map(newState),
     };
-    return { hold, state };
+    return { hold, pending, state };
   } catch (error) {
+    await pending?.release();
     await hold.release();
     throw error;
   }
 }
 
-async function resume(
-  world: BackupWorld,
-  state: BackupCheckpoint,
-  signal: TaskOptions['signal'],
-): Promise<Begun> {
-  const { id, after, revision, cluster } = state.backup;
+async function resume(world: BackupWorld, state: BackupCheckpoint, options: TaskOptions): Promise<Begun> {
+  const { signal } = options;
+  const { id, after, base, revision, cluster, identity } = state.backup;
   if (cluster !== world.client.sight?.cluster) {
     const detail = 'the interrupted backup is of another cluster: begin without its checkpoint';
     throw new HoldfastError('HF_BAD_REQUEST', { detail });
   }
-  // With another key, or without one, nothing could read the parts that are there.
-  const isReadable = state.seal === sealOf(world, id);
-  if (!isReadable || !(await hasParts(world, state, signal)))
-    return begin(world, { incremental: after > 0, signal });
-  const { hold } = await Hold.take(world, id, after === 0 ? revision : after, signal);
-  return { hold, state };
+  const pending = await PendingBackup.begin(world, state.backup, signal);
+  try {
+    const goesOn =
+      // With another key, or without one, nothing could read the parts that are there.
+      state.seal === sealOf(world, id) &&
+      identity === (await readIdentity(world, signal)) &&
+      (await hasParts(world, state, signal)) &&
+      (base === undefined || (await pending.checkBase(base, signal)) === undefined);
+    if (goesOn) {
+      const { hold } = await Hold.take(world, id, after === 0 ? revision : after, signal);
+      return { hold, pending, state };
+    }
+  } catch (error) {
+    await pending.release();
+    throw error;
+  }
+  await pending.release();
+  return begin(world, { ...options, incremental: after > 0 });
 }
 
 function sealOf({ cipher }: BackupWorld, id: string): string | undefined {
@@ -171,24 +203,6 @@ async function hasParts(
   if (left.size === 0) return true;
   for await (const { name } of objects.list(partsOf(backup.id), signal)) left.delete(name);
   return left.size === 0;
-}
-
-async function newestOf(world: BackupWorld, cluster: string): Promise<Manifest | undefined> {
-  const { objects, codec, cipher } = world;
-  for (const id of (await backupIds(world)).toReversed()) {
-    let manifest: Manifest;
-    try {
-      manifest = await readManifest({ objects, codec }, id);
-    } catch (error) {
-      // It may be the latest one of this cluster. An increment on an earlier one would be long, a complete backup is safe.
-      if (error instanceof DamagedObjectError) return undefined;
-      throw error;
-    }
-    if (manifest.cluster !== cluster) continue;
-    // A chain opens with one key, or without.
-    return manifest.encrypted === (cipher !== undefined) ? readManifest(world, id) : undefined;
-  }
-  return undefined;
 }
 
 /** Whether the nodes still have every version above `after`. */
@@ -223,7 +237,7 @@ class BackupRun {
     this.#options = options;
     this.#state = state;
     this.#versions = state.backup;
-    this.#attempt = `${clusterTag(state.backup.cluster, world.codec)}-${sixDigits(world.random)}`;
+    this.#attempt = randomHex(world.random, 6);
     for (const part of this.#parts) this.#count(part.rows, part.rowBytes);
   }
 
@@ -232,7 +246,7 @@ class BackupRun {
   }
 
   async run(hold: Hold): Promise<Manifest> {
-    const { codec, cipher, objects } = this.#world;
+    const { codec, cipher } = this.#world;
     const { sections } = this.#state;
     await this.#checkpoint();
     // Leaderless keyspaces come first, because they keep no old versions.
@@ -250,21 +264,14 @@ class BackupRun {
     );
     await this.#writeRecords(hold);
     const parts = this.#parts;
-    const manifest: Manifest = {
+    return {
       ...this.#state.backup,
-      rows: this.#rows,
-      bytes: this.#bytes,
-      storedBytes: parts.reduce((sum, { bytes }) => sum + bytes, 0),
+      ...totalsOf(parts),
       encrypted: cipher !== undefined,
+      keyId: keyIdOf(this.#world),
       compression: codec.compression,
       parts,
     };
-    await objects.put(
-      manifestName(manifest.id),
-      once(encodeManifest(manifest, this.#world)),
-      this.#options.signal,
-    );
-    return manifest;
   }
 
   /**
@@ -397,8 +404,4 @@ function versionOf({ range, generation }: RecordSection): string {
 
 function newState(section: Section): SectionState {
   return { section, parts: [], next: undefined, isDone: false };
-}
-
-async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
-  yield await Promise.resolve(bytes);
 }

@@ -1,8 +1,9 @@
 export type { BackupInfo } from './backup-info.ts';
 export type { BackupCipher, BackupCodec, RunningHash } from './codec.ts';
 export { createBackup, type CreateBackupOptions } from './create-backup.ts';
-export { clusterTag } from './format/backup-id.ts';
+export { readIdentity } from './cluster/identity.ts';
 export { DamagedObjectError } from './format/damaged-object-error.ts';
+export { momentOf } from './format/moment.ts';
 export { type ListedBackups, listBackups } from './list-backups.ts';
 export { DirectoryStore } from './objects/directory-store.ts';
 export {
@@ -11,15 +12,16 @@ export {
   type ObjectStore,
   type StoredObject,
 } from './objects/object-store.ts';
+export { readObject, writeObject } from './objects/whole-objects.ts';
 export type { KeepRules } from './retention/kept-backups.ts';
-export { removeBackups, type RemovedBackups } from './retention/remove-backups.ts';
+export { deleteBackups, removeBackups, type RemovedBackups } from './retention/remove-backups.ts';
 export {
   restoreBackup,
   type RestoreBackupOptions,
   type RestoredBackup,
   type RestoredPart,
 } from './restore-backup.ts';
-export type { BackupWorld, Json, Progress, TaskOptions } from './task.ts';
+export type { BackupWorld, ChosenBackup, Json, Progress, TaskOptions } from './task.ts';
 export {
   type BackupProblem,
   verifyBackup,

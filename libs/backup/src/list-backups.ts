@@ -1,31 +1,25 @@
 import type { AbortSignalLike } from '@holdfast/client';
 import type { BackupInfo } from './backup-info.ts';
-import { DamagedObjectError } from './format/damaged-object-error.ts';
+import type { DamagedObjectError } from './format/damaged-object-error.ts';
 import { infoOf } from './format/manifest.ts';
-import { backupIds, type ManifestSource, readManifest } from './format/read-manifests.ts';
+import type { ManifestSource } from './format/read-manifests.ts';
+import { readCatalog } from './repository/catalog.ts';
 
 export interface ListedBackups {
-  /** Complete ones, the oldest first, of all clusters that use the place. */
+  /** The backups that have all their parts and bases, of all clusters, in ascending order of revisions. */
   readonly backups: readonly BackupInfo[];
-  /** Manifests that cannot be read, and with them their backups. */
+  /** For each other backup, the object that is damaged or missing. */
   readonly damaged: readonly DamagedObjectError[];
 }
 
-/** Needs no key, so it does not detect what a stranger has changed. */
+/** Needs no key and reads no part, so it detects neither forged manifests nor changed bytes. */
 export async function listBackups(
-  { objects, codec }: Pick<ManifestSource, 'objects' | 'codec'>,
+  source: Pick<ManifestSource, 'objects' | 'codec'>,
   signal?: AbortSignalLike,
 ): Promise<ListedBackups> {
-  const backups: BackupInfo[] = [];
-  const damaged: DamagedObjectError[] = [];
-  const source = { objects, codec };
-  for (const id of await backupIds(source, signal)) {
-    try {
-      backups.push(infoOf(await readManifest(source, id, signal)));
-    } catch (error) {
-      if (!(error instanceof DamagedObjectError)) throw error;
-      damaged.push(error);
-    }
-  }
-  return { backups, damaged };
+  const { entries, unreadable } = await readCatalog(source, signal);
+  return {
+    backups: entries.filter(({ damage }) => damage === undefined).map(infoOf),
+    damaged: [...unreadable.values(), ...entries.flatMap(({ damage }) => damage ?? [])],
+  };
 }

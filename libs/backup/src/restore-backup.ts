@@ -4,26 +4,23 @@ import { EMPTY_BYTES, type KeyspaceId, utf8 } from '@holdfast/io';
 import { HoldfastError, OpKind, RestoreFlag } from '@holdfast/wire';
 import { bytesOf, hexOf } from './backup-checkpoint.ts';
 import type { BackupInfo } from './backup-info.ts';
-import { backupAt, latestBackup } from './choose-backup.ts';
 import { mergeReplicas } from './cluster/leaderless-rows.ts';
 import { isEmpty, NewCluster } from './cluster/new-cluster.ts';
 import { throwIfAborted } from './cluster/patience.ts';
 import { RestoredRecords } from './cluster/restored-records.ts';
-import { infoOf, type Manifest } from './format/manifest.ts';
+import type { Manifest } from './format/manifest.ts';
 import { momentOf, revisionAt } from './format/moment.ts';
-import { readChain } from './format/read-manifests.ts';
 import { rowsAt, type StreamedRow } from './format/row-stream.ts';
 import { type SystemRows, systemRowsAt } from './format/system-rows.ts';
+import { type BackupChoice, useBackup } from './repository/use-backup.ts';
 import { type BackedUpRows, hasExpired, type SelectedBlock, selectedRows } from './restore/backed-up-rows.ts';
 import { KeptRows, type RestoreMode } from './restore/kept-rows.ts';
 import { backedUpIndexes, buildIndexes, currentIndexes } from './restore/restored-indexes.ts';
 import { createStaging, removeStaging, settingsOf, stagingName } from './restore/staging.ts';
 import { valuesOf, writeAtOnce, writeRows } from './restore/write-rows.ts';
-import type { BackupWorld, Json, TaskOptions } from './task.ts';
+import type { BackupWorld, Json } from './task.ts';
 
-export interface RestoreBackupOptions extends TaskOptions {
-  /** Default: the latest one of this cluster. A new cluster gets that of another one. */
-  readonly backup?: string | undefined;
+export interface RestoreBackupOptions extends BackupChoice {
   /** Restore the state at this time, in milliseconds since 1970. Needs increments. Default: the time of the backup. */
   readonly atMs?: number | undefined;
   /** Restore a part into a cluster in use. Default: everything, into a new cluster. */
@@ -91,15 +88,19 @@ export async function restoreBackup(
   checkMode(given);
   const checkpoint = given.checkpoint as unknown as RestoreCheckpoint | undefined;
   const options = checkpoint === undefined ? given : continued(world, given, checkpoint);
-  const { chain, revision } =
-    checkpoint === undefined
-      ? await chainFor(world, options)
-      : { chain: await readChain(world, checkpoint.backup), revision: checkpoint.revision };
-  const run = new RestoreRun(world, options, chain, revision, checkpoint);
-  const readableAt = options.part === undefined ? await run.everything() : await run.part(options.part);
-  const { rows, bytes } = run;
-  const ms = world.clock.monotonicMs() - sinceMs;
-  return { backup: infoOf(chain[chain.length - 1]), rows, bytes, revision: readableAt, ms };
+  const wanted = {
+    ...options,
+    backup: checkpoint?.backup ?? options.backup,
+    revision: checkpoint?.revision ?? (options.atMs === undefined ? undefined : revisionAt(options.atMs)),
+    isNew: options.part === undefined,
+  };
+  return useBackup(world, wanted, async ({ backup, chain, revision }) => {
+    const run = new RestoreRun(world, options, chain, revision, checkpoint);
+    const readableAt = options.part === undefined ? await run.everything() : await run.part(options.part);
+    const { rows, bytes } = run;
+    const ms = world.clock.monotonicMs() - sinceMs;
+    return { backup, rows, bytes, revision: readableAt, ms };
+  });
 }
 
 function checkMode({ part, overwrite, rollback, checkpoint }: RestoreBackupOptions): void {
@@ -131,27 +132,6 @@ function continued(
   }
   const { part, overwrite, rollback, apiKeys } = asked;
   return { ...given, part, overwrite, rollback, apiKeys };
-}
-
-/** The backup that covers the requested time, with those that it is based on. */
-async function chainFor(
-  world: BackupWorld,
-  { backup, atMs, part, signal }: RestoreBackupOptions,
-): Promise<{ readonly chain: readonly Manifest[]; readonly revision: number }> {
-  const chooser = { cluster: world.client.sight?.cluster, isNew: part === undefined };
-  if (atMs === undefined) {
-    const chain = await readChain(world, backup ?? (await latestBackup(world, chooser, signal)), signal);
-    return { chain, revision: chain[chain.length - 1].revision };
-  }
-  const revision = revisionAt(atMs);
-  if (backup === undefined) return { chain: await backupAt(world, atMs, chooser, signal), revision };
-  const chain = await readChain(world, backup, signal);
-  if (chain[0].revision > revision || chain[chain.length - 1].revision < revision) {
-    throw new HoldfastError('HF_NOT_FOUND', {
-      detail: `${backup} does not have the state of ${momentOf(revision)}`,
-    });
-  }
-  return { chain, revision };
 }
 
 class RestoreRun {

@@ -1,5 +1,6 @@
 import type { AbortSignalLike, Client } from '@holdfast/client';
 import type { Clock, Random } from '@holdfast/io';
+import type { BackupInfo } from './backup-info.ts';
 import type { BackupCipher, BackupCodec } from './codec.ts';
 import type { ObjectStore } from './objects/object-store.ts';
 
@@ -28,11 +29,20 @@ export interface Progress {
   readonly totalBytes: number;
 }
 
+/** The backup that a task reads. */
+export interface ChosenBackup {
+  readonly backup: BackupInfo;
+  /** The revision whose state is read. */
+  readonly revision: number;
+}
+
 /** The common options of long tasks. */
 export interface TaskOptions {
   /** Aborts the task: it rejects with `HF_CANCELLED` and can be continued from its last checkpoint. */
   readonly signal?: AbortSignalLike | undefined;
   readonly onProgress?: ((progress: Progress) => void) | undefined;
+  /** Receives a sentence about something that the operator should know, but that does not stop the task. */
+  readonly onWarning?: ((warning: string) => void) | undefined;
   /**
    * Called and awaited whenever another process could continue the task from here. Store the checkpoint before it
    * resolves, so that it survives the process.

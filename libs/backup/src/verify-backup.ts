@@ -1,13 +1,12 @@
 import { compareBytes } from '@holdfast/io';
 import { HoldfastError, StoredRowsReader } from '@holdfast/wire';
 import type { BackupInfo } from './backup-info.ts';
-import { latestBackup } from './choose-backup.ts';
 import { compareRestored } from './compare-restored.ts';
 import { DamagedObjectError } from './format/damaged-object-error.ts';
 import { infoOf, type Manifest, type PartRecord } from './format/manifest.ts';
-import { readChain } from './format/read-manifests.ts';
 import { rowsOfPart } from './format/row-stream.ts';
 import { MissingObjectError } from './objects/object-store.ts';
+import { type BackupChoice, useBackup } from './repository/use-backup.ts';
 import type { BackupWorld, TaskOptions } from './task.ts';
 
 /**
@@ -16,9 +15,7 @@ import type { BackupWorld, TaskOptions } from './task.ts';
  */
 export type VerifyDepth = 'objects' | 'rows' | 'restored';
 
-export interface VerifyBackupOptions extends TaskOptions {
-  /** Default: the latest one of this cluster. */
-  readonly backup?: string | undefined;
+export interface VerifyBackupOptions extends BackupChoice {
   /** Default: `rows`. */
   readonly depth?: VerifyDepth | undefined;
 }
@@ -46,13 +43,17 @@ export interface BackupProblem {
  *
  * @throws HoldfastError `HF_NOT_FOUND`, or an error that prevents the check; DamagedObjectError for a manifest
  */
-export async function verifyBackup(
+export function verifyBackup(world: BackupWorld, options: VerifyBackupOptions = {}): Promise<VerifiedBackup> {
+  const wanted = { ...options, isKeyOptional: options.depth === 'objects' };
+  return useBackup(world, wanted, ({ chain }) => verifyChain(world, chain, options));
+}
+
+async function verifyChain(
   world: BackupWorld,
-  { backup, depth = 'rows', signal, onProgress }: VerifyBackupOptions = {},
+  chain: readonly Manifest[],
+  { depth = 'rows', signal, onProgress }: VerifyBackupOptions,
 ): Promise<VerifiedBackup> {
   const sinceMs = world.clock.monotonicMs();
-  const chooser = { cluster: world.client.sight?.cluster, isNew: false };
-  const chain = await readChain(world, backup ?? (await latestBackup(world, chooser, signal)), signal);
   const newest = chain[chain.length - 1];
   const problems: BackupProblem[] = [];
   const totalBytes = chain.reduce((sum, { bytes }) => sum + bytes, 0);

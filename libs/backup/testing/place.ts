@@ -23,17 +23,27 @@ export class Place {
 
   async part(beganAtMs: number): Promise<string> {
     const id = newBackupId(beganAtMs, this.#random);
-    await this.objects.put(`${partsOf(id)}1-1-tag-000000`, once('rows'));
+    await this.objects.put(`${partsOf(id)}1-1-000000`, once('rows'));
     return id;
   }
 
-  async backup(daysAgo: number, cluster = OURS, base?: string): Promise<string> {
+  async backup(daysAgo: number, identity = OURS, base?: string): Promise<string> {
     const createdAtMs = NOW_MS - daysAgo * DAY_MS;
     const id = await this.part(createdAtMs);
     const after = base === undefined ? 0 : revisionAt(beginOf(base) ?? 0);
-    const sizes = { rows: 0, bytes: 0, storedBytes: 0 };
-    const made = { id, createdAtMs, revision: revisionAt(createdAtMs), after, base, cluster, ...sizes };
-    const manifest = { ...made, encrypted: false, compression: 'none', parts: [] } as const;
+    const sizes = { rows: 1, bytes: 4, storedBytes: 4 };
+    const parts = [{ name: `${partsOf(id)}1-1-000000`, bytes: 4, sha256: '', rows: 1, rowBytes: 4 }];
+    const made = {
+      id,
+      createdAtMs,
+      revision: revisionAt(createdAtMs),
+      after,
+      base,
+      cluster: 'same',
+      identity,
+      ...sizes,
+    };
+    const manifest = { ...made, encrypted: false, compression: 'none', parts } as const;
     const content = new TextDecoder().decode(encodeManifest(manifest, this.world));
     await this.objects.put(manifestName(id), once(content));
     return id;

@@ -20,6 +20,7 @@ const openDescriptor = promisify(openFd);
 const syncDescriptor = promisify(fsync);
 
 const FLAGS = {
+  'read-only': constants.O_RDONLY,
   never: constants.O_RDWR,
   'if-missing': constants.O_RDWR | constants.O_CREAT,
   exclusive: constants.O_RDWR | constants.O_CREAT | constants.O_EXCL,
@@ -42,7 +43,7 @@ export class FileDisk implements Disk {
     this.#writer = writer;
   }
 
-  async open(path: string, create: 'never' | 'if-missing' | 'exclusive'): Promise<DiskFile> {
+  async open(path: string, create: 'never' | 'if-missing' | 'exclusive' | 'read-only'): Promise<DiskFile> {
     const fd = await translated('open', path, openDescriptor(path, FLAGS[create], PRIVATE_FILE_MODE));
     try {
       // The inode of an open file is in memory, so this needs no trip to another thread.

@@ -7,8 +7,9 @@ export interface Disk {
   /**
    * Opens a file for reading and writing.
    * `create`: `never` fails with `ENOENT` when it is missing, `exclusive` fails with `EEXIST` when it exists.
+   * `read-only` is like `never` and needs no permission to write; the caller must not write to the file.
    */
-  open(path: string, create: 'never' | 'if-missing' | 'exclusive'): Promise<DiskFile>;
+  open(path: string, create: 'never' | 'if-missing' | 'exclusive' | 'read-only'): Promise<DiskFile>;
   /** Names (not paths) in a directory, sorted by code unit. `ENOENT` when it is missing. */
   list(directory: string): Promise<readonly string[]>;
   /** Size in bytes, or undefined when there is no such file. */

@@ -1,14 +1,17 @@
 import {
+  type ChosenBackup,
   createBackup,
   DamagedObjectError,
   type Json,
   type Progress,
+  removeBackups,
   restoreBackup,
   type TaskOptions,
   type VerifiedBackup,
   verifyBackup,
 } from '@holdfast/backup';
 import type { Clock } from '@holdfast/io';
+import type { Logger } from '@holdfast/telemetry';
 import { HoldfastError, KEYSPACE_NAME_BYTES_MAX } from '@holdfast/wire';
 import { z } from 'zod';
 import type { JobContext, JobKind } from '../jobs/kinds/job-kind.ts';
@@ -16,14 +19,20 @@ import type { BackupLedger } from './backup-ledger.ts';
 import type { Backups } from './backups.ts';
 import { type NewBackup, newBackupSchema } from './http/backup-schema.ts';
 
-/** Maximum number of damaged objects in an error message. */
+/** Maximum number of damaged objects in an error message, and of warnings in a result. */
 const NAMED_MAX = 5;
 
 const backupId = z.string().min(1).max(64).optional().describe('Default: the newest of this cluster.');
+const fromCluster = z
+  .string()
+  .regex(/^[0-9a-f]{16}$/, '16 hexadecimal digits')
+  .optional()
+  .describe('Choose among the backups of the cluster with this identity, as `GET /v1/backups` shows it.');
 const keyspaceName = z.string().min(1).max(KEYSPACE_NAME_BYTES_MAX);
 const restored = z
   .strictObject({
-    backup: backupId.describe('Default: the newest of this cluster; for everything, that of another one.'),
+    backup: backupId,
+    from_cluster: fromCluster,
     at: z.iso.datetime().optional().describe('As it was at this moment, where increments reach it.'),
     keyspace: keyspaceName
       .optional()
@@ -49,6 +58,7 @@ const restored = z
   });
 const verified = z.strictObject({
   backup: backupId,
+  from_cluster: fromCluster,
   depth: z.enum(['objects', 'rows']).default('rows').describe('Checksums, or every row as well.'),
 });
 
@@ -59,76 +69,105 @@ export interface BackupKindsParts {
   readonly backups: Backups;
   readonly ledger: BackupLedger;
   readonly clock: Pick<Clock, 'wallMs'>;
+  readonly log: Logger;
 }
 
 /**
  * Jobs that create, verify and restore backups. They need an administrator of the cluster, because backups have all
  * data.
  */
-export function backupKinds({ backups, ledger, clock }: BackupKindsParts): readonly JobKind[] {
+export function backupKinds({ backups, ledger, clock, log }: BackupKindsParts): readonly JobKind[] {
   const permit: JobKind['permit'] = (caller) => {
     caller.permitCluster('admin');
     backups.demand();
   };
-  const create: JobKind<NewBackup> = {
+  const create: BackupKind<NewBackup> = {
     name: 'backup',
     description: 'Copies the state of the cluster at one moment, while writes continue.',
     parameters: newBackupSchema,
     target: () => 'backups',
     permit,
-    async run(context) {
-      // No other job is writing to this place now.
-      await backups.tidy();
+    async run(context, task) {
       const { incremental, keep } = context.parameters;
-      const backup = await sound(createBackup(await backups.world(), { ...taskOf(context), incremental }));
+      const world = await backups.world();
+      const backup = await sound(createBackup(world, { ...task, incremental }));
       await ledger.made(backup);
       if (keep === undefined) return backup;
-      return { ...backup, removed: await sound(backups.remove(keep, context.signal)) };
+      return { ...backup, ...(await sound(removeBackups(world, backup, keep, task))) };
     },
   };
-  const restore: JobKind<z.output<typeof restored>> = {
+  const restore: BackupKind<z.output<typeof restored>> = {
     name: 'restore',
     description:
       'Writes a keyspace of a backup, or a part of it, into this cluster; without a keyspace everything, which needs an empty cluster.',
     parameters: restored,
     target: ({ keyspace, to = keyspace }) => (to === undefined ? 'restore' : `restore/${to}`),
     permit,
-    async run(context) {
+    async run(context, task) {
       const { keyspace, prefix, to, backup, at, overwrite, rollback, api_keys: apiKeys } = context.parameters;
       const atMs = at === undefined ? undefined : Date.parse(at);
       const part = keyspace === undefined ? undefined : { keyspace, prefix, to };
-      const options = { ...taskOf(context), part, backup, atMs, overwrite, rollback, apiKeys };
+      const options = {
+        ...task,
+        fromCluster: context.parameters.from_cluster,
+        part,
+        backup,
+        atMs,
+        overwrite,
+        rollback,
+        apiKeys,
+      };
       return sound(restoreBackup(await backups.world(), options));
     },
   };
-  const verify: JobKind<z.output<typeof verified>> = {
+  const verify: BackupKind<z.output<typeof verified>> = {
     name: 'backup-verify',
     description: 'Reads a backup and compares it with its checksums.',
     parameters: verified,
     target: () => 'backup-verify',
     permit,
-    async run(context) {
-      return proven(verifyBackup(await backups.world(), { ...taskOf(context), ...context.parameters }));
+    async run(context, task) {
+      const { backup, depth, from_cluster: identity } = context.parameters;
+      return proven(verifyBackup(await backups.world(), { ...task, backup, depth, fromCluster: identity }));
     },
   };
-  const drill: JobKind<object> = {
+  const drill: BackupKind<object> = {
     name: 'backup-drill',
     description: 'Restores the newest backup beside the data, compares every row, and removes it again.',
     parameters: z.strictObject({}),
     target: () => 'backup-verify',
     permit,
-    async run(context) {
+    async run(context, task) {
       // After an interruption, the same backup is restored, which also removes the keyspaces of the first attempt.
-      const begun = drilled.safeParse(context.checkpoint).data;
-      const backup = begun?.backup ?? (await sound(backups.latest())).id;
-      await context.save({ backup });
-      const options = { ...taskOf(context), backup, depth: 'restored' } as const;
+      const backup = drilled.safeParse(context.checkpoint).data?.backup;
+      const onChosen = (chosen: ChosenBackup): Promise<void> => context.save({ backup: chosen.backup.id });
+      const options = { ...task, backup, onChosen, depth: 'restored' } as const;
       const result = await proven(verifyBackup(await backups.world(), options));
       await ledger.proven(result, clock.wallMs());
       return result;
     },
   };
-  return [create, verify, drill, restore];
+  return [jobKindOf(create, log), jobKindOf(verify, log), jobKindOf(drill, log), jobKindOf(restore, log)];
+}
+
+interface BackupKind<P> extends Omit<JobKind<P>, 'run'> {
+  run(context: JobContext<P>, task: TaskOptions): Promise<object>;
+}
+
+/** The warnings of a task go to the log, and the first ones into the result of its job. */
+function jobKindOf<P>(kind: BackupKind<P>, log: Logger): JobKind<P> {
+  return {
+    ...kind,
+    async run(context) {
+      const warnings: string[] = [];
+      const onWarning = (warning: string): void => {
+        log.warn({ kind: kind.name }, warning);
+        if (warnings.length < NAMED_MAX) warnings.push(warning);
+      };
+      const result = await kind.run(context, { ...taskOf(context), onWarning });
+      return warnings.length === 0 ? result : { ...result, warnings };
+    },
+  };
 }
 
 function taskOf(context: JobContext): TaskOptions {

@@ -1,16 +1,7 @@
 import type { ClusterConnection } from '@holdfast/access';
-import {
-  type BackupInfo,
-  type BackupWorld,
-  clusterTag,
-  type KeepRules,
-  type ListedBackups,
-  listBackups,
-  removeBackups,
-} from '@holdfast/backup';
-import { backupWorld } from '@holdfast/backup/node';
+import { type BackupWorld, type ListedBackups, listBackups } from '@holdfast/backup';
+import { type BackupPlace, backupWorld, openPlace, parsePlace } from '@holdfast/backup/node';
 import { HoldfastError } from '@holdfast/wire';
-import { type BackupPlace, openBackupPlace } from './backup-place.ts';
 
 export interface BackupsOptions {
   /** Undefined when backups are not configured. */
@@ -51,39 +42,8 @@ export class Backups {
     return (await this.#open()).world;
   }
 
-  /**
-   * Removes what killed processes of this cluster have left of uploads. Call it only while this cluster writes no
-   * backup.
-   */
-  async tidy(): Promise<void> {
-    const { place, world } = await this.#open();
-    const tag = clusterTag(world.client.sight?.cluster ?? '', world.codec);
-    await place.tidy((name) => name.includes(`-${tag}-`));
-  }
-
-  /** Removes backups of this cluster that the rules do not keep. */
-  async remove(rules: KeepRules, signal: AbortSignal): Promise<readonly string[]> {
-    const { world } = await this.#open();
-    return (await removeBackups(world, world.client.sight?.cluster ?? '', rules, signal)).removed;
-  }
-
   async list(): Promise<ListedBackups> {
     return listBackups(await this.world());
-  }
-
-  /**
-   * The latest backup of this cluster.
-   * @throws HoldfastError HF_NOT_FOUND; DamagedObjectError for a manifest that may be a later one
-   */
-  async latest(): Promise<BackupInfo> {
-    const { client } = await this.world();
-    const { backups, damaged } = await this.list();
-    const latest = backups.findLast(({ cluster }) => cluster === client.sight?.cluster);
-    const later = damaged.find(({ object }) => object.slice(object.indexOf('/') + 1) > (latest?.id ?? ''));
-    if (later !== undefined) throw later;
-    if (latest === undefined)
-      throw new HoldfastError('HF_NOT_FOUND', { detail: 'this cluster has no backup' });
-    return latest;
   }
 
   async close(): Promise<void> {
@@ -103,7 +63,7 @@ export class Backups {
 
   async #openAt(text: string): Promise<Opened> {
     const { key, connect } = this.#options;
-    const place = await openBackupPlace(text);
+    const place = await openPlace(parsePlace(text));
     const cluster = connect();
     try {
       // Only then does the client have the id of the cluster and its ranges.

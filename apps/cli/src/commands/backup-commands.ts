@@ -1,10 +1,13 @@
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { constants, setPriority } from 'node:os';
-import { join } from 'node:path';
 import {
   type BackupInfo,
+  type BackupWorld,
+  type ChosenBackup,
   createBackup,
+  deleteBackups,
   type Json,
+  listBackups,
+  momentOf,
   type Progress as TaskProgress,
   removeBackups,
   restoreBackup,
@@ -12,13 +15,15 @@ import {
   verifyBackup,
   type VerifyDepth,
 } from '@holdfast/backup';
+import { repositoryOf } from '@holdfast/backup/node';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { EXIT } from '../cluster-error.ts';
 import { columns } from '../columns.ts';
 import { connectionOptions } from '../connection.ts';
 import type { Output } from '../output.ts';
 import { Progress } from '../progress.ts';
-import { type BackupOptions, backupsOf, withBackups } from '../store/backup-place.ts';
+import { type BackupOptions, createPlace, withBackups, withPlace } from '../store/backup-place.ts';
+import { SavedCheckpoint } from '../store/saved-checkpoint.ts';
 import { UsageError } from '../usage-error.ts';
 import { addBackupSchedule } from './backup-schedule-command.ts';
 import { type KeepOptions, keepOptions, keepRulesOf } from './keep-options.ts';
@@ -32,10 +37,12 @@ interface CreateFlags extends TaskFlags, KeepOptions {
 }
 interface VerifyFlags extends BackupOptions {
   readonly backup?: string;
+  readonly fromCluster?: string;
   readonly depth: VerifyDepth;
 }
 interface RestoreFlags extends TaskFlags {
   readonly backup?: string;
+  readonly fromCluster?: string;
   readonly at?: number;
   readonly keyspace?: string;
   readonly prefix?: string;
@@ -44,6 +51,9 @@ interface RestoreFlags extends TaskFlags {
   readonly rollback?: boolean;
   readonly apiKeys?: boolean;
 }
+
+const PLACE = 'a directory, or s3://bucket/prefix?endpoint=https://host&region=name';
+const FROM_CLUSTER = 'choose among the backups of another cluster; `backup list` shows the identities';
 
 const PROOF: Readonly<Record<VerifyDepth, string>> = {
   objects: 'every file is there, with its checksum',
@@ -56,31 +66,30 @@ export function addBackupCommands(program: Command, output: Output): void {
   const backups = program.command('backup').description('back up a cluster, and verify and restore backups');
 
   keepOptions(taskOptions(backups.command('create'), 'backup'))
-    .requiredOption('--to <directory>', 'where backups lie; made when it is missing')
+    .requiredOption('--to <place>', PLACE)
     .option('--incremental', 'only what has changed since the last one')
     .description('copy the state of one moment, while writes continue')
     .action(({ to, ...flags }: CreateFlags) => {
-      mkdirSync(to, { recursive: true });
+      createPlace(to);
       // Other processes of the machine have priority.
       setPriority(constants.priority.PRIORITY_BELOW_NORMAL);
       return runTask('backup', to, flags, output, async (options, world) => {
         const backup = await createBackup(world, { ...options, incremental: flags.incremental });
-        const rules = keepRulesOf(flags);
-        const { removed } =
-          rules === undefined
-            ? { removed: [] }
-            : await removeBackups(world, backup.cluster, rules, options.signal);
         if (flags.json === true) output.json(backup);
         else output.line(backup.id);
         output.note(
           `${kindOf(backup)}, ${backup.rows.toLocaleString('en')} rows, ${sizeOf(backup.storedBytes)}`,
         );
+        const rules = keepRulesOf(flags);
+        if (rules === undefined) return;
+        const { removed } = await removeBackups(world, backup, rules, options);
         for (const id of removed) output.note(`${id} deleted`);
       });
     });
 
   placeOptions(backups.command('verify'))
-    .option('--backup <id>', 'default: the newest')
+    .option('--backup <id>', 'default: the newest of this cluster')
+    .option('--from-cluster <identity>', FROM_CLUSTER)
     .addOption(
       new Option(
         '--depth <depth>',
@@ -90,11 +99,17 @@ export function addBackupCommands(program: Command, output: Output): void {
         .default('rows'),
     )
     .description('verify a backup; exits with 1 and names damaged objects')
-    .action((directory: string, { backup, depth, ...flags }: VerifyFlags) =>
-      withBackups(directory, flags, async (world) => {
+    .action((place: string, { backup, fromCluster, depth, ...flags }: VerifyFlags) =>
+      withBackups(place, flags, async (world) => {
         using progress = new Progress(output, 'verify', 0, 'rows');
         const onProgress = ({ rows }: TaskProgress): void => progress.update(0, rows);
-        const verified = await verifyBackup(world, { backup, depth, onProgress });
+        const verified = await verifyBackup(world, {
+          backup,
+          fromCluster,
+          depth,
+          onProgress,
+          onWarning: warnings(output),
+        });
         const { problems } = verified;
         if (problems.length > 0) process.exitCode = EXIT.refused;
         if (flags.json === true) return output.json(verified);
@@ -104,9 +119,11 @@ export function addBackupCommands(program: Command, output: Output): void {
     );
 
   placeOptions(backups.command('list'))
-    .description('the backups of a directory, the oldest first; needs no cluster')
-    .action(async (directory: string, flags: BackupOptions) => {
-      const { backups: found, damaged } = await backupsOf(directory);
+    .description('the backups of a place, the oldest first; needs no cluster')
+    .action(async (place: string, flags: BackupOptions) => {
+      const { backups: found, damaged } = await withPlace(place, (objects) =>
+        listBackups(repositoryOf(objects)),
+      );
       if (damaged.length > 0) process.exitCode = EXIT.refused;
       for (const { message } of damaged) output.note(message);
       if (flags.json === true) return output.json(found);
@@ -116,12 +133,26 @@ export function addBackupCommands(program: Command, output: Output): void {
         backup.after === 0 ? 'everything' : 'increment',
         backup.rows,
         sizeOf(backup.storedBytes),
+        backup.identity,
       ]);
-      output.line(columns(['id', 'made', 'what', 'rows', 'size'], rows));
+      output.line(columns(['id', 'made', 'what', 'rows', 'size', 'cluster'], rows));
     });
 
-  taskOptions(backups.command('restore').argument('<directory>', 'where the backups lie'), 'restore')
-    .option('--backup <id>', 'default: the newest')
+  backups
+    .command('delete')
+    .argument('<place>', PLACE)
+    .argument('<ids...>', 'the backups to delete, with every increment that builds on them')
+    .description('delete backups by name, also damaged ones and those of other clusters; needs no cluster')
+    .action((place: string, ids: readonly string[]) =>
+      withPlace(place, async (objects) => {
+        const { removed } = await deleteBackups(repositoryOf(objects), ids);
+        for (const id of removed) output.line(`${id} deleted`);
+      }),
+    );
+
+  taskOptions(backups.command('restore').argument('<place>', PLACE), 'restore')
+    .option('--backup <id>', 'default: the newest of this cluster')
+    .option('--from-cluster <identity>', FROM_CLUSTER)
     .option('--at <time>', 'as it was at this moment, for example 2026-12-24T18:00:00Z', moment)
     .option('--keyspace <name>', 'only this one, into a cluster in use; default: everything, into a new one')
     .option('--prefix <prefix>', 'only keys that begin with this')
@@ -130,15 +161,16 @@ export function addBackupCommands(program: Command, output: Output): void {
     .option('--rollback', 'return to the state of the backup: also remove rows that were written later')
     .option('--api-keys', 'API keys too; those that were revoked since work again')
     .description('write a backup, or a part of it, into a cluster')
-    .action((directory: string, flags: RestoreFlags) => {
+    .action((place: string, flags: RestoreFlags) => {
       const { keyspace, prefix, to, backup, at: atMs, overwrite, rollback, apiKeys } = flags;
       if (keyspace === undefined && (prefix ?? to) !== undefined) {
         throw new UsageError('--prefix and --to need --keyspace');
       }
       const part = keyspace === undefined ? undefined : { keyspace, prefix, to };
-      return runTask('restore', directory, flags, output, async (options, world) => {
+      return runTask('restore', place, flags, output, async (options, world) => {
         const restored = await restoreBackup(world, {
           ...options,
+          ...choiceOf(flags, output),
           backup,
           atMs,
           part,
@@ -154,7 +186,7 @@ export function addBackupCommands(program: Command, output: Output): void {
 }
 
 function placeOptions(command: Command): Command {
-  return keyOption(connectionOptions(command.argument('<directory>', 'where the backups lie')));
+  return keyOption(connectionOptions(command.argument('<place>', PLACE)));
 }
 
 function taskOptions(command: Command, what: string): Command {
@@ -168,47 +200,62 @@ function keyOption(command: Command): Command {
   return command.option('--key-file <file>', 'encrypts and opens backups: 64 hexadecimal digits');
 }
 
-/** Runs a task that can be interrupted. Its progress is stored in the directory until it has ended. */
-async function runTask(
+function warnings(output: Output): (warning: string) => void {
+  return (warning) => output.note(`warning: ${warning}`);
+}
+
+/** Says which backup is used before anything is written. */
+function choiceOf(
+  { fromCluster }: RestoreFlags,
+  output: Output,
+): { readonly fromCluster: string | undefined; readonly onChosen: (chosen: ChosenBackup) => void } {
+  return {
+    fromCluster,
+    onChosen: ({ backup, revision }) =>
+      output.note(`using backup ${backup.id} of cluster ${backup.identity}, as of ${momentOf(revision)}`),
+  };
+}
+
+/** Runs a task that can be interrupted. Its progress is stored with the backups until it has ended. */
+function runTask(
   what: 'backup' | 'restore',
-  directory: string,
+  place: string,
   flags: TaskFlags,
   output: Output,
-  work: (options: TaskOptions, world: Parameters<typeof createBackup>[0]) => Promise<void>,
+  work: (options: TaskOptions, world: BackupWorld) => Promise<void>,
 ): Promise<void> {
-  const file = join(directory, `unfinished-${what}.json`);
-  if (flags.resume === true && !existsSync(file))
-    throw new UsageError(`${directory}: no ${what} was interrupted`);
-  const checkpoint = flags.resume === true ? (JSON.parse(readFileSync(file, 'utf8')) as Json) : undefined;
-  // An older file may be of another task.
-  let isStored = flags.resume === true;
-  const abort = new AbortController();
-  const interrupt = (): void => abort.abort();
-  process.once('SIGINT', interrupt);
-  try {
-    await withBackups(directory, flags, async (world) => {
+  return withBackups(place, flags, async (world) => {
+    const saved = new SavedCheckpoint(world, what);
+    const abort = new AbortController();
+    const { signal } = abort;
+    const interrupt = (): void => abort.abort();
+    const onWarning = warnings(output);
+    // The sections of a backup report concurrently, and an older checkpoint must not replace a newer one.
+    let saving = Promise.resolve();
+    let hasFailed = false;
+    // A restore must work from storage that cannot be written.
+    const onFailure = (error: Error): void => {
+      if (!hasFailed && !signal.aborted)
+        onWarning(`The progress of this ${what} is not saved: ${error.message}`);
+      hasFailed = true;
+    };
+    const onCheckpoint = (reached: Json): Promise<void> =>
+      (saving = saving.then(() => saved.write(reached, signal)).catch(onFailure));
+    // A task that ends in order releases its lock.
+    process.once('SIGINT', interrupt).once('SIGTERM', interrupt);
+    try {
+      const checkpoint = flags.resume === true ? await saved.read(signal) : undefined;
       using progress = new Progress(output, what, 0, 'rows');
-      await work(
-        {
-          checkpoint,
-          signal: abort.signal,
-          onProgress: ({ rows }) => progress.update(0, rows),
-          onCheckpoint: (reached) => {
-            writeFileSync(`${file}.tmp`, JSON.stringify(reached), { flush: true });
-            renameSync(`${file}.tmp`, file);
-            isStored = true;
-          },
-        },
-        world,
-      );
-    });
-    rmSync(file, { force: true });
-  } catch (error) {
-    if (isStored) output.note(`the ${what} can go on with --resume`);
-    throw error;
-  } finally {
-    process.off('SIGINT', interrupt);
-  }
+      const onProgress = ({ rows }: TaskProgress): void => progress.update(0, rows);
+      await work({ checkpoint, signal, onProgress, onWarning, onCheckpoint }, world);
+      await saved.remove(signal).catch(onFailure);
+    } catch (error) {
+      if (saved.isStored) output.note(`the ${what} can go on with --resume`);
+      throw error;
+    } finally {
+      process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
+    }
+  });
 }
 
 function kindOf({ after, base }: BackupInfo): string {

@@ -1,6 +1,6 @@
-import { existsSync, readFileSync } from 'node:fs';
-import { type BackupWorld, DamagedObjectError, type ListedBackups, listBackups } from '@holdfast/backup';
-import { backupWorld, openDirectory, openManifests } from '@holdfast/backup/node';
+import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { type BackupWorld, DamagedObjectError, type ObjectStore } from '@holdfast/backup';
+import { backupWorld, openPlace, parsePlace, type PlaceAddress } from '@holdfast/backup/node';
 import { ClusterError } from '../cluster-error.ts';
 import { type ConnectionOptions, connectTo, isGateway, type Target, targetOf } from '../connection.ts';
 import { UsageError } from '../usage-error.ts';
@@ -13,33 +13,54 @@ export interface BackupOptions extends ConnectionOptions {
 const KEY_BYTES = 32;
 
 /**
- * Opens a cluster and a directory for its backups. Rows are read from the nodes in their storage format. With the
+ * Opens a cluster and the place of its backups. Rows are read from the nodes in their storage format. With the
  * address of a gateway, the gateway returns the addresses of the nodes, which requires an administrator. The nodes then
  * need the token in `HOLDFAST_CLIENT_TOKEN`.
  */
-export async function withBackups<T>(
-  directory: string,
+export function withBackups<T>(
+  place: string,
   options: BackupOptions,
   work: (world: BackupWorld) => Promise<T>,
 ): Promise<T> {
-  const target = targetOf(options, process.env);
-  const [url, token] = isGateway(target)
-    ? [await nodesOf(target), clientToken()]
-    : [target.url, target.token];
-  const client = await connectTo({ ...target, url, token });
+  return withPlace(place, async (objects) => {
+    const target = targetOf(options, process.env);
+    const [url, token] = isGateway(target)
+      ? [await nodesOf(target), clientToken()]
+      : [target.url, target.token];
+    await using client = await connectTo({ ...target, url, token });
+    return await work(backupWorld(client, objects, keyOf(options.keyFile)));
+  });
+}
+
+/** Opens a directory or a bucket. It needs no cluster, so that it works after a disaster. */
+export async function withPlace<T>(text: string, work: (objects: ObjectStore) => Promise<T>): Promise<T> {
+  const address = addressOf(text);
+  if ('directory' in address && !existsSync(text))
+    throw new UsageError(`${text}: there is no such directory`);
+  const place = await openPlace(address);
   try {
-    return await work(backupWorld(client, openDirectory(directory), keyOf(options.keyFile)));
+    return await work(place.objects);
   } catch (error) {
     throw damageOf(error);
   } finally {
-    await client.close();
+    place.close();
   }
 }
 
-/** Needs no cluster, so that it works after a disaster. */
-export async function backupsOf(directory: string): Promise<ListedBackups> {
-  if (!existsSync(directory)) throw new UsageError(`${directory}: there is no such directory`);
-  return listBackups(openManifests(directory));
+/** Creates the directory of a place. A bucket must exist. */
+export function createPlace(text: string): void {
+  if ('directory' in addressOf(text)) mkdirSync(text, { recursive: true });
+}
+
+function addressOf(text: string): PlaceAddress {
+  try {
+    return parsePlace(text);
+  } catch (error) {
+    // The text is not repeated, because it may contain credentials.
+    throw new UsageError(
+      `the place of the backups: ${error instanceof Error ? error.message : String(error)}`,
+    );
+  }
 }
 
 function damageOf(error: unknown): unknown {

@@ -20,6 +20,7 @@ import {
 import type { SystemRow, SystemRows } from '../format/system-rows.ts';
 import { awaitIndexes, backedUpIndexes } from '../restore/restored-indexes.ts';
 import type { BackupWorld } from '../task.ts';
+import { dropIdentity } from './identity.ts';
 import { execute } from './patience.ts';
 import { fenceWrites } from './write-fence.ts';
 
@@ -145,6 +146,7 @@ export class NewCluster {
     const all = keyspaces.map(({ id }) => ({ id: id as KeyspaceId, own: backedUpIndexes(indexes, id) }));
     const fenced = all.filter(({ own }) => own.some(({ unique }) => unique));
     for (const { id } of fenced) await fenceWrites(cluster, id, UNTIL_LIFTED_MS, signal);
+    await dropIdentity(cluster, signal);
     let last = 0;
     await this.#step('end', 0, (revision) => (last = Math.max(last, revision)));
     for (const keyspace of all) {

@@ -1,4 +1,5 @@
 import { decodeUtf8, utf8 } from '@holdfast/io';
+import { HoldfastError } from '@holdfast/wire';
 import type { BackupInfo } from '../backup-info.ts';
 import type { BackupCipher, BackupCodec } from '../codec.ts';
 import { isObjectName } from '../objects/object-store.ts';
@@ -23,6 +24,8 @@ export interface PartRecord {
 /** The content of a backup. The parts of a keyspace are in key order. */
 export interface Manifest extends BackupInfo {
   readonly compression: BackupCodec['compression'];
+  /** Tells the keys of encrypted backups apart: see {@link keyIdOf}. */
+  readonly keyId?: string | undefined;
   readonly parts: readonly PartRecord[];
 }
 
@@ -34,6 +37,18 @@ export function manifestName(id: string): string {
 export interface ManifestCodec {
   readonly codec: Pick<BackupCodec, 'hash'>;
   readonly cipher?: Pick<BackupCipher, 'sign'> | undefined;
+}
+
+/** A fingerprint of the key, from which the key cannot be computed. Undefined without encryption. */
+export function keyIdOf({ cipher }: Pick<ManifestCodec, 'cipher'>): string | undefined {
+  return cipher?.sign(utf8(''), 'key id').slice(0, 16);
+}
+
+/** The totals that a manifest with these parts states. */
+export function totalsOf(parts: readonly PartRecord[]): Pick<Manifest, 'rows' | 'bytes' | 'storedBytes'> {
+  const sum = (field: 'rows' | 'rowBytes' | 'bytes'): number =>
+    parts.reduce((total, part) => total + part[field], 0);
+  return { rows: sum('rows'), bytes: sum('rowBytes'), storedBytes: sum('bytes') };
 }
 
 /** JSON, the signature of an encrypted backup, and the SHA-256 of the lines before it. */
@@ -48,7 +63,7 @@ export function encodeManifest(manifest: Manifest, { codec, cipher }: ManifestCo
  * With a cipher, only a manifest is accepted that was signed with its key, for this name. Without one, only accidental
  * changes are detected.
  *
- * @throws DamagedObjectError
+ * @throws DamagedObjectError; HoldfastError `HF_BAD_REQUEST` when the backup was made with another key, or without one
  */
 export function decodeManifest(name: string, bytes: Uint8Array, { codec, cipher }: ManifestCodec): Manifest {
   const text = decodeUtf8(bytes) ?? '';
@@ -59,21 +74,56 @@ export function decodeManifest(name: string, bytes: Uint8Array, { codec, cipher 
   }
   const jsonEnd = content.lastIndexOf('}') + 1;
   const json = content.slice(0, jsonEnd);
-  if (cipher !== undefined && content.slice(jsonEnd) !== `\n${cipher.sign(utf8(json), name)}`) {
+  const manifest = parseManifest(name, json);
+  if (cipher === undefined) return manifest;
+  if (manifest.keyId !== keyIdOf({ cipher })) {
+    const problem = manifest.encrypted
+      ? 'is encrypted with another key'
+      : 'is not encrypted, but a key was given';
+    throw new HoldfastError('HF_BAD_REQUEST', { detail: `${manifest.id} ${problem}` });
+  }
+  if (content.slice(jsonEnd) !== `\n${cipher.sign(utf8(json), name)}`) {
     throw new DamagedObjectError(name, 'the manifest is not signed with this key');
   }
-  const { format, ...manifest } = JSON.parse(json) as Manifest & { readonly format: number };
-  if (format !== FORMAT) throw new DamagedObjectError(name, `format ${format} needs a newer release`);
-  if (!manifest.parts.every((part) => isObjectName(part.name))) {
-    throw new DamagedObjectError(name, 'a part has no name of an object');
+  return manifest;
+}
+
+/** The checksum shows only that a manifest is as it was written, not that it was written correctly. */
+function parseManifest(name: string, json: string): Manifest {
+  let problem: string | undefined;
+  try {
+    const { format, ...manifest } = JSON.parse(json) as Manifest & { readonly format: number };
+    problem = format === FORMAT ? inconsistencyOf(name, manifest) : `format ${format} needs a newer release`;
+    if (problem === undefined) return { ...manifest, base: manifest.base };
+  } catch {
+    problem = 'it does not have the fields of a manifest';
   }
-  return { ...manifest, base: manifest.base };
+  throw new DamagedObjectError(name, problem);
+}
+
+function inconsistencyOf(name: string, manifest: Manifest): string | undefined {
+  const { id, identity, createdAtMs, revision, after, base, parts } = manifest;
+  if (manifestName(id) !== name) return `it is the manifest of ${id}`;
+  if (typeof identity !== 'string' || ![createdAtMs, revision, after].every(Number.isSafeInteger)) {
+    return 'it does not have the fields of a manifest';
+  }
+  if (base === id) return 'it is its own base';
+  if (after < 0 || after >= revision || (after === 0) !== (base === undefined)) {
+    return 'its revisions and its base contradict each other';
+  }
+  if (!parts.every((part) => isObjectName(part.name))) return 'a part has no name of an object';
+  if (new Set(parts.map((part) => part.name)).size < parts.length) return 'it lists a part twice';
+  const { rows, bytes, storedBytes } = totalsOf(parts);
+  if (rows === manifest.rows && bytes === manifest.bytes && storedBytes === manifest.storedBytes)
+    return undefined;
+  return `a part is not listed: the parts have ${rows} of ${manifest.rows} rows, and ${storedBytes} of ${manifest.storedBytes} bytes`;
 }
 
 /** The public fields of a manifest. */
-export function infoOf(manifest: Manifest): BackupInfo {
-  const { id, createdAtMs, revision, after, base, cluster, rows, bytes, storedBytes, encrypted } = manifest;
-  return { id, createdAtMs, revision, after, base, cluster, rows, bytes, storedBytes, encrypted };
+export function infoOf(backup: BackupInfo): BackupInfo {
+  const { id, createdAtMs, revision, after, base, cluster, identity, rows, bytes, storedBytes, encrypted } =
+    backup;
+  return { id, createdAtMs, revision, after, base, cluster, identity, rows, bytes, storedBytes, encrypted };
 }
 
 function sha256Of(codec: Pick<BackupCodec, 'hash'>, bytes: Uint8Array): string {

@@ -7,6 +7,11 @@ export function revisionAt(ms: number): number {
   return Math.max(0, (Math.floor(ms) + 1 - REVISION_EPOCH_MS) * REVISIONS_PER_MS - 1);
 }
 
+/** The time of a revision by the clock of the cluster, in milliseconds since 1970. */
+export function timeOf(revision: number): number {
+  return REVISION_EPOCH_MS + Math.floor(revision / REVISIONS_PER_MS);
+}
+
 export function momentOf(revision: number): string {
-  return new Date(REVISION_EPOCH_MS + Math.floor(revision / REVISIONS_PER_MS)).toISOString();
+  return new Date(timeOf(revision)).toISOString();
 }

@@ -3,7 +3,7 @@ import { StoredRowsBuilder, StoredRowsReader } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
 import { backupWorld } from '../platform/backup-world.ts';
 import { DamagedObjectError } from './damaged-object-error.ts';
-import { decodeManifest, encodeManifest, type Manifest } from './manifest.ts';
+import { decodeManifest, encodeManifest, keyIdOf, type Manifest } from './manifest.ts';
 import { encodeBlock, type PartCodec, partHead, readBlocks } from './part.ts';
 
 const NAME = 'parts/backup.1-1';
@@ -110,6 +110,7 @@ describe('a manifest', () => {
     after: 0,
     base: undefined,
     cluster: 'ab',
+    identity: 'ef',
     rows: 3,
     bytes: 4,
     storedBytes: 5,
@@ -125,8 +126,9 @@ describe('a manifest', () => {
     ['of an open backup', open],
     ['of an encrypted one', sealed],
   ])('%s comes back, and is refused with any flipped bit', (_, codec) => {
-    const bytes = encodeManifest(manifest, codec);
-    expect(decodeManifest(PLACE, bytes, codec)).toEqual(manifest);
+    const written = { ...manifest, keyId: keyIdOf(codec) };
+    const bytes = encodeManifest(written, codec);
+    expect(decodeManifest(PLACE, bytes, codec)).toEqual(written);
     for (let at = 0; at < bytes.length; at++) {
       const damaged = bytes.slice();
       damaged[at] ^= 1 << (at % 8);
@@ -136,11 +138,12 @@ describe('a manifest', () => {
 
   it('that was written, changed or moved without the key is rejected with it', () => {
     const signature = 'not signed with this key';
-    const signed = encodeManifest(manifest, sealed);
-    expect(() => decodeManifest('manifests/later', signed, sealed)).toThrow(signature);
-    expect(() => decodeManifest(PLACE, signed, other)).toThrow(signature);
+    const original = { ...manifest, encrypted: true, keyId: keyIdOf(sealed) };
+    const signed = encodeManifest(original, sealed);
+    expect(() => decodeManifest('manifests/later', signed, sealed)).toThrow(DamagedObjectError);
+    expect(() => decodeManifest(PLACE, signed, other)).toThrow('is encrypted with another key');
     // The stranger can compute every checksum, but no signature.
-    const changed = { ...manifest, parts: [] };
+    const changed = { ...original, parts: [], rows: 0, bytes: 0, storedBytes: 0 };
     const resigned = (text: string): Uint8Array => {
       const hash = open.codec.hash();
       hash.update(utf8(text));

@@ -1,7 +1,8 @@
 import type { AbortSignalLike } from '@holdfast/client';
-import { concatBytes } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
-import { isObjectName, MissingObjectError, type ObjectStore } from '../objects/object-store.ts';
+import type { BackupInfo } from '../backup-info.ts';
+import { isObjectName, type ObjectStore } from '../objects/object-store.ts';
+import { readObject } from '../objects/whole-objects.ts';
 import { DamagedObjectError } from './damaged-object-error.ts';
 import {
   decodeManifest,
@@ -16,43 +17,35 @@ export interface ManifestSource extends ManifestCodec {
   readonly objects: ObjectStore;
 }
 
-/** Ids of complete backups, the oldest first. */
-export async function backupIds(
-  { objects }: Pick<ManifestSource, 'objects'>,
+/**
+ * @returns undefined when there is no such backup
+ * @throws as {@link decodeManifest}
+ */
+export async function findManifest(
+  source: ManifestSource,
+  id: string,
   signal?: AbortSignalLike,
-): Promise<string[]> {
-  const prefix = manifestName('');
-  const ids: string[] = [];
-  for await (const { name } of objects.list(prefix, signal)) ids.push(name.slice(prefix.length));
-  return ids;
+): Promise<Manifest | undefined> {
+  const name = manifestName(id);
+  if (!isObjectName(name)) return undefined;
+  const bytes = await readObject(source.objects, name, MANIFEST_BYTES_MAX, signal);
+  return bytes === undefined ? undefined : decodeManifest(name, bytes, source);
 }
 
-/** @throws HoldfastError `HF_NOT_FOUND`; DamagedObjectError */
+/** @throws HoldfastError `HF_NOT_FOUND`; as {@link decodeManifest} */
 export async function readManifest(
   source: ManifestSource,
   id: string,
   signal?: AbortSignalLike,
 ): Promise<Manifest> {
-  const name = manifestName(id);
-  const none = `there is no backup ${JSON.stringify(id)}`;
-  if (!isObjectName(name)) throw new HoldfastError('HF_NOT_FOUND', { detail: none });
-  const chunks: Uint8Array[] = [];
-  let length = 0;
-  try {
-    for await (const chunk of source.objects.get(name, undefined, signal)) {
-      chunks.push(chunk);
-      length += chunk.length;
-      if (length > MANIFEST_BYTES_MAX) throw new DamagedObjectError(name, 'the manifest is too large');
-    }
-  } catch (error) {
-    if (!(error instanceof MissingObjectError)) throw error;
-    throw new HoldfastError('HF_NOT_FOUND', { detail: none, cause: error });
-  }
-  return decodeManifest(name, concatBytes(chunks), source);
+  const manifest = await findManifest(source, id, signal);
+  if (manifest !== undefined) return manifest;
+  throw new HoldfastError('HF_NOT_FOUND', { detail: `there is no backup ${JSON.stringify(id)}` });
 }
 
 /**
- * Reads the manifests of a backup and of those that it is based on, the complete backup first.
+ * Reads the manifests of a backup and of those that it is based on, the full backup first. Revisions decrease along a
+ * chain, so it cannot be a cycle.
  *
  * @throws HoldfastError `HF_NOT_FOUND`; DamagedObjectError
  */
@@ -63,11 +56,19 @@ export async function readChain(
 ): Promise<readonly Manifest[]> {
   const chain = [await readManifest(source, id, signal)];
   while (chain[0].base !== undefined) {
-    const base = await readManifest(source, chain[0].base, signal);
-    if (base.revision !== chain[0].after) {
-      throw new DamagedObjectError(manifestName(chain[0].id), `it does not go on from ${base.id}`);
-    }
+    const base = await findManifest(source, chain[0].base, signal);
+    const damage = brokenLink(chain[0], base);
+    if (damage !== undefined || base === undefined) throw damage;
     chain.unshift(base);
   }
   return chain;
+}
+
+/** Undefined for a full backup, and for an increment that continues exactly where `base` ends. */
+export function brokenLink(backup: BackupInfo, base: BackupInfo | undefined): DamagedObjectError | undefined {
+  if (backup.base === undefined) return undefined;
+  if (base?.revision === backup.after && base.identity === backup.identity) return undefined;
+  const problem =
+    base === undefined ? `its base ${backup.base} is missing` : `it does not continue its base ${base.id}`;
+  return new DamagedObjectError(manifestName(backup.id), problem);
 }

@@ -1,7 +1,13 @@
 import type { AbortSignalLike } from '@holdfast/client';
 import { assert, type Disk, DiskError, type DiskFile, directoryOf, isDiskFull, joinPath } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
-import { isObjectName, MissingObjectError, type ObjectStore, type StoredObject } from './object-store.ts';
+import {
+  isObjectName,
+  MissingObjectError,
+  type ObjectStore,
+  type StoredObject,
+  type UnfinishedUpload,
+} from './object-store.ts';
 
 const READ_BYTES = 1024 * 1024;
 /** Prefix of unfinished files. Names of objects never begin with it. */
@@ -64,14 +70,7 @@ export class DirectoryStore implements ObjectStore {
   async *list(prefix: string, signal?: AbortSignalLike): AsyncGenerator<StoredObject> {
     const [folder, beginning] = prefix.split('/');
     assert(beginning !== undefined, 'a listing names a folder');
-    let names: readonly string[];
-    try {
-      names = await this.#disk.list(joinPath(this.#directory, folder));
-    } catch (error) {
-      if (isMissing(error)) return;
-      throw error;
-    }
-    for (const file of names) {
+    for (const file of await this.#files(folder)) {
       const name = `${folder}/${file}`;
       if (!file.startsWith(beginning) || !isObjectName(name)) continue;
       throwIfAborted(signal);
@@ -85,6 +84,26 @@ export class DirectoryStore implements ObjectStore {
     if (await this.#remove(path)) await this.#disk.syncDirectory(directoryOf(path));
   }
 
+  async uploads(prefix: string): Promise<readonly UnfinishedUpload[]> {
+    const [folder, beginning] = prefix.split('/');
+    return (await this.#files(folder))
+      .filter((file) => file.startsWith(UNFINISHED + beginning))
+      .map((file) => ({
+        name: `${folder}/${file.slice(UNFINISHED.length)}`,
+        discard: async () => void (await this.#remove(joinPath(this.#directory, folder, file))),
+      }))
+      .filter(({ name }) => isObjectName(name));
+  }
+
+  async #files(folder: string): Promise<readonly string[]> {
+    try {
+      return await this.#disk.list(joinPath(this.#directory, folder));
+    } catch (error) {
+      if (isMissing(error)) return [];
+      throw error;
+    }
+  }
+
   #pathOf(name: string): string {
     assert(isObjectName(name), 'an object has a name of two parts');
     return joinPath(this.#directory, name);
@@ -92,7 +111,7 @@ export class DirectoryStore implements ObjectStore {
 
   async #open(name: string): Promise<DiskFile> {
     try {
-      return await this.#disk.open(this.#pathOf(name), 'never');
+      return await this.#disk.open(this.#pathOf(name), 'read-only');
     } catch (error) {
       throw isMissing(error) ? new MissingObjectError(name, { cause: error }) : error;
     }

@@ -25,10 +25,22 @@ export interface ObjectStore {
     range?: { readonly start: number; readonly end: number },
     signal?: AbortSignalLike,
   ): AsyncIterable<Uint8Array>;
-  /** Complete objects, sorted by name. @param prefix `folder/`, or `folder/` and the beginning of a file name */
+  /**
+   * Complete objects, in any order: `rclone serve s3` 1.73 and SeaweedFS 4.18 do not sort as S3 does.
+   *
+   * @param prefix `folder/`, or `folder/` and the beginning of a file name
+   */
   list(prefix: string, signal?: AbortSignalLike): AsyncIterable<StoredObject>;
   /** Has no effect when the object does not exist. */
   delete(name: string, signal?: AbortSignalLike): Promise<void>;
+  /** The objects whose `put` has begun and not ended, in any process. */
+  uploads?(prefix: string, signal?: AbortSignalLike): Promise<readonly UnfinishedUpload[]>;
+}
+
+export interface UnfinishedUpload {
+  readonly name: string;
+  /** Frees its space. A process that is still writing it fails. */
+  discard(signal?: AbortSignalLike): Promise<void>;
 }
 
 export interface StoredObject {

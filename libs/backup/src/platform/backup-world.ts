@@ -3,12 +3,13 @@ import { constants, zstdCompress, zstdDecompress } from 'node:zlib';
 import { promisify } from 'node:util';
 import type { Client } from '@holdfast/client';
 import { concatBytes, Prng, utf8 } from '@holdfast/io';
-import { FileDisk, nodeKernels, SystemClock, systemRandomSeed } from '@holdfast/io-node';
+import { nodeKernels, SystemClock, systemRandomSeed } from '@holdfast/io-node';
 import type { BackupCipher, BackupCodec } from '../codec.ts';
-import type { ManifestSource } from '../format/read-manifests.ts';
-import { DirectoryStore } from '../objects/directory-store.ts';
 import type { ObjectStore } from '../objects/object-store.ts';
+import type { Repository } from '../repository/lock.ts';
 import type { BackupWorld } from '../task.ts';
+
+export { type BackupPlace, openDirectory, openPlace, parsePlace, type PlaceAddress } from './backup-place.ts';
 
 const compress = promisify(zstdCompress);
 const decompress = promisify(zstdDecompress);
@@ -74,14 +75,9 @@ function cipherOf(key: Uint8Array): BackupCipher {
   };
 }
 
-/** A directory of this machine. */
-export function openDirectory(path: string): ObjectStore {
-  return new DirectoryStore(new FileDisk(), path);
-}
-
-/** A directory of this machine, for listing backups without a cluster. */
-export function openManifests(path: string): ManifestSource {
-  return { objects: openDirectory(path), codec };
+/** The environment for listing and deleting backups, which needs no cluster. */
+export function repositoryOf(objects: ObjectStore): Repository {
+  return { objects, clock: new SystemClock(), random: new Prng(systemRandomSeed()), codec };
 }
 
 /**
@@ -91,12 +87,5 @@ export function openManifests(path: string): ManifestSource {
  * @param key of the operator, 32 bytes; with it, backups are encrypted, and only encrypted ones can be read
  */
 export function backupWorld(client: Client, objects: ObjectStore, key?: Uint8Array): BackupWorld {
-  return {
-    client,
-    objects,
-    clock: new SystemClock(),
-    random: new Prng(systemRandomSeed()),
-    codec,
-    cipher: key === undefined ? undefined : cipherOf(key),
-  };
+  return { ...repositoryOf(objects), client, cipher: key === undefined ? undefined : cipherOf(key) };
 }

@@ -5,7 +5,8 @@ import { keptBackups, type KeepRules } from './kept-backups.ts';
 function backupsOf(...names: readonly string[]) {
   return names.map((name) => {
     const [id, base] = name.split(' on ');
-    return { id, createdAtMs: Date.parse(`${id}:00Z`), base };
+    const createdAtMs = Date.parse(`${id}:00Z`);
+    return { id, createdAtMs, revision: createdAtMs, base };
   });
 }
 

@@ -14,28 +14,32 @@ const DAY_MS = 24 * 60 * 60 * 1000;
 /** 1 January 1970 was a Thursday. */
 const DAYS_SINCE_MONDAY = 3;
 
-type Period = (ms: number) => number;
+type Period = (ms: number, revision: number) => number;
 const PERIODS: Readonly<Record<keyof KeepRules, Period>> = {
-  last: (ms) => ms,
+  last: (_, revision) => revision,
   daily: (ms) => Math.floor(ms / DAY_MS),
   weekly: (ms) => Math.floor((ms / DAY_MS + DAYS_SINCE_MONDAY) / 7),
   monthly: (ms) => new Date(ms).getUTCFullYear() * 12 + new Date(ms).getUTCMonth(),
 };
 
 /**
- * Ids of the backups that the rules keep, of one cluster. Always has the newest one, and every backup that a kept
- * increment is based on.
+ * Ids of the backups that the rules keep, of one cluster. It always has the newest one by revision, the newest full
+ * one, which later increments extend, and every backup that a kept increment is based on.
  */
 export function keptBackups(
-  backups: readonly Pick<BackupInfo, 'id' | 'createdAtMs' | 'base'>[],
+  backups: readonly Pick<BackupInfo, 'id' | 'createdAtMs' | 'revision' | 'base'>[],
   rules: KeepRules,
 ): ReadonlySet<string> {
-  const newestFirst = backups.toSorted((a, b) => b.createdAtMs - a.createdAtMs);
-  const kept = new Set(newestFirst.slice(0, 1).map(({ id }) => id));
+  const newestFirst = backups.toSorted((a, b) => b.revision - a.revision);
+  const kept = new Set(
+    [newestFirst.at(0), newestFirst.find(({ base }) => base === undefined)].flatMap(
+      (backup) => backup?.id ?? [],
+    ),
+  );
   for (const [rule, periodOf] of Object.entries(PERIODS) as [keyof KeepRules, Period][]) {
     const seen = new Set<number>();
-    for (const { id, createdAtMs } of newestFirst) {
-      const period = periodOf(createdAtMs);
+    for (const { id, createdAtMs, revision } of newestFirst) {
+      const period = periodOf(createdAtMs, revision);
       if (seen.has(period)) continue;
       if (seen.size >= (rules[rule] ?? 0)) break;
       seen.add(period);

@@ -1,9 +1,12 @@
 import type { AbortSignalLike } from '@holdfast/client';
-import type { Clock } from '@holdfast/io';
-import { backupOfPart, beginOf, partsOf } from '../format/backup-id.ts';
+import { HoldfastError } from '@holdfast/wire';
+import type { BackupInfo } from '../backup-info.ts';
+import { backupOfPart, beginOf, PARTS, partsOf } from '../format/backup-id.ts';
 import { manifestName } from '../format/manifest.ts';
-import { listBackups } from '../list-backups.ts';
-import type { ManifestSource } from '../format/read-manifests.ts';
+import { listNames } from '../objects/whole-objects.ts';
+import { type Catalog, readCatalog } from '../repository/catalog.ts';
+import { readLocks, type Repository, RepositoryLock } from '../repository/lock.ts';
+import type { TaskOptions } from '../task.ts';
 import { keptBackups, type KeepRules } from './kept-backups.ts';
 
 /** An interrupted backup can be continued for so long. After that, its parts are removed. */
@@ -15,41 +18,121 @@ export interface RemovedBackups {
 }
 
 /**
- * Removes the backups of a cluster that no rule keeps, and parts of backups that were never completed. Backups of other
- * clusters stay. Can be interrupted at any time: no remaining backup lacks a part or a base.
+ * Removes the backups of a cluster that no rule keeps, and the parts of backups that were never completed. What another
+ * process is using stays, and so do the backups of other clusters. A damaged backup stays and counts for no rule. The
+ * task can be interrupted at any time: no remaining backup lacks a part or a base.
  *
- * @throws DamagedObjectError for a damaged manifest: nothing is removed then
+ * @param made the backup that was just made, which stays. It gives the cluster and the current time
+ * @throws DamagedObjectError for a manifest that cannot be read: nothing is removed then
  */
 export async function removeBackups(
-  {
-    objects,
-    codec,
-    clock,
-  }: Pick<ManifestSource, 'objects' | 'codec'> & { readonly clock: Pick<Clock, 'wallMs'> },
-  cluster: string,
+  repository: Repository,
+  made: Pick<BackupInfo, 'id' | 'identity' | 'createdAtMs'>,
   rules: KeepRules,
+  { signal, onWarning }: Pick<TaskOptions, 'signal' | 'onWarning'> = {},
+): Promise<RemovedBackups> {
+  const catalog = await readCatalog(repository, signal);
+  const [unreadable] = catalog.unreadable.values();
+  if (unreadable !== undefined) throw unreadable;
+  const own = catalog.entries.filter(({ identity }) => identity === made.identity);
+  for (const { id, damage } of own) {
+    if (damage !== undefined) onWarning?.(`${id} is damaged and counts for no rule: ${damage.message}`);
+  }
+  const sound = own.filter(({ damage }) => damage === undefined);
+  const kept = keptBackups(sound, rules);
+  const expired = sound.map(({ id }) => id).filter((id) => !kept.has(id) && id !== made.id);
+  const abandoned = await abandonedBefore(repository, catalog, made.createdAtMs - UNFINISHED_MS_MAX, signal);
+  const unneeded = withoutBases(catalog, new Set([...expired, ...abandoned]));
+  const removed = await deleteUnused(repository, catalog, unneeded, signal);
+  for (const id of expired) {
+    if (unneeded.has(id) && !removed.includes(id)) onWarning?.(`${id} is in use and was not deleted.`);
+  }
+  return { removed: removed.filter((id) => !abandoned.has(id)) };
+}
+
+/**
+ * Deletes backups by name, also damaged ones and those of other clusters.
+ *
+ * @throws HoldfastError `HF_NOT_FOUND`; `HF_CONFLICT` when one is in use or the base of a backup that stays. Nothing is
+ * deleted then
+ */
+export async function deleteBackups(
+  repository: Repository,
+  ids: readonly string[],
   signal?: AbortSignalLike,
 ): Promise<RemovedBackups> {
-  const { backups: all, damaged } = await listBackups({ objects, codec }, signal);
-  if (damaged.length > 0) throw damaged[0];
-  const own = all.filter((backup) => backup.cluster === cluster);
-  const kept = keptBackups(own, rules);
-  // An increment is deleted before its base, and a manifest before its parts.
-  const removed = own
-    .map(({ id }) => id)
-    .filter((id) => !kept.has(id))
-    .reverse();
-  for (const id of removed) {
-    await objects.delete(manifestName(id), signal);
-    for await (const { name } of objects.list(partsOf(id), signal)) await objects.delete(name, signal);
+  const catalog = await readCatalog(repository, signal);
+  const { entries, unreadable } = catalog;
+  const unknown = ids.find((id) => !unreadable.has(id) && !entries.some((entry) => entry.id === id));
+  if (unknown !== undefined) {
+    throw new HoldfastError('HF_NOT_FOUND', { detail: `there is no backup ${JSON.stringify(unknown)}` });
   }
-  const complete = new Set(all.map(({ id }) => id));
-  const unfinishedSinceMs = clock.wallMs() - UNFINISHED_MS_MAX;
-  for await (const { name } of objects.list('parts/', signal)) {
-    const id = backupOfPart(name);
-    const beganAtMs = beginOf(id);
-    if (complete.has(id) || beganAtMs === undefined || beganAtMs > unfinishedSinceMs) continue;
-    await objects.delete(name, signal);
-  }
+  const removed = await deleteUnused(repository, catalog, new Set(ids), signal, (id) => {
+    const detail = `${id} is in use, or a backup that stays builds on it`;
+    throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
+  });
   return { removed };
+}
+
+/** The ids of backups that began before a time and have parts or a lock, but no manifest. */
+async function abandonedBefore(
+  repository: Repository,
+  { entries }: Catalog,
+  beforeMs: number,
+  signal: AbortSignalLike | undefined,
+): Promise<ReadonlySet<string>> {
+  const parts = await listNames(repository.objects, PARTS, signal);
+  const locks = await readLocks(repository, signal);
+  const ids = new Set([...parts.map(backupOfPart), ...locks.flatMap(({ backups }) => backups)]);
+  for (const { id } of entries) ids.delete(id);
+  return new Set([...ids].filter((id) => (beginOf(id) ?? beforeMs) < beforeMs));
+}
+
+/** Those of `ids` that no remaining backup builds on. */
+function withoutBases({ entries }: Catalog, ids: ReadonlySet<string>): ReadonlySet<string> {
+  const unneeded = new Set(ids);
+  for (const { id, base } of entries.toReversed()) {
+    if (base !== undefined && !unneeded.has(id)) unneeded.delete(base);
+  }
+  return unneeded;
+}
+
+/**
+ * @param before the catalog from which `ids` were chosen; a backup that was completed since then stays
+ * @param onNeeded called before the first deletion for each backup that must stay
+ * @returns the ids of the deleted backups, the newest first
+ */
+async function deleteUnused(
+  repository: Repository,
+  before: Catalog,
+  ids: ReadonlySet<string>,
+  signal: AbortSignalLike | undefined,
+  onNeeded?: (id: string) => void,
+): Promise<readonly string[]> {
+  if (ids.size === 0) return [];
+  const { objects } = repository;
+  const known = new Set(before.entries.map(({ id }) => id));
+  const lock = await RepositoryLock.take(repository, 'delete', ids, signal);
+  try {
+    const inUse = await lock.backupsInUse(signal);
+    // A process that has released its lock by now has left its manifest, so the catalog is read after the locks.
+    const catalog = await readCatalog(repository, signal);
+    const complete = catalog.entries.map(({ id }) => id);
+    const isNew = (id: string): boolean => complete.includes(id) && !known.has(id);
+    const unused = withoutBases(catalog, new Set([...ids].filter((id) => !inUse.has(id) && !isNew(id))));
+    for (const id of ids) if (!unused.has(id)) onNeeded?.(id);
+    // An increment is deleted before its base, and a manifest before its parts.
+    const removed = [...unused].sort((a, b) => complete.indexOf(b) - complete.indexOf(a));
+    for (const id of removed) {
+      if (!lock.isHeld) {
+        const detail = 'the lock for deleting backups could not be renewed in time: run the command again';
+        throw new HoldfastError('HF_UNAVAILABLE', { detail });
+      }
+      await objects.delete(manifestName(id), signal);
+      for (const name of await listNames(objects, partsOf(id), signal)) await objects.delete(name, signal);
+    }
+    return removed;
+  } finally {
+    await lock.release();
+  }
 }

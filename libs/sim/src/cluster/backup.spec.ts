@@ -94,7 +94,7 @@ describe('a backup', () => {
       const target = new World(seed + 100, objects);
       // Not before there are leaders: the clusters are different ones, and so are their clocks.
       await target.within(target.client.ready(PATIENCE_MS));
-      await target.withPowerLoss(restoreBackup(target.backups), 5 * seed);
+      await target.withPowerLoss(restoreBackup(target.backups, { fromCluster: backup.identity }), 5 * seed);
       for (const keyspace of ['default', 'users']) {
         const expected = await source.rows(keyspace, increment.revision);
         expect(expected.length).toBeGreaterThanOrEqual(ROWS - 1);
@@ -215,6 +215,7 @@ describe('a backup', () => {
     let hasWritten = false;
     const slow: ObjectStore = {
       async put(name, ...asked) {
+        if (!name.startsWith('parts/')) return objects.put(name, ...asked);
         writing.resolve();
         await late.promise;
         await objects.put(name, ...asked);
@@ -275,7 +276,7 @@ describe('a backup', () => {
     await source.within(source.client.keyspace('default').set('k', 'v'));
     const { id: backup } = await source.within(createBackup(source.backups), PATIENCE_MS);
     await source.within(source.client.keyspaces.create('later'));
-    await source.within(createBackup(source.backups), PATIENCE_MS);
+    const later = await source.within(createBackup(source.backups), PATIENCE_MS);
 
     const target = new World(2, objects);
     await target.within(target.client.ready(PATIENCE_MS));
@@ -289,7 +290,7 @@ describe('a backup', () => {
       list: (...asked) => objects.list(...asked),
       delete: (name) => objects.delete(name),
     };
-    const interrupted = restoreBackup({ ...target.backups, objects: failing });
+    const interrupted = restoreBackup({ ...target.backups, objects: failing }, { backup: later.id });
     await expect(target.within(interrupted, PATIENCE_MS)).rejects.toThrow('out of reach');
     const names = async (): Promise<readonly string[]> =>
       (await target.within(target.client.keyspaces.list())).map(({ name }) => name);
@@ -343,11 +344,11 @@ describe('a backup', () => {
     const users = source.client.keyspace('users', json<User>());
     const keys = ['ann', 'kim', 'zoe'];
     for (const key of keys) await source.within(users.set(key, { mail: `${key}@x` }));
-    await source.within(createBackup(source.backups), PATIENCE_MS);
+    const { id: backup } = await source.within(createBackup(source.backups), PATIENCE_MS);
 
     const target = new World(2, objects);
     await target.within(target.client.ready(PATIENCE_MS));
-    await target.within(restoreBackup(target.backups), PATIENCE_MS);
+    await target.within(restoreBackup(target.backups, { backup }), PATIENCE_MS);
     const copy = { part: { keyspace: 'users', to: 'copy' } };
     await source.within(restoreBackup(source.backups, copy), PATIENCE_MS);
     for (const [world, keyspace] of [
@@ -382,11 +383,11 @@ describe('a backup', () => {
     const record = { keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId, key: utf8('api-key/1') };
     const source = new World(1, objects);
     await source.within(source.client.execute({ kind: OpKind.put, ...record, value: utf8('{}') }));
-    await source.within(createBackup(source.backups));
+    const { id: backup } = await source.within(createBackup(source.backups));
     for (const apiKeys of [false, true]) {
       const target = new World(2, objects);
       await target.within(target.client.ready(PATIENCE_MS));
-      await target.within(restoreBackup(target.backups, { apiKeys }), PATIENCE_MS);
+      await target.within(restoreBackup(target.backups, { backup, apiKeys }), PATIENCE_MS);
       const { found } = await target.within(target.client.execute({ kind: OpKind.get, ...record }));
       expect(found).toBe(apiKeys);
     }

@@ -74,10 +74,10 @@ it('a backup has what any replica of a leaderless keyspace had, and restores it 
 
   // An increment has no deleted key of its base.
   await source.within(carts.delete('c', { consistency: 'all' }));
-  await source.within(createBackup(backups, { incremental: true }), PATIENCE_MS);
+  const { id: backup } = await source.within(createBackup(backups, { incremental: true }), PATIENCE_MS);
   const target = new BackupCluster(2, objects);
   await target.within(target.client.ready(PATIENCE_MS));
-  await target.within(restoreBackup(target.backups), PATIENCE_MS);
+  await target.within(restoreBackup(target.backups, { backup }), PATIENCE_MS);
   await target.pass(1000);
   const [, ...merging] = expected;
   expect(await target.within(seen(target.client))).toEqual([[['a', 'new']], ...merging]);

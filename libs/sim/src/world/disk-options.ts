@@ -49,7 +49,7 @@ export function isMutation(operation: DiskOperation): boolean {
     case 'space':
       return false;
     case 'open':
-      return operation.detail !== 'never';
+      return operation.detail !== 'never' && operation.detail !== 'read-only';
     default:
       return true;
   }

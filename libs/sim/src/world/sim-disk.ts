@@ -136,12 +136,13 @@ export class SimDisk implements Disk {
     this.#locks.clear();
   }
 
-  open(path: string, create: 'never' | 'if-missing' | 'exclusive'): Promise<DiskFile> {
+  open(path: string, create: 'never' | 'if-missing' | 'exclusive' | 'read-only'): Promise<DiskFile> {
     return this.run(operationOf('open', path, 0, 0, create), () => {
       let inode = this.#image.find(path);
       if (this.#image.isDirectory(path))
         throw new DiskError('EINVAL', 'open', path, { detail: 'a directory' });
-      if (inode === undefined && create === 'never') throw new DiskError('ENOENT', 'open', path);
+      if (inode === undefined && (create === 'never' || create === 'read-only'))
+        throw new DiskError('ENOENT', 'open', path);
       if (inode !== undefined && create === 'exclusive') throw new DiskError('EEXIST', 'open', path);
       if (this.#openFiles >= (this.#options.openFilesMax ?? Number.MAX_SAFE_INTEGER)) {
         throw new DiskError('EMFILE', 'open', path);

@@ -30,6 +30,7 @@ export const backupSchema = z.object({
   id: z.string(),
   created_at: time.describe('It shows the cluster as it was then.'),
   revision: z.int(),
+  identity: z.string().describe('The random identity of the cluster that made it.'),
   base: z.string().optional().describe('Of an increment: the backup that it builds on.'),
   rows: z.int(),
   bytes: z.int().describe('Keys and values.'),
@@ -50,9 +51,9 @@ export const provenSchema = z.object({
 export type ProvenJson = z.output<typeof provenSchema>;
 
 export function backupJson(backup: BackupInfo): BackupJson {
-  const { id, createdAtMs, revision, base, rows, bytes, storedBytes, encrypted } = backup;
+  const { id, createdAtMs, revision, identity, base, rows, bytes, storedBytes, encrypted } = backup;
   const created_at = new Date(createdAtMs).toISOString();
-  return { id, created_at, revision, base, rows, bytes, stored_bytes: storedBytes, encrypted };
+  return { id, created_at, revision, identity, base, rows, bytes, stored_bytes: storedBytes, encrypted };
 }
 
 export function provenJson({ createdAtMs, provenAtMs, restoreMs, ...rest }: ProvenBackup): ProvenJson {

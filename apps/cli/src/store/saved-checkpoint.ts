@@ -1,0 +1,50 @@
+import { type BackupWorld, type Json, readObject, writeObject } from '@holdfast/backup';
+import { decodeUtf8, utf8 } from '@holdfast/io';
+import { UsageError } from '../usage-error.ts';
+
+const BYTES_MAX = 256 * 1024 * 1024;
+
+/**
+ * The progress of a backup or restore, stored with the backups so that any machine can resume the task. It contains
+ * keys of rows, so it is encrypted if the backups are.
+ */
+export class SavedCheckpoint {
+  readonly #world: BackupWorld;
+  readonly #what: string;
+  readonly #name: string;
+  /** Whether the stored checkpoint is of this task. */
+  isStored = false;
+
+  constructor(world: BackupWorld, what: 'backup' | 'restore') {
+    this.#world = world;
+    this.#what = what;
+    this.#name = `checkpoints/${what}-${world.client.sight?.cluster ?? ''}`;
+  }
+
+  /** @throws UsageError when there is none, or when it was written with another key */
+  async read(signal: AbortSignal): Promise<Json> {
+    const { objects, cipher } = this.#world;
+    const stored = await readObject(objects, this.#name, BYTES_MAX, signal);
+    if (stored === undefined) throw new UsageError(`no ${this.#what} of this cluster was interrupted here`);
+    const bytes = cipher === undefined ? stored : cipher.open(stored, this.#name);
+    try {
+      const checkpoint = JSON.parse((bytes && decodeUtf8(bytes)) ?? '') as Json;
+      this.isStored = true;
+      return checkpoint;
+    } catch {
+      throw new UsageError(`${this.#name} is damaged, or the interrupted ${this.#what} used another key`);
+    }
+  }
+
+  async write(checkpoint: Json, signal: AbortSignal): Promise<void> {
+    const { objects, cipher } = this.#world;
+    const bytes = utf8(JSON.stringify(checkpoint));
+    await writeObject(objects, this.#name, cipher?.seal(bytes, this.#name) ?? bytes, signal);
+    this.isStored = true;
+  }
+
+  async remove(signal: AbortSignal): Promise<void> {
+    if (this.isStored) await this.#world.objects.delete(this.#name, signal);
+    this.isStored = false;
+  }
+}

@@ -1,0 +1,51 @@
+/**
+ * The identity of a cluster says whose backups are whose. The configured cluster id cannot: operators copy it, and a
+ * cluster that is rebuilt from the same configuration has the same id and none of the data.
+ *
+ * An identity is 16 random hexadecimal digits in a system record. It names one history of revisions, like a timeline of
+ * PostgreSQL, so a restore must never copy the record.
+ */
+import { SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
+import type { AbortSignalLike } from '@holdfast/client';
+import { decodeUtf8, type KeyspaceId, utf8 } from '@holdfast/io';
+import { Condition, HoldfastError, OpKind } from '@holdfast/wire';
+import { randomHex } from '../format/backup-id.ts';
+import type { BackupWorld } from '../task.ts';
+import { execute } from './patience.ts';
+
+const RECORD = { keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId, key: utf8('cluster-identity') };
+const DIGITS = 16;
+
+type Cluster = Pick<BackupWorld, 'client' | 'clock'>;
+
+/** Undefined when the cluster has not needed an identity yet, and so has no backups. */
+export async function readIdentity(cluster: Cluster, signal?: AbortSignalLike): Promise<string | undefined> {
+  const { found, value } = await execute(cluster, { kind: OpKind.get, ...RECORD }, signal);
+  return found ? decodeUtf8(value) : undefined;
+}
+
+/** The identity of the cluster, which is drawn on the first call. */
+export async function ensureIdentity(
+  cluster: Cluster & Pick<BackupWorld, 'random'>,
+  signal: AbortSignalLike | undefined,
+): Promise<string> {
+  const known = await readIdentity(cluster, signal);
+  if (known !== undefined) return known;
+  const drawn = randomHex(cluster.random, DIGITS);
+  try {
+    const put = { kind: OpKind.put, ...RECORD, value: utf8(drawn), condition: Condition.absent };
+    await execute(cluster, put, signal);
+    return drawn;
+  } catch (error) {
+    if (!(error instanceof HoldfastError) || error.code !== 'HF_PRECONDITION_FAILED') throw error;
+    return ensureIdentity(cluster, signal);
+  }
+}
+
+/**
+ * Begins a new history. Rows that were restored with their old revisions are in no increment, so no backup from before
+ * may be extended.
+ */
+export async function dropIdentity(cluster: Cluster, signal: AbortSignalLike | undefined): Promise<void> {
+  await execute(cluster, { kind: OpKind.delete, ...RECORD }, signal);
+}

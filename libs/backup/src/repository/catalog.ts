@@ -1,0 +1,107 @@
+import type { AbortSignalLike } from '@holdfast/client';
+import type { BackupInfo } from '../backup-info.ts';
+import { PARTS } from '../format/backup-id.ts';
+import { DamagedObjectError } from '../format/damaged-object-error.ts';
+import { infoOf, type Manifest, manifestName } from '../format/manifest.ts';
+import { brokenLink, findManifest, type ManifestSource } from '../format/read-manifests.ts';
+import { listNames, listSizes } from '../objects/whole-objects.ts';
+
+/** How often the repository is read while other processes change it. */
+const READS_MAX = 3;
+
+export interface CatalogEntry extends BackupInfo {
+  readonly keyId: string | undefined;
+  /** The id of the full backup at the start of its chain. */
+  readonly root: string;
+  /** Why it cannot be restored: a part or a base is missing. Undefined when all objects are there. */
+  readonly damage: DamagedObjectError | undefined;
+}
+
+/** What a repository holds, of all clusters that use it. */
+export interface Catalog {
+  /** In ascending order of revisions, so a base precedes its increments. */
+  readonly entries: readonly CatalogEntry[];
+  /** The manifests that cannot be read, by the id of their backup. */
+  readonly unreadable: ReadonlyMap<string, DamagedObjectError>;
+}
+
+type Source = Pick<ManifestSource, 'objects' | 'codec'>;
+
+/**
+ * Reads all manifests, and checks that their parts and bases exist. It needs no key and takes no lock, so a backup can
+ * be gone by the time it is used.
+ */
+export async function readCatalog({ objects, codec }: Source, signal?: AbortSignalLike): Promise<Catalog> {
+  const prefix = manifestName('');
+  let names = await listNames(objects, prefix, signal);
+  for (let reads = 1; ; reads++) {
+    const ids = names.map((name) => name.slice(prefix.length));
+    const catalog = await readEntries({ objects, codec }, ids, signal);
+    const isSound = catalog.entries.filter(({ damage }) => damage === undefined).length === ids.length;
+    if (isSound || reads === READS_MAX) return catalog;
+    // A backup that is being deleted looks damaged, and the backup that replaces it may not have been listed.
+    const before = names;
+    names = await listNames(objects, prefix, signal);
+    if (names.join() === before.join()) return catalog;
+  }
+}
+
+async function readEntries(
+  source: Source,
+  ids: readonly string[],
+  signal: AbortSignalLike | undefined,
+): Promise<Catalog> {
+  // Parts are written before their manifest, so they are listed after it.
+  const sizes = await listSizes(source.objects, PARTS, signal);
+  const found: CatalogEntry[] = [];
+  const unreadable = new Map<string, DamagedObjectError>();
+  for (const id of ids) {
+    try {
+      const manifest = await findManifest(source, id, signal);
+      if (manifest === undefined) continue;
+      found.push({
+        ...infoOf(manifest),
+        keyId: manifest.keyId,
+        root: id,
+        damage: missingPart(manifest, sizes),
+      });
+    } catch (error) {
+      if (!(error instanceof DamagedObjectError)) throw error;
+      unreadable.set(id, error);
+    }
+  }
+  const entries = new Map<string, CatalogEntry>();
+  for (const entry of found.sort((a, b) => a.revision - b.revision)) {
+    const base = entry.base === undefined ? undefined : entries.get(entry.base);
+    const inherited =
+      base?.damage && new DamagedObjectError(manifestName(entry.id), `its base ${base.id} is damaged`);
+    const damage = entry.damage ?? brokenLink(entry, base) ?? inherited;
+    entries.set(entry.id, { ...entry, root: base?.root ?? entry.id, damage });
+  }
+  return { entries: [...entries.values()], unreadable };
+}
+
+/** The first part of a backup that is absent from a listing, or has another size. */
+export function missingPart(
+  { parts }: Pick<Manifest, 'parts'>,
+  sizes: ReadonlyMap<string, number>,
+): DamagedObjectError | undefined {
+  const part = parts.find(({ name, bytes }) => sizes.get(name) !== bytes);
+  if (part === undefined) return undefined;
+  const size = sizes.get(part.name);
+  const problem = size === undefined ? 'it is missing' : `it has ${size} bytes instead of ${part.bytes}`;
+  return new DamagedObjectError(part.name, problem);
+}
+
+/** @throws DamagedObjectError unless the repository has every part of these backups */
+export async function requireParts(
+  { objects }: Pick<Source, 'objects'>,
+  manifests: readonly Manifest[],
+  signal: AbortSignalLike | undefined,
+): Promise<void> {
+  const sizes = await listSizes(objects, PARTS, signal);
+  for (const manifest of manifests) {
+    const damage = missingPart(manifest, sizes);
+    if (damage !== undefined) throw damage;
+  }
+}

@@ -1,0 +1,117 @@
+import { HoldfastError } from '@holdfast/wire';
+import { readIdentity } from '../cluster/identity.ts';
+import { DamagedObjectError } from '../format/damaged-object-error.ts';
+import { infoOf, type Manifest } from '../format/manifest.ts';
+import { momentOf } from '../format/moment.ts';
+import { readChain } from '../format/read-manifests.ts';
+import type { BackupWorld, ChosenBackup, TaskOptions } from '../task.ts';
+import { readCatalog, requireParts } from './catalog.ts';
+import { backupAt, latestBackup } from './choose-backup.ts';
+import { RepositoryLock } from './lock.ts';
+
+/** How often a backup is chosen, when retention deletes the chosen one before it is locked. */
+const CHOICES_MAX = 3;
+
+/** The options of tasks that read a backup. */
+export interface BackupChoice extends TaskOptions {
+  /** The id of a backup, of any cluster. Default: the one with the highest revision. */
+  readonly backup?: string | undefined;
+  /** Choose among the backups of the cluster with this identity. Default: among those of this cluster. */
+  readonly fromCluster?: string | undefined;
+  /** Called and awaited before anything is read from the backup. */
+  readonly onChosen?: ((chosen: ChosenBackup) => void | Promise<void>) | undefined;
+}
+
+export interface Wanted extends BackupChoice {
+  /** The revision whose state is needed. Default: the latest one. */
+  readonly revision?: number | undefined;
+  /** All of the backup is to fill an empty cluster. */
+  readonly isNew?: boolean | undefined;
+  /** No part is decrypted, so an encrypted backup needs no key. */
+  readonly isKeyOptional?: boolean | undefined;
+}
+
+export interface OpenBackup extends ChosenBackup {
+  /** The manifests that hold the state at `revision`, the full backup first. */
+  readonly chain: readonly Manifest[];
+}
+
+/**
+ * Chooses a backup and keeps retention from deleting it while `work` runs. On storage that cannot be written, it warns
+ * and continues without a lock.
+ *
+ * @throws HoldfastError `HF_NOT_FOUND`; `HF_BAD_REQUEST` when the choice is ambiguous or the key is wrong;
+ * DamagedObjectError
+ */
+export async function useBackup<T>(
+  world: BackupWorld,
+  wanted: Wanted,
+  work: (open: OpenBackup) => Promise<T>,
+): Promise<T> {
+  for (let choices = 1; ; choices++) {
+    const id = wanted.backup ?? (await choose(world, wanted));
+    const lock = await tryLock(world, [id], wanted);
+    try {
+      let open: OpenBackup;
+      try {
+        await lock?.awaitDeletions(wanted.signal);
+        open = await openChain(world, id, wanted);
+      } catch (error) {
+        const isGone =
+          error instanceof DamagedObjectError ||
+          (error instanceof HoldfastError && error.code === 'HF_NOT_FOUND');
+        if (isGone && wanted.backup === undefined && choices < CHOICES_MAX) continue;
+        throw error;
+      }
+      await wanted.onChosen?.({ backup: open.backup, revision: open.revision });
+      return await work(open);
+    } finally {
+      await lock?.release();
+    }
+  }
+}
+
+async function choose(world: BackupWorld, wanted: Wanted): Promise<string> {
+  const { fromCluster, revision, isNew = false, signal } = wanted;
+  const chooser = { identity: await readIdentity(world, signal), fromCluster, isNew };
+  const catalog = await readCatalog(world, signal);
+  return (revision === undefined ? latestBackup(catalog, chooser) : backupAt(catalog, chooser, revision)).id;
+}
+
+async function tryLock(
+  world: BackupWorld,
+  ids: readonly string[],
+  { signal, onWarning }: TaskOptions,
+): Promise<RepositoryLock | undefined> {
+  try {
+    return await RepositoryLock.take(world, 'use', ids, signal);
+  } catch (error) {
+    if (signal?.aborted === true || !(error instanceof Error)) throw error;
+    onWarning?.(
+      `The backup is read without a lock, so retention could delete it meanwhile: ${error.message}`,
+    );
+    return undefined;
+  }
+}
+
+async function openChain(world: BackupWorld, id: string, wanted: Wanted): Promise<OpenBackup> {
+  const { fromCluster, signal } = wanted;
+  const chain = await readChain(world, id, signal);
+  const last = chain[chain.length - 1];
+  if (fromCluster !== undefined && last.identity !== fromCluster) {
+    const detail = `${id} is a backup of the cluster ${last.identity}, not of ${fromCluster}`;
+    throw new HoldfastError('HF_BAD_REQUEST', { detail });
+  }
+  if (last.encrypted && world.cipher === undefined && wanted.isKeyOptional !== true) {
+    throw new HoldfastError('HF_BAD_REQUEST', { detail: `${id} is encrypted, and no key was given` });
+  }
+  const { revision = last.revision } = wanted;
+  if (revision < chain[0].revision || revision > last.revision) {
+    const covered = `${momentOf(chain[0].revision)} to ${momentOf(last.revision)}`;
+    const detail = `${id} does not have the state of ${momentOf(revision)}: it covers ${covered}`;
+    throw new HoldfastError('HF_NOT_FOUND', { detail });
+  }
+  // The other keyspaces of a backup that lacks a part can still be restored one by one.
+  if (wanted.isNew === true) await requireParts(world, chain, signal);
+  return { backup: infoOf(last), chain, revision };
+}

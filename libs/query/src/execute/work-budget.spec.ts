@@ -32,6 +32,10 @@ describe('work that cannot be split', () => {
     await expect(runQuery(text, [source], [long])).rejects.toThrow(LIMIT);
   });
 
+  it('includes a change of case that makes a long text longer', async () => {
+    await expect(runQuery('SELECT LOWER($1) FROM q', [source], ['İ'.repeat(500_000)])).rejects.toThrow(LIMIT);
+  });
+
   it('is limited for each row, and not for their sum', async () => {
     const rows = Array.from({ length: 20 }, (_, i) => rowOf(`k${i}`, {}));
     const text = 'SELECT COUNT(*) AS n FROM q WHERE LOWER(key || $1) IS NOT NULL';

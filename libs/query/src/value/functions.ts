@@ -12,14 +12,16 @@ export interface ScalarFunction {
   readonly call: (operands: readonly Value[]) => Value;
   /** True when the function does not read the content of its operands, so that their size costs nothing. */
   readonly isShallow?: true;
+  /** Finds the characters that the function turns into several (SpecialCasing.txt of Unicode), which is many times slower. */
+  readonly expands?: RegExp;
 }
 
-/** Steps for each character that a change of case turns into several, such as İ and ß. */
-const EXPANSION_STEPS = 4;
+/** Further steps for each character of a text in which a change of case turns one character into several. */
+const EXPANSION_STEPS = 10;
 
 /** Calls a function after charging for its operands. @throws CostError */
 export function callFunction(
-  { call, isShallow }: ScalarFunction,
+  { call, isShallow, expands }: ScalarFunction,
   operands: readonly Value[],
   budget: WorkBudget,
 ): Value {
@@ -28,11 +30,10 @@ export function callFunction(
     for (const value of operands)
       budget.charge(value instanceof Decimal ? stepsOfArithmetic(value, 1) : stepsOfScan(value));
   }
-  const result = call(operands);
   const [first] = operands;
-  if (typeof result === 'string' && typeof first === 'string' && result.length > first.length)
-    budget.charge(EXPANSION_STEPS * (result.length - first.length));
-  return result;
+  if (typeof first === 'string' && expands?.test(first) === true)
+    budget.charge(EXPANSION_STEPS * first.length);
+  return call(operands);
 }
 
 export function isNumeric(value: Value): value is Numeric {
@@ -103,8 +104,11 @@ export const FUNCTIONS: Readonly<Record<string, ScalarFunction>> = {
       );
     },
   },
-  LOWER: ofText('LOWER(string)', (text) => text.toLowerCase()),
-  UPPER: ofText('UPPER(string)', (text) => text.toUpperCase()),
+  LOWER: { ...ofText('LOWER(string)', (text) => text.toLowerCase()), expands: /İ/ },
+  UPPER: {
+    ...ofText('UPPER(string)', (text) => text.toUpperCase()),
+    expands: /[ßŉǰΐΰև\u1e96-\u1e9a\u1f50-\u1ffc\ufb00-\ufb17]/,
+  },
   TRIM: ofText('TRIM(string)', (text) => text.trim()),
   LENGTH: {
     usage: 'LENGTH(string or array)',

@@ -94,6 +94,15 @@ export async function writeRandomly(
   }
 }
 
+/** Writes one row of each leaderless keyspace again, with the same value. Concurrent values would add up, and are left out. */
+export async function rewriteLeaderless(client: Client): Promise<void> {
+  await Promise.all([
+    client.keyspace('latest').set('w', 1, { ttlMs: 'never' }),
+    client.keyspace('counter').increment('w', 0),
+    client.keyspace('set').change('w', { add: ['e'] }),
+  ]);
+}
+
 /** The rows of a keyspace as an application sees them, each with its revision. */
 export async function readRows(
   client: Client,

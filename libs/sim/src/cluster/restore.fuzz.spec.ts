@@ -19,6 +19,7 @@ import {
   PREFIXES,
   readDefinition,
   readRows,
+  rewriteLeaderless,
   type SeenRow,
   tightenSettings,
   writeRandomly,
@@ -95,11 +96,12 @@ it.each(Array.from({ length: SEEDS }, (_, i) => i + 1))(
         states.set(name, await stateOf(client, name, isStrong ? revision : undefined));
       return states;
     };
-    /** Leaderless keyspaces have no state at one revision to compare with, so the load is on the strong ones. */
+    /** Leaderless keyspaces cannot be read at the revision of a backup, so their load changes nothing that a reader sees. */
     const backUp = async (incremental: boolean) => {
+      await rewriteLeaderless(client);
       const load = { isOn: true };
       const loading = (async () => {
-        while (load.isOn) await write(strong, 1).then(() => sleep(20));
+        while (load.isOn) await Promise.all([write(strong, 1), rewriteLeaderless(client), sleep(20)]);
       })();
       const backup = await createBackup(backups, { incremental }).finally(() => (load.isOn = false));
       await loading;

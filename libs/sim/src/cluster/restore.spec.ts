@@ -2,7 +2,7 @@ import { createBackup, DirectoryStore, restoreBackup, verifyBackup } from '@hold
 import { SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
 import { type Client, HoldfastError } from '@holdfast/client';
 import { type KeyspaceId, utf8 } from '@holdfast/io';
-import { OpKind } from '@holdfast/wire';
+import { encodeRestoreRequest, OpKind } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
 import { BackupCluster } from '../../testing/backup-cluster.ts';
 import { readRows } from '../../testing/generated-keyspaces.ts';
@@ -113,7 +113,14 @@ describe('overwriting a keyspace', () => {
           await world.sleep(1);
         }
       };
-      const writing = Promise.all([writer('a'), writer('z')]);
+      const changeRanges = async ({ cluster }: Client): Promise<void> => {
+        while (!state.isOver) {
+          await cluster.split('users', 'y').catch(codeOf);
+          await cluster.merge('users', 'y').catch(codeOf);
+          await world.sleep(1);
+        }
+      };
+      const writing = Promise.all([writer('a'), writer('z'), changeRanges(world.connect(3))]);
       await restoreBackup(world.backups, { part: { keyspace: 'users' }, overwrite: true });
       state.isOver = true;
       await writing;
@@ -171,6 +178,37 @@ describe('overwriting a keyspace', () => {
       await restoreBackup(world.backups, { backup, part: { keyspace: 'docs', to: 'copy' } });
       for (const name of ['docs', 'copy']) expect(await world.values(name)).toEqual({ k: 'saved' });
     });
+  });
+});
+
+it('a write fence stays through splits and merges, and ends with its lease', async () => {
+  const world = new World();
+  await world.run(async () => {
+    const { client } = world;
+    const range = client.cluster.ranges().at(-2)?.id;
+    const value = encodeRestoreRequest({
+      step: 'fence',
+      revision: 0,
+      fence: { keyspace: 1, leaseMs: 60_000 },
+    });
+    await client.execute({
+      kind: OpKind.restoreStep,
+      keyspace: 0 as KeyspaceId,
+      key: utf8(''),
+      range,
+      value,
+    });
+    const write = (key: string): Promise<string> =>
+      client
+        .keyspace('default')
+        .set(key, 1)
+        .then(() => 'accepted', codeOf);
+    expect([await write('m'), await write('t')]).toEqual(['accepted', 'HF_CONFLICT']);
+    await client.cluster.split('default', 'w');
+    await client.cluster.merge('default', 's');
+    expect([await write('t'), await write('x')]).toEqual(['HF_CONFLICT', 'HF_CONFLICT']);
+    await world.sleep(60_000);
+    expect([await write('t'), await write('x')]).toEqual(['accepted', 'accepted']);
   });
 });
 

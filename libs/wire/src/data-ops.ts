@@ -145,7 +145,8 @@ export const OpFlag = {
   reverse: 1,
   /**
    * Write, in the same bit: the sender knows of a limit of the keyspace that the write exceeds, which the node may not have
-   * learned yet. It is sent only because its idempotency key can have a record.
+   * learned yet. It is sent only because its idempotency key can have a record. A leaderless keyspace gets such writes from restores
+   * only, and lets a set or the concurrent values of a key grow as large as a merge of its replicas can make them.
    */
   exceedsLimits: 1,
   /** Scan: keys and revisions, no values. */

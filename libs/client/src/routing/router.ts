@@ -279,7 +279,11 @@ function resolveLeaderless(op: PendingOp, route: Route): RoutingMiss | undefined
 
 /** Checks an operation against the limits of its keyspace before the first attempt. Returns the exceeded limit. */
 function applySettings(map: RangeMap, entry: KeyspaceEntry, op: PendingOp): RoutingMiss | undefined {
-  const excess = op.ignoresLimits ? undefined : (excessOf(entry, op) ?? excessOfSteps(map, entry, op));
+  if (op.ignoresLimits && entry.replicas !== undefined) {
+    op.exceedsLimits = true;
+    return undefined;
+  }
+  const excess = excessOf(entry, op) ?? excessOfSteps(map, entry, op);
   op.exceedsLimits = excess !== undefined;
   // An earlier request with this idempotency key may have been applied under other limits. Only its range knows that.
   if (op.exceedsLimits && (op.idempotencyKey.length === 0 || entry.replicas !== undefined)) return excess;

@@ -181,6 +181,26 @@ describe('overwriting a keyspace', () => {
   });
 });
 
+it('restores a key whose replicas have merged more concurrent values than a client may write', async () => {
+  const world = new World();
+  await world.run(async () => {
+    const { client, cluster, backups } = world;
+    await client.keyspaces.create('lists', { replication: { mode: 'async', values: 'concurrent' } });
+    await client.keyspace('lists').set('k', 0, { consistency: 'all' });
+    // Each client reaches one replica, and the replicas do not reach each other.
+    cluster.network.partition(...cluster.serverHosts.map((host, i) => [host, `10.0.1.${2 + i}`]));
+    for (const i of [0, 1, 2]) {
+      const lists = world.connect(2 + i).keyspace('lists');
+      for (let n = 1; n <= 10; n++) await lists.set('k', 10 * i + n, { deadlineMs: 30_000 });
+    }
+    cluster.network.healAll();
+    await world.sleep(10_000);
+    await createBackup(backups);
+    await restoreBackup(backups, { part: { keyspace: 'lists', to: 'copy' } });
+    expect(await readRows(client, 'copy')).toHaveLength(31);
+  });
+});
+
 it('a write fence stays through splits and merges, and ends with its lease', async () => {
   const world = new World();
   await world.run(async () => {

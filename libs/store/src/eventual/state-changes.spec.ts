@@ -18,7 +18,12 @@ const full: DottedValues = {
 };
 
 function writeWith(refusals: string[], rewrote = (_bytes: number): void => undefined): AcceptedWrite {
-  const reader = { returnExisted: () => true, keyspaceId: () => 2 as KeyspaceId, key: () => utf8('k') };
+  const reader = {
+    returnExisted: () => true,
+    exceedsLimits: () => false,
+    keyspaceId: () => 2 as KeyspaceId,
+    key: () => utf8('k'),
+  };
   const call = { reader, rewrote, refuse: (_op: number, code: string) => refusals.push(code) };
   return { call: call as never, op: 0, revision: 100 * REPLICA_PLACES, needed: 1, flags: 0 };
 }

@@ -17,7 +17,7 @@ import {
   withoutRepeated,
   writeConcurrent,
 } from '@holdfast/eventual';
-import { AnswerFlag } from '@holdfast/wire';
+import { AnswerFlag, LEADERLESS_REPLICAS_MAX } from '@holdfast/wire';
 import { contextFor } from './contexts.ts';
 import type { StateChange } from './keyspace-versions.ts';
 import { contentOf, liveDots } from './merged-state.ts';
@@ -39,6 +39,18 @@ const VALUE_BYTES = 256;
 /** What it takes to rewrite a state, in bytes. */
 function costOf({ dots }: DottedValues): number {
   return dots.reduce((sum, { value }) => sum + value.length + VALUE_BYTES, 0);
+}
+
+/** Each replica can fill a key up to its limits before they merge, and a restore has to bring all of that back. */
+function isRestorable(
+  { call, op }: Pick<AcceptedWrite, 'call' | 'op'>,
+  { dots }: DottedValues,
+  countMax: number,
+  bytesMax: number,
+): boolean {
+  if (!call.reader.exceedsLimits(op)) return false;
+  const bytes = dots.reduce((sum, { value }) => sum + value.length, 0);
+  return dots.length <= LEADERLESS_REPLICAS_MAX * countMax && bytes <= LEADERLESS_REPLICAS_MAX * bytesMax;
 }
 
 /** Adds to a counter. The call is rejected when the counter would leave its range. */
@@ -69,6 +81,7 @@ export function elementChangeOf(
     const next = changeSet(state, change, revisions, REPLICA_PLACES);
     call.rewrote(costOf(next));
     if (change.added.length === 0 || isSetWithinLimits(next)) return next;
+    if (isRestorable({ call, op }, next, SET_ELEMENTS_MAX, SET_BYTES_MAX)) return next;
     const detail = `a set has at most ${SET_ELEMENTS_MAX} elements with ${SET_BYTES_MAX} bytes of JSON`;
     call.refuse(op, 'HF_VALUE_TOO_LARGE', { detail });
     return state;
@@ -101,7 +114,9 @@ export function replacementOf(
     if (call.reader.returnExisted(op) && had.dots.length > 0) write.flags = AnswerFlag.found;
     const written = writeConcurrent(had, context, revision, stored, REPLICA_PLACES);
     const next = withoutRepeated(written, contentOf);
-    if (stored !== undefined && !isWithinLimits(next)) {
+    const fits =
+      isWithinLimits(next) || isRestorable(write, next, CONCURRENT_VALUES_MAX, CONCURRENT_BYTES_MAX);
+    if (stored !== undefined && !fits) {
       const detail = `a key has at most ${CONCURRENT_VALUES_MAX} values with ${CONCURRENT_BYTES_MAX} bytes: read them, and write with their context`;
       call.refuse(op, 'HF_CONCURRENT_VALUES', { detail });
       return state;

@@ -15,7 +15,7 @@ export interface GeneratedKeyspace {
 export interface SeenRow {
   readonly key: string;
   readonly value: unknown;
-  readonly contentType: string;
+  readonly contentType: string | undefined;
   readonly expiresAtMs: number | undefined;
 }
 

@@ -15,7 +15,7 @@ export interface GeneratedKeyspace {
 export interface SeenRow {
   readonly key: string;
   readonly value: unknown;
-  readonly contentType: string | undefined;
+  readonly contentType: string;
   readonly expiresAtMs: number | undefined;
 }
 
@@ -111,7 +111,7 @@ export async function readRows(
 ): Promise<readonly (readonly [SeenRow, number])[]> {
   const rows: (readonly [SeenRow, number])[] = [];
   for await (const row of client.keyspace<unknown>(name).scan(revision === undefined ? {} : { revision })) {
-    const { key, value, contentType, expiresAtMs } = row;
+    const { key = '', value, contentType, expiresAtMs } = row;
     rows.push([{ key, value, contentType, expiresAtMs }, row.revision]);
   }
   return rows;

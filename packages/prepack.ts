@@ -73,6 +73,7 @@ const BUNDLES: Readonly<Record<string, Bundle>> = {
       start: 'scripts/start.ts',
       'data-node': 'apps/data-node/src/main.ts',
       pod: 'apps/data-node/src/pod/main.ts',
+      recover: 'apps/data-node/src/recover/main.ts',
       gateway: 'apps/gateway/src/main.ts',
       handler: 'apps/gateway/src/create-handler.ts',
       admin: 'apps/admin/src/main.ts',

@@ -54,7 +54,6 @@ services:
     build: { context: ../.., dockerfile: infra/docker/Dockerfile, target: admin }
     environment:
       <<: *app
-      HOLDFAST_NODES: 1=http://node-1:7721,2=http://node-2:7721,3=http://node-3:7721
       HOLDFAST_GATEWAYS: http://gateway:7700
     ports: ['127.0.0.1:7800:7800']
   prometheus:

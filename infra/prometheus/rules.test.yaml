@@ -15,6 +15,29 @@ tests:
             exp_annotations:
               summary: 'Ranges have no leader. Writes and strong reads of their keys fail.'
               runbook_url: docs/operations/runbooks/range-without-leader.md
+  # One of five nodes is cut off, and later a second one fails.
+  - interval: 1m
+    input_series:
+      - { series: 'holdfast_raft_ranges_under_replicated{instance="n1"}', values: '4x20' }
+      - { series: 'holdfast_raft_ranges_under_replicated{instance="n2"}', values: '6x20' }
+      - { series: 'holdfast_raft_ranges_unavailable{instance="n1"}', values: '0x14 2x5' }
+      - { series: 'holdfast_raft_ranges_unavailable{instance="n2"}', values: '6x20' }
+    alert_rule_test:
+      - { eval_time: 12m, alertname: HoldfastRangesUnavailable, exp_alerts: [] }
+      - eval_time: 12m
+        alertname: HoldfastRangesUnderReplicated
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: '4 ranges have fewer live replicas than configured.'
+              runbook_url: docs/operations/runbooks/ranges-under-replicated.md
+      - eval_time: 18m
+        alertname: HoldfastRangesUnavailable
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: '2 ranges have lost the majority of their replicas.'
+              runbook_url: docs/operations/runbooks/range-without-leader.md
   # A node without connections knows no leader, but the others serve.
   - interval: 1m
     input_series:

@@ -14,6 +14,21 @@ groups:
         annotations:
           summary: Ranges have no leader. Writes and strong reads of their keys fail.
           runbook_url: docs/operations/runbooks/range-without-leader.md
+      - alert: HoldfastRangesUnavailable
+        # A node that is cut off takes all others for dead, so the most hopeful node counts.
+        expr: min by (cluster) (holdfast_raft_ranges_unavailable) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $value }} ranges have lost the majority of their replicas.'
+          runbook_url: docs/operations/runbooks/range-without-leader.md
+      - alert: HoldfastRangesUnderReplicated
+        expr: min by (cluster) (holdfast_raft_ranges_under_replicated) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $value }} ranges have fewer live replicas than configured.'
+          runbook_url: docs/operations/runbooks/ranges-under-replicated.md
       - alert: HoldfastRequestsFailing
         expr: |
           sum by (cluster) (rate(http_server_request_duration_seconds_count{http_route=~"/v1/.*", http_response_status_code=~"5.."}[5m]))

@@ -31,6 +31,7 @@ const page = join(root, 'apps', 'admin');
 /** Threads start the module beside the one that asks for them, so they have names, too. */
 const SERVERS = {
   'data-node': 'apps/data-node/src/main.ts',
+  recover: 'apps/data-node/src/recover/main.ts',
   gateway: 'apps/gateway/src/main.ts',
   admin: 'apps/admin/src/main.ts',
   cli: 'apps/cli/src/main.ts',

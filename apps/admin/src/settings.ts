@@ -21,17 +21,13 @@ export const settingsSchema = z
     httpHost: z.string().min(1).default('127.0.0.1').describe('Host or IP address that serves HTTP.'),
     httpPort: portSetting.default(7800).describe('Port that serves HTTP.'),
     nodes: listSetting(numberedSetting(httpUrl))
-      .default([
-        { id: 1, value: 'http://127.0.0.1:7721' },
-        { id: 2, value: 'http://127.0.0.1:7722' },
-        { id: 3, value: 'http://127.0.0.1:7723' },
-      ])
-      .describe('HTTP address of every data node: 1=http://host:port,2=http://host:port.'),
-    nodeHttpPort: portSetting
-      .optional()
+      .default([])
       .describe(
-        'HTTP port of all data nodes. When set, the nodes are the current members of the cluster, and HOLDFAST_NODES has no effect.',
+        'HTTP addresses of data nodes that do not serve HTTP at the host of their cluster address: 1=http://host:port,2=http://host:port. Which nodes exist is always read from the cluster.',
       ),
+    nodeHttpPort: portSetting
+      .default(7721)
+      .describe('HTTP port of at least one data node. That node reports the ports of the others.'),
     gateways: listSetting(httpUrl)
       .optional()
       .describe(

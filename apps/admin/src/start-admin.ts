@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { createAccess, openCluster, SystemRecords } from '@holdfast/access';
-import type { Running } from '@holdfast/service';
+import { type Running, viewCluster } from '@holdfast/service';
 import type { Logger } from '@holdfast/telemetry';
 import { createAdminApp } from './admin-app.ts';
 import { backupKinds } from './backups/backup-kinds.ts';
@@ -61,10 +61,14 @@ export async function startAdmin(settings: Settings, log: Logger): Promise<Runni
     log,
     ended: (job) => jobMetrics.ended(job),
   });
-  const nodes =
-    settings.nodeHttpPort === undefined
-      ? { list: settings.nodes.map(({ id, value }) => ({ id, url: value })) }
-      : new MemberTargets(client.cluster, settings.nodeHttpPort);
+  const nodes = new MemberTargets({
+    // The status is slower, but available without a majority.
+    members: () => client.cluster.members().catch(async () => (await client.cluster.status()).members),
+    configured: settings.nodes.map(({ id, value }) => ({ id, url: value })),
+    httpPort: settings.nodeHttpPort,
+    view: (targets) => viewCluster(targets, 1000),
+    now: () => clock.monotonicMs(),
+  });
   const dashboard = openDashboard(settings, nodes, new URL('./web/', import.meta.url));
   const app = await createAdminApp({
     nodes,

@@ -24,6 +24,7 @@ export function nodeReport(node: Node, reason: string | undefined): NodeReport {
       verdict,
       zone: facts?.zone ?? '',
       agent: facts?.agent ?? '',
+      httpPort: facts?.httpPort,
     })),
     ranges: ranges.map((range) => ({ ...range })),
   };

@@ -94,6 +94,7 @@ export async function startDataNode(settings: Settings, log: Logger, fatal: Fata
         memoryBytes: settings.memory,
       },
       zone: settings.zone,
+      httpPort: settings.httpPort,
       load: machineLoad(),
       ...(settings.nodeToken === undefined ? {} : { tokens: settings.nodeToken }),
       ...(settings.clientToken === undefined ? {} : { clientTokens: settings.clientToken }),

@@ -25,6 +25,11 @@ export class Latencies {
     return this.#sumMs;
   }
 
+  /** How many were ever added. */
+  get count(): number {
+    return this.#counts.reduce((sum, count) => sum + count, 0);
+  }
+
   /** Those that are not empty, from short to long; the last one has no bound in truth. */
   buckets(): readonly LatencyBucket[] {
     const buckets: LatencyBucket[] = [];

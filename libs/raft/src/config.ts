@@ -72,6 +72,12 @@ export interface RaftConfig {
    * Called before each campaign. False prevents this replica from leading; it still votes and follows. Default: true.
    */
   readonly mayLead?: () => boolean;
+  /**
+   * Nodes that an operator has declared lost for good. A configuration that has no majority without them makes decisions by
+   * the agreement of all its remaining members, learners included. That is unsafe: entries that only the lost nodes have are
+   * overwritten. All remaining members must have the same list, and the lost nodes must never return. Default: none.
+   */
+  readonly lostNodes?: readonly NodeId[];
   /** Events that a simulator causes early. */
   readonly buggify?: Buggify<RaftBuggifyPoint>;
   /** A planted bug, for simulators only. */

@@ -91,7 +91,12 @@ export class RaftCore {
     this.vote = hardState.vote;
     const applied = config.applied ?? storage.firstIndex() - 1;
     this.log = new RaftLog(storage, hardState.commit, applied, this.settings.canary);
-    this.membership = new Membership(config.id, conf, this.settings.canary === 'learner-in-quorum');
+    this.membership = new Membership(
+      config.id,
+      conf,
+      this.settings.canary === 'learner-in-quorum',
+      config.lostNodes,
+    );
     this.membership.change(conf, this.log.last + 1, 0);
     this.reads = new ReadQueue(random.nextU32());
   }

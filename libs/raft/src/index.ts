@@ -9,7 +9,14 @@ export {
   LEAVE_JOINT,
 } from './conf-change.ts';
 export { type LeaseConfig, type RaftClock, type RaftConfig } from './config.ts';
-export { changeConfiguration, type ConfigurationRefusal, confStateOf, isJoint } from './configuration.ts';
+export {
+  changeConfiguration,
+  type ConfigurationRefusal,
+  confStateOf,
+  isJoint,
+  lacksQuorum,
+} from './configuration.ts';
+export { LostEntriesError } from './log.ts';
 export {
   type ConfState,
   type Entry,

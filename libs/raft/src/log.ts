@@ -1,7 +1,10 @@
-import { assert } from '@holdfast/io';
+import { assert, AssertionError } from '@holdfast/io';
 import type { RaftCanary } from './canary.ts';
 import { type Entry, EntryKind, type SnapshotMeta } from './message.ts';
 import type { LogStorage } from './ready.ts';
+
+/** A leader has committed entries with the acknowledgement of this replica, and the replica no longer has them. */
+export class LostEntriesError extends AssertionError {}
 
 /** Added to the data of an entry wherever bytes are limited, so that empty entries count too. */
 export const ENTRY_OVERHEAD_BYTES = 16;
@@ -160,7 +163,8 @@ export class RaftLog {
   /** Returns whether the commit index changed. */
   commitTo(index: number): boolean {
     if (index <= this.commit) return false;
-    assert(index <= this.last, 'commit <= last: this node has lost entries that it had acknowledged');
+    if (index > this.last)
+      throw new LostEntriesError('commit <= last: this node has lost entries that it had acknowledged');
     this.commit = index;
     return true;
   }

@@ -1,8 +1,8 @@
 import { type NodeId } from '@holdfast/io';
-import { checkConfiguration, isJoint } from './configuration.ts';
+import { checkConfiguration, isJoint, lacksQuorum } from './configuration.ts';
 import type { ConfState } from './message.ts';
 import { Progress } from './progress.ts';
-import { jointVote, quorumReached, type QuorumField, type VoteResult } from './quorum.ts';
+import { jointVote, quorumReached, type QuorumField, unanimousVote, type VoteResult } from './quorum.ts';
 
 /** The current configuration, with one `Progress` per member. Lists are in order of node id. */
 export class Membership {
@@ -16,10 +16,14 @@ export class Membership {
   self: Progress | undefined = undefined;
   private readonly id: NodeId;
   private readonly learnersCount: boolean;
+  private readonly lostNodes: readonly NodeId[];
+  /** All of `voters` must agree: see `RaftConfig.lostNodes`. */
+  private isUnanimous = false;
   private byId = new Map<NodeId, Progress>();
 
   /** @param learnersCount the canary `learner-in-quorum`. */
-  constructor(id: NodeId, conf: ConfState, learnersCount: boolean) {
+  constructor(id: NodeId, conf: ConfState, learnersCount: boolean, lostNodes: readonly NodeId[] = []) {
+    this.lostNodes = lostNodes;
     this.id = id;
     this.conf = conf;
     this.learnersCount = learnersCount;
@@ -43,6 +47,12 @@ export class Membership {
     this.voters = this.pick(this.learnersCount ? [...conf.voters, ...conf.learners] : conf.voters);
     this.outgoing = this.pick(conf.votersOutgoing);
     this.self = this.byId.get(this.id);
+    this.isUnanimous = lacksQuorum(conf, this.lostNodes);
+    if (!this.isUnanimous) return;
+    // Any remaining member can be the only one that has applied an entry, so no leader is elected without it.
+    for (const peer of this.peers) peer.learner = this.lostNodes.includes(peer.id);
+    this.voters = this.peers.filter(({ learner }) => !learner);
+    this.outgoing = [];
   }
 
   get(id: NodeId): Progress | undefined {
@@ -65,10 +75,12 @@ export class Membership {
 
   /** The highest value of `field` that a quorum has reached. */
   reached(field: QuorumField): number {
+    if (this.isUnanimous) return Math.min(...this.voters.map((voter) => voter[field]));
     return quorumReached(this.voters, this.outgoing, field);
   }
 
   tally(votes: ReadonlyMap<NodeId, boolean>): VoteResult {
+    if (this.isUnanimous) return unanimousVote(this.voters, votes);
     return jointVote(this.conf.voters, this.conf.votersOutgoing, votes);
   }
 

@@ -51,7 +51,7 @@ function refusalOf(core: RaftCore, change: ConfChange): ConfChangeRefusal | unde
 /** A new voter must not delay the group (thesis 4.2.1). */
 function readyToVote(core: RaftCore, node: NodeId): boolean {
   const { membership, log, settings } = core;
-  if (membership.conf.voters.includes(node)) return true;
+  if (membership.conf.voters.includes(node) || node === settings.id) return true;
   const progress = membership.get(node);
   return (
     progress !== undefined &&

@@ -40,6 +40,8 @@ async function viewNode({ id, url }: NodeTarget, timeoutMs: number): Promise<Nod
   try {
     const response = await fetch(`${url}/status`, { signal: AbortSignal.timeout(timeoutMs) });
     const report = nodeReportSchema.parse(await response.json());
+    // Several nodes can run on one host, so this can be the port of another one.
+    if (report.id !== id) return { id, url, state: 'down', ready: false };
     const { state, ready, pid, address } = report;
     return { id, url, state, ready, pid, address, report };
   } catch {

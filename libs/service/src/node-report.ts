@@ -23,6 +23,8 @@ export const nodeReportSchema = z.object({
         /** Empty when unknown. */
         zone: z.string(),
         agent: z.string(),
+        /** The port of its own status. */
+        httpPort: z.number().optional(),
       }),
     )
     .optional(),

@@ -20,6 +20,21 @@ export { ANSWER_STEPS, type AnsweredCall, type NodeObserver } from './monitoring
 export { PlantedError, STORE_BUGGIFY_POINTS, type StoreBuggifyPoint } from './faults/buggify.ts';
 export type { StoreCanary } from './faults/canary.ts';
 export { expiryOf } from './command/stored-value.ts';
-export { dataKey, keyspaceOfPrefix, TREE_PREFIX_BYTES } from './tree-keys.ts';
+export {
+  dataKey,
+  isDataKey,
+  keyspaceOf,
+  keyspaceOfPrefix,
+  TREE_PREFIX_BYTES,
+  userKeyOf,
+} from './tree-keys.ts';
 export { SESSIONS_MAX, STRANGERS_MAX } from './peers/sessions.ts';
 export { DEFAULT_SETTINGS, type NodeSettings, TICK_MS } from './node/settings.ts';
+export type { DiskReport } from './unsafe-recovery/disk-report.ts';
+export {
+  planRecovery,
+  type RangeOutcome,
+  RecoveryError,
+  type RecoveryPlan,
+} from './unsafe-recovery/plan-recovery.ts';
+export { applyRecovery, inspectDisk, type StoppedNodeOptions } from './unsafe-recovery/stopped-node.ts';

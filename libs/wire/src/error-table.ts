@@ -454,6 +454,14 @@ export const ERRORS = {
     'Node has lost its disk',
     'The node id is registered with another data directory. A node that has lost its disk must join with a new id.',
   ),
+  HF_NODE_DISK_STALE: define(
+    607,
+    502,
+    false,
+    'not_applied',
+    'Node has an outdated disk',
+    'The data directory is an older copy, such as a restored snapshot of its disk. The node has forgotten votes and writes, and must be replaced by one with a new id.',
+  ),
 
   // 9xx: server errors.
   HF_INTERNAL: define(

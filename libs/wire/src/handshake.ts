@@ -46,6 +46,8 @@ export interface Hello {
   readonly diskId: number;
   /** Revision of the membership record that the node uses; absent for a client, and for a node without one. */
   readonly membership?: number | undefined;
+  /** Grows while the data directory is written to, so that an older copy of it can be recognized. Absent for a client. */
+  readonly diskEpoch?: number | undefined;
 }
 
 export interface HelloAck {
@@ -96,6 +98,7 @@ export function encodeHello(kernels: Kernels, requestId: number, hello: Hello): 
     HelloTable.addAgent(builder, agent);
     HelloTable.addStorage(builder, BigInt(hello.diskId));
     HelloTable.addMembership(builder, BigInt(hello.membership ?? 0));
+    HelloTable.addDiskEpoch(builder, hello.diskEpoch ?? 0);
     return HelloTable.endHello(builder);
   });
   return encodeFrame(kernels, { type: FrameType.hello, requestId, version: HANDSHAKE_VERSION }, payload);
@@ -127,6 +130,7 @@ export function readHello(payload: Uint8Array): Hello {
     agent: textOf(table.agent(Encoding.UTF8_BYTES), AGENT_BYTES_MAX, 'agent'),
     diskId: u53Of(table.storage(), 'diskId'),
     membership: u53Of(table.membership(), 'membership') || undefined,
+    diskEpoch: table.diskEpoch() || undefined,
   };
 }
 

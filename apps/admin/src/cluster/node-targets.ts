@@ -1,6 +1,6 @@
-import type { Client } from '@holdfast/client';
+import type { ClusterMember } from '@holdfast/client';
 import { hostOf } from '@holdfast/io';
-import type { NodeTarget } from '@holdfast/service';
+import type { ClusterView, NodeTarget } from '@holdfast/service';
 
 /** Interval between two readings of the members, in milliseconds. */
 const AGE_MS_MAX = 5000;
@@ -11,40 +11,57 @@ export interface NodeTargets {
   readonly list: readonly NodeTarget[];
 }
 
-/** The current members of the cluster. All serve HTTP at the same port, as the pods of a StatefulSet do. */
+export interface MemberTargetsOptions {
+  readonly members: () => Promise<readonly ClusterMember[]>;
+  /** Nodes whose HTTP address is not at the host of their cluster address. */
+  readonly configured: readonly NodeTarget[];
+  /** The HTTP port that is assumed until a node has reported that of its peers. */
+  readonly httpPort: number;
+  readonly view: (targets: readonly NodeTarget[]) => Promise<ClusterView>;
+  readonly now: () => number;
+}
+
+/** The current members of the cluster, so that a node which fails is missed although no setting lists it. */
 export class MemberTargets implements NodeTargets {
-  readonly #cluster: Pick<Client['cluster'], 'members'>;
-  readonly #httpPort: number;
-  readonly #now: () => number;
-  #list: readonly NodeTarget[] = [];
+  readonly #options: MemberTargetsOptions;
+  readonly #ports = new Map<number, number>();
+  #list: readonly NodeTarget[];
   #readAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(
-    cluster: Pick<Client['cluster'], 'members'>,
-    httpPort: number,
-    now: () => number = () => performance.now(),
-  ) {
-    this.#cluster = cluster;
-    this.#httpPort = httpPort;
-    this.#now = now;
+  constructor(options: MemberTargetsOptions) {
+    this.#options = options;
+    this.#list = options.configured;
   }
 
   /** The last known members. They are read again for the next call if they are old. */
   get list(): readonly NodeTarget[] {
-    if (this.#now() - this.#readAtMs > AGE_MS_MAX) {
-      this.#readAtMs = this.#now();
+    const nowMs = this.#options.now();
+    if (nowMs - this.#readAtMs > AGE_MS_MAX) {
+      this.#readAtMs = nowMs;
       void this.#read();
     }
     return this.#list;
   }
 
-  /** Without a quorum, the last known members stay. */
+  /** When no node responds, the last known members stay. */
   async #read(): Promise<void> {
-    const members = await this.#cluster.members().catch(() => undefined);
+    const { configured, httpPort, view } = this.#options;
+    const members = await this.#options.members().catch(() => undefined);
     if (members === undefined) return;
-    this.#list = members.map(({ id, address }) => ({
-      id,
-      url: `http://${hostOf(address)}:${this.#httpPort}`,
-    }));
+    const targets = (): readonly NodeTarget[] =>
+      members.map(
+        ({ id, address }) =>
+          configured.find((node) => node.id === id) ?? {
+            id,
+            url: `http://${hostOf(address)}:${this.#ports.get(id) ?? httpPort}`,
+          },
+      );
+    if (targets().some((target) => !configured.includes(target))) {
+      for (const { report } of (await view(targets())).nodes) {
+        for (const peer of report?.peers ?? [])
+          if (peer.httpPort !== undefined) this.#ports.set(peer.id, peer.httpPort);
+      }
+    }
+    this.#list = targets();
   }
 }

@@ -22,7 +22,7 @@ export function verdictOf(picture: ClusterPicture): Verdict {
   const { nodes, ranges } = picture;
   const hasLeaders = ranges.every(([, leader]) => leader !== 0);
   const findings = [
-    ...membersFindings(nodes),
+    ...membersFindings(picture),
     ...leaderFindings(ranges),
     ...nodes.flatMap((node) => nodeFindings(node, hasLeaders)),
     ...gatewayFindings(picture),
@@ -53,7 +53,7 @@ function summaryOf(
   return `${all}, and every range has a leader${tolerance}`;
 }
 
-function membersFindings(nodes: readonly NodeFigures[]): readonly Finding[] {
+function membersFindings({ nodes, ranges }: ClusterPicture): readonly Finding[] {
   const down = nodes.filter(({ state }) => state === 'down');
   const left = nodes.length - down.length;
   const majority = Math.floor(nodes.length / 2) + 1;
@@ -68,7 +68,9 @@ function membersFindings(nodes: readonly NodeFigures[]): readonly Finding[] {
       },
     ];
   }
-  const spare = left - majority;
+  // With more nodes than replicas, a range can have a replica on each of the nodes that are down.
+  const copies = Math.min(nodes.length, ...ranges.map(([, , responding]) => responding + down.length));
+  const spare = Math.max(0, Math.ceil(copies / 2) - 1 - down.length);
   return down.map((node) => ({
     level: 'warning',
     title: `Node ${node.id} does not respond`,

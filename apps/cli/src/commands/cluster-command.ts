@@ -5,6 +5,7 @@ import { type Command, InvalidArgumentError } from 'commander';
 import { connectionOptions, type ConnectionOptions, withClient } from '../connection.ts';
 import type { Output } from '../output.ts';
 import { duration, wholeNumber } from '../usage-error.ts';
+import { addRecoverCommand } from './recover-command.ts';
 import { members } from './status-command.ts';
 
 interface ChangeOptions extends ConnectionOptions {
@@ -72,6 +73,8 @@ export function addClusterCommand(program: Command, output: Output): void {
         await seeThrough(nodes, options, output);
       }),
     );
+
+  addRecoverCommand(cluster);
 }
 
 function changeOptions(command: Command): Command {

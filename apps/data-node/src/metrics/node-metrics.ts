@@ -12,6 +12,7 @@ export interface NodeReading {
   readonly activity: NodeActivity;
   readonly engine: ReturnType<Node['tree']['stats']>;
   readonly leaderless: ReturnType<Node['leaderless']['activity']>;
+  readonly replication: ReturnType<Node['replication']>;
   readonly counts: NodeCounts;
   readonly keyspaceBytes: KeyspaceBytes;
   /** Ranges that have samples of their own. */
@@ -20,12 +21,12 @@ export interface NodeReading {
 
 /** A node with its ranges and its engine. */
 export class NodeMetrics implements MetricSource {
-  readonly #node: Pick<Node, 'status' | 'activity' | 'tree' | 'leaderless'>;
+  readonly #node: Pick<Node, 'status' | 'activity' | 'tree' | 'leaderless' | 'replication'>;
   readonly #counts: NodeCounts;
   readonly #keyspaceBytes: KeyspaceBytes;
 
   constructor(
-    node: Pick<Node, 'status' | 'activity' | 'tree' | 'keyspaceName' | 'leaderless'>,
+    node: Pick<Node, 'status' | 'activity' | 'tree' | 'keyspaceName' | 'leaderless' | 'replication'>,
     counts: NodeCounts,
   ) {
     this.#node = node;
@@ -48,6 +49,7 @@ export class NodeMetrics implements MetricSource {
       activity,
       engine: node.tree.stats(),
       leaderless: node.leaderless.activity(),
+      replication: node.replication(),
       counts: this.#counts,
       keyspaceBytes: this.#keyspaceBytes,
       labelled: labelledRanges(activity),

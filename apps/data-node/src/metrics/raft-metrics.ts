@@ -29,6 +29,18 @@ export const RAFT_METRICS: readonly Metric<NodeReading>[] = [
   },
   {
     kind: 'gauge',
+    name: 'holdfast_raft_ranges_under_replicated',
+    help: 'Ranges of the whole cluster with fewer live voters than configured, as this node sees them.',
+    read: ({ replication }) => replication.underReplicated,
+  },
+  {
+    kind: 'gauge',
+    name: 'holdfast_raft_ranges_unavailable',
+    help: 'Ranges of the whole cluster without a live majority of their voters, as this node sees them.',
+    read: ({ replication }) => replication.unavailable,
+  },
+  {
+    kind: 'gauge',
     name: 'holdfast_raft_lag_entries',
     help: 'Entries that the slowest replica lacks, of all ranges that this node leads. Without replicas on nodes that are down.',
     read: ({ status }) => status.ranges.reduce((most, { missing }) => Math.max(most, missing), 0),

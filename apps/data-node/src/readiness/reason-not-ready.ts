@@ -60,7 +60,7 @@ export function reasonNotReady(
   }
   // The leaders send it nothing.
   if (recordedAddress !== address)
-    return `the cluster connects to node ${id} at ${recordedAddress}, and this process is at ${address}: if both run, this is a copy of its data directory, stop it; if the node has moved, start it at the old address or replace it`;
+    return `the cluster connects to node ${id} at ${recordedAddress}, and this process is at ${address}: if both run, this is a copy of its data directory, stop it; if the node has moved, check that the other nodes can reach the new address`;
   const leaderless = ranges.filter(({ leader }) => leader === 0).map(({ id }) => id);
   if (leaderless.length > 0)
     return `${listOf(leaderless)} without a leader: start the nodes that are down; connected: ${connected.join(', ') || 'none'}`;

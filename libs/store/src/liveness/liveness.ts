@@ -77,6 +77,11 @@ export class Liveness implements Service {
     if (this.#gossip.changes !== this.#changes) this.#report();
   }
 
+  /** Spreads the facts about this node with the next tick. */
+  publishFacts(): void {
+    this.#factsDueMs = 0;
+  }
+
   linkOpened(peer: NodeId): void {
     if (this.#peers.protocolOf(peer) >= PLACEMENT_VERSION) this.#gossip.meet(peer);
   }

@@ -14,6 +14,10 @@ export interface NodeFacts extends MachineLoad {
   /** Ranges on the node, and how many of them it leads. */
   readonly ranges: number;
   readonly leads: number;
+  /** See `DiskEpochs`. Absent from earlier releases. */
+  readonly diskEpoch?: number;
+  /** The port of its status routes, if it has any. */
+  readonly httpPort?: number | undefined;
 }
 
 /** Changes below these steps are no news. */
@@ -44,7 +48,8 @@ export function decodeFacts(bytes: Uint8Array | undefined): NodeFacts | undefine
 
 /** @param space of the disk; undefined when it is unknown */
 export function measureFacts(
-  { zone = '', agent = '', load }: Pick<NodeOptions, 'zone' | 'agent' | 'load'>,
+  { zone = '', agent = '', load, httpPort }: Pick<NodeOptions, 'zone' | 'agent' | 'load' | 'httpPort'>,
+  diskEpoch: number,
   space: DiskSpace | undefined,
   replicas: Iterable<Replica>,
 ): NodeFacts {
@@ -52,5 +57,15 @@ export function measureFacts(
   const all = [...replicas];
   const leads = all.filter(({ isLeader }) => isLeader).length;
   const { totalBytes: capacityBytes = 0, freeBytes = 0 } = space ?? {};
-  return { zone, agent, capacityBytes, freeBytes, ...measured, ranges: all.length, leads };
+  return {
+    zone,
+    agent,
+    capacityBytes,
+    freeBytes,
+    ...measured,
+    ranges: all.length,
+    leads,
+    diskEpoch,
+    httpPort,
+  };
 }

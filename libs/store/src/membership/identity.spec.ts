@@ -53,6 +53,12 @@ describe('claimDirectory', () => {
     await expect(claimDirectory(disk, '/data', OWNER, new Prng(1))).rejects.toThrow(IdentityError);
   });
 
+  it('accepts a new volume with lost+found', async () => {
+    const disk = new SimDisk({ seed: 1 });
+    await disk.makeDirectory('/data/lost+found');
+    expect(await claimDirectory(disk, '/data', OWNER, new Prng(1))).toMatchObject(OWNER);
+  });
+
   it('survives a power loss at any moment', async () => {
     for (let crashAfter = 1; crashAfter < 12; crashAfter++) {
       const disk = new SimDisk({ seed: crashAfter, crashAfter });

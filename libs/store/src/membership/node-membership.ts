@@ -1,7 +1,8 @@
-import { asError, type NodeId } from '@holdfast/io';
+import { type Address, asError, type NodeId } from '@holdfast/io';
 import type { ErrorCode } from '@holdfast/wire';
 import { META_RANGE } from './bootstrap.ts';
-import { type DirectoryIdentity, ExpelledError, writeIdentity } from './identity.ts';
+import type { DiskEpochs } from './disk-epochs.ts';
+import { ExpelledError, type IdentityFile, staleDirectoryError } from './identity.ts';
 import type { NodeContext } from '../node/node-context.ts';
 import type { Service } from '../node/service.ts';
 import type { Placement } from '../placement/placement.ts';
@@ -23,9 +24,8 @@ const FIRST_FORMAT_MAX = 2;
 export class NodeMembership implements Service {
   readonly #context: NodeContext;
   readonly #roster: Roster;
-  #identity: DirectoryIdentity;
-  /** The last update of the identity on disk. */
-  #written: Promise<void> = Promise.resolve();
+  readonly #identity: IdentityFile;
+  readonly #epochs: Pick<DiskEpochs, 'check'>;
   readonly #ranges: Ranges;
   readonly #peers: Peers;
   readonly #sessions: Pick<Sessions, 'dropPeers' | 'dropClients'>;
@@ -35,7 +35,6 @@ export class NodeMembership implements Service {
   readonly #expelledBy = new Set<NodeId>();
   /** The removal of this node is recorded, or about to be. */
   #removal: Promise<void> | undefined;
-  /** Increases when the configurations that determine the links change. */
   /** Of the ranges, when the links were chosen. */
   #changes = -1;
 
@@ -43,7 +42,8 @@ export class NodeMembership implements Service {
     context: NodeContext,
     parts: {
       readonly roster: Roster;
-      readonly identity: DirectoryIdentity;
+      readonly identity: IdentityFile;
+      readonly epochs: Pick<DiskEpochs, 'check'>;
       readonly ranges: Ranges;
       readonly peers: Peers;
       readonly sessions: Pick<Sessions, 'dropPeers' | 'dropClients'>;
@@ -55,15 +55,16 @@ export class NodeMembership implements Service {
     this.#context = context;
     this.#roster = roster;
     this.#identity = identity;
+    this.#epochs = parts.epochs;
     this.#ranges = ranges;
     this.#peers = parts.peers;
     this.#sessions = parts.sessions;
-    this.#admission = new Admission(roster, ranges, identity.nodeId, identity.diskId);
+    this.#admission = new Admission(roster, ranges, context.self.nodeId, context.self.diskId);
     this.#reconciler = new Reconciler(
       context,
       ranges,
       roster,
-      this.#admission,
+      { diskIdOf: (node) => this.#admission.diskIdOf(node), addressOf: (node) => this.#provenAddress(node) },
       parts.placement,
       parts.catalog,
     );
@@ -80,9 +81,9 @@ export class NodeMembership implements Service {
     }
     let format = 0;
     for (const { applied } of this.#ranges.due) format = Math.max(format, applied.commandVersion ?? 0);
-    if (format > Math.max(this.#identity.format, FIRST_FORMAT_MAX)) {
+    if (format > Math.max(this.#identity.content.format, FIRST_FORMAT_MAX)) {
       // Only a clearer message depends on it: older releases cannot read the commands either.
-      this.#update({ format }).catch(() => undefined);
+      this.#identity.update({ format }).catch(() => undefined);
     }
     // A node that was removed from the record is still needed until the last configuration here has dropped it.
     const { changes } = this.#ranges;
@@ -97,13 +98,41 @@ export class NodeMembership implements Service {
    */
   helloRefusal(...[hello, connection]: Parameters<Admit>): HelloRefusal | undefined {
     const { nodeId } = hello;
-    const address = this.#roster.members.find(({ id }) => id === nodeId)?.address ?? hello.address;
+    if (this.#context.self.lostNodes.includes(nodeId))
+      return { code: 'HF_NODE_REMOVED', detail: `the cluster was recovered without node ${nodeId}` };
+    const known = this.#roster.addressOf(nodeId) ?? hello.address;
+    // Only the recorded disk of a member can announce a new address.
+    const isOwnDisk = hello.diskId !== 0 && hello.diskId === this.#roster.record(nodeId)?.diskId;
+    const address = isOwnDisk && hello.address !== '' ? hello.address : known;
     if (connection.speaksFor?.(address) === false) {
       const detail = `the certificate does not name ${address}, the address of node ${nodeId}`;
       return { code: 'HF_UNAUTHENTICATED', detail };
     }
+    const running = this.#provenAddress(nodeId) ?? address;
+    if (address !== known && running !== address) {
+      const detail = `node ${nodeId} is running at ${running}, so this process has a copy of its data directory`;
+      return { code: 'HF_WRONG_NODE', detail };
+    }
     if (this.#roster.introduce(hello.nodeId, hello.address, hello.membership ?? 0)) this.#follow();
-    return this.#admission.refusalOf(hello);
+    const refusal = this.#admission.refusalOf(hello);
+    if (refusal !== undefined) return refusal;
+    const later = this.#epochs.check(nodeId, hello.diskEpoch);
+    if (later !== undefined)
+      return {
+        code: 'HF_NODE_DISK_STALE',
+        detail: `it is at epoch ${hello.diskEpoch}, and has been at ${later}`,
+      };
+    if (address === known) return undefined;
+    this.#roster.move(nodeId, address);
+    this.#follow();
+    return undefined;
+  }
+
+  /** Where a node is running, as far as this one has proof of it. */
+  #provenAddress(node: NodeId): Address | undefined {
+    return node === this.#context.self.nodeId
+      ? this.#roster.addressOf(node)
+      : this.#peers.links.get(node)?.connectedAddress;
   }
 
   /**
@@ -118,17 +147,19 @@ export class NodeMembership implements Service {
         new ExpelledError(code, `${detail}: take it out of the cluster and add a node with a new id`),
       );
     }
+    if (code === 'HF_NODE_DISK_STALE')
+      this.#context.life.fail(staleDirectoryError(this.#context.self.nodeId, detail));
     if (code !== 'HF_NODE_REMOVED') return;
     this.#expelledBy.add(peer);
     this.#stopServing();
     const others = this.#roster.members.filter(
-      ({ id }) => id !== this.#identity.nodeId && this.#roster.record(id)?.state !== 'leaving',
+      ({ id }) => id !== this.#context.self.nodeId && this.#roster.record(id)?.state !== 'leaving',
     );
     const agreeing = others.filter(({ id }) => this.#expelledBy.has(id)).length;
     if (agreeing * 2 <= others.length) return;
     const gone = (): void =>
       this.#context.life.fail(
-        new ExpelledError(code, `node ${this.#identity.nodeId} was removed from the cluster`),
+        new ExpelledError(code, `node ${this.#context.self.nodeId} was removed from the cluster`),
       );
     this.recordRemoval().then(gone, gone);
   }
@@ -138,20 +169,12 @@ export class NodeMembership implements Service {
    * in the record of the cluster, too: few remaining nodes may never be a majority of those that this node knows.
    */
   recordRemoval(): Promise<void> {
-    this.#removal ??= this.#update({ removed: true });
+    this.#removal ??= this.#identity.update({ removed: true });
     return this.#removal;
   }
 
   async stop(): Promise<void> {
-    await this.#written;
-  }
-
-  #update(change: Partial<DirectoryIdentity>): Promise<void> {
-    const { disk, directory } = this.#context;
-    this.#identity = { ...this.#identity, ...change };
-    const writing = this.#written.then(() => writeIdentity(disk, directory, this.#identity));
-    this.#written = writing.catch(() => undefined);
-    return writing;
+    await this.#identity.written;
   }
 
   #stopServing(): void {

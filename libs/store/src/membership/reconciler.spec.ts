@@ -81,7 +81,7 @@ class Member {
         wake: ({ id }) => void this.awake.add(id),
       },
       this.roster,
-      { diskIdOf: () => 0 },
+      { diskIdOf: () => 0, addressOf: () => undefined },
       { ordered: [], orderFor: () => order, haveFollowed: () => false },
       { needsNode: () => false },
     );

@@ -10,7 +10,7 @@ import {
   REPLICAS_DEFAULT,
   wantedVoters,
 } from '@holdfast/catalog';
-import type { NodeId } from '@holdfast/io';
+import type { Address, NodeId } from '@holdfast/io';
 import type { Tree } from '@holdfast/lsm';
 import { META_RANGE } from './bootstrap.ts';
 import { COMMAND_VERSION_MAX, type CommandVersion, ConditionKind } from '../command/command.ts';
@@ -24,7 +24,6 @@ import type { Ranges } from '../range/ranges.ts';
 import type { Replica } from '../range/replica.ts';
 import type { Rounds } from '../range/rounds.ts';
 import { DATA_KEYS_END } from '../tree-keys.ts';
-import type { Admission } from './admission.ts';
 import type { Catalog } from './catalog.ts';
 import { confirmingChange, isSettled, nextConfChange } from './next-change.ts';
 import { MEMBERSHIP_TYPE, type Roster } from './roster.ts';
@@ -42,6 +41,14 @@ interface Target {
   readonly revision: number;
   /** The range must confirm the record even if it is there already. */
   readonly isOrder: boolean;
+}
+
+/** What this node has learned about the members from their connections. */
+export interface ObservedNodes {
+  /** 0 if the node has not connected yet. */
+  diskIdOf(node: NodeId): number;
+  /** Undefined while the node is not connected. */
+  addressOf(node: NodeId): Address | undefined;
 }
 
 interface ReconcilerContext {
@@ -64,7 +71,7 @@ export class Reconciler {
   readonly #ranges: Pick<Ranges, 'get' | 'values' | 'wake'>;
   readonly #rounds: Rounds;
   readonly #roster: Pick<Roster, 'membership' | 'revision'>;
-  readonly #admission: Pick<Admission, 'diskIdOf'>;
+  readonly #observed: ObservedNodes;
   readonly #placement: Pick<Placement, 'ordered' | 'orderFor' | 'haveFollowed'>;
   readonly #catalog: Pick<Catalog, 'needsNode'>;
   #ticks = 0;
@@ -78,7 +85,7 @@ export class Reconciler {
     context: ReconcilerContext,
     ranges: Pick<Ranges, 'get' | 'values' | 'wake' | 'rounds'>,
     roster: Pick<Roster, 'membership' | 'revision'>,
-    admission: Pick<Admission, 'diskIdOf'>,
+    observed: ObservedNodes,
     placement: Pick<Placement, 'ordered' | 'orderFor' | 'haveFollowed'>,
     catalog: Pick<Catalog, 'needsNode'>,
   ) {
@@ -87,7 +94,7 @@ export class Reconciler {
     this.#ranges = ranges;
     this.#rounds = ranges.rounds();
     this.#roster = roster;
-    this.#admission = admission;
+    this.#observed = observed;
     this.#placement = placement;
   }
 
@@ -197,9 +204,7 @@ export class Reconciler {
       this.#context.tree.flush().catch(() => undefined);
     }
     // Everything in one record: until the disk ids are in it, the loss of a disk goes unnoticed.
-    return withDiskIds(withFormats(membership, meta.proposals.version), (node) =>
-      this.#admission.diskIdOf(node),
-    );
+    return withObservations(withFormats(membership, meta.proposals.version), this.#observed);
   }
 
   /** Whether the leaving nodes have handed their leaderless keyspaces over: see `ReplicaPlacement`. */
@@ -280,12 +285,12 @@ function withFormats(membership: Membership, version: CommandVersion): Membershi
   return next;
 }
 
-/** @param diskIdOf 0: the node has not connected yet */
-function withDiskIds(membership: Membership, diskIdOf: (node: NodeId) => number): Membership {
-  const isNews = ({ id, diskId }: MemberRecord): boolean => diskId === 0 && diskIdOf(id) !== 0;
-  if (!membership.nodes.some(isNews)) return membership;
-  const nodes = membership.nodes.map((node) =>
-    isNews(node) ? { ...node, diskId: diskIdOf(node.id) } : node,
-  );
-  return { ...membership, nodes };
+/** The record with the disk ids that it lacks, and with the new addresses of nodes that have moved. */
+function withObservations(membership: Membership, observed: ObservedNodes): Membership {
+  const nodes = membership.nodes.map((node): MemberRecord => {
+    const diskId = node.diskId === 0 ? observed.diskIdOf(node.id) : node.diskId;
+    const address = observed.addressOf(node.id) ?? node.address;
+    return diskId === node.diskId && address === node.address ? node : { ...node, diskId, address };
+  });
+  return nodes.every((node, i) => node === membership.nodes[i]) ? membership : { ...membership, nodes };
 }

@@ -48,6 +48,10 @@ export class Roster {
    * replaced: without these nodes it would never receive the new record.
    */
   readonly #ahead = new Map<NodeId, Address>();
+  /** Members that have announced another address than the one in the record. */
+  readonly #moved = new Map<NodeId, Address>();
+  /** This node, if it has moved. */
+  #movedSelf: NodeId | undefined;
   /** Applied index of `meta` at which the record was read last. */
   #readAt = -1;
   #reading = false;
@@ -68,8 +72,33 @@ export class Roster {
   }
 
   get members(): readonly Member[] {
-    const known = this.#membership?.nodes ?? Array.from(this.#contacts, ([id, address]) => ({ id, address }));
+    const known =
+      this.#membership?.nodes.map(({ id, address }) => ({ id, address: this.#moved.get(id) ?? address })) ??
+      Array.from(this.#contacts, ([id, address]) => ({ id, address }));
     return [...known, ...Array.from(this.#ahead, ([id, address]) => ({ id, address }))];
+  }
+
+  /** The address of a node in the settings of this one, which can be newer than the record. */
+  configuredAddress(node: NodeId): Address | undefined {
+    return this.#contacts.get(node);
+  }
+
+  /** A member is at this address now. That counts until the record has a new address for it. */
+  move(node: NodeId, address: Address): void {
+    this.#moved.set(node, address);
+  }
+
+  /** Like {@link move} for this node, which knows its address better than any record. */
+  moveSelf(node: NodeId, address: Address): void {
+    this.#movedSelf = node;
+    this.move(node, address);
+  }
+
+  /** Undefined for an unknown node. */
+  addressOf(node: NodeId): Address | undefined {
+    const known =
+      this.#membership === undefined ? this.#contacts.get(node) : this.#records.get(node)?.address;
+    return this.#moved.get(node) ?? known ?? this.#ahead.get(node);
   }
 
   record(node: NodeId): MemberRecord | undefined {
@@ -112,6 +141,10 @@ export class Roster {
       if (version === undefined || version.revision === this.#revision) return;
       this.#membership = decodeMembership(readStoredValue(version.value).value);
       this.#revision = version.revision;
+      for (const { id, address } of this.#membership.nodes) {
+        if (id !== this.#movedSelf && address !== (this.#records.get(id)?.address ?? address))
+          this.#moved.delete(id);
+      }
       this.#records = new Map(this.#membership.nodes.map((node) => [node.id, node]));
       this.#removed = new Set(this.#membership.removed);
       // Nodes that still have a later record are added again at their next handshake.

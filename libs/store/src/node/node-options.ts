@@ -54,6 +54,8 @@ export interface NodeOptions {
   readonly zone?: string;
   /** How busy the main thread and the machine are. Default: unknown, and leaders stay where they are. */
   readonly load?: () => MachineLoad;
+  /** The port at which the process serves its status, which gossip tells the other nodes. Default: none. */
+  readonly httpPort?: number;
   /** Name and version of the software, sent in handshakes. */
   readonly agent?: string;
 }

@@ -24,13 +24,15 @@ import { EndedRanges } from '../merge/ended-ranges.ts';
 import { Merges } from '../merge/merges.ts';
 import { Catalog } from '../membership/catalog.ts';
 import { NodeMembership } from '../membership/node-membership.ts';
-import { claimDirectory } from '../membership/identity.ts';
+import { DiskEpochs } from '../membership/disk-epochs.ts';
+import { claimDirectory, ExpelledError, IdentityFile } from '../membership/identity.ts';
 import { Retention } from '../membership/retention.ts';
 import { Roster } from '../membership/roster.ts';
 import { handshakeSelf, type NodeSelf } from '../peers/handshake-self.ts';
 import { Peers } from '../peers/peers.ts';
 import { Sessions } from '../peers/sessions.ts';
 import { LeaderBalance } from '../placement/leader-balance.ts';
+import { newestOf } from '../placement/known-ranges.ts';
 import { Leftovers } from '../placement/leftovers.ts';
 import { MergeDecisions } from '../placement/merge-decisions.ts';
 import { Placement } from '../placement/placement.ts';
@@ -54,6 +56,7 @@ import { ClockWatch } from '../time/clock-watch.ts';
 import { HybridClock } from '../time/hybrid-clock.ts';
 import { NodeTime } from '../time/node-time.ts';
 import { Transactions } from '../transactions/transactions.ts';
+import { LostNodeRemoval } from '../unsafe-recovery/lost-node-removal.ts';
 import { WatchService } from '../watch/watch-service.ts';
 import { canaryOf } from '../faults/canary.ts';
 import { DiskRoom } from '../space/disk-room.ts';
@@ -67,6 +70,11 @@ import { keepBases, openReplicas, type ReplicaParts } from '../recovery/recovery
 import { Rest } from '../space/rest.ts';
 import { Services } from './services.ts';
 import { DEFAULT_SETTINGS, TICK_MS } from './settings.ts';
+import {
+  type RangeVoters,
+  type ReplicationHealth,
+  replicationHealth,
+} from '../monitoring/replication-health.ts';
 import { isReady, type NodeState, type NodeStatus, nodeStatus } from '../monitoring/status.ts';
 import { Turn } from './turn.ts';
 import { TurnLoop } from './turn-loop.ts';
@@ -88,6 +96,7 @@ export class Node {
   readonly #release: () => Promise<void>;
   readonly #roster: Roster;
   readonly #liveness: Liveness;
+  readonly #records: PlacementRecords;
   readonly #peers: Peers;
   readonly #sessions: Sessions;
   readonly #room: DiskRoom;
@@ -114,8 +123,12 @@ export class Node {
     await disk.makeDirectory(directory);
     const lock = await disk.lock(directory);
     try {
-      const owner = { clusterId: options.clusterId, nodeId: options.nodeId };
-      const identity = await claimDirectory(disk, directory, owner, random);
+      const owner = { clusterId: options.clusterId, nodeId: options.nodeId, firstAddress: options.address };
+      const identity = new IdentityFile(
+        disk,
+        directory,
+        await claimDirectory(disk, directory, owner, random),
+      );
       const settings = { ...DEFAULT_SETTINGS, ...options.settings };
       const kernels = options.kernels ?? pureKernels;
       const services = new Services();
@@ -133,10 +146,14 @@ export class Node {
         tree,
         time,
         hybridClock: new HybridClock(time),
-        self: handshakeSelf(options, identity.diskId),
+        self: handshakeSelf(options, identity.content),
         life: new NodeLife((error) => {
           for (const service of services) service.failed?.(error);
-          observer.fatal?.(error);
+          const end = (): void => observer.fatal?.(error);
+          // After a restart, the nodes that have noticed it may be down.
+          if (error instanceof ExpelledError && error.code === 'HF_NODE_DISK_STALE')
+            identity.update({ isStale: true }).then(end, end);
+          else end();
         }),
         settings,
         buggify: settings.buggify,
@@ -153,6 +170,10 @@ export class Node {
       keepBases(log, replicas);
       const roster = new Roster(tree, options.members);
       await roster.refresh(replicas.get(META_RANGE)?.applied.index ?? 0, () => undefined);
+      const { firstAddress } = identity.content;
+      if (firstAddress !== options.address) roster.moveSelf(options.nodeId, options.address);
+      if (firstAddress !== options.address && firstAddress !== undefined)
+        await identity.update({ firstAddress: undefined });
       const release = (): Promise<void> => lock.release();
       const recovered = { options, context, services, identity, log, replicaParts, replicas, unborn };
       return new Node({ ...recovered, roster, release });
@@ -216,7 +237,7 @@ export class Node {
     const snapshots = new Snapshots(context, ranges, peers, endedRanges);
     const sessions = new Sessions(context, services, (...hello) => membership.helloRefusal(...hello));
     const liveness = new Liveness(context, roster, peers, () =>
-      measureFacts(options, room.space, ranges.values()),
+      measureFacts(options, context.self.diskEpoch, room.space, ranges.values()),
     );
     const bytesOf = (range: RangeId): number => activity.bytesOf(range);
     const isSmall = (range: RangeId): boolean => smallRanges.has(range);
@@ -230,9 +251,11 @@ export class Node {
       bytesOf,
       isSmall,
     });
+    const epochs = new DiskEpochs(context, { identity, peers, liveness, syncs: () => turnLoop.syncs.count });
     const membership = new NodeMembership(context, {
       roster,
       identity,
+      epochs,
       ranges,
       peers,
       sessions,
@@ -265,8 +288,10 @@ export class Node {
       transactions,
       peers,
       liveness,
+      new LostNodeRemoval(identity.content.recovery, { roster, ranges, records }),
       placement,
       membership,
+      epochs,
       new Leftovers(context, { log, ranges, peers, records }),
       new SplitDecisions(context, ranges, activity, splits),
       smallRanges,
@@ -290,7 +315,7 @@ export class Node {
       catalog,
       leaderless,
       retention,
-      new ClockWatch(context, ranges),
+      new ClockWatch(context, ranges, peers),
       turnLoop,
       rest,
       new LogCompaction(context, log, ranges, room, rest),
@@ -305,6 +330,7 @@ export class Node {
     this.leaderless = leaderless;
     this.#roster = roster;
     this.#liveness = liveness;
+    this.#records = records;
     this.#peers = peers;
     this.#sessions = sessions;
     this.#room = room;
@@ -385,6 +411,20 @@ export class Node {
   peers(): readonly (Standing & { readonly id: NodeId })[] {
     const others = this.#roster.members.filter(({ id }) => id !== this.self.nodeId);
     return others.map(({ id }) => ({ id, ...this.#liveness.standingOf(id) }));
+  }
+
+  /** How many ranges of the whole cluster lack replicas, as far as this node knows. */
+  replication(): ReplicationHealth {
+    const local = Array.from(this.ranges.values(), ({ descriptor }) => ({
+      ...descriptor,
+      ...descriptor.conf,
+    }));
+    const dead = new Set(this.peers().flatMap(({ id, verdict }) => (verdict === 'dead' ? [id] : [])));
+    return replicationHealth(
+      newestOf<RangeVoters>(this.#records.ranges.values(), local).values(),
+      dead,
+      this.#roster.membership,
+    );
   }
 
   /** Undefined when the keyspace does not exist, or this node does not know it yet. */

@@ -1,4 +1,4 @@
-import { type Address, assert } from '@holdfast/io';
+import { type Address, assert, type NodeId } from '@holdfast/io';
 import {
   ALL_FEATURES,
   FRAME_BYTES_MAX,
@@ -6,7 +6,7 @@ import {
   PROTOCOL_VERSION_MAX,
   PROTOCOL_VERSION_MIN,
 } from '@holdfast/wire';
-import { parseClusterId } from '../membership/identity.ts';
+import { type DirectoryIdentity, parseClusterId, type UnsafeRecovery } from '../membership/identity.ts';
 import type { NodeOptions } from '../node/node-options.ts';
 import { TokenCheck } from './token-check.ts';
 
@@ -16,6 +16,11 @@ export interface NodeSelf extends HandshakeSelf {
   readonly address: Address;
   /** Number of its data directory: {@link DirectoryIdentity.diskId}. */
   readonly diskId: number;
+  /** The durable {@link DirectoryIdentity.epoch}. */
+  diskEpoch: number;
+  /** See `UnsafeRecovery`; both are usually empty. */
+  readonly lostNodes: readonly NodeId[];
+  readonly generationsMin: UnsafeRecovery['generationsMin'];
   /** For nodes. */
   readonly tokens: TokenCheck;
   readonly clientTokens: TokenCheck;
@@ -24,7 +29,7 @@ export interface NodeSelf extends HandshakeSelf {
 /** @throws IdentityError unless the cluster id has 32 hexadecimal digits */
 export function handshakeSelf(
   options: Pick<NodeOptions, 'clusterId' | 'nodeId' | 'address' | 'agent' | 'tokens' | 'clientTokens'>,
-  diskId: number,
+  { diskId, epoch, recovery }: Pick<DirectoryIdentity, 'diskId' | 'epoch' | 'recovery'>,
 ): NodeSelf {
   const { tokens = [], clientTokens = tokens } = options;
   assert(tokens.length > 0 || clientTokens.length === 0, 'where clients need a token, nodes do');
@@ -38,6 +43,9 @@ export function handshakeSelf(
     agent: options.agent ?? 'holdfast',
     address: options.address,
     diskId,
+    diskEpoch: epoch,
+    lostNodes: recovery?.lostNodes ?? [],
+    generationsMin: recovery?.generationsMin ?? {},
     tokens: new TokenCheck(tokens),
     clientTokens: new TokenCheck(clientTokens),
   };

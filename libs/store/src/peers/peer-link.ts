@@ -35,9 +35,13 @@ const LIVENESS: LivenessLimits = { pingEveryMs: 1000, silenceMsMax: 4000 };
 export class PeerLink implements Initiator {
   readonly peer: NodeId;
   readonly #context: NodeContext;
-  readonly #roster: Pick<Roster, 'revision'>;
+  readonly #roster: Pick<Roster, 'revision' | 'addressOf' | 'configuredAddress'>;
   readonly #services: Services;
   readonly address: string;
+  /** The address of the current connection. */
+  #dialed: string;
+  /** The disk epoch in the handshake of the current connection. */
+  #diskEpoch = 0;
   readonly #batch: RaftBatchBuilder;
   #channel: FramedChannel | undefined;
   /** Those that both sides have: see `Feature`. */
@@ -46,17 +50,28 @@ export class PeerLink implements Initiator {
   #reconnect: Cancel | undefined;
   #stopped = false;
 
-  constructor(context: NodeContext, roster: Pick<Roster, 'revision'>, services: Services, member: Member) {
+  constructor(
+    context: NodeContext,
+    roster: Pick<Roster, 'revision' | 'addressOf' | 'configuredAddress'>,
+    services: Services,
+    member: Member,
+  ) {
     this.#context = context;
     this.#roster = roster;
     this.#services = services;
     this.peer = member.id;
     this.address = member.address;
+    this.#dialed = member.address;
     this.#batch = new RaftBatchBuilder(context.self.nodeId, member.id);
   }
 
   get connected(): boolean {
     return this.version !== 0;
+  }
+
+  /** Where the peer is, as proved by an open connection; undefined without one. */
+  get connectedAddress(): string | undefined {
+    return this.connected ? this.#dialed : undefined;
   }
 
   /** The negotiated protocol version; 0 while not connected. */
@@ -113,6 +128,7 @@ export class PeerLink implements Initiator {
 
   hello(): Hello {
     const { self } = this.#context;
+    this.#diskEpoch = self.diskEpoch;
     return {
       clusterId: self.clusterId,
       nodeId: self.nodeId,
@@ -123,9 +139,10 @@ export class PeerLink implements Initiator {
       features: self.features,
       frameBytesMax: self.frameBytesMax,
       token: self.tokens.own,
-      address: self.address,
+      address: this.#roster.addressOf(self.nodeId) ?? self.address,
       agent: self.agent,
       diskId: self.diskId,
+      diskEpoch: self.diskEpoch,
       membership: this.#roster.revision,
     };
   }
@@ -150,7 +167,10 @@ export class PeerLink implements Initiator {
   }
 
   rejected(reason: HoldfastError, ack: HelloAck | undefined): void {
-    if (ack?.refusal !== undefined) {
+    // Gossip can have brought the peer a newer epoch of this node before the handshake arrived.
+    const isOvertaken =
+      ack?.refusal === 'HF_NODE_DISK_STALE' && this.#diskEpoch !== this.#context.self.diskEpoch;
+    if (ack?.refusal !== undefined && !isOvertaken) {
       for (const service of this.#services) service.refusedBy?.(this.peer, ack.refusal, ack.detail);
     }
     this.#channel?.connection.destroy(reason);
@@ -189,7 +209,10 @@ export class PeerLink implements Initiator {
 
   #connect(): void {
     if (this.#stopped) return;
-    this.#channel = new FramedChannel(this.#context, this.#context.network.connect(this.address), this);
+    // When both nodes have moved, only the settings have the new address.
+    const configured = this.#failures % 2 === 1 ? this.#roster.configuredAddress(this.peer) : undefined;
+    this.#dialed = configured ?? this.address;
+    this.#channel = new FramedChannel(this.#context, this.#context.network.connect(this.#dialed), this);
     this.#channel.start();
   }
 

@@ -73,8 +73,9 @@ export class Peers implements Service {
       this.#links.delete(node);
       link.stop();
     }
+    const { nodeId, lostNodes } = this.#context.self;
     for (const member of members) {
-      if (member.id === this.#context.self.nodeId || this.#links.has(member.id)) continue;
+      if (member.id === nodeId || lostNodes.includes(member.id) || this.#links.has(member.id)) continue;
       const link = new PeerLink(this.#context, this.#roster, this.#services, member);
       this.#links.set(member.id, link);
       if (this.#started) link.start();

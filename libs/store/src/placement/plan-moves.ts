@@ -88,8 +88,9 @@ class Plan {
 
   /** Without a majority, a range cannot change. */
   isStuck({ voters, isJoint }: RangeView): boolean {
-    const up = voters.filter((node) => this.#nodes.get(node)?.isUp === true).length;
-    return isJoint || up * 2 <= voters.length;
+    const needed = voters.filter((node) => this.#nodes.get(node)?.isLost !== true);
+    const up = needed.filter((node) => this.#nodes.get(node)?.isUp === true).length;
+    return isJoint || (up < needed.length && up * 2 <= voters.length);
   }
 
   repairOf(range: RangeView): Move | undefined {

@@ -1,5 +1,6 @@
 import { equalBytes, type NodeId, type RangeId } from '@holdfast/io';
-import type { Message } from '@holdfast/raft';
+import { LostEntriesError, type Message } from '@holdfast/raft';
+import { staleDirectoryError } from '../membership/identity.ts';
 import type { CommandVersion } from '../command/command.ts';
 import type { Roster } from '../membership/roster.ts';
 import type { NodeContext } from '../node/node-context.ts';
@@ -163,7 +164,14 @@ export class Ranges implements Service {
   /** Passes a message to the Raft group of the replica. */
   step(replica: Replica, message: Message): void {
     if (this.#context.life.isOver) return;
-    replica.raft.step(message);
+    try {
+      replica.raft.step(message);
+    } catch (error) {
+      if (!(error instanceof LostEntriesError)) throw error;
+      const evidence = `range ${replica.id} lacks entries that it has acknowledged to node ${message.from}`;
+      this.#context.life.fail(staleDirectoryError(this.#context.self.nodeId, evidence));
+      return;
+    }
     this.keepAwake(replica);
     if (replica.raft.hasReady()) this.wake(replica);
   }

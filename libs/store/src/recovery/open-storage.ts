@@ -23,7 +23,7 @@ export interface Storage {
  * @throws DiskError; the corruption errors of engine and log.
  */
 export async function openStorage(
-  options: NodeOptions,
+  options: Pick<NodeOptions, 'disk' | 'directory' | 'random' | 'clock' | 'tree' | 'observer'>,
   settings: NodeSettings,
   kernels: Kernels,
   onEvent: TreeListener,

@@ -1,7 +1,7 @@
 import type { RangeId } from '@holdfast/io';
 import type { NodeLog } from '../log/node-log.ts';
 import type { RecoveredGroup } from '../log/recovered-group.ts';
-import type { DirectoryIdentity } from '../membership/identity.ts';
+import type { IdentityFile } from '../membership/identity.ts';
 import type { Roster } from '../membership/roster.ts';
 import type { Replica } from '../range/replica.ts';
 import type { NodeContext } from '../node/node-context.ts';
@@ -15,7 +15,7 @@ export interface RecoveredNode {
   readonly context: NodeContext;
   /** Still empty. */
   readonly services: Services;
-  readonly identity: DirectoryIdentity;
+  readonly identity: IdentityFile;
   readonly log: NodeLog;
   readonly replicaParts: ReplicaParts;
   readonly replicas: ReadonlyMap<RangeId, Replica>;

@@ -69,7 +69,10 @@ class Directory {
     const parts = {
       clock,
       tree,
-      self: handshakeSelf({ clusterId: '0'.repeat(32), nodeId: nodeId(1), address: 'a:1' }, 1),
+      self: handshakeSelf(
+        { clusterId: '0'.repeat(32), nodeId: nodeId(1), address: 'a:1' },
+        { diskId: 1, epoch: 1 },
+      ),
       settings: DEFAULT_SETTINGS,
       random: new Prng(1),
       hybridClock: new HybridClock(time),

@@ -168,7 +168,7 @@ export function openBlankReplica(
 }
 
 /** Descriptors are marks of the tree, so they become durable together with the data. */
-function readDescriptors(tree: Tree): readonly RangeDescriptor[] {
+export function readDescriptors(tree: Tree): readonly RangeDescriptor[] {
   const descriptors: RangeDescriptor[] = [];
   for (const mark of tree.markedGroups()) {
     if (rangeOfDescriptorMark(mark) === undefined || isRemovalMark(tree.mark(mark)!)) continue;
@@ -254,6 +254,7 @@ function makeReplica(
     baseTerm: group.baseTerm,
     entries: group.entries,
   });
+  const generationMin = parts.self.generationsMin[descriptor.id] ?? 0;
   const raft = new Raft(
     {
       id: parts.self.nodeId,
@@ -265,7 +266,8 @@ function makeReplica(
       // Changes of the map are rare and should be visible on all nodes at once.
       commitNotice: descriptor.id === META_RANGE ? 'at-once' : 'deferred',
       clock: hybridClock,
-      mayLead: () => time.mayLead,
+      mayLead: (): boolean => time.mayLead && replica.descriptor.generation >= generationMin,
+      lostNodes: parts.self.lostNodes,
       buggify: parts.settings.buggify,
       ...canaryOf(parts.settings.canary).raft,
     },
@@ -281,7 +283,7 @@ function makeReplica(
   });
   const { buggify, canary } = parts.settings;
   const { replica: planted } = canaryOf(canary);
-  return new Replica({
+  const replica: Replica = new Replica({
     raft,
     log,
     stateMachine: new StateMachine(tree, descriptor.id, {
@@ -299,6 +301,7 @@ function makeReplica(
     layout: parts.layout,
     ...planted,
   });
+  return replica;
 }
 
 /**

@@ -16,7 +16,7 @@ import type { WriteWaiter } from '../range/proposals.ts';
 import type { Ranges } from '../range/ranges.ts';
 
 /** Number of ids given so far. Ids follow those of the ranges of the new cluster. */
-const COUNTER_KEY = utf8('cluster/range-counter');
+export const RANGE_COUNTER_KEY = utf8('cluster/range-counter');
 /** Ticks before a request is repeated. */
 const RETRY_TICKS = 10;
 
@@ -94,7 +94,7 @@ export class RangeIds implements Service {
       },
       failed: () => undefined,
     };
-    meta.mutation(waiter, 0).increment(SYSTEM_KEYSPACE, COUNTER_KEY, 1);
+    meta.mutation(waiter, 0).increment(SYSTEM_KEYSPACE, RANGE_COUNTER_KEY, 1);
     this.#ranges.wake(meta);
   }
 }

@@ -2,6 +2,7 @@ import { META_RANGE } from '../membership/bootstrap.ts';
 import { RoomWatch } from '../leadership/hand-over.ts';
 import type { NodeContext } from '../node/node-context.ts';
 import type { Service } from '../node/service.ts';
+import type { Peers } from '../peers/peers.ts';
 import type { Ranges } from '../range/ranges.ts';
 
 /** Ticks between two checks of the clocks, on a node that can lead. */
@@ -9,12 +10,18 @@ const LOOK_TICKS = 4;
 
 /** Compares the time of a node with the clocks of its machine and its peers. */
 export class ClockWatch implements Service {
-  readonly #context: Pick<NodeContext, 'time' | 'observer'>;
+  readonly #context: Pick<NodeContext, 'time' | 'observer' | 'self'>;
   readonly #ranges: Ranges;
+  readonly #peers: Pick<Peers, 'links'>;
   readonly #offers = new RoomWatch();
   #ticks = 0;
 
-  constructor(context: Pick<NodeContext, 'time' | 'observer'>, ranges: Ranges) {
+  constructor(
+    context: Pick<NodeContext, 'time' | 'observer' | 'self'>,
+    ranges: Ranges,
+    peers: Pick<Peers, 'links'>,
+  ) {
+    this.#peers = peers;
     this.#context = context;
     this.#ranges = ranges;
   }
@@ -37,7 +44,9 @@ export class ClockWatch implements Service {
     const { isVoter = false, descriptor } = this.#ranges.get(META_RANGE) ?? {};
     // A joining node can compare its time as soon as it is connected to one member.
     const others = isVoter && descriptor !== undefined ? descriptor.conf.voters.length >> 1 : 1;
-    const jumpMs = this.#context.time.tick(others);
+    // After the loss of a majority, fewer nodes may be left.
+    const left = this.#context.self.lostNodes.length > 0 ? this.#peers.links.size : others;
+    const jumpMs = this.#context.time.tick(Math.min(others, left));
     if (jumpMs !== 0) this.#context.observer.clockJumped?.(jumpMs);
   }
 }

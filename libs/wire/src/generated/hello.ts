@@ -136,8 +136,16 @@ membership():bigint {
   return offset ? this.bb!.readUint64(this.bb_pos + offset) : BigInt('0');
 }
 
+/**
+ * Grows while the data directory is written to, so that an older copy of it can be recognized; 0 for a client.
+ */
+diskEpoch():number {
+  const offset = this.bb!.__offset(this.bb_pos, 30);
+  return offset ? this.bb!.readUint32(this.bb_pos + offset) : 0;
+}
+
 static startHello(builder:flatbuffers.Builder) {
-  builder.startObject(13);
+  builder.startObject(14);
 }
 
 static addClusterId(builder:flatbuffers.Builder, clusterIdOffset:flatbuffers.Offset) {
@@ -204,13 +212,17 @@ static addMembership(builder:flatbuffers.Builder, membership:bigint) {
   builder.addFieldInt64(12, membership, BigInt('0'));
 }
 
+static addDiskEpoch(builder:flatbuffers.Builder, diskEpoch:number) {
+  builder.addFieldInt32(13, diskEpoch, 0);
+}
+
 static endHello(builder:flatbuffers.Builder):flatbuffers.Offset {
   const offset = builder.endObject();
   builder.requiredField(offset, 4) // cluster_id
   return offset;
 }
 
-static createHello(builder:flatbuffers.Builder, clusterIdOffset:flatbuffers.Offset, nodeId:number, toNodeId:number, role:number, versionMin:number, versionMax:number, features:number, frameBytesMax:number, tokenOffset:flatbuffers.Offset, addressOffset:flatbuffers.Offset, agentOffset:flatbuffers.Offset, storage:bigint, membership:bigint):flatbuffers.Offset {
+static createHello(builder:flatbuffers.Builder, clusterIdOffset:flatbuffers.Offset, nodeId:number, toNodeId:number, role:number, versionMin:number, versionMax:number, features:number, frameBytesMax:number, tokenOffset:flatbuffers.Offset, addressOffset:flatbuffers.Offset, agentOffset:flatbuffers.Offset, storage:bigint, membership:bigint, diskEpoch:number):flatbuffers.Offset {
   Hello.startHello(builder);
   Hello.addClusterId(builder, clusterIdOffset);
   Hello.addNodeId(builder, nodeId);
@@ -225,6 +237,7 @@ static createHello(builder:flatbuffers.Builder, clusterIdOffset:flatbuffers.Offs
   Hello.addAgent(builder, agentOffset);
   Hello.addStorage(builder, storage);
   Hello.addMembership(builder, membership);
+  Hello.addDiskEpoch(builder, diskEpoch);
   return Hello.endHello(builder);
 }
 }

@@ -366,6 +366,7 @@ export const HELLO: TableShape = {
     { name: 'agent', kind: 'text', bytes: 1, required: false },
     { name: 'storage', kind: 'scalar', bytes: 8, required: false },
     { name: 'membership', kind: 'scalar', bytes: 8, required: false },
+    { name: 'diskEpoch', kind: 'scalar', bytes: 4, required: false },
   ],
 };
 
@@ -384,6 +385,7 @@ export const HELLO_SLOT = {
   agent: 10,
   storage: 11,
   membership: 12,
+  diskEpoch: 13,
 } as const;
 
 export const HELLO_ACK: TableShape = {

@@ -1,0 +1,47 @@
+import { decodeUtf8 } from '@holdfast/io';
+import { isDataKey, keyspaceOf, type RangeOutcome, type RecoveryPlan, userKeyOf } from '@holdfast/store';
+
+/** The consequences of a plan, as the operator sees them before the confirmation. */
+export function describePlan(plan: RecoveryPlan): string {
+  const { clusterId, survivors, lostNodes, ranges, keyspaces } = plan;
+  const affected = ranges.filter(({ state }) => state !== 'intact');
+  const lines = [
+    `Cluster ${clusterId}`,
+    `Surviving nodes: ${survivors.join(', ')}`,
+    `Nodes that are given up for good: ${lostNodes.join(', ')}`,
+    `Ranges that lose nothing: ${ranges.length - affected.length}`,
+    ...affected.map(
+      (range) =>
+        `Keys from ${describeBound(range.start, plan)} to ${describeBound(range.end, plan)}: ${describeLoss(range)}`,
+    ),
+  ];
+  for (const { name, leaderlessOn: nodes } of keyspaces) {
+    if (nodes === undefined || nodes.every((node) => survivors.includes(node))) continue;
+    const loss = nodes.some((node) => survivors.includes(node))
+      ? 'loses the writes that have reached no surviving replica'
+      : 'LOSES ALL ROWS; delete it, so that the recovery can end';
+    lines.push(`Leaderless keyspace ${name}: ${loss}`);
+  }
+  return lines.join('\n');
+}
+
+function describeLoss({ range, state, nodes, lastWriteMs }: RangeOutcome): string {
+  if (state === 'lost') return 'ALL ROWS ARE LOST, because no replica has survived';
+  const writes = lastWriteMs === 0 ? 'any writes' : `writes after ${new Date(lastWriteMs).toISOString()}`;
+  return `range ${range} on node ${nodes.join(', ')} may have lost ${writes}`;
+}
+
+/** @param bound a tree key in hexadecimal */
+function describeBound(bound: string, { keyspaces }: RecoveryPlan): string {
+  const treeKey = Buffer.from(bound, 'hex');
+  if (!isDataKey(treeKey)) return 'the end';
+  const id = keyspaceOf(treeKey);
+  const key = userKeyOf(treeKey);
+  const name =
+    id === 0
+      ? 'the records of the cluster'
+      : `keyspace ${keyspaces.find((keyspace) => keyspace.id === id)?.name ?? `#${id}`}`;
+  if (key.length === 0) return `the start of ${name}`;
+  const text = decodeUtf8(key);
+  return `${text === undefined ? `0x${Buffer.from(key).toString('hex')}` : JSON.stringify(text)} in ${name}`;
+}

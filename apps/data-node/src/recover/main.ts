@@ -1,0 +1,92 @@
+/** `holdfast cluster recover`, which the command line starts as a program of its own because it needs the storage engine. */
+import { readFile, stat } from 'node:fs/promises';
+import { createInterface } from 'node:readline/promises';
+import { parseArgs } from 'node:util';
+import { DiskError, Prng } from '@holdfast/io';
+import { FileDisk, SystemClock, systemRandomSeed } from '@holdfast/io-node';
+import { nodeCodecs, storageKernels } from '@holdfast/lsm-node';
+import {
+  applyRecovery,
+  type DiskReport,
+  inspectDisk,
+  planRecovery,
+  RecoveryError,
+  type StoppedNodeOptions,
+} from '@holdfast/store';
+import { describePlan } from './describe-plan.ts';
+
+const NEXT_STEPS = `When this has been done for every surviving directory, start those nodes. Never start the other nodes again.
+Ranges may have lost different writes: rebuild all indexes (holdfast index rebuild), and restore lost rows from a backup.`;
+
+async function main(): Promise<void> {
+  const options = {
+    yes: { type: 'boolean' },
+    'dry-run': { type: 'boolean' },
+    report: { type: 'boolean' },
+  } as const;
+  const { values, positionals: paths } = parseArgs({ options, allowPositionals: true });
+  const directories: string[] = [];
+  const reports: DiskReport[] = [];
+  for (const path of paths) {
+    const isDirectory = (await stat(path)).isDirectory();
+    if (isDirectory) directories.push(path);
+    reports.push(...(isDirectory ? [await inspect(path)] : await readReports(path)));
+  }
+  if (values.report === true) {
+    console.log(JSON.stringify(reports));
+    return;
+  }
+  // A directory and its own report are one disk.
+  const plan = planRecovery([...new Map(reports.map((report) => [JSON.stringify(report), report])).values()]);
+  console.log(describePlan(plan));
+  if (values['dry-run'] === true) return;
+  if (directories.length === 0) throw new RecoveryError('name the data directory on this machine, too');
+  if (values.yes !== true) await confirm();
+  for (const directory of directories) {
+    await applyRecovery(openOptions(directory), plan);
+    console.log(`Recovered ${directory}`);
+  }
+  console.log(NEXT_STEPS);
+}
+
+async function inspect(directory: string): Promise<DiskReport> {
+  try {
+    return await inspectDisk(openOptions(directory));
+  } catch (error) {
+    if (error instanceof DiskError && error.code === 'ELOCKED')
+      throw new RecoveryError(`a node is running in ${directory}: stop it first`);
+    throw error;
+  }
+}
+
+async function readReports(path: string): Promise<readonly DiskReport[]> {
+  const text = await readFile(path, 'utf8');
+  if (!text.startsWith('[{"clusterId":')) throw new RecoveryError(`${path} is not the output of --report`);
+  return JSON.parse(text) as readonly DiskReport[];
+}
+
+async function confirm(): Promise<void> {
+  if (!process.stdin.isTTY) throw new RecoveryError('nothing was changed; confirm with --yes');
+  const lines = createInterface({ input: process.stdin, output: process.stderr });
+  const answer = await lines.question('This cannot be undone. Type "recover" to continue: ');
+  lines.close();
+  if (answer !== 'recover') throw new RecoveryError('not confirmed; nothing was changed');
+}
+
+function openOptions(directory: string): StoppedNodeOptions {
+  return {
+    disk: new FileDisk(),
+    directory,
+    clock: new SystemClock(),
+    random: new Prng(systemRandomSeed()),
+    kernels: storageKernels,
+    tree: { options: { codecs: nodeCodecs } },
+  };
+}
+
+try {
+  await main();
+} catch (error) {
+  console.error(`error: ${error instanceof Error ? error.message : String(error)}`);
+  process.exitCode = 1;
+}

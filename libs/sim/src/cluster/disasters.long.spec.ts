@@ -1,0 +1,198 @@
+import type { Client } from '@holdfast/client';
+import { nodeId, utf8 } from '@holdfast/io';
+import { dataKey, DEFAULT_KEYSPACE } from '@holdfast/store';
+import { describe, expect, it } from 'vitest';
+import { addressOf, DisasterCluster } from '../../testing/disaster-cluster.ts';
+import { collect } from '../../testing/ranges-cluster.ts';
+
+/** One in each range of the default keyspace. */
+const KEYS = ['ant', 'fox', 'owl', 'yak'];
+
+async function startWithRows(nodes: number): Promise<DisasterCluster> {
+  const world = new DisasterCluster(nodes);
+  await world.startNodes();
+  // With more than three nodes, the ranges give up their extra replicas.
+  await world.pass(nodes > 3 ? 30_000 : 2_000);
+  await write(world, world.client(), 1);
+  await world.pass(500);
+  return world;
+}
+
+async function write(world: DisasterCluster, client: Client, value: number): Promise<void> {
+  for (const key of KEYS) await world.within(client.keyspace('default').set(key, value));
+}
+
+async function values(world: DisasterCluster, client: Client): Promise<readonly unknown[]> {
+  const items = await world.within(client.keyspace('default').getMany(KEYS));
+  return items.map((item) => item?.value);
+}
+
+async function memberIds(world: DisasterCluster, client: Client): Promise<readonly number[]> {
+  await world.pass(3_000);
+  await world.within(client.cluster.settled(60_000), 70_000);
+  return (await world.within(client.cluster.members())).map(({ id }) => id);
+}
+
+describe('a recovery from the loss of a majority', () => {
+  it('keeps what the survivor has in its log, rejects the old members, and lets the cluster grow again', async () => {
+    const world = await startWithRows(3);
+    const before = world.client();
+    await world.within(before.keyspaces.create('carts', { replication: { mode: 'async', factor: 3 } }));
+    await world.within(before.keyspace('carts').set('ada', 1, { consistency: 'all' }));
+    world.powerOff(1, 2, 3);
+    // A restart without a majority applies nothing.
+    await world.startNodes([3]);
+    await world.pass(2_000);
+    world.powerOff(3);
+    const plan = await world.recover(3);
+    expect(plan.lostNodes).toEqual([1, 2]);
+    expect(new Set(plan.ranges.map(({ state }) => state))).toEqual(new Set(['minority']));
+
+    await world.startNodes([3]);
+    const client = world.client();
+    expect(await values(world, client)).toEqual([1, 1, 1, 1]);
+    await write(world, client, 2);
+    await world.startNodes([1, 2]);
+    expect(await memberIds(world, client)).toEqual([3]);
+    expect([1, 2].map((id) => world.nodes.get(id)?.state)).not.toContain('serving');
+    world.powerOff(1, 2);
+
+    await world.startNodes([4, 5]);
+    await world.within(
+      client.cluster.change({ add: [4, 5].map((id) => ({ id: nodeId(id), address: addressOf(id) })) }),
+    );
+    expect(await memberIds(world, client)).toEqual([3, 4, 5]);
+    await world.within(client.cluster.split('default', 'm'));
+    expect(await world.within(client.keyspace('carts').get('ada'))).toMatchObject({ value: 1 });
+    // The client has only node 3 as its seed, and reads the map every five seconds while it is in use.
+    await world.pass(6_000);
+    await values(world, client);
+    await world.pass(100);
+    world.powerOff(3);
+    expect(await values(world, client)).toEqual([2, 2, 2, 2]);
+  });
+
+  it('takes each range from the survivor that is further ahead', async () => {
+    const world = new DisasterCluster(5);
+    await world.startNodes();
+    const before = world.client();
+    await world.within(before.cluster.change({ replicas: 5 }));
+    await world.pass(20_000);
+    world.powerOff(4);
+    await write(world, before, 7);
+    await world.pass(500);
+    world.powerOff(1, 2, 3, 5);
+    await world.recover(4, 5);
+    await world.startNodes([4]);
+    await world.pass(5_000);
+    expect(
+      world.nodes
+        .get(4)
+        ?.status()
+        .ranges.filter(({ role }) => role === 'leader'),
+    ).toEqual([]);
+    await world.startNodes([5]);
+    const client = world.client();
+    expect(await values(world, client)).toEqual([7, 7, 7, 7]);
+    expect(await memberIds(world, client)).toEqual([4, 5]);
+  });
+
+  it.each([[[1]], [[3, 4]], [[1, 3, 4, 6]]])(
+    'with more nodes than replicas, loses only the ranges that it names when %j survive',
+    async (survivors) => {
+      const world = await startWithRows(7);
+      const before = world.client();
+      await world.within(before.indexes.create('default', 'by-mail', ['mail'], { unique: true }));
+      await world.pass(2_000);
+      world.powerOff(1, 2, 3, 4, 5, 6, 7);
+      const plan = await world.recover(...survivors);
+      const isLost = (key: string): boolean => {
+        const hex = Buffer.from(dataKey(DEFAULT_KEYSPACE.id, utf8(key))).toString('hex');
+        return plan.ranges.some(({ state, start, end }) => state === 'lost' && start <= hex && hex < end);
+      };
+      await world.startNodes(survivors);
+      const client = world.client();
+      expect(await memberIds(world, client)).toEqual(survivors);
+      expect(await values(world, client)).toEqual(KEYS.map((key) => (isLost(key) ? undefined : 1)));
+
+      await world.within(client.indexes.rebuild('default', 'by-mail'));
+      await world.pass(5_000);
+      const users = client.keyspace('default');
+      for (const key of KEYS) await world.within(users.set(key, { mail: key }));
+      await expect(world.within(users.set('zebra', { mail: 'ant' }))).rejects.toMatchObject({
+        code: 'HF_NOT_UNIQUE',
+      });
+      expect(await world.within(collect(users.scan()))).toHaveLength(KEYS.length);
+      expect([...world.errors]).toEqual([]);
+    },
+  );
+
+  it('is refused when the survivors have a majority', async () => {
+    const world = await startWithRows(3);
+    world.powerOff(1, 2, 3);
+    await expect(world.recover(1, 2)).rejects.toThrow('no recovery is needed');
+  });
+});
+
+describe('new addresses', () => {
+  const addresses = async (world: DisasterCluster): Promise<readonly string[]> => {
+    await world.pass(3_000);
+    return (await world.within(world.client().cluster.members())).map(({ address }) => address);
+  };
+
+  it('are recorded when one node moves and back, although no setting has changed', async () => {
+    const world = await startWithRows(3);
+    for (const port of [7712, 7711]) {
+      world.powerOff(2);
+      await world.startNodes([2], port, 7711);
+      await world.pass(5_000);
+      expect(await addresses(world)).toEqual([addressOf(1), addressOf(2, port), addressOf(3)]);
+      expect(world.nodes.get(2)?.isReady).toBe(true);
+    }
+  });
+
+  it.each([1, 3])('are recorded when all %i nodes move at once', async (nodes) => {
+    const world = await startWithRows(nodes);
+    const ids = [...world.nodes.keys()];
+    world.powerOff(...ids);
+    await world.startNodes(ids, 7712);
+    expect(await values(world, world.client())).toEqual([1, 1, 1, 1]);
+    expect(await addresses(world)).toEqual(ids.map((id) => addressOf(id, 7712)));
+  });
+});
+
+describe('a disk that is reverted to a snapshot', () => {
+  it.each([
+    ['while the others run', false],
+    ['while the whole cluster is stopped', true],
+  ])('%s is rejected, also at later starts', async (_, isAllStopped) => {
+    const world = await startWithRows(3);
+    world.powerOff(2);
+    const snapshot = await world.snapshot(2);
+    await world.startNodes([2]);
+    await write(world, world.client(), 2);
+    await world.pass(isAllStopped ? 8_000 : 100);
+    world.powerOff(...(isAllStopped ? [1, 2, 3] : [2]));
+    await world.revert(2, snapshot);
+    await world.startNodes(isAllStopped ? [1, 2] : [2]);
+    await world.pass(3_000);
+    expect([...world.errors]).toMatchObject([[2, { code: 'HF_NODE_DISK_STALE' }]]);
+    world.powerOff(1, 2);
+    await world.startNodes([2]);
+    expect(world.errors.get(2)).toMatchObject({ code: 'HF_NODE_DISK_STALE' });
+  });
+});
+
+it('counts the ranges that lack replicas or a majority', async () => {
+  const world = await startWithRows(3);
+  const counts = async (): Promise<unknown> => {
+    await world.pass(20_000);
+    return world.nodes.get(1)?.replication();
+  };
+  const ranges = world.nodes.get(1)?.status().ranges.length;
+  expect(await counts()).toEqual({ underReplicated: 0, unavailable: 0 });
+  world.powerOff(2);
+  expect(await counts()).toEqual({ underReplicated: ranges, unavailable: 0 });
+  world.powerOff(3);
+  expect(await counts()).toEqual({ underReplicated: ranges, unavailable: ranges });
+});

@@ -1,6 +1,7 @@
 import { CLIENT_METRICS, TENANT_METRICS } from '@holdfast/access';
 import { HTTP_METRICS, TLS_METRICS } from '@holdfast/service';
 import { type MetricDescription, PROCESS_METRICS, TRACE_METRICS } from '@holdfast/telemetry';
+import { BACKUP_LOG_METRICS } from '../apps/admin/src/backups/backup-log.ts';
 import { BACKUP_METRICS } from '../apps/admin/src/backups/backup-metrics.ts';
 import { JOB_METRICS } from '../apps/admin/src/jobs/job-metrics.ts';
 import { ENGINE_METRICS } from '../apps/data-node/src/metrics/engine-metrics.ts';
@@ -39,7 +40,7 @@ export const METRIC_SECTIONS: readonly Section[] = [
   { title: 'Leaderless keyspaces', processes: 'data node', metrics: LEADERLESS_METRICS },
   { title: 'Storage engine', processes: 'data node', metrics: ENGINE_METRICS },
   { title: 'Jobs', processes: 'admin', metrics: JOB_METRICS },
-  { title: 'Backups', processes: 'admin', metrics: BACKUP_METRICS },
+  { title: 'Backups', processes: 'admin', metrics: [...BACKUP_METRICS, ...BACKUP_LOG_METRICS] },
   { title: 'Traces', processes: 'gateway, data node', metrics: TRACE_METRICS },
   { title: 'Certificates', processes: 'all', metrics: TLS_METRICS },
   { title: 'Process', processes: 'all', metrics: PROCESS_METRICS },

@@ -308,6 +308,18 @@ tests:
             exp_annotations:
               summary: 'The last backup is 3d 0h 0m 0s old.'
               runbook_url: docs/operations/runbooks/backup-old.md
+  # The log backup has stopped.
+  - interval: 1m
+    input_series:
+      - { series: 'holdfast_backup_log_lag_seconds', values: '600x20' }
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: HoldfastBackupLogBehind
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: 'The log backup is 10m 0s behind.'
+              runbook_url: docs/operations/runbooks/backup-log-behind.md
   # A backup that was never proven.
   - interval: 1m
     input_series:

@@ -182,6 +182,13 @@ groups:
         annotations:
           summary: The last backup is {{ $value | humanizeDuration }} old.
           runbook_url: docs/operations/runbooks/backup-old.md
+      - alert: HoldfastBackupLogBehind
+        expr: min by (cluster) (holdfast_backup_log_lag_seconds) > 300
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The log backup is {{ $value | humanizeDuration }} behind.
+          runbook_url: docs/operations/runbooks/backup-log-behind.md
       - alert: HoldfastTransactionStuck
         expr: max by (cluster) (holdfast_node_oldest_lock_seconds) > 10
         for: 1m

@@ -1,9 +1,12 @@
+import { execFile } from 'node:child_process';
 import { appendFileSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { SystemRecords } from '@holdfast/access';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { until } from '../../scripts/cluster/deadline.ts';
-import { PATIENCE_MS, TestCluster } from '../integration/cluster.ts';
+import { PATIENCE_MS, ROOT, TestCluster } from '../integration/cluster.ts';
 import { mayMount, mountSmallDisks } from '../integration/small-disks.ts';
 import { AdminProcesses } from '../jobs/admin-processes.ts';
 import { S3Server } from './s3-server.ts';
@@ -77,6 +80,46 @@ describe('backups as jobs', () => {
     });
     expect(metrics).toMatch(/^holdfast_backup_age_seconds \d/m);
     expect(metrics).toMatch(/^holdfast_backup_restore_duration_seconds \d/m);
+  });
+
+  it('include a continuous log, with which one command undoes a deletion', async () => {
+    const s3 = await S3Server.start();
+    const directory = mkdtempSync(join(tmpdir(), 'holdfast-log-'));
+    const place = typeof s3 === 'string' ? directory : s3.place('log');
+    const admin = await admins.start({ HOLDFAST_BACKUP_TO: place, HOLDFAST_BACKUP_LOG: 'true' });
+    const backup = async (...args: readonly string[]): Promise<string> => {
+      const program = [join(ROOT, 'apps/cli/bin/holdfast.js'), 'backup', ...args, '--url', cluster.nodesUrl];
+      const { stdout, stderr } = await promisify(execFile)(process.execPath, program);
+      return stdout + stderr;
+    };
+    try {
+      await using db = await connect(cluster.nodesUrl);
+      const rows = db.keyspace('default');
+      const records = new SystemRecords(db);
+      const shippedAfter = (ms: number): Promise<unknown> =>
+        until('the log has caught up', PATIENCE_MS, async () => {
+          const shipped = (await records.get('backup-state/log-shipped'))?.json as
+            | { shippedMs: number }
+            | undefined;
+          return (shipped?.shippedMs ?? 0) > ms;
+        });
+      await shippedAfter(0);
+      await rows.set('undo/1', 'tea');
+      const at = new Date();
+      await shippedAfter(at.getTime());
+      await rows.delete('undo/1');
+      const part = ['--keyspace', 'default', '--prefix', 'undo/', '--overwrite'];
+      expect(await backup('restore', place, ...part, '--at', at.toISOString())).toContain('using backup');
+      expect((await rows.get('undo/1'))?.value).toBe('tea');
+      expect(await (await fetch(`${admin.url}/metrics`)).text()).toMatch(
+        /^holdfast_backup_log_lag_seconds \d/m,
+      );
+      expect(await backup('create', '--to', place, '--incremental')).toContain('changes since');
+    } finally {
+      admin.process.signal('SIGKILL');
+      if (typeof s3 !== 'string') await s3.stop();
+      rmSync(directory, { recursive: true, force: true });
+    }
   });
 
   it('wait for space in their directory, and report that', async ({ skip }) => {

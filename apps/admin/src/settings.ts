@@ -67,6 +67,12 @@ export const settingsSchema = z
       .describe(
         'Where the jobs of this process keep backups: an absolute path that all admin processes share, or s3://bucket/prefix?endpoint=https://host&region=name with credentials in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.',
       ),
+    backupLog: z
+      .stringbool()
+      .default(false)
+      .describe(
+        'Write all changes to HOLDFAST_BACKUP_TO every five seconds, so that any moment since the oldest backup can be restored.',
+      ),
     backupKey: backupKeySetting
       .optional()
       .describe(

@@ -7,6 +7,7 @@ import type { Logger } from '@holdfast/telemetry';
 import { createAdminApp } from './admin-app.ts';
 import { backupKinds } from './backups/backup-kinds.ts';
 import { BackupLedger } from './backups/backup-ledger.ts';
+import { BackupLog } from './backups/backup-log.ts';
 import { BackupMetrics } from './backups/backup-metrics.ts';
 import { Backups } from './backups/backups.ts';
 import { BackupsModule } from './backups/backups-module.ts';
@@ -41,6 +42,9 @@ export async function startAdmin(settings: Settings, log: Logger): Promise<Runni
     key: settings.backupKey,
     connect: () => openCluster(settings, { log, agent: `holdfast-backup/${version}` }),
   });
+  const name = `${hostname()}-${process.pid}-${randomUUID().slice(0, 8)}`;
+  if (settings.backupLog) backups.demand();
+  const backupLogs = settings.backupLog ? [new BackupLog({ backups, records, clock, log, name })] : [];
   const kinds = jobKinds([
     ...indexKinds(client),
     ...backupKinds({ backups, ledger, clock, log }),
@@ -57,7 +61,7 @@ export async function startAdmin(settings: Settings, log: Logger): Promise<Runni
     random,
     leaseMs: jobLeaseMs,
     concurrency: jobConcurrency,
-    name: `${hostname()}-${process.pid}-${randomUUID().slice(0, 8)}`,
+    name,
     log,
     ended: (job) => jobMetrics.ended(job),
   });
@@ -73,7 +77,7 @@ export async function startAdmin(settings: Settings, log: Logger): Promise<Runni
   const app = await createAdminApp({
     nodes,
     access,
-    metrics: [jobMetrics, new BackupMetrics(ledger, clock), ...cluster.metrics],
+    metrics: [jobMetrics, new BackupMetrics(ledger, clock), ...backupLogs, ...cluster.metrics],
     modules: [JobsModule.of(jobs), BackupsModule.of(backups, ledger, jobs), RangesModule.of(client.cluster)],
     routes: [dashboard],
     log,
@@ -87,6 +91,7 @@ export async function startAdmin(settings: Settings, log: Logger): Promise<Runni
       dashboard.close();
       await app.close();
       await jobs.close();
+      for (const backupLog of backupLogs) await backupLog.close();
       await backups.close();
       await cluster.close();
     },

@@ -94,6 +94,8 @@ admin:
   backups:
     # s3://bucket/prefix?endpoint=https://host&region=name
     to: ''
+    # Write all changes there every five seconds, for point-in-time recovery.
+    log: false
     # A Secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, and optionally HOLDFAST_BACKUP_KEY.
     existingSecret: ''
 

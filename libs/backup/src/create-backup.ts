@@ -43,7 +43,7 @@ export interface CreateBackupOptions extends TaskOptions {
 }
 
 /** Size of one part in bytes of rows. An interrupted task repeats at most one part per concurrent section. */
-const PART_ROW_BYTES = 64 * 1024 * 1024;
+export const PART_ROW_BYTES = 64 * 1024 * 1024;
 /** Concurrent sections. */
 const SECTIONS_AT_ONCE = 2;
 /** Blocks of a section that are compressed at the same time. */
@@ -80,6 +80,17 @@ export async function createBackup(
       if (!isOvertaken(error) || attempt === ATTEMPTS_MAX) throw error;
     }
   }
+}
+
+/** Writes the parts of a segment of the log, which leaves out leaderless keyspaces. The caller writes the manifest. */
+export async function copyChanges(
+  world: BackupWorld,
+  segment: BackupCheckpoint['backup'],
+  hold: Hold,
+  signal: TaskOptions['signal'],
+): Promise<Manifest> {
+  const sections = (await sectionsOf(world, segment, signal)).filter((section) => !isLeaderless(section));
+  return new BackupRun(world, { signal }, { backup: segment, sections: sections.map(newState) }).run(hold);
 }
 
 async function finish(
@@ -206,7 +217,7 @@ async function hasParts(
 }
 
 /** Whether the nodes still have every version above `after`. */
-async function keepsSince(
+export async function keepsSince(
   world: BackupWorld,
   after: number,
   revision: number,

@@ -5,6 +5,7 @@ export { readIdentity } from './cluster/identity.ts';
 export { DamagedObjectError } from './format/damaged-object-error.ts';
 export { momentOf } from './format/moment.ts';
 export { type ListedBackups, listBackups } from './list-backups.ts';
+export { shipLog } from './log/ship-log.ts';
 export { DirectoryStore } from './objects/directory-store.ts';
 export {
   isObjectName,

@@ -11,6 +11,7 @@ import { RestoredRecords } from './cluster/restored-records.ts';
 import type { Manifest } from './format/manifest.ts';
 import { momentOf, revisionAt } from './format/moment.ts';
 import { rowsAt, type StreamedRow } from './format/row-stream.ts';
+import { isSegment } from './format/segment-id.ts';
 import { type SystemRows, systemRowsAt } from './format/system-rows.ts';
 import { type BackupChoice, useBackup } from './repository/use-backup.ts';
 import { type BackedUpRows, hasExpired, type SelectedBlock, selectedRows } from './restore/backed-up-rows.ts';
@@ -21,7 +22,10 @@ import { valuesOf, writeAtOnce, writeRows } from './restore/write-rows.ts';
 import type { BackupWorld, Json } from './task.ts';
 
 export interface RestoreBackupOptions extends BackupChoice {
-  /** Restore the state at this time, in milliseconds since 1970. Needs increments. Default: the time of the backup. */
+  /**
+   * Restore the state at this time, in milliseconds since 1970. Needs increments or the log. Default: the time of
+   * the backup; for everything, unless a backup is named, the end of the log.
+   */
   readonly atMs?: number | undefined;
   /** Restore a part into a cluster in use. Default: everything, into a new cluster. */
   readonly part?: RestoredPart | undefined;
@@ -93,6 +97,8 @@ export async function restoreBackup(
     backup: checkpoint?.backup ?? options.backup,
     revision: checkpoint?.revision ?? (options.atMs === undefined ? undefined : revisionAt(options.atMs)),
     isNew: options.part === undefined,
+    // A part is restored to undo something, and the end of the log has that too.
+    followsLog: options.part === undefined,
   };
   return useBackup(world, wanted, async ({ backup, chain, revision }) => {
     const run = new RestoreRun(world, options, chain, revision, checkpoint);
@@ -320,7 +326,26 @@ class RestoreRun {
     return systemRowsAt(this.#world, this.#chain, this.#revision, this.#options.signal);
   }
 
+  get #lastBackup(): Manifest {
+    return this.#chain.findLast((manifest) => !isSegment(manifest)) ?? this.#chain[0];
+  }
+
+  /** The log has no rows of leaderless keyspaces. */
+  #checkLeaderless({ name, replication, replacedAt = 0 }: KeyspaceRecord): void {
+    const { id, revision } = this.#lastBackup;
+    if (replication === 'raft' || revision >= this.#revision) return;
+    const { part, onWarning } = this.#options;
+    if (replacedAt <= revision) {
+      onWarning?.(`The leaderless keyspace ${name} gets only the rows that it had in ${id}.`);
+      return;
+    }
+    const detail = `the leaderless keyspace ${name} was replaced after ${id}, so no backup has its rows`;
+    if (part !== undefined) throw new HoldfastError('HF_NOT_FOUND', { detail });
+    onWarning?.(`A keyspace stays empty: ${detail}.`);
+  }
+
   #selection(keyspace: KeyspaceRecord, prefix: Uint8Array): BackedUpRows {
+    this.#checkLeaderless(keyspace);
     return {
       chain: this.#chain,
       revision: this.#revision,
@@ -357,7 +382,7 @@ class RestoreRun {
     const checkpoint: RestoreCheckpoint = {
       cluster: this.#world.client.sight?.cluster ?? '',
       revision: this.#revision,
-      backup: this.#chain[this.#chain.length - 1].id,
+      backup: this.#lastBackup.id,
       keyspace,
       key: hexOf(key),
       ...stage,

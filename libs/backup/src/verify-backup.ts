@@ -5,6 +5,7 @@ import { compareRestored } from './compare-restored.ts';
 import { DamagedObjectError } from './format/damaged-object-error.ts';
 import { infoOf, type Manifest, type PartRecord } from './format/manifest.ts';
 import { rowsOfPart } from './format/row-stream.ts';
+import { isSegment } from './format/segment-id.ts';
 import { MissingObjectError } from './objects/object-store.ts';
 import { type BackupChoice, useBackup } from './repository/use-backup.ts';
 import type { BackupWorld, TaskOptions } from './task.ts';
@@ -44,7 +45,7 @@ export interface BackupProblem {
  * @throws HoldfastError `HF_NOT_FOUND`, or an error that prevents the check; DamagedObjectError for a manifest
  */
 export function verifyBackup(world: BackupWorld, options: VerifyBackupOptions = {}): Promise<VerifiedBackup> {
-  const wanted = { ...options, isKeyOptional: options.depth === 'objects' };
+  const wanted = { ...options, followsLog: true, isKeyOptional: options.depth === 'objects' };
   return useBackup(world, wanted, ({ chain }) => verifyChain(world, chain, options));
 }
 
@@ -54,7 +55,7 @@ async function verifyChain(
   { depth = 'rows', signal, onProgress }: VerifyBackupOptions,
 ): Promise<VerifiedBackup> {
   const sinceMs = world.clock.monotonicMs();
-  const newest = chain[chain.length - 1];
+  const newest = chain.findLast((manifest) => !isSegment(manifest)) ?? chain[0];
   const problems: BackupProblem[] = [];
   const totalBytes = chain.reduce((sum, { bytes }) => sum + bytes, 0);
   let [rows, bytes] = [0, 0];
@@ -121,7 +122,13 @@ async function checkRows(
     const rows = new StoredRowsReader(block);
     let isFirst = true;
     while (rows.next()) {
-      if (isFirst && before !== undefined && compareBytes(rows.key, before) < 0) {
+      // A merged segment of the log has the blocks of its records in any order.
+      if (
+        isFirst &&
+        before !== undefined &&
+        part.keyspace !== undefined &&
+        compareBytes(rows.key, before) < 0
+      ) {
         throw new DamagedObjectError(part.name, 'its rows are out of order');
       }
       isFirst = false;

@@ -24,7 +24,7 @@ import type { Output } from '../output.ts';
 import { Progress } from '../progress.ts';
 import { type BackupOptions, createPlace, withBackups, withPlace } from '../store/backup-place.ts';
 import { SavedCheckpoint } from '../store/saved-checkpoint.ts';
-import { UsageError } from '../usage-error.ts';
+import { duration, UsageError } from '../usage-error.ts';
 import { addBackupSchedule } from './backup-schedule-command.ts';
 import { type KeepOptions, keepOptions, keepRulesOf } from './keep-options.ts';
 
@@ -153,7 +153,7 @@ export function addBackupCommands(program: Command, output: Output): void {
   taskOptions(backups.command('restore').argument('<place>', PLACE), 'restore')
     .option('--backup <id>', 'default: the newest of this cluster')
     .option('--from-cluster <identity>', FROM_CLUSTER)
-    .option('--at <time>', 'as it was at this moment, for example 2026-12-24T18:00:00Z', moment)
+    .option('--at <time>', 'as it was at this moment, for example 2026-12-24T18:00:00Z or "2m ago"', moment)
     .option('--keyspace <name>', 'only this one, into a cluster in use; default: everything, into a new one')
     .option('--prefix <prefix>', 'only keys that begin with this')
     .option('--to <name>', 'keyspace to restore into; made when there is none')
@@ -267,7 +267,14 @@ function sizeOf(bytes: number): string {
 }
 
 function moment(text: string): number {
-  const ms = Date.parse(text);
-  if (Number.isNaN(ms)) throw new InvalidArgumentError('a time like 2026-12-24T18:00:00Z.');
+  const ago = /^(\S+) ago$/.exec(text)?.[1];
+  // `Date.parse` also takes texts such as `5`, for a day in 2001.
+  const ms =
+    ago === undefined
+      ? /^\d{4}-\d\d-\d\d/.test(text)
+        ? Date.parse(text)
+        : Number.NaN
+      : Date.now() - duration(ago);
+  if (Number.isNaN(ms)) throw new InvalidArgumentError('a time like 2026-12-24T18:00:00Z or "2m ago".');
   return ms;
 }

@@ -33,6 +33,7 @@ spec:
             {{- $_ := set $env "HOLDFAST_NODE_HTTP_PORT" "7721" -}}
             {{- $_ := set $env "HOLDFAST_GATEWAYS" (printf "http://%s:%d" (include "holdfast.gateway" .) (int .Values.gateway.service.port)) -}}
             {{- with $values.backups.to }}{{ $_ := set $env "HOLDFAST_BACKUP_TO" . }}{{ end -}}
+            {{- if $values.backups.log }}{{ $_ := set $env "HOLDFAST_BACKUP_LOG" "true" }}{{ end -}}
             {{- include "holdfast.env" (merge (deepCopy $values.env) $env) | trim | nindent 12 }}
           {{- with $values.backups.existingSecret }}
           envFrom:

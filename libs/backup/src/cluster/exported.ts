@@ -142,7 +142,7 @@ async function page(
 }
 
 /** @throws ProtocolError for invalid rows, which would make the backup useless */
-function countOf(rows: Uint8Array): number {
+export function countOf(rows: Uint8Array): number {
   const reader = new StoredRowsReader(rows);
   let count = 0;
   while (reader.next()) count++;

@@ -15,10 +15,17 @@ const keyspace = SYSTEM_KEYSPACE_ID as KeyspaceId;
 export class Hold {
   readonly #world: Pick<BackupWorld, 'client' | 'clock'>;
   readonly #key: Uint8Array;
+  readonly #leaseMs: number;
   #revision: number;
   #cancel: Cancel | undefined;
 
-  private constructor(world: Pick<BackupWorld, 'client' | 'clock'>, name: string, revision: number) {
+  private constructor(
+    world: Pick<BackupWorld, 'client' | 'clock'>,
+    name: string,
+    revision: number,
+    leaseMs: number,
+  ) {
+    this.#leaseMs = leaseMs;
     this.#world = world;
     this.#key = retentionHoldKey(name);
     this.#revision = revision;
@@ -33,8 +40,9 @@ export class Hold {
     name: string,
     revision: number,
     signal: AbortSignalLike | undefined,
+    leaseMs = LEASE_MS,
   ): Promise<{ readonly hold: Hold; readonly now: number }> {
-    const hold = new Hold(world, name, revision);
+    const hold = new Hold(world, name, revision, leaseMs);
     await hold.#write(signal);
     const now = await hold.latest(signal);
     hold.#plan();
@@ -45,6 +53,11 @@ export class Hold {
   async moveTo(revision: number, signal: AbortSignalLike | undefined): Promise<void> {
     this.#revision = revision;
     await this.#write(signal);
+  }
+
+  /** Stops the renewals. The versions stay until the lease ends, for a process that takes the hold again. */
+  leave(): void {
+    this.#cancel?.();
   }
 
   /** If the record cannot be removed, it expires. */
@@ -67,7 +80,14 @@ export class Hold {
 
   async #write(signal: AbortSignalLike | undefined): Promise<void> {
     const value = encodeRetentionHold({ revision: this.#revision });
-    const put = { kind: OpKind.put, keyspace, key: this.#key, value, contentType: TYPE, ttlMs: LEASE_MS };
+    const put = {
+      kind: OpKind.put,
+      keyspace,
+      key: this.#key,
+      value,
+      contentType: TYPE,
+      ttlMs: this.#leaseMs,
+    };
     await execute(this.#world, put, signal);
   }
 

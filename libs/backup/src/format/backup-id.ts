@@ -1,8 +1,9 @@
 import type { Random } from '@holdfast/io';
+import { isSegment, LOG_PARTS } from './segment-id.ts';
 
 /** `20261224t180000000z-3f9a1c`: the time of the backup's revision, and random digits. Names have lowercase letters. */
 const ID = /^(\d{4})(\d\d)(\d\d)t(\d\d)(\d\d)(\d\d)(\d{3})z-[0-9a-f]{6}$/;
-/** The folder of all parts. */
+/** The folder of the parts of all backups. */
 export const PARTS = 'parts/';
 
 export function newBackupId(createdAtMs: number, random: Random): string {
@@ -19,7 +20,7 @@ export function beginOf(id: string): number | undefined {
 
 /** What the names of the parts of a backup begin with. */
 export function partsOf(id: string): string {
-  return `${PARTS}${id}.`;
+  return `${isSegment({ id }) ? LOG_PARTS : PARTS}${id}.`;
 }
 
 /** The id of the backup that a part belongs to. */

@@ -4,6 +4,7 @@ import type { BackupInfo } from '../backup-info.ts';
 import type { BackupCipher, BackupCodec } from '../codec.ts';
 import { isObjectName } from '../objects/object-store.ts';
 import { DamagedObjectError } from './damaged-object-error.ts';
+import { isSegment, LOG, parseSegment } from './segment-id.ts';
 
 const FORMAT = 1;
 /** Manifests are read into memory. One with a million parts has about 200 MB. */
@@ -30,7 +31,7 @@ export interface Manifest extends BackupInfo {
 }
 
 export function manifestName(id: string): string {
-  return `manifests/${id}`;
+  return isSegment({ id }) ? LOG + id : `manifests/${id}`;
 }
 
 /** What writes and reads manifests. */
@@ -108,7 +109,12 @@ function inconsistencyOf(name: string, manifest: Manifest): string | undefined {
     return 'it does not have the fields of a manifest';
   }
   if (base === id) return 'it is its own base';
-  if (after < 0 || after >= revision || (after === 0) !== (base === undefined)) {
+  const segment = parseSegment(id);
+  const isPlaced =
+    segment === undefined
+      ? (after === 0) === (base === undefined)
+      : segment.after === after && segment.revision === revision;
+  if (after < 0 || after >= revision || !isPlaced) {
     return 'its revisions and its base contradict each other';
   }
   if (!parts.every((part) => isObjectName(part.name))) return 'a part has no name of an object';

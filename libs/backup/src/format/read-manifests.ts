@@ -11,6 +11,7 @@ import {
   type ManifestCodec,
   manifestName,
 } from './manifest.ts';
+import { isSegment } from './segment-id.ts';
 
 /** The requirements for reading manifests. */
 export interface ManifestSource extends ManifestCodec {
@@ -54,6 +55,9 @@ export async function readChain(
   id: string,
   signal?: AbortSignalLike,
 ): Promise<readonly Manifest[]> {
+  if (isSegment({ id })) {
+    throw new HoldfastError('HF_NOT_FOUND', { detail: `${id} is a segment of the log, not a backup` });
+  }
   const chain = [await readManifest(source, id, signal)];
   while (chain[0].base !== undefined) {
     const base = await findManifest(source, chain[0].base, signal);

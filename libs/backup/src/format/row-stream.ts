@@ -170,7 +170,7 @@ export async function* blocksOf(
 }
 
 /** The stream with the smallest key; of equal keys, that of the latest backup. */
-function firstOf(streams: readonly VersionStream[]): VersionStream | undefined {
+export function firstOf(streams: readonly VersionStream[]): VersionStream | undefined {
   let first: VersionStream | undefined;
   for (const stream of streams) {
     if (stream.isOver) continue;

@@ -4,6 +4,7 @@ import { PARTS } from '../format/backup-id.ts';
 import { DamagedObjectError } from '../format/damaged-object-error.ts';
 import { infoOf, type Manifest, manifestName } from '../format/manifest.ts';
 import { brokenLink, findManifest, type ManifestSource } from '../format/read-manifests.ts';
+import { isSegment, LOG_PARTS } from '../format/segment-id.ts';
 import { listNames, listSizes } from '../objects/whole-objects.ts';
 
 /** How often the repository is read while other processes change it. */
@@ -100,8 +101,9 @@ export async function requireParts(
   signal: AbortSignalLike | undefined,
 ): Promise<void> {
   const sizes = await listSizes(objects, PARTS, signal);
+  const logSizes = manifests.some(isSegment) ? await listSizes(objects, LOG_PARTS, signal) : sizes;
   for (const manifest of manifests) {
-    const damage = missingPart(manifest, sizes);
+    const damage = missingPart(manifest, isSegment(manifest) ? logSizes : sizes);
     if (damage !== undefined) throw damage;
   }
 }

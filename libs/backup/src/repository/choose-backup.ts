@@ -1,5 +1,7 @@
 import { HoldfastError } from '@holdfast/wire';
 import { momentOf } from '../format/moment.ts';
+import type { Segment } from '../format/segment-id.ts';
+import { reach } from '../log/segments.ts';
 import type { Catalog, CatalogEntry } from './catalog.ts';
 
 /** The number of clusters, or of intervals of time, that an error message names. */
@@ -62,18 +64,26 @@ export function latestBackup(catalog: Catalog, chooser: Chooser): CatalogEntry {
 }
 
 /**
- * A backup whose chain has the state at a revision.
+ * A backup whose chain has the state at a revision, or else the latest one from which the log leads there.
  *
  * @throws as {@link candidates}
  */
-export function backupAt(catalog: Catalog, chooser: Chooser, revision: number): CatalogEntry {
+export function backupAt(
+  catalog: Catalog,
+  chooser: Chooser,
+  revision: number,
+  log: readonly Segment[] = [],
+): CatalogEntry {
   const own = candidates(catalog, chooser);
   const covering = own.filter((entry) => startOf(entry) <= revision && revision <= entry.revision);
+  covering.push(
+    ...own.filter((entry) => entry.revision < revision && revision <= reach(log, entry.revision)).reverse(),
+  );
   const chosen = covering.find(({ damage }) => damage === undefined) ?? covering.at(0);
   if (chosen !== undefined) return chosen;
   const [damage] = catalog.unreadable.values();
   if (damage !== undefined) throw damage;
-  const intervals = restorableIntervals(own).slice(-NAMED_MAX);
+  const intervals = restorableIntervals(own, log).slice(-NAMED_MAX);
   const known = intervals.map(({ from, to }) => `${momentOf(from)} to ${momentOf(to)}`).join(', ');
   const detail = `no backup has the state of ${momentOf(revision)}. The backups cover ${known || 'nothing'}`;
   throw new HoldfastError('HF_NOT_FOUND', { detail });
@@ -85,13 +95,17 @@ function startOf({ after, revision }: CatalogEntry): number {
 }
 
 /** The revisions, inclusive, whose state the backups of one cluster have, in ascending order. */
-function restorableIntervals(own: readonly CatalogEntry[]): readonly { from: number; to: number }[] {
+function restorableIntervals(
+  own: readonly CatalogEntry[],
+  log: readonly Segment[],
+): readonly { from: number; to: number }[] {
   const intervals: { from: number; to: number }[] = [];
   const sound = own.filter(({ damage }) => damage === undefined);
   for (const entry of sound.sort((a, b) => startOf(a) - startOf(b))) {
     const last = intervals.at(-1);
-    if (last !== undefined && startOf(entry) <= last.to) last.to = Math.max(last.to, entry.revision);
-    else intervals.push({ from: startOf(entry), to: entry.revision });
+    const to = reach(log, entry.revision);
+    if (last !== undefined && startOf(entry) <= last.to) last.to = Math.max(last.to, to);
+    else intervals.push({ from: startOf(entry), to });
   }
   return intervals;
 }

@@ -3,13 +3,14 @@ import { readIdentity } from '../cluster/identity.ts';
 import { DamagedObjectError } from '../format/damaged-object-error.ts';
 import { infoOf, type Manifest } from '../format/manifest.ts';
 import { momentOf } from '../format/moment.ts';
-import { readChain } from '../format/read-manifests.ts';
+import { readChain, readManifest } from '../format/read-manifests.ts';
+import { continuation, listSegments, reach } from '../log/segments.ts';
 import type { BackupWorld, ChosenBackup, TaskOptions } from '../task.ts';
 import { readCatalog, requireParts } from './catalog.ts';
 import { backupAt, latestBackup } from './choose-backup.ts';
 import { RepositoryLock } from './lock.ts';
 
-/** How often a backup is chosen, when retention deletes the chosen one before it is locked. */
+/** How often a backup is chosen, when retention or a merge deletes something before it is locked. */
 const CHOICES_MAX = 3;
 
 /** The options of tasks that read a backup. */
@@ -27,12 +28,14 @@ export interface Wanted extends BackupChoice {
   readonly revision?: number | undefined;
   /** All of the backup is to fill an empty cluster. */
   readonly isNew?: boolean | undefined;
+  /** Unless a backup or a revision is named, continue to the end of the log. */
+  readonly followsLog?: boolean | undefined;
   /** No part is decrypted, so an encrypted backup needs no key. */
   readonly isKeyOptional?: boolean | undefined;
 }
 
 export interface OpenBackup extends ChosenBackup {
-  /** The manifests that hold the state at `revision`, the full backup first. */
+  /** The manifests that hold the state at `revision`, the full backup first and segments of the log last. */
   readonly chain: readonly Manifest[];
 }
 
@@ -49,18 +52,18 @@ export async function useBackup<T>(
   work: (open: OpenBackup) => Promise<T>,
 ): Promise<T> {
   for (let choices = 1; ; choices++) {
-    const id = wanted.backup ?? (await choose(world, wanted));
-    const lock = await tryLock(world, [id], wanted);
+    const ids = await choose(world, wanted);
+    const lock = await tryLock(world, ids, wanted);
     try {
       let open: OpenBackup;
       try {
         await lock?.awaitDeletions(wanted.signal);
-        open = await openChain(world, id, wanted);
+        open = await openChain(world, ids, wanted);
       } catch (error) {
         const isGone =
           error instanceof DamagedObjectError ||
           (error instanceof HoldfastError && error.code === 'HF_NOT_FOUND');
-        if (isGone && wanted.backup === undefined && choices < CHOICES_MAX) continue;
+        if (isGone && (wanted.backup === undefined || ids.length > 1) && choices < CHOICES_MAX) continue;
         throw error;
       }
       await wanted.onChosen?.({ backup: open.backup, revision: open.revision });
@@ -71,11 +74,28 @@ export async function useBackup<T>(
   }
 }
 
-async function choose(world: BackupWorld, wanted: Wanted): Promise<string> {
-  const { fromCluster, revision, isNew = false, signal } = wanted;
+/** The id of a backup, and those of the segments that continue it. */
+async function choose(world: BackupWorld, wanted: Wanted): Promise<readonly string[]> {
+  const { backup, fromCluster, revision, isNew = false, signal, onWarning } = wanted;
+  const { objects } = world;
+  if (backup !== undefined) {
+    if (revision === undefined) return [backup];
+    const named = await readManifest(world, backup, signal);
+    const log = named.revision < revision ? await listSegments(objects, named.identity, signal) : [];
+    return [backup, ...continuation(log, named.revision, revision).map(({ id }) => id)];
+  }
   const chooser = { identity: await readIdentity(world, signal), fromCluster, isNew };
   const catalog = await readCatalog(world, signal);
-  return (revision === undefined ? latestBackup(catalog, chooser) : backupAt(catalog, chooser, revision)).id;
+  const identity = fromCluster ?? chooser.identity;
+  const needsLog = identity !== undefined && (revision !== undefined || wanted.followsLog === true);
+  const log = needsLog ? await listSegments(objects, identity, signal) : [];
+  const chosen =
+    revision === undefined ? latestBackup(catalog, chooser) : backupAt(catalog, chooser, revision, log);
+  const end = reach(log, chosen.revision);
+  if (revision === undefined && log.some((segment) => segment.revision > end)) {
+    onWarning?.(`The log has a gap after ${momentOf(end)}, so its later changes cannot be restored.`);
+  }
+  return [chosen.id, ...continuation(log, chosen.revision, revision).map(({ id }) => id)];
 }
 
 async function tryLock(
@@ -94,9 +114,13 @@ async function tryLock(
   }
 }
 
-async function openChain(world: BackupWorld, id: string, wanted: Wanted): Promise<OpenBackup> {
+async function openChain(
+  world: BackupWorld,
+  [id, ...segments]: readonly string[],
+  wanted: Wanted,
+): Promise<OpenBackup> {
   const { fromCluster, signal } = wanted;
-  const chain = await readChain(world, id, signal);
+  const chain = [...(await readChain(world, id, signal))];
   const last = chain[chain.length - 1];
   if (fromCluster !== undefined && last.identity !== fromCluster) {
     const detail = `${id} is a backup of the cluster ${last.identity}, not of ${fromCluster}`;
@@ -105,9 +129,11 @@ async function openChain(world: BackupWorld, id: string, wanted: Wanted): Promis
   if (last.encrypted && world.cipher === undefined && wanted.isKeyOptional !== true) {
     throw new HoldfastError('HF_BAD_REQUEST', { detail: `${id} is encrypted, and no key was given` });
   }
-  const { revision = last.revision } = wanted;
-  if (revision < chain[0].revision || revision > last.revision) {
-    const covered = `${momentOf(chain[0].revision)} to ${momentOf(last.revision)}`;
+  for (const segment of segments) chain.push(await readManifest(world, segment, signal));
+  const end = chain[chain.length - 1].revision;
+  const { revision = end } = wanted;
+  if (revision < chain[0].revision || revision > end) {
+    const covered = `${momentOf(chain[0].revision)} to ${momentOf(end)}`;
     const detail = `${id} does not have the state of ${momentOf(revision)}: it covers ${covered}`;
     throw new HoldfastError('HF_NOT_FOUND', { detail });
   }

@@ -3,6 +3,7 @@ import { HoldfastError } from '@holdfast/wire';
 import type { BackupInfo } from '../backup-info.ts';
 import { backupOfPart, beginOf, PARTS, partsOf } from '../format/backup-id.ts';
 import { manifestName } from '../format/manifest.ts';
+import { removeSegments } from '../log/remove-segments.ts';
 import { listNames } from '../objects/whole-objects.ts';
 import { type Catalog, readCatalog } from '../repository/catalog.ts';
 import { readLocks, type Repository, RepositoryLock } from '../repository/lock.ts';
@@ -47,6 +48,7 @@ export async function removeBackups(
   for (const id of expired) {
     if (unneeded.has(id) && !removed.includes(id)) onWarning?.(`${id} is in use and was not deleted.`);
   }
+  await trimLog(repository, catalog, made.identity, removed, signal);
   return { removed: removed.filter((id) => !abandoned.has(id)) };
 }
 
@@ -71,7 +73,23 @@ export async function deleteBackups(
     const detail = `${id} is in use, or a backup that stays builds on it`;
     throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
   });
+  const identities = new Set(
+    entries.filter(({ id }) => removed.includes(id)).map(({ identity }) => identity),
+  );
+  for (const identity of identities) await trimLog(repository, catalog, identity, removed, signal);
   return { removed };
+}
+
+/** The log of a cluster stays from its oldest backup on. */
+function trimLog(
+  repository: Repository,
+  { entries }: Catalog,
+  identity: string,
+  removed: readonly string[],
+  signal: AbortSignalLike | undefined,
+): Promise<void> {
+  const oldest = entries.find((entry) => entry.identity === identity && !removed.includes(entry.id));
+  return removeSegments(repository, identity, oldest?.revision ?? Number.POSITIVE_INFINITY, signal);
 }
 
 /** The ids of backups that began before a time and have parts or a lock, but no manifest. */

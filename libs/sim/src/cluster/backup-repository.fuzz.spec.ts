@@ -1,8 +1,9 @@
 /**
  * Processes with wrong clocks make backups and increments, apply retention and restore, all at once on one bucket that
- * lists in any order, and are killed at random requests. `HOLDFAST_TEST_BACKUP_SEEDS` sets the number of seeds.
+ * lists in any order, and are killed at random requests. The log backup runs beside them.
+ * `HOLDFAST_TEST_BACKUP_SEEDS` sets the number of seeds.
  */
-import { createBackup, listBackups, removeBackups } from '@holdfast/backup';
+import { createBackup, listBackups, removeBackups, shipLog } from '@holdfast/backup';
 import { Prng, randomChance, randomInteger, randomPick } from '@holdfast/io';
 import { expect, it } from 'vitest';
 import type { BackupProcess } from '../../testing/backup-processes.ts';
@@ -29,6 +30,24 @@ class Run {
     this.#foreign = [...other.bucket.keys()];
     this.#random = new Prng(seed);
     this.#last = randomPick(this.#random, [1, 1, 2, 3]);
+  }
+
+  /** @returns a function that ends the log once it has all writes, and gives the time that it has reached */
+  async startLog(): Promise<() => Promise<number>> {
+    const process = this.cluster.process();
+    process.onChange = () => this.#checkBucket();
+    const abort = new AbortController();
+    let shipped = Promise.withResolvers<number>();
+    const ended = shipLog(process.world, { signal: abort.signal, onShipped: (ms) => shipped.resolve(ms) });
+    const next = (): Promise<number> =>
+      Promise.race([(shipped = Promise.withResolvers()).promise, ended.then(() => 0)]);
+    await next();
+    return async () => {
+      const shippedMs = await next().then(next);
+      abort.abort();
+      await ended;
+      return shippedMs;
+    };
   }
 
   async lane(name: string): Promise<void> {
@@ -77,12 +96,16 @@ class Run {
     for (const name of needed) if (!bucket.has(name)) this.violations.add(`${name} is needed and missing`);
   }
 
-  async checkListed(): Promise<void> {
+  async checkListed(shippedMs: number): Promise<void> {
     const { backups, damaged } = await listBackups(this.cluster.world);
     expect(damaged).toEqual([]);
     const own = backups.filter(({ id }) => this.#made.has(id));
     expect(own.length).toBeGreaterThanOrEqual(this.#last);
     for (const { id } of own) await this.cluster.expectRestores({ backup: id });
+    const { createdAtMs } = own[own.length - this.#last];
+    for (const atMs of [createdAtMs, Math.floor((createdAtMs + shippedMs) / 2), shippedMs - 1]) {
+      await this.cluster.expectRestores({ atMs });
+    }
   }
 
   /** Dead processes keep nothing from being deleted. */
@@ -103,9 +126,11 @@ it.each(Array.from({ length: SEEDS }, (_, i) => i + 1))(
     await other.run(createBackup(other.world));
     const run = new Run(seed, other);
     const { cluster } = run;
+    const endLog = await cluster.run(run.startLog());
     await cluster.run(Promise.all(Array.from({ length: LANES }, (_, lane) => run.lane(`lane-${lane}/`))));
+    const shippedMs = await cluster.run(endLog());
     expect([...run.violations]).toEqual([]);
-    await cluster.run(run.checkListed());
+    await cluster.run(run.checkListed(shippedMs));
     await cluster.run(run.checkRetention());
   },
 );

@@ -1,0 +1,161 @@
+import type { AbortSignalLike } from '@holdfast/client';
+import type { Clock } from '@holdfast/io';
+import { Hold } from '../cluster/hold.ts';
+import { ensureIdentity, readIdentity } from '../cluster/identity.ts';
+import { copyChanges, createBackup, keepsSince } from '../create-backup.ts';
+import { randomHex } from '../format/backup-id.ts';
+import { DamagedObjectError } from '../format/damaged-object-error.ts';
+import { encodeManifest, keyIdOf, manifestName } from '../format/manifest.ts';
+import { timeOf } from '../format/moment.ts';
+import { readManifest } from '../format/read-manifests.ts';
+import { newSegment } from '../format/segment-id.ts';
+import { writeObject } from '../objects/whole-objects.ts';
+import { readCatalog } from '../repository/catalog.ts';
+import type { BackupWorld, TaskOptions } from '../task.ts';
+import { mergeSegments } from './merge-segments.ts';
+import { removeSegments } from './remove-segments.ts';
+import { listSegments, pickMerge, reach, withoutCovered } from './segments.ts';
+
+/** The pause between two segments. All durations are in milliseconds. */
+const INTERVAL_MS = 5000;
+/** The nodes keep the changes that are not shipped for this long, like the GC safepoint of TiKV's log backup. */
+const OUTAGE_MS_MAX = 6 * 60 * 60_000;
+/** After so many segments, the repository is checked again for a backup from which the log leads to the present. */
+const SEGMENTS_PER_CHECK = 120;
+const SEGMENTS_PER_MERGE = 12;
+const HOLD_NAME = 'log';
+
+export interface ShipLogOptions extends Pick<TaskOptions, 'onWarning'> {
+  /** Ends the task, which then resolves. */
+  readonly signal: AbortSignalLike;
+  /** Called and awaited when the repository has every change up to this time of the cluster, in milliseconds since 1970. */
+  readonly onShipped?: ((shippedMs: number) => void | Promise<void>) | undefined;
+}
+
+/**
+ * The continuous log backup: writes all changes of the strong keyspaces to the repository every few seconds, until it is
+ * aborted. It keeps no state of its own, so any process can continue after an error. It begins with a full backup when
+ * there is none that the log can continue. Run one per cluster; a second one wastes work, but does no harm.
+ */
+export async function shipLog(world: BackupWorld, options: ShipLogOptions): Promise<void> {
+  const run = new LogRun(world, options);
+  try {
+    while (!options.signal.aborted) await run.ship();
+  } catch (error) {
+    if (!options.signal.aborted) throw error;
+  } finally {
+    await run.merging;
+  }
+}
+
+class LogRun {
+  readonly #world: BackupWorld;
+  readonly #options: ShipLogOptions;
+  /** Merges run beside the shipping, because a large one takes minutes. It never rejects. */
+  merging: Promise<void> | undefined;
+
+  constructor(world: BackupWorld, options: ShipLogOptions) {
+    this.#world = world;
+    this.#options = options;
+  }
+
+  /** Finds the end of the log, and writes segments until it is time to check again. */
+  async ship(): Promise<void> {
+    const world = this.#world;
+    const { signal, onShipped } = this.#options;
+    const identity = await ensureIdentity(world, signal);
+    const cluster = world.client.sight?.cluster ?? '';
+    const starts = await this.#starts(identity);
+    const { hold, now } = await Hold.take(world, HOLD_NAME, starts[0] ?? 0, signal, OUTAGE_MS_MAX);
+    try {
+      let after = await this.#begin(starts, hold, now);
+      for (let count = 0; count < SEGMENTS_PER_CHECK && !signal.aborted; count++) {
+        // This write also makes the next revision higher than `after`.
+        await hold.moveTo(after, signal);
+        const revision = await hold.latest(signal);
+        // A restore of everything has begun another history.
+        if ((await readIdentity(world, signal)) !== identity) return;
+        const segment = newSegment({ identity, after, revision }, randomHex(world.random, 6));
+        const described = { ...segment, createdAtMs: timeOf(revision), base: undefined, cluster };
+        const manifest = await copyChanges(world, described, hold, signal);
+        await writeObject(world.objects, manifestName(segment.id), encodeManifest(manifest, world), signal);
+        after = revision;
+        await onShipped?.(timeOf(revision));
+        if (count % SEGMENTS_PER_MERGE === 0) this.#startMerging(identity);
+        await pauseUnlessAborted(world.clock, INTERVAL_MS, signal);
+      }
+    } finally {
+      hold.leave();
+    }
+  }
+
+  /** The revisions from which the log could continue, the best one first. */
+  async #starts(identity: string): Promise<readonly number[]> {
+    const world = this.#world;
+    const { objects, codec } = world;
+    const { signal } = this.#options;
+    const { entries } = await readCatalog(world, signal);
+    const newest = entries.findLast((entry) => entry.identity === identity);
+    if (newest === undefined || newest.damage !== undefined || newest.keyId !== keyIdOf(world)) return [];
+    const segments = await listSegments(objects, identity, signal);
+    const last = withoutCovered(segments).at(-1);
+    if (last === undefined) return [newest.revision];
+    const isUsable = await readManifest({ objects, codec }, last.id, signal).then(
+      ({ keyId }) => keyId === newest.keyId,
+      (error: unknown) => {
+        if (error instanceof DamagedObjectError) return false;
+        throw error;
+      },
+    );
+    if (last.revision > newest.revision) return isUsable ? [reach(segments, newest.revision)] : [];
+    // From its own end, the log leaves no moment out.
+    return isUsable ? [last.revision, newest.revision] : [newest.revision];
+  }
+
+  /** The first of `starts` since which the nodes have all changes, or else the revision of a new full backup. */
+  async #begin(starts: readonly number[], hold: Hold, now: number): Promise<number> {
+    const { signal, onWarning } = this.#options;
+    for (const start of starts) {
+      const isRecent = timeOf(now) - timeOf(start) < OUTAGE_MS_MAX;
+      if (isRecent && (await keepsSince(this.#world, start, now, signal))) return start;
+    }
+    onWarning?.(
+      'The log backup has no backup that it can continue without a gap, so it begins with a full backup.',
+    );
+    await hold.moveTo(now, signal);
+    return (await createBackup(this.#world, { signal, onWarning })).revision;
+  }
+
+  #startMerging(identity: string): void {
+    const { signal, onWarning } = this.#options;
+    this.merging ??= this.#merge(identity)
+      .catch((error: unknown) => {
+        if (!signal.aborted) onWarning?.(`Segments of the log backup were not merged: ${String(error)}`);
+      })
+      .finally(() => (this.merging = undefined));
+  }
+
+  async #merge(identity: string): Promise<void> {
+    const world = this.#world;
+    const { signal } = this.#options;
+    while (!signal.aborted) {
+      const inputs = pickMerge(await listSegments(world.objects, identity, signal));
+      if (inputs === undefined) return;
+      await mergeSegments(world, inputs, signal);
+      await removeSegments(world, identity, 0, signal);
+    }
+  }
+}
+
+function pauseUnlessAborted(clock: Clock, ms: number, signal: AbortSignalLike): Promise<void> {
+  return new Promise((resolve) => {
+    const end = (): void => {
+      cancel();
+      signal.removeEventListener('abort', end);
+      resolve();
+    };
+    const cancel = clock.schedule(ms, end);
+    signal.addEventListener('abort', end);
+    if (signal.aborted) end();
+  });
+}

@@ -1,0 +1,117 @@
+import { createBackup, removeBackups, restoreBackup, shipLog, verifyBackup } from '@holdfast/backup';
+import { expect, it } from 'vitest';
+import { RepositoryCluster } from '../../testing/backup-repository.ts';
+
+/** The nodes drop old versions after two seconds, so only the log can have them. */
+function forgetful(): RepositoryCluster {
+  return new RepositoryCluster(1, new Map(), { retentionMs: 2000, memtableBytes: 4 * 1024 });
+}
+
+function startLog(cluster: RepositoryCluster) {
+  const process = cluster.process();
+  const abort = new AbortController();
+  const warnings: string[] = [];
+  let shipped = Promise.withResolvers<void>();
+  const ended = shipLog(process.world, {
+    signal: abort.signal,
+    onWarning: (warning) => void warnings.push(warning),
+    onShipped: () => shipped.resolve(),
+  });
+  const next = (): Promise<void> =>
+    cluster.run(Promise.race([(shipped = Promise.withResolvers()).promise, ended]));
+  return {
+    process,
+    warnings,
+    /** The first segment may have begun before the call. */
+    caughtUp: () => next().then(next),
+    stop(): Promise<void> {
+      abort.abort();
+      return cluster.run(ended);
+    },
+  };
+}
+
+/** Changes and deletes a few keys. @returns a moment after each write, in milliseconds since 1970 */
+async function work(cluster: RepositoryCluster, writes: number, pauseMs: number): Promise<readonly number[]> {
+  const moments = [];
+  for (let i = 0; i < writes; i++) {
+    await cluster.run(cluster.write(`k${i % 3}`, i % 4 === 3 ? undefined : i));
+    moments.push(cluster.cluster.client(1).clock.wallMs() + 1);
+    await cluster.pass(pauseMs);
+  }
+  return moments;
+}
+
+function segments({ bucket }: RepositoryCluster): readonly string[] {
+  return [...bucket.keys()].filter((name) => name.startsWith('log/')).sort();
+}
+
+it('restores any moment since the oldest backup, across merges, a killed process and retention', async () => {
+  const cluster = forgetful();
+  const first = startLog(cluster);
+  await first.caughtUp();
+  const early = await work(cluster, 8, 9000);
+  first.process.kill();
+  const duringOutage = await work(cluster, 4, 20_000);
+  const second = startLog(cluster);
+  const full = await cluster.run(createBackup(cluster.world));
+  const late = await work(cluster, 8, 17_000);
+  await second.caughtUp();
+  expect(second.warnings).toEqual([]);
+  // More than 40 were written.
+  expect(segments(cluster).length).toBeLessThan(30);
+  for (const atMs of [...early, ...duringOutage, ...late])
+    await cluster.run(cluster.expectRestores({ atMs }));
+  const verified = await cluster.run(verifyBackup(cluster.world, { depth: 'restored' }));
+  expect(verified).toMatchObject({ backup: full, problems: [] });
+
+  const [oldest] = segments(cluster);
+  await cluster.run(removeBackups(cluster.world, full, { last: 1 }));
+  expect(segments(cluster)).not.toContain(oldest);
+  await cluster.run(cluster.expectRestores({ atMs: late[0] }));
+  await expect(cluster.run(cluster.expectRestores({ atMs: early[0] }))).rejects.toThrow('The backups cover');
+
+  await cluster.run(cluster.write('last', 1));
+  await second.caughtUp();
+  await second.stop();
+  const rebuilt = new RepositoryCluster(2, cluster.bucket);
+  await rebuilt.run(rebuilt.client.ready(30_000));
+  await rebuilt.run(restoreBackup(rebuilt.world, { fromCluster: full.identity }));
+  expect((await rebuilt.run(rebuilt.client.keyspace('default').get('last')))?.value).toBe(1);
+});
+
+it('brings back a keyspace that was created and deleted after the last backup', async () => {
+  const cluster = forgetful();
+  const { client } = cluster;
+  const log = startLog(cluster);
+  await log.caughtUp();
+  await cluster.run(client.keyspaces.create('orders'));
+  await cluster.run(client.keyspace('orders').set('1', 'tea'));
+  const [atMs] = await work(cluster, 1, 100);
+  await cluster.run(client.keyspaces.delete('orders'));
+  await cluster.run(client.keyspaces.purge('orders'));
+  await log.caughtUp();
+  await cluster.run(restoreBackup(cluster.world, { atMs, part: { keyspace: 'orders' } }));
+  expect((await cluster.run(client.keyspace('orders').get('1')))?.value).toBe('tea');
+  await log.stop();
+});
+
+it('restores no moment after a lost segment, and repairs the log with a full backup', async () => {
+  const cluster = forgetful();
+  const first = startLog(cluster);
+  await first.caughtUp();
+  const moments = await work(cluster, 3, 6000);
+  await first.caughtUp();
+  await first.stop();
+  cluster.bucket.delete(segments(cluster)[0]);
+  await expect(cluster.run(cluster.expectRestores({ atMs: moments[2] }))).rejects.toMatchObject({
+    code: 'HF_NOT_FOUND',
+  });
+  const second = startLog(cluster);
+  await second.caughtUp();
+  expect(second.warnings).toEqual([expect.stringContaining('begins with a full backup')]);
+  const [atMs] = await work(cluster, 1, 100);
+  await second.caughtUp();
+  await cluster.run(cluster.expectRestores({ atMs }));
+  await second.stop();
+});

@@ -29,6 +29,11 @@ describe('the backups that are kept', () => {
     expect(kept(rules, ...nights.toReversed())).toEqual(expected.map((i) => nights[i]));
   });
 
+  it('two backups of the same revision count as two', () => {
+    const same = ['a', 'c', 'b'].map((id) => ({ id, createdAtMs: 1, revision: 1, base: undefined }));
+    expect([...keptBackups(same, { last: 2 })]).toEqual(['c', 'b']);
+  });
+
   it('days without backups do not count', () => {
     expect(kept({ daily: 2 }, '2026-01-01T00:00', '2026-06-01T00:00')).toHaveLength(2);
   });

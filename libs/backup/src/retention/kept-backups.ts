@@ -14,9 +14,9 @@ const DAY_MS = 24 * 60 * 60 * 1000;
 /** 1 January 1970 was a Thursday. */
 const DAYS_SINCE_MONDAY = 3;
 
-type Period = (ms: number, revision: number) => number;
+type Period = (ms: number, position: number) => number;
 const PERIODS: Readonly<Record<keyof KeepRules, Period>> = {
-  last: (_, revision) => revision,
+  last: (_, position) => position,
   daily: (ms) => Math.floor(ms / DAY_MS),
   weekly: (ms) => Math.floor((ms / DAY_MS + DAYS_SINCE_MONDAY) / 7),
   monthly: (ms) => new Date(ms).getUTCFullYear() * 12 + new Date(ms).getUTCMonth(),
@@ -30,7 +30,8 @@ export function keptBackups(
   backups: readonly Pick<BackupInfo, 'id' | 'createdAtMs' | 'revision' | 'base'>[],
   rules: KeepRules,
 ): ReadonlySet<string> {
-  const newestFirst = backups.toSorted((a, b) => b.revision - a.revision);
+  // Concurrent backups can have the same revision, and every process must prefer the same one.
+  const newestFirst = backups.toSorted((a, b) => b.revision - a.revision || (a.id < b.id ? 1 : -1));
   const kept = new Set(
     [newestFirst.at(0), newestFirst.find(({ base }) => base === undefined)].flatMap(
       (backup) => backup?.id ?? [],
@@ -38,8 +39,8 @@ export function keptBackups(
   );
   for (const [rule, periodOf] of Object.entries(PERIODS) as [keyof KeepRules, Period][]) {
     const seen = new Set<number>();
-    for (const { id, createdAtMs, revision } of newestFirst) {
-      const period = periodOf(createdAtMs, revision);
+    for (const [position, { id, createdAtMs }] of newestFirst.entries()) {
+      const period = periodOf(createdAtMs, position);
       if (seen.has(period)) continue;
       if (seen.size >= (rules[rule] ?? 0)) break;
       seen.add(period);

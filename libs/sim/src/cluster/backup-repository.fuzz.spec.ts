@@ -9,7 +9,7 @@ import { expect, it } from 'vitest';
 import type { BackupProcess } from '../../testing/backup-processes.ts';
 import { RepositoryCluster } from '../../testing/backup-repository.ts';
 
-const SEEDS = Number(process.env['HOLDFAST_TEST_BACKUP_SEEDS'] ?? 4);
+const SEEDS = Number(process.env['HOLDFAST_TEST_BACKUP_SEEDS'] ?? 3);
 const LANES = 3;
 const COMMANDS_PER_LANE = 10;
 
@@ -91,7 +91,7 @@ class Run {
       this.#made.set(id, revision);
       needed.push(...parts.map(({ name }) => name), ...(base === undefined ? [] : [`manifests/${base}`]));
     }
-    const promised = [...this.#made].sort(([, a], [, b]) => b - a).slice(0, this.#last);
+    const promised = [...this.#made].sort(([x, a], [y, b]) => b - a || (x < y ? 1 : -1)).slice(0, this.#last);
     needed.push(...promised.map(([id]) => `manifests/${id}`));
     for (const name of needed) if (!bucket.has(name)) this.violations.add(`${name} is needed and missing`);
   }

@@ -1,4 +1,5 @@
 import type { AbortSignalLike } from '@holdfast/client';
+import { assert } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import type { BackupInfo } from '../backup-info.ts';
 import { isObjectName, type ObjectStore } from '../objects/object-store.ts';
@@ -62,7 +63,8 @@ export async function readChain(
   while (chain[0].base !== undefined) {
     const base = await findManifest(source, chain[0].base, signal);
     const damage = brokenLink(chain[0], base);
-    if (damage !== undefined || base === undefined) throw damage;
+    if (damage !== undefined) throw damage;
+    assert(base !== undefined, 'a missing base is a broken link');
     chain.unshift(base);
   }
   return chain;

@@ -1,3 +1,5 @@
+import { env } from 'node:process';
+
 /** A bucket and the prefix of the backups in it. */
 export interface S3Place {
   readonly bucket: string;
@@ -29,6 +31,6 @@ export function s3PlaceOf(text: string): S3Place {
     bucket: url.hostname,
     prefix: folder === '' ? '' : `${folder}/`,
     endpoint: url.searchParams.get('endpoint') ?? undefined,
-    region: url.searchParams.get('region') ?? process.env['AWS_REGION'] ?? REGION_DEFAULT,
+    region: url.searchParams.get('region') ?? env['AWS_REGION'] ?? REGION_DEFAULT,
   };
 }

@@ -12,6 +12,7 @@ import { RepositoryCluster } from '../../testing/backup-repository.ts';
 const SEEDS = Number(process.env['HOLDFAST_TEST_BACKUP_SEEDS'] ?? 3);
 const LANES = 3;
 const COMMANDS_PER_LANE = 10;
+const STALL_MS = 12_000;
 
 class Run {
   readonly cluster: RepositoryCluster;
@@ -58,10 +59,15 @@ class Run {
       process.onChange = () => this.#checkBucket();
       const killed = Promise.withResolvers<void>();
       let requestsLeft = randomChance(random, 0.25) ? randomInteger(random, 1, 40) : -1;
-      process.onRequest = () => {
-        if (--requestsLeft !== 0) return;
-        process.kill();
-        killed.resolve();
+      let stallsLeft = randomChance(random, 0.4) ? 1 : 0;
+      process.onRequest = async (kind, object) => {
+        if (--requestsLeft === 0) {
+          process.kill();
+          killed.resolve();
+        }
+        // A deletion waits for a lock until it is renewed, so only a longer task depends on being left out.
+        if (kind === 'list' || !object.startsWith('parts/') || stallsLeft-- <= 0) return;
+        await new Promise<void>((resolve) => void process.world.clock.schedule(STALL_MS, resolve));
       };
       const isRestore = this.#acknowledged > 0 && randomChance(random, 0.3);
       await Promise.race([isRestore ? this.#restore(process) : this.#backUp(process), killed.promise]);

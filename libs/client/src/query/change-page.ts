@@ -20,6 +20,9 @@ import type { StatementRecord } from './statement-record.ts';
 /** Maximum number of attempts to change a row that other clients change at the same time. */
 const TRIES_MAX = 16;
 
+/** The steps of work to derive the idempotency key of a row and to submit its write. */
+const ROW_STEPS = 4000;
+
 type Fate = 'changed' | 'unknown' | 'gone' | HoldfastError;
 
 /** The parameters for the changes of one page. */
@@ -88,13 +91,16 @@ class RowChange {
   }
 
   async run(): Promise<Fate> {
+    const { pacing, planned } = this.#statement;
     try {
       for (let tries = 0; tries < TRIES_MAX; tries++) {
         if (this.#text === undefined) return 'gone';
-        const row = readFoundRow(this.#text, this.#statement.planned.assignments.length);
+        const row = readFoundRow(this.#text, planned.assignments.length);
+        pacing.charge(ROW_STEPS + this.#text.length);
         const fate = await this.#write(row, tries);
         if (fate !== undefined) return fate;
         this.#text = await this.#statement.again(row.key);
+        if (pacing.isOver) await pacing.wait();
       }
       return new HoldfastError('HF_CONFLICT', {
         detail: `${TRIES_MAX} attempts conflicted with other writes`,
@@ -142,8 +148,12 @@ class RowChange {
     };
     if (planned.kind === 'delete') return { kind: OpKind.delete, ...common };
     const budget = new WorkBudget('one row');
-    const value = newDocumentOf(row, planned.assignments, budget);
-    pacing.charge(budget.take());
+    let value: Uint8Array;
+    try {
+      value = newDocumentOf(row, planned.assignments, budget);
+    } finally {
+      pacing.charge(budget.take());
+    }
     return {
       kind: OpKind.put,
       ...common,

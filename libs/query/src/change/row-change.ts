@@ -20,6 +20,8 @@ export interface FoundRow {
 
 /** The row is an object, and a new value is in an array. */
 const ENVELOPE_LEVELS = 2;
+/** The steps to prepare one search of a document, whatever its size. */
+const SEARCH_STEPS = 1000;
 const HEAD = ['key', 'revision', 'content_type', 'expires_at'];
 
 /**
@@ -65,6 +67,6 @@ export function newDocumentOf(
   });
   const bytes = values.reduce((sum, { length }) => sum + length, document.length);
   // An assignment searches the document at most once per step of its path, and copies it.
-  for (const path of assignments) budget.charge((bytes >>> 2) * (path.length + 1));
+  for (const path of assignments) budget.charge((SEARCH_STEPS + (bytes >>> 2)) * (path.length + 1));
   return changedDocument(document, assignments, texts);
 }

@@ -42,5 +42,5 @@ function exponentOf(value: Numeric): number {
 
 /** The conversion between binary and decimal digits takes more than linear time. */
 function stepsOfDigits(digits: number): number {
-  return DECIMAL_STEPS + digits * (6 + (digits >>> 10));
+  return DECIMAL_STEPS + digits * (12 + (digits >>> 9));
 }

@@ -132,6 +132,16 @@ it('never expires items and sessions with a time to live above ten years', async
   expect(await minutesLeft()).toEqual(['never', 'never', 'never']);
 });
 
+it('keeps a session whose cookie ends with the browser, and rejects an id that is no string', async () => {
+  const sessions = new HoldfastSessionStore(undefined, { client });
+  const cookie = { originalMaxAge: null, expires: false as never };
+  const save = (id: unknown): Promise<unknown> =>
+    new Promise((done) => sessions.set(id as string, { cookie }, done));
+  expect(await save('id')).toBeNull();
+  expect(await save(undefined)).toBeInstanceOf(TypeError);
+  expect(await minutesLeft()).toEqual([24 * 60]);
+});
+
 it('rejects options that would be ignored, and keys that would collide', async () => {
   expect(() => new HoldfastStore('http://127.0.0.1:1', { client })).toThrow('HF_BAD_REQUEST');
   expect(() => holdfastDriver({ client, base: 'app' } as never)).toThrow('HF_BAD_REQUEST');

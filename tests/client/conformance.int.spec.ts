@@ -651,5 +651,12 @@ describe('requests that are repeated over HTTP', () => {
     };
     expect(await outcomeWith(1)).toMatchObject({ outcome: 'unknown', value: 1 });
     expect(await outcomeWith(10)).toMatchObject({ outcome: 'applied', value: 2 });
+    const other = await send(
+      'PUT',
+      'keyspaces/default/keys/partial%2Fa',
+      { 'idempotency-key': 'delete-10' },
+      '1',
+    );
+    expect(other.status).toBe(422);
   });
 });

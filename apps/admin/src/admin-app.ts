@@ -39,7 +39,7 @@ export async function createAdminApp(parts: AdminParts): Promise<NestFastifyAppl
     isPublic: (route) => SERVICE_ROUTE.test(route) || PAGE_ROUTE.test(route),
     admit: new CallerLimits(parts.access).admit,
   });
-  new RouteInputs(PATHS).check(fastify);
+  new RouteInputs(PATHS, ['holdfast-deadline-ms']).check(fastify);
   for (const area of parts.routes) area.addTo(fastify);
   return NestFactory.create<NestFastifyApplication>(
     AdminModule.of({ ...parts, metrics: [requests, ...parts.metrics] }),

@@ -45,3 +45,9 @@ function jsonOrText(text: string): unknown {
     return text;
   }
 }
+
+/** An option that must not be empty, as it is when a shell variable is not set. */
+export function nonEmpty(text: string): string {
+  if (text === '') throw new InvalidArgumentError('It must not be empty.');
+  return text;
+}

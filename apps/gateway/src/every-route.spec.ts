@@ -250,6 +250,7 @@ it.each([
   ['delete', '/v1/keyspaces/default/keys?prefix=', 'If-Match'],
   ['post', '/v1/transactions', 'If-None-Match'],
   ['post', '/v1/batch', 'Holdfast-TTL'],
+  ['put', '/v1/keyspaces/default/keys/a', 'holdfast-ttl-ms'],
   ['post', '/v1/query', 'Holdfast-Keyspace-Id'],
 ] as const)('%s %s rejects %s instead of ignoring it', async (method, target, header) => {
   const { status, body } = await http[method](target).set(header, '1');

@@ -63,6 +63,11 @@ describe('parseStrictJson', () => {
     expect(refusal(text)).toContain(detail);
   });
 
+  it('refuses a fraction that would be rounded to an integer', () => {
+    for (const text of ['0.99999999999999999999', '1e-400']) expect(() => parse(text)).toThrow('exactly');
+    expect(parse('[1.0,15e1,1.5e1,0.25]')).toEqual([1, 150, 15, 0.25]);
+  });
+
   it('refuses bytes that are not UTF-8', () => {
     expect(refusal(Buffer.from([0x22, 0xff, 0x22]))).toContain('UTF-8');
   });

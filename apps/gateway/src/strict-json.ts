@@ -269,7 +269,10 @@ class Parser {
     const written = this.#match(NUMBER);
     if (written === undefined) return this.#fail('a value was expected');
     const value = Number(written);
-    if (!Number.isFinite(value) || (/^-?\d+$/.test(written) && !Number.isSafeInteger(value))) {
+    const isRounded = /^-?\d+$/.test(written)
+      ? !Number.isSafeInteger(value)
+      : Number.isSafeInteger(value) && hasFraction(written);
+    if (!Number.isFinite(value) || isRounded) {
       this.#fail('a number that cannot be kept exactly', at);
     }
     return value;
@@ -342,4 +345,11 @@ class Parser {
   #fail(what: string, at = this.#at): never {
     throw new HoldfastError('HF_BAD_REQUEST', { detail: `invalid JSON at character ${at}: ${what}` });
   }
+}
+
+/** Whether a JSON number is not an integer, however close to one it is. */
+function hasFraction(written: string): boolean {
+  const [, whole = '', fraction = '', exponent = '0'] =
+    /^-?(\d+)(?:\.(\d+))?(?:[eE](.+))?$/.exec(written) ?? [];
+  return /[1-9]/.test((whole + fraction).slice(Math.max(0, whole.length + Number(exponent))));
 }

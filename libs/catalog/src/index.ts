@@ -43,6 +43,7 @@ export {
   isChanging,
   isPlaced,
   MEMBERSHIP_KEY,
+  CLUSTER_IDENTITY_KEY,
   MEMBERSHIP_KEYSPACE,
   type Membership,
   type MembershipChange,

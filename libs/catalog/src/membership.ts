@@ -54,6 +54,8 @@ const FORMATS_WITH_REPLICAS = 3;
 
 export const MEMBERSHIP_KEYSPACE = 0;
 export const MEMBERSHIP_KEY: Uint8Array = utf8('cluster/membership');
+/** The record that names the history of the cluster in its backups. Deleting it begins a new history. */
+export const CLUSTER_IDENTITY_KEY: Uint8Array = utf8('cluster-identity');
 /** Ids in `removed`. A cluster that has replaced this many nodes takes no further change. */
 const REMOVED_NODES_MAX = 100_000;
 

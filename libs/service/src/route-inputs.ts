@@ -15,8 +15,12 @@ export class RouteInput {
   readonly #unsupported = new Map<string, string>();
   readonly #method: string;
 
-  constructor(method: string) {
+  /** The header fields of all routes, in lower case. */
+  readonly #known: ReadonlySet<string>;
+
+  constructor(method: string, known: ReadonlySet<string>) {
     this.#method = method;
+    this.#known = known;
     if (method === 'GET' || method === 'HEAD') return;
     for (const name of WRITE_HEADERS) this.#unsupported.set(name.toLowerCase(), name);
   }
@@ -31,6 +35,8 @@ export class RouteInput {
     // The body of a deletion could have bounds or conditions.
     if (hasBody && this.#method === 'DELETE') return 'a body';
     for (const [field, name] of this.#unsupported) if (headers[field] !== undefined) return name;
+    // A misspelled field, such as `Holdfast-TTL-Ms`.
+    for (const field in headers) if (field.startsWith('holdfast-') && !this.#known.has(field)) return field;
     return undefined;
   }
 }
@@ -40,17 +46,21 @@ export class RouteInputs {
   /** By method and pattern, such as `GET /v1/keyspaces/*`. */
   readonly #routes = new Map<string, RouteInput>();
 
-  constructor(paths: Paths) {
+  /** @param tolerated header fields of ours that no route has, but that clients send with every request */
+  constructor(paths: Paths, tolerated: readonly string[] = []) {
+    const known = new Set(tolerated);
     for (const [path, item] of Object.entries(paths)) {
       if (!path.startsWith('/v1/')) continue;
       for (const [method, { parameters = [] }] of Object.entries(item)) {
         const route = `${method.toUpperCase()} ${patternOf(path)}`;
-        const input = this.#routes.get(route) ?? new RouteInput(method.toUpperCase());
+        const input = this.#routes.get(route) ?? new RouteInput(method.toUpperCase(), known);
         for (const { in: place, name } of parameters as readonly {
           readonly in: string;
           readonly name: string;
-        }[])
+        }[]) {
           input.add(place, name);
+          if (place === 'header') known.add(name.toLowerCase());
+        }
         this.#routes.set(route, input);
       }
     }

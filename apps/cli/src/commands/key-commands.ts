@@ -7,7 +7,7 @@ import type { Output } from '../output.ts';
 import { jsonRow, valueLine } from '../rows/json-row.ts';
 import { ClientStore } from '../store/client-store.ts';
 import { READ_LEVELS, type ReadLevel } from '../store/store.ts';
-import { duration, UsageError, wholeNumber } from '../usage-error.ts';
+import { nonEmpty, duration, UsageError, wholeNumber } from '../usage-error.ts';
 
 interface KeyOptions extends ConnectionOptions {
   readonly keyspace: string;
@@ -94,6 +94,7 @@ export function addKeyCommands(program: Command, output: Output): void {
     .option(
       '--idempotency-key <key>',
       'count once, however often this is sent; a new one with the value "new"',
+      nonEmpty,
     )
     .option('--ttl <time>', 'delete the counter this long after its creation: 500ms, 90s, 15m', timeToLive)
     .description('add to a counter; -- before a negative number')
@@ -170,7 +171,7 @@ function writes(command: Command): Command {
       wholeNumber(0, Number.MAX_SAFE_INTEGER),
     )
     .addOption(new Option('--if-absent', 'only if the key has no value').conflicts('ifRevision'))
-    .option('--idempotency-key <key>', 'apply once, however often this is sent');
+    .option('--idempotency-key <key>', 'apply once, however often this is sent', nonEmpty);
 }
 
 function printRevision(

@@ -13,6 +13,7 @@ import { connectionOptions, type ConnectionOptions, openClient } from '../connec
 import type { Output } from '../output.ts';
 import { planText, ResultTable } from '../query/result-table.ts';
 import { historyFileOf, StatementReader } from '../query/statement-reader.ts';
+import { nonEmpty } from '../usage-error.ts';
 import { type ReadOptions, reads } from './key-commands.ts';
 
 interface QueryOptions extends ConnectionOptions, ReadOptions {
@@ -25,7 +26,7 @@ export function addQueryCommand(program: Command, output: Output): void {
     .description('run a statement in a subset of SQL; without one, read statements from a prompt or a pipe')
     .argument('[statement]', 'SELECT, UPDATE, DELETE or EXPLAIN')
     .argument('[parameters...]', 'values of $1, $2 and so on: JSON, and what is no JSON is text')
-    .option('--idempotency-key <key>', 'change each row once, however often this is sent')
+    .option('--idempotency-key <key>', 'change each row once, however often this is sent', nonEmpty)
     .action(async (text: string | undefined, parameters: readonly string[], options: QueryOptions) => {
       await using client = await openClient(options);
       const runner = new StatementPrinter(client, options, output);

@@ -9,7 +9,7 @@ import { historyFileOf, StatementReader } from './statement-reader.ts';
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-history-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-async function read(text: string): Promise<readonly string[]> {
+async function read(text: string | Buffer): Promise<readonly string[]> {
   const input = Readable.from([text]);
   using reader = new StatementReader({
     input,
@@ -30,6 +30,17 @@ describe('statements of a file', () => {
     ]);
     expect(await read('\n \n')).toEqual([]);
     expect(await read('SELECT 1;\nexit\nSELECT 2;')).toEqual(['SELECT 1;']);
+  });
+
+  it.each(['-- old ones;\n AND old;', "'a;\r\nb';", '/* a;\n */;', '"a;\n";', "'--'; -- note"])(
+    'do not end inside a comment or a string, as in %j',
+    async (text) => {
+      expect(await read(`${text}\nSELECT 2;\n-- the end`)).toEqual([text, 'SELECT 2;']);
+    },
+  );
+
+  it('must be valid UTF-8', async () => {
+    await expect(read(Buffer.from("SELECT 'Z\u00fcrich';", 'latin1'))).rejects.toThrow('not valid UTF-8');
   });
 });
 

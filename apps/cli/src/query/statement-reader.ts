@@ -1,8 +1,10 @@
+import { isUtf8 } from 'node:buffer';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { createInterface, type Interface } from 'node:readline';
 import { PassThrough } from 'node:stream';
 import { homeDirectory } from '../home-directory.ts';
+import { UsageError } from '../usage-error.ts';
 
 const PROMPT = 'holdfast> ';
 const CONTINUED = '      ...> ';
@@ -24,40 +26,42 @@ export interface TypedStatement {
 }
 
 /**
- * Reads statements from a terminal or a file. Each ends with `;` at the end of a line, or with the input. In a
+ * Reads statements from a terminal or a file. Each ends with a `;` at the end of a line, outside of strings and comments, or with the input. In a
  * terminal, Ctrl-C discards the typed text or aborts the running statement, and otherwise ends the prompt.
  */
 export class StatementReader implements Disposable {
-  readonly #lines: Interface;
-  readonly #isTerminal: boolean;
+  /** Undefined without a terminal. */
+  readonly #lines: Interface | undefined;
   /** Complete statements in the order of input. */
   readonly #statements = new PassThrough({ objectMode: true });
   #typed: string[] = [];
   #running: AbortController | undefined;
 
   constructor({ input, output, isTerminal, historyFile }: ReaderOptions) {
-    this.#isTerminal = isTerminal;
+    if (!isTerminal) {
+      this.#readFile(input).catch((error: unknown) => this.#statements.write(error));
+      return;
+    }
+    const history = readHistory(historyFile);
     this.#lines = createInterface({
       input,
-      ...(isTerminal ? { output } : {}),
-      terminal: isTerminal,
-      history: isTerminal ? readHistory(historyFile) : [],
+      output,
+      terminal: true,
+      history,
       historySize: HISTORY_LINES,
       removeHistoryDuplicates: true,
     });
     this.#lines.on('line', (line) => this.#take(line));
-    this.#lines.on('close', () => {
-      if (this.#typed.some((line) => line.trim() !== '')) this.#complete();
-      this.#statements.end();
-    });
-    if (!isTerminal) return;
+    this.#lines.on('close', () => this.#end());
     this.#lines.on('history', (lines: readonly string[]) => keepHistory(historyFile, lines));
     this.#lines.on('SIGINT', () => this.#interrupt());
   }
 
+  /** @throws UsageError when a file is not valid UTF-8, after the statements before that place */
   async *statements(): AsyncGenerator<TypedStatement, void, undefined> {
     this.#prompt();
-    for await (const text of this.#statements as AsyncIterable<string>) {
+    for await (const text of this.#statements as AsyncIterable<string | Error>) {
+      if (text instanceof Error) throw text;
       this.#running = new AbortController();
       yield { text, signal: this.#running.signal };
       this.#running = undefined;
@@ -66,14 +70,41 @@ export class StatementReader implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    this.#lines.close();
+    this.#lines?.close();
+    this.#statements.destroy();
+  }
+
+  /** Not by `readline`, which replaces invalid bytes and carriage returns, also inside strings. */
+  async #readFile(input: NodeJS.ReadableStream): Promise<void> {
+    let rest = Buffer.alloc(0);
+    const take = (bytes: Buffer): void => {
+      if (!isUtf8(bytes)) throw new UsageError('the input is not valid UTF-8');
+      this.#take(bytes.toString());
+    };
+    for await (const chunk of input) {
+      rest = Buffer.concat([rest, Buffer.from(chunk)]);
+      for (let end = rest.indexOf('\n'); end >= 0; end = rest.indexOf('\n')) {
+        take(rest.subarray(0, end));
+        if (!this.#statements.writable) return;
+        rest = rest.subarray(end + 1);
+      }
+    }
+    if (rest.length > 0) take(rest);
+    this.#end();
   }
 
   #take(line: string): void {
-    if (this.#typed.length === 0 && /^\s*(?:exit|quit|\\q)\s*;?\s*$/i.test(line)) return this.#lines.close();
+    if (this.#typed.length === 0 && /^\s*(?:exit|quit|\\q)\s*;?\s*$/i.test(line)) return this.#end();
     if (this.#typed.length > 0 || line.trim() !== '') this.#typed.push(line);
-    if (/;\s*$/.test(line)) this.#complete();
+    if (line.includes(';') && skeleton(this.#typed).endsWith(';')) this.#complete();
     else this.#prompt();
+  }
+
+  #end(): void {
+    if (!this.#statements.writable) return;
+    if (skeleton(this.#typed) !== '') this.#complete();
+    this.#statements.end();
+    this.#lines?.close();
   }
 
   #complete(): void {
@@ -83,19 +114,29 @@ export class StatementReader implements Disposable {
 
   #interrupt(): void {
     if (this.#running !== undefined) return this.#running.abort();
-    if (this.#typed.length === 0 && this.#lines.line === '') return this.#lines.close();
+    if (this.#typed.length === 0 && this.#lines?.line === '') return this.#end();
     this.#typed = [];
     // Moves to the end of the line, then deletes everything before it.
-    this.#lines.write(null, { ctrl: true, name: 'e' });
-    this.#lines.write(null, { ctrl: true, name: 'u' });
+    this.#lines?.write(null, { ctrl: true, name: 'e' });
+    this.#lines?.write(null, { ctrl: true, name: 'u' });
     this.#prompt();
   }
 
   #prompt(): void {
-    if (!this.#isTerminal || this.#statements.writableEnded) return;
+    if (this.#lines === undefined || this.#statements.writableEnded) return;
     this.#lines.setPrompt(this.#typed.length === 0 ? PROMPT : CONTINUED);
     this.#lines.prompt();
   }
+}
+
+/** The text without its comments, and with an `x` for each string, quoted name and unfinished comment. */
+function skeleton(lines: readonly string[]): string {
+  return lines
+    .join('\n')
+    .replaceAll(/(--[^\r\n]*|\/\*[^]*?\*\/)|\/\*[^]*|'[^']*'?|"[^"]*"?/g, (_, comment?: string) =>
+      comment === undefined ? 'x' : ' ',
+    )
+    .trim();
 }
 
 /** `HOLDFAST_QUERY_HISTORY` sets the path of the history; empty = no history. */

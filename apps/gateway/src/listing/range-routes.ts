@@ -119,7 +119,7 @@ class RangeRoutes {
           key: from,
           endKey: end,
           limit: Math.min(limit - deleted, DELETE_RANGE_KEYS_MAX),
-          idempotencyKey: scopedKey(caller, name === undefined ? undefined : `${name}#${part}`),
+          idempotencyKey: scopedKey(caller, name === undefined || part === 0 ? name : `${name}#${part}`),
           briefRecord,
           ...level,
           deadlineMs: Math.max(1, leftMs),

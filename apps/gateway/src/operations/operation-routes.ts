@@ -6,6 +6,7 @@ import {
   IDEMPOTENCY_KEY_BYTES_MAX,
   type OperationRecord,
   OpKind,
+  readTransactionAnswer,
 } from '@holdfast/wire';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { z } from 'zod';
@@ -39,7 +40,12 @@ export const operationRecordSchema = z.object({
     .describe(
       'What the write did. `unknown`: a statement or the deletion of a range has begun, and has not reached its end. `applied` for a statement does not mean that every row was changed.',
     ),
-  status: z.int().describe('Of the first answer.'),
+  status: z
+    .int()
+    .optional()
+    .describe(
+      'Of the first answer. Absent for a transaction whose check has failed and that had no steps for that case.',
+    ),
   code: z.string().optional().describe('The code of a refusal.'),
   revision: z.int().describe('Of the write; of a refused one: the current one then.'),
   value: z
@@ -89,10 +95,17 @@ function describe(record: OperationRecord): z.output<typeof operationRecordSchem
   const counts = operation === 'increment' || operation === 'delete_range';
   // The payload of a deletion is the key at which it continues.
   const isOpen = operation === 'statement' ? !succeeded : operation === 'delete_range' && payload.length > 0;
+  // Without `else`, the response to a failed check was 412; with an empty one, 200. The record cannot tell them apart.
+  const didNothing =
+    operation === 'transaction' &&
+    !succeeded &&
+    payload.length > 0 &&
+    readTransactionAnswer(payload).results.length === 0;
+  const status = refusal === undefined ? 200 : ERRORS[refusal].status;
   return {
     operation,
-    outcome: refusal !== undefined ? 'not_applied' : isOpen ? 'unknown' : 'applied',
-    status: refusal === undefined ? 200 : ERRORS[refusal].status,
+    outcome: refusal !== undefined || didNothing ? 'not_applied' : isOpen ? 'unknown' : 'applied',
+    ...(didNothing ? {} : { status }),
     ...(refusal === undefined ? {} : { code: refusal }),
     revision,
     ...(counts && refusal === undefined ? { value: counter } : {}),

@@ -25,10 +25,16 @@ const record = (parts: Partial<OperationRecord>): OperationRecord => ({
 
 describe('what became of a write', () => {
   const removal = (counter: number, revision: number, expiresAtMs: number) =>
-    record({ kind: OpKind.deleteRange, counter, revision, expiresAtMs });
+    record({
+      kind: OpKind.deleteRange,
+      counter,
+      revision,
+      expiresAtMs,
+      payload: utf8(counter === 1000 ? 'next' : ''),
+    });
   const records: Readonly<Record<string, OperationRecord>> = {
     single: record({ counter: 5 }),
-    'removal#0': removal(1000, 7, 300),
+    removal: removal(1000, 7, 300),
     'removal#1': removal(1000, 9, 301),
     'removal#2': removal(12, 8, 302),
     'batch#0': record({}),
@@ -44,7 +50,7 @@ describe('what became of a write', () => {
       revision: 9,
       expiresAtMs: 300,
     });
-    expect(await recordedWrite(find, 'removal#1')).toBe(records['removal#1']);
+    expect(await recordedWrite(find, 'removal#2')).toBe(records['removal#2']);
   });
 
   it('is not known of a batch as a whole, nor of what was never recorded', async () => {

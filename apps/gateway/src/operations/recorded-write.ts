@@ -7,18 +7,18 @@ export type FindRecord = (key: string) => Promise<OperationRecord | undefined>;
 
 /**
  * The outcome of the write with this idempotency key. The deletion of a range has a record for each of its parts,
- * `<key>#0`, `<key>#1` and so on, whose counts are added.
+ * `<key>`, `<key>#1` and so on, whose counts are added.
  */
 export async function recordedWrite(find: FindRecord, key: string): Promise<OperationRecord | undefined> {
-  const single = await find(key);
-  if (single !== undefined) return single;
-  let whole: OperationRecord | undefined;
-  for (let part = 0; ; part++) {
+  let whole = await find(key);
+  // The payload of a deletion is the key at which it continues.
+  for (let part = 1; whole?.kind === OpKind.deleteRange && whole.payload.length > 0; part++) {
     const record = await find(`${key}#${part}`);
-    // The operations of a batch have the same names, but separate outcomes.
-    if (record?.kind !== OpKind.deleteRange) return whole;
-    whole = whole === undefined ? record : joined(whole, record);
+    // The operations of a batch have the same names.
+    if (record?.kind !== OpKind.deleteRange) break;
+    whole = joined(whole, record);
   }
+  return whole;
 }
 
 function joined(before: OperationRecord, part: OperationRecord): OperationRecord {

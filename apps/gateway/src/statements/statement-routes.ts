@@ -82,7 +82,9 @@ function requestOf(request: FastifyRequest): StatementRequest {
     permit: (keyspace, kind) => {
       const rows = caller.rowsOf(kind === 'select' ? 'read' : 'write', keyspace);
       caller.usage?.operation(OpKind.query);
-      return rows;
+      if (kind === 'select' || rows.keys === undefined) return rows;
+      // A change selects the rows that a SELECT would show, so that it skips none of them silently.
+      return { keyspace: rows.keyspace, keys: caller.rowsOf('read', keyspace).keys, writable: rows.keys };
     },
   };
 }

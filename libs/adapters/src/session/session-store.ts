@@ -51,13 +51,16 @@ export class HoldfastSessionStore extends Store {
 
   override get(id: string, done: Done<SessionData | null>): void {
     settle(
-      this.#sessions.get(this.#prefix + id).then((item) => item?.value ?? null),
+      this.#use(id, async (key) => (await this.#sessions.get(key))?.value ?? null),
       done,
     );
   }
 
   override set(id: string, session: SessionData, done?: Done<void>): void {
-    settle(this.#write(this.#prefix + id, session), done);
+    settle(
+      this.#use(id, (key) => this.#write(key, session)),
+      done,
+    );
   }
 
   async #write(key: string, session: SessionData): Promise<void> {
@@ -67,12 +70,18 @@ export class HoldfastSessionStore extends Store {
   }
 
   override destroy(id: string, done?: Done<void>): void {
-    settle(this.#sessions.delete(this.#prefix + id), done);
+    settle(
+      this.#use(id, (key) => this.#sessions.delete(key)),
+      done,
+    );
   }
 
   /** Prolongs a session that the request has not changed. A change by another request meanwhile stays. */
   override touch(id: string, session: SessionData, done?: () => void): void {
-    settle(this.#prolong(this.#prefix + id, session), done);
+    settle(
+      this.#use(id, (key) => this.#prolong(key, session)),
+      done,
+    );
   }
 
   async #prolong(key: string, session: SessionData): Promise<void> {
@@ -88,9 +97,18 @@ export class HoldfastSessionStore extends Store {
     if (this.#ownsClient) await this.#client.close();
   }
 
+  /** Any other id than a string would be converted, and different users could share a session. */
+  async #use<T>(id: unknown, work: (key: string) => Promise<T>): Promise<T> {
+    if (typeof id !== 'string' || id === '')
+      throw new TypeError('a session id must be a string that is not empty');
+    return work(this.#prefix + id);
+  }
+
   #leftMs({ cookie }: SessionData): number {
     const { expires } = cookie;
-    return expires === undefined || expires === null ? this.#ttlMs : new Date(expires).getTime() - Date.now();
+    // express-session documents `false` for a cookie that ends with the browser.
+    if (expires === undefined || expires === null || (expires as unknown) === false) return this.#ttlMs;
+    return new Date(expires).getTime() - Date.now();
   }
 }
 

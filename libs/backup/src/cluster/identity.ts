@@ -5,7 +5,7 @@
  * An identity is 16 random hexadecimal digits in a system record. It names one history of revisions, like a timeline of
  * PostgreSQL, so a restore must never copy the record.
  */
-import { SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
+import { CLUSTER_IDENTITY_KEY, SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
 import type { AbortSignalLike } from '@holdfast/client';
 import { decodeUtf8, type KeyspaceId, utf8 } from '@holdfast/io';
 import { Condition, HoldfastError, OpKind } from '@holdfast/wire';
@@ -13,7 +13,7 @@ import { randomHex } from '../format/backup-id.ts';
 import type { BackupWorld } from '../task.ts';
 import { execute } from './patience.ts';
 
-const RECORD = { keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId, key: utf8('cluster-identity') };
+const RECORD = { keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId, key: CLUSTER_IDENTITY_KEY };
 const DIGITS = 16;
 
 type Cluster = Pick<BackupWorld, 'client' | 'clock'>;

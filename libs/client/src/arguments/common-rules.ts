@@ -68,7 +68,8 @@ export const READ: Fields<PerCall<ReadOptions>> = {
   maxStalenessMs: integer(0, U32_MAX),
   minRevision: revision,
 };
-export const GET: Fields<PerCall<GetOptions>> = { ...READ, revision };
+/** 0 is the revision of a missing key, and names no state to read at. */
+export const GET: Fields<PerCall<GetOptions>> = { ...READ, revision: integer(1) };
 export const SCAN: Fields<PerCall<ScanCallOptions>> = {
   ...GET,
   ...BOUNDS,

@@ -1,4 +1,12 @@
-import { type Clock, concatBytes, decodeUtf8, type KeyInterval, type KeyspaceId, utf8 } from '@holdfast/io';
+import {
+  type Clock,
+  compareBytes,
+  concatBytes,
+  decodeUtf8,
+  type KeyInterval,
+  type KeyspaceId,
+  utf8,
+} from '@holdfast/io';
 import {
   CostError,
   FieldError,
@@ -37,6 +45,8 @@ export interface ChangingStatement {
   readonly keyspace: string | KeyspaceId;
   /** The keyspace in which the rows were found. They are not written to another one with its name. */
   readonly keyspaceId: number;
+  /** See `GrantedRows.writable`. */
+  readonly writable: readonly KeyInterval[] | undefined;
   readonly endsAtMs: number;
   /** The current row if it still matches the condition. */
   readonly again: (key: Uint8Array) => Promise<string | undefined>;
@@ -76,6 +86,10 @@ export async function changePage(
   return { changes: counts, isComplete: !fates.some(isOpen) };
 }
 
+function contains({ start, end }: KeyInterval, key: Uint8Array): boolean {
+  return compareBytes(start, key) <= 0 && (end.length === 0 || compareBytes(key, end) < 0);
+}
+
 function keyOf(text: string): string {
   const { key } = readFoundRow(text, 0);
   return decodeUtf8(key) ?? `base64url:${base64Url(key)}`;
@@ -91,12 +105,14 @@ class RowChange {
   }
 
   async run(): Promise<Fate> {
-    const { pacing, planned } = this.#statement;
+    const { pacing, planned, writable } = this.#statement;
     try {
       for (let tries = 0; tries < TRIES_MAX; tries++) {
         if (this.#text === undefined) return 'gone';
         const row = readFoundRow(this.#text, planned.assignments.length);
         pacing.charge(ROW_STEPS + this.#text.length);
+        if (writable?.some((interval) => contains(interval, row.key)) === false)
+          return new HoldfastError('HF_FORBIDDEN');
         const fate = await this.#write(row, tries);
         if (fate !== undefined) return fate;
         this.#text = await this.#statement.again(row.key);

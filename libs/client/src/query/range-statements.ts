@@ -168,6 +168,7 @@ class StatementRun {
         planned: this.#planned,
         keyspace: this.#rows.keyspace,
         keyspaceId: this.#keyspaceId,
+        writable: this.#rows.writable,
         endsAtMs: this.#endsAtMs,
         // A weak read could return the version that has just failed the condition of the write.
         again: async (key) =>

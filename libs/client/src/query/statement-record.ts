@@ -79,7 +79,9 @@ export class StatementRecord {
     this.#rows = rows;
     this.#leftMs = leftMs;
     // With other rights, the same text is another statement: it has other rows, and must not see the results of this one.
-    const granted = rows.keys?.map(({ start, end }) => [base64Url(start), base64Url(end)]);
+    const granted = [rows.keys, rows.writable].map((keys) =>
+      keys?.map(({ start, end }) => [base64Url(start), base64Url(end)]),
+    );
     const digest = pureKernels.sha256(utf8(JSON.stringify([request.text, request.parameters, granted])));
     this.#statementKey = concatBytes([PREFIX, digest]);
   }

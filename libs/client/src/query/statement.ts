@@ -44,6 +44,8 @@ export interface GrantedRows {
   readonly keyspace: string | KeyspaceId;
   /** Undefined = all keys. */
   readonly keys: readonly KeyInterval[] | undefined;
+  /** For a change: those of `keys` that the caller may write. Other matching rows fail. Default: all of them. */
+  readonly writable?: readonly KeyInterval[] | undefined;
 }
 
 /** Maximum number of rows per page. */

@@ -69,6 +69,7 @@ export class ExpressionParser {
   readonly #paths: { readonly path: JsonPath; readonly at: number }[] = [];
   /** For the computation of constants. */
   readonly #budget = new WorkBudget('parsing the statement');
+  readonly #usedParameters = new Set<number>();
   /** Of the arrays after IN, because a parameter can be used many times. */
   readonly #elementTypes = new Map<JsonText, ReadonlySet<TypeName>>();
   #insertedChars = 0;
@@ -339,11 +340,22 @@ export class ExpressionParser {
     }
   }
 
+  /** A parameter that is not used means that the statement is not the intended one. Call this at its end. @throws QueryError */
+  checkParametersUsed(): void {
+    const unused = this.#givens.parameters.findIndex((_, i) => !this.#usedParameters.has(i + 1)) + 1;
+    if (unused === 0) return;
+    this.#tokens.fail(
+      0,
+      `the statement does not use the parameter $${unused}; inside quotes or a comment, $${unused} is only text`,
+    );
+  }
+
   #parameter(number: number, at: number): Value {
     const { parameters } = this.#givens;
     if (number > parameters.length) {
       this.#tokens.fail(at, `there is no parameter $${number}: parameters given: ${parameters.length}`);
     }
+    this.#usedParameters.add(number);
     const value = parameters[number - 1];
     this.#insertedChars +=
       typeof value === 'string' ? value.length : value instanceof JsonText ? value.text.length : 0;

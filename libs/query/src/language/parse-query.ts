@@ -29,8 +29,10 @@ const LIST_MAX = 64;
  */
 export function parseQuery(text: string, givens: Givens): ParsedQuery {
   const tokens = new TokenStream(text);
-  const parser = new StatementParser(tokens, new ExpressionParser(tokens, givens));
-  return parser.query();
+  const expressions = new ExpressionParser(tokens, givens);
+  const query = new StatementParser(tokens, expressions).query();
+  expressions.checkParametersUsed();
+  return query;
 }
 
 /** Whether a statement begins with `EXPLAIN`. @throws QueryError for text that cannot be divided into tokens */

@@ -10,7 +10,7 @@ export interface Token {
   readonly at: number;
 }
 
-const SPACE = /(?:\s+|--[^\n]*|\/\*[\s\S]*?\*\/)*/y;
+const SPACE = /(?:\s+|--[^\r\n]*|\/\*[\s\S]*?\*\/)*/y;
 const PATTERNS: readonly (readonly [TokenKind, RegExp])[] = [
   ['word', /[\p{L}_][\p{L}\p{N}_]*/uy],
   ['number', /(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?(?![\p{L}\p{N}_])/uy],

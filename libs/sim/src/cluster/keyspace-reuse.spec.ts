@@ -173,3 +173,17 @@ it('the completion of index changes continues when a keyspace is deleted meanwhi
     await expect(calm.within(Promise.all([gateway.indexes.settle(), deletion]))).resolves.toHaveLength(2);
   }
 });
+
+it('a read at a revision of the earlier keyspace with the same name fails', async () => {
+  await world.withKeyspace();
+  const { revision } = await world.within(world.late.set('old', 'again'));
+  await world.within(world.admin.keyspaces.delete(world.name));
+  await world.within(world.admin.keyspaces.create(world.name));
+  await world.pass(200);
+  await expect(world.within(world.late.count({ revision }))).rejects.toMatchObject({
+    code: 'HF_KEYSPACE_NOT_FOUND',
+  });
+  await expect(world.within(world.late.get('old', { revision: 0 }))).rejects.toMatchObject({
+    code: 'HF_BAD_REQUEST',
+  });
+});

@@ -1,6 +1,6 @@
-import { bytes, type Client, json, OpKind, type RequestedStep } from '@holdfast/client';
+import { bytes, type Client, json, type Keyspace, OpKind, type RequestedStep, sql } from '@holdfast/client';
 import { utf8 } from '@holdfast/io';
-import { beforeAll, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
 
 const calm = new CalmCluster({ skewMsMax: 50 });
@@ -253,4 +253,48 @@ it('the retry of a page under a key that belongs to one call returns the first c
   } as const;
   await within(client.statements.page(request));
   expect((await within(client.statements.page(request))).changes).toMatchObject({ changed: 1 });
+});
+
+describe('a change that is not what it seems', () => {
+  const rows = async (name: string): Promise<Keyspace<unknown>> => {
+    await within(client.keyspaces.create(name));
+    const keyspace = client.keyspace(name, json<unknown>());
+    await within(keyspace.setMany(['a', 'b'].map((key) => [key, { n: 1, name: key }])));
+    return keyspace;
+  };
+
+  it('is rejected for an unused parameter and for a lost backslash', async () => {
+    const keyspace = await rows('unused');
+    const quoted = sql`DELETE FROM unused WHERE name <> '${'a'}'`;
+    expect(await failure(client.query(quoted).all())).toMatchObject({ code: 'HF_QUERY_INVALID' });
+    expect(() => sql`DELETE FROM unused WHERE key LIKE '\_'`).toThrow('write it twice');
+    expect(await within(keyspace.count())).toBe(2);
+  });
+
+  it('includes inserted statements with their parameters, and the line after a comment', async () => {
+    const keyspace = await rows('nested');
+    const filter = sql`-- only b\rAND name = ${'b'}`;
+    await within(client.query(sql`UPDATE nested SET n = ${sql`n + ${2}`} WHERE n = ${1} ${filter}`).all());
+    expect((await within(keyspace.getMany(['a', 'b']))).map((item) => item?.value)).toMatchObject([
+      { n: 1 },
+      { n: 3 },
+    ]);
+  });
+
+  it('fails the rows that the caller can read but not write', async () => {
+    await rows('granted');
+    const permit = () => ({
+      keyspace: 'granted',
+      keys: undefined,
+      writable: [{ start: utf8('b'), end: utf8('') }],
+    });
+    const page = await within(
+      client.statements.page({ text: 'DELETE FROM granted WHERE TRUE', parameters: [], permit }),
+    );
+    expect(page.changes).toMatchObject({
+      changed: 1,
+      failed: 1,
+      failures: [{ key: 'a', code: 'HF_FORBIDDEN' }],
+    });
+  });
 });

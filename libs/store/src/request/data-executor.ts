@@ -124,7 +124,7 @@ export class DataExecutor implements CallHost, Service {
     this.#catalog = catalog;
     this.#leaderless = leaderless;
     this.#onData = onData ?? ((call) => this.execute(call));
-    this.#reads = new ReadExecutor(context, ranges, room, retention, leaderships);
+    this.#reads = new ReadExecutor(context, ranges, room, retention, leaderships, catalog);
     this.#writes = new WriteExecutor(context, ranges, room, catalog, transactions, { splits, merges });
   }
 

@@ -108,6 +108,7 @@ function executorOf(
       confirmComplete: () => Promise.resolve(new Set()),
       observeClocks: () => Promise.resolve(true),
     },
+    { nameFreedAt: () => 0 },
   );
 }
 

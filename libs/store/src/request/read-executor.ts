@@ -14,6 +14,7 @@ import {
   withoutKeys,
 } from '@holdfast/wire';
 import { Exports } from '../export/exports.ts';
+import type { Catalog } from '../membership/catalog.ts';
 import type { Retention } from '../membership/retention.ts';
 import type { NodeContext } from '../node/node-context.ts';
 import type { Leaderships } from '../range/leaderships.ts';
@@ -79,6 +80,7 @@ export class ReadExecutor {
   readonly #expired: ExpiredValues;
   readonly #retention: Pick<Retention, 'horizon'>;
   readonly #leaderships: Pick<Leaderships, 'confirm' | 'observeClocks'>;
+  readonly #catalog: Pick<Catalog, 'nameFreedAt'>;
   readonly #quorums: ReadQuorums;
   readonly #questions: QuestionExecutor;
   /** Reused, because they have grown to the size of scan results. */
@@ -94,7 +96,9 @@ export class ReadExecutor {
     room: Pick<DiskRoom, 'takesDeletions'>,
     retention: Pick<Retention, 'horizon'>,
     leaderships: Pick<Leaderships, 'confirm' | 'confirmComplete' | 'observeClocks'>,
+    catalog: Pick<Catalog, 'nameFreedAt'>,
   ) {
+    this.#catalog = catalog;
     this.#context = context;
     this.#ranges = ranges;
     this.#expired = new ExpiredValues(ranges, room);
@@ -282,6 +286,13 @@ export class ReadExecutor {
     }
     if (replica.descriptor.closed.has(reader.keyspaceId(op))) {
       call.refuse(op, 'HF_KEYSPACE_NOT_FOUND');
+      return;
+    }
+    const asked = reader.revision(op);
+    if (asked !== 0 && asked < (this.#catalog.nameFreedAt(reader.keyspaceId(op)) ?? 0)) {
+      call.refuse(op, 'HF_KEYSPACE_NOT_FOUND', {
+        detail: 'the keyspace that had this name at that revision was deleted',
+      });
       return;
     }
     const kind = reader.kind(op);

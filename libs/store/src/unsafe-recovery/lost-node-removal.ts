@@ -1,4 +1,5 @@
 import {
+  CLUSTER_IDENTITY_KEY,
   encodeMembership,
   encodePlacementRecord,
   INDEX_COUNTER_KEY,
@@ -67,6 +68,8 @@ export class LostNodeRemoval implements Service {
     next().increment(SYSTEM_KEYSPACE, RANGE_COUNTER_KEY, rangeIdMax);
     for (const key of [KEYSPACE_COUNTER_KEY, INDEX_COUNTER_KEY])
       next().increment(SYSTEM_KEYSPACE, key, SKIPPED_IDS);
+    // Earlier backups can have writes that are lost here, so no increment may continue them.
+    next().delete(SYSTEM_KEYSPACE, CLUSTER_IDENTITY_KEY);
     // These records can describe states that no surviving replica has reached. The leaders report their ranges again.
     for (const range of records.ranges.keys()) next().delete(SYSTEM_KEYSPACE, rangeRecordKey(range));
     next().put(SYSTEM_KEYSPACE, RANGE_CHANGES_KEY, MEMBERSHIP_TYPE, EMPTY_BYTES, 0);

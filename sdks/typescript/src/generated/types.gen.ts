@@ -2150,9 +2150,9 @@ export type GetOperationResponses = {
          */
         outcome: 'applied' | 'not_applied' | 'unknown';
         /**
-         * Of the first answer.
+         * Of the first answer. Absent for a transaction whose check has failed and that had no steps for that case.
          */
-        status: number;
+        status?: number;
         /**
          * The code of a refusal.
          */

@@ -316,7 +316,7 @@ const SURFACES: Readonly<Record<string, Surface>> = {
   },
   keyspaces: {
     visit: (db, work) => work(db.keyspaces),
-    others: ['place'],
+    others: ['place', 'stage', 'publish'],
     methods: () => ({
       create: [ofType('created'), optional(settings), call()],
       update: [name, settings, call()],

@@ -10,6 +10,9 @@ import { decodeUtf8 } from '@holdfast/io';
 /** Greatest nesting of objects and arrays in a value. A write of a deeper value is rejected. */
 export const JSON_DEPTH_MAX = 256;
 
+/** Most digits in the exponent of a number (RFC 8259, section 6, allows a limit). Longer ones could not be compared exactly. */
+const JSON_EXPONENT_DIGITS_MAX = 14;
+
 const TOO_DEEP = -(2 ** 30);
 
 /** Why the bytes cannot be stored as JSON; undefined when they can. Long numbers and repeated members are allowed. */
@@ -146,6 +149,7 @@ function skipNumber(bytes: Uint8Array, at: number, end: number): number {
     const exponent = sign === Char.plus || sign === Char.minus ? next + 2 : next + 1;
     next = skipDigits(bytes, exponent, end);
     if (next === exponent) return ~next;
+    if (next - exponent > JSON_EXPONENT_DIGITS_MAX) return ~(exponent + JSON_EXPONENT_DIGITS_MAX);
   }
   return next;
 }

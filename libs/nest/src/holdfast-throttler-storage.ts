@@ -29,8 +29,10 @@ export class HoldfastThrottlerStorage {
 
   constructor(
     client: Client,
-    { keyspace = 'default', prefix = 'throttler/' }: HoldfastThrottlerOptions = {},
+    { keyspace = 'default', prefix = 'throttler/', ...others }: HoldfastThrottlerOptions = {},
   ) {
+    const [unknown] = Object.keys(others);
+    if (unknown !== undefined) throw new TypeError(`${unknown} is not an option of HoldfastThrottlerStorage`);
     this.#counters = client.keyspace<number>(keyspace);
     this.#prefix = prefix;
   }
@@ -46,6 +48,10 @@ export class HoldfastThrottlerStorage {
     blockDuration: number,
     throttlerName: string,
   ): Promise<ThrottlerRecord> {
+    // A string from an environment variable would be concatenated, and NaN would block every request.
+    for (const [name, value] of Object.entries({ ttl, limit, blockDuration }))
+      if (typeof value !== 'number' || Number.isNaN(value))
+        throw new TypeError(`the ${name} of a throttler must be a number`);
     const hits = `${this.#prefix}${throttlerName}/${key}`;
     const block = `${hits}/blocked`;
     const { committed, results } = await this.#counters

@@ -5,7 +5,13 @@ import type { Paths } from './openapi.ts';
 import { unknownParameter } from './unknown-parameter.ts';
 
 /** Header fields that restrict or change a write, so that ignoring one would do something else than what was asked. */
-const WRITE_HEADERS = ['If-Match', 'If-None-Match', 'Holdfast-TTL', 'Holdfast-Keyspace-Id'];
+const WRITE_HEADERS = [
+  'If-Match',
+  'If-None-Match',
+  'If-Unmodified-Since',
+  'Holdfast-TTL',
+  'Holdfast-Keyspace-Id',
+];
 
 /** What one route accepts. Keys with and without an action have the same route. */
 export class RouteInput {

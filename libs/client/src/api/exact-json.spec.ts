@@ -85,3 +85,10 @@ it.each([Number.NaN, Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY])('%s is
   }
   expect(stringifyExactJson({ null: null, price: 1 })).toBe('{"null":null,"price":1}');
 });
+
+it.each([[{ bytes: Buffer.of(1) }], [[undefined]], [[() => 1]], [[Object(Number.NaN)]]])(
+  'refuses to write %o, which would be read back as something else',
+  (value) => {
+    expect(() => stringifyExactJson(value)).toThrow(RangeError);
+  },
+);

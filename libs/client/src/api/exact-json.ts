@@ -90,24 +90,29 @@ function withExponents(text: string): string {
 }
 
 /** What `JSON.stringify` writes for the values that it loses. Documents without any need no further check. */
-const MAY_BE_LOST = /null|\{(?:\}|"0":)/;
+const MAY_BE_LOST = /null|\{(?:\}|"0":|"type":"Buffer")/;
+/** The types that JSON leaves out of objects, and writes as `null` in arrays. */
+const OMITTED = new Set(['undefined', 'function', 'symbol']);
 /** The built-in classes whose content is in their JSON form. */
 const KEPT = new Set(['Object', 'Array', 'String', 'Number', 'Boolean']);
 
 /** @throws RangeError when the JSON form of a value lacks a part of it. */
 function checkKept(value: unknown): void {
-  if (typeof value === 'number' && !Number.isFinite(value))
+  if ((typeof value === 'number' || value instanceof Number) && !Number.isFinite(Number(value)))
     throw new RangeError('it has a number that is not finite');
   if (typeof value !== 'object' || value === null) return;
   const tag = Object.prototype.toString.call(value).slice('[object '.length, -1);
   if (tag === 'Date' && Number.isNaN((value as Date).getTime()))
     throw new RangeError('it has an invalid date');
+  // Before `toJSON`, because that of a Buffer gives an object, which nothing turns into bytes again.
+  if (ArrayBuffer.isView(value)) throw new RangeError(`it has an instance of ${tag}`);
+  if (Array.isArray(value) && [...(value as unknown[])].some((part) => OMITTED.has(typeof part)))
+    throw new RangeError('it has an array with an element that would become null');
   const { toJSON } = value as { readonly toJSON?: unknown };
   const shown: unknown = typeof toJSON === 'function' ? toJSON.call(value, '') : value;
   if (shown !== value) return checkKept(shown);
   const parts = Object.values(value);
-  if (!KEPT.has(tag) && (parts.length === 0 || ArrayBuffer.isView(value)))
-    throw new RangeError(`it has an instance of ${tag}`);
+  if (!KEPT.has(tag) && parts.length === 0) throw new RangeError(`it has an instance of ${tag}`);
   for (const part of parts) checkKept(part);
 }
 

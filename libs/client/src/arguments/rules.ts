@@ -128,11 +128,11 @@ export function object<T>(fields: Fields<T>, ...required: readonly (keyof T & st
       const problem = checkField(name, value[name]);
       if (problem !== undefined) return problem;
     }
-    // The getters of a class are not enumerable.
+    // A copy of the object would lack inherited properties, such as the getters of a class.
     if (!isLiteral) {
       for (const name of rules.keys()) {
-        const problem = checkField(name, value[name]);
-        if (problem !== undefined) return problem;
+        if (value[name] !== undefined && !Object.prototype.propertyIsEnumerable.call(value, name))
+          return `.${name} must be an own, enumerable property`;
       }
     }
     for (const name of required) if (value[name] === undefined) return `.${name} is required`;

@@ -277,6 +277,11 @@ function planOf({ text, parameters }: StatementRequest, nowMs: number, pacing: P
   try {
     const planned = planStatement(text, givensOf({ parameters, nowMs }));
     pacing.charge(planned.plan.steps);
+    const { unusedParameter: unused } = planned;
+    if (unused !== undefined) {
+      const detail = `the statement does not use the parameter $${unused}; inside quotes or a comment, $${unused} is only text`;
+      throw new HoldfastError('HF_QUERY_INVALID', { detail });
+    }
     return planned;
   } catch (error) {
     if (error instanceof CostError) pacing.charge(STEPS_MAX);

@@ -123,6 +123,8 @@ export interface DeleteStatement {
 export type Statement = SelectStatement | UpdateStatement | DeleteStatement;
 
 export interface ParsedQuery {
+  /** The number of the first given parameter that the statement does not use. */
+  readonly unusedParameter?: number | undefined;
   /** `plan` for `EXPLAIN`; `analyze` also runs the statement. */
   readonly explain: 'no' | 'plan' | 'analyze';
   readonly statement: Statement;

@@ -340,14 +340,10 @@ export class ExpressionParser {
     }
   }
 
-  /** A parameter that is not used means that the statement is not the intended one. Call this at its end. @throws QueryError */
-  checkParametersUsed(): void {
-    const unused = this.#givens.parameters.findIndex((_, i) => !this.#usedParameters.has(i + 1)) + 1;
-    if (unused === 0) return;
-    this.#tokens.fail(
-      0,
-      `the statement does not use the parameter $${unused}; inside quotes or a comment, $${unused} is only text`,
-    );
+  /** The number of the first parameter that the statement has not used so far; undefined when it has used all. */
+  get unusedParameter(): number | undefined {
+    const index = this.#givens.parameters.findIndex((_, i) => !this.#usedParameters.has(i + 1));
+    return index < 0 ? undefined : index + 1;
   }
 
   #parameter(number: number, at: number): Value {

@@ -31,8 +31,7 @@ export function parseQuery(text: string, givens: Givens): ParsedQuery {
   const tokens = new TokenStream(text);
   const expressions = new ExpressionParser(tokens, givens);
   const query = new StatementParser(tokens, expressions).query();
-  expressions.checkParametersUsed();
-  return query;
+  return { ...query, unusedParameter: expressions.unusedParameter };
 }
 
 /** Whether a statement begins with `EXPLAIN`. @throws QueryError for text that cannot be divided into tokens */

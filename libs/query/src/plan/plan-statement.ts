@@ -10,6 +10,7 @@ export type StatementKind = 'select' | 'update' | 'delete';
 /** A parsed and planned statement. */
 export interface PlannedStatement {
   readonly explain: ParsedQuery['explain'];
+  readonly unusedParameter: ParsedQuery['unusedParameter'];
   readonly kind: StatementKind;
   /** For changes: the query for the affected rows, with the input of `changedDocument`. */
   readonly plan: SelectPlan;
@@ -23,9 +24,10 @@ export interface PlannedStatement {
  * @throws QueryError
  */
 export function planStatement(text: string, givens: Givens): PlannedStatement {
-  const { explain, statement } = parseQuery(text, givens);
+  const { explain, unusedParameter, statement } = parseQuery(text, givens);
   const { kind } = statement;
-  if (kind === 'select') return { explain, kind, plan: planSelect(text, statement), assignments: [] };
+  if (kind === 'select')
+    return { explain, unusedParameter, kind, plan: planSelect(text, statement), assignments: [] };
   const { select, assignments = [] } = planChange(text, statement);
-  return { explain, kind, plan: select, assignments };
+  return { explain, unusedParameter, kind, plan: select, assignments };
 }

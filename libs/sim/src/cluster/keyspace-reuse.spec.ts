@@ -181,7 +181,7 @@ it('a read at a revision of the earlier keyspace with the same name fails', asyn
   await world.within(world.admin.keyspaces.create(world.name));
   await world.pass(200);
   await expect(world.within(world.late.count({ revision }))).rejects.toMatchObject({
-    code: 'HF_KEYSPACE_NOT_FOUND',
+    code: 'HF_COMPACTED',
   });
   await expect(world.within(world.late.get('old', { revision: 0 }))).rejects.toMatchObject({
     code: 'HF_BAD_REQUEST',

@@ -298,3 +298,13 @@ describe('a change that is not what it seems', () => {
     });
   });
 });
+
+it('rejects inherited options, and an exponent that could not be compared', async () => {
+  const raw = client.keyspace('default', bytes);
+  const inherited = Object.create({ ifRevision: 1 }) as object;
+  expect(await failure(raw.delete('kept', inherited))).toMatchObject({ code: 'HF_BAD_REQUEST' });
+  const set = (digits: number) =>
+    raw.set('huge', utf8(`1e${'9'.repeat(digits)}`), { contentType: 'application/json' });
+  await within(set(14));
+  expect(await failure(set(15))).toMatchObject({ outcome: 'not_applied' });
+});

@@ -289,10 +289,10 @@ export class ReadExecutor {
       return;
     }
     const asked = reader.revision(op);
-    if (asked !== 0 && asked < (this.#catalog.nameFreedAt(reader.keyspaceId(op)) ?? 0)) {
-      call.refuse(op, 'HF_KEYSPACE_NOT_FOUND', {
-        detail: 'the keyspace that had this name at that revision was deleted',
-      });
+    const freed = asked === 0 ? 0 : (this.#catalog.nameFreedAt(reader.keyspaceId(op)) ?? 0);
+    if (asked < freed) {
+      const detail = 'the keyspace that had this name at that revision was deleted';
+      call.refuse(op, 'HF_COMPACTED', { revision: freed, detail });
       return;
     }
     const kind = reader.kind(op);

@@ -629,14 +629,38 @@ describe('requests that are repeated over HTTP', () => {
     // Newer keyspaces are in another range, which has no record of the transaction.
     await db.cluster.split('later', 'a');
     const steps = ['accounts', 'receipts'].map((keyspace) => ({ op: 'increment', keyspace, key: 'paid' }));
-    const headers = { 'idempotency-key': 'payment', 'holdfast-repeated': 'true' };
+    const headers = { 'idempotency-key': 'payment', 'holdfast-repeated-since': '0' };
     const pay = async (): Promise<number> =>
       (await send('POST', 'transactions', headers, `{"then":${JSON.stringify(steps)}}`)).status;
     expect([await pay(), await pay()]).toEqual([200, 200]);
     await db.keyspaces.delete('receipts');
     await db.keyspaces.create('receipts');
-    expect(await pay()).toBe(422);
+    expect(await pay()).toBe(404);
     expect(await db.keyspace('accounts').get('paid')).toMatchObject({ value: 1 });
+
+    const key = 'keyspaces/receipts/keys';
+    const others = [
+      ['PUT', `${key}/a`, '1'],
+      ['DELETE', `${key}/a`],
+      ['POST', `${key}/a:increment`, '{}'],
+      ['DELETE', `${key}?prefix=`],
+      ['POST', 'query', '{"query":"DELETE FROM receipts WHERE TRUE"}'],
+      ['POST', 'batch', '{"operations":[{"op":"delete","keyspace":"receipts","key":"a"}]}'],
+    ];
+    const { revision } = await db.keyspace('receipts').set('new', 1);
+    for (const [i, [method, path, body]] of others.entries()) {
+      const repeat = async (since: number): Promise<string> =>
+        (
+          await send(
+            method,
+            path,
+            { 'idempotency-key': `other-${i}`, 'holdfast-repeated-since': String(since) },
+            body,
+          )
+        ).text();
+      expect(await repeat(0)).toContain('HF_KEYSPACE_NOT_FOUND');
+      expect(await repeat(revision + 4096 * 2000)).not.toContain('HF_');
+    }
   });
 
   it('have the outcome unknown until the deletion of a range has reached its end', async () => {

@@ -38,7 +38,6 @@ import type { StoreClient, WatchClient } from './store-client.ts';
 import { addStatementRoute } from './statements/statement-routes.ts';
 import type { RequestTraces } from './tracing/request-traces.ts';
 import { addWatchRoute } from './watch/watch-routes.ts';
-import type { KeyspaceList } from './transactions/repetition.ts';
 import { addTransactionRoute } from './transactions/transaction-routes.ts';
 
 declare module 'fastify' {
@@ -124,9 +123,12 @@ export async function createGatewayApp(
     addKeyRoutes(routes, client);
     addRangeRoutes(routes, client, cursors);
     addBatchRoute(routes, client);
-    const listKeyspaces: KeyspaceList = async () => (await keyspaces?.keyspaces.list()) ?? [];
-    addTransactionRoute(routes, client, listKeyspaces);
-    addOperationRoute(routes, client, new KeyspaceNames(listKeyspaces));
+    addTransactionRoute(routes, client);
+    addOperationRoute(
+      routes,
+      client,
+      new KeyspaceNames(async () => (await keyspaces?.keyspaces.list()) ?? []),
+    );
     if (keyspaces !== undefined) addStatementRoute(routes, keyspaces.statements, cursors);
     addWatchRoute(routes, client);
     addConnectRoutes(routes, client, operations);

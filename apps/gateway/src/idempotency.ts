@@ -7,27 +7,27 @@ import {
   IDEMPOTENCY_WINDOW_MS,
 } from '@holdfast/wire';
 import type { FastifyRequest } from 'fastify';
-import { durationMs, single } from './request-options.ts';
+import { durationMs, repeatedSince, single } from './request-options.ts';
 
 /** The idempotency fields of an operation. */
 export interface Once {
   readonly idempotencyKey: Uint8Array | undefined;
   readonly briefRecord: boolean | 'long-call';
+  readonly repeatedSince: number | undefined;
 }
 
-const NOT_ONCE: Once = { idempotencyKey: undefined, briefRecord: false };
-
 /**
- * Parses `Idempotency-Key` and `Holdfast-Idempotency-Window` of a request with one write.
+ * Parses `Idempotency-Key`, `Holdfast-Idempotency-Window` and `Holdfast-Repeated-Since` of a request with one write.
  *
  * @throws HoldfastError HF_IDEMPOTENCY_KEY_INVALID, HF_BAD_REQUEST.
  */
 export function once(request: Pick<FastifyRequest, 'headers' | 'caller'>): Once {
   const { headers } = request;
   const header = headers['idempotency-key'];
-  if (header === undefined) return NOT_ONCE;
+  if (header === undefined)
+    return { idempotencyKey: undefined, briefRecord: false, repeatedSince: repeatedSince(headers) };
   const idempotencyKey = scopedKey(callerOf(request), idempotencyKeyText(header));
-  return { idempotencyKey, briefRecord: isBrief(headers) };
+  return { idempotencyKey, briefRecord: isBrief(headers), repeatedSince: repeatedSince(headers) };
 }
 
 /**

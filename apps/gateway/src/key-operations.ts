@@ -73,7 +73,7 @@ export function putOperation(request: KeyRequest): KeyOperation {
   const { keyspace, key } = targetOf(request);
   const { condition, revision } = writeCondition(headers['if-match'], headers['if-none-match']);
   const returnExisted = returnsExisted(headers['holdfast-tell-existed']);
-  const { idempotencyKey, briefRecord } = once(request);
+  const { idempotencyKey, briefRecord, repeatedSince } = once(request);
   const { consistency, minRevision, beforeRevision, afterRevision } = writeLevel(request.query, headers);
   return {
     kind: OpKind.put,
@@ -87,6 +87,7 @@ export function putOperation(request: KeyRequest): KeyOperation {
     returnExisted,
     idempotencyKey,
     briefRecord,
+    repeatedSince,
     consistency,
     minRevision,
     beforeRevision,
@@ -103,7 +104,7 @@ export function deleteOperation(request: KeyRequest): KeyOperation {
   const { keyspace, key } = targetOf(request);
   const { condition, revision } = writeCondition(headers['if-match'], headers['if-none-match']);
   const returnExisted = returnsExisted(headers['holdfast-tell-existed']);
-  const { idempotencyKey, briefRecord } = once(request);
+  const { idempotencyKey, briefRecord, repeatedSince } = once(request);
   const { consistency, minRevision, beforeRevision, afterRevision } = writeLevel(request.query, headers);
   return {
     kind: OpKind.delete,
@@ -114,6 +115,7 @@ export function deleteOperation(request: KeyRequest): KeyOperation {
     returnExisted,
     idempotencyKey,
     briefRecord,
+    repeatedSince,
     consistency,
     minRevision,
     beforeRevision,

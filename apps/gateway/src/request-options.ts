@@ -110,6 +110,14 @@ export function writeWindow(headers: Headers): WriteWindow {
   };
 }
 
+/** `Holdfast-Repeated-Since`; undefined without it. @throws HoldfastError HF_BAD_REQUEST. */
+export function repeatedSince(headers: Headers): number | undefined {
+  const name = 'Holdfast-Repeated-Since';
+  const text = single(headers['holdfast-repeated-since'], name);
+  if (text === undefined) return undefined;
+  return text === '0' ? 0 : revisionOf(text, name);
+}
+
 function consistencyOf(value: string | undefined): Consistency | undefined {
   if (value === undefined) return undefined;
   const level = CONSISTENCY_NAMES.findIndex((name) => name === value);

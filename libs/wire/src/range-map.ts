@@ -59,6 +59,8 @@ export interface Keyspace {
   readonly keyBytesMax: number;
   /** In bytes; 0 = VALUE_BYTES_MAX. */
   readonly valueBytesMax: number;
+  /** The revision at which an earlier keyspace gave up this name; absent if there was none. */
+  readonly nameFreedAt?: number | undefined;
 }
 
 /** Everything that a client needs to send each operation to the right node. */
@@ -143,6 +145,7 @@ export function rangeMapPayload(map: RangeMap): Uint8Array {
           keyspace.replicas === undefined
             ? 0
             : KeyspaceTable.createReplicasVector(builder, [...keyspace.replicas]),
+          BigInt(keyspace.nameFreedAt ?? 0),
         ),
       ),
     );
@@ -194,6 +197,7 @@ export function readRangeMap(payload: Uint8Array): RangeMap {
       defaultTtlMs: u53Of(keyspace.defaultTtlMs(), 'default time to live'),
       keyBytesMax: keyspace.keyBytesMax(),
       valueBytesMax: keyspace.valueBytesMax(),
+      nameFreedAt: u53Of(keyspace.nameFreedAt(), 'nameFreedAt') || undefined,
     };
   });
   const base = u53Of(table.base(), 'base');

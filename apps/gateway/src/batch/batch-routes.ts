@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { exchangeOf } from '../exchange/exchange.ts';
 import { readJsonBody, readMember } from '../json-body.ts';
 import { idempotencyKeyText, isBrief, scopedKey } from '../idempotency.ts';
-import { deadlineOf, readLevel, type ReadQuery, writeWindow } from '../request-options.ts';
+import { deadlineOf, readLevel, type ReadQuery, repeatedSince, writeWindow } from '../request-options.ts';
 import type { StoreClient } from '../store-client.ts';
 import { RAW_MEMBERS } from '../values/json-value.ts';
 import { BatchReply } from './batch-reply.ts';
@@ -70,7 +70,7 @@ function* executeInSteps(
   });
   const level = readLevel(query, headers['holdfast-min-revision']);
   const { consistency, minRevision } = level;
-  const window = writeWindow(headers);
+  const attempt = { ...writeWindow(headers), repeatedSince: repeatedSince(headers) };
   const named = idempotencyKeyText(headers['idempotency-key']);
   const briefRecord = isBrief(headers);
   const caller = callerOf(request);
@@ -89,7 +89,7 @@ function* executeInSteps(
           idempotencyKey: scopedKey(caller, ownKey ?? (named === undefined ? undefined : `${named}#${i}`)),
           briefRecord,
           minRevision,
-          ...window,
+          ...attempt,
           ...(consistency !== undefined && isLeaderlessLevel(consistency) && { consistency }),
         }
       : { ...level, ...operation, revision: operation.revision ?? level.revision, deadlineMs: waitMs };

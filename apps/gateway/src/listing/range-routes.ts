@@ -17,7 +17,7 @@ import { MemoryRefusal } from '../exchange/held-bytes.ts';
 import { PER_OPERATION } from '../exchange/per-operation.ts';
 import { idempotencyKeyText, isBrief, scopedKey } from '../idempotency.ts';
 import { servedText, WRITTEN_TEXT } from '../key-reply.ts';
-import { deadlineOf, wantsBase64, weakerOf, writeLevel } from '../request-options.ts';
+import { deadlineOf, repeatedSince, wantsBase64, weakerOf, writeLevel } from '../request-options.ts';
 import type { StoreClient } from '../store-client.ts';
 import { LineStream } from './line-stream.ts';
 import { Listing } from './listing.ts';
@@ -85,6 +85,7 @@ class RangeRoutes {
     const wanted = readDeleteRequest(raw.url ?? '', await this.#cursors.cipher());
     const { start, end, limit, position } = wanted;
     const level = writeLevel(wanted, headers);
+    const since = repeatedSince(headers);
     const caller = callerOf(request);
     const { keyspace } = caller.permit({
       kind: OpKind.deleteRange,
@@ -121,6 +122,7 @@ class RangeRoutes {
           limit: Math.min(limit - deleted, DELETE_RANGE_KEYS_MAX),
           idempotencyKey: scopedKey(caller, name === undefined || part === 0 ? name : `${name}#${part}`),
           briefRecord,
+          repeatedSince: since,
           ...level,
           deadlineMs: Math.max(1, leftMs),
           tenant: caller.tenant,

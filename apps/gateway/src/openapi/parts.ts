@@ -54,6 +54,12 @@ export const IDEMPOTENCY: readonly Json[] = [
     'header',
     'How long the key must be remembered, a day by default. `5m` is right for a key that a client makes for the tries of one call, and takes less room.',
   ),
+  parameter(
+    'header',
+    'Holdfast-Repeated-Since',
+    'For a retry after an unknown outcome: a revision from before the first attempt, or 0. If the keyspace has been replaced since then, by a restore or by a new one of its name, the retry fails with `HF_KEYSPACE_NOT_FOUND` instead of being applied a second time.',
+    { ...count(Number.MAX_SAFE_INTEGER), minimum: 0 },
+  ),
 ];
 
 export const VALUE_ENCODING = parameter(

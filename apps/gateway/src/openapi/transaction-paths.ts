@@ -1,7 +1,6 @@
 import {
   json,
   type Json,
-  oneOf,
   parameter,
   type Paths,
   ref,
@@ -46,13 +45,6 @@ export const TRANSACTION_SCHEMAS: Readonly<Record<string, Json>> = {
   },
 };
 
-const REPEATED = parameter(
-  'header',
-  'Holdfast-Repeated',
-  'This request was sent before with the same idempotency key, and got no answer. If one of its keyspaces has been deleted and created again since it was applied, it is rejected with 422 instead of being applied to the others again.',
-  oneOf('true'),
-);
-
 export const TRANSACTION_PATHS: Paths = {
   '/v1/transactions': {
     post: {
@@ -63,7 +55,7 @@ export const TRANSACTION_PATHS: Paths = {
         'one revision, each seeing what the ones before it wrote; else those of `else` do, or, without them, nothing. ' +
         'The keys can be in any keyspaces.',
       tags: ['Transactions'],
-      parameters: [DEADLINE, REQUEST_ID, ...IDEMPOTENCY, REPEATED, VALUE_ENCODING],
+      parameters: [DEADLINE, REQUEST_ID, ...IDEMPOTENCY, VALUE_ENCODING],
       requestBody: { required: true, content: json(schemaOf(transactionSchema, 'input')) },
       responses: {
         ...WRITE_PROBLEMS,

@@ -16,7 +16,7 @@ import { idempotencyKeyText, isBrief, scopedKey } from '../idempotency.ts';
 import { readJsonBody } from '../json-body.ts';
 import { LineStream } from '../listing/line-stream.ts';
 import { prefersLines } from '../listing/prefers-lines.ts';
-import { deadlineOf, readLevel, type ReadQuery } from '../request-options.ts';
+import { deadlineOf, readLevel, type ReadQuery, repeatedSince } from '../request-options.ts';
 import { replyWhole } from '../whole-reply.ts';
 import { StatementCursors } from './statement-cursors.ts';
 import {
@@ -78,6 +78,7 @@ function requestOf(request: FastifyRequest): StatementRequest {
     deadlineMs: deadlineOf(request),
     idempotencyKey: scopedKey(caller, idempotencyKeyText(headers['idempotency-key'])),
     briefRecord: isBrief(headers),
+    repeatedSince: repeatedSince(headers),
     tenant: caller.tenant,
     permit: (keyspace, kind) => {
       const rows = caller.rowsOf(kind === 'select' ? 'read' : 'write', keyspace);

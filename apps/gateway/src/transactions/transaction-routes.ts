@@ -1,15 +1,12 @@
 import { callerOf } from '@holdfast/access';
-import { holdfastErrorOf } from '@holdfast/service';
-import { type OperationRecord, OpKind, TRANSACTION_BYTES_MAX } from '@holdfast/wire';
+import { OpKind, TRANSACTION_BYTES_MAX } from '@holdfast/wire';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { exchangeOf } from '../exchange/exchange.ts';
 import { once } from '../idempotency.ts';
 import { readJsonBody } from '../json-body.ts';
-import { findRecord } from '../operations/find-record.ts';
-import { deadlineOf, isRepeated } from '../request-options.ts';
+import { deadlineOf } from '../request-options.ts';
 import type { StoreClient } from '../store-client.ts';
 import { RAW_MEMBERS } from '../values/json-value.ts';
-import { bindRepetition, type KeyspaceList } from './repetition.ts';
 import { TransactionReply } from './transaction-reply.ts';
 import { transactionOf, transactionSchema } from './transaction-schema.ts';
 
@@ -17,23 +14,14 @@ import { transactionOf, transactionSchema } from './transaction-schema.ts';
 const TRANSACTION_BODY_BYTES_MAX = 2 * TRANSACTION_BYTES_MAX;
 
 /** `POST /v1/transactions`: checks and steps, all applied at one revision or not at all. */
-export function addTransactionRoute(
-  fastify: FastifyInstance,
-  client: StoreClient,
-  keyspaces: KeyspaceList,
-): void {
+export function addTransactionRoute(fastify: FastifyInstance, client: StoreClient): void {
   const options = { bodyLimit: TRANSACTION_BODY_BYTES_MAX, config: { rawMembers: RAW_MEMBERS } };
   fastify.post('/v1/transactions', options, (request, reply) => {
-    execute(client, keyspaces, request, reply);
+    execute(client, request, reply);
   });
 }
 
-function execute(
-  client: StoreClient,
-  keyspaces: KeyspaceList,
-  request: FastifyRequest,
-  reply: FastifyReply,
-): void {
+function execute(client: StoreClient, request: FastifyRequest, reply: FastifyReply): void {
   const body = readJsonBody(request, transactionSchema, {
     bytesMax: TRANSACTION_BODY_BYTES_MAX,
     rawMembers: RAW_MEMBERS,
@@ -42,31 +30,16 @@ function execute(
   const { checks, success, failure } = transaction;
   const steps = [...checks, ...success, ...failure];
   const [first] = steps;
-  const isRetry = isRepeated(request.headers['holdfast-repeated']);
-  const sink = new TransactionReply(reply, transaction, body.else !== undefined);
   exchangeOf(request).admitOperations(steps.length);
-  const operation = callerOf(request).permit({
-    kind: OpKind.transaction,
-    keyspace: first.keyspace,
-    key: first.key,
-    transaction,
-    ...once(request),
-    deadlineMs: deadlineOf(request),
-  });
-  const { idempotencyKey } = operation;
-  if (
-    !isRetry ||
-    idempotencyKey === undefined ||
-    steps.every(({ keyspace }) => keyspace === first.keyspace)
-  ) {
-    client.submit(operation, sink);
-    return;
-  }
-  const endsAtMs = performance.now() + operation.deadlineMs;
-  const findEarlier = (): Promise<OperationRecord | undefined> =>
-    findRecord(client, request, idempotencyKey, endsAtMs);
-  bindRepetition(operation, keyspaces, findEarlier).then(
-    (bound) => client.submit({ ...bound, deadlineMs: Math.max(1, endsAtMs - performance.now()) }, sink),
-    (error: unknown) => sink.failed(holdfastErrorOf(error), 0),
+  client.submit(
+    callerOf(request).permit({
+      kind: OpKind.transaction,
+      keyspace: first.keyspace,
+      key: first.key,
+      transaction,
+      ...once(request),
+      deadlineMs: deadlineOf(request),
+    }),
+    new TransactionReply(reply, transaction, body.else !== undefined),
   );
 }

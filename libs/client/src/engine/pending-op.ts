@@ -70,6 +70,8 @@ export class PendingOp
   isLongCall = false;
   /** The id that the keyspace must have; 0 = any. */
   requiredKeyspace = 0;
+  /** No keyspace may have replaced another one after this revision; infinite = any may. */
+  repeatedSince = Number.POSITIVE_INFINITY;
   limit = 0;
   limitBytes = 0;
   reverse = false;
@@ -192,6 +194,7 @@ export class PendingOp
     this.briefRecord = operation.briefRecord === true;
     this.isLongCall = operation.briefRecord === 'long-call';
     this.requiredKeyspace = operation.keyspaceId ?? 0;
+    this.repeatedSince = operation.repeatedSince ?? Number.POSITIVE_INFINITY;
     this.limit = operation.limit ?? 0;
     this.limitBytes = operation.limitBytes ?? 0;
     this.reverse = operation.reverse ?? false;

@@ -256,8 +256,9 @@ class StatementRun {
   }
 
   readonly #readAt: ReadAt = (revision) => {
-    const { consistency, maxStalenessMs, minRevision, tenant } = this.#request;
+    const { consistency, maxStalenessMs, minRevision, tenant, repeatedSince } = this.#request;
     return {
+      repeatedSince,
       keyspaceId: this.#keyspaceId,
       consistency,
       ...(revision === 0 ? { maxStalenessMs, minRevision, pinned: true } : { revision }),

@@ -27,6 +27,8 @@ export interface StatementRequest {
    * request, the statement fails with `HF_IDEMPOTENCY_MISMATCH`.
    */
   readonly idempotencyKey?: Uint8Array | undefined;
+  /** See `Operation.repeatedSince`. */
+  readonly repeatedSince?: number | undefined;
   /** As `Operation.briefRecord`. */
   readonly briefRecord?: boolean | 'long-call' | undefined;
   readonly tenant?: number | undefined;

@@ -25,6 +25,8 @@ export class RestCall implements Ticket, WindowedWrite {
   attempts = 0;
   /** An attempt ended without a known outcome. */
   maybeApplied = false;
+  /** A revision from before the first attempt. */
+  sinceRevision = 0;
   beforeRevision = 0;
   afterRevision = 0;
   attemptAtMs = 0;

@@ -112,7 +112,6 @@ export function restRequest(
   }
   if (kind === OpKind.transaction) {
     headers['content-type'] = JSON_TYPE;
-    if (maybeApplied) headers['holdfast-repeated'] = 'true';
     const body = utf8(transactionBody(operation));
     return { method: 'POST', target: '/v1/transactions', headers, body, answerBytesMax: PAGE_BYTES_MAX };
   }

@@ -241,6 +241,7 @@ describe('every call', () => {
     const { revision } = await clock.settle(users.set('a', 1, { idempotencyKey: 'once' }));
     expect(revision).toBe(9);
     expect(http.seen.map(({ headers }) => headers['idempotency-key'])).toEqual(['once', 'once', 'once']);
+    expect(http.seen.map(({ headers }) => headers['holdfast-repeated-since'])).toEqual([undefined, '0', '0']);
     http.answers = [failure(true), written(9)];
     expect(await failing(users.set('a', 1))).toMatchObject({ outcome: 'unknown' });
   });

@@ -174,6 +174,7 @@ export class RestTransport implements Transport {
       Math.max(0, operation.deadlineMs ?? this.#options.deadlineMs),
       DEADLINE_MS_MAX,
     );
+    call.sinceRevision = this.#windows.pastRevision;
     call.deadlineAtMs = clock.monotonicMs() + deadlineMs;
     call.cancelDeadline = clock.schedule(deadlineMs, () => this.#expire(call));
     this.#calls.add(call);
@@ -197,7 +198,9 @@ export class RestTransport implements Transport {
       calls.length === 1
         ? restRequest(first.operation, leftMs, this.#authorization, first.maybeApplied)
         : batchRequest(calls.map(operationOf), leftMs, this.#authorization);
-    const headers = first.hasWindow ? { ...request.headers, ...this.#openWindow(calls) } : request.headers;
+    const headers = { ...request.headers, ...(first.hasWindow && this.#openWindow(calls)) };
+    if (calls.some((call) => call.maybeApplied))
+      headers['holdfast-repeated-since'] = String(Math.min(...calls.map((call) => call.sinceRevision)));
     const cancel = http.send({ ...request, headers }, (outcome) => this.#answered(calls, outcome));
     const leave = byTheLast(calls.length, cancel);
     const withdraw = (): void => {

@@ -6,6 +6,8 @@ const WINDOW_MS = 1024;
 const ROUND_TRIP_MS_MAX = 2000;
 /** The estimate stops this long after the last response, because the local clock drifts. Milliseconds. */
 const EXTRAPOLATED_MS_MAX = 60_000;
+/** More than the clocks of two nodes that lead ranges can differ, in milliseconds. */
+const CLOCKS_APART_MS_MAX = 2000;
 /** Each expired attempt of a write doubles its window, at most this often. */
 const DOUBLINGS_MAX = 6;
 
@@ -30,6 +32,11 @@ export class WriteWindows {
   /** An attempt that began at `#atMs` was executed at this revision; 0 = nothing is known yet. */
   #revision = 0;
   #atMs = 0;
+
+  /** A revision that every range has passed; 0 while nothing is known. */
+  get pastRevision(): number {
+    return Math.max(0, this.#revision - CLOCKS_APART_MS_MAX * REVISIONS_PER_MS);
+  }
 
   /** The bound for an attempt that begins now. */
   next(

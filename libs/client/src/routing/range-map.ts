@@ -35,6 +35,8 @@ export interface KeyspaceEntry {
   /** In bytes; 0 = the limit of the protocol. */
   readonly keyBytesMax: number;
   readonly valueBytesMax: number;
+  /** The revision at which an earlier keyspace gave up this name; absent if there was none. */
+  readonly nameFreedAt?: number | undefined;
   /** The nodes that hold a leaderless keyspace; absent: it lives in ranges. */
   readonly replicas?: readonly NodeId[];
 }

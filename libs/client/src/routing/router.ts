@@ -134,12 +134,12 @@ export class Router {
     }
     if (op.keyspace === KEYSPACE_UNRESOLVED) {
       const entry = map.keyspace(op.keyspaceName);
-      if (entry === undefined || !accepts(op, entry.keyspaceId)) return 'keyspace';
+      if (entry === undefined || !accepts(map, op, entry.keyspaceId)) return 'keyspace';
       const excess = applySettings(map, entry, op);
       if (excess !== undefined) return excess;
       op.keyspace = entry.keyspaceId;
     } else if (op.keyspaceName === '' && op.route === undefined) {
-      if (!accepts(op, op.keyspace)) return 'keyspace';
+      if (!accepts(map, op, op.keyspace)) return 'keyspace';
       // Maps contain only keyspaces with a name.
       const entry = map.keyspace(op.keyspace);
       if (isOfData(op.kind) && isNewer(map, op.keyspace, op.mapAsks)) return 'range';
@@ -184,6 +184,7 @@ export class Router {
     for (const step of [...checks, ...success, ...failure]) {
       if (this.#leaderless.has(step.keyspace)) return 'HF_UNSUPPORTED';
       if (isNewer(map, step.keyspace, op.mapAsks)) return 'range';
+      if (isReplacement(map, op, step.keyspace)) return 'keyspace';
       const index = map.find(step.keyspace, step.key);
       if (index < 0) return 'range';
       last = Math.max(last, index);
@@ -245,8 +246,15 @@ export class Router {
 }
 
 /** An operation that continues an earlier one must not reach another keyspace of the same name. */
-function accepts({ requiredKeyspace }: PendingOp, keyspace: KeyspaceId): boolean {
-  return requiredKeyspace === 0 || requiredKeyspace === keyspace;
+function accepts(map: RangeMap, op: PendingOp, keyspace: KeyspaceId): boolean {
+  return (op.requiredKeyspace === 0 || op.requiredKeyspace === keyspace) && !isReplacement(map, op, keyspace);
+}
+
+/** Whether the keyspace has got its name after the first attempt of a repeated operation. */
+function isReplacement(map: RangeMap, { repeatedSince }: PendingOp, keyspace: KeyspaceId): boolean {
+  return (
+    repeatedSince !== Number.POSITIVE_INFINITY && (map.keyspace(keyspace)?.nameFreedAt ?? 0) > repeatedSince
+  );
 }
 
 /**

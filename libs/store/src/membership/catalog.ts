@@ -247,13 +247,17 @@ export class Catalog implements Service {
     }
     this.#nameFreed = await this.#readNamesFreed(keyspaces);
     this.#keyspacesRevision = revision;
-    this.#keyspaces = keyspaces;
+    const listed = keyspaces.map((keyspace) => ({
+      ...keyspace,
+      nameFreedAt: this.#nameFreed.get(keyspace.keyspaceId),
+    }));
+    this.#keyspaces = listed;
     const limited = keyspaces.filter(({ keyBytesMax, valueBytesMax }) => keyBytesMax + valueBytesMax > 0);
     this.#limited = new Map(limited.map((keyspace) => [keyspace.keyspaceId, keyspace]));
     if (leaderless.size + this.#leaderless.size > 0) this.#leaderless = leaderless;
     this.#keyspacesAt = at;
     this.#retention.learn(retentions, await this.#readHolds());
-    return keyspaces;
+    return listed;
   }
 }
 

@@ -80,7 +80,10 @@ export class CallWriteWaiter implements WriteWaiter {
     const { verdict, revision } = outcome;
     const flags = flagsOf(outcome);
     if (verdict === 'answer-not-kept') {
-      const detail = `the transaction was applied; its response had more than ${RECORD_PAYLOAD_BYTES_MAX} bytes and was not stored`;
+      const branch = outcome.succeeded
+        ? 'all checks of the transaction held, and its steps were applied'
+        : 'a check of the transaction failed, and only its else steps were executed';
+      const detail = `${branch}; the response had more than ${RECORD_PAYLOAD_BYTES_MAX} bytes and was not stored`;
       call.refuse(op, VERDICT_CODE[verdict], { revision, flags, outcome: 'applied', detail });
     } else if (verdict === 'applied') {
       writeKindOf(call.reader, op).answer(call, op, outcome, flags);

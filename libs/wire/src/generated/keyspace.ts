@@ -89,8 +89,16 @@ replicasArray():Uint32Array|null {
   return offset ? new Uint32Array(this.bb!.bytes().buffer, this.bb!.bytes().byteOffset + this.bb!.__vector(this.bb_pos + offset), this.bb!.__vector_len(this.bb_pos + offset)) : null;
 }
 
+/**
+ * The revision at which an earlier keyspace gave up this name; 0 if there was none.
+ */
+nameFreedAt():bigint {
+  const offset = this.bb!.__offset(this.bb_pos, 20);
+  return offset ? this.bb!.readUint64(this.bb_pos + offset) : BigInt('0');
+}
+
 static startKeyspace(builder:flatbuffers.Builder) {
-  builder.startObject(8);
+  builder.startObject(9);
 }
 
 static addKeyspaceId(builder:flatbuffers.Builder, keyspaceId:number) {
@@ -142,13 +150,17 @@ static startReplicasVector(builder:flatbuffers.Builder, numElems:number) {
   builder.startVector(4, numElems, 4);
 }
 
+static addNameFreedAt(builder:flatbuffers.Builder, nameFreedAt:bigint) {
+  builder.addFieldInt64(8, nameFreedAt, BigInt('0'));
+}
+
 static endKeyspace(builder:flatbuffers.Builder):flatbuffers.Offset {
   const offset = builder.endObject();
   builder.requiredField(offset, 6) // name
   return offset;
 }
 
-static createKeyspace(builder:flatbuffers.Builder, keyspaceId:number, nameOffset:flatbuffers.Offset, replication:number, factor:number, defaultTtlMs:bigint, keyBytesMax:number, valueBytesMax:number, replicasOffset:flatbuffers.Offset):flatbuffers.Offset {
+static createKeyspace(builder:flatbuffers.Builder, keyspaceId:number, nameOffset:flatbuffers.Offset, replication:number, factor:number, defaultTtlMs:bigint, keyBytesMax:number, valueBytesMax:number, replicasOffset:flatbuffers.Offset, nameFreedAt:bigint):flatbuffers.Offset {
   Keyspace.startKeyspace(builder);
   Keyspace.addKeyspaceId(builder, keyspaceId);
   Keyspace.addName(builder, nameOffset);
@@ -158,6 +170,7 @@ static createKeyspace(builder:flatbuffers.Builder, keyspaceId:number, nameOffset
   Keyspace.addKeyBytesMax(builder, keyBytesMax);
   Keyspace.addValueBytesMax(builder, valueBytesMax);
   Keyspace.addReplicas(builder, replicasOffset);
+  Keyspace.addNameFreedAt(builder, nameFreedAt);
   return Keyspace.endKeyspace(builder);
 }
 }

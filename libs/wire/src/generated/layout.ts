@@ -425,6 +425,7 @@ export const KEYSPACE: TableShape = {
     { name: 'keyBytesMax', kind: 'scalar', bytes: 4, required: false },
     { name: 'valueBytesMax', kind: 'scalar', bytes: 4, required: false },
     { name: 'replicas', kind: 'vector', bytes: 4, required: false },
+    { name: 'nameFreedAt', kind: 'scalar', bytes: 8, required: false },
   ],
 };
 
@@ -438,6 +439,7 @@ export const KEYSPACE_SLOT = {
   keyBytesMax: 5,
   valueBytesMax: 6,
   replicas: 7,
+  nameFreedAt: 8,
 } as const;
 
 export const NODE_ADDRESS: TableShape = {

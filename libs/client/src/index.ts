@@ -65,7 +65,8 @@ export { keepExpiry } from './operation.ts';
 export { findOperation } from './query/statement-record.ts';
 export type { Indexes } from './indexes/indexes.ts';
 export type { IndexFieldOption, IndexInfo, NewIndexOptions, VerifiedIndex } from './indexes/index-info.ts';
-export { type Query, type QueryOptions, sql, type Statement } from './query/query.ts';
+export type { Query, QueryOptions } from './query/query.ts';
+export { sql, type Statement } from './query/sql-template.ts';
 export {
   PARAMETERS_MAX as STATEMENT_PARAMETERS_MAX,
   type PlanStep,

@@ -86,9 +86,20 @@ it.each([Number.NaN, Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY])('%s is
   expect(stringifyExactJson({ null: null, price: 1 })).toBe('{"null":null,"price":1}');
 });
 
-it.each([[{ bytes: Buffer.of(1) }], [[undefined]], [[() => 1]], [[Object(Number.NaN)]]])(
-  'refuses to write %o, which would be read back as something else',
-  (value) => {
-    expect(() => stringifyExactJson(value)).toThrow(RangeError);
-  },
-);
+it.each([
+  [{ bytes: Buffer.of(1) }],
+  [[undefined]],
+  [[() => 1]],
+  [[{ toJSON: () => undefined }]],
+  [
+    new (class {
+      #n = 1;
+      get n(): number {
+        return this.#n;
+      }
+    })(),
+  ],
+  [[Object(Number.NaN)]],
+])('refuses to write %o, which would be read back as something else', (value) => {
+  expect(() => stringifyExactJson(value)).toThrow(RangeError);
+});

@@ -8,7 +8,8 @@ import type {
   RequestedStep,
   TransactionRequest,
 } from '../operation.ts';
-import type { Query, QueryOptions, Statement } from '../query/query.ts';
+import type { Query, QueryOptions } from '../query/query.ts';
+import type { Statement } from '../query/sql-template.ts';
 import type { StatementRequest, StatementRunner } from '../query/statement.ts';
 import type { WatchQuery } from '../watch/watch-query.ts';
 import {

@@ -5,58 +5,11 @@ import type { ConsistencyName, WriteCallOptions } from '../api/options.ts';
 import { parseExactJson, stringifyExactJson } from '../api/exact-json.ts';
 import { idempotencyKeyBytes } from '../api/idempotency-key.ts';
 import { QUERY } from '../arguments/client-signatures.ts';
-import { arrayOf, badRequest, check, describe, string } from '../arguments/rules.ts';
+import { badRequest, describe } from '../arguments/rules.ts';
 import { checkMethods } from '../arguments/signature.ts';
+import { containsStatement, type Statement } from './sql-template.ts';
 import { StatementError } from './statement-error.ts';
 import { type ChangedRows, sumOfChanges, type StatementPage, type StatementRunner } from './statement.ts';
-
-/** A statement with its parameters, created by {@link sql}. */
-export interface Statement {
-  readonly text: string;
-  readonly parameters: readonly unknown[];
-}
-
-const strings = arrayOf(string);
-
-/** The text around the parameters of each statement that {@link sql} has created. */
-const templates = new WeakMap<object, readonly string[]>();
-
-/** A backslash that JavaScript would drop silently, such as that of the LIKE escapes `\_` and `\%`. */
-const LOST_BACKSLASH = /(?<!\\)(?:\\\\)*\\[_%]/;
-
-/**
- * A statement as a template. Inserted values become parameters, never part of the text. An inserted statement of this function
- * becomes a part of the new one, with its parameters.
- *
- * ```ts
- * const filter = sql`city = ${city}`;
- * db.query(sql`SELECT key FROM users WHERE ${filter} AND age >= ${age}`)
- * ```
- *
- * @throws HoldfastError `HF_BAD_REQUEST` for `\_` and `\%`, which need a second backslash in a template
- */
-export function sql(parts: TemplateStringsArray, ...values: readonly unknown[]): Statement {
-  check('sql is a template tag: its first argument', parts, strings);
-  if (parts.length !== values.length + 1) throw badRequest('sql is a template tag: write sql`…`');
-  const { raw } = parts as { readonly raw?: unknown };
-  if (Array.isArray(raw) && raw.some((part) => LOST_BACKSLASH.test(String(part))))
-    throw badRequest('JavaScript removes the backslash of \\_ and \\% in a template: write it twice');
-  const texts = [parts[0]];
-  const parameters: unknown[] = [];
-  for (const [i, value] of values.entries()) {
-    const inner = templates.get(value as object);
-    const [first = '', ...others] = inner ?? ['', ''];
-    texts[texts.length - 1] += first;
-    texts.push(...others);
-    parameters.push(...(inner === undefined ? [value] : (value as Statement).parameters));
-    texts[texts.length - 1] += parts[i + 1];
-  }
-  // The space keeps a digit after the value from becoming a part of the parameter's number.
-  const text = texts.reduce((before, part, i) => `${before}$${i}${/^\d/.test(part) ? ' ' : ''}${part}`);
-  const statement = { text, parameters };
-  templates.set(statement, texts);
-  return statement;
-}
 
 export interface QueryOptions extends Omit<WriteCallOptions, 'consistency' | 'context'> {
   /** Default `strong`, which is the only level of an `UPDATE` or `DELETE`. */
@@ -262,9 +215,4 @@ function parameterOf(value: unknown): string {
       cause,
     });
   }
-}
-
-/** Statements are combined only by insertion into a template. In an array, they would be sent as data. */
-function containsStatement(value: unknown): boolean {
-  return [value].flat().some((element) => templates.has(element as object));
 }

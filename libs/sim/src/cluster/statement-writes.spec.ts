@@ -263,11 +263,10 @@ describe('a change that is not what it seems', () => {
     return keyspace;
   };
 
-  it('is rejected for an unused parameter and for a lost backslash', async () => {
+  it('is rejected for an unused parameter', async () => {
     const keyspace = await rows('unused');
-    const quoted = sql`DELETE FROM unused WHERE name <> '${'a'}'`;
-    expect(await failure(client.query(quoted).all())).toMatchObject({ code: 'HF_QUERY_INVALID' });
-    expect(() => sql`DELETE FROM unused WHERE key LIKE '\_'`).toThrow('write it twice');
+    const unused = client.query("DELETE FROM unused WHERE name <> '$1'", ['a']);
+    expect(await failure(unused.all())).toMatchObject({ code: 'HF_QUERY_INVALID' });
     expect(await within(keyspace.count())).toBe(2);
   });
 

@@ -97,7 +97,8 @@ const OMITTED = new Set(['undefined', 'function', 'symbol']);
 const KEPT = new Set(['Object', 'Array', 'String', 'Number', 'Boolean']);
 
 /** @throws RangeError when the JSON form of a value lacks a part of it. */
-function checkKept(value: unknown): void {
+function checkKept(value: unknown, isElement = false): void {
+  if (isElement && OMITTED.has(typeof value)) throw new RangeError('it has an array with an element that would become null');
   if ((typeof value === 'number' || value instanceof Number) && !Number.isFinite(Number(value)))
     throw new RangeError('it has a number that is not finite');
   if (typeof value !== 'object' || value === null) return;
@@ -106,14 +107,23 @@ function checkKept(value: unknown): void {
     throw new RangeError('it has an invalid date');
   // Before `toJSON`, because that of a Buffer gives an object, which nothing turns into bytes again.
   if (ArrayBuffer.isView(value)) throw new RangeError(`it has an instance of ${tag}`);
-  if (Array.isArray(value) && [...(value as unknown[])].some((part) => OMITTED.has(typeof part)))
-    throw new RangeError('it has an array with an element that would become null');
   const { toJSON } = value as { readonly toJSON?: unknown };
   const shown: unknown = typeof toJSON === 'function' ? toJSON.call(value, '') : value;
-  if (shown !== value) return checkKept(shown);
+  if (shown !== value) return checkKept(shown, isElement);
+  if (Array.isArray(value)) {
+    for (const element of value as unknown[]) checkKept(element, true);
+    return;
+  }
   const parts = Object.values(value);
   if (!KEPT.has(tag) && parts.length === 0) throw new RangeError(`it has an instance of ${tag}`);
+  if (parts.length === 0 && tag === 'Object' && hasGetters(Object.getPrototypeOf(value) as object | null))
+    throw new RangeError('it has an instance whose fields are all private');
   for (const part of parts) checkKept(part);
+}
+
+function hasGetters(prototype: object | null): boolean {
+  const properties = Object.entries(Object.getOwnPropertyDescriptors(prototype ?? {}));
+  return properties.some(([name, property]) => name !== '__proto__' && 'get' in property);
 }
 
 /** Whether this runtime supports `bigint` in JSON. */

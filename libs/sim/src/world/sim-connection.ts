@@ -253,7 +253,7 @@ export class SimConnection implements Connection, LinkUser {
       .at(-1);
     this.#process.plan(0, Phase.input, () => {
       const isReadable = (): boolean =>
-        !this.#paused && !this.#peer!.#out.cut && this.#state !== 'connecting';
+        !this.#paused && !this.#peer!.#out.cut && this.#state !== 'connecting' && this.#state !== 'closed';
       while (received !== undefined && this.#inbox.includes(received) && isReadable()) this.#deliver();
       this.gone(reason);
     });

@@ -1,6 +1,6 @@
-import { SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
-import { type KeyspaceId, type Revision, viewOf } from '@holdfast/io';
-import { Condition, OpKind } from '@holdfast/wire';
+import { KEYSPACE_CHANGES_KEY, SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
+import { type KeyspaceId, type NodeId, type Revision, viewOf } from '@holdfast/io';
+import { Condition, Consistency, OpKind } from '@holdfast/wire';
 import type { Operation, OpResult, RequestedStep } from '../operation.ts';
 import type { Transport } from '../transport.ts';
 import { readInterval, type RowInterval } from './interval-rows.ts';
@@ -11,6 +11,9 @@ export interface StoredRecord<R> {
   readonly record: R;
   readonly revision: Revision;
 }
+
+/** The longest wait for a node to apply a change of the records, in milliseconds. */
+const SPREAD_MS_MAX = 2000;
 
 const keyspace = SYSTEM_KEYSPACE_ID as KeyspaceId;
 const asIs = (result: OpResult): OpResult => result;
@@ -44,6 +47,25 @@ export class ClusterRecords<R> {
       },
     );
     return found;
+  }
+
+  /**
+   * Waits until these nodes act on the records of `revision`. A node that does not get there within two seconds is skipped, because
+   * it is probably down.
+   */
+  async spread(
+    revision: number,
+    nodes: readonly NodeId[],
+    { deadlineMs = SPREAD_MS_MAX, signal }: CallOptions,
+  ): Promise<void> {
+    const read = {
+      kind: OpKind.get,
+      key: KEYSPACE_CHANGES_KEY,
+      consistency: Consistency.eventual,
+      minRevision: revision,
+    };
+    const options = { deadlineMs: Math.min(deadlineMs, SPREAD_MS_MAX), signal };
+    await Promise.allSettled(nodes.map((node) => this.#execute({ ...read, node }, options)));
   }
 
   async delete(key: Uint8Array, options: CallOptions): Promise<void> {

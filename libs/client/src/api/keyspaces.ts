@@ -319,6 +319,13 @@ export class Keyspaces {
    */
   async #close({ record, revision }: Stored, options: CallOptions): Promise<void> {
     await dropPages(this.#transport, record.id as KeyspaceId, 0, options);
+    // Leaderless replicas have no log in which they could be closed, and would acknowledge writes that are then lost.
+    const { replicas = [] } = record.replication === 'raft' ? {} : record.replication;
+    await this.#records.spread(
+      revision,
+      replicas.map(({ node }) => node),
+      options,
+    );
     if (record.successor !== undefined) return this.#switch({ record, revision }, record.successor, options);
     const free = { kind: OpKind.delete, key: keyspaceRecordKey(record.name) };
     const steps = [free, ...ending(record, this.#transport.clock.wallMs())];

@@ -187,3 +187,20 @@ it('a read at a revision of the earlier keyspace with the same name fails', asyn
     code: 'HF_BAD_REQUEST',
   });
 });
+
+it('no replica of a deleted leaderless keyspace acknowledges a write that is meant for the new one', async () => {
+  const calm = new CalmCluster().start();
+  const [admin, late] = [calm.connect(0), calm.connect(1)];
+  const settings = { replication: { mode: 'async' } } as const;
+  for (const name of ['first', 'second', 'third']) {
+    await calm.within(admin.keyspaces.create(name, settings));
+    await calm.within(late.keyspace(name).set('old', 1));
+    await calm.within(admin.keyspaces.delete(name));
+    await calm.within(admin.keyspaces.create(name, settings));
+    await calm.within(late.keyspace(name).set('new', 2));
+    await calm.pass(500);
+    expect(await calm.within(admin.keyspace(name).get('new', { consistency: 'all' }))).toMatchObject({
+      value: 2,
+    });
+  }
+});

@@ -26,8 +26,9 @@ export class OpenKeyspaces {
     this.#tree = tree;
   }
 
+  /** A deleted keyspace is gone as soon as the catalog knows that, although it is closed only with the next tick. */
   get(id: KeyspaceId): LeaderlessKeyspace | undefined {
-    return this.#open.get(id);
+    return this.#catalog.leaderless.has(id) ? this.#open.get(id) : undefined;
   }
 
   values(): Iterable<LeaderlessKeyspace> {

@@ -138,9 +138,13 @@ export class Catalog implements Service {
 
   /** Looks whether keyspaces have changed. */
   tick(): void {
-    if (this.#metaApplied === this.#keyspacesAt) return;
+    if (this.#metaApplied !== this.#keyspacesAt) void this.refresh();
+  }
+
+  /** Resolves when the keyspaces are those that the local replica of `meta` has applied. */
+  async refresh(): Promise<void> {
     // What cannot be read now is read with the next change of `meta`; until then old versions are kept.
-    this.#readKeyspaces().catch(() => undefined);
+    await this.#readKeyspaces().catch(() => undefined);
   }
 
   /** Answers a range map request, at once or when `meta` has been read. @throws ProtocolError */

@@ -108,7 +108,7 @@ function executorOf(
       confirmComplete: () => Promise.resolve(new Set()),
       observeClocks: () => Promise.resolve(true),
     },
-    { nameFreedAt: () => 0 },
+    { nameFreedAt: () => 0, refresh: () => Promise.resolve() },
   );
 }
 

@@ -14,6 +14,7 @@ import {
   withoutKeys,
 } from '@holdfast/wire';
 import { Exports } from '../export/exports.ts';
+import { SYSTEM_KEYSPACE } from '../membership/bootstrap.ts';
 import type { Catalog } from '../membership/catalog.ts';
 import type { Retention } from '../membership/retention.ts';
 import type { NodeContext } from '../node/node-context.ts';
@@ -80,7 +81,7 @@ export class ReadExecutor {
   readonly #expired: ExpiredValues;
   readonly #retention: Pick<Retention, 'horizon'>;
   readonly #leaderships: Pick<Leaderships, 'confirm' | 'observeClocks'>;
-  readonly #catalog: Pick<Catalog, 'nameFreedAt'>;
+  readonly #catalog: Pick<Catalog, 'nameFreedAt' | 'refresh'>;
   readonly #quorums: ReadQuorums;
   readonly #questions: QuestionExecutor;
   /** Reused, because they have grown to the size of scan results. */
@@ -96,7 +97,7 @@ export class ReadExecutor {
     room: Pick<DiskRoom, 'takesDeletions'>,
     retention: Pick<Retention, 'horizon'>,
     leaderships: Pick<Leaderships, 'confirm' | 'confirmComplete' | 'observeClocks'>,
-    catalog: Pick<Catalog, 'nameFreedAt'>,
+    catalog: Pick<Catalog, 'nameFreedAt' | 'refresh'>,
   ) {
     this.#catalog = catalog;
     this.#context = context;
@@ -315,7 +316,11 @@ export class ReadExecutor {
       kind === OpKind.lookup
         ? idempotencyKeyOf(replica.id, reader.key(op))
         : dataKey(reader.keyspaceId(op), reader.key(op));
-    const found = this.#find(key, view.revision === 0 ? undefined : view.revision);
+    const at = view.revision === 0 ? undefined : view.revision;
+    // A client that has seen a record of the cluster at this node can rely on the node acting on it.
+    const isOfRecord =
+      kind === OpKind.get && reader.keyspaceId(op) === SYSTEM_KEYSPACE && view.served !== Consistency.strong;
+    const found = isOfRecord ? this.#catalog.refresh().then(() => this.#find(key, at)) : this.#find(key, at);
     const pending =
       found instanceof Promise
         ? this.#returnLater(call, op, replica, view, key, found)

@@ -267,3 +267,9 @@ it('a deletion rejects a chunked body', async () => {
   deletion.write('{"end":"l2"}');
   expect((await deletion).body).toMatchObject({ detail: 'this request does not support a body' });
 });
+
+it('a write rejects a transfer coding that would not be removed', async () => {
+  const put = http.put('/v1/keyspaces/default/keys/a').set('transfer-encoding', 'gzip, chunked');
+  put.write('compressed');
+  expect((await put).status).toBe(400);
+});

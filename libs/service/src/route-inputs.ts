@@ -40,6 +40,10 @@ export class RouteInput {
   findIgnored(headers: IncomingHttpHeaders, hasBody: boolean): string | undefined {
     // The body of a deletion could have bounds or conditions.
     if (hasBody && this.#method === 'DELETE') return 'a body';
+    // Node.js removes only this coding, so the bytes of another one would be taken for the body.
+    const coding = headers['transfer-encoding'];
+    if (coding !== undefined && coding.toLowerCase() !== 'chunked')
+      return 'another Transfer-Encoding than chunked';
     for (const [field, name] of this.#unsupported) if (headers[field] !== undefined) return name;
     // A misspelled field, such as `Holdfast-TTL-Ms`.
     for (const field in headers) if (field.startsWith('holdfast-') && !this.#known.has(field)) return field;

@@ -8,14 +8,8 @@ import type { Operation, OpResult } from '../operation.ts';
 import type { Transport } from '../transport.ts';
 import { BatchError } from './batch-error.ts';
 import { type Key, keyBytes } from './key.ts';
-import {
-  type Counted,
-  type Item,
-  type Keyspace,
-  requestsOf,
-  type SwapResult,
-  type Written,
-} from './keyspace.ts';
+import type { KeyRequests } from './key-requests.ts';
+import type { Counted, Item, Keyspace, SwapResult, Written } from './keyspace.ts';
 import { executeMany } from './many.ts';
 import type { MapResult } from './promise-sink.ts';
 import type {
@@ -68,7 +62,7 @@ export class Batch<R extends readonly unknown[] = []> {
     key: Key,
     options: PerCall<GetOptions> = {},
   ): Batch<[...R, Item<T> | undefined]> {
-    const { get, item } = requestsOf(keyspace);
+    const { get, item } = this.#requestsOf(keyspace);
     return this.#add({ operation: get(keyBytes(key), options, options.revision), map: item });
   }
 
@@ -78,13 +72,13 @@ export class Batch<R extends readonly unknown[] = []> {
     value: T,
     options: PerCall<SetOptions> = {},
   ): Batch<[...R, Written]> {
-    const { set, written, writtenUnseen } = requestsOf(keyspace);
+    const { set, written, writtenUnseen } = this.#requestsOf(keyspace);
     const map = options.returnExisted === true ? written : writtenUnseen;
     return this.#add({ operation: set(keyBytes(key), value, options), map });
   }
 
   delete<T>(keyspace: Keyspace<T>, key: Key, options: PerCall<DeleteOptions> = {}): Batch<[...R, Written]> {
-    const requests = requestsOf(keyspace);
+    const requests = this.#requestsOf(keyspace);
     return this.#add({ operation: requests.delete(keyBytes(key), options), map: requests.written });
   }
 
@@ -94,7 +88,7 @@ export class Batch<R extends readonly unknown[] = []> {
     delta = 1,
     options: PerCall<IncrementOptions> = {},
   ): Batch<[...R, Counted]> {
-    const { increment, counted } = requestsOf(keyspace);
+    const { increment, counted } = this.#requestsOf(keyspace);
     return this.#add({ operation: increment(keyBytes(key), delta, options), map: counted });
   }
 
@@ -104,7 +98,7 @@ export class Batch<R extends readonly unknown[] = []> {
     value: T,
     options: PerCall<CompareOptions>,
   ): Batch<[...R, SwapResult]> {
-    const { compareAndSet, swapped, notSwapped } = requestsOf(keyspace);
+    const { compareAndSet, swapped, notSwapped } = this.#requestsOf(keyspace);
     const operation = compareAndSet(keyBytes(key), value, options);
     return this.#add({ operation, map: swapped, failed: notSwapped });
   }
@@ -131,6 +125,10 @@ export class Batch<R extends readonly unknown[] = []> {
       throw new BatchError(results, (i) => isWrite(operations[i].kind));
     }
     return results as readonly unknown[] as R;
+  }
+
+  #requestsOf<T>(keyspace: Keyspace<T>): KeyRequests<T> {
+    return keyspace.joined(this.#transport, (requests) => requests);
   }
 
   #add<N extends readonly unknown[]>(entry: Entry): Batch<N> {

@@ -114,7 +114,10 @@ export class Transaction {
 
   /** The keys of a keyspace in this transaction. */
   in<T>(keyspace: Keyspace<T>): TransactionKeys<T> {
-    return keyspace.joined((requests) => new TransactionKeys(this.#attempt, requests));
+    return keyspace.joined(
+      this.#attempt.transport,
+      (requests) => new TransactionKeys(this.#attempt, requests),
+    );
   }
 }
 
@@ -293,6 +296,10 @@ export class Interactions {
       try {
         const result = await perform(new Transaction(attempt));
         attempt.isOver = true;
+        if (Object.prototype.toString.call(result).endsWith('Generator]'))
+          throw badRequest(
+            'the function of a transaction must not be or return a generator, which would run after the commit',
+          );
         if (attempt.failure !== undefined) throw attempt.failure;
         conflict = await commit(attempt, current?.attempt);
         if (conflict === undefined) return result;

@@ -82,16 +82,12 @@ export type SwapResult =
 const NO_OPTIONS = {};
 const pair = rule('a pair [key, value]', (entry) => Array.isArray(entry) && entry.length === 2);
 
-/** Converts calls of a keyspace. For {@link Batch}, not for applications. */
-export let requestsOf: <T>(keyspace: Keyspace<T>) => KeyRequests<T>;
-
 /**
  * A keyspace with values of one type. Instances are cheap. All methods throw `HoldfastError`, with a code and an
  * outcome; the outcome is `unknown` for a write that may have been applied.
  */
 export class Keyspace<T> {
   static {
-    requestsOf = (keyspace) => keyspace.#requests;
     checkMethods<Omit<Keyspace<unknown>, 'joined'>>(this.prototype, KEYSPACE);
   }
 
@@ -272,8 +268,14 @@ export class Keyspace<T> {
     return new Atomic(this.#transport, this.#requests);
   }
 
-  /** @internal for transactions over several keyspaces */
-  joined<R>(join: (requests: KeyRequests<T>) => R): R {
+  /**
+   * For batches and transactions over several keyspaces.
+   * @throws HoldfastError `HF_BAD_REQUEST` for the transport of another client, which can have another cluster or other rights
+   * @internal
+   */
+  joined<R>(transport: Transport, join: (requests: KeyRequests<T>) => R): R {
+    if (transport !== this.#transport)
+      throw badRequest(`the keyspace ${this.name} belongs to another client`);
     return join(this.#requests);
   }
 

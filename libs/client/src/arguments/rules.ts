@@ -128,13 +128,8 @@ export function object<T>(fields: Fields<T>, ...required: readonly (keyof T & st
       const problem = checkField(name, value[name]);
       if (problem !== undefined) return problem;
     }
-    // A copy of the object would lack inherited properties, such as the getters of a class.
-    if (!isLiteral) {
-      for (const name of rules.keys()) {
-        if (value[name] !== undefined && !Object.prototype.propertyIsEnumerable.call(value, name))
-          return `.${name} must be an own, enumerable property`;
-      }
-    }
+    const hidden = isLiteral ? undefined : hiddenField(value, rules.keys());
+    if (hidden !== undefined) return hidden;
     for (const name of required) if (value[name] === undefined) return `.${name} is required`;
     return undefined;
   };
@@ -142,7 +137,18 @@ export function object<T>(fields: Fields<T>, ...required: readonly (keyof T & st
 
 /** An {@link object} that can be left out. */
 export function options<T>(fields: Fields<T>): Rule {
-  return optional(object(fields));
+  const valid = object(fields);
+  const names = Object.keys(fields);
+  return optional((value) => valid(value) ?? hiddenField(value as Readonly<Record<string, unknown>>, names));
+}
+
+/** A copy of an object lacks the properties that are inherited, such as the getters of a class, or not enumerable. */
+function hiddenField(value: Readonly<Record<string, unknown>>, names: Iterable<string>): string | undefined {
+  for (const name of names) {
+    if (value[name] !== undefined && !Object.prototype.propertyIsEnumerable.call(value, name))
+      return `.${name} must be an own, enumerable property`;
+  }
+  return undefined;
 }
 
 function isObject(value: unknown): value is Readonly<Record<string, unknown>> {

@@ -307,3 +307,13 @@ it('rejects inherited options, and an exponent that could not be compared', asyn
   await within(set(14));
   expect(await failure(set(15))).toMatchObject({ outcome: 'not_applied' });
 });
+
+it('rejects a keyspace of another client, and an option that is not enumerable', async () => {
+  const foreign = calm.connect(1).keyspace('default');
+  expect(() => client.batch().delete(foreign, 'a')).toThrow('another client');
+  expect(() => client.keyspace('default').atomic().in(foreign)).toThrow('another client');
+  const invalid = { code: 'HF_BAD_REQUEST' };
+  expect(await failure(client.transaction((tx) => tx.in(foreign).delete('a')))).toMatchObject(invalid);
+  const hidden = Object.defineProperty({}, 'ifRevision', { value: 1 });
+  expect(await failure(client.keyspace('default').delete('a', hidden))).toMatchObject(invalid);
+});

@@ -562,6 +562,11 @@ describe.each(WAYS)('over %s', (way) => {
       const replication = { mode: 'async', factor: 3, write: 3, read: 1, values: 'concurrent' } as const;
       const made = await db.keyspaces.create(name, { replication });
       expect(made.replication).toMatchObject({ ...replication, replicas: [{}, {}, {}] });
+      // It has no snapshots, so even a transaction that only reads is refused.
+      const unordered = db.keyspace(name);
+      const refused = { code: 'HF_UNSUPPORTED', outcome: 'not_applied' };
+      await expect(db.transaction((tx) => tx.in(unordered).get('a'))).rejects.toMatchObject(refused);
+      await expect(db.transaction((tx) => tx.in(unordered).scan().next())).rejects.toMatchObject(refused);
       expect(await direct.keyspaces.describe(name)).toMatchObject(made);
       const carts = db.keyspace<string>(name);
       const [first] = await carts.setMany([

@@ -1,5 +1,13 @@
 import { type Cancel, compareBytes, EMPTY_BYTES, keyText, type Random, type Revision } from '@holdfast/io';
-import { Condition, HoldfastError, keyBehind, OpKind, SEEN_ROWS_MAX, SeenRowsBuilder } from '@holdfast/wire';
+import {
+  Condition,
+  Consistency,
+  HoldfastError,
+  keyBehind,
+  OpKind,
+  SEEN_ROWS_MAX,
+  SeenRowsBuilder,
+} from '@holdfast/wire';
 import { capture } from '../arguments/capture.ts';
 import { TRANSACTION, TRANSACTION_KEYS } from '../arguments/data-signatures.ts';
 import { badRequest } from '../arguments/rules.ts';
@@ -88,6 +96,8 @@ class Attempt {
         limit: 1,
         keysOnly: true,
         pinned: true,
+        // Named, so that a leaderless keyspace refuses it. Its default level has no snapshots.
+        consistency: Consistency.strong,
         deadlineMs: this.deadlineMs,
       },
       ({ revision }) => revision,

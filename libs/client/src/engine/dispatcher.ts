@@ -65,6 +65,11 @@ export class Dispatcher implements LeadersHost, MapSourceHost {
       return;
     }
     const miss = this.router.resolve(op);
+    // No node sees a refused operation, so none would report that the name now belongs to another kind of keyspace.
+    if (miss === 'HF_UNSUPPORTED' && op.mapAsks === 0 && op.findKeyspaceAnew()) {
+      this.wantMap(op, 'the keyspace may have been replaced');
+      return;
+    }
     const refusal =
       miss === 'range-id' && asksKnownRange(op) ? 'HF_WRONG_RANGE' : routingRefusal(miss, op.mapAsks);
     if (refusal !== undefined) {

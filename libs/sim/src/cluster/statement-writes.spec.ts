@@ -317,3 +317,15 @@ it('rejects a keyspace of another client, and an option that is not enumerable',
   const hidden = Object.defineProperty({}, 'ifRevision', { value: 1 });
   expect(await failure(client.keyspace('default').delete('a', hidden))).toMatchObject(invalid);
 });
+
+it('a transaction reads a strong keyspace that has replaced a leaderless one', async () => {
+  const other = calm.connect(1);
+  await within(other.keyspaces.create('kinds', { replication: { mode: 'async' } }));
+  const keyspace = client.keyspace('kinds');
+  const read = () => client.transaction(async (tx) => (await tx.in(keyspace).get('a'))?.value);
+  expect(await failure(read())).toMatchObject({ code: 'HF_UNSUPPORTED' });
+  await within(other.keyspaces.delete('kinds'));
+  await within(other.keyspaces.create('kinds'));
+  await within(other.keyspace('kinds').set('a', 1));
+  expect(await within(read())).toBe(1);
+});

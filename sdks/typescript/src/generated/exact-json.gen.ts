@@ -98,7 +98,8 @@ const KEPT = new Set(['Object', 'Array', 'String', 'Number', 'Boolean']);
 
 /** @throws RangeError when the JSON form of a value lacks a part of it. */
 function checkKept(value: unknown, isElement = false): void {
-  if (isElement && OMITTED.has(typeof value)) throw new RangeError('it has an array with an element that would become null');
+  if (isElement && OMITTED.has(typeof value))
+    throw new RangeError('it has an array with an element that would become null');
   if ((typeof value === 'number' || value instanceof Number) && !Number.isFinite(Number(value)))
     throw new RangeError('it has a number that is not finite');
   if (typeof value !== 'object' || value === null) return;

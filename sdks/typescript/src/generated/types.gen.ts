@@ -477,6 +477,10 @@ export type DeleteKeyData = {
          * How long the key must be remembered, a day by default. `5m` is right for a key that a client makes for the tries of one call, and takes less room. Whole seconds, or with a unit: ms, s, m, h, d.
          */
         'Holdfast-Idempotency-Window'?: string;
+        /**
+         * For a retry after an unknown outcome: a revision from before the first attempt, or 0. If the keyspace has been replaced since then, by a restore or by a new one of its name, the retry fails with `HF_KEYSPACE_NOT_FOUND` instead of being applied a second time.
+         */
+        'Holdfast-Repeated-Since'?: number;
     };
     path: {
         /**
@@ -840,6 +844,10 @@ export type PutKeyData = {
          * How long the key must be remembered, a day by default. `5m` is right for a key that a client makes for the tries of one call, and takes less room. Whole seconds, or with a unit: ms, s, m, h, d.
          */
         'Holdfast-Idempotency-Window'?: string;
+        /**
+         * For a retry after an unknown outcome: a revision from before the first attempt, or 0. If the keyspace has been replaced since then, by a restore or by a new one of its name, the retry fails with `HF_KEYSPACE_NOT_FOUND` instead of being applied a second time.
+         */
+        'Holdfast-Repeated-Since'?: number;
     };
     path: {
         /**
@@ -995,6 +1003,10 @@ export type IncrementKeyData = {
          * How long the key must be remembered, a day by default. `5m` is right for a key that a client makes for the tries of one call, and takes less room. Whole seconds, or with a unit: ms, s, m, h, d.
          */
         'Holdfast-Idempotency-Window'?: string;
+        /**
+         * For a retry after an unknown outcome: a revision from before the first attempt, or 0. If the keyspace has been replaced since then, by a restore or by a new one of its name, the retry fails with `HF_KEYSPACE_NOT_FOUND` instead of being applied a second time.
+         */
+        'Holdfast-Repeated-Since'?: number;
     };
     path: {
         /**
@@ -1257,6 +1269,10 @@ export type DeleteKeysData = {
          * How long the key must be remembered, a day by default. `5m` is right for a key that a client makes for the tries of one call, and takes less room. Whole seconds, or with a unit: ms, s, m, h, d.
          */
         'Holdfast-Idempotency-Window'?: string;
+        /**
+         * For a retry after an unknown outcome: a revision from before the first attempt, or 0. If the keyspace has been replaced since then, by a restore or by a new one of its name, the retry fails with `HF_KEYSPACE_NOT_FOUND` instead of being applied a second time.
+         */
+        'Holdfast-Repeated-Since'?: number;
         /**
          * The `id` that the keyspace must have, for a request that continues an earlier one without its cursor. If the keyspace was deleted and created again, the request fails with 404.
          */
@@ -1678,6 +1694,10 @@ export type ExecuteBatchData = {
          */
         'Holdfast-Idempotency-Window'?: string;
         /**
+         * For a retry after an unknown outcome: a revision from before the first attempt, or 0. If the keyspace has been replaced since then, by a restore or by a new one of its name, the retry fails with `HF_KEYSPACE_NOT_FOUND` instead of being applied a second time.
+         */
+        'Holdfast-Repeated-Since'?: number;
+        /**
          * With a weaker level: answer from no state below this revision, for example that of an own write.
          */
         'Holdfast-Min-Revision'?: number;
@@ -1983,9 +2003,9 @@ export type ExecuteTransactionData = {
          */
         'Holdfast-Idempotency-Window'?: string;
         /**
-         * This request was sent before with the same idempotency key, and got no answer. If one of its keyspaces has been deleted and created again since it was applied, it is rejected with 422 instead of being applied to the others again.
+         * For a retry after an unknown outcome: a revision from before the first attempt, or 0. If the keyspace has been replaced since then, by a restore or by a new one of its name, the retry fails with `HF_KEYSPACE_NOT_FOUND` instead of being applied a second time.
          */
-        'Holdfast-Repeated'?: 'true';
+        'Holdfast-Repeated-Since'?: number;
         /**
          * Return every value inside a JSON document as `base64`, byte for byte. Otherwise, line breaks in JSON values are replaced by spaces.
          */
@@ -2218,6 +2238,10 @@ export type QueryData = {
          * How long the key must be remembered, a day by default. `5m` is right for a key that a client makes for the tries of one call, and takes less room. Whole seconds, or with a unit: ms, s, m, h, d.
          */
         'Holdfast-Idempotency-Window'?: string;
+        /**
+         * For a retry after an unknown outcome: a revision from before the first attempt, or 0. If the keyspace has been replaced since then, by a restore or by a new one of its name, the retry fails with `HF_KEYSPACE_NOT_FOUND` instead of being applied a second time.
+         */
+        'Holdfast-Repeated-Since'?: number;
         /**
          * With a weaker level: answer from no state below this revision, for example that of an own write.
          */

@@ -162,6 +162,9 @@ describe.each([
     expect((await holdfast('export', out)).code).toBe(2);
     // As an interruption leaves it: in the middle of a row.
     writeFileSync(out, whole.slice(0, Math.floor(whole.length / 2)));
+    expect((await holdfast('export', out, '--prefix', `${prefix}other/`, '--resume')).code).toBe(2);
+    writeFileSync(`${out}.export`, JSON.stringify({ keyspace: 'default', prefix: `${prefix}rows/` }));
+    expect((await holdfast('export', out, '--resume')).code).toBe(2);
     await done('export', out, '--prefix', `${prefix}rows/`, '--resume');
     expect(readFileSync(out, 'utf8')).toBe(whole);
     expect(JSON.parse(await done('import', out, '--json'))).toEqual({
@@ -180,6 +183,12 @@ describe.each([
     await done('export', out, '--prefix', `${prefix}csv/`);
     const whole = readFileSync(out, 'utf8');
     writeFileSync(out, whole.slice(0, -8));
+    await done('export', out, '--prefix', `${prefix}csv/`, '--resume');
+    expect(readFileSync(out, 'utf8')).toBe(whole);
+    writeFileSync(out, 'no export');
+    expect((await holdfast('export', out, '--resume')).code).toBe(2);
+    expect(readFileSync(out, 'utf8')).toBe('no export');
+    writeFileSync(out, '');
     await done('export', out, '--prefix', `${prefix}csv/`, '--resume');
     expect(readFileSync(out, 'utf8')).toBe(whole);
   });
@@ -219,6 +228,13 @@ describe.each([
     });
     const wrong = await start(['query'], environment(), `SELEC;\n${piped}`).ended;
     expect(wrong).toMatchObject({ code: 1, out: '', err: expect.stringContaining('line 1, column 1') });
+    const script = `UPDATE "${keyspace}" SET age = city + 1 WHERE TRUE;\nDELETE FROM "${keyspace}" WHERE TRUE;`;
+    expect(await start(['query'], environment(), script).ended).toMatchObject({
+      code: 1,
+      out: '0 rows changed\n',
+    });
+    const keyed = await start(['query', '--idempotency-key', 'k'], environment(), script).ended;
+    expect(keyed).toMatchObject({ code: 2, out: '' });
     await done('index', 'delete', keyspace, 'by-city');
     expect((await holdfast('index', 'show', keyspace, 'by-city')).code).toBe(3);
     expect(JSON.parse(await done('index', 'list', keyspace, '--json'))).toEqual([]);

@@ -13,7 +13,7 @@ import { connectionOptions, type ConnectionOptions, openClient } from '../connec
 import type { Output } from '../output.ts';
 import { planText, ResultTable } from '../query/result-table.ts';
 import { historyFileOf, StatementReader } from '../query/statement-reader.ts';
-import { nonEmpty } from '../usage-error.ts';
+import { nonEmpty, UsageError } from '../usage-error.ts';
 import { type ReadOptions, reads } from './key-commands.ts';
 
 interface QueryOptions extends ConnectionOptions, ReadOptions {
@@ -28,6 +28,8 @@ export function addQueryCommand(program: Command, output: Output): void {
     .argument('[parameters...]', 'values of $1, $2 and so on: JSON, and what is no JSON is text')
     .option('--idempotency-key <key>', 'change each row once, however often this is sent', nonEmpty)
     .action(async (text: string | undefined, parameters: readonly string[], options: QueryOptions) => {
+      if (text === undefined && options.idempotencyKey !== undefined)
+        throw new UsageError('--idempotency-key belongs to one statement: give that as an argument');
       await using client = await openClient(options);
       const runner = new StatementPrinter(client, options, output);
       if (text === undefined) await prompt(runner, output);
@@ -47,6 +49,8 @@ async function prompt(runner: StatementPrinter, output: Output): Promise<void> {
   for await (const { text, signal } of reader.statements()) {
     try {
       await runner.run(text, [], signal);
+      // The next statement of a script relies on this one having changed all its rows.
+      if (!isTerminal && runner.hasFailedRows) return;
     } catch (error) {
       if (!isTerminal || !(error instanceof HoldfastError)) throw error;
       output.note(clusterErrorOf(error).message);
@@ -59,6 +63,8 @@ class StatementPrinter {
   readonly #client: Client;
   readonly #options: QueryOptions;
   readonly #output: Output;
+  /** A statement has left rows unchanged, or their outcome is unknown. */
+  hasFailedRows = false;
 
   constructor(client: Client, options: QueryOptions, output: Output) {
     this.#client = client;
@@ -103,6 +109,7 @@ class StatementPrinter {
 
   #changes(changes: ChangedRows): void {
     const { changed, failed, unknown, failures } = changes;
+    if (failed + unknown > 0) this.hasFailedRows = true;
     if (failed > 0) process.exitCode = EXIT.refused;
     if (unknown > 0) process.exitCode = EXIT.unknown;
     if (this.#options.json === true) return this.#output.json(changes);

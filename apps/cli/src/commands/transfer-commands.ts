@@ -13,6 +13,7 @@ import { EXIT } from '../cluster-error.ts';
 import { connectionOptions, type ConnectionOptions } from '../connection.ts';
 import type { Output } from '../output.ts';
 import { Progress } from '../progress.ts';
+import { ExportSource } from '../rows/export-source.ts';
 import { lastRowOf } from '../rows/export-tail.ts';
 import { ImportCheckpoint } from '../rows/import-checkpoint.ts';
 import { importRows } from '../rows/import-rows.ts';
@@ -136,15 +137,20 @@ async function exportFile(file: string, options: ExportOptions, output: Output):
     throw new UsageError(`${file} exists; --resume continues after its last row`);
   const format = options.format ?? formatOf(file);
   const tail = resume && existsSync(file) ? await lastRowOf(file, format) : undefined;
-  if (tail !== undefined) truncateSync(file, tail.bytes);
   const whole = { prefix: prefix === undefined ? undefined : Buffer.from(prefix) };
   const bounds = tail?.key === undefined ? whole : rest(tail.key, whole.prefix);
   await using store = await ClientStore.open(options);
+  const source = standard ? undefined : new ExportSource(file, keyspace, prefix);
+  if (tail !== undefined) {
+    await source?.check(tail, store);
+    truncateSync(file, tail.bytes);
+  }
   const target = standard ? undefined : openSync(file, 'a');
+  source?.write();
   // Rows that go to the terminal show the progress themselves, and a bar would overwrite them.
   const interactive = output.interactive && !(file === STANDARD_STREAM && process.stdout.isTTY);
   using progress = new Progress({ ...output, interactive }, 'export', 0, 'rows');
-  let text = tail === undefined ? headOf(format) : '';
+  let text = (tail?.bytes ?? 0) === 0 ? headOf(format) : '';
   let rows = 0;
   const flush = (): void => {
     if (target === undefined) output.bytes(Buffer.from(text));
@@ -163,6 +169,7 @@ async function exportFile(file: string, options: ExportOptions, output: Output):
     }
     flush();
     if (target !== undefined) fsyncSync(target);
+    source?.remove();
   } finally {
     if (target !== undefined) closeSync(target);
   }

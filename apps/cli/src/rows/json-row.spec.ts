@@ -23,6 +23,7 @@ const row = fc.record({
     'text/plain',
     'text/csv; charset=utf-8',
     'image/png',
+    '',
     'text/x; charset=latin1',
   ),
   revision: fc.integer({ min: 1, max: 2 ** 53 - 1 }),

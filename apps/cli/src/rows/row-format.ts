@@ -40,7 +40,8 @@ export function headOf(format: Format): string {
 export function lineOf(format: Format, row: Row, exact: boolean): string {
   if (format === 'ndjson') return `${JSON.stringify(jsonRow(row, exact))}\n`;
   const key = textOf(row.key);
-  const value = exact ? undefined : textOf(row.bytes);
+  // An import takes text without a content type for plain text.
+  const value = exact || row.contentType === '' ? undefined : textOf(row.bytes);
   const cells =
     key === undefined || value === undefined
       ? [row.key.toString('base64'), row.bytes.toString('base64'), row.contentType, 'base64']

@@ -67,7 +67,7 @@ export async function tightenSettings(
   await client.keyspaces.update(name, {
     defaultTtlMs:
       kind === 'counter' || kind === 'set' ? 0 : randomPick(random, [0, 2 * HOUR_MS, 2 * HOUR_MS]),
-    valueBytesMax: randomPick(random, [0, 60, 60]),
+    valueBytesMax: kind === 'set' ? 0 : randomPick(random, [0, 60, 60]),
     keyBytesMax: randomPick(random, [0, 3]),
   });
 }

@@ -452,6 +452,10 @@ export function checkedSettings(settings: KeyspaceSettings): Chosen {
   if (!mayExpire && defaultTtlMs !== 0) {
     throw new HoldfastError('HF_KEYSPACE_INVALID', { detail: 'counters and sets that merge do not expire' });
   }
+  if (replication !== 'raft' && replication.values === 'set' && valueBytesMax !== 0) {
+    const detail = 'sets that merge can exceed any limit that each replica keeps: valueBytesMax must be 0';
+    throw new HoldfastError('HF_KEYSPACE_INVALID', { detail });
+  }
   const limits: readonly (readonly [string, number, number])[] = [
     ['defaultTtlMs', defaultTtlMs, TTL_MS_MAX],
     ['keyBytesMax', keyBytesMax, KEY_BYTES_MAX],

@@ -307,7 +307,7 @@ function excessOf(
   { keyBytesMax, valueBytesMax }: KeyspaceEntry,
   { kind, key, value }: Pick<Operation | RequestedStep, 'kind' | 'key' | 'value'>,
 ): RoutingMiss | undefined {
-  if (!mayCreateKey(kind)) return undefined;
+  if (!mayCreateKey(kind) && kind !== OpKind.changeSet) return undefined;
   if (keyBytesMax > 0 && key.length > keyBytesMax) return 'HF_KEY_TOO_LARGE';
   const isTooLong = writesValue(kind) && valueBytesMax > 0 && (value?.length ?? 0) > valueBytesMax;
   return isTooLong ? 'HF_VALUE_TOO_LARGE' : undefined;

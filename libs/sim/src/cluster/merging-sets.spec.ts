@@ -67,3 +67,15 @@ it('a set has limits, and only changes of its elements change it', async () => {
     code: 'HF_UNSUPPORTED',
   });
 });
+
+it('a keyspace of sets enforces its limit of keys, and refuses one of values', async () => {
+  const calm = new CalmCluster().start();
+  const client = calm.connect(0);
+  const create = (limits: object) =>
+    calm.within(client.keyspaces.create('tags', { replication: SETS, ...limits }));
+  await expect(create({ valueBytesMax: 20 })).rejects.toMatchObject({ code: 'HF_KEYSPACE_INVALID' });
+  await create({ keyBytesMax: 4 });
+  const change = (key: string) => calm.within(client.keyspace('tags').change(key, { add: ['a'] }));
+  await change('four');
+  await expect(change('longer')).rejects.toMatchObject({ code: 'HF_KEY_TOO_LARGE' });
+});

@@ -44,6 +44,8 @@ export class KeptRows {
   /** The staging keyspace has the kept rows as of this revision. */
   #copiedAt = 0;
   #isFenced = false;
+  /** The fence has held since the last pass began, and holds until this time. By the wall clock, which also runs while the machine sleeps. */
+  #fencedUntilMs = 0;
   #cancelRenewal: Cancel | undefined;
 
   constructor(
@@ -88,7 +90,15 @@ export class KeptRows {
       await this.#checkDefinition(JSON.stringify(indexes));
       await this.#catchUp(hold, !indexes.some(({ unique }) => unique));
       isDecided = true;
-      await world.client.keyspaces.publish(this.#staging, name, id, { deadlineMs: SWITCH_STEP_MS });
+      // A process that has stalled would lose the writes that were accepted after the end of its fence.
+      const isCurrent = (): boolean => world.clock.wallMs() + 2 * SWITCH_STEP_MS < this.#fencedUntilMs;
+      await world.client.keyspaces.publish(
+        this.#staging,
+        name,
+        id,
+        { deadlineMs: SWITCH_STEP_MS },
+        isCurrent,
+      );
     } finally {
       const wasFenced = this.#isFenced;
       this.#isFenced = false;
@@ -112,14 +122,22 @@ export class KeptRows {
   async #fence(): Promise<void> {
     if (!this.#isFenced) this.#renewLater();
     this.#isFenced = true;
+    const untilMs = this.#world.clock.wallMs() + FENCE_MS;
     await fenceWrites(this.#world, this.#target.id, FENCE_MS, this.#signal);
+    this.#fencedUntilMs = Math.max(this.#fencedUntilMs, untilMs);
   }
 
-  /** After a failed renewal, the last pass finds the writes that were accepted. */
+  /** A renewal that comes after the end of the fence does not count: only another pass finds the writes that were accepted. */
   #renewLater(): void {
-    this.#cancelRenewal = this.#world.clock.schedule(RENEW_MS, () => {
+    const { clock } = this.#world;
+    this.#cancelRenewal = clock.schedule(RENEW_MS, () => {
       this.#renewLater();
-      fenceWrites(this.#world, this.#target.id, FENCE_MS, undefined).catch(() => undefined);
+      const untilMs = clock.wallMs() + FENCE_MS;
+      const extend = (): void => {
+        if (clock.wallMs() < this.#fencedUntilMs)
+          this.#fencedUntilMs = Math.max(this.#fencedUntilMs, untilMs);
+      };
+      fenceWrites(this.#world, this.#target.id, FENCE_MS, undefined).then(extend, () => undefined);
     });
   }
 

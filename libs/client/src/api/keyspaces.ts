@@ -141,7 +141,8 @@ export class Keyspaces {
    * completes deletions completes it too.
    *
    * @param replaced the id of the keyspace that has the name; undefined: the name must be free
-   * @throws HoldfastError `HF_CONFLICT` when one of the keyspaces is not the expected one
+   * @param isCurrent asked immediately before the first step: whether the staging keyspace still has all rows that must stay
+   * @throws HoldfastError `HF_CONFLICT` when one of the keyspaces is not the expected one, or the staging keyspace is not current
    * @internal
    */
   async publish(
@@ -149,6 +150,7 @@ export class Keyspaces {
     name: string,
     replaced: number | undefined,
     options: CallOptions = {},
+    isCurrent: () => boolean = () => true,
   ): Promise<void> {
     checkKeyspaceName(name);
     const staging = await this.#read(staged.name, options);
@@ -156,7 +158,7 @@ export class Keyspaces {
     const conflict = new HoldfastError('HF_CONFLICT', {
       detail: `the keyspace ${name} or its staging keyspace was changed during the restore`,
     });
-    const isExpected = old?.record.id === replaced && old?.record.state !== 'deleting';
+    const isExpected = old?.record.id === replaced && old?.record.state !== 'deleting' && isCurrent();
     const { id, state, staging: purpose } = staging?.record ?? {};
     if (
       staging === undefined ||

@@ -15,6 +15,7 @@ import {
   arrayOf,
   boolean,
   byteArray,
+  callable,
   integer,
   number,
   object,
@@ -61,7 +62,13 @@ export const KEYSPACES: Signatures<Keyspaces> = {
   // Internal: the settings are those of a record in a backup.
   place: rejects({ replication: anything, id, options: callOptions }),
   stage: rejects({ name: string, settings, staging: oneOf('restore', 'drill'), options: callOptions }),
-  publish: rejects({ staged: anything, name: string, replaced: optional(id), options: callOptions }),
+  publish: rejects({
+    staged: anything,
+    name: string,
+    replaced: optional(id),
+    options: callOptions,
+    isCurrent: optional(callable),
+  }),
 };
 
 const ofIndex = rejects({ keyspace: nameOrId, name: unicode, options: callOptions });

@@ -153,6 +153,34 @@ describe('overwriting a keyspace', () => {
     });
   });
 
+  it('does not switch after a stall in which its fence has ended', async () => {
+    const world = new World();
+    await world.run(async () => {
+      await createUsers(world.client, 8);
+      await createBackup(world.backups);
+      const { client, clock } = world.backups;
+      let isStalled = false;
+      const stalling: typeof clock = {
+        wallMs: () => clock.wallMs(),
+        monotonicMs: () => clock.monotonicMs(),
+        defer: (task) => clock.defer(task),
+        schedule: (ms, task) => clock.schedule(ms, () => (isStalled ? undefined : task())),
+      };
+      const publish = client.keyspaces.publish.bind(client.keyspaces);
+      client.keyspaces.publish = async (...given) => {
+        isStalled = true;
+        await world.sleep(35_000);
+        await world.client.keyspace('users').set('late', { mail: 'late@x' });
+        isStalled = false;
+        return publish(...given);
+      };
+      const options = { part: { keyspace: 'users' }, overwrite: true };
+      const restoring = restoreBackup({ ...world.backups, clock: stalling }, options);
+      await expect(restoring).rejects.toMatchObject({ code: 'HF_CONFLICT' });
+      expect(await world.values('users')).toHaveProperty('late');
+    });
+  });
+
   it('is completed by another client when its process dies during the switch', async () => {
     const world = new World();
     await world.run(async () => {

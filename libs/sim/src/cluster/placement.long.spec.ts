@@ -138,7 +138,9 @@ it('small neighbours on different nodes come together, and merge', async () => {
   await calm.pass(120_000);
   expect(placesNow().length).toBeGreaterThan(before + 3);
   expect(new Set(placesNow()).size).toBeGreaterThan(1);
-  await calm.within(texts.setMany(keys.map((key) => [key, 'y'] as const)));
+  // So few rows stay that every merged range is still small, in whichever order the ranges merge.
+  await calm.within(texts.deleteRange({ prefix: 'm' }));
+  await calm.within(texts.setMany(keys.filter((_, i) => i % 8 === 0).map((key) => [key, 'y'] as const)));
   await calm.pass(1000);
   for (const { node } of calm.cluster.servers) await calm.within(node!.tree.flush());
   for (const { node } of calm.cluster.servers) await calm.within(node!.tree.compactRange());

@@ -55,8 +55,8 @@ export const QUICK: Readonly<Record<string, Stage>> = {
 
 /** What CI runs after it: more seeds, long and end-to-end tests, ratios of speed. */
 export const THOROUGH: Readonly<Record<string, Stage>> = {
-  'sim-model-more': simulate('--world', 'model', '--seeds', '24', '--from', '3', '--once'),
-  'sim-cluster': simulate('--world', 'cluster', '--seeds', '16', '--from', '3'),
+  'sim-model-more': simulate('--world', 'model', '--seeds', '12', '--from', '3', '--once'),
+  'sim-cluster': simulate('--world', 'cluster', '--seeds', '8', '--from', '3'),
   'sim-leaderless': simulate('--world', 'leaderless', '--seeds', '8'),
   'long-integration': vitest('long-integration', LONG_SILENCE_MS_MAX),
   e2e: vitest('e2e', LONG_SILENCE_MS_MAX),

@@ -1,7 +1,7 @@
 import { utf8 } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import type { BackupInfo } from './backup-info.ts';
-import { ahead, each } from './ahead.ts';
+import { each } from './ahead.ts';
 import {
   exported,
   type ExportedBlock,
@@ -20,7 +20,7 @@ import { recordsOf, sectionsOf } from './cluster/sections.ts';
 import { newBackupId, partsOf, randomHex } from './format/backup-id.ts';
 import { infoOf, keyIdOf, type Manifest, type PartRecord, totalsOf } from './format/manifest.ts';
 import { timeOf } from './format/moment.ts';
-import { encodeBlock, partHead } from './format/part.ts';
+import { PART_ROW_BYTES, writePart } from './format/write-part.ts';
 import { readChain } from './format/read-manifests.ts';
 import { blocksAt } from './format/row-stream.ts';
 import { readCatalog } from './repository/catalog.ts';
@@ -42,12 +42,8 @@ export interface CreateBackupOptions extends TaskOptions {
   readonly incremental?: boolean | undefined;
 }
 
-/** Size of one part in bytes of rows. An interrupted task repeats at most one part per concurrent section. */
-export const PART_ROW_BYTES = 64 * 1024 * 1024;
 /** Concurrent sections. */
 const SECTIONS_AT_ONCE = 2;
-/** Blocks of a section that are compressed at the same time. */
-const BLOCKS_AT_ONCE = 3;
 /** How often a backup begins, if what it has to read disappears. */
 const ATTEMPTS_MAX = 3;
 /** How often the records of ranges that have changed are read, if each time one of them is merged away. */
@@ -345,7 +341,6 @@ class BackupRun {
     section: Section,
     from: Position | undefined,
   ): Promise<{ readonly part: PartRecord | undefined; readonly next: Position | undefined }> {
-    const { objects, codec } = this.#world;
     const { signal } = this.#options;
     const source = this.#exported(section, from);
     let first = await source.next();
@@ -355,16 +350,14 @@ class BackupRun {
     if (first.done === true || (first.value.count === 0 && first.value.next === undefined)) {
       return { part: undefined, next: undefined };
     }
-    const hash = codec.hash();
     let next: Position | undefined;
-    let [index, bytes, rows, rowBytes] = [0, 0, 0, 0];
+    let rowBytes = 0;
     const blocks = async function* (): AsyncGenerator<ExportedBlock> {
       for (
         let block: IteratorResult<ExportedBlock> = first;
         block.done !== true;
         block = await source.next()
       ) {
-        rows += block.value.count;
         rowBytes += block.value.rows.length;
         ({ next } = block.value);
         if (block.value.count > 0) yield block.value;
@@ -372,26 +365,11 @@ class BackupRun {
       }
       await source.return(undefined);
     };
-    const seen = (chunk: Uint8Array): Uint8Array => {
-      hash.update(chunk);
-      bytes += chunk.length;
-      return chunk;
-    };
-    const encoded = ahead(blocks(), BLOCKS_AT_ONCE, async (block) => {
-      const encodedBlock = await encodeBlock(this.#world, name, index++, block);
-      return { encodedBlock, block };
-    });
-    const count = this.#count.bind(this);
-    const content = async function* (): AsyncGenerator<Uint8Array> {
-      yield seen(partHead());
-      for await (const { encodedBlock, block } of encoded) {
-        yield seen(encodedBlock);
-        count(block.count, block.rows.length);
-      }
-    };
-    await objects.put(name, content(), signal);
+    const part = await writePart(this.#world, name, blocks(), signal, ({ count, rows }) =>
+      this.#count(count, rows.length),
+    );
     const of = 'range' in section ? {} : { keyspace: section.keyspace };
-    return { part: { name, bytes, sha256: hash.digest(), rows, rowBytes, ...of }, next };
+    return { part: { ...part, ...of }, next };
   }
 
   #count(rows: number, bytes: number): void {

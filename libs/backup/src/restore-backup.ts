@@ -11,7 +11,7 @@ import { RestoredRecords } from './cluster/restored-records.ts';
 import type { Manifest } from './format/manifest.ts';
 import { momentOf, revisionAt } from './format/moment.ts';
 import { rowsAt, type StreamedRow } from './format/row-stream.ts';
-import { isSegment } from './format/segment-id.ts';
+import { lastBackupOf } from './format/segment-id.ts';
 import { type SystemRows, systemRowsAt } from './format/system-rows.ts';
 import { type BackupChoice, useBackup } from './repository/use-backup.ts';
 import { type BackedUpRows, hasExpired, type SelectedBlock, selectedRows } from './restore/backed-up-rows.ts';
@@ -326,13 +326,9 @@ class RestoreRun {
     return systemRowsAt(this.#world, this.#chain, this.#revision, this.#options.signal);
   }
 
-  get #lastBackup(): Manifest {
-    return this.#chain.findLast((manifest) => !isSegment(manifest)) ?? this.#chain[0];
-  }
-
   /** The log has no rows of leaderless keyspaces. */
   #checkLeaderless({ name, replication, replacedAt = 0 }: KeyspaceRecord): void {
-    const { id, revision } = this.#lastBackup;
+    const { id, revision } = lastBackupOf(this.#chain);
     if (replication === 'raft' || revision >= this.#revision) return;
     const { part, onWarning } = this.#options;
     if (replacedAt <= revision) {
@@ -382,7 +378,7 @@ class RestoreRun {
     const checkpoint: RestoreCheckpoint = {
       cluster: this.#world.client.sight?.cluster ?? '',
       revision: this.#revision,
-      backup: this.#lastBackup.id,
+      backup: lastBackupOf(this.#chain).id,
       keyspace,
       key: hexOf(key),
       ...stage,

@@ -5,7 +5,7 @@ import { compareRestored } from './compare-restored.ts';
 import { DamagedObjectError } from './format/damaged-object-error.ts';
 import { infoOf, type Manifest, type PartRecord } from './format/manifest.ts';
 import { rowsOfPart } from './format/row-stream.ts';
-import { isSegment } from './format/segment-id.ts';
+import { lastBackupOf } from './format/segment-id.ts';
 import { MissingObjectError } from './objects/object-store.ts';
 import { type BackupChoice, useBackup } from './repository/use-backup.ts';
 import type { BackupWorld, TaskOptions } from './task.ts';
@@ -55,7 +55,7 @@ async function verifyChain(
   { depth = 'rows', signal, onProgress }: VerifyBackupOptions,
 ): Promise<VerifiedBackup> {
   const sinceMs = world.clock.monotonicMs();
-  const newest = chain.findLast((manifest) => !isSegment(manifest)) ?? chain[0];
+  const newest = lastBackupOf(chain);
   const problems: BackupProblem[] = [];
   const totalBytes = chain.reduce((sum, { bytes }) => sum + bytes, 0);
   let [rows, bytes] = [0, 0];

@@ -130,21 +130,36 @@ export async function* blocksAt(
     yield* blocksOf(source, whole, keyspace, signal);
     return;
   }
-  const streams = [whole, ...increments]
+  const sources = [whole, ...increments]
     .toReversed()
-    .map((manifest) => new VersionStream(blocksOf(source, manifest, keyspace, signal)));
+    .map((manifest) => blocksOf(source, manifest, keyspace, signal));
+  let last: Uint8Array | undefined;
+  yield* mergeVersions(sources, (row) => {
+    const isNewKey = last === undefined || compareBytes(row.key, last) !== 0;
+    if (!isNewKey || row.revision > revision) return false;
+    last = row.key;
+    return row.isValue;
+  });
+}
+
+/**
+ * Merges sorted blocks of stored rows into new blocks.
+ *
+ * @param sources the latest first, so that the versions of a key stay in the order from new to old
+ * @param isKept called for each version in that order. Default: all are kept
+ */
+export async function* mergeVersions(
+  sources: readonly AsyncIterator<Uint8Array>[],
+  isKept: (row: StreamedRow) => boolean = () => true,
+): AsyncGenerator<Uint8Array> {
+  const streams = sources.map((source) => new VersionStream(source));
   try {
     await Promise.all(streams.map(async (stream) => stream.next()));
     const live = streams.filter(({ isOver }) => !isOver);
     const rows = new StoredRowsBuilder();
-    let last: Uint8Array | undefined;
     for (let stream = firstOf(live); stream !== undefined; stream = firstOf(live)) {
       const { row } = stream;
-      const isNewKey = last === undefined || compareBytes(row.key, last) !== 0;
-      if (isNewKey && row.revision <= revision) {
-        last = row.key;
-        if (row.isValue) rows.add(row.key, row.value, row.revision);
-      }
+      if (isKept(row)) rows.add(row.key, row.isValue ? row.value : undefined, row.revision);
       if (rows.byteLength >= STORED_ROWS_BYTES_TARGET) {
         yield rows.bytes.slice();
         rows.reset();
@@ -170,7 +185,7 @@ export async function* blocksOf(
 }
 
 /** The stream with the smallest key; of equal keys, that of the latest backup. */
-export function firstOf(streams: readonly VersionStream[]): VersionStream | undefined {
+function firstOf(streams: readonly VersionStream[]): VersionStream | undefined {
   let first: VersionStream | undefined;
   for (const stream of streams) {
     if (stream.isOver) continue;

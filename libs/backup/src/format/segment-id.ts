@@ -35,3 +35,8 @@ export function parseSegment(id: string): Segment | undefined {
 export function isSegment({ id }: { readonly id: string }): boolean {
   return ID.test(id);
 }
+
+/** The last backup of a chain, which only segments of the log can follow. */
+export function lastBackupOf<M extends { readonly id: string }>(chain: readonly M[]): M {
+  return chain.findLast((manifest) => !isSegment(manifest)) ?? chain[0];
+}

@@ -179,7 +179,7 @@ const SURFACES: Readonly<Record<string, Surface>> = {
   },
   keyspace: {
     visit: (db, work) => work(keysOf(db)),
-    others: ['joined'],
+    others: ['requestsFor'],
     methods: () => ({
       with: [instance(text)],
       get: [key, call({ ...READ, revision: count })],

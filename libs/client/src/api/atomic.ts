@@ -109,7 +109,7 @@ export class Atomic<T> {
 
   /** The same transaction, continued in another keyspace of this client. */
   in<U>(keyspace: Keyspace<U>): Atomic<U> {
-    return keyspace.joined(this.#transport, (requests) => new Atomic(this.#transport, requests, this.#draft));
+    return new Atomic(this.#transport, keyspace.requestsFor(this.#transport), this.#draft);
   }
 
   /** Adds a condition. */

@@ -8,7 +8,6 @@ import type { Operation, OpResult } from '../operation.ts';
 import type { Transport } from '../transport.ts';
 import { BatchError } from './batch-error.ts';
 import { type Key, keyBytes } from './key.ts';
-import type { KeyRequests } from './key-requests.ts';
 import type { Counted, Item, Keyspace, SwapResult, Written } from './keyspace.ts';
 import { executeMany } from './many.ts';
 import type { MapResult } from './promise-sink.ts';
@@ -62,7 +61,7 @@ export class Batch<R extends readonly unknown[] = []> {
     key: Key,
     options: PerCall<GetOptions> = {},
   ): Batch<[...R, Item<T> | undefined]> {
-    const { get, item } = this.#requestsOf(keyspace);
+    const { get, item } = keyspace.requestsFor(this.#transport);
     return this.#add({ operation: get(keyBytes(key), options, options.revision), map: item });
   }
 
@@ -72,13 +71,13 @@ export class Batch<R extends readonly unknown[] = []> {
     value: T,
     options: PerCall<SetOptions> = {},
   ): Batch<[...R, Written]> {
-    const { set, written, writtenUnseen } = this.#requestsOf(keyspace);
+    const { set, written, writtenUnseen } = keyspace.requestsFor(this.#transport);
     const map = options.returnExisted === true ? written : writtenUnseen;
     return this.#add({ operation: set(keyBytes(key), value, options), map });
   }
 
   delete<T>(keyspace: Keyspace<T>, key: Key, options: PerCall<DeleteOptions> = {}): Batch<[...R, Written]> {
-    const requests = this.#requestsOf(keyspace);
+    const requests = keyspace.requestsFor(this.#transport);
     return this.#add({ operation: requests.delete(keyBytes(key), options), map: requests.written });
   }
 
@@ -88,7 +87,7 @@ export class Batch<R extends readonly unknown[] = []> {
     delta = 1,
     options: PerCall<IncrementOptions> = {},
   ): Batch<[...R, Counted]> {
-    const { increment, counted } = this.#requestsOf(keyspace);
+    const { increment, counted } = keyspace.requestsFor(this.#transport);
     return this.#add({ operation: increment(keyBytes(key), delta, options), map: counted });
   }
 
@@ -98,7 +97,7 @@ export class Batch<R extends readonly unknown[] = []> {
     value: T,
     options: PerCall<CompareOptions>,
   ): Batch<[...R, SwapResult]> {
-    const { compareAndSet, swapped, notSwapped } = this.#requestsOf(keyspace);
+    const { compareAndSet, swapped, notSwapped } = keyspace.requestsFor(this.#transport);
     const operation = compareAndSet(keyBytes(key), value, options);
     return this.#add({ operation, map: swapped, failed: notSwapped });
   }
@@ -125,10 +124,6 @@ export class Batch<R extends readonly unknown[] = []> {
       throw new BatchError(results, (i) => isWrite(operations[i].kind));
     }
     return results as readonly unknown[] as R;
-  }
-
-  #requestsOf<T>(keyspace: Keyspace<T>): KeyRequests<T> {
-    return keyspace.joined(this.#transport, (requests) => requests);
   }
 
   #add<N extends readonly unknown[]>(entry: Entry): Batch<N> {

@@ -124,10 +124,7 @@ export class Transaction {
 
   /** The keys of a keyspace in this transaction. */
   in<T>(keyspace: Keyspace<T>): TransactionKeys<T> {
-    return keyspace.joined(
-      this.#attempt.transport,
-      (requests) => new TransactionKeys(this.#attempt, requests),
-    );
+    return new TransactionKeys(this.#attempt, keyspace.requestsFor(this.#attempt.transport));
   }
 }
 

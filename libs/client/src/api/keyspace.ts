@@ -88,7 +88,7 @@ const pair = rule('a pair [key, value]', (entry) => Array.isArray(entry) && entr
  */
 export class Keyspace<T> {
   static {
-    checkMethods<Omit<Keyspace<unknown>, 'joined'>>(this.prototype, KEYSPACE);
+    checkMethods<Omit<Keyspace<unknown>, 'requestsFor'>>(this.prototype, KEYSPACE);
   }
 
   readonly name: string;
@@ -273,10 +273,10 @@ export class Keyspace<T> {
    * @throws HoldfastError `HF_BAD_REQUEST` for the transport of another client, which can have another cluster or other rights
    * @internal
    */
-  joined<R>(transport: Transport, join: (requests: KeyRequests<T>) => R): R {
+  requestsFor(transport: Transport): KeyRequests<T> {
     if (transport !== this.#transport)
       throw badRequest(`the keyspace ${this.name} belongs to another client`);
-    return join(this.#requests);
+    return this.#requests;
   }
 
   /**

@@ -41,10 +41,10 @@ import {
 } from './rules.ts';
 import { rejects, type Signatures, throws } from './signature.ts';
 
-const keyspace = implementing('a keyspace, as db.keyspace(name) returns it', 'joined');
+const keyspace = implementing('a keyspace, as db.keyspace(name) returns it', 'requestsFor');
 const readOptions = options({ ...CALL, ...READ });
 
-export const KEYSPACE: Signatures<Omit<Keyspace<unknown>, 'joined'>> = {
+export const KEYSPACE: Signatures<Omit<Keyspace<unknown>, 'requestsFor'>> = {
   with: throws({ codec }),
   get: rejects({ key, options: options({ ...CALL, ...GET }) }),
   getConcurrent: rejects({ key, options: readOptions }),

@@ -26,7 +26,8 @@ const NOT_GENERATED: Readonly<Record<string, RegExp>> = {
   ),
   'the client library has no way to send it':
     /^(getKey|headKey) If-None-Match$|^executeBatch operations\.if_exists$|^query Holdfast-Idempotency-Window$/,
-  'sent only with a retry, so only in runs with faults': / Holdfast-(After-Revision|Repeated)$/,
+  'sent only with a retry, so only in runs with faults':
+    / Holdfast-(After-Revision|Repeated|Repeated-Since)$/,
   'sent only when a page of the result is too small': /^listKeyspaces after$| Holdfast-Keyspace-Id$/,
   'the model assumes that these settings are constant':
     /^updateKeyspace (replication|default_ttl_ms|retention_ms)/,

@@ -587,6 +587,7 @@ it('rejects invalid arguments of the exported functions', async () => {
     () => json({ bigInt: true } as never),
     () => sql('SELECT 1' as never),
     () => cluster.connect().query(sql`SELECT ${1}`, [2]),
+    () => cluster.connect().query(sql`UPDATE t SET a = ${{ b: [sql`n + 1`] }} WHERE TRUE`),
   ];
   for (const run of calls) expect(await failureOf(run)).toMatchObject({ code: 'HF_BAD_REQUEST' });
 });

@@ -109,6 +109,17 @@ it('a misspelled directory has no empty list of backups', async () => {
   ).rejects.toThrow('there is no such directory');
 });
 
+it.each([
+  [['--prefix', 'a/', '--prefix', 'b/'], 'is given twice'],
+  [['--at', '2026-02-31T10:00:00Z'], 'a time like'],
+  [['--at', '2026-02-01T10:00:00'], 'a time like'],
+])('does not reinterpret a restore with %j', async (flags, message) => {
+  const program = await createProgram(silent, 'backup');
+  await expect(
+    program.parseAsync(['backup', 'restore', '--from', '/no/such/directory', ...flags], { from: 'user' }),
+  ).rejects.toThrow(message);
+});
+
 it.each(['gs://bucket/x', 'https://host/x', 'file:///tmp/x', 's3:/bucket', 's3//bucket', 'S3:bucket'])(
   'does not take %s for a directory of backups',
   async (place) => {

@@ -31,11 +31,19 @@ export async function createProgram(output: Output, name?: string): Promise<Comm
     })
     .addHelpText('after', EXIT_CODES);
   for (const add of await Promise.all(commandGroups(name).map((load) => load()))) add(program, output);
-  throwInsteadOfExit(program);
+  makeStrict(program);
   return program;
 }
 
-function throwInsteadOfExit(command: Command): void {
+/** Errors of usage are thrown. That includes a repeated option, of which Commander would silently use the last value. */
+function makeStrict(command: Command): void {
   command.exitOverride();
-  for (const inner of command.commands) throwInsteadOfExit(inner);
+  for (const option of command.options.filter(({ required, variadic }) => required && !variadic)) {
+    const event = `option:${option.name()}`;
+    let uses = 0;
+    command.on(event, () => {
+      if (++uses > 1) command.error(`error: option '${option.flags}' is given twice`);
+    });
+  }
+  for (const inner of command.commands) makeStrict(inner);
 }

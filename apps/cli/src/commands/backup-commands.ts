@@ -27,6 +27,7 @@ import { SavedCheckpoint } from '../store/saved-checkpoint.ts';
 import { duration, UsageError } from '../usage-error.ts';
 import { addBackupSchedule } from './backup-schedule-command.ts';
 import { type KeepOptions, keepOptions, keepRulesOf } from './keep-options.ts';
+import { timeOf } from '../rows/json-row.ts';
 
 interface TaskFlags extends BackupOptions {
   readonly resume?: boolean;
@@ -268,13 +269,7 @@ function sizeOf(bytes: number): string {
 
 function moment(text: string): number {
   const ago = /^(\S+) ago$/.exec(text)?.[1];
-  // `Date.parse` also takes texts such as `5`, for a day in 2001.
-  const ms =
-    ago === undefined
-      ? /^\d{4}-\d\d-\d\d/.test(text)
-        ? Date.parse(text)
-        : Number.NaN
-      : Date.now() - duration(ago);
+  const ms = ago === undefined ? timeOf(text) : Date.now() - duration(ago);
   if (Number.isNaN(ms)) throw new InvalidArgumentError('a time like 2026-12-24T18:00:00Z or "2m ago".');
   return ms;
 }

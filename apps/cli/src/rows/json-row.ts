@@ -78,7 +78,7 @@ export function entryOf(row: JsonRow): Entry | undefined {
 const TIME = /^((?:\d{4}|\+\d{6})-\d\d-\d\dT\d\d:\d\d:\d\d)(?:\.\d+)?(?:Z|[+-]\d\d:\d\d)$/;
 
 /** Milliseconds since 1970, or NaN. `Date.parse` alone guesses at other formats, and turns February 31 into March 3. */
-function timeOf(text: unknown): number {
+export function timeOf(text: unknown): number {
   const match = typeof text === 'string' ? TIME.exec(text) : null;
   if (match === null) return Number.NaN;
   const [whole, local = ''] = match;

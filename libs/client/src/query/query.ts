@@ -205,9 +205,9 @@ function rowOf(text: string, bigint: boolean): unknown {
 /** @throws HoldfastError `HF_BAD_REQUEST` for a value without a JSON form */
 function parameterOf(value: unknown): string {
   try {
-    if (containsStatement(value)) throw new TypeError('it contains a statement of sql');
     const text = stringifyExactJson(value, true);
     if (text === undefined) throw new TypeError(`it is ${describe(value)}`);
+    if (containsStatement(value, text)) throw new TypeError('it contains a statement of sql');
     return text;
   } catch (cause) {
     throw new HoldfastError('HF_BAD_REQUEST', {

@@ -64,7 +64,17 @@ function checkTemplate(parts: TemplateStringsArray): void {
   }
 }
 
-/** Statements are combined only by insertion into a template. As a parameter or in an array, they would be sent as data. */
-export function containsStatement(value: unknown): boolean {
-  return [value].flat().some((element) => templates.has(element as object));
+/**
+ * Statements are combined only by insertion into a template. Anywhere in a parameter, they would be sent as data.
+ *
+ * @param json the JSON text of the value
+ */
+export function containsStatement(value: unknown, json: string): boolean {
+  if (!json.includes('"parameters":[')) return false;
+  let isFound = false;
+  JSON.stringify(value, (_, part: unknown) => {
+    isFound ||= templates.has(part as object);
+    return typeof part === 'bigint' ? undefined : part;
+  });
+  return isFound;
 }

@@ -101,7 +101,15 @@ export class ExpressionParser {
   /** `city`, `address.zip`, `items[0].price`, `"first name"`. */
   path(): JsonPath {
     const tokens = this.#tokens;
-    const { at } = tokens.peek();
+    const { at, kind: written, text: first } = tokens.peek();
+    const column = first.toLowerCase();
+    // In standard SQL this is the column. As a missing field, it would make `KEY IS NULL` match every row.
+    if (written === 'word' && first !== column && (column === 'value' || isColumn(column))) {
+      tokens.fail(
+        at,
+        `names are case-sensitive: write ${column}, or value.${first} for the field of that name`,
+      );
+    }
     const steps: (string | number)[] = [this.#name('the name of a field')];
     for (;;) {
       if (tokens.tookSymbol('.')) {
@@ -164,7 +172,13 @@ export class ExpressionParser {
       if (tokens.isSymbol('=')) tokens.fail(tokens.peek().at, 'equality is written with one =');
       const operator = (text === '!=' ? '<>' : text) as ComparisonOperator;
       const right = this.#compared(left);
-      return { kind: 'comparison', at, operator, left: this.#notNull(left), right };
+      return {
+        kind: 'comparison',
+        at,
+        operator,
+        left: this.#asTime(this.#notNull(left), right),
+        right: this.#asTime(right, left),
+      };
     }
     if (tokens.tookWords('IS')) {
       const isNegated = tokens.tookWords('NOT');
@@ -184,7 +198,7 @@ export class ExpressionParser {
   #in(operand: Expression, at: number): Expression {
     const tokens = this.#tokens;
     if (!tokens.tookSymbol('(')) return { kind: 'element', at, operand, array: this.#array(operand) };
-    const items = tokens.list(() => this.#compared(operand));
+    const items = tokens.list(() => this.#asTime(this.#compared(operand), operand));
     if (items.length > ITEMS_MAX) tokens.fail(at, `IN has ${items.length} items, the limit is ${ITEMS_MAX}`);
     tokens.expectSymbol(')');
     if (items.length === 1 && isArrayOrField(items[0])) {
@@ -214,6 +228,16 @@ export class ExpressionParser {
     return array;
   }
 
+  /** `expires_at` is compared as text, so a constant on the other side gets the same format and zone. */
+  #asTime(constant: Expression, other: Expression): Expression {
+    if (constant.kind !== 'literal' || other.kind !== 'column' || other.name !== 'expires_at')
+      return constant;
+    const time = FUNCTIONS['TIME'].call([FUNCTIONS['TIME_MS'].call([constant.value])]);
+    if (time === null)
+      this.#tokens.fail(constant.at, 'expires_at is compared with a time such as 2026-12-18T09:30:00Z');
+    return literal(constant.at, time);
+  }
+
   #checkColumnType(column: Expression, found: TypeName, at: number): void {
     if (column.kind !== 'column' || column.name === KEY_BYTES) return;
     const type = COLUMN_TYPES[column.name];
@@ -235,8 +259,8 @@ export class ExpressionParser {
       kind: 'comparison',
       at,
       operator,
-      left: operand,
-      right,
+      left: this.#asTime(operand, right),
+      right: this.#asTime(right, operand),
     });
     return { kind: 'and', at, operands: [compare('>=', low), compare('<=', high)] };
   }

@@ -20,6 +20,8 @@ it.each([
   ["a IS NOT NULL OR 'x' IN tags", "(NOT (a IS NULL)) OR ('x' IN tags)"],
   ['items[0].price != 1e3 -- a comment', 'items[0].price <> 1000'],
   ['value.key = key AND "odd name" = "a""b".c', '(key = key) AND ("odd name" = "a\\"b".c)'],
+  ["expires_at < '2027-01-01T01:00+01:00'", "expires_at < '2027-01-01T00:00:00.000Z'"],
+  ["'2027-01-01' = expires_at", "'2027-01-01T00:00:00.000Z' = expires_at"],
   ["a IN (1, 'it''s')", "a IN (1, 'it''s')"],
   ['a > 2 * 3 - 1 AND b < LENGTH($1)', '(a > 5) AND (b < 4)'],
   [
@@ -52,6 +54,13 @@ describe('an error has a position and the expected tokens', () => {
     [
       'SELECT * FROM k WHERE a = NULL',
       'line 1, column 27: nothing compares with NULL: use IS NULL or IS NOT NULL',
+    ],
+    ['DELETE FROM k WHERE KEY IS NULL', 'names are case-sensitive: write key, or value.KEY'],
+    ['DELETE FROM k WHERE Value.a IS NULL', 'names are case-sensitive: write value'],
+    ["DELETE FROM k WHERE expires_at < 'tomorrow'", 'expires_at is compared with a time'],
+    [
+      "DELETE FROM k WHERE expires_at BETWEEN '2027-01-01' AND '2027-02-30'",
+      'expires_at is compared with a time',
     ],
     ['SELECT * FROM k WHERE a NOT IN (1, $2)', 'nothing compares with NULL'],
     ["SELECT * FROM k WHERE a BETWEEN 0 AND 'z'", 'BETWEEN has bounds of two types, number and string'],

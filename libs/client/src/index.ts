@@ -106,3 +106,4 @@ export {
   TTL_MS_MAX,
 } from '@holdfast/wire';
 export type { KeyInterval as KeySpan } from '@holdfast/io';
+export { checkedStep } from './engine/refusal.ts';

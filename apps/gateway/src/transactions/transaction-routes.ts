@@ -8,7 +8,7 @@ import { deadlineOf } from '../request-options.ts';
 import type { StoreClient } from '../store-client.ts';
 import { RAW_MEMBERS } from '../values/json-value.ts';
 import { TransactionReply } from './transaction-reply.ts';
-import { transactionOf, transactionSchema } from './transaction-schema.ts';
+import { envelopeSchema, readTransaction } from './transaction-schema.ts';
 
 /** Largest body of a transaction, in bytes. Base64 is a third longer than its content. */
 const TRANSACTION_BODY_BYTES_MAX = 2 * TRANSACTION_BYTES_MAX;
@@ -17,16 +17,22 @@ const TRANSACTION_BODY_BYTES_MAX = 2 * TRANSACTION_BYTES_MAX;
 export function addTransactionRoute(fastify: FastifyInstance, client: StoreClient): void {
   const options = { bodyLimit: TRANSACTION_BODY_BYTES_MAX, config: { rawMembers: RAW_MEMBERS } };
   fastify.post('/v1/transactions', options, (request, reply) => {
-    execute(client, request, reply);
+    request.server.longWork
+      .begin(execute(client, request, reply))
+      .catch((error: unknown) => void reply.send(error));
   });
 }
 
-function execute(client: StoreClient, request: FastifyRequest, reply: FastifyReply): void {
-  const body = readJsonBody(request, transactionSchema, {
+function* execute(
+  client: StoreClient,
+  request: FastifyRequest,
+  reply: FastifyReply,
+): Generator<undefined, void, undefined> {
+  const body = readJsonBody(request, envelopeSchema, {
     bytesMax: TRANSACTION_BODY_BYTES_MAX,
     rawMembers: RAW_MEMBERS,
   });
-  const transaction = transactionOf(body);
+  const transaction = yield* readTransaction(body);
   const { checks, success, failure } = transaction;
   const steps = [...checks, ...success, ...failure];
   const [first] = steps;

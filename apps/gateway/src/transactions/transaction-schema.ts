@@ -1,4 +1,9 @@
-import type { RequestedCheck, RequestedStep, TransactionRequest } from '@holdfast/client';
+import {
+  checkedStep,
+  type RequestedCheck,
+  type RequestedStep,
+  type TransactionRequest,
+} from '@holdfast/client';
 import { Condition, HoldfastError, OpKind, TRANSACTION_STEPS_MAX } from '@holdfast/wire';
 import { z } from 'zod';
 import {
@@ -10,6 +15,7 @@ import {
   placeSchema,
   putSchema,
 } from '../batch/operation-schema.ts';
+import { readMember } from '../json-body.ts';
 import { jsonValueSchema, storedOf } from '../values/json-value.ts';
 
 const checkSchema = z.strictObject({
@@ -41,6 +47,14 @@ export const transactionSchema = z.strictObject({
     .describe('Applied otherwise. Without it, a failed check is an error (412).'),
 });
 
+const uncheckedSchema = z.array(z.unknown()).max(TRANSACTION_STEPS_MAX);
+/** {@link transactionSchema} without its checks and steps, which {@link readTransaction} validates one at a time. */
+export const envelopeSchema = z.strictObject({
+  checks: uncheckedSchema.default([]),
+  then: uncheckedSchema.default([]),
+  else: uncheckedSchema.optional(),
+});
+
 type Step = z.output<typeof stepSchema>;
 type Check = z.output<typeof checkSchema>;
 interface Placed {
@@ -54,8 +68,14 @@ export interface Transaction extends TransactionRequest {
   readonly failure: readonly (RequestedStep & Placed)[];
 }
 
-/** @throws HoldfastError HF_BAD_REQUEST, HF_KEY_INVALID, HF_KEY_TOO_LARGE, HF_VALUE_TOO_LARGE, HF_BATCH_TOO_LARGE. */
-export function transactionOf(body: z.output<typeof transactionSchema>): Transaction {
+/**
+ * Validates a transaction, and yields after each check and step.
+ *
+ * @throws HoldfastError HF_BAD_REQUEST, HF_KEY_INVALID, HF_KEY_TOO_LARGE, HF_VALUE_TOO_LARGE, HF_BATCH_TOO_LARGE.
+ */
+export function* readTransaction(
+  body: z.output<typeof envelopeSchema>,
+): Generator<undefined, Transaction, undefined> {
   const { checks, then: success, else: failure = [] } = body;
   const count = checks.length + success.length + failure.length;
   if (count === 0)
@@ -65,7 +85,26 @@ export function transactionOf(body: z.output<typeof transactionSchema>): Transac
       detail: `a transaction has at most ${TRANSACTION_STEPS_MAX} checks and steps`,
     });
   }
-  return { checks: checks.map(checkOf), success: success.map(stepOf), failure: failure.map(stepOf) };
+  const readStep = (step: Step): RequestedStep & Placed => checkedStep(stepOf(step));
+  return {
+    checks: yield* readEach(checks, 'checks', checkSchema, checkOf),
+    success: yield* readEach(success, 'then', stepSchema, readStep),
+    failure: yield* readEach(failure, 'else', stepSchema, readStep),
+  };
+}
+
+function* readEach<S extends z.ZodType, T>(
+  items: readonly unknown[],
+  member: string,
+  schema: S,
+  read: (item: z.output<S>) => T,
+): Generator<undefined, readonly T[], undefined> {
+  const results: T[] = [];
+  for (const [i, json] of items.entries()) {
+    results.push(read(readMember(schema, json, [member, i])));
+    yield;
+  }
+  return results;
 }
 
 function checkOf(check: Check): RequestedCheck & Placed {

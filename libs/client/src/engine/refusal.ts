@@ -87,6 +87,22 @@ export function refusalOf(operation: Operation): HoldfastError | undefined {
 }
 
 const SPACE = 0x20;
+/** A gateway copies the steps when it checks their rights, so it is their values that are remembered. */
+const checkedValues = new WeakSet<Uint8Array>();
+
+/**
+ * Validates the value of a step ahead of its transaction, so that a gateway can divide this work among turns of the event loop.
+ * The value must not change afterwards, and must not be used in another step.
+ *
+ * @throws HoldfastError `HF_BAD_REQUEST`
+ * @internal
+ */
+export function checkedStep<S extends RequestedStep>(step: S): S {
+  const refusal = jsonRefusal(step);
+  if (refusal !== undefined) throw refusal;
+  if (step.value !== undefined) checkedValues.add(step.value);
+  return step;
+}
 
 /** Every value that queries and indexes take for JSON must be readable for them. */
 function jsonRefusal({
@@ -154,7 +170,7 @@ function transactionRefusal(transaction: TransactionRequest): HoldfastError | un
     if (kind === OpKind.increment && value?.length !== 8) {
       return new HoldfastError('HF_BAD_REQUEST', { detail: 'the value of an increment must have 8 bytes' });
     }
-    const refusal = jsonRefusal(step);
+    const refusal = value !== undefined && checkedValues.has(value) ? undefined : jsonRefusal(step);
     if (refusal !== undefined) return refusal;
   }
   return undefined;

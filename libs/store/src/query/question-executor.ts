@@ -99,7 +99,7 @@ export class QuestionExecutor {
       entrySpaceAt: (...place) => this.#entrySpaceAt(...place),
     };
     this.#compactions = new AskedCompactions(host.tree, host.clock);
-    this.#statistics = new QueryStatistics(host.tree, host.clock);
+    this.#statistics = new QueryStatistics(host.tree, host.clock, this.#turns);
   }
 
   /** @throws errors that {@link questionRefusal} converts, and CorruptionError */
@@ -172,13 +172,22 @@ export class QuestionExecutor {
         );
       }
       case 'pages': {
-        const pages = new JointPages(this.#jointHost, question, known.plan(), keyspace, rows);
+        const plan = known.plan();
+        if (plan.steps >= SHARED_STEPS_MIN) await this.#beginCompiling(plan);
+        const pages = new JointPages(this.#jointHost, question, plan, keyspace, rows);
         return encodeJointAnswer(await pages.read(joint, view.revision));
       }
       case 'plan':
       case 'page':
         return this.#statement(question, known.plan(), replica, keyspace, bounds, view, rows);
     }
+  }
+
+  /** Each range compiles the statement again. A long one is parsed, compiled and run in different turns. */
+  async #beginCompiling({ steps }: SelectPlan): Promise<void> {
+    this.#turns.charge(steps);
+    if (this.#turns.isOver) await this.#turns.wait();
+    this.#turns.charge(steps);
   }
 
   #read(bytes: Uint8Array): ReadQuestion {
@@ -213,11 +222,7 @@ export class QuestionExecutor {
     const space = this.#entrySpaceAt(replica, view.revision, bounds);
     const known = await this.#statistics.surroundings(replica, keyspace, view.revision);
     const surroundings = space === undefined ? { ...known, indexes: [] } : known;
-    if (plan.steps >= SHARED_STEPS_MIN) {
-      // Each range compiles the statement again.
-      if (this.#turns.isOver) await this.#turns.wait();
-      this.#turns.charge(plan.steps);
-    }
+    if (plan.steps >= SHARED_STEPS_MIN) await this.#beginCompiling(plan);
     const runner = new SelectRunner(plan, question.keys, this.#host.kernels);
     const hasEstimates = question.keys === undefined;
     if (question.ask === 'plan') {

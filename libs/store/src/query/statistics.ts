@@ -1,7 +1,7 @@
 import { type Clock, type KeyInterval, prefixEnd, type RangeId } from '@holdfast/io';
 import { type IndexFields, OrderedReader, VALUE_SPACE } from '@holdfast/index';
 import type { OutlinePoint, Tree } from '@holdfast/lsm';
-import type { KeyStatistics, Surroundings } from '@holdfast/query';
+import type { KeyStatistics, Pacing, Surroundings } from '@holdfast/query';
 import type { RangeIndex } from '../indexes/range-index.ts';
 import { rowBoundsOf } from '../indexes/row-bounds.ts';
 import type { Replica } from '../range/replica.ts';
@@ -18,6 +18,9 @@ const SAMPLE_KEYS = 128;
 /** Number of index values whose entries are counted, and the limit for each count. */
 const PROBES = 8;
 const PROBE_ENTRIES_MAX = 64;
+/** The work to open a cursor, and to read one of its keys, in the steps of a `WorkBudget`. */
+const CURSOR_STEPS = 5000;
+const KEY_STEPS = 200;
 
 interface Known {
   readonly sinceMs: number;
@@ -31,9 +34,11 @@ interface Known {
 export class QueryStatistics {
   readonly #tree: Tree;
   readonly #clock: Clock;
+  readonly #pacing: Pacing;
   readonly #known = new Map<string, Known>();
 
-  constructor(tree: Tree, clock: Clock) {
+  constructor(tree: Tree, clock: Clock, pacing: Pacing) {
+    this.#pacing = pacing;
     this.#tree = tree;
     this.#clock = clock;
   }
@@ -81,7 +86,8 @@ export class QueryStatistics {
 
   async #take(range: RangeId, bounds: KeyInterval, indexes: readonly RangeIndex[]): Promise<Surroundings> {
     const rows = await this.#keys(bounds, userKeyOf);
-    const usable = indexes.map(async ({ id, name, fields }) => {
+    const usable: Surroundings['indexes'][number][] = [];
+    for (const { id, name, fields } of indexes) {
       const all = entryKeys(range, id);
       // The space of whole values has one entry per row.
       const space = {
@@ -90,12 +96,13 @@ export class QueryStatistics {
       };
       const found = await this.#keys(all, (key) => key.subarray(ENTRY_PREFIX_BYTES));
       const perValue = await this.#perValue(range, id, fields, found, space);
-      return { id, name, fields, statistics: { ...found, perValue } };
-    });
-    return { rows, indexes: await Promise.all(usable) };
+      usable.push({ id, name, fields, statistics: { ...found, perValue } });
+    }
+    return { rows, indexes: usable };
   }
 
   async #keys(bounds: KeyInterval, nameOf: (key: Uint8Array) => Uint8Array): Promise<KeyStatistics> {
+    if (this.#pacing.isOver) await this.#pacing.wait();
     const counted: OutlinePoint[] = [];
     const cursor = this.#tree.iterator(bounds);
     try {
@@ -107,6 +114,7 @@ export class QueryStatistics {
     }
     const isAll = counted.length <= COUNTED_MAX;
     const points = isAll ? counted : this.#tree.outline(bounds.start, bounds.end);
+    this.#pacing.charge(CURSOR_STEPS + KEY_STEPS * Math.max(counted.length, points.length));
     return { ...histogram(points, nameOf), perValue: [] };
   }
 
@@ -134,6 +142,7 @@ export class QueryStatistics {
   }
 
   async #count(bounds: KeyInterval, most: number): Promise<number> {
+    if (this.#pacing.isOver) await this.#pacing.wait();
     let count = 0;
     const cursor = this.#tree.iterator(bounds);
     try {
@@ -141,8 +150,10 @@ export class QueryStatistics {
     } finally {
       cursor.close();
     }
+    this.#pacing.charge(CURSOR_STEPS + KEY_STEPS * count);
     if (count < PROBE_ENTRIES_MAX) return count;
     const outline = this.#tree.outline(bounds.start, bounds.end);
+    this.#pacing.charge(CURSOR_STEPS + KEY_STEPS * outline.length);
     return Math.min(
       most,
       Math.max(

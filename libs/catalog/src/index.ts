@@ -30,6 +30,7 @@ export {
   type KeyspaceEnd,
   type KeyspaceRecord,
   keyspaceRecordKey,
+  restoreLeaseKey,
   RETENTION_MS_MAX,
   type StagingState,
   SYSTEM_KEYSPACE_ID,

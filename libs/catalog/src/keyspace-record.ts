@@ -21,6 +21,8 @@ export interface KeyspaceRecord {
   readonly retentionMs: number;
   /** Only of a keyspace that a restore fills under a temporary name. */
   readonly staging?: StagingState | undefined;
+  /** With `staging`: the id of the keyspace whose writes the restore may have fenced. Deleting this keyspace lifts the fence. */
+  readonly fenced?: number | undefined;
   /** With `deleting`: the name of the staging keyspace that gets this name when all ranges have closed this one. */
   readonly successor?: string | undefined;
   /** After a restore has replaced the keyspace: its first id. Grants for this id and later ones apply to it. */
@@ -95,6 +97,11 @@ export function isKeyspaceName(name: string): boolean {
   return /^[A-Za-z0-9][A-Za-z0-9._-]*$/.test(name);
 }
 
+/** The restore that fills this staging keyspace is alive while the key has not expired. */
+export function restoreLeaseKey(staging: number): Uint8Array {
+  return utf8(`restore-lease/${staging}`);
+}
+
 export function encodeKeyspaceRecord(record: KeyspaceRecord): Uint8Array {
   return utf8(JSON.stringify(record));
 }
@@ -120,7 +127,7 @@ export function decodeKeyspaceRecord(bytes: Uint8Array): KeyspaceRecord | undefi
     valueBytesMax,
     retentionMs,
   };
-  const { staging, successor, origin, replacedAt } = json;
+  const { staging, fenced, successor, origin, replacedAt } = json;
   return {
     id,
     name,
@@ -128,6 +135,7 @@ export function decodeKeyspaceRecord(bytes: Uint8Array): KeyspaceRecord | undefi
     state,
     ...limits,
     ...(staging !== undefined && { staging }),
+    ...(fenced !== undefined && { fenced }),
     ...(successor !== undefined && { successor }),
     ...(origin !== undefined && { origin }),
     ...(replacedAt !== undefined && { replacedAt }),

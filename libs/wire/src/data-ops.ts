@@ -43,10 +43,12 @@ export const OpKind = {
   mergeRange: 18,
   /** In a leaderless keyspace of sets: adds and removes elements, see `set-change.ts`. Since version 4. */
   changeSet: 19,
+  /** Sets or lifts a write fence in the range of `key`: see `restore-step.ts`. Returns where to continue. Since version 5. */
+  fence: 20,
 } as const;
 export type OpKind = (typeof OpKind)[keyof typeof OpKind];
 /** The greatest number of a kind of operation. */
-export const OP_KIND_MAX = 19;
+export const OP_KIND_MAX = 20;
 
 /**
  * Steps of transactions that are no operations of their own. They share the numbers of {@link OpKind}. Since version 4.
@@ -103,6 +105,7 @@ export function isWrite(kind: number): boolean {
     kind === OpKind.deleteRange ||
     kind === OpKind.dropKeyspace ||
     kind === OpKind.index ||
+    kind === OpKind.fence ||
     kind === OpKind.restoreStep ||
     kind === OpKind.restoreRows ||
     kind === OpKind.splitRange ||
@@ -129,6 +132,7 @@ export function isOfInterval(kind: number): boolean {
     kind === OpKind.deleteRange ||
     kind === OpKind.dropKeyspace ||
     kind === OpKind.index ||
+    kind === OpKind.fence ||
     kind === OpKind.query ||
     kind === OpKind.exportRows
   );

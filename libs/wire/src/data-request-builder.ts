@@ -273,6 +273,17 @@ export class DataRequestBuilder implements PayloadSource {
     );
   }
 
+  /** Sets or lifts a write fence in the range of `start`. @param request made by `encodeRestoreRequest` */
+  fence(
+    range: RangeId,
+    keyspace: KeyspaceId,
+    start: Uint8Array,
+    request: Uint8Array,
+    deadlineMs = 0,
+  ): number {
+    return this.#message(OpKind.fence, 0, range, keyspace, start, EMPTY_BYTES, request, 0, deadlineMs);
+  }
+
   /** @param request made by `encodeRestoreRequest` */
   restoreStep(range: RangeId, request: Uint8Array, deadlineMs = 0): number {
     const keyspace = 0 as KeyspaceId;

@@ -142,7 +142,8 @@ export class DataRequestReader {
       view.getUint8(at + OP.contentTypeLength);
     if (kind === OpKind.deleteRange && view.getUint8(at + OP.condition) !== 0) return 'HF_BAD_REQUEST';
     if (kind === OpKind.changeSet && this.rangeId(index) !== LEADERLESS_RANGE) return 'HF_UNSUPPORTED';
-    if ((kind === OpKind.dropKeyspace || kind === OpKind.index) && writeParts !== 0) return 'HF_BAD_REQUEST';
+    const isOfKeyspace = kind === OpKind.dropKeyspace || kind === OpKind.index || kind === OpKind.fence;
+    if (isOfKeyspace && writeParts !== 0) return 'HF_BAD_REQUEST';
     if (kind === OpKind.lookup && keyLength > IDEMPOTENCY_KEY_BYTES_MAX) return 'HF_IDEMPOTENCY_KEY_INVALID';
     const hasValue = valueLength !== (isExport(kind) ? EXPORTED_VERSIONS_BYTES : 0) && kind !== OpKind.query;
     if (!isWrite(kind) && (writeParts !== 0 || hasValue)) return 'HF_BAD_REQUEST';

@@ -151,6 +151,7 @@ export {
 } from './range-map.ts';
 export {
   encodeRestoreRequest,
+  isFenceStep,
   readRestoreRequest,
   RESTORE_STATES,
   RESTORE_STEPS,

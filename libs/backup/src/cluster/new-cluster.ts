@@ -21,17 +21,13 @@ import type { SystemRow, SystemRows } from '../format/system-rows.ts';
 import { awaitIndexes, backedUpIndexes } from '../restore/restored-indexes.ts';
 import type { BackupWorld } from '../task.ts';
 import { dropIdentity } from './identity.ts';
-import { execute } from './patience.ts';
-import { fenceWrites } from './write-fence.ts';
+import { execute, PATIENCE_MS } from './patience.ts';
 
 /** Contains the metadata of the cluster, which is not restored. */
 const META_RANGE = 1;
 const DEFAULT_KEYSPACE = 'default';
 const JSON_TYPE = utf8('application/json');
 const SYSTEM = SYSTEM_KEYSPACE_ID as KeyspaceId;
-
-/** The longest lease of a fence, 49 days: only the restore, or its continuation, lifts it. Milliseconds. */
-const UNTIL_LIFTED_MS = 0xffff_ffff;
 
 type Cluster = Pick<BackupWorld, 'client' | 'clock'>;
 
@@ -145,13 +141,15 @@ export class NewCluster {
     const [cluster, signal] = [this.#cluster, this.#signal];
     const all = keyspaces.map(({ id }) => ({ id: id as KeyspaceId, own: backedUpIndexes(indexes, id) }));
     const fenced = all.filter(({ own }) => own.some(({ unique }) => unique));
-    for (const { id } of fenced) await fenceWrites(cluster, id, UNTIL_LIFTED_MS, signal);
+    const { fences } = cluster.client.keyspaces;
+    const options = { signal, deadlineMs: PATIENCE_MS };
+    for (const { id } of fenced) await fences.change('fence', id, 0, options);
     await dropIdentity(cluster, signal);
     let last = 0;
     await this.#step('end', 0, (revision) => (last = Math.max(last, revision)));
     for (const keyspace of all) {
       await awaitIndexes(cluster, keyspace.id, keyspace.own, signal);
-      if (fenced.includes(keyspace)) await fenceWrites(cluster, keyspace.id, 0, signal);
+      if (fenced.includes(keyspace)) await fences.change('unfence', keyspace.id, 0, options);
     }
     if (fenced.length > 0) await cluster.client.indexes.settle();
     return last;

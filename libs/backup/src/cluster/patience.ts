@@ -6,7 +6,7 @@ import { HoldfastError } from '@holdfast/wire';
 /** Timeout of one attempt, in milliseconds. */
 const TRY_MS = 30_000;
 /** How long a task tolerates a cluster that is overloaded or has no leader, in milliseconds. */
-const PATIENCE_MS = 120_000;
+export const PATIENCE_MS = 120_000;
 const PAUSE_MS = { first: 50, longest: 2000 } as const;
 
 interface Patient {

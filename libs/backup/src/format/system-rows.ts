@@ -80,5 +80,5 @@ function visibleOf(
   const { id, name, state, staging, successor, origin = id } = record;
   if (state === 'active') return staging === undefined ? [record] : [];
   const next = successor === undefined ? undefined : records.get(successor);
-  return next === undefined ? [] : [{ ...next, name, origin, staging: undefined }];
+  return next === undefined ? [] : [{ ...next, name, origin, staging: undefined, fenced: undefined }];
 }

@@ -3,9 +3,8 @@ import { type Cancel, EMPTY_BYTES, equalBytes, type KeyspaceId } from '@holdfast
 import { HoldfastError, OpKind, StoredRowsReader } from '@holdfast/wire';
 import { exported } from '../cluster/exported.ts';
 import { Hold } from '../cluster/hold.ts';
-import { execute } from '../cluster/patience.ts';
+import { execute, PATIENCE_MS } from '../cluster/patience.ts';
 import { RestoredRows, uniqueName } from '../cluster/restored-rows.ts';
-import { fenceWrites } from '../cluster/write-fence.ts';
 import { WritesUnderWay } from '../cluster/writes-under-way.ts';
 import { VersionStream } from '../format/row-stream.ts';
 import type { BackupWorld } from '../task.ts';
@@ -13,11 +12,8 @@ import { type BackedUpRows, selectedRows, startsWith } from './backed-up-rows.ts
 import { buildIndexes, currentIndexes } from './restored-indexes.ts';
 import { settingsOf } from './staging.ts';
 
-/** Writes resume after this time if the process of the restore dies, in milliseconds. */
-const FENCE_MS = 30_000;
+/** Interval between renewals of the lease of the restore, in milliseconds. */
 const RENEW_MS = 5000;
-/** Deadline of each step of the switch, in milliseconds. The decision is made before the fence can end. */
-const SWITCH_STEP_MS = 5000;
 /** Passes over the changes behind the fence. Normally the second one finds none. */
 const PASSES_MAX = 10;
 
@@ -32,7 +28,8 @@ export type RestoreMode = 'add' | 'overwrite' | 'rollback';
  * indexes. No acknowledged write is lost, and an error before the switch leaves the keyspace unchanged.
  *
  * The other rows are copied while writes continue. Then a fence refuses writes, the copy catches up, and the unique indexes are
- * built, which cannot take blocks of rows. A last pass proves that the fence has held.
+ * built, which cannot take blocks of rows. The fence holds until the staging keyspace has got the name or is deleted, so the caller
+ * must delete it after an error.
  */
 export class KeptRows {
   readonly #world: BackupWorld;
@@ -43,9 +40,6 @@ export class KeptRows {
   readonly #signal: AbortSignalLike | undefined;
   /** The staging keyspace has the kept rows as of this revision. */
   #copiedAt = 0;
-  #isFenced = false;
-  /** The fence has held since the last pass began, and holds until this time. By the wall clock, which also runs while the machine sleeps. */
-  #fencedUntilMs = 0;
   #cancelRenewal: Cancel | undefined;
 
   constructor(
@@ -69,7 +63,6 @@ export class KeptRows {
     const { name, id } = this.#target;
     const staging = this.#staging.id as KeyspaceId;
     const { hold } = await Hold.take(world, uniqueName(world), 0, signal);
-    let isDecided = false;
     try {
       await this.#copy(hold, true);
       const indexes = await currentIndexes(world, id as KeyspaceId, signal);
@@ -80,6 +73,8 @@ export class KeptRows {
         signal,
       );
       await this.#copy(hold, true);
+      this.#renewLater();
+      await world.client.keyspaces.fence(this.#staging, id, { signal, deadlineMs: PATIENCE_MS });
       await this.#catchUp(hold, true);
       await buildIndexes(
         world,
@@ -89,22 +84,9 @@ export class KeptRows {
       );
       await this.#checkDefinition(JSON.stringify(indexes));
       await this.#catchUp(hold, !indexes.some(({ unique }) => unique));
-      isDecided = true;
-      // A process that has stalled would lose the writes that were accepted after the end of its fence.
-      const isCurrent = (): boolean => world.clock.wallMs() + 2 * SWITCH_STEP_MS < this.#fencedUntilMs;
-      await world.client.keyspaces.publish(
-        this.#staging,
-        name,
-        id,
-        { deadlineMs: SWITCH_STEP_MS },
-        isCurrent,
-      );
+      await world.client.keyspaces.publish(this.#staging, name, id);
     } finally {
-      const wasFenced = this.#isFenced;
-      this.#isFenced = false;
       this.#cancelRenewal?.();
-      // A switch that has failed can still be completed by others, so its fence is left to expire.
-      if (wasFenced && !isDecided) await fenceWrites(world, id, 0, undefined).catch(() => undefined);
       await hold.release();
     }
   }
@@ -112,32 +94,18 @@ export class KeptRows {
   /** A pass waits for transactions that had locked rows before the fence, and the next one sees their writes. */
   async #catchUp(hold: Hold, takesRows: boolean): Promise<void> {
     for (let pass = 1; pass <= PASSES_MAX; pass++) {
-      await this.#fence();
       const written = await this.#copy(hold, takesRows);
       if (written === 0 && pass > 1) return;
     }
     throw this.#changed();
   }
 
-  async #fence(): Promise<void> {
-    if (!this.#isFenced) this.#renewLater();
-    this.#isFenced = true;
-    const untilMs = this.#world.clock.wallMs() + FENCE_MS;
-    await fenceWrites(this.#world, this.#target.id, FENCE_MS, this.#signal);
-    this.#fencedUntilMs = Math.max(this.#fencedUntilMs, untilMs);
-  }
-
-  /** A renewal that comes after the end of the fence does not count: only another pass finds the writes that were accepted. */
+  /** If renewals fail for long, another process deletes the staging keyspace, and the switch fails. */
   #renewLater(): void {
-    const { clock } = this.#world;
+    const { clock, client } = this.#world;
     this.#cancelRenewal = clock.schedule(RENEW_MS, () => {
       this.#renewLater();
-      const untilMs = clock.wallMs() + FENCE_MS;
-      const extend = (): void => {
-        if (clock.wallMs() < this.#fencedUntilMs)
-          this.#fencedUntilMs = Math.max(this.#fencedUntilMs, untilMs);
-      };
-      fenceWrites(this.#world, this.#target.id, FENCE_MS, undefined).then(extend, () => undefined);
+      client.keyspaces.fences.renewLease(this.#staging.id).catch(() => undefined);
     });
   }
 

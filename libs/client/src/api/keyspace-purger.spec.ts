@@ -20,6 +20,7 @@ class World {
     },
   } as Clock;
   readonly keyspaces = {
+    abortStalledRestores: (): Promise<void> => Promise.resolve(),
     deleted: (): Promise<readonly KeyspaceInfo[]> =>
       Promise.resolve(
         [...this.states]

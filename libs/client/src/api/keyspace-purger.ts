@@ -10,7 +10,7 @@ export const PURGE_LOOK_MS = 60_000;
 const FAILED_MS = { base: 1000, cap: PURGE_LOOK_MS };
 
 export interface PurgerOptions {
-  readonly keyspaces: Pick<Keyspaces, 'deleted' | 'purge'>;
+  readonly keyspaces: Pick<Keyspaces, 'abortStalledRestores' | 'deleted' | 'purge'>;
   /** The indexes of the keyspaces: interrupted changes of them are completed, too. */
   readonly indexes?: Pick<Indexes, 'settle'> | undefined;
   readonly clock: Clock;
@@ -81,6 +81,7 @@ export class KeyspacePurger {
 
   async #purgeAll(): Promise<void> {
     const { keyspaces, indexes, purged } = this.#options;
+    await keyspaces.abortStalledRestores();
     await indexes?.settle();
     for (const name of new Set((await keyspaces.deleted()).map((info) => info.name))) {
       if (this.#isClosed) return;

@@ -39,6 +39,7 @@ import type { RequestedStep } from '../operation.ts';
 import type { Transport } from '../transport.ts';
 import type { CallOptions } from './options.ts';
 import { dropPages } from './scan.ts';
+import { leaseOf, WriteFences } from './write-fence.ts';
 import { type KeyspaceRepair, LeaderlessReplicas, type ReplicaState } from './leaderless-replicas.ts';
 import { type StoredRecord, ClusterRecords } from './cluster-records.ts';
 
@@ -109,10 +110,13 @@ const CHANGED: RequestedStep = { kind: OpKind.put, key: KEYSPACE_CHANGES_KEY, va
 export class Keyspaces {
   readonly #transport: Transport;
   readonly #records: ClusterRecords<KeyspaceRecord>;
+  /** @internal */
+  readonly fences: WriteFences;
 
   constructor(transport: Transport) {
     this.#transport = transport;
     this.#records = new ClusterRecords(transport, decodeKeyspaceRecord);
+    this.fences = new WriteFences(transport);
   }
 
   /**
@@ -136,13 +140,48 @@ export class Keyspaces {
   }
 
   /**
+   * Refuses the writes to a keyspace until the staging keyspace has replaced it or is deleted. The caller renews its lease, without
+   * which {@link abortStalledRestores} deletes the staging keyspace. The deadline applies to each step.
+   *
+   * @throws HoldfastError `HF_CONFLICT` when the staging keyspace has been deleted
+   * @internal
+   */
+  async fence(
+    staged: Pick<KeyspaceInfo, 'name' | 'id'>,
+    keyspace: number,
+    options: CallOptions = {},
+  ): Promise<void> {
+    const { record, revision } = await this.#staged(staged, options);
+    // The record comes first, so that every fence is known to whoever deletes its owner.
+    const steps = [putOf({ ...record, fenced: keyspace }), leaseOf(record.id)];
+    if ((await this.#write(record.name, revision, steps, options)) === undefined) throw restoreConflict();
+    await this.fences.change('fence', keyspace, record.id, options);
+  }
+
+  /** Begins the deletion of staging keyspaces that hold a fence without a lease. {@link purge} completes it. @internal */
+  async abortStalledRestores(options: CallOptions = {}): Promise<void> {
+    for (const { record, revision } of await this.#records.list(KEYSPACE_RECORDS, options)) {
+      const { id, state, staging, fenced } = record;
+      if (state !== 'active' || staging !== 'restore' || fenced === undefined) continue;
+      if (!(await this.fences.hasLease(id, options)))
+        await this.#change({ ...record, state: 'deleting' }, revision, options);
+    }
+  }
+
+  async #staged({ name, id }: Pick<KeyspaceInfo, 'name' | 'id'>, options: CallOptions): Promise<Stored> {
+    const stored = await this.#read(name, options);
+    if (stored?.record.id === id && stored.record.state === 'active' && stored.record.staging === 'restore')
+      return stored;
+    throw restoreConflict();
+  }
+
+  /**
    * Gives a staging keyspace its final name. A keyspace with that name is closed in all its ranges first, so that none
    * acknowledges a write after the switch; meanwhile the name is not found. The switch is final after its first step, and whoever
    * completes deletions completes it too.
    *
    * @param replaced the id of the keyspace that has the name; undefined: the name must be free
-   * @param isCurrent asked immediately before the first step: whether the staging keyspace still has all rows that must stay
-   * @throws HoldfastError `HF_CONFLICT` when one of the keyspaces is not the expected one, or the staging keyspace is not current
+   * @throws HoldfastError `HF_CONFLICT` when one of the keyspaces is not the expected one
    * @internal
    */
   async publish(
@@ -150,24 +189,12 @@ export class Keyspaces {
     name: string,
     replaced: number | undefined,
     options: CallOptions = {},
-    isCurrent: () => boolean = () => true,
   ): Promise<void> {
     checkKeyspaceName(name);
-    const staging = await this.#read(staged.name, options);
+    const staging = await this.#staged(staged, options);
     const old = await this.#read(name, options);
-    const conflict = new HoldfastError('HF_CONFLICT', {
-      detail: `the keyspace ${name} or its staging keyspace was changed during the restore`,
-    });
-    const isExpected = old?.record.id === replaced && old?.record.state !== 'deleting' && isCurrent();
-    const { id, state, staging: purpose } = staging?.record ?? {};
-    if (
-      staging === undefined ||
-      id !== staged.id ||
-      state !== 'active' ||
-      purpose !== 'restore' ||
-      !isExpected
-    )
-      throw conflict;
+    const conflict = restoreConflict();
+    if (old?.record.id !== replaced || old?.record.state === 'deleting') throw conflict;
     if (old === undefined) {
       const steps = renaming(staging.record, name);
       if ((await this.#write(name, 0, steps, options, staging)) === undefined) throw conflict;
@@ -321,6 +348,7 @@ export class Keyspaces {
    */
   async #close({ record, revision }: Stored, options: CallOptions): Promise<void> {
     await dropPages(this.#transport, record.id as KeyspaceId, 0, options);
+    if (record.fenced !== undefined) await this.fences.change('unfence', record.fenced, record.id, options);
     // Leaderless replicas have no log in which they could be closed, and would acknowledge writes that are then lost.
     const { replicas = [] } = record.replication === 'raft' ? {} : record.replication;
     await this.#records.spread(
@@ -405,6 +433,12 @@ export class Keyspaces {
   }
 }
 
+function restoreConflict(): HoldfastError {
+  const detail =
+    'the keyspace or its staging keyspace was changed during the restore, so nothing was restored: try again';
+  return new HoldfastError('HF_CONFLICT', { detail });
+}
+
 function putOf(record: KeyspaceRecord): RequestedStep {
   return { kind: OpKind.put, key: keyspaceRecordKey(record.name), value: encodeKeyspaceRecord(record) };
 }
@@ -413,7 +447,7 @@ function putOf(record: KeyspaceRecord): RequestedStep {
 function renaming(staged: KeyspaceRecord, name: string): readonly RequestedStep[] {
   return [
     { kind: OpKind.delete, key: keyspaceRecordKey(staged.name) },
-    putOf({ ...staged, name, staging: undefined }),
+    putOf({ ...staged, name, staging: undefined, fenced: undefined }),
   ];
 }
 

@@ -15,7 +15,6 @@ import {
   arrayOf,
   boolean,
   byteArray,
-  callable,
   integer,
   number,
   object,
@@ -67,8 +66,9 @@ export const KEYSPACES: Signatures<Keyspaces> = {
     name: string,
     replaced: optional(id),
     options: callOptions,
-    isCurrent: optional(callable),
   }),
+  fence: rejects({ staged: anything, keyspace: id, options: callOptions }),
+  abortStalledRestores: rejects({ options: callOptions }),
 };
 
 const ofIndex = rejects({ keyspace: nameOrId, name: unicode, options: callOptions });

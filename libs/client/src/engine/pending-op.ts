@@ -27,6 +27,7 @@ export const KEYSPACE_UNRESOLVED = -1;
 const REPEATABLE: ReadonlySet<OpKind> = new Set([
   OpKind.dropKeyspace,
   OpKind.index,
+  OpKind.fence,
   OpKind.restoreStep,
   OpKind.splitRange,
   OpKind.mergeRange,

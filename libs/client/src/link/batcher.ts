@@ -131,6 +131,9 @@ function encodeOp(builder: DataRequestBuilder, op: PendingOp): void {
     case OpKind.index:
       builder.index(route.rangeId, id, op.clipStart, op.value, op.deadlineMs);
       break;
+    case OpKind.fence:
+      builder.fence(route.rangeId, id, op.clipStart, op.value, op.deadlineMs);
+      break;
     case OpKind.query:
       builder.query(route.rangeId, id, op.clipStart, op.clipEnd, op.value, op);
       break;

@@ -2,7 +2,7 @@ import { createBackup, DirectoryStore, restoreBackup, verifyBackup } from '@hold
 import { SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
 import { type Client, HoldfastError } from '@holdfast/client';
 import { type KeyspaceId, utf8 } from '@holdfast/io';
-import { encodeRestoreRequest, OpKind } from '@holdfast/wire';
+import { OpKind } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
 import { BackupCluster } from '../../testing/backup-cluster.ts';
 import { readRows } from '../../testing/generated-keyspaces.ts';
@@ -153,7 +153,7 @@ describe('overwriting a keyspace', () => {
     });
   });
 
-  it('does not switch after a stall in which its fence has ended', async () => {
+  it('refuses writes during a stall until it is aborted, and does not switch afterwards', async () => {
     const world = new World();
     await world.run(async () => {
       await createUsers(world.client, 8);
@@ -169,8 +169,13 @@ describe('overwriting a keyspace', () => {
       const publish = client.keyspaces.publish.bind(client.keyspaces);
       client.keyspaces.publish = async (...given) => {
         isStalled = true;
-        await world.sleep(35_000);
-        await world.client.keyspace('users').set('late', { mail: 'late@x' });
+        await world.client.keyspaces.abortStalledRestores();
+        await world.sleep(100_000);
+        const write = () => world.client.keyspace('users').set('late', { mail: 'late@x' });
+        await expect(write()).rejects.toMatchObject({ code: 'HF_CONFLICT' });
+        await world.client.keyspaces.abortStalledRestores();
+        await world.client.keyspaces.purge(given[0].name);
+        await write();
         isStalled = false;
         return publish(...given);
       };
@@ -229,34 +234,29 @@ it('restores a key whose replicas have merged more concurrent values than a clie
   });
 });
 
-it('a write fence stays through splits and merges, and ends with its lease', async () => {
+it('a write fence stays through splits and merges until its owner is deleted, and cannot be set again', async () => {
   const world = new World();
   await world.run(async () => {
-    const { client } = world;
-    const range = client.cluster.ranges().at(-2)?.id;
-    const value = encodeRestoreRequest({
-      step: 'fence',
-      revision: 0,
-      fence: { keyspace: 1, leaseMs: 60_000 },
-    });
-    await client.execute({
-      kind: OpKind.restoreStep,
-      keyspace: 0 as KeyspaceId,
-      key: utf8(''),
-      range,
-      value,
-    });
+    const { keyspaces, cluster } = world.client;
+    const staged = await keyspaces.stage('staged', {}, 'restore');
+    const outdated = world.connect(2);
+    await outdated.keyspace('default').get('a');
+    await cluster.split('default', 'u');
+    await outdated.keyspaces.fence(staged, 1);
     const write = (key: string): Promise<string> =>
-      client
+      world.client
         .keyspace('default')
         .set(key, 1)
         .then(() => 'accepted', codeOf);
-    expect([await write('m'), await write('t')]).toEqual(['accepted', 'HF_CONFLICT']);
-    await client.cluster.split('default', 'w');
-    await client.cluster.merge('default', 's');
-    expect([await write('t'), await write('x')]).toEqual(['HF_CONFLICT', 'HF_CONFLICT']);
-    await world.sleep(60_000);
-    expect([await write('t'), await write('x')]).toEqual(['accepted', 'accepted']);
+    const writeAll = async (): Promise<ReadonlySet<string>> =>
+      new Set(await Promise.all(['a', 'm', 't', 'v', 'x'].map(write)));
+    await cluster.split('default', 'w');
+    await cluster.merge('default', 's');
+    await world.sleep(100_000);
+    expect(await writeAll()).toEqual(new Set(['HF_CONFLICT']));
+    await keyspaces.delete('staged');
+    await outdated.keyspaces.fences.change('fence', 1, staged.id, {});
+    expect(await writeAll()).toEqual(new Set(['accepted']));
   });
 });
 

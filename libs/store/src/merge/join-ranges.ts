@@ -25,7 +25,7 @@ export function joinRanges(
     absorbed: (left.absorbed ?? 0) + (right.absorbed ?? 0) + less,
     confRevision: Math.max(left.confRevision, right.confRevision),
     closed: left.closed.union(right.closed),
-    fences: joinFences(left.fences, right.fences, revision),
+    fences: joinFences([left, right], left.closed.union(right.closed)),
     merging: undefined,
     ...originsAfterMerge(left, right, indexes, revision),
   };

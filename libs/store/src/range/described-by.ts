@@ -1,4 +1,5 @@
-import { readRestoreRequest, type RestoreRequest } from '@holdfast/wire';
+import { isWithin } from '@holdfast/io';
+import { isFenceStep, readRestoreRequest, type RestoreRequest } from '@holdfast/wire';
 import type { CommandReader } from '../command/command-reader.ts';
 import { MutationKind, SPLIT_VERSION } from '../command/command.ts';
 import {
@@ -12,11 +13,10 @@ import { mergedBy } from '../merge/merged-by.ts';
 import { decodeMergeStep } from '../merge/merging.ts';
 import { rightHalf, splitBy } from '../split/halves.ts';
 import { decodeSplitStep } from '../split/splitting.ts';
-import { REVISIONS_PER_MS } from '../time/hybrid-clock.ts';
 import type { AppliedMark } from './applied-mark.ts';
 import { ClosedKeyspaces } from './closed-keyspaces.ts';
 import { type RangeDescriptor, rangeCovers } from './descriptor.ts';
-import { withFence } from './write-fence.ts';
+import { undecidedFences, withoutFence } from './write-fence.ts';
 
 /**
  * Whether the range may have been split between the proposal of a command and its place in the log. Only then are the
@@ -53,7 +53,11 @@ export function describedBy(
   }
   const restoring = command.onlyOp(MutationKind.restoreStep);
   if (restoring !== undefined) {
-    return restoredBy(readRestoreRequest(restoring.value), descriptor, restoring.revision);
+    const request = readRestoreRequest(restoring.value);
+    if (!isFenceStep(request.step)) return restoredBy(request, descriptor);
+    return isWithin(descriptor, restoring.key)
+      ? fencedBy(request, restoring.keyspace, descriptor)
+      : undefined;
   }
   const splitting = command.onlyOp(MutationKind.split);
   if (splitting !== undefined) return splitBy(descriptor, splitting.key, decodeSplitStep(splitting.value));
@@ -68,6 +72,7 @@ export function describedBy(
   return {
     ...descriptor,
     closed: closed.with(dropped),
+    fences: undecidedFences(descriptor.fences, closed.with(dropped)),
     indexes: dropIndexesOf(descriptor.indexes, dropped),
   };
 }
@@ -82,11 +87,7 @@ export function createdBy(command: CommandReader, descriptor: RangeDescriptor): 
 }
 
 /** Ignores steps in the wrong order. */
-function restoredBy(
-  { step, fence }: RestoreRequest,
-  descriptor: RangeDescriptor,
-  revision: number,
-): RangeDescriptor | undefined {
+function restoredBy({ step }: RestoreRequest, descriptor: RangeDescriptor): RangeDescriptor | undefined {
   const { restoring } = descriptor;
   switch (step) {
     case 'begin':
@@ -103,13 +104,24 @@ function restoredBy(
     case 'end':
       if (restoring === undefined) return undefined;
       return { ...descriptor, restoring: undefined, indexes: withoutClaims(descriptor.indexes) };
-    case 'fence': {
-      if (fence === undefined) return undefined;
-      const until = revision + fence.leaseMs * REVISIONS_PER_MS;
-      return {
-        ...descriptor,
-        fences: withFence(descriptor.fences, { keyspace: fence.keyspace, until }, revision),
-      };
-    }
+    case 'fence':
+    case 'unfence':
+      return undefined;
   }
+}
+
+function fencedBy(
+  { step, owner = 0 }: RestoreRequest,
+  keyspace: number,
+  descriptor: RangeDescriptor,
+): RangeDescriptor {
+  const fence = { keyspace, owner };
+  const others = withoutFence(descriptor.fences, fence);
+  const closes = step === 'unfence' && owner !== 0 && !descriptor.closed.has(owner);
+  const closed = closes ? descriptor.closed.with(owner) : descriptor.closed;
+  return {
+    ...descriptor,
+    closed,
+    fences: undecidedFences(step === 'fence' ? [...others, fence] : others, closed),
+  };
 }

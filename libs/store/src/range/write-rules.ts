@@ -44,7 +44,7 @@ export class WriteRules {
     const refusal = this.#refusal(keyspace, key);
     if (refusal !== undefined) return refusal;
     const fences = this.#descriptor?.fences;
-    if (fences !== undefined && isFenced(fences, keyspace, command.revision)) return 'restoring';
+    if (fences !== undefined && isFenced(fences, keyspace)) return 'restoring';
     const { held } = this.#locks;
     return held.size > 0 && held.holderOf(key) !== undefined ? 'locked' : undefined;
   }
@@ -114,11 +114,11 @@ export class WriteRules {
   }
 
   /** Checks and reads pass a fence, because the build of a unique index consists of them. */
-  #isFenced({ revision, success, failure }: Unit): boolean {
+  #isFenced({ success, failure }: Unit): boolean {
     const fences = this.#descriptor?.fences;
     if (fences === undefined) return false;
     return [...success, ...failure].some(
-      ({ kind, key }) => kind !== MutationKind.get && isFenced(fences, keyspaceOf(key), revision),
+      ({ kind, key }) => kind !== MutationKind.get && isFenced(fences, keyspaceOf(key)),
     );
   }
 

@@ -31,6 +31,7 @@ export function blockerOfWrite(reader: DataRequestReader, op: number, replica: R
       });
     case OpKind.dropKeyspace:
     case OpKind.index:
+    case OpKind.fence:
     case OpKind.restoreStep:
     case OpKind.splitRange:
     case OpKind.mergeRange:

@@ -95,6 +95,7 @@ const KINDS: Readonly<Partial<Record<number, WriteKind>>> = {
   [OpKind.deleteRange]: { frees: always, propose: proposeDeletion, answer: counted },
   [OpKind.dropKeyspace]: { frees: never, propose: proposeDrop, answer: counted },
   [OpKind.index]: { frees: never, propose: proposeIndexChange, answer: counted },
+  [OpKind.fence]: { frees: never, propose: proposeRestoreStep, answer: counted },
   [OpKind.restoreStep]: { frees: never, propose: proposeRestoreStep, answer: counted },
   [OpKind.restoreRows]: { frees: never, propose: proposeRestoredRows, answer: counted },
   [OpKind.splitRange]: { frees: never, propose: requestSplit, answer: written },

@@ -1,5 +1,12 @@
 import { concatBytes, EMPTY_BYTES } from '@holdfast/io';
-import { ProtocolError, readRestoreRequest, RestoreFlag, StoredRowsReader } from '@holdfast/wire';
+import {
+  isFenceStep,
+  OpKind,
+  ProtocolError,
+  readRestoreRequest,
+  RestoreFlag,
+  StoredRowsReader,
+} from '@holdfast/wire';
 import { MutationKind } from '../command/command.ts';
 import { META_RANGE } from '../membership/bootstrap.ts';
 import { rangeContains } from '../range/descriptor.ts';
@@ -28,9 +35,10 @@ export function proposeRestoreStep(
   replica: Replica,
   waiter: WriteWaiter,
 ): void {
-  const value = call.reader.value(op);
+  const { reader } = call;
+  const value = reader.value(op);
   const request = attempt(() => readRestoreRequest(value));
-  if (request === undefined) {
+  if (request === undefined || isFenceStep(request.step) !== (reader.kind(op) === OpKind.fence)) {
     call.refuse(op, 'HF_BAD_REQUEST', { detail: 'not a step of a restore' });
   } else if (replica.id === META_RANGE) {
     call.refuse(op, 'HF_BAD_REQUEST', { detail: 'records of the cluster itself cannot be restored' });
@@ -40,7 +48,9 @@ export function proposeRestoreStep(
     call.refuse(op, 'HF_BAD_REQUEST', { detail: 'the revisions of the backup are more than a year ahead' });
   } else {
     writes.observe(request.revision);
-    replica.mutation(waiter, op, 1, true).write(MutationKind.restoreStep, 0, EMPTY_BYTES, value);
+    replica
+      .mutation(waiter, op, 1, true)
+      .write(MutationKind.restoreStep, reader.keyspaceId(op), reader.key(op), value);
     writes.wake(replica);
   }
 }

@@ -1,9 +1,15 @@
 import { concatBytes } from '@holdfast/io';
-import { readRestoreRequest, RESTORE_STATES, RestoreFlag, StoredRowsReader } from '@holdfast/wire';
+import {
+  isFenceStep,
+  readRestoreRequest,
+  RESTORE_STATES,
+  RestoreFlag,
+  StoredRowsReader,
+} from '@holdfast/wire';
 import type { CommandOverlay } from '../command/command-overlay.ts';
 import type { CommandReader } from '../command/command-reader.ts';
 import type { MutationSink } from '../command/mutation-sink.ts';
-import { APPLIED, type MutationOutcome } from '../command/outcome.ts';
+import { APPLIED, type MutationOutcome, refused } from '../command/outcome.ts';
 import type { Unit } from '../command/unit.ts';
 import {
   type AppliedMark,
@@ -12,6 +18,7 @@ import {
   encodeAppliedMark,
 } from '../range/applied-mark.ts';
 import { encodeDescriptor, type RangeDescriptor } from '../range/descriptor.ts';
+import { keyBehind } from '../range/deletions.ts';
 import type { RangeState } from '../range/range-state.ts';
 import { localKeys } from '../tree-keys.ts';
 import type { RestoredRows } from './restored-rows.ts';
@@ -56,7 +63,9 @@ export async function applyRestoreStep(
     tree.setHorizon(revision);
     rows.tap?.replaced(mark.revision);
   }
-  sink?.settled(op, { ...APPLIED, revision, counter });
+  if (!isFenceStep(step)) sink?.settled(op, { ...APPLIED, revision, counter });
+  else if (descriptor === undefined) sink?.settled(op, refused('moved', 0));
+  else sink?.settled(op, { ...APPLIED, revision, payload: keyBehind(command.keyspace, descriptor.end) });
 }
 
 /** Writes rows of a backup. The only op of its command, so the tree has everything before it. */

@@ -176,7 +176,7 @@ class RestoreRun {
       for (const record of records) {
         if (record.id < (this.#from?.keyspace ?? 0)) continue;
         const after = this.#from?.keyspace === record.id ? bytesOf(this.#from.key) : undefined;
-        await writeRows(this.#world, this.#selection(record, EMPTY_BYTES), record, {
+        await writeRows(this.#world, await this.#selection(record, EMPTY_BYTES), record, {
           signal,
           flags: RestoreFlag.keepRevisions,
           after,
@@ -204,7 +204,7 @@ class RestoreRun {
       const detail = `the backup has no keyspace ${keyspace} at ${momentOf(this.#revision)}`;
       throw new HoldfastError('HF_KEYSPACE_NOT_FOUND', { detail });
     }
-    const selection = this.#selection(source, utf8(prefix));
+    const selection = await this.#selection(source, utf8(prefix));
     const target = await this.#target(to);
     if (target === undefined) return this.#staged(selection, to, undefined, mode, system);
     const isResumed = this.#from?.into === target.id;
@@ -326,26 +326,32 @@ class RestoreRun {
     return systemRowsAt(this.#world, this.#chain, this.#revision, this.#options.signal);
   }
 
-  /** The log has no rows of leaderless keyspaces. */
-  #checkLeaderless({ name, replication, replacedAt = 0 }: KeyspaceRecord): void {
+  /** The keyspace whose rows are restored. The log has no rows of leaderless keyspaces, so they get those of the last backup. */
+  async #sourceOf(keyspace: KeyspaceRecord): Promise<KeyspaceRecord> {
+    const { name, replication, replacedAt = 0 } = keyspace;
     const { id, revision } = lastBackupOf(this.#chain);
-    if (replication === 'raft' || revision >= this.#revision) return;
-    const { part, onWarning } = this.#options;
-    if (replacedAt <= revision) {
+    if (replication === 'raft' || revision >= this.#revision) return keyspace;
+    const { part, signal, onWarning } = this.#options;
+    const earlier =
+      replacedAt <= revision
+        ? [keyspace]
+        : (await systemRowsAt(this.#world, this.#chain, revision, signal)).keyspaces;
+    const source = earlier.find((other) => other.name === name && valuesOf(other) === valuesOf(keyspace));
+    if (source !== undefined && source.replication !== 'raft') {
       onWarning?.(`The leaderless keyspace ${name} gets only the rows that it had in ${id}.`);
-      return;
+      return source;
     }
-    const detail = `the leaderless keyspace ${name} was replaced after ${id}, so no backup has its rows`;
+    const detail = `the leaderless keyspace ${name} was created after ${id}, so no backup has its rows`;
     if (part !== undefined) throw new HoldfastError('HF_NOT_FOUND', { detail });
     onWarning?.(`A keyspace stays empty: ${detail}.`);
+    return keyspace;
   }
 
-  #selection(keyspace: KeyspaceRecord, prefix: Uint8Array): BackedUpRows {
-    this.#checkLeaderless(keyspace);
+  async #selection(keyspace: KeyspaceRecord, prefix: Uint8Array): Promise<BackedUpRows> {
     return {
       chain: this.#chain,
       revision: this.#revision,
-      keyspace,
+      keyspace: await this.#sourceOf(keyspace),
       prefix,
       nowMs: this.#world.clock.wallMs(),
     };
@@ -401,8 +407,12 @@ function checkTarget(source: KeyspaceRecord, target: KeyspaceInfo, mode: Restore
     const detail = `the values of ${name} are ${valuesOf(target)}, those of the backup are ${valuesOf(source)}`;
     throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
   }
-  if (mode !== 'rollback') return;
   const isStrong = target.replication === 'raft';
+  if (mode === 'add' && !isStrong) {
+    const detail = `${name} is leaderless, so a restored row would replace a concurrent write: overwrite its rows, or restore into a new keyspace`;
+    throw new HoldfastError('HF_UNSUPPORTED', { detail });
+  }
+  if (mode !== 'rollback') return;
   if (prefix === '' && isStrong !== (source.replication === 'raft')) {
     const detail = `a rollback cannot change ${name} from a strong to a leaderless keyspace, or back`;
     throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });

@@ -7,6 +7,7 @@ import { infoOf, type Manifest, type PartRecord } from './format/manifest.ts';
 import { rowsOfPart } from './format/row-stream.ts';
 import { lastBackupOf } from './format/segment-id.ts';
 import { MissingObjectError } from './objects/object-store.ts';
+import { checkObject } from './repository/catalog.ts';
 import { type BackupChoice, useBackup } from './repository/use-backup.ts';
 import type { BackupWorld, TaskOptions } from './task.ts';
 
@@ -89,25 +90,6 @@ async function verifyChain(
     ms: world.clock.monotonicMs() - sinceMs,
     restoreMs: restored?.restoreMs,
   };
-}
-
-async function checkObject(
-  { objects, codec }: BackupWorld,
-  part: PartRecord,
-  signal: TaskOptions['signal'],
-): Promise<void> {
-  const hash = codec.hash();
-  let length = 0;
-  for await (const chunk of objects.get(part.name, undefined, signal)) {
-    hash.update(chunk);
-    length += chunk.length;
-  }
-  if (length !== part.bytes) {
-    throw new DamagedObjectError(part.name, `it has ${length} bytes instead of ${part.bytes}`);
-  }
-  if (hash.digest() !== part.sha256) {
-    throw new DamagedObjectError(part.name, 'its checksum is not that of the manifest');
-  }
 }
 
 /** @param last last key of the previous part of the keyspace @returns the last key */

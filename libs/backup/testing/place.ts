@@ -32,7 +32,11 @@ export class Place {
     const id = await this.part(createdAtMs);
     const after = base === undefined ? 0 : revisionAt(beginOf(base) ?? 0);
     const sizes = { rows: 1, bytes: 4, storedBytes: 4 };
-    const parts = [{ name: `${partsOf(id)}1-1-000000`, bytes: 4, sha256: '', rows: 1, rowBytes: 4 }];
+    const hash = this.world.codec.hash();
+    hash.update(new TextEncoder().encode('rows'));
+    const parts = [
+      { name: `${partsOf(id)}1-1-000000`, bytes: 4, sha256: hash.digest(), rows: 1, rowBytes: 4 },
+    ];
     const made = {
       id,
       createdAtMs,

@@ -142,7 +142,7 @@ export function addBackupCommands(program: Command, output: Output): void {
   backups
     .command('delete')
     .argument('<place>', PLACE)
-    .argument('<ids...>', 'the backups to delete, with every increment that builds on them')
+    .argument('<ids...>', 'the backups to delete; name every increment that builds on them too')
     .description('delete backups by name, also damaged ones and those of other clusters; needs no cluster')
     .action((place: string, ids: readonly string[]) =>
       withPlace(place, async (objects) => {

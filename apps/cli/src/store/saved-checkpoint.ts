@@ -25,7 +25,10 @@ export class SavedCheckpoint {
   async read(signal: AbortSignal): Promise<Json> {
     const { objects, cipher } = this.#world;
     const stored = await readObject(objects, this.#name, BYTES_MAX, signal);
-    if (stored === undefined) throw new UsageError(`no ${this.#what} of this cluster was interrupted here`);
+    if (stored === undefined)
+      throw new UsageError(
+        `no ${this.#what} of this cluster has saved its progress here: to begin again, omit --resume`,
+      );
     const bytes = cipher === undefined ? stored : cipher.open(stored, this.#name);
     try {
       const checkpoint = JSON.parse((bytes && decodeUtf8(bytes)) ?? '') as Json;

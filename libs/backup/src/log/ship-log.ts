@@ -20,9 +20,8 @@ import { listSegments, pickMerge, reach, withoutCovered } from './segments.ts';
 const INTERVAL_MS = 5000;
 /** The nodes keep the changes that are not shipped for this long, like the GC safepoint of TiKV's log backup. */
 const OUTAGE_MS_MAX = 6 * 60 * 60_000;
-/** After so many segments, the repository is checked again for a backup from which the log leads to the present. */
-const SEGMENTS_PER_CHECK = 120;
-const SEGMENTS_PER_MERGE = 12;
+/** After so many segments, the repository is checked again for a backup from which the log leads to the present, and segments are merged. */
+const SEGMENTS_PER_CHECK = 12;
 const HOLD_NAME = 'log';
 
 export interface ShipLogOptions extends Pick<TaskOptions, 'onWarning'> {
@@ -81,7 +80,7 @@ class LogRun {
         await writeObject(world.objects, manifestName(segment.id), encodeManifest(manifest, world), signal);
         after = revision;
         await onShipped?.(timeOf(revision));
-        if (count % SEGMENTS_PER_MERGE === 0) this.#startMerging(identity);
+        if (count === 0) this.#startMerging(identity);
         await pauseUnlessAborted(world.clock, INTERVAL_MS, signal);
       }
     } finally {

@@ -2,7 +2,7 @@ import type { AbortSignalLike } from '@holdfast/client';
 import type { BackupInfo } from '../backup-info.ts';
 import { PARTS } from '../format/backup-id.ts';
 import { DamagedObjectError } from '../format/damaged-object-error.ts';
-import { infoOf, type Manifest, manifestName } from '../format/manifest.ts';
+import { infoOf, type Manifest, manifestName, type PartRecord } from '../format/manifest.ts';
 import { brokenLink, findManifest, type ManifestSource } from '../format/read-manifests.ts';
 import { isSegment, LOG_PARTS } from '../format/segment-id.ts';
 import { listNames, listSizes } from '../objects/whole-objects.ts';
@@ -105,5 +105,25 @@ export async function requireParts(
   for (const manifest of manifests) {
     const damage = missingPart(manifest, isSegment(manifest) ? logSizes : sizes);
     if (damage !== undefined) throw damage;
+  }
+}
+
+/** Reads a part, and compares it with its checksum. It needs no key. @throws DamagedObjectError, MissingObjectError */
+export async function checkObject(
+  { objects, codec }: Source,
+  part: PartRecord,
+  signal: AbortSignalLike | undefined,
+): Promise<void> {
+  const hash = codec.hash();
+  let length = 0;
+  for await (const chunk of objects.get(part.name, undefined, signal)) {
+    hash.update(chunk);
+    length += chunk.length;
+  }
+  if (length !== part.bytes) {
+    throw new DamagedObjectError(part.name, `it has ${length} bytes instead of ${part.bytes}`);
+  }
+  if (hash.digest() !== part.sha256) {
+    throw new DamagedObjectError(part.name, 'its checksum is not that of the manifest');
   }
 }

@@ -4,6 +4,7 @@ import { DamagedObjectError } from '../format/damaged-object-error.ts';
 import { infoOf, type Manifest } from '../format/manifest.ts';
 import { momentOf } from '../format/moment.ts';
 import { readChain, readManifest } from '../format/read-manifests.ts';
+import { LOG, segmentsOf } from '../format/segment-id.ts';
 import { continuation, listSegments, reach } from '../log/segments.ts';
 import type { BackupWorld, ChosenBackup, TaskOptions } from '../task.ts';
 import { readCatalog, requireParts } from './catalog.ts';
@@ -52,7 +53,11 @@ export async function useBackup<T>(
   work: (open: OpenBackup) => Promise<T>,
 ): Promise<T> {
   for (let choices = 1; ; choices++) {
-    const ids = await choose(world, wanted);
+    // A listing of the log can miss segments that are being merged.
+    const ids = await choose(world, wanted).catch((error: unknown) => {
+      if (error instanceof DamagedObjectError) return choose(world, wanted);
+      throw error;
+    });
     const lock = await tryLock(world, ids, wanted);
     try {
       let open: OpenBackup;
@@ -76,7 +81,7 @@ export async function useBackup<T>(
 
 /** The id of a backup, and those of the segments that continue it. */
 async function choose(world: BackupWorld, wanted: Wanted): Promise<readonly string[]> {
-  const { backup, fromCluster, revision, isNew = false, signal, onWarning } = wanted;
+  const { backup, fromCluster, revision, isNew = false, signal } = wanted;
   const { objects } = world;
   if (backup !== undefined) {
     if (revision === undefined) return [backup];
@@ -93,7 +98,8 @@ async function choose(world: BackupWorld, wanted: Wanted): Promise<readonly stri
     revision === undefined ? latestBackup(catalog, chooser) : backupAt(catalog, chooser, revision, log);
   const end = reach(log, chosen.revision);
   if (revision === undefined && log.some((segment) => segment.revision > end)) {
-    onWarning?.(`The log has a gap after ${momentOf(end)}, so its later changes cannot be restored.`);
+    const problem = `it has a gap after ${momentOf(end)}. Its later changes cannot be restored: name a moment before that, or a backup`;
+    throw new DamagedObjectError(LOG + segmentsOf(chosen.identity), problem);
   }
   return [chosen.id, ...continuation(log, chosen.revision, revision).map(({ id }) => id)];
 }

@@ -2,10 +2,13 @@ import type { AbortSignalLike } from '@holdfast/client';
 import { HoldfastError } from '@holdfast/wire';
 import type { BackupInfo } from '../backup-info.ts';
 import { backupOfPart, beginOf, PARTS, partsOf } from '../format/backup-id.ts';
+import { DamagedObjectError } from '../format/damaged-object-error.ts';
 import { manifestName } from '../format/manifest.ts';
+import { findManifest } from '../format/read-manifests.ts';
 import { removeSegments } from '../log/remove-segments.ts';
+import { MissingObjectError } from '../objects/object-store.ts';
 import { listNames } from '../objects/whole-objects.ts';
-import { type Catalog, readCatalog } from '../repository/catalog.ts';
+import { type Catalog, type CatalogEntry, checkObject, readCatalog } from '../repository/catalog.ts';
 import { readLocks, type Repository, RepositoryLock } from '../repository/lock.ts';
 import type { TaskOptions } from '../task.ts';
 import { keptBackups, type KeepRules } from './kept-backups.ts';
@@ -24,7 +27,7 @@ export interface RemovedBackups {
  * task can be interrupted at any time: no remaining backup lacks a part or a base.
  *
  * @param made the backup that was just made, which stays. It gives the cluster and the current time
- * @throws DamagedObjectError for a manifest that cannot be read: nothing is removed then
+ * @throws DamagedObjectError for a manifest that cannot be read, and for a wrong checksum in the newest backup: nothing is removed then
  */
 export async function removeBackups(
   repository: Repository,
@@ -44,12 +47,43 @@ export async function removeBackups(
   const expired = sound.map(({ id }) => id).filter((id) => !kept.has(id) && id !== made.id);
   const abandoned = await abandonedBefore(repository, catalog, made.createdAtMs - UNFINISHED_MS_MAX, signal);
   const unneeded = withoutBases(catalog, new Set([...expired, ...abandoned]));
+  if (expired.some((id) => unneeded.has(id)) && !(await checkNewest(repository, sound, signal))) {
+    onWarning?.('Nothing was deleted, because the newest backup was deleted by another command meanwhile.');
+    return { removed: [] };
+  }
   const removed = await deleteUnused(repository, catalog, unneeded, signal);
   for (const id of expired) {
     if (unneeded.has(id) && !removed.includes(id)) onWarning?.(`${id} is in use and was not deleted.`);
   }
   await trimLog(repository, catalog, made.identity, removed, signal);
   return { removed: removed.filter((id) => !abandoned.has(id)) };
+}
+
+/**
+ * Reads the newest backup and its bases before older ones are given up for it. A listing does not show damage that keeps the size.
+ *
+ * @returns false when one of its objects is gone
+ * @throws DamagedObjectError
+ */
+async function checkNewest(
+  repository: Repository,
+  entries: readonly CatalogEntry[],
+  signal: AbortSignalLike | undefined,
+): Promise<boolean> {
+  try {
+    for (let id = entries.at(-1)?.id; id !== undefined;) {
+      const manifest = await findManifest(repository, id, signal);
+      if (manifest === undefined) return false;
+      for (const part of manifest.parts) await checkObject(repository, part, signal);
+      id = manifest.base;
+    }
+    return true;
+  } catch (error) {
+    if (error instanceof MissingObjectError) return false;
+    if (!(error instanceof DamagedObjectError)) throw error;
+    const advice = 'The newest backup needs it, so no older one was deleted: make a full backup';
+    throw new DamagedObjectError(error.object, `${error.problem}. ${advice}`);
+  }
 }
 
 /**

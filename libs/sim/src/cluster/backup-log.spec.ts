@@ -107,6 +107,7 @@ it('restores no moment after a lost segment, and repairs the log with a full bac
   await expect(cluster.run(cluster.expectRestores({ atMs: moments[2] }))).rejects.toMatchObject({
     code: 'HF_NOT_FOUND',
   });
+  await expect(cluster.run(verifyBackup(cluster.world))).rejects.toThrow('has a gap after');
   const second = startLog(cluster);
   await second.caughtUp();
   expect(second.warnings).toEqual([expect.stringContaining('begins with a full backup')]);
@@ -114,4 +115,21 @@ it('restores no moment after a lost segment, and repairs the log with a full bac
   await second.caughtUp();
   await cluster.run(cluster.expectRestores({ atMs }));
   await second.stop();
+});
+
+it('gives a leaderless keyspace that was rolled back since the last backup the rows of that backup', async () => {
+  const cluster = forgetful();
+  const { client, world } = cluster;
+  await cluster.run(client.keyspaces.create('carts', { replication: { mode: 'async', factor: 1 } }));
+  await cluster.run(client.keyspace('carts').set('1', 'tea'));
+  const log = startLog(cluster);
+  await log.caughtUp();
+  const part = { keyspace: 'carts', prefix: '2' };
+  await expect(cluster.run(restoreBackup(world, { part }))).rejects.toMatchObject({ code: 'HF_UNSUPPORTED' });
+  await cluster.run(restoreBackup(world, { part: { keyspace: 'carts' }, rollback: true }));
+  const [atMs] = await work(cluster, 1, 100);
+  await log.caughtUp();
+  await cluster.run(restoreBackup(world, { atMs, part: { keyspace: 'carts', to: 'copy' } }));
+  expect((await cluster.run(client.keyspace('copy').get('1')))?.value).toBe('tea');
+  await log.stop();
 });

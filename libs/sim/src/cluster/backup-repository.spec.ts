@@ -52,6 +52,16 @@ async function increment(cluster: RepositoryCluster, world = cluster.world) {
 }
 
 describe('retention', () => {
+  it('deletes nothing when a base of the newest backup has a wrong checksum', async () => {
+    const [cluster, first] = await withBackup();
+    const second = await cluster.run(createBackup(cluster.world));
+    const [, part] = [...cluster.bucket].find(([name]) => name.startsWith(`parts/${second.id}`))!;
+    part[part.length >> 1] ^= 1;
+    const removing = removeBackups(cluster.world, await increment(cluster), { last: 1 });
+    await expect(cluster.run(removing)).rejects.toThrow('no older one was deleted');
+    await cluster.run(cluster.expectRestores({ backup: first.id }));
+  });
+
   it('keeps the base of a running increment, and later increments extend the new full backup', async () => {
     const [cluster, first] = await withBackup();
     const process = cluster.process();

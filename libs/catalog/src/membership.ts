@@ -30,6 +30,8 @@ export interface Membership {
    * Absent: formats before version 3.
    */
   readonly formats?: number;
+  /** The revision of the last recovery from the loss of a majority. Writes before it may have been lost. */
+  readonly recoveredAt?: number;
 }
 
 export interface MemberRecord {
@@ -99,6 +101,7 @@ export function decodeMembership(bytes: Uint8Array): Membership {
       ranges: json.ranges.map(rangeId),
       ...(json.replicas !== undefined && { replicas: json.replicas }),
       ...(json.formats !== undefined && { formats: json.formats }),
+      ...(json.recoveredAt !== undefined && { recoveredAt: json.recoveredAt }),
     };
   } catch (cause) {
     throw new HoldfastError('HF_CORRUPTION', {

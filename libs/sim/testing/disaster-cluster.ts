@@ -96,6 +96,12 @@ export class DisasterCluster extends CalmCluster {
     });
   }
 
+  /** The epoch in the directory of a running node. */
+  async epochOf(id: number): Promise<number> {
+    const bytes = await this.within(readWholeFile(this.#machine(id).disk, `${DIRECTORY}/identity.json`));
+    return (JSON.parse(Buffer.from(bytes).toString()) as { readonly epoch: number }).epoch;
+  }
+
   /** Replaces the disk of a stopped node by a {@link snapshot}. */
   async revert(id: number, files: ReadonlyMap<string, Uint8Array>): Promise<void> {
     this.#machine(id).replaceDisk();

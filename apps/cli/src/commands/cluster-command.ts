@@ -120,16 +120,25 @@ async function lossesOf(keyspaces: Keyspaces, removed: readonly NodeId[]): Promi
 }
 
 async function seeThrough(nodes: Cluster, options: ChangeOptions, output: Output): Promise<void> {
-  if (options.wait > 0) await nodes.settled(options.wait);
-  show(await nodes.status(), options, output);
+  try {
+    if (options.wait > 0) await nodes.settled(options.wait);
+    show(await nodes.status(), options, output);
+  } catch (error) {
+    if (!(error instanceof HoldfastError)) throw error;
+    const detail = `the change is recorded, and continues by itself: ${error.detail ?? error.message}`;
+    throw new HoldfastError(error.code, { outcome: 'unknown', detail, cause: error });
+  }
 }
 
 function show(status: ClusterStatus, { json }: ConnectionOptions, output: Output): void {
   if (json === true) output.json({ members: status.members });
   else output.line(members(status));
   if (status.lacksMajority === true) {
-    output.note('no majority of the nodes answers: writes wait, and the list can be old');
+    output.note('range 1, which has the records of the cluster, does not answer: the list can be old');
   }
+  const unled = status.ranges.filter(({ leader }) => leader === 0).map(({ id: range }) => range);
+  if (unled.length > 0)
+    output.note(`no leader was found for these ranges, so their writes wait: ${unled.join(', ')}`);
   if (status.formats < PROTOCOL_VERSION_MAX) {
     output.note('the upgrade is not finalized: new features wait for `holdfast cluster finalize`');
   }

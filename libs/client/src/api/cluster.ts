@@ -275,7 +275,10 @@ export class Cluster {
       if (under.length === 0) return;
       if (this.#clock.monotonicMs() > deadlineMs) {
         const detail = under.map(({ id, state }) => `node ${id} is ${state}`).join(', ');
-        throw new HoldfastError('HF_TIMEOUT', { detail: `the change has not finished: ${detail}` });
+        throw new HoldfastError('HF_TIMEOUT', {
+          outcome: 'unknown',
+          detail: `the change has not finished: ${detail}`,
+        });
       }
       await new Promise<void>((resolve) => {
         this.#clock.schedule(POLL_MS, resolve);

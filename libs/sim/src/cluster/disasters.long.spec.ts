@@ -72,6 +72,51 @@ describe('a recovery from the loss of a majority', () => {
     expect(await values(world, client)).toEqual([2, 2, 2, 2]);
   });
 
+  it('ends the watches and revisions from before it, because they can have lost writes', async () => {
+    const world = await startWithRows(3);
+    const rows = world.client().keyspace('default');
+    world.powerOff(3);
+    const { revision } = await world.within(rows.set('ant', 'lost'));
+    const watching = collect(rows.watch({ prefix: 'ant', from: revision })).catch((error: unknown) => error);
+    await world.pass(1_000);
+    world.powerOff(1, 2);
+    await world.pass(1_000);
+    await world.recover(3);
+    await world.startNodes([3]);
+    expect(await world.within(watching, 60_000)).toMatchObject({ code: 'HF_COMPACTED' });
+    await expect(world.within(rows.get('ant', { revision }))).rejects.toMatchObject({ code: 'HF_COMPACTED' });
+    const changes = rows.watch({ prefix: 'ant' })[Symbol.asyncIterator]();
+    const next = changes.next();
+    await world.pass(3_000);
+    await world.within(rows.set('ant', 'new'));
+    expect(await world.within(next)).toMatchObject({ value: { value: 'new' } });
+  });
+
+  it('rejects an old member that the survivor has never known, even if it is added', async () => {
+    const world = await startWithRows(3);
+    const add = { add: [{ id: nodeId(4), address: addressOf(4) }] };
+    world.powerOff(3);
+    await world.startNodes([4]);
+    await world.within(world.client().cluster.change(add));
+    await world.pass(10_000);
+    await write(world, world.client(), 2);
+    world.powerOff(1, 2, 4);
+    await world.recover(3);
+    await world.startNodes([3]);
+    const client = world.client();
+    expect(await memberIds(world, client)).toEqual([3]);
+    await world.within(client.cluster.change(add));
+    await world.startNodes([4]);
+    await world.pass(10_000);
+    expect(world.nodes.get(4)?.state).not.toBe('serving');
+    expect(world.errors.get(3)).toBeUndefined();
+    expect(await world.within(client.cluster.members())).toMatchObject([
+      { state: 'voter' },
+      { state: 'joining' },
+    ]);
+    expect(await values(world, client)).toEqual([1, 1, 1, 1]);
+  });
+
   it('takes each range from the survivor that is further ahead', async () => {
     const world = new DisasterCluster(5);
     await world.startNodes();
@@ -180,6 +225,19 @@ describe('a disk that is reverted to a snapshot', () => {
     world.powerOff(1, 2);
     await world.startNodes([2]);
     expect(world.errors.get(2)).toMatchObject({ code: 'HF_NODE_DISK_STALE' });
+  });
+
+  it('has an older epoch also when the node has only taken leaderless writes since', async () => {
+    const world = await startWithRows(3);
+    const client = world.client();
+    await world.within(
+      client.keyspaces.create('hits', { replication: { mode: 'async', values: 'counter', write: 3 } }),
+    );
+    await world.pass(30_000);
+    const before = await world.epochOf(2);
+    await world.within(client.keyspace('hits').increment('k'));
+    await world.pass(7_000);
+    expect(await world.epochOf(2)).toBeGreaterThan(before);
   });
 });
 

@@ -22,6 +22,8 @@ export class LeaderlessTree {
   readonly #context: TreeContext;
   readonly #options: NodeOptions['tree'];
   readonly #recover: () => Promise<void>;
+  /** Batches that have been written since the start. */
+  writes = 0;
   #tree: Tree | undefined;
   #opening: Promise<void> | undefined;
   /** Damaged tables that are still in the tree, by number, with their keys. */
@@ -72,6 +74,7 @@ export class LeaderlessTree {
     this.#writing.add(written);
     try {
       await written;
+      this.writes++;
     } finally {
       this.#writing.delete(written);
     }

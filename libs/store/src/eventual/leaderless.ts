@@ -120,6 +120,11 @@ export class Leaderless implements Service {
     return this.#keyspaces.get(id);
   }
 
+  /** Writes to the disk since the start. */
+  get writes(): number {
+    return this.#tree.writes;
+  }
+
   activity(): LeaderlessActivity {
     const keyspaces = [...this.#keyspaces.values()];
     const nowMs = this.#context.time.nowMs();

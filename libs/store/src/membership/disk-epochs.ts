@@ -14,7 +14,7 @@ export interface DiskEpochsParts {
   readonly identity: IdentityFile;
   readonly peers: Pick<Peers, 'links'>;
   readonly liveness: Pick<Liveness, 'standingOf' | 'publishFacts'>;
-  /** How often the log has been synced since the start. */
+  /** How often the Raft log and the log of the leaderless keyspaces have been synced since the start. */
   readonly syncs: () => number;
 }
 
@@ -22,7 +22,7 @@ export interface DiskEpochsParts {
  * Detects nodes whose disk was reverted to an earlier state. Raft is unsafe with such a node, because it has forgotten votes and
  * acknowledged entries (thesis 3.8).
  *
- * A node increments the epoch of its directory after it has written to its log, and gossips the epoch once it is durable. The
+ * A node increments the epoch of its directory after it has written to a log, and gossips the epoch once it is durable. The
  * others remember the highest one, and reject a handshake with a lower one. A copy from within the current epoch is detected only
  * by a leader that still counts on the lost entries (`LostEntriesError`).
  */

@@ -48,17 +48,23 @@ export interface DirectoryIdentity extends NodeIdentity {
   /** The directory has turned out to be an older copy. */
   readonly isStale: boolean;
   /** Present after the cluster has been recovered from the loss of a majority. */
-  readonly recovery?: UnsafeRecovery | undefined;
+  readonly recovery?: AppliedRecovery | undefined;
 }
 
 /** The decision of `holdfast cluster recover`, which is the same in all surviving directories. */
 export interface UnsafeRecovery {
+  readonly survivors: readonly NodeId[];
   /** They are rejected, and ranges no longer wait for their votes. */
   readonly lostNodes: readonly NodeId[];
   /** No range has a higher id. The counter of ids can be lower, because `meta` may have lost writes too. */
   readonly rangeIdMax: number;
   /** For ranges with an outdated replica that would otherwise elect itself: the lowest generation at which a replica may lead. */
   readonly generationsMin: Readonly<Record<RangeId, number>>;
+}
+
+export interface AppliedRecovery extends UnsafeRecovery {
+  /** The time at which this directory was recovered, as a revision. Those of the lost writes are lower. */
+  readonly revision: number;
 }
 
 /** The directory belongs to another node, another cluster or a later version. The node must not start. */

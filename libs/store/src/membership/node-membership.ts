@@ -98,7 +98,10 @@ export class NodeMembership implements Service {
    */
   helloRefusal(...[hello, connection]: Parameters<Admit>): HelloRefusal | undefined {
     const { nodeId } = hello;
-    if (this.#context.self.lostNodes.includes(nodeId))
+    if (
+      this.#context.self.lostNodes.includes(nodeId) ||
+      this.#roster.predatesRecovery(nodeId, hello.membership ?? 0)
+    )
       return { code: 'HF_NODE_REMOVED', detail: `the cluster was recovered without node ${nodeId}` };
     const known = this.#roster.addressOf(nodeId) ?? hello.address;
     // Only the recorded disk of a member can announce a new address.

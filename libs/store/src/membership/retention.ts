@@ -3,6 +3,7 @@ import type { DiskRoom } from '../space/disk-room.ts';
 import type { NodeContext } from '../node/node-context.ts';
 import type { Service } from '../node/service.ts';
 import { revisionOfWallMs } from '../time/hybrid-clock.ts';
+import type { Roster } from './roster.ts';
 
 /** How long old versions are kept while the disk is nearly full, in milliseconds: enough for running requests. */
 const SHORT_RETENTION_MS = 10_000;
@@ -33,6 +34,11 @@ interface RetentionContext {
   readonly settings: Pick<NodeContext['settings'], 'retentionMs'>;
 }
 
+interface RetentionParts {
+  readonly room: Pick<DiskRoom, 'isShort'>;
+  readonly roster: Pick<Roster, 'recoveredAt'>;
+}
+
 /**
  * Determines which old versions are readable and which can be dropped. All keyspaces share a tree with one horizon, so
  * it is that of the keyspace with the longest retention. While the keyspaces are unknown, nothing is dropped.
@@ -41,7 +47,7 @@ interface RetentionContext {
  */
 export class Retention implements Service {
   readonly #context: RetentionContext;
-  readonly #room: Pick<DiskRoom, 'isShort'>;
+  readonly #parts: RetentionParts;
   /** Whether this node is connected to the leader of `meta`, and so has its newest records. */
   readonly #isCurrent: () => boolean;
   #silentTicks = 0;
@@ -52,10 +58,10 @@ export class Retention implements Service {
   /** Undefined: not known yet. */
   #longestMs: number | undefined;
 
-  constructor(context: RetentionContext, room: Pick<DiskRoom, 'isShort'>, isCurrent: () => boolean) {
+  constructor(context: RetentionContext, parts: RetentionParts, isCurrent: () => boolean) {
     this.#isCurrent = isCurrent;
     this.#context = context;
-    this.#room = room;
+    this.#parts = parts;
     this.#defaultMs = context.settings.retentionMs;
   }
 
@@ -75,12 +81,22 @@ export class Retention implements Service {
     );
   }
 
+  /** The history before this revision can differ from what clients have seen, because a recovery may have lost writes. */
+  get recoveredAt(): number {
+    return this.#parts.roster.recoveredAt;
+  }
+
   /** Versions at or below this revision may be missing, so reads below it are rejected. */
   horizon(keyspace: KeyspaceId): number {
     // A longer retention does not restore versions that the tree has dropped.
     const own = this.#own.get(keyspace);
     const retentionMs = own === undefined || own.retentionMs === 0 ? this.#defaultMs : own.retentionMs;
-    return Math.max(this.#context.tree.horizon, this.#before(retentionMs), own?.replacedAt ?? 0);
+    return Math.max(
+      this.#context.tree.horizon,
+      this.#before(retentionMs),
+      own?.replacedAt ?? 0,
+      this.recoveredAt,
+    );
   }
 
   /**
@@ -89,7 +105,7 @@ export class Retention implements Service {
    */
   #dropHorizon(): number {
     if (this.#longestMs === undefined) return 0;
-    if (this.#room.isShort) return this.#before(Math.min(SHORT_RETENTION_MS, this.#longestMs));
+    if (this.#parts.room.isShort) return this.#before(Math.min(SHORT_RETENTION_MS, this.#longestMs));
     if (this.#silentTicks > SILENT_TICKS_MAX) return 0;
     const nowMs = this.#context.time.nowMs();
     const held = this.#held.filter(({ untilMs }) => untilMs > nowMs).map(({ revision }) => revision);

@@ -10,6 +10,7 @@ import { type Address, type NodeId, utf8 } from '@holdfast/io';
 import { CorruptionError, type Tree } from '@holdfast/lsm';
 import { encodeStoredValue, readStoredValue } from '../command/stored-value.ts';
 import { dataKey } from '../tree-keys.ts';
+import type { AppliedRecovery } from './identity.ts';
 
 /** A node of the cluster and its address. */
 export interface Member {
@@ -38,6 +39,7 @@ const AHEAD_MAX = 16;
  */
 export class Roster {
   readonly #tree: Tree;
+  readonly #recovery: AppliedRecovery | undefined;
   readonly #contacts: Map<NodeId, Address>;
   #membership: Membership | undefined;
   #records: ReadonlyMap<NodeId, MemberRecord> = new Map();
@@ -56,7 +58,9 @@ export class Roster {
   #readAt = -1;
   #reading = false;
 
-  constructor(tree: Tree, contacts: readonly Member[]) {
+  /** @param recovery that of this directory, which counts until the record has it too */
+  constructor(tree: Tree, contacts: readonly Member[], recovery?: AppliedRecovery) {
+    this.#recovery = recovery;
     this.#tree = tree;
     this.#contacts = new Map(contacts.map(({ id, address }) => [id, address]));
   }
@@ -69,6 +73,21 @@ export class Roster {
   /** Revision of the record: the condition of the next update, and a counter of its changes. */
   get revision(): number {
     return this.#revision;
+  }
+
+  /** See `Membership.recoveredAt`; 0: the cluster has never been recovered. */
+  get recoveredAt(): number {
+    return Math.max(this.#membership?.recoveredAt ?? 0, this.#recovery?.revision ?? 0);
+  }
+
+  /**
+   * Whether a node has been a member before a recovery whose survivors did not know of it. Its logs can contradict theirs.
+   * @param revision of the record that the node has; 0: none
+   */
+  predatesRecovery(node: NodeId, revision: number): boolean {
+    const isKnown =
+      (this.record(node)?.diskId ?? 0) !== 0 || this.#recovery?.survivors.includes(node) === true;
+    return !isKnown && revision > 0 && revision < this.recoveredAt;
   }
 
   get members(): readonly Member[] {

@@ -168,7 +168,8 @@ export class Node {
       const founders = options.join === true ? undefined : options.members;
       const { replicas, unborn } = await openReplicas(replicaParts, log, groups, founders);
       keepBases(log, replicas);
-      const roster = new Roster(tree, options.members);
+      const roster = new Roster(tree, options.members, identity.content.recovery);
+      context.hybridClock.observe(roster.recoveredAt);
       await roster.refresh(replicas.get(META_RANGE)?.applied.index ?? 0, () => undefined);
       const { firstAddress } = identity.content;
       if (firstAddress !== options.address) roster.moveSelf(options.nodeId, options.address);
@@ -189,7 +190,7 @@ export class Node {
     const peers = new Peers(context, roster, services);
     const ranges = new Ranges(context, turn, peers, roster, replicas, replicaParts.layout);
     const room = new DiskRoom(context, log, peers, ranges);
-    const retention = new Retention(context, room, () => {
+    const retention = new Retention(context, { room, roster }, () => {
       const leader = ranges.get(META_RANGE)?.leader ?? 0;
       return leader === context.self.nodeId || (leader !== 0 && peers.connected(leader));
     });
@@ -251,7 +252,12 @@ export class Node {
       bytesOf,
       isSmall,
     });
-    const epochs = new DiskEpochs(context, { identity, peers, liveness, syncs: () => turnLoop.syncs.count });
+    const epochs = new DiskEpochs(context, {
+      identity,
+      peers,
+      liveness,
+      syncs: () => turnLoop.syncs.count + leaderless.writes,
+    });
     const membership = new NodeMembership(context, {
       roster,
       identity,

@@ -14,7 +14,7 @@ import { EMPTY_BYTES } from '@holdfast/io';
 import type { CommandBuilder } from '../command/command-builder.ts';
 import { ConditionKind } from '../command/command.ts';
 import { META_RANGE, SYSTEM_KEYSPACE } from '../membership/bootstrap.ts';
-import type { UnsafeRecovery } from '../membership/identity.ts';
+import type { AppliedRecovery } from '../membership/identity.ts';
 import { MEMBERSHIP_TYPE, type Roster } from '../membership/roster.ts';
 import type { Service } from '../node/service.ts';
 import type { PlacementRecords } from '../placement/placement-records.ts';
@@ -36,19 +36,19 @@ interface Parts {
  * members, at whose end every range has a majority again (ADR 0090).
  */
 export class LostNodeRemoval implements Service {
-  readonly #recovery: UnsafeRecovery | undefined;
+  readonly #recovery: AppliedRecovery | undefined;
   readonly #parts: Parts;
   /** The revision of the membership record that the last proposal replaces. */
   #replaced = 0;
 
-  constructor(recovery: UnsafeRecovery | undefined, parts: Parts) {
+  constructor(recovery: AppliedRecovery | undefined, parts: Parts) {
     this.#recovery = recovery;
     this.#parts = parts;
   }
 
   tick(): void {
     if (this.#recovery === undefined) return;
-    const { lostNodes, rangeIdMax } = this.#recovery;
+    const { lostNodes, rangeIdMax, revision: recoveredAt } = this.#recovery;
     const { roster, ranges, records } = this.#parts;
     const { membership, revision } = roster;
     const meta = ranges.get(META_RANGE);
@@ -79,7 +79,7 @@ export class LostNodeRemoval implements Service {
       if (lostNodes.includes(node.id)) return { ...node, state: 'leaving' };
       return node.state === 'leaving' ? { ...node, state: 'voter' } : node;
     });
-    const record = encodeMembership({ ...membership, nodes });
+    const record = encodeMembership({ ...membership, nodes, recoveredAt });
     next().put(
       SYSTEM_KEYSPACE,
       MEMBERSHIP_KEY,

@@ -30,7 +30,6 @@ export interface RangeOutcome extends HexSpan {
 
 export interface RecoveryPlan extends UnsafeRecovery {
   readonly clusterId: string;
-  readonly survivors: readonly NodeId[];
   /** In the order of their keys. Together they cover all keys. */
   readonly ranges: readonly RangeOutcome[];
   readonly keyspaces: readonly KeyspaceReport[];

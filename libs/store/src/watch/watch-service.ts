@@ -94,7 +94,7 @@ export class WatchService implements Service {
   ] as const;
   readonly #context: WatchContext;
   readonly #ranges: Ranges;
-  readonly #retention: Pick<Retention, 'horizon'>;
+  readonly #retention: Pick<Retention, 'horizon' | 'recoveredAt'>;
   readonly #catalog: Pick<Catalog, 'leaderless' | 'nameFreedAt'>;
   readonly #limits: WatchLimits;
   readonly #watched = new Map<RangeId, Watched>();
@@ -104,7 +104,7 @@ export class WatchService implements Service {
   constructor(
     context: WatchContext,
     ranges: Ranges,
-    retention: Pick<Retention, 'horizon'>,
+    retention: Pick<Retention, 'horizon' | 'recoveredAt'>,
     catalog: Pick<Catalog, 'leaderless' | 'nameFreedAt'>,
   ) {
     this.#catalog = catalog;
@@ -207,12 +207,12 @@ export class WatchService implements Service {
     }
     const { min, max } = PROGRESS_MS;
     const progressMs = asked.progressMs === 0 ? PROGRESS_MS.default : asked.progressMs;
-    // An idle range can be behind the deletion of an earlier keyspace, and a watch could not resume from there.
-    const freed = this.#catalog.nameFreedAt(asked.keyspace) ?? 0;
-    this.#context.hybridClock.observe(freed);
+    // An idle range can be behind the deletion of an earlier keyspace or a recovery, and a watch could not resume from there.
+    const earliest = Math.max(this.#catalog.nameFreedAt(asked.keyspace) ?? 0, this.#retention.recoveredAt);
+    this.#context.hybridClock.observe(earliest);
     watched.feed.start(port, id, {
       ...interval,
-      after: asked.after === 0 && watched.feed.head < freed ? freed : asked.after,
+      after: asked.after === 0 && watched.feed.head < earliest ? earliest : asked.after,
       credit: Math.min(asked.credit, CREDIT_BYTES_MAX),
       progressMs: Math.min(max, Math.max(min, progressMs)),
       tenant: asked.tenant === 0 ? port : asked.tenant,
@@ -240,13 +240,21 @@ export class WatchService implements Service {
     return undefined;
   }
 
-  /** A watch starts neither in the future nor in the time of an earlier keyspace with the same name. */
+  /** A watch starts neither in the future, nor before a recovery, nor in the time of an earlier keyspace with the same name. */
   #refusalOfRevision({ keyspace, after }: WatchStart): EndReason | undefined {
     if (after === 0) return undefined;
     const { hybridClock } = this.#context;
     // The clock of another node can be ahead. The client finds that out with a read at this revision.
     if (after > hybridClock.read() && after > hybridClock.now())
       return { reason: 'HF_REPLICA_BEHIND', detail: 'the revision is in the future' };
+    const { recoveredAt } = this.#retention;
+    // Also in a range without later changes: the client may have seen one that is lost.
+    if (after < recoveredAt)
+      return {
+        reason: 'HF_COMPACTED',
+        oldest: recoveredAt,
+        detail: 'the cluster was recovered after that revision',
+      };
     const freed = this.#catalog.nameFreedAt(keyspace);
     if (freed === undefined)
       return { reason: 'HF_UNAVAILABLE', detail: 'this node does not know the keyspace yet' };

@@ -85,3 +85,12 @@ it('keeps what another request has changed while it prolongs a session', async (
   const found = await new Promise((resolve) => store.get('id', (_error, value) => resolve(value)));
   expect(found).toMatchObject({ visits: 2 });
 });
+
+it('keeps a session without an expiry for ever with a ttlMs of 0, and rejects a negative one', async () => {
+  const client = cluster.connect();
+  const lasting = new HoldfastSessionStore(undefined, { client, ttlMs: 0 });
+  await new Promise((resolve) => lasting.set('lasting', { cookie: { originalMaxAge: null } }, resolve));
+  const item = await client.keyspace('default').get('sessions/lasting');
+  expect([item?.value, item?.expiresAt]).toEqual([{ cookie: { originalMaxAge: null } }, undefined]);
+  expect(() => new HoldfastSessionStore(undefined, { client, ttlMs: -1 })).toThrow(TypeError);
+});

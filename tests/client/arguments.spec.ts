@@ -316,7 +316,7 @@ const SURFACES: Readonly<Record<string, Surface>> = {
   },
   keyspaces: {
     visit: (db, work) => work(db.keyspaces),
-    others: ['place', 'stage', 'publish'],
+    others: ['place', 'stage', 'publish', 'fence', 'abortStalledRestores'],
     methods: () => ({
       create: [ofType('created'), optional(settings), call()],
       update: [name, settings, call()],
@@ -584,6 +584,8 @@ it('rejects invalid arguments of the exported functions', async () => {
     () => connect(gateway, { timeout: 5 } as never),
     () => open(gateway, { deadlineMs: Number.NaN }),
     () => open('holdfast://127.0.0.1:1', { clusterId: 'mine' }),
+    () => open(gateway, { clusterId: '0'.repeat(32) }),
+    () => cluster.connect().keyspace('default').deleteRange({ prefix: undefined, end: 'log/5' }),
     () => json({ bigInt: true } as never),
     () => sql('SELECT 1' as never),
     () => cluster.connect().query(sql`SELECT ${1}`, [2]),

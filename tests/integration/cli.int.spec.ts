@@ -70,6 +70,13 @@ describe.each([
     await expect.poll(begins).toBe(false);
   });
 
+  it('reads a value from a pipe that cannot hold all of it at once', async () => {
+    const value = 'x'.repeat(1_000_000);
+    expect(await start(['put', `piped-${prefix}`], environment(), value).ended).toMatchObject({ code: 0 });
+    expect((await done('get', `piped-${prefix}`)).length).toBe(value.length);
+    await done('del', `piped-${prefix}`);
+  });
+
   it('puts, gets, counts and deletes', async () => {
     const key = `${prefix}..`;
     expect(await done('put', key, 'a value')).toMatch(/^revision \d+\n$/);

@@ -116,9 +116,9 @@ export async function connectTo(target: Target): Promise<Client> {
   // Loaded on demand, because some commands need no cluster.
   const { connect, open } = await import('@holdfast/client/node');
   const { url, token, tls, deadlineMs } = target;
-  const options = { token, tls, deadlineMs, agent: 'holdfast-cli' };
+  const options = { token, deadlineMs, agent: 'holdfast-cli' };
   // A gateway without a majority is not ready, and still serves weak reads and the status.
-  return isGateway(target) ? open(url, options) : await connect(url, options);
+  return isGateway(target) ? open(url, options) : await connect(url, { ...options, tls });
 }
 
 export function isGateway({ url }: Target): boolean {

@@ -21,8 +21,16 @@ function write(stream: NodeJS.WriteStream, data: string | Uint8Array): void {
   stream.write(data);
 }
 
+/** Keys and values can contain sequences that a terminal would execute. */
+function withoutControls(text: string): string {
+  return text.replaceAll(
+    /[^\P{Cc}\t\n]/gu,
+    (control) => `\\u${control.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+}
+
 export const standardOutput: Output = {
-  line: (text) => write(process.stdout, `${text}\n`),
+  line: (text) => write(process.stdout, `${process.stdout.isTTY ? withoutControls(text) : text}\n`),
   json: (value) => write(process.stdout, `${JSON.stringify(value)}\n`),
   bytes(bytes) {
     write(process.stdout, bytes);

@@ -1,4 +1,5 @@
-import { readFileSync } from 'node:fs';
+import { createReadStream } from 'node:fs';
+import { VALUE_BYTES_MAX } from '@holdfast/wire';
 import { randomUUID } from 'node:crypto';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { ClusterError } from '../cluster-error.ts';
@@ -63,7 +64,10 @@ export function addKeyCommands(program: Command, output: Output): void {
       ) => {
         const { keyspace, file, ttl: ttlMs, contentType = TEXT_TYPE } = options;
         if (value !== undefined && file !== undefined) throw new UsageError('give either a value or --file');
-        const bytes = value === undefined ? readFileSync(file ?? 0) : Buffer.from(value);
+        const bytes =
+          value === undefined
+            ? await readValue(file === undefined ? process.stdin : createReadStream(file))
+            : Buffer.from(value);
         await using store = await ClientStore.open(options);
         const written = await store.put(keyspace, Buffer.from(key), bytes, {
           ...options,
@@ -134,6 +138,18 @@ export function addKeyCommands(program: Command, output: Output): void {
         else output.line(`${key}\t${valueLine(row.bytes, row.contentType)}`);
       }
     });
+}
+
+/** @throws UsageError beyond the size of a value, so that an endless input ends */
+async function readValue(input: AsyncIterable<Buffer>): Promise<Buffer> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of input) {
+    bytes += chunk.length;
+    if (bytes > VALUE_BYTES_MAX) throw new UsageError(`a value has at most ${VALUE_BYTES_MAX} bytes`);
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks);
 }
 
 /** A value with a time to live of 0 would not expire at all. */

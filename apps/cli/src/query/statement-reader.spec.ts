@@ -91,6 +91,11 @@ describe('a prompt', () => {
     expect(statSync(historyFile).mode & 0o777).toBe(0o600);
   });
 
+  it('runs neither an unfinished statement nor one with invalid bytes', async () => {
+    expect(await type('DELETE FROM k WHERE old\r\u0004')).toEqual([]);
+    await expect(type("SELECT 'caf\uFFFD';\r")).rejects.toThrow('not valid UTF-8');
+  });
+
   it('stores its history at the path of the environment', () => {
     expect(historyFileOf({ HOLDFAST_QUERY_HISTORY: '/a' })).toBe('/a');
     expect(historyFileOf({ HOLDFAST_QUERY_HISTORY: '' })).toBeUndefined();

@@ -26,8 +26,8 @@ export interface TypedStatement {
 }
 
 /**
- * Reads statements from a terminal or a file. Each ends with a `;` at the end of a line, outside of strings and comments, or with the input. In a
- * terminal, Ctrl-C discards the typed text or aborts the running statement, and otherwise ends the prompt.
+ * Reads statements from a terminal or a file. Each ends with a `;` at the end of a line, outside of strings and comments, or with the end of a file. In a
+ * terminal, Ctrl-D discards an unfinished statement. Ctrl-C discards the typed text or aborts the running statement, and otherwise ends the prompt.
  */
 export class StatementReader implements Disposable {
   /** Undefined without a terminal. */
@@ -51,7 +51,11 @@ export class StatementReader implements Disposable {
       historySize: HISTORY_LINES,
       removeHistoryDuplicates: true,
     });
-    this.#lines.on('line', (line) => this.#take(line));
+    this.#lines.on('line', (line) => {
+      // `readline` has replaced bytes that are not UTF-8.
+      if (line.includes('\uFFFD')) this.#statements.write(new UsageError('the input is not valid UTF-8'));
+      else this.#take(line);
+    });
     this.#lines.on('close', () => this.#end());
     this.#lines.on('history', (lines: readonly string[]) => keepHistory(historyFile, lines));
     this.#lines.on('SIGINT', () => this.#interrupt());
@@ -102,7 +106,7 @@ export class StatementReader implements Disposable {
 
   #end(): void {
     if (!this.#statements.writable) return;
-    if (skeleton(this.#typed) !== '') this.#complete();
+    if (this.#lines === undefined && skeleton(this.#typed) !== '') this.#complete();
     this.#statements.end();
     this.#lines?.close();
   }

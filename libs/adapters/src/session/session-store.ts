@@ -13,7 +13,7 @@ export interface HoldfastSessionStoreOptions extends ConnectOptions {
   readonly keyspace?: string | undefined;
   /** Before every key. Default `sessions/`. */
   readonly prefix?: string | undefined;
-  /** Time to live of sessions whose cookie has none, in milliseconds. Default: one day. */
+  /** Time to live of sessions whose cookie has none, in milliseconds. 0 and `Infinity` mean that they do not expire. Default: one day. */
   readonly ttlMs?: number | undefined;
 }
 
@@ -42,11 +42,13 @@ export class HoldfastSessionStore extends Store {
       ttlMs = TTL_MS_DEFAULT,
       ...connecting
     } = options;
+    if (typeof ttlMs !== 'number' || !(ttlMs >= 0))
+      throw new TypeError('ttlMs must be a number of milliseconds, at least 0');
     this.#client = clientOf(client, target, connecting);
     this.#ownsClient = client === undefined;
     this.#sessions = this.#client.keyspace<SessionData>(keyspace);
     this.#prefix = keyText(prefix);
-    this.#ttlMs = ttlMs;
+    this.#ttlMs = ttlMs === 0 ? Number.POSITIVE_INFINITY : ttlMs;
   }
 
   override get(id: string, done: Done<SessionData | null>): void {

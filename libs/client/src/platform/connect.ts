@@ -3,6 +3,7 @@ import { DEADLINE_MS_DEFAULT } from '@holdfast/wire';
 import { Access } from '../api/access.ts';
 import { Client, type ClientOptions } from '../api/client.ts';
 import { parseGateways, parseTarget } from '../api/target.ts';
+import { badRequest } from '../arguments/rules.ts';
 import { checkCall } from '../arguments/signature.ts';
 import { AdminRoutes } from '../rest/admin-routes.ts';
 import { GatewayList } from '../rest/gateway-list.ts';
@@ -91,6 +92,10 @@ function overGateways(
   options: ConnectOptions,
   { clock, random }: Platform,
 ): Client {
+  if (options.clusterId !== undefined || options.tls !== undefined)
+    throw badRequest(
+      'connect(): clusterId and tls apply to holdfast:// only, and would have no effect with a gateway',
+    );
   const { deadlineMs = DEADLINE_MS_DEFAULT, token = '', observer = {} } = options;
   const each = origins.map((origin) => new NodeHttpExchange(new URL(origin), clock, options.traceparent));
   const http = each.length === 1 ? each[0] : new GatewayList(each);

@@ -13,6 +13,7 @@ const shown = (value: KvValue): string => {
 
 it('stores a value as what it is', () => {
   expect(shown(v8({ name: 'Ada' }))).toBe('application/json: {"name":"Ada"}');
+  expect(shown(v8({ id: 2n ** 60n }))).toBe('application/json: {"id":1152921504606846976}');
   expect(shown(v8(12n))).toBe('application/json; type=bigint: 12');
   expect(shown(u64('ffffffffffffffff'))).toBe('application/json; type=u64: 18446744073709551615');
   expect(shown({ encoding: ValueEncoding.bytes, data: utf8('raw') })).toBe('application/octet-stream: raw');
@@ -25,6 +26,8 @@ it.each([
   ['lone surrogate', '\ud800'],
   ['number beyond 2^53', 2 ** 53],
   ['bigint', -(2n ** 100n)],
+  ['bigints in an object', { large: -(2n ** 53n), list: [10n ** 18n] }],
+  ['a small bigint in an object', { id: 5n }],
   ['date', new Date(5)],
   ['map', new Map([[{ a: 1 }, new Set([Number.NaN])]])],
 ])('returns a %s', (_, value) => {

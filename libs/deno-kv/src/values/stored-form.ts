@@ -3,7 +3,7 @@ import { json } from '@holdfast/client';
 import { copyBytes, decodeUtf8, equalBytes, utf8, viewOf } from '@holdfast/io';
 import { BIGINT_TYPE, readNumber, U64_TYPE, V8_TYPE, writeNumber } from '@holdfast/wire';
 import { type KvValue, ValueEncoding } from '../messages.ts';
-import { bigintOfV8, jsonOfV8 } from './v8-json.ts';
+import { bigintOfV8, jsonOfV8, READS_BIGINT } from './v8-json.ts';
 
 /** A value as Holdfast stores it. */
 export interface StoredForm {
@@ -18,11 +18,8 @@ export interface StoredForm {
 const JSON_TYPE = utf8('application/json');
 const BYTES_TYPE = utf8('application/octet-stream');
 
-/**
- * Integers that a number can't hold become `bigint` instead of another number. Node.js 20, on which `@holdfast/testing`
- * runs a gateway, cannot parse them so: there, a value with such an integer is returned as bytes.
- */
-const exactJson = json({ bigint: 'rawJSON' in JSON });
+/** Integers that a number cannot hold become `bigint` instead of another number, or else the value is returned as bytes. */
+const exactJson = json({ bigint: READS_BIGINT });
 
 /** The form in which a value of Deno KV is stored. */
 export function storedFormOf({ encoding, data }: KvValue): StoredForm {

@@ -10,6 +10,9 @@ const VERSION_TAG = 0xff;
 /** Longer integers stay as they are: their decimal digits take a time that grows with the square of the length. Bytes. */
 const BIGINT_BYTES_MAX = 128;
 
+/** Node.js 20, on which `@holdfast/testing` runs a gateway, cannot read the integers of JSON as `bigint`. */
+export const READS_BIGINT = 'rawJSON' in JSON;
+
 /** Tags of `value-serializer.cc` in V8. */
 const Tag = {
   padding: 0x00,
@@ -81,6 +84,11 @@ class V8Reader {
         const number = this.#number(tag);
         return Number.isFinite(number) && !Object.is(number, -0) ? numberText(number) : undefined;
       }
+      case Tag.bigint: {
+        // Only an integer that no number can hold is read from JSON as a `bigint` again.
+        const integer = depth > 0 && READS_BIGINT ? this.#integer() : undefined;
+        return integer === undefined || Number.isSafeInteger(Number(integer)) ? undefined : String(integer);
+      }
       case Tag.latin1:
       case Tag.utf16: {
         const text = this.#text(tag);
@@ -98,7 +106,10 @@ class V8Reader {
   }
 
   bigint(): bigint | undefined {
-    if (this.#tag() !== Tag.bigint) return undefined;
+    return this.#tag() === Tag.bigint ? this.#integer() : undefined;
+  }
+
+  #integer(): bigint | undefined {
     // Bit 0 is the sign, the others are the number of bytes.
     const bits = this.#varint();
     const length = bits >>> 1;

@@ -43,7 +43,8 @@ export async function deleteRange(
   { operation, interval, limit }: RequestFor<'range deletion'>,
 ): Promise<void> {
   const startMs = session.clock.nowMs();
-  const { keyspace, ...bounds } = interval;
+  const { keyspace, end, ...others } = interval;
+  const bounds = end === undefined ? others : { ...others, end };
   const result = await session.attempt(
     session.keyspace(keyspace).deleteRange({ ...bounds, limit, ...session.call }),
   );

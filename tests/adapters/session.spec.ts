@@ -91,6 +91,6 @@ it('keeps a session without an expiry for ever with a ttlMs of 0, and rejects a 
   const lasting = new HoldfastSessionStore(undefined, { client, ttlMs: 0 });
   await new Promise((resolve) => lasting.set('lasting', { cookie: { originalMaxAge: null } }, resolve));
   const item = await client.keyspace('default').get('sessions/lasting');
-  expect([item?.value, item?.expiresAt]).toEqual([{ cookie: { originalMaxAge: null } }, undefined]);
+  expect([item?.value, item?.expiresAtMs]).toEqual([{ cookie: { originalMaxAge: null } }, undefined]);
   expect(() => new HoldfastSessionStore(undefined, { client, ttlMs: -1 })).toThrow(TypeError);
 });

@@ -106,7 +106,7 @@ export async function createGatewayApp(
   fastify.decorate('fastPath', fastPath);
   fastPath.attach(fastify.server);
   fastify.addHook('preClose', () => fastPath.close());
-  const operations = new ConnectOperations(client);
+  const operations = new ConnectOperations(client, fastify.longWork);
   const directParts = { operations, authenticator, exchanges, requests, traces, faults };
   fastify.decorate('direct', new DirectConnect(directParts));
   sendBeforeClose(fastify);

@@ -11,6 +11,7 @@ import {
 import { holdfastErrorOf } from '@holdfast/service';
 import { Consistency, HoldfastError, OpKind } from '@holdfast/wire';
 import type { Exchange } from '../exchange/exchange.ts';
+import type { LongWork } from '../exchange/long-work.ts';
 import type { StoreClient } from '../store-client.ts';
 import { checkRanges } from './limits.ts';
 import { LostAnswers } from './lost-answers.ts';
@@ -40,12 +41,14 @@ export interface ConnectCall {
 /** Reads and atomic writes of KV Connect, from the message of the request to that of the response. */
 export class ConnectOperations {
   readonly #client: StoreClient;
+  readonly #longWork: LongWork;
   readonly #lost = new LostAnswers<Uint8Array | undefined>();
   /** Of the idempotency keys of this gateway. */
   readonly #prefix = `kv-${randomBytes(16).toString('base64url')}-`;
   #writes = 0;
 
-  constructor(client: StoreClient) {
+  constructor(client: StoreClient, longWork: LongWork) {
+    this.#longWork = longWork;
     this.#client = client;
   }
 
@@ -54,8 +57,17 @@ export class ConnectOperations {
     checkRanges(ranges);
     exchange.admitOperations(ranges.length);
     const consistency = level === 'strong' ? Consistency.strong : Consistency.eventual;
-    const client = this.#client;
-    const options = { client, caller, keyspace, consistency, deadlineMs: DEADLINE_MS, isDeno, exchange };
+    const [client, longWork] = [this.#client, this.#longWork];
+    const options = {
+      client,
+      caller,
+      keyspace,
+      consistency,
+      deadlineMs: DEADLINE_MS,
+      isDeno,
+      exchange,
+      longWork,
+    };
     const key = ranges.length === 1 ? onlyKeyOf(ranges[0]) : undefined;
     const entries =
       key === undefined
@@ -82,7 +94,7 @@ export class ConnectOperations {
   }
 
   async #write({ caller, exchange, keyspace, body }: ConnectCall): Promise<Uint8Array> {
-    const transaction = transactionOf(readAtomicWrite(body), Date.now());
+    const transaction = await this.#longWork.begin(transactionOf(readAtomicWrite(body), Date.now()));
     const { checks, success } = transaction;
     exchange.admitOperations(checks.length + success.length);
     const operation = caller.permit({

@@ -110,6 +110,7 @@ class ConnectRoutes {
       deadlineMs: DEADLINE_MS,
       isDeno: isDeno(request),
       exchange: exchangeOf(request),
+      longWork: request.server.longWork,
       closed: () => this.#watches.delete(frames),
     });
     this.#watches.add(frames);

@@ -6,6 +6,7 @@ import { expect, it } from 'vitest';
 import type { Conversation } from '../exchange/conversation.ts';
 import { Exchange } from '../exchange/exchange.ts';
 import { HeldBytes } from '../exchange/held-bytes.ts';
+import { LongWork } from '../exchange/long-work.ts';
 import type { StoreClient } from '../store-client.ts';
 import { partsOf, readSnapshot } from './snapshot-read.ts';
 
@@ -44,6 +45,7 @@ function list(memory: HeldBytes, rangeCount = 1, valueBytes = 1000) {
     deadlineMs: 10_000,
     isDeno: true,
     exchange,
+    longWork: new LongWork(),
   });
   return { snapshot, exchange };
 }

@@ -5,6 +5,7 @@ import { compareBytes, equalBytes } from '@holdfast/io';
 import { Consistency, HoldfastError, OpKind } from '@holdfast/wire';
 import type { Exchange } from '../exchange/exchange.ts';
 import { SMALL_BODY_BYTES } from '../exchange/held-bytes.ts';
+import type { LongWork } from '../exchange/long-work.ts';
 import { PER_OPERATION } from '../exchange/per-operation.ts';
 import type { StoreClient } from '../store-client.ts';
 
@@ -38,6 +39,8 @@ export interface SnapshotOptions {
   readonly isDeno: boolean;
   /** Its memory has to hold the entries. */
   readonly exchange: Exchange;
+  /** Converts the values to the format of V8. */
+  readonly longWork: LongWork;
 }
 
 /**
@@ -129,9 +132,23 @@ export async function readKey(key: Uint8Array, options: SnapshotOptions): Promis
   }
 }
 
+type StoredRow = Pick<OpResult, 'contentType' | 'value' | 'revision'> & { readonly key: Uint8Array };
+
+function* convertRows(
+  rows: readonly StoredRow[],
+  isDeno: boolean,
+): Generator<undefined, readonly KvEntry[], undefined> {
+  const entries: KvEntry[] = [];
+  for (const row of rows) {
+    entries.push(entryOf(row.key, row, isDeno));
+    yield;
+  }
+  return entries;
+}
+
 function entryOf(
   key: Uint8Array,
-  { contentType, value, revision }: Pick<OpResult, 'contentType' | 'value' | 'revision'>,
+  { contentType, value, revision }: Omit<StoredRow, 'key'>,
   isDeno: boolean,
 ): KvEntry {
   const entry = kvValueOf({ contentType, value });
@@ -153,9 +170,9 @@ async function readRange(
   revision: number,
   isStrong: boolean,
   size: ResponseSize,
-  { client, caller, exchange, deadlineMs, isDeno }: SnapshotOptions,
+  { client, caller, exchange, deadlineMs, isDeno, longWork }: SnapshotOptions,
 ): Promise<RangeRead> {
-  const entries: KvEntry[] = [];
+  const rows: StoredRow[] = [];
   const common = {
     keyspace,
     consistency: isStrong ? Consistency.strong : Consistency.eventual,
@@ -180,14 +197,15 @@ async function readRange(
       return result;
     };
     caller.usage?.operation(OpKind.scan);
-    await readInterval({ ...span, reverse, limit: limit - entries.length }, scan, (row) => {
+    await readInterval({ ...span, reverse, limit: limit - rows.length }, scan, (row) => {
       bytes += row.value.length;
       size.add(row.value.length);
-      entries.push(entryOf(row.key, row, isDeno));
+      const { key, contentType, value } = row;
+      rows.push({ key, contentType, value, revision: row.revision });
     });
-    if (entries.length === limit) break;
+    if (rows.length === limit) break;
   }
-  return { revision: at, entries, bytes };
+  return { revision: at, entries: await longWork.begin(convertRows(rows, isDeno)), bytes };
 }
 
 /** The parts of an interval that are granted, in order and without overlaps. @param granted undefined: all of it */

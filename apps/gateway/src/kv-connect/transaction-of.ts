@@ -1,4 +1,9 @@
-import type { RequestedCheck, RequestedStep, TransactionRequest } from '@holdfast/client';
+import {
+  checkedStep,
+  type RequestedCheck,
+  type RequestedStep,
+  type TransactionRequest,
+} from '@holdfast/client';
 import {
   type AtomicWrite,
   type KvCheck,
@@ -28,15 +33,15 @@ const NEVER = Number.MAX_SAFE_INTEGER;
 export const ANY_KEY = Uint8Array.of(0);
 
 /**
- * An atomic write as a transaction.
+ * An atomic write as a transaction. Yields after each mutation.
  *
  * @param nowMs milliseconds since 1970
  * @throws HoldfastError HF_BAD_REQUEST, HF_KEY_INVALID, HF_KEY_TOO_LARGE, HF_VALUE_TOO_LARGE, HF_UNSUPPORTED.
  */
-export function transactionOf(
+export function* transactionOf(
   { checks, mutations, enqueues }: AtomicWrite,
   nowMs: number,
-): TransactionRequest {
+): Generator<undefined, TransactionRequest, undefined> {
   if (enqueues > 0) {
     throw new HoldfastError('HF_UNSUPPORTED', {
       detail: 'queues are not supported over KV Connect, and Deno itself does not offer them there',
@@ -46,11 +51,13 @@ export function transactionOf(
     // It returns a versionstamp, like any other.
     return { checks: [], success: [{ kind: OpKind.get, key: ANY_KEY }], failure: [] };
   }
-  return {
-    checks: checks.map(checkOf),
-    success: mutations.map((mutation) => stepOf(mutation, nowMs)),
-    failure: [],
-  };
+  const conditions = checks.map(checkOf);
+  const success: RequestedStep[] = [];
+  for (const mutation of mutations) {
+    success.push(checkedStep(stepOf(mutation, nowMs)));
+    yield;
+  }
+  return { checks: conditions, success, failure: [] };
 }
 
 function checkOf({ key, versionstamp }: KvCheck): RequestedCheck {

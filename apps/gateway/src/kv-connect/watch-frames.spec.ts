@@ -8,6 +8,7 @@ import { expect, it } from 'vitest';
 import type { Conversation } from '../exchange/conversation.ts';
 import { Exchange } from '../exchange/exchange.ts';
 import { HeldBytes } from '../exchange/held-bytes.ts';
+import { LongWork } from '../exchange/long-work.ts';
 import type { StoreClient } from '../store-client.ts';
 import { WatchFrames } from './watch-frames.ts';
 
@@ -53,6 +54,7 @@ function watchBy(caller: Caller) {
     keyspace: 'default',
     deadlineMs: 1000,
     isDeno: true,
+    longWork: new LongWork(),
     exchange: new Exchange({} as Conversation, { caller, accounts: undefined, memory }),
     closed: () => undefined,
   });

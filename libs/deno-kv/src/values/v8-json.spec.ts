@@ -72,3 +72,8 @@ it('converts values as deep as any other JSON value can be', () => {
   const deepest = Array.from({ length: 256 }).reduce((inner) => [inner], 1);
   expect(jsonOfV8(serialize(deepest))).toBe(JSON.stringify(deepest));
 });
+
+it('rejects a value with more elements than Deno can send', () => {
+  expect(jsonOfV8(serialize(Array.from({ length: 65_536 }, () => 0)))).toHaveLength(2 * 65_536 + 1);
+  expect(() => jsonOfV8(serialize(Array.from({ length: 65_537 }, () => 0)))).toThrow('at most 65536');
+});

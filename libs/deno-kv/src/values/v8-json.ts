@@ -1,4 +1,4 @@
-import { JSON_DEPTH_MAX } from '@holdfast/client';
+import { HoldfastError, JSON_DEPTH_MAX } from '@holdfast/client';
 
 /**
  * Versions of V8's format for structured clones whose simple values are written alike: Node 20 to 26 write 15, Deno 2.9
@@ -9,6 +9,8 @@ const VERSION_MAX = 16;
 const VERSION_TAG = 0xff;
 /** Longer integers stay as they are: their decimal digits take a time that grows with the square of the length. Bytes. */
 const BIGINT_BYTES_MAX = 128;
+/** Most members and elements of a value from Deno KV, whose conversion cannot pause. Deno itself sends at most 64 KiB. */
+const V8_PARTS_MAX = 65_536;
 
 /** Node.js 20, on which `@holdfast/testing` runs a gateway, cannot read the integers of JSON as `bigint`. */
 export const READS_BIGINT = 'rawJSON' in JSON;
@@ -36,6 +38,8 @@ const Tag = {
 /**
  * The JSON text of a value that V8 has serialized; undefined when JSON has no equal one: for dates, maps, `undefined`, -0,
  * holes, two references to one object, and damaged bytes.
+ *
+ * @throws HoldfastError `HF_VALUE_TOO_LARGE` beyond {@link V8_PARTS_MAX}
  */
 export function jsonOfV8(bytes: Uint8Array): string | undefined {
   const reader = V8Reader.begin(bytes);
@@ -53,6 +57,7 @@ export function bigintOfV8(bytes: Uint8Array): bigint | undefined {
 class V8Reader {
   readonly #bytes: Buffer;
   #at: number;
+  #parts = 0;
 
   /** Undefined for a version that is not known. */
   static begin(bytes: Uint8Array): V8Reader | undefined {
@@ -70,6 +75,10 @@ class V8Reader {
   }
 
   value(depth: number): string | undefined {
+    if (this.#parts++ > V8_PARTS_MAX)
+      throw new HoldfastError('HF_VALUE_TOO_LARGE', {
+        detail: `a value has at most ${V8_PARTS_MAX} members and elements`,
+      });
     const tag = this.#tag();
     switch (tag) {
       case Tag.null:

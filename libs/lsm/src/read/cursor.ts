@@ -157,6 +157,11 @@ export class Cursor {
     return this.#stoppedAt;
   }
 
+  /** Versions that were read so far, visible or not. */
+  get reads(): number {
+    return this.#reads;
+  }
+
   /** The current entry, without a new object. */
   get entry(): EntryView {
     assert(this.#entry !== undefined, 'the cursor stands on an entry');

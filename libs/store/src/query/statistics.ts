@@ -18,7 +18,7 @@ const SAMPLE_KEYS = 128;
 /** Number of index values whose entries are counted, and the limit for each count. */
 const PROBES = 8;
 const PROBE_ENTRIES_MAX = 64;
-/** The work to open a cursor, and to read one of its keys, in the steps of a `WorkBudget`. */
+/** The work to open a cursor, and to read one version, whether it is visible or not, in the steps of a `WorkBudget`. */
 const CURSOR_STEPS = 5000;
 const KEY_STEPS = 200;
 
@@ -114,7 +114,7 @@ export class QueryStatistics {
     }
     const isAll = counted.length <= COUNTED_MAX;
     const points = isAll ? counted : this.#tree.outline(bounds.start, bounds.end);
-    this.#pacing.charge(CURSOR_STEPS + KEY_STEPS * Math.max(counted.length, points.length));
+    this.#pacing.charge(CURSOR_STEPS + KEY_STEPS * (cursor.reads + points.length));
     return { ...histogram(points, nameOf), perValue: [] };
   }
 
@@ -150,7 +150,7 @@ export class QueryStatistics {
     } finally {
       cursor.close();
     }
-    this.#pacing.charge(CURSOR_STEPS + KEY_STEPS * count);
+    this.#pacing.charge(CURSOR_STEPS + KEY_STEPS * cursor.reads);
     if (count < PROBE_ENTRIES_MAX) return count;
     const outline = this.#tree.outline(bounds.start, bounds.end);
     this.#pacing.charge(CURSOR_STEPS + KEY_STEPS * outline.length);

@@ -103,14 +103,8 @@ describe.each(WAYS)('unstorage over %s', (way) => {
     const events: string[] = [];
     const unwatch = await storage.watch((event, key) => events.push(`${event} ${key}`));
     const items = world.client.keyspace('default');
-    let written = 0;
-    await expect
-      .poll(async () => {
-        await items.set(`un-${way.slice(0, 4)}/w:${written++}`, 1);
-        return events.length;
-      })
-      .toBeGreaterThan(0);
-    expect(events[0]).toMatch(/^update w:\d+$/);
+    await items.set(`un-${way.slice(0, 4)}/w:0`, 1);
+    await expect.poll(() => events).toEqual(['update w:0']);
     await items.delete(`un-${way.slice(0, 4)}/w:0`);
     await expect.poll(() => events).toContain('remove w:0');
     await unwatch();

@@ -77,6 +77,12 @@ describe.each([
     await done('del', `piped-${prefix}`);
   });
 
+  it('does not report success for statements that a closed pipe has cut short', async () => {
+    const running = start(['query'], environment(), 'SELECT COUNT(*) FROM "default";\n'.repeat(20));
+    running.process.stdout?.destroy();
+    expect(await running.ended).toMatchObject({ code: 2, err: expect.stringContaining('interrupted') });
+  });
+
   it('puts, gets, counts and deletes', async () => {
     const key = `${prefix}..`;
     expect(await done('put', key, 'a value')).toMatch(/^revision \d+\n$/);

@@ -20,6 +20,13 @@ export interface HoldfastStoreOptions extends ConnectOptions {
   readonly namespace?: string | undefined;
 }
 
+export interface CreateKeyvOptions extends HoldfastStoreOptions {
+  /** The default time to live of entries, in milliseconds. */
+  readonly ttl?: number | undefined;
+  /** For Keyv 5. Default true, because cache-manager would otherwise report a refused write as a success. */
+  readonly throwOnErrors?: boolean | undefined;
+}
+
 /**
  * A storage adapter for Keyv 5 and 6. Entries are at `<prefix><namespace>/<key>`, with `/` and `%` of the namespace
  * percent-encoded, so that no two namespaces share a key. The store deletes expired entries by itself.
@@ -147,10 +154,15 @@ export class HoldfastStore extends EventEmitter {
  * A `Keyv` of the installed version, 5 or 6, with a {@link HoldfastStore}. It also works with cache-manager 7, which reads
  * entries with `get(key, { raw: true })`. Keyv 6 ignores that option, so that `wrap` would never find a value.
  */
-export function createKeyv(target?: string, options: HoldfastStoreOptions = {}): Keyv {
+export function createKeyv(
+  target?: string,
+  { ttl, throwOnErrors = true, ...options }: CreateKeyvOptions = {},
+): Keyv {
   const { namespace } = options;
   const keyv = new Keyv({
     store: new HoldfastStore(target, options),
+    ...{ throwOnErrors },
+    ...(ttl !== undefined && { ttl }),
     ...(namespace !== undefined && { namespace }),
   });
   const plain = keyv.get.bind(keyv) as (key: string | string[]) => Promise<unknown>;

@@ -35,11 +35,12 @@ interface ItemOptions {
  */
 export function holdfastDriver(options: HoldfastDriverOptions = {}): Driver<HoldfastDriverOptions, Client> {
   const { url, client: shared, keyspace = 'default', prefix = 'unstorage/', ttl, ...others } = options;
-  const { driver: _, ...connecting } = others;
+  const { driver: _driver, ...connecting } = others;
   const root = keyText(prefix);
   const client = clientOf(shared, url, connecting);
   const items = client.keyspace(keyspace, text);
   const raw = items.with(bytes);
+  const watches = new Set<AbortController>();
   const keyOf = (key: string): string => root + key;
   const writing = (call: ItemOptions | undefined, contentType?: string) => {
     const seconds = call?.ttl ?? ttl;
@@ -87,21 +88,30 @@ export function holdfastDriver(options: HoldfastDriverOptions = {}): Driver<Hold
       await items.deleteRange({ prefix: keyOf(base ?? '') });
     },
     dispose: async () => {
+      for (const ended of watches) ended.abort();
       if (shared === undefined) await client.close();
     },
     watch: (callback) => watch(callback),
   };
 
-  /** unstorage has no way to report a watch that has failed, so this is a warning of the process. */
-  function watch(callback: WatchCallback): () => void {
+  /**
+   * Reports every change after it has resolved. unstorage has no way to report a watch that fails later, so that is a warning of
+   * the process.
+   */
+  async function watch(callback: WatchCallback): Promise<() => void> {
+    const scan = raw.scan({ prefix, keysOnly: true, limit: 1 });
+    for await (const _ of scan) break;
     const ended = new AbortController();
+    watches.add(ended);
     const follow = async (): Promise<void> => {
-      for await (const event of raw.watch({ prefix, signal: ended.signal })) {
+      for await (const event of raw.watch({ prefix, from: scan.revision, signal: ended.signal })) {
         if (event.type === 'progress' || event.key === undefined) continue;
         callback(event.type === 'put' ? 'update' : 'remove', event.key.slice(prefix.length));
       }
     };
-    follow().catch((error: unknown) => emitWarning(error as Error));
+    follow()
+      .catch((error: unknown) => emitWarning(error as Error))
+      .finally(() => watches.delete(ended));
     return () => ended.abort();
   }
 }

@@ -90,10 +90,13 @@ function documentPath(recorded: string): JsonPath {
 /** Rejects a path that is no field in statements: its index would serve no query, and enforce nothing. @throws DefinitionError */
 function checkMeaning(path: JsonPath, keyspace: string): void {
   const [first, second] = path;
+  const lowered = String(first).toLowerCase();
   const member = `a member of that name is ${formatPath(['value', ...path])}`;
   if (isFromValue(path)) {
     if (typeof second !== 'string')
       throw new DefinitionError(`value is the whole document, and an index needs its members; ${member}`);
+  } else if (first !== lowered && (lowered === 'value' || COLUMNS.some((column) => column === lowered))) {
+    throw new DefinitionError(`names are case-sensitive, and ${first} is not ${lowered}; ${member}`);
   } else if (path.length === 1 && COLUMNS.some((column) => column === first)) {
     throw new DefinitionError(`${first} is no part of the document, and cannot be indexed; ${member}`);
   } else if (path.length > 1 && first === keyspace) {

@@ -100,13 +100,21 @@ it('every write has the same depth limit, and the deepest documents are in queri
   ).toMatchObject({ failures: [refused] });
 });
 
-it.each(['LOWER(email)', '$.email', 'email,name', 'tags.*', 'items.0', 'value', 'key', 'default.email'])(
-  'rejects an index on %s, which is not a field',
-  async (field) => {
-    const created = client.indexes.create('default', 'wrong', [field], { unique: true });
-    expect(await failure(created)).toMatchObject({ code: 'HF_INDEX_INVALID' });
-  },
-);
+it.each([
+  'LOWER(email)',
+  '$.email',
+  'email,name',
+  'tags.*',
+  'items.0',
+  'value',
+  'key',
+  'KEY',
+  'Value.email',
+  'default.email',
+])('rejects an index on %s, which is not a field', async (field) => {
+  const created = client.indexes.create('default', 'wrong', [field], { unique: true });
+  expect(await failure(created)).toMatchObject({ code: 'HF_INDEX_INVALID' });
+});
 
 it('cursors continue between values that an index truncates', async () => {
   await within(client.keyspaces.create('long'));

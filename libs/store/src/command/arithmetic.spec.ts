@@ -36,11 +36,17 @@ it.each([
   expect(combined(stepOf(kind, storedOf(operand)), live)).toEqual(after && storedOf(after));
 });
 
-it('begins with the operand, and expires with it', () => {
+it('begins with the operand, and gives its expiry only to a new key', () => {
   const operand = storedOf(u64(5n), 99);
   expect(combined(stepOf(sum, operand), { revision: 0, value: undefined })).toEqual(operand);
-  const result = combined(stepOf(sum, operand), { revision: 1, value: storedOf(u64(1n), 77) });
-  expect(result && readStoredValue(result).expiresAtMs).toBe(99);
+  const expiryAfter = (given: number, before: number): number | undefined => {
+    const result = combined(stepOf(sum, storedOf(u64(5n), given)), {
+      revision: 1,
+      value: storedOf(u64(1n), before),
+    });
+    return result && readStoredValue(result).expiresAtMs;
+  };
+  expect([expiryAfter(99, 77), expiryAfter(99, 0), expiryAfter(0, 77)]).toEqual([77, 0, 0]);
 });
 
 it('refuses to add to what is no number', () => {

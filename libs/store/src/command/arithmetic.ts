@@ -10,8 +10,8 @@ export function isArithmetic(kind: MutationKind): boolean {
 }
 
 /**
- * The stored value after a sum, minimum or maximum: the operand if the key has no value. It expires with the operand, as
- * after a put. Undefined when the types differ, and for results that their type cannot hold.
+ * The stored value after a sum, minimum or maximum: the operand if the key has no value. As in Deno KV, an operand
+ * without an expiry removes that of the key. One with an expiry has the default of the keyspace, which applies only to a new key. Undefined when the types differ, and for results that their type cannot hold.
  */
 export function combined({ kind, value }: Step, live: LiveVersion): Uint8Array | undefined {
   if (live.value === undefined) return value;
@@ -22,7 +22,11 @@ export function combined({ kind, value }: Step, live: LiveVersion): Uint8Array |
   const result = operand && before && resultOf(kind, before, operand);
   if (result === undefined) return undefined;
   const stored = writeNumber(result);
-  return encodeStoredValue(stored.contentType, stored.value, given.expiresAtMs);
+  return encodeStoredValue(
+    stored.contentType,
+    stored.value,
+    given.expiresAtMs === 0 ? 0 : current.expiresAtMs,
+  );
 }
 
 function resultOf(kind: MutationKind, before: StoredNumber, operand: StoredNumber): StoredNumber | undefined {

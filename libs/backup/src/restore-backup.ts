@@ -4,6 +4,7 @@ import { EMPTY_BYTES, type KeyspaceId, utf8 } from '@holdfast/io';
 import { HoldfastError, OpKind, RestoreFlag } from '@holdfast/wire';
 import { bytesOf, hexOf } from './backup-checkpoint.ts';
 import type { BackupInfo } from './backup-info.ts';
+import { withClusterTime } from './cluster/cluster-time.ts';
 import { mergeReplicas } from './cluster/leaderless-rows.ts';
 import { isEmpty, NewCluster } from './cluster/new-cluster.ts';
 import { throwIfAborted } from './cluster/patience.ts';
@@ -21,12 +22,17 @@ import { createStaging, removeStaging, settingsOf, stagingName } from './restore
 import { valuesOf, writeAtOnce, writeRows } from './restore/write-rows.ts';
 import type { BackupWorld, Json } from './task.ts';
 
+/** From this difference between the clocks of the cluster and of this machine, a named moment gets a warning. Milliseconds. */
+const CLOCKS_APART_MS = 5000;
+
 export interface RestoreBackupOptions extends BackupChoice {
   /**
    * Restore the state at this time, in milliseconds since 1970. Needs increments or the log. Default: the time of
    * the backup; for everything, unless a backup is named, the end of the log.
    */
   readonly atMs?: number | undefined;
+  /** Instead of `atMs`: so many milliseconds before the present time of the cluster. */
+  readonly agoMs?: number | undefined;
   /** Restore a part into a cluster in use. Default: everything, into a new cluster. */
   readonly part?: RestoredPart | undefined;
   /** For a part: write even if there are rows already. Rows with the same keys are replaced, and others stay. */
@@ -85,17 +91,26 @@ interface RestoreCheckpoint {
  * time; DamagedObjectError with the name of a damaged object
  */
 export async function restoreBackup(
-  world: BackupWorld,
+  local: BackupWorld,
   given: RestoreBackupOptions = {},
 ): Promise<RestoredBackup> {
-  const sinceMs = world.clock.monotonicMs();
+  const sinceMs = local.clock.monotonicMs();
   checkMode(given);
+  const world = await withClusterTime(local, given.signal);
+  const aheadMs = world.clock.wallMs() - local.clock.wallMs();
+  if (given.atMs !== undefined && Math.abs(aheadMs) > CLOCKS_APART_MS) {
+    const now = new Date(world.clock.wallMs()).toISOString();
+    given.onWarning?.(
+      `Moments are those of the cluster, whose clock differs from that of this machine: it shows ${now}.`,
+    );
+  }
+  const atMs = given.agoMs === undefined ? given.atMs : world.clock.wallMs() - given.agoMs;
   const checkpoint = given.checkpoint as unknown as RestoreCheckpoint | undefined;
   const options = checkpoint === undefined ? given : continued(world, given, checkpoint);
   const wanted = {
     ...options,
     backup: checkpoint?.backup ?? options.backup,
-    revision: checkpoint?.revision ?? (options.atMs === undefined ? undefined : revisionAt(options.atMs)),
+    revision: checkpoint?.revision ?? (atMs === undefined ? undefined : revisionAt(atMs)),
     isNew: options.part === undefined,
     // A part is restored to undo something, and the end of the log has that too.
     followsLog: options.part === undefined,
@@ -312,7 +327,14 @@ class RestoreRun {
     } catch (error) {
       // If this fails too, the next restore into the keyspace removes it.
       if (!isResumable) await removeStaging(world, staging).catch(() => undefined);
-      throw error;
+      if (
+        !(error instanceof HoldfastError) ||
+        error.code !== 'HF_KEYSPACE_NOT_FOUND' ||
+        error.outcome !== 'not_applied'
+      )
+        throw error;
+      const detail = `the restore was aborted, because ${name} or ${temporary} was deleted meanwhile: try again`;
+      throw new HoldfastError('HF_CONFLICT', { detail, cause: error });
     }
   }
 

@@ -1,6 +1,7 @@
 import { compareBytes } from '@holdfast/io';
 import { HoldfastError, StoredRowsReader } from '@holdfast/wire';
 import type { BackupInfo } from './backup-info.ts';
+import { withClusterTime } from './cluster/cluster-time.ts';
 import { compareRestored } from './compare-restored.ts';
 import { DamagedObjectError } from './format/damaged-object-error.ts';
 import { infoOf, type Manifest, type PartRecord } from './format/manifest.ts';
@@ -79,7 +80,7 @@ async function verifyChain(
   }
   const restored =
     depth === 'restored' && problems.length === 0
-      ? await compareRestored(world, chain, { signal, onProgress })
+      ? await compareRestored(await withClusterTime(world, signal), chain, { signal, onProgress })
       : undefined;
   return {
     backup: infoOf(newest),

@@ -41,10 +41,11 @@ interface VerifyFlags extends BackupOptions {
   readonly fromCluster?: string;
   readonly depth: VerifyDepth;
 }
+type Moment = { readonly atMs: number } | { readonly agoMs: number };
 interface RestoreFlags extends TaskFlags {
   readonly backup?: string;
   readonly fromCluster?: string;
-  readonly at?: number;
+  readonly at?: Moment;
   readonly keyspace?: string;
   readonly prefix?: string;
   readonly to?: string;
@@ -163,7 +164,7 @@ export function addBackupCommands(program: Command, output: Output): void {
     .option('--api-keys', 'API keys too; those that were revoked since work again')
     .description('write a backup, or a part of it, into a cluster')
     .action((place: string, flags: RestoreFlags) => {
-      const { keyspace, prefix, to, backup, at: atMs, overwrite, rollback, apiKeys } = flags;
+      const { keyspace, prefix, to, backup, at, overwrite, rollback, apiKeys } = flags;
       if (keyspace === undefined && (prefix ?? to) !== undefined) {
         throw new UsageError('--prefix and --to need --keyspace');
       }
@@ -173,7 +174,7 @@ export function addBackupCommands(program: Command, output: Output): void {
           ...options,
           ...choiceOf(flags, output),
           backup,
-          atMs,
+          ...at,
           part,
           overwrite,
           rollback,
@@ -267,9 +268,10 @@ function sizeOf(bytes: number): string {
   return `${(bytes / 1e6).toFixed(1)} MB`;
 }
 
-function moment(text: string): number {
+function moment(text: string): Moment {
   const ago = /^(\S+) ago$/.exec(text)?.[1];
-  const ms = ago === undefined ? timeOf(text) : Date.now() - duration(ago);
-  if (Number.isNaN(ms)) throw new InvalidArgumentError('a time like 2026-12-24T18:00:00Z or "2m ago".');
-  return ms;
+  if (ago !== undefined) return { agoMs: duration(ago) };
+  const atMs = timeOf(text);
+  if (Number.isNaN(atMs)) throw new InvalidArgumentError('a time like 2026-12-24T18:00:00Z or "2m ago".');
+  return { atMs };
 }

@@ -328,7 +328,7 @@ describe('a backup', () => {
     await world.pass(2000);
     expect((await world.rows('copy')).length).toBeGreaterThan(0);
     const other = { part: { keyspace: 'default', to: 'other' }, checkpoint };
-    await expect(restoreBackup(world.backups, other)).rejects.toThrow(
+    await expect(world.within(restoreBackup(world.backups, other))).rejects.toThrow(
       'the interrupted restore was of default to copy',
     );
     // The checkpoint has the other options.

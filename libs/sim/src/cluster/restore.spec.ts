@@ -260,6 +260,34 @@ it('a write fence stays through splits and merges until its owner is deleted, an
   });
 });
 
+it('a keyspace in use is not purged, as by a gateway that outlives the rebuilding of its cluster', async () => {
+  const world = new World();
+  await world.run(async () => {
+    const { id } = await world.client.keyspaces.create('docs');
+    await world.client.keyspace('docs').set('k', 'v');
+    const purge = { kind: OpKind.dropKeyspace, keyspace: id as KeyspaceId, key: utf8(''), limit: 1000 };
+    await expect(world.client.execute(purge)).rejects.toMatchObject({ code: 'HF_CONFLICT' });
+    expect(await world.values('docs')).toEqual({ k: 'v' });
+  });
+});
+
+it('a restore on a machine whose clock is ahead keeps the rows that have not expired', async () => {
+  const world = new World();
+  await world.run(async () => {
+    await world.client.keyspace('default').set('k', 'v', { ttlMs: 3_600_000 });
+    await createBackup(world.backups);
+    const { clock } = world.backups;
+    const ahead: typeof clock = {
+      wallMs: () => clock.wallMs() + 7_200_000,
+      monotonicMs: () => clock.monotonicMs(),
+      defer: (task) => clock.defer(task),
+      schedule: (ms, task) => clock.schedule(ms, task),
+    };
+    await restoreBackup({ ...world.backups, clock: ahead }, { part: { keyspace: 'default', to: 'copy' } });
+    expect(await world.values('copy')).toEqual({ k: 'v' });
+  });
+});
+
 describe('a backup', () => {
   it('does not show a leaderless keyspace as empty that is deleted while it runs', async () => {
     const world = new World();

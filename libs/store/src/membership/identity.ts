@@ -63,7 +63,7 @@ export interface UnsafeRecovery {
 }
 
 export interface AppliedRecovery extends UnsafeRecovery {
-  /** The time at which this directory was recovered, as a revision. Those of the lost writes are lower. */
+  /** The time of the first start after the recovery, as a revision; 0 until then. Those of the lost writes are lower. */
   readonly revision: number;
 }
 

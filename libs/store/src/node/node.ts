@@ -53,7 +53,7 @@ import { Births } from '../split/births.ts';
 import { RangeIds } from '../split/range-ids.ts';
 import { Splits } from '../split/splits.ts';
 import { ClockWatch } from '../time/clock-watch.ts';
-import { HybridClock } from '../time/hybrid-clock.ts';
+import { HybridClock, revisionOfWallMs } from '../time/hybrid-clock.ts';
 import { NodeTime } from '../time/node-time.ts';
 import { Transactions } from '../transactions/transactions.ts';
 import { LostNodeRemoval } from '../unsafe-recovery/lost-node-removal.ts';
@@ -168,6 +168,11 @@ export class Node {
       const founders = options.join === true ? undefined : options.members;
       const { replicas, unborn } = await openReplicas(replicaParts, log, groups, founders);
       keepBases(log, replicas);
+      const { recovery } = identity.content;
+      if (recovery?.revision === 0) {
+        const revision = Math.max(context.hybridClock.now(), revisionOfWallMs(clock.wallMs()));
+        await identity.update({ recovery: { ...recovery, revision } });
+      }
       const roster = new Roster(tree, options.members, identity.content.recovery);
       context.hybridClock.observe(roster.recoveredAt);
       await roster.refresh(replicas.get(META_RANGE)?.applied.index ?? 0, () => undefined);

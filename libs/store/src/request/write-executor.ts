@@ -1,4 +1,4 @@
-import { EMPTY_BYTES } from '@holdfast/io';
+import { EMPTY_BYTES, type KeyspaceId } from '@holdfast/io';
 import type { Tree } from '@holdfast/lsm';
 import {
   type DataRequestReader,
@@ -149,6 +149,13 @@ export class WriteExecutor {
     this.#begin(call, op, replica, waiter, transaction, (command) =>
       addPut(command, reader, op, this.expiryOfPut(reader, op)),
     );
+  }
+
+  /** Whether a keyspace exists and is not being deleted. Undefined when this node takes it for one and cannot confirm that. */
+  async isInUse(keyspace: KeyspaceId): Promise<boolean | undefined> {
+    const isKnown = (): boolean => this.#keyspaces.keyspaceName(keyspace) !== undefined;
+    if (!isKnown()) return false;
+    return (await this.#keyspaces.current()) ? isKnown() : undefined;
   }
 
   /** Executes an operation that had to wait for a transaction. Never throws. */

@@ -257,8 +257,17 @@ function proposeDrop(
     command.dropKeyspace(keyspace, reader.key(op), end, keysMax, end !== last);
     writes.wake(replica);
   };
-  if (keysMax === 0) propose(last);
-  else writes.proposeBounded(call, op, replica, waiter, { last, keysMax, propose });
+  const proposeIfDeleted = (isInUse: boolean | undefined): void => {
+    if (isInUse === undefined)
+      call.refuse(op, 'HF_UNAVAILABLE', { detail: 'the records of the keyspaces cannot be read' });
+    // The request can be from before the cluster was rebuilt from a backup, whose keyspaces have the same ids.
+    else if (isInUse || replica.descriptor.restoring === 'cleared')
+      call.refuse(op, 'HF_CONFLICT', { detail: 'the keyspace is not deleted' });
+    else if (keysMax === 0) propose(last);
+    else writes.proposeBounded(call, op, replica, waiter, { last, keysMax, propose });
+  };
+  if (descriptor.closed.has(keyspace)) proposeIfDeleted(false);
+  else writes.proposeAfter(writes.isInUse(keyspace), call, op, replica, waiter, proposeIfDeleted);
 }
 
 /** The first tree key after a keyspace. */

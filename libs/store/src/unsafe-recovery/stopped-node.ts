@@ -16,7 +16,7 @@ import { fromHex, toHex } from '../range/hex.ts';
 import { openStorage, type Storage } from '../recovery/open-storage.ts';
 import { markOf, readDescriptors } from '../recovery/recovery.ts';
 import { hasNext } from '../request/cursor.ts';
-import { revisionOfWallMs, wallMsOfRevision } from '../time/hybrid-clock.ts';
+import { wallMsOfRevision } from '../time/hybrid-clock.ts';
 import { dataKey } from '../tree-keys.ts';
 import type { DiskReport, KeyspaceReport, ReplicaReport } from './disk-report.ts';
 import { RecoveryError, type RecoveryPlan } from './plan-recovery.ts';
@@ -58,13 +58,12 @@ export function inspectDisk(options: StoppedNodeOptions): Promise<DiskReport> {
 export function applyRecovery(options: StoppedNodeOptions, plan: RecoveryPlan): Promise<void> {
   return withStorage(options, async (identity, { tree }) => {
     const { survivors, lostNodes, rangeIdMax, generationsMin, generation } = plan;
-    const revision = revisionOfWallMs(options.clock.wallMs());
     // First, so that ranges which are created below never exist beside the lost nodes.
     const recovered = {
       ...identity,
       isStale: false,
       peerEpochs: {},
-      recovery: { survivors, lostNodes, rangeIdMax, generationsMin, revision },
+      recovery: { survivors, lostNodes, rangeIdMax, generationsMin, revision: 0 },
     };
     await writeIdentity(options.disk, options.directory, recovered);
     const closed = readDescriptors(tree).reduce(

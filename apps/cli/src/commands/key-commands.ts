@@ -8,6 +8,7 @@ import type { Output } from '../output.ts';
 import { jsonRow, valueLine } from '../rows/json-row.ts';
 import { ClientStore } from '../store/client-store.ts';
 import { READ_LEVELS, type ReadLevel } from '../store/store.ts';
+import { standardInput } from '../standard-input.ts';
 import { nonEmpty, duration, UsageError, wholeNumber } from '../usage-error.ts';
 
 interface KeyOptions extends ConnectionOptions {
@@ -66,7 +67,7 @@ export function addKeyCommands(program: Command, output: Output): void {
         if (value !== undefined && file !== undefined) throw new UsageError('give either a value or --file');
         const bytes =
           value === undefined
-            ? await readValue(file === undefined ? process.stdin : createReadStream(file))
+            ? await readValue(file === undefined ? standardInput() : createReadStream(file))
             : Buffer.from(value);
         await using store = await ClientStore.open(options);
         const written = await store.put(keyspace, Buffer.from(key), bytes, {

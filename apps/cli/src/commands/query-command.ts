@@ -13,6 +13,7 @@ import { connectionOptions, type ConnectionOptions, openClient } from '../connec
 import type { Output } from '../output.ts';
 import { planText, ResultTable } from '../query/result-table.ts';
 import { historyFileOf, StatementReader } from '../query/statement-reader.ts';
+import { standardInput } from '../standard-input.ts';
 import { nonEmpty, UsageError } from '../usage-error.ts';
 import { type ReadOptions, reads } from './key-commands.ts';
 
@@ -40,7 +41,7 @@ export function addQueryCommand(program: Command, output: Output): void {
 async function prompt(runner: StatementPrinter, output: Output): Promise<void> {
   const isTerminal = process.stdin.isTTY && process.stderr.isTTY;
   using reader = new StatementReader({
-    input: process.stdin,
+    input: standardInput(),
     output: process.stderr,
     isTerminal,
     historyFile: historyFileOf(process.env),

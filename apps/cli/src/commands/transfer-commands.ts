@@ -20,6 +20,7 @@ import { importRows } from '../rows/import-rows.ts';
 import { type Format, FORMATS, formatOf, headOf, lineOf, readEntries } from '../rows/row-format.ts';
 import { ClientStore } from '../store/client-store.ts';
 import { READ_LEVELS, type ReadLevel } from '../store/store.ts';
+import { standardInput } from '../standard-input.ts';
 import { UsageError, wholeNumber } from '../usage-error.ts';
 import { addDenoKvCommand } from './deno-kv-command.ts';
 
@@ -85,7 +86,7 @@ async function importFile(file: string, options: ImportOptions, output: Output):
   if (!standard && !existsSync(file)) throw new UsageError(`${file}: there is no such file`);
   const checkpoint = standard ? undefined : new ImportCheckpoint(file, keyspace);
   const skip = resume ? (checkpoint?.read() ?? 0) : 0;
-  const input = standard ? process.stdin : createReadStream(file);
+  const input = standard ? standardInput() : createReadStream(file);
   await using store = await ClientStore.open(options);
   using progress = new Progress(output, 'import', standard ? 0 : statSync(file).size, 'rows');
   let refused = 0;

@@ -44,8 +44,8 @@ export interface SnapshotOptions {
 }
 
 /**
- * Reads several ranges, which all show the same revision. Keys that the caller may not read seem to be absent: a client that
- * reads one key asks for all behind it.
+ * Reads several ranges, which all show the same revision. A list needs the right to read all of its range. For a single entry, keys
+ * that the caller may not read seem to be absent, because a client that reads one key asks for all behind it.
  *
  * A range of the cluster answers for its own clock. If they differ, everything is read again at the highest one, which
  * includes all writes that were complete before.
@@ -65,6 +65,10 @@ async function readRanges(
 ): Promise<Snapshot> {
   const { caller, keyspace, consistency } = options;
   const granted = caller.rowsOf('read', keyspace);
+  for (const range of ranges) {
+    if (range.limit > 1 && !isCovered(range, granted.keys))
+      throw new HoldfastError('HF_FORBIDDEN', { detail: 'the token does not grant all keys of the list' });
+  }
   const isStrong = consistency === Consistency.strong || ranges.length > 1;
   const readAt = (range: ReadRange, revision: number): Promise<RangeRead> =>
     readRange(range, granted, revision, isStrong, size, options);
@@ -223,6 +227,14 @@ export function partsOf(
     from = part.end;
   }
   return parts;
+}
+
+function isCovered(range: KeySpan, granted: readonly KeySpan[] | undefined): boolean {
+  const [whole] = partsOf(range, undefined);
+  if (whole === undefined) return true;
+  let reached = whole.start;
+  for (const { start, end } of partsOf(range, granted)) if (equalBytes(start, reached)) reached = end;
+  return equalBytes(reached, whole.end);
 }
 
 function later(a: Uint8Array, b: Uint8Array): Uint8Array {

@@ -1,5 +1,5 @@
 import { emitWarning } from 'node:process';
-import { bytes, type Client, type Item, json, text } from '@holdfast/client';
+import { bytes, type Client, HoldfastError, type Item, json, text } from '@holdfast/client';
 import type { ConnectOptions } from '@holdfast/client/node';
 import type { Driver, StorageMeta, WatchCallback } from 'unstorage';
 import { clientOf, keyText, ttlOf } from '../adapter-options.ts';
@@ -64,7 +64,11 @@ export function holdfastDriver(options: HoldfastDriverOptions = {}): Driver<Hold
     },
     setItems: async (written, common?: ItemOptions) => {
       const set = ({ key, value, options: own }: (typeof written)[number]): Promise<unknown> =>
-        items.set(keyOf(key), value, writing({ ...common, ...own }, textType(value)));
+        items.set(
+          keyOf(key),
+          value,
+          writing({ ttl: (own as ItemOptions | undefined)?.ttl ?? common?.ttl }, textType(value)),
+        );
       await Promise.all(written.map(set));
     },
     setItemRaw: async (key, value: unknown, call: ItemOptions) => {
@@ -101,6 +105,8 @@ export function holdfastDriver(options: HoldfastDriverOptions = {}): Driver<Hold
   async function watch(callback: WatchCallback): Promise<() => void> {
     const scan = raw.scan({ prefix, keysOnly: true, limit: 1 });
     for await (const _ of scan) break;
+    if (scan.revision === undefined)
+      throw new HoldfastError('HF_UNSUPPORTED', { detail: 'a leaderless keyspace has no watches' });
     const ended = new AbortController();
     watches.add(ended);
     const follow = async (): Promise<void> => {

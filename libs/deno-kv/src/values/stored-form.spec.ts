@@ -43,6 +43,7 @@ it('gives the values of other clients as what they are', () => {
   expect(of('application/problem+json; charset=utf-8', '{"a":1}')).toEqual({ a: 1 });
   expect(of('text/plain; charset=utf-8', 'words')).toBe('words');
   expect(of('application/json', '106242075399214372653')).toBe(106242075399214372653n);
+  expect(() => of('application/json', '{"at":1735689600.123456789}')).toThrow('more digits');
   for (const type of ['application/json', 'application/json; type=u64', 'image/png', '']) {
     expect(kvValueOf({ contentType: utf8(type), value: utf8('no number') }).encoding).toBe(
       ValueEncoding.bytes,

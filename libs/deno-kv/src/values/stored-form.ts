@@ -1,5 +1,5 @@
 import { serialize } from 'node:v8';
-import { json } from '@holdfast/client';
+import { HoldfastError, json } from '@holdfast/client';
 import { copyBytes, decodeUtf8, equalBytes, utf8, viewOf } from '@holdfast/io';
 import { BIGINT_TYPE, readNumber, U64_TYPE, V8_TYPE, writeNumber } from '@holdfast/wire';
 import { type KvValue, ValueEncoding } from '../messages.ts';
@@ -18,7 +18,7 @@ export interface StoredForm {
 const JSON_TYPE = utf8('application/json');
 const BYTES_TYPE = utf8('application/octet-stream');
 
-/** Integers that a number cannot hold become `bigint` instead of another number, or else the value is returned as bytes. */
+/** Integers that a number cannot hold become `bigint` instead of another number. */
 const exactJson = json({ bigint: READS_BIGINT });
 
 /** The form in which a value of Deno KV is stored. */
@@ -37,6 +37,8 @@ export function storedFormOf({ encoding, data }: KvValue): StoredForm {
 /**
  * A stored value for Deno KV, whichever client has written it: JSON and text as what they represent, everything else as
  * bytes.
+ *
+ * @throws HoldfastError `HF_BAD_REQUEST` for JSON with a number that JavaScript would change
  */
 export function kvValueOf({ contentType, value }: StoredForm): KvValue {
   if (equalBytes(contentType, JSON_TYPE)) return kvJson(value);
@@ -74,7 +76,9 @@ export function forNode(value: KvValue): KvValue {
 function kvJson(value: Uint8Array): KvValue {
   try {
     return kvObject(exactJson.decode(value));
-  } catch {
+  } catch (error) {
+    // As bytes, a document that is written back would lose its fields.
+    if (error instanceof HoldfastError && error.cause instanceof RangeError) throw error;
     // Another client has stored something else under this type.
     return kvBytes(value);
   }

@@ -296,6 +296,27 @@ describe('bytes count when they move', () => {
     expect(counts().bytes_out).toBeGreaterThan(500_000);
   });
 
+  it('of many watches, which get a large value only while their token has memory', async () => {
+    await start();
+    const sinks: WatchSink[] = [];
+    const readers: Asked[] = [];
+    for (let i = 0; i < 40; i++) {
+      readers.push(ask(WATCH));
+      await expect.poll(readers[i].text, { interval: 1 }).toContain('event: progress');
+      sinks.push(store.sink!);
+    }
+    const record = {
+      kind: 1,
+      revision: 6,
+      key: utf8('k'),
+      contentType: utf8('text/plain'),
+      value: VALUE,
+    } as const;
+    for (const sink of sinks) sink.change({ record, resume: 6 });
+    await expect.poll(readers[0].text).toContain('id: 6');
+    await expect.poll(readers[39].text).toContain('HF_WATCH_OVERRUN');
+  });
+
   it('of a watch, which gets no more than it may', async () => {
     limits = { bytesPerSecond: 1000 };
     await start();

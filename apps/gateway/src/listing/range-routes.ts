@@ -206,7 +206,11 @@ class RangeRoutes {
     const exchange = exchangeOf(reply.request);
     exchange.hold(STREAM_PAGE.bytes);
     let count = 0;
+    /** A page has at least one row, however large. */
+    let excessBytes = 0;
     const next = async (): Promise<string> => {
+      exchange.giveBack(excessBytes);
+      excessBytes = 0;
       if (listing.complete || count >= limit) return '';
       const page = await listing.next({
         rows: Math.min(limit - count, STREAM_PAGE.rows),
@@ -216,6 +220,11 @@ class RangeRoutes {
       count += page.rowCount;
       exchange.spendOperations(page.rowCount / PER_OPERATION.returned);
       const { texts } = await reply.server.longWork.begin(rowTexts(page, formOf(wanted, reply)));
+      const chars = texts.reduce((sum, { length }) => sum + length, 0);
+      if (chars > 2 * STREAM_PAGE.bytes) {
+        exchange.hold(chars);
+        excessBytes = chars;
+      }
       return texts.length === 0 ? '' : `${texts.join('\n')}\n`;
     };
     // Until the first page is complete, a failure can be reported by the status.

@@ -4,6 +4,7 @@ import { replyProblem } from '@holdfast/service';
 import { HoldfastError } from '@holdfast/wire';
 import type { FastifyReply } from 'fastify';
 import { type Exchange, exchangeOf } from '../exchange/exchange.ts';
+import { SMALL_BODY_BYTES } from '../exchange/held-bytes.ts';
 import { compactedText, endText, HEARTBEAT_TEXT, idText, progressText, RETRY_TEXT } from './event-text.ts';
 
 /** A reader that accepts nothing for this long is disconnected, in milliseconds. */
@@ -35,6 +36,8 @@ export class EventStream implements WatchSink {
   #fullMs: number | undefined;
   /** Whether more was sent than the reader's budget allowed. */
   #inDebt = false;
+  /** Memory that is reserved for large events in the socket, in bytes. */
+  #unsentBytes = 0;
   #writtenMs: number;
   #progress = 0;
   #progressToldMs = 0;
@@ -112,6 +115,7 @@ export class EventStream implements WatchSink {
     } else {
       this.#inDebt = this.#exchange.debtMs > 0;
       this.#tellWaiting();
+      if (this.#closed) return;
       this.#tellProgress(nowMs);
       if (nowMs - this.#writtenMs >= HEARTBEAT_MS) this.#write(HEARTBEAT_TEXT);
     }
@@ -170,18 +174,39 @@ export class EventStream implements WatchSink {
 
   /** Waiting changes need memory like any other response. If there is none, the reader has to resume later. */
   #keep(change: Change): void {
-    try {
-      this.#exchange.hold(bytesOf(change));
-    } catch {
-      this.end(new HoldfastError('HF_WATCH_OVERRUN'));
-      return;
-    }
-    this.#waiting.push(change);
+    if (this.#hold(bytesOf(change))) this.#waiting.push(change);
   }
 
+  #hold(bytes: number): boolean {
+    try {
+      this.#exchange.hold(bytes);
+      return true;
+    } catch {
+      this.end(new HoldfastError('HF_WATCH_OVERRUN'));
+      return false;
+    }
+  }
+
+  /** Every watch needs a copy of its own, so the memory of a large event is reserved before it is encoded. */
   #tell(change: Change): void {
-    this.#write(`${this.#textOf(change.record)}${idText(change.resume)}`);
+    const bytes = bytesOf(change);
+    if (!this.#holdUnsent(bytes > SMALL_BODY_BYTES ? bytes : 0)) return;
+    const text = this.#textOf(change.record);
+    if (!this.#holdUnsent(text.length - bytes > SMALL_BODY_BYTES ? text.length - bytes : 0)) return;
+    this.#write(`${text}${idText(change.resume)}`);
+    if (this.#fullMs === undefined) this.#releaseUnsent();
     this.#handle?.taken(change);
+  }
+
+  #holdUnsent(bytes: number): boolean {
+    if (bytes > 0 && !this.#hold(bytes)) return false;
+    this.#unsentBytes += bytes;
+    return true;
+  }
+
+  #releaseUnsent(): void {
+    if (this.#unsentBytes > 0) this.#exchange.giveBack(this.#unsentBytes);
+    this.#unsentBytes = 0;
   }
 
   #tellProgress(nowMs: number): void {
@@ -211,19 +236,18 @@ export class EventStream implements WatchSink {
 
   #drained(): void {
     this.#fullMs = undefined;
+    this.#releaseUnsent();
     this.#tellWaiting();
   }
 
   #tellWaiting(): void {
     let told = 0;
-    let bytes = 0;
-    while (told < this.#waiting.length && !this.#isHeld) {
+    while (told < this.#waiting.length && !this.#isHeld && !this.#closed) {
       const change = this.#waiting[told++];
-      bytes += bytesOf(change);
+      this.#exchange.giveBack(bytesOf(change));
       this.#tell(change);
     }
     this.#waiting.splice(0, told);
-    this.#exchange.giveBack(bytes);
   }
 
   #close(): void {

@@ -145,6 +145,7 @@ export class Http2Server {
       socket.once('close', () => this.#closed(connection));
       if (this.#isClosed) end(connection);
     });
+    joinBufferedBytes(socket);
     this.#server.emit('connection', socket);
   }
 
@@ -289,6 +290,11 @@ export class Http2Server {
       }
     }
   }
+}
+
+/** A session of Node.js 26.10 has crashed the process while it took over buffered bytes. It is safe with a single chunk. */
+function joinBufferedBytes(socket: Socket): void {
+  if (socket.readableLength > 0) socket.unshift(socket.read(socket.readableLength));
 }
 
 function end(connection: Connection): void {

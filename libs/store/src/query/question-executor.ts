@@ -144,6 +144,7 @@ export class QuestionExecutor {
           ),
         );
       case 'digest': {
+        await this.#ownTurn();
         const { end } = rowBoundsOf(descriptor, keyspace);
         const rest = { start: bounds.start, end };
         return utf8(JSON.stringify(await digestRows(rows, rest, view.revision)));
@@ -163,10 +164,12 @@ export class QuestionExecutor {
           throw new QuestionError('the index is not complete');
         }
         if (question.ask === 'claims') {
+          await this.#ownTurn();
           return utf8(JSON.stringify(await readClaims(rows, bounds, index, question.from, view)));
         }
         const space = this.#entrySpaceAt(replica, view.revision, bounds);
         if (space === undefined) throw new DividedEntriesError();
+        await this.#ownTurn();
         return utf8(
           JSON.stringify(await verifyIndex(rows, space, bounds, index, question.from, view.revision)),
         );
@@ -181,6 +184,11 @@ export class QuestionExecutor {
       case 'page':
         return this.#statement(question, known.plan(), replica, keyspace, bounds, view, rows);
     }
+  }
+
+  /** For a step that fills a turn of the event loop. Those of concurrent requests would otherwise add up. */
+  #ownTurn(): Promise<void> {
+    return this.#turns.wait();
   }
 
   /** Each range compiles the statement again. A long one is parsed, compiled and run in different turns. */

@@ -27,7 +27,7 @@ function world() {
     for (const task of deferred.splice(0)) task();
     return served.length - before;
   };
-  return { portOf, ask, turn, served, deferred };
+  return { reads, portOf, ask, turn, served, deferred };
 }
 
 it('a request for many large values gets 256 KiB per turn', () => {
@@ -63,4 +63,14 @@ it('connections take turns', () => {
   ask(b);
   for (let i = 0; i < 4; i++) turn();
   expect(served).toEqual(['a', 'a', 'b', 'a']);
+});
+
+it('a scan that has turned out to be large makes the next ones ask for their turn', () => {
+  const { reads, portOf, turn } = world();
+  const port = portOf('a');
+  expect(reads.isBusy(port)).toBe(false);
+  reads.count(1024 * KIB);
+  expect(reads.isBusy(port)).toBe(true);
+  turn();
+  expect(reads.isBusy(port)).toBe(false);
 });

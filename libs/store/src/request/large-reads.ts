@@ -37,11 +37,25 @@ export class LargeReads {
     if (isNow) this.#turnBytes += bytes;
     else if (others === undefined) this.#waiting.set(port, [{ bytes, read }]);
     else others.push({ bytes, read });
-    if (!this.#isPlanned) {
-      this.#isPlanned = true;
-      this.#clock.schedule(PAUSE_MS, this.#turn);
-    }
+    this.#plan();
     return isNow;
+  }
+
+  /** Whether a read whose size is not known yet has to ask for its turn. */
+  isBusy(port: ReplyPort): boolean {
+    return this.#waiting.has(port) || !this.#hasRoom(port);
+  }
+
+  /** Counts a read that has turned out to be large. */
+  count(bytes: number): void {
+    this.#turnBytes += bytes;
+    this.#plan();
+  }
+
+  #plan(): void {
+    if (this.#isPlanned) return;
+    this.#isPlanned = true;
+    this.#clock.schedule(PAUSE_MS, this.#turn);
   }
 
   #hasRoom({ bytesQueued, open }: ReplyPort): boolean {

@@ -302,6 +302,8 @@ export class ReadExecutor {
       const scan = this.#scans.run(async () => {
         if (!call.stillWants(op, this.monotonicMs()) || this.#refusesAfterWait(call, op, replica, view))
           return;
+        if (this.#large.isBusy(call.port) && !this.#hasTurn(call, op, replica, view, LARGE_VALUE_BYTES / 2))
+          return;
         await this.#scan(call, op, replica, view);
       });
       refuseWhatFails(this.#ranges, call, op, replica, scan);
@@ -493,6 +495,7 @@ export class ReadExecutor {
       };
       await scanRange(tree, replica.descriptor, call, op, view, rows, limits, hiding);
     } finally {
+      if (rows.byteLength >= LARGE_VALUE_BYTES) this.#large.count(rows.byteLength);
       rows.reset();
       if (this.#idleRows.length < IDLE_ROWS_MAX) this.#idleRows.push(rows);
     }

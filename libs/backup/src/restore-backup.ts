@@ -96,6 +96,8 @@ export async function restoreBackup(
 ): Promise<RestoredBackup> {
   const sinceMs = local.clock.monotonicMs();
   checkMode(given);
+  const checkpoint = given.checkpoint as unknown as RestoreCheckpoint | undefined;
+  const options = checkpoint === undefined ? given : continued(local, given, checkpoint);
   const world = await withClusterTime(local, given.signal);
   const aheadMs = world.clock.wallMs() - local.clock.wallMs();
   if (given.atMs !== undefined && Math.abs(aheadMs) > CLOCKS_APART_MS) {
@@ -105,8 +107,6 @@ export async function restoreBackup(
     );
   }
   const atMs = given.agoMs === undefined ? given.atMs : world.clock.wallMs() - given.agoMs;
-  const checkpoint = given.checkpoint as unknown as RestoreCheckpoint | undefined;
-  const options = checkpoint === undefined ? given : continued(world, given, checkpoint);
   const wanted = {
     ...options,
     backup: checkpoint?.backup ?? options.backup,

@@ -59,9 +59,9 @@ export function clockConformance(name: string, makeClock: () => ClockWorld | Pro
 
     test('runs tasks in the order of their times', async (clock) => {
       const order: string[] = [];
-      clock.schedule(30, () => order.push('late'));
-      clock.schedule(1, () => order.push('early'));
-      await after(clock, 31);
+      const note = (name: string, delayMs: number): Promise<unknown> =>
+        after(clock, delayMs).then(() => order.push(name));
+      await Promise.all([note('late', 300), note('early', 1)]);
       expect(order).toEqual(['early', 'late']);
     });
 

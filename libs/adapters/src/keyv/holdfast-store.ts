@@ -161,7 +161,7 @@ export function createKeyv(
   const { namespace } = options;
   const keyv = new Keyv({
     store: new HoldfastStore(target, options),
-    ...{ throwOnErrors },
+    ...(throwOnErrors && { throwOnErrors }),
     ...(ttl !== undefined && { ttl }),
     ...(namespace !== undefined && { namespace }),
   });

@@ -83,6 +83,23 @@ describe.each([
     expect(await running.ended).toMatchObject({ code: 2, err: expect.stringContaining('interrupted') });
   });
 
+  it('reports the rows that a statement has changed before one of its pages failed', async () => {
+    const name = `partial-${scheme.slice(0, 4)}`;
+    await done('keyspace', 'create', name);
+    const rows = Array.from({ length: 1500 }, (_, i) =>
+      JSON.stringify({ key: `k${1000 + i}`, value: { s: 'a' } }),
+    );
+    const last = JSON.stringify({ key: 'z', value: { s: 'a'.repeat(900_000) } });
+    await start(['import', '-', '-k', name, '--format', 'ndjson'], environment(), [...rows, last].join('\n'))
+      .ended;
+    const statement = `UPDATE "${name}" SET n = 1 WHERE LOWER(LOWER(LOWER(LOWER(LOWER(s))))) <> ''`;
+    expect(await holdfast('query', statement, '--deadline-ms', '60000')).toMatchObject({
+      code: 5,
+      out: expect.stringMatching(/^[1-9]\d* rows changed/),
+    });
+    await holdfast('keyspace', 'delete', name, '--yes');
+  });
+
   it('puts, gets, counts and deletes', async () => {
     const key = `${prefix}..`;
     expect(await done('put', key, 'a value')).toMatch(/^revision \d+\n$/);

@@ -3,6 +3,7 @@ import {
   type Client,
   Consistency,
   HoldfastError,
+  StatementError,
   type StatementPage,
   sumOfChanges,
 } from '@holdfast/client';
@@ -87,7 +88,14 @@ class StatementPrinter {
     let cursor: string | undefined;
     let rows = 0;
     do {
-      const page = await this.#client.statements.page({ ...options, text, parameters, cursor });
+      const page = await this.#client.statements
+        .page({ ...options, text, parameters, cursor })
+        .catch((error: unknown) => {
+          // The outcome of this error is that of one page.
+          if (changes === undefined || !(error instanceof HoldfastError)) throw error;
+          this.#changes(changes);
+          throw new StatementError(changes, error);
+        });
       if (page.plan !== undefined) return this.#plan(page.plan);
       rows += page.rows.length;
       if (page.changes === undefined) this.#rows(page.rows, table);
@@ -96,6 +104,7 @@ class StatementPrinter {
     } while (cursor !== undefined && signal?.aborted !== true);
     if (changes !== undefined) this.#changes(changes);
     else if (this.#output.interactive) this.#output.note(countOf(rows));
+    if (cursor !== undefined) this.#output.note('the statement was interrupted before its last row');
   }
 
   #rows(rows: readonly string[], table: ResultTable): void {

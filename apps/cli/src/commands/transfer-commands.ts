@@ -84,12 +84,15 @@ async function importFile(file: string, options: ImportOptions, output: Output):
   const standard = file === STANDARD_STREAM;
   if (standard && resume) throw new UsageError('standard input cannot be resumed');
   if (!standard && !existsSync(file)) throw new UsageError(`${file}: there is no such file`);
-  const checkpoint = standard ? undefined : new ImportCheckpoint(file, keyspace);
-  const skip = resume ? (checkpoint?.read() ?? 0) : 0;
-  const input = standard ? standardInput() : createReadStream(file);
   await using store = await ClientStore.open(options);
+  const checkpoint = standard
+    ? undefined
+    : new ImportCheckpoint(file, keyspace, await store.keyspaceId(keyspace));
+  const before = resume ? checkpoint?.read() : undefined;
+  const skip = before?.rows ?? 0;
+  const input = standard ? standardInput() : createReadStream(file);
   using progress = new Progress(output, 'import', standard ? 0 : statSync(file).size, 'rows');
-  let refused = 0;
+  let refused = before?.refused ?? 0;
   let savedMs = 0;
   let settled = skip;
   let interrupted = false;
@@ -113,7 +116,7 @@ async function importFile(file: string, options: ImportOptions, output: Output):
         const nowMs = performance.now();
         if (nowMs - savedMs < CHECKPOINT_MS) return;
         savedMs = nowMs;
-        checkpoint?.write(rows);
+        checkpoint?.write(rows, refused);
       },
     });
     if (interrupted) throw new UsageError(`interrupted after ${settled} rows; go on with --resume`);
@@ -122,7 +125,7 @@ async function importFile(file: string, options: ImportOptions, output: Output):
     else output.line(`${written} rows written${refused === 0 ? '' : `, ${refused} refused`}`);
     if (refused > 0) process.exitCode = EXIT.refused;
   } catch (error) {
-    checkpoint?.write(settled);
+    checkpoint?.write(settled, refused);
     throw error;
   } finally {
     process.off('SIGINT', interrupt);
@@ -141,7 +144,9 @@ async function exportFile(file: string, options: ExportOptions, output: Output):
   const whole = { prefix: prefix === undefined ? undefined : Buffer.from(prefix) };
   const bounds = tail?.key === undefined ? whole : rest(tail.key, whole.prefix);
   await using store = await ClientStore.open(options);
-  const source = standard ? undefined : new ExportSource(file, keyspace, prefix);
+  const source = standard
+    ? undefined
+    : new ExportSource(file, keyspace, await store.keyspaceId(keyspace), prefix);
   if (tail !== undefined) {
     await source?.check(tail, store);
     truncateSync(file, tail.bytes);

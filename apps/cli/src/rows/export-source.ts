@@ -2,15 +2,18 @@ import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:
 import type { ClientStore } from '../store/client-store.ts';
 import { UsageError } from '../usage-error.ts';
 import type { ExportTail } from './export-tail.ts';
+import { checkSameKeyspace } from './same-keyspace.ts';
 
 /** Records in `<file>.export` which rows an unfinished export reads, so that `--resume` cannot append others. */
 export class ExportSource {
   readonly #file: string;
   readonly #path: string;
   readonly #keyspace: string;
+  readonly #keyspaceId: number | undefined;
   readonly #prefix: string;
 
-  constructor(file: string, keyspace: string, prefix = '') {
+  constructor(file: string, keyspace: string, keyspaceId: number | undefined, prefix = '') {
+    this.#keyspaceId = keyspaceId;
     this.#file = file;
     this.#path = `${file}.export`;
     this.#keyspace = keyspace;
@@ -23,8 +26,12 @@ export class ExportSource {
    */
   async check({ key }: ExportTail, store: ClientStore): Promise<void> {
     if (existsSync(this.#path)) {
-      const recorded = readFileSync(this.#path, 'utf8');
+      const { keyspaceId, ...rows } = JSON.parse(readFileSync(this.#path, 'utf8')) as {
+        readonly keyspaceId?: number;
+      };
+      const recorded = JSON.stringify(rows);
       if (recorded !== this.#record()) throw new UsageError(`the interrupted export was of ${recorded}`);
+      checkSameKeyspace(keyspaceId, this.#keyspaceId);
       return;
     }
     if (statSync(this.#file).size === 0) return;
@@ -37,14 +44,14 @@ export class ExportSource {
   }
 
   write(): void {
-    writeFileSync(this.#path, this.#record());
+    writeFileSync(this.#path, this.#record(this.#keyspaceId));
   }
 
   remove(): void {
     rmSync(this.#path, { force: true });
   }
 
-  #record(): string {
-    return JSON.stringify({ keyspace: this.#keyspace, prefix: this.#prefix });
+  #record(keyspaceId?: number): string {
+    return JSON.stringify({ keyspace: this.#keyspace, prefix: this.#prefix, keyspaceId });
   }
 }

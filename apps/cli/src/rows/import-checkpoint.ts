@@ -1,11 +1,15 @@
 import { readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { UsageError } from '../usage-error.ts';
+import { checkSameKeyspace } from './same-keyspace.ts';
 
 /** The progress of an import. */
 interface Checkpoint {
   readonly keyspace: string;
+  readonly keyspaceId: number | undefined;
   /** Number of rows from the beginning of the file that are all written or reported. */
   readonly rows: number;
+  /** Number of rows that were rejected so far. */
+  readonly refused: number;
   /** Length of the file, to detect another one. */
   readonly bytes: number;
   readonly modifiedMs: number;
@@ -14,16 +18,16 @@ interface Checkpoint {
 /** Stores the progress of an import in `<file>.import` beside the input. */
 export class ImportCheckpoint {
   readonly #path: string;
-  readonly #head: Omit<Checkpoint, 'rows'>;
+  readonly #head: Omit<Checkpoint, 'rows' | 'refused'>;
 
-  constructor(file: string, keyspace: string) {
+  constructor(file: string, keyspace: string, keyspaceId: number | undefined) {
     const { size, mtimeMs } = statSync(file);
     this.#path = `${file}.import`;
-    this.#head = { keyspace, bytes: size, modifiedMs: mtimeMs };
+    this.#head = { keyspace, keyspaceId, bytes: size, modifiedMs: mtimeMs };
   }
 
-  /** The number of rows to skip. @throws UsageError when there is no checkpoint, or it is for another file or keyspace. */
-  read(): number {
+  /** The rows to skip. @throws UsageError when there is no checkpoint, or it is for another file or keyspace. */
+  read(): Pick<Checkpoint, 'rows' | 'refused'> {
     let kept: Checkpoint;
     try {
       kept = JSON.parse(readFileSync(this.#path, 'utf8')) as Checkpoint;
@@ -37,11 +41,12 @@ export class ImportCheckpoint {
       );
     }
     if (kept.keyspace !== keyspace) throw new UsageError(`the interrupted import was into ${kept.keyspace}`);
-    return kept.rows;
+    checkSameKeyspace(kept.keyspaceId, this.#head.keyspaceId);
+    return kept;
   }
 
-  write(rows: number): void {
-    writeFileSync(`${this.#path}.new`, JSON.stringify({ ...this.#head, rows } satisfies Checkpoint));
+  write(rows: number, refused: number): void {
+    writeFileSync(`${this.#path}.new`, JSON.stringify({ ...this.#head, rows, refused } satisfies Checkpoint));
     renameSync(`${this.#path}.new`, this.#path);
   }
 

@@ -41,6 +41,16 @@ export class ClientStore implements AsyncDisposable {
     this.#client = client;
   }
 
+  /** Distinguishes a keyspace from earlier ones with its name. Undefined when there is none, or the token may not see it. */
+  async keyspaceId(keyspace: string): Promise<number | undefined> {
+    try {
+      return (await this.#client.keyspaces.describe(keyspace))?.id;
+    } catch (error) {
+      if (error instanceof HoldfastError) return undefined;
+      throw error;
+    }
+  }
+
   /** Undefined when the key has no value. */
   async get(keyspace: string, key: Buffer, options: ReadOptions): Promise<StoredValue | undefined> {
     const result = await this.#client.execute({ kind: OpKind.get, keyspace, key, ...read(options) });

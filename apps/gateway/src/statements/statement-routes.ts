@@ -1,6 +1,7 @@
 import { callerOf } from '@holdfast/access';
 import {
   OpKind,
+  StatementError,
   type StatementPage,
   type StatementRequest,
   type StatementRunner,
@@ -116,8 +117,11 @@ async function stream(
   let changes = page.changes;
   reply.header('holdfast-revision', String(page.revision));
   const lines = new LineStream(reply, NDJSON);
-  const breakOff = (error: HoldfastError): void =>
-    lines.breakOff(`${JSON.stringify({ problem: problemOf(error, reply.request.id) })}\n`);
+  const breakOff = (error: HoldfastError): void => {
+    // The outcome of the error is that of one page.
+    const whole = changes === undefined ? error : new StatementError(changes, error);
+    lines.breakOff(`${JSON.stringify({ problem: problemOf(whole, reply.request.id), changes })}\n`);
+  };
   exchange.onEnd(breakOff);
   try {
     for (;;) {

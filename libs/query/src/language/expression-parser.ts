@@ -24,6 +24,7 @@ import {
   KEY_BYTES,
 } from './ast.ts';
 import { OTHER_FUNCTIONS } from './dialects.ts';
+import { operandsOf } from './operands.ts';
 import type { TokenStream } from './token-stream.ts';
 
 /** Keywords that begin or join parts of a statement, or are values in standard SQL. A field with such a name needs double quotes. */
@@ -230,10 +231,10 @@ export class ExpressionParser {
 
   /** `expires_at` is compared as text, so a constant on the other side gets the same format and zone. */
   #asTime(constant: Expression, other: Expression): Expression {
-    if (constant.kind !== 'literal' || other.kind !== 'column' || other.name !== 'expires_at')
-      return constant;
+    if (constant.kind !== 'literal' || !isExpiry(other)) return constant;
     const time = FUNCTIONS['TIME'].call([FUNCTIONS['TIME_MS'].call([constant.value])]);
-    if (time === null)
+    // After the year 9999, the text begins with a sign.
+    if (typeof time !== 'string' || !TIME.test(time))
       this.#tokens.fail(constant.at, 'expires_at is compared with a time such as 2026-12-18T09:30:00Z');
     return literal(constant.at, time);
   }
@@ -501,6 +502,14 @@ function isArrayOrField(expression: Expression): boolean {
 
 export function isColumn(name: string | number): name is ColumnName {
   return (COLUMNS as readonly (string | number)[]).includes(name);
+}
+
+function isExpiry(expression: Expression): boolean {
+  if (expression.kind === 'column') return expression.name === 'expires_at';
+  const keepsType =
+    (expression.kind === 'call' || expression.kind === 'aggregate') &&
+    ['MIN', 'MAX', 'COALESCE'].includes(expression.name);
+  return keepsType && operandsOf(expression).some(isExpiry);
 }
 
 function literalType(expression: Expression): TypeName | undefined {

@@ -57,6 +57,8 @@ describe('an error has a position and the expected tokens', () => {
     ],
     ['DELETE FROM k WHERE KEY IS NULL', 'names are case-sensitive: write key, or value.KEY'],
     ['DELETE FROM k WHERE Value.a IS NULL', 'names are case-sensitive: write value'],
+    ["DELETE FROM k WHERE expires_at > '9999-12-31T23:59:59-05:00'", 'expires_at is compared with a time'],
+    ["DELETE FROM k WHERE COALESCE(expires_at, 'z') < 'tomorrow'", 'expires_at is compared with a time'],
     ["DELETE FROM k WHERE expires_at < 'tomorrow'", 'expires_at is compared with a time'],
     [
       "DELETE FROM k WHERE expires_at BETWEEN '2027-01-01' AND '2027-02-30'",

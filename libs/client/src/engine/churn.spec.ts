@@ -62,6 +62,24 @@ describe('while nodes die, fall silent and come back', () => {
     );
   }, 60_000);
 
+  it('finds keyspaces by their names again in a cluster that was rebuilt meanwhile', async () => {
+    const cluster = await FakeCluster.start(3);
+    cluster.generation = 9;
+    const client = await cluster.readyClient();
+    for (const id of cluster.nodes.keys()) cluster.kill(id);
+    await cluster.clock.run(100);
+    cluster.generation = 1;
+    cluster.keyspaces = [{ ...cluster.keyspaces[0], name: 'orders' }];
+    for (const node of cluster.nodes.values()) await node.start();
+    for (const operation of [get('k'), put('k')]) {
+      await expect(cluster.clock.settle(client.execute(operation))).rejects.toMatchObject({
+        code: 'HF_KEYSPACE_NOT_FOUND',
+      });
+    }
+    expect(cluster.applied).toEqual([]);
+    await client.close();
+  });
+
   it('resumes within 300 ms of the death of a leader, whatever the moment and the length of the election', async () => {
     const gaps: number[] = [];
     for (let seed = 0; seed < 30; seed++) {

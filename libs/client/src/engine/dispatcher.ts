@@ -51,7 +51,7 @@ export class Dispatcher implements LeadersHost, MapSourceHost {
 
   /** The first attempt of an operation. */
   begin(op: PendingOp, nowMs: number): void {
-    const isStale = op.isWrite && op.keyspaceName !== '' && this.#mapAge.isTooOldForNames(nowMs);
+    const isStale = op.keyspaceName !== '' && this.#mapAge.isTooOldForNames(op.isWrite, nowMs);
     if (isStale && this.router.map !== undefined) this.wantMap(op, 'the range map is old');
     else this.dispatch(op);
   }
@@ -212,6 +212,11 @@ export class Dispatcher implements LeadersHost, MapSourceHost {
   linkReady(link: NodeLink): void {
     if (link === this.#mapLink) this.#mapLink = undefined;
     this.#mapSource.linkReady();
+  }
+
+  linkDown({ nodeId }: NodeLink): void {
+    if (![...this.#links.all()].some(({ ready }) => ready)) this.#mapAge.disconnected();
+    if (nodeId !== 0) this.leaders.nodeDown(nodeId);
   }
 
   /** There will be no map: fails the operations that wait for one. */

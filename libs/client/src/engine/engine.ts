@@ -183,7 +183,7 @@ export class Engine implements HedgeTarget, LinkOwner, LookupHost, WatchesHost {
   linkDown(link: NodeLink, reason: HoldfastError): void {
     this.observer.disconnected?.(link.address, link.nodeId, reason);
     this.#watches.linkDown(link);
-    if (link.nodeId !== 0) this.#dispatcher.leaders.nodeDown(link.nodeId);
+    this.#dispatcher.linkDown(link);
     if (this.#closed) return;
     this.#lastTrouble = reason;
     if (reason.code === 'HF_WRONG_NODE') this.#dispatcher.refreshMap();

@@ -6,6 +6,7 @@ export class MapAge {
   #atMs = 0;
   /** When a node last sent a map that was not older than the current one. */
   #confirmedAtMs = 0;
+  #wasDisconnected = false;
 
   /**
    * A node has sent this map. Returns whether to use it.
@@ -15,8 +16,15 @@ export class MapAge {
     this.#atMs = nowMs;
     // An empty map confirms that ours is current. A lower generation means that the node lags, unless every node has one.
     const isBehind = received < generation;
+    const isDoubted = this.#wasDisconnected || nowMs - this.#confirmedAtMs > MAP_DOUBT_MS;
+    this.#wasDisconnected = false;
     if (!isBehind) this.#confirmedAtMs = nowMs;
-    return nodes.length > 0 && (!isBehind || nowMs - this.#confirmedAtMs > MAP_DOUBT_MS);
+    return nodes.length > 0 && (!isBehind || isDoubted);
+  }
+
+  /** The last connection is lost. The next one can lead to a rebuilt cluster, in which the ids belong to other keyspaces. */
+  disconnected(): void {
+    this.#wasDisconnected = true;
   }
 
   /** Whether the next operation should cause a new request. */
@@ -24,8 +32,8 @@ export class MapAge {
     return nowMs - this.#atMs > MAP_AGE_MAX_MS;
   }
 
-  /** Whether a write by the name of its keyspace must wait for a new map: the name can have another keyspace now. */
-  isTooOldForNames(nowMs: number): boolean {
-    return nowMs - this.#atMs > MAP_AGE_WRITES_MS;
+  /** Whether an operation must wait for a new map, because the name of its keyspace can belong to another one now. */
+  isTooOldForNames(isWrite: boolean, nowMs: number): boolean {
+    return this.#wasDisconnected || (isWrite && nowMs - this.#atMs > MAP_AGE_WRITES_MS);
   }
 }

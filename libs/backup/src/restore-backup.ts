@@ -334,7 +334,7 @@ class RestoreRun {
       )
         throw error;
       const detail = `the restore was aborted, because ${name} or ${temporary} was deleted meanwhile: try again`;
-      throw new HoldfastError('HF_CONFLICT', { detail, cause: error });
+      throw new HoldfastError('HF_CONFLICT', { detail, retryable: false, cause: error });
     }
   }
 

@@ -23,6 +23,8 @@ export interface KeyspaceRecord {
   readonly staging?: StagingState | undefined;
   /** With `staging`: the id of the keyspace whose writes the restore may have fenced. Deleting this keyspace lifts the fence. */
   readonly fenced?: number | undefined;
+  /** Of a leaderless keyspace that a complete restore is filling: it rejects other writes, which the restore would undo. */
+  readonly isRestoring?: true | undefined;
   /** With `deleting`: the name of the staging keyspace that gets this name when all ranges have closed this one. */
   readonly successor?: string | undefined;
   /** After a restore has replaced the keyspace: its first id. Grants for this id and later ones apply to it. */
@@ -127,7 +129,7 @@ export function decodeKeyspaceRecord(bytes: Uint8Array): KeyspaceRecord | undefi
     valueBytesMax,
     retentionMs,
   };
-  const { staging, fenced, successor, origin, replacedAt } = json;
+  const { staging, fenced, isRestoring, successor, origin, replacedAt } = json;
   return {
     id,
     name,
@@ -136,6 +138,7 @@ export function decodeKeyspaceRecord(bytes: Uint8Array): KeyspaceRecord | undefi
     ...limits,
     ...(staging !== undefined && { staging }),
     ...(fenced !== undefined && { fenced }),
+    ...(isRestoring === true && { isRestoring }),
     ...(successor !== undefined && { successor }),
     ...(origin !== undefined && { origin }),
     ...(replacedAt !== undefined && { replacedAt }),

@@ -62,8 +62,8 @@ const verified = z.strictObject({
   depth: z.enum(['objects', 'rows']).default('rows').describe('Checksums, or every row as well.'),
 });
 
-/** The checkpoint of a drill. */
-const drilled = z.object({ backup: z.string() });
+/** The checkpoint of a drill, and that of a restore which has only chosen its backup. */
+const chosenOnly = z.strictObject({ backup: z.string() });
 
 export interface BackupKindsParts {
   readonly backups: Backups;
@@ -107,11 +107,16 @@ export function backupKinds({ backups, ledger, clock, log }: BackupKindsParts): 
       const { keyspace, prefix, to, backup, at, overwrite, rollback, api_keys: apiKeys } = context.parameters;
       const atMs = at === undefined ? undefined : Date.parse(at);
       const part = keyspace === undefined ? undefined : { keyspace, prefix, to };
+      // "The newest backup" is that of the first attempt: a later one can contain what the restore is to undo.
+      const chosen = chosenOnly.safeParse(context.checkpoint).data?.backup;
+      const isOpenChoice = part !== undefined && at === undefined && context.checkpoint === undefined;
       const options = {
         ...task,
+        ...(chosen !== undefined && { checkpoint: undefined }),
+        onChosen: isOpenChoice ? saveChoice(context) : undefined,
         fromCluster: context.parameters.from_cluster,
         part,
-        backup,
+        backup: backup ?? chosen,
         atMs,
         overwrite,
         rollback,
@@ -139,9 +144,8 @@ export function backupKinds({ backups, ledger, clock, log }: BackupKindsParts): 
     permit,
     async run(context, task) {
       // After an interruption, the same backup is restored, which also removes the keyspaces of the first attempt.
-      const backup = drilled.safeParse(context.checkpoint).data?.backup;
-      const onChosen = (chosen: ChosenBackup): Promise<void> => context.save({ backup: chosen.backup.id });
-      const options = { ...task, backup, onChosen, depth: 'restored' } as const;
+      const backup = chosenOnly.safeParse(context.checkpoint).data?.backup;
+      const options = { ...task, backup, onChosen: saveChoice(context), depth: 'restored' } as const;
       const result = await proven(verifyBackup(await backups.world(), options));
       await ledger.proven(result, clock.wallMs());
       return result;
@@ -168,6 +172,10 @@ function jobKindOf<P>(kind: BackupKind<P>, log: Logger): JobKind<P> {
       return warnings.length === 0 ? result : { ...result, warnings };
     },
   };
+}
+
+function saveChoice(context: JobContext): (chosen: ChosenBackup) => Promise<void> {
+  return ({ backup }) => context.save({ backup: backup.id });
 }
 
 function taskOf(context: JobContext): TaskOptions {

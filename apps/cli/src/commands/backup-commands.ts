@@ -16,6 +16,7 @@ import {
   type VerifyDepth,
 } from '@holdfast/backup';
 import { repositoryOf } from '@holdfast/backup/node';
+import { HoldfastError } from '@holdfast/client';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { EXIT } from '../cluster-error.ts';
 import { columns } from '../columns.ts';
@@ -252,7 +253,8 @@ function runTask(
       await work({ checkpoint, signal, onProgress, onWarning, onCheckpoint }, world);
       await saved.remove(signal).catch(onFailure);
     } catch (error) {
-      if (saved.isStored) output.note(`the ${what} can go on with --resume`);
+      const isAborted = error instanceof HoldfastError && error.code === 'HF_CONFLICT' && !error.retryable;
+      if (saved.isStored && !isAborted) output.note(`the ${what} can go on with --resume`);
       throw error;
     } finally {
       process.off('SIGINT', interrupt).off('SIGTERM', interrupt);

@@ -1,4 +1,5 @@
 import {
+  decodeKeyspaceRecord,
   encodeIndexRecord,
   encodeKeyspaceRecord,
   indexRecordKey,
@@ -82,11 +83,12 @@ export class NewCluster {
     for (const row of counters) await this.#put(row);
     for (const record of keyspaces) {
       const replication = await this.#cluster.client.keyspaces.place(record.replication, record.id);
-      const value = encodeKeyspaceRecord({ ...record, replication });
+      const isRestoring = replication === 'raft' ? undefined : true;
+      const value = encodeKeyspaceRecord({ ...record, replication, isRestoring });
       await this.#put({ key: keyspaceRecordKey(record.name), value });
     }
     await this.#removeOthers(new Set(keyspaces.map(({ name }) => name)));
-    await this.#put({ key: KEYSPACE_CHANGES_KEY, value: EMPTY_BYTES, contentType: EMPTY_BYTES });
+    await this.#announceChanges();
     for (const record of indexes) {
       // A unique index is complete when the restored rows have their claims, which are not part of the backup.
       const value = encodeIndexRecord({
@@ -125,9 +127,7 @@ export class NewCluster {
         contentType,
         condition: Condition.absent,
       };
-      await execute(this.#cluster, put, this.#signal).catch((error: unknown) => {
-        if (!(error instanceof HoldfastError) || error.code !== 'HF_PRECONDITION_FAILED') throw error;
-      });
+      await execute(this.#cluster, put, this.#signal).catch(unlessPreconditionFailed);
     }
   }
 
@@ -147,12 +147,38 @@ export class NewCluster {
     await dropIdentity(cluster, signal);
     let last = 0;
     await this.#step('end', 0, (revision) => (last = Math.max(last, revision)));
+    for (const { name, replication } of keyspaces)
+      if (replication !== 'raft') await this.#openLeaderless(name);
     for (const keyspace of all) {
       await awaitIndexes(cluster, keyspace.id, keyspace.own, signal);
       if (fenced.includes(keyspace)) await fences.change('unfence', keyspace.id, 0, options);
     }
     if (fenced.length > 0) await cluster.client.indexes.settle();
     return last;
+  }
+
+  /** The write is conditional, because the nodes change the record too when they move replicas. */
+  async #openLeaderless(name: string): Promise<void> {
+    const place = { keyspace: SYSTEM, key: keyspaceRecordKey(name) };
+    for (;;) {
+      const found = await execute(this.#cluster, { kind: OpKind.get, ...place }, this.#signal);
+      const record = found.value === undefined ? undefined : decodeKeyspaceRecord(found.value);
+      if (record?.isRestoring !== true) return this.#announceChanges();
+      const value = encodeKeyspaceRecord({ ...record, isRestoring: undefined });
+      const put = {
+        kind: OpKind.put,
+        ...place,
+        value,
+        contentType: JSON_TYPE,
+        condition: Condition.revisionEquals,
+        revision: found.revision,
+      };
+      await execute(this.#cluster, put, this.#signal).catch(unlessPreconditionFailed);
+    }
+  }
+
+  #announceChanges(): Promise<void> {
+    return this.#put({ key: KEYSPACE_CHANGES_KEY, value: EMPTY_BYTES, contentType: EMPTY_BYTES });
   }
 
   /** Sends the step to every range. Returns the previous state of each. */
@@ -196,6 +222,10 @@ export class NewCluster {
     const put = { kind: OpKind.put, keyspace: SYSTEM, key, value, contentType, ttlMs };
     await execute(this.#cluster, put, this.#signal);
   }
+}
+
+function unlessPreconditionFailed(error: unknown): void {
+  if (!(error instanceof HoldfastError) || error.code !== 'HF_PRECONDITION_FAILED') throw error;
 }
 
 /** Whether a keyspace has no key that begins with `prefix`. */

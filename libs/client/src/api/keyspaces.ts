@@ -436,7 +436,7 @@ export class Keyspaces {
 function restoreConflict(): HoldfastError {
   const detail =
     'the keyspace or its staging keyspace was changed during the restore, so nothing was restored: try again';
-  return new HoldfastError('HF_CONFLICT', { detail });
+  return new HoldfastError('HF_CONFLICT', { detail, retryable: false });
 }
 
 function putOf(record: KeyspaceRecord): RequestedStep {

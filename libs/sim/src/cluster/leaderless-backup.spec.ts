@@ -83,6 +83,29 @@ it('a backup has what any replica of a leaderless keyspace had, and restores it 
   expect(await target.within(seen(target.client))).toEqual([[['a', 'new']], ...merging]);
 }, 120_000);
 
+it('a leaderless keyspace rejects writes until a complete restore has ended', async () => {
+  const objects = new DirectoryStore(new SimDisk({ seed: 1 }), '/backups');
+  const source = new BackupCluster(1, objects);
+  await source.within(source.client.keyspaces.create('carts', { replication: { mode: 'async' } }));
+  await source.within(source.client.keyspace<string>('carts').set('a', 'old', { consistency: 'all' }));
+  const { id: backup } = await source.within(createBackup(source.backups), PATIENCE_MS);
+  const target = new BackupCluster(2, objects);
+  await target.within(target.client.ready(PATIENCE_MS));
+  const carts = target.client.keyspace<string>('carts');
+  const answers: unknown[] = [];
+  const onCheckpoint = async (): Promise<void> => {
+    for (const write of [carts.set('a', 'new'), carts.delete('a')].map((call) =>
+      call.catch((error: unknown) => error),
+    ))
+      answers.push(await write);
+  };
+  await target.within(restoreBackup(target.backups, { backup, onCheckpoint }), PATIENCE_MS);
+  const rejected = { code: 'HF_CONFLICT', outcome: 'not_applied' };
+  expect(answers).toMatchObject([rejected, rejected]);
+  await target.within(carts.set('a', 'after', { consistency: 'all' }));
+  expect(await target.within(carts.get('a'))).toMatchObject({ value: 'after' });
+}, 60_000);
+
 it('a backup does not wait for a replica that dies while it compares', async () => {
   const source = new BackupCluster(1, new DirectoryStore(new SimDisk({ seed: 1 }), '/backups'));
   const { client, cluster, scheduler } = source;

@@ -1,5 +1,5 @@
 import type { KeyspaceId, NodeId } from '@holdfast/io';
-import { type Frame, FrameType, OpKind } from '@holdfast/wire';
+import { type Frame, FrameType, isWrite, OpKind } from '@holdfast/wire';
 import type { Catalog } from '../membership/catalog.ts';
 import type { Roster } from '../membership/roster.ts';
 import type { DiskRoom } from '../space/disk-room.ts';
@@ -8,7 +8,7 @@ import type { NodeOptions } from '../node/node-options.ts';
 import type { Service } from '../node/service.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { Ranges } from '../range/ranges.ts';
-import type { DataCall } from '../request/data-call.ts';
+import { type DataCall, OpWait } from '../request/data-call.ts';
 import { wallMsOfRevision } from '../time/hybrid-clock.ts';
 import { ClientOperations } from './client-operations.ts';
 import { Comparisons } from './comparisons.ts';
@@ -17,6 +17,7 @@ import { Handovers } from './handovers.ts';
 import { Hints, type WaitingHints } from './hints.ts';
 import { type LeaderlessKeyspace, othersOf } from './keyspace-replicas.ts';
 import { LeaderlessTree } from './leaderless-tree.ts';
+import { failRead } from './level-reads.ts';
 import { OpenKeyspaces } from './open-keyspaces.ts';
 import { ReadRounds } from './read-rounds.ts';
 import { ReplicaAnswers } from './replica-answers.ts';
@@ -29,7 +30,7 @@ import { WriteGroups } from './write-groups.ts';
 interface Parts {
   readonly peers: Pick<Peers, 'sendFrame' | 'protocolOf'>;
   readonly room: Pick<DiskRoom, 'isShort'>;
-  readonly catalog: Pick<Catalog, 'leaderless' | 'current' | 'keyspaceName'>;
+  readonly catalog: Pick<Catalog, 'leaderless' | 'current' | 'keyspaceName' | 'isRestoring'>;
   readonly roster: Pick<Roster, 'knows' | 'membership' | 'wasRemoved'>;
   readonly ranges: Pick<Ranges, 'get' | 'wake'>;
   readonly tree: NodeOptions['tree'];
@@ -56,6 +57,7 @@ export class Leaderless implements Service {
     [FrameType.leaderlessAnswer, (peer: NodeId, frame: Frame) => this.#requests.answered(peer, frame)],
   ] as const;
   readonly #context: Pick<NodeContext, 'self' | 'time'>;
+  readonly #catalog: Parts['catalog'];
   readonly #tree: LeaderlessTree;
   readonly #keyspaces: OpenKeyspaces;
   readonly #requests: ReplicaRequests;
@@ -78,6 +80,7 @@ export class Leaderless implements Service {
     const writes = new WriteGroups(context, requests, hints, stamps, keyspaces);
     const reads = new ReadRounds(context, requests);
     this.#context = context;
+    this.#catalog = catalog;
     this.#tree = tree;
     this.#keyspaces = keyspaces;
     this.#requests = requests;
@@ -104,6 +107,32 @@ export class Leaderless implements Service {
 
   /** Starts an operation of a client. Its answer comes later. */
   execute(call: DataCall, op: number): void {
+    if (this.#disturbsRestore(call, op))
+      this.#refuseDuringRestore(call, op).catch((error: unknown) => failRead(call, op, error));
+    else this.#execute(call, op);
+  }
+
+  /** The writes of a restore are those that are exempt from the limits of the keyspace. */
+  #disturbsRestore({ reader }: DataCall, op: number): boolean {
+    return (
+      this.#catalog.isRestoring(reader.keyspaceId(op)) &&
+      isWrite(reader.kind(op)) &&
+      !reader.exceedsLimits(op)
+    );
+  }
+
+  async #refuseDuringRestore(call: DataCall, op: number): Promise<void> {
+    call.awaits(op, OpWait.node);
+    // This node may lag behind the end of the restore.
+    await this.#catalog.current();
+    if (!call.waitsFor(op)) return;
+    call.awaits(op, OpWait.quorum);
+    if (this.#disturbsRestore(call, op))
+      call.refuse(op, 'HF_CONFLICT', { detail: 'a backup is being restored into this keyspace' });
+    else this.#execute(call, op);
+  }
+
+  #execute(call: DataCall, op: number): void {
     const { reader } = call;
     const refusal = reader.refusal(op);
     const keyspace = this.#keyspaces.get(reader.keyspaceId(op));

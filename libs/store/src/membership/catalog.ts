@@ -67,6 +67,7 @@ export class Catalog implements Service {
   /** Keyspaces with limits of their own. */
   #limited: ReadonlyMap<number, Keyspace> = new Map();
   #leaderless: ReadonlyMap<KeyspaceId, LeaderlessReplication> = new Map();
+  #restoring: ReadonlySet<number> = new Set();
   #nameFreed: ReadonlyMap<KeyspaceId, number> = new Map();
   /** Applied index of `meta` that `#keyspaces` was read at. */
   #keyspacesAt = -1;
@@ -104,6 +105,11 @@ export class Catalog implements Service {
   /** The leaderless keyspaces, and their replicas. Another map after every change. */
   get leaderless(): ReadonlyMap<KeyspaceId, LeaderlessReplication> {
     return this.#leaderless;
+  }
+
+  /** Whether a complete restore is filling this leaderless keyspace. */
+  isRestoring(id: KeyspaceId): boolean {
+    return this.#restoring.has(id);
   }
 
   /** Whether a leaderless keyspace still depends on the node. True until the keyspaces have been read. */
@@ -229,6 +235,7 @@ export class Catalog implements Service {
     const keyspaces: Keyspace[] = [];
     const retentions: KeyspaceRetention[] = [];
     const leaderless = new Map<KeyspaceId, LeaderlessReplication>();
+    const restoring = new Set<number>();
     const changes = await this.#context.tree.get(dataKey(SYSTEM_KEYSPACE, KEYSPACE_CHANGES_KEY));
     const revision = changes?.revision ?? 0;
     const cursor = this.#context.tree.iterator({
@@ -242,6 +249,7 @@ export class Catalog implements Service {
         const { id, name, replication, defaultTtlMs, keyBytesMax, valueBytesMax } = record;
         const keyspace = { keyspaceId: keyspaceId(id), name, ...replicationInMap(replication) };
         if (replication !== 'raft') leaderless.set(keyspace.keyspaceId, replication);
+        if (record.isRestoring === true) restoring.add(id);
         keyspaces.push({ ...keyspace, defaultTtlMs, keyBytesMax, valueBytesMax });
         const { retentionMs, replacedAt } = record;
         retentions.push({ keyspace: keyspace.keyspaceId, retentionMs, replacedAt });
@@ -259,6 +267,7 @@ export class Catalog implements Service {
     const limited = keyspaces.filter(({ keyBytesMax, valueBytesMax }) => keyBytesMax + valueBytesMax > 0);
     this.#limited = new Map(limited.map((keyspace) => [keyspace.keyspaceId, keyspace]));
     if (leaderless.size + this.#leaderless.size > 0) this.#leaderless = leaderless;
+    this.#restoring = restoring;
     this.#keyspacesAt = at;
     this.#retention.learn(retentions, await this.#readHolds());
     return listed;

@@ -86,6 +86,22 @@ it('keeps what another request has changed while it prolongs a session', async (
   expect(found).toMatchObject({ visits: 2 });
 });
 
+it('keeps the lifetime that another request has saved while it prolongs a session', async () => {
+  const cookieOf = (ms: number): session.Cookie => ({
+    originalMaxAge: ms,
+    expires: new Date(Date.now() + ms),
+  });
+  const stored = (): Promise<unknown> =>
+    new Promise((resolve) => store.get('long', (_error, value) => resolve(value)));
+  const touch = (visits: number, ms: number): Promise<void> =>
+    new Promise((resolve) => store.touch('long', { cookie: cookieOf(ms), visits }, resolve));
+  await new Promise((resolve) => store.set('long', { cookie: cookieOf(9 * HOUR_MS), visits: 2 }, resolve));
+  await touch(1, HOUR_MS);
+  expect(await stored()).toMatchObject({ cookie: { originalMaxAge: 9 * HOUR_MS } });
+  await touch(2, 10 * HOUR_MS);
+  expect(await stored()).toMatchObject({ cookie: { originalMaxAge: 10 * HOUR_MS } });
+});
+
 it('keeps a session without an expiry for ever with a ttlMs of 0, and rejects a negative one', async () => {
   const client = cluster.connect();
   const lasting = new HoldfastSessionStore(undefined, { client, ttlMs: 0 });

@@ -101,7 +101,10 @@ describe.each(WAYS)('unstorage over %s', (way) => {
 
   it('reports the changes of other clients', async () => {
     const events: string[] = [];
-    const unwatch = await storage.watch((event, key) => events.push(`${event} ${key}`));
+    const unwatch = await storage.watch((event, key) => {
+      if (events.push(`${event} ${key}`) === 1)
+        throw new Error('a listener that fails does not end the watch');
+    });
     const items = world.client.keyspace('default');
     await items.set(`un-${way.slice(0, 4)}/w:0`, 1);
     await expect.poll(() => events).toEqual(['update w:0']);

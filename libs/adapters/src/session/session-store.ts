@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { Client, Keyspace } from '@holdfast/client';
 import type { ConnectOptions } from '@holdfast/client/node';
 import { type SessionData, Store } from 'express-session';
@@ -88,7 +89,8 @@ export class HoldfastSessionStore extends Store {
 
   async #prolong(key: string, session: SessionData): Promise<void> {
     const item = await this.#sessions.get(key);
-    if (item === undefined) return;
+    // Another request has saved the session since this one has read it, and has given it a cookie and an expiry of its own.
+    if (item === undefined || !isDeepStrictEqual(dataOf(item.value), dataOf(session))) return;
     const value = { ...item.value, cookie: session.cookie };
     const ttlMs = ttlOf(Math.max(1, this.#leftMs(session)));
     await this.#sessions.compareAndSet(key, value, { ifRevision: item.revision, ttlMs });
@@ -112,6 +114,11 @@ export class HoldfastSessionStore extends Store {
     if (expires === undefined || expires === null || (expires as unknown) === false) return this.#ttlMs;
     return new Date(expires).getTime() - Date.now();
   }
+}
+
+/** The members of a session as they are stored, without its cookie. */
+function dataOf(session: SessionData): unknown {
+  return JSON.parse(JSON.stringify({ ...session, cookie: undefined }));
 }
 
 function settle<T>(work: Promise<T>, done: Done<T> | Done<void> | undefined): void {

@@ -99,8 +99,8 @@ export function holdfastDriver(options: HoldfastDriverOptions = {}): Driver<Hold
   };
 
   /**
-   * Reports every change after it has resolved. unstorage has no way to report a watch that fails later, so that is a warning of
-   * the process.
+   * Reports every change after it has resolved. unstorage has no way to report a watch that fails later, or a listener that
+   * throws, so these are warnings of the process.
    */
   async function watch(callback: WatchCallback): Promise<() => void> {
     const scan = raw.scan({ prefix, keysOnly: true, limit: 1 });
@@ -112,14 +112,22 @@ export function holdfastDriver(options: HoldfastDriverOptions = {}): Driver<Hold
     const follow = async (): Promise<void> => {
       for await (const event of raw.watch({ prefix, from: scan.revision, signal: ended.signal })) {
         if (event.type === 'progress' || event.key === undefined) continue;
-        callback(event.type === 'put' ? 'update' : 'remove', event.key.slice(prefix.length));
+        try {
+          callback(event.type === 'put' ? 'update' : 'remove', event.key.slice(prefix.length));
+        } catch (error) {
+          emitWarning(asError(error));
+        }
       }
     };
     follow()
-      .catch((error: unknown) => emitWarning(error as Error))
+      .catch((error: unknown) => emitWarning(asError(error)))
       .finally(() => watches.delete(ended));
     return () => ended.abort();
   }
+}
+
+function asError(error: unknown): Error {
+  return error instanceof Error ? error : new Error(String(error));
 }
 
 function bytesOf(value: unknown): Uint8Array | undefined {

@@ -50,7 +50,7 @@ export function kvValueOf({ contentType, value }: StoredForm): KvValue {
   }
   const type = decodeUtf8(contentType) ?? '';
   if (/^application\/(?:[\w.-]+\+)?json\b/i.test(type)) return kvJson(value);
-  if (/^text\//i.test(type)) {
+  if (/^text\//i.test(type) && !/;\s*charset=(?!"?(?:utf-?8|us-ascii)\b)/i.test(type)) {
     const words = decodeUtf8(value);
     if (words !== undefined) return kvObject(words);
   }

@@ -20,6 +20,10 @@ it.each([
   ['COALESCE(text + 1, 0)', '+ has no result for a string and a number'],
   ["TIME_MS('2026-02-30')", 'TIME_MS has no result for a string'],
   ['SUBSTRING(text, 1, -1)', 'SUBSTRING has no result for a string and a number and a number'],
+  ['n OR TRUE', 'a condition has no result for a number'],
+  ["(n + 1 AND text = 'x')", 'a condition has no result for a number'],
+  ['COALESCE(NOT text, 0)', 'a condition has no result for a string'],
+  ["n LIKE '1%' AND FALSE", 'LIKE has no result for a number'],
   ['totl * 2', 'the row has no field totl'],
   ['"shipped"', 'the row has no field shipped'],
   ['COALESCE(absent, other)', 'the row has no field absent'],
@@ -44,8 +48,13 @@ it.each([
   ['long', '0.10000000000000000001'],
   ['TRIM(cut)', String.raw`"post \ud83d"`],
   ['tags', '["a"]'],
+  ["(n = 10 AND text = '5')", 'true'],
 ])('writes %s as %s', async (expression, json) => {
   expect(await assigned(expression)).toBe(json);
+});
+
+it.each(['n + 1', 'NULL', 'TRUE', 'absent'])('rejects AND in place of a comma after %s', async (first) => {
+  await expect(assigned(`${first} AND text = 'paid'`)).rejects.toThrow('separated by commas');
 });
 
 it('deletes no row for NOT IN without an array', async () => {

@@ -157,7 +157,7 @@ export class Compiler {
         return (view) => {
           const value = evaluate(view);
           // Any other value is unknown, so NOT does not match it either.
-          return typeof value === 'boolean' ? value : null;
+          return typeof value === 'boolean' ? value : this.#noResult('a condition', [value]);
         };
       }
     }
@@ -265,7 +265,7 @@ export class Compiler {
     const evaluate = this.value(operand);
     const matches = (view: RowView, like: LikePattern): Truth => {
       const text = evaluate(view);
-      return typeof text === 'string' ? like.matches(text, view.budget) : null;
+      return typeof text === 'string' ? like.matches(text, view.budget) : this.#noResult('LIKE', [text]);
     };
     if (pattern.kind === 'literal' && typeof pattern.value === 'string') {
       const like = new LikePattern(pattern.value, escape);
@@ -274,7 +274,7 @@ export class Compiler {
     const patternOf = this.value(pattern);
     return (view) => {
       const written = patternOf(view);
-      if (typeof written !== 'string') return null;
+      if (typeof written !== 'string') return this.#noResult('LIKE', [written]);
       view.budget.charge(PART_STEPS * written.length);
       return matches(view, new LikePattern(written, escape));
     };

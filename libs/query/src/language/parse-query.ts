@@ -161,7 +161,15 @@ class StatementParser {
       const inner = first === 'value' ? path.slice(1) : path;
       if (inner.length === 0) tokens.fail(at, 'SET changes fields of a document: name one');
       tokens.expectSymbol('=');
-      return { path: inner, value: this.#expressions.expression() };
+      const isEnclosed = tokens.isSymbol('(');
+      const value = this.#expressions.expression();
+      // `SET a = 1 AND b = 2` is valid SQL, which assigns a truth value to `a`. Nearly always, a comma was meant.
+      if (!isEnclosed && value.kind === 'and' && value.operands.slice(1).some(looksLikeAssignment))
+        tokens.fail(
+          at,
+          'assignments are separated by commas, not by AND; to assign a condition, put it in parentheses',
+        );
+      return { path: inner, value };
     });
     for (const [i, { path, value }] of assignments.entries()) {
       const earlier = assignments.slice(0, i).find((other) => overlap(other.path, path));
@@ -258,4 +266,8 @@ function freeName(name: string, taken: ReadonlySet<string>): string {
   let free = name;
   for (let i = 2; taken.has(free); i++) free = `${name}_${i}`;
   return free;
+}
+
+function looksLikeAssignment(expression: Expression): boolean {
+  return expression.kind === 'comparison' && expression.operator === '=' && expression.left.kind === 'path';
 }

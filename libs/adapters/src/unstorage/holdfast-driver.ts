@@ -1,4 +1,5 @@
 import { emitWarning } from 'node:process';
+import { inspect } from 'node:util';
 import { bytes, type Client, HoldfastError, type Item, json, text } from '@holdfast/client';
 import type { ConnectOptions } from '@holdfast/client/node';
 import type { Driver, StorageMeta, WatchCallback } from 'unstorage';
@@ -127,7 +128,7 @@ export function holdfastDriver(options: HoldfastDriverOptions = {}): Driver<Hold
 }
 
 function asError(error: unknown): Error {
-  return error instanceof Error ? error : new Error(String(error));
+  return error instanceof Error ? error : new Error(inspect(error));
 }
 
 function bytesOf(value: unknown): Uint8Array | undefined {

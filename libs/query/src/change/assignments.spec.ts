@@ -53,9 +53,12 @@ it.each([
   expect(await assigned(expression)).toBe(json);
 });
 
-it.each(['n + 1', 'NULL', 'TRUE', 'absent'])('rejects AND in place of a comma after %s', async (first) => {
-  await expect(assigned(`${first} AND text = 'paid'`)).rejects.toThrow('separated by commas');
-});
+it.each(['n + 1', 'NULL', 'TRUE', 'absent', '(n > 3)', 'TRUE OR FALSE', 'COALESCE(n, 0)'])(
+  'rejects AND in place of a comma after %s',
+  async (first) => {
+    await expect(assigned(`${first} AND text = 'paid'`)).rejects.toThrow('separated by commas');
+  },
+);
 
 it('deletes no row for NOT IN without an array', async () => {
   const deletion = (where: string, parameter?: unknown): ReturnType<typeof runChange> =>

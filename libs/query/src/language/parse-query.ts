@@ -161,15 +161,13 @@ class StatementParser {
       const inner = first === 'value' ? path.slice(1) : path;
       if (inner.length === 0) tokens.fail(at, 'SET changes fields of a document: name one');
       tokens.expectSymbol('=');
-      const isEnclosed = tokens.isSymbol('(');
-      const value = this.#expressions.expression();
       // `SET a = 1 AND b = 2` is valid SQL, which assigns a truth value to `a`. Nearly always, a comma was meant.
-      if (!isEnclosed && value.kind === 'and' && value.operands.slice(1).some(looksLikeAssignment))
+      if (joinsEqualityByAnd(tokens))
         tokens.fail(
           at,
           'assignments are separated by commas, not by AND; to assign a condition, put it in parentheses',
         );
-      return { path: inner, value };
+      return { path: inner, value: this.#expressions.expression() };
     });
     for (const [i, { path, value }] of assignments.entries()) {
       const earlier = assignments.slice(0, i).find((other) => overlap(other.path, path));
@@ -268,6 +266,18 @@ function freeName(name: string, taken: ReadonlySet<string>): string {
   return free;
 }
 
-function looksLikeAssignment(expression: Expression): boolean {
-  return expression.kind === 'comparison' && expression.operator === '=' && expression.left.kind === 'path';
+/** Whether the value of an assignment, which begins at the next token, has an `=` after an `AND` outside of parentheses. */
+function joinsEqualityByAnd(tokens: TokenStream): boolean {
+  let [depth, hasAnd] = [0, false];
+  for (let ahead = 0; tokens.peek(ahead).kind !== 'end'; ahead++) {
+    if (tokens.isSymbol('(', ahead)) depth++;
+    else if (tokens.isSymbol(')', ahead)) depth--;
+    else if (depth > 0) continue;
+    // A member can have the name of a keyword.
+    else if (tokens.isSymbol('.', ahead)) ahead++;
+    else if (tokens.isSymbol(',', ahead) || tokens.isWord('WHERE', ahead)) return false;
+    else if (tokens.isWord('AND', ahead)) hasAnd = true;
+    else if (hasAnd && tokens.isSymbol('=', ahead)) return true;
+  }
+  return false;
 }

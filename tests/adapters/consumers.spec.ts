@@ -165,3 +165,17 @@ it('no adapter takes the default time to live of its keyspace for "never"', asyn
   for await (const { expiresAtMs } of client.keyspace('expiring', bytes).scan()) expiries.push(expiresAtMs);
   expect(expiries).toEqual(Array.from({ length: 9 }));
 });
+
+it('keeps the namespaces of createKeyv apart under cacheable', async () => {
+  const cache = (namespace: string): Cacheable =>
+    new Cacheable({ secondary: createKeyv(undefined, { client, namespace }) as never });
+  await cache('users').set('1', 'Ada');
+  await cache('orders').set('1', 'order 1');
+  expect(await cache('orders').get('1')).toBe('order 1');
+  await cache('orders').clear();
+  expect([await cache('users').get('1'), await cache('orders').get('1')]).toEqual(['Ada', undefined]);
+});
+
+it.each(['300', -5, Number.NaN])('rejects %s as the default time to live', (ttl) => {
+  expect(() => createKeyv(undefined, { client, ttl: ttl as number })).toThrow(TypeError);
+});

@@ -67,6 +67,10 @@ describe.each(['holdfast', 'http'])('a watch over %s', (way) => {
     expect(changes.slice(3)).toEqual(['delete c', 'delete d', 'delete y', 'put b']);
   });
 
+  it('rejects the revision of a missing key as its start', () => {
+    expect(() => db.keyspace('default').watch({ from: 0 })).toThrow('from');
+  });
+
   it('starts at the revision of a scan, and resumes, however long nothing has changed', async () => {
     const keys = await create('quiet');
     const { revision: written } = await keys.set('a', 1);

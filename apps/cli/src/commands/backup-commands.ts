@@ -169,6 +169,9 @@ export function addBackupCommands(program: Command, output: Output): void {
       if (keyspace === undefined && (prefix ?? to) !== undefined) {
         throw new UsageError('--prefix and --to need --keyspace');
       }
+      if (keyspace !== undefined && apiKeys === true) {
+        throw new UsageError('--api-keys is for a restore of everything, without --keyspace');
+      }
       const part = keyspace === undefined ? undefined : { keyspace, prefix, to };
       return runTask('restore', place, flags, output, async (options, world) => {
         const restored = await restoreBackup(world, {

@@ -1,7 +1,7 @@
 import { header, oneOf, parameter, type Paths, REQUEST_ID, text } from '@holdfast/service/openapi';
 import { DEADLINE, KEYSPACE, READ_PROBLEMS, VALUE_ENCODING } from './parts.ts';
 
-const revision = { type: 'integer', minimum: 0 };
+const revision = { type: 'integer', minimum: 1 };
 
 export const WATCH_PATHS: Paths = {
   '/v1/keyspaces/{keyspace}/watch': {

@@ -11,3 +11,9 @@ it('watches one key, also one that is as long as keys can be', () => {
     expect(compareBytes(start, end)).toBeLessThan(0);
   }
 });
+
+it.each(['0', ''])('does not take from=%s for "from now on"', (from) => {
+  expect(() => readWatchRequest(`/v1/keyspaces/default/watch?from=${from}`, undefined)).toThrow(
+    'must be a revision',
+  );
+});

@@ -25,7 +25,8 @@ export interface WatchRequest extends Span {
  */
 export function readWatchRequest(target: string, lastEventId: string | undefined): WatchRequest {
   const query = new Query(target, WATCH_PARAMETERS);
-  const after = revisionIn(lastEventId, 'Last-Event-ID') ?? revisionIn(query.text('from'), 'from') ?? 0;
+  const from = revisionIn(query.text('from'), 'from');
+  const after = revisionIn(lastEventId === '' ? undefined : lastEventId, 'Last-Event-ID') ?? from ?? 0;
   const span = readSpan(target, query);
   const key = keyOf(query, 'key', span.keysAsBase64);
   if (key === undefined) return { ...span, after };
@@ -37,8 +38,11 @@ export function readWatchRequest(target: string, lastEventId: string | undefined
 }
 
 function revisionIn(text: string | undefined, name: string): number | undefined {
-  if (text === undefined || text === '') return undefined;
+  if (text === undefined) return undefined;
   const revision = /^\d{1,16}$/.test(text) ? Number(text) : Number.NaN;
-  if (Number.isSafeInteger(revision)) return revision;
-  throw new HoldfastError('HF_BAD_REQUEST', { detail: `${name} must be a revision` });
+  // A missing key has revision 0. A watch from there would have to contain the whole history.
+  if (Number.isSafeInteger(revision) && revision > 0) return revision;
+  throw new HoldfastError('HF_BAD_REQUEST', {
+    detail: `${name} must be a revision, at least 1: use that of a listing`,
+  });
 }

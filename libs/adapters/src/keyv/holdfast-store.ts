@@ -159,6 +159,9 @@ export function createKeyv(
   { ttl, throwOnErrors = true, ...options }: CreateKeyvOptions = {},
 ): Keyv {
   const { namespace } = options;
+  // Keyv would ignore it, and the entries would never expire.
+  if (ttl !== undefined && (typeof ttl !== 'number' || !(ttl >= 0)))
+    throw new TypeError('ttl must be a number of milliseconds, at least 0');
   const keyv = new Keyv({
     store: new HoldfastStore(target, options),
     ...(throwOnErrors && { throwOnErrors }),
@@ -170,7 +173,22 @@ export function createKeyv(
     if (how?.raw !== true) return plain(key);
     return Array.isArray(key) ? keyv.getManyRaw(key) : keyv.getRaw(key);
   };
+  if (namespace !== undefined) keepNamespace(keyv);
   return Object.assign(keyv, { get });
+}
+
+/**
+ * cacheable 2.6.0 takes a Keyv 6 for a store, wraps it in its own Keyv 5, and assigns that one's default namespace to it. Caches
+ * with different namespaces would then read and clear each other's entries.
+ */
+function keepNamespace(keyv: Keyv): void {
+  Object.defineProperty(keyv, 'namespace', {
+    get: (): unknown => Reflect.get(Keyv.prototype, 'namespace', keyv),
+    set(namespace: string | undefined) {
+      if (namespace !== undefined && namespace !== 'keyv')
+        Reflect.set(Keyv.prototype, 'namespace', namespace, keyv);
+    },
+  });
 }
 
 function valueOf<Value>(

@@ -32,6 +32,7 @@ import {
   boolean,
   callable,
   implementing,
+  integer,
   iterable,
   object,
   optional,
@@ -64,7 +65,13 @@ export const KEYSPACE: Signatures<Omit<Keyspace<unknown>, 'requestsFor'>> = {
   deleteRange: rejects({ options: object<DeleteRangeCallOptions>({ ...CALL, ...LEVEL, ...BOUNDS, limit }) }),
   atomic: throws(),
   watch: throws({
-    options: options<WatchCallOptions>({ ...BOUNDS, key: bound, from: revision, progress: boolean, signal }),
+    options: options<WatchCallOptions>({
+      ...BOUNDS,
+      key: bound,
+      from: integer(1),
+      progress: boolean,
+      signal,
+    }),
   }),
 };
 

@@ -578,6 +578,13 @@ it('scans in a transaction with intersected bounds, and with keys of the greates
   expect((await db.transaction((tx) => tx.in(keysOf(db)).get(longest)))?.value).toBe(1);
 });
 
+it('does not grant a whole keyspace for an undefined prefix', async () => {
+  const db = open(gateway);
+  const grants = [{ role: 'write', keyspace: 'default', prefix: undefined as never }];
+  await expect(db.access.createKey({ tenant: 'acme', grants })).rejects.toThrow('prefix is undefined');
+  await db.close();
+});
+
 it('rejects invalid arguments of the exported functions', async () => {
   const calls = [
     () => connect({ url: gateway } as never),

@@ -120,6 +120,13 @@ it.each([
   ).rejects.toThrow(message);
 });
 
+it('does not take an empty prefix of a grant for the whole keyspace', async () => {
+  const program = await createProgram(silent, 'api-key');
+  await expect(
+    program.parseAsync(['api-key', 'create', '--grant', 'write:users:'], { from: 'user' }),
+  ).rejects.toThrow('role:keyspace');
+});
+
 it.each(['gs://bucket/x', 'https://host/x', 'file:///tmp/x', 's3:/bucket', 's3//bucket', 'S3:bucket'])(
   'does not take %s for a directory of backups',
   async (place) => {

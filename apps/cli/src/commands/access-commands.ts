@@ -89,9 +89,9 @@ export function addAccessCommands(program: Command, output: Output): void {
     });
 }
 
-/** Parses `write:users:acme/`. The prefix can contain colons. */
+/** Parses `write:users:acme/`. The prefix can contain colons. An empty one, as from an unset variable, is rejected. */
 function grants(text: string, before: readonly Grant[] = []): readonly Grant[] {
-  const [, role, keyspace, prefix] = /^([a-z]+):([^:]+)(?::(.*))?$/s.exec(text) ?? [];
+  const [, role, keyspace, prefix] = /^([a-z]+):([^:]+)(?::(.+))?$/s.exec(text) ?? [];
   if (role === undefined || keyspace === undefined) throw new InvalidArgumentError('role:keyspace[:prefix].');
   return [...before, { role, keyspace, ...(prefix === undefined ? {} : { prefix }) }];
 }

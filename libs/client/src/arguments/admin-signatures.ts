@@ -21,6 +21,7 @@ import {
   oneOf,
   optional,
   options,
+  type Rule,
   string,
   stringOr,
   unicode,
@@ -29,6 +30,14 @@ import { rejects, type Signatures, throws } from './signature.ts';
 
 const id = integer(0, U32_MAX);
 const ids = arrayOf(id);
+
+const grantFields = object<Grant>({ role: unicode, keyspace: unicode, prefix: unicode });
+/** A prefix that is undefined by mistake would grant the whole keyspace. */
+const grant: Rule = (given) =>
+  grantFields(given) ??
+  ('prefix' in (given as Grant) && (given as Grant).prefix === undefined
+    ? '.prefix is undefined; to grant the whole keyspace, omit it'
+    : undefined);
 
 const settings = object<KeyspaceSettings>({
   replication: stringOr(
@@ -127,7 +136,7 @@ export const ACCESS: Signatures<Access> = {
       {
         tenant: unicode,
         name: unicode,
-        grants: arrayOf(object<Grant>({ role: unicode, keyspace: unicode, prefix: unicode })),
+        grants: arrayOf(grant),
         limits: object<ApiKeyLimits>({ requestsPerSecond: amount, bytesPerSecond: amount, watchers: amount }),
         expiresInSeconds: amount,
       },

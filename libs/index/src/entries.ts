@@ -57,6 +57,8 @@ export interface IndexEntry {
  * remove are computed again from the old version of a row.
  */
 export class EntryMaker {
+  /** The elements that the last call has encoded. It measures work, so it includes those that got no entry. */
+  elementsEncoded = 0;
   readonly #fields: IndexFields;
   readonly #reader: FieldReader;
   readonly #writer = new OrderedWriter();
@@ -77,6 +79,7 @@ export class EntryMaker {
   entriesOf(userKey: Uint8Array, document: Uint8Array, expires: boolean): readonly IndexEntry[] {
     const reader = this.#reader;
     reader.read(document);
+    this.elementsEncoded = 0;
     const whole = this.#wholeEntry(userKey, document, expires);
     const entries = [whole];
     let bytesLeft = elementBytesMax(userKey.length + document.length);
@@ -127,9 +130,11 @@ export class EntryMaker {
     let next = skipSpace(json, at + 1, json.length);
     for (let count = 0; json[next] !== Char.closeArray; count++) {
       if (count === ELEMENTS_MAX) return undefined;
+      this.elementsEncoded++;
       writer.clear();
       writer.value(json, next, descending);
-      elements.set(keyText(writer.view()), writer.view().slice());
+      const element = writer.view().slice();
+      elements.set(keyText(element), element);
       next = nextItem(json, next);
     }
     return [...elements.values()];

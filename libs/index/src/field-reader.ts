@@ -135,7 +135,7 @@ export class FieldReader {
       } else {
         next = skipString(bytes, name - 1, end);
         if (next < 0) return NOT_JSON;
-        const text = unescapeString(bytes.subarray(name, next - 1));
+        const text = unescapeString(bytes, name, next - 1);
         wanted = memberAt(text, 0, text.length, members);
       }
       next = skipColon(bytes, next, end);

@@ -1,5 +1,5 @@
 import { briefBytes } from '@holdfast/io';
-import { Char, hexDigit } from './json-scanner.ts';
+import { Char, hexDigit, skipPlain } from './json-scanner.ts';
 
 const PLAIN_ESCAPES = new Uint8Array(256);
 for (const [char, code] of Object.entries({ b: 8, f: 12, n: 10, r: 13, t: 9, '"': 34, '\\': 92, '/': 47 })) {
@@ -9,17 +9,16 @@ for (const [char, code] of Object.entries({ b: 8, f: 12, n: 10, r: 13, t: 9, '"'
 /**
  * Decodes a JSON string to UTF-8. A lone surrogate keeps its own three bytes, so that different strings stay different.
  *
- * @param written the valid text between the quotes
- * @returns the same view when nothing is escaped
+ * @param written has the valid text between the quotes in `[start, end)`
+ * @returns a view of `written` when nothing is escaped
  */
-export function unescapeString(written: Uint8Array): Uint8Array {
-  let from = written.indexOf(Char.backslash);
-  if (from === -1) return written;
+export function unescapeString(written: Uint8Array, start = 0, end = written.length): Uint8Array {
+  if (skipPlain(written, start, end) === end) return written.subarray(start, end);
   // An escape sequence is never shorter than its character.
-  const text = briefBytes(written.length);
-  text.set(written.subarray(0, from));
-  let to = from;
-  while (from < written.length) {
+  const text = briefBytes(end - start);
+  let from = start;
+  let to = 0;
+  while (from < end) {
     const byte = written[from];
     if (byte !== Char.backslash) {
       text[to++] = byte;

@@ -196,7 +196,7 @@ export class OrderedWriter {
           return plainEnd + 1;
         }
         const end = skipString(json, at, json.length);
-        this.#string(unescapeString(json.subarray(at + 1, end - 1)));
+        this.#string(unescapeString(json, at + 1, end - 1));
         return end;
       }
       case Char.openObject:
@@ -382,7 +382,7 @@ function memberAt(json: Uint8Array, at: number): Member {
   if (json[end] === Char.quote)
     return { bytes: json, start: at + 1, end, value: skipColon(json, end + 1, json.length) };
   const nameEnd = skipString(json, at, json.length);
-  const bytes = unescapeString(json.subarray(at + 1, nameEnd - 1));
+  const bytes = unescapeString(json, at + 1, nameEnd - 1);
   return { bytes, start: 0, end: bytes.length, value: skipColon(json, nameEnd, json.length) };
 }
 

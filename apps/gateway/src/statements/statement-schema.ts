@@ -5,7 +5,7 @@ import {
   type StatementRequest,
 } from '@holdfast/client';
 import { decodeUtf8, utf8 } from '@holdfast/io';
-import { Char, nextItem, skipSpace, skipValue } from '@holdfast/index';
+import { Char, skipComma, skipSpace, skipValue } from '@holdfast/index';
 import { HoldfastError } from '@holdfast/wire';
 import { z } from 'zod';
 import { RawJson } from '../strict-json.ts';
@@ -52,10 +52,12 @@ function parameterTexts(array: RawJson | undefined): readonly string[] {
     throw new HoldfastError('HF_BAD_REQUEST', { detail: 'parameters: an array was expected' });
   }
   const texts: string[] = [];
-  for (let at = skipSpace(bytes, 1, bytes.length); bytes[at] !== Char.closeArray; at = nextItem(bytes, at)) {
-    // One more than the limit is enough for the client to reject the statement.
-    if (texts.length > STATEMENT_PARAMETERS_MAX) break;
-    texts.push(decodeUtf8(bytes.subarray(at, skipValue(bytes, at, bytes.length, 0))) ?? '');
+  let at = skipSpace(bytes, 1, bytes.length);
+  // One more than the limit is enough for the client to reject the statement.
+  while (bytes[at] !== Char.closeArray && texts.length <= STATEMENT_PARAMETERS_MAX) {
+    const end = skipValue(bytes, at, bytes.length, 0);
+    texts.push(decodeUtf8(bytes.subarray(at, end)) ?? '');
+    at = skipComma(bytes, end);
   }
   return texts;
 }

@@ -43,13 +43,15 @@ export class RangeStatements implements StatementRunner {
   readonly #transport: Transport;
   readonly #clock: Clock;
   /** Shared by all statements of the client. */
-  readonly #turns = new Turns(() => new Promise((resolve) => this.#clock.defer(resolve)));
+  readonly #turns: Turns;
   /** Parsing and planning cannot pause, so concurrent statements take turns. They do not wait for running ones. */
-  readonly #planning = new Turns(() => new Promise((resolve) => this.#clock.defer(resolve)));
+  readonly #planning: Turns;
 
   constructor(transport: Transport, clock: Clock) {
     this.#transport = transport;
     this.#clock = clock;
+    this.#turns = Turns.on(clock);
+    this.#planning = Turns.on(clock);
   }
 
   async page(given: StatementRequest): Promise<StatementPage> {
@@ -57,6 +59,10 @@ export class RangeStatements implements StatementRunner {
     const cursor = decodeStatementCursor(request);
     const nowMs = cursor?.nowMs ?? this.#clock.wallMs();
     try {
+      // The caller has just parsed the parameters, so long ones are planned in a turn of their own.
+      this.#planning.charge(
+        request.parameters.reduce((sum, { length }) => sum + PARAMETER_STEPS * length, 0),
+      );
       if (this.#planning.isOver) await this.#planning.wait();
       const planned = planOf(request, nowMs, this.#planning);
       const { keyspace } = planned.plan;
@@ -75,6 +81,9 @@ export class RangeStatements implements StatementRunner {
     }
   }
 }
+
+/** Steps to parse one character of a parameter. */
+const PARAMETER_STEPS = 2;
 
 /** @throws HoldfastError `HF_BAD_REQUEST` when a change would select its rows from an old state, and so miss some. */
 function checkReadsLatest({ consistency = Consistency.strong, revision = 0 }: StatementRequest): void {

@@ -1,3 +1,5 @@
+import type { Clock } from '@holdfast/io';
+
 /** Steps of work after which the event loop gets a turn: about five milliseconds. */
 export const TURN_STEPS = 2 ** 19;
 
@@ -16,6 +18,14 @@ export class Turns implements Pacing {
   readonly #turn: () => Promise<void>;
   #steps = 0;
   #last: Promise<void> = Promise.resolve();
+
+  /**
+   * Pauses on the event loop of a clock. A task that is deferred while input is handled runs in the same turn, before timers and
+   * further input, so a pause defers twice.
+   */
+  static on(clock: Pick<Clock, 'defer'>): Turns {
+    return new Turns(() => new Promise((resolve) => clock.defer(() => clock.defer(resolve))));
+  }
 
   /** @param turn resolves in a later turn of the event loop, and never rejects */
   constructor(turn: () => Promise<void>) {

@@ -127,7 +127,7 @@ export class EntryWriter {
           if (this.#isAhead(entries, userKey)) continue;
           const versions: (readonly IndexEntry[])[] = [];
           for (const stored of [old, value]) {
-            const pause = this.batch.admit(rowSteps(stored));
+            const pause = this.batch.admit(rowSteps(stored) + entries.elementSteps);
             if (pause !== undefined) yield pause;
             versions.push(entries.of(userKey, stored));
           }

@@ -5,7 +5,7 @@ import type { Pacing } from '@holdfast/query';
 import { OpKind, type Transaction, type TransactionStep } from '@holdfast/wire';
 import type { PlannedWrite } from '../command/planned-write.ts';
 import { dataKey, isDataKey, keyspaceOf, userKeyOf } from '../tree-keys.ts';
-import { entrySteps, finish, rowSteps, type Work } from './paced-work.ts';
+import { ELEMENT_STEPS, entrySteps, finish, rowSteps, type Work } from './paced-work.ts';
 import { isMaintained, type RangeIndex } from './range-index.ts';
 import { documentOf } from './row-entries.ts';
 
@@ -138,7 +138,7 @@ export class IndexCosts {
       let own = rowSteps(document);
       if (mayHaveArray) {
         for (const entry of maker.entriesOf(userKey, document, false)) own += entrySteps(entry.key.length);
-        this.#pacing.charge(own);
+        this.#pacing.charge(own + ELEMENT_STEPS * maker.elementsEncoded);
       } else {
         own += entrySteps(userKey.length + Math.min(document.length, fields * ORDERED_BYTES_MAX));
       }

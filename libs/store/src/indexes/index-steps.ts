@@ -50,7 +50,7 @@ export async function fillEntries(
         right?.entryChanged(row, index.id, key, content, at, batch);
       }
       // Afterwards, because the row is a view that is not valid after a turn.
-      const pause = output.admit(rowSteps(cursor.value));
+      const pause = output.admit(rowSteps(cursor.value) + entries.elementSteps);
       if (pause !== undefined) await pause;
     }
   } finally {

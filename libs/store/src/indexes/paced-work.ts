@@ -10,6 +10,8 @@ export const UNPACED: Pacing = { charge: () => undefined, isOver: false, wait: (
 const ROW_STEPS = 200;
 const BYTE_STEPS = 2;
 export const ENTRY_STEPS = 400;
+/** The steps to encode one element of an array, beyond those for its bytes. */
+export const ELEMENT_STEPS = 150;
 
 /** The steps to find and encode the fields of one index in a stored value. */
 export function rowSteps(stored: Uint8Array | undefined): number {

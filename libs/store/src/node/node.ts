@@ -163,7 +163,7 @@ export class Node {
         ...context,
         builders: new CommandBuilders(),
         layout: new RangeLayout(),
-        pacing: new Turns(() => new Promise((resolve) => context.clock.defer(resolve))),
+        pacing: Turns.on(context.clock),
       };
       const founders = options.join === true ? undefined : options.members;
       const { replicas, unborn } = await openReplicas(replicaParts, log, groups, founders);

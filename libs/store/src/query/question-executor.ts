@@ -91,7 +91,7 @@ export class QuestionExecutor {
   constructor(host: QuestionHost, ranges: Pick<Ranges, 'get'>) {
     this.#ranges = ranges;
     this.#host = host;
-    this.#turns = new Turns(() => new Promise((resolve) => host.clock.defer(resolve)));
+    this.#turns = Turns.on(host.clock);
     this.#jointHost = {
       pacing: this.#turns,
       kernels: host.kernels,
@@ -254,11 +254,16 @@ export class QuestionExecutor {
       readBytesMax: PAGE_READ_BYTES_MAX,
     });
     const { entries, rows: read, bytes } = work;
-    return encodePageAnswer({
+    // The last row can have filled the turn, and made the page large.
+    if (this.#turns.isOver) await this.#turns.wait();
+    const answer = encodePageAnswer({
       ...page,
       cost: { entries, rows: read, bytes, ms: source.workedMs },
       plan: explain ? explainPlan(plan, work.access, hasEstimates) : undefined,
     });
+    this.#turns.charge(answer.length >>> 1);
+    if (this.#turns.isOver) await this.#turns.wait();
+    return answer;
   }
 }
 

@@ -6,6 +6,7 @@ import {
   keyText,
   type RangeId,
 } from '@holdfast/io';
+import type { IndexEntry } from '@holdfast/index';
 import type { Reads } from '@holdfast/lsm';
 import { TURN_STEPS } from '@holdfast/query';
 import { EntryRowKeys } from '../indexes/entry-row-key.ts';
@@ -72,7 +73,7 @@ async function missingEntries(
         return { rows, entries: 0, missing, foreign: [], next: keyText(withMark(1, userKey)) };
       rows++;
       const owed = maker.of(userKey, cursor.value);
-      steps += rowSteps(cursor.value) + ENTRY_STEPS * owed.length;
+      steps += rowSteps(cursor.value) + maker.elementSteps + lookupSteps(owed);
       const found = await tree.multiGet(
         owed.map(({ key }) => entryKeyOf(range, index.id, key)),
         revision,
@@ -124,7 +125,7 @@ async function foreignEntries(
       }
       const row = await tree.get(key, revision);
       const owed = maker.of(userKey, row?.value);
-      steps += rowSteps(row?.value) + ENTRY_STEPS * Math.max(0, owed.length - 1);
+      steps += rowSteps(row?.value) + maker.elementSteps + lookupSteps(owed);
       const isOwed = owed.some((other) => compareBytes(other.key, entry) === 0);
       if (!isOwed && foreign.length < NAMED_MAX) foreign.push(keyText(userKey));
     }
@@ -132,6 +133,10 @@ async function foreignEntries(
     cursor.close();
   }
   return { rows: 0, entries: entries - left, missing: [], foreign, next: undefined };
+}
+
+function lookupSteps(entries: readonly IndexEntry[]): number {
+  return entries.reduce((sum, { key }) => sum + ENTRY_STEPS + 2 * key.length, 0);
 }
 
 function withMark(mark: number, key: Uint8Array): Uint8Array {

@@ -42,3 +42,9 @@ export function ttlOf(ms: number | undefined): SetOptions['ttlMs'] {
     throw new HoldfastError('HF_BAD_REQUEST', { detail: 'a time to live must be a number' });
   return ms > TTL_MS_MAX ? 'never' : Math.ceil(ms);
 }
+
+/** Checks the default time to live of an adapter. An invalid one would be ignored, and entries would never expire. */
+export function checkDefaultTtl(name: string, ms: unknown): void {
+  if (typeof ms !== 'number' || !(ms >= 0))
+    throw new TypeError(`${name} must be a number of milliseconds, at least 0`);
+}

@@ -87,7 +87,7 @@ async function importFile(file: string, options: ImportOptions, output: Output):
   await using store = await ClientStore.open(options);
   const checkpoint = standard
     ? undefined
-    : new ImportCheckpoint(file, keyspace, await store.keyspaceId(keyspace));
+    : new ImportCheckpoint(file, keyspace, await store.keyspaceId(keyspace, resume));
   const before = resume ? checkpoint?.read() : undefined;
   const skip = before?.rows ?? 0;
   const input = standard ? standardInput() : createReadStream(file);
@@ -146,7 +146,7 @@ async function exportFile(file: string, options: ExportOptions, output: Output):
   await using store = await ClientStore.open(options);
   const source = standard
     ? undefined
-    : new ExportSource(file, keyspace, await store.keyspaceId(keyspace), prefix);
+    : new ExportSource(file, keyspace, await store.keyspaceId(keyspace, resume), prefix);
   if (tail !== undefined) {
     await source?.check(tail, store);
     truncateSync(file, tail.bytes);

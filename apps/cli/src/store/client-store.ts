@@ -41,12 +41,16 @@ export class ClientStore implements AsyncDisposable {
     this.#client = client;
   }
 
-  /** Distinguishes a keyspace from earlier ones with its name. Undefined when there is none, or the token may not see it. */
-  async keyspaceId(keyspace: string): Promise<number | undefined> {
+  /**
+   * Distinguishes a keyspace from earlier ones with its name. Undefined when there is none, or the token may not see it.
+   *
+   * @param isRequired otherwise, it is also undefined while the cluster has no quorum, where weak reads still work
+   */
+  async keyspaceId(keyspace: string, isRequired: boolean): Promise<number | undefined> {
     try {
       return (await this.#client.keyspaces.describe(keyspace))?.id;
     } catch (error) {
-      if (error instanceof HoldfastError) return undefined;
+      if (error instanceof HoldfastError && !(isRequired && error.retryable)) return undefined;
       throw error;
     }
   }

@@ -2,7 +2,7 @@ import { EventEmitter } from 'node:events';
 import { type Client, json, type Keyspace, type StoredItem, text } from '@holdfast/client';
 import type { ConnectOptions } from '@holdfast/client/node';
 import { Keyv } from 'keyv';
-import { clientOf, keyText, ttlOf } from '../adapter-options.ts';
+import { checkDefaultTtl, clientOf, keyText, ttlOf } from '../adapter-options.ts';
 import { OBJECT_TYPE, textType } from '../text-type.ts';
 
 /** The result of a method that the two versions of Keyv declare with incompatible types. */
@@ -159,9 +159,7 @@ export function createKeyv(
   { ttl, throwOnErrors = true, ...options }: CreateKeyvOptions = {},
 ): Keyv {
   const { namespace } = options;
-  // Keyv would ignore it, and the entries would never expire.
-  if (ttl !== undefined && (typeof ttl !== 'number' || !(ttl >= 0)))
-    throw new TypeError('ttl must be a number of milliseconds, at least 0');
+  if (ttl !== undefined) checkDefaultTtl('ttl', ttl);
   const keyv = new Keyv({
     store: new HoldfastStore(target, options),
     ...(throwOnErrors && { throwOnErrors }),

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Client, Keyspace } from '@holdfast/client';
 import type { ConnectOptions } from '@holdfast/client/node';
 import { type SessionData, Store } from 'express-session';
-import { clientOf, keyText, ttlOf } from '../adapter-options.ts';
+import { checkDefaultTtl, clientOf, keyText, ttlOf } from '../adapter-options.ts';
 
 /** Of sessions whose cookie ends with the browser, in milliseconds: one day. */
 const TTL_MS_DEFAULT = 24 * 60 * 60 * 1000;
@@ -43,8 +43,7 @@ export class HoldfastSessionStore extends Store {
       ttlMs = TTL_MS_DEFAULT,
       ...connecting
     } = options;
-    if (typeof ttlMs !== 'number' || !(ttlMs >= 0))
-      throw new TypeError('ttlMs must be a number of milliseconds, at least 0');
+    checkDefaultTtl('ttlMs', ttlMs);
     this.#client = clientOf(client, target, connecting);
     this.#ownsClient = client === undefined;
     this.#sessions = this.#client.keyspace<SessionData>(keyspace);

@@ -28,6 +28,8 @@ import { execute, PATIENCE_MS } from './patience.ts';
 const META_RANGE = 1;
 const DEFAULT_KEYSPACE = 'default';
 const JSON_TYPE = utf8('application/json');
+/** Most conditional writes to open one leaderless keyspace. */
+const OPEN_ATTEMPTS_MAX = 100;
 const SYSTEM = SYSTEM_KEYSPACE_ID as KeyspaceId;
 
 type Cluster = Pick<BackupWorld, 'client' | 'clock'>;
@@ -160,7 +162,7 @@ export class NewCluster {
   /** The write is conditional, because the nodes change the record too when they move replicas. */
   async #openLeaderless(name: string): Promise<void> {
     const place = { keyspace: SYSTEM, key: keyspaceRecordKey(name) };
-    for (;;) {
+    for (let attempt = 0; attempt < OPEN_ATTEMPTS_MAX; attempt++) {
       const found = await execute(this.#cluster, { kind: OpKind.get, ...place }, this.#signal);
       const record = found.value === undefined ? undefined : decodeKeyspaceRecord(found.value);
       if (record?.isRestoring !== true) return this.#announceChanges();
@@ -175,6 +177,9 @@ export class NewCluster {
       };
       await execute(this.#cluster, put, this.#signal).catch(unlessPreconditionFailed);
     }
+    throw new HoldfastError('HF_CONFLICT', {
+      detail: `the record of the keyspace ${name} keeps changing; repeat the restore`,
+    });
   }
 
   #announceChanges(): Promise<void> {

@@ -257,11 +257,6 @@ export class Keyspace<T> {
    */
   async deleteRange(options: DeleteRangeCallOptions): Promise<number> {
     const { start, end } = intervalOf(options);
-    const unset = (['prefix', 'start', 'end'] as const).find(
-      (name) => name in options && options[name] === undefined,
-    );
-    if (unset !== undefined)
-      throw badRequest(`deleteRange(): options.${unset} is undefined; to delete without this bound, omit it`);
     if (options.end?.length === 0) throw badRequest('deleteRange(): options.end must not be empty');
     if (start.length === 0 && end.length === 0 && options.prefix === undefined)
       throw badRequest("deleteRange() needs a prefix, a start or an end; { prefix: '' } deletes all keys");

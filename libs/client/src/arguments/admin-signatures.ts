@@ -15,13 +15,13 @@ import {
   arrayOf,
   boolean,
   byteArray,
+  explicit,
   integer,
   number,
   object,
   oneOf,
   optional,
   options,
-  type Rule,
   string,
   stringOr,
   unicode,
@@ -31,13 +31,7 @@ import { rejects, type Signatures, throws } from './signature.ts';
 const id = integer(0, U32_MAX);
 const ids = arrayOf(id);
 
-const grantFields = object<Grant>({ role: unicode, keyspace: unicode, prefix: unicode });
-/** A prefix that is undefined by mistake would grant the whole keyspace. */
-const grant: Rule = (given) =>
-  grantFields(given) ??
-  ('prefix' in (given as Grant) && (given as Grant).prefix === undefined
-    ? '.prefix is undefined; to grant the whole keyspace, omit it'
-    : undefined);
+const grant = object<Grant>({ role: unicode, keyspace: unicode, prefix: explicit(unicode) });
 
 const settings = object<KeyspaceSettings>({
   replication: stringOr(

@@ -16,6 +16,7 @@ import {
   anything,
   boolean,
   byteArray,
+  explicit,
   type Fields,
   implementing,
   integer,
@@ -92,8 +93,12 @@ export const SET: Fields<PerCall<SetOptions>> = {
   contentType: string,
   returnExisted: boolean,
 };
-export const DELETE: Fields<PerCall<DeleteOptions>> = { ...WRITE, ifRevision: revision };
-export const COMPARE: Fields<PerCall<CompareOptions>> = { ...SET, ifRevision: revision, ifAbsent: boolean };
+export const DELETE: Fields<PerCall<DeleteOptions>> = { ...WRITE, ifRevision: explicit(revision) };
+export const COMPARE: Fields<PerCall<CompareOptions>> = {
+  ...SET,
+  ifRevision: explicit(revision),
+  ifAbsent: explicit(boolean),
+};
 export const INCREMENT: Fields<PerCall<IncrementOptions>> = { ...LEVEL, idempotencyKey: string, ttlMs };
 export const delta = integer(Number.MIN_SAFE_INTEGER);
 

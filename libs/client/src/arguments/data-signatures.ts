@@ -31,6 +31,7 @@ import {
 import {
   boolean,
   callable,
+  explicit,
   implementing,
   integer,
   iterable,
@@ -62,7 +63,16 @@ export const KEYSPACE: Signatures<Omit<Keyspace<unknown>, 'requestsFor'>> = {
   }),
   scan: throws({ options: options({ ...CALL, ...SCAN }) }),
   count: rejects({ options: options({ ...CALL, ...without(SCAN, 'reverse', 'keysOnly', 'pageSize') }) }),
-  deleteRange: rejects({ options: object<DeleteRangeCallOptions>({ ...CALL, ...LEVEL, ...BOUNDS, limit }) }),
+  deleteRange: rejects({
+    options: object<DeleteRangeCallOptions>({
+      ...CALL,
+      ...LEVEL,
+      prefix: explicit(bound),
+      start: explicit(bound),
+      end: explicit(bound),
+      limit,
+    }),
+  }),
   atomic: throws(),
   watch: throws({
     options: options<WatchCallOptions>({

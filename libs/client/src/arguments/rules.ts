@@ -102,19 +102,31 @@ export function implementing(expected: string, ...methods: readonly string[]): R
   );
 }
 
-/** Ignoring one of these, as in `{ ifRevision: item?.revision }`, would make a conditional write unconditional. */
-const CONDITIONS: ReadonlySet<string> = new Set(['ifRevision', 'ifAbsent']);
+const EXPLICIT = new WeakSet<Rule>();
 
 /**
- * An object with no other properties than `fields`. A property whose value is undefined counts as absent, unless it is a
- * condition. The cost depends on the properties that the object has, and not on those that it could have.
+ * A property that can be omitted, but must not be undefined, because its absence widens the operation:
+ * `{ ifRevision: item?.revision }` would make a conditional write unconditional.
+ */
+export function explicit(valid: Rule): Rule {
+  const own: Rule = (value) => valid(value);
+  EXPLICIT.add(own);
+  return own;
+}
+
+/**
+ * An object with no other properties than `fields`. A property whose value is undefined counts as absent, unless it is
+ * {@link explicit}. The cost depends on the properties that the object has, and not on those that it could have.
  */
 export function object<T>(fields: Fields<T>, ...required: readonly (keyof T & string)[]): Rule {
   const rules = new Map<string, Rule>(Object.entries(fields));
   const known = [...rules.keys()].sort().join(', ');
   const checkField = (name: string, given: unknown): string | undefined => {
-    if (given === undefined) return undefined;
     const valid = rules.get(name);
+    if (given === undefined)
+      return valid !== undefined && EXPLICIT.has(valid)
+        ? `.${name} is undefined; omit it if that is intended`
+        : undefined;
     if (valid === undefined) return `.${name} is not supported here; the supported names are ${known}`;
     const problem = valid(given);
     return problem === undefined ? undefined : `.${name}${problem}`;
@@ -124,7 +136,6 @@ export function object<T>(fields: Fields<T>, ...required: readonly (keyof T & st
     if (!isObject(value) || (!isLiteral && tagOf(value) !== 'Object'))
       return ` must be an object, not ${describe(value)}`;
     for (const name in value) {
-      if (value[name] === undefined && CONDITIONS.has(name)) return `.${name} must not be undefined`;
       const problem = checkField(name, value[name]);
       if (problem !== undefined) return problem;
     }

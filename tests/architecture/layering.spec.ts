@@ -50,7 +50,7 @@ it('has a row in the documentation for every library, folder of a node, and deci
     Array.from(text(page).matchAll(/^\| (.+?) \|/gm), ([, first = '']) => first);
   const overview = rows('docs/ARCHITECTURE.md').join();
   const libraries = folders.filter((folder) => folder.startsWith('libs/')).map((folder) => folder.slice(5));
-  const parts = globSync('libs/store/src/*/', { cwd: root }).map((folder) => folder.split('/')[3]);
+  const parts = globSync('**/*/', { cwd: join(root, 'libs/store/src') });
   expect([...libraries, ...parts].filter((name) => !overview.includes(`\`${name}\``))).toEqual([]);
   const decisions = globSync('docs/adr/0*.md', { cwd: root }).map((path) => path.slice('docs/adr/'.length));
   const listed = rows('docs/adr/README.md').flatMap((row) => /\((0.*)\)/.exec(row)?.[1] ?? []);

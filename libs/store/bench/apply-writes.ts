@@ -5,9 +5,9 @@
 import { rangeId, utf8 } from '@holdfast/io';
 import { Tree } from '@holdfast/lsm';
 import { SimDisk } from '@holdfast/sim';
-import { CommandBuilder } from '../src/command/command-builder.ts';
-import { CommandReader } from '../src/command/command-reader.ts';
-import { StateMachine } from '../src/range/state-machine.ts';
+import { CommandBuilder } from '../src/log/commands/command-builder.ts';
+import { CommandReader } from '../src/log/commands/command-reader.ts';
+import { StateMachine } from '../src/range/state/state-machine.ts';
 
 const ROUNDS = 7;
 const COMMANDS = 150;

@@ -11,11 +11,15 @@ import { EMPTY_BYTES, type KeyspaceId, Prng, randomInteger, utf8 } from '@holdfa
 import { Tree, type WriteBatch } from '@holdfast/lsm';
 import { SimDisk } from '@holdfast/sim';
 import { LeaderlessKind, StoredRowsBuilder } from '@holdfast/wire';
-import { encodeStoredValue } from '../src/command/stored-value.ts';
-import { compareVersions, exchangeVersions, repairVersions } from '../src/eventual/comparison-answers.ts';
-import type { LeaderlessKeyspace } from '../src/eventual/keyspace-replicas.ts';
-import { KeyspaceVersions } from '../src/eventual/keyspace-versions.ts';
-import { type Ask, PairComparison } from '../src/eventual/pair-comparison.ts';
+import { encodeStoredValue } from '../src/base/stored-value.ts';
+import {
+  compareVersions,
+  exchangeVersions,
+  repairVersions,
+} from '../src/serve/leaderless/comparison-answers.ts';
+import type { LeaderlessKeyspace } from '../src/serve/leaderless/keyspace-replicas.ts';
+import { KeyspaceVersions } from '../src/serve/leaderless/keyspace-versions.ts';
+import { type Ask, PairComparison } from '../src/serve/leaderless/pair-comparison.ts';
 
 const { values: args } = parseArgs({ options: { keys: { type: 'string', default: '1000000' } } });
 const KEYS = Number(args.keys);

@@ -5,8 +5,8 @@
 import { encodePlacementRecord, type PlacementOrder, type RangeRecord } from '@holdfast/catalog';
 import { type NodeId, nodeId, Prng, randomInteger, type RangeId, rangeId } from '@holdfast/io';
 import { parseArgs } from 'node:util';
-import type { Move, NodeView, RangeView } from '../src/placement/cluster-view.ts';
-import { planMoves } from '../src/placement/plan-moves.ts';
+import type { Move, NodeView, RangeView } from '../src/control/placement/cluster-view.ts';
+import { planMoves } from '../src/control/placement/plan-moves.ts';
 
 const { values } = parseArgs({
   options: {

@@ -1,25 +1,21 @@
-export {
-  HybridClock,
-  REVISION_EPOCH_MS,
-  revisionOfWallMs,
-  REVISIONS_PER_MS,
-  wallMsOfRevision,
-} from './time/hybrid-clock.ts';
-export { bootstrapRanges, DEFAULT_KEYSPACE, DEFAULT_SPLITS, META_RANGE } from './membership/bootstrap.ts';
+export { HybridClock } from './base/time/hybrid-clock.ts';
+export { REVISION_EPOCH_MS, revisionOfWallMs, wallMsOfRevision } from './base/revision.ts';
+export { bootstrapRanges, DEFAULT_KEYSPACE, DEFAULT_SPLITS, META_RANGE } from './range/bootstrap.ts';
 export { decodeHardStates } from './log/hard-state-format.ts';
 export { LogRecordType, readEntriesRecord } from './log/log-records.ts';
 export { expandRecord } from './log/record-compression.ts';
-export type { KeyHeat, NodeActivity } from './activity/activity.ts';
-export type { Member } from './membership/roster.ts';
-export type { DataCall } from './request/data-call.ts';
-export { type DirectoryIdentity, ExpelledError, IdentityError, readIdentity } from './membership/identity.ts';
+export type { KeyHeat, NodeActivity } from './control/activity/activity.ts';
+export type { Member } from './base/roster.ts';
+export type { DataCall } from './base/peers/data-call.ts';
+export { type DirectoryIdentity, ExpelledError, IdentityError, readIdentity } from './base/identity.ts';
 export { Node } from './node/node.ts';
-export type { NodeOptions } from './node/node-options.ts';
-export type { NodeState, NodeStatus, RangeStatus } from './monitoring/status.ts';
-export { ANSWER_STEPS, type AnsweredCall, type NodeObserver } from './monitoring/observer.ts';
-export { PlantedError, STORE_BUGGIFY_POINTS, type StoreBuggifyPoint } from './faults/buggify.ts';
-export type { StoreCanary } from './faults/canary.ts';
-export { expiryOf } from './command/stored-value.ts';
+export type { NodeOptions } from './base/node-options.ts';
+export type { NodeStatus, RangeStatus } from './node/status.ts';
+export type { NodeState } from './base/node-life.ts';
+export { ANSWER_STEPS, type AnsweredCall, type NodeObserver } from './base/observer.ts';
+export { PlantedError, STORE_BUGGIFY_POINTS, type StoreBuggifyPoint } from './base/faults/buggify.ts';
+export type { StoreCanary } from './base/faults/canary.ts';
+export { expiryOf } from './base/stored-value.ts';
 export {
   dataKey,
   isDataKey,
@@ -27,14 +23,14 @@ export {
   keyspaceOfPrefix,
   TREE_PREFIX_BYTES,
   userKeyOf,
-} from './tree-keys.ts';
-export { SESSIONS_MAX, STRANGERS_MAX } from './peers/sessions.ts';
-export { DEFAULT_SETTINGS, type NodeSettings, TICK_MS } from './node/settings.ts';
-export type { DiskReport } from './unsafe-recovery/disk-report.ts';
+} from './base/tree-keys.ts';
+export { SESSIONS_MAX, STRANGERS_MAX } from './base/peers/sessions.ts';
+export { DEFAULT_SETTINGS, type NodeSettings, TICK_MS } from './base/settings.ts';
+export type { DiskReport } from './node/unsafe-recovery/disk-report.ts';
 export {
   planRecovery,
   type RangeOutcome,
   RecoveryError,
   type RecoveryPlan,
-} from './unsafe-recovery/plan-recovery.ts';
-export { applyRecovery, inspectDisk, type StoppedNodeOptions } from './unsafe-recovery/stopped-node.ts';
+} from './node/unsafe-recovery/plan-recovery.ts';
+export { applyRecovery, inspectDisk, type StoppedNodeOptions } from './node/unsafe-recovery/stopped-node.ts';

@@ -1,15 +1,15 @@
 import { EMPTY_BYTES, rangeId, utf8 } from '@holdfast/io';
 import type { Tree } from '@holdfast/lsm';
 import { Turns } from '@holdfast/query';
-import { CommandBuilder } from '../src/command/command-builder.ts';
-import { CommandReader } from '../src/command/command-reader.ts';
-import type { MutationOutcome } from '../src/command/outcome.ts';
-import { ClosedKeyspaces } from '../src/range/closed-keyspaces.ts';
-import { describedBy } from '../src/range/described-by.ts';
-import type { RangeDescriptor } from '../src/range/descriptor.ts';
-import { StateMachine } from '../src/range/state-machine.ts';
-import type { RangeTransactions } from '../src/transactions/range-transactions.ts';
-import { dataKey, userKeyOf } from '../src/tree-keys.ts';
+import { CommandBuilder } from '../src/log/commands/command-builder.ts';
+import { CommandReader } from '../src/log/commands/command-reader.ts';
+import type { MutationOutcome } from '../src/range/state/writes/outcome.ts';
+import { ClosedKeyspaces } from '../src/range/state/closed-keyspaces.ts';
+import { describedBy } from '../src/range/state/described-by.ts';
+import type { RangeDescriptor } from '../src/range/state/descriptor.ts';
+import { StateMachine } from '../src/range/state/state-machine.ts';
+import type { RangeTransactions } from '../src/range/state/transactions/range-transactions.ts';
+import { dataKey, userKeyOf } from '../src/base/tree-keys.ts';
 
 /** A range as a replica drives it, without Raft. */
 export class AppliedRange {

@@ -3,7 +3,7 @@ import { CorruptionError } from '@holdfast/lsm';
 import { type Entry, EntryKind, type HardState, type Ready } from '@holdfast/raft';
 import { SimDisk } from '@holdfast/sim';
 import { describe, expect, it } from 'vitest';
-import type { NodeLogCanary } from '../faults/canary.ts';
+import type { NodeLogCanary } from '../base/faults/canary.ts';
 import { NodeLog } from './node-log.ts';
 
 const LOG = '/data/log';

@@ -2,7 +2,7 @@ import { nodeId, Prng, pureKernels, randomInteger, type RangeId, rangeId } from 
 import { type Entry, EntryKind, type HardState, type Ready } from '@holdfast/raft';
 import { runLengthCodec, SimDisk } from '@holdfast/sim';
 import { describe, expect, it } from 'vitest';
-import type { NodeLogCanary } from '../faults/canary.ts';
+import type { NodeLogCanary } from '../base/faults/canary.ts';
 import { NodeLog, type NodeLogOptions } from './node-log.ts';
 import { RecoveredGroup } from './recovered-group.ts';
 

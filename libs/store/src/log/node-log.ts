@@ -9,7 +9,7 @@ import {
   SegmentedLog,
 } from '@holdfast/lsm';
 import type { Entry, HardState, Ready } from '@holdfast/raft';
-import type { NodeLogCanary } from '../faults/canary.ts';
+import type { NodeLogCanary } from '../base/faults/canary.ts';
 import { HardStateCopies, laterPromise } from './hard-state-copies.ts';
 import { baseRecord, entriesRecord, hardStateRecord, LogRecordType } from './log-records.ts';
 import { RecordCompressor } from './record-compression.ts';

@@ -1,6 +1,6 @@
 import type { RangeId } from '@holdfast/io';
 import type { BlockCodec, LogRecord } from '@holdfast/lsm';
-import type { NodeLogCanary } from '../faults/canary.ts';
+import type { NodeLogCanary } from '../base/faults/canary.ts';
 import { LogRecordType, readBaseRecord, readEntriesRecord, readHardStateRecord } from './log-records.ts';
 import { expandRecord } from './record-compression.ts';
 import { RecoveredGroup } from './recovered-group.ts';

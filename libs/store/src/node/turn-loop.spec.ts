@@ -4,8 +4,8 @@ import { describe, expect, it } from 'vitest';
 import type { NodeLog } from '../log/node-log.ts';
 import type { Replica } from '../range/replica.ts';
 import type { TurnOutput } from '../range/turn-output.ts';
-import { NodeLife } from './node-life.ts';
-import { Turn } from './turn.ts';
+import { NodeLife } from '../base/node-life.ts';
+import { Turn } from '../range/turn.ts';
 import { TurnLoop } from './turn-loop.ts';
 
 const PEER = 2 as NodeId;
@@ -41,12 +41,12 @@ class World {
     const replica = {
       raft: this.raft,
       proposals: { hasOpen: false },
-      turn: (out: TurnOutput) => {
+      turn: (out: TurnOutput<Replica>) => {
         if (this.#write !== undefined)
           out.persist(this.#replica, { mustSync: this.#write === 'synced' } as Ready);
         this.#write = undefined;
       },
-      persisted: (_ready: Ready, out: TurnOutput) => out.send(ANSWER),
+      persisted: (_ready: Ready, out: TurnOutput<Replica>) => out.send(ANSWER),
       apply: () => undefined,
     };
     this.#replica = replica as unknown as Replica;

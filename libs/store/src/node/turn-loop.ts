@@ -1,23 +1,23 @@
 import { asError, type Cancel, Latencies, type NodeId, type RangeId } from '@holdfast/io';
 import type { Message, Ready } from '@holdfast/raft';
-import { COMPRESSED_LOG_VERSION } from '../command/command.ts';
+import { COMPRESSED_LOG_VERSION } from '../log/commands/command.ts';
 import type { NodeLog } from '../log/node-log.ts';
-import type { EndedRanges } from '../merge/ended-ranges.ts';
-import type { Merges } from '../merge/merges.ts';
-import type { Peers } from '../peers/peers.ts';
-import type { RangeDescriptor } from '../range/descriptor.ts';
+import type { EndedRanges } from '../range/ended-ranges.ts';
+import type { Merges } from '../control/merge/merges.ts';
+import type { Peers } from '../base/peers/peers.ts';
+import type { RangeDescriptor } from '../range/state/descriptor.ts';
 import type { Ranges } from '../range/ranges.ts';
 import type { Replica } from '../range/replica.ts';
 import type { TurnOutput } from '../range/turn-output.ts';
-import type { DataExecutor } from '../request/data-executor.ts';
-import type { Snapshots } from '../snapshot/snapshots.ts';
-import type { Births } from '../split/births.ts';
-import type { DiskRoom } from '../space/disk-room.ts';
-import type { HandOver } from '../leadership/hand-over.ts';
-import type { NodeContext } from './node-context.ts';
-import type { Service } from './service.ts';
-import type { Turn } from './turn.ts';
-import type { TransactionState } from '../transactions/range-transactions.ts';
+import type { DataExecutor } from '../serve/requests/data-executor.ts';
+import type { Snapshots } from '../range/snapshot/snapshots.ts';
+import type { Births } from '../range/births.ts';
+import type { DiskRoom } from '../control/space/disk-room.ts';
+import type { HandOver } from '../control/leadership/hand-over.ts';
+import type { NodeContext } from '../base/node-context.ts';
+import type { Service } from '../base/service.ts';
+import type { Turn } from '../range/turn.ts';
+import type { TransactionState } from '../range/state/transactions/range-transactions.ts';
 
 /**
  * Longest delay of a commit index for followers, in milliseconds. With continuous writes, the next entries carry it at
@@ -74,7 +74,7 @@ export interface TurnLoopParts {
  * Messages are sent before the sync, so that followers and leader write in parallel (D2). Messages that confirm
  * durability are in `messagesAfterPersist` and wait for it.
  */
-export class TurnLoop implements TurnOutput, Service {
+export class TurnLoop implements TurnOutput<Replica>, Service {
   /** From handing entries to the log until they are durable. */
   readonly syncs = new Latencies();
   readonly #context: Pick<NodeContext, 'clock' | 'life' | 'observer'>;
@@ -130,7 +130,7 @@ export class TurnLoop implements TurnOutput, Service {
     this.#parts.merges.stepped(replica);
   }
 
-  endOf(...end: Parameters<TurnOutput['endOf']>): ReturnType<TurnOutput['endOf']> {
+  endOf(...end: Parameters<TurnOutput<Replica>['endOf']>): ReturnType<TurnOutput<Replica>['endOf']> {
     return this.#parts.endedRanges.endOf(...end);
   }
 

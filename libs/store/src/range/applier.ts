@@ -1,29 +1,27 @@
 import { assert, type Buggify, type RangeId } from '@holdfast/io';
 import { CorruptionError } from '@holdfast/lsm';
 import { decodeConfChange, type Entry, EntryKind, type Raft } from '@holdfast/raft';
-import { CommandReader } from '../command/command-reader.ts';
-import { MutationKind } from '../command/command.ts';
-import { mergedBy } from '../merge/merged-by.ts';
-import { mergeStepIn } from '../merge/merging.ts';
-import type { NodeBuggifyPoint } from '../faults/buggify.ts';
-import type { ReplicaCanary } from '../faults/canary.ts';
-import type { NodeObserver } from '../monitoring/observer.ts';
-import type { StagedSnapshot } from '../snapshot/snapshot-receiver.ts';
-import type { HybridClock } from '../time/hybrid-clock.ts';
-import type { RangeLocks } from '../transactions/range-locks.ts';
-import { NO_TRANSACTIONS, type TransactionState } from '../transactions/range-transactions.ts';
-import { type AppliedMark, markAt, timeOf } from './applied-mark.ts';
-import type { ChangeTap } from './change-tap.ts';
-import { isMemberOf, isVoterOf } from './conf-members.ts';
-import { readConfRevision } from './conf-revision.ts';
-import { createdBy, describedBy, isOutdated } from './described-by.ts';
-import type { RangeDescriptor } from './descriptor.ts';
+import { CommandReader } from '../log/commands/command-reader.ts';
+import { MutationKind } from '../log/commands/command.ts';
+import { mergedBy } from './state/merge/merged-by.ts';
+import { mergeStepIn } from '../log/commands/merging.ts';
+import type { NodeBuggifyPoint } from '../base/faults/buggify.ts';
+import type { ReplicaCanary } from '../base/faults/canary.ts';
+import type { NodeObserver } from '../base/observer.ts';
+import type { StagedSnapshot } from './state/snapshot-head.ts';
+import type { HybridClock } from '../base/time/hybrid-clock.ts';
+import type { RangeLocks } from './state/transactions/range-locks.ts';
+import { NO_TRANSACTIONS, type TransactionState } from './state/transactions/range-transactions.ts';
+import { type AppliedMark, markAt, timeOf } from './state/applied-mark.ts';
+import type { ChangeTap } from './state/change-tap.ts';
+import { isMemberOf, isVoterOf } from './state/conf-state.ts';
+import { readConfRevision } from './state/conf-revision.ts';
+import { createdBy, describedBy, isOutdated } from './state/described-by.ts';
+import type { RangeDescriptor } from './state/descriptor.ts';
 import type { Proposals } from './proposals.ts';
-import type { RangeLayout } from './range-layout.ts';
 import type { Reads } from './reads.ts';
-import type { Replica } from './replica.ts';
-import type { AbsorbedRanges, StateMachine } from './state-machine.ts';
-import type { TurnOutput } from './turn-output.ts';
+import type { AbsorbedRanges, StateMachine } from './state/state-machine.ts';
+import type { LayoutListener, TurnOutput } from './turn-output.ts';
 
 /**
  * Most entries, and bytes of entries, that are applied in one turn. After an absence there are thousands, and the node must
@@ -43,7 +41,7 @@ export interface ApplierParts {
   readonly applied: AppliedMark;
   readonly clock: HybridClock;
   readonly observer: NodeObserver;
-  readonly layout: Pick<RangeLayout, 'changed'>;
+  readonly layout: LayoutListener;
   readonly buggify: Buggify<NodeBuggifyPoint>;
   readonly canary: ReplicaCanary | undefined;
 }
@@ -59,7 +57,7 @@ export class Applier {
   readonly #reads: Pick<Reads, 'serve'>;
   readonly #clock: HybridClock;
   readonly #observer: NodeObserver;
-  readonly #layout: Pick<RangeLayout, 'changed'>;
+  readonly #layout: LayoutListener;
   readonly #buggify: Buggify<NodeBuggifyPoint>;
   readonly #canary: ReplicaCanary | undefined;
   #descriptor: RangeDescriptor;
@@ -250,7 +248,7 @@ export class Applier {
    * tree is busy, this continues asynchronously and wakes `replica` afterwards.
    * @param replica the one of this range, for `out`
    */
-  apply(replica: Replica, out: TurnOutput): void {
+  apply<Replica>(replica: Replica, out: TurnOutput<Replica>): void {
     this.#reportRanges(replica, out);
     if (this.#applying || this.#stuck || this.#held) {
       this.#expectRows();
@@ -340,7 +338,7 @@ export class Applier {
   }
 
   /** Reports the splits and merges that were applied since the last turn. */
-  #reportRanges(replica: Replica, out: TurnOutput): void {
+  #reportRanges<Replica>(replica: Replica, out: TurnOutput<Replica>): void {
     if (this.#created.length > 0) {
       for (const { range, given } of this.#created.splice(0)) out.divided(replica, range, given);
     }
@@ -369,7 +367,7 @@ export class Applier {
   }
 
   /** Before the range takes over its neighbour, that must be applied to its end here. */
-  #waitsForRight({ kind, data }: Entry, left: Replica, out: TurnOutput): boolean {
+  #waitsForRight<Replica>({ kind, data }: Entry, left: Replica, out: TurnOutput<Replica>): boolean {
     const { merging } = this.#descriptor;
     if (merging === undefined || kind !== EntryKind.normal) return false;
     const step = mergeStepIn(data);

@@ -3,9 +3,9 @@ import { nodeId, type NodeId, Prng, pureKernels, type RangeId, rangeId } from '@
 import { FRAME_HEADER_BYTES, FrameType } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
 import { SetClock } from '../../testing/set-clock.ts';
-import { HybridClock } from '../time/hybrid-clock.ts';
-import { NodeTime } from '../time/node-time.ts';
-import { NodeLife } from '../node/node-life.ts';
+import { HybridClock } from '../base/time/hybrid-clock.ts';
+import { NodeTime } from '../base/time/node-time.ts';
+import { NodeLife } from '../base/node-life.ts';
 import { type ConfirmedRanges, Leaderships } from './leaderships.ts';
 import type { Replica } from './replica.ts';
 

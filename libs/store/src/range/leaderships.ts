@@ -9,9 +9,9 @@ import {
   readLeaderAnswer,
   readLeaderQuestion,
 } from '@holdfast/wire';
-import type { NodeContext } from '../node/node-context.ts';
-import type { Service } from '../node/service.ts';
-import type { Peers } from '../peers/peers.ts';
+import type { NodeContext } from '../base/node-context.ts';
+import type { Service } from '../base/service.ts';
+import type { Peers } from '../base/peers/peers.ts';
 import type { Ranges } from './ranges.ts';
 import type { Replica } from './replica.ts';
 

@@ -1,11 +1,11 @@
-import { APPLIED, type MutationOutcome } from '../command/outcome.ts';
+import { APPLIED, type MutationOutcome } from './state/writes/outcome.ts';
 import { decodeUtf8, EMPTY_BYTES, utf8 } from '@holdfast/io';
 import type { Entry } from '@holdfast/raft';
 import { describe, expect, it } from 'vitest';
-import { userKeyOf } from '../tree-keys.ts';
-import { CommandReader } from '../command/command-reader.ts';
-import { COMMAND_OPS_MAX, ConditionKind } from '../command/command.ts';
-import { CommandBuilders } from '../command/command-builders.ts';
+import { userKeyOf } from '../base/tree-keys.ts';
+import { CommandReader } from '../log/commands/command-reader.ts';
+import { COMMAND_OPS_MAX, ConditionKind } from '../log/commands/command.ts';
+import { CommandBuilders } from '../log/commands/command-builders.ts';
 import { Proposals, type WriteFailure, type WriteWaiter } from './proposals.ts';
 
 class Waiter implements WriteWaiter {

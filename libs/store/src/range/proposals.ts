@@ -1,10 +1,11 @@
 import { assert, type NodeId, TransientMap } from '@holdfast/io';
 import type { Entry } from '@holdfast/raft';
-import type { CommandBuilder } from '../command/command-builder.ts';
-import { COMMAND_VERSION_MAX, type CommandVersion } from '../command/command.ts';
-import type { CommandBuilders } from '../command/command-builders.ts';
-import type { MutationOutcome } from '../command/outcome.ts';
-import type { MutationSink } from '../command/mutation-sink.ts';
+import type { ErrorCode } from '@holdfast/wire';
+import type { CommandBuilder } from '../log/commands/command-builder.ts';
+import { COMMAND_VERSION_MAX, type CommandVersion } from '../base/format-version.ts';
+import type { CommandBuilders } from '../log/commands/command-builders.ts';
+import type { MutationOutcome } from './state/writes/outcome.ts';
+import type { MutationSink } from './state/writes/mutation-sink.ts';
 
 /** Why a mutation was rejected without effect, or has an unknown outcome. */
 export type WriteFailure = 'not-leader' | 'overloaded' | 'superseded' | 'moved' | 'unwanted' | 'stopped';
@@ -247,3 +248,13 @@ export class Proposals {
     return proposals;
   }
 }
+
+/** The error code of each failure. */
+export const WRITE_FAILURE: Readonly<Record<WriteFailure, ErrorCode>> = {
+  'not-leader': 'HF_NOT_LEADER',
+  superseded: 'HF_NOT_LEADER',
+  moved: 'HF_WRONG_RANGE',
+  unwanted: 'HF_CANCELLED',
+  overloaded: 'HF_OVERLOADED',
+  stopped: 'HF_UNAVAILABLE',
+};

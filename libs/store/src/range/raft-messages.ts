@@ -2,10 +2,10 @@ import type { NodeId } from '@holdfast/io';
 import { MessageKind } from '@holdfast/raft';
 import { type Frame, FrameType, readRaftBatch } from '@holdfast/wire';
 import type { NodeLog } from '../log/node-log.ts';
-import type { NodeContext } from '../node/node-context.ts';
-import type { Service } from '../node/service.ts';
-import type { Snapshots } from '../snapshot/snapshots.ts';
-import type { Births } from '../split/births.ts';
+import type { NodeContext } from '../base/node-context.ts';
+import type { Service } from '../base/service.ts';
+import type { Snapshots } from './snapshot/snapshots.ts';
+import type { Births } from './births.ts';
 import type { Ranges } from './ranges.ts';
 
 /** Receives the Raft messages of other nodes and passes them to their ranges. */

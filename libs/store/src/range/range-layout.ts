@@ -1,11 +1,12 @@
 import { compareBytes, type RangeId } from '@holdfast/io';
 import type { Replica } from './replica.ts';
+import type { LayoutListener } from './turn-output.ts';
 
 /**
  * Where the ranges of a node lie in the order of keys. Counts the changes of their descriptors and leaders, so that whatever
  * depends on all of them is computed again only then.
  */
-export class RangeLayout {
+export class RangeLayout implements LayoutListener {
   #changes = 0;
   #moves = 0;
   #sortedAt = -1;
@@ -16,7 +17,6 @@ export class RangeLayout {
     return this.#changes;
   }
 
-  /** @param isMoved bounds have changed, or a range has come or gone */
   changed(isMoved: boolean): void {
     this.#changes++;
     if (isMoved) this.#moves++;

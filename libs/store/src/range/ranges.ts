@@ -1,19 +1,19 @@
 import { equalBytes, type NodeId, type RangeId } from '@holdfast/io';
 import { LostEntriesError, type Message } from '@holdfast/raft';
-import { staleDirectoryError } from '../membership/identity.ts';
-import type { CommandVersion } from '../command/command.ts';
-import type { Roster } from '../membership/roster.ts';
-import type { NodeContext } from '../node/node-context.ts';
-import type { Service } from '../node/service.ts';
-import type { Turn } from '../node/turn.ts';
-import { upgradeCommands, usableVersion } from '../membership/upgrade-commands.ts';
-import type { Peers } from '../peers/peers.ts';
-import { descriptorMarkOf, isAbsorbedMark } from './applied-mark.ts';
-import { haveCommonKeys, isAbsorbedBy, type RangeDescriptor } from './descriptor.ts';
+import { staleDirectoryError } from '../base/identity.ts';
+import type { CommandVersion } from '../base/format-version.ts';
+import type { Roster } from '../base/roster.ts';
+import type { NodeContext } from '../base/node-context.ts';
+import type { Service } from '../base/service.ts';
+import type { Turn } from './turn.ts';
+import { upgradeCommands, usableVersion } from './upgrade-commands.ts';
+import type { Peers } from '../base/peers/peers.ts';
+import { descriptorMarkOf, isAbsorbedMark } from './state/applied-mark.ts';
+import { haveCommonKeys, isAbsorbedBy, type RangeDescriptor } from './state/descriptor.ts';
 import type { RangeLayout } from './range-layout.ts';
 import type { Replica } from './replica.ts';
 import { Rounds } from './rounds.ts';
-import { campaignWherePreferred } from '../leadership/preferred-leader.ts';
+import { campaignWherePreferred } from './preferred-leader.ts';
 
 /** What {@link Ranges} needs of its node. */
 type RangesContext = Pick<NodeContext, 'life' | 'self' | 'settings' | 'tree'>;

@@ -1,5 +1,6 @@
 import { TransientMap } from '@holdfast/io';
 import type { ReadState } from '@holdfast/raft';
+import type { ErrorCode } from '@holdfast/wire';
 
 /** `moved`: another range has taken over this one. */
 export type ReadFailure = 'not-leader' | 'moved' | 'stopped';
@@ -108,3 +109,10 @@ export class Reads {
     for (const waiter of waiters) waiter.failed(failure);
   }
 }
+
+/** The error code of each failure. */
+export const READ_FAILURE: Readonly<Record<ReadFailure, ErrorCode>> = {
+  'not-leader': 'HF_NOT_LEADER',
+  moved: 'HF_WRONG_RANGE',
+  stopped: 'HF_UNAVAILABLE',
+};

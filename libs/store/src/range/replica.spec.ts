@@ -13,17 +13,18 @@ import {
 import { SimDisk } from '@holdfast/sim';
 import { expect, it } from 'vitest';
 import { SetClock } from '../../testing/set-clock.ts';
-import { HybridClock } from '../time/hybrid-clock.ts';
-import { UNPACED } from '../indexes/paced-work.ts';
+import { HybridClock } from '../base/time/hybrid-clock.ts';
+import { UNPACED } from './state/indexes/paced-work.ts';
 import { GroupLog } from '../log/group-log.ts';
-import { NodeTime } from '../time/node-time.ts';
-import { ClosedKeyspaces } from './closed-keyspaces.ts';
-import { CommandBuilders } from '../command/command-builders.ts';
-import { closeCommand, COMMAND_VERSION_MAX, HEAD_BYTES } from '../command/command.ts';
+import { NodeTime } from '../base/time/node-time.ts';
+import { ClosedKeyspaces } from './state/closed-keyspaces.ts';
+import { CommandBuilders } from '../log/commands/command-builders.ts';
+import { closeCommand, HEAD_BYTES } from '../log/commands/command.ts';
+import { COMMAND_VERSION_MAX } from '../base/format-version.ts';
 import type { WriteFailure } from './proposals.ts';
 import { RangeLayout } from './range-layout.ts';
 import { Replica } from './replica.ts';
-import { StateMachine } from './state-machine.ts';
+import { StateMachine } from './state/state-machine.ts';
 import type { TurnOutput } from './turn-output.ts';
 
 const RANGE = rangeId(2);
@@ -217,7 +218,7 @@ function proposeDeletion(replica: Replica): readonly WriteFailure[] {
 }
 
 /** One turn with a log that syncs at once. Returns what was sent. */
-function perform(replica: Replica, different: Partial<TurnOutput> = {}): readonly Message[] {
+function perform(replica: Replica, different: Partial<TurnOutput<Replica>> = {}): readonly Message[] {
   const sent: Message[] = [];
   const readies: Ready[] = [];
   const out = {

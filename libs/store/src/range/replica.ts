@@ -1,31 +1,30 @@
 import { assert, type Buggify, neverBuggify, type NodeId, type RangeId } from '@holdfast/io';
 import type { Raft, Ready } from '@holdfast/raft';
-import { RangeLoad } from '../activity/range-load.ts';
-import type { CommandBuilder } from '../command/command-builder.ts';
-import type { CommandBuilders } from '../command/command-builders.ts';
-import { closeCommand, MutationKind } from '../command/command.ts';
+import { RangeLoad } from './range-load.ts';
+import type { CommandBuilder } from '../log/commands/command-builder.ts';
+import type { CommandBuilders } from '../log/commands/command-builders.ts';
+import { closeCommand, MutationKind } from '../log/commands/command.ts';
 import type { GroupLog } from '../log/group-log.ts';
-import { encodeMergeStep, type MergeStep } from '../merge/merging.ts';
-import type { NodeBuggifyPoint } from '../faults/buggify.ts';
-import type { ReplicaCanary } from '../faults/canary.ts';
-import type { NodeObserver } from '../monitoring/observer.ts';
-import type { HybridClock } from '../time/hybrid-clock.ts';
-import type { RangeLocks } from '../transactions/range-locks.ts';
-import type { RangeTransactions } from '../transactions/range-transactions.ts';
-import { type AdmissionParts, IndexAdmission } from '../indexes/index-admission.ts';
-import type { LeftValues } from '../unique/left-values.ts';
-import type { UniqueRows } from '../unique/unique-rows.ts';
-import { type AppliedMark, timeOf } from './applied-mark.ts';
+import { encodeMergeStep, type MergeStep } from '../log/commands/merging.ts';
+import type { NodeBuggifyPoint } from '../base/faults/buggify.ts';
+import type { ReplicaCanary } from '../base/faults/canary.ts';
+import type { NodeObserver } from '../base/observer.ts';
+import type { HybridClock } from '../base/time/hybrid-clock.ts';
+import type { RangeLocks } from './state/transactions/range-locks.ts';
+import type { RangeTransactions } from './state/transactions/range-transactions.ts';
+import { type AdmissionParts, IndexAdmission } from './index-admission.ts';
+import type { LeftValues } from './state/unique/left-values.ts';
+import type { UniqueRows } from './state/unique/unique-rows.ts';
+import { type AppliedMark, timeOf } from './state/applied-mark.ts';
 import { Applier } from './applier.ts';
-import type { RangeDescriptor } from './descriptor.ts';
-import type { ExpiryBound } from './expiry-bound.ts';
+import type { RangeDescriptor } from './state/descriptor.ts';
+import type { ExpiryBound } from './state/expiry-bound.ts';
 import type { LogLimits } from './log-limits.ts';
-import type { RangeLayout } from './range-layout.ts';
 import { Proposals, type ProposeResult, type WriteWaiter } from './proposals.ts';
 import { type RangeReadWaiter, Reads } from './reads.ts';
 import { SleepPolicy } from './sleep-policy.ts';
-import type { StateMachine } from './state-machine.ts';
-import type { TurnOutput } from './turn-output.ts';
+import type { StateMachine } from './state/state-machine.ts';
+import type { LayoutListener, TurnOutput } from './turn-output.ts';
 
 /** Ticks without progress of the disk after which a follower counts as overtaken. A healthy one syncs in less. */
 const STALLED_TICKS = 2;
@@ -52,7 +51,7 @@ export class Replica {
   readonly #canary: ReplicaCanary | undefined;
   readonly #builders: CommandBuilders;
   readonly #sleep = new SleepPolicy();
-  readonly #layout: Pick<RangeLayout, 'changed'>;
+  readonly #layout: LayoutListener;
   /** Index of the last step of a merge that this replica has proposed. */
   #proposedStep = 0;
   /** Another range has taken over this one. */
@@ -74,7 +73,7 @@ export class Replica {
     readonly clock: HybridClock;
     readonly observer: NodeObserver;
     readonly builders: CommandBuilders;
-    readonly layout: Pick<RangeLayout, 'changed'>;
+    readonly layout: LayoutListener;
     readonly buggify?: Buggify<NodeBuggifyPoint>;
     readonly canary?: ReplicaCanary;
   }) {
@@ -283,7 +282,7 @@ export class Replica {
    * half as many as those in progress, so that two batches of equal size alternate between log and CPU, with any number
    * of clients.
    */
-  turn(out: TurnOutput, logIsIdle: boolean): void {
+  turn(out: TurnOutput<Replica>, logIsIdle: boolean): void {
     const { proposals, raft } = this;
     if (raft.isLeader) this.#heir = raft.transferee;
     // Nothing is proposed during a transfer. Clients are not rejected meanwhile, because this node is the first to know
@@ -319,7 +318,7 @@ export class Replica {
   }
 
   /** The node log has synced `ready`: Raft can count it, and its messages can be sent. */
-  persisted(ready: Ready, out: TurnOutput): void {
+  persisted(ready: Ready, out: TurnOutput<Replica>): void {
     if (ready.snapshot !== undefined) this.log.resetTo(ready.snapshot.index, ready.snapshot.term);
     if (ready.hardState !== undefined) this.log.setHardState(ready.hardState);
     this.log.append(ready.entries);
@@ -329,7 +328,7 @@ export class Replica {
   }
 
   /** See {@link Applier.apply}. */
-  apply(out: TurnOutput): void {
+  apply(out: TurnOutput<Replica>): void {
     this.applier.apply(this, out);
     this.admission.applied(this.applier.applied.index);
   }
@@ -391,7 +390,7 @@ export class Replica {
     return { accepted: false, failure, leader: this.likelyLeader };
   }
 
-  #take(ready: Ready, out: TurnOutput): void {
+  #take(ready: Ready, out: TurnOutput<Replica>): void {
     this.#observer.ready?.(this.id, ready);
     if (ready.committed.length > 0 || ready.entries.length > 0) this.#sleep.worked();
     if (ready.softState !== undefined) {

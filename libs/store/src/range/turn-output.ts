@@ -1,11 +1,10 @@
 import type { NodeId, RangeId } from '@holdfast/io';
 import type { Message, Ready } from '@holdfast/raft';
-import type { RangeDescriptor } from './descriptor.ts';
-import type { Replica } from './replica.ts';
-import type { TransactionState } from '../transactions/range-transactions.ts';
+import type { RangeDescriptor } from './state/descriptor.ts';
+import type { TransactionState } from './state/transactions/range-transactions.ts';
 
 /** The results of one turn of a replica, for its node. */
-export interface TurnOutput {
+export interface TurnOutput<Replica> {
   send(message: Message): void;
   /** The replica has work for another turn. */
   wake(replica: Replica): void;
@@ -27,4 +26,10 @@ export interface TurnOutput {
   absorbed(left: Replica, right: RangeId): void;
   /** The peer needs a snapshot of the range; `raft.reportSnapshot` must be called. */
   sendSnapshot(replica: Replica, to: NodeId): void;
+}
+
+/** Learns of changes to the descriptor or the leader of a range. */
+export interface LayoutListener {
+  /** @param isMoved bounds have changed, or a range was created or removed */
+  changed(isMoved: boolean): void;
 }

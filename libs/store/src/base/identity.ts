@@ -1,0 +1,249 @@
+import {
+  type Address,
+  decodeUtf8,
+  type Disk,
+  DiskError,
+  joinPath,
+  type NodeId,
+  nodeId,
+  type Random,
+  type RangeId,
+  readWholeFile,
+  replaceFile,
+  utf8,
+} from '@holdfast/io';
+import { COMMAND_VERSION_MAX } from './format-version.ts';
+
+/** Of directories in which nothing is newer than command version 2. */
+const FIRST_FORMAT = 1;
+const FILE = 'identity.json';
+
+/** The owner of a data directory. It is recorded before anything else. */
+export interface NodeIdentity {
+  /** 32 hexadecimal digits, shared by all nodes of a cluster. */
+  readonly clusterId: string;
+  readonly nodeId: NodeId;
+  /**
+   * The address on which the node has listened since its first start; absent once it has had another one. Until then, it does not
+   * announce its address, which can differ from the one in the record of the cluster when a proxy is in between.
+   */
+  readonly firstAddress?: Address | undefined;
+}
+
+/** The owner of a data directory, and the number of the directory. */
+export interface DirectoryIdentity extends NodeIdentity {
+  /**
+   * Random number of the directory, 1 to 2^53-1. The cluster stores it: a node that returns with another number has
+   * lost its disk, including its votes.
+   */
+  readonly diskId: number;
+  /** The node was removed from the cluster. */
+  readonly removed: boolean;
+  /** The newest version of commands in the directory; 1 also stands for 2. Older releases reject the directory. */
+  readonly format: number;
+  /** Grows while the node writes, so that other nodes can recognize an older copy of the directory. See `DiskEpochs`. */
+  readonly epoch: number;
+  /** The highest `epoch` that this node has seen of each other node. */
+  readonly peerEpochs: Readonly<Record<NodeId, number>>;
+  /** The directory has turned out to be an older copy. */
+  readonly isStale: boolean;
+  /** Present after the cluster has been recovered from the loss of a majority. */
+  readonly recovery?: AppliedRecovery | undefined;
+}
+
+/** The decision of `holdfast cluster recover`, which is the same in all surviving directories. */
+export interface UnsafeRecovery {
+  readonly survivors: readonly NodeId[];
+  /** They are rejected, and ranges no longer wait for their votes. */
+  readonly lostNodes: readonly NodeId[];
+  /** No range has a higher id. The counter of ids can be lower, because `meta` may have lost writes too. */
+  readonly rangeIdMax: number;
+  /** For ranges with an outdated replica that would otherwise elect itself: the lowest generation at which a replica may lead. */
+  readonly generationsMin: Readonly<Record<RangeId, number>>;
+}
+
+export interface AppliedRecovery extends UnsafeRecovery {
+  /** The time of the first start after the recovery, as a revision; 0 until then. Those of the lost writes are lower. */
+  readonly revision: number;
+}
+
+/** The directory belongs to another node, another cluster or a later version. The node must not start. */
+export class IdentityError extends Error {
+  override readonly name = 'IdentityError';
+}
+
+/** The cluster permanently rejects this node: it was removed, or its disk was replaced by an empty or an older one. */
+export class ExpelledError extends Error {
+  override readonly name = 'ExpelledError';
+  readonly code: 'HF_NODE_REMOVED' | 'HF_NODE_DISK_LOST' | 'HF_NODE_DISK_STALE';
+
+  constructor(code: ExpelledError['code'], message: string) {
+    super(message);
+    this.code = code;
+  }
+}
+
+/** The error of a node whose directory is an older copy. @param evidence how that was detected */
+export function staleDirectoryError(node: NodeId, evidence: string): ExpelledError {
+  return new ExpelledError(
+    'HF_NODE_DISK_STALE',
+    `the data directory of node ${node} is an older copy, such as a restored disk snapshot (${evidence}). The node has forgotten votes and writes, and must not take part again. Start a node with a new id and an empty directory, and run \`holdfast cluster add <id> <address> --replace ${node}\`. If this copy is all that is left of the cluster, run \`holdfast cluster recover\``,
+  );
+}
+
+/** The identity of an open directory, which services update independently of each other. */
+export class IdentityFile {
+  readonly #disk: Disk;
+  readonly #directory: string;
+  #content: DirectoryIdentity;
+  #written: Promise<void> = Promise.resolve();
+
+  constructor(disk: Disk, directory: string, content: DirectoryIdentity) {
+    this.#disk = disk;
+    this.#directory = directory;
+    this.#content = content;
+  }
+
+  /** Includes updates that are not durable yet. */
+  get content(): DirectoryIdentity {
+    return this.#content;
+  }
+
+  /** Resolves when the last update has ended, whether or not it has succeeded. */
+  get written(): Promise<void> {
+    return this.#written;
+  }
+
+  /** Resolves when the change is durable. @throws DiskError */
+  update(change: Partial<DirectoryIdentity>): Promise<void> {
+    this.#content = { ...this.#content, ...change };
+    const writing = this.#written.then(() => writeIdentity(this.#disk, this.#directory, this.#content));
+    this.#written = writing.catch(() => undefined);
+    return writing;
+  }
+}
+
+/**
+ * Reads the identity of a directory, or writes `expected` into an empty one.
+ *
+ * @throws IdentityError when the directory belongs to another node or to one that was removed from the cluster, or has
+ * data without an identity; ExpelledError when it is known to be an older copy.
+ */
+export async function claimDirectory(
+  disk: Disk,
+  directory: string,
+  expected: NodeIdentity,
+  random: Random,
+): Promise<DirectoryIdentity> {
+  await disk.makeDirectory(directory);
+  const found = await readIdentity(disk, directory);
+  if (found === undefined) {
+    const names = (await disk.list(directory)).filter((name) => !isScaffold(name));
+    if (names.length > 0) {
+      throw new IdentityError(
+        `${directory} holds ${names.slice(0, 3).join(', ')} but no ${FILE}: not a data directory of a node, or a damaged one`,
+      );
+    }
+    const diskId = (random.nextU32() % 2 ** 21) * 2 ** 32 + random.nextU32();
+    const identity = {
+      ...expected,
+      diskId: Math.max(1, diskId),
+      removed: false,
+      format: FIRST_FORMAT,
+      epoch: 1,
+      peerEpochs: {},
+      isStale: false,
+    };
+    await writeIdentity(disk, directory, identity);
+    return identity;
+  }
+  if (found.clusterId !== expected.clusterId) {
+    throw new IdentityError(
+      `${directory} belongs to cluster ${found.clusterId}, this node is configured for cluster ${expected.clusterId}`,
+    );
+  }
+  if (found.nodeId !== expected.nodeId) {
+    throw new IdentityError(
+      `${directory} belongs to node ${found.nodeId}, this process is configured as node ${expected.nodeId}`,
+    );
+  }
+  if (found.removed) {
+    throw new IdentityError(`node ${found.nodeId} was removed from the cluster: its id is never used again`);
+  }
+  if (found.isStale) throw staleDirectoryError(found.nodeId, 'this was detected at an earlier start');
+  return found;
+}
+
+/** The owner of a directory; undefined when it has none yet. @throws IdentityError when the record is not readable. */
+export async function readIdentity(disk: Disk, directory: string): Promise<DirectoryIdentity | undefined> {
+  const path = joinPath(directory, FILE);
+  try {
+    return decodeIdentity(await readWholeFile(disk, path), path);
+  } catch (error) {
+    if (error instanceof DiskError && error.code === 'ENOENT') return undefined;
+    throw error;
+  }
+}
+
+/** Replaces the record of the owner. One call at a time. */
+export async function writeIdentity(
+  disk: Disk,
+  directory: string,
+  identity: DirectoryIdentity,
+): Promise<void> {
+  await replaceFile(disk, joinPath(directory, FILE), encodeIdentity(identity));
+}
+
+/** The 16 bytes of a cluster id. @throws IdentityError unless it is 32 hexadecimal digits. */
+export function parseClusterId(text: string): Uint8Array {
+  if (!/^[0-9a-f]{32}$/.test(text)) throw new IdentityError('a cluster id is 32 hexadecimal digits');
+  return Uint8Array.from({ length: 16 }, (_, i) => Number.parseInt(text.slice(2 * i, 2 * i + 2), 16));
+}
+
+/** Files that can exist before the identity does: the lock, an incomplete identity, and what `mkfs` puts into a new volume. */
+function isScaffold(name: string): boolean {
+  return name.toLowerCase().includes('lock') || name === `${FILE}.tmp` || name === 'lost+found';
+}
+
+function encodeIdentity({
+  format,
+  clusterId,
+  nodeId,
+  diskId: storage,
+  ...rest
+}: DirectoryIdentity): Uint8Array {
+  const fields = { format, clusterId, nodeId, storage, ...rest };
+  return utf8(`${JSON.stringify(fields, undefined, 2)}\n`);
+}
+
+function decodeIdentity(bytes: Uint8Array, path: string): DirectoryIdentity {
+  const fields = parseObject(decodeUtf8(bytes));
+  if (fields === undefined) throw new IdentityError(`${path} is not readable as JSON`);
+  const { format, clusterId, nodeId: id, storage, removed } = fields;
+  if (typeof format !== 'number' || format > COMMAND_VERSION_MAX) {
+    throw new IdentityError(
+      `${path} has format ${String(format)}, this release reads up to ${COMMAND_VERSION_MAX}: the upgrade of the cluster was finalized, start a newer release`,
+    );
+  }
+  if (typeof clusterId !== 'string' || typeof id !== 'number' || typeof storage !== 'number') {
+    throw new IdentityError(`${path} lacks clusterId, nodeId or storage`);
+  }
+  const {
+    epoch = 1,
+    peerEpochs = {},
+    isStale = false,
+    recovery,
+    firstAddress,
+  } = fields as Partial<DirectoryIdentity>;
+  const identity = { clusterId, nodeId: nodeId(id), diskId: storage, removed: removed === true, format };
+  return { ...identity, epoch, peerEpochs, isStale, recovery, firstAddress };
+}
+
+function parseObject(text: string | undefined): Readonly<Record<string, unknown>> | undefined {
+  try {
+    const value: unknown = JSON.parse(text ?? '');
+    return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : undefined;
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,61 @@
+import type {
+  Address,
+  Disk,
+  Kernels,
+  MachineClock,
+  MachineLoad,
+  Network,
+  NodeId,
+  Random,
+} from '@holdfast/io';
+import type { TreeOpenOptions } from '@holdfast/lsm';
+import type { Member } from './roster.ts';
+import type { DataCall } from './peers/data-call.ts';
+import type { NodeObserver } from './observer.ts';
+import type { NodeSettings } from './settings.ts';
+
+export interface NodeOptions {
+  readonly disk: Disk;
+  readonly network: Network;
+  readonly clock: MachineClock;
+  readonly random: Random;
+  readonly kernels?: Kernels;
+  /** The data directory. Created if missing; rejected if it belongs to another node. */
+  readonly directory: string;
+  /** 32 hexadecimal digits. */
+  readonly clusterId: string;
+  readonly nodeId: NodeId;
+  /** The address to listen on. */
+  readonly address: Address;
+  /**
+   * For the first start of a cluster: all its nodes, including this one. For a joining node: some existing members.
+   * Later the stored record of members replaces this list.
+   */
+  readonly members: readonly Member[];
+  /** A new node waits until it is added to a running cluster, instead of founding one. Default false. */
+  readonly join?: boolean;
+  readonly settings?: Partial<NodeSettings>;
+  /** Options of the tree that depend on the platform: compactor, clock, codecs. */
+  readonly tree?: Pick<TreeOpenOptions, 'compactor' | 'clock' | 'options'>;
+  readonly observer?: NodeObserver;
+  /**
+   * Receives every verified batch of a client, and must call `node.execute(call)`. Default: it is executed at once.
+   * Allows a framework between the socket and the store.
+   */
+  readonly onData?: (call: DataCall) => void;
+  /**
+   * Shared secrets. Connecting nodes must present one of them; this node presents the first. Two during a rotation.
+   * Default: no authentication.
+   */
+  readonly tokens?: readonly string[];
+  /** Separate shared secrets for clients, which then cannot connect as nodes. Default: the same as for nodes. */
+  readonly clientTokens?: readonly string[];
+  /** Nodes of one zone can fail together. Replicas are spread over zones. Default: unknown. */
+  readonly zone?: string;
+  /** How busy the main thread and the machine are. Default: unknown, and leaders stay where they are. */
+  readonly load?: () => MachineLoad;
+  /** The port at which the process serves its status, which gossip tells the other nodes. Default: none. */
+  readonly httpPort?: number;
+  /** Name and version of the software, sent in handshakes. */
+  readonly agent?: string;
+}

@@ -1,0 +1,222 @@
+import { asError, type Cancel, type NodeId, randomInteger } from '@holdfast/io';
+import type { Message } from '@holdfast/raft';
+import {
+  encodeTimePing,
+  type Frame,
+  FramedChannel,
+  FrameType,
+  type Hello,
+  type HelloAck,
+  type HoldfastError,
+  type Initiator,
+  type LivenessLimits,
+  PeerRole,
+  ProtocolError,
+  RaftBatchBuilder,
+  readTimePong,
+  TIME_PING_VERSION,
+} from '@holdfast/wire';
+import type { Member, Roster } from '../roster.ts';
+import type { NodeContext } from '../node-context.ts';
+import type { Services } from '../services.ts';
+
+/** Bytes queued for one peer. Above this, Raft messages are dropped, which Raft tolerates. */
+const PEER_QUEUE_BYTES_MAX = 32 * 1024 * 1024;
+/** The first reconnect is after 20 .. 40 ms; the delay doubles with each failure up to this. */
+const RECONNECT_MS_MAX = 1000;
+const RECONNECT_MS_FIRST = 20;
+/** The pings also compare the clocks, so they are sent on a busy link, too. */
+const LIVENESS: LivenessLimits = { pingEveryMs: 1000, silenceMsMax: 4000 };
+
+/**
+ * The outgoing connection to one peer, reopened whenever it breaks. The Raft messages of one turn are sent in one
+ * frame. Messages to a disconnected peer are dropped; Raft repeats the important ones.
+ */
+export class PeerLink implements Initiator {
+  readonly peer: NodeId;
+  readonly #context: NodeContext;
+  readonly #roster: Pick<Roster, 'revision' | 'addressOf' | 'configuredAddress'>;
+  readonly #services: Services;
+  readonly address: string;
+  /** The address of the current connection. */
+  #dialed: string;
+  /** The disk epoch in the handshake of the current connection. */
+  #diskEpoch = 0;
+  readonly #batch: RaftBatchBuilder;
+  #channel: FramedChannel | undefined;
+  /** Those that both sides have: see `Feature`. */
+  #features = 0;
+  #failures = 0;
+  #reconnect: Cancel | undefined;
+  #stopped = false;
+
+  constructor(
+    context: NodeContext,
+    roster: Pick<Roster, 'revision' | 'addressOf' | 'configuredAddress'>,
+    services: Services,
+    member: Member,
+  ) {
+    this.#context = context;
+    this.#roster = roster;
+    this.#services = services;
+    this.peer = member.id;
+    this.address = member.address;
+    this.#dialed = member.address;
+    this.#batch = new RaftBatchBuilder(context.self.nodeId, member.id);
+  }
+
+  get connected(): boolean {
+    return this.version !== 0;
+  }
+
+  /** Where the peer is, as proved by an open connection; undefined without one. */
+  get connectedAddress(): string | undefined {
+    return this.connected ? this.#dialed : undefined;
+  }
+
+  /** The negotiated protocol version; 0 while not connected. */
+  get version(): number {
+    return this.#channel?.version ?? 0;
+  }
+
+  has(feature: number): boolean {
+    return this.version !== 0 && (this.#features & feature) !== 0;
+  }
+
+  start(): void {
+    this.#connect();
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    this.#reconnect?.();
+    this.#channel?.connection.close();
+  }
+
+  /** Adds a message to this turn's frame. */
+  send(message: Message): void {
+    if (this.version === 0) return;
+    if (!this.#batch.fits(message)) this.flush();
+    this.#batch.add(message);
+  }
+
+  /** Sends another frame, after the messages before it. False when it was dropped. */
+  sendFrame(encode: (version: number) => Uint8Array): boolean {
+    if (this.version === 0 || this.#overBudget()) return false;
+    this.flush();
+    this.#channel!.write(encode(this.version));
+    return true;
+  }
+
+  flush(): void {
+    if (this.#batch.count === 0) return;
+    if (this.version === 0 || this.#overBudget() || this.#context.buggify('messages-dropped')) {
+      this.#batch.reset();
+      for (const service of this.#services) service.messagesDropped?.(this.peer);
+      return;
+    }
+    this.#channel!.write(this.#batch.toFrame(this.#context.kernels, this.version), true);
+  }
+
+  /** Detects half-open connections. Called every tick. */
+  tick(): void {
+    const failure = this.#channel?.check();
+    if (failure !== undefined) this.#channel?.connection.destroy(failure);
+  }
+
+  // Called by the channel.
+
+  hello(): Hello {
+    const { self } = this.#context;
+    this.#diskEpoch = self.diskEpoch;
+    return {
+      clusterId: self.clusterId,
+      nodeId: self.nodeId,
+      toNodeId: this.peer,
+      role: PeerRole.node,
+      versionMin: self.versionMin,
+      versionMax: self.versionMax,
+      features: self.features,
+      frameBytesMax: self.frameBytesMax,
+      token: self.tokens.own,
+      address: this.#roster.addressOf(self.nodeId) ?? self.address,
+      agent: self.agent,
+      diskId: self.diskId,
+      diskEpoch: self.diskEpoch,
+      membership: this.#roster.revision,
+    };
+  }
+
+  /** Nothing on this link waits for a response by its id. */
+  nextRequestId(): number {
+    return 1;
+  }
+
+  pingFrame(version: number): Uint8Array {
+    return encodeTimePing(this.#context.kernels, version, this.#context.time.elapsedMs());
+  }
+
+  accepted(ack: HelloAck): void {
+    const channel = this.#channel!;
+    channel.watch(LIVENESS);
+    this.#features = ack.features;
+    this.#failures = 0;
+    for (const service of this.#services) service.linkOpened?.(this.peer);
+    channel.ping();
+    if (ack.version < TIME_PING_VERSION) this.#context.time.heard(this.peer, undefined, 0);
+  }
+
+  rejected(reason: HoldfastError, ack: HelloAck | undefined): void {
+    // Gossip can have brought the peer a newer epoch of this node before the handshake arrived.
+    const isOvertaken =
+      ack?.refusal === 'HF_NODE_DISK_STALE' && this.#diskEpoch !== this.#context.self.diskEpoch;
+    if (ack?.refusal !== undefined && !isOvertaken) {
+      for (const service of this.#services) service.refusedBy?.(this.peer, ack.refusal, ack.detail);
+    }
+    this.#channel?.connection.destroy(reason);
+  }
+
+  frame(frame: Frame): void {
+    if (frame.type === FrameType.pong) {
+      if (this.version < TIME_PING_VERSION) return;
+      const { askedMs, ...opinion } = readTimePong(frame.payload);
+      this.#context.time.heard(this.peer, opinion, askedMs);
+    } else if (frame.type !== FrameType.goAway) {
+      this.#services.peerFrame(this.peer, frame);
+    }
+  }
+
+  broke(error: unknown): void {
+    if (error instanceof ProtocolError) this.#channel?.connection.destroy(error);
+    else this.#context.life.fail(asError(error));
+  }
+
+  closed(): void {
+    const wasOpen = this.connected;
+    this.#channel = undefined;
+    this.#batch.reset();
+    if (wasOpen) this.#context.time.lost(this.peer);
+    if (this.#stopped) return;
+    this.#failures = wasOpen ? 0 : this.#failures + 1;
+    const ceiling = Math.min(RECONNECT_MS_MAX, RECONNECT_MS_FIRST * 2 ** Math.min(this.#failures, 10));
+    this.#reconnect = this.#context.clock.schedule(
+      randomInteger(this.#context.random, ceiling / 2, ceiling),
+      () => this.#connect(),
+    );
+    if (!wasOpen) return;
+    for (const service of this.#services) service.linkLost?.(this.peer);
+  }
+
+  #connect(): void {
+    if (this.#stopped) return;
+    // When both nodes have moved, only the settings have the new address.
+    const configured = this.#failures % 2 === 1 ? this.#roster.configuredAddress(this.peer) : undefined;
+    this.#dialed = configured ?? this.address;
+    this.#channel = new FramedChannel(this.#context, this.#context.network.connect(this.#dialed), this);
+    this.#channel.start();
+  }
+
+  #overBudget(): boolean {
+    return (this.#channel?.connection.bytesQueued ?? 0) > PEER_QUEUE_BYTES_MAX;
+  }
+}

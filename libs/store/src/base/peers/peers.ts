@@ -1,0 +1,92 @@
+import type { NodeId } from '@holdfast/io';
+import type { Message } from '@holdfast/raft';
+import type { Member, Roster } from '../roster.ts';
+import type { NodeContext } from '../node-context.ts';
+import type { Service } from '../service.ts';
+import type { Services } from '../services.ts';
+import { PeerLink } from './peer-link.ts';
+
+/** One link to each other node, opened and closed as the members change. */
+export class Peers implements Service {
+  readonly #context: NodeContext;
+  readonly #roster: Roster;
+  /** Receive events of links and their frames. */
+  readonly #services: Services;
+  readonly #links = new Map<NodeId, PeerLink>();
+  #started = false;
+
+  constructor(context: NodeContext, roster: Roster, services: Services) {
+    this.#context = context;
+    this.#roster = roster;
+    this.#services = services;
+    this.follow(roster.members, () => true);
+  }
+
+  get links(): ReadonlyMap<NodeId, PeerLink> {
+    return this.#links;
+  }
+
+  connected(node: NodeId): boolean {
+    return this.#links.get(node)?.connected === true;
+  }
+
+  /** The protocol version negotiated with the node; 0 while not connected. */
+  protocolOf(node: NodeId): number {
+    return this.#links.get(node)?.version ?? 0;
+  }
+
+  /** Whether the node is connected and has a `Feature`. */
+  has(node: NodeId, feature: number): boolean {
+    return this.#links.get(node)?.has(feature) === true;
+  }
+
+  start(): void {
+    this.#started = true;
+    for (const link of this.#links.values()) link.start();
+  }
+
+  tick(): void {
+    for (const link of this.#links.values()) link.tick();
+  }
+
+  /** Adds a Raft message to the frame that {@link flush} sends to its receiver. */
+  send(message: Message): void {
+    this.#context.observer.sent?.(message);
+    this.#links.get(message.to)?.send(message);
+  }
+
+  flush(): void {
+    for (const link of this.#links.values()) link.flush();
+  }
+
+  /** Sends a frame after the messages before it. False when it was dropped. */
+  sendFrame(to: NodeId, encode: (version: number) => Uint8Array): boolean {
+    return this.#links.get(to)?.sendFrame(encode) ?? false;
+  }
+
+  /** Keeps links to `members` and to the nodes for which `keep` returns true. */
+  follow(members: readonly Member[], keep: (node: NodeId) => boolean): void {
+    const addresses = new Map(members.map(({ id, address }) => [id, address]));
+    for (const [node, link] of this.#links) {
+      const address = addresses.get(node);
+      if (address === link.address || (address === undefined && keep(node))) continue;
+      this.#links.delete(node);
+      link.stop();
+    }
+    const { nodeId, lostNodes } = this.#context.self;
+    for (const member of members) {
+      if (member.id === nodeId || lostNodes.includes(member.id) || this.#links.has(member.id)) continue;
+      const link = new PeerLink(this.#context, this.#roster, this.#services, member);
+      this.#links.set(member.id, link);
+      if (this.#started) link.start();
+    }
+  }
+
+  stop(): void {
+    for (const link of this.#links.values()) link.stop();
+  }
+
+  failed(): void {
+    this.stop();
+  }
+}

@@ -1,0 +1,46 @@
+import * as fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { HybridClock } from './hybrid-clock.ts';
+import { REVISION_EPOCH_MS, revisionOfWallMs, wallMsOfRevision } from '../revision.ts';
+
+const clockAt = (nowMs: () => number): HybridClock => new HybridClock({ nowMs, observe: () => undefined });
+
+describe('HybridClock', () => {
+  it('gives strictly growing revisions whatever the wall clock does and whatever it observes', () => {
+    const step = fc.record({
+      wallMs: fc.integer({ min: REVISION_EPOCH_MS - 1e6, max: REVISION_EPOCH_MS + 1e12 }),
+      observed: fc.integer({ min: 0, max: 2 ** 51 }),
+      count: fc.integer({ min: 1, max: 4096 }),
+    });
+    fc.assert(
+      fc.property(fc.array(step, { maxLength: 50 }), (steps) => {
+        let wall = 0;
+        const clock = clockAt(() => wall);
+        let highest = 0;
+        for (const { wallMs, observed, count } of steps) {
+          wall = wallMs;
+          clock.observe(observed);
+          highest = Math.max(highest, observed);
+          const first = clock.stamp(count);
+          expect(first).toBeGreaterThan(highest);
+          expect(Number.isSafeInteger(first + count - 1)).toBe(true);
+          highest = first + count - 1;
+          expect(clock.read()).toBe(highest);
+        }
+      }),
+    );
+  });
+
+  it('follows the wall clock when nothing is ahead of it', () => {
+    const now = REVISION_EPOCH_MS + 123_456_789;
+    const clock = clockAt(() => now);
+    expect(clock.stamp(1)).toBe(revisionOfWallMs(now));
+    expect(wallMsOfRevision(clock.stamp(1))).toBe(now);
+  });
+
+  it('refuses a mark that is no 53-bit integer', () => {
+    const clock = clockAt(() => 0);
+    expect(() => clock.observe(Number.NaN)).toThrow();
+    expect(() => clock.observe(2 ** 53)).toThrow();
+  });
+});

@@ -1,0 +1,24 @@
+import { Latencies } from '@holdfast/io';
+import type { ErrorCode } from '@holdfast/wire';
+import type { DataCall } from '../../base/peers/data-call.ts';
+
+/** The operations that a node has answered, refusals included. */
+export class ServedOperations {
+  /** From the arrival of an operation to its answer. */
+  readonly reads = new Latencies();
+  readonly writes = new Latencies();
+  readonly refused = new Map<ErrorCode, number>();
+
+  /** The answers of a call that are there leave now. */
+  count(call: DataCall, nowMs: number): void {
+    const { answered } = call;
+    if (answered.reads > 0) this.reads.add(nowMs - call.sinceMs, answered.reads);
+    if (answered.writes > 0) this.writes.add(nowMs - call.sinceMs, answered.writes);
+    answered.reads = 0;
+    answered.writes = 0;
+  }
+
+  refuse(code: ErrorCode): void {
+    this.refused.set(code, (this.refused.get(code) ?? 0) + 1);
+  }
+}

@@ -1,0 +1,134 @@
+import { equalBytes, type NodeId, Prng } from '@holdfast/io';
+import { type Envelope, Gossip, type Verdict } from '@holdfast/gossip';
+import { encodeFrame, type Frame, FrameType, PLACEMENT_VERSION, ProtocolError } from '@holdfast/wire';
+import type { Roster } from '../../base/roster.ts';
+import type { NodeContext } from '../../base/node-context.ts';
+import type { Service } from '../../base/service.ts';
+import type { Peers } from '../../base/peers/peers.ts';
+import { decodeFacts, encodeFacts, type NodeFacts } from './node-facts.ts';
+
+/** Between two looks at the facts about this node, in milliseconds. */
+const FACTS_MS = 10_000;
+
+/** Another node as this one sees it. */
+export interface Standing {
+  readonly verdict: Verdict;
+  /** For how long, in milliseconds. */
+  readonly forMs: number;
+  readonly facts: NodeFacts | undefined;
+}
+
+/**
+ * Which nodes are alive, by gossip. Only a hint (ADR 0043): Raft decides about votes and leaders. Nodes of releases
+ * without gossip count as alive while they are connected.
+ */
+export class Liveness implements Service {
+  readonly peerFrames = [
+    [FrameType.gossip, (peer: NodeId, frame: Frame) => this.#receive(peer, frame.payload)],
+  ] as const;
+  readonly #context: Pick<NodeContext, 'clock' | 'kernels' | 'observer' | 'self'>;
+  readonly #roster: Pick<Roster, 'revision' | 'members' | 'knows'>;
+  readonly #peers: Pick<Peers, 'sendFrame' | 'protocolOf' | 'connected'>;
+  readonly #gossip: Gossip;
+  readonly #measure: () => NodeFacts;
+  #facts: Uint8Array | undefined;
+  #factsDueMs = 0;
+  #revision = -1;
+  #changes = 0;
+  /** The verdicts that were reported last. */
+  readonly #reported = new Map<NodeId, Verdict>();
+  /** When a member was added, monotonic milliseconds. */
+  readonly #sinceMs = new Map<NodeId, number>();
+
+  constructor(
+    context: Pick<NodeContext, 'clock' | 'kernels' | 'observer' | 'random' | 'self'>,
+    roster: Pick<Roster, 'revision' | 'members' | 'knows'>,
+    peers: Pick<Peers, 'sendFrame' | 'protocolOf' | 'connected'>,
+    measure: () => NodeFacts,
+  ) {
+    this.#context = context;
+    this.#roster = roster;
+    this.#peers = peers;
+    this.#measure = measure;
+    this.#gossip = new Gossip({
+      self: context.self.nodeId,
+      random: new Prng(context.random.nextU32()),
+      isMember: (node) => roster.knows(node),
+    });
+  }
+
+  standingOf(node: NodeId): Standing {
+    const nowMs = this.#context.clock.monotonicMs();
+    if (node === this.#context.self.nodeId) return { verdict: 'alive', forMs: nowMs, facts: this.#measure() };
+    const member = this.#gossip.member(node);
+    if (member !== undefined) {
+      const { verdict, sinceMs, facts } = member;
+      return { verdict, forMs: nowMs - sinceMs, facts: decodeFacts(facts) };
+    }
+    const verdict = this.#peers.connected(node) ? 'alive' : 'dead';
+    return { verdict, forMs: nowMs - (this.#sinceMs.get(node) ?? nowMs), facts: undefined };
+  }
+
+  tick(): void {
+    const nowMs = this.#context.clock.monotonicMs();
+    if (this.#roster.revision !== this.#revision) this.#follow(nowMs);
+    if (nowMs >= this.#factsDueMs) this.#lookAtFacts(nowMs);
+    this.#send(this.#gossip.tick(nowMs));
+    if (this.#gossip.changes !== this.#changes) this.#report();
+  }
+
+  /** Spreads the facts about this node with the next tick. */
+  publishFacts(): void {
+    this.#factsDueMs = 0;
+  }
+
+  linkOpened(peer: NodeId): void {
+    if (this.#peers.protocolOf(peer) >= PLACEMENT_VERSION) this.#gossip.meet(peer);
+  }
+
+  #follow(nowMs: number): void {
+    this.#revision = this.#roster.revision;
+    const members = new Set(this.#roster.members.map(({ id }) => id));
+    for (const id of members) if (!this.#sinceMs.has(id)) this.#sinceMs.set(id, nowMs);
+    for (const id of this.#sinceMs.keys()) {
+      if (members.has(id)) continue;
+      this.#sinceMs.delete(id);
+      this.#reported.delete(id);
+      this.#gossip.forget(id);
+    }
+  }
+
+  #lookAtFacts(nowMs: number): void {
+    this.#factsDueMs = nowMs + FACTS_MS;
+    const facts = encodeFacts(this.#measure());
+    if (this.#facts !== undefined && equalBytes(facts, this.#facts)) return;
+    this.#facts = facts;
+    this.#gossip.publish(facts);
+  }
+
+  /** @throws ProtocolError */
+  #receive(from: NodeId, payload: Uint8Array): void {
+    const answers = this.#gossip.receive(from, payload);
+    if (answers === undefined) throw new ProtocolError('malformed', 'a gossip message');
+    this.#send(answers);
+  }
+
+  #send(envelopes: readonly Envelope[]): void {
+    const { kernels } = this.#context;
+    for (const { to, payload } of envelopes) {
+      if (this.#peers.protocolOf(to) < PLACEMENT_VERSION) continue;
+      this.#peers.sendFrame(to, (version) =>
+        encodeFrame(kernels, { type: FrameType.gossip, requestId: 0, version }, payload),
+      );
+    }
+  }
+
+  #report(): void {
+    this.#changes = this.#gossip.changes;
+    for (const { node, verdict } of this.#gossip.members()) {
+      const before = this.#reported.get(node) ?? 'alive';
+      this.#reported.set(node, verdict);
+      if (before !== verdict) this.#context.observer.verdict?.(node, verdict);
+    }
+  }
+}

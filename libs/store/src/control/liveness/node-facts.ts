@@ -1,0 +1,71 @@
+import { decodeUtf8, type DiskSpace, type MachineLoad, utf8 } from '@holdfast/io';
+import type { NodeOptions } from '../../base/node-options.ts';
+import type { Replica } from '../../range/replica.ts';
+
+/** Facts about a node that gossip spreads: hints for placement, routing and the dashboard. */
+export interface NodeFacts extends MachineLoad {
+  /** Nodes of one zone can fail together; '' = unknown. */
+  readonly zone: string;
+  /** Name and version of the software. */
+  readonly agent: string;
+  /** Size of the disk, and how much of it is free; 0 = unknown. */
+  readonly capacityBytes: number;
+  readonly freeBytes: number;
+  /** Ranges on the node, and how many of them it leads. */
+  readonly ranges: number;
+  readonly leads: number;
+  /** See `DiskEpochs`. Absent from earlier releases. */
+  readonly diskEpoch?: number;
+  /** The port of its status routes, if it has any. */
+  readonly httpPort?: number | undefined;
+}
+
+/** Changes below these steps are no news. */
+const FREE_STEPS = 50;
+const LOAD_STEPS = 10;
+
+/** Rounds numbers that change all the time, so that few changes are spread. */
+export function encodeFacts(facts: NodeFacts): Uint8Array {
+  const step = Math.max(1, Math.ceil(facts.capacityBytes / FREE_STEPS));
+  const rounded: NodeFacts = {
+    ...facts,
+    freeBytes: Math.round(facts.freeBytes / step) * step,
+    busy: Math.round(facts.busy * LOAD_STEPS) / LOAD_STEPS,
+    idle: Math.round(facts.idle * LOAD_STEPS) / LOAD_STEPS,
+  };
+  return utf8(JSON.stringify(rounded));
+}
+
+/** Undefined when they are not readable. */
+export function decodeFacts(bytes: Uint8Array | undefined): NodeFacts | undefined {
+  if (bytes === undefined || bytes.length === 0) return undefined;
+  try {
+    return JSON.parse(decodeUtf8(bytes) ?? '') as NodeFacts;
+  } catch {
+    return undefined;
+  }
+}
+
+/** @param space of the disk; undefined when it is unknown */
+export function measureFacts(
+  { zone = '', agent = '', load, httpPort }: Pick<NodeOptions, 'zone' | 'agent' | 'load' | 'httpPort'>,
+  diskEpoch: number,
+  space: DiskSpace | undefined,
+  replicas: Iterable<Replica>,
+): NodeFacts {
+  const measured = load?.() ?? { busy: 0, idle: 0 };
+  const all = [...replicas];
+  const leads = all.filter(({ isLeader }) => isLeader).length;
+  const { totalBytes: capacityBytes = 0, freeBytes = 0 } = space ?? {};
+  return {
+    zone,
+    agent,
+    capacityBytes,
+    freeBytes,
+    ...measured,
+    ranges: all.length,
+    leads,
+    diskEpoch,
+    httpPort,
+  };
+}

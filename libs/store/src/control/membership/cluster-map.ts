@@ -1,0 +1,160 @@
+import { EMPTY_BYTES, type NodeId } from '@holdfast/io';
+import { HoldfastError, type Keyspace, type RangeMap, rangeMapPayload } from '@holdfast/wire';
+import type { NodeContext } from '../../base/node-context.ts';
+import { coverKeys } from '../placement/known-ranges.ts';
+import { type MapRange, mapRanges } from '../placement/map-ranges.ts';
+import type { PlacementRecords } from '../placement/placement-records.ts';
+import type { Ranges } from '../../range/ranges.ts';
+import { DATA_KEYS_END, dataKey } from '../../base/tree-keys.ts';
+import { SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
+import type { Member, Roster } from '../../base/roster.ts';
+
+/** Age at which the order of replicas is looked at again, in milliseconds: dead nodes are listed last. */
+const HINTS_MS = 1000;
+/** Earlier maps for which changes are sent. */
+const EARLIER_MAX = 8;
+
+/** The keyspaces that a client may see. */
+export interface MapKeyspaces {
+  readonly list: readonly Keyspace[];
+  /** Of their last change. */
+  readonly revision: number;
+}
+
+/** A state of the map. */
+interface MapState {
+  readonly generation: number;
+  readonly members: readonly Member[];
+  readonly ranges: readonly MapRange[];
+  /** Encoded answers, by the generation that the client has; 0: the whole map. */
+  readonly payloads: Map<number, Uint8Array>;
+}
+
+export interface ClusterMapParts {
+  readonly ranges: Pick<Ranges, 'values' | 'changes'>;
+  readonly roster: Pick<Roster, 'members' | 'revision'>;
+  readonly records: Pick<PlacementRecords, 'ranges' | 'rangesRevision'>;
+  readonly isDead: (node: NodeId) => boolean;
+}
+
+/**
+ * The map of the cluster for clients. With thousands of ranges, a client gets it once, and later only the ranges that have
+ * changed. It is put together again only after a change.
+ */
+export class ClusterMap {
+  readonly #clock: Pick<NodeContext['clock'], 'monotonicMs'>;
+  readonly #parts: ClusterMapParts;
+  /** The latest first. */
+  #states: readonly MapState[] = [];
+  #stamp = '';
+  #lookedMs = 0;
+
+  constructor(clock: Pick<NodeContext['clock'], 'monotonicMs'>, parts: ClusterMapParts) {
+    this.#clock = clock;
+    this.#parts = parts;
+  }
+
+  /**
+   * The answer to a client.
+   * @param known generation of its map; 0: it has none, or needs a whole one
+   * @throws HoldfastError when this node does not know all ranges yet
+   */
+  payload(keyspaces: MapKeyspaces, known: number): Uint8Array {
+    const state = this.#current(keyspaces.revision);
+    // Several states can have one generation, with other leaders. The client may have the first of them.
+    const before = known === 0 ? undefined : this.#states.findLast(({ generation }) => generation === known);
+    const base = before === undefined ? 0 : known;
+    let payload = state.payloads.get(base);
+    if (payload === undefined) {
+      payload = rangeMapPayload(answerOf(state, before, keyspaces.list));
+      state.payloads.set(base, payload);
+    }
+    return payload;
+  }
+
+  /** The whole map with other keyspaces than usual. */
+  wholeWith(keyspaces: MapKeyspaces): Uint8Array {
+    return rangeMapPayload(answerOf(this.#current(keyspaces.revision), undefined, keyspaces.list));
+  }
+
+  #current(keyspacesRevision: number): MapState {
+    const { ranges, roster, records, isDead } = this.#parts;
+    const [last] = this.#states;
+    const nowMs = this.#clock.monotonicMs();
+    const stamp = [ranges.changes, roster.revision, records.rangesRevision, keyspacesRevision].join();
+    if (last !== undefined && stamp === this.#stamp && nowMs - this.#lookedMs < HINTS_MS) return last;
+    const all = mapRanges(ranges.values(), records.ranges.values(), isDead);
+    // A joining node knows some of the ranges only, and its map would have gaps. A removed node still answers, so that
+    // clients find the others.
+    if (!coverKeys(all, dataKey(SYSTEM_KEYSPACE, EMPTY_BYTES), DATA_KEYS_END)) {
+      throw new HoldfastError('HF_UNAVAILABLE', { detail: 'this node is still joining', retryAfterMs: 100 });
+    }
+    this.#stamp = stamp;
+    this.#lookedMs = nowMs;
+    // The sum only grows: with a change of a range or a merge by one, with a changed record by a step of the clock.
+    const generation = all.reduce(
+      (sum, range) => sum + range.generation + range.absorbed,
+      roster.revision + keyspacesRevision + records.rangesRevision,
+    );
+    const state = { generation, members: roster.members, ranges: all, payloads: new Map() };
+    if (last !== undefined && isSame(last, state)) return last;
+    this.#states = [state, ...this.#states.slice(0, EARLIER_MAX)];
+    return state;
+  }
+}
+
+function answerOf(state: MapState, before: MapState | undefined, keyspaces: readonly Keyspace[]): RangeMap {
+  const { generation } = state;
+  // The client has it already.
+  if (before === state) return { generation, nodes: [], ranges: [], keyspaces: [] };
+  const ranges = before === undefined ? state.ranges : changedSince(before.ranges, state.ranges);
+  return {
+    generation,
+    ...(before !== undefined && { base: before.generation }),
+    nodes: state.members.map(({ id, address }) => ({ nodeId: id, address })),
+    ranges: ranges.map((range) => ({
+      rangeId: range.id,
+      start: rangeKey(range.start),
+      end: rangeKey(range.end),
+      replicas: range.replicas,
+      leaderHint: range.leader,
+      generation: range.generation,
+    })),
+    keyspaces,
+  };
+}
+
+/** A range that is gone needs no entry: the one that has taken over its keys has changed too. */
+function changedSince(before: readonly MapRange[], now: readonly MapRange[]): readonly MapRange[] {
+  const known = new Map(before.map((range) => [range.id, range]));
+  return now.filter((range) => {
+    const earlier = known.get(range.id);
+    return earlier === undefined || !isSameRange(earlier, range);
+  });
+}
+
+function isSame(a: MapState, b: MapState): boolean {
+  return (
+    a.generation === b.generation &&
+    a.ranges.length === b.ranges.length &&
+    a.ranges.every((range, i) => isSameRange(range, b.ranges[i]!)) &&
+    a.members.length === b.members.length &&
+    a.members.every(({ id, address }, i) => id === b.members[i]!.id && address === b.members[i]!.address)
+  );
+}
+
+/** The leader and the order of the replicas can change without a new generation. */
+function isSameRange(a: MapRange, b: MapRange): boolean {
+  return (
+    a.id === b.id &&
+    a.generation === b.generation &&
+    a.leader === b.leader &&
+    a.replicas.length === b.replicas.length &&
+    a.replicas.every((node, i) => node === b.replicas[i])
+  );
+}
+
+/** On the wire a bound is `keyspace id (u32 BE) | user key`: the tree's key without its family. */
+function rangeKey(bound: Uint8Array): Uint8Array {
+  return bound.subarray(1);
+}

@@ -1,0 +1,89 @@
+import { keyspaceId } from '@holdfast/io';
+import { beforeEach, expect, it } from 'vitest';
+import { revisionOfWallMs } from '../../base/revision.ts';
+import { Retention } from './retention.ts';
+
+const DEFAULT_MS = 600_000;
+const [brief, plain, long] = [keyspaceId(1), keyspaceId(2), keyspaceId(3)];
+
+let nowMs = 0;
+/** The revision up to which the tree drops old versions. */
+let dropped = 0;
+let isShort = false;
+let isCurrent = true;
+let retention: Retention;
+beforeEach(() => {
+  nowMs = Date.UTC(2026, 5, 1);
+  isShort = false;
+  isCurrent = true;
+  retention = retentionOf(DEFAULT_MS);
+});
+
+function retentionOf(retentionMs: number): Retention {
+  const tree = { horizon: 0, setHorizon: (revision: number) => void (dropped = revision) };
+  const room = {
+    get isShort() {
+      return isShort;
+    },
+  };
+  return new Retention(
+    { time: { nowMs: () => nowMs }, tree, settings: { retentionMs } },
+    { room, roster: { recoveredAt: 0 } },
+    () => isCurrent,
+  );
+}
+
+/** Up to which revision the tree may drop old versions. */
+function dropHorizon(of = retention): number {
+  of.tick();
+  return dropped;
+}
+
+/** The revision of a moment, in milliseconds from now. */
+const at = (ms: number): number => revisionOfWallMs(nowMs + ms);
+const own = (keyspace: typeof long, retentionMs: number) => ({ keyspace, retentionMs });
+
+it('drops nothing before the keyspaces are known, and gives what every keyspace has', () => {
+  expect(dropHorizon()).toBe(0);
+  expect(retention.horizon(plain)).toBe(at(-DEFAULT_MS));
+});
+
+it('drops by the keyspace that keeps versions longest, and reads by each', () => {
+  retention.learn([own(brief, 1000), own(plain, 0), own(long, 10 * DEFAULT_MS)]);
+  expect(dropHorizon()).toBe(at(-10 * DEFAULT_MS));
+  expect(retention.horizon(brief)).toBe(at(-1000));
+  expect(retention.horizon(plain)).toBe(at(-DEFAULT_MS));
+  expect(retention.horizon(long)).toBe(at(-10 * DEFAULT_MS));
+});
+
+it('never drops earlier than by itself: a keyspace with less only refuses to read', () => {
+  retention.learn([own(brief, 1000)]);
+  expect(dropHorizon()).toBe(at(-DEFAULT_MS));
+});
+
+it('drops nothing while the records of the cluster may be outdated: a backup may need versions', () => {
+  retention.learn([]);
+  isCurrent = false;
+  expect(dropHorizon()).toBe(at(-DEFAULT_MS));
+  for (let tick = 0; tick < 600; tick++) retention.tick();
+  expect(dropHorizon()).toBe(0);
+  isCurrent = true;
+  expect(dropHorizon()).toBe(at(-DEFAULT_MS));
+});
+
+it('drops within seconds on a disk that is nearly full, and never keeps longer for that', () => {
+  isShort = true;
+  expect(dropHorizon()).toBe(0);
+  retention.learn([own(long, 10 * DEFAULT_MS)]);
+  expect(dropHorizon()).toBe(at(-10_000));
+  const short = retentionOf(1_000);
+  short.learn([]);
+  expect(dropHorizon(short)).toBe(at(-1_000));
+});
+
+it('keeps versions longer only as long as the keyspace that asks for it', () => {
+  retention.learn([own(long, 10 * DEFAULT_MS)]);
+  retention.learn([]);
+  expect(dropHorizon()).toBe(at(-DEFAULT_MS));
+  expect(retention.horizon(long)).toBe(at(-DEFAULT_MS));
+});

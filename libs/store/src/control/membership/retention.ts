@@ -1,0 +1,118 @@
+import type { KeyspaceId } from '@holdfast/io';
+import type { DiskRoom } from '../space/disk-room.ts';
+import type { NodeContext } from '../../base/node-context.ts';
+import type { Service } from '../../base/service.ts';
+import { revisionOfWallMs } from '../../base/revision.ts';
+import type { Roster } from '../../base/roster.ts';
+
+/** How long old versions are kept while the disk is nearly full, in milliseconds: enough for running requests. */
+const SHORT_RETENTION_MS = 10_000;
+
+/** Ticks without the leader of `meta` after which nothing is dropped: a backup may need versions by now. */
+const SILENT_TICKS_MAX = 600;
+
+/** How long old versions of one keyspace stay readable. */
+export interface KeyspaceRetention {
+  readonly keyspace: KeyspaceId;
+  /** In milliseconds; 0 = the node's own setting. */
+  readonly retentionMs: number;
+  /** The revision at which a restore has replaced the keyspace. Earlier versions are those of the staging keyspace. */
+  readonly replacedAt?: number | undefined;
+}
+
+/** Versions that a backup needs while it reads: see `RetentionHold`. */
+export interface HeldVersions {
+  /** Versions above this revision are kept. */
+  readonly revision: number;
+  /** Milliseconds since 1970. */
+  readonly untilMs: number;
+}
+
+interface RetentionContext {
+  readonly time: Pick<NodeContext['time'], 'nowMs'>;
+  readonly tree: Pick<NodeContext['tree'], 'horizon' | 'setHorizon'>;
+  readonly settings: Pick<NodeContext['settings'], 'retentionMs'>;
+}
+
+interface RetentionParts {
+  readonly room: Pick<DiskRoom, 'isShort'>;
+  readonly roster: Pick<Roster, 'recoveredAt'>;
+}
+
+/**
+ * Determines which old versions are readable and which can be dropped. All keyspaces share a tree with one horizon, so
+ * it is that of the keyspace with the longest retention. While the keyspaces are unknown, nothing is dropped.
+ *
+ * Uses the time of the node, which never decreases. Revisions ahead of it are kept longer, never shorter.
+ */
+export class Retention implements Service {
+  readonly #context: RetentionContext;
+  readonly #parts: RetentionParts;
+  /** Whether this node is connected to the leader of `meta`, and so has its newest records. */
+  readonly #isCurrent: () => boolean;
+  #silentTicks = 0;
+  /** For keyspaces without their own setting. */
+  readonly #defaultMs: number;
+  #own: ReadonlyMap<KeyspaceId, KeyspaceRetention> = new Map();
+  #held: readonly HeldVersions[] = [];
+  /** Undefined: not known yet. */
+  #longestMs: number | undefined;
+
+  constructor(context: RetentionContext, parts: RetentionParts, isCurrent: () => boolean) {
+    this.#isCurrent = isCurrent;
+    this.#context = context;
+    this.#parts = parts;
+    this.#defaultMs = context.settings.retentionMs;
+  }
+
+  tick(): void {
+    this.#silentTicks = this.#isCurrent() ? 0 : this.#silentTicks + 1;
+    this.#context.tree.setHorizon(this.#dropHorizon());
+  }
+
+  /** Sets the keyspaces with their own retention, and the versions that backups need. */
+  learn(keyspaces: readonly KeyspaceRetention[], held: readonly HeldVersions[] = []): void {
+    this.#held = held;
+    const own = keyspaces.filter(({ retentionMs, replacedAt = 0 }) => retentionMs > 0 || replacedAt > 0);
+    this.#own = new Map(own.map((retention) => [retention.keyspace, retention]));
+    this.#longestMs = own.reduce(
+      (longest, { retentionMs }) => Math.max(longest, retentionMs),
+      this.#defaultMs,
+    );
+  }
+
+  /** The history before this revision can differ from what clients have seen, because a recovery may have lost writes. */
+  get recoveredAt(): number {
+    return this.#parts.roster.recoveredAt;
+  }
+
+  /** Versions at or below this revision may be missing, so reads below it are rejected. */
+  horizon(keyspace: KeyspaceId): number {
+    // A longer retention does not restore versions that the tree has dropped.
+    const own = this.#own.get(keyspace);
+    const retentionMs = own === undefined || own.retentionMs === 0 ? this.#defaultMs : own.retentionMs;
+    return Math.max(
+      this.#context.tree.horizon,
+      this.#before(retentionMs),
+      own?.replacedAt ?? 0,
+      this.recoveredAt,
+    );
+  }
+
+  /**
+   * Versions at or below this revision can be dropped; 0 = none. While the disk is nearly full, this includes versions
+   * that a backup needs; the backup then starts again.
+   */
+  #dropHorizon(): number {
+    if (this.#longestMs === undefined) return 0;
+    if (this.#parts.room.isShort) return this.#before(Math.min(SHORT_RETENTION_MS, this.#longestMs));
+    if (this.#silentTicks > SILENT_TICKS_MAX) return 0;
+    const nowMs = this.#context.time.nowMs();
+    const held = this.#held.filter(({ untilMs }) => untilMs > nowMs).map(({ revision }) => revision);
+    return Math.min(this.#before(this.#longestMs), ...held);
+  }
+
+  #before(retentionMs: number): number {
+    return revisionOfWallMs(this.#context.time.nowMs() - retentionMs);
+  }
+}

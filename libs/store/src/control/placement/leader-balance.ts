@@ -1,0 +1,152 @@
+import type { NodeId } from '@holdfast/io';
+import type { Liveness } from '../liveness/liveness.ts';
+import type { Roster } from '../../base/roster.ts';
+import type { DiskRoom } from '../space/disk-room.ts';
+import type { NodeContext } from '../../base/node-context.ts';
+import type { Service } from '../../base/service.ts';
+import { TICK_MS } from '../../base/settings.ts';
+import type { Peers } from '../../base/peers/peers.ts';
+import type { Ranges } from '../../range/ranges.ts';
+import type { Replica } from '../../range/replica.ts';
+import { pickGatherer } from './pick-gatherer.ts';
+import { type LeaderCandidate, pickLeaderMove } from './pick-leader-move.ts';
+
+/** Ticks between two looks at a drained node, and between two moves because of load: the next figures must be new. */
+const DRAIN_TICKS = 20;
+const LOAD_TICKS = 400;
+/** Ticks between two looks for a node that should lead the busy ranges of this one, and the most that move at once. */
+const GATHER_TICKS = 20;
+const GATHERED_MAX = 16;
+/** Ticks for which a range does not return to its previous leader, which may have given it up for a damaged table or a slow disk. */
+const RETURN_TICKS = 1200;
+
+/** A range at the last look. */
+interface Seen {
+  readonly operations: number;
+  readonly commit: number;
+  /** The last other node that has led it, and the tick of that look. */
+  readonly previous: { readonly leader: NodeId; readonly tick: number } | undefined;
+}
+
+export interface LeaderBalanceParts {
+  readonly roster: Pick<Roster, 'record'>;
+  readonly ranges: Pick<Ranges, 'values' | 'due' | 'wake'>;
+  readonly peers: Pick<Peers, 'connected'>;
+  readonly liveness: Pick<Liveness, 'standingOf'>;
+  readonly room: Pick<DiskRoom, 'hasRoomAt'>;
+}
+
+/**
+ * Hands ranges over to other voters: all of them while this node is drained, some when it is too busy, and those with load
+ * when a node of the same machine leads more.
+ */
+export class LeaderBalance implements Service {
+  readonly #context: Pick<NodeContext, 'self' | 'settings'>;
+  readonly #parts: LeaderBalanceParts;
+  #ticks = 0;
+  /** Operations of each range until the last look. */
+  #counted = new Map<Replica, number>();
+  #seen = new Map<Replica, Seen>();
+
+  constructor(context: Pick<NodeContext, 'self' | 'settings'>, parts: LeaderBalanceParts) {
+    this.#context = context;
+    this.#parts = parts;
+  }
+
+  tick(): void {
+    this.#ticks++;
+    const { nodeId } = this.#context.self;
+    if (this.#ticks % DRAIN_TICKS === 0 && this.#parts.roster.record(nodeId)?.drained === true) this.#drain();
+    if (this.#ticks % LOAD_TICKS === 0) this.#balance();
+    if (this.#ticks % GATHER_TICKS === 0 && this.#context.settings.leaders === 'together') this.#gather();
+  }
+
+  #drain(): void {
+    for (const replica of this.#led()) {
+      const heir = followersOf(replica).find((node) => this.#candidate(node).isFit);
+      if (heir !== undefined) this.#handOver(replica, heir);
+    }
+  }
+
+  #balance(): void {
+    const { nodeId } = this.#context.self;
+    const { busy = 0, machine } = this.#parts.liveness.standingOf(nodeId).facts ?? {};
+    const counted = new Map<Replica, number>();
+    const led = this.#led().map((replica) => {
+      const { id } = replica;
+      const count = operationsOf(replica);
+      counted.set(replica, count);
+      return {
+        id,
+        followers: followersOf(replica),
+        operations: count - (this.#counted.get(replica) ?? count),
+      };
+    });
+    this.#counted = counted;
+    const move = pickLeaderMove(busy, led, (node) => this.#candidate(node, machine));
+    const replica = move && [...counted.keys()].find(({ id }) => id === move.range);
+    if (replica !== undefined && move !== undefined) this.#handOver(replica, move.to);
+  }
+
+  #gather(): void {
+    const before = this.#seen;
+    this.#seen = new Map();
+    const movable: Replica[] = [];
+    // From Raft, because gossip takes seconds. A node with other ranges too is underrated, and keeps them.
+    const leads = new Map<NodeId | 0, number>();
+    let operations = 0;
+    // Ranges with load are awake.
+    for (const replica of this.#parts.ranges.due) {
+      const { leader, isLeader, raft } = replica;
+      leads.set(leader, (leads.get(leader) ?? 0) + 1);
+      const last = before.get(replica);
+      const previous = leader === 0 || isLeader ? last?.previous : { leader, tick: this.#ticks };
+      const now = { operations: operationsOf(replica), commit: raft.commit, previous };
+      this.#seen.set(replica, now);
+      if (!isLeader || last === undefined || last.operations === now.operations) continue;
+      operations += now.operations - last.operations;
+      // Writes wait during a transfer, so none begins while a member is away or catches up.
+      if (raft.matchedByAll() >= last.commit) movable.push(replica);
+    }
+    if (movable.length === 0) return;
+    const { nodeId } = this.#context.self;
+    const { facts } = this.#parts.liveness.standingOf(nodeId);
+    if (facts === undefined) return;
+    const self = { ...facts, id: nodeId, perSecond: (1000 * operations) / (GATHER_TICKS * TICK_MS) };
+    for (const replica of movable.slice(0, GATHERED_MAX)) {
+      const previous = this.#seen.get(replica)?.previous;
+      const avoided =
+        previous !== undefined && this.#ticks - previous.tick < RETURN_TICKS ? previous.leader : 0;
+      const followers = followersOf(replica).filter((node) => node !== avoided);
+      const to = pickGatherer(self, followers, (node) => this.#candidate(node, facts.machine), leads);
+      if (to !== undefined) this.#handOver(replica, to);
+    }
+  }
+
+  #led(): readonly Replica[] {
+    return [...this.#parts.ranges.values()].filter(({ isLeader }) => isLeader);
+  }
+
+  #handOver(replica: Replica, to: NodeId): void {
+    if (replica.raft.transferLeadership(to).ok) this.#parts.ranges.wake(replica);
+  }
+
+  /** @param machine that of this node */
+  #candidate(node: NodeId, machine?: string): LeaderCandidate {
+    const { roster, liveness, peers, room } = this.#parts;
+    const { verdict, facts } = liveness.standingOf(node);
+    const record = roster.record(node);
+    const stays = record?.state === 'voter' && record.drained !== true;
+    const isFit = stays && verdict === 'alive' && peers.connected(node) && room.hasRoomAt(node);
+    const { busy = 0, idle = 0 } = facts ?? {};
+    return { isFit, isOnSameMachine: machine !== undefined && machine === facts?.machine, busy, idle };
+  }
+}
+
+function operationsOf({ load }: Replica): number {
+  return load.reads.count + load.writes.count;
+}
+
+function followersOf({ descriptor, raft }: Replica): readonly NodeId[] {
+  return descriptor.conf.voters.filter((node) => node !== raft.id);
+}

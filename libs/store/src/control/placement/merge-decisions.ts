@@ -1,0 +1,80 @@
+import { compareBytes, equalBytes } from '@holdfast/io';
+import { HEAT_WINDOW_MS, type Activity, type KeyHeat } from '../activity/activity.ts';
+import { isAtRest } from '../../range/state/merge/merged-by.ts';
+import type { Merges } from '../merge/merges.ts';
+import type { NodeContext } from '../../base/node-context.ts';
+import type { Service } from '../../base/service.ts';
+import type { Ranges } from '../../range/ranges.ts';
+import type { Replica } from '../../range/replica.ts';
+import { planMerge, type RangeFigures } from './plan-merge.ts';
+
+/** Most merges that a node begins per window of load. */
+const MERGES_PER_WINDOW = 8;
+
+/**
+ * Merges ranges that this node leads into the ones before them, when both have been small and quiet for some time. Only
+ * ranges that the cluster has made by itself: those that were requested stay.
+ */
+export class MergeDecisions implements Service {
+  readonly #context: Pick<NodeContext, 'settings' | 'observer'>;
+  readonly #ranges: Pick<Ranges, 'values'>;
+  readonly #activity: Pick<Activity, 'heat' | 'bytesOf'>;
+  readonly #merges: Pick<Merges, 'request'>;
+  #window = 0;
+  /** Windows in a row in which a range could have been merged. */
+  #quiet: ReadonlyMap<Replica, number> = new Map();
+
+  constructor(
+    context: Pick<NodeContext, 'settings' | 'observer'>,
+    ranges: Pick<Ranges, 'values'>,
+    activity: Pick<Activity, 'heat' | 'bytesOf'>,
+    merges: Pick<Merges, 'request'>,
+  ) {
+    this.#context = context;
+    this.#ranges = ranges;
+    this.#activity = activity;
+    this.#merges = merges;
+  }
+
+  tick(): void {
+    const { heat } = this.#activity;
+    if (heat.window === this.#window) return;
+    this.#window = heat.window;
+    const { settings, observer } = this.#context;
+    const quiet = new Map<Replica, number>();
+    let begun = 0;
+    for (const { right, reason } of this.#candidates(heat)) {
+      const windows = (this.#quiet.get(right) ?? 0) + 1;
+      quiet.set(right, windows);
+      if (windows * HEAT_WINDOW_MS < settings.mergeAfterMs || begun === MERGES_PER_WINDOW) continue;
+      begun++;
+      observer.merges?.(right.id, reason);
+      this.#merges.request(right, () => undefined);
+    }
+    this.#quiet = quiet;
+  }
+
+  /** Each range is in one pair at most: the size of a merged range is not known yet. */
+  #candidates(heat: KeyHeat): readonly { readonly right: Replica; readonly reason: string }[] {
+    const found: { right: Replica; reason: string }[] = [];
+    const sorted = [...this.#ranges.values()]
+      .filter(({ descriptor }) => descriptor.generation > 0)
+      .sort((a, b) => compareBytes(a.descriptor.start, b.descriptor.start));
+    const loads = new Map(heat.ranges.map(({ id, reads, writes }) => [id, reads.count + writes.count]));
+    const figures = ({ id, descriptor: { start, end } }: Replica): RangeFigures => {
+      const perSecond = ((loads.get(id) ?? 0) * 1000) / HEAT_WINDOW_MS;
+      return { start, end, bytes: this.#activity.bytesOf(id), perSecond };
+    };
+    for (let i = 1; i < sorted.length; i++) {
+      const [left, right] = [sorted[i - 1]!, sorted[i]!];
+      const isPair = right.descriptor.isMergeable === true && right.isLeader;
+      if (!isPair || !equalBytes(left.descriptor.end, right.descriptor.start)) continue;
+      if (!isAtRest(left.descriptor) || !isAtRest(right.descriptor)) continue;
+      const reason = planMerge(figures(left), figures(right), this.#context.settings.splitAt);
+      if (reason === undefined) continue;
+      found.push({ right, reason });
+      i++;
+    }
+    return found;
+  }
+}

@@ -1,0 +1,379 @@
+import {
+  encodePlacementRecord,
+  isChanging,
+  isPlaced,
+  type Membership,
+  PLACEMENT_ORDERS_KEY,
+  type PlacementOrder,
+  RANGE_CHANGES_KEY,
+  type RangeRecord,
+  rangeRecordKey,
+} from '@holdfast/catalog';
+import { EMPTY_BYTES, type NodeId, type RangeId, utf8 } from '@holdfast/io';
+import {
+  encodeRangeReports,
+  type Frame,
+  FrameType,
+  PLACEMENT_VERSION,
+  type RangeReport,
+  readRangeReports,
+} from '@holdfast/wire';
+import { ConditionKind } from '../../log/commands/command.ts';
+import type { Liveness } from '../liveness/liveness.ts';
+import { META_RANGE, SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
+import type { Roster } from '../../base/roster.ts';
+import type { DiskRoom } from '../space/disk-room.ts';
+import type { NodeContext } from '../../base/node-context.ts';
+import type { Service } from '../../base/service.ts';
+import type { Peers } from '../../base/peers/peers.ts';
+import { fromHex } from '../../base/hex.ts';
+import type { WriteWaiter } from '../../range/proposals.ts';
+import type { Ranges } from '../../range/ranges.ts';
+import type { Replica } from '../../range/replica.ts';
+import { DATA_KEYS_END, dataKey } from '../../base/tree-keys.ts';
+import type { NodeView, RangeView } from './cluster-view.ts';
+import { absorbedAmong, coverKeys, newestOf } from './known-ranges.ts';
+import { type PlacementRecords } from './placement-records.ts';
+import { planJoins } from './plan-joins.ts';
+import { planMoves } from './plan-moves.ts';
+import { reportOf } from './range-report.ts';
+
+/** Ticks between two looks. */
+const LOOK_TICKS = 20;
+/** Looks after which a node reports its ranges again, although nothing has changed. */
+const REPORT_LOOKS = 30;
+/** Reports in one frame, and range records in one command. */
+const REPORTS_MAX = 500;
+/** Smaller changes of a range's size are not reported. */
+const SIZE_STEP_BYTES = 8 * 2 ** 20;
+const JSON_TYPE = utf8('application/json');
+
+export interface PlacementParts {
+  readonly roster: Pick<Roster, 'membership'>;
+  readonly ranges: Pick<Ranges, 'get' | 'values' | 'wake'>;
+  readonly peers: Pick<Peers, 'sendFrame' | 'protocolOf'>;
+  readonly liveness: Pick<Liveness, 'standingOf'>;
+  readonly room: Pick<DiskRoom, 'hasRoomAt' | 'isShort'>;
+  readonly records: PlacementRecords;
+  /** Estimated size of a local range. */
+  readonly bytesOf: (range: RangeId) => number;
+  /** Whether a range that this node leads has been small and quiet for some time. */
+  readonly isSmall: (range: RangeId) => boolean;
+}
+
+type PlacementContext = Pick<
+  NodeContext,
+  'kernels' | 'observer' | 'self' | 'settings' | 'tree' | 'time' | 'hybridClock'
+>;
+
+/**
+ * Decides where ranges live, when there are more nodes than replicas. Leaders report their ranges to the leader of
+ * `meta`, which plans the next moves and writes them as orders into `meta`; the leaders follow them (`Reconciler`).
+ *
+ * Orders are the only state. Another leader of `meta` reads them, gets the same reports, and continues.
+ */
+export class Placement implements Service {
+  readonly peerFrames = [
+    [FrameType.rangeReports, (_: NodeId, frame: Frame) => this.#take(readRangeReports(frame.payload))],
+  ] as const;
+  readonly #context: PlacementContext;
+  readonly #parts: PlacementParts;
+  /** Reports since this node leads `meta`. */
+  readonly #reports = new Map<RangeId, RangeReport>();
+  /** The reports that the leader of `meta` has got from this node, and which leader and term that was. */
+  readonly #sent = new Map<RangeId, RangeReport>();
+  #sentTo = '';
+  #looks = 0;
+  #ticks = 0;
+  #proposing = false;
+
+  constructor(context: PlacementContext, parts: PlacementParts) {
+    this.#context = context;
+    this.#parts = parts;
+  }
+
+  /** Ranges with an order. */
+  get ordered(): Iterable<RangeId> {
+    return this.#parts.records.orders.keys();
+  }
+
+  orderFor(range: RangeId): PlacementOrder | undefined {
+    return this.#parts.records.orders.get(range);
+  }
+
+  /** On the leader of `meta`: no range has a replica on a node that leaves, and joining nodes have `meta`. */
+  haveFollowed(membership: Membership): boolean {
+    const known = this.#known();
+    if (!isWhole(known.values()) || this.#pending(known).length > 0) return false;
+    const going = idsIn(membership, 'leaving');
+    const coming = idsIn(membership, 'joining');
+    for (const { id, voters, learners, isJoint, isDurable } of known.values()) {
+      // Nodes that leave stay learners of `meta` until the end, so that they follow its records.
+      const members = id === META_RANGE ? voters : [...voters, ...learners];
+      if (isJoint || !isDurable || members.some((node) => going.includes(node))) return false;
+      if (id === META_RANGE && !coming.every((node) => voters.includes(node) || learners.includes(node)))
+        return false;
+    }
+    return true;
+  }
+
+  tick(): void {
+    const { ranges, roster, records } = this.#parts;
+    const meta = ranges.get(META_RANGE);
+    const { membership } = roster;
+    if (meta === undefined || membership === undefined) return;
+    // Also when they are not used any more: the generation of the map contains their revision, and has to be the same on
+    // every node. Damage is repaired, and the records are then read again.
+    records.refresh(meta.applied.index).catch(() => undefined);
+    // While members change, ranges have left some nodes already, which may still need to know where.
+    const isUsed = isPlaced(membership) || isChanging(membership);
+    if (++this.#ticks % LOOK_TICKS !== 0 || !isUsed) return;
+    const own = [...ranges.values()]
+      .filter((replica) => replica.isLeader)
+      .map((replica) => this.#report(replica));
+    // A change of members ends when no loss of power can undo it.
+    if (isChanging(membership) && own.some(({ isDurable }) => !isDurable)) {
+      this.#context.tree.flush().catch(() => undefined);
+    }
+    if (meta.isLeader) {
+      this.#take(own);
+      this.#plan(meta, membership);
+    } else {
+      this.#reports.clear();
+      if (meta.leader !== 0) this.#send(meta.leader, meta.raft.term, own);
+    }
+  }
+
+  #report(replica: Replica): RangeReport {
+    return reportOf(
+      this.#context.tree,
+      replica,
+      this.#parts.bytesOf(replica.id),
+      this.#parts.isSmall(replica.id),
+    );
+  }
+
+  #take(reports: readonly RangeReport[]): void {
+    for (const report of reports) {
+      if (report.generation >= (this.#reports.get(report.id)?.generation ?? 0))
+        this.#reports.set(report.id, report);
+    }
+  }
+
+  /** Sends the reports that the leader of `meta` lacks. */
+  #send(leader: NodeId, term: number, reports: readonly RangeReport[]): void {
+    const { peers } = this.#parts;
+    const to = `${leader}/${term}`;
+    if (to !== this.#sentTo || ++this.#looks >= REPORT_LOOKS) {
+      this.#sentTo = to;
+      this.#looks = 0;
+      this.#sent.clear();
+    }
+    const news = reports.filter((report) => isNews(this.#sent.get(report.id), report));
+    for (let i = 0; i < news.length; i += REPORTS_MAX) {
+      const part = news.slice(i, i + REPORTS_MAX);
+      const isSent =
+        peers.protocolOf(leader) >= PLACEMENT_VERSION &&
+        peers.sendFrame(leader, (version) => encodeRangeReports(this.#context.kernels, version, part));
+      if (isSent) for (const report of part) this.#sent.set(report.id, report);
+    }
+  }
+
+  /** The newest state of every range: from the records, the local replicas and the reports. */
+  #known(): ReadonlyMap<RangeId, RangeReport> {
+    const { records, ranges } = this.#parts;
+    const recorded = Array.from(records.ranges.values(), (record): RangeReport => ({
+      ...record,
+      isJoint: false,
+      isDurable: false,
+      bytes: 0,
+    }));
+    const local = [...ranges.values()]
+      .filter(({ isMember }) => isMember)
+      .map((replica) => this.#report(replica));
+    const known = newestOf(recorded, local, this.#reports.values());
+    for (const absorbed of absorbedAmong(known.values(), compareHex)) known.delete(absorbed);
+    return known;
+  }
+
+  /** Orders that their range has not followed yet, and still can: it ignores those before its last change. */
+  #pending(known: ReadonlyMap<RangeId, RangeReport>): readonly PlacementOrder[] {
+    return [...this.#parts.records.orders.values()].filter(({ range, voters, revision }) => {
+      const report = known.get(range);
+      if (report === undefined || report.confRevision > revision) return false;
+      const isThere =
+        voters.length === report.voters.length && voters.every((node) => report.voters.includes(node));
+      return !isThere || report.isJoint || report.confRevision < revision;
+    });
+  }
+
+  #plan(meta: Replica, membership: Membership): void {
+    const { records } = this.#parts;
+    if (this.#proposing || !records.isAt(meta.applied.index)) return;
+    const known = this.#known();
+    if (!isWhole(known.values())) return;
+    if (!isPlaced(membership)) {
+      // Every node gets every range, without orders.
+      this.#record(meta, known, undefined);
+      return;
+    }
+    const nodes = this.#nodeViews(membership);
+    const staying = new Set(nodes.flatMap(({ id, loses }) => (loses === undefined ? [id] : [])));
+    const pending = this.#pending(known);
+    // The planner must decide again about an order to a node that leaves, or has failed before it had the replica.
+    const up = new Set(nodes.flatMap(({ id, isUp }) => (isUp ? [id] : [])));
+    const valid = pending.filter(({ range, voters }) => {
+      const present = known.get(range)?.voters ?? [];
+      return voters.every((node) => staying.has(node) && (up.has(node) || present.includes(node)));
+    });
+    const running = new Map(valid.map((order) => [order.range, order]));
+    const joins = planJoins(known.values());
+    const ranges = Array.from(known.values(), (report) => viewOf(report, joins.get(report.id)));
+    const moves = planMoves({
+      nodes,
+      ranges,
+      running,
+      replicas: membership.replicas ?? nodes.length,
+      isChanging: isChanging(membership),
+    });
+    const revision = this.#context.hybridClock.now();
+    const orders = [...valid, ...moves.map((move): PlacementOrder => ({ ...move, revision }))];
+    for (const vain of pending) {
+      if (running.has(vain.range) || orders.some(({ range }) => range === vain.range)) continue;
+      // The range confirms that it stays, so that no leader with the earlier order can still follow it.
+      orders.push({
+        ...vain,
+        voters: known.get(vain.range)!.voters,
+        reason: 'an order is withdrawn',
+        revision,
+      });
+    }
+    const isSame =
+      orders.length === records.orders.size &&
+      orders.every(({ range, revision: at }) => records.orders.get(range)?.revision === at);
+    this.#record(meta, known, isSame ? undefined : orders, revision);
+    for (const order of orders) if (order.revision === revision) this.#context.observer.placed?.(order);
+  }
+
+  /**
+   * Writes new orders and changed ranges.
+   * @param orders undefined: unchanged
+   * @param revision of new orders
+   */
+  #record(
+    meta: Replica,
+    known: ReadonlyMap<RangeId, RangeReport>,
+    orders: readonly PlacementOrder[] | undefined,
+    revision = 0,
+  ): void {
+    const changed = this.#changedRecords(known, orders ?? [], revision);
+    const absorbed = [...this.#parts.records.ranges.keys()].filter((range) => !known.has(range));
+    if (orders !== undefined || changed.length + absorbed.length > 0)
+      this.#write(meta, orders, changed, absorbed);
+  }
+
+  #changedRecords(
+    known: ReadonlyMap<RangeId, RangeReport>,
+    orders: readonly PlacementOrder[],
+    now: number,
+  ): readonly RangeRecord[] {
+    const { records } = this.#parts;
+    const reasons = new Map(
+      orders.filter(({ revision }) => revision === now).map((order) => [order.range, order]),
+    );
+    const atMs = this.#context.time.nowMs();
+    const changed: RangeRecord[] = [];
+    for (const { id, start, end, generation, leader, voters, learners, confRevision } of known.values()) {
+      const before = records.ranges.get(id);
+      const reason = reasons.get(id)?.reason;
+      const isKnown = before !== undefined && before.generation >= generation;
+      if (isKnown && reason === undefined && (leader === 0 || leader === before.leader)) continue;
+      const decision = reason === undefined ? before?.decision : { reason, atMs };
+      const content = { id, start, end, generation, leader, voters, learners, confRevision };
+      changed.push({ ...content, ...(decision !== undefined && { decision }) });
+      if (changed.length === REPORTS_MAX) break;
+    }
+    return changed;
+  }
+
+  /** @param orders undefined: unchanged */
+  #write(
+    meta: Replica,
+    orders: readonly PlacementOrder[] | undefined,
+    changed: readonly RangeRecord[],
+    absorbed: readonly RangeId[],
+  ): void {
+    this.#proposing = true;
+    let left = (orders === undefined ? 0 : 1) + changed.length + absorbed.length + 1;
+    const ended = (): void => {
+      if (--left === 0) this.#proposing = false;
+    };
+    const waiter: WriteWaiter = { applied: ended, settled: ended, failed: ended };
+    let op = 0;
+    const put = (key: Uint8Array, value: Uint8Array, condition?: ConditionKind, revision = 0): void =>
+      meta.mutation(waiter, op++).put(SYSTEM_KEYSPACE, key, JSON_TYPE, value, 0, condition, revision);
+    if (orders !== undefined) {
+      const { ordersRevision } = this.#parts.records;
+      const condition = ordersRevision === 0 ? ConditionKind.absent : ConditionKind.revisionEquals;
+      put(PLACEMENT_ORDERS_KEY, encodePlacementRecord(orders), condition, ordersRevision);
+    }
+    for (const record of changed) put(rangeRecordKey(record.id), encodePlacementRecord(record));
+    for (const range of absorbed) meta.mutation(waiter, op++).delete(SYSTEM_KEYSPACE, rangeRecordKey(range));
+    put(RANGE_CHANGES_KEY, EMPTY_BYTES);
+    this.#parts.ranges.wake(meta);
+  }
+
+  #nodeViews({ nodes }: Membership): readonly NodeView[] {
+    const { liveness, room } = this.#parts;
+    const { self, settings } = this.#context;
+    return nodes.map(({ id, state, drained }) => {
+      const { verdict, forMs, facts } = liveness.standingOf(id);
+      const isGone = verdict === 'dead' && forMs >= settings.replaceAfterMs;
+      const hasRoom = id === self.nodeId ? !room.isShort : room.hasRoomAt(id);
+      return {
+        id,
+        zone: facts?.zone ?? '',
+        isUp: verdict !== 'dead',
+        isLost: self.lostNodes.includes(id),
+        loses: state === 'leaving' ? 'leaves' : isGone ? 'is dead' : undefined,
+        // Joining nodes too: they may be the only ones that can replace those that leave.
+        takes: state !== 'leaving' && verdict === 'alive' && drained !== true && hasRoom,
+        capacityBytes: facts?.capacityBytes ?? 0,
+      };
+    });
+  }
+}
+
+function viewOf(
+  { id, voters, learners, isJoint, bytes, leader }: RangeReport,
+  joins: readonly NodeId[] | undefined,
+): RangeView {
+  // Learners of `meta` are all other nodes, not the rest of a move.
+  return { id, voters, learners: id === META_RANGE ? [] : learners, isJoint, leader, bytes, joins };
+}
+
+function idsIn({ nodes }: Membership, state: Membership['nodes'][number]['state']): readonly NodeId[] {
+  return nodes.flatMap((node) => (node.state === state ? [node.id] : []));
+}
+
+function isNews(before: RangeReport | undefined, now: RangeReport): boolean {
+  return (
+    before === undefined ||
+    before.generation !== now.generation ||
+    before.isDurable !== now.isDurable ||
+    before.leader !== now.leader ||
+    before.isSmall !== now.isSmall ||
+    before.isMergeable !== now.isMergeable ||
+    Math.abs(before.bytes - now.bytes) >= SIZE_STEP_BYTES
+  );
+}
+
+function isWhole(ranges: Iterable<RangeReport>): boolean {
+  const bounds = Array.from(ranges, ({ start, end }) => ({ start: fromHex(start), end: fromHex(end) }));
+  return coverKeys(bounds, dataKey(SYSTEM_KEYSPACE, EMPTY_BYTES), DATA_KEYS_END);
+}
+
+/** Hexadecimal text has the order of its bytes. */
+function compareHex(a: string, b: string): number {
+  return a < b ? -1 : a > b ? 1 : 0;
+}

@@ -1,0 +1,85 @@
+import { HEAT_WINDOW_MS, type Activity, type KeyHeat } from '../activity/activity.ts';
+import { META_RANGE } from '../../range/bootstrap.ts';
+import type { NodeContext } from '../../base/node-context.ts';
+import type { Service } from '../../base/service.ts';
+import type { Ranges } from '../../range/ranges.ts';
+import type { Replica } from '../../range/replica.ts';
+import type { Splits } from '../split/splits.ts';
+import { middleKey } from './middle-key.ts';
+import { planByLoad, planBySize, sizeLimit, type SplitPlan } from './plan-split.ts';
+
+/** Windows of load in a row after which a range is split. A short burst is no reason. */
+const WINDOWS_MIN = 2;
+
+/** Splits ranges that this node leads when they are too large or have too much load. */
+export class SplitDecisions implements Service {
+  readonly #context: Pick<NodeContext, 'tree' | 'settings' | 'observer'>;
+  readonly #ranges: Pick<Ranges, 'get'>;
+  readonly #activity: Pick<Activity, 'heat' | 'bytesOf'>;
+  readonly #splits: Pick<Splits, 'request'>;
+  #window = 0;
+  #isLooking = false;
+  /** Windows in a row in which the range had too much load. */
+  readonly #busy = new WeakMap<Replica, number>();
+
+  constructor(
+    context: Pick<NodeContext, 'tree' | 'settings' | 'observer'>,
+    ranges: Pick<Ranges, 'get'>,
+    activity: Pick<Activity, 'heat' | 'bytesOf'>,
+    splits: Pick<Splits, 'request'>,
+  ) {
+    this.#context = context;
+    this.#ranges = ranges;
+    this.#activity = activity;
+    this.#splits = splits;
+  }
+
+  tick(): void {
+    const { heat } = this.#activity;
+    if (heat.window === this.#window || this.#isLooking) return;
+    this.#window = heat.window;
+    this.#isLooking = true;
+    const ended = (): void => {
+      this.#isLooking = false;
+    };
+    // A damaged block or a closing tree: the next window tries again.
+    this.#look(heat).then(ended, ended);
+  }
+
+  async #look({ ranges }: KeyHeat): Promise<void> {
+    for (const heat of ranges) {
+      const replica = this.#ranges.get(heat.id);
+      if (replica?.isLeader !== true || replica.id === META_RANGE) continue;
+      const { splitting, foreignFrom, restoring } = replica.descriptor;
+      if (splitting !== undefined || foreignFrom !== undefined || restoring !== undefined) continue;
+      const plan = (await this.#bySize(replica)) ?? this.#byLoad(replica, heat);
+      if (plan === undefined) continue;
+      this.#context.observer.splits?.(replica.id, plan.reason, plan.key !== undefined);
+      if (plan.key !== undefined && replica.isLeader)
+        this.#splits.request(replica, plan.key, () => undefined, true);
+    }
+  }
+
+  async #bySize(replica: Replica): Promise<SplitPlan | undefined> {
+    const { start, end } = replica.descriptor;
+    const { tree, settings } = this.#context;
+    const limit = sizeLimit(start, end, settings.splitAt);
+    if (this.#activity.bytesOf(replica.id) <= limit) return undefined;
+    // The estimate can be from before the last split.
+    const [bytes] = tree.spanBytes([{ start, end }]);
+    if (bytes === undefined || bytes <= limit) return undefined;
+    const middle = await middleKey(tree, { start, end });
+    return middle === undefined ? undefined : planBySize(start, end, middle, bytes);
+  }
+
+  #byLoad(replica: Replica, { reads, writes }: KeyHeat['ranges'][number]): SplitPlan | undefined {
+    const perSecond = ((reads.count + writes.count) * 1000) / HEAT_WINDOW_MS;
+    const isBusy = perSecond > this.#context.settings.splitAt.loadMax;
+    const windows = isBusy ? (this.#busy.get(replica) ?? 0) + 1 : 0;
+    this.#busy.set(replica, windows);
+    // A range that cannot be split is reported once.
+    if (windows !== WINDOWS_MIN) return undefined;
+    const { start, end } = replica.descriptor;
+    return planByLoad(start, end, perSecond, [reads, writes]);
+  }
+}

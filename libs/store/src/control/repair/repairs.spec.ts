@@ -1,0 +1,95 @@
+import { utf8 } from '@holdfast/io';
+import { BrokenError, CorruptionError, type DamagedSpan } from '@holdfast/lsm';
+import { setImmediate as turn } from 'node:timers/promises';
+import { describe, expect, it } from 'vitest';
+import type { Replica } from '../../range/replica.ts';
+import { Repairs, type RepairsContext } from './repairs.ts';
+
+const SPAN: DamagedSpan = { start: utf8('b'), end: utf8('d'), table: 7 };
+
+/** A tree with one damaged span that no range claims; `failures` are what giving it up meets, one after the other. */
+function contextWith(failures: readonly Error[]): {
+  context: RepairsContext;
+  fatal: Error[];
+  attempts: () => number;
+} {
+  const fatal: Error[] = [];
+  let attempts = 0;
+  let spans: readonly DamagedSpan[] = [SPAN];
+  const context: RepairsContext = {
+    tree: {
+      damagedSpans: () => spans,
+      quarantine: async () => undefined,
+      ingest: async () => {
+        const failure = failures[attempts++];
+        if (failure !== undefined) throw failure;
+        spans = [];
+      },
+    },
+    life: { fail: (error) => fatal.push(error) },
+    observer: {},
+  };
+  return { context, fatal, attempts: () => attempts };
+}
+
+const repairsOf = (context: RepairsContext): Repairs =>
+  new Repairs(
+    context,
+    { due: [], get: () => undefined, values: () => [].values(), wake: () => undefined },
+    { ask: () => undefined },
+  );
+
+it('forgets a damaged range that has left the node', () => {
+  const { context } = contextWith([]);
+  context.tree.damagedSpans = () => [];
+  const replica = {
+    id: 5,
+    isLeader: false,
+    leader: 0,
+    applier: { isStuck: true, hold: () => undefined },
+  } as unknown as Replica;
+  const ranges = new Map([[replica.id, replica]]);
+  let visits = 0;
+  const all = (): MapIterator<Replica> => {
+    visits++;
+    return ranges.values();
+  };
+  const repairs = new Repairs(
+    context,
+    { due: [replica], get: (id) => ranges.get(id), values: all, wake: () => undefined },
+    { ask: () => undefined },
+  );
+  repairs.tick();
+  repairs.tick();
+  expect(visits).toBe(1);
+  ranges.delete(replica.id);
+  Object.assign(replica.applier, { isStuck: false });
+  repairs.tick();
+  repairs.tick();
+  // A healthy node looks at the ranges that are due only.
+  expect(visits).toBe(1);
+});
+
+describe('giving up a damaged span that belongs to no range', () => {
+  it('is tried again when a neighbouring table turns out to be damaged too', async () => {
+    const { context, fatal, attempts } = contextWith([
+      new CorruptionError('table', '000171.sst', 12_328, 'checksum'),
+    ]);
+    const repairs = repairsOf(context);
+    for (let tick = 0; tick < 3; tick++) {
+      repairs.tick();
+      await turn();
+    }
+    expect(fatal).toEqual([]);
+    expect(attempts()).toBe(2);
+    expect(context.tree.damagedSpans()).toEqual([]);
+  });
+
+  it('ends the node when the disk fails', async () => {
+    const failure = new BrokenError('the tree', new Error('EIO'));
+    const { context, fatal } = contextWith([failure]);
+    repairsOf(context).tick();
+    await turn();
+    expect(fatal).toEqual([failure]);
+  });
+});

@@ -1,0 +1,141 @@
+import { asError, isDiskFull, type KeyInterval, type NodeId, type RangeId } from '@holdfast/io';
+import { ClosedError, CorruptionError, type DamagedSpan, type TreeEvent } from '@holdfast/lsm';
+import type { NodeContext } from '../../base/node-context.ts';
+import type { Service } from '../../base/service.ts';
+import type { Ranges } from '../../range/ranges.ts';
+import type { Replica } from '../../range/replica.ts';
+import { spansOf } from '../../base/tree-keys.ts';
+import { nextRepairStep, REPAIR_RETRY_TICKS } from './repair-plan.ts';
+import { touches, unclaimed } from '../../base/key-spans.ts';
+
+/** Provides undamaged copies. */
+export interface SoundCopies {
+  /** Requests a snapshot of the range from its leader. The request may be lost. */
+  ask(range: RangeId, leader: NodeId): void;
+}
+
+/** The part of {@link NodeContext} that repairs need. */
+export interface RepairsContext {
+  readonly tree: Pick<NodeContext['tree'], 'damagedSpans' | 'quarantine' | 'ingest'>;
+  readonly life: Pick<NodeContext['life'], 'fail'>;
+  readonly observer: NodeContext['observer'];
+}
+
+/**
+ * Replaces damaged tables of this node by data from other replicas. The damaged table is removed from the tree. Every
+ * range with keys in its span transfers its leadership, requests a snapshot from the new leader, and applies nothing
+ * until it has installed it, even if it is not newer than its own state.
+ *
+ * A table stays in the tree while one of its ranges has no other voter, because most of it is still readable.
+ */
+export class Repairs implements Service {
+  readonly #context: RepairsContext;
+  readonly #ranges: Pick<Ranges, 'due' | 'get' | 'values' | 'wake'>;
+  readonly #copies: SoundCopies;
+  /** Damaged tables that are still in the tree, by number. */
+  readonly #damaged = new Map<number, DamagedSpan>();
+  /** Ranges under repair, and the ticks since the last step of each. */
+  readonly #waited = new Map<Replica, number>();
+  #busy = false;
+  /** Ticks until the next attempt after the disk was full. */
+  #ticksPaused = 0;
+
+  constructor(
+    context: RepairsContext,
+    ranges: Pick<Ranges, 'due' | 'get' | 'values' | 'wake'>,
+    copies: SoundCopies,
+  ) {
+    this.#context = context;
+    this.#ranges = ranges;
+    this.#copies = copies;
+  }
+
+  /** Deferred to the next tick, because the tree is in the middle of an operation. */
+  treeEvent(event: TreeEvent): void {
+    if (event.type === 'corruption' && event.table !== undefined) {
+      this.#damaged.set(event.table.table, event.table);
+    }
+  }
+
+  tick(): void {
+    if (this.#ticksPaused > 0) this.#ticksPaused--;
+    this.#takeOut();
+    for (const replica of this.#waited.keys()) {
+      // Deleted meanwhile, or taken over by another range.
+      if (this.#ranges.get(replica.id) !== replica) this.#waited.delete(replica);
+    }
+    const spans = this.#context.tree.damagedSpans();
+    const isHealthy = spans.length === 0 && this.#waited.size === 0;
+    if (!isHealthy) this.#giveUpUnclaimed(spans);
+    for (const replica of isHealthy ? this.#ranges.due : this.#ranges.values()) {
+      if (replica.applier.isStuck || (spans.length > 0 && touchesAny(replica, spans))) this.#step(replica);
+      else if (this.#waited.delete(replica)) {
+        replica.applier.hold(false);
+        this.#context.observer.repaired?.(replica.id);
+        this.#ranges.wake(replica);
+      }
+    }
+  }
+
+  #step(replica: Replica): void {
+    const ticksWaited = (this.#waited.get(replica) ?? REPAIR_RETRY_TICKS) + 1;
+    const { isLeader, leader } = replica;
+    const step = nextRepairStep({ isLeader, leader, ticksWaited });
+    this.#waited.set(replica, step.kind === 'wait' ? ticksWaited : 0);
+    // A leader must apply entries: clients wait for it, and possibly no other node can lead.
+    if (isLeader) replica.applier.hold(false);
+    if (step.kind === 'hand-over') replica.raft.transferLeadership();
+    if (step.kind === 'ask') {
+      replica.applier.hold(true);
+      this.#copies.ask(replica.id, step.leader);
+    }
+    this.#ranges.wake(replica);
+  }
+
+  #takeOut(): void {
+    if (this.#damaged.size === 0 || !this.#mayWork) return;
+    for (const span of this.#damaged.values()) {
+      const owners = [...this.#ranges.values()].filter((replica) => touchesAny(replica, [span]));
+      if (!owners.every((replica) => replica.applier.hasOtherVoters)) continue;
+      this.#damaged.delete(span.table);
+      this.#work(this.#context.tree.quarantine(span.table), () => this.#damaged.set(span.table, span));
+      return;
+    }
+  }
+
+  /** Spans of ranges that this node no longer has, or between two ranges. */
+  #giveUpUnclaimed(spans: readonly DamagedSpan[]): void {
+    if (!this.#mayWork || spans.length === 0) return;
+    const held = [...this.#ranges.values()].flatMap(({ descriptor }) => spansOf(descriptor));
+    const replace = unclaimed(spans, held);
+    if (replace.length > 0) this.#work(this.#context.tree.ingest([], { replace }));
+  }
+
+  get #mayWork(): boolean {
+    return !this.#busy && this.#ticksPaused === 0;
+  }
+
+  /** @param undone called when nothing was done because the disk is full; the work must be repeated */
+  #work(work: Promise<void>, undone: () => void = () => undefined): void {
+    this.#busy = true;
+    void work.then(
+      () => (this.#busy = false),
+      (error: unknown) => {
+        this.#busy = false;
+        // A neighbouring table that had to be read is damaged as well. Nothing has changed; it was reported and is
+        // repaired next.
+        if (error instanceof CorruptionError || error instanceof ClosedError) return;
+        if (isDiskFull(error)) {
+          this.#ticksPaused = REPAIR_RETRY_TICKS;
+          undone();
+          return;
+        }
+        this.#context.life.fail(asError(error));
+      },
+    );
+  }
+}
+
+function touchesAny(replica: Replica, spans: readonly KeyInterval[]): boolean {
+  return spansOf(replica.descriptor).some((keys) => spans.some((span) => touches(keys, span)));
+}

@@ -1,0 +1,75 @@
+import type { TreeEvent } from '@holdfast/lsm';
+import { SHORT_LOG_LIMITS } from '../../base/settings.ts';
+import type { DiskRoom } from './disk-room.ts';
+import type { Rest } from './rest.ts';
+import type { NodeContext } from '../../base/node-context.ts';
+import type { Service } from '../../base/service.ts';
+import { appliedMarkOf, decodeAppliedMark } from '../../range/state/applied-mark.ts';
+import type { Ranges } from '../../range/ranges.ts';
+import type { Replica } from '../../range/replica.ts';
+import type { Rounds } from '../../range/rounds.ts';
+import type { NodeLog } from '../../log/node-log.ts';
+
+/** Ticks between two compactions of the logs. */
+const LOOK_TICKS = 4;
+
+/**
+ * Drops log entries that are in SSTables, and segments that no range needs. A range with few writes could keep its
+ * entries for ever, and with them a segment and all later ones. Above `logDiskBytesKeep`, such a range therefore drops
+ * them.
+ */
+export class LogCompaction implements Service {
+  readonly #context: Pick<NodeContext, 'tree' | 'settings'>;
+  readonly #log: NodeLog;
+  readonly #ranges: Pick<Ranges, 'values'>;
+  readonly #rounds: Rounds;
+  readonly #room: Pick<DiskRoom, 'isShort'>;
+  readonly #rest: Pick<Rest, 'isResting'>;
+  #ticks = 0;
+
+  constructor(
+    context: Pick<NodeContext, 'tree' | 'settings'>,
+    log: NodeLog,
+    ranges: Pick<Ranges, 'values' | 'rounds'>,
+    room: Pick<DiskRoom, 'isShort'>,
+    rest: Pick<Rest, 'isResting'>,
+  ) {
+    this.#context = context;
+    this.#log = log;
+    this.#ranges = ranges;
+    this.#rounds = ranges.rounds();
+    this.#room = room;
+    this.#rest = rest;
+  }
+
+  tick(): void {
+    const log = this.#log;
+    if (log.isShort) log.makeRoom();
+    if (++this.#ticks % LOOK_TICKS === 0) this.#compact(this.#rounds.next());
+  }
+
+  treeEvent({ type }: TreeEvent): void {
+    if (type === 'flush-end') this.#compact(this.#ranges.values());
+  }
+
+  #compact(replicas: Iterable<Replica>): void {
+    const log = this.#log;
+    const { tree, settings } = this.#context;
+    const { isResting } = this.#rest;
+    const limits = this.#room.isShort || isResting ? { ...settings, ...SHORT_LOG_LIMITS } : settings;
+    const isLarge = log.uncompressedBytes > limits.logDiskBytesKeep;
+    const pinned = new Map(isLarge ? log.pinning() : []);
+    const isFull = log.uncompressedBytes > limits.logDiskBytesMax;
+    for (const replica of replicas) {
+      if (replica.log.firstIndex() > replica.log.lastIndex()) continue;
+      const durable = tree.durableMark(appliedMarkOf(replica.id));
+      if (durable === undefined) continue;
+      const before = replica.log.firstIndex();
+      replica.compactLog(decodeAppliedMark(durable).index, limits, pinned.get(replica.id) ?? 0, isFull);
+      const base = replica.log.firstIndex() - 1;
+      if (base + 1 > before) log.compacted(replica.id, base, replica.log.term(base) ?? 0);
+    }
+    log.dropSegments();
+    if (isResting) log.releaseSpares();
+  }
+}

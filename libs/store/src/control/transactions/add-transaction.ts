@@ -1,0 +1,37 @@
+import { viewOf } from '@holdfast/io';
+import { isStepKind, OpKind, type Transaction, type TransactionStep } from '@holdfast/wire';
+import type { CommandBuilder } from '../../log/commands/command-builder.ts';
+import { conditionInLog, stepInLog } from '../../log/commands/protocol-numbers.ts';
+import { encodeStoredValue } from '../../base/stored-value.ts';
+
+/** Adds a transaction and its steps to a command. @param expiryOf the time of expiry for a time to live */
+export function addTransaction(
+  command: CommandBuilder,
+  { checks, success, failure }: Transaction,
+  expiryOf: (ttlMs: number) => number,
+): void {
+  command.transaction(checks.length, success.length, failure.length);
+  for (const { keyspace, key, condition, revision, value } of checks) {
+    command.check(keyspace, key, conditionInLog(condition), revision, value);
+  }
+  for (const step of success) addStep(command, step, expiryOf);
+  for (const step of failure) addStep(command, step, expiryOf);
+}
+
+function addStep(
+  command: CommandBuilder,
+  { kind, keyspace, key, value, contentType, ttlMs }: TransactionStep,
+  expiryOf: (ttlMs: number) => number,
+): void {
+  if (kind === OpKind.put) {
+    command.put(keyspace, key, contentType, value, expiryOf(ttlMs));
+  } else if (isStepKind(kind)) {
+    command.write(stepInLog(kind), keyspace, key, encodeStoredValue(contentType, value, expiryOf(ttlMs)));
+  } else if (kind === OpKind.increment) {
+    command.increment(keyspace, key, Number(viewOf(value).getBigInt64(0, true)), expiryOf(ttlMs));
+  } else if (kind === OpKind.delete) {
+    command.delete(keyspace, key);
+  } else {
+    command.get(keyspace, key);
+  }
+}

@@ -1,0 +1,325 @@
+import { briefBytes, concatBytes, EMPTY_BYTES, keyText } from '@holdfast/io';
+import {
+  readTransaction,
+  stepsOf,
+  type Transaction,
+  type TransactionMessage,
+  TransactionMessageKind,
+} from '@holdfast/wire';
+import { MutationKind, Resolution } from '../../log/commands/command.ts';
+import { type MutationOutcome, VERDICT_CODE } from '../../range/state/writes/outcome.ts';
+import { TRANSACTION_INDEX_STEPS_MAX } from '../../range/index-costs.ts';
+import type { DiskRoom } from '../space/disk-room.ts';
+import type { NodeContext } from '../../base/node-context.ts';
+import { type WriteWaiter, WRITE_FAILURE } from '../../range/proposals.ts';
+import type { Ranges } from '../../range/ranges.ts';
+import type { Replica } from '../../range/replica.ts';
+import { addTransaction } from './add-transaction.ts';
+import { commandVersionFor } from './transaction-of.ts';
+import { wallMsOfRevision } from '../../base/revision.ts';
+import { keyspaceOf } from '../../base/tree-keys.ts';
+import {
+  decodeWantedClaims,
+  encodeOwnedClaims,
+  encodeWantedClaims,
+  type WantedClaim,
+} from '../unique/claim-messages.ts';
+import type { PlannedWrite } from '../../range/state/writes/planned-write.ts';
+import { lookUpClaims, transactionOf } from '../unique/claimed-values.ts';
+import { hasIntervals, opsOf, partition, usedKeysOf } from './partition.ts';
+import { type RangeAnswer, type RangeCalls, type RangeRequest, refusal, type Reply } from './range-calls.ts';
+import type { RangeLocator } from './range-locator.ts';
+import type { PreparedPart } from '../../range/state/transactions/records.ts';
+import { decodeVote } from '../../range/state/transactions/votes.ts';
+
+/** Age of a lock after which its range asks for the decision, and the interval of further questions. Milliseconds. */
+const INQUIRE_MS = 300;
+
+/**
+ * A resolved part without a waiting request joins the next entry of its range. Without one, it gets its own after this many
+ * milliseconds: the next transaction would otherwise wait for the sync of that entry.
+ */
+const RESOLVE_MS = 10;
+
+type ParticipantContext = Pick<NodeContext, 'clock' | 'time' | 'tree' | 'hybridClock' | 'settings'>;
+
+interface Watched {
+  /** When this node has first seen the lock, monotonic milliseconds. */
+  readonly sinceMs: number;
+  askedMs: number;
+}
+
+/** The part of this node's ranges in transactions that other ranges decide. */
+export class Participant {
+  readonly #context: ParticipantContext;
+  readonly #ranges: Pick<Ranges, 'due' | 'wake' | 'readsCommands'>;
+  readonly #room: Pick<DiskRoom, 'hasRoomFor'>;
+  readonly #locator: RangeLocator;
+  readonly #calls: () => RangeCalls;
+  /** Requests that wait for a lock, by range and transaction: it can have locked its keys in another range of this node. */
+  readonly #waiting = new Set<string>();
+  readonly #watched = new WeakMap<PreparedPart, Watched>();
+
+  constructor(
+    context: ParticipantContext,
+    ranges: Pick<Ranges, 'due' | 'wake' | 'readsCommands'>,
+    room: Pick<DiskRoom, 'hasRoomFor'>,
+    locator: RangeLocator,
+    calls: () => RangeCalls,
+  ) {
+    this.#context = context;
+    this.#ranges = ranges;
+    this.#room = room;
+    this.#locator = locator;
+    this.#calls = calls;
+  }
+
+  /**
+   * Age of the oldest lock in ranges that this node leads, in milliseconds; 0: there is none. Counts from the entry that has
+   * locked the keys, whichever leader wrote it; or, if revisions are ahead of time, from when this node has seen the lock.
+   */
+  oldestLockMs(): number {
+    const { clock, time } = this.#context;
+    const [monotonicMs, nowMs] = [clock.monotonicMs(), time.nowMs()];
+    let oldestMs = 0;
+    for (const replica of this.#ranges.due) {
+      if (!replica.isLeader) continue;
+      for (const part of replica.locks.held.values()) {
+        const seenMs = monotonicMs - (this.#watched.get(part)?.sinceMs ?? monotonicMs);
+        oldestMs = Math.max(oldestMs, seenMs, nowMs - wallMsOfRevision(part.offer));
+      }
+    }
+    return oldestMs;
+  }
+
+  /** Asks for the outcome of transactions whose locks are old: the message with it, or its sender, may be lost. */
+  tick(): void {
+    const nowMs = this.#context.clock.monotonicMs();
+    for (const replica of this.#ranges.due) {
+      if (!replica.isLeader || replica.locks.held.size === 0) continue;
+      for (const part of replica.locks.held.values()) this.#look(replica, part, nowMs);
+    }
+  }
+
+  #look(replica: Replica, part: PreparedPart, nowMs: number): void {
+    let watched = this.#watched.get(part);
+    if (watched === undefined) this.#watched.set(part, (watched = { sinceMs: nowMs, askedMs: nowMs }));
+    if (nowMs - watched.askedMs < INQUIRE_MS) return;
+    watched.askedMs = nowMs;
+    if (this.#context.settings.canary === 'lock-dropped') {
+      this.#end(replica, part.id, Resolution.dropped, 0, () => undefined);
+      return;
+    }
+    const question: RangeRequest = {
+      kind: TransactionMessageKind.inquire,
+      key: part.anchor,
+      lastKey: part.anchor,
+      transaction: part.id,
+      anchor: EMPTY_BYTES,
+      revision: 0,
+      resolution: 0,
+      refusal: undefined,
+      deadlineMs: INQUIRE_MS,
+      waits: false,
+      content: EMPTY_BYTES,
+    };
+    this.#calls().call(question, ({ refusal: unknown, resolution, revision }) => {
+      if (unknown !== undefined || !replica.isLeader) return;
+      this.#end(replica, part.id, resolution as Resolution, revision, () => undefined);
+    });
+  }
+
+  /** Locks a part, after other transactions if the request waits for them. */
+  prepare(request: RangeRequest, reply: Reply): void {
+    const endsAtMs = this.#context.clock.monotonicMs() + request.deadlineMs;
+    const content = briefBytes(request.content.length);
+    content.set(request.content);
+    this.#prepare({ ...request, content }, endsAtMs, reply);
+  }
+
+  /** Locks values of unique indexes in the same way, if no other row has them. */
+  claim(request: RangeRequest, reply: Reply): void {
+    const endsAtMs = this.#context.clock.monotonicMs() + request.deadlineMs;
+    this.#claim({ ...request, content: request.content.slice() }, endsAtMs, reply);
+  }
+
+  #claim(request: RangeRequest, endsAtMs: number, reply: Reply): void {
+    const wanted = decodeWantedClaims(request.content);
+    const isClosed = ({ key }: WantedClaim): boolean =>
+      this.#locator.locate(key)?.replica?.descriptor.closed.has(keyspaceOf(key)) === true;
+    const closed = wanted.filter(isClosed);
+    if (closed.length > 0)
+      return reply({ ...refusal('HF_KEYSPACE_NOT_FOUND'), content: encodeWantedClaims(closed) });
+    lookUpClaims(this.#context.tree, wanted).then(
+      ({ revisions, owned }) => {
+        if (owned.length > 0)
+          return reply({ ...refusal('HF_NOT_UNIQUE'), content: encodeOwnedClaims(owned) });
+        this.#lock(request, transactionOf(wanted, revisions), endsAtMs, (answer) => {
+          const hasChanged =
+            answer.refusal === undefined && decodeVote(answer.content).failedCheck !== undefined;
+          if (!hasChanged) return reply(answer);
+          this.resolve({ ...request, resolution: Resolution.dropped }, () => reply(refusal('HF_CONFLICT')));
+        });
+      },
+      () => reply(refusal('HF_UNAVAILABLE')),
+    );
+  }
+
+  #prepare(request: RangeRequest, endsAtMs: number, reply: Reply): void {
+    this.#lock(request, readTransaction(request.content), endsAtMs, reply);
+  }
+
+  /** @param isAdmitted the range has room for the index work of the part */
+  #lock(
+    request: RangeRequest,
+    transaction: Transaction,
+    endsAtMs: number,
+    reply: Reply,
+    isAdmitted = false,
+  ): void {
+    const again = (): void => {
+      if (request.kind === TransactionMessageKind.claim) this.#claim(request, endsAtMs, reply);
+      else this.#prepare(request, endsAtMs, reply);
+    };
+    const replica = this.#locator.locate(request.key)?.replica;
+    if (replica?.isLeader !== true) return reply(refusal('HF_NOT_LEADER'));
+    if (!this.#room.hasRoomFor(replica, false)) return reply(refusal('HF_DISK_FULL'));
+    if (this.#context.tree.writable() !== undefined) return reply(refusal('HF_OVERLOADED'));
+    const version = commandVersionFor(transaction);
+    if (!this.#ranges.readsCommands(replica, version < 3 ? 3 : version))
+      return reply(refusal('HF_UNSUPPORTED'));
+    const { unique } = replica;
+    if (unique !== undefined && stepsOf(transaction).some((step) => unique.forbids(step)))
+      return reply(refusal('HF_UNSUPPORTED'));
+    const parts = partition(transaction, (key) => this.#locator.locate(key)?.id);
+    if (parts?.length !== 1 || parts[0].range !== replica.id) return reply(refusal('HF_WRONG_RANGE'));
+    // The range was divided after its rows were read.
+    if (!hasIntervals(replica.descriptor, parts[0].intervals))
+      return reply(refusal('HF_PRECONDITION_FAILED'));
+    const id = request.transaction.slice();
+    const used = usedKeysOf(parts[0]);
+    const { reads, intervals, writes } = used;
+    const { locks } = replica;
+    const blocker = locks.blockerOf(used);
+    if (blocker !== undefined) {
+      if (!request.waits) return reply(refusal('HF_CONFLICT'));
+      const name = nameOf(replica, id);
+      this.#waiting.add(name);
+      locks.wait(blocker, () => {
+        // Otherwise the transaction has ended meanwhile.
+        if (!this.#waiting.delete(name)) return;
+        if (this.#context.clock.monotonicMs() >= endsAtMs) reply(refusal('HF_TIMEOUT'));
+        else again();
+      });
+      return;
+    }
+    const indexed = isAdmitted ? undefined : writes.find((key) => replica.admission.costs.concerns(key));
+    if (indexed !== undefined) {
+      replica.admission.add(tenantOfPart(indexed), {
+        estimate: (costs) =>
+          this.#context.clock.monotonicMs() < endsAtMs ? costs.ofTransaction(transaction) : 0,
+        start: (steps) => {
+          this.#ranges.wake(replica);
+          // The coordinator knows only the indexes of its own range.
+          if (steps > TRANSACTION_INDEX_STEPS_MAX) reply(refusal('HF_BATCH_TOO_LARGE'));
+          else if (this.#context.clock.monotonicMs() >= endsAtMs) reply(refusal('HF_OVERLOADED'));
+          else this.#lock(request, transaction, endsAtMs, reply, true);
+        },
+      });
+      return;
+    }
+    locks.proposed.add({ id, offer: Number.POSITIVE_INFINITY, reads, intervals, writes });
+    const proposed = new PartWaiter((answer) => {
+      locks.proposed.delete(id);
+      if (answer.refusal !== undefined) locks.ended(id);
+      if (answer.refusal === 'HF_CONFLICT' && request.waits) again();
+      // The revision of the transaction will also be above that of every read that has fenced this range meanwhile.
+      else reply({ ...answer, revision: this.#context.hybridClock.read() });
+    });
+    const command = replica.mutation(proposed, 0, 1 + opsOf(transaction), intervals.length > 0);
+    command.note(MutationKind.prepare, concatBytes([id, request.anchor]));
+    const { time } = this.#context;
+    addTransaction(command, transaction, (ttlMs) => time.expiryOf(ttlMs));
+    this.#ranges.wake(replica);
+  }
+
+  /** Ends the locks of a transaction in the range that has these keys. */
+  resolve({ key, lastKey, transaction, revision, resolution }: TransactionMessage, reply: Reply): void {
+    const replica = this.#locator.locate(key)?.replica;
+    if (replica?.isLeader !== true) return reply(refusal('HF_NOT_LEADER'));
+    if (this.#waiting.size > 0 && this.#waiting.delete(nameOf(replica, transaction))) return reply(DONE);
+    const id = transaction.slice();
+    const last = lastKey.slice();
+    const { locks } = replica;
+    const propose = (): void =>
+      this.#end(replica, id, resolution as Resolution, revision, (answer) => {
+        // After a split, another range has locks of the transaction, too.
+        const isWhole = this.#locator.locate(last)?.replica === replica;
+        reply(answer.refusal === undefined && !isWhole ? refusal('HF_WRONG_RANGE') : answer);
+      });
+    locks.withNext(propose, this.#context.clock, RESOLVE_MS);
+    if (locks.isAwaited(id)) locks.join();
+  }
+
+  /**
+   * Always an entry of the log, even when no lock is known: after a change of leader, the one that makes it may not be
+   * applied yet.
+   */
+  #end(replica: Replica, id: Uint8Array, resolution: Resolution, revision: number, reply: Reply): void {
+    const propose = (): void => {
+      // All later writes of the range are above the revision of the transaction.
+      this.#context.hybridClock.observe(revision);
+      const command = replica.mutation(new PartWaiter(reply), 0);
+      command.note(MutationKind.resolve, concatBytes([id, Uint8Array.of(resolution)]), revision);
+      this.#ranges.wake(replica);
+    };
+    const writes = (): readonly PlannedWrite[] => {
+      const part = resolution === Resolution.dropped ? undefined : replica.transactions.partOf(id);
+      return part?.[resolution === Resolution.success ? 'success' : 'failure'] ?? [];
+    };
+    const indexed = writes().find(({ key }) => replica.admission.costs.concerns(key));
+    if (indexed === undefined) return propose();
+    // The entries are written now. Parts that were prepared one after the other can all be decided at the same time.
+    replica.admission.add(tenantOfPart(indexed.key), {
+      estimate: (costs) => costs.ofPlanned(writes()),
+      start: () => {
+        this.#ranges.wake(replica);
+        if (replica.isLeader) propose();
+        else reply(refusal('HF_NOT_LEADER'));
+      },
+    });
+  }
+}
+
+/** Messages between ranges name no tenant, so the parts of each keyspace share a queue. @param row tree key */
+function tenantOfPart(row: Uint8Array): string {
+  return `parts of ${keyspaceOf(row)}`;
+}
+
+function nameOf({ id }: Replica, transaction: Uint8Array): string {
+  return `${id}/${keyText(transaction)}`;
+}
+
+const DONE: RangeAnswer = { refusal: undefined, revision: 0, resolution: 0, content: EMPTY_BYTES };
+
+/** Turns the outcome of an op into an answer. */
+class PartWaiter implements WriteWaiter {
+  readonly #reply: Reply;
+
+  constructor(reply: Reply) {
+    this.#reply = reply;
+  }
+
+  applied(): void {
+    this.#reply(DONE);
+  }
+
+  settled(_op: number, { verdict, revision, payload }: MutationOutcome): void {
+    if (verdict === 'applied') this.#reply({ refusal: undefined, revision, resolution: 0, content: payload });
+    else this.#reply(refusal(VERDICT_CODE[verdict]));
+  }
+
+  failed(_op: number, failure: Parameters<WriteWaiter['failed']>[1]): void {
+    this.#reply(refusal(WRITE_FAILURE[failure]));
+  }
+}

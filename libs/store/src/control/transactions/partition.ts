@@ -1,0 +1,138 @@
+import {
+  BytesMap,
+  compareBytes,
+  concatBytes,
+  EMPTY_BYTES,
+  type KeyInterval,
+  type RangeId,
+} from '@holdfast/io';
+import { type CheckStep, Condition, OpKind, readSeenRows, type Transaction } from '@holdfast/wire';
+import type { RangeDescriptor } from '../../range/state/descriptor.ts';
+import { dataKey } from '../../base/tree-keys.ts';
+import type { UsedKeys } from '../../range/state/transactions/lock-table.ts';
+import type { OtherKey } from '../../range/state/transactions/votes.ts';
+
+/** The checks and steps of a transaction in one range. */
+export interface TransactionPart {
+  readonly range: RangeId;
+  readonly transaction: Transaction;
+  /** For each check, and each step of both lists: its place in the whole transaction. */
+  readonly places: Readonly<Record<keyof Transaction, readonly number[]>>;
+  /** Tree keys, each once, in their order. */
+  readonly keys: readonly OtherKey[];
+  /** Whose rows are compared. They begin in the range, and may end behind it. */
+  readonly intervals: readonly KeyInterval[];
+}
+
+/**
+ * Divides a transaction by range. The parts are in the order of their keys, so that transactions which lock one part
+ * after the other can't wait for each other in a circle.
+ *
+ * @returns undefined when the range of a key is not known
+ */
+export function partition(
+  transaction: Transaction,
+  rangeOf: (treeKey: Uint8Array) => RangeId | undefined,
+): readonly TransactionPart[] | undefined {
+  const parts = new Map<RangeId, Draft>();
+  for (const list of LISTS) {
+    const steps = transaction[list];
+    for (let place = 0; place < steps.length; place++) {
+      const step = steps[place];
+      const key = dataKey(step.keyspace, step.key);
+      const range = rangeOf(key);
+      if (range === undefined) return undefined;
+      let part = parts.get(range);
+      if (part === undefined) parts.set(range, (part = new Draft(range)));
+      part.add(list, place, step, key);
+    }
+  }
+  const finished: TransactionPart[] = [];
+  for (const part of parts.values()) finished.push(part.finish());
+  return finished.length === 1
+    ? finished
+    : finished.sort((a, b) => compareBytes(a.keys[0].key, b.keys[0].key));
+}
+
+const LISTS = ['checks', 'success', 'failure'] as const;
+
+type AnyStep = Transaction[keyof Transaction][number];
+
+class Draft {
+  readonly #range: RangeId;
+  readonly #steps: Record<keyof Transaction, AnyStep[]> = { checks: [], success: [], failure: [] };
+  readonly #places: Record<keyof Transaction, number[]> = { checks: [], success: [], failure: [] };
+  readonly #keys = new BytesMap<OtherKey>();
+  readonly #intervals: KeyInterval[] = [];
+
+  constructor(range: RangeId) {
+    this.#range = range;
+  }
+
+  add(list: keyof Transaction, place: number, step: AnyStep, key: Uint8Array): void {
+    this.#steps[list].push(step);
+    this.#places[list].push(place);
+    const interval = 'condition' in step ? comparedInterval(step) : undefined;
+    if (interval !== undefined) this.#intervals.push(interval);
+    const known = this.#keys.get(key);
+    const writes = 'kind' in step && step.kind !== OpKind.get;
+    this.#keys.set(key, {
+      key,
+      inSuccess: known?.inSuccess === true || (writes && list === 'success'),
+      inFailure: known?.inFailure === true || (writes && list === 'failure'),
+    });
+  }
+
+  finish(): TransactionPart {
+    const keys = this.#keys.values();
+    if (keys.length > 1) keys.sort((a, b) => compareBytes(a.key, b.key));
+    return {
+      range: this.#range,
+      transaction: this.#steps as Transaction,
+      places: this.#places,
+      keys,
+      intervals: this.#intervals,
+    };
+  }
+}
+
+/** What a part locks. */
+export function usedKeysOf({ keys, intervals }: Pick<TransactionPart, 'keys' | 'intervals'>): UsedKeys {
+  const reads: Uint8Array[] = [];
+  const writes: Uint8Array[] = [];
+  for (const { key, inSuccess, inFailure } of keys) (inSuccess || inFailure ? writes : reads).push(key);
+  return { reads, intervals, writes };
+}
+
+/** The keys and intervals that are read, each as an interval. */
+export function spansOf({ reads, intervals }: UsedKeys): readonly KeyInterval[] {
+  return [...intervals, ...reads.map((key) => ({ start: key, end: concatBytes([key, Uint8Array.of(0)]) }))];
+}
+
+/** The interval whose rows a check compares; undefined for a check of one key. */
+export function comparedInterval({ condition, keyspace, key, value }: CheckStep): KeyInterval | undefined {
+  if (condition !== Condition.sameRows) return undefined;
+  const { endKey } = readSeenRows(value);
+  const end = endKey.length === 0 ? dataKey(keyspace + 1, EMPTY_BYTES) : dataKey(keyspace, endKey);
+  return { start: dataKey(keyspace, key), end };
+}
+
+/** Whether the range has all of these intervals. */
+export function hasIntervals(
+  { end }: Pick<RangeDescriptor, 'end'>,
+  intervals: readonly KeyInterval[],
+): boolean {
+  return intervals.every((interval) => compareBytes(interval.end, end) <= 0);
+}
+
+/** The part without its checks of intervals, which can be in several ranges by now. */
+export function withoutIntervals(part: TransactionPart): TransactionPart {
+  if (part.intervals.length === 0) return part;
+  const checks = part.transaction.checks.filter(({ condition }) => condition !== Condition.sameRows);
+  return { ...part, transaction: { ...part.transaction, checks }, intervals: [] };
+}
+
+/** The number of ops that the steps of a transaction take in a command, with their head. */
+export function opsOf({ checks, success, failure }: Transaction): number {
+  return 1 + checks.length + success.length + failure.length;
+}

@@ -1,0 +1,512 @@
+import { assert, EMPTY_BYTES, equalBytes, randomInteger } from '@holdfast/io';
+import { encodeTransaction, type ErrorCode, type Transaction, TransactionMessageKind } from '@holdfast/wire';
+import type { CommandBuilder } from '../../log/commands/command-builder.ts';
+import { MutationKind } from '../../log/commands/command.ts';
+import { outcomeOfRead } from '../../range/state/writes/decide-transaction.ts';
+import { APPLIED, type MutationOutcome } from '../../range/state/writes/outcome.ts';
+import type { NodeContext } from '../../base/node-context.ts';
+import type { WriteFailure, WriteWaiter } from '../../range/proposals.ts';
+import type { Ranges } from '../../range/ranges.ts';
+import type { Replica } from '../../range/replica.ts';
+import { addTransaction } from './add-transaction.ts';
+import { keyspaceOf } from '../../base/tree-keys.ts';
+import { type Claim, type GrantedClaims, NO_CLAIMS } from '../../range/state/unique/claim.ts';
+import { ClaimLocks, type UniqueConflict } from '../unique/claim-locks.ts';
+import { foreseeClaims, type ForeseenClaims, isUnchangedSince } from '../unique/foresee-claims.ts';
+import { Coordination, type Errand } from './coordination.ts';
+import {
+  hasIntervals,
+  opsOf,
+  partition,
+  type TransactionPart,
+  usedKeysOf,
+  withoutIntervals,
+} from './partition.ts';
+import type { RangeAnswer, RangeCalls } from './range-calls.ts';
+import type { RangeLocator } from './range-locator.ts';
+import { isReadOnly, readSnapshot } from './read-only.ts';
+import type { DecidedTransaction } from '../../range/state/transactions/records.ts';
+import { resolveMessage } from './resolve-message.ts';
+import { tally } from './tally.ts';
+import {
+  decodeVote,
+  encodeVotes,
+  type OtherKey,
+  type Vote,
+  type VotedSteps,
+  type Votes,
+} from '../../range/state/transactions/votes.ts';
+
+/** Delay before another attempt after a range could not be reached, in milliseconds. */
+const RETRY_MS = 30;
+/** Fraction of its deadline in which a transaction must be decided, so that the client gets a definite answer. */
+const DECIDE_WITHIN = 0.9;
+/** Longest time for which an attempt keeps locks while another range does not answer, in milliseconds. */
+const HOLD_MS_MAX = 2000;
+/** Longest wait of a read-only transaction for a range, in milliseconds, before it looks for its leader again. */
+const READ_MS_MAX = 1000;
+/** Most revisions of a read-only transaction that writes may overtake. It then takes locks, so that it ends in any case. */
+const OVERTAKEN_MAX = 16;
+/** A client's write that involves several ranges, or rows of unique indexes. */
+export interface AskedTransaction {
+  /** Leads the range with the greatest key. */
+  readonly replica: Replica;
+  readonly transaction: Transaction;
+  /** The write of one key, which is also the only step of `transaction`: adds its op to a command. */
+  readonly single?: ((command: CommandBuilder) => void) | undefined;
+  /** Claims that rows get without being written. The transaction checks their revisions. */
+  readonly claims?: readonly Claim[] | undefined;
+  /** From now, in milliseconds. */
+  readonly deadlineMs: number;
+  /** It has an idempotency key, so an earlier attempt may have been applied. */
+  readonly isNamed: boolean;
+  /** The command for its part in this range: with the idempotency key, if any. */
+  command(waiter: WriteWaiter, ops: number, isAlone: boolean): CommandBuilder;
+  /** The client still waits. */
+  wants(): boolean;
+  /** Exactly one of these is called. */
+  settled(outcome: MutationOutcome): void;
+  failed(failure: WriteFailure, leader: Parameters<WriteWaiter['failed']>[2]): void;
+  refused(code: ErrorCode, conflicts?: readonly UniqueConflict[]): void;
+}
+
+export type CoordinatorContext = Pick<
+  NodeContext,
+  'clock' | 'time' | 'hybridClock' | 'settings' | 'tree' | 'random'
+>;
+
+/** What a running transaction needs of its node. */
+export interface Surroundings {
+  readonly context: CoordinatorContext;
+  readonly ranges: Pick<Ranges, 'wake' | 'readsCommands'>;
+  readonly locator: RangeLocator;
+  readonly calls: () => RangeCalls;
+  nextId(replica: Replica): Uint8Array;
+  /** An attempt begins, or has an outcome. */
+  running(id: Uint8Array, isRunning: boolean): void;
+  /** The transaction is decided: the other ranges have to carry it out. */
+  carryOut(replica: Replica, decided: DecidedTransaction): void;
+}
+
+/** For the canary `part-not-prepared`: a possible vote of a range that has not responded. */
+function unseenVote({ transaction: { success, failure } }: TransactionPart): Vote {
+  const result = { revision: 0, found: false, value: EMPTY_BYTES, contentType: EMPTY_BYTES, expiresAtMs: 0 };
+  const steps = ({ length }: { readonly length: number }): VotedSteps => ({
+    problem: undefined,
+    results: Array.from({ length }, () => result),
+  });
+  return { failedCheck: undefined, success: steps(success), failure: steps(failure) };
+}
+
+/** Refusals after which another attempt can succeed. */
+const PASSING: ReadonlySet<ErrorCode> = new Set([
+  'HF_CONFLICT',
+  'HF_NOT_LEADER',
+  'HF_WRONG_RANGE',
+  'HF_CONNECTION_LOST',
+  'HF_UNAVAILABLE',
+  'HF_OVERLOADED',
+  'HF_TIMEOUT',
+  'HF_CANCELLED',
+]);
+
+/** Refusals after which the keys can be locked all the same. */
+const UNCERTAIN: ReadonlySet<ErrorCode> = new Set(['HF_CONNECTION_LOST', 'HF_UNAVAILABLE', 'HF_TIMEOUT']);
+
+/** One transaction, from the request to its outcome. It can take several attempts. */
+export class RunningTransaction {
+  readonly #asked: AskedTransaction;
+  readonly #node: Surroundings;
+  readonly #endsAtMs: number;
+  #ended: () => void = () => undefined;
+  readonly #coordination = new Coordination();
+  /** Of the current attempt. */
+  #id: Uint8Array = EMPTY_BYTES;
+  #term = 0;
+  #own: TransactionPart | undefined;
+  #others: readonly TransactionPart[] = [];
+  #votes: (Vote | undefined)[] = [];
+  /** Parts that were asked to lock their keys. */
+  #asking: number[] = [];
+  /** Locks of values of unique indexes. Undefined: not asked for yet. */
+  #claims: ClaimLocks | undefined;
+  /** The transaction has the claims of all its rows. */
+  #isClaimed = false;
+  #granted: GrantedClaims | undefined;
+  #conflicts: readonly UniqueConflict[] | undefined;
+  /** A read-only transaction has read all its parts at this revision. */
+  #readAt: number | undefined;
+  /** How many revisions of a read-only transaction were overtaken. */
+  #overtaken = 0;
+  /** The decision is in the log. */
+  #isDeciding = false;
+  #trouble: ErrorCode = 'HF_UNAVAILABLE';
+  /** When the next attempt begins, monotonic milliseconds; infinite: one is running. */
+  #retryAtMs = Number.POSITIVE_INFINITY;
+  /** When the first range has locked its keys, monotonic milliseconds; infinite: none has. */
+  #holdsSinceMs = Number.POSITIVE_INFINITY;
+  #isOver = false;
+
+  constructor(asked: AskedTransaction, node: Surroundings) {
+    this.#asked = asked;
+    this.#node = node;
+    this.#endsAtMs = node.context.clock.monotonicMs() + asked.deadlineMs * DECIDE_WITHIN;
+  }
+
+  /** @param ended called when it has its outcome */
+  begin(ended: () => void): void {
+    this.#ended = ended;
+    this.#attempt();
+  }
+
+  tick(nowMs: number): void {
+    if (this.#isOver || this.#isDeciding) return;
+    if (!this.#asked.replica.isLeader) this.#fail('not-leader');
+    else if (nowMs >= this.#endsAtMs || !this.#asked.wants()) this.#giveUp(this.#trouble);
+    else if (nowMs >= this.#retryAtMs) this.#attempt();
+    else if (nowMs - this.#holdsSinceMs > HOLD_MS_MAX) this.#again(RETRY_MS);
+  }
+
+  #attempt(): void {
+    const { replica, transaction } = this.#asked;
+    const { locator } = this.#node;
+    this.#retryAtMs = Number.POSITIVE_INFINITY;
+    if (!replica.isLeader) return this.#fail('not-leader');
+    const parts = partition(transaction, (key) => locator.locate(key)?.id);
+    const own = parts?.at(-1);
+    // The client has an old map, or this node has.
+    if (parts === undefined || own?.range !== replica.id) return this.#refuse('HF_WRONG_RANGE');
+    this.#own = own;
+    if (!hasIntervals(replica.descriptor, own.intervals)) return this.#giveUp('HF_PRECONDITION_FAILED');
+    this.#others = parts.slice(0, -1);
+    this.#id = this.#node.nextId(replica);
+    this.#term = replica.raft.term;
+    this.#votes = this.#others.map(() => undefined);
+    this.#asking = [];
+    this.#claims = undefined;
+    this.#granted = undefined;
+    this.#isClaimed = false;
+    this.#holdsSinceMs = Number.POSITIVE_INFINITY;
+    this.#readAt = undefined;
+    const takesNoLocks = parts.length > 1 && this.#overtaken < OVERTAKEN_MAX && isReadOnly(transaction);
+    if (takesNoLocks && this.#node.ranges.readsCommands(replica, 4)) {
+      const id = this.#id;
+      this.#read(id, parts).catch(() => this.#attemptFailed(id, 'HF_INTERNAL'));
+      return;
+    }
+    this.#node.running(this.#id, true);
+    this.#perform(this.#coordination.begin(this.#others.length));
+  }
+
+  /** Reads all parts at one revision. Only an idempotency key needs a log entry, which records the result. */
+  async #read(id: Uint8Array, parts: readonly TransactionPart[]): Promise<void> {
+    const { context, locator, calls } = this.#node;
+    const leftMs = Math.ceil(this.#endsAtMs - context.clock.monotonicMs());
+    const host = { hybridClock: context.hybridClock, locator, calls: calls() };
+    // The reason, if the deadline passes before all ranges have answered.
+    this.#trouble = 'HF_TIMEOUT';
+    const snapshot = await readSnapshot(host, parts, Math.max(1, Math.min(READ_MS_MAX, leftMs)));
+    if (this.#isOver || id !== this.#id) return;
+    if (snapshot === 'HF_CONFLICT') {
+      this.#overtaken++;
+      return this.#again(0);
+    }
+    if (typeof snapshot === 'string') return this.#attemptFailed(id, snapshot);
+    if (this.#asked.isNamed) {
+      this.#others = parts;
+      this.#votes = [...snapshot.votes];
+      this.#readAt = snapshot.revision;
+      return this.#decide(id);
+    }
+    const outcome = outcomeOfRead(tally(parts, snapshot.votes), snapshot.revision);
+    this.#end();
+    this.#asked.settled(outcome);
+  }
+
+  #perform(errands: readonly Errand[]): void {
+    const id = this.#id;
+    for (const errand of errands) {
+      // A range on this node can refuse at once, which ends the attempt.
+      if (id !== this.#id) return;
+      if (errand.kind === 'decide') this.#decide(this.#id);
+      else this.#prepare(errand.part, errand.waits);
+    }
+  }
+
+  #prepare(part: number, waits: boolean): void {
+    const id = this.#id;
+    const { transaction, keys } = this.#others[part];
+    const [anchor] = this.#own?.keys ?? [];
+    assert(anchor !== undefined, 'a transaction has a part in the range that decides');
+    this.#asking.push(part);
+    this.#node.calls().call(
+      {
+        kind: TransactionMessageKind.prepare,
+        key: keys[0].key,
+        lastKey: keys[keys.length - 1].key,
+        transaction: id,
+        anchor: anchor.key,
+        revision: 0,
+        resolution: 0,
+        refusal: undefined,
+        deadlineMs: Math.max(1, Math.ceil(this.#endsAtMs - this.#node.context.clock.monotonicMs())),
+        waits,
+        content: encodeTransaction(transaction),
+      },
+      (answer) => {
+        // The answer to an earlier attempt.
+        if (this.#isOver || id !== this.#id || this.#isDeciding) return;
+        this.#answered(part, answer);
+      },
+    );
+  }
+
+  #answered(part: number, { refusal: failure, revision, content }: RangeAnswer): void {
+    if (failure !== undefined && this.#node.context.settings.canary !== 'part-not-prepared') {
+      this.#trouble = failure;
+      if (!UNCERTAIN.has(failure)) this.#asking = this.#asking.filter((other) => other !== part);
+      if (failure === 'HF_CONFLICT') this.#coordination.conflicted();
+      if (PASSING.has(failure)) this.#again(failure === 'HF_CONFLICT' ? 0 : RETRY_MS);
+      else this.#giveUp(failure);
+      return;
+    }
+    this.#holdsSinceMs = Math.min(this.#holdsSinceMs, this.#node.context.clock.monotonicMs());
+    // The revision of the transaction is above every offer.
+    this.#node.context.hybridClock.observe(revision);
+    this.#votes[part] = failure === undefined ? decodeVote(content) : unseenVote(this.#others[part]);
+    this.#perform(this.#coordination.prepared());
+  }
+
+  /** Proposes the decision, after other transactions that have locked keys of this range. */
+  #decide(id: Uint8Array, isOver = false): void {
+    const { replica } = this.#asked;
+    if (this.#isOver || id !== this.#id || this.#own === undefined) return;
+    if (!replica.isLeader) return this.#fail('not-leader');
+    if (replica.raft.term !== this.#term) return this.#again(0);
+    // The client may already have the response that the transaction was not applied.
+    if (!this.#asked.wants()) return this.#giveUp(this.#trouble);
+    const usesKeys = !isOver && this.#readAt === undefined;
+    const blocker = usesKeys ? replica.locks.blockerOf(usedKeysOf(this.#own)) : undefined;
+    if (blocker !== undefined) {
+      this.#isDeciding = false;
+      replica.locks.wait(blocker, () => this.#decide(id));
+      return;
+    }
+    if (usesKeys && !this.#isClaimed && this.#concernsUniqueRows) {
+      // What cannot be read now is being repaired.
+      this.#claim(id).catch(() => this.#attemptFailed(id, 'HF_UNAVAILABLE'));
+      return;
+    }
+    this.#isDeciding = true;
+    const waiter: WriteWaiter = {
+      // A single write, after the last unique index of the range was dropped.
+      applied: (_, revision) => this.#decided(id, { ...APPLIED, revision }, isOver),
+      settled: (_, outcome) => this.#decided(id, outcome, isOver),
+      failed: (_, failure, leader) => this.#fail(failure, leader),
+      wants: () => this.#asked.wants(),
+    };
+    const isAlone = this.#own.intervals.length > 0;
+    const needsNote = isOver || this.#others.length > 0 || this.#granted !== undefined;
+    const ops = this.#asked.single === undefined ? opsOf(this.#own.transaction) : 1;
+    const command = this.#asked.command(waiter, needsNote ? 1 + ops : ops, isAlone);
+    if (needsNote) {
+      command.note(MutationKind.decide, encodeVotes(this.#collected(id, isOver, this.#granted)));
+    }
+    this.#addOwn(command);
+    this.#node.ranges.wake(replica);
+  }
+
+  /** Adds the part of the deciding range to a command. */
+  #addOwn(command: CommandBuilder): void {
+    const { time } = this.#node.context;
+    if (this.#asked.single !== undefined) this.#asked.single(command);
+    else if (this.#own !== undefined)
+      addTransaction(command, this.#own.transaction, (ttlMs) => time.expiryOf(ttlMs));
+  }
+
+  get #concernsUniqueRows(): boolean {
+    const { replica, claims } = this.#asked;
+    const { unique } = replica;
+    return (
+      claims !== undefined ||
+      (unique !== undefined && this.#own?.keys.some(({ key }) => unique.has(keyspaceOf(key))) === true) ||
+      this.#votes.some((vote) => vote?.success.claims !== undefined)
+    );
+  }
+
+  /** Gets the claims of all values that rows get, then decides. All other ranges have locked their parts. */
+  async #claim(id: Uint8Array): Promise<void> {
+    const { replica } = this.#asked;
+    const { context, locator, calls } = this.#node;
+    const { clock, time, tree, settings, hybridClock } = context;
+    const since = replica.applied.revision;
+    const foreseen = await foreseeClaims(tree, replica.unique, time.nowMs(), (command) => {
+      command.note(MutationKind.decide, encodeVotes(this.#collected(id)));
+      this.#addOwn(command);
+    });
+    if (this.#isOver || id !== this.#id) return;
+    const { succeeded } = foreseen;
+    const votes = this.#votes.map((vote) => vote?.[succeeded ? 'success' : 'failure'].claims);
+    const changes = [foreseen.changes, ...votes.map((claims) => claims ?? NO_CLAIMS)];
+    const checked = succeeded ? (this.#asked.claims ?? []) : [];
+    const claimed = [...checked, ...changes.flatMap((change) => change.claimed)];
+    const isAsked = claimed.length > 0;
+    if (isAsked) {
+      if (!this.#node.ranges.readsCommands(replica, 4)) return this.#giveUp('HF_UNSUPPORTED');
+      this.#holdsSinceMs = Math.min(this.#holdsSinceMs, clock.monotonicMs());
+      const host = { clock, tree, hybridClock, locator, calls, canary: settings.canary };
+      const anchor = this.#own?.keys[0].key ?? EMPTY_BYTES;
+      this.#claims = new ClaimLocks(host, replica, id, anchor, this.#endsAtMs);
+      const all = { claimed, left: changes.flatMap(({ left }) => left) };
+      const result = await this.#claims.lock(all, this.#others.length === 0);
+      if (this.#isOver || id !== this.#id) return;
+      if (result.kind === 'failed') return this.#attemptFailed(id, result.code);
+      if (result.kind === 'taken') return this.#taken(id, result.conflicts, foreseen, since);
+      this.#granted = { succeeded, claims: result.claims };
+    } else if (votes.some((claims) => claims !== undefined)) {
+      this.#granted = { succeeded, claims: [] };
+    }
+    this.#isClaimed = true;
+    this.#decide(id);
+  }
+
+  /**
+   * Refuses the transaction, unless the conflicts follow from an outdated view of its own range: its checks may have another
+   * result by now, or it may overwrite a row that has got the value meanwhile.
+   *
+   * @param since the applied revision before its claims were foreseen
+   */
+  async #taken(
+    id: Uint8Array,
+    conflicts: readonly UniqueConflict[],
+    { checked, refusal }: ForeseenClaims,
+    since: number,
+  ): Promise<void> {
+    const { context, ranges } = this.#node;
+    const owners = conflicts
+      .map(({ owner }) => owner)
+      .filter((owner) => this.#own?.keys.some(({ key }) => equalBytes(key, owner)));
+    const used = { ...checked, reads: [...checked.reads, ...owners] };
+    const isCurrent = await isUnchangedSince(context.tree, ranges, this.#asked.replica, used, since);
+    if (this.#isOver || id !== this.#id) return;
+    if (!isCurrent) return this.#attemptFailed(id, 'HF_CONFLICT');
+    if (refusal === undefined) this.#conflicts = conflicts;
+    this.#giveUp(refusal ?? 'HF_NOT_UNIQUE');
+  }
+
+  /** The delay is random, because two transactions that need the claims of each other must not try again at the same time. */
+  #attemptFailed(id: Uint8Array, code: ErrorCode): void {
+    if (this.#isOver || id !== this.#id) return;
+    this.#trouble = code;
+    if (PASSING.has(code)) this.#again(randomInteger(this.#node.context.random, 1, RETRY_MS));
+    else this.#giveUp(code);
+  }
+
+  #decided(id: Uint8Array, outcome: MutationOutcome, isOver: boolean): void {
+    const { replica } = this.#asked;
+    const { verdict, replayed } = outcome;
+    if (verdict === 'locked') {
+      this.#decide(id, isOver);
+      return;
+    }
+    if (verdict === 'undecidable' || verdict === 'moved' || verdict === 'unclaimed') {
+      this.#isDeciding = false;
+      // Another range has the record of an earlier request.
+      if (isOver) this.#refuse(verdict === 'moved' ? 'HF_WRONG_RANGE' : this.#trouble);
+      else this.#again(0);
+      return;
+    }
+    this.#end();
+    this.#asked.settled(outcome);
+    const decided = replayed ? undefined : replica.transactions.decided.get(id);
+    if (decided !== undefined) this.#node.carryOut(replica, decided);
+    // Parts without a write only release their locks.
+    const isWritten = ({ inSuccess, inFailure }: OtherKey): boolean =>
+      decided !== undefined && (decided.succeeded ? inSuccess : inFailure);
+    this.#release(({ keys }) => !keys.some(isWritten), decided);
+  }
+
+  #collected(id: Uint8Array, isOver = false, granted?: GrantedClaims): Votes {
+    const { failedCheck, success, failure, keys } = tally(this.#others, this.#votes);
+    const ownChecks = this.#own?.places.checks ?? [];
+    return { id, failedCheck, ownChecks, success, failure, keys, isOver, granted, readAt: this.#readAt };
+  }
+
+  /** Releases all locks and begins again, after a delay. */
+  #again(delayMs: number): void {
+    this.#drop();
+    this.#retryAtMs = this.#node.context.clock.monotonicMs() + delayMs;
+    if (delayMs === 0)
+      this.#node.context.clock.defer(() => this.tick(this.#node.context.clock.monotonicMs()));
+  }
+
+  /** Ends without a decision. An earlier request with the same idempotency key may have been applied. */
+  #giveUp(code: ErrorCode): void {
+    this.#trouble = code;
+    const { replica, isNamed } = this.#asked;
+    const canAsk = isNamed && this.#own !== undefined && replica.isLeader && this.#asked.wants();
+    this.#drop();
+    if (!canAsk) return this.#refuse(code);
+    this.#id = this.#node.nextId(replica);
+    this.#term = replica.raft.term;
+    this.#votes = [];
+    this.#own = this.#own && withoutIntervals(this.#own);
+    this.#decide(this.#id, true);
+  }
+
+  /** Ends the attempt, and its locks in other ranges. */
+  #drop(): void {
+    this.#node.running(this.#id, false);
+    this.#release(() => true);
+    this.#isDeciding = false;
+    this.#id = EMPTY_BYTES;
+  }
+
+  /**
+   * Ends the locks of parts.
+   * @param decided undefined: nothing is written in other ranges. Otherwise a part without a write can share its lock with
+   * another one, so it ends like that
+   */
+  #release(concerns: (part: TransactionPart) => boolean, decided?: DecidedTransaction): void {
+    const id = this.#id;
+    if (decided === undefined) this.#claims?.release();
+    const asked = this.#asking;
+    this.#asking = [];
+    for (const part of asked) {
+      const { keys } = this.#others[part];
+      if (!concerns(this.#others[part])) continue;
+      this.#node.calls().call(
+        resolveMessage(
+          keys.map(({ key }) => key),
+          id,
+          decided,
+        ),
+        () => undefined,
+      );
+    }
+  }
+
+  /** The decision was not proposed or not applied; with `stopped`, that is unknown. */
+  #fail(failure: WriteFailure, leader: Parameters<WriteWaiter['failed']>[2] = 0): void {
+    if (this.#isOver) return;
+    this.#end();
+    if (failure !== 'stopped') this.#release(() => true);
+    this.#asked.failed(
+      failure,
+      failure === 'not-leader' ? leader || this.#asked.replica.likelyLeader : leader,
+    );
+  }
+
+  #refuse(code: ErrorCode): void {
+    if (this.#isOver) return;
+    this.#end();
+    this.#release(() => true);
+    this.#asked.refused(code, this.#conflicts);
+  }
+
+  #end(): void {
+    this.#isOver = true;
+    this.#node.running(this.#id, false);
+    this.#ended();
+  }
+}

@@ -1,0 +1,42 @@
+import type { StepResult } from '@holdfast/wire';
+import type { TransactionPart } from './partition.ts';
+import type { OtherKey, OtherSteps, StepProblem, Vote, Votes } from '../../range/state/transactions/votes.ts';
+
+/**
+ * Joins the votes of the other ranges, with the places that their checks and steps have in the whole transaction.
+ * @param votes of each part; undefined: it has not voted
+ */
+export function tally(
+  parts: readonly TransactionPart[],
+  votes: readonly (Vote | undefined)[],
+): Pick<Votes, 'failedCheck' | 'success' | 'failure' | 'keys'> {
+  let failedCheck: number | undefined;
+  const keys: OtherKey[] = [];
+  for (let i = 0; i < parts.length; i++) {
+    for (const key of parts[i].keys) keys.push(key);
+    const failed = votes[i]?.failedCheck;
+    if (failed === undefined) continue;
+    const place = parts[i].places.checks[failed];
+    failedCheck = Math.min(failedCheck ?? place, place);
+  }
+  const success = stepsOf('success', parts, votes);
+  return { failedCheck, success, failure: stepsOf('failure', parts, votes), keys };
+}
+
+/** The results of one list of steps, in the order of the list. */
+function stepsOf(
+  list: 'success' | 'failure',
+  parts: readonly TransactionPart[],
+  votes: readonly (Vote | undefined)[],
+): OtherSteps {
+  let problem: StepProblem | undefined;
+  const steps: { readonly place: number; readonly result: StepResult }[] = [];
+  for (let i = 0; i < parts.length; i++) {
+    const voted = votes[i]?.[list];
+    problem ??= voted?.problem;
+    voted?.results.forEach((result, at) => steps.push({ place: parts[i].places[list][at], result }));
+  }
+  // The steps of one part are in order.
+  if (parts.length > 1) steps.sort((a, b) => a.place - b.place);
+  return { problem, places: steps.map(({ place }) => place), results: steps.map(({ result }) => result) };
+}

@@ -1,0 +1,99 @@
+import { TransactionMessageKind } from '@holdfast/wire';
+import type { DiskRoom } from '../space/disk-room.ts';
+import type { NodeContext } from '../../base/node-context.ts';
+import { reportException } from '../../base/observer.ts';
+import type { Service } from '../../base/service.ts';
+import type { Peers } from '../../base/peers/peers.ts';
+import type { PlacementRecords } from '../placement/placement-records.ts';
+import type { Ranges } from '../../range/ranges.ts';
+import { Coordinator } from './coordinator.ts';
+import { ClaimReleases } from '../unique/claim-releases.ts';
+import { UniqueCalls } from '../unique/unique-calls.ts';
+import { Participant } from './participant.ts';
+import { RangeCalls, type RangeRequest, refusal, type Reply } from './range-calls.ts';
+import { RangeLocator } from './range-locator.ts';
+import { ReadOnlyParts } from './read-only-part.ts';
+import type { AskedTransaction } from './running-transaction.ts';
+
+/**
+ * Transactions over several ranges: two-phase commit between ranges, whose logs have all locks and decisions. A node only
+ * carries messages and can fail at any time.
+ */
+export class Transactions implements Service {
+  readonly peerFrames: RangeCalls['peerFrames'];
+  readonly #context: NodeContext;
+  readonly #calls: RangeCalls;
+  readonly #participant: Participant;
+  readonly #coordinator: Coordinator;
+  readonly #readOnly: ReadOnlyParts;
+  readonly #unique: UniqueCalls;
+  readonly #releases: ClaimReleases;
+
+  constructor(context: NodeContext, ranges: Ranges, peers: Peers, room: DiskRoom, records: PlacementRecords) {
+    this.#context = context;
+    const locator = new RangeLocator(ranges, records);
+    const calls = (): RangeCalls => this.#calls;
+    this.#participant = new Participant(context, ranges, room, locator, calls);
+    this.#coordinator = new Coordinator(context, ranges, locator, calls);
+    this.#readOnly = new ReadOnlyParts(context, ranges, locator, calls);
+    this.#unique = new UniqueCalls(context, ranges, locator);
+    this.#releases = new ClaimReleases(context, ranges, locator, calls);
+    this.#calls = new RangeCalls(context, peers, locator, (request, reply) => this.#handle(request, reply));
+    this.peerFrames = this.#calls.peerFrames;
+  }
+
+  /** Age of the oldest lock in ranges that this node leads, in milliseconds; 0: there is none. */
+  get oldestLockMs(): number {
+    return this.#participant.oldestLockMs();
+  }
+
+  /** Executes a transaction over several ranges. */
+  begin(asked: AskedTransaction): void {
+    this.#coordinator.begin(asked);
+  }
+
+  tick(): void {
+    this.#calls.tick();
+    this.#coordinator.tick();
+    this.#participant.tick();
+    this.#releases.tick();
+  }
+
+  linkLost(peer: Parameters<RangeCalls['linkLost']>[0]): void {
+    this.#calls.linkLost(peer);
+  }
+
+  #take(request: RangeRequest, reply: Reply): void {
+    switch (request.kind) {
+      case TransactionMessageKind.prepare:
+        return this.#participant.prepare(request, reply);
+      case TransactionMessageKind.resolve:
+        return this.#participant.resolve(request, reply);
+      case TransactionMessageKind.inquire:
+        return this.#coordinator.inquire(request, reply);
+      case TransactionMessageKind.fence:
+        return this.#readOnly.fence(request, reply);
+      case TransactionMessageKind.read:
+        return this.#readOnly.read(request, reply);
+      case TransactionMessageKind.claim:
+        return this.#participant.claim(request, reply);
+      case TransactionMessageKind.holds:
+        return this.#unique.holds(request, reply);
+      case TransactionMessageKind.owners:
+        return this.#unique.owners(request, reply);
+      case TransactionMessageKind.release:
+        return this.#unique.release(request, reply);
+    }
+  }
+
+  /** Never throws: an exception ends only this request. */
+  #handle(request: RangeRequest, reply: Reply): void {
+    try {
+      if (!this.#context.life.isServing) reply(refusal('HF_NOT_LEADER'));
+      else this.#take(request, reply);
+    } catch (error) {
+      reportException(this.#context.observer, 'request', error);
+      reply(refusal('HF_INTERNAL'));
+    }
+  }
+}

@@ -1,0 +1,280 @@
+import { assert, type Clock, decodeUtf8, equalBytes, keyText, type RangeId } from '@holdfast/io';
+import type { Tree } from '@holdfast/lsm';
+import { EMPTY_TRANSACTION_MESSAGE, type ErrorCode, TransactionMessageKind } from '@holdfast/wire';
+import { Resolution } from '../../log/commands/command.ts';
+import type { StoreCanary } from '../../base/faults/canary.ts';
+import type { Replica } from '../../range/replica.ts';
+import type { RangeAnswer, RangeCalls, RangeRequest } from '../transactions/range-calls.ts';
+import type { RangeLocator } from '../transactions/range-locator.ts';
+import type { HybridClock } from '../../base/time/hybrid-clock.ts';
+import { keyspaceOf } from '../../base/tree-keys.ts';
+import {
+  type Claim,
+  type ClaimChanges,
+  type GrantedClaim,
+  UNCLAIMABLE,
+} from '../../range/state/unique/claim.ts';
+import {
+  decodeOwnedClaims,
+  decodeWantedClaims,
+  encodeWantedClaims,
+  type OwnedClaim,
+  type WantedClaim,
+} from './claim-messages.ts';
+import { lookUpClaims } from './claimed-values.ts';
+
+/** Most claims of one transaction. */
+export const CLAIMS_MAX = 256;
+/** Most times that a claim is found void, and has another owner afterwards. */
+const OWNERS_MAX = 8;
+
+/** A value that another row has. */
+export interface UniqueConflict {
+  /** Name of the index. */
+  readonly index: string;
+  /** Tree key of the row that needs the value. */
+  readonly row: Uint8Array;
+  /** Tree key of the row that has it. */
+  readonly owner: Uint8Array;
+}
+
+export type ClaimResult =
+  | { readonly kind: 'granted'; readonly claims: readonly GrantedClaim[] }
+  | { readonly kind: 'taken'; readonly conflicts: readonly UniqueConflict[] }
+  /** Another attempt can succeed, unless the code excludes that. */
+  | { readonly kind: 'failed'; readonly code: ErrorCode };
+
+/** What prevents a range from granting all claims of a request. */
+type Obstacle =
+  /** Other rows have these claims. */
+  | { readonly owned: readonly OwnedClaim[] }
+  /** The indexes of these claims are being dropped, which the range of their rows may not have applied yet. */
+  | { readonly closed: readonly Claim[] };
+
+export interface ClaimHost {
+  readonly clock: Pick<Clock, 'monotonicMs'>;
+  readonly tree: Pick<Tree, 'multiGet'>;
+  readonly hybridClock: Pick<HybridClock, 'observe'>;
+  readonly locator: RangeLocator;
+  readonly calls: () => RangeCalls;
+  readonly canary: StoreCanary | undefined;
+}
+
+/**
+ * Gets the claims of one attempt of a transaction. Claims in other ranges are locked there. Those in the deciding range need
+ * no lock, because its entry writes them.
+ *
+ * A claim of another row is void if that row has another value now. As a row only gets a value together with its claim,
+ * a void one stays void until it is written again, so its revision proves that it still is.
+ */
+export class ClaimLocks {
+  readonly #host: ClaimHost;
+  readonly #replica: Replica;
+  readonly #id: Uint8Array;
+  readonly #anchor: Uint8Array;
+  readonly #endsAtMs: number;
+  /** Claims that other ranges were asked to lock, by range. */
+  readonly #asked = new Map<RangeId, readonly Claim[]>();
+
+  /**
+   * @param replica leads the range that decides
+   * @param id of the attempt
+   * @param anchor see `PreparedPart`
+   */
+  constructor(host: ClaimHost, replica: Replica, id: Uint8Array, anchor: Uint8Array, endsAtMs: number) {
+    this.#host = host;
+    this.#replica = replica;
+    this.#id = id;
+    this.#anchor = anchor;
+    this.#endsAtMs = endsAtMs;
+  }
+
+  /**
+   * @param isFirst the transaction has no other locks. Only then may it wait for the claims of one range: others that
+   * wait for its locks could have them
+   */
+  async lock({ claimed, left }: ClaimChanges, isFirst: boolean): Promise<ClaimResult> {
+    if (claimed.some(({ key }) => key.length === UNCLAIMABLE.length))
+      return { kind: 'failed', code: 'HF_VALUE_NOT_INDEXABLE' };
+    if (claimed.length > CLAIMS_MAX) return { kind: 'failed', code: 'HF_BATCH_TOO_LARGE' };
+    const twice = claimedTwice(claimed);
+    if (twice.length > 0) return this.#refuseTwice(twice);
+    const giving = new Map(left.map(({ key, row }) => [keyText(key), row]));
+    const groups = new Map<RangeId, WantedClaim[]>();
+    for (const claim of claimed) {
+      const range = this.#host.locator.locate(claim.key)?.id;
+      if (range === undefined) return { kind: 'failed', code: 'HF_WRONG_RANGE' };
+      const group = groups.get(range) ?? [];
+      groups.set(range, group);
+      group.push({ ...claim, from: giving.get(keyText(claim.key)), replaces: 0 });
+    }
+    const waits = isFirst && groups.size === 1;
+    const results = await Promise.all([...groups].map(([range, group]) => this.#lockIn(range, group, waits)));
+    const conflicts = results.flatMap((result) => (result.kind === 'taken' ? result.conflicts : []));
+    if (conflicts.length > 0) return { kind: 'taken', conflicts };
+    return (
+      results.find(({ kind }) => kind === 'failed') ?? {
+        kind: 'granted',
+        claims: results.flatMap((result) => (result.kind === 'granted' ? result.claims : [])),
+      }
+    );
+  }
+
+  /** Drops all locks: the transaction was not applied. */
+  release(): void {
+    for (const claims of this.#asked.values()) {
+      void this.#call({
+        kind: TransactionMessageKind.resolve,
+        key: claims[0].key,
+        lastKey: claims[claims.length - 1].key,
+        resolution: Resolution.dropped,
+        deadlineMs: 1000,
+      });
+    }
+    this.#asked.clear();
+  }
+
+  async #lockIn(range: RangeId, group: readonly WantedClaim[], waits: boolean): Promise<ClaimResult> {
+    let wanted = group;
+    const voided: GrantedClaim[] = [];
+    for (let tries = 0; tries < OWNERS_MAX; tries++) {
+      const result = await (range === this.#replica.id
+        ? this.#lookHere(wanted)
+        : this.#lockThere(range, wanted, waits));
+      if ('kind' in result) {
+        return result.kind === 'granted' ? { ...result, claims: [...result.claims, ...voided] } : result;
+      }
+      if ('closed' in result) {
+        // The claims of all other indexes are still needed.
+        const closed = new Set(result.closed.map(({ key }) => keyText(key)));
+        voided.push(...granted(result.closed, () => 'void').claims);
+        wanted = wanted.filter(({ key }) => !closed.has(keyText(key)));
+        if (wanted.length === 0) return { kind: 'granted', claims: voided };
+        continue;
+      }
+      const conflicts: UniqueConflict[] = [];
+      for (const claim of result.owned) {
+        const holder = await this.#holderOf(claim);
+        if (typeof holder === 'object') return holder;
+        if (holder === undefined) continue;
+        const asking = wanted.find(({ key }) => equalBytes(key, claim.key));
+        assert(asking !== undefined, 'only wanted claims have owners');
+        conflicts.push({ index: holder, row: asking.row, owner: claim.owner });
+      }
+      if (conflicts.length > 0) return { kind: 'taken', conflicts };
+      const replaced = new Map(result.owned.map(({ key, revision }) => [keyText(key), revision]));
+      wanted = wanted.map((claim) => ({
+        ...claim,
+        replaces: replaced.get(keyText(claim.key)) ?? claim.replaces,
+      }));
+    }
+    return { kind: 'failed', code: 'HF_CONFLICT' };
+  }
+
+  async #lookHere(wanted: readonly WantedClaim[]): Promise<ClaimResult | Obstacle> {
+    const { locks, descriptor } = this.#replica;
+    const closed = wanted.filter(({ key }) => descriptor.closed.has(keyspaceOf(key)));
+    if (closed.length > 0) return { closed };
+    const writes = wanted.map(({ key }) => key);
+    if (locks.blockerOf({ reads: [], intervals: [], writes }) !== undefined) {
+      return { kind: 'failed', code: 'HF_CONFLICT' };
+    }
+    const { revisions, owned } = await lookUpClaims(this.#host.tree, wanted);
+    return owned.length > 0 ? { owned } : granted(wanted, (i) => revisions[i]);
+  }
+
+  async #lockThere(
+    range: RangeId,
+    wanted: readonly WantedClaim[],
+    waits: boolean,
+  ): Promise<ClaimResult | Obstacle> {
+    this.#asked.set(range, wanted);
+    const { refusal, revision, content } = await this.#call({
+      kind: TransactionMessageKind.claim,
+      key: wanted[0].key,
+      lastKey: wanted[wanted.length - 1].key,
+      anchor: this.#anchor,
+      waits,
+      content: encodeWantedClaims(wanted),
+    });
+    // The revision of the transaction is above every offer.
+    this.#host.hybridClock.observe(revision);
+    if (refusal === undefined) return granted(wanted, () => 'locked');
+    if (refusal === 'HF_NOT_UNIQUE') return { owned: decodeOwnedClaims(content) };
+    // A keyspace that was closed while the request was in the log is named by the next answer.
+    if (refusal === 'HF_KEYSPACE_NOT_FOUND') return { closed: decodeWantedClaims(content) };
+    return { kind: 'failed', code: refusal };
+  }
+
+  /** The name of the index by which the owner of a claim has its value; undefined: the claim is void. */
+  async #holderOf({
+    key,
+    owner,
+  }: OwnedClaim): Promise<string | undefined | (ClaimResult & { kind: 'failed' })> {
+    if (this.#host.canary === 'claim-taken-over') return undefined;
+    const { refusal, revision, resolution, content } = await this.#call({
+      kind: TransactionMessageKind.holds,
+      key: owner,
+      lastKey: owner,
+      content: key,
+    });
+    if (refusal !== undefined) return { kind: 'failed', code: refusal };
+    // No revision shows both rows with the value.
+    this.#host.hybridClock.observe(revision);
+    return resolution === 0 ? undefined : (decodeUtf8(content) ?? '');
+  }
+
+  /** The range that decides knows only the indexes of its own keyspaces. The range of the row knows the name otherwise. */
+  async #refuseTwice(twice: readonly RivalClaim[]): Promise<ClaimResult> {
+    const conflicts = twice.map(({ key, row, owner }) => ({
+      index: this.#replica.unique?.nameOf({ key, row }) ?? '',
+      row,
+      owner,
+    }));
+    // The error of a transaction names its first conflict only.
+    const [first, ...others] = conflicts;
+    if (first.index !== '') return { kind: 'taken', conflicts };
+    const [{ key, owner }] = twice;
+    const { refusal, content } = await this.#call({
+      kind: TransactionMessageKind.holds,
+      key: owner,
+      lastKey: owner,
+      content: key,
+    });
+    if (refusal !== undefined) return { kind: 'failed', code: refusal };
+    return { kind: 'taken', conflicts: [{ ...first, index: decodeUtf8(content) ?? '' }, ...others] };
+  }
+
+  #call(
+    request: Partial<RangeRequest> & Pick<RangeRequest, 'kind' | 'key' | 'lastKey'>,
+  ): Promise<RangeAnswer> {
+    const deadlineMs = Math.max(1, Math.ceil(this.#endsAtMs - this.#host.clock.monotonicMs()));
+    return new Promise((resolve) => {
+      const message = { ...EMPTY_TRANSACTION_MESSAGE, transaction: this.#id, deadlineMs, ...request };
+      // An answer is valid only while it is delivered.
+      this.#host.calls().call(message, (answer) => resolve({ ...answer, content: answer.content.slice() }));
+    });
+  }
+}
+
+function granted(
+  wanted: readonly Claim[],
+  how: (claim: number) => GrantedClaim['granted'],
+): ClaimResult & { readonly kind: 'granted' } {
+  return { kind: 'granted', claims: wanted.map(({ key, row }, i) => ({ key, row, granted: how(i) })) };
+}
+
+/** A claim that an earlier row of the same transaction needs too. */
+interface RivalClaim extends Claim {
+  /** Tree key of that row. */
+  readonly owner: Uint8Array;
+}
+
+function claimedTwice(claimed: readonly Claim[]): readonly RivalClaim[] {
+  const rows = new Map<string, Uint8Array>();
+  return claimed.flatMap(({ key, row }) => {
+    const owner = rows.get(keyText(key)) ?? row;
+    rows.set(keyText(key), owner);
+    return equalBytes(owner, row) ? [] : [{ key, row, owner }];
+  });
+}

@@ -1,0 +1,158 @@
+import { asError, EMPTY_BYTES, equalBytes, utf8 } from '@holdfast/io';
+import type { Lookup } from '@holdfast/lsm';
+import type { TransactionMessage } from '@holdfast/wire';
+import { ConditionKind } from '../../log/commands/command.ts';
+import { expiryOf } from '../../base/stored-value.ts';
+import type { NodeContext } from '../../base/node-context.ts';
+import { proposeExpiry } from '../expiry-sweep.ts';
+import type { WriteWaiter } from '../../range/proposals.ts';
+import type { Ranges } from '../../range/ranges.ts';
+import type { Replica } from '../../range/replica.ts';
+import { type RangeAnswer, refusal, type Reply } from '../transactions/range-calls.ts';
+import type { RangeLocator } from '../transactions/range-locator.ts';
+import { revisionOfWallMs } from '../../base/revision.ts';
+import { keyspaceOf, userKeyOf } from '../../base/tree-keys.ts';
+import { readOwner } from '../../range/state/unique/claim.ts';
+import { decodeOwnedClaims, encodeOwnedClaims, type OwnedClaim } from './claim-messages.ts';
+
+const NOTHING: RangeAnswer = { refusal: undefined, revision: 0, resolution: 0, content: EMPTY_BYTES };
+/** `resolution` of an answer: the row has the value. */
+const HOLDS = 1;
+/** Most times that an expired row is removed for one question. */
+const JUDGED_MAX = 3;
+
+/** Answers questions about claims and their rows, for the ranges that this node leads. */
+export class UniqueCalls {
+  readonly #context: Pick<NodeContext, 'tree' | 'time' | 'hybridClock'>;
+  readonly #ranges: Pick<Ranges, 'wake'>;
+  readonly #locator: RangeLocator;
+
+  constructor(
+    context: Pick<NodeContext, 'tree' | 'time' | 'hybridClock'>,
+    ranges: Pick<Ranges, 'wake'>,
+    locator: RangeLocator,
+  ) {
+    this.#context = context;
+    this.#ranges = ranges;
+    this.#locator = locator;
+  }
+
+  /**
+   * Whether a row has the value of a claim, as a strong read. If not, the answer has a revision at which it does not: the next
+   * row gets the value above it, so that no revision shows both. Does not wait for other transactions: they could wait for
+   * the one that asks.
+   */
+  holds({ key, content, transaction }: TransactionMessage, reply: Reply): void {
+    const replica = this.#leaderOf(key);
+    if (replica === undefined) return reply(refusal('HF_NOT_LEADER'));
+    const [row, claim, id] = [key.slice(), content.slice(), transaction.slice()];
+    replica.read({
+      minIndex: 0,
+      readable: () => {
+        this.#judge(replica, row, claim, id).then(reply, () => reply(refusal('HF_UNAVAILABLE')));
+      },
+      failed: () => reply(refusal('HF_NOT_LEADER')),
+    });
+    this.#ranges.wake(replica);
+  }
+
+  async #judge(replica: Replica, row: Uint8Array, claim: Uint8Array, id: Uint8Array): Promise<RangeAnswer> {
+    for (let tries = 0; tries < JUDGED_MAX; tries++) {
+      // A split can have moved the row meanwhile.
+      if (this.#leaderOf(row) !== replica) return refusal('HF_NOT_LEADER');
+      const writer = replica.locks.held.writerOf(row);
+      if (writer !== undefined && !equalBytes(writer.id, id)) return refusal('HF_CONFLICT');
+      const { unique, descriptor, applied, timeMs } = replica;
+      // Of the same moment as the locks.
+      const rows = this.#context.tree.snapshot();
+      try {
+        const found = await rows.get(row);
+        // Every answer names the index, because the range that asks can be in another keyspace.
+        const named = { ...NOTHING, content: utf8(unique?.nameOf({ key: claim, row }) ?? '') };
+        const isFreed = { ...named, revision: applied.revision };
+        if (found === undefined || descriptor.closed.has(keyspaceOf(row))) return isFreed;
+        const dueMs = expiryOf(found.value);
+        if (dueMs !== 0 && dueMs <= timeMs) {
+          return { ...named, revision: Math.max(applied.revision, revisionOfWallMs(dueMs)) };
+        }
+        if (dueMs === 0 || dueMs > this.#context.time.nowMs()) {
+          if (unique?.holds({ key: claim, row }, found.value) !== true) return isFreed;
+          return { ...named, resolution: HOLDS };
+        }
+        await this.#expire(replica, row, found);
+      } finally {
+        rows.release();
+      }
+    }
+    return refusal('HF_CONFLICT');
+  }
+
+  /** An expired row frees its value at once, but only with an entry in the log: see `ReadExecutor.hide`. */
+  #expire(replica: Replica, row: Uint8Array, { value, revision }: Lookup): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const waiter: WriteWaiter = {
+        applied: () => resolve(),
+        settled: () => resolve(),
+        failed: (_, failure) => reject(asError(failure)),
+      };
+      proposeExpiry(this.#ranges, replica, this, { key: row, dueMs: expiryOf(value), revision }, waiter);
+    });
+  }
+
+  /** The owners of claims, and their revisions. */
+  owners({ key, content }: TransactionMessage, reply: Reply): void {
+    const replica = this.#leaderOf(key);
+    if (replica === undefined) return reply(refusal('HF_NOT_LEADER'));
+    const asked = decodeOwnedClaims(content.slice());
+    this.#owners(asked).then(
+      (owned) => reply({ ...NOTHING, content: encodeOwnedClaims(owned) }),
+      () => reply(refusal('HF_UNAVAILABLE')),
+    );
+  }
+
+  /** @param asked the rows that may have them */
+  async #owners(asked: readonly OwnedClaim[]): Promise<readonly OwnedClaim[]> {
+    const found = await this.#context.tree.multiGet(asked.map(({ key }) => key));
+    return asked.flatMap(({ key, owner }, i) => {
+      const claim = found[i];
+      const isOwned = claim !== undefined && equalBytes(readOwner(claim.value, keyspaceOf(owner)), owner);
+      return isOwned ? [{ key, owner, revision: claim.revision }] : [];
+    });
+  }
+
+  /** Deletes claims that still have the given revisions. @param revision at which their rows had other values */
+  release({ key, revision, content }: TransactionMessage, reply: Reply): void {
+    const replica = this.#leaderOf(key);
+    if (replica === undefined) return reply(refusal('HF_NOT_LEADER'));
+    this.#context.hybridClock.observe(revision);
+    const claims = decodeOwnedClaims(content);
+    let left = claims.length;
+    let answer = NOTHING;
+    const ended = (failed?: RangeAnswer): void => {
+      answer = failed ?? answer;
+      if (--left === 0) reply(answer);
+    };
+    const waiter: WriteWaiter = {
+      applied: () => ended(),
+      // A claim that has changed belongs to another row. One that is locked or has moved can still be void.
+      settled: (_, { verdict }) =>
+        ended(verdict === 'locked' || verdict === 'moved' ? refusal('HF_CONFLICT') : undefined),
+      failed: () => ended(refusal('HF_UNAVAILABLE')),
+    };
+    for (const [op, claim] of claims.entries()) {
+      const command = replica.mutation(waiter, op);
+      command.delete(
+        keyspaceOf(claim.key),
+        userKeyOf(claim.key),
+        ConditionKind.revisionEquals,
+        claim.revision,
+      );
+    }
+    this.#ranges.wake(replica);
+  }
+
+  #leaderOf(key: Uint8Array): Replica | undefined {
+    const replica = this.#locator.locate(key)?.replica;
+    return replica?.isLeader === true ? replica : undefined;
+  }
+}

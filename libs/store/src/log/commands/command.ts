@@ -1,0 +1,167 @@
+import { viewOf, writeU53 } from '@holdfast/io';
+import type { CommandVersion } from '../../base/format-version.ts';
+
+/**
+ * The payload of a normal Raft entry: a batch of mutations of one range. Keys and values are in the format of the tree,
+ * so applying them only copies bytes.
+ *
+ * ```
+ * u8 version | u8 0 | u16 ops | u32 generation | u64 revision of op 0     16 bytes, little-endian
+ * since version 2: u64 time of the leader, ms since 1970                   8 bytes
+ * per op: u8 kind and bit 0x80 | u8 condition | u16 key bytes | u32 value bytes | u64 condition revision
+ *         key | value, by kind:
+ *
+ * put            tree key            stored value
+ * delete, get    tree key
+ * increment      tree key            i64 delta | since version 2: u64 expiry of a counter that begins, ms since 1970, 0 = never
+ * check          tree key            value to compare with (`valueEquals`), or `SeenRows` (`sameRows`)
+ * transaction                        u16 checks | u16 success | u16 failure: numbers of its steps, which follow
+ * once           idempotency key     fingerprint | u64 expiry, ms since 1970: applies to the next op
+ * expire         expiry key          condition revision: the version to remove
+ * deleteRange    first tree key      u32 most keys | tree key after the last; the only op of its command
+ * dropKeyspace   first tree key      like deleteRange; since version 2
+ * index          first tree key      a change of an index of the keyspace; only op; since version 2
+ * restoreStep    first tree key      a `RestoreRequest`; only op; since version 2
+ * restoreRows    first tree key      u8 `RestoreFlag`s | stored rows of the keyspace; only op; since version 2
+ * prepare                            transaction id | tree key of the range that decides: applies to the next op, a
+ *                                    transaction, which locks its keys and writes nothing yet; since version 3
+ * decide                             `Votes`: applies to the next op, a transaction; since version 3. Since version 4 also to
+ *                                    a put, with the claims of its row
+ * resolve                            transaction id | u8 `Resolution`; condition revision: that of the transaction;
+ *                                    since version 3
+ * forget                             transaction id; since version 3
+ * released                           keys of `LeftValues`, as fields; condition revision: the highest of their records;
+ *                                    since version 4
+ * split          first tree key      a `SplitStep`: the key is that of the right half; only op; since version 3
+ * merge                              a `MergeStep`; only op; since version 4
+ * sum, min, max  tree key            stored value, a number: see `arithmetic.ts`; steps of transactions; since version 4
+ * putAtRevision  tree key            stored value; its key ends in `keyOfNextRevision`; likewise
+ * ```
+ *
+ * `generation` is that of the descriptor with which the leader has checked the keys, modulo 2^32; 0 before version 3. If
+ * the range has another one when the command is applied, it may have been split, and every key is checked again.
+ *
+ * A fingerprint has 16 bytes, in version 1 it has 8. Since version 2, the leader determines the end of a deletion so
+ * that each replica reads a bounded number of versions; the highest bit of the limit then means that the request
+ * continues after that end. In version 1 the end is that of the request.
+ *
+ * Op `i` gets revision `base + i`, so two writes of one batch never have the same ETag. All steps of a transaction get
+ * the revision of the transaction. Bit 0x80 of the kind: report whether the key had a value.
+ */
+
+/** Since this version, ranges can be split. */
+export const SPLIT_VERSION = 3;
+/** Since this version, ranges can be merged. */
+export const MERGE_VERSION = 4;
+/** Since this version, transactions have more steps, and more kinds of steps: `StepKind`. */
+export const STEPS_VERSION = 4;
+/** Since this version, the log of a node can have compressed records. Its commands are those of version 4. */
+export const COMPRESSED_LOG_VERSION = 5;
+
+export const HEAD_BYTES: Readonly<Record<CommandVersion, number>> = { 1: 16, 2: 24, 3: 24, 4: 24, 5: 24 };
+export const OP_HEAD_BYTES = 16;
+export const RETURN_EXISTED_BIT = 0x80;
+export const DELTA_BYTES = 8;
+export const STEP_COUNTS_BYTES = 6;
+export const LIMIT_BYTES = 4;
+/** Bit of the limit of a deletion. */
+export const GOES_ON_BIT = 2 ** 31;
+export const MOMENT_BYTES = 8;
+
+/** Most mutations in one command. */
+export const COMMAND_OPS_MAX = 4096;
+/** A larger command accepts no further ops. One op of the largest size still fits after this. Bytes. */
+export const COMMAND_BYTES_TARGET = 1024 * 1024;
+
+/** Numbers are part of the log format. */
+export const MutationKind = {
+  put: 1,
+  delete: 2,
+  /** Adds to an integer value; a missing key counts as 0. */
+  increment: 3,
+  /** Its steps follow: checks, then the steps if all checks hold, then the steps if not. */
+  transaction: 4,
+  /** Applies the next op at most once, however often it is proposed. */
+  once: 5,
+  /** Removes one version of a key if it has expired and is still the newest. */
+  expire: 6,
+  deleteRange: 7,
+  /** Step of a transaction: its condition. */
+  check: 8,
+  /** Step of a transaction: a read. */
+  get: 9,
+  /** Closes a keyspace permanently and removes keys of it. */
+  dropKeyspace: 10,
+  /** Changes the state of an index in the range, and its entries. */
+  index: 11,
+  /** A step of a restore of the range. */
+  restoreStep: 12,
+  /** Writes rows of a backup. */
+  restoreRows: 13,
+  /** Locks the keys of the next op, a part of a transaction over several ranges. */
+  prepare: 14,
+  /** Decides such a transaction and applies the next op, the part of this range. */
+  decide: 15,
+  /** Applies what a part has prepared, or drops it, and ends its locks. */
+  resolve: 16,
+  /** Removes a decision that all ranges have carried out. */
+  forget: 17,
+  /** A step of splitting the range. */
+  split: 20,
+  /** A step of merging the range with a neighbour. */
+  merge: 21,
+  /** Forgets values that rows have left, because their claims are removed. */
+  released: 25,
+  /** Steps of transactions: the value becomes the sum, or the smaller or greater number. */
+  sum: 28,
+  min: 29,
+  max: 30,
+  /** Step of a transaction: a put whose key ends in the revision of the transaction. */
+  putAtRevision: 31,
+} as const;
+export type MutationKind = (typeof MutationKind)[keyof typeof MutationKind];
+
+/** Numbers are part of the log format. */
+export const ConditionKind = {
+  none: 0,
+  absent: 1,
+  exists: 2,
+  revisionEquals: 3,
+  valueEquals: 4,
+  /** Of an interval. Since version 3, and only in a command with one unit. */
+  sameRows: 5,
+} as const;
+export type ConditionKind = (typeof ConditionKind)[keyof typeof ConditionKind];
+
+/** A command without ops. It closes `revision`: no later command writes at or below it. It also records the time. */
+export function closeCommand(revision: number, version: CommandVersion, timeMs: number): Uint8Array {
+  const command = new Uint8Array(HEAD_BYTES[version]);
+  writeHead(viewOf(command), version, 0, revision + 1, timeMs);
+  return command;
+}
+
+/** The end of a deletion: the tree key after the last one. @param value of its op */
+export function deleteEndOf(value: Uint8Array): Uint8Array {
+  return value.subarray(LIMIT_BYTES);
+}
+
+/** Writes the head of a command. @param generation of the descriptor; not before version 3 */
+export function writeHead(
+  view: DataView,
+  version: CommandVersion,
+  ops: number,
+  baseRevision: number,
+  timeMs: number,
+  generation = 0,
+): void {
+  view.setUint8(0, version);
+  view.setUint8(1, 0);
+  view.setUint16(2, ops, true);
+  view.setUint32(4, version > 2 ? generation : 0, true);
+  writeU53(view, 8, baseRevision);
+  if (version > 1) writeU53(view, 16, timeMs);
+}
+
+/** How a prepared part ends. Numbers are part of the log format. */
+export const Resolution = { dropped: 0, success: 1, failure: 2 } as const;
+export type Resolution = (typeof Resolution)[keyof typeof Resolution];

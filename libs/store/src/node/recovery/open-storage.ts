@@ -1,0 +1,67 @@
+import { joinPath, type Kernels, type RangeId } from '@holdfast/io';
+import { Tree, type TreeListener } from '@holdfast/lsm';
+import { NodeLog } from '../../log/node-log.ts';
+import type { RecoveredGroup } from '../../log/recovered-group.ts';
+import { canaryOf } from '../../base/faults/canary.ts';
+import type { NodeOptions } from '../../base/node-options.ts';
+import { logSizes, type NodeSettings, treeOptions } from '../../base/settings.ts';
+import { clearScratch, SCRATCH_DIRECTORY } from '../../range/snapshot/scratch-directory.ts';
+
+/** The reserve has at most this fraction of the disk: one byte in 16. */
+const RESERVE_SHARE = 16;
+
+/** The recovered files of a node. */
+export interface Storage {
+  readonly tree: Tree;
+  readonly log: NodeLog;
+  /** The log of each group. */
+  readonly groups: ReadonlyMap<RangeId, RecoveredGroup>;
+}
+
+/**
+ * Opens or creates the tree and the log of a node.
+ * @throws DiskError; the corruption errors of engine and log.
+ */
+export async function openStorage(
+  options: Pick<NodeOptions, 'disk' | 'directory' | 'random' | 'clock' | 'tree' | 'observer'>,
+  settings: NodeSettings,
+  kernels: Kernels,
+  onEvent: TreeListener,
+): Promise<Storage> {
+  const { disk, directory, random, clock } = options;
+  const { memtableBytes, segmentBytes, buggify, canary } = settings;
+  await clearScratch(disk, joinPath(directory, SCRATCH_DIRECTORY));
+  const { totalBytes } = await disk.space(directory);
+  const reserveBytes = Math.min(
+    options.tree?.options?.reserveBytes ?? 0,
+    Math.floor(totalBytes / RESERVE_SHARE),
+  );
+  const tree = await Tree.open({
+    onEvent,
+    disk,
+    directory: joinPath(directory, 'tree'),
+    kernels,
+    clock,
+    ...options.tree,
+    options: {
+      ...treeOptions(random, totalBytes, settings.memoryBytes),
+      ...options.tree?.options,
+      reserveBytes,
+      ...(memtableBytes === undefined ? {} : { memtableBytes }),
+      buggify,
+      ...canaryOf(canary).tree,
+    },
+  });
+  const { log, groups } = await NodeLog.open({
+    disk,
+    directory: joinPath(directory, 'log'),
+    hardStateDirectory: joinPath(directory, 'hard-state'),
+    kernels,
+    codec: options.tree?.options?.codecs?.find(({ name }) => name === 'lz4'),
+    onCut: (path, offset) => options.observer?.logCut?.(path, offset),
+    buggify,
+    segmentBytes: segmentBytes ?? logSizes(totalBytes).segmentBytes,
+    ...canaryOf(canary).log,
+  });
+  return { tree, log, groups };
+}

@@ -1,0 +1,94 @@
+import type { Address, NodeId, RangeId } from '@holdfast/io';
+import type { Replica } from '../range/replica.ts';
+import type { ClockStatus } from '../base/time/node-time.ts';
+import type { NodeState } from '../base/node-life.ts';
+
+export interface RangeStatus {
+  readonly id: RangeId;
+  readonly role: string;
+  readonly leader: NodeId | 0;
+  /** Everything that was committed before the start of the node is applied. */
+  readonly hasCaughtUp: boolean;
+  readonly term: number;
+  readonly commit: number;
+  readonly applied: number;
+  readonly last: number;
+  readonly lastTerm: number;
+  readonly voters: readonly NodeId[];
+  readonly learners: readonly NodeId[];
+  /** On the leader: entries that the slowest member lacks, of those that respond. Otherwise 0. */
+  readonly missing: number;
+}
+
+export interface NodeStatus {
+  readonly id: NodeId;
+  readonly address: Address;
+  readonly state: NodeState;
+  /**
+   * Every range of this node has a leader that it knows, so strong operations are possible, and has caught up since the
+   * start. A node that joins is not ready yet: others must not be stopped because of it.
+   */
+  readonly ready: boolean;
+  /** The record of the cluster has this node as a full member. False while it joins. */
+  readonly isMember: boolean;
+  /** Where the other nodes connect to this one, according to that record. */
+  readonly recordedAddress: Address | undefined;
+  readonly ranges: readonly RangeStatus[];
+  /** Peers with an open connection. */
+  readonly connected: readonly NodeId[];
+  readonly requestsInFlight: number;
+  /** Watches served by this node. */
+  readonly watches: number;
+  /** Age of the oldest lock of a transaction in the ranges that this node leads, in milliseconds; 0: none. */
+  readonly oldestLockMs: number;
+  readonly revision: number;
+  readonly clock: ClockStatus;
+  /** The disk is nearly full: writes that need space are rejected. */
+  readonly isShortOfSpace: boolean;
+}
+
+/** The state of a node for observers. @param parts everything else */
+export function nodeStatus(
+  replicas: readonly Replica[],
+  parts: Omit<NodeStatus, 'ready' | 'ranges'>,
+): NodeStatus {
+  const ranges = replicas.map(rangeStatus).sort((a, b) => a.id - b.id);
+  return { ...parts, ready: isReady(replicas, parts), ranges };
+}
+
+/** See {@link NodeStatus.ready}. Allocates nothing, since a node can have thousands of ranges. */
+export function isReady(
+  replicas: Iterable<Pick<Replica, 'isMember' | 'leader' | 'hasCaughtUp'>>,
+  { state, isMember }: Pick<NodeStatus, 'state' | 'isMember'>,
+): boolean {
+  if (state !== 'serving' || !isMember) return false;
+  for (const replica of replicas) {
+    // Ranges that have moved to other nodes have no leader here, until their replicas are deleted.
+    if (replica.isMember && (replica.leader === 0 || !replica.hasCaughtUp)) return false;
+  }
+  return true;
+}
+
+/** Ticks without a message after which a member counts as away: its log does not lag, it is down. */
+const SILENT_TICKS = 20;
+
+/** The state of one replica for observers. Allocates objects, so not for every request. */
+function rangeStatus(replica: Replica): RangeStatus {
+  const { raft } = replica;
+  const { last, lastTerm, peers } = raft.status();
+  const responding = peers.filter(({ silentTicks }) => silentTicks < SILENT_TICKS);
+  return {
+    id: replica.id,
+    role: raft.role,
+    leader: raft.leader,
+    hasCaughtUp: replica.hasCaughtUp,
+    term: raft.term,
+    commit: raft.commit,
+    applied: replica.applied.index,
+    last,
+    lastTerm,
+    voters: replica.descriptor.conf.voters,
+    learners: replica.descriptor.conf.learners,
+    missing: responding.reduce((most, { match }) => Math.max(most, last - match), 0),
+  };
+}

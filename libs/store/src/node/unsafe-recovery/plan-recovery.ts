@@ -1,0 +1,182 @@
+import { EMPTY_BYTES, type NodeId, type RangeId, rangeId } from '@holdfast/io';
+import { lacksQuorum } from '@holdfast/raft';
+import { META_RANGE, SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
+import type { UnsafeRecovery } from '../../base/identity.ts';
+import { newestOf } from '../../control/placement/known-ranges.ts';
+import { toHex } from '../../base/hex.ts';
+import { DATA_KEYS_END, dataKey } from '../../base/tree-keys.ts';
+import type { DiskReport, HexSpan, KeyspaceReport, ReplicaReport } from './disk-report.ts';
+
+/** The distance from the highest id that a surviving tree has to the first new one. Logs and lost nodes can have higher ids. */
+const RANGE_ID_GAP = 100_000;
+
+/** The surviving disks cannot be made a cluster as they are. Nothing has been changed. */
+export class RecoveryError extends Error {
+  override readonly name = 'RecoveryError';
+}
+
+export interface RangeOutcome extends HexSpan {
+  readonly range: RangeId;
+  /**
+   * - `intact`: a majority of its voters has survived, and with it every acknowledged write.
+   * - `minority`: writes after `lastWriteMs` are lost, if there were any.
+   * - `lost`: no replica has survived. The range is created again without rows, on the first of `nodes`.
+   */
+  readonly state: 'intact' | 'minority' | 'lost';
+  /** The survivors with a replica. */
+  readonly nodes: readonly NodeId[];
+  readonly lastWriteMs: number;
+}
+
+export interface RecoveryPlan extends UnsafeRecovery {
+  readonly clusterId: string;
+  /** In the order of their keys. Together they cover all keys. */
+  readonly ranges: readonly RangeOutcome[];
+  readonly keyspaces: readonly KeyspaceReport[];
+  /** The generation of ranges that are created again, which is above that of all others. */
+  readonly generation: number;
+}
+
+type Replica = ReplicaReport & { readonly node: NodeId };
+
+/**
+ * Decides how the nodes with these disks continue without all other nodes. The same reports, in any order, give the same plan.
+ *
+ * @throws RecoveryError
+ */
+export function planRecovery(reports: readonly DiskReport[]): RecoveryPlan {
+  const disks = reports.toSorted((a, b) => a.node - b.node);
+  checkDisks(disks);
+  const survivors = disks.map(({ node }) => node);
+  const replicas = disks.flatMap(({ node, replicas: own }) =>
+    own.map((replica): Replica => ({ ...replica, node })),
+  );
+  const latest = disks.reduce((a, b) => (b.membersRevision > a.membersRevision ? b : a));
+  const stranger = survivors.find((node) => !latest.members.includes(node));
+  if (stranger !== undefined)
+    throw new RecoveryError(`node ${stranger} is not a member of the cluster: leave its directory out`);
+  const named = [
+    ...latest.members,
+    ...disks.flatMap(({ lostNodes }) => lostNodes),
+    ...replicas.flatMap(membersOf),
+  ];
+  const lostNodes = [...new Set(named)].filter((node) => !survivors.includes(node)).sort((a, b) => a - b);
+  // A replica that has been removed from its range takes part in nothing.
+  const members = replicas.filter((replica) => membersOf(replica).includes(replica.node)).sort(byStart);
+  const generationsMin = fenceOutdated(members, lostNodes);
+  const surviving = survivingRanges(members, lostNodes);
+  if (!surviving.some(({ range }) => range === META_RANGE))
+    throw new RecoveryError('no disk has the records of the cluster: restore a backup into a new cluster');
+  const firstId = replicas.reduce((most, { range }) => Math.max(most, range), 0) + RANGE_ID_GAP;
+  const lost = gapsBetween(surviving).map((span, i): RangeOutcome => {
+    const nodes = [survivors[i % survivors.length]];
+    return { ...span, range: rangeId(firstId + i), state: 'lost', nodes, lastWriteMs: 0 };
+  });
+  const ranges = [...surviving, ...lost].sort(byStart);
+  if (ranges.every(({ state }) => state === 'intact')) {
+    throw new RecoveryError(
+      'these nodes have a majority of every range, so no recovery is needed: start them, and remove the others with `holdfast cluster remove`',
+    );
+  }
+  const generation = replicas.reduce((most, replica) => Math.max(most, replica.generation), 0) + 1;
+  const { clusterId, keyspaces } = latest;
+  return {
+    clusterId,
+    survivors,
+    lostNodes,
+    ranges,
+    keyspaces,
+    generation,
+    generationsMin,
+    rangeIdMax: firstId + lost.length,
+  };
+}
+
+function checkDisks(disks: readonly DiskReport[]): void {
+  if (disks.length === 0) throw new RecoveryError('at least one data directory is needed');
+  for (const [i, { node, clusterId, isStale }] of disks.entries()) {
+    if (clusterId !== disks[0].clusterId)
+      throw new RecoveryError(`nodes ${disks[0].node} and ${node} belong to different clusters`);
+    if (node === disks[i - 1]?.node) throw new RecoveryError(`there are two different disks of node ${node}`);
+    if (isStale && disks.length > 1)
+      throw new RecoveryError(`the directory of node ${node} is an outdated copy: leave it out`);
+    const earlier = disks.find(({ lostNodes }) => lostNodes.includes(node));
+    if (earlier !== undefined)
+      throw new RecoveryError(`node ${earlier.node} has already been recovered without node ${node}`);
+  }
+}
+
+/** The ranges that the replicas form, by their latest descriptors. A replica that lags behind catches up through Raft. */
+function survivingRanges(
+  replicas: readonly Replica[],
+  lostNodes: readonly NodeId[],
+): readonly RangeOutcome[] {
+  const ranges = new Map<RangeId, Replica[]>();
+  for (const replica of replicas) ranges.set(replica.range, [...(ranges.get(replica.range) ?? []), replica]);
+  return Array.from(ranges.values(), (all): RangeOutcome => {
+    const latest = all.reduce((a, b) => (b.generation > a.generation ? b : a));
+    const { range, start, conf } = latest;
+    const copies = all.filter(({ node }) => membersOf(latest).includes(node));
+    return {
+      range,
+      start,
+      // A replica from before a split still has the keys of the right half, and will create that range.
+      end: copies.reduce((last, { end }) => (end > last ? end : last), start),
+      state: lacksQuorum(conf, lostNodes) ? 'minority' : 'intact',
+      nodes: copies.map(({ node }) => node).sort((a, b) => a - b),
+      lastWriteMs: Math.max(...copies.map(({ lastWriteMs }) => lastWriteMs)),
+    };
+  });
+}
+
+/**
+ * Two replicas with common keys must not both become leaders. That is a danger when the older one has lost its majority, and
+ * does not need the vote of the newer one. It is then kept from leading until it has caught up.
+ *
+ * @param replicas in the order of their keys
+ * @throws RecoveryError when no replica of its range exists that it could catch up with
+ */
+function fenceOutdated(
+  replicas: readonly Replica[],
+  lostNodes: readonly NodeId[],
+): UnsafeRecovery['generationsMin'] {
+  const latest = newestOf(replicas.map(({ range: id, generation }) => ({ id, generation })));
+  const generationsMin: Record<RangeId, number> = {};
+  let open: readonly Replica[] = [];
+  for (const replica of replicas) {
+    open = open.filter(({ end }) => end > replica.start);
+    for (const other of open) {
+      const [older, newer] = other.generation < replica.generation ? [other, replica] : [replica, other];
+      if (!lacksQuorum(older.conf, lostNodes) || membersOf(older).includes(newer.node)) continue;
+      const { generation } = latest.get(older.range) ?? older;
+      if (generation === older.generation) {
+        throw new RecoveryError(
+          `node ${older.node} has an outdated replica of range ${older.range}, which overlaps range ${newer.range} on node ${newer.node}: leave the directory of one of these nodes out`,
+        );
+      }
+      generationsMin[older.range] = generation;
+    }
+    open = [...open, replica];
+  }
+  return generationsMin;
+}
+
+/** The keys that none of the spans has. */
+function gapsBetween(spans: readonly HexSpan[]): readonly HexSpan[] {
+  const gaps: HexSpan[] = [];
+  const last = toHex(DATA_KEYS_END);
+  let reached = toHex(dataKey(SYSTEM_KEYSPACE, EMPTY_BYTES));
+  for (const { start, end } of [...spans.toSorted(byStart), { start: last, end: last }]) {
+    if (start > reached) gaps.push({ start: reached, end: start });
+    if (end > reached) reached = end;
+  }
+  return gaps;
+}
+
+function membersOf({ conf }: ReplicaReport): readonly NodeId[] {
+  return [...conf.voters, ...conf.votersOutgoing, ...conf.learners];
+}
+
+function byStart(a: HexSpan, b: HexSpan): number {
+  return a.start < b.start ? -1 : a.start > b.start ? 1 : 0;
+}

@@ -1,0 +1,155 @@
+import { decodeKeyspaceRecord, KEYSPACE_RECORDS } from '@holdfast/catalog';
+import { pureKernels } from '@holdfast/io';
+import { type Tree, WriteBatch } from '@holdfast/lsm';
+import { confStateOf } from '@holdfast/raft';
+import { CommandReader } from '../../log/commands/command-reader.ts';
+import { readStoredValue } from '../../base/stored-value.ts';
+import { META_RANGE, SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
+import { type DirectoryIdentity, readIdentity, writeIdentity } from '../../base/identity.ts';
+import { Roster } from '../../base/roster.ts';
+import type { NodeOptions } from '../../base/node-options.ts';
+import { DEFAULT_SETTINGS } from '../../base/settings.ts';
+import {
+  appliedMarkOf,
+  descriptorMarkOf,
+  encodeAppliedMark,
+  firstMark,
+} from '../../range/state/applied-mark.ts';
+import { ClosedKeyspaces } from '../../range/state/closed-keyspaces.ts';
+import { encodeDescriptor } from '../../range/state/descriptor.ts';
+import { fromHex, toHex } from '../../base/hex.ts';
+import { openStorage, type Storage } from '../recovery/open-storage.ts';
+import { readDescriptors } from '../recovery/recovery.ts';
+import { markOf } from '../../range/open-replica.ts';
+import { hasNext } from '../../base/cursor.ts';
+import { wallMsOfRevision } from '../../base/revision.ts';
+import { dataKey } from '../../base/tree-keys.ts';
+import type { DiskReport, KeyspaceReport, ReplicaReport } from './disk-report.ts';
+import { RecoveryError, type RecoveryPlan } from './plan-recovery.ts';
+
+export type StoppedNodeOptions = Pick<
+  NodeOptions,
+  'disk' | 'directory' | 'random' | 'clock' | 'tree' | 'kernels'
+>;
+
+/**
+ * Reads the data directory of a stopped node. Like a start, this removes the torn end of its log.
+ *
+ * @throws RecoveryError when it is no data directory; DiskError, with `ELOCKED` when the node is running; the corruption errors
+ * of engine and log
+ */
+export function inspectDisk(options: StoppedNodeOptions): Promise<DiskReport> {
+  return withStorage(options, async (identity, storage) => {
+    const roster = new Roster(storage.tree, []);
+    await roster.refresh(0, () => undefined);
+    return {
+      clusterId: identity.clusterId,
+      node: identity.nodeId,
+      isStale: identity.isStale,
+      members: roster.members.map(({ id }) => id),
+      membersRevision: roster.revision,
+      lostNodes: identity.recovery?.lostNodes ?? [],
+      keyspaces: await readKeyspaces(storage.tree),
+      replicas: readReplicas(storage),
+    };
+  });
+}
+
+/**
+ * Prepares the directory of a survivor, which then continues without the lost nodes when it is started. A plan can be
+ * applied again.
+ *
+ * @throws like {@link inspectDisk}
+ */
+export function applyRecovery(options: StoppedNodeOptions, plan: RecoveryPlan): Promise<void> {
+  return withStorage(options, async (identity, { tree }) => {
+    const { survivors, lostNodes, rangeIdMax, generationsMin, generation } = plan;
+    // First, so that ranges which are created below never exist beside the lost nodes.
+    const recovered = {
+      ...identity,
+      isStale: false,
+      peerEpochs: {},
+      recovery: { survivors, lostNodes, rangeIdMax, generationsMin, revision: 0 },
+    };
+    await writeIdentity(options.disk, options.directory, recovered);
+    const closed = readDescriptors(tree).reduce(
+      (all, range) => all.union(range.closed),
+      ClosedKeyspaces.NONE,
+    );
+    const batch = new WriteBatch();
+    for (const { range: id, state, nodes, start, end } of plan.ranges) {
+      if (state !== 'lost' || nodes[0] !== identity.nodeId || tree.mark(descriptorMarkOf(id)) !== undefined)
+        continue;
+      const bounds = { start: fromHex(start), end: fromHex(end) };
+      const descriptor = {
+        id,
+        ...bounds,
+        generation,
+        conf: confStateOf(nodes),
+        confRevision: 0,
+        closed,
+        indexes: [],
+      };
+      batch.mark(descriptorMarkOf(id), encodeDescriptor(descriptor));
+      batch.mark(appliedMarkOf(id), encodeAppliedMark(firstMark(markOf(tree, META_RANGE))));
+    }
+    tree.apply(batch);
+    await tree.flush();
+  });
+}
+
+async function withStorage<R>(
+  options: StoppedNodeOptions,
+  use: (identity: DirectoryIdentity, storage: Storage) => Promise<R>,
+): Promise<R> {
+  const { disk, directory, kernels = pureKernels } = options;
+  const identity = await readIdentity(disk, directory);
+  if (identity === undefined) throw new RecoveryError(`${directory} is not the data directory of a node`);
+  if (identity.removed)
+    throw new RecoveryError(`node ${identity.nodeId} was removed from the cluster: leave its directory out`);
+  const lock = await disk.lock(directory);
+  try {
+    const storage = await openStorage(options, DEFAULT_SETTINGS, kernels, () => undefined);
+    try {
+      return await use(identity, storage);
+    } finally {
+      await storage.log.close();
+      await storage.tree.close();
+    }
+  } finally {
+    await lock.release();
+  }
+}
+
+function readReplicas({ tree, groups }: Storage): readonly ReplicaReport[] {
+  return readDescriptors(tree).map(({ id, start, end, generation, conf }) => {
+    const command = groups.get(id)?.entries.findLast(({ kind, data }) => kind === 0 && data.length > 0);
+    const logged = command === undefined ? 0 : new CommandReader(command.data).lastRevision;
+    const revision = Math.max(markOf(tree, id).revision, logged);
+    // A new range has revision 1.
+    const lastWriteMs = revision > 1 ? wallMsOfRevision(revision) : 0;
+    return { range: id, start: toHex(start), end: toHex(end), generation, conf, lastWriteMs };
+  });
+}
+
+async function readKeyspaces(tree: Tree): Promise<readonly KeyspaceReport[]> {
+  const { start, end } = KEYSPACE_RECORDS;
+  const cursor = tree.iterator({
+    start: dataKey(SYSTEM_KEYSPACE, start),
+    end: dataKey(SYSTEM_KEYSPACE, end),
+  });
+  const keyspaces: KeyspaceReport[] = [];
+  try {
+    while (await hasNext(cursor)) {
+      const record = decodeKeyspaceRecord(readStoredValue(cursor.value).value);
+      if (record?.state !== 'active') continue;
+      const { id, name, replication } = record;
+      const holders =
+        replication === 'raft' ? undefined : replication.replicas.filter(({ role }) => role !== 'standby');
+      keyspaces.push({ id, name, ...(holders && { leaderlessOn: holders.map(({ node }) => node) }) });
+    }
+  } finally {
+    cursor.close();
+  }
+  return keyspaces;
+}

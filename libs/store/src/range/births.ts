@@ -1,0 +1,154 @@
+import { assert, type RangeId } from '@holdfast/io';
+import { EntryKind, type Message, MessageKind } from '@holdfast/raft';
+import type { NodeLog } from '../log/node-log.ts';
+import type { RecoveredGroup } from '../log/recovered-group.ts';
+import type { NodeObserver } from '../base/observer.ts';
+import { markOf, openBlankReplica, openReplica, type ReplicaParts } from './open-replica.ts';
+import type { Service } from '../base/service.ts';
+import type { RangeDescriptor } from './state/descriptor.ts';
+import type { Ranges } from './ranges.ts';
+import type { Replica } from './replica.ts';
+import { createsRange } from '../log/commands/splitting.ts';
+import type { TransactionState } from './state/transactions/range-transactions.ts';
+
+/**
+ * Ticks for which messages of an unknown range are kept. Usually the range comes from a split that this node has not
+ * applied yet. Later it is new here, and its leader sends a snapshot.
+ */
+const EARLY_TICKS = 20;
+/** Most unknown ranges with kept messages. */
+const EARLY_RANGES_MAX = 1024;
+
+interface EarlyMessages {
+  /** The newest message of each kind and sender. */
+  readonly messages: Map<string, Message>;
+  ticks: number;
+}
+
+/**
+ * Creates the replicas of ranges that are new to this node: by a split that it applies, or by a message of their leader
+ * or of a candidate.
+ *
+ * Messages of the right half can arrive before this node has applied the split. A replica that they created would get a
+ * snapshot over keys that the left half still has here. So they wait for the split, and its first election takes no
+ * longer than the slowest of a majority.
+ */
+export class Births implements Service {
+  readonly #parts: ReplicaParts;
+  readonly #log: Pick<NodeLog, 'blankGroup'>;
+  readonly #ranges: Ranges;
+  readonly #observer: NodeObserver;
+  /** Logs of ranges whose creation was applied here before a restart, and will be applied again. */
+  readonly #logs: Map<RangeId, RecoveredGroup>;
+  readonly #early = new Map<RangeId, EarlyMessages>();
+
+  constructor(
+    parts: ReplicaParts,
+    log: Pick<NodeLog, 'blankGroup'>,
+    ranges: Ranges,
+    logs: ReadonlyMap<RangeId, RecoveredGroup>,
+  ) {
+    this.#parts = parts;
+    this.#log = log;
+    this.#ranges = ranges;
+    this.#observer = parts.observer;
+    this.#logs = new Map(logs);
+  }
+
+  /**
+   * A range was divided: its right half begins here, in the state that the tree has.
+   * @param given locks and decisions of the right half
+   */
+  divided(left: Replica, descriptor: RangeDescriptor, given: TransactionState): void {
+    const { id } = descriptor;
+    const log = this.#logs.get(id);
+    this.#logs.delete(id);
+    let right = this.#ranges.get(id);
+    if (right === undefined) {
+      right = openReplica(this.#parts, descriptor, log ?? this.#log.blankGroup(id));
+      this.#ranges.add(right);
+    } else {
+      assert(log === undefined, 'a range with a log waits for its creation');
+      right.begin(descriptor, markOf(this.#parts.tree, id));
+    }
+    right.transactions.begin(given);
+    this.#observer.split?.(left.id, id);
+    const early = this.#early.get(id);
+    this.#early.delete(id);
+    for (const message of early?.messages.values() ?? []) this.#ranges.step(right, message);
+    if (left.isLeader) {
+      // The others apply the split as soon as they know that it is committed.
+      left.raft.announceCommit();
+      this.#ranges.wake(left);
+      right.raft.campaign();
+    }
+    this.#ranges.wake(right);
+  }
+
+  /** Keeps a message of a range that this node does not have. */
+  early(message: Message): void {
+    const { group, kind, from } = message;
+    let early = this.#early.get(group);
+    if (early === undefined) {
+      if (this.#early.size >= EARLY_RANGES_MAX) return;
+      early = { messages: new Map(), ticks: 0 };
+      this.#early.set(group, early);
+    }
+    early.messages.set(`${from}/${kind}`, message);
+    // A node that has just joined has no range that could be divided.
+    if (!this.#hasAnyRange()) early.ticks = EARLY_TICKS;
+  }
+
+  #hasAnyRange(): boolean {
+    for (const { descriptor } of this.#ranges.values()) if (descriptor.generation > 0) return true;
+    return false;
+  }
+
+  tick(): void {
+    for (const [range, early] of this.#early) {
+      if (++early.ticks < EARLY_TICKS) continue;
+      this.#early.delete(range);
+      const messages = [...early.messages.values()];
+      const isLed = messages.some(({ kind }) => isFromLeader(kind));
+      if (!isLed && !messages.some(({ kind }) => isFromCandidate(kind))) continue;
+      const isOpen = this.#ranges.get(range) !== undefined || !this.#ranges.mayJoin(range);
+      if (isOpen || this.#willCreate(range)) continue;
+      // This node is a new member, or a snapshot has replaced the range that was split. It gets a snapshot of this one.
+      const log = this.#logs.get(range) ?? this.#log.blankGroup(range);
+      // A candidate may need its vote, which a later replica does not grant.
+      if (!isLed && !log.isFirstReplica) continue;
+      const replica = this.#openBlank(range, log);
+      for (const message of messages) this.#ranges.step(replica, message);
+    }
+    // Without a replica, the log of a range that has moved to other nodes would never be removed.
+    for (const [range, log] of this.#logs) if (!this.#willCreate(range)) this.#openBlank(range, log);
+  }
+
+  #openBlank(range: RangeId, log: RecoveredGroup): Replica {
+    this.#logs.delete(range);
+    const replica = openBlankReplica(this.#parts, range, log);
+    this.#ranges.add(replica);
+    return replica;
+  }
+
+  /** Whether a split that creates the range is in the log of another one, and is not complete yet. */
+  #willCreate(range: RangeId): boolean {
+    for (const replica of this.#ranges.values()) {
+      const { log, applied } = replica;
+      if (replica.applier.creates(range)) return true;
+      const [low, high] = [applied.index + 1, log.lastIndex() + 1];
+      const waiting = low < high ? (log.entries(low, high, Number.POSITIVE_INFINITY) ?? []) : [];
+      if (waiting.some(({ kind, data }) => kind === EntryKind.normal && createsRange(data, range)))
+        return true;
+    }
+    return false;
+  }
+}
+
+function isFromLeader(kind: MessageKind): boolean {
+  return kind === MessageKind.appendRequest || kind === MessageKind.heartbeatRequest;
+}
+
+function isFromCandidate(kind: MessageKind): boolean {
+  return kind === MessageKind.preVoteRequest || kind === MessageKind.voteRequest;
+}

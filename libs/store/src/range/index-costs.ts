@@ -1,0 +1,162 @@
+import { EMPTY_BYTES } from '@holdfast/io';
+import { Char, EntryMaker, ORDERED_BYTES_MAX } from '@holdfast/index';
+import type { Tree } from '@holdfast/lsm';
+import type { Pacing } from '@holdfast/query';
+import { OpKind, type Transaction, type TransactionStep } from '@holdfast/wire';
+import type { PlannedWrite } from './state/writes/planned-write.ts';
+import { dataKey, isDataKey, keyspaceOf, userKeyOf } from '../base/tree-keys.ts';
+import { ELEMENT_STEPS, entrySteps, finish, rowSteps, type Work } from './state/indexes/paced-work.ts';
+import { isMaintained, type RangeIndex } from './state/indexes/range-index.ts';
+import { documentOf } from './state/indexes/row-entries.ts';
+
+/** Most steps of work in the indexes of one range for a transaction that writes more than one row: about a second. */
+export const TRANSACTION_INDEX_STEPS_MAX = 2 ** 27;
+
+/** A unique index computes the values of a row when the write is proposed, checked and applied. */
+const UNIQUE_PASSES = 3;
+
+interface CostedIndex {
+  readonly maker: EntryMaker;
+  readonly fields: number;
+  readonly passes: number;
+}
+
+/** A row that is written. `value` is its new document; undefined: it is deleted. */
+export interface RowWrite {
+  /** Tree key. */
+  readonly key: Uint8Array;
+  readonly value: Uint8Array | undefined;
+}
+
+/**
+ * Estimates the work that writes cause in the indexes of a range, in the steps of a `WorkBudget`. The size of a request says
+ * little about it: a deletion of a few bytes removes all entries of its row. So the estimate reads the rows that are replaced.
+ *
+ * Only the leader estimates, and nothing that is replicated depends on the result. It pauses like the work itself.
+ */
+export class IndexCosts {
+  readonly #tree: Pick<Tree, 'get'>;
+  readonly #pacing: Pacing;
+  readonly #indexes = new Map<number, CostedIndex[]>();
+
+  /** @param indexes those that are not maintained cost nothing */
+  constructor(tree: Pick<Tree, 'get'>, pacing: Pacing, indexes: readonly RangeIndex[]) {
+    this.#tree = tree;
+    this.#pacing = pacing;
+    for (const { keyspace, fields, claims } of indexes.filter(isMaintained)) {
+      const own = this.#indexes.get(keyspace) ?? [];
+      this.#indexes.set(keyspace, own);
+      const passes = claims === undefined ? 1 : UNIQUE_PASSES;
+      own.push({ maker: new EntryMaker(fields), fields: fields.length, passes });
+    }
+  }
+
+  get isEmpty(): boolean {
+    return this.#indexes.size === 0;
+  }
+
+  /** Whether writes to the keyspace cost anything. */
+  has(keyspace: number): boolean {
+    return this.#indexes.has(keyspace);
+  }
+
+  /** As {@link has}, for any tree key. */
+  concerns(key: Uint8Array): boolean {
+    return isDataKey(key) && this.has(keyspaceOf(key));
+  }
+
+  /** The steps to add or to remove the entries of a stored row. The arguments can be views of a cursor. */
+  ofStored(key: Uint8Array, stored: Uint8Array): number | Promise<number> {
+    return finish(this.#ofVersion(key.slice(), documentOf(stored).slice()));
+  }
+
+  /** The steps for the new versions of rows and for those that they replace. It stops counting above `stepsMax`. */
+  ofWrites(writes: readonly RowWrite[], stepsMax = Number.POSITIVE_INFINITY): number | Promise<number> {
+    return finish(this.#ofWrites(writes, stepsMax));
+  }
+
+  /** As {@link ofWrites}, for writes with stored values. */
+  ofPlanned(writes: readonly PlannedWrite[]): number | Promise<number> {
+    return this.ofWrites(writes.map(({ key, value }) => ({ key, value: value && documentOf(value) })));
+  }
+
+  /**
+   * The steps for the more expensive list of steps of a transaction. They exceed {@link TRANSACTION_INDEX_STEPS_MAX} if and
+   * only if it has to be refused.
+   *
+   * @param isOwn whether a step is in this range
+   */
+  ofTransaction(
+    transaction: Transaction,
+    isOwn: (step: TransactionStep) => boolean = () => true,
+  ): number | Promise<number> {
+    return finish(this.#ofTransaction(transaction, isOwn));
+  }
+
+  *#ofTransaction(
+    { success, failure }: Transaction,
+    isOwn: (step: TransactionStep) => boolean,
+  ): Work<number> {
+    let most = 0;
+    for (const list of [success, failure]) {
+      const writes = list
+        .filter((step) => step.kind !== OpKind.get && this.has(step.keyspace) && isOwn(step))
+        .map(toRowWrite);
+      const steps = yield* this.#ofWrites(writes, TRANSACTION_INDEX_STEPS_MAX);
+      // What a put may write, a transaction may write too.
+      most = Math.max(most, writes.length > 1 ? steps : Math.min(steps, TRANSACTION_INDEX_STEPS_MAX));
+    }
+    return most;
+  }
+
+  *#ofWrites(writes: readonly RowWrite[], stepsMax: number): Work<number> {
+    let steps = 0;
+    for (const { key, value } of writes) {
+      if (!this.concerns(key)) continue;
+      let old: Uint8Array | undefined;
+      // What the tree returns can be a view that is not valid after a turn.
+      const keep = (row: { readonly value: Uint8Array } | undefined): void =>
+        void (old = row && documentOf(row.value).slice());
+      const found = this.#tree.get(key);
+      if (found instanceof Promise) yield found.then(keep);
+      else keep(found);
+      for (const document of [old, value])
+        if (document !== undefined) steps += yield* this.#ofVersion(key, document);
+      if (steps > stepsMax) break;
+    }
+    return steps;
+  }
+
+  *#ofVersion(key: Uint8Array, document: Uint8Array): Work<number> {
+    const userKey = userKeyOf(key);
+    // Without an array, a row has one entry in each index, and nothing has to be parsed.
+    const mayHaveArray = document.includes(Char.openArray);
+    this.#pacing.charge(rowSteps(EMPTY_BYTES) + (document.length >>> 2));
+    let steps = 0;
+    for (const { maker, fields, passes } of this.#indexes.get(keyspaceOf(key)) ?? []) {
+      if (this.#pacing.isOver) yield this.#pacing.wait();
+      let own = rowSteps(document);
+      if (mayHaveArray) {
+        for (const entry of maker.entriesOf(userKey, document, false)) own += entrySteps(entry.key.length);
+        this.#pacing.charge(own + ELEMENT_STEPS * maker.elementsEncoded);
+      } else {
+        own += entrySteps(userKey.length + Math.min(document.length, fields * ORDERED_BYTES_MAX));
+      }
+      steps += passes * own;
+    }
+    return steps;
+  }
+}
+
+/** A value that is not JSON counts as if it were. */
+export function toRowWrite({
+  kind,
+  keyspace,
+  key,
+  value,
+}: Pick<TransactionStep, 'keyspace' | 'key' | 'value'> & { readonly kind: number }): RowWrite {
+  return { key: dataKey(keyspace, key), value: kind === OpKind.delete ? undefined : value };
+}
+
+/** The message for a transaction beyond {@link TRANSACTION_INDEX_STEPS_MAX}. */
+export const TRANSACTION_INDEX_RULE = `the rows that a transaction writes, replaces and deletes in one range need at most ${TRANSACTION_INDEX_STEPS_MAX} steps of work in indexes: write fewer rows at once`;

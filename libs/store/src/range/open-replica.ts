@@ -1,0 +1,173 @@
+import { assert, type RangeId } from '@holdfast/io';
+import { CorruptionError, type Tree } from '@holdfast/lsm';
+import type { Pacing } from '@holdfast/query';
+import { confStateOf, type HardState, Raft } from '@holdfast/raft';
+import { wallMsOfRevision } from '../base/revision.ts';
+import { GroupLog } from '../log/group-log.ts';
+import { RecoveredGroup } from '../log/recovered-group.ts';
+import { type AppliedMark, appliedMarkOf, decodeAppliedMark, timeOf } from './state/applied-mark.ts';
+import { ClosedKeyspaces } from './state/closed-keyspaces.ts';
+import { CommandReader } from '../log/commands/command-reader.ts';
+import type { CommandBuilders } from '../log/commands/command-builders.ts';
+import type { RangeDescriptor } from './state/descriptor.ts';
+import type { RangeLayout } from './range-layout.ts';
+import { Replica } from './replica.ts';
+import { StateMachine } from './state/state-machine.ts';
+import { META_RANGE } from './bootstrap.ts';
+import { canaryOf } from '../base/faults/canary.ts';
+import type { NodeContext } from '../base/node-context.ts';
+
+/** The state of a range before its first entry, equal on all replicas. */
+export const INITIAL_MARK: AppliedMark = { index: 0, term: 0, revision: 1 };
+
+/** Common parameters of all replicas of a node. */
+export interface ReplicaParts extends Pick<
+  NodeContext,
+  'tree' | 'self' | 'settings' | 'random' | 'clock' | 'hybridClock' | 'time' | 'observer'
+> {
+  readonly builders: CommandBuilders;
+  /** Divides the work of all ranges on their indexes into turns of the event loop. */
+  readonly pacing: Pacing;
+  readonly layout: RangeLayout;
+}
+
+/** A replica without state or configuration: from the leader of the range it accepts only a snapshot. */
+export function openBlankReplica(
+  parts: ReplicaParts,
+  range: RangeId,
+  group: RecoveredGroup = new RecoveredGroup(),
+): Replica {
+  const nowhere = new Uint8Array(0);
+  const bounds = { start: nowhere, end: nowhere };
+  const descriptor = {
+    id: range,
+    ...bounds,
+    generation: 0,
+    conf: confStateOf([]),
+    confRevision: 0,
+    closed: ClosedKeyspaces.NONE,
+    indexes: [],
+  };
+  alignWithTree(group, INITIAL_MARK);
+  return makeReplica(parts, descriptor, group, INITIAL_MARK);
+}
+
+/** The applied position of a range that the tree has. */
+export function markOf(tree: Pick<Tree, 'mark'>, range: RangeId): AppliedMark {
+  const bytes = tree.mark(appliedMarkOf(range));
+  assert(bytes !== undefined, 'a range that the tree knows has a mark');
+  return decodeAppliedMark(bytes);
+}
+
+/** The replica of a range that the tree has. */
+export function openReplica(
+  parts: ReplicaParts,
+  descriptor: RangeDescriptor,
+  group: RecoveredGroup = new RecoveredGroup(),
+): Replica {
+  const { tree, hybridClock, time } = parts;
+  const applied = markOf(tree, descriptor.id);
+  if (group.baseIndex > applied.index) {
+    const detail = `range ${descriptor.id} is applied up to ${applied.index}, its log begins behind ${group.baseIndex}`;
+    throw new CorruptionError('manifest', 'tree', 0, `the tree is older than the log allows: ${detail}`);
+  }
+  hybridClock.observe(applied.revision);
+  time.observe(timeOf(applied));
+  const { commit } = group.hardState;
+  alignWithTree(group, applied);
+  if (canaryOf(parts.settings.canary).replica.canary === 'stored-commit-trusted') {
+    group.hardState = { ...group.hardState, commit: Math.max(applied.index, commit) };
+  }
+  return makeReplica(parts, descriptor, group, applied);
+}
+
+function makeReplica(
+  parts: ReplicaParts,
+  descriptor: RangeDescriptor,
+  group: RecoveredGroup,
+  applied: AppliedMark,
+): Replica {
+  const { tree, hybridClock, time, observer } = parts;
+  for (const entry of group.entries) {
+    if (entry.kind !== 0 || entry.data.length === 0) continue;
+    const { version, lastRevision, timeMs } = new CommandReader(entry.data);
+    hybridClock.observe(lastRevision);
+    time.observe(version === 1 ? wallMsOfRevision(lastRevision) : timeMs);
+  }
+  const log = new GroupLog({
+    hardState: group.hardState,
+    conf: descriptor.conf,
+    baseIndex: group.baseIndex,
+    baseTerm: group.baseTerm,
+    entries: group.entries,
+  });
+  const generationMin = parts.self.generationsMin[descriptor.id] ?? 0;
+  const raft = new Raft(
+    {
+      id: parts.self.nodeId,
+      group: descriptor.id,
+      isFirstReplica: group.isFirstReplica,
+      electionTicks: parts.settings.electionTicks,
+      heartbeatTicks: parts.settings.heartbeatTicks,
+      applied: applied.index,
+      // Changes of the map are rare and should be visible on all nodes at once.
+      commitNotice: descriptor.id === META_RANGE ? 'at-once' : 'deferred',
+      clock: hybridClock,
+      mayLead: (): boolean => time.mayLead && replica.descriptor.generation >= generationMin,
+      lostNodes: parts.self.lostNodes,
+      buggify: parts.settings.buggify,
+      ...canaryOf(parts.settings.canary).raft,
+    },
+    log,
+    parts.random,
+  );
+  observer.recovered?.(descriptor.id, {
+    hardState: group.hardState,
+    applied: applied.index,
+    last: log.lastIndex(),
+    lastTerm: log.term(log.lastIndex()) ?? 0,
+    conf: descriptor.conf,
+  });
+  const { buggify, canary } = parts.settings;
+  const { replica: planted } = canaryOf(canary);
+  const replica: Replica = new Replica({
+    raft,
+    log,
+    stateMachine: new StateMachine(tree, descriptor.id, {
+      ...planted,
+      pacing: parts.pacing,
+      ...(observer.wrote !== undefined && { wrote: observer.wrote.bind(observer, descriptor.id) }),
+    }),
+    admission: { tree, pacing: parts.pacing },
+    buggify,
+    descriptor,
+    applied,
+    clock: hybridClock,
+    observer,
+    builders: parts.builders,
+    layout: parts.layout,
+    ...planted,
+  });
+  return replica;
+}
+
+/**
+ * The tree can be ahead of the log: a committed entry was applied and flushed here before the log of this node had
+ * synced it. The log then ends before it, or still has the entry of another leader at that index. The state of the tree
+ * is committed, so the log starts after it.
+ *
+ * Only applied entries count as committed, and those that other records prove. The stored commit index can refer to
+ * entries that were lost in the crash; it would then commit entries of an earlier leader.
+ */
+export function alignWithTree(group: RecoveredGroup, applied: AppliedMark): void {
+  if (group.termAt(applied.index) !== applied.term) group.rebase(applied.index, applied.term);
+  const { term, vote } = group.hardState;
+  const lastTerm = group.entries.at(-1)?.term ?? group.baseTerm;
+  const knownTerm = Math.max(term, lastTerm, applied.term);
+  const aligned: HardState = {
+    term: knownTerm,
+    vote: knownTerm === term ? vote : 0,
+    commit: Math.max(applied.index, group.committed),
+  };
+  group.hardState = aligned;
+}

@@ -1,0 +1,216 @@
+import { asError, isDiskFull, joinPath, type NodeId, type RangeId } from '@holdfast/io';
+import { CorruptionError } from '@holdfast/lsm';
+import type { Message, SnapshotMeta } from '@holdfast/raft';
+import {
+  encodeSnapshotAck,
+  encodeSnapshotChunk,
+  type Frame,
+  FrameType,
+  ProtocolError,
+  readSnapshotAck,
+  readSnapshotChunk,
+} from '@holdfast/wire';
+import type { EndedRanges } from '../ended-ranges.ts';
+import { haveCommonKeys, type RangeDescriptor } from '../state/descriptor.ts';
+import type { Replica } from '../replica.ts';
+import { SCRATCH_DIRECTORY } from './scratch-directory.ts';
+import { SnapshotReceiver, type TakenSnapshot } from './snapshot-receiver.ts';
+import { SnapshotSender } from './snapshot-sender.ts';
+import type { NodeContext } from '../../base/node-context.ts';
+import type { Service } from '../../base/service.ts';
+import type { Peers } from '../../base/peers/peers.ts';
+import type { Ranges } from '../ranges.ts';
+import { unclaimed } from '../../base/key-spans.ts';
+import { spansOf } from '../../base/tree-keys.ts';
+
+/** Used instead of a transfer id: the copy of the peer is damaged, and it requests a snapshot. */
+const ASKED = 0;
+
+/** Transfers of snapshots between this node and its peers, and their installation. */
+export class Snapshots implements Service {
+  readonly peerFrames = [
+    [FrameType.snapshotChunk, (from: NodeId, frame: Frame) => this.#chunk(from, frame.payload)],
+    [FrameType.snapshotAck, (from: NodeId, frame: Frame) => this.#acknowledged(from, frame.payload)],
+  ] as const;
+  readonly #context: NodeContext;
+  readonly #ranges: Ranges;
+  readonly #peers: Peers;
+  readonly #ended: Pick<EndedRanges, 'ended'>;
+  readonly #sender: SnapshotSender;
+  readonly #receiver: SnapshotReceiver;
+  /** Ranges with a snapshot installation in progress, as they will be. They receive messages, but apply no entries. */
+  readonly #installing = new Map<RangeId, RangeDescriptor>();
+  /** Announcements that arrived while committed entries were being applied. */
+  readonly #postponed = new Map<Replica, Message>();
+
+  constructor(context: NodeContext, ranges: Ranges, peers: Peers, endedRanges: Pick<EndedRanges, 'ended'>) {
+    this.#context = context;
+    this.#ranges = ranges;
+    this.#peers = peers;
+    this.#ended = endedRanges;
+    const { kernels, random, directory } = context;
+    const scratch = joinPath(directory, SCRATCH_DIRECTORY);
+    const noRoom = (range: RangeId): void => context.observer.noRoomForSnapshot?.(range);
+    // Random, so that ids from before a restart are not repeated.
+    const firstId = random.nextU32() * 2 ** 20 + 1;
+    this.#sender = new SnapshotSender(
+      {
+        ...context,
+        sendChunk: (to, chunk) =>
+          peers.sendFrame(to, (version) => encodeSnapshotChunk(kernels, version, chunk)),
+        snapshotSent: (range, to, meta) => this.#sent(range, to, meta),
+        noRoom,
+      },
+      scratch,
+      firstId,
+    );
+    this.#receiver = new SnapshotReceiver(
+      {
+        ...context,
+        acknowledge: (to, ack) => {
+          peers.sendFrame(to, (version) => encodeSnapshotAck(kernels, version, ack));
+        },
+        noRoom,
+      },
+      scratch,
+    );
+  }
+
+  request(replica: Replica, to: NodeId): void {
+    this.#sender.request(replica, to);
+  }
+
+  /** Requests a snapshot of the range from `leader`, in the form of a response to a transfer. */
+  ask(range: RangeId, leader: NodeId): void {
+    const { kernels, self } = this.#context;
+    const ack = {
+      group: range,
+      from: self.nodeId,
+      to: leader,
+      snapshotId: ASKED,
+      offset: 0,
+      refusal: 'HF_CORRUPTION',
+    } as const;
+    this.#peers.sendFrame(leader, (version) => encodeSnapshotAck(kernels, version, ack));
+  }
+
+  tick(): void {
+    this.#sender.tick();
+    this.#receiver.tick();
+    for (const [replica, message] of this.#postponed) {
+      if (replica.applier.applying || replica.applier.isBehind) continue;
+      this.#postponed.delete(replica);
+      this.announced(replica, message);
+    }
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all([this.#sender.stop(), this.#receiver.idle()]);
+  }
+
+  #chunk(from: NodeId, payload: Uint8Array): void {
+    const chunk = readSnapshotChunk(payload);
+    this.#checkEnds(from, chunk);
+    if (this.#ranges.get(chunk.group) !== undefined && !this.#installing.has(chunk.group)) {
+      this.#receiver.chunk(chunk);
+    }
+  }
+
+  #acknowledged(from: NodeId, payload: Uint8Array): void {
+    const ack = readSnapshotAck(payload);
+    this.#checkEnds(from, ack);
+    if (ack.snapshotId === ASKED) this.#asked(ack.group, from);
+    else this.#sender.acknowledged(ack);
+  }
+
+  /**
+   * The leader has sent a snapshot completely. It is installed first, and Raft gets the message afterwards. When the
+   * snapshot is missing here (this node restarted), the message is dropped and the leader finds out; when it is not
+   * newer than what is applied, Raft gets the message directly.
+   */
+  announced(replica: Replica, message: Message): void {
+    const { snapshot } = message;
+    if (snapshot === undefined) return;
+    if (!replica.applier.wants(snapshot.index)) {
+      this.#ranges.step(replica, message);
+      return;
+    }
+    if (replica.applier.applying || replica.applier.isBehind) {
+      if (!this.#installing.has(replica.id)) this.#postponed.set(replica, message);
+      return;
+    }
+    const staged = this.#receiver.take(replica.id, snapshot.index, snapshot.term);
+    if (staged === undefined) return;
+    const { descriptor } = staged.head;
+    const isInstalled = [...this.#installing.values()].some((other) => haveCommonKeys(other, descriptor));
+    const absorbed = this.#ranges.absorbedBy(descriptor);
+    const isBusy = absorbed.some(({ applier }) => applier.applying);
+    if (isInstalled || isBusy || this.#ranges.coveredByOther(descriptor, absorbed)) {
+      // The other replica has not applied the split that gave these keys away. The leader sends another snapshot later.
+      this.#receiver.refuse(staged);
+      void this.#receiver.release(staged);
+      return;
+    }
+    this.#installing.set(replica.id, descriptor);
+    for (const ended of absorbed) ended.applier.hold(true);
+    void this.#install(replica, staged, absorbed)
+      .then((installed) => {
+        for (const ended of absorbed) {
+          if (installed) this.#ended.ended(ended.id, false);
+          else ended.applier.hold(false);
+        }
+        if (installed) this.#ranges.step(replica, message);
+      })
+      .then(() => this.#receiver.release(staged))
+      .catch((error: unknown) => this.#context.life.fail(asError(error)))
+      .finally(() => this.#installing.delete(replica.id));
+  }
+
+  /** A transfer has ended. @param meta the new state of the peer; undefined: unchanged */
+  #sent(range: RangeId, to: NodeId, meta: SnapshotMeta | undefined): void {
+    const replica = this.#ranges.get(range);
+    if (replica === undefined) return;
+    replica.raft.reportSnapshot(to, meta !== undefined);
+    // A deposed leader announces nothing: the new one determines what is needed.
+    if (meta !== undefined && replica.isLeader) {
+      // This wakes the peer, which would start an election if this replica stayed asleep.
+      replica.rouse();
+      this.#peers.send(replica.raft.snapshotMessage(to, meta));
+    }
+    this.#ranges.wake(replica);
+  }
+
+  /** False when nothing changed and it can be repeated. @throws errors other than a bad transfer or a full disk: D8. */
+  async #install(replica: Replica, staged: TakenSnapshot, absorbed: readonly Replica[]): Promise<boolean> {
+    const others = [...this.#ranges.values()].filter(
+      (other) => other !== replica && !absorbed.includes(other),
+    );
+    const kept = others.flatMap(({ descriptor }) => spansOf(descriptor));
+    const spans = absorbed.flatMap(({ descriptor }) => spansOf(descriptor));
+    try {
+      await replica.applier.install(staged, {
+        ranges: absorbed.map(({ id }) => id),
+        spans: unclaimed(spans, kept),
+      });
+      return true;
+    } catch (error) {
+      if (isDiskFull(error)) this.#receiver.noRoomFor(staged);
+      else if (!(error instanceof CorruptionError)) throw error;
+      // The leader notices that nothing has changed, and sends another snapshot.
+      this.#ranges.wake(replica);
+      return false;
+    }
+  }
+
+  /** A transfer of the range in progress has priority; the peer repeats its request. */
+  #asked(range: RangeId, from: NodeId): void {
+    const replica = this.#ranges.get(range);
+    if (replica?.isLeader === true && !this.#sender.isSending(range)) this.#sender.request(replica, from);
+  }
+
+  #checkEnds(from: NodeId, message: { readonly from: NodeId; readonly to: NodeId }): void {
+    if (message.from !== from || message.to !== this.#context.self.nodeId) {
+      throw new ProtocolError('unexpected', 'a snapshot between other nodes');
+    }
+  }
+}

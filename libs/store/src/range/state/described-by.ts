@@ -1,0 +1,127 @@
+import { isWithin } from '@holdfast/io';
+import { isFenceStep, readRestoreRequest, type RestoreRequest } from '@holdfast/wire';
+import type { CommandReader } from '../../log/commands/command-reader.ts';
+import { MutationKind, SPLIT_VERSION } from '../../log/commands/command.ts';
+import {
+  changeIndexes,
+  decodeIndexChange,
+  dropIndexesOf,
+  isRequested,
+  withoutClaims,
+} from './indexes/index-change.ts';
+import { mergedBy } from './merge/merged-by.ts';
+import { decodeMergeStep } from '../../log/commands/merging.ts';
+import { rightHalf, splitBy } from './split/halves.ts';
+import { decodeSplitStep } from '../../log/commands/splitting.ts';
+import type { AppliedMark } from './applied-mark.ts';
+import { ClosedKeyspaces } from './closed-keyspaces.ts';
+import { type RangeDescriptor, rangeCovers } from './descriptor.ts';
+import { undecidedFences, withoutFence } from './write-fence.ts';
+
+/**
+ * Whether the range may have been split between the proposal of a command and its place in the log. Only then are the
+ * keys of its ops checked again.
+ */
+export function isOutdated(
+  { generation }: Pick<CommandReader, 'generation'>,
+  { commandVersion = 1 }: Pick<AppliedMark, 'commandVersion'>,
+  descriptor: Pick<RangeDescriptor, 'generation'>,
+): boolean {
+  return commandVersion >= SPLIT_VERSION && generation !== descriptor.generation % 2 ** 32;
+}
+
+/**
+ * The effect of a command on the descriptor of its range; undefined: none.
+ * @param outdated see {@link isOutdated}
+ * @param isLocked transactions have locked keys of the range
+ */
+export function describedBy(
+  command: CommandReader,
+  descriptor: RangeDescriptor,
+  outdated = false,
+  isLocked = false,
+): RangeDescriptor | undefined {
+  const { closed } = descriptor;
+  const changing = command.onlyOp(MutationKind.index);
+  if (changing !== undefined) {
+    const { keyspace, value, revision } = changing;
+    const change = decodeIndexChange(value);
+    if (outdated && isRequested(change)) return undefined;
+    if (change.kind === 'define' && closed.has(keyspace)) return undefined;
+    const indexes = changeIndexes(descriptor.indexes, keyspace, change, revision);
+    return indexes === descriptor.indexes ? undefined : { ...descriptor, indexes };
+  }
+  const restoring = command.onlyOp(MutationKind.restoreStep);
+  if (restoring !== undefined) {
+    const request = readRestoreRequest(restoring.value);
+    if (!isFenceStep(request.step)) return restoredBy(request, descriptor);
+    return isWithin(descriptor, restoring.key)
+      ? fencedBy(request, restoring.keyspace, descriptor)
+      : undefined;
+  }
+  const splitting = command.onlyOp(MutationKind.split);
+  if (splitting !== undefined) return splitBy(descriptor, splitting.key, decodeSplitStep(splitting.value));
+  const merging = command.onlyOp(MutationKind.merge);
+  if (merging !== undefined) {
+    return mergedBy(descriptor, decodeMergeStep(merging.value), merging.revision, isLocked);
+  }
+  const dropping = command.onlyOp(MutationKind.dropKeyspace);
+  if (dropping === undefined || closed.has(dropping.keyspace)) return undefined;
+  if (outdated && !rangeCovers(descriptor, dropping.key, dropping.deleteEnd)) return undefined;
+  const dropped = dropping.keyspace;
+  return {
+    ...descriptor,
+    closed: closed.with(dropped),
+    fences: undecidedFences(descriptor.fences, closed.with(dropped)),
+    indexes: dropIndexesOf(descriptor.indexes, dropped),
+  };
+}
+
+/** The range that a command creates; undefined: none. @param descriptor before the command */
+export function createdBy(command: CommandReader, descriptor: RangeDescriptor): RangeDescriptor | undefined {
+  const splitting = command.onlyOp(MutationKind.split);
+  if (splitting === undefined) return undefined;
+  const step = decodeSplitStep(splitting.value);
+  if (step.kind !== 'divide' || splitBy(descriptor, splitting.key, step) === undefined) return undefined;
+  return rightHalf(descriptor, splitting.key, step.right, splitting.revision, step.isMergeable);
+}
+
+/** Ignores steps in the wrong order. */
+function restoredBy({ step }: RestoreRequest, descriptor: RangeDescriptor): RangeDescriptor | undefined {
+  const { restoring } = descriptor;
+  switch (step) {
+    case 'begin':
+      // A split in preparation is given up. Its id is not used again.
+      return restoring === undefined
+        ? { ...descriptor, restoring: 'begun', splitting: undefined }
+        : undefined;
+    case 'clear':
+      if (restoring === undefined) return undefined;
+      // The keyspaces of the backup keep their ids, which deleted keyspaces of this cluster may have had.
+      return { ...descriptor, restoring: 'cleared', closed: ClosedKeyspaces.NONE, fences: undefined };
+    case 'abandon':
+      return restoring === 'begun' ? { ...descriptor, restoring: undefined } : undefined;
+    case 'end':
+      if (restoring === undefined) return undefined;
+      return { ...descriptor, restoring: undefined, indexes: withoutClaims(descriptor.indexes) };
+    case 'fence':
+    case 'unfence':
+      return undefined;
+  }
+}
+
+function fencedBy(
+  { step, owner = 0 }: RestoreRequest,
+  keyspace: number,
+  descriptor: RangeDescriptor,
+): RangeDescriptor {
+  const fence = { keyspace, owner };
+  const others = withoutFence(descriptor.fences, fence);
+  const closes = step === 'unfence' && owner !== 0 && !descriptor.closed.has(owner);
+  const closed = closes ? descriptor.closed.with(owner) : descriptor.closed;
+  return {
+    ...descriptor,
+    closed,
+    fences: undecidedFences(step === 'fence' ? [...others, fence] : others, closed),
+  };
+}

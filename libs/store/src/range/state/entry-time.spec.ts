@@ -1,0 +1,102 @@
+import { EMPTY_BYTES, rangeId, utf8 } from '@holdfast/io';
+import { Tree } from '@holdfast/lsm';
+import { SimDisk } from '@holdfast/sim';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { REVISION_EPOCH_MS, revisionOfWallMs } from '../../base/revision.ts';
+import { dataKey, expiryKeyOf } from '../../base/tree-keys.ts';
+import { type AppliedMark, decodeAppliedMark, encodeAppliedMark, timeOf } from './applied-mark.ts';
+import { CommandBuilder } from '../../log/commands/command-builder.ts';
+import { CommandReader } from '../../log/commands/command-reader.ts';
+import { ConditionKind } from '../../log/commands/command.ts';
+import type { CommandVersion } from '../../base/format-version.ts';
+import { StateMachine } from './state-machine.ts';
+
+const RANGE = rangeId(2);
+const NOW_MS = REVISION_EPOCH_MS + 3_600_000;
+const KEY = utf8('session');
+
+let tree: Tree;
+let machine: StateMachine;
+let index = 0;
+beforeEach(async () => {
+  tree = await Tree.open({ disk: new SimDisk({ seed: 1 }), directory: '/tree' });
+  machine = new StateMachine(tree, RANGE);
+  index = 0;
+});
+afterEach(() => tree.close());
+
+/** Applies one command at `timeMs`, and gives the verdicts of its ops. */
+async function applyAt(
+  timeMs: number,
+  revision: number,
+  fill: (builder: CommandBuilder) => void,
+  version: CommandVersion = 2,
+): Promise<readonly string[]> {
+  const builder = new CommandBuilder().begin(version);
+  fill(builder);
+  const verdicts: string[] = [];
+  const mark: AppliedMark = { index: ++index, term: 1, revision, commandVersion: version };
+  await machine.apply(
+    new CommandReader(builder.finish(revision, timeMs)),
+    version === 1 ? mark : { ...mark, timeMs },
+    { applied: () => verdicts.push('applied'), settled: (_, { verdict }) => verdicts.push(verdict) },
+  );
+  return verdicts;
+}
+
+const put =
+  (expiresAtMs: number, condition: ConditionKind = ConditionKind.none) =>
+  (builder: CommandBuilder): void =>
+    builder.put(1, KEY, EMPTY_BYTES, utf8('x'), expiresAtMs, condition);
+
+describe('what has expired', () => {
+  // A clock that was an hour ahead has left its mark, which every later revision is above.
+  const ahead = revisionOfWallMs(NOW_MS + 3_600_000);
+
+  it('is decided by the time of the entry, however far revisions have run ahead of it', async () => {
+    await applyAt(NOW_MS, ahead, put(NOW_MS + 2000));
+    expect(await applyAt(NOW_MS + 1999, ahead + 1, put(0, ConditionKind.absent))).toEqual([
+      'condition-failed',
+    ]);
+    expect(await applyAt(NOW_MS + 2000, ahead + 2, put(0, ConditionKind.absent))).toEqual(['applied']);
+  });
+
+  it('is decided by the revision in version 1', async () => {
+    await applyAt(0, ahead, put(NOW_MS + 3_602_000), 1);
+    const last = revisionOfWallMs(NOW_MS + 3_601_999);
+    expect(await applyAt(0, last, put(0, ConditionKind.absent), 1)).toEqual(['condition-failed']);
+    const due = revisionOfWallMs(NOW_MS + 3_602_000);
+    expect(await applyAt(0, due, put(0, ConditionKind.absent), 1)).toEqual(['applied']);
+  });
+});
+
+describe('a sweep', () => {
+  const dueMs = NOW_MS + 2000;
+  const expiryKey = expiryKeyOf(RANGE, dueMs, dataKey(1, KEY));
+  const live = async (): Promise<boolean> => (await tree.get(dataKey(1, KEY))) !== undefined;
+
+  it('removes a counter that was incremented after it had looked: both versions expire together', async () => {
+    await applyAt(NOW_MS, 10, put(dueMs));
+    await applyAt(NOW_MS + 1, 20, (builder) => builder.put(1, KEY, EMPTY_BYTES, utf8('1'), dueMs));
+    await applyAt(NOW_MS + 2, 30, (builder) => builder.increment(1, KEY, 1));
+    await applyAt(dueMs, 40, (builder) => builder.expire(expiryKey, 10));
+    expect([await live(), await tree.get(expiryKey)]).toEqual([false, undefined]);
+  });
+
+  it('leaves a newer version that expires later, with its own entry', async () => {
+    await applyAt(NOW_MS, 10, put(dueMs));
+    await applyAt(NOW_MS, 20, put(dueMs + 1));
+    await applyAt(dueMs, 30, (builder) => builder.expire(expiryKey, 10));
+    expect(await live()).toBe(true);
+    expect(await tree.get(expiryKeyOf(RANGE, dueMs + 1, dataKey(1, KEY)))).toBeDefined();
+  });
+});
+
+it('the time of a range is kept with its mark, and that of version 1 is the time of its revision', () => {
+  const mark = { index: 3, term: 2, revision: revisionOfWallMs(NOW_MS), commandVersion: 1 } as const;
+  const kept = decodeAppliedMark(encodeAppliedMark(mark));
+  expect([kept, timeOf(kept)]).toEqual([{ index: 3, term: 2, revision: mark.revision }, NOW_MS]);
+  const later = { ...mark, commandVersion: 2, timeMs: NOW_MS - 5 } as const;
+  expect(decodeAppliedMark(encodeAppliedMark(later))).toEqual(later);
+  expect(timeOf(later)).toBe(NOW_MS - 5);
+});

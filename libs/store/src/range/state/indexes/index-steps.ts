@@ -1,0 +1,78 @@
+import { intersection, type KeyInterval, type RangeId } from '@holdfast/io';
+import type { Tree, WriteBatch } from '@holdfast/lsm';
+import { dataKey, entryKeyOf, entryKeys, userKeyOf } from '../../../base/tree-keys.ts';
+import type { RightLocals } from '../split/right-locals.ts';
+import type { EntryBatch } from './entry-batch.ts';
+import { rowSteps } from './paced-work.ts';
+import type { RangeIndex } from './range-index.ts';
+import { RowEntries } from './row-entries.ts';
+
+/** The rows from `next` to `to`, user keys, inside the bounds. An empty end: all. */
+export function rowsFrom(
+  bounds: KeyInterval,
+  keyspace: number,
+  next: Uint8Array,
+  to: Uint8Array,
+): KeyInterval {
+  const end = to.length === 0 ? bounds.end : dataKey(keyspace, to);
+  return intersection(bounds, { start: dataKey(keyspace, next), end });
+}
+
+/**
+ * Creates the entries of the rows from the index's `next` to `end`. All replicas do this at the same position of the
+ * log, so they read the same rows.
+ *
+ * @param revision of the entries; undefined: each has that of its row
+ * @param right set while a split is prepared
+ */
+export async function fillEntries(
+  tree: Tree,
+  range: RangeId,
+  bounds: KeyInterval,
+  index: RangeIndex,
+  end: Uint8Array,
+  revision: number | undefined,
+  output: EntryBatch,
+  right?: RightLocals,
+): Promise<void> {
+  const batch = output.piece;
+  const entries = new RowEntries(index);
+  const cursor = tree.iterator(rowsFrom(bounds, index.keyspace, index.next, end));
+  try {
+    while (cursor.next() || (await cursor.load())) {
+      const row = cursor.key;
+      const at = revision ?? cursor.revision;
+      for (const { key, value } of entries.of(userKeyOf(row), cursor.value)) {
+        const content = Uint8Array.of(value);
+        batch.put(entryKeyOf(range, index.id, key), at, content);
+        right?.entryChanged(row, index.id, key, content, at, batch);
+      }
+      // Afterwards, because the row is a view that is not valid after a turn.
+      const pause = output.admit(rowSteps(cursor.value) + entries.elementSteps);
+      if (pause !== undefined) await pause;
+    }
+  } finally {
+    cursor.close();
+  }
+}
+
+/** Removes the entries of a dropped index from its `next` to `end`; an empty end: all. */
+export async function clearEntries(
+  tree: Tree,
+  range: RangeId,
+  { id, next }: RangeIndex,
+  end: Uint8Array,
+  revision: number,
+  batch: WriteBatch,
+): Promise<void> {
+  const all = entryKeys(range, id);
+  const cursor = tree.iterator({
+    start: entryKeyOf(range, id, next),
+    end: end.length === 0 ? all.end : entryKeyOf(range, id, end),
+  });
+  try {
+    while (cursor.next() || (await cursor.load())) batch.delete(cursor.key, revision);
+  } finally {
+    cursor.close();
+  }
+}

@@ -1,0 +1,84 @@
+import { EMPTY_BYTES } from '@holdfast/io';
+import { formatPath, type IndexFields, parsePath } from '@holdfast/index';
+import { fromHex, toHex } from '../../../base/hex.ts';
+
+/** Most indexes per range, for all its keyspaces. They are part of its descriptor. */
+export const RANGE_INDEXES_MAX = 4096;
+
+/**
+ * `building`: rows before {@link RangeIndex.next} have entries, which writes maintain; the others have none. `ready`:
+ * all rows have their entries. `dropping`: the entries are not maintained, and are being removed.
+ *
+ * Only unique indexes: `claiming`, after `building`: rows from `next` on may lack their claims. `failed`: several rows have
+ * the same value, so nothing is maintained.
+ */
+type IndexState = 'building' | 'claiming' | 'ready' | 'dropping' | 'failed';
+
+/**
+ * The state of an index in one range. Replicated: it changes only by entries in the log of the range, so at each
+ * position of the log all replicas agree which entries a write changes.
+ */
+export interface RangeIndex {
+  /** Never reused for another index. */
+  readonly id: number;
+  readonly keyspace: number;
+  readonly name: string;
+  readonly fields: IndexFields;
+  readonly state: IndexState;
+  /** Unique: the keyspace of its claims, see `unique/claim.ts`. */
+  readonly claims?: number | undefined;
+  /** While building: the user key of the first row without entries. While dropping: the first remaining entry. */
+  readonly next: Uint8Array;
+  /** Rows processed by the build. */
+  readonly rows: number;
+  /** Queries can use the index at this revision and later ones; 0 until it is ready. */
+  readonly completeAt: number;
+  /** Why it has failed. */
+  readonly reason?: string | undefined;
+}
+
+/** Whether writes keep the entries of the index up to date. */
+export function isMaintained({ state }: RangeIndex): boolean {
+  return state !== 'dropping' && state !== 'failed';
+}
+
+export interface RangeIndexJson {
+  readonly id: number;
+  readonly keyspace: number;
+  readonly name: string;
+  /** Paths, with a prefix `-` for descending order. */
+  readonly fields: readonly string[];
+  readonly state: IndexState;
+  readonly claims?: number | undefined;
+  readonly next: string;
+  readonly rows: number;
+  readonly completeAt: number;
+  readonly reason?: string | undefined;
+}
+
+export function encodeRangeIndex({ fields, next, ...rest }: RangeIndex): RangeIndexJson {
+  return { ...rest, fields: encodeFields(fields), next: toHex(next) };
+}
+
+export function decodeRangeIndex({ fields, next, ...rest }: RangeIndexJson): RangeIndex {
+  return { ...rest, fields: decodeFields(fields), next: fromHex(next) };
+}
+
+export function encodeFields(fields: IndexFields): readonly string[] {
+  return fields.map(({ path, descending }) => `${descending ? '-' : '+'}${formatPath(path)}`);
+}
+
+/** @throws PathError */
+export function decodeFields(fields: readonly string[]): IndexFields {
+  return fields.map((field) => ({ path: parsePath(field.slice(1)), descending: field.startsWith('-') }));
+}
+
+/** The initial state of an index, before its build. */
+export function newIndex(
+  keyspace: number,
+  definition: Pick<RangeIndex, 'id' | 'name' | 'fields' | 'claims'>,
+): RangeIndex {
+  const { id, name, fields, claims } = definition;
+  const start = { state: 'building', next: EMPTY_BYTES, rows: 0, completeAt: 0 } as const;
+  return { id, keyspace, name, fields, ...(claims !== undefined && { claims }), ...start };
+}

@@ -1,0 +1,116 @@
+import type { KeyInterval, RangeId } from '@holdfast/io';
+import { type Tree, WriteBatch } from '@holdfast/lsm';
+import type { Pacing } from '@holdfast/query';
+import type { ReplicaCanary } from '../../base/faults/canary.ts';
+import { UNPACED } from './indexes/paced-work.ts';
+import { wallMsOfRevision } from '../../base/revision.ts';
+import { RangeTransactions, type TransactionState } from './transactions/range-transactions.ts';
+import { type AppliedMark, appliedMarkOf, descriptorMarkOf, encodeAppliedMark } from './applied-mark.ts';
+import { encodeDescriptor, type RangeDescriptor } from './descriptor.ts';
+import { RowWriter } from './writes/row-writer.ts';
+import { WriteRules } from './writes/write-rules.ts';
+
+/**
+ * Called with the records of the entry at `index` immediately before they are written to the tree. The bytes are valid
+ * during the call.
+ */
+export type WroteListener = (index: number, records: Uint8Array) => void;
+
+export interface ApplyOptions {
+  readonly wrote?: WroteListener;
+  readonly canary?: ReplicaCanary;
+  /** Lets other work run while the index entries of a long command are computed. Default: it does not. */
+  readonly pacing?: Pacing;
+}
+
+/** An interval `[start, end)` of tree keys that a command has deleted completely. */
+interface EmptiedInterval extends KeyInterval {
+  readonly revision: number;
+  readonly keys: number;
+}
+
+/** What the kinds of commands share while they are applied: the replicated state of the range, and the next batch. */
+export class RangeState {
+  readonly tree: Tree;
+  readonly range: RangeId;
+  readonly canary: ReplicaCanary | undefined;
+  /** The writes of the current command. Small at first: a node can have thousands of ranges without writes. */
+  readonly batch = new WriteBatch(256);
+  readonly transactions: RangeTransactions;
+  readonly rules: WriteRules;
+  readonly rows: RowWriter;
+  /** Term of the current command. */
+  term = 0;
+  /** What the last command has given to the range that it created. */
+  given: TransactionState | undefined;
+  /** What the current command has emptied. */
+  emptied: EmptiedInterval | undefined;
+  #descriptor: RangeDescriptor | undefined;
+  /** Time of the current command; undefined in version 1, where the revision of each op determines it. */
+  #timeMs: number | undefined;
+  readonly #wrote: WroteListener | undefined;
+
+  constructor(tree: Tree, range: RangeId, { wrote, canary, pacing = UNPACED }: ApplyOptions = {}) {
+    this.tree = tree;
+    this.range = range;
+    this.canary = canary;
+    this.#wrote = wrote;
+    this.transactions = new RangeTransactions(range);
+    this.rules = new WriteRules(this.transactions.locks, canary);
+    this.rows = new RowWriter(tree, range, this.batch, pacing, canary);
+  }
+
+  /** Undefined only before the first {@link follow}. */
+  get descriptor(): RangeDescriptor | undefined {
+    return this.#descriptor;
+  }
+
+  /** Sets the descriptor, between two commands. */
+  follow(descriptor: RangeDescriptor): void {
+    const before = this.#descriptor?.indexes;
+    this.#descriptor = descriptor;
+    this.rules.follow(descriptor);
+    this.rows.follow(descriptor, before);
+  }
+
+  /** A command begins. */
+  begin({ timeMs, term }: AppliedMark): void {
+    this.#timeMs = timeMs;
+    this.term = term;
+  }
+
+  /** The time for the op with this revision. It determines what has expired: see {@link AppliedMark.timeMs}. */
+  timeAt(revision: number): number {
+    return this.#timeMs ?? wallMsOfRevision(revision);
+  }
+
+  /** The current command changes the descriptor. */
+  describe(descriptor: RangeDescriptor): void {
+    this.batch.mark(descriptorMarkOf(this.range), encodeDescriptor(descriptor));
+  }
+
+  /** Writes the batch, together with the position of its command. */
+  commit(mark: AppliedMark): void {
+    this.batch.mark(appliedMarkOf(this.range), encodeAppliedMark(mark));
+    this.announce(mark);
+    this.tree.apply(this.batch);
+    this.batch.clear();
+    this.transactions.committed();
+    if (this.emptied === undefined) return;
+    const { start, end, revision, keys } = this.emptied;
+    this.emptied = undefined;
+    this.tree.rememberEmpty(start, end, revision, keys);
+  }
+
+  /** Reports the batch to the observer of the node. */
+  announce({ index }: AppliedMark): void {
+    this.#wrote?.(index, this.batch.encoded());
+  }
+
+  /** Drops the prepared writes of a command that failed. */
+  discard(): void {
+    this.emptied = undefined;
+    this.batch.clear();
+    this.rows.entries.discard();
+  }
+}

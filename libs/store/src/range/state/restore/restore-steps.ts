@@ -1,0 +1,101 @@
+import { concatBytes } from '@holdfast/io';
+import {
+  isFenceStep,
+  readRestoreRequest,
+  RESTORE_STATES,
+  RestoreFlag,
+  StoredRowsReader,
+} from '@holdfast/wire';
+import type { CommandOverlay } from '../writes/command-overlay.ts';
+import type { CommandReader } from '../../../log/commands/command-reader.ts';
+import type { MutationSink } from '../writes/mutation-sink.ts';
+import { APPLIED, type MutationOutcome, refused } from '../writes/outcome.ts';
+import type { Unit } from '../writes/unit.ts';
+import { type AppliedMark, appliedMarkOf, descriptorMarkOf, encodeAppliedMark } from '../applied-mark.ts';
+import { encodeDescriptor, type RangeDescriptor } from '../descriptor.ts';
+import { keyBehind } from '../writes/deletions.ts';
+import type { RangeState } from '../range-state.ts';
+import { localKeys } from '../../../base/tree-keys.ts';
+import type { RestoredRows } from './restored-rows.ts';
+
+/**
+ * Begins or ends the restore of a range, or clears it. The only op of its command. Clearing leaves no tombstones, which
+ * would hide older rows.
+ */
+export async function applyRestoreStep(
+  state: RangeState,
+  command: CommandReader,
+  mark: AppliedMark,
+  sink: MutationSink | undefined,
+  descriptor: RangeDescriptor | undefined,
+): Promise<void> {
+  const { tree, range, batch, rules, rows, transactions } = state;
+  const { revision, value, index: op } = command;
+  const { step } = readRestoreRequest(value);
+  const counter = RESTORE_STATES.indexOf(rules.restoring ?? 'none');
+  if (descriptor !== undefined && step === 'clear') {
+    const data = { start: descriptor.start, end: descriptor.end };
+    state.announce(mark);
+    await tree.ingest([], {
+      marks: new Map([
+        [appliedMarkOf(range), encodeAppliedMark(mark)],
+        [descriptorMarkOf(range), encodeDescriptor(descriptor)],
+      ]),
+      replace: [data, localKeys(range)],
+    });
+    await transactions.load(tree);
+  } else {
+    if (descriptor !== undefined) state.describe(descriptor);
+    const given = state.descriptor?.splitting;
+    if (step === 'begin' && given !== undefined) {
+      const copies = localKeys(given.right);
+      batch.deleteRange(copies.start, copies.end, revision);
+    }
+    state.commit(mark);
+  }
+  if (descriptor !== undefined && step === 'end') {
+    // The restored rows have older revisions, so reads and watches of earlier revisions would miss them.
+    tree.setHorizon(revision);
+    rows.tap?.replaced(mark.revision);
+  }
+  if (!isFenceStep(step)) sink?.settled(op, { ...APPLIED, revision, counter });
+  else if (descriptor === undefined) sink?.settled(op, refused('moved', 0));
+  else sink?.settled(op, { ...APPLIED, revision, payload: keyBehind(command.keyspace, descriptor.end) });
+}
+
+/** Writes rows of a backup. The only op of its command, so the tree has everything before it. */
+export async function restoreRows(
+  state: RangeState,
+  restored: RestoredRows,
+  { revision, success: [{ key: first, value }] }: Unit,
+  overlay: CommandOverlay,
+): Promise<MutationOutcome> {
+  const flags = value[0];
+  const onlyAbsent = (flags & RestoreFlag.onlyAbsent) !== 0;
+  const counter =
+    (flags & RestoreFlag.keepRevisions) === 0
+      ? await restoreAnew(state, first, value.subarray(1), revision, onlyAbsent ? overlay : undefined)
+      : await restored.write(state.batch, first, value);
+  return { ...APPLIED, revision, counter };
+}
+
+/** @param overlay rows stay out whose key has a value there; undefined: all are written */
+async function restoreAnew(
+  state: RangeState,
+  first: Uint8Array,
+  stored: Uint8Array,
+  revision: number,
+  overlay: CommandOverlay | undefined,
+): Promise<number> {
+  let count = 0;
+  for (const rows = new StoredRowsReader(stored, true); rows.next();) {
+    const key = concatBytes([first, rows.key]);
+    const found = overlay?.live(key, state.timeAt(revision));
+    // An unnecessary await would cost a turn of the microtask queue per row.
+    const live = found instanceof Promise ? await found : found;
+    if (live?.value !== undefined) continue;
+    state.rows.write(key, rows.value, revision, undefined);
+    count++;
+  }
+  return count;
+}

@@ -1,0 +1,133 @@
+import { compareBytes, EMPTY_BYTES, isWithin, type KeyInterval, type RangeId } from '@holdfast/io';
+import type { WriteBatch } from '@holdfast/lsm';
+import type { TouchedKey } from '@holdfast/wire';
+import { writtenKeysIn } from '../writes/idempotency-record.ts';
+import { expiryOf } from '../../../base/stored-value.ts';
+import { EntryRowKeys } from '../indexes/entry-row-key.ts';
+import type { ReplicaCanary } from '../../../base/faults/canary.ts';
+import type { RangeDescriptor } from '../descriptor.ts';
+import {
+  dataKey,
+  ENTRY_PREFIX_BYTES,
+  entryKeyOf,
+  expiryKeyOf,
+  idempotencyKeyOf,
+  indexOfEntryKey,
+  isEntryKey,
+  isExpiryKey,
+  isExpiryOfRecord,
+  isIdempotencyKey,
+  LOCAL_HEAD_BYTES,
+  readExpiryKey,
+} from '../../../base/tree-keys.ts';
+import { isRecordOf } from './row-owner.ts';
+import type { Splitting } from '../../../log/commands/splitting.ts';
+
+interface IndexOfRows {
+  readonly keyspace: number;
+  readonly rowKeys: EntryRowKeys;
+}
+
+/**
+ * The local keys of the right half of a split while the left one still has all rows. Existing ones are copied in steps.
+ * Those that are copied are then maintained by every write, so at each position of the log both spaces agree.
+ *
+ * Copies keep their revisions. An idempotency record with keys in both halves belongs to both.
+ */
+export class RightLocals {
+  readonly splitting: Splitting;
+  readonly #canary: ReplicaCanary | undefined;
+  readonly #left: RangeId;
+  /** Of the right half. */
+  readonly #rows: KeyInterval;
+  readonly #indexes: ReadonlyMap<number, IndexOfRows>;
+
+  constructor(
+    left: Pick<RangeDescriptor, 'id' | 'end' | 'indexes'>,
+    splitting: Splitting,
+    canary?: ReplicaCanary,
+  ) {
+    this.splitting = splitting;
+    this.#canary = canary;
+    this.#left = left.id;
+    this.#rows = { start: splitting.key, end: left.end };
+    const kept = left.indexes.filter(({ state }) => state !== 'dropping' && state !== 'failed');
+    this.#indexes = new Map(
+      kept.map(({ id, keyspace, fields }) => [id, { keyspace, rowKeys: new EntryRowKeys(fields) }]),
+    );
+  }
+
+  // Copies
+
+  /** Copies a local key of the left half if the right one needs it. Locks are divided later. */
+  copy(key: Uint8Array, value: Uint8Array, revision: number, batch: WriteBatch): void {
+    const { right } = this.splitting;
+    if (isEntryKey(key)) {
+      const id = indexOfEntryKey(key);
+      const index = this.#indexes.get(id);
+      const entry = key.subarray(ENTRY_PREFIX_BYTES);
+      if (index === undefined || !this.#has(dataKey(index.keyspace, index.rowKeys.of(entry)))) return;
+      batch.put(entryKeyOf(right, id, entry), revision, value);
+    } else if (isExpiryKey(key)) {
+      // That of a record is written with its copy.
+      if (isExpiryOfRecord(key)) return;
+      const { dueMs, key: row } = readExpiryKey(key);
+      if (this.#has(row)) batch.put(expiryKeyOf(right, dueMs, row), revision, EMPTY_BYTES);
+    } else if (isIdempotencyKey(key)) {
+      const isNeeded = writtenKeysIn(value).some((keys) => isRecordOf(this.#rows, keys));
+      if (isNeeded) this.#putRecord(key.subarray(LOCAL_HEAD_BYTES), value, revision, batch);
+    }
+  }
+
+  // Writes
+
+  /** An index entry of a row has changed. @param value undefined: removed */
+  entryChanged(
+    row: Uint8Array,
+    index: number,
+    entry: Uint8Array,
+    value: Uint8Array | undefined,
+    revision: number,
+    batch: WriteBatch,
+  ): void {
+    if (this.#canary === 'copy-not-maintained') return;
+    if (!this.#has(row) || !this.#isCopied(entryKeyOf(this.#left, index, entry))) return;
+    const key = entryKeyOf(this.splitting.right, index, entry);
+    if (value === undefined) batch.delete(key, revision);
+    else batch.put(key, revision, value);
+  }
+
+  /** A row expires. */
+  rowExpires(row: Uint8Array, dueMs: number, revision: number, batch: WriteBatch): void {
+    if (!this.#has(row) || !this.#isCopied(expiryKeyOf(this.#left, dueMs, row))) return;
+    batch.put(expiryKeyOf(this.splitting.right, dueMs, row), revision, EMPTY_BYTES);
+  }
+
+  /** The outcome of a write was recorded. */
+  recorded(
+    name: Uint8Array,
+    keys: readonly TouchedKey[],
+    record: Uint8Array,
+    revision: number,
+    batch: WriteBatch,
+  ): void {
+    if (!isRecordOf(this.#rows, keys) || !this.#isCopied(idempotencyKeyOf(this.#left, name))) return;
+    this.#putRecord(name, record, revision, batch);
+  }
+
+  #putRecord(name: Uint8Array, record: Uint8Array, revision: number, batch: WriteBatch): void {
+    if (this.#canary === 'record-lost-on-split') return;
+    const key = idempotencyKeyOf(this.splitting.right, name);
+    batch.put(key, revision, record);
+    const dueMs = expiryOf(record);
+    if (dueMs !== 0) batch.put(expiryKeyOf(this.splitting.right, dueMs, key), revision, EMPTY_BYTES);
+  }
+
+  #has(row: Uint8Array): boolean {
+    return isWithin(this.#rows, row);
+  }
+
+  #isCopied(localKey: Uint8Array): boolean {
+    return compareBytes(localKey, this.splitting.copied) < 0;
+  }
+}

@@ -1,0 +1,18 @@
+import { compareBytes, isWithin, type KeyInterval } from '@holdfast/io';
+import type { TouchedKey } from '@holdfast/wire';
+import { dataKey } from '../../../base/tree-keys.ts';
+
+/** Whether the record of a write with these keys belongs to a range. Records of the first build name no keys. */
+export function isRecordOf(range: KeyInterval, keys: readonly TouchedKey[]): boolean {
+  return (
+    keys.length === 0 ||
+    keys.some(({ keyspace, key, endKey }) => {
+      const first = dataKey(keyspace, key);
+      if (isWithin(range, first)) return true;
+      // Only deletions of ranges have an end.
+      return (
+        endKey.length > 0 && compareBytes(first, range.end) < 0 && isWithin(range, dataKey(keyspace, endKey))
+      );
+    })
+  );
+}

@@ -1,0 +1,289 @@
+import { assert, compareBytes, EMPTY_BYTES, type KeyInterval, type RangeId } from '@holdfast/io';
+import { CorruptionError, type Tree } from '@holdfast/lsm';
+import { CommandOverlay } from './writes/command-overlay.ts';
+import type { CommandReader } from '../../log/commands/command-reader.ts';
+import { ConditionKind, MutationKind } from '../../log/commands/command.ts';
+import type { MutationSink } from './writes/mutation-sink.ts';
+import { APPLIED, refused } from './writes/outcome.ts';
+import { applyIndexChange } from './indexes/apply-change.ts';
+import { applyMergeStep } from './merge/apply-step.ts';
+import { applyRestoreStep } from './restore/restore-steps.ts';
+import { unclaimed } from '../../base/key-spans.ts';
+import type { StagedSnapshot } from './snapshot-head.ts';
+import { applySplitStep } from './split/apply-step.ts';
+import { PartApplier } from './transactions/part-applier.ts';
+import type { RangeTransactions, TransactionState } from './transactions/range-transactions.ts';
+import { localKeys, spansOf } from '../../base/tree-keys.ts';
+import type { LeftValues } from './unique/left-values.ts';
+import { removeLeftValues } from './unique/remove-left-values.ts';
+import type { UniqueRows } from './unique/unique-rows.ts';
+import {
+  ABSORBED_MARK,
+  type AppliedMark,
+  appliedMarkOf,
+  descriptorMarkOf,
+  encodeAppliedMark,
+  firstMark,
+} from './applied-mark.ts';
+import type { ChangeTap } from './change-tap.ts';
+import { isOutdated } from './described-by.ts';
+import { encodeDescriptor, type RangeDescriptor } from './descriptor.ts';
+import { expireKey } from './writes/expire-key.ts';
+import type { ExpiryBound } from './expiry-bound.ts';
+import { type ApplyOptions, RangeState } from './range-state.ts';
+import { UnitApplier } from './writes/unit-applier.ts';
+
+/** Ranges that a snapshot includes, because its range has taken them over. */
+export interface AbsorbedRanges {
+  readonly ranges: readonly RangeId[];
+  /** Their keys on this node, except those of other ranges. */
+  readonly spans: readonly KeyInterval[];
+}
+
+/**
+ * Applies commands to the tree. Deterministic: the outcome depends only on earlier entries, so that all replicas have
+ * the same bytes at the same index. The time of the entry determines what has expired: see {@link AppliedMark.timeMs}.
+ *
+ * A command is written as one atomic batch together with the mark of its index. After a crash, the tree has all of it
+ * or nothing, and replay continues after the mark.
+ */
+export class StateMachine {
+  readonly #state: RangeState;
+  readonly #units: UnitApplier;
+  readonly #parts: PartApplier;
+
+  constructor(tree: Tree, range: RangeId, options: ApplyOptions = {}) {
+    this.#state = new RangeState(tree, range, options);
+    this.#units = new UnitApplier(this.#state);
+    this.#parts = new PartApplier(this.#state, this.#units);
+  }
+
+  get transactions(): RangeTransactions {
+    return this.#state.transactions;
+  }
+
+  /** For the expiry sweep. */
+  get expiry(): ExpiryBound {
+    return this.#state.rows.expiry;
+  }
+
+  /** Undefined when no index of the range is unique. */
+  get unique(): UniqueRows | undefined {
+    return this.#state.rows.unique;
+  }
+
+  /** For the removal of claims. */
+  get leftValues(): LeftValues {
+    return this.#state.rows.entries.leftValues;
+  }
+
+  /** What the last command has given to the range that it created. */
+  get given(): TransactionState | undefined {
+    return this.#state.given;
+  }
+
+  /** Receives every change while there are watches. */
+  set tap(tap: ChangeTap | undefined) {
+    this.#state.rows.tap = tap;
+  }
+
+  /** Reads the state that is kept in memory, before the first command. */
+  readState(): Promise<void> {
+    this.leftValues.mayExist = true;
+    return this.transactions.load(this.#state.tree);
+  }
+
+  /** Sets the descriptor, between two commands. */
+  follow(descriptor: RangeDescriptor): void {
+    this.#state.follow(descriptor);
+  }
+
+  /** Prepares for a command that will be applied soon. */
+  expect(command: CommandReader): void {
+    this.#units.expect(command);
+  }
+
+  /**
+   * Returns a promise only when it must read from disk, or has much to do for indexes. The caller applies nothing else to this range before
+   * it settles.
+   *
+   * @param descriptor the descriptor after the command; undefined: unchanged
+   * @param created the range that the command creates; it begins with the time and revision of this one
+   */
+  apply(
+    command: CommandReader,
+    mark: AppliedMark,
+    sink: MutationSink | undefined,
+    descriptor?: RangeDescriptor,
+    created?: RangeDescriptor,
+  ): Promise<void> | undefined {
+    const state = this.#state;
+    const { batch, rules } = state;
+    assert(batch.count === 0, 'one command at a time');
+    const isFrozen = state.descriptor?.frozen !== undefined;
+    assert(!isFrozen || command.onlyOp(MutationKind.merge) !== undefined, 'a frozen range takes no writes');
+    state.begin(mark);
+    rules.isOutdated = state.descriptor !== undefined && isOutdated(command, mark, state.descriptor);
+    if (created !== undefined) {
+      batch.mark(descriptorMarkOf(created.id), encodeDescriptor(created));
+      batch.mark(appliedMarkOf(created.id), encodeAppliedMark(firstMark(mark)));
+    }
+    const restoring = command.onlyOp(MutationKind.restoreStep);
+    if (restoring !== undefined) return applyRestoreStep(state, restoring, mark, sink, descriptor);
+    if (descriptor !== undefined) state.describe(descriptor);
+    return this.#run(command, mark, sink, undefined);
+  }
+
+  /** Undefined: the tree accepts writes. Otherwise resolves when it does. */
+  writable(): Promise<void> | undefined {
+    return this.#state.tree.writable();
+  }
+
+  /** Records an entry without data: a no-op, or a configuration change with `descriptor`. */
+  applyMark(mark: AppliedMark, descriptor?: RangeDescriptor): void {
+    if (descriptor !== undefined) this.#state.describe(descriptor);
+    this.#state.commit(mark);
+  }
+
+  /** Drops the prepared writes of a command that failed. */
+  discard(): void {
+    this.#state.discard();
+  }
+
+  /**
+   * Replaces all data of the range by a snapshot, atomically and durably. False: the tree has it, but its locks cannot be
+   * read, because a table is damaged. No command can be applied then.
+   */
+  async install(
+    { head, paths }: StagedSnapshot,
+    absorbed: AbsorbedRanges = { ranges: [], spans: [] },
+  ): Promise<boolean> {
+    const { tree, range, canary } = this.#state;
+    const { mark, descriptor, rangeTombstones, horizon } = head;
+    const own = replacedSpans(this.#state.descriptor, descriptor);
+    const replaced = [...own, ...unclaimed(absorbed.spans, own)];
+    await tree.ingest(paths, {
+      marks: new Map([
+        [appliedMarkOf(range), encodeAppliedMark(mark)],
+        [descriptorMarkOf(range), encodeDescriptor(descriptor)],
+        ...absorbed.ranges.flatMap((ended) => [
+          [appliedMarkOf(ended), EMPTY_BYTES] as const,
+          [descriptorMarkOf(ended), ABSORBED_MARK] as const,
+        ]),
+      ]),
+      rangeTombstones,
+      horizon,
+      replace: canary === 'snapshot-keeps-records' ? replaced.slice(0, 1) : replaced,
+    });
+    if (canary !== 'installed-expiry-unseen') this.expiry.lower(0);
+    try {
+      await this.readState();
+      return true;
+    } catch (error) {
+      if (error instanceof CorruptionError) return false;
+      throw error;
+    }
+  }
+
+  /** The overlay is created for the first op that reads; plain writes need none. */
+  #run(
+    command: CommandReader,
+    mark: AppliedMark,
+    sink: MutationSink | undefined,
+    known: CommandOverlay | undefined,
+  ): Promise<void> | undefined {
+    const { rules, rows, batch } = this.#state;
+    let overlay = known;
+    while (command.next()) {
+      if (isPlain(command, sink !== undefined) && !needsClaims(rows.unique, command)) {
+        const { key, value, revision } = command;
+        const refusal = rules.refusalOfWrite(command);
+        if (refusal !== undefined) {
+          sink?.settled(command.index, refused(refusal, 0));
+          continue;
+        }
+        rows.write(key, value, revision, overlay);
+        sink?.applied(command.index, revision);
+        continue;
+      }
+      overlay ??= this.#overlayBefore(command);
+      const seen = overlay;
+      const pending = this.#applyOther(command, seen, sink);
+      if (pending !== undefined) return pending.then(() => this.#run(command, mark, sink, seen));
+    }
+    const late = rows.entries.settle(batch);
+    if (late !== undefined) return late.then(() => this.#state.commit(mark));
+    this.#state.commit(mark);
+    return undefined;
+  }
+
+  /** An overlay with the plain ops before the first one that reads: the tree does not have them yet. */
+  #overlayBefore(command: CommandReader): CommandOverlay {
+    const { tree, rules } = this.#state;
+    const overlay = new CommandOverlay(tree);
+    const earlier = command.restart();
+    for (let op = 0; op < command.index && earlier.next(); op++) {
+      if (rules.refusalOfWrite(earlier) !== undefined) continue;
+      overlay.write(earlier.key, earlier.revision, earlier.value);
+    }
+    return overlay;
+  }
+
+  #applyOther(
+    command: CommandReader,
+    overlay: CommandOverlay,
+    sink: MutationSink | undefined,
+  ): Promise<void> | undefined {
+    const { transactions, batch } = this.#state;
+    switch (command.kind) {
+      case MutationKind.expire: {
+        const pending = expireKey(this.#state, command, overlay);
+        sink?.settled(command.index, APPLIED);
+        return pending;
+      }
+      case MutationKind.index:
+        return applyIndexChange(this.#state, command, sink);
+      case MutationKind.prepare:
+        return this.#parts.prepare(command, overlay, sink);
+      case MutationKind.resolve:
+        this.#parts.resolve(command, overlay, sink);
+        return undefined;
+      case MutationKind.forget:
+        transactions.forget(command.value, command.revision, batch);
+        sink?.settled(command.index, APPLIED);
+        return undefined;
+      case MutationKind.split:
+        return applySplitStep(this.#state, command, sink);
+      case MutationKind.merge:
+        return applyMergeStep(this.#state, command, sink);
+      case MutationKind.released:
+        return removeLeftValues(this.#state, command, sink);
+      default:
+        return this.#units.apply(command, overlay, sink);
+    }
+  }
+}
+
+/**
+ * The keys that a snapshot replaces: also those that the range has given away with a split since the old state. The
+ * other range, if it has a replica here, gets a snapshot too.
+ */
+function replacedSpans(before: RangeDescriptor | undefined, after: RangeDescriptor): readonly KeyInterval[] {
+  const [data, ...locals] = spansOf(after);
+  if (before === undefined || before.generation === 0) return [data, ...locals];
+  const end = compareBytes(before.end, data.end) > 0 ? before.end : data.end;
+  const given = before.splitting?.right;
+  const copies = given === undefined || given === after.splitting?.right ? [] : [localKeys(given)];
+  return [{ start: data.start, end }, ...locals, ...copies];
+}
+
+/** Whether a put can give its row a value of a unique index. */
+function needsClaims(unique: UniqueRows | undefined, { kind, keyspace }: CommandReader): boolean {
+  return unique !== undefined && kind === MutationKind.put && unique.has(keyspace);
+}
+
+/** A put without a condition whose response needs no earlier value. A deletion always reads its key. */
+function isPlain(command: CommandReader, waited: boolean): boolean {
+  if (command.kind !== MutationKind.put) return false;
+  return command.conditionKind === ConditionKind.none && !(waited && command.returnsExisted);
+}

@@ -1,0 +1,122 @@
+import { BytesMap, EMPTY_BYTES, type KeyInterval } from '@holdfast/io';
+import { readTransactionAnswer, stepsOf } from '@holdfast/wire';
+import { MutationKind } from '../../../log/commands/command.ts';
+import { DecidingTransaction } from '../writes/decide-transaction.ts';
+import type { Decision, LiveOf } from '../writes/decision.ts';
+import { APPLIED } from '../writes/outcome.ts';
+import type { Step, Unit } from '../writes/unit.ts';
+import type { ClaimChanges } from '../unique/claim.ts';
+import { claimsOf, type UniqueRows } from '../unique/unique-rows.ts';
+import type { UsedKeys } from './lock-table.ts';
+import type { PreparedPart } from './records.ts';
+import { encodeVote, OPEN_REVISION, type StepProblem, type VotedSteps } from './votes.ts';
+
+/** The part of a transaction in this range: what it locks, and its answer to the range that decides. */
+export interface Prepared {
+  readonly part: PreparedPart;
+  /** An encoded `Vote`; empty when no leader waits for it. */
+  readonly vote: Uint8Array;
+}
+
+const NOTHING: Decision = { outcome: APPLIED, writes: [] };
+
+/**
+ * Evaluates the checks of a part and both lists of its steps, because only all ranges together determine which list
+ * counts. The keys stay as they are until the decision, so the results remain valid.
+ *
+ * @param isAnswered a leader waits for the vote
+ * @param unique the unique indexes of the range
+ */
+export function prepare(
+  unit: Unit,
+  id: Uint8Array,
+  anchor: Uint8Array,
+  liveOf: LiveOf,
+  isAnswered: boolean,
+  unique?: UniqueRows,
+): Prepared | Promise<Prepared> {
+  const perform = (steps: readonly Step[]): Decision | Promise<Decision> => {
+    if (steps.length === 0) return NOTHING;
+    const alone = { ...unit, revision: OPEN_REVISION, checks: [], success: steps, failure: [] };
+    return new DecidingTransaction(alone, liveOf, isAnswered).decide();
+  };
+  return after(failedCheckOf(unit, liveOf), (failedCheck) =>
+    // After a failed check, the other list is certain.
+    after(failedCheck === undefined ? perform(unit.success) : NOTHING, (success) =>
+      after(perform(unit.failure), (failure) => {
+        const { reads, intervals, writes } = lockedKeys(unit, [...success.writes, ...failure.writes]);
+        const part: PreparedPart = {
+          id,
+          anchor,
+          offer: unit.revision,
+          reads,
+          intervals,
+          writes,
+          success: success.writes,
+          failure: failure.writes,
+        };
+        if (!isAnswered) return { part, vote: EMPTY_BYTES };
+        const prepared = (first?: ClaimChanges, second?: ClaimChanges): Prepared => ({
+          part,
+          vote: encodeVote({
+            failedCheck,
+            success: votedSteps(success, first),
+            failure: votedSteps(failure, second),
+          }),
+        });
+        if (unique === undefined) return prepared();
+        return after(claimsOf(unique, success.writes, liveOf), (first) =>
+          after(claimsOf(unique, failure.writes, liveOf), (second) => prepared(first, second)),
+        );
+      }),
+    ),
+  );
+}
+
+function failedCheckOf(unit: Unit, liveOf: LiveOf): number | undefined | Promise<number | undefined> {
+  if (unit.checks.length === 0) return undefined;
+  const checked = new DecidingTransaction({ ...unit, success: [], failure: [] }, liveOf, true).decide();
+  return after(checked, ({ outcome }) => readTransactionAnswer(outcome.payload).failedCheck);
+}
+
+/**
+ * Every key of a part is locked until the decision, whichever list of steps names it. A key is locked for writing if a
+ * write of it is planned, and for reading otherwise: a list that is not performed here, after a failed check or a step that is
+ * not possible, plans no writes, but the vote still depends on its keys.
+ */
+function lockedKeys(unit: Unit, planned: Decision['writes']): UsedKeys {
+  const { reads, intervals, writes } = usedKeys(unit);
+  const written = new BytesMap<Uint8Array>();
+  for (const { key } of planned) written.set(key, key);
+  return {
+    reads: [...reads, ...writes.filter((key) => !written.has(key))],
+    intervals,
+    writes: written.values(),
+  };
+}
+
+/** The keys that a unit reads and writes, each once, and the intervals that it has compared. */
+export function usedKeys(unit: Pick<Unit, 'checks' | 'success' | 'failure'>): UsedKeys {
+  const steps = stepsOf(unit);
+  const written = new BytesMap<Uint8Array>();
+  const read = new BytesMap<Uint8Array>();
+  const intervals: KeyInterval[] = [];
+  for (const { kind, key } of steps) if (kind !== MutationKind.get) written.set(key, key);
+  for (const { key, interval } of unit.checks) {
+    if (interval !== undefined) intervals.push(interval);
+    else if (!written.has(key)) read.set(key, key);
+  }
+  for (const { kind, key } of steps) if (kind === MutationKind.get && !written.has(key)) read.set(key, key);
+  return { reads: read.values(), intervals, writes: written.values() };
+}
+
+function votedSteps({ outcome: { verdict, payload } }: Decision, claims?: ClaimChanges): VotedSteps {
+  if (verdict !== 'applied') return { problem: verdict as StepProblem, results: [], claims };
+  const results = payload.length === 0 ? [] : readTransactionAnswer(payload).results;
+  return { problem: undefined, results, claims };
+}
+
+/** Continues at once if the value is there already. */
+function after<T, U>(value: T | Promise<T>, next: (value: T) => U | Promise<U>): U | Promise<U> {
+  return value instanceof Promise ? value.then(next) : next(value);
+}

@@ -1,0 +1,181 @@
+import { equalBytes, keyText, pureKernels } from '@holdfast/io';
+import {
+  type IndexFields,
+  UNIQUE_COMPOUND_BYTES_MAX,
+  UNIQUE_VALUES_MAX,
+  UniqueValues,
+} from '@holdfast/index';
+import type { Pacing } from '@holdfast/query';
+import { StepKind, type TransactionStep } from '@holdfast/wire';
+import type { LiveVersion } from '../writes/command-overlay.ts';
+import type { Decision, LiveOf } from '../writes/decision.ts';
+import { ENTRY_STEPS, finish, rowSteps, UNPACED, type Work } from '../indexes/paced-work.ts';
+import type { RangeIndex } from '../indexes/range-index.ts';
+import { documentOf } from '../indexes/row-entries.ts';
+import { dataKey, keyspaceOf } from '../../../base/tree-keys.ts';
+import { type Claim, type ClaimChanges, UNCLAIMABLE } from './claim.ts';
+import { mayHideUniqueValue } from './opaque-rows.ts';
+
+interface UniqueIndex {
+  readonly name: string;
+  /** The keyspace of its claims. */
+  readonly claims: number;
+  readonly fields: IndexFields;
+  readonly values: UniqueValues;
+}
+
+/** Steps per byte of an array whose elements are all equal, which is the worst case. */
+const COMPOUND_STEPS = 16;
+
+const NO_VALUES: readonly Uint8Array[] = [];
+
+function claimKey(claims: number, value: Uint8Array): Uint8Array {
+  return dataKey(claims, pureKernels.sha256(value));
+}
+
+/** The claims that rows of a range need, according to its unique indexes. */
+export class UniqueRows {
+  readonly #indexes: ReadonlyMap<number, readonly UniqueIndex[]>;
+  readonly #pacing: Pacing;
+
+  private constructor(indexes: ReadonlyMap<number, readonly UniqueIndex[]>, pacing: Pacing) {
+    this.#pacing = pacing;
+    this.#indexes = indexes;
+  }
+
+  /** Undefined when no index of the range is unique: its writes cost nothing more then. */
+  static of(indexes: readonly RangeIndex[], pacing: Pacing = UNPACED): UniqueRows | undefined {
+    const byKeyspace = new Map<number, UniqueIndex[]>();
+    for (const { keyspace, name, fields, claims, state } of indexes) {
+      if (claims === undefined || state === 'dropping' || state === 'failed') continue;
+      const own = byKeyspace.get(keyspace) ?? [];
+      byKeyspace.set(keyspace, own);
+      own.push({ name, claims, fields, values: new UniqueValues(fields) });
+    }
+    return byKeyspace.size === 0 ? undefined : new UniqueRows(byKeyspace, pacing);
+  }
+
+  has(keyspace: number): boolean {
+    return this.#indexes.has(keyspace);
+  }
+
+  /** Whether a step cannot be in its keyspace: a claim names the key of its row, which is not known yet. */
+  forbids({ kind, keyspace }: Pick<TransactionStep, 'kind' | 'keyspace'>): boolean {
+    return kind === StepKind.putAtRevision && this.has(keyspace);
+  }
+
+  /** The name of the index with a claim; undefined when it is not known here. */
+  nameOf({ key, row }: Claim): string | undefined {
+    return this.#indexOf(key, row)?.name;
+  }
+
+  /**
+   * What a write of a row changes. It pauses between the indexes.
+   * @param key tree key
+   * @param before stored value; undefined: there is no row. All three must stay valid until the work has ended
+   */
+  *changes(
+    key: Uint8Array,
+    before: Uint8Array | undefined,
+    after: Uint8Array | undefined,
+  ): Work<ClaimChanges> {
+    const claimed: Claim[] = [];
+    const left: Claim[] = [];
+    const row = key.slice();
+    for (const index of this.#indexes.get(keyspaceOf(key)) ?? []) {
+      const { claims, values } = index;
+      const old = (yield* this.#pacedValues(values, before)) ?? NO_VALUES;
+      const now = yield* this.#pacedValues(values, after);
+      if (after !== undefined) claimed.push(...claimsFor(index, row, after, now, old));
+      for (const value of old)
+        if (!includes(now ?? NO_VALUES, value)) left.push({ key: claimKey(claims, value), row });
+    }
+    return { claimed, left };
+  }
+
+  *#pacedValues(
+    values: UniqueValues,
+    stored: Uint8Array | undefined,
+  ): Work<readonly Uint8Array[] | undefined> {
+    if (stored === undefined) return NO_VALUES;
+    if (this.#pacing.isOver) yield this.#pacing.wait();
+    const found = valuesOf(values, stored);
+    const compoundSteps = COMPOUND_STEPS * Math.min(stored.length, UNIQUE_COMPOUND_BYTES_MAX);
+    this.#pacing.charge(
+      rowSteps(stored) + compoundSteps + ENTRY_STEPS * (found?.length ?? UNIQUE_VALUES_MAX),
+    );
+    return found;
+  }
+
+  /** The claims that a row needs, without a pause. The caller limits its rows and indexes. */
+  needed(key: Uint8Array, stored: Uint8Array): readonly Claim[] {
+    return (this.#indexes.get(keyspaceOf(key)) ?? []).flatMap((index) =>
+      claimsFor(index, key.slice(), stored, valuesOf(index.values, stored), NO_VALUES),
+    );
+  }
+
+  /** Whether a row has the value of a claim. @param stored its value */
+  holds({ key, row }: Claim, stored: Uint8Array): boolean {
+    const index = this.#indexOf(key, row);
+    if (index === undefined) return false;
+    const values = valuesOf(index.values, stored) ?? NO_VALUES;
+    return values.some((value) => equalBytes(claimKey(index.claims, value), key));
+  }
+
+  #indexOf(claim: Uint8Array, row: Uint8Array): UniqueIndex | undefined {
+    return this.#indexes.get(keyspaceOf(row))?.find(({ claims }) => claims === keyspaceOf(claim));
+  }
+}
+
+/**
+ * What the writes of a decision change.
+ * @param liveOf the state before
+ */
+export function claimsOf(
+  unique: UniqueRows,
+  writes: Decision['writes'],
+  liveOf: LiveOf,
+): ClaimChanges | Promise<ClaimChanges> {
+  // The last write of a key counts.
+  const rows = [...new Map(writes.map((write) => [keyText(write.key), write])).values()].filter(({ key }) =>
+    unique.has(keyspaceOf(key)),
+  );
+  function* collect(): Work<ClaimChanges> {
+    const claimed: Claim[] = [];
+    const left: Claim[] = [];
+    for (const { key, value } of rows) {
+      let before: Uint8Array | undefined;
+      // What the tree returns can be a view that is not valid after a turn.
+      const keep = (version: LiveVersion): void => void (before = version.value?.slice());
+      const live = liveOf(key);
+      if (live instanceof Promise) yield live.then(keep);
+      else keep(live);
+      const changes = yield* unique.changes(key, before, value);
+      claimed.push(...changes.claimed);
+      left.push(...changes.left);
+    }
+    return { claimed, left };
+  }
+  return finish(collect());
+}
+
+/** The claims of the values that a row gets. @param stored its new version */
+function claimsFor(
+  { claims, fields }: UniqueIndex,
+  row: Uint8Array,
+  stored: Uint8Array,
+  now: readonly Uint8Array[] | undefined,
+  old: readonly Uint8Array[],
+): readonly Claim[] {
+  if (now === undefined || mayHideUniqueValue(fields, stored)) return [{ key: UNCLAIMABLE, row }];
+  return now.filter((value) => !includes(old, value)).map((value) => ({ key: claimKey(claims, value), row }));
+}
+
+/** Undefined: the row is beyond the limits of the index. */
+function valuesOf(values: UniqueValues, stored: Uint8Array): readonly Uint8Array[] | undefined {
+  return values.of(documentOf(stored));
+}
+
+function includes(values: readonly Uint8Array[], sought: Uint8Array): boolean {
+  return values.some((value) => equalBytes(value, sought));
+}

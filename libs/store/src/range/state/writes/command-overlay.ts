@@ -1,0 +1,82 @@
+import { assert, BytesMap, equalBytes, hashBytes } from '@holdfast/io';
+import type { Lookup, Tree } from '@holdfast/lsm';
+import { expiryOf } from '../../../base/stored-value.ts';
+
+/** The newest version of a key, for conditions. `revision` 0: absent, deleted or expired. */
+export interface LiveVersion {
+  readonly revision: number;
+  /** Stored value; only with `revision` > 0. */
+  readonly value: Uint8Array | undefined;
+}
+
+export const ABSENT: LiveVersion = { revision: 0, value: undefined };
+
+/** Size of the filter. It has few false positives for some hundred writes. */
+const FILTER_WORDS = 128;
+/** Most writes that are compared one by one. */
+const RECENT_MAX = 256;
+
+/**
+ * The state that the ops of one command see while it is applied: the tree, and the writes of earlier ops of the
+ * command.
+ */
+export class CommandOverlay {
+  readonly #tree: Tree;
+  /** Bits of all written keys. Few commands read a key that they have written, so most searches end here. */
+  readonly #filter = new Uint32Array(FILTER_WORDS);
+  /** The latest writes in order, and all earlier ones. */
+  #recent: { readonly key: Uint8Array; readonly version: LiveVersion }[] = [];
+  readonly #written = new BytesMap<LiveVersion>();
+
+  constructor(tree: Tree) {
+    this.#tree = tree;
+  }
+
+  /** Keeps key and value until the command is applied. @param value undefined for a delete */
+  write(key: Uint8Array, revision: number, value: Uint8Array | undefined): void {
+    const bit = filterBit(key);
+    this.#filter[bit >>> 5] |= 1 << (bit & 31);
+    this.#recent.push({ key, version: value === undefined ? ABSENT : { revision, value } });
+  }
+
+  /**
+   * Returns a promise only when the disk must be read. The value is valid until the next call or until the caller
+   * awaits; after a promise it belongs to the caller.
+   * @param nowMs time of the entry: values that expire by then are absent. 0: includes expired values
+   */
+  live(key: Uint8Array, nowMs: number): LiveVersion | Promise<LiveVersion> {
+    const written = this.#writtenVersion(key);
+    if (written !== undefined) return unexpired(written, nowMs);
+    const found = this.#tree.get(key);
+    if (found instanceof Promise) return found.then((late) => unexpired(versionOf(late), nowMs));
+    return unexpired(versionOf(found), nowMs);
+  }
+
+  #writtenVersion(key: Uint8Array): LiveVersion | undefined {
+    const bit = filterBit(key);
+    if ((this.#filter[bit >>> 5] & (1 << (bit & 31))) === 0) return undefined;
+    if (this.#recent.length > RECENT_MAX) {
+      for (const recent of this.#recent) this.#written.set(recent.key, recent.version);
+      this.#recent = [];
+    }
+    const recent = this.#recent.findLast((write) => equalBytes(write.key, key));
+    if (recent !== undefined) return recent.version;
+    return this.#written.get(key);
+  }
+}
+
+function filterBit(key: Uint8Array): number {
+  return hashBytes(key) & (FILTER_WORDS * 32 - 1);
+}
+
+function versionOf(found: Lookup | undefined): LiveVersion {
+  if (found === undefined) return ABSENT;
+  assert(found.revision > 0, 'revisions start at 1');
+  return found;
+}
+
+function unexpired(version: LiveVersion, nowMs: number): LiveVersion {
+  if (version.value === undefined) return version;
+  const expiresAtMs = expiryOf(version.value);
+  return expiresAtMs !== 0 && expiresAtMs <= nowMs ? ABSENT : version;
+}

@@ -1,0 +1,222 @@
+import { BytesMap, EMPTY_BYTES, viewOf } from '@holdfast/io';
+import {
+  encodeTransactionAnswer,
+  STEP_RESULT_HEAD_BYTES,
+  type StepResult,
+  TRANSACTION_ANSWER_HEAD_BYTES,
+  TRANSACTION_BYTES_MAX,
+} from '@holdfast/wire';
+import type { ReplicaCanary } from '../../../base/faults/canary.ts';
+import { firstFailedCheck, mergeResults, type Votes } from '../transactions/votes.ts';
+import { combined, isArithmetic } from './arithmetic.ts';
+import { ABSENT, type LiveVersion } from './command-overlay.ts';
+import { MutationKind } from '../../../log/commands/command.ts';
+import type { Decision, LiveOf } from './decision.ts';
+import { APPLIED, type MutationOutcome, refused } from './outcome.ts';
+import { type PlannedWrite, putAtRevision } from './planned-write.ts';
+import { holds, incremented } from './step-effects.ts';
+import { readStoredValue } from '../../../base/stored-value.ts';
+import type { Step, Unit } from './unit.ts';
+
+/** How many of the following steps are read in advance when one must be read from disk. */
+const AHEAD_MAX = 8;
+
+/**
+ * The evaluation of a transaction. It reads one version at a time and keeps only what the response needs. The size of
+ * the response is known before it is built, because a small request can name a large value many times. At most
+ * TRANSACTION_BYTES_MAX and one value are copied; replicas without a waiting client copy nothing.
+ */
+export class DecidingTransaction {
+  readonly #unit: Unit;
+  readonly #liveOf: LiveOf;
+  readonly #isAnswered: boolean;
+  readonly #canary: ReplicaCanary | undefined;
+  /** Versions written or read (as copies) by earlier steps. */
+  readonly #known = new BytesMap<LiveVersion>();
+  /** The last write of each key. Earlier ones never become visible, so watches and indexes must not see them. */
+  readonly #writes = new BytesMap<PlannedWrite>();
+  /** The keys that a step deletes. Every replica must know whether they had a value, because only then is that a write. */
+  readonly #deleted = new BytesMap<{ hadValue: boolean | undefined }>();
+  #results: StepResult[] = [];
+  /** Equal on all replicas, whether or not they build the response. */
+  #answerBytes: number = TRANSACTION_ANSWER_HEAD_BYTES;
+
+  constructor(unit: Unit, liveOf: LiveOf, isAnswered: boolean, canary?: ReplicaCanary) {
+    this.#unit = unit;
+    this.#liveOf = liveOf;
+    this.#isAnswered = isAnswered;
+    this.#canary = canary;
+  }
+
+  decide(): Decision | Promise<Decision> {
+    const { votes } = this.#unit;
+    if (votes?.readAt !== undefined) return { outcome: outcomeOfRead(votes, votes.readAt), writes: [] };
+    const failed = this.#walk(this.#unit.checks, holds);
+    return failed instanceof Promise ? failed.then((late) => this.#perform(late)) : this.#perform(failed);
+  }
+
+  get #isTooLarge(): boolean {
+    return this.#answerBytes > TRANSACTION_BYTES_MAX;
+  }
+
+  #perform(ownFailedCheck: number | undefined): Decision | Promise<Decision> {
+    const { success, failure, votes } = this.#unit;
+    const failedCheck = votes === undefined ? ownFailedCheck : firstFailedCheck(votes, ownFailedCheck);
+    const steps = failedCheck === undefined ? success : failure;
+    if (votes !== undefined) {
+      const { problem, results } = failedCheck === undefined ? votes.success : votes.failure;
+      if (problem !== undefined) return { outcome: refused(problem, 0), writes: [] };
+      for (const result of results) this.#answerBytes += bytesOf(result);
+    } else if (!this.#isAnswered && steps.every(({ kind }) => kind === MutationKind.get)) {
+      // Without a waiting client, a transaction that only reads has no effect.
+      return { outcome: APPLIED, writes: [] };
+    }
+    for (const { kind, key } of steps)
+      if (kind === MutationKind.delete) this.#deleted.set(key, { hadValue: undefined });
+    const stopped = this.#walk(steps, (step, live) => this.#do(step, live));
+    return stopped instanceof Promise
+      ? stopped.then((late) => this.#conclude(failedCheck, late))
+      : this.#conclude(failedCheck, stopped);
+  }
+
+  #conclude(failedCheck: number | undefined, stopped: number | undefined): Decision {
+    if (stopped !== undefined) return { outcome: refused('not-integer', 0), writes: [] };
+    if (this.#isTooLarge) return { outcome: refused('answer-too-large', 0), writes: [] };
+    const { revision, votes } = this.#unit;
+    const others = failedCheck === undefined ? votes?.success : votes?.failure;
+    const isMerged = others !== undefined && this.#isAnswered;
+    const results = isMerged ? mergeResults(others, this.#results, revision) : this.#results;
+    const answer = { failedCheck, results };
+    const payload = this.#isAnswered ? encodeTransactionAnswer(answer) : EMPTY_BYTES;
+    const outcome = { ...APPLIED, revision, succeeded: failedCheck === undefined, payload };
+    const changes = ({ key, value }: PlannedWrite): boolean =>
+      value !== undefined || this.#deleted.get(key)?.hadValue === true;
+    return { outcome, writes: this.#writes.values().filter(changes) };
+  }
+
+  /**
+   * Calls `visit` for each step with the version of its key, until `visit` returns false. Returns the position of that
+   * step.
+   */
+  #walk(
+    steps: readonly Step[],
+    visit: (step: Step, live: LiveVersion) => boolean,
+    from = 0,
+  ): number | undefined | Promise<number | undefined> {
+    for (let at = from; at < steps.length; at++) {
+      const live = this.#live(steps[at]);
+      if (live instanceof Promise) {
+        this.#readAhead(steps, at + 1);
+        return live.then((late) => (visit(steps[at], late) ? this.#walk(steps, visit, at + 1) : at));
+      }
+      if (!visit(steps[at], live)) return at;
+    }
+    return undefined;
+  }
+
+  #live({ key, kind }: Step): LiveVersion | Promise<LiveVersion> {
+    const known = this.#known.get(key);
+    if (known !== undefined) return known;
+    const isBlind = kind === MutationKind.put || kind === MutationKind.putAtRevision;
+    if (isBlind && !this.#isAnswered && !this.#deleted.has(key)) return ABSENT;
+    if (kind === MutationKind.get && this.#isTooLarge) return ABSENT;
+    return this.#liveOf(key);
+  }
+
+  /** Reads the blocks of the following steps in parallel. */
+  #readAhead(steps: readonly Step[], from: number): void {
+    for (const step of steps.slice(from, from + AHEAD_MAX)) {
+      const early = this.#live(step);
+      // The later read fails too and reports the error.
+      if (early instanceof Promise) early.catch(() => undefined);
+    }
+  }
+
+  /** False when a step is not possible: an increment, a sum, a minimum or a maximum. */
+  #do(step: Step, live: LiveVersion): boolean {
+    const { key, kind, value } = step;
+    if (kind === MutationKind.get) {
+      this.#read(key, live);
+      return true;
+    }
+    if (kind === MutationKind.put || kind === MutationKind.delete) {
+      this.#write(key, kind === MutationKind.put ? value : undefined, live, EMPTY_BYTES);
+      return true;
+    }
+    if (kind === MutationKind.putAtRevision) {
+      this.#write(key, putAtRevision(key, value).value, live, EMPTY_BYTES);
+      return true;
+    }
+    if (isArithmetic(kind)) {
+      const result = combined(step, live);
+      if (result !== undefined) this.#write(key, result, live, EMPTY_BYTES);
+      return result !== undefined;
+    }
+    if (kind !== MutationKind.increment) throw new Error(`mutation of kind ${kind} among steps`);
+    const made = incremented(step, live);
+    if (made === undefined) return false;
+    this.#write(key, made.stored, live, counterBytes(made.counter));
+    return true;
+  }
+
+  #read(key: Uint8Array, live: LiveVersion): void {
+    if (live.value === undefined) {
+      this.#answer({
+        revision: 0,
+        found: false,
+        value: EMPTY_BYTES,
+        contentType: EMPTY_BYTES,
+        expiresAtMs: 0,
+      });
+      return;
+    }
+    const { value, contentType } = readStoredValue(live.value);
+    if (!this.#isAnswered || this.#answerBytes + value.length > TRANSACTION_BYTES_MAX) {
+      this.#answer({ revision: 0, found: true, value, contentType, expiresAtMs: 0 });
+      return;
+    }
+    const kept = this.#known.get(key) ?? { revision: live.revision, value: live.value.slice() };
+    this.#known.set(key, kept);
+    this.#answer({ revision: kept.revision, found: true, ...readStoredValue(kept.value ?? EMPTY_BYTES) });
+  }
+
+  #write(key: Uint8Array, value: Uint8Array | undefined, before: LiveVersion, answer: Uint8Array): void {
+    const { revision } = this.#unit;
+    const isUnseen = value === undefined && this.#canary === 'own-delete-unseen';
+    if (!isUnseen) this.#known.set(key, value === undefined ? ABSENT : { revision, value });
+    this.#writes.set(key, { key, value });
+    const found = before.revision !== 0;
+    const deleted = this.#deleted.get(key);
+    if (deleted !== undefined) deleted.hadValue ??= found;
+    this.#answer({ revision, found, value: answer, contentType: EMPTY_BYTES, expiresAtMs: 0 });
+  }
+
+  #answer(result: StepResult): void {
+    this.#answerBytes += bytesOf(result);
+    if (this.#isTooLarge) this.#results = [];
+    else if (this.#isAnswered) this.#results.push(result);
+  }
+}
+
+/** The outcome of a read-only transaction. @param votes of all its parts, at `revision` */
+export function outcomeOfRead(
+  { failedCheck, success, failure }: Pick<Votes, 'failedCheck' | 'success' | 'failure'>,
+  revision: number,
+): MutationOutcome {
+  const { problem, results } = failedCheck === undefined ? success : failure;
+  if (problem !== undefined) return refused(problem, 0);
+  const bytes = results.reduce((sum: number, result) => sum + bytesOf(result), TRANSACTION_ANSWER_HEAD_BYTES);
+  if (bytes > TRANSACTION_BYTES_MAX) return refused('answer-too-large', 0);
+  const payload = encodeTransactionAnswer({ failedCheck, results });
+  return { ...APPLIED, revision, succeeded: failedCheck === undefined, payload };
+}
+
+function bytesOf({ contentType, value }: StepResult): number {
+  return STEP_RESULT_HEAD_BYTES + contentType.length + value.length;
+}
+
+function counterBytes(counter: number): Uint8Array {
+  const bytes = new Uint8Array(8);
+  viewOf(bytes).setBigInt64(0, BigInt(counter), true);
+  return bytes;
+}

@@ -1,0 +1,47 @@
+import type { ReplicaCanary } from '../../../base/faults/canary.ts';
+import { ABSENT, type LiveVersion } from './command-overlay.ts';
+import { MutationKind } from '../../../log/commands/command.ts';
+import { DecidingTransaction } from './decide-transaction.ts';
+import { APPLIED, refused } from './outcome.ts';
+import { holds, incremented } from './step-effects.ts';
+import type { Unit } from './unit.ts';
+import type { Decision, LiveOf } from './decision.ts';
+
+/**
+ * Decides a unit: all checks are evaluated against the state before it. Then one list of steps is applied in order, and
+ * each sees the writes of earlier steps; or nothing is applied. A pure function of the unit and the state.
+ *
+ * @param isAnswered a client waits for the outcome, or the outcome is stored. Otherwise nothing is read only for the
+ * response
+ */
+export function decide(
+  unit: Unit,
+  liveOf: LiveOf,
+  isAnswered: boolean,
+  canary?: ReplicaCanary,
+): Decision | Promise<Decision> {
+  if (unit.kind === MutationKind.transaction) {
+    return new DecidingTransaction(unit, liveOf, isAnswered, canary).decide();
+  }
+  const [step] = unit.success;
+  const isSeen = unit.checks.length > 0 || step.returnsExisted || step.kind !== MutationKind.put;
+  const live = isSeen ? liveOf(step.key) : ABSENT;
+  return live instanceof Promise ? live.then((late) => decideOne(unit, late)) : decideOne(unit, live);
+}
+
+function decideOne({ revision, checks, success: [step] }: Unit, live: LiveVersion): Decision {
+  const { key, value, kind } = step;
+  if (!checks.every((check) => holds(check, live))) {
+    return { outcome: refused('condition-failed', live.revision), writes: [] };
+  }
+  const applied = { ...APPLIED, revision, existed: live.revision !== 0 };
+  // A tombstone would be a watch event without a change. The expiry sweep removes and reports an expired value.
+  if (kind === MutationKind.delete && !applied.existed) return { outcome: applied, writes: [] };
+  if (kind !== MutationKind.increment) {
+    return { outcome: applied, writes: [{ key, value: kind === MutationKind.put ? value : undefined }] };
+  }
+  const made = incremented(step, live);
+  if (made === undefined) return { outcome: refused('not-integer', live.revision), writes: [] };
+  const { counter, stored } = made;
+  return { outcome: { ...applied, counter }, writes: [{ key, value: stored }] };
+}

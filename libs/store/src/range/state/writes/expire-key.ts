@@ -1,0 +1,42 @@
+import { ChangeKind } from '@holdfast/wire';
+import type { CommandOverlay, LiveVersion } from './command-overlay.ts';
+import type { CommandReader } from '../../../log/commands/command-reader.ts';
+import { expiryOf } from '../../../base/stored-value.ts';
+import { isDataKey, readExpiryKey } from '../../../base/tree-keys.ts';
+import type { RangeState } from '../range-state.ts';
+
+/**
+ * Removes the versions that expire at the time in the entry key, and that key. Versions of one key with the same expiry
+ * share an entry, and all of them are gone with the newest. In version 1 the entry named one version, and later ones
+ * were left without an entry.
+ */
+export function expireKey(
+  state: RangeState,
+  { key: expiryKey, conditionRevision, revision, version }: CommandReader,
+  overlay: CommandOverlay,
+): Promise<void> | undefined {
+  const { rules, rows, transactions } = state;
+  const { dueMs, key } = readExpiryKey(expiryKey);
+  // No deletions during a restore: a row that arrives twice would reappear.
+  if (dueMs > state.timeAt(revision) || rules.restoring !== undefined) return undefined;
+  if (transactions.locks.held.holderOf(key) !== undefined) {
+    // The transaction has seen the value. A later sweep removes it, unless it is replaced.
+    rows.expiry.lower(dueMs);
+    return undefined;
+  }
+  const remove = (live: LiveVersion): void => {
+    state.batch.delete(expiryKey, revision);
+    // The other half of a split has its own copy of the expiry.
+    if (isDataKey(key) && rules.isMoved(key)) return;
+    const isDue =
+      version === 1
+        ? live.revision === conditionRevision
+        : live.value !== undefined && expiryOf(live.value) === dueMs;
+    if (isDue || state.canary === 'newer-value-swept')
+      rows.write(key, undefined, revision, overlay, ChangeKind.expire);
+  };
+  const live = overlay.live(key, 0);
+  if (live instanceof Promise) return live.then(remove);
+  remove(live);
+  return undefined;
+}

@@ -1,0 +1,224 @@
+import { EMPTY_BYTES, equalBytes, keyText, type Slab } from '@holdfast/io';
+import {
+  encodeJoinedRecords,
+  JOINED_RECORDS_TYPE,
+  KEY_BYTES_MAX,
+  type OperationRecord,
+  operationRecordBytes,
+  OpKind,
+  readJoinedRecords,
+  readOperationRecord,
+  readTouchedKeys,
+  type TouchedKey,
+  writeOperationRecord,
+} from '@holdfast/wire';
+import type { ClosedKeyspaces } from '../closed-keyspaces.ts';
+import { FIRST_FINGERPRINT_BYTES } from './first-fingerprint.ts';
+import { type MutationOutcome, type MutationVerdict, VERDICT_CODE } from './outcome.ts';
+import { opKindOf } from '../../../log/commands/protocol-numbers.ts';
+import {
+  encodeStoredValue,
+  expiryOf,
+  readStoredValue,
+  STORED_HEAD_BYTES,
+  storedValueBytes,
+  valueStartOf,
+  writeStoredValue,
+} from '../../../base/stored-value.ts';
+import { touchedKeys } from './touched-keys.ts';
+import type { Once, Unit } from './unit.ts';
+
+/** Larger responses to transactions are not stored for repetitions, only that the transaction was applied. Bytes. */
+export const RECORD_PAYLOAD_BYTES_MAX = 64 * 1024;
+/** Size of a fingerprint: the first bytes of a SHA-256 of the whole request. */
+export const FINGERPRINT_BYTES = 16;
+
+/** Most requests with one idempotency key whose outcomes a merge keeps. Repetitions of others are refused. */
+const JOINED_RECORDS_MAX = 16;
+
+/** No key is after it. */
+const LAST_KEY = new Uint8Array(KEY_BYTES_MAX).fill(0xff);
+
+/** Replaces the content type in records of command version 2. Records of version 1 have none. */
+const FORMAT = Uint8Array.of(2);
+
+/**
+ * The record under an idempotency key, a stored value with an expiry:
+ *
+ * ```
+ * fingerprint | OperationRecord (data.fbs)        version 1: 8 bytes of fingerprint, and the record names no keys
+ * ```
+ *
+ * Kind, refusal and the hashed request use the numbers of the protocol, which never change. The keys determine the part
+ * of the range to which the record belongs, and which callers may read it.
+ */
+export function encodeIdempotencyRecord(
+  unit: Unit,
+  once: Once,
+  outcome: MutationOutcome,
+  slab: Slab,
+): Uint8Array {
+  const isFirst = once.fingerprint.length === FIRST_FINGERPRINT_BYTES;
+  const record: OperationRecord = {
+    kind: opKindOf(unit.kind),
+    refusal: outcome.verdict === 'applied' ? undefined : VERDICT_CODE[outcome.verdict],
+    revision: outcome.revision,
+    counter: outcome.counter,
+    existed: outcome.existed,
+    succeeded: outcome.succeeded,
+    expiresAtMs: once.recordExpiresAtMs,
+    keys: isFirst ? [] : touchedKeys(unit),
+    payload: isKept(outcome) ? outcome.payload : EMPTY_BYTES,
+  };
+  const { fingerprint, recordExpiresAtMs } = once;
+  const format = isFirst ? EMPTY_BYTES : FORMAT;
+  const valueBytes = fingerprint.length + operationRecordBytes(record);
+  const stored = slab.allocate(storedValueBytes(format.length, valueBytes, recordExpiresAtMs));
+  const at = writeStoredValue(stored, 0, format, fingerprint, recordExpiresAtMs);
+  writeOperationRecord(stored, at, record);
+  return stored;
+}
+
+function isKept({ payload }: MutationOutcome): boolean {
+  return payload.length <= RECORD_PAYLOAD_BYTES_MAX;
+}
+
+/**
+ * Whether a unit is refused because its response is too large to be stored. Only in version 1, where replays must
+ * agree.
+ */
+export function isRefusedForSize({ fingerprint }: Once, outcome: MutationOutcome): boolean {
+  return fingerprint.length === FIRST_FINGERPRINT_BYTES && !isKept(outcome);
+}
+
+interface StoredRecord {
+  readonly fingerprint: Uint8Array;
+  readonly record: Uint8Array;
+}
+
+function split(stored: Uint8Array): StoredRecord {
+  const { contentType, value } = readStoredValue(stored);
+  const at = contentType.length === 0 ? FIRST_FINGERPRINT_BYTES : FINGERPRINT_BYTES;
+  return { fingerprint: value.subarray(0, at), record: value.subarray(at) };
+}
+
+/** The records under one idempotency key, each as it was stored first: views. */
+function eachOf(stored: Uint8Array): readonly Uint8Array[] {
+  const { contentType, value } = readStoredValue(stored);
+  return equalBytes(contentType, JOINED_RECORDS_TYPE) ? readJoinedRecords(value) : [stored];
+}
+
+/** The {@link OperationRecord}s of a stored record: views. Usually one; see {@link joinRecords}. */
+export function recordsIn(stored: Uint8Array): readonly Uint8Array[] {
+  return eachOf(stored).map((one) => split(one).record);
+}
+
+/** The keys of each write whose outcome a stored record has. */
+export function writtenKeysIn(stored: Uint8Array): readonly (readonly TouchedKey[])[] {
+  const isCurrent = stored[1] === FORMAT.length && stored[STORED_HEAD_BYTES] === FORMAT[0];
+  // Splits and merges read every record of a range.
+  if (isCurrent) return [readTouchedKeys(stored.subarray(valueStartOf(stored, 0) + FINGERPRINT_BYTES))];
+  return recordsIn(stored).map(readTouchedKeys);
+}
+
+/**
+ * Whether all keys of the record are in deleted keyspaces. Nothing is left of that write, so the same request counts as new.
+ */
+function isVoid(stored: Uint8Array, closed: ClosedKeyspaces): boolean {
+  return (
+    closed.runs > 0 &&
+    writtenKeysIn(stored).every(
+      (keys) => keys.length > 0 && keys.every(({ keyspace }) => closed.has(keyspace)),
+    )
+  );
+}
+
+/** Whether a record answers repetitions of its request at this time, in milliseconds since 1970. */
+export function isValidRecord(stored: Uint8Array, nowMs: number, closed: ClosedKeyspaces): boolean {
+  const dueMs = expiryOf(stored);
+  return (dueMs === 0 || dueMs > nowMs) && !isVoid(stored, closed);
+}
+
+/**
+ * The record of an idempotency key after a merge. Different requests can have used it in the two ranges: each still gets its
+ * own outcome when it is repeated.
+ *
+ * @param stored records of the key in both ranges
+ * @returns undefined when none of them is valid
+ */
+export function joinRecords(
+  stored: readonly Uint8Array[],
+  nowMs: number,
+  closed: ClosedKeyspaces,
+): Uint8Array | undefined {
+  const records = new Map<string, Uint8Array>();
+  for (const one of stored.flatMap(eachOf)) {
+    const name = keyText(split(one).fingerprint);
+    if (isValidRecord(one, nowMs, closed) && !records.has(name) && records.size < JOINED_RECORDS_MAX)
+      records.set(name, one);
+  }
+  const all = [...records.values()];
+  if (all.length <= 1) return all.at(0);
+  const ends = all.map((one) => expiryOf(one));
+  return encodeStoredValue(
+    JOINED_RECORDS_TYPE,
+    encodeJoinedRecords(all),
+    ends.includes(0) ? 0 : Math.max(...ends),
+  );
+}
+
+/** The first outcome, or undefined when the key was used for another request. */
+export function replay(
+  stored: Uint8Array,
+  kind: OpKind,
+  fingerprint: Uint8Array,
+): MutationOutcome | undefined {
+  for (const one of eachOf(stored)) {
+    const outcome = replayOne(one, kind, fingerprint);
+    if (outcome !== undefined) return outcome;
+  }
+  return undefined;
+}
+
+function replayOne(stored: Uint8Array, kind: OpKind, repeated: Uint8Array): MutationOutcome | undefined {
+  const { fingerprint, record: bytes } = split(stored);
+  const record = readOperationRecord(bytes);
+  // Fingerprints of different versions cannot be compared. The request was written before an upgrade and is repeated
+  // after it: applying it twice would be worse than trusting its key.
+  const isSame =
+    fingerprint.length === repeated.length ? equalBytes(fingerprint, repeated) : record.kind === kind;
+  if (!isSame) return undefined;
+  const lacksAnswer = record.kind === OpKind.transaction && record.payload.length === 0;
+  return {
+    verdict: lacksAnswer && record.refusal === undefined ? 'answer-not-kept' : verdictOf(record),
+    revision: record.revision,
+    counter: record.counter,
+    existed: record.existed,
+    succeeded: record.succeeded,
+    replayed: true,
+    payload: record.kind === OpKind.deleteRange ? endOfDeletion(record) : record.payload,
+  };
+}
+
+/**
+ * Where a repeated deletion continues. The first one may have been complete, and the range divided since: its caller would
+ * continue in the next range, and delete what others have written there.
+ */
+function endOfDeletion({ payload, keys: [deleted] }: OperationRecord): Uint8Array {
+  // Records of version 1 have no keys. Their range was not divided.
+  if (payload.length > 0 || deleted === undefined) return payload;
+  return deleted.endKey.length > 0 ? deleted.endKey : LAST_KEY;
+}
+
+function verdictOf({ refusal }: OperationRecord): MutationVerdict {
+  switch (refusal) {
+    case undefined:
+      return 'applied';
+    case 'HF_PRECONDITION_FAILED':
+      return 'condition-failed';
+    case 'HF_VALUE_NOT_INTEGER':
+      return 'not-integer';
+    default:
+      return 'answer-too-large';
+  }
+}

@@ -1,0 +1,108 @@
+import { EMPTY_BYTES, type RangeId, Slab } from '@holdfast/io';
+import type { Tree, WriteBatch } from '@holdfast/lsm';
+import type { Pacing } from '@holdfast/query';
+import { ChangeKind } from '@holdfast/wire';
+import type { CommandOverlay } from './command-overlay.ts';
+import { encodeIdempotencyRecord } from './idempotency-record.ts';
+import type { MutationOutcome } from './outcome.ts';
+import { expiryOf } from '../../../base/stored-value.ts';
+import { touchedKeys } from './touched-keys.ts';
+import type { Once, Unit } from './unit.ts';
+import { EntryWriter } from '../indexes/entry-writer.ts';
+import type { ReplicaCanary } from '../../../base/faults/canary.ts';
+import { RightLocals } from '../split/right-locals.ts';
+import { expiryKeyOf, idempotencyKeyOf, isDataKey } from '../../../base/tree-keys.ts';
+import { UniqueRows } from '../unique/unique-rows.ts';
+import type { ChangeTap } from '../change-tap.ts';
+import type { RangeDescriptor } from '../descriptor.ts';
+import { ExpiryBound } from '../expiry-bound.ts';
+
+/**
+ * Adds versions of keys to the batch of the current command, together with everything that they owe: entries of
+ * indexes, expiry times, and changes for watches.
+ */
+export class RowWriter {
+  readonly batch: WriteBatch;
+  readonly entries: EntryWriter;
+  /** For the expiry sweep. */
+  readonly expiry = new ExpiryBound();
+  /** Receives every change while there are watches. */
+  tap: ChangeTap | undefined;
+  readonly #range: RangeId;
+  readonly #pacing: Pacing;
+  readonly #canary: ReplicaCanary | undefined;
+  /** Memory for idempotency records until the command is applied. */
+  readonly #records = new Slab();
+  /** Set while a split is prepared. */
+  #right: RightLocals | undefined;
+  #unique: UniqueRows | undefined;
+
+  constructor(tree: Tree, range: RangeId, batch: WriteBatch, pacing: Pacing, canary?: ReplicaCanary) {
+    this.#pacing = pacing;
+    this.#range = range;
+    this.batch = batch;
+    this.#canary = canary;
+    this.entries = new EntryWriter(tree, range, pacing, canary);
+  }
+
+  get right(): RightLocals | undefined {
+    return this.#right;
+  }
+
+  /** Undefined when no index of the range is unique. */
+  get unique(): UniqueRows | undefined {
+    return this.#unique;
+  }
+
+  /** @param before the indexes of the descriptor until now; undefined: there was none */
+  follow(descriptor: RangeDescriptor, before: RangeDescriptor['indexes'] | undefined): void {
+    const { splitting, indexes, origins } = descriptor;
+    if (splitting !== this.#right?.splitting || indexes !== before) {
+      this.#right =
+        splitting === undefined ? undefined : new RightLocals(descriptor, splitting, this.#canary);
+      this.entries.right = this.#right;
+    }
+    if (indexes === before) return;
+    this.#unique = UniqueRows.of(indexes, this.#pacing);
+    this.entries.unique = this.#unique;
+    const isLate = this.#canary === 'index-change-late' && before !== undefined;
+    this.entries.follow(isLate ? before : indexes, origins);
+  }
+
+  /** The only place that writes a version of a key. @param value undefined: deletes */
+  write(
+    key: Uint8Array,
+    value: Uint8Array | undefined,
+    revision: number,
+    overlay: CommandOverlay | undefined,
+    kind: ChangeKind = value === undefined ? ChangeKind.delete : ChangeKind.put,
+  ): void {
+    overlay?.write(key, revision, value);
+    if (this.#canary !== 'entry-outlives-expiry' || kind !== ChangeKind.expire)
+      this.entries.changed(key, value, revision);
+    if (this.tap !== undefined && isDataKey(key)) this.tap.changed(kind, key, revision, value);
+    if (value === undefined) {
+      this.batch.delete(key, revision);
+      return;
+    }
+    this.#put(key, value, revision);
+  }
+
+  /** Records the outcome of a unit for repetitions of its request. */
+  record(unit: Unit, once: Once, outcome: MutationOutcome, overlay: CommandOverlay): void {
+    const record = encodeIdempotencyRecord(unit, once, outcome, this.#records);
+    this.write(idempotencyKeyOf(this.#range, once.key), record, unit.revision, overlay);
+    this.#right?.recorded(once.key, touchedKeys(unit), record, unit.revision, this.batch);
+  }
+
+  #put(key: Uint8Array, value: Uint8Array, revision: number): void {
+    this.batch.put(key, revision, value);
+    const dueMs = expiryOf(value);
+    if (dueMs === 0) return;
+    this.batch.put(expiryKeyOf(this.#range, dueMs, key), revision, EMPTY_BYTES);
+    this.expiry.lower(dueMs);
+    if (this.#right !== undefined && isDataKey(key)) {
+      this.#right.rowExpires(key, dueMs, revision, this.batch);
+    }
+  }
+}

@@ -1,0 +1,29 @@
+import { BytesMap, EMPTY_BYTES, equalBytes } from '@holdfast/io';
+import type { TouchedKey } from '@holdfast/wire';
+import { DATA_KEY_PREFIX_BYTES, keyspaceOf, userKeyOf } from '../../../base/tree-keys.ts';
+import { deleteEndOf, MutationKind } from '../../../log/commands/command.ts';
+import type { Unit } from './unit.ts';
+
+/**
+ * All keys of a unit without duplicates, beginning with the one that determined its range. For a deletion: its
+ * interval.
+ */
+export function touchedKeys({ kind, votes, checks, success, failure }: Unit): readonly TouchedKey[] {
+  if (kind === MutationKind.deleteRange) {
+    const [{ key, value }] = success;
+    const end = deleteEndOf(value);
+    const prefix = (treeKey: Uint8Array): Uint8Array => treeKey.subarray(0, DATA_KEY_PREFIX_BYTES);
+    const endKey = equalBytes(prefix(end), prefix(key)) ? userKeyOf(end) : EMPTY_BYTES;
+    return [{ ...touched(key), endKey }];
+  }
+  if (kind !== MutationKind.transaction) return [touched(success[0].key)];
+  const keys = new BytesMap<Uint8Array>();
+  for (const list of [checks, success, failure, votes?.keys ?? []]) {
+    for (const { key } of list) keys.set(key, key);
+  }
+  return keys.values().map(touched);
+}
+
+function touched(key: Uint8Array): TouchedKey {
+  return { keyspace: keyspaceOf(key), key: userKeyOf(key), endKey: EMPTY_BYTES };
+}

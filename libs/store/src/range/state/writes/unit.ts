@@ -1,0 +1,119 @@
+import { assert, type KeyInterval } from '@holdfast/io';
+import type { CommandReader } from '../../../log/commands/command-reader.ts';
+import { ConditionKind, MutationKind, STEPS_VERSION } from '../../../log/commands/command.ts';
+import type { MutationOutcome } from './outcome.ts';
+import { decodeVotes, type Votes } from '../transactions/votes.ts';
+
+/** One op of a unit. Its bytes are views of the command. */
+export interface Step {
+  readonly kind: MutationKind;
+  readonly key: Uint8Array;
+  /** Put: the stored value. Check: the value to compare with. */
+  readonly value: Uint8Array;
+  /** Increment: the number to add. */
+  readonly delta: number;
+  /** Increment: see {@link CommandReader.counterExpiresAtMs}. */
+  readonly counterExpiresAtMs: number;
+  /** Increment: an unsigned counter stays one. Since version 4. */
+  readonly keepsType: boolean;
+  readonly condition: ConditionKind;
+  readonly conditionRevision: number;
+  /** Whether to report if the key had a value. */
+  readonly returnsExisted: boolean;
+  /** Check of an interval whose rows were compared: see `row-checks.ts`. */
+  readonly interval?: KeyInterval | undefined;
+}
+
+/** Makes a unit idempotent. */
+export interface Once {
+  readonly key: Uint8Array;
+  readonly fingerprint: Uint8Array;
+  readonly recordExpiresAtMs: number;
+}
+
+/** An atomic part of a command: all of it is applied at one revision, or nothing. */
+export interface Unit {
+  /** Position in the command of the op that gets the response. */
+  readonly op: number;
+  readonly kind: MutationKind;
+  readonly revision: number;
+  readonly once: Once | undefined;
+  /** With a write that this range decides for others, too. */
+  readonly votes?: Votes | undefined;
+  readonly checks: readonly Step[];
+  readonly success: readonly Step[];
+  readonly failure: readonly Step[];
+}
+
+/** Which of its lists of steps an applied unit has performed. */
+export function hasSucceeded({ kind }: Pick<Unit, 'kind'>, { succeeded }: MutationOutcome): boolean {
+  return kind !== MutationKind.transaction || succeeded;
+}
+
+/** Reads the unit at the position of the reader, which is at its last op afterwards. */
+export function readUnit(command: CommandReader): Unit {
+  const once = readOnce(command);
+  const votes = readVotes(command);
+  const { index: op, kind, revision } = command;
+  if (kind === MutationKind.transaction) {
+    const [checks, success, failure] = command.stepCounts;
+    return {
+      op,
+      kind,
+      revision,
+      once,
+      votes,
+      checks: readSteps(command, checks),
+      success: readSteps(command, success),
+      failure: readSteps(command, failure),
+    };
+  }
+  const step = readStep(command);
+  const checks = step.condition === ConditionKind.none ? [] : [step];
+  return { op, kind, revision, once, votes, checks, success: [step], failure: [] };
+}
+
+function readOnce(command: CommandReader): Once | undefined {
+  if (command.kind !== MutationKind.once) return undefined;
+  const { key, fingerprint, recordExpiresAtMs } = command;
+  const more = command.next();
+  assert(more, 'an op follows in the same command');
+  return { key, fingerprint, recordExpiresAtMs };
+}
+
+function readVotes(command: CommandReader): Votes | undefined {
+  if (command.kind !== MutationKind.decide) return undefined;
+  const votes = decodeVotes(command.value);
+  const more = command.next();
+  assert(more, 'a transaction follows in the same command');
+  return votes;
+}
+
+function readSteps(command: CommandReader, count: number): readonly Step[] {
+  const steps: Step[] = [];
+  for (let i = 0; i < count; i++) {
+    const more = command.next();
+    assert(more, 'a transaction ends inside its command');
+    steps.push(readStep(command));
+  }
+  return steps;
+}
+
+function readStep(command: CommandReader): Step {
+  const { kind, key, value, conditionKind: condition, conditionRevision, returnsExisted } = command;
+  const isIncrement = kind === MutationKind.increment;
+  const delta = isIncrement ? command.delta : 0;
+  const counterExpiresAtMs = isIncrement ? command.counterExpiresAtMs : 0;
+  const keepsType = command.version >= STEPS_VERSION;
+  return {
+    kind,
+    key,
+    value,
+    delta,
+    counterExpiresAtMs,
+    keepsType,
+    condition,
+    conditionRevision,
+    returnsExisted,
+  };
+}

@@ -1,0 +1,47 @@
+import { crc32, type KeyInterval, keyText, viewOf } from '@holdfast/io';
+import type { Reads } from '@holdfast/lsm';
+import { userKeyOf } from '../../base/tree-keys.ts';
+
+/** Limits for one digest: rows, and their bytes. The caller continues after them. */
+const DIGEST_ROWS_MAX = 10_000;
+const DIGEST_BYTES_MAX = 4 * 1024 * 1024;
+/** Revision (8 bytes) and length of the key (4 bytes). */
+const HEAD_BYTES = 12;
+
+/** A checksum over rows, as JSON. Replicas with the same rows at a revision return the same one. */
+export interface RowDigest {
+  readonly rows: number;
+  readonly bytes: number;
+  /** CRC-32 of revisions, keys and values. */
+  readonly checksum: number;
+  /** Start of the next digest, with one character per byte; undefined after the last row. */
+  readonly next: string | undefined;
+}
+
+export async function digestRows(tree: Reads, bounds: KeyInterval, revision: number): Promise<RowDigest> {
+  const head = new Uint8Array(HEAD_BYTES);
+  const view = viewOf(head);
+  let [rows, bytes, checksum] = [0, 0, 0];
+  const cursor = tree.iterator({ ...bounds, revision });
+  try {
+    while (cursor.next() || (await cursor.load())) {
+      const { key, value } = cursor;
+      if (rows === DIGEST_ROWS_MAX || bytes >= DIGEST_BYTES_MAX) {
+        return { rows, bytes, checksum, next: keyText(userKeyOf(key)) };
+      }
+      view.setFloat64(0, cursor.revision);
+      view.setUint32(8, key.length);
+      checksum = crc32(
+        value,
+        0,
+        value.length,
+        crc32(key, 0, key.length, crc32(head, 0, HEAD_BYTES, checksum)),
+      );
+      rows++;
+      bytes += key.length + value.length;
+    }
+  } finally {
+    cursor.close();
+  }
+  return { rows, bytes, checksum, next: undefined };
+}

@@ -1,0 +1,190 @@
+import { type Clock, type KeyInterval, prefixEnd, type RangeId } from '@holdfast/io';
+import { type IndexFields, OrderedReader, VALUE_SPACE } from '@holdfast/index';
+import type { OutlinePoint, Tree } from '@holdfast/lsm';
+import type { KeyStatistics, Pacing, Surroundings } from '@holdfast/query';
+import type { RangeIndex } from '../../range/state/indexes/range-index.ts';
+import { rowBoundsOf } from '../../range/state/indexes/row-bounds.ts';
+import type { Replica } from '../../range/replica.ts';
+import { ENTRY_PREFIX_BYTES, entryKeyOf, entryKeys, userKeyOf } from '../../base/tree-keys.ts';
+
+/** Age at which the statistics of a range with new entries are updated, in milliseconds. Plans need the order of magnitude only. */
+const STATISTICS_MS = 10_000;
+/** Most cached statistics, each of one keyspace in one range. */
+const KNOWN_MAX = 16_384;
+/** Below this number, keys are counted exactly. */
+const COUNTED_MAX = 1000;
+/** Number of histogram bars. */
+const SAMPLE_KEYS = 128;
+/** Number of index values whose entries are counted, and the limit for each count. */
+const PROBES = 8;
+const PROBE_ENTRIES_MAX = 64;
+/** The work to open a cursor, and to read one version, whether it is visible or not, in the steps of a `WorkBudget`. */
+const CURSOR_STEPS = 5000;
+const KEY_STEPS = 200;
+
+interface Known {
+  readonly sinceMs: number;
+  /** Applied index of the range. */
+  readonly at: number;
+  readonly indexes: readonly RangeIndex[];
+  readonly surroundings: Promise<Surroundings>;
+}
+
+/** Provides the planner with statistics of the keyspaces on this node, computed on demand from the data in memory. */
+export class QueryStatistics {
+  readonly #tree: Tree;
+  readonly #clock: Clock;
+  readonly #pacing: Pacing;
+  readonly #known = new Map<string, Known>();
+
+  constructor(tree: Tree, clock: Clock, pacing: Pacing) {
+    this.#pacing = pacing;
+    this.#tree = tree;
+    this.#clock = clock;
+  }
+
+  /** Includes the indexes that are complete at `revision`. @throws CorruptionError, DiskError */
+  async surroundings(replica: Replica, keyspace: number, revision: number): Promise<Surroundings> {
+    const { id, descriptor, applied } = replica;
+    const name = `${id}/${keyspace}`;
+    const nowMs = this.#clock.monotonicMs();
+    let known = this.#known.get(name);
+    if (
+      known === undefined ||
+      known.indexes !== descriptor.indexes ||
+      (nowMs - known.sinceMs > STATISTICS_MS && known.at !== applied.index)
+    ) {
+      const bounds = rowBoundsOf(descriptor, keyspace);
+      const own = descriptor.indexes.filter(
+        (index) => index.keyspace === keyspace && index.state === 'ready',
+      );
+      known = {
+        sinceMs: nowMs,
+        at: applied.index,
+        indexes: descriptor.indexes,
+        surroundings: this.#take(id, bounds, own),
+      };
+      this.#keep(name, known);
+    }
+    const surroundings = await known.surroundings;
+    if (descriptor.indexes.every((index) => index.completeAt <= revision)) return surroundings;
+    const { rows, indexes } = surroundings;
+    const completeAt = new Map(descriptor.indexes.map((index) => [index.id, index.completeAt]));
+    return {
+      rows,
+      indexes: indexes.filter((index) => (completeAt.get(index.id) ?? revision + 1) <= revision),
+    };
+  }
+
+  #keep(name: string, known: Known): void {
+    this.#known.delete(name);
+    this.#known.set(name, known);
+    known.surroundings.catch(() => this.#known.delete(name));
+    const [oldest] = this.#known.keys();
+    if (this.#known.size > KNOWN_MAX) this.#known.delete(oldest);
+  }
+
+  async #take(range: RangeId, bounds: KeyInterval, indexes: readonly RangeIndex[]): Promise<Surroundings> {
+    const rows = await this.#keys(bounds, userKeyOf);
+    const usable: Surroundings['indexes'][number][] = [];
+    for (const { id, name, fields } of indexes) {
+      const all = entryKeys(range, id);
+      // The space of whole values has one entry per row.
+      const space = {
+        start: entryKeyOf(range, id, Uint8Array.of(VALUE_SPACE)),
+        end: entryKeyOf(range, id, Uint8Array.of(VALUE_SPACE + 1)),
+      };
+      const found = await this.#keys(all, (key) => key.subarray(ENTRY_PREFIX_BYTES));
+      const perValue = await this.#perValue(range, id, fields, found, space);
+      usable.push({ id, name, fields, statistics: { ...found, perValue } });
+    }
+    return { rows, indexes: usable };
+  }
+
+  async #keys(bounds: KeyInterval, nameOf: (key: Uint8Array) => Uint8Array): Promise<KeyStatistics> {
+    if (this.#pacing.isOver) await this.#pacing.wait();
+    const counted: OutlinePoint[] = [];
+    const cursor = this.#tree.iterator(bounds);
+    try {
+      while (counted.length <= COUNTED_MAX && (cursor.next() || (await cursor.load()))) {
+        counted.push({ key: cursor.key.slice(), entries: 1 });
+      }
+    } finally {
+      cursor.close();
+    }
+    const isAll = counted.length <= COUNTED_MAX;
+    const points = isAll ? counted : this.#tree.outline(bounds.start, bounds.end);
+    this.#pacing.charge(CURSOR_STEPS + KEY_STEPS * (cursor.reads + points.length));
+    return { ...histogram(points, nameOf), perValue: [] };
+  }
+
+  /** Estimates how many entries are equal in the first field, in the first two, and so on, by counting a few values. */
+  async #perValue(
+    range: RangeId,
+    id: number,
+    fields: IndexFields,
+    { sample, count }: KeyStatistics,
+    space: KeyInterval,
+  ): Promise<readonly number[]> {
+    const keys = sample.filter((key) => key[0] === VALUE_SPACE);
+    const step = Math.max(1, Math.floor(keys.length / PROBES));
+    const probes = keys.filter((_, i) => i % step === 0).slice(0, PROBES);
+    const perValue: number[] = [];
+    for (const [field] of fields.entries()) {
+      let found = 0;
+      for (const key of probes) {
+        const prefix = entryKeyOf(range, id, key.subarray(0, lengthOf(key, fields, field + 1)));
+        found += await this.#count({ start: prefix, end: prefixEnd(prefix) ?? space.end }, count);
+      }
+      perValue.push(probes.length === 0 ? 1 : Math.max(1, found / probes.length));
+    }
+    return perValue;
+  }
+
+  async #count(bounds: KeyInterval, most: number): Promise<number> {
+    if (this.#pacing.isOver) await this.#pacing.wait();
+    let count = 0;
+    const cursor = this.#tree.iterator(bounds);
+    try {
+      while (count < PROBE_ENTRIES_MAX && (cursor.next() || (await cursor.load()))) count++;
+    } finally {
+      cursor.close();
+    }
+    this.#pacing.charge(CURSOR_STEPS + KEY_STEPS * cursor.reads);
+    if (count < PROBE_ENTRIES_MAX) return count;
+    const outline = this.#tree.outline(bounds.start, bounds.end);
+    this.#pacing.charge(CURSOR_STEPS + KEY_STEPS * outline.length);
+    return Math.min(
+      most,
+      Math.max(
+        count,
+        outline.reduce((sum, { entries }) => sum + entries, 0),
+      ),
+    );
+  }
+}
+
+/** Length of an entry's key up to the end of its first `count` fields. */
+function lengthOf(entry: Uint8Array, fields: IndexFields, count: number): number {
+  const reader = new OrderedReader();
+  reader.begin(entry, 1);
+  for (const { descending } of fields.slice(0, count)) reader.skip(descending);
+  return reader.position;
+}
+
+/** Keys that divide the set into parts of about the same size. */
+function histogram(
+  points: readonly OutlinePoint[],
+  nameOf: (key: Uint8Array) => Uint8Array,
+): Pick<KeyStatistics, 'count' | 'sample'> {
+  const count = points.reduce((sum, { entries }) => sum + entries, 0);
+  const height = count / (Math.min(SAMPLE_KEYS, points.length) + 1);
+  const sample: Uint8Array[] = [];
+  let passed = 0;
+  for (const { key, entries } of points) {
+    passed += entries;
+    if (passed < height * (sample.length + 1)) continue;
+    sample.push(nameOf(key));
+  }
+  return { count: Math.round(count), sample };
+}

@@ -1,0 +1,64 @@
+import { EMPTY_BYTES, type RangeId, utf8 } from '@holdfast/io';
+import { Tree, WriteBatch } from '@holdfast/lsm';
+import { TURN_STEPS, Turns } from '@holdfast/query';
+import { SimDisk } from '@holdfast/sim';
+import { expect, it } from 'vitest';
+import { encodeStoredValue } from '../../base/stored-value.ts';
+import { dataKey } from '../../base/tree-keys.ts';
+import { TreeSource } from './tree-source.ts';
+
+const ROWS = 1024;
+
+it('gives other work a turn after some rows, or after some milliseconds, and ends a page that takes long', async () => {
+  const tree = await Tree.open({ disk: new SimDisk({ seed: 1 }), directory: '/tree' });
+  const batch = new WriteBatch();
+  for (let i = 0; i < ROWS; i++) {
+    const value = encodeStoredValue(utf8('application/json'), utf8(String(i)), 0);
+    batch.put(dataKey(1, utf8(`k${10_000 + i}`)), 5, value);
+  }
+  tree.apply(batch);
+  const bounds = { start: dataKey(1, EMPTY_BYTES), end: dataKey(2, EMPTY_BYTES) };
+  const read = async (rowMs: number): Promise<{ readonly turns: number; readonly rows: number }> => {
+    let [turns, nowMs, rows] = [0, 0, 0];
+    const view = {
+      revision: 9,
+      nowMs: 0,
+      hide: () => undefined,
+      turn: async () => void turns++,
+      monotonicMs: () => nowMs,
+    };
+    const source = new TreeSource(tree, 2 as RangeId, 1, bounds, view, []);
+    const cursor = source.rows(EMPTY_BYTES, utf8('z'), false);
+    while (!source.isTired && (cursor.next() || (await cursor.load()))) {
+      rows++;
+      nowMs += rowMs;
+    }
+    cursor.close();
+    return { turns, rows };
+  };
+  expect(await read(0)).toEqual({ turns: 2, rows: ROWS });
+  expect(await read(1)).toEqual({ turns: 63, rows: 253 });
+});
+
+it('gives other work a turn after each expensive row, however many statements run', async () => {
+  const tree = await Tree.open({ disk: new SimDisk({ seed: 1 }), directory: '/tree' });
+  const batch = new WriteBatch();
+  for (const key of 'abc') batch.put(dataKey(1, utf8(key)), 5, encodeStoredValue(EMPTY_BYTES, utf8('1'), 0));
+  tree.apply(batch);
+  const bounds = { start: dataKey(1, EMPTY_BYTES), end: dataKey(2, EMPTY_BYTES) };
+  const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+  const view = { revision: 9, nowMs: 0, hide: () => undefined, turn, monotonicMs: () => 0 };
+  const rowsOfTurns = [0];
+  const shared = new Turns(() => turn().then(() => void rowsOfTurns.push(0)));
+  const read = async (): Promise<void> => {
+    const source = new TreeSource(tree, 2 as RangeId, 1, bounds, view, [], shared);
+    const cursor = source.rows(EMPTY_BYTES, utf8('z'), false);
+    while (cursor.next() || (await cursor.load())) {
+      rowsOfTurns[rowsOfTurns.length - 1]++;
+      source.charge(TURN_STEPS);
+    }
+    cursor.close();
+  };
+  await Promise.all([read(), read(), read(), read()]);
+  expect(rowsOfTurns.filter((rows) => rows > 0)).toEqual(Array.from({ length: 12 }, () => 1));
+});

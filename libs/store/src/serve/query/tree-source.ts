@@ -1,0 +1,397 @@
+import {
+  assert,
+  compareBytes,
+  EMPTY_BYTES,
+  equalBytes,
+  intersection,
+  isWithin,
+  type KeyInterval,
+  type RangeId,
+  utf8,
+} from '@holdfast/io';
+import { ALL_KEYS } from '@holdfast/index';
+import type { Cursor, Lookup, Reads } from '@holdfast/lsm';
+import {
+  type EntryCursor,
+  type Pacing,
+  type Row,
+  type RowCursor,
+  type Source,
+  TURN_STEPS,
+} from '@holdfast/query';
+import { EntryRowKeys } from '../../range/state/indexes/entry-row-key.ts';
+import type { RangeIndex } from '../../range/state/indexes/range-index.ts';
+import { expiryOf, STORED_HEAD_BYTES, valueStartOf } from '../../base/stored-value.ts';
+import { compareDataKey, dataKey, entryKeyOf, ENTRY_PREFIX_BYTES, userKeyOf } from '../../base/tree-keys.ts';
+
+const JSON_TYPE = utf8('application/json');
+
+/** The revision and time of a read, and the handling of expired rows. */
+export interface SourceView {
+  /** The revision of all reads. */
+  readonly revision: number;
+  /** Rows that have expired by this time are hidden: milliseconds since 1970. */
+  readonly nowMs: number;
+  /** Ensures that an expired row stays hidden. @throws when the request was ended by an error */
+  hide(key: Uint8Array, dueMs: number, revision: number): Promise<void> | undefined;
+  /** Resolves in a later turn of the event loop. */
+  turn(): Promise<void>;
+  monotonicMs(): number;
+}
+
+/** Rows and entries that are read before other work gets a turn. Large rows count more than once. */
+const READS_PER_TURN = 512;
+/** As a shift: each 2 KiB of a row count as one more. */
+const READ_BYTES_SHIFT = 11;
+
+/** The same for statements whose rows take long, in milliseconds. */
+const TURN_MS_MAX = 4;
+/** A page ends after this time of work, in milliseconds. */
+const PAGE_MS_MAX = 250;
+
+/** Work of this many steps in one piece counts against the turn that all statements of the node share. */
+export const SHARED_STEPS_MIN = TURN_STEPS / 16;
+
+/**
+ * Measures the work of a page. What a row takes depends on the statement: with 500 operators, a thousand times as long as
+ * with one.
+ */
+class Pace {
+  readonly #clock: Pick<SourceView, 'monotonicMs' | 'turn'>;
+  readonly #shared: Pacing | undefined;
+  #reads = 0;
+  #steps = 0;
+  #turnSinceMs: number;
+  /** Milliseconds in earlier turns. */
+  #workedMs = 0;
+
+  constructor(clock: Pick<SourceView, 'monotonicMs' | 'turn'>, shared: Pacing | undefined) {
+    this.#shared = shared;
+    this.#clock = clock;
+    this.#turnSinceMs = clock.monotonicMs();
+  }
+
+  count(bytes: number): void {
+    this.#reads += 1 + (bytes >>> READ_BYTES_SHIFT);
+  }
+
+  charge(steps: number): void {
+    this.#steps += steps;
+    if (steps >= SHARED_STEPS_MIN) this.#shared?.charge(steps);
+  }
+
+  isTurnOver(): boolean {
+    return (
+      this.#reads >= READS_PER_TURN ||
+      this.#steps >= TURN_STEPS ||
+      this.#shared?.isOver === true ||
+      this.#turnMs >= TURN_MS_MAX
+    );
+  }
+
+  /** Lets other work run. */
+  async rest(): Promise<void> {
+    this.#workedMs += this.#turnMs;
+    await this.#clock.turn();
+    if (this.#shared?.isOver === true) await this.#shared.wait();
+    this.#steps = 0;
+    this.#reads = 0;
+    this.#turnSinceMs = this.#clock.monotonicMs();
+  }
+
+  get workedMs(): number {
+    return this.#workedMs + this.#turnMs;
+  }
+
+  /** Without the current turn. */
+  get isTired(): boolean {
+    return this.#workedMs >= PAGE_MS_MAX;
+  }
+
+  get #turnMs(): number {
+    return this.#clock.monotonicMs() - this.#turnSinceMs;
+  }
+}
+
+/** Provides the rows of a keyspace in one range, and the entries of its indexes, to the query library. */
+export class TreeSource implements Source {
+  readonly #tree: Reads;
+  readonly #range: RangeId;
+  readonly #keyspace: number;
+  readonly #bounds: KeyInterval;
+  readonly #view: SourceView;
+  readonly #indexes: readonly RangeIndex[];
+  readonly #pace: Pace;
+
+  /**
+   * @param bounds of the requested rows, inside the range
+   * @param range whose space has the entries
+   * @param indexes of the range
+   * @param shared paces the expensive rows of all statements of the node, which would otherwise add up in one turn
+   */
+  constructor(
+    tree: Reads,
+    range: RangeId,
+    keyspace: number,
+    bounds: KeyInterval,
+    view: SourceView,
+    indexes: readonly RangeIndex[],
+    shared?: Pacing,
+  ) {
+    this.#tree = tree;
+    this.#range = range;
+    this.#keyspace = keyspace;
+    this.#bounds = bounds;
+    this.#view = view;
+    this.#indexes = indexes;
+    this.#pace = new Pace(view, shared);
+  }
+
+  /** Time of the work so far, without that of other work in between, in milliseconds. */
+  get workedMs(): number {
+    return this.#pace.workedMs;
+  }
+
+  get isTired(): boolean {
+    return this.#pace.isTired;
+  }
+
+  charge(steps: number): void {
+    this.#pace.charge(steps);
+  }
+
+  yieldTurn(): Promise<void> | undefined {
+    this.#pace.count(0);
+    return this.#pace.isTurnOver() ? this.#pace.rest() : undefined;
+  }
+
+  rows(start: Uint8Array, end: Uint8Array, reverse: boolean): RowCursor {
+    const isOpen = equalBytes(end, ALL_KEYS.end);
+    const wanted = {
+      start: dataKey(this.#keyspace, start),
+      end: isOpen ? this.#bounds.end : dataKey(this.#keyspace, end),
+    };
+    const bounds = intersection(this.#bounds, wanted);
+    if (compareBytes(bounds.start, bounds.end) >= 0) return new NoRows();
+    const { revision } = this.#view;
+    const cursor = this.#tree.iterator({ ...bounds, reverse, revision });
+    return new TreeRows(cursor, this.#view, this.#pace);
+  }
+
+  /**
+   * Only the entries of the requested rows. A space can have others at any revision: those of the rest of the range, and of
+   * rows that have left with a split.
+   */
+  entries(index: number, start: Uint8Array, end: Uint8Array, reverse: boolean): EntryCursor {
+    const own = this.#indexes.find(({ id }) => id === index);
+    assert(own !== undefined, 'a path uses indexes of its range');
+    const rowKeys = new EntryRowKeys(own.fields);
+    const cursor = this.#tree.iterator({
+      start: entryKeyOf(this.#range, index, start),
+      end: entryKeyOf(this.#range, index, end),
+      reverse,
+      revision: this.#view.revision,
+    });
+    return new TreeEntries(cursor, this.#view, this.#pace, (entry) => {
+      const key = rowKeys.of(entry);
+      return (
+        compareDataKey(this.#keyspace, key, this.#bounds.start) >= 0 &&
+        compareDataKey(this.#keyspace, key, this.#bounds.end) < 0
+      );
+    });
+  }
+
+  row(userKey: Uint8Array): Promise<Row | undefined> | Row | undefined {
+    const key = dataKey(this.#keyspace, userKey);
+    if (!isWithin(this.#bounds, key)) return undefined;
+    const found = this.#tree.get(key, this.#view.revision);
+    if (found instanceof Promise) return found.then((late) => this.#row(userKey, key, late));
+    return this.#row(userKey, key, found);
+  }
+
+  #row(
+    userKey: Uint8Array,
+    key: Uint8Array,
+    found: Lookup | undefined,
+  ): Promise<undefined> | Row | undefined {
+    if (found === undefined) return undefined;
+    this.#pace.count(found.value.length);
+    const dueMs = expiryOf(found.value);
+    if (dueMs === 0 || dueMs > this.#view.nowMs) return rowOf(userKey, found.revision, found.value.slice());
+    return this.#view.hide(key, dueMs, found.revision)?.then(() => undefined);
+  }
+}
+
+/** @param stored not a view */
+function rowOf(key: Uint8Array, revision: number, stored: Uint8Array): Row {
+  return {
+    key,
+    revision,
+    contentType: contentTypeAt(stored, 0),
+    expiresAtMs: expiryOf(stored),
+    bytes: stored,
+    start: valueStartOf(stored, 0),
+    end: stored.length,
+    epoch: 0,
+  };
+}
+
+/** The content type of the stored value at `start`. The most frequent type needs no new string. */
+function contentTypeAt(bytes: Uint8Array, start: number): string {
+  const length = bytes[start + 1];
+  const at = start + STORED_HEAD_BYTES;
+  let same = 0;
+  if (length === JSON_TYPE.length) while (same < length && bytes[at + same] === JSON_TYPE[same]) same++;
+  return same === JSON_TYPE.length
+    ? 'application/json'
+    : String.fromCharCode(...bytes.subarray(at, at + length));
+}
+
+/** The current row of a cursor. One object is reused for all rows, and views are created on demand. */
+class CursorRow implements Row {
+  readonly #cursor: Cursor;
+  bytes: Uint8Array = EMPTY_BYTES;
+  start = 0;
+  end = 0;
+  epoch = 0;
+  contentType = '';
+  expiresAtMs = 0;
+
+  constructor(cursor: Cursor) {
+    this.#cursor = cursor;
+  }
+
+  get key(): Uint8Array {
+    return userKeyOf(this.#cursor.key);
+  }
+
+  get revision(): number {
+    return this.#cursor.revision;
+  }
+
+  /** Reads the current entry of the cursor. */
+  load(): void {
+    const { value, valueStart, valueEnd, epoch } = this.#cursor.entry;
+    this.bytes = value;
+    this.epoch = epoch;
+    this.start = valueStartOf(value, valueStart);
+    this.end = valueEnd;
+    this.contentType = contentTypeAt(value, valueStart);
+    this.expiresAtMs = expiryOf(value, valueStart);
+  }
+}
+
+/** The steps of a cursor, with turns for other work between them. */
+abstract class Steps {
+  readonly cursor: Cursor;
+  readonly view: SourceView;
+  protected readonly pace: Pace;
+  #isPaused = false;
+
+  constructor(cursor: Cursor, view: SourceView, pace: Pace) {
+    this.cursor = cursor;
+    this.view = view;
+    this.pace = pace;
+  }
+
+  /** Also false when other work must get a turn. */
+  protected step(): boolean {
+    if (this.pace.isTurnOver()) {
+      this.#isPaused = true;
+      return false;
+    }
+    return this.cursor.next();
+  }
+
+  protected async wait(): Promise<boolean> {
+    if (!this.#isPaused) return this.cursor.load();
+    this.#isPaused = false;
+    await this.pace.rest();
+    return this.cursor.next() || this.cursor.load();
+  }
+
+  close(): void {
+    this.cursor.close();
+  }
+}
+
+class TreeRows extends Steps implements RowCursor {
+  readonly row: CursorRow = new CursorRow(this.cursor);
+  /** Whether the current row has expired and is not yet hidden permanently. */
+  #isDue = false;
+
+  next(): boolean {
+    if (!this.step()) return false;
+    this.#isDue = this.#arrive();
+    return !this.#isDue;
+  }
+
+  async load(): Promise<boolean> {
+    if (!this.#isDue) {
+      if (!(await this.wait())) return false;
+      if (!this.#arrive()) return true;
+    }
+    this.#isDue = false;
+    const { row } = this;
+    await this.view.hide(this.cursor.key.slice(), row.expiresAtMs, row.revision);
+    return this.next() || this.load();
+  }
+
+  /** Reads the current row of the cursor. @returns whether it has expired */
+  #arrive(): boolean {
+    const { row } = this;
+    row.load();
+    this.pace.count(row.end - row.start);
+    const { expiresAtMs } = row;
+    return expiresAtMs !== 0 && expiresAtMs <= this.view.nowMs;
+  }
+}
+
+class TreeEntries extends Steps implements EntryCursor {
+  readonly #isOwn: (entry: Uint8Array) => boolean;
+
+  /** @param isOwn whether the row of an entry is one of the requested rows */
+  constructor(cursor: Cursor, view: SourceView, pace: Pace, isOwn: (entry: Uint8Array) => boolean) {
+    super(cursor, view, pace);
+    this.#isOwn = isOwn;
+  }
+
+  get key(): Uint8Array {
+    return this.cursor.key.subarray(ENTRY_PREFIX_BYTES);
+  }
+
+  get value(): Uint8Array {
+    return this.cursor.value;
+  }
+
+  next(): boolean {
+    do {
+      this.pace.count(0);
+      if (!this.step()) return false;
+    } while (!this.#isOwn(this.key));
+    return true;
+  }
+
+  async load(): Promise<boolean> {
+    while (await this.wait()) {
+      if (this.#isOwn(this.key) || this.next()) return true;
+    }
+    return false;
+  }
+}
+
+class NoRows implements RowCursor {
+  readonly row: Row = rowOf(EMPTY_BYTES, 0, Uint8Array.of(0, 0));
+
+  next(): boolean {
+    return false;
+  }
+
+  load(): Promise<boolean> {
+    return Promise.resolve(false);
+  }
+
+  close(): void {
+    // No resources.
+  }
+}

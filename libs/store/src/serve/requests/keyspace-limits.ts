@@ -1,0 +1,69 @@
+import {
+  type DataRequestReader,
+  type ErrorCode,
+  type Keyspace,
+  mayCreateKey,
+  OpKind,
+  type StepKind,
+  stepsOf,
+  writesValue,
+} from '@holdfast/wire';
+import { transactionOf } from '../../control/transactions/transaction-of.ts';
+
+/** A write that exceeds a limit of its keyspace. */
+export interface Excess {
+  readonly code: ErrorCode;
+  readonly detail: string;
+}
+
+type Limits = Pick<Keyspace, 'keyBytesMax' | 'valueBytesMax'>;
+
+/** The sizes of a written key and value. */
+interface Written {
+  readonly kind: OpKind | StepKind;
+  readonly keyspace: number;
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+}
+
+/**
+ * Returns the limit that a write exceeds, if any. Limits apply to writes only: longer keys can be deleted, and the
+ * bytes of a counter are not chosen by the caller.
+ *
+ * @param limitsOf returns the limits of a keyspace; undefined = none
+ */
+export function excessOf(
+  reader: DataRequestReader,
+  op: number,
+  limitsOf: (keyspace: number) => Limits | undefined,
+): Excess | undefined {
+  const kind = reader.kind(op);
+  if (kind === OpKind.transaction) {
+    const transaction = transactionOf(reader, op);
+    if (transaction === undefined) return undefined;
+    for (const step of stepsOf(transaction)) {
+      const excess = excessOfStep(step, limitsOf);
+      if (excess !== undefined) return excess;
+    }
+    return undefined;
+  }
+  const [key, value] = [reader.key(op), reader.value(op)];
+  return excessOfStep({ kind, keyspace: reader.keyspaceId(op), key, value }, limitsOf);
+}
+
+function excessOfStep(
+  { kind, keyspace, key, value }: Written,
+  limitsOf: (keyspace: number) => Limits | undefined,
+): Excess | undefined {
+  if (!mayCreateKey(kind)) return undefined;
+  const { keyBytesMax = 0, valueBytesMax = 0 } = limitsOf(keyspace) ?? {};
+  if (keyBytesMax > 0 && key.length > keyBytesMax)
+    return { code: 'HF_KEY_TOO_LARGE', detail: tooLong('key', key, keyBytesMax) };
+  if (writesValue(kind) && valueBytesMax > 0 && value.length > valueBytesMax)
+    return { code: 'HF_VALUE_TOO_LARGE', detail: tooLong('value', value, valueBytesMax) };
+  return undefined;
+}
+
+function tooLong(what: string, { length }: Uint8Array, bytesMax: number): string {
+  return `the ${what} has ${length} bytes, the limit of its keyspace is ${bytesMax}`;
+}

@@ -1,0 +1,78 @@
+import { compareBytes, EMPTY_BYTES, type KeyInterval } from '@holdfast/io';
+import { type DataRequestReader, OpKind } from '@holdfast/wire';
+import { rangeContains } from '../../range/state/descriptor.ts';
+import type { Replica } from '../../range/replica.ts';
+import type { Lock } from '../../range/state/transactions/lock-table.ts';
+import { partition, usedKeysOf } from '../../control/transactions/partition.ts';
+import { dataKey } from '../../base/tree-keys.ts';
+import { transactionOf } from '../../control/transactions/transaction-of.ts';
+
+/** A transaction over several ranges that a write has to wait for. Other writes of these keys would fail in the log. */
+export function blockerOfWrite(reader: DataRequestReader, op: number, replica: Replica): Lock | undefined {
+  const { locks, descriptor } = replica;
+  if (!locks.isOpen) return undefined;
+  const keyspace = reader.keyspaceId(op);
+  switch (reader.kind(op)) {
+    case OpKind.transaction: {
+      const transaction = transactionOf(reader, op);
+      const steps = transaction && [...transaction.checks, ...transaction.success, ...transaction.failure];
+      // The range that decides a transaction waits last.
+      if (steps?.every((step) => rangeContains(descriptor, step.keyspace, step.key)) !== true)
+        return undefined;
+      const [part] = (transaction && partition(transaction, () => replica.id)) ?? [];
+      return part === undefined ? undefined : locks.blockerOf(usedKeysOf(part));
+    }
+    case OpKind.deleteRange:
+      return locks.holderIn(intervalOf(reader, op));
+    case OpKind.restoreRows:
+      return locks.holderIn({
+        start: dataKey(keyspace, EMPTY_BYTES),
+        end: dataKey(keyspace + 1, EMPTY_BYTES),
+      });
+    case OpKind.dropKeyspace:
+    case OpKind.index:
+    case OpKind.fence:
+    case OpKind.restoreStep:
+    case OpKind.splitRange:
+    case OpKind.mergeRange:
+      return undefined;
+    default:
+      return locks.blockerOf({ reads: [], intervals: [], writes: [dataKey(keyspace, reader.key(op))] });
+  }
+}
+
+/**
+ * A transaction that may already be complete, so that a strong read has to wait for its writes. Those that lock their
+ * keys later get higher revisions, and are not complete yet.
+ *
+ * @param revision up to which the state must be complete
+ */
+export function blockerOfRead(
+  reader: DataRequestReader,
+  op: number,
+  { locks: { held } }: Replica,
+  revision: number,
+): Lock | undefined {
+  switch (reader.kind(op)) {
+    case OpKind.get:
+    case OpKind.getRevision: {
+      const writer = held.writerOf(dataKey(reader.keyspaceId(op), reader.key(op)));
+      return writer !== undefined && writer.offer <= revision ? writer : undefined;
+    }
+    case OpKind.scan:
+    case OpKind.query:
+    case OpKind.exportRows:
+      return held.writerIn(intervalOf(reader, op), revision);
+    default:
+      return undefined;
+  }
+}
+
+/** The interval of tree keys that an operation names. */
+function intervalOf(reader: DataRequestReader, op: number): KeyInterval {
+  const keyspace = reader.keyspaceId(op);
+  const start = dataKey(keyspace, reader.key(op));
+  const endKey = reader.endKey(op);
+  const end = endKey.length === 0 ? dataKey(keyspace + 1, EMPTY_BYTES) : dataKey(keyspace, endKey);
+  return compareBytes(start, end) <= 0 ? { start, end } : { start, end: start };
+}

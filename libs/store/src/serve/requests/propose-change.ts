@@ -1,0 +1,33 @@
+import { EMPTY_BYTES } from '@holdfast/io';
+import { MutationKind } from '../../log/commands/command.ts';
+import type { WriteWaiter } from '../../range/proposals.ts';
+import type { Replica } from '../../range/replica.ts';
+import type { DataCall } from '../../base/peers/data-call.ts';
+import type { WriteProposer } from './write-proposer.ts';
+import { encodeIndexChange, requestedChange } from '../../range/state/indexes/index-change.ts';
+import { RANGE_INDEXES_MAX } from '../../range/state/indexes/range-index.ts';
+
+/** Proposes to create or drop an index in one range, for a client. */
+export function proposeIndexChange(
+  writes: WriteProposer,
+  call: DataCall,
+  op: number,
+  replica: Replica,
+  waiter: WriteWaiter,
+): void {
+  const { reader } = call;
+  const change = requestedChange(reader.value(op));
+  if (typeof change === 'string') {
+    call.refuse(op, 'HF_INDEX_INVALID', { detail: change });
+  } else if (
+    writes.refusesOldRange(call, op, replica, change.kind === 'define' && change.claims !== undefined ? 4 : 2)
+  ) {
+    return;
+  } else if (change.kind === 'define' && replica.descriptor.indexes.length >= RANGE_INDEXES_MAX) {
+    call.refuse(op, 'HF_INDEX_INVALID', { detail: `a range has at most ${RANGE_INDEXES_MAX} indexes` });
+  } else {
+    const command = replica.mutation(waiter, op, 1, true);
+    command.write(MutationKind.index, reader.keyspaceId(op), EMPTY_BYTES, encodeIndexChange(change));
+    writes.wake(replica);
+  }
+}

@@ -1,0 +1,501 @@
+import { asError, EMPTY_BYTES, type RangeId, Slots } from '@holdfast/io';
+import { READS_MIN, type Tree, type ValueView } from '@holdfast/lsm';
+import { isJointQuestion } from '@holdfast/query';
+import {
+  AnswerFlag,
+  Consistency,
+  isExport,
+  OpKind,
+  readExportedVersions,
+  SCAN_BYTES_MAX,
+  SCAN_READS_MAX,
+  SCAN_ROWS_MAX,
+  ScanRowsBuilder,
+  withoutKeys,
+} from '@holdfast/wire';
+import { Exports } from '../export/exports.ts';
+import { SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
+import type { Catalog } from '../../control/membership/catalog.ts';
+import type { Retention } from '../../control/membership/retention.ts';
+import type { NodeContext } from '../../base/node-context.ts';
+import type { Leaderships } from '../../range/leaderships.ts';
+import type { Ranges } from '../../range/ranges.ts';
+import { wallMsOfRevision } from '../../base/revision.ts';
+import type { JointReads } from '../query/joint-pages.ts';
+import { QuestionExecutor, questionRefusal } from '../query/question-executor.ts';
+import type { SourceView } from '../query/tree-source.ts';
+import { recordsIn } from '../../range/state/writes/idempotency-record.ts';
+import type { Replica } from '../../range/replica.ts';
+import { expiryOf, readStoredValue, type StoredValue } from '../../base/stored-value.ts';
+import { dataKey, idempotencyKeyOf } from '../../base/tree-keys.ts';
+import { mayBreak } from '../../base/faults/buggify.ts';
+import { type DataCall, OpWait } from '../../base/peers/data-call.ts';
+import type { DiskRoom } from '../../control/space/disk-room.ts';
+import { type DueVersion, ExpiredValues } from './expired-values.ts';
+import { refuseWhatFails } from './failed-read.ts';
+import { LARGE_VALUE_BYTES, LargeReads } from './large-reads.ts';
+import { refuseFuture } from './future-revision.ts';
+import { blockerOfRead } from './lock-wait.ts';
+import { ReadQuorums } from './read-quorums.ts';
+import { ReadRounds } from './read-rounds.ts';
+import { refusesMoved } from './refuses-moved.ts';
+import { scanRange } from './scan.ts';
+import { showsOtherRanges } from './shows-other-ranges.ts';
+import { hasVersionsAt, weakSnapshotOf } from './weak-snapshot.ts';
+import type { ReadView, ReadServer } from './read-view.ts';
+
+/** The staleness of a response if it was not measured: the greatest value of the protocol, in milliseconds. */
+const STALENESS_UNKNOWN_MS = 0xffff_ffff;
+
+/** Maximum number of unused builders for scan results. */
+const IDLE_ROWS_MAX = 16;
+/** Maximum number of concurrent scans. Each has a page in memory, and a single request can contain thousands. */
+const SCANS_MAX = 32;
+/** Maximum number of concurrent pages of statements. Each can need some megabytes. */
+const QUESTIONS_MAX = 32;
+
+type ReadContext = Pick<
+  NodeContext,
+  'clock' | 'time' | 'hybridClock' | 'tree' | 'kernels' | 'buggify' | 'settings' | 'life'
+>;
+
+/** Executes reads: strong ones after a majority has confirmed the leader, others from the applied state. */
+export class ReadExecutor implements ReadServer {
+  readonly #context: ReadContext;
+  readonly #ranges: Pick<Ranges, 'get' | 'wake' | 'values'>;
+  readonly #expired: ExpiredValues;
+  readonly #retention: Pick<Retention, 'horizon'>;
+  readonly #leaderships: Pick<Leaderships, 'confirm' | 'observeClocks'>;
+  readonly #catalog: Pick<Catalog, 'nameFreedAt' | 'refresh'>;
+  readonly #quorums: ReadQuorums;
+  readonly #questions: QuestionExecutor;
+  /** Reused, because they have grown to the size of scan results. */
+  readonly #idleRows: ScanRowsBuilder[] = [];
+  readonly #scans = new Slots(SCANS_MAX);
+  readonly #exports: Exports;
+  readonly #pages = new Slots(QUESTIONS_MAX);
+  readonly #large: LargeReads;
+
+  constructor(
+    context: ReadContext,
+    ranges: Pick<Ranges, 'get' | 'wake' | 'keepAwake' | 'values'>,
+    room: Pick<DiskRoom, 'takesDeletions'>,
+    retention: Pick<Retention, 'horizon'>,
+    leaderships: Pick<Leaderships, 'confirm' | 'confirmComplete' | 'observeClocks'>,
+    catalog: Pick<Catalog, 'nameFreedAt' | 'refresh'>,
+  ) {
+    this.#catalog = catalog;
+    this.#context = context;
+    this.#ranges = ranges;
+    this.#expired = new ExpiredValues(ranges, room);
+    this.#retention = retention;
+    this.#leaderships = leaderships;
+    this.#quorums = new ReadQuorums(context, ranges, leaderships);
+    this.#questions = new QuestionExecutor(context, ranges);
+    this.#exports = new Exports(context, ranges);
+    this.#large = new LargeReads(context.clock);
+  }
+
+  /**
+   * Starts a read. The caller then passes `rounds` to {@link confirm}, in the same turn.
+   *
+   * @param rounds the strong reads of the call so far
+   * @param hasClocks the clock of this node includes those of the others since the read has arrived
+   */
+  execute(call: DataCall, op: number, replica: Replica, rounds: ReadRounds, hasClocks = false): void {
+    const { reader } = call;
+    const revision = reader.revision(op);
+    if (revision !== 0 && this.#refusesCompacted(call, op, replica, revision)) return;
+    const local = this.#localRevision(call, op, replica);
+    if (local !== undefined) {
+      const nowMs = this.momentOf(local);
+      const served = Consistency.eventual;
+      const flags = replica.isLeader ? AnswerFlag.leader : 0;
+      this.serve(call, op, replica, {
+        served,
+        stalenessMs: STALENESS_UNKNOWN_MS,
+        nowMs,
+        revision: local,
+        flags,
+      });
+      return;
+    }
+    const atRevision = revision !== 0 || reader.pinned(op);
+    if (!replica.isLeader && (atRevision || !replica.isVoter || replica.isOvertaken)) {
+      // Only the leader knows every write in progress that may still get a revision below the requested one. A replica
+      // without a vote may be about to leave: it redirects its clients to the others. A replica with
+      // a slow disk would delay the read instead of redirecting the client to the new leader.
+      call.refuse(op, 'HF_NOT_LEADER', { leaderHint: replica.leader });
+      return;
+    }
+    if (this.#isAboveClock(reader.minRevision)) {
+      // Another node may have assigned the minimum.
+      if (hasClocks) refuseFuture(call, op, reader.minRevision, this.#context.time.nowMs());
+      else void this.#leaderships.observeClocks().then(() => this.#executeLater(call, op, replica));
+      return;
+    }
+    if (atRevision && this.#servesJointly(call, op, replica)) return;
+    if (atRevision && revision === 0 && !hasClocks && showsOtherRanges(reader, op, replica)) {
+      void this.#leaderships.observeClocks().then(() => this.#executeLater(call, op, replica));
+      return;
+    }
+    const round = rounds.of(this, call, replica);
+    round.ops.push(op);
+    // No later write gets a revision at or below the current clock, and earlier ones must be visible.
+    if (atRevision) round.pin(this.#context.hybridClock.now());
+  }
+
+  #isAboveClock(revision: number): boolean {
+    const { hybridClock } = this.#context;
+    return revision > hybridClock.read() && revision > hybridClock.now();
+  }
+
+  /** Asks for the quorums of the reads that {@link execute} has collected. */
+  confirm(rounds: ReadRounds): void {
+    this.#quorums.ask(rounds.all);
+  }
+
+  #executeAlone(call: DataCall, op: number, replica: Replica, hasClocks = false): void {
+    const rounds = new ReadRounds();
+    this.execute(call, op, replica, rounds, hasClocks);
+    this.confirm(rounds);
+  }
+
+  /** Never throws, like {@link serve}. */
+  #executeLater(call: DataCall, op: number, replica: Replica): void {
+    try {
+      if (!call.stillWants(op, this.monotonicMs()) || refusesMoved(call, op, replica)) return;
+      this.#executeAlone(call, op, replica, true);
+    } catch (error) {
+      call.broke(op, 'read', error, 'not_applied');
+    }
+  }
+
+  /** A question to several ranges needs no ReadIndex round: the node confirms all of them with one of its own. */
+  #servesJointly(call: DataCall, op: number, replica: Replica): boolean {
+    const { reader } = call;
+    if (reader.kind(op) !== OpKind.query || !isJointQuestion(reader.value(op))) return false;
+    const now = this.#context.hybridClock.now();
+    const revision = reader.revision(op) === 0 ? now : reader.revision(op);
+    if (revision > now) return false;
+    const view = { served: Consistency.strong, stalenessMs: 0, nowMs: this.momentOf(revision), revision };
+    this.serve(call, op, replica, { ...view, flags: AnswerFlag.leader });
+    return true;
+  }
+
+  readAgain(call: DataCall, op: number, replica: Replica): void {
+    const revision = call.reader.revision(op);
+    call.awaits(op, OpWait.quorum);
+    if (revision <= this.#context.hybridClock.now()) this.#executeAlone(call, op, replica);
+    else refuseFuture(call, op, revision, this.#context.time.nowMs());
+  }
+
+  momentOf(revision: number): number {
+    const nowMs = this.#context.time.nowMs();
+    return revision === 0 ? nowMs : Math.min(nowMs, wallMsOfRevision(revision));
+  }
+
+  /**
+   * The revision at which this replica serves an eventual read by itself; 0 = its applied state. Undefined for other levels, and
+   * when it has not closed the requested or the minimal revision.
+   */
+  #localRevision({ reader }: DataCall, op: number, replica: Replica): number | undefined {
+    if (reader.consistency !== Consistency.eventual) return undefined;
+    const revision = reader.revision(op);
+    if (revision === 0 && reader.pinned(op)) {
+      const { time, tree } = this.#context;
+      return weakSnapshotOf(reader, op, replica, this.#ranges, {
+        nowMs: time.nowMs(),
+        horizon: tree.horizon,
+        retained: this.#retention.horizon(reader.keyspaceId(op)),
+      });
+    }
+    const floor = Math.max(reader.minRevision, revision);
+    return floor === 0 || floor <= replica.closedRevision ? revision : undefined;
+  }
+
+  /** Rejects a read if versions at `revision` may have been dropped. */
+  #refusesCompacted(call: DataCall, op: number, replica: Replica, revision: number): boolean {
+    const { reader } = call;
+    const isExported = isExport(reader.kind(op));
+    // For a backup, the tree keeps old versions regardless of the retention of the keyspace.
+    const horizon = isExported ? this.#context.tree.horizon : this.#retention.horizon(reader.keyspaceId(op));
+    const after = isExported ? (readExportedVersions(reader.value(op))?.after ?? 0) : 0;
+    if ((after === 0 ? revision : after) >= horizon) return false;
+    // Without a leader, the closed revision stands still and leaves the retention window. Eventual reads go on.
+    const isCutOff = !isExported && reader.consistency === Consistency.eventual && replica.leader === 0;
+    if (isCutOff && hasVersionsAt(replica, revision, this.#context.tree.horizon)) return false;
+    call.refuse(op, 'HF_COMPACTED', { revision: horizon });
+    return true;
+  }
+
+  /** While a read waits for a slot, its keys can leave the range or this node, and its versions can be dropped. */
+  #refusesAfterWait(call: DataCall, op: number, replica: Replica, { revision }: ReadView): boolean {
+    if (refusesMoved(call, op, replica)) return true;
+    if (replica.isMember) return revision !== 0 && this.#refusesCompacted(call, op, replica, revision);
+    call.refuse(op, 'HF_WRONG_RANGE');
+    return true;
+  }
+
+  serve(call: DataCall, op: number, replica: Replica, view: ReadView): void {
+    try {
+      mayBreak(this.#context.buggify, 'read-breaks');
+      this.#serve(call, op, replica, view);
+    } catch (error) {
+      call.broke(op, 'read', error, 'not_applied');
+    }
+  }
+
+  #serve(call: DataCall, op: number, replica: Replica, view: ReadView): void {
+    if (!call.takesAnswer(op)) return;
+    // Checked again, because old versions can be dropped during the round.
+    if (view.revision !== 0 && this.#refusesCompacted(call, op, replica, view.revision)) return;
+    if (this.#waits(call, op, replica, view)) return;
+    const { reader } = call;
+    if (isExport(reader.kind(op))) {
+      call.awaits(op, OpWait.node);
+      const exported = this.#exports.read(call, op, replica, view.revision, (value) => {
+        // Old versions may have been dropped since.
+        if (this.#refusesCompacted(call, op, replica, view.revision)) return;
+        const page = { value, contentType: EMPTY_BYTES, expiresAtMs: 0 };
+        call.found(op, view.revision, page, view.served, view.stalenessMs, view.flags);
+      });
+      refuseWhatFails(this.#ranges, call, op, replica, exported);
+      return;
+    }
+    if (replica.descriptor.closed.has(reader.keyspaceId(op))) {
+      call.refuse(op, 'HF_KEYSPACE_NOT_FOUND');
+      return;
+    }
+    const asked = reader.revision(op);
+    const freed = asked === 0 ? 0 : (this.#catalog.nameFreedAt(reader.keyspaceId(op)) ?? 0);
+    if (asked < freed) {
+      const detail = 'the keyspace that had this name at that revision was deleted';
+      call.refuse(op, 'HF_COMPACTED', { revision: freed, detail });
+      return;
+    }
+    const kind = reader.kind(op);
+    if (kind === OpKind.scan) {
+      call.awaits(op, OpWait.node);
+      const scan = this.#scans.run(async () => {
+        if (!call.stillWants(op, this.monotonicMs()) || this.#refusesAfterWait(call, op, replica, view))
+          return;
+        if (this.#large.isBusy(call.port) && !this.#hasTurn(call, op, replica, view, LARGE_VALUE_BYTES / 2))
+          return;
+        await this.#scan(call, op, replica, view);
+      });
+      refuseWhatFails(this.#ranges, call, op, replica, scan);
+      return;
+    }
+    if (kind === OpKind.query) {
+      call.awaits(op, OpWait.node);
+      refuseWhatFails(this.#ranges, call, op, replica, this.#answer(call, op, replica, view));
+      return;
+    }
+    const key =
+      kind === OpKind.lookup
+        ? idempotencyKeyOf(replica.id, reader.key(op))
+        : dataKey(reader.keyspaceId(op), reader.key(op));
+    const at = view.revision === 0 ? undefined : view.revision;
+    // A client that has seen a record of the cluster at this node can rely on the node acting on it.
+    const isOfRecord =
+      kind === OpKind.get && reader.keyspaceId(op) === SYSTEM_KEYSPACE && view.served !== Consistency.strong;
+    const found = isOfRecord ? this.#catalog.refresh().then(() => this.#find(key, at)) : this.#find(key, at);
+    const pending =
+      found instanceof Promise
+        ? this.#returnLater(call, op, replica, view, key, found)
+        : this.#return(call, op, replica, view, key, found);
+    if (pending !== undefined) refuseWhatFails(this.#ranges, call, op, replica, pending);
+  }
+
+  #returnLater(
+    call: DataCall,
+    op: number,
+    replica: Replica,
+    view: ReadView,
+    key: Uint8Array,
+    found: Promise<ValueView | undefined>,
+  ): Promise<void> {
+    call.awaits(op, OpWait.node);
+    // One call can contain thousands of reads, so check again whether the client accepts responses.
+    return found.then((version) =>
+      call.takesAnswer(op) ? this.#return(call, op, replica, view, key, version) : undefined,
+    );
+  }
+
+  /** Responds with the version of one key. Returns a promise when its expiry must be recorded first. */
+  #return(
+    call: DataCall,
+    op: number,
+    replica: Replica,
+    view: ReadView,
+    key: Uint8Array,
+    version: ValueView | undefined,
+  ): Promise<void> | undefined {
+    const { served, stalenessMs, nowMs, flags } = view;
+    if (version === undefined) {
+      call.absent(op, served, stalenessMs, flags);
+      return undefined;
+    }
+    const { revision } = version;
+    const dueMs = expiryOf(version.value, version.valueStart);
+    if (dueMs !== 0 && dueMs <= nowMs)
+      return this.#returnExpired(call, op, replica, view, { key, dueMs, revision });
+    const part = partOf(call, call.reader.kind(op), version);
+    const { length } = part.value;
+    if (length >= LARGE_VALUE_BYTES && !this.#hasTurn(call, op, replica, view, length)) return undefined;
+    call.found(op, revision, part, served, stalenessMs, flags);
+    return undefined;
+  }
+
+  #returnExpired(
+    call: DataCall,
+    op: number,
+    replica: Replica,
+    { served, stalenessMs, flags }: ReadView,
+    due: DueVersion,
+  ): Promise<void> | undefined {
+    const absent = (): void => call.absent(op, served, stalenessMs, flags);
+    if (this.#expired.isHidden(replica, served, due.dueMs)) {
+      absent();
+      return undefined;
+    }
+    return this.#expired.hide(call, op, replica, due).then((hidden) => (hidden ? absent() : undefined));
+  }
+
+  /** Continues a strong read later, when a transaction that may be complete has written its keys. */
+  #waits(call: DataCall, op: number, replica: Replica, view: ReadView): boolean {
+    const { served, revision } = view;
+    if (served !== Consistency.strong || replica.locks.held.size === 0) return false;
+    if (this.#context.settings.canary === 'locks-unseen') return false;
+    const settledTo = view.settledTo ?? (revision === 0 ? replica.applied.revision : revision);
+    const blocker = blockerOfRead(call.reader, op, replica, settledTo);
+    if (blocker === undefined) return false;
+    call.awaits(op, OpWait.transaction);
+    replica.locks.wait(blocker, () => this.#serveLater(call, op, replica, { ...view, settledTo }));
+    return true;
+  }
+
+  /** Whether a large value can be added to the response now; otherwise it is read again later. */
+  #hasTurn(call: DataCall, op: number, replica: Replica, view: ReadView, bytes: number): boolean {
+    if (view.hasTurn === true) return true;
+    const later = (): void => this.#serveLater(call, op, replica, { ...view, hasTurn: true });
+    if (this.#large.mayRead(call.port, bytes, later)) return true;
+    call.awaits(op, OpWait.client);
+    return false;
+  }
+
+  /** Never throws, like {@link serve}. */
+  #serveLater(call: DataCall, op: number, replica: Replica, view: ReadView): void {
+    try {
+      if (!call.stillWants(op, this.monotonicMs()) || refusesMoved(call, op, replica)) return;
+      // A node that has left a range deletes its keys.
+      if (replica.isMember) this.serve(call, op, replica, view);
+      else call.refuse(op, 'HF_WRONG_RANGE');
+    } catch (error) {
+      call.broke(op, 'read', error, 'not_applied');
+    }
+  }
+
+  /** Never throws: damaged data are always reported by a rejection. */
+  #find(key: Uint8Array, revision: number | undefined): ReturnType<Tree['find']> {
+    try {
+      return this.#context.tree.find(key, revision);
+    } catch (error) {
+      return Promise.reject(asError(error));
+    }
+  }
+
+  async #answer(call: DataCall, op: number, replica: Replica, view: ReadView): Promise<void> {
+    const { served, stalenessMs, nowMs, flags } = view;
+    const revision = view.revision === 0 ? (view.settledTo ?? replica.applied.revision) : view.revision;
+    let isRefused = false;
+    const hide = (key: Uint8Array, dueMs: number, of: number): Promise<void> | undefined => {
+      if (this.#expired.isHidden(replica, view.served, dueMs)) return undefined;
+      return this.#expired.hide(call, op, replica, { key, dueMs, revision: of }).then((hidden) => {
+        isRefused = !hidden;
+        if (isRefused) throw new Error('the answer is a refusal');
+      });
+    };
+    const turn = (): Promise<void> => new Promise((resolve) => this.#context.clock.defer(resolve));
+    const monotonicMs = (): number => this.monotonicMs();
+    try {
+      const value = await this.#pages.run(() => {
+        isRefused = this.#refusesAfterWait(call, op, replica, view);
+        if (isRefused) throw new Error('the answer is a refusal');
+        const common = { revision, nowMs, turn, monotonicMs };
+        const joint = this.#jointReads(view, common);
+        return this.#questions.answer(replica, call.reader, op, { ...common, hide }, joint);
+      });
+      const answer = { value, contentType: EMPTY_BYTES, expiresAtMs: 0 };
+      call.found(op, revision, answer, served, stalenessMs, flags);
+    } catch (error) {
+      if (isRefused) return;
+      const refusal = questionRefusal(error);
+      if (refusal === undefined) throw error;
+      call.refuse(op, refusal.code, { detail: refusal.detail });
+    }
+  }
+
+  /** For questions to several ranges. */
+  #jointReads(view: ReadView, common: Omit<SourceView, 'hide'>): JointReads {
+    return {
+      confirm: (replicas, revision) => this.#leaderships.confirm(replicas, revision),
+      latest: async () =>
+        (await this.#leaderships.observeClocks()) ? this.#context.hybridClock.read() : undefined,
+      replicaOf: (range) => this.#ranges.get(range as RangeId),
+      viewOf: (replica, since) => ({
+        ...common,
+        hide: (_key, dueMs) => {
+          const wasHidden = dueMs <= this.momentOf(since);
+          if (wasHidden && this.#expired.isHidden(replica, view.served, dueMs)) return undefined;
+          throw new Error('an expired row is hidden by a question to its range alone');
+        },
+      }),
+    };
+  }
+
+  async #scan(call: DataCall, op: number, replica: Replica, view: ReadView): Promise<void> {
+    const rows = this.#idleRows.pop() ?? new ScanRowsBuilder();
+    try {
+      const { buggify, tree } = this.#context;
+      const limits = {
+        rows: buggify('short-page') ? 1 : SCAN_ROWS_MAX,
+        bytes: SCAN_BYTES_MAX,
+        reads: buggify('few-reads') ? READS_MIN : SCAN_READS_MAX,
+      };
+      const { nowMs } = view;
+      const hiding = {
+        hiddenMs: this.#expired.isHidden(replica, view.served, nowMs)
+          ? nowMs
+          : Math.min(nowMs, replica.timeMs),
+        hides: (due: DueVersion) => this.#expired.hide(call, op, replica, due),
+      };
+      await scanRange(tree, replica.descriptor, call, op, view, rows, limits, hiding);
+    } finally {
+      if (rows.byteLength >= LARGE_VALUE_BYTES) this.#large.count(rows.byteLength);
+      rows.reset();
+      if (this.#idleRows.length < IDLE_ROWS_MAX) this.#idleRows.push(rows);
+    }
+  }
+
+  monotonicMs(): number {
+    return this.#context.clock.monotonicMs();
+  }
+}
+
+/** The part of a stored value that this kind of read returns, as a view. */
+function partOf(call: DataCall, kind: OpKind, { value, valueStart, valueEnd }: ValueView): StoredValue {
+  const whole = readStoredValue(value, valueStart, valueEnd);
+  if (kind === OpKind.lookup) {
+    const record = recordFor(call, value.subarray(valueStart, valueEnd));
+    return { ...whole, contentType: EMPTY_BYTES, value: record };
+  }
+  return kind === OpKind.getRevision ? { ...whole, value: EMPTY_BYTES } : whole;
+}
+
+/** The result of a lookup in the protocol version of the connection. */
+function recordFor({ version }: DataCall, stored: Uint8Array): Uint8Array {
+  const [record] = recordsIn(stored);
+  return version === 1 ? withoutKeys(record) : record;
+}

@@ -1,0 +1,93 @@
+import { AnswerFlag, Consistency } from '@holdfast/wire';
+import type { RangeDescriptor } from '../../range/state/descriptor.ts';
+import { type ReadFailure, type RangeReadWaiter, READ_FAILURE } from '../../range/reads.ts';
+import type { Replica } from '../../range/replica.ts';
+import { type DataCall, OpWait } from '../../base/peers/data-call.ts';
+import type { ReadServer } from './read-view.ts';
+import { refusesMoved } from './refuses-moved.ts';
+
+const NO_READS: readonly RangeRead[] = [];
+
+/** The strong reads of one call, by range. */
+export class ReadRounds {
+  #last: RangeRead | undefined;
+  #all: Map<Replica, RangeRead> | undefined;
+
+  get all(): readonly RangeRead[] {
+    return this.#all === undefined ? NO_READS : [...this.#all.values()];
+  }
+
+  of(executor: ReadServer, call: DataCall, replica: Replica): RangeRead {
+    if (this.#last?.replica === replica) return this.#last;
+    this.#all ??= new Map();
+    let round = this.#all.get(replica);
+    if (round === undefined) {
+      round = new RangeRead(executor, call, replica);
+      this.#all.set(replica, round);
+    }
+    this.#last = round;
+    return round;
+  }
+}
+
+/** The strong reads of one call in one range, which share a round: see `ReadQuorums`. */
+export class RangeRead implements RangeReadWaiter {
+  readonly replica: Replica;
+  readonly ops: number[] = [];
+  readonly #executor: ReadServer;
+  readonly #call: DataCall;
+  readonly #descriptor: RangeDescriptor;
+  #pinned = 0;
+  minIndex = 0;
+
+  constructor(executor: ReadServer, call: DataCall, replica: Replica) {
+    this.#executor = executor;
+    this.#call = call;
+    this.#descriptor = replica.descriptor;
+    this.replica = replica;
+  }
+
+  /** Reads at a revision up to `revision` see everything that is in the leader's log now, synced or not. */
+  pin(revision: number): void {
+    this.#pinned = revision;
+    this.minIndex = this.replica.raft.last;
+  }
+
+  confirmed(): void {
+    for (const op of this.ops) this.#call.awaits(op, OpWait.applied);
+  }
+
+  readable(): void {
+    const { reader } = this.#call;
+    const latest = {
+      served: Consistency.strong,
+      stalenessMs: 0,
+      nowMs: this.#executor.momentOf(0),
+      revision: 0,
+      flags: AnswerFlag.leader,
+    };
+    const monotonicMs = this.#executor.monotonicMs();
+    this.#call.readableMs = monotonicMs;
+    for (const op of this.ops) {
+      // During the round, clients may have stopped waiting.
+      if (!this.#call.stillWants(op, monotonicMs)) continue;
+      // The range may have been split, and another leader may have accepted writes in the other half.
+      const { descriptor } = this.replica;
+      if (descriptor !== this.#descriptor && refusesMoved(this.#call, op, this.replica)) continue;
+      const asked = reader.revision(op);
+      if (asked > this.#pinned) {
+        this.#executor.readAgain(this.#call, op, this.replica);
+        continue;
+      }
+      const revision = asked === 0 && reader.pinned(op) ? this.#pinned : asked;
+      const view =
+        revision === 0 ? latest : { ...latest, nowMs: this.#executor.momentOf(revision), revision };
+      this.#executor.serve(this.#call, op, this.replica, view);
+    }
+  }
+
+  failed(failure: ReadFailure): void {
+    const code = READ_FAILURE[failure];
+    for (const op of this.ops) this.#call.refuse(op, code, { leaderHint: this.replica.leader });
+  }
+}

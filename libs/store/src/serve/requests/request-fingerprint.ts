@@ -1,0 +1,66 @@
+import { type Kernels, storeU16, storeU32, storeU53 } from '@holdfast/io';
+import { clearDefaults, type DataRequestReader, OpKind } from '@holdfast/wire';
+import { FINGERPRINT_BYTES } from '../../range/state/writes/idempotency-record.ts';
+import { FirstFingerprint } from '../../range/state/writes/first-fingerprint.ts';
+
+const HEAD_BYTES = 41;
+/** Requests up to this size are hashed in a reusable buffer. Bytes. */
+const KEPT_BYTES = 16 * 1024;
+
+/**
+ * Distinguishes requests under one idempotency key: SHA-256, cut to FINGERPRINT_BYTES, of everything that the caller
+ * has requested. It excludes what the caller did not send (time, transport, deadline, defaults of the keyspace), so the
+ * same request always has the same fingerprint.
+ *
+ * Requests with one fingerprint share an answer, which may have values that the second caller must not read. It takes
+ * 2^128 tries to match the fingerprint of a given request, and 2^64 to find two requests with the same one.
+ */
+export class RequestFingerprints {
+  readonly #kernels: Pick<Kernels, 'sha256'>;
+  readonly #kept = new Uint8Array(KEPT_BYTES);
+
+  constructor(kernels: Pick<Kernels, 'sha256'>) {
+    this.#kernels = kernels;
+  }
+
+  /** The fingerprint of a write. */
+  of(reader: DataRequestReader, op: number): Uint8Array {
+    const content = reader.content(op);
+    const length = HEAD_BYTES + content.length;
+    const bytes = length <= KEPT_BYTES ? this.#kept.subarray(0, length) : new Uint8Array(length);
+    // The lengths are hashed first, so that requests with the same concatenation differ.
+    bytes[0] = reader.kind(op);
+    bytes[1] = reader.condition(op);
+    storeU16(bytes, 2, reader.keyLength(op));
+    storeU16(bytes, 4, reader.endKey(op).length);
+    storeU16(bytes, 6, reader.contentType(op).length);
+    storeU32(bytes, 8, reader.keyspaceId(op));
+    storeU32(bytes, 12, reader.limit(op));
+    storeU53(bytes, 16, reader.revision(op));
+    storeU53(bytes, 24, reader.ttlByDefault(op) ? 0 : (reader.expiresAtMs(op) ?? reader.ttlMs(op)));
+    storeU53(bytes, 32, reader.valueLength(op));
+    // A write that leaves the expiry to its keyspace is not the same request as one that must never expire.
+    bytes[40] = reader.ttlByDefault(op) ? 1 : 0;
+    bytes.set(content, HEAD_BYTES);
+    if (reader.kind(op) === OpKind.transaction) {
+      clearDefaults(bytes.subarray(length - reader.valueLength(op)), 'times');
+    }
+    return this.#kernels.sha256(bytes).subarray(0, FINGERPRINT_BYTES);
+  }
+}
+
+/** The fingerprint that nodes of the first build compute. */
+export function firstFingerprintOf(reader: DataRequestReader, op: number): Uint8Array {
+  return new FirstFingerprint()
+    .number(reader.kind(op))
+    .number(reader.keyspaceId(op))
+    .number(reader.condition(op))
+    .number(reader.revision(op))
+    .number(reader.ttlMs(op))
+    .number(reader.limit(op))
+    .bytes(reader.key(op))
+    .bytes(reader.endKey(op))
+    .bytes(reader.contentType(op))
+    .bytes(reader.value(op))
+    .finish();
+}

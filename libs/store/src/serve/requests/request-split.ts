@@ -1,0 +1,52 @@
+import { equalBytes } from '@holdfast/io';
+import { MutationKind } from '../../log/commands/command.ts';
+import { META_RANGE } from '../../range/bootstrap.ts';
+import { encodeMergeStep } from '../../log/commands/merging.ts';
+import type { WriteWaiter } from '../../range/proposals.ts';
+import type { Replica } from '../../range/replica.ts';
+import { confirmBounds } from './confirm-bounds.ts';
+import type { DataCall } from '../../base/peers/data-call.ts';
+import type { WriteProposer } from './write-proposer.ts';
+import { dataKey } from '../../base/tree-keys.ts';
+
+/** A client requests that a range begins at a key. Succeeds if one does, so it can be repeated. */
+export function requestSplit(
+  writes: WriteProposer,
+  call: DataCall,
+  op: number,
+  replica: Replica,
+  waiter: WriteWaiter,
+): void {
+  const { reader } = call;
+  const key = dataKey(reader.keyspaceId(op), reader.key(op));
+  const isThere = equalBytes(key, replica.descriptor.start);
+  if (isThere && replica.descriptor.isMergeable === true) {
+    // From now on, it stays.
+    replica.mutation(waiter, op, 1, true).note(MutationKind.merge, encodeMergeStep({ kind: 'keep' }));
+    writes.wake(replica);
+    return;
+  }
+  if (isThere) {
+    confirmBounds(writes, call, op, replica);
+    return;
+  }
+  if (replica.id === META_RANGE) {
+    call.refuse(op, 'HF_BAD_REQUEST', { detail: 'the records of the cluster itself stay in one range' });
+    return;
+  }
+  writes.splits.request(replica, key, (result) => {
+    switch (result) {
+      case 'done':
+        call.written(op, replica.applied.revision, 0);
+        break;
+      case 'moved':
+        call.refuse(op, 'HF_WRONG_RANGE');
+        break;
+      case 'busy':
+        call.refuse(op, 'HF_CONFLICT', { detail: 'the range is being split at another key, or restored' });
+        break;
+      case 'old-members':
+        call.refuse(op, 'HF_UNSUPPORTED', { detail: 'every node of the range must run this version first' });
+    }
+  });
+}

@@ -1,0 +1,451 @@
+import { EMPTY_BYTES, type KeyspaceId } from '@holdfast/io';
+import type { Tree } from '@holdfast/lsm';
+import {
+  type DataRequestReader,
+  DEADLINE_MS_DEFAULT,
+  type ErrorCode,
+  IDEMPOTENCY_BRIEF_WINDOW_MS,
+  IDEMPOTENCY_WINDOW_MS,
+  OpKind,
+  stepsOf,
+  type Transaction,
+  type UniqueValueConflict,
+} from '@holdfast/wire';
+import type { CommandBuilder } from '../../log/commands/command-builder.ts';
+import type { CommandVersion } from '../../base/format-version.ts';
+import { endOfDeletion } from '../../range/state/writes/delete-range.ts';
+import { isValidRecord, replay } from '../../range/state/writes/idempotency-record.ts';
+import { type IndexedWrite, UNAPPLIED_INDEX_STEPS_MAX } from '../../range/index-admission.ts';
+import { toRowWrite, TRANSACTION_INDEX_RULE, TRANSACTION_INDEX_STEPS_MAX } from '../../range/index-costs.ts';
+import type { Catalog } from '../../control/membership/catalog.ts';
+import type { DiskRoom } from '../../control/space/disk-room.ts';
+import type { NodeContext } from '../../base/node-context.ts';
+import { rangeContains } from '../../range/state/descriptor.ts';
+import type { WriteWaiter } from '../../range/proposals.ts';
+import type { Ranges } from '../../range/ranges.ts';
+import type { Replica } from '../../range/replica.ts';
+import type { Transactions } from '../../control/transactions/transactions.ts';
+import type { Merges } from '../../control/merge/merges.ts';
+import type { Splits } from '../../control/split/splits.ts';
+import { dataKey, idempotencyKeyOf, keyspaceOf, userKeyOf } from '../../base/tree-keys.ts';
+import { CLAIMS_MAX, type UniqueConflict } from '../../control/unique/claim-locks.ts';
+import { type DataCall, OpWait } from '../../base/peers/data-call.ts';
+import { refuseWhatFails } from './failed-read.ts';
+import { excessOf } from './keyspace-limits.ts';
+import { blockerOfWrite } from './lock-wait.ts';
+import { READ_FAILURE } from '../../range/reads.ts';
+import { firstFingerprintOf, RequestFingerprints } from './request-fingerprint.ts';
+import { transactionOf } from '../../control/transactions/transaction-of.ts';
+import { addPut, refusesTtl, writeKindOf } from './write-kinds.ts';
+import { RETRY_AFTER_MS } from './write-waiter.ts';
+import type { WriteProposer, Deletion } from './write-proposer.ts';
+
+const INDEX_RULES = `in unique indexes, a write adds at most ${CLAIMS_MAX} values; ${TRANSACTION_INDEX_RULE}`;
+
+/** Adds writes of calls to the next commands of their ranges. */
+export class WriteExecutor implements WriteProposer {
+  readonly #context: Pick<NodeContext, 'kernels' | 'clock' | 'time' | 'tree' | 'hybridClock' | 'buggify'>;
+  readonly #ranges: Pick<Ranges, 'wake' | 'readsCommands'>;
+  readonly #room: Pick<DiskRoom, 'hasRoomFor'>;
+  readonly #keyspaces: Pick<Catalog, 'hasLimits' | 'limitsOf' | 'current' | 'keyspaceName'>;
+  readonly #transactions: Pick<Transactions, 'begin'>;
+  readonly splits: Pick<Splits, 'request'>;
+  readonly merges: Pick<Merges, 'request'>;
+  readonly buggify: NodeContext['buggify'];
+  readonly #fingerprints: RequestFingerprints;
+
+  constructor(
+    context: Pick<NodeContext, 'kernels' | 'clock' | 'time' | 'tree' | 'hybridClock' | 'buggify'>,
+    ranges: Pick<Ranges, 'wake' | 'readsCommands'>,
+    room: Pick<DiskRoom, 'hasRoomFor'>,
+    keyspaces: Pick<Catalog, 'hasLimits' | 'limitsOf' | 'current' | 'keyspaceName'>,
+    transactions: Pick<Transactions, 'begin'>,
+    { splits, merges }: Pick<WriteExecutor, 'splits' | 'merges'>,
+  ) {
+    this.#context = context;
+    this.buggify = context.buggify;
+    this.#transactions = transactions;
+    this.#keyspaces = keyspaces;
+    this.#ranges = ranges;
+    this.#room = room;
+    this.splits = splits;
+    this.merges = merges;
+    this.#fingerprints = new RequestFingerprints(context.kernels);
+  }
+
+  /** @param waiter that of the call */
+  execute(call: DataCall, op: number, replica: Replica, waiter: WriteWaiter): void {
+    if (!this.#takesWrites(call, op, replica)) return;
+    const { reader } = call;
+    if (refusesTtl(call, op, reader.ttlMs(op))) return;
+    const keyspaces = this.#keyspaces;
+    const exceeds = keyspaces.hasLimits && excessOf(reader, op, keyspaces.limitsOf) !== undefined;
+    if (exceeds || reader.exceedsLimits(op)) {
+      this.#refuseExcess(call, op, replica, waiter);
+      return;
+    }
+    const blocker = blockerOfWrite(reader, op, replica);
+    if (blocker === undefined) {
+      this.#propose(call, op, replica, waiter);
+      return;
+    }
+    call.awaits(op, OpWait.transaction);
+    replica.locks.wait(blocker, () => this.again(call, op, replica, waiter));
+  }
+
+  #propose(call: DataCall, op: number, replica: Replica, waiter: WriteWaiter): void {
+    const estimate = estimateOf(call.reader, op, replica);
+    if (estimate === undefined) {
+      this.#proposeNow(call, op, replica, waiter);
+      return;
+    }
+    this.#admit(call, op, replica, waiter, estimate, (steps) => {
+      const excess = { code: 'HF_BATCH_TOO_LARGE', detail: TRANSACTION_INDEX_RULE } as const;
+      if (call.reader.kind(op) === OpKind.transaction && steps > TRANSACTION_INDEX_STEPS_MAX)
+        this.refuseByLimit(call, op, replica, waiter, excess);
+      else this.#proposeNow(call, op, replica, waiter);
+    });
+  }
+
+  /** Proposes when the range has room for the index work of the tenant. */
+  #admit(
+    call: DataCall,
+    op: number,
+    replica: Replica,
+    waiter: WriteWaiter,
+    estimate: IndexedWrite['estimate'],
+    propose: (steps: number) => void,
+  ): void {
+    const { end } = replica.descriptor;
+    call.awaits(op, OpWait.indexes);
+    replica.admission.add(call.tenant, {
+      isWanted: () => call.waitsFor(op),
+      estimate,
+      start: (steps) => {
+        this.#ranges.wake(replica);
+        try {
+          this.#resume(call, op, replica, waiter, end, () => propose(steps));
+        } catch (error) {
+          call.broke(op, 'request', error, 'not_applied');
+        }
+      },
+    });
+  }
+
+  #proposeNow(call: DataCall, op: number, replica: Replica, waiter: WriteWaiter): void {
+    const { reader } = call;
+    const { unique } = replica;
+    const isUnique =
+      unique !== undefined && reader.kind(op) === OpKind.put && unique.has(reader.keyspaceId(op));
+    if (isUnique) this.#putUnique(call, op, replica, waiter);
+    else writeKindOf(reader, op).propose(this, call, op, replica, waiter);
+  }
+
+  /** Writes a row that may get a value of a unique index: then, other ranges can be involved. */
+  #putUnique(call: DataCall, op: number, replica: Replica, waiter: WriteWaiter): void {
+    const { reader } = call;
+    const [keyspace, key, ttlMs] = [reader.keyspaceId(op), reader.key(op), reader.ttlMs(op)];
+    const put = { kind: OpKind.put, keyspace, key, value: EMPTY_BYTES, contentType: EMPTY_BYTES, ttlMs };
+    const transaction = { checks: [], success: [put], failure: [] };
+    this.#begin(call, op, replica, waiter, transaction, (command) =>
+      addPut(command, reader, op, this.expiryOfPut(reader, op)),
+    );
+  }
+
+  async isInUse(keyspace: KeyspaceId): Promise<boolean | undefined> {
+    const isKnown = (): boolean => this.#keyspaces.keyspaceName(keyspace) !== undefined;
+    if (!isKnown()) return false;
+    return (await this.#keyspaces.current()) ? isKnown() : undefined;
+  }
+
+  /** Executes an operation that had to wait for a transaction. Never throws. */
+  again(call: DataCall, op: number, replica: Replica, waiter: WriteWaiter): void {
+    if (!call.waitsFor(op)) return;
+    call.awaits(op, OpWait.quorum);
+    try {
+      this.execute(call, op, replica, waiter);
+    } catch (error) {
+      replica.proposals.withdraw(waiter, op);
+      call.broke(op, 'request', error, 'not_applied');
+    }
+  }
+
+  coordinate(
+    call: DataCall,
+    op: number,
+    replica: Replica,
+    waiter: WriteWaiter,
+    transaction: Transaction,
+  ): void {
+    if (this.refusesOldRange(call, op, replica, 3)) return;
+    this.#begin(call, op, replica, waiter, transaction);
+  }
+
+  /** @param single adds a write of one key to a command */
+  #begin(
+    call: DataCall,
+    op: number,
+    replica: Replica,
+    waiter: WriteWaiter,
+    transaction: Transaction,
+    single?: (command: CommandBuilder) => void,
+  ): void {
+    const { reader } = call;
+    const deadlineMs = reader.opDeadlineMs(op) || DEADLINE_MS_DEFAULT;
+    const release = replica.admission.hold();
+    const ended = (): void => {
+      if (release === undefined) return;
+      release();
+      this.#ranges.wake(replica);
+    };
+    this.#transactions.begin({
+      replica,
+      transaction,
+      single,
+      deadlineMs: deadlineMs - (this.#context.clock.monotonicMs() - call.sinceMs),
+      isNamed: reader.idempotencyLength(op) > 0,
+      command: (own, ops, isAlone) => this.command(reader, op, replica, own, ops, isAlone),
+      wants: () => call.waitsFor(op),
+      settled: (outcome) => {
+        ended();
+        waiter.settled(op, outcome);
+      },
+      failed: (failure, leader) => {
+        ended();
+        waiter.failed(op, failure, leader);
+      },
+      refused: (code, conflicts) => {
+        ended();
+        if (code === 'HF_BATCH_TOO_LARGE')
+          return this.refuseByLimit(call, op, replica, waiter, { code, detail: INDEX_RULES });
+        const conflict = conflicts?.[0];
+        call.refuse(op, code, {
+          outcome: 'not_applied',
+          retryAfterMs: RETRY_AFTER_MS,
+          ...(conflict !== undefined && {
+            detail: `index ${conflict.index}`,
+            conflict: this.#conflictOf(conflict),
+          }),
+        });
+      },
+    });
+  }
+
+  #conflictOf({ index, owner }: UniqueConflict): UniqueValueConflict {
+    const keyspace = this.#keyspaces.keyspaceName(keyspaceOf(owner)) ?? '';
+    return { index, keyspace, key: userKeyOf(owner) };
+  }
+
+  /**
+   * This node or the client has found that the write exceeds a limit. Either can have outdated limits, so the node first reads
+   * all completed changes. If it cannot, it neither accepts the write nor rejects it for good.
+   */
+  #refuseExcess(call: DataCall, op: number, replica: Replica, waiter: WriteWaiter): void {
+    const { reader } = call;
+    this.proposeAfter(this.#keyspaces.current(), call, op, replica, waiter, (isCurrent) => {
+      const excess = excessOf(reader, op, this.#keyspaces.limitsOf);
+      if (!isCurrent) call.refuse(op, 'HF_UNAVAILABLE', { retryAfterMs: RETRY_AFTER_MS });
+      else if (excess === undefined) this.#propose(call, op, replica, waiter);
+      else this.refuseByLimit(call, op, replica, waiter, excess);
+    });
+  }
+
+  refuseByLimit(
+    call: DataCall,
+    op: number,
+    replica: Replica,
+    waiter: WriteWaiter,
+    { code, detail }: { readonly code: ErrorCode; readonly detail: string },
+  ): void {
+    const { reader } = call;
+    const refuse = (): void => call.refuse(op, code, { outcome: 'not_applied', detail });
+    if (reader.idempotencyLength(op) === 0) return refuse();
+    const { end } = replica.descriptor;
+    const answer = async (): Promise<void> => {
+      if (!call.waitsFor(op)) return;
+      const found = await this.#context.tree.get(idempotencyKeyOf(replica.id, reader.idempotencyKey(op)));
+      if (!call.waitsFor(op)) return;
+      // A split may have given the record to another range.
+      if (replica.descriptor.end !== end) return call.refuse(op, 'HF_WRONG_RANGE');
+      const isValid =
+        found !== undefined &&
+        isValidRecord(found.value, this.#context.time.nowMs(), replica.descriptor.closed);
+      const outcome = isValid
+        ? replay(found.value, reader.kind(op), this.#fingerprints.of(reader, op))
+        : undefined;
+      if (outcome === undefined) refuse();
+      else waiter.settled(op, outcome);
+    };
+    replica.read({
+      minIndex: replica.raft.last,
+      readable: () => refuseWhatFails(this.#ranges, call, op, replica, answer()),
+      failed: (failure) => call.refuse(op, READ_FAILURE[failure], { outcome: 'not_applied' }),
+    });
+    this.#ranges.wake(replica);
+  }
+
+  wake(replica: Replica): void {
+    this.#ranges.wake(replica);
+  }
+
+  refusesOldRange(call: DataCall, op: number, replica: Replica, since: CommandVersion = 2): boolean {
+    if (this.#ranges.readsCommands(replica, since)) return false;
+    call.refuse(op, 'HF_UNSUPPORTED', { detail: 'the upgrade of the cluster is not finalized' });
+    return true;
+  }
+
+  expiryOf(ttlMs: number): number {
+    return this.#context.time.expiryOf(ttlMs);
+  }
+
+  expiryOfPut(reader: DataRequestReader, op: number): number {
+    return reader.expiresAtMs(op) ?? this.expiryOf(reader.ttlMs(op));
+  }
+
+  clockMark(): number {
+    return this.#context.hybridClock.read();
+  }
+
+  observe(revision: number): void {
+    this.#context.hybridClock.observe(revision);
+  }
+
+  get tree(): Tree {
+    return this.#context.tree;
+  }
+
+  /** False when the operation was rejected, because this node does not lead the range or cannot accept writes now. */
+  #takesWrites(call: DataCall, op: number, replica: Replica): boolean {
+    if (!replica.isLeader) {
+      call.refuse(op, 'HF_NOT_LEADER', { leaderHint: replica.likelyLeader });
+      return false;
+    }
+    const { reader } = call;
+    const room = this.#room;
+    if (
+      !room.hasRoomFor(replica, false) &&
+      !(writeKindOf(reader, op).frees(reader, op) && room.hasRoomFor(replica, true))
+    ) {
+      call.refuse(op, 'HF_DISK_FULL', { retryAfterMs: RETRY_AFTER_MS });
+      return false;
+    }
+    if (this.#context.tree.writable() === undefined) return true;
+    call.refuse(op, 'HF_OVERLOADED', { retryAfterMs: RETRY_AFTER_MS, detail: 'writes wait for the disk' });
+    return false;
+  }
+
+  command(
+    reader: DataRequestReader,
+    op: number,
+    replica: Replica,
+    waiter: WriteWaiter,
+    ops: number,
+    alone = false,
+  ): CommandBuilder {
+    if (reader.idempotencyLength(op) === 0) return replica.mutation(waiter, op, ops, alone);
+    const command = replica.mutation(waiter, op, ops + 1, alone);
+    const windowMs = reader.briefRecord(op) ? IDEMPOTENCY_BRIEF_WINDOW_MS : IDEMPOTENCY_WINDOW_MS;
+    const expiresAtMs = this.#context.time.expiryOf(windowMs);
+    const fingerprint =
+      command.version === 1 ? firstFingerprintOf(reader, op) : this.#fingerprints.of(reader, op);
+    command.once(reader.idempotencyKey(op), fingerprint, expiresAtMs);
+    return command;
+  }
+
+  proposeBounded(
+    call: DataCall,
+    op: number,
+    replica: Replica,
+    waiter: WriteWaiter,
+    { last, keysMax, propose }: Deletion,
+  ): void {
+    const { reader } = call;
+    const { tree } = this.#context;
+    const start = dataKey(reader.keyspaceId(op), reader.key(op));
+    // The deletion of a keyspace leaves the entries to the removal of its indexes.
+    if (reader.kind(op) === OpKind.dropKeyspace || !replica.admission.costs.concerns(start)) {
+      this.proposeAfter(endOfDeletion(tree, start, last, keysMax), call, op, replica, waiter, propose);
+      return;
+    }
+    let end: Uint8Array | undefined;
+    const estimate: IndexedWrite['estimate'] = async (costs) => {
+      let steps = 0;
+      const isLast = async (key: Uint8Array, stored: Uint8Array): Promise<boolean> =>
+        (steps += await costs.ofStored(key, stored)) >= UNAPPLIED_INDEX_STEPS_MAX;
+      const found = endOfDeletion(tree, start, last, keysMax, undefined, isLast).then(
+        (key) => void (end = key),
+      );
+      refuseWhatFails(this.#ranges, call, op, replica, found);
+      await found;
+      return steps;
+    };
+    this.#admit(call, op, replica, waiter, estimate, () => {
+      if (end !== undefined) propose(end);
+    });
+  }
+
+  proposeAfter<T>(
+    found: Promise<T>,
+    call: DataCall,
+    op: number,
+    replica: Replica,
+    waiter: WriteWaiter,
+    propose: (found: T) => void,
+  ): void {
+    const { end } = replica.descriptor;
+    const proposed = found.then((value) =>
+      this.#resume(call, op, replica, waiter, end, () => propose(value)),
+    );
+    refuseWhatFails(this.#ranges, call, op, replica, proposed);
+  }
+
+  /** Proposes after a wait. @param end of the range before it */
+  #resume(
+    call: DataCall,
+    op: number,
+    replica: Replica,
+    waiter: WriteWaiter,
+    end: Uint8Array,
+    propose: () => void,
+  ): void {
+    // Since then, the client may have disconnected, or another node may have become the leader.
+    if (!call.waitsFor(op) || !this.#takesWrites(call, op, replica)) return;
+    if (replica.descriptor.end !== end) {
+      call.refuse(op, 'HF_WRONG_RANGE');
+      return;
+    }
+    call.awaits(op, OpWait.quorum);
+    try {
+      propose();
+    } catch (error) {
+      replica.proposals.withdraw(waiter, op);
+      throw error;
+    }
+  }
+}
+
+/** How to estimate the index work of a write of single keys; undefined: it has none. */
+function estimateOf(
+  reader: DataRequestReader,
+  op: number,
+  replica: Replica,
+): IndexedWrite['estimate'] | undefined {
+  const known = replica.admission.costs;
+  if (known.isEmpty) return undefined;
+  const kind = reader.kind(op);
+  if (kind === OpKind.transaction) {
+    const transaction = transactionOf(reader, op);
+    const isOwn = ({ keyspace, key }: { readonly keyspace: number; readonly key: Uint8Array }): boolean =>
+      rangeContains(replica.descriptor, keyspace, key);
+    if (transaction === undefined) return undefined;
+    const isIndexed = stepsOf(transaction).some(
+      (step) => step.kind !== OpKind.get && known.has(step.keyspace),
+    );
+    return isIndexed ? (costs) => costs.ofTransaction(transaction, isOwn) : undefined;
+  }
+  const keyspace = reader.keyspaceId(op);
+  const isOfRow = kind === OpKind.put || kind === OpKind.delete || kind === OpKind.increment;
+  if (!isOfRow || !known.has(keyspace)) return undefined;
+  return (costs) =>
+    costs.ofWrites([toRowWrite({ kind, keyspace, key: reader.key(op), value: reader.value(op) })]);
+}

@@ -1,0 +1,288 @@
+import { compareBytes, EMPTY_BYTES, prefixEnd } from '@holdfast/io';
+import {
+  AnswerFlag,
+  Consistency,
+  type DataRequestReader,
+  DELETE_RANGE_KEYS_MAX,
+  OpKind,
+  stepsOf,
+  TTL_MS_MAX,
+} from '@holdfast/wire';
+import type { CommandBuilder } from '../../log/commands/command-builder.ts';
+import type { MutationOutcome } from '../../range/state/writes/outcome.ts';
+import { conditionInLog } from '../../log/commands/protocol-numbers.ts';
+import { proposeIndexChange } from './propose-change.ts';
+import { SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
+import { CLOSED_RUNS_MAX } from '../../range/state/closed-keyspaces.ts';
+import { rangeContains } from '../../range/state/descriptor.ts';
+import type { WriteWaiter } from '../../range/proposals.ts';
+import type { Replica } from '../../range/replica.ts';
+import { proposeRestoredRows, proposeRestoreStep } from './propose-restore.ts';
+import { comparedInterval, hasIntervals } from '../../control/transactions/partition.ts';
+import { requestMerge } from './request-merge.ts';
+import { requestSplit } from './request-split.ts';
+import { dataKey } from '../../base/tree-keys.ts';
+import { addTransaction } from '../../control/transactions/add-transaction.ts';
+import type { DataCall } from '../../base/peers/data-call.ts';
+import { commandVersionFor, transactionOf } from '../../control/transactions/transaction-of.ts';
+import type { WriteProposer } from './write-proposer.ts';
+
+/** The implementation of one kind of write. */
+export interface WriteKind {
+  /** Whether the operation only deletes. Such operations are accepted on an almost full disk. */
+  frees(reader: DataRequestReader, op: number): boolean;
+  /** Adds the operation to the next command of its range, or rejects it. */
+  propose(writes: WriteProposer, call: DataCall, op: number, replica: Replica, waiter: WriteWaiter): void;
+  /** Responds to the operation after it was applied. */
+  answer(call: DataCall, op: number, outcome: MutationOutcome, flags: number): void;
+}
+
+const always = (): boolean => true;
+const never = (): boolean => false;
+
+const KINDS: Readonly<Partial<Record<number, WriteKind>>> = {
+  [OpKind.put]: {
+    frees: never,
+    propose(writes, { reader }, op, replica, waiter) {
+      addPut(writes.command(reader, op, replica, waiter, 1), reader, op, writes.expiryOfPut(reader, op));
+      writes.wake(replica);
+    },
+    answer: written,
+  },
+  [OpKind.delete]: {
+    frees: always,
+    propose(writes, { reader }, op, replica, waiter) {
+      writes
+        .command(reader, op, replica, waiter, 1)
+        .delete(
+          reader.keyspaceId(op),
+          reader.key(op),
+          conditionInLog(reader.condition(op)),
+          reader.revision(op),
+          reader.returnExisted(op),
+        );
+      writes.wake(replica);
+    },
+    answer: written,
+  },
+  [OpKind.increment]: {
+    frees: never,
+    propose(writes, { reader }, op, replica, waiter) {
+      const expiresAtMs = writes.expiryOf(reader.ttlMs(op));
+      writes
+        .command(reader, op, replica, waiter, 1)
+        .increment(
+          reader.keyspaceId(op),
+          reader.key(op),
+          reader.delta(op),
+          expiresAtMs,
+          conditionInLog(reader.condition(op)),
+          reader.revision(op),
+          reader.returnExisted(op),
+        );
+      writes.wake(replica);
+    },
+    answer: (call, op, { revision, counter }, flags) => call.incremented(op, revision, counter, flags),
+  },
+  [OpKind.transaction]: {
+    frees(reader, op) {
+      const transaction = transactionOf(reader, op);
+      return transaction === undefined || stepsOf(transaction).every(({ kind }) => kind === OpKind.delete);
+    },
+    propose: proposeTransaction,
+    answer: (call, op, { revision, payload }, flags) => call.transacted(op, revision, payload, flags),
+  },
+  [OpKind.deleteRange]: { frees: always, propose: proposeDeletion, answer: counted },
+  [OpKind.dropKeyspace]: { frees: never, propose: proposeDrop, answer: counted },
+  [OpKind.index]: { frees: never, propose: proposeIndexChange, answer: counted },
+  [OpKind.fence]: { frees: never, propose: proposeRestoreStep, answer: counted },
+  [OpKind.restoreStep]: { frees: never, propose: proposeRestoreStep, answer: counted },
+  [OpKind.restoreRows]: { frees: never, propose: proposeRestoredRows, answer: counted },
+  [OpKind.splitRange]: { frees: never, propose: requestSplit, answer: written },
+  [OpKind.mergeRange]: { frees: never, propose: requestMerge, answer: written },
+};
+
+/** Adds a put to a command. */
+export function addPut(
+  command: CommandBuilder,
+  reader: DataRequestReader,
+  op: number,
+  expiresAtMs: number,
+): void {
+  command.put(
+    reader.keyspaceId(op),
+    reader.key(op),
+    reader.contentType(op),
+    reader.value(op),
+    expiresAtMs,
+    conditionInLog(reader.condition(op)),
+    reader.revision(op),
+    reader.returnExisted(op),
+  );
+}
+
+export function writeKindOf(reader: DataRequestReader, op: number): WriteKind {
+  const kind = KINDS[reader.kind(op)];
+  if (kind === undefined) throw new Error(`operation of kind ${reader.kind(op)} is no write`);
+  return kind;
+}
+
+/** {@link AnswerFlag}s. */
+export function flagsOf({ existed, replayed, succeeded }: MutationOutcome): number {
+  return (
+    (existed ? AnswerFlag.found : 0) |
+    (replayed ? AnswerFlag.replayed : 0) |
+    (succeeded ? AnswerFlag.succeeded : 0)
+  );
+}
+
+function written(call: DataCall, op: number, { revision }: MutationOutcome, flags: number): void {
+  call.written(op, revision, flags);
+}
+
+function counted(
+  call: DataCall,
+  op: number,
+  { revision, counter, payload }: MutationOutcome,
+  flags: number,
+): void {
+  call.counted(op, counter, {
+    served: Consistency.strong,
+    stalenessMs: 0,
+    revision,
+    flags: payload.length > 0 ? flags | AnswerFlag.more : flags,
+    resumeKey: payload,
+    applied: true,
+  });
+}
+
+function proposeTransaction(
+  writes: WriteProposer,
+  call: DataCall,
+  op: number,
+  replica: Replica,
+  waiter: WriteWaiter,
+): void {
+  const { reader } = call;
+  const transaction = transactionOf(reader, op);
+  if (transaction === undefined) {
+    call.refuse(op, 'HF_BAD_REQUEST', { detail: 'not a transaction' });
+    return;
+  }
+  const { checks } = transaction;
+  const steps = stepsOf(transaction);
+  if (steps.some(({ ttlMs }) => refusesTtl(call, op, ttlMs))) return;
+  const version = commandVersionFor(transaction);
+  if (version > 1 && writes.refusesOldRange(call, op, replica, version)) return;
+  const { descriptor, unique } = replica;
+  const isElsewhere = ({ keyspace, key }: { readonly keyspace: number; readonly key: Uint8Array }): boolean =>
+    !rangeContains(descriptor, keyspace, key);
+  const isUnique = unique !== undefined && steps.some(({ keyspace }) => unique.has(keyspace));
+  if (isUnique && steps.some((step) => unique.forbids(step))) {
+    const detail = 'keys with their revision cannot be in a keyspace with a unique index';
+    writes.refuseByLimit(call, op, replica, waiter, { code: 'HF_UNSUPPORTED', detail });
+    return;
+  }
+  if (isUnique || checks.some(isElsewhere) || steps.some(isElsewhere)) {
+    writes.coordinate(call, op, replica, waiter, transaction);
+    return;
+  }
+  const intervals = checks.map(comparedInterval).filter((interval) => interval !== undefined);
+  const hasAll = hasIntervals(descriptor, intervals);
+  if (!hasAll && reader.idempotencyLength(op) > 0) {
+    // An earlier request can have been applied before the range was divided.
+    writes.coordinate(call, op, replica, waiter, transaction);
+    return;
+  }
+  if (!hasAll) {
+    call.refuse(op, 'HF_PRECONDITION_FAILED', { detail: 'a range was divided after its rows were read' });
+    return;
+  }
+  // Rows are compared with the tree, so it must have all writes before.
+  const isAlone = intervals.length > 0;
+  const command = writes.command(reader, op, replica, waiter, 1 + checks.length + steps.length, isAlone);
+  addTransaction(command, transaction, (ttlMs) => writes.expiryOf(ttlMs));
+  writes.wake(replica);
+}
+
+function proposeDeletion(
+  writes: WriteProposer,
+  call: DataCall,
+  op: number,
+  replica: Replica,
+  waiter: WriteWaiter,
+): void {
+  const { reader } = call;
+  const keyspace = reader.keyspaceId(op);
+  const endKey = reader.endKey(op);
+  const limit = reader.limit(op);
+  const keysMax = limit === 0 ? DELETE_RANGE_KEYS_MAX : Math.min(limit, DELETE_RANGE_KEYS_MAX);
+  const wanted = endKey.length === 0 ? endOfKeyspace(keyspace) : dataKey(keyspace, endKey);
+  const last = earlier(wanted, replica.descriptor.end);
+  const propose = (end: Uint8Array): void => {
+    const command = writes.command(reader, op, replica, waiter, 1, true);
+    // Where the request continues in the next range, the answer says so: the map of the client can be outdated.
+    const goesOn = command.version > 1 && compareBytes(end, wanted) < 0;
+    command.deleteRange(keyspace, reader.key(op), end, keysMax, goesOn);
+    writes.wake(replica);
+  };
+  if (replica.proposals.version === 1) propose(last);
+  else writes.proposeBounded(call, op, replica, waiter, { last, keysMax, propose });
+}
+
+function proposeDrop(
+  writes: WriteProposer,
+  call: DataCall,
+  op: number,
+  replica: Replica,
+  waiter: WriteWaiter,
+): void {
+  const { reader } = call;
+  const { descriptor } = replica;
+  const keyspace = reader.keyspaceId(op);
+  if (keyspace === SYSTEM_KEYSPACE) {
+    call.refuse(op, 'HF_UNSUPPORTED', { detail: 'the system keyspace cannot be deleted' });
+    return;
+  }
+  if (writes.refusesOldRange(call, op, replica)) return;
+  if (descriptor.closed.runs >= CLOSED_RUNS_MAX && !descriptor.closed.has(keyspace)) {
+    const detail = `a range keeps at most ${CLOSED_RUNS_MAX} runs of deleted keyspace ids`;
+    call.refuse(op, 'HF_UNSUPPORTED', { detail });
+    return;
+  }
+  const last = earlier(endOfKeyspace(keyspace), descriptor.end);
+  const keysMax = Math.min(reader.limit(op), DELETE_RANGE_KEYS_MAX);
+  const propose = (end: Uint8Array): void => {
+    const command = replica.mutation(waiter, op, 1, true);
+    command.dropKeyspace(keyspace, reader.key(op), end, keysMax, end !== last);
+    writes.wake(replica);
+  };
+  const proposeIfDeleted = (isInUse: boolean | undefined): void => {
+    if (isInUse === undefined)
+      call.refuse(op, 'HF_UNAVAILABLE', { detail: 'the records of the keyspaces cannot be read' });
+    // The request can be from before the cluster was rebuilt from a backup, whose keyspaces have the same ids.
+    else if (isInUse || replica.descriptor.restoring === 'cleared')
+      call.refuse(op, 'HF_CONFLICT', { detail: 'the keyspace is not deleted' });
+    else if (keysMax === 0) propose(last);
+    else writes.proposeBounded(call, op, replica, waiter, { last, keysMax, propose });
+  };
+  if (descriptor.closed.has(keyspace)) proposeIfDeleted(false);
+  else writes.proposeAfter(writes.isInUse(keyspace), call, op, replica, waiter, proposeIfDeleted);
+}
+
+/** The first tree key after a keyspace. */
+function endOfKeyspace(keyspace: number): Uint8Array {
+  return prefixEnd(dataKey(keyspace, EMPTY_BYTES)) ?? EMPTY_BYTES;
+}
+
+function earlier(a: Uint8Array, b: Uint8Array): Uint8Array {
+  return compareBytes(a, b) <= 0 ? a : b;
+}
+
+/** Whether the operation was rejected because a time to live in it is too long. */
+export function refusesTtl(call: DataCall, op: number, ttlMs: number): boolean {
+  if (ttlMs <= TTL_MS_MAX) return false;
+  const detail = `the time to live is ${ttlMs} ms, the limit is ${TTL_MS_MAX} ms`;
+  call.refuse(op, 'HF_BAD_REQUEST', { detail });
+  return true;
+}

@@ -1,0 +1,84 @@
+import type { KeyspaceId } from '@holdfast/io';
+import type { Tree } from '@holdfast/lsm';
+import type { DataRequestReader, ErrorCode, Transaction } from '@holdfast/wire';
+import type { CommandBuilder } from '../../log/commands/command-builder.ts';
+import type { CommandVersion } from '../../base/format-version.ts';
+import type { NodeContext } from '../../base/node-context.ts';
+import type { WriteWaiter } from '../../range/proposals.ts';
+import type { Replica } from '../../range/replica.ts';
+import type { Merges } from '../../control/merge/merges.ts';
+import type { Splits } from '../../control/split/splits.ts';
+import type { DataCall } from '../../base/peers/data-call.ts';
+
+/** A deletion whose end must still be determined. */
+export interface Deletion {
+  /** The first tree key after the requested interval. */
+  readonly last: Uint8Array;
+  readonly keysMax: number;
+  /** @param end tree key: `last`, or the start of the next deletion */
+  readonly propose: (end: Uint8Array) => void;
+}
+
+/** What each kind of write needs to become a command in the log of its range. */
+export interface WriteProposer {
+  readonly splits: Pick<Splits, 'request'>;
+  readonly merges: Pick<Merges, 'request'>;
+  readonly buggify: NodeContext['buggify'];
+  /** Whether a keyspace exists and is not being deleted. Undefined when this node takes it for one and cannot confirm that. */
+  isInUse(keyspace: KeyspaceId): Promise<boolean | undefined>;
+  /** Executes a transaction over several ranges. This node leads that with the greatest key. */
+  coordinate(
+    call: DataCall,
+    op: number,
+    replica: Replica,
+    waiter: WriteWaiter,
+    transaction: Transaction,
+  ): void;
+  /**
+   * Rejects a write because of the settings or the indexes of its keyspace. They can have changed since an earlier request with
+   * the same idempotency key was applied: then the write gets the recorded response instead.
+   */
+  refuseByLimit(
+    call: DataCall,
+    op: number,
+    replica: Replica,
+    waiter: WriteWaiter,
+    details: { readonly code: ErrorCode; readonly detail: string },
+  ): void;
+  wake(replica: Replica): void;
+  /**
+   * Rejects the op, and returns true, while the range cannot use its command: a node runs an older version, or the upgrade
+   * is not finalized.
+   * @param since the first version of commands with this kind of op
+   */
+  refusesOldRange(call: DataCall, op: number, replica: Replica, since?: CommandVersion): boolean;
+  /** The time of expiry; 0 = never. At or after the requested one, because the log entry has this time or a later one. */
+  expiryOf(ttlMs: number): number;
+  /** As {@link expiryOf}, unless the put names its time of expiry. */
+  expiryOfPut(reader: DataRequestReader, op: number): number;
+  /** At or above every revision that this node has assigned or received. */
+  clockMark(): number;
+  /** Makes all later revisions of this node higher than this one, which comes from a backup. */
+  observe(revision: number): void;
+  readonly tree: Tree;
+  /** The command for the operation. If it has an idempotency key, its record comes first. */
+  command(
+    reader: DataRequestReader,
+    op: number,
+    replica: Replica,
+    waiter: WriteWaiter,
+    ops: number,
+    alone?: boolean,
+  ): CommandBuilder;
+  /** Determines how many keys one command can delete, then proposes it. */
+  proposeBounded(call: DataCall, op: number, replica: Replica, waiter: WriteWaiter, deletion: Deletion): void;
+  /** Proposes when `found` is there, if the client still waits and this node still leads. */
+  proposeAfter<T>(
+    found: Promise<T>,
+    call: DataCall,
+    op: number,
+    replica: Replica,
+    waiter: WriteWaiter,
+    propose: (found: T) => void,
+  ): void;
+}

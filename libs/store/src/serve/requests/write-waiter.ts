@@ -1,0 +1,84 @@
+import type { Buggify, NodeId } from '@holdfast/io';
+import { RECORD_PAYLOAD_BYTES_MAX } from '../../range/state/writes/idempotency-record.ts';
+import { type MutationOutcome, VERDICT_CODE } from '../../range/state/writes/outcome.ts';
+import { mayBreak, type NodeBuggifyPoint } from '../../base/faults/buggify.ts';
+import { type WriteFailure, type WriteWaiter, WRITE_FAILURE } from '../../range/proposals.ts';
+import type { DataCall } from '../../base/peers/data-call.ts';
+import { flagsOf, writeKindOf } from './write-kinds.ts';
+/** Suggested delay with `HF_OVERLOADED`: the duration of one or two group commits. */
+export const RETRY_AFTER_MS = 50;
+
+/**
+ * Sends the responses to the writes of a call. Replicas call it while they apply entries, so an exception here only
+ * ends one op, and never reaches the state machine.
+ */
+export class CallWriteWaiter implements WriteWaiter {
+  readonly #call: DataCall;
+  readonly #buggify: Buggify<NodeBuggifyPoint>;
+  readonly #again: (op: number) => void;
+
+  /**
+   * @param again called for an op without effect, because a transaction has locked its keys, or because its row needs a claim:
+   * executes it again
+   */
+  constructor(call: DataCall, buggify: Buggify<NodeBuggifyPoint>, again: (op: number) => void) {
+    this.#call = call;
+    this.#buggify = buggify;
+    this.#again = again;
+  }
+
+  wants(op: number): boolean {
+    return this.#call.waitsFor(op);
+  }
+
+  applied(op: number, revision: number): void {
+    try {
+      mayBreak(this.#buggify, 'verdict-breaks');
+      this.#call.written(op, revision, 0);
+    } catch (error) {
+      this.#call.broke(op, 'verdict', error, 'applied');
+    }
+  }
+
+  settled(op: number, outcome: MutationOutcome): void {
+    if (outcome.verdict === 'locked' || outcome.verdict === 'unclaimed') {
+      this.#again(op);
+      return;
+    }
+    try {
+      mayBreak(this.#buggify, 'verdict-breaks');
+      this.#answer(op, outcome);
+    } catch (error) {
+      this.#call.broke(op, 'verdict', error, outcome.verdict === 'applied' ? 'applied' : 'not_applied');
+    }
+  }
+
+  failed(op: number, failure: WriteFailure, leaderHint: NodeId | 0): void {
+    const outcome = failure === 'stopped' ? 'unknown' : 'not_applied';
+    const overload =
+      failure === 'overloaded' ? { retryAfterMs: RETRY_AFTER_MS, detail: 'writes wait for a majority' } : {};
+    try {
+      this.#call.refuse(op, WRITE_FAILURE[failure], { leaderHint, outcome, ...overload });
+    } catch (error) {
+      this.#call.broke(op, 'verdict', error, outcome);
+    }
+  }
+
+  #answer(op: number, outcome: MutationOutcome): void {
+    const call = this.#call;
+    const { verdict, revision } = outcome;
+    const flags = flagsOf(outcome);
+    if (verdict === 'answer-not-kept') {
+      const branch = outcome.succeeded
+        ? 'all checks of the transaction held, and its steps were applied'
+        : 'a check of the transaction failed, and only its else steps were executed';
+      const detail = `${branch}; the response had more than ${RECORD_PAYLOAD_BYTES_MAX} bytes and was not stored`;
+      call.refuse(op, VERDICT_CODE[verdict], { revision, flags, outcome: 'applied', detail });
+    } else if (verdict === 'applied') {
+      writeKindOf(call.reader, op).answer(call, op, outcome, flags);
+    } else {
+      const detail = verdict === 'restoring' ? { detail: 'a backup is being restored into this range' } : {};
+      call.refuse(op, VERDICT_CODE[verdict], { revision, flags, ...detail });
+    }
+  }
+}

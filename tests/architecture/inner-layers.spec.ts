@@ -4,9 +4,9 @@ import { describe, expect, it } from 'vitest';
 import { buildImportGraph, findCycles, findLayerViolations, INNER_LAYERS } from './inner-layers.ts';
 
 const root = join(import.meta.dirname, '../..');
-const paths = globSync('libs/store/**/*.ts', {
+const paths = globSync('libs/**/*.ts', {
   cwd: root,
-  exclude: ['**/node_modules', '**/dist', '**/generated', '**/*.spec.ts'],
+  exclude: ['**/node_modules', '**/dist', '**/generated', '**/*.{spec,bench}.ts'],
 });
 const graph = buildImportGraph(paths, (path) => readFileSync(join(root, path), 'utf8'));
 

@@ -17,6 +17,10 @@ export const INNER_LAYERS: Readonly<Record<string, InnerLayers>> = {
       'range/state/': ['base/time/', 'base/peers/', 'base/service', 'base/node-', 'base/settings.ts'],
     },
   },
+  'libs/client': {
+    order: ['base/', 'tcp/', 'http/', 'api/', 'platform/', 'index.ts'],
+    forbidden: { 'http/': ['tcp/'] },
+  },
 };
 
 /** For each file, the files that it imports by a relative path, including imports of types. */

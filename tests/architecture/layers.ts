@@ -29,6 +29,8 @@ const CORES = [
   'query',
   'wire',
   'catalog',
+  'transport',
+  'control',
   'store',
   'client',
   'backup',
@@ -56,9 +58,11 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   'libs/gossip': { core: true, imports: libs('io') },
   'libs/eventual': { core: true, imports: libs('io') },
   'libs/index': { core: true, imports: libs('io') },
-  'libs/query': { core: true, imports: libs('io', 'index') },
+  'libs/query': { core: true, imports: libs('io', 'index', 'wire', 'transport') },
   'libs/wire': { core: true, imports: [...libs('io'), 'flatbuffers'], typeImports: libs('raft', 'gossip') },
   'libs/catalog': { core: true, imports: libs('io', 'wire') },
+  'libs/transport': { core: true, imports: libs('io', 'wire') },
+  'libs/control': { core: true, imports: libs('io', 'wire', 'catalog', 'index', 'query', 'transport') },
   'libs/store': {
     core: true,
     imports: libs('io', 'raft', 'lsm', 'gossip', 'eventual', 'index', 'query', 'wire', 'catalog'),
@@ -66,7 +70,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   // Its `src/platform/` joins the client to Node.
   'libs/client': {
     core: true,
-    imports: libs('io', 'wire', 'catalog', 'index', 'query'),
+    imports: libs('io', 'wire', 'catalog', 'index', 'query', 'transport', 'control'),
     nodeUnder: 'src/platform/',
   },
   'libs/adapters': {

@@ -1,5 +1,6 @@
 import { accessSettings, createAccess } from '@holdfast/access';
-import { type Client, KeyspacePurger } from '@holdfast/client';
+import type { Client } from '@holdfast/client';
+import { KeyspacePurger } from '@holdfast/control';
 import { createLogger } from '@holdfast/telemetry';
 import { Prng } from '@holdfast/io';
 import { SystemClock, systemRandomSeed } from '@holdfast/io-node';
@@ -26,7 +27,12 @@ export class GatewayUnderTest implements AsyncDisposable {
     const clock = new SystemClock();
     const { authenticator, management } = createAccess(settings, client, clock, log);
     const { keyspaces, indexes, statements } = client;
-    const purger = new KeyspacePurger({ keyspaces, indexes, clock, random: new Prng(systemRandomSeed()) });
+    const purger = new KeyspacePurger({
+      keyspaces: client.keyspaceAdmin,
+      indexes,
+      clock,
+      random: new Prng(systemRandomSeed()),
+    });
     const app = await createGatewayApp(client, new Readiness(client), log, authenticator, management, {
       keyspaces,
       indexes,

@@ -20,7 +20,7 @@ import { VariousWrites } from './various-writes.ts';
 const FIRST = '2eadc47fa4c7';
 const EARLIER = process.env['HOLDFAST_UPGRADE_FROM'] ?? FIRST;
 /** Its processes could hang at a late timer, before and after an upgrade. Tested is the way from a build without that. */
-const REPAIRS = FIRST.startsWith(EARLIER) ? ['libs/client/src/engine/timer-wheel.ts'] : [];
+const REPAIRS = FIRST.startsWith(EARLIER) ? ['libs/client/src/tcp/engine/timer-wheel.ts'] : [];
 /** This build, as it is published. */
 const THIS = join(ROOT, 'packages', 'server');
 /** How often the cluster is upgraded and returns. `ROUNDS=10` gives a figure. */

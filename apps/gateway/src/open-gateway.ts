@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { createAccess, openCluster, SystemRecords, TenantMetrics } from '@holdfast/access';
-import { KeyspacePurger } from '@holdfast/client';
+import { KeyspacePurger } from '@holdfast/control';
 import { type Logger, openSpanExport, samplerOf } from '@holdfast/telemetry';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import { allowOrigins } from './cors.ts';
@@ -45,7 +45,7 @@ export async function openGateway(settings: Settings, log: Logger): Promise<Gate
   const readiness = new Readiness(client);
   const { keyspaces, indexes, statements } = client;
   const purger = new KeyspacePurger({
-    keyspaces,
+    keyspaces: client.keyspaceAdmin,
     indexes,
     clock,
     random,

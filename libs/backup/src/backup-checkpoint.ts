@@ -1,6 +1,7 @@
-import { type KeyspaceId, type NodeId, type RangeId } from '@holdfast/io';
+import type { KeyspaceId, NodeId, RangeId } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
-import type { Position, Section } from './cluster/exported.ts';
+import type { Section } from './cluster/exported.ts';
+import type { Position } from './cluster/exported-block.ts';
 import type { Manifest, PartRecord } from './format/manifest.ts';
 import type { Json } from './task.ts';
 

@@ -15,7 +15,6 @@ import { backedUpIndexes, buildIndexes } from './restore/restored-indexes.ts';
 import { createStaging, removeStaging, settingsOf, stagingName } from './restore/staging.ts';
 import { writeRows } from './restore/write-rows.ts';
 import type { BackupWorld, TaskOptions } from './task.ts';
-import type { BackupProblem } from './verify-backup.ts';
 
 /** Values that expire within this time are not compared, because the clocks of the nodes can be ahead. Milliseconds. */
 const CLOCK_ERROR_MS = 5000;
@@ -122,4 +121,10 @@ function valuesAt(stored: Uint8Array, atMs: number): readonly Uint8Array[] {
   const { contentType, value } = readStoredValue(stored);
   const values = equalBytes(contentType, CONCURRENT_VALUES_TYPE) ? readJoinedRecords(value) : [stored];
   return values.filter((each) => !hasExpired(each, atMs)).sort(compareBytes);
+}
+
+export interface BackupProblem {
+  /** Name of the damaged or missing object. */
+  readonly object: string;
+  readonly problem: string;
 }

@@ -2,15 +2,8 @@ import { utf8 } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import type { BackupInfo } from './backup-info.ts';
 import { each } from './ahead.ts';
-import {
-  exported,
-  type ExportedBlock,
-  type Position,
-  type RecordSection,
-  type RowSection,
-  type Section,
-  type Versions,
-} from './cluster/exported.ts';
+import { exported, type RecordSection, type Section, type Versions } from './cluster/exported.ts';
+import type { Position, ExportedBlock, RowSection } from './cluster/exported-block.ts';
 import { changedRows } from './cluster/changed-rows.ts';
 import { Hold } from './cluster/hold.ts';
 import { ensureIdentity, readIdentity } from './cluster/identity.ts';

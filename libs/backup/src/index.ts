@@ -24,9 +24,9 @@ export {
 } from './restore-backup.ts';
 export type { BackupWorld, ChosenBackup, Json, Progress, TaskOptions } from './task.ts';
 export {
-  type BackupProblem,
   verifyBackup,
   type VerifyBackupOptions,
   type VerifiedBackup,
   type VerifyDepth,
 } from './verify-backup.ts';
+export type { BackupProblem } from './compare-restored.ts';

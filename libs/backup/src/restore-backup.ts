@@ -285,7 +285,7 @@ class RestoreRun {
     { indexes }: SystemRows,
   ): Promise<number> {
     const world = this.#world;
-    const { keyspaces } = world.client;
+    const keyspaces = world.client.keyspaceAdmin;
     const { signal, onCheckpoint } = this.#options;
     const source = selection.keyspace;
     const kept = mode === 'rollback' && selection.prefix.length === 0 ? undefined : target;

@@ -2,7 +2,7 @@ import { compareBytes } from '@holdfast/io';
 import { HoldfastError, StoredRowsReader } from '@holdfast/wire';
 import type { BackupInfo } from './backup-info.ts';
 import { withClusterTime } from './cluster/cluster-time.ts';
-import { compareRestored } from './compare-restored.ts';
+import { compareRestored, type BackupProblem } from './compare-restored.ts';
 import { DamagedObjectError } from './format/damaged-object-error.ts';
 import { infoOf, type Manifest, type PartRecord } from './format/manifest.ts';
 import { rowsOfPart } from './format/row-stream.ts';
@@ -33,12 +33,6 @@ export interface VerifiedBackup {
   /** Total duration, and that of the restore, in milliseconds. */
   readonly ms: number;
   readonly restoreMs: number | undefined;
-}
-
-export interface BackupProblem {
-  /** Name of the damaged or missing object. */
-  readonly object: string;
-  readonly problem: string;
 }
 
 /**

@@ -1,94 +1,104 @@
-export type { AbortSignalLike } from './api/abort.ts';
 export type { Access, ApiKey, ApiKeyLimits, Grant, NewApiKey, Usage, UsageQuery } from './api/access.ts';
 export { Atomic, type AtomicResult, type Check } from './api/atomic.ts';
-export { Batch } from './api/batch.ts';
 export { BatchError, BatchWriteError } from './api/batch-error.ts';
+export { Batch } from './api/batch.ts';
 export { Client, type ClientOptions, type TransportOptions } from './api/client.ts';
-export {
-  Cluster,
-  type ClusterMember,
-  type ClusterRange,
-  type ClusterRecord,
-  type ClusterStatus,
-} from './api/cluster.ts';
 export { bytes, type Codec, json, type JsonOptions, text } from './api/codec.ts';
 export type { Transaction, TransactionKeys } from './api/interaction.ts';
-export { readInterval, type RowInterval } from './api/interval-rows.ts';
 export type { Bounds } from './api/interval.ts';
-export type { Key } from './api/key.ts';
+export type { Keyspace } from './api/keyspace.ts';
 export type {
-  ConcurrentValues,
-  Counted,
-  Item,
-  Keyspace,
-  StoredItem,
-  SwapResult,
-  Written,
-} from './api/keyspace.ts';
-export { KeyspacePurger, PURGE_LOOK_MS, type PurgerOptions } from './api/keyspace-purger.ts';
-export { Keyspaces, type KeyspaceInfo, type KeyspaceSettings } from './api/keyspaces.ts';
-export type {
-  CallOptions,
   CompareOptions,
   ConsistencyName,
   DeleteOptions,
   DeleteRangeCallOptions,
   GetOptions,
-  ReadOptions,
   IncrementOptions,
+  QueryOptions,
+  ReadOptions,
   ScanCallOptions,
   SetOptions,
   WatchCallOptions,
   WriteCallOptions,
 } from './api/options.ts';
+export type { Query } from './api/query/query.ts';
+export { sql, type Statement } from './api/query/sql-template.ts';
+export { StatementError } from './api/query/statement-error.ts';
 export { RangeDeletionError } from './api/range-deletion-error.ts';
+export type { ConcurrentValues, Counted, Item, StoredItem, SwapResult, Written } from './api/results.ts';
 export type { Row, Scan } from './api/scan.ts';
 export { parseTarget } from './api/target.ts';
-export type { KeyspaceRepair, ReplicaState } from './api/leaderless-replicas.ts';
-export { type ComparedRows, type ReplicaDigest, Replicas } from './api/replicas.ts';
 export { UnreadableValueError } from './api/unreadable-value.ts';
-export type { ClientObserver } from './observer.ts';
-export type { VersionRange } from './link/hello.ts';
-export type {
-  ExpiryTime,
-  Operation,
-  OpResult,
-  ReplicaRole,
-  OpSink,
-  RequestedCheck,
-  RequestedStep,
-  TransactionRequest,
-  Ttl,
-} from './operation.ts';
-export { JSON_DEPTH_MAX } from '@holdfast/index';
-export { keepExpiry } from './operation.ts';
-export { findOperation } from './query/statement-record.ts';
-export type { Indexes } from './indexes/indexes.ts';
-export type { IndexFieldOption, IndexInfo, NewIndexOptions, VerifiedIndex } from './indexes/index-info.ts';
-export type { Query, QueryOptions } from './query/query.ts';
-export { sql, type Statement } from './query/sql-template.ts';
+export type { Watch, WatchEvent } from './api/watch-stream.ts';
+export type { Traceparent } from './base/caller-trace.ts';
+export type { ClientObserver } from './base/observer.ts';
+export { checkedStep } from './base/refusal.ts';
+export { GatewayError } from './http/gateway-error.ts';
+export type { VersionRange } from './tcp/link/hello.ts';
+export type { MembershipChange } from '@holdfast/catalog';
 export {
+  type Cluster,
+  type ClusterMember,
+  type ClusterRange,
+  type ClusterRecord,
+  type ClusterStatus,
+  type ComparedRows,
+  type Indexes,
+  type IndexFieldOption,
+  type IndexInfo,
+  type KeyspaceInfo,
+  type KeyspaceRepair,
+  type Keyspaces,
+  type KeyspaceSettings,
+  type NewIndexOptions,
+  type ReplicaDigest,
+  Replicas,
+  type ReplicaState,
+  type VerifiedIndex,
+} from '@holdfast/control';
+export { JSON_DEPTH_MAX } from '@holdfast/index';
+export type { KeyInterval as KeySpan } from '@holdfast/io';
+export {
+  type ChangedRows,
+  findOperation,
+  type GrantedRows,
   PARAMETERS_MAX as STATEMENT_PARAMETERS_MAX,
   type PlanStep,
   QUERY_CHARS_MAX as STATEMENT_CHARS_MAX,
-} from '@holdfast/query';
-export {
-  type ChangedRows,
   STATEMENT_ROWS_MAX,
-  sumOfChanges,
   type StatementPage,
-  type GrantedRows,
   type StatementRequest,
   type StatementRunner,
-} from './query/statement.ts';
-export { StatementError } from './query/statement-error.ts';
-export { GatewayError } from './rest/gateway-error.ts';
-export type { Traceparent } from './caller-trace.ts';
-export type { OperationTrace, SentFrame } from './trace.ts';
-export type { ClusterSight, Submitter, Ticket, Transport } from './transport.ts';
-export type { Change, ChangeRecord, WatchHandle, WatchQuery, WatchSink } from './watch/watch-query.ts';
-export type { Watch, WatchEvent } from './watch/watch-stream.ts';
-export type { MembershipChange } from '@holdfast/catalog';
+  sumOfChanges,
+} from '@holdfast/query';
+export {
+  type AbortSignalLike,
+  type CallOptions,
+  type Change,
+  type ChangeRecord,
+  type ClusterSight,
+  type ExpiryTime,
+  keepExpiry,
+  type Key,
+  type Operation,
+  type OperationTrace,
+  type OpResult,
+  type OpSink,
+  readInterval,
+  type ReplicaRole,
+  type RequestedCheck,
+  type RequestedStep,
+  type RowInterval,
+  type SentFrame,
+  type Submitter,
+  type Ticket,
+  type TransactionRequest,
+  type Transport,
+  type Ttl,
+  type WatchHandle,
+  type WatchQuery,
+  type WatchSink,
+} from '@holdfast/transport';
 export {
   ChangeKind,
   Condition,
@@ -100,10 +110,8 @@ export {
   type OperationRecord,
   OpKind,
   type Outcome,
+  ScanRowsReader,
   type StepResult,
   type TransactionAnswer,
-  ScanRowsReader,
   TTL_MS_MAX,
 } from '@holdfast/wire';
-export type { KeyInterval as KeySpan } from '@holdfast/io';
-export { checkedStep } from './engine/refusal.ts';

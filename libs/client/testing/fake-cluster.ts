@@ -7,6 +7,7 @@ import {
   rangeId,
   utf8,
 } from '@holdfast/io';
+import { rangeKey } from '@holdfast/transport';
 import {
   type DataRequestReader,
   type DataResponseBuilder,
@@ -20,8 +21,7 @@ import {
   ScanRowsBuilder,
 } from '@holdfast/wire';
 import { Client, type ClientOptions } from '../src/index.ts';
-import { rangeKey } from '../src/routing/range-key.ts';
-import { FakeNode } from './fake-node.ts';
+import { FakeNode, type NodeHost } from './fake-node.ts';
 import { MemoryNetwork } from './memory-network.ts';
 import { VirtualClock } from './virtual-clock.ts';
 
@@ -46,10 +46,10 @@ interface Stored {
  * Nodes that share one store: the leader of a range responds for it. Consensus is assumed, what a
  * client has to cope with is not.
  */
-export class FakeCluster {
+export class FakeCluster implements NodeHost {
   readonly clock = new VirtualClock();
-  readonly network = new MemoryNetwork(this.clock);
-  readonly clusterId = new Uint8Array(16).fill(9);
+  readonly network: MemoryNetwork = new MemoryNetwork(this.clock);
+  readonly clusterId: Uint8Array = new Uint8Array(16).fill(9);
   readonly nodes = new Map<number, FakeNode>();
   readonly store = new Map<string, Stored>();
   /** Keys of every write in the order in which it was applied: what must not happen twice shows here. */
@@ -152,7 +152,6 @@ export class FakeCluster {
     };
   }
 
-  /** Answers one operation as `node` would. */
   answer(node: NodeId, reader: DataRequestReader, i: number, out: DataResponseBuilder): void {
     const refusal = reader.refusal(i);
     if (refusal !== undefined) return out.refused(i, refusal);

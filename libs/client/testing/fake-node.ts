@@ -16,8 +16,9 @@ import {
   PROTOCOL_VERSION_MIN,
   readHello,
   readRangeMapRequest,
+  type RangeMap,
 } from '@holdfast/wire';
-import type { FakeCluster } from './fake-cluster.ts';
+import type { MemoryNetwork } from './memory-network.ts';
 
 /** One request as a script sees it. */
 export interface FakeRequest {
@@ -40,7 +41,7 @@ const ANSWER_BYTES_TARGET = 2 * 1024 * 1024;
 export class FakeNode {
   readonly nodeId: NodeId;
   address: string;
-  readonly cluster: FakeCluster;
+  readonly cluster: NodeHost;
   readonly connections = new Set<Connection>();
   /** Asked first for every request. */
   script: FakeScript | undefined;
@@ -55,7 +56,7 @@ export class FakeNode {
   readonly versionsSeen: number[] = [];
   readonly #builder = new DataResponseBuilder();
 
-  constructor(cluster: FakeCluster, nodeId: NodeId, address: string) {
+  constructor(cluster: NodeHost, nodeId: NodeId, address: string) {
     this.cluster = cluster;
     this.nodeId = nodeId;
     this.address = address;
@@ -135,4 +136,13 @@ export class FakeNode {
     }
     send(false);
   }
+}
+
+/** What a fake node needs from its cluster. */
+export interface NodeHost {
+  readonly network: MemoryNetwork;
+  readonly clusterId: Uint8Array;
+  mapFor(_node: NodeId, known: number): RangeMap;
+  /** Answers one operation as `node` would. */
+  answer(node: NodeId, reader: DataRequestReader, i: number, out: DataResponseBuilder): void;
 }

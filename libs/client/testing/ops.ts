@@ -1,6 +1,6 @@
 import { utf8 } from '@holdfast/io';
+import type { Operation } from '@holdfast/transport';
 import { OpKind } from '@holdfast/wire';
-import type { Operation } from '../src/operation.ts';
 
 /** A put of `value of <key>` in keyspace `users`. */
 export function put(key: string, more: Partial<Operation> = {}): Operation {

@@ -1,5 +1,3 @@
-import type { Kernels } from './kernels.ts';
-
 /** Bytes of a {@link sha256} digest. */
 export const SHA256_BYTES = 32;
 const BLOCK_BYTES = 64;
@@ -31,7 +29,7 @@ const schedule = new Int32Array(64);
 const state = new Int32Array(8);
 const tail = new Uint8Array(2 * BLOCK_BYTES);
 
-/** SHA-256 of all of `bytes` (FIPS 180-4). The pure twin of {@link Kernels.sha256}. */
+/** SHA-256 of all of `bytes` (FIPS 180-4). The pure twin of `Kernels.sha256`. */
 export function sha256(bytes: Uint8Array): Uint8Array {
   const { length } = bytes;
   state.set(START);
@@ -100,7 +98,7 @@ function addBlock(bytes: Uint8Array, start: number): void {
  * @param native the digest as text with one character per byte, which Node.js makes in a quarter of the time of a
  * buffer
  */
-export function sha256Over(native: (bytes: Uint8Array) => string): Kernels['sha256'] {
+export function sha256Over(native: (bytes: Uint8Array) => string): typeof sha256 {
   return (bytes) => {
     const text = native(bytes);
     const digest = new Uint8Array(SHA256_BYTES);

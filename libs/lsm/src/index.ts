@@ -29,7 +29,8 @@ export {
   InlineCompactor,
   runCompaction,
 } from './compaction/compaction-job.ts';
-export { type FlushJob, runFlush } from './compaction/flush-job.ts';
+export { runFlush } from './compaction/flush-job.ts';
+export type { FlushJob } from './compaction/compaction-job.ts';
 export { RATE_BURST_MS } from './compaction/rate-limit.ts';
 export type { BlockCodec, Compression } from './table/codec.ts';
 export type { StallReason, TreeEvent, TreeListener } from './tree/events.ts';

@@ -31,7 +31,7 @@ export { COLUMNS } from './language/ast.ts';
 export { beginsWithExplain, beginsWithWrite, parseQuery } from './language/parse-query.ts';
 export { QueryError } from './language/query-error.ts';
 export { QUERY_CHARS_MAX } from './language/token-stream.ts';
-export type { AccessPath, IndexPath, Surroundings, UsableIndex } from './plan/access-path.ts';
+export type { AccessPath, IndexPath, Surroundings, UsableIndex } from './plan/path-types.ts';
 export { explainPlan, type PlanStep } from './plan/explain.ts';
 export {
   decodeJointAnswer,
@@ -60,3 +60,15 @@ export { planSelect, type SelectPlan } from './plan/select-plan.ts';
 export type { KeyStatistics } from './plan/statistics.ts';
 export { type Value, valueOfJson } from './value/value.ts';
 export { STEPS_MAX, WorkBudget } from './value/work-budget.ts';
+export { RangeStatements } from './coordinator/range-statements.ts';
+export { encodeStatementCursor } from './coordinator/statement-cursor.ts';
+export { findOperation } from './coordinator/statement-record.ts';
+export {
+  type ChangedRows,
+  type GrantedRows,
+  STATEMENT_ROWS_MAX,
+  type StatementPage,
+  type StatementRequest,
+  type StatementRunner,
+  sumOfChanges,
+} from './coordinator/statement.ts';

@@ -2,7 +2,7 @@ import { compareBytes } from '@holdfast/io';
 import { EntryMaker, type IndexFields } from '@holdfast/index';
 import type { Row } from '../src/evaluate/row-view.ts';
 import type { EntryCursor, RowCursor, Source } from '../src/execute/source.ts';
-import type { Surroundings, UsableIndex } from '../src/plan/access-path.ts';
+import type { Surroundings, UsableIndex } from '../src/plan/path-types.ts';
 import type { KeyStatistics } from '../src/plan/statistics.ts';
 
 interface Item {

@@ -1,5 +1,6 @@
 export { Coverage } from './checkers/violation.ts';
-export { CLUSTER_ID, type Server, StoreCluster, type StoreClusterOptions } from './cluster/store-cluster.ts';
+export { CLUSTER_ID, StoreCluster, type StoreClusterOptions } from './cluster/store-cluster.ts';
+export type { Server } from './cluster/server.ts';
 export type { PlainHttp } from './model/clients/session.ts';
 export { ModelTest } from './model/model-test.ts';
 export { SECTOR_BYTES } from './world/disk-inode.ts';

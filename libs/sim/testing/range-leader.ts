@@ -1,6 +1,7 @@
 import { decodeUtf8, type RangeId, utf8 } from '@holdfast/io';
 import { dataKey, DEFAULT_KEYSPACE, keyspaceOfPrefix, type Node, TREE_PREFIX_BYTES } from '@holdfast/store';
-import type { Server, StoreCluster } from '../src/cluster/store-cluster.ts';
+import type { StoreCluster } from '../src/cluster/store-cluster.ts';
+import type { Server } from '../src/cluster/server.ts';
 
 export interface RangeLeader {
   readonly server: Server;

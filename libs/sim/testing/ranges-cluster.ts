@@ -1,6 +1,7 @@
 import { Client, type WatchEvent } from '@holdfast/client';
 import { expect } from 'vitest';
-import { CLUSTER_ID, type Server } from '../src/cluster/store-cluster.ts';
+import { CLUSTER_ID } from '../src/cluster/store-cluster.ts';
+import type { Server } from '../src/cluster/server.ts';
 import { CalmCluster } from './calm-cluster.ts';
 
 /** Nodes that were away get a snapshot, because the others drop their log soon. */

@@ -1,5 +1,6 @@
 import { callerOf, type JwtTokens, readParameters } from '@holdfast/access';
-import type { CallOptions, KeyspaceInfo, KeyspacePurger, KeyspaceRepair, Keyspaces } from '@holdfast/client';
+import type { CallOptions, KeyspaceInfo, KeyspaceRepair, Keyspaces } from '@holdfast/client';
+import type { KeyspacePurger } from '@holdfast/control';
 import { HoldfastError, KEYSPACE_NAME_BYTES_MAX } from '@holdfast/wire';
 import {
   Controller,

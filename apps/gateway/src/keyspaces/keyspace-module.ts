@@ -1,5 +1,6 @@
 import type { JwtTokens } from '@holdfast/access';
-import type { Indexes, KeyspacePurger, Keyspaces, StatementRunner } from '@holdfast/client';
+import type { Indexes, Keyspaces, StatementRunner } from '@holdfast/client';
+import type { KeyspacePurger } from '@holdfast/control';
 import { type DynamicModule, Module } from '@nestjs/common';
 import { IndexController } from '../indexes/index-controller.ts';
 import { INDEXES, JWTS, KEYSPACE_PURGER, KEYSPACES } from '../tokens.ts';

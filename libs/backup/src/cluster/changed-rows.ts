@@ -1,7 +1,7 @@
 import { compareBytes, equalBytes } from '@holdfast/io';
 import { STORED_ROWS_BYTES_TARGET, StoredRowsBuilder } from '@holdfast/wire';
 import { VersionStream } from '../format/row-stream.ts';
-import type { ExportedBlock } from './exported.ts';
+import type { ExportedBlock } from './exported-block.ts';
 
 /**
  * The increment of a leaderless keyspace: the rows that differ from those of the base, and a deletion for each key that is gone.

@@ -1,5 +1,5 @@
 import type { AbortSignalLike } from '@holdfast/client';
-import { copyBytes, type KeyspaceId, type NodeId, type RangeId } from '@holdfast/io';
+import { copyBytes, type KeyspaceId, type RangeId } from '@holdfast/io';
 import {
   Consistency,
   encodeExportedVersions,
@@ -7,23 +7,11 @@ import {
   readExportPage,
   StoredRowsReader,
 } from '@holdfast/wire';
-import type { RowBlock } from '../format/part.ts';
 import type { BackupWorld } from '../task.ts';
 import { listed } from './leaderless-rows.ts';
 import { recordsUpTo } from './merged-records.ts';
 import { execute, kept } from './patience.ts';
-
-/** Rows of a keyspace between two keys. */
-export interface RowSection {
-  readonly keyspace: KeyspaceId;
-  readonly start: Uint8Array;
-  /** Empty = the end of the keyspace. */
-  readonly end: Uint8Array;
-  /** All of a leaderless keyspace. It has no revisions that are common to all keys, so a replica lists what it has. */
-  readonly isLeaderless?: boolean | undefined;
-  /** Those that have everything, see `mergeReplicas`. Others may have been away. */
-  readonly replicas?: readonly NodeId[] | undefined;
-}
+import type { ExportedBlock, RowSection, Position } from './exported-block.ts';
 
 /** The records of idempotency keys of a range. */
 export interface RecordSection {
@@ -35,18 +23,6 @@ export interface RecordSection {
 }
 
 export type Section = RowSection | RecordSection;
-
-/** A position in a section: a key, and the revision below which its versions continue. */
-export interface Position {
-  readonly key: Uint8Array;
-  /** 0 = all versions. */
-  readonly below: number;
-}
-
-export interface ExportedBlock extends RowBlock {
-  /** Undefined at the end of the section. */
-  readonly next: Position | undefined;
-}
 
 /** Versions above `after`, up to `revision`. With `after` 0: the latest version at `revision`. */
 export interface Versions {

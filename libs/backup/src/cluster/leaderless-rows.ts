@@ -10,7 +10,7 @@ import {
 } from '@holdfast/wire';
 import { encodeStoredValue } from '../format/stored-value.ts';
 import type { BackupWorld } from '../task.ts';
-import type { ExportedBlock, RowSection } from './exported.ts';
+import type { ExportedBlock, RowSection } from './exported-block.ts';
 import { execute, kept, pause } from './patience.ts';
 
 /** The content type of a row with several concurrent values: each is a stored value after its length, as in joined records. */

@@ -84,7 +84,7 @@ export class NewCluster {
   async describe({ keyspaces, indexes, counters }: SystemRows): Promise<void> {
     for (const row of counters) await this.#put(row);
     for (const record of keyspaces) {
-      const replication = await this.#cluster.client.keyspaces.place(record.replication, record.id);
+      const replication = await this.#cluster.client.keyspaceAdmin.place(record.replication, record.id);
       const isRestoring = replication === 'raft' ? undefined : true;
       const value = encodeKeyspaceRecord({ ...record, replication, isRestoring });
       await this.#put({ key: keyspaceRecordKey(record.name), value });
@@ -143,7 +143,7 @@ export class NewCluster {
     const [cluster, signal] = [this.#cluster, this.#signal];
     const all = keyspaces.map(({ id }) => ({ id: id as KeyspaceId, own: backedUpIndexes(indexes, id) }));
     const fenced = all.filter(({ own }) => own.some(({ unique }) => unique));
-    const { fences } = cluster.client.keyspaces;
+    const { fences } = cluster.client.keyspaceAdmin;
     const options = { signal, deadlineMs: PATIENCE_MS };
     for (const { id } of fenced) await fences.change('fence', id, 0, options);
     await dropIdentity(cluster, signal);

@@ -4,7 +4,8 @@ import { copyBytes, EMPTY_BYTES, type KeyspaceId } from '@holdfast/io';
 import { OpKind, StoredRowsReader } from '@holdfast/wire';
 import { readStoredValue } from '../format/stored-value.ts';
 import type { BackupWorld } from '../task.ts';
-import { exported, type RecordSection, type RowSection, type Section, type Versions } from './exported.ts';
+import { exported, type RecordSection, type Section, type Versions } from './exported.ts';
+import type { RowSection } from './exported-block.ts';
 import { middleKey } from './middle-key.ts';
 import { execute } from './patience.ts';
 

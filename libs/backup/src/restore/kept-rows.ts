@@ -74,7 +74,7 @@ export class KeptRows {
       );
       await this.#copy(hold, true);
       this.#renewLater();
-      await world.client.keyspaces.fence(this.#staging, id, { signal, deadlineMs: PATIENCE_MS });
+      await world.client.keyspaceAdmin.fence(this.#staging, id, { signal, deadlineMs: PATIENCE_MS });
       await this.#catchUp(hold, true);
       await buildIndexes(
         world,
@@ -84,7 +84,7 @@ export class KeptRows {
       );
       await this.#checkDefinition(JSON.stringify(indexes));
       await this.#catchUp(hold, !indexes.some(({ unique }) => unique));
-      await world.client.keyspaces.publish(this.#staging, name, id);
+      await world.client.keyspaceAdmin.publish(this.#staging, name, id);
     } finally {
       this.#cancelRenewal?.();
       await hold.release();
@@ -105,7 +105,7 @@ export class KeptRows {
     const { clock, client } = this.#world;
     this.#cancelRenewal = clock.schedule(RENEW_MS, () => {
       this.#renewLater();
-      client.keyspaces.fences.renewLease(this.#staging.id).catch(() => undefined);
+      client.keyspaceAdmin.fences.renewLease(this.#staging.id).catch(() => undefined);
     });
   }
 

@@ -28,7 +28,7 @@ export async function createStaging(
     throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
   }
   if (left !== undefined) await removeStaging({ client }, left);
-  return client.keyspaces.stage(name, settings, purpose, { signal });
+  return client.keyspaceAdmin.stage(name, settings, purpose, { signal });
 }
 
 /** Deletes a staging keyspace with its data, unless it has got its final name or another task has replaced it. */

@@ -1,6 +1,6 @@
+import type { CallOptions } from '@holdfast/transport';
 import { HoldfastError } from '@holdfast/wire';
-import type { AdminRoutes } from '../rest/admin-routes.ts';
-import type { CallOptions } from './options.ts';
+import type { AdminRoutes } from '../http/admin-routes.ts';
 
 /** A role in a keyspace (`*`: in all), for the keys with a prefix. */
 export interface Grant {

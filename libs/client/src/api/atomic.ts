@@ -1,16 +1,23 @@
 import { type Revision, viewOf } from '@holdfast/io';
+import {
+  type Operation,
+  type OpResult,
+  type RequestedCheck,
+  type RequestedStep,
+  type Transport,
+  type Key,
+  keyBytes,
+  type CallOptions,
+  execute,
+} from '@holdfast/transport';
 import { Condition, HoldfastError, OpKind, type StepResult } from '@holdfast/wire';
-import { ATOMIC, ATOMIC_STEPS } from '../arguments/data-signatures.ts';
-import { badRequest } from '../arguments/rules.ts';
-import { checkMethods, rejectAwait } from '../arguments/signature.ts';
-import type { Operation, OpResult, RequestedCheck, RequestedStep } from '../operation.ts';
-import type { Transport } from '../transport.ts';
+import { ATOMIC, ATOMIC_STEPS } from './arguments/data-signatures.ts';
+import { badRequest } from './arguments/rules.ts';
+import { checkMethods, rejectAwait } from './arguments/signature.ts';
 import { idempotencyKeyBytes } from './idempotency-key.ts';
-import { type Key, keyBytes } from './key.ts';
-import type { KeyRequests } from './key-requests.ts';
-import type { Counted, Keyspace, StoredItem, Written } from './keyspace.ts';
-import type { CallOptions, IncrementOptions, SetOptions, WriteCallOptions } from './options.ts';
-import { execute } from './promise-sink.ts';
+import type { KeyRequests, KeyspaceHandle } from './key-requests.ts';
+import type { Counted, StoredItem, Written } from './results.ts';
+import type { IncrementOptions, SetOptions, WriteCallOptions } from './options.ts';
 
 /** A condition for a key: exactly one of these. */
 export type Check<T> =
@@ -108,7 +115,7 @@ export class Atomic<T> {
   }
 
   /** The same transaction, continued in another keyspace of this client. */
-  in<U>(keyspace: Keyspace<U>): Atomic<U> {
+  in<U>(keyspace: KeyspaceHandle<U>): Atomic<U> {
     return new Atomic(this.#transport, keyspace.requestsFor(this.#transport), this.#draft);
   }
 

@@ -1,5 +1,5 @@
 import { HoldfastError, type Outcome } from '@holdfast/wire';
-import type { Written } from './keyspace.ts';
+import type { Written } from './results.ts';
 
 /**
  * Some operations of a batch failed. Code and cause are those of the first failure. The outcome applies to the whole

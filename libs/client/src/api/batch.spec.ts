@@ -4,7 +4,7 @@ import { FakeCluster } from '../../testing/fake-cluster.ts';
 import { get } from '../../testing/ops.ts';
 import { BatchError } from './batch-error.ts';
 import { text } from './codec.ts';
-import type { Item, SwapResult, Written } from './keyspace.ts';
+import type { Item, SwapResult, Written } from './results.ts';
 
 describe('Batch', () => {
   it('sends one frame per leader and gives typed results in order', async () => {

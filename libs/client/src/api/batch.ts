@@ -1,24 +1,24 @@
+import {
+  asIs,
+  type Operation,
+  type OpResult,
+  type Transport,
+  type Key,
+  keyBytes,
+  type MapResult,
+  type CallOptions,
+} from '@holdfast/transport';
 import { HoldfastError, isWrite } from '@holdfast/wire';
-import type { PerCall } from '../arguments/common-rules.ts';
-import { BATCH } from '../arguments/data-signatures.ts';
-import { badRequest } from '../arguments/rules.ts';
-import { checkMethods, rejectAwait } from '../arguments/signature.ts';
-import { BATCH_ENTRIES_MAX } from '../limits.ts';
-import type { Operation, OpResult } from '../operation.ts';
-import type { Transport } from '../transport.ts';
+import type { PerCall } from './arguments/common-rules.ts';
+import { BATCH } from './arguments/data-signatures.ts';
+import { badRequest } from './arguments/rules.ts';
+import { checkMethods, rejectAwait } from './arguments/signature.ts';
+import { BATCH_ENTRIES_MAX } from '../base/limits.ts';
 import { BatchError } from './batch-error.ts';
-import { type Key, keyBytes } from './key.ts';
-import type { Counted, Item, Keyspace, SwapResult, Written } from './keyspace.ts';
+import type { Keyspace } from './keyspace.ts';
+import type { Counted, Item, SwapResult, Written } from './results.ts';
 import { executeMany } from './many.ts';
-import type { MapResult } from './promise-sink.ts';
-import type {
-  CallOptions,
-  CompareOptions,
-  DeleteOptions,
-  GetOptions,
-  SetOptions,
-  IncrementOptions,
-} from './options.ts';
+import type { CompareOptions, DeleteOptions, GetOptions, SetOptions, IncrementOptions } from './options.ts';
 
 interface Entry {
   readonly operation: Operation;
@@ -143,5 +143,3 @@ function mapped(map: Entry['map'], answer: OpResult, operation: Operation): obje
     throw error;
   }
 }
-
-const asIs = (result: OpResult): OpResult => result;

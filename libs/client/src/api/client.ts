@@ -1,5 +1,14 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import {
+  type Indexes,
+  RangeIndexes,
+  ClusterAdmin,
+  type Cluster,
+  KeyspaceAdmin,
+  type Keyspaces,
+  Replicas,
+} from '@holdfast/control';
+import {
   type Address,
   assert,
   type Clock,
@@ -12,6 +21,23 @@ import {
   pureKernels,
   type Random,
 } from '@holdfast/io';
+import { RangeStatements, type StatementRunner, findOperation } from '@holdfast/query';
+import {
+  type Operation,
+  type OpResult,
+  type OpSink,
+  type CallOptions,
+  type AbortSignalLike,
+  capture,
+  type OperationTrace,
+  type ClusterSight,
+  type Transport,
+  type WatchHandle,
+  type WatchQuery,
+  type WatchSink,
+  asIs,
+  execute,
+} from '@holdfast/transport';
 import {
   CLUSTER_ID_BYTES,
   DEADLINE_MS_DEFAULT,
@@ -20,32 +46,21 @@ import {
   type OperationRecord,
   OpKind,
 } from '@holdfast/wire';
-import { ACCESS, CLUSTER, INDEXES, KEYSPACES, REPLICAS } from '../arguments/admin-signatures.ts';
-import { CLIENT, IN_ORDER, STATEMENTS, SUBMIT } from '../arguments/client-signatures.ts';
-import { badRequest } from '../arguments/rules.ts';
-import { checkCall, checked, checkMethods } from '../arguments/signature.ts';
-import { callerTrace, type Traceparent } from '../caller-trace.ts';
-import { Engine } from '../engine/engine.ts';
-import { HedgedReads } from '../engine/hedged-reads.ts';
-import { SPOKEN_VERSIONS, type VersionRange } from '../link/hello.ts';
-import type { ClientObserver } from '../observer.ts';
-import type { Operation, OpResult, OpSink } from '../operation.ts';
-import type { Indexes } from '../indexes/indexes.ts';
-import { RangeIndexes } from '../indexes/range-indexes.ts';
-import { type Query, queryOver, type QueryOptions } from '../query/query.ts';
-import type { Statement } from '../query/sql-template.ts';
-import { RangeStatements } from '../query/range-statements.ts';
-import type { StatementRunner } from '../query/statement.ts';
-import { capture } from '../arguments/capture.ts';
-import { findOperation } from '../query/statement-record.ts';
-import { NamedWrites } from '../retry/named-writes.ts';
-import type { OperationTrace } from '../trace.ts';
-import type { ClusterSight, Transport } from '../transport.ts';
-import type { WatchHandle, WatchQuery, WatchSink } from '../watch/watch-query.ts';
-import type { AbortSignalLike } from './abort.ts';
+import { ACCESS, CLUSTER, INDEXES, KEYSPACES, REPLICAS } from './arguments/admin-signatures.ts';
+import { CLIENT, IN_ORDER, STATEMENTS, SUBMIT } from './arguments/client-signatures.ts';
+import { badRequest } from './arguments/rules.ts';
+import { checkCall, checked, checkMethods } from './arguments/signature.ts';
+import { callerTrace, type Traceparent } from '../base/caller-trace.ts';
+import { Engine } from '../tcp/engine/engine.ts';
+import { HedgedReads } from '../tcp/engine/hedged-reads.ts';
+import { SPOKEN_VERSIONS, type VersionRange } from '../tcp/link/hello.ts';
+import type { ClientObserver } from '../base/observer.ts';
+import { type Query, queryOver } from './query/query.ts';
+import type { QueryOptions } from './options.ts';
+import type { Statement } from './query/sql-template.ts';
+import { NamedWrites } from '../base/retry/named-writes.ts';
 import { Access } from './access.ts';
 import { Batch } from './batch.ts';
-import { Cluster } from './cluster.ts';
 import { type Codec, json } from './codec.ts';
 import { ContentTypes } from './content-type.ts';
 import { idempotencyKeyBytes } from './idempotency-key.ts';
@@ -53,10 +68,6 @@ import { Interactions, type Transaction } from './interaction.ts';
 import { KeyOrder } from './key-order.ts';
 import { KeyRequests } from './key-requests.ts';
 import { Keyspace } from './keyspace.ts';
-import { Keyspaces } from './keyspaces.ts';
-import type { CallOptions } from './options.ts';
-import { execute } from './promise-sink.ts';
-import { Replicas } from './replicas.ts';
 
 export interface ClientOptions {
   readonly network: Network;
@@ -110,11 +121,11 @@ export interface TransportOptions {
   readonly transport: Transport;
   /** Default: sends queries to the ranges over the transport. */
   readonly statements?: StatementRunner | undefined;
-  /** Default: those that the ranges have, by the same way. */
+  /** Default: changes the indexes of the ranges over the transport. */
   readonly indexes?: Indexes | undefined;
-  /** Default: the records of the cluster, by the same way. */
+  /** Default: changes the records of keyspaces over the transport. */
   readonly keyspaces?: Keyspaces | undefined;
-  /** Default: likewise. */
+  /** Default: changes the record of members over the transport. */
   readonly cluster?: Cluster | undefined;
   /** Default: not supported. */
   readonly access?: Access | undefined;
@@ -125,7 +136,6 @@ export interface TransportOptions {
 }
 
 const AGENT = 'holdfast-client/0.1';
-const asIs = (result: OpResult): OpResult => result;
 
 /**
  * A client of one cluster. Create one per process and share it: it has one connection per node, and batches the
@@ -151,6 +161,8 @@ export class Client {
   readonly cluster: Cluster;
   /** Creates, lists, changes and deletes keyspaces. */
   readonly keyspaces: Keyspaces;
+  /** For restores and the purger, which need connections to the nodes. @internal */
+  readonly keyspaceAdmin: KeyspaceAdmin;
   /** The indexes of keyspaces. */
   readonly indexes: Indexes;
   /** API keys and usage. */
@@ -170,8 +182,9 @@ export class Client {
       this.#transport,
       options.random ?? new Prng(Math.floor(options.clock.wallMs())),
     );
-    const keyspaces = given.keyspaces ?? new Keyspaces(this.#transport);
-    this.cluster = checked(given.cluster ?? new Cluster(this.#transport, this.#clock), CLUSTER);
+    this.keyspaceAdmin = new KeyspaceAdmin(this.#transport);
+    const keyspaces = given.keyspaces ?? this.keyspaceAdmin;
+    this.cluster = checked(given.cluster ?? new ClusterAdmin(this.#transport), CLUSTER);
     this.keyspaces = checked(keyspaces, KEYSPACES);
     this.indexes = checked(given.indexes ?? new RangeIndexes(this.#transport, keyspaces), INDEXES);
     this.access = checked(given.access ?? new Access(undefined), ACCESS);

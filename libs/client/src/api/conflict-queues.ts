@@ -1,5 +1,5 @@
 import type { Cancel, Clock } from '@holdfast/io';
-import { TRANSACTION_TURN_MS_MAX } from '../limits.ts';
+import { TRANSACTION_TURN_MS_MAX } from '../base/limits.ts';
 
 const NOTHING: Cancel = () => undefined;
 

@@ -1,4 +1,24 @@
-import { type Cancel, compareBytes, EMPTY_BYTES, keyText, type Random, type Revision } from '@holdfast/io';
+import {
+  type Cancel,
+  compareBytes,
+  EMPTY_BYTES,
+  keyText,
+  type Random,
+  type Revision,
+  fullJitterMs,
+} from '@holdfast/io';
+import {
+  capture,
+  type Operation,
+  type OpResult,
+  type RequestedCheck,
+  type RequestedStep,
+  type Transport,
+  type Key,
+  keyBytes,
+  type CallOptions,
+  execute,
+} from '@holdfast/transport';
 import {
   Condition,
   Consistency,
@@ -8,21 +28,16 @@ import {
   SEEN_ROWS_MAX,
   SeenRowsBuilder,
 } from '@holdfast/wire';
-import { capture } from '../arguments/capture.ts';
-import { TRANSACTION, TRANSACTION_KEYS } from '../arguments/data-signatures.ts';
-import { badRequest } from '../arguments/rules.ts';
-import { checkMethods } from '../arguments/signature.ts';
-import { SLOW_ANSWER_MS, TRANSACTION_DEADLINES, TRANSACTION_RETRY_MS } from '../limits.ts';
-import type { Operation, OpResult, RequestedCheck, RequestedStep } from '../operation.ts';
-import { fullJitterMs } from '../retry/backoff.ts';
-import type { Transport } from '../transport.ts';
+import { TRANSACTION, TRANSACTION_KEYS } from './arguments/data-signatures.ts';
+import { badRequest } from './arguments/rules.ts';
+import { checkMethods } from './arguments/signature.ts';
+import { SLOW_ANSWER_MS, TRANSACTION_DEADLINES, TRANSACTION_RETRY_MS } from '../base/limits.ts';
 import { ConflictQueues } from './conflict-queues.ts';
 import { intervalOf, isEmptyInterval } from './interval.ts';
-import { type Key, keyBytes } from './key.ts';
 import type { KeyRequests } from './key-requests.ts';
-import type { Keyspace, StoredItem } from './keyspace.ts';
-import type { CallOptions, ScanCallOptions, SetOptions } from './options.ts';
-import { execute } from './promise-sink.ts';
+import type { Keyspace } from './keyspace.ts';
+import type { StoredItem } from './results.ts';
+import type { ScanCallOptions, SetOptions } from './options.ts';
 import { type Row, scanPages } from './scan.ts';
 import { UnreadableValueError } from './unreadable-value.ts';
 

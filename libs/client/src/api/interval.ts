@@ -1,5 +1,5 @@
 import { compareBytes, EMPTY_BYTES, type KeyInterval, prefixEnd } from '@holdfast/io';
-import { type Key, keyBytes } from './key.ts';
+import { type Key, keyBytes } from '@holdfast/transport';
 
 /** Selects the keys that satisfy all bounds that are given. */
 export interface Bounds {

@@ -1,9 +1,8 @@
+import type { Operation, OpResult, OpSink, Ticket, Transport } from '@holdfast/transport';
 import { Consistency, HoldfastError, OpKind } from '@holdfast/wire';
 import { beforeEach, expect, it } from 'vitest';
 import { get, put } from '../../testing/ops.ts';
 import { VirtualClock } from '../../testing/virtual-clock.ts';
-import type { Operation, OpResult, OpSink } from '../operation.ts';
-import type { Ticket, Transport } from '../transport.ts';
 import { KeyOrder } from './key-order.ts';
 
 /** Holds what is submitted until the test ends it. */

@@ -1,7 +1,6 @@
 import { keyText } from '@holdfast/io';
+import type { Operation, OpResult, OpSink, Submitter, Ticket, Transport } from '@holdfast/transport';
 import { Consistency, HoldfastError, isWrite } from '@holdfast/wire';
-import type { Operation, OpResult, OpSink } from '../operation.ts';
-import type { Submitter, Ticket, Transport } from '../transport.ts';
 
 /** The effect of earlier operations on the same key. */
 interface Before {

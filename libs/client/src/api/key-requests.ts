@@ -1,4 +1,5 @@
 import { copyBytes, type Revision, Slab, viewOf } from '@holdfast/io';
+import type { Operation, OpResult, RequestedStep, Transport, WatchQuery } from '@holdfast/transport';
 import {
   Condition,
   Consistency,
@@ -9,12 +10,11 @@ import {
   type ScanRowsReader,
   type StepResult,
 } from '@holdfast/wire';
-import { arrayOf, check, string } from '../arguments/rules.ts';
-import type { Operation, OpResult, RequestedStep } from '../operation.ts';
+import { arrayOf, check, string } from './arguments/rules.ts';
 import { bytes, type Codec, encodeValue } from './codec.ts';
 import type { ContentTypes } from './content-type.ts';
 import { idempotencyKeyBytes } from './idempotency-key.ts';
-import type { ConcurrentValues, Counted, Item, StoredItem, SwapResult, Written } from './keyspace.ts';
+import type { ConcurrentValues, Counted, Item, StoredItem, SwapResult, Written } from './results.ts';
 import type {
   CompareOptions,
   ConsistencyName,
@@ -24,9 +24,7 @@ import type {
   IncrementOptions,
   WriteCallOptions,
 } from './options.ts';
-import type { Transport } from '../transport.ts';
-import type { WatchQuery } from '../watch/watch-query.ts';
-import { type Watch, watchStream, type WatchStreamOptions } from '../watch/watch-stream.ts';
+import { type Watch, watchStream, type WatchStreamOptions } from './watch-stream.ts';
 import type { Row } from './scan.ts';
 import { fillValue, readValue } from './unreadable-value.ts';
 
@@ -247,4 +245,10 @@ export class KeyRequests<T> {
       return isRaw || keysOnly ? row : fillValue(row, codec, keyBytes, rows.value);
     };
   }
+}
+
+/** A `Keyspace`, as the argument of a transaction. */
+export interface KeyspaceHandle<T> {
+  /** @internal */
+  requestsFor(transport: Transport): KeyRequests<T>;
 }

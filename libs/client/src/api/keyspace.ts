@@ -1,19 +1,17 @@
-import { asError, EMPTY_BYTES, type KeyInterval, type Revision } from '@holdfast/io';
+import { asError, EMPTY_BYTES, type KeyInterval } from '@holdfast/io';
+import { type Transport, type Key, keyBytes, execute } from '@holdfast/transport';
 import { type ElementChange, HoldfastError, keyBehind } from '@holdfast/wire';
-import { KEYSPACE } from '../arguments/data-signatures.ts';
-import { badRequest, check, rule } from '../arguments/rules.ts';
-import { checkMethods } from '../arguments/signature.ts';
-import type { Transport } from '../transport.ts';
+import { KEYSPACE } from './arguments/data-signatures.ts';
+import { badRequest, check, rule } from './arguments/rules.ts';
+import { checkMethods } from './arguments/signature.ts';
 import { Atomic } from './atomic.ts';
 import { BatchWriteError } from './batch-error.ts';
 import type { Codec } from './codec.ts';
 import { intervalOf, isEmptyInterval } from './interval.ts';
-import { type Key, keyBytes } from './key.ts';
 import { type KeyRequests, levelOf } from './key-requests.ts';
 import { executeMany } from './many.ts';
 import type {
   CompareOptions,
-  ConsistencyName,
   DeleteOptions,
   DeleteRangeCallOptions,
   GetOptions,
@@ -24,60 +22,9 @@ import type {
   IncrementOptions,
   WriteCallOptions,
 } from './options.ts';
-import { execute } from './promise-sink.ts';
 import { countPages, deletePages, type Scan, scanPages } from './scan.ts';
-import type { Watch } from '../watch/watch-stream.ts';
-
-/** A value and its metadata. */
-export interface StoredItem<T> {
-  readonly value: T;
-  /** Revision of this value: for a `compareAndSet`, or as the lower bound of a later weak read. */
-  readonly revision: Revision;
-  readonly contentType: string;
-  /** Expiry in milliseconds since 1970; absent if there is none. */
-  readonly expiresAtMs?: number;
-}
-
-/** A value and the consistency of the read. */
-export interface Item<T> extends StoredItem<T> {
-  /** The consistency of the response. */
-  readonly servedLevel: ConsistencyName;
-  /** The response is at most this old, in milliseconds; 0 for strong reads. */
-  readonly stalenessMs: number;
-}
-
-/** A write that is durable on a majority. */
-export interface Written {
-  readonly revision: Revision;
-  /** The key had a value before; absent when this was not requested: see {@link SetOptions.returnExisted}. */
-  readonly existed?: boolean;
-  /** This is the stored result of an earlier request with the same idempotency key. */
-  readonly replayed: boolean;
-  /** Where concurrent values are kept: for a write that replaces this one. Absent when the key has other values beside it. */
-  readonly context?: Uint8Array;
-}
-
-/** The values of a key that were written at the same time, as `Keyspace.getConcurrent` returns them. */
-export interface ConcurrentValues<T> {
-  /** From the first written to the last. Empty: the key has none. */
-  readonly values: readonly StoredItem<T>[];
-  /** For the write that replaces all of them. */
-  readonly context: Uint8Array;
-}
-
-/** The result of an increment. */
-export interface Counted {
-  /** The new value. */
-  readonly value: number;
-  readonly revision: Revision;
-  /** This is the stored result of an earlier request with the same idempotency key. */
-  readonly replayed: boolean;
-}
-
-export type SwapResult =
-  | { readonly swapped: true; readonly revision: Revision }
-  /** `revision` is the current one, 0 if the key has no value. */
-  | { readonly swapped: false; readonly revision: Revision };
+import type { Watch } from './watch-stream.ts';
+import type { Item, Written, ConcurrentValues, Counted, SwapResult } from './results.ts';
 
 const NO_OPTIONS = {};
 const pair = rule('a pair [key, value]', (entry) => Array.isArray(entry) && entry.length === 2);

@@ -1,10 +1,7 @@
+import type { Operation, OpResult, OpSink, Transport, AbortSignalLike, MapResult } from '@holdfast/transport';
 import { type HoldfastError, isWrite } from '@holdfast/wire';
-import { MANY_WINDOW_OPS } from '../limits.ts';
-import type { Operation, OpResult, OpSink } from '../operation.ts';
-import type { Transport } from '../transport.ts';
-import type { AbortSignalLike } from './abort.ts';
+import { MANY_WINDOW_OPS } from '../base/limits.ts';
 import { KeyOrder } from './key-order.ts';
-import type { MapResult } from './promise-sink.ts';
 
 /** For each operation, in order: its result or its error. */
 export type ManyResults<T> = readonly (T | HoldfastError)[];

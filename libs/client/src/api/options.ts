@@ -1,20 +1,11 @@
-import type { Ttl } from '../operation.ts';
-import type { AbortSignalLike } from './abort.ts';
+import type { Ttl, AbortSignalLike, CallOptions, Key } from '@holdfast/transport';
 import type { Bounds } from './interval.ts';
-import type { Key } from './key.ts';
 
 /** Level of a leaderless keyspace: how many of its replicas must have the write, or answer the read. */
 type LeaderlessLevel = 'one' | 'quorum' | 'all';
 
 /** Consistency of a read. The response states the level that was achieved. */
 export type ConsistencyName = 'strong' | 'bounded' | 'eventual' | LeaderlessLevel;
-
-export interface CallOptions {
-  /** Longest duration of the call in milliseconds. Default: that of the client, 5 s. */
-  readonly deadlineMs?: number | undefined;
-  /** Cancels the call: `HF_CANCELLED`, with outcome `unknown` for a write that was sent. */
-  readonly signal?: AbortSignalLike | undefined;
-}
 
 export interface ReadOptions extends CallOptions {
   /** Default `strong`: linearizable. In a leaderless keyspace: that of the keyspace. */
@@ -112,4 +103,19 @@ export interface ScanCallOptions extends Bounds, ReadOptions {
   readonly limit?: number | undefined;
   /** Rows per request. Default 1,000. */
   readonly pageSize?: number | undefined;
+}
+
+export interface QueryOptions extends Omit<WriteCallOptions, 'consistency' | 'context'> {
+  /** Default `strong`, which is the only level of an `UPDATE` or `DELETE`. */
+  readonly consistency?: ConsistencyName | undefined;
+  /** With `bounded`: greatest age of the response, in milliseconds. */
+  readonly maxStalenessMs?: number | undefined;
+  /** With a weaker level: the lowest acceptable revision. */
+  readonly minRevision?: number | undefined;
+  /** Read the state at this revision. An `UPDATE` or `DELETE` rejects it. */
+  readonly revision?: number | undefined;
+  /** Rows per request, at most 1,000. */
+  readonly pageSize?: number | undefined;
+  /** Return integers outside of the safe range as `bigint`. Default false: a row with one is an error. */
+  readonly bigint?: boolean | undefined;
 }

@@ -1,8 +1,7 @@
 import { EMPTY_BYTES, revision, utf8 } from '@holdfast/io';
+import type { Operation, OpResult, OpSink, Transport } from '@holdfast/transport';
 import { Consistency, HoldfastError, OpKind, ScanRowsReader } from '@holdfast/wire';
 import { expect, it } from 'vitest';
-import type { Operation, OpResult, OpSink } from '../operation.ts';
-import type { Transport } from '../transport.ts';
 import { RangeDeletionError } from './range-deletion-error.ts';
 import { countPages, deletePages, scanPages } from './scan.ts';
 

@@ -1,4 +1,5 @@
-import { copyBytes, EMPTY_BYTES, type KeyspaceId, type Revision } from '@holdfast/io';
+import { copyBytes, type KeyspaceId, type Revision } from '@holdfast/io';
+import { type Operation, type OpResult, type Transport, asIs, execute } from '@holdfast/transport';
 import {
   COUNT_ROWS_MAX,
   DELETE_RANGE_KEYS_MAX,
@@ -6,12 +7,9 @@ import {
   OpKind,
   type ScanRowsReader,
 } from '@holdfast/wire';
-import { SCAN_PAGE_ROWS } from '../limits.ts';
-import type { Operation, OpResult } from '../operation.ts';
-import type { Transport } from '../transport.ts';
+import { SCAN_PAGE_ROWS } from '../base/limits.ts';
 import { isEmptyInterval } from './interval.ts';
-import type { CallOptions, DeleteRangeCallOptions, ScanCallOptions } from './options.ts';
-import { execute } from './promise-sink.ts';
+import type { DeleteRangeCallOptions, ScanCallOptions } from './options.ts';
 import { RangeDeletionError } from './range-deletion-error.ts';
 import { RowIterator, type RowSource } from './row-iterator.ts';
 
@@ -68,8 +66,6 @@ class PagedScan<T> extends RowIterator<Row<T>> {
     this.pages = pages;
   }
 }
-
-const asIs = (result: OpResult): OpResult => result;
 
 /**
  * The rows of a scan over all ranges. The next page is requested while the rows of the current one are read, so that a
@@ -232,24 +228,6 @@ export async function countPages(
     revision ??= snapshotOf(page, snapshot);
     ({ keyspaceId } = page);
     from = page.resumeKey === undefined ? undefined : copyBytes(page.resumeKey);
-  }
-  return count;
-}
-
-/** Closes a keyspace range by range, and removes its keys unless `keysMax` is 0. Returns the number of removed keys. */
-export async function dropPages(
-  transport: Transport,
-  keyspace: KeyspaceId,
-  keysMax: number,
-  { signal, deadlineMs }: CallOptions,
-): Promise<number> {
-  let count = 0;
-  let from: Uint8Array | undefined = EMPTY_BYTES;
-  while (from !== undefined) {
-    const drop = { kind: OpKind.dropKeyspace, keyspace, key: from, limit: keysMax, deadlineMs };
-    const step: OpResult = await execute(transport, drop, asIs, signal);
-    count += step.count;
-    from = step.resumeKey === undefined ? undefined : copyBytes(step.resumeKey);
   }
   return count;
 }

@@ -2,7 +2,7 @@
 import { env } from 'node:process';
 import { DEADLINE_MS_DEFAULT } from '@holdfast/wire';
 import { type Codec, json } from '../api/codec.ts';
-import { checkCall, checkMethods } from '../arguments/signature.ts';
+import { checkCall, checkMethods } from '../api/arguments/signature.ts';
 import { targetOfEnvironment } from './environment.ts';
 import { CONNECT_SYNC, SYNC_CLIENT } from './platform-signatures.ts';
 import { SyncKeyspace } from './sync/sync-keyspace.ts';

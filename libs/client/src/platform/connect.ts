@@ -1,33 +1,25 @@
 import { env } from 'node:process';
 import { DEADLINE_MS_DEFAULT } from '@holdfast/wire';
 import { Access } from '../api/access.ts';
-import { Client, type ClientOptions } from '../api/client.ts';
+import { Client } from '../api/client.ts';
 import { parseGateways, parseTarget } from '../api/target.ts';
-import { badRequest } from '../arguments/rules.ts';
-import { checkCall } from '../arguments/signature.ts';
-import { AdminRoutes } from '../rest/admin-routes.ts';
-import { GatewayList } from '../rest/gateway-list.ts';
-import { RestCluster } from '../rest/rest-cluster.ts';
-import { RestIndexes } from '../rest/rest-indexes.ts';
-import { RestKeyspaces } from '../rest/rest-keyspaces.ts';
-import { RestStatements } from '../rest/rest-statements.ts';
-import { RestTransport } from '../rest/rest-transport.ts';
-import { NamedWrites } from '../retry/named-writes.ts';
+import { badRequest } from '../api/arguments/rules.ts';
+import { checkCall } from '../api/arguments/signature.ts';
+import { AdminRoutes } from '../http/admin-routes.ts';
+import { GatewayList } from '../http/gateway-list.ts';
+import { RestCluster } from '../http/rest-cluster.ts';
+import { RestIndexes } from '../http/rest-indexes.ts';
+import { RestKeyspaces } from '../http/rest-keyspaces.ts';
+import { RestStatements } from '../http/rest-statements.ts';
+import { RestTransport } from '../http/rest-transport.ts';
+import { NamedWrites } from '../base/retry/named-writes.ts';
 import { targetOfEnvironment } from './environment.ts';
 import { NodeHttpExchange } from './node-http-exchange.ts';
 import { CONNECT } from './platform-signatures.ts';
 import { type Platform, realPlatform, type TlsIdentity } from './platform.ts';
+import type { ConnectOptions } from './connect-options.ts';
 
-export type { TlsIdentity };
-
-/** Like {@link ClientOptions}, without the parts that the platform provides. The target has priority over `seeds`. */
-export interface ConnectOptions extends Partial<Omit<ClientOptions, 'seeds'>> {
-  /**
-   * Certificate, key and authority for nodes with TLS, in PEM. The certificates of the nodes must name their hosts or
-   * addresses. Only for `holdfast://`: over HTTPS, the authorities of Node.js apply.
-   */
-  readonly tls?: TlsIdentity | undefined;
-}
+export type { ConnectOptions, TlsIdentity };
 
 /**
  * Connects a client: over TCP directly to the nodes, or over HTTP to a gateway.
@@ -106,8 +98,8 @@ function overGateways(
     transport: new NamedWrites(rest, random),
     statements: new RestStatements(rest, random),
     indexes: new RestIndexes(routes),
-    keyspaces: new RestKeyspaces(rest, routes),
-    cluster: new RestCluster(rest, routes),
+    keyspaces: new RestKeyspaces(routes),
+    cluster: new RestCluster(clock, routes),
     access: new Access(routes),
     clock,
     random,

@@ -1,6 +1,6 @@
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import { type Clock, concatBytes } from '@holdfast/io';
-import type { HttpHead } from '../rest/http-exchange.ts';
+import type { HttpHead } from '../http/http-exchange.ts';
 
 /** Longest wait for a connection to a gateway, in milliseconds. */
 const CONNECT_MS_MAX = 1000;

@@ -1,5 +1,5 @@
 import type { ClientRequest, IncomingMessage } from 'node:http';
-import type { HttpFailure, HttpStream, HttpStreamReader } from '../rest/http-exchange.ts';
+import type { HttpFailure, HttpStream, HttpStreamReader } from '../http/http-exchange.ts';
 import { type Connecting, headOf, readBody } from './http-parts.ts';
 
 /** A request whose response is read while it arrives. */

@@ -10,7 +10,7 @@ import type {
   HttpRequest,
   HttpStream,
   HttpStreamReader,
-} from '../rest/http-exchange.ts';
+} from '../http/http-exchange.ts';
 import { NodeHttpExchange } from './node-http-exchange.ts';
 
 const GET: HttpRequest = { method: 'GET', target: '/a/..%2F?b', headers: { 'x-a': '1' }, body: undefined };

@@ -15,8 +15,8 @@ import type {
   HttpSending,
   HttpStream,
   HttpStreamReader,
-} from '../rest/http-exchange.ts';
-import type { Traceparent } from '../caller-trace.ts';
+} from '../http/http-exchange.ts';
+import type { Traceparent } from '../base/caller-trace.ts';
 import { type Connecting, connecting, headOf, readBody } from './http-parts.ts';
 import { NodeHttpStream } from './http-stream.ts';
 

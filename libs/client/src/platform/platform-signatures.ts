@@ -11,7 +11,7 @@ import {
   SCAN,
   SET,
   value,
-} from '../arguments/common-rules.ts';
+} from '../api/arguments/common-rules.ts';
 import {
   boolean,
   callable,
@@ -23,11 +23,9 @@ import {
   rule,
   string,
   unicode,
-} from '../arguments/rules.ts';
-import { type Signatures, throws } from '../arguments/signature.ts';
-import type { SyncClient } from './connect-sync.ts';
-import type { ConnectOptions } from './connect.ts';
-import type { SyncKeyspace } from './sync/sync-keyspace.ts';
+} from '../api/arguments/rules.ts';
+import { throws } from '../api/arguments/signature.ts';
+import type { ConnectOptions } from './connect-options.ts';
 import type { SyncConnectOptions } from './sync/sync-protocol.ts';
 
 const CONNECTION: Fields<SyncConnectOptions> = {
@@ -61,13 +59,13 @@ export const CONNECT = throws({
 
 export const CONNECT_SYNC = throws({ target: optional(string), options: options(CONNECTION) });
 
-export const SYNC_CLIENT: Signatures<Omit<SyncClient, 'close'>> = {
+export const SYNC_CLIENT = {
   keyspace: throws({ name: unicode, codec: optional(codec) }),
 };
 
 const scan = throws({ options: options({ deadlineMs, ...SCAN }) });
 
-export const SYNC_KEYSPACE: Signatures<SyncKeyspace<unknown>> = {
+export const SYNC_KEYSPACE = {
   with: throws({ codec }),
   get: throws({ key, options: options({ deadlineMs, ...GET }) }),
   set: throws({ key, value, options: options({ deadlineMs, ...SET }) }),

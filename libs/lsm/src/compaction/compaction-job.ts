@@ -9,7 +9,6 @@ import { RunCursor } from '../table/run-cursor.ts';
 import type { TableMeta } from '../table/table-info.ts';
 import type { RangeTombstone } from '../version/range-tombstones.ts';
 import type { Canary } from '../tree/options.ts';
-import type { FlushJob } from './flush-job.ts';
 import { LocalRateLimit, pacer, type RateLimit } from './rate-limit.ts';
 import { VersionFilter } from './version-filter.ts';
 import { writeRun } from './write-run.ts';
@@ -219,4 +218,28 @@ function isBehind(
 export function intervalsOf(tables: readonly { readonly meta: TableMeta }[]): readonly TableBounds[] {
   const intervals = tables.map(({ meta: { smallestKey, largestKey } }) => ({ smallestKey, largestKey }));
   return intervals.sort((a, b) => compareBytes(a.smallestKey, b.smallestKey));
+}
+
+/** A full memtable to write as tables of level 0. */
+export interface FlushJob {
+  readonly directory: string;
+  /** The memtable's records, which do not change until the job ends. Another thread may read them. */
+  readonly records: Uint8Array<SharedArrayBuffer>;
+  /** Number of records to write. */
+  readonly count: number;
+  /** The addresses of the records in `records`, in key order, in parts. Can be iterated once. */
+  readonly order: Iterable<Uint32Array>;
+  readonly horizon: number;
+  readonly rangeTombstones: readonly RangeTombstone[];
+  readonly blockBytes: number;
+  readonly restartInterval: number;
+  readonly bloomBitsPerKey: number;
+  readonly compression: Compression;
+  /** The job may use the file numbers `numberFirst .. numberFirst + numberCount - 1`. */
+  readonly numberFirst: number;
+  readonly numberCount: number;
+  /** The binding of the file with number n is `bindingBase + n`. */
+  readonly bindingBase: number;
+  /** Limit of bytes written per second, for merges beside this job; 0: none. A flush itself never waits. */
+  readonly bytesPerSecond: number;
 }

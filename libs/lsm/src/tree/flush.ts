@@ -1,6 +1,5 @@
 import type { Disk, Kernels } from '@holdfast/io';
-import type { Compactor } from '../compaction/compaction-job.ts';
-import type { FlushJob } from '../compaction/flush-job.ts';
+import type { Compactor, FlushJob } from '../compaction/compaction-job.ts';
 import { VersionFilter } from '../compaction/version-filter.ts';
 import { writeRun } from '../compaction/write-run.ts';
 import { CompactionAbortedError } from '../errors.ts';

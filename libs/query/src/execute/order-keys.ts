@@ -3,7 +3,7 @@ import { compareBytes, concatBytes, equalBytes, prefixEnd, pureKernels } from '@
 import type { Compiler, Order } from '../evaluate/compiler.ts';
 import type { RowView } from '../evaluate/row-view.ts';
 import type { OrderItem } from '../language/ast.ts';
-import type { IndexPath, KeyPath } from '../plan/access-path.ts';
+import type { IndexPath, KeyPath } from '../plan/path-types.ts';
 import { CostError } from '../value/cost-error.ts';
 
 /** Rows are ordered by this many bytes of their values. An order key travels in cursors and requests, so it needs a limit. */

@@ -5,14 +5,8 @@ import { Compiler, type Evaluate, type Test, type Write } from '../evaluate/comp
 import { RawFilter } from '../evaluate/raw-filter.ts';
 import { FieldList, RowView } from '../evaluate/row-view.ts';
 import type { Expression, SelectItem } from '../language/ast.ts';
-import {
-  type AccessPath,
-  chooseAccess,
-  keyAccess,
-  nameOfAccess,
-  type Surroundings,
-  type Wanted,
-} from '../plan/access-path.ts';
+import { chooseAccess, keyAccess, nameOfAccess } from '../plan/access-path.ts';
+import type { AccessPath, Surroundings, Wanted } from '../plan/path-types.ts';
 import { fieldsUsed, type GroupsPlan, type RowsPlan, type SelectPlan } from '../plan/select-plan.ts';
 import { PAGE_ROWS_MAX } from '../plan/single-paths.ts';
 import { CostError } from '../value/cost-error.ts';

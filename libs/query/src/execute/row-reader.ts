@@ -3,7 +3,8 @@ import { EntryMaker, EntryValue, formatPath, OrderedReader } from '@holdfast/ind
 import type { Test } from '../evaluate/compiler.ts';
 import type { RawFilter } from '../evaluate/raw-filter.ts';
 import type { FieldList, Row, RowView } from '../evaluate/row-view.ts';
-import { type AccessPath, type IndexPath, INTERSECTION_KEYS_MAX, type KeyPath } from '../plan/access-path.ts';
+import { INTERSECTION_KEYS_MAX } from '../plan/access-path.ts';
+import type { AccessPath, IndexPath, KeyPath } from '../plan/path-types.ts';
 import { SORTED_ENTRIES_MAX } from '../plan/single-paths.ts';
 import { entryOf } from './order-keys.ts';
 import type { Source } from './source.ts';

@@ -1,7 +1,7 @@
 import { formatPath } from '@holdfast/index';
 import type { OrderItem } from '../language/ast.ts';
 import { formatExpression } from '../language/format-expression.ts';
-import type { AccessPath } from './access-path.ts';
+import type { AccessPath } from './path-types.ts';
 import type { SelectPlan } from './select-plan.ts';
 
 /** A step of a plan and the steps that provide its input. */

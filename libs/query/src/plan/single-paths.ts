@@ -12,7 +12,7 @@ import {
   VALUE_SPACE,
 } from '@holdfast/index';
 import type { OrderItem } from '../language/ast.ts';
-import type { IndexPath, KeyPath, ReadOrder, Surroundings, UsableIndex, Wanted } from './access-path.ts';
+import type { IndexPath, KeyPath, ReadOrder, Surroundings, UsableIndex, Wanted } from './path-types.ts';
 import { type Constraints, inKeys, isEmpty } from './constraints.ts';
 import { estimateKeys, type KeyStatistics } from './statistics.ts';
 

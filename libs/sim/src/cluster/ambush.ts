@@ -1,7 +1,8 @@
 import type { RangeId } from '@holdfast/io';
 import type { Ready } from '@holdfast/raft';
 import { Phase } from '../world/scheduler.ts';
-import type { Server, StoreCluster } from './store-cluster.ts';
+import type { StoreCluster } from './store-cluster.ts';
+import type { Server } from './server.ts';
 
 /** Selects a step of a node, before the node performs it. */
 export type Moment = (server: Server, range: RangeId, ready: Ready) => boolean;

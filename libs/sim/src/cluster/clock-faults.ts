@@ -1,7 +1,8 @@
 import { type Random, randomInteger, randomPick } from '@holdfast/io';
 import type { Fault } from '../faults/nemesis.ts';
 import { Phase } from '../world/scheduler.ts';
-import type { Server, StoreCluster } from './store-cluster.ts';
+import type { StoreCluster } from './store-cluster.ts';
+import type { Server } from './server.ts';
 
 const HOUR_MS = 3_600_000;
 

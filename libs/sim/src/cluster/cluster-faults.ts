@@ -1,5 +1,4 @@
-import { type Random, randomChance, randomInteger, randomPick } from '@holdfast/io';
-import { rangeId } from '@holdfast/io';
+import { type Random, randomChance, randomInteger, randomPick, rangeId } from '@holdfast/io';
 import type { Fault } from '../faults/nemesis.ts';
 import type { Death } from '../world/machine.ts';
 import type { Link } from '../world/network-link.ts';
@@ -7,7 +6,8 @@ import { Phase } from '../world/scheduler.ts';
 import { type DiskFaults, noDiskFaults } from '../world/disk-options.ts';
 import { clockFaults } from './clock-faults.ts';
 import type { TableDamage } from './disk-damage.ts';
-import { type Server, type StoreCluster, zoneOf } from './store-cluster.ts';
+import { type StoreCluster, zoneOf } from './store-cluster.ts';
+import type { Server } from './server.ts';
 
 /** All faults for a cluster of real nodes. */
 export function clusterFaults(cluster: StoreCluster): readonly Fault[] {

@@ -1,9 +1,11 @@
+import type { Membership } from '@holdfast/catalog';
 import { type NodeId, type Random, randomInteger, randomPick } from '@holdfast/io';
 import type { Coverage } from '../checkers/violation.ts';
 import { SECTOR_BYTES } from '../world/disk-inode.ts';
 import { HARD_STATE_DIRECTORY, LOG_DIRECTORY, TREE_DIRECTORY } from './directories.ts';
 import { rotHardState } from './hard-state-rot.ts';
-import type { Server, StoreCluster } from './store-cluster.ts';
+import type { Server } from './server.ts';
+import type { Scheduler } from '../world/scheduler.ts';
 
 /** Smaller logs are not damaged. */
 const ROT_BYTES_MIN = 2_000;
@@ -15,10 +17,10 @@ export type TableDamage = 'bit flip' | 'lost write' | 'misdirected write';
 
 /** Damages the disks of a cluster at rest, as far as the other nodes can replace their content. */
 export class DiskDamage {
-  readonly #cluster: StoreCluster;
+  readonly #cluster: DamagedCluster;
   readonly #coverage: Coverage;
 
-  constructor(cluster: StoreCluster, coverage: Coverage) {
+  constructor(cluster: DamagedCluster, coverage: Coverage) {
     this.#cluster = cluster;
     this.#coverage = coverage;
   }
@@ -121,4 +123,18 @@ export class DiskDamage {
     }
     return membership.nodes.flatMap(({ id, state }) => (state === 'voter' ? [id] : []));
   }
+}
+
+/** The part of a cluster that decides which disks may be damaged. */
+export interface DamagedCluster {
+  readonly membership: Membership | undefined;
+  readonly scheduler: Scheduler;
+  /** All machines of nodes, including added and removed ones. */
+  readonly servers: readonly Server[];
+  /**
+   * Turns the power off and replaces the disk by an empty one. After a restart the other nodes must reject the node.
+   */
+  wipe(server: Server): void;
+  readonly founders: number;
+  isFounder(id: NodeId): boolean;
 }

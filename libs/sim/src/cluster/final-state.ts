@@ -7,7 +7,8 @@ import type { Machine } from '../world/machine.ts';
 import type { Scheduler } from '../world/scheduler.ts';
 import { digestOf, type NodeDigest } from './replica-digests.ts';
 import { SCRATCH_DIRECTORY, TREE_DIRECTORY } from './directories.ts';
-import type { Server, StoreCluster } from './store-cluster.ts';
+import type { StoreCluster } from './store-cluster.ts';
+import type { Server } from './server.ts';
 
 /** Longest time until idle replicas have the same index. */
 const CONVERGE_MS = 10_000;

@@ -6,7 +6,8 @@ import { CalmCluster } from '../../testing/calm-cluster.ts';
 import type { Coverage } from '../checkers/violation.ts';
 import { checkFinalState } from './final-state.ts';
 import { SCRATCH_DIRECTORY, TREE_DIRECTORY } from './directories.ts';
-import type { Server, StoreCluster } from './store-cluster.ts';
+import type { StoreCluster } from './store-cluster.ts';
+import type { Server } from './server.ts';
 
 const VALUE = 'v'.repeat(500);
 

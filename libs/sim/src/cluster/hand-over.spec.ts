@@ -5,7 +5,7 @@ import { encodeHello } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
 import { clientHello, RawClient } from '../../testing/raw-client.ts';
-import type { Server } from './store-cluster.ts';
+import type { Server } from './server.ts';
 
 type Replica = NonNullable<ReturnType<Node['ranges']['get']>>;
 

@@ -1,4 +1,5 @@
-import { Client, KeyspacePurger, PURGE_LOOK_MS } from '@holdfast/client';
+import { Client } from '@holdfast/client';
+import { KeyspacePurger, PURGE_LOOK_MS } from '@holdfast/control';
 import { Prng, randomPick } from '@holdfast/io';
 import { describe, expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
@@ -15,7 +16,7 @@ class World extends CalmCluster {
     const { clock } = environment;
     const purger = (purged: string[]): KeyspacePurger =>
       new KeyspacePurger({
-        keyspaces: client.keyspaces,
+        keyspaces: client.keyspaceAdmin,
         clock,
         random: new Prng(index + 1),
         purged: (name) => purged.push(name),

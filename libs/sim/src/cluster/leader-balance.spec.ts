@@ -1,7 +1,7 @@
 import { rangeId } from '@holdfast/io';
 import { expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
-import type { Server } from './store-cluster.ts';
+import type { Server } from './server.ts';
 
 /** One key in each of the four ranges of the default keyspace. */
 const KEYS = ['ant', 'fox', 'owl', 'yak'];

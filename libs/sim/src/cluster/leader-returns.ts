@@ -4,7 +4,8 @@ import { type Coverage, Violation } from '../checkers/violation.ts';
 import { settled } from './final-state.ts';
 import { canSpareNode, disconnect, isolate } from './isolation.ts';
 import { RANGE_PREFIXES } from './range-prefixes.ts';
-import type { Server, StoreCluster } from './store-cluster.ts';
+import type { StoreCluster } from './store-cluster.ts';
+import type { Server } from './server.ts';
 
 /** Together more than most runs keep in a log, so the absent node needs a snapshot. */
 const KEYS = 40;

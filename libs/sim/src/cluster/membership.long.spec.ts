@@ -2,7 +2,7 @@ import type { Client } from '@holdfast/client';
 import { rangeId } from '@holdfast/io';
 import { describe, expect, it } from 'vitest';
 import { LoadedCluster } from '../../testing/loaded-cluster.ts';
-import type { Server } from './store-cluster.ts';
+import type { Server } from './server.ts';
 
 const PATIENCE_MS = 60_000;
 const META = 1;

@@ -5,7 +5,8 @@ import type { Fault } from '../faults/nemesis.ts';
 import { noDiskFaults } from '../world/disk-options.ts';
 import { Ambush, type Moment } from './ambush.ts';
 import { disconnect, isolate } from './isolation.ts';
-import type { Server, StoreCluster } from './store-cluster.ts';
+import type { StoreCluster } from './store-cluster.ts';
+import type { Server } from './server.ts';
 
 /** Each is chosen five times as often as a usual fault, because many wait in vain. */
 const WEIGHT = 5;

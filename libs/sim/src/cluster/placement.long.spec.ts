@@ -2,7 +2,7 @@ import { rangeId } from '@holdfast/io';
 import { describe, expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
 import { LoadedCluster } from '../../testing/loaded-cluster.ts';
-import type { Server } from './store-cluster.ts';
+import type { Server } from './server.ts';
 
 const DATA_RANGES = [2, 3, 4, 5, 6];
 

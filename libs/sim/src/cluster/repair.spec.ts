@@ -2,7 +2,7 @@ import { Prng } from '@holdfast/io';
 import { describe, expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
 import { checkFinalState } from './final-state.ts';
-import type { Server } from './store-cluster.ts';
+import type { Server } from './server.ts';
 
 const KEYS = 60;
 /** The range of the keys. */

@@ -166,14 +166,14 @@ describe('overwriting a keyspace', () => {
         defer: (task) => clock.defer(task),
         schedule: (ms, task) => clock.schedule(ms, () => (isStalled ? undefined : task())),
       };
-      const publish = client.keyspaces.publish.bind(client.keyspaces);
-      client.keyspaces.publish = async (...given) => {
+      const publish = client.keyspaceAdmin.publish.bind(client.keyspaceAdmin);
+      client.keyspaceAdmin.publish = async (...given) => {
         isStalled = true;
-        await world.client.keyspaces.abortStalledRestores();
+        await world.client.keyspaceAdmin.abortStalledRestores();
         await world.sleep(100_000);
         const write = () => world.client.keyspace('users').set('late', { mail: 'late@x' });
         await expect(write()).rejects.toMatchObject({ code: 'HF_CONFLICT' });
-        await world.client.keyspaces.abortStalledRestores();
+        await world.client.keyspaceAdmin.abortStalledRestores();
         await world.client.keyspaces.purge(given[0].name);
         await write();
         isStalled = false;
@@ -195,9 +195,9 @@ describe('overwriting a keyspace', () => {
       await createBackup(world.backups);
       await client.keyspace('docs').set('k', 'later');
       const dying = world.connect(2);
-      const staged = await dying.keyspaces.stage('staged', {}, 'restore');
+      const staged = await dying.keyspaceAdmin.stage('staged', {}, 'restore');
       await dying.keyspace('staged').set('k', 'saved');
-      const publishing = dying.keyspaces.publish(
+      const publishing = dying.keyspaceAdmin.publish(
         staged,
         'docs',
         (await client.keyspaces.describe('docs'))?.id,
@@ -237,12 +237,12 @@ it('restores a key whose replicas have merged more concurrent values than a clie
 it('a write fence stays through splits and merges until its owner is deleted, and cannot be set again', async () => {
   const world = new World();
   await world.run(async () => {
-    const { keyspaces, cluster } = world.client;
+    const { keyspaceAdmin: keyspaces, cluster } = world.client;
     const staged = await keyspaces.stage('staged', {}, 'restore');
     const outdated = world.connect(2);
     await outdated.keyspace('default').get('a');
     await cluster.split('default', 'u');
-    await outdated.keyspaces.fence(staged, 1);
+    await outdated.keyspaceAdmin.fence(staged, 1);
     const write = (key: string): Promise<string> =>
       world.client
         .keyspace('default')
@@ -255,7 +255,7 @@ it('a write fence stays through splits and merges until its owner is deleted, an
     await world.sleep(100_000);
     expect(await writeAll()).toEqual(new Set(['HF_CONFLICT']));
     await keyspaces.delete('staged');
-    await outdated.keyspaces.fences.change('fence', 1, staged.id, {});
+    await outdated.keyspaceAdmin.fences.change('fence', 1, staged.id, {});
     expect(await writeAll()).toEqual(new Set(['accepted']));
   });
 });

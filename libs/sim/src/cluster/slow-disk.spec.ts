@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
 import { KEEP_ALL } from '../runs/mask.ts';
 import { RegisterWorkload } from '../workloads/register-workload.ts';
-import type { Server } from './store-cluster.ts';
+import type { Server } from './server.ts';
 
 it('large values are written in time when all disks are equally slow', async () => {
   const world = new CalmCluster().start();

@@ -33,8 +33,9 @@ import type { LatencyModel } from '../world/network-link.ts';
 import { Phase, type Scheduler } from '../world/scheduler.ts';
 import { neededEntryIn } from './dropped-segment.ts';
 import { DATA_DIRECTORY, LOG_DIRECTORY } from './directories.ts';
-import { DiskDamage, RECORD_DURABLE_MS } from './disk-damage.ts';
+import { DiskDamage, RECORD_DURABLE_MS, type DamagedCluster } from './disk-damage.ts';
 import { SimNetwork } from '../world/sim-network.ts';
+import type { Server } from './server.ts';
 
 export const CLUSTER_ID = '5eed5eed5eed5eed5eed5eed5eed5eed';
 /** The path of a segment in use. */
@@ -65,40 +66,13 @@ export interface StoreClusterOptions {
   readonly loadOf?: (server: Server) => MachineLoad;
 }
 
-/** A machine for a node. */
-export interface Server {
-  readonly id: NodeId;
-  readonly machine: Machine;
-  readonly address: Address;
-  /** The running node; undefined while it starts or is down. */
-  node: Node | undefined;
-  /** False while a fault or the test keeps it down. */
-  wanted: boolean;
-  /** Number of injected disk faults that may have affected this process. */
-  diskFaults: number;
-  /** Its log was damaged on disk: it may refuse to start, and then stays down. */
-  rotten: boolean;
-  /** One bit of its hard state was flipped since its last start. It must start normally. */
-  rottenHardState: boolean;
-  /** Tables that were damaged on disk. Another replica repairs them. */
-  readonly rottenTables: Set<string>;
-  /** It found damage or was removed from the cluster, and stays down for the rest of the run. */
-  out: boolean;
-  /** It waits to be added to the cluster instead of founding it. */
-  readonly joins: boolean;
-  /** Its disk was replaced by an empty one: the others must reject it. */
-  wiped: boolean;
-  /** Since when its tree has the disk ids of other nodes, in milliseconds. */
-  readonly knownDisks: Map<NodeId, number>;
-}
-
 /** Every third node is in the same zone. */
 export function zoneOf(id: NodeId): string {
   return `zone ${id % 3}`;
 }
 
 /** Real nodes on simulated machines, checked by the invariants. */
-export class StoreCluster {
+export class StoreCluster implements DamagedCluster {
   readonly scheduler: Scheduler;
   readonly network: SimNetwork;
   readonly #servers: Server[];
@@ -135,7 +109,6 @@ export class StoreCluster {
     this.#servers = this.#members.map((member) => this.#server(member, false));
   }
 
-  /** All machines of nodes, including added and removed ones. */
   get servers(): readonly Server[] {
     return this.#servers;
   }
@@ -175,9 +148,6 @@ export class StoreCluster {
     return server;
   }
 
-  /**
-   * Turns the power off and replaces the disk by an empty one. After a restart the other nodes must reject the node.
-   */
   wipe(server: Server): void {
     this.kill(server, 'power');
     server.machine.replaceDisk();

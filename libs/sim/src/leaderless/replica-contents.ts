@@ -1,5 +1,5 @@
 import type { KeyspaceId } from '@holdfast/io';
-import type { Server } from '../cluster/store-cluster.ts';
+import type { Server } from '../cluster/server.ts';
 
 export interface ReplicaVersion {
   readonly key: string;

@@ -11,7 +11,8 @@ import {
 } from '@holdfast/io';
 import { TREE_PREFIX_BYTES } from '@holdfast/store';
 import { Ambush } from '../cluster/ambush.ts';
-import type { Server, StoreCluster } from '../cluster/store-cluster.ts';
+import type { StoreCluster } from '../cluster/store-cluster.ts';
+import type { Server } from '../cluster/server.ts';
 import type { Fault } from '../faults/nemesis.ts';
 
 /**

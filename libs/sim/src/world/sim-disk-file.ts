@@ -1,20 +1,25 @@
-import { DiskError, type DiskFile, randomInteger } from '@holdfast/io';
+import { DiskError, type DiskFile, randomInteger, type Random } from '@holdfast/io';
 import { type Inode, SECTOR_BYTES } from './disk-inode.ts';
-import { operationOf, PowerLoss } from './disk-options.ts';
-import type { SimDisk } from './sim-disk.ts';
+import {
+  operationOf,
+  PowerLoss,
+  type DiskFaultName,
+  type DiskFaults,
+  type DiskOperation,
+} from './disk-options.ts';
 
 /** Fills a mapping after its file was closed, so that late reads are noticed. */
 const POISON = 0xdb;
 
-/** A file of a {@link SimDisk}. Stays usable after its name was removed, as in POSIX. */
+/** A file of a simulated disk. Stays usable after its name was removed, as in POSIX. */
 export class SimDiskFile implements DiskFile {
   readonly path: string;
-  readonly #disk: SimDisk;
+  readonly #disk: FileHost;
   readonly #inode: Inode;
   #closed = false;
   #mapping: Uint8Array | undefined;
 
-  constructor(disk: SimDisk, path: string, inode: Inode) {
+  constructor(disk: FileHost, path: string, inode: Inode) {
     this.#disk = disk;
     this.path = path;
     this.#inode = inode;
@@ -171,4 +176,34 @@ export class SimDiskFile implements DiskFile {
   #refuse(operation: string): Promise<never> {
     return Promise.reject(new DiskError('ECLOSED', operation, this.path));
   }
+}
+
+/** What a file needs from its disk. */
+export interface FileHost {
+  readonly faults: DiskFaults;
+  readonly freeBytes: number;
+  readonly crashed: boolean;
+  /**
+   * Performs an operation now or after its delay. For {@link SimDiskFile}. `begin` always runs at once; `lands` means
+   * that `effect` may happen even if the process ends first.
+   */
+  run<T>(
+    operation: DiskOperation,
+    effect: () => T,
+    lands?: 'lands' | (() => void),
+    begin?: () => void,
+  ): Promise<T>;
+  /** {@link run} for a synchronous operation. @throws PowerLoss instead of never completing. */
+  runNow(operation: DiskOperation, effect: () => void, land: () => void): void;
+  /** The random stream of this disk. For {@link SimDiskFile}. */
+  readonly random: Random;
+  readonly mapMode: 'copy' | 'none';
+  /** Decides whether a fault happens, and reports it. Uses no random number at rate 0. For {@link SimDiskFile}. */
+  fires(fault: DiskFaultName, rate: number, path: string): boolean;
+  /** @throws DiskError always: the disk is full. */
+  noSpace(operation: string, path: string): never;
+  /** Allocates `bytesMore` for a file, or fails. For {@link SimDiskFile}. */
+  reserve(bytesMore: number, operation: string, path: string): void;
+  resized(inode: Inode, sizeBefore: number): void;
+  fileClosed(): void;
 }

@@ -22,7 +22,7 @@ import {
   type SimDiskOptions,
 } from './disk-options.ts';
 import type { Inode } from './disk-inode.ts';
-import { SimDiskFile } from './sim-disk-file.ts';
+import { SimDiskFile, type FileHost } from './sim-disk-file.ts';
 
 /** An operation that has not completed yet. */
 interface InFlight {
@@ -41,7 +41,7 @@ interface InFlight {
  * Without a timer every operation takes effect during the call. With a timer, effects and completions are delayed, and
  * concurrent operations can complete in any order, as in a thread pool.
  */
-export class SimDisk implements Disk {
+export class SimDisk implements FileHost, Disk {
   readonly #image: DiskImage;
   readonly #options: SimDiskOptions;
   readonly #random: Prng;
@@ -224,10 +224,6 @@ export class SimDisk implements Disk {
     return Promise.resolve();
   }
 
-  /**
-   * Performs an operation now or after its delay. For {@link SimDiskFile}. `begin` always runs at once; `lands` means
-   * that `effect` may happen even if the process ends first.
-   */
   run<T>(
     operation: DiskOperation,
     effect: () => T,
@@ -272,7 +268,6 @@ export class SimDisk implements Disk {
     });
   }
 
-  /** {@link run} for a synchronous operation. @throws PowerLoss instead of never completing. */
   runNow(operation: DiskOperation, effect: () => void, land: () => void): void {
     this.#options.onOperation?.(operation);
     if (!this.#crashed && isMutation(operation) && this.#mutations++ === this.#options.crashAfter) {
@@ -288,7 +283,6 @@ export class SimDisk implements Disk {
     return hang ? new Promise<T>(() => undefined) : Promise.reject(new PowerLoss(operation));
   }
 
-  /** The random stream of this disk. For {@link SimDiskFile}. */
   get random(): Random {
     return this.#random;
   }
@@ -297,20 +291,17 @@ export class SimDisk implements Disk {
     return this.#options.map ?? 'copy';
   }
 
-  /** Decides whether a fault happens, and reports it. Uses no random number at rate 0. For {@link SimDiskFile}. */
   fires(fault: DiskFaultName, rate: number, path: string): boolean {
     if (rate === 0 || !randomChance(this.#random, rate)) return false;
     this.#options.onFault?.(fault, path);
     return true;
   }
 
-  /** @throws DiskError always: the disk is full. */
   noSpace(operation: string, path: string): never {
     this.#options.onFault?.('no-space', path);
     throw new DiskError('ENOSPC', operation, path);
   }
 
-  /** Allocates `bytesMore` for a file, or fails. For {@link SimDiskFile}. */
   reserve(bytesMore: number, operation: string, path: string): void {
     if (bytesMore > 0 && bytesMore > this.freeBytes) this.noSpace(operation, path);
   }

@@ -1,7 +1,7 @@
+import { type Key, keyBytes } from '@holdfast/transport';
 import { type Codec, encodeValue } from '../../api/codec.ts';
 import { intervalOf } from '../../api/interval.ts';
-import { type Key, keyBytes } from '../../api/key.ts';
-import type { Counted, Item, SwapResult, Written } from '../../api/keyspace.ts';
+import type { Counted, Item, SwapResult, Written } from '../../api/results.ts';
 import type {
   CompareOptions,
   DeleteOptions,
@@ -12,8 +12,8 @@ import type {
 } from '../../api/options.ts';
 import type { Row, ScanRest } from '../../api/scan.ts';
 import { fillValue, readValue } from '../../api/unreadable-value.ts';
-import { checkMethods } from '../../arguments/signature.ts';
-import { SCAN_PAGE_ROWS } from '../../limits.ts';
+import { checkMethods } from '../../api/arguments/signature.ts';
+import { SCAN_PAGE_ROWS } from '../../base/limits.ts';
 import { SYNC_KEYSPACE } from '../platform-signatures.ts';
 import type { SyncThread } from './sync-thread.ts';
 

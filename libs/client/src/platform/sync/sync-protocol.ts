@@ -1,6 +1,6 @@
 import type { NodeId, Revision, Shareable } from '@holdfast/io';
 import { type ErrorCode, HoldfastError, type Outcome } from '@holdfast/wire';
-import type { Counted, Item, SwapResult, Written } from '../../api/keyspace.ts';
+import type { Counted, Item, SwapResult, Written } from '../../api/results.ts';
 import type {
   CompareOptions,
   DeleteOptions,
@@ -9,7 +9,7 @@ import type {
   IncrementOptions,
 } from '../../api/options.ts';
 import type { Row, ScanRest } from '../../api/scan.ts';
-import type { TlsIdentity } from '../connect.ts';
+import type { TlsIdentity } from '../platform.ts';
 
 /**
  * Messages between the thread of a script and the thread with the client. Values are bytes, because codecs cannot be

@@ -1,0 +1,139 @@
+/**
+ * The arguments of the methods that manage a cluster. Where a method has an error code of its own for values out of range,
+ * such as `HF_KEYSPACE_INVALID`, the rules check only the types.
+ */
+import type { MembershipChange } from '@holdfast/catalog';
+import type {
+  Cluster,
+  Keyspaces,
+  KeyspaceSettings,
+  Replicas,
+  NewIndexOptions,
+  Indexes,
+} from '@holdfast/control';
+import type { Access, ApiKeyLimits, Grant, NewApiKey, UsageQuery } from '../access.ts';
+import { CALL, callOptions, key, milliseconds, nameOrId, U32_MAX } from './common-rules.ts';
+import {
+  arrayOf,
+  boolean,
+  byteArray,
+  explicit,
+  integer,
+  number,
+  object,
+  oneOf,
+  optional,
+  options,
+  string,
+  stringOr,
+  unicode,
+} from './rules.ts';
+import { rejects, type Signatures, throws } from './signature.ts';
+
+const id = integer(0, U32_MAX);
+const ids = arrayOf(id);
+
+const grant = object<Grant>({ role: unicode, keyspace: unicode, prefix: explicit(unicode) });
+
+const settings = object<KeyspaceSettings>({
+  replication: stringOr(
+    string,
+    object<Extract<KeyspaceSettings['replication'], object>>({
+      mode: string,
+      factor: number,
+      write: number,
+      read: number,
+      values: string,
+    }),
+  ),
+  defaultTtlMs: number,
+  keyBytesMax: number,
+  valueBytesMax: number,
+  retentionMs: number,
+});
+const ofKeyspace = rejects({ name: string, options: callOptions });
+
+export const KEYSPACES: Signatures<Keyspaces> = {
+  create: rejects({ name: string, settings: optional(settings), options: callOptions }),
+  list: rejects({ options: callOptions }),
+  deleted: rejects({ options: callOptions }),
+  describe: ofKeyspace,
+  update: rejects({ name: string, settings, options: callOptions }),
+  delete: ofKeyspace,
+  replicas: ofKeyspace,
+  repair: ofKeyspace,
+  purge: ofKeyspace,
+};
+
+const ofIndex = rejects({ keyspace: nameOrId, name: unicode, options: callOptions });
+
+export const INDEXES: Signatures<Indexes> = {
+  create: rejects({
+    keyspace: nameOrId,
+    name: unicode,
+    fields: arrayOf(stringOr(unicode, object({ path: unicode, order: oneOf('asc', 'desc') }, 'path'))),
+    options: options<NewIndexOptions>({ ...CALL, unique: boolean }),
+  }),
+  list: rejects({ keyspace: nameOrId, options: callOptions }),
+  describe: ofIndex,
+  delete: ofIndex,
+  rebuild: ofIndex,
+  verify: ofIndex,
+  settle: rejects({ options: callOptions }),
+};
+
+export const CLUSTER: Signatures<Cluster> = {
+  members: rejects(),
+  record: rejects(),
+  status: rejects(),
+  ranges: throws(),
+  placementOf: rejects({ range: id }),
+  split: rejects({ keyspace: nameOrId, key, options: callOptions }),
+  merge: rejects({ keyspace: nameOrId, key, options: callOptions }),
+  move: rejects({ range: id, nodes: ids }),
+  addNode: rejects({ id, address: unicode }),
+  removeNode: rejects({ id }),
+  change: rejects({
+    change: object<MembershipChange>({
+      add: arrayOf(object({ id, address: unicode }, 'id', 'address')),
+      remove: ids,
+      drain: ids,
+      undrain: ids,
+      replicas: id,
+      finalize: oneOf(true),
+    }),
+  }),
+  cancelChange: rejects(),
+  settled: rejects({ timeoutMs: optional(milliseconds) }),
+};
+
+export const REPLICAS: Signatures<Replicas> = {
+  compare: rejects({ keyspace: id, from: byteArray, nodes: ids, options: callOptions }),
+  compact: rejects({ keyspace: id, node: id, name: unicode, options: callOptions }),
+};
+
+/** JSON would turn `NaN` into `null`. */
+const amount = integer(0);
+
+export const ACCESS: Signatures<Access> = {
+  createKey: rejects({
+    key: object<NewApiKey>(
+      {
+        tenant: unicode,
+        name: unicode,
+        grants: arrayOf(grant),
+        limits: object<ApiKeyLimits>({ requestsPerSecond: amount, bytesPerSecond: amount, watchers: amount }),
+        expiresInSeconds: amount,
+      },
+      'tenant',
+      'grants',
+    ),
+    options: callOptions,
+  }),
+  listKeys: rejects({ options: callOptions }),
+  revokeKey: rejects({ id: unicode, options: callOptions }),
+  usage: rejects({
+    query: options<UsageQuery>({ tenant: unicode, from: unicode, to: unicode }),
+    options: callOptions,
+  }),
+};

@@ -1,0 +1,125 @@
+/** The arguments of the methods that read and write keys. */
+import type { ElementChange } from '@holdfast/wire';
+import type { DeleteRangeCallOptions, WatchCallOptions } from '../options.ts';
+import {
+  bound,
+  BOUNDS,
+  CALL,
+  callOptions,
+  codec,
+  COMPARE,
+  DELETE,
+  delta,
+  GET,
+  INCREMENT,
+  key,
+  LEVEL,
+  limit,
+  READ,
+  revision,
+  SCAN,
+  SET,
+  signal,
+  ttlMs,
+  value,
+  without,
+} from './common-rules.ts';
+import {
+  boolean,
+  callable,
+  explicit,
+  implementing,
+  integer,
+  iterable,
+  object,
+  optional,
+  options,
+  type Rule,
+  string,
+} from './rules.ts';
+import { rejects, throws } from './signature.ts';
+
+const keyspace = implementing('a keyspace, as db.keyspace(name) returns it', 'requestsFor');
+const readOptions = options({ ...CALL, ...READ });
+
+export const KEYSPACE = {
+  with: throws({ codec }),
+  get: rejects({ key, options: options({ ...CALL, ...GET }) }),
+  getConcurrent: rejects({ key, options: readOptions }),
+  getMany: rejects({ keys: iterable, options: readOptions }),
+  set: rejects({ key, value, options: options({ ...CALL, ...SET }) }),
+  setMany: rejects({ entries: iterable, options: options({ ...CALL, ...without(SET, 'idempotencyKey') }) }),
+  delete: rejects({ key, options: options({ ...CALL, ...DELETE }) }),
+  compareAndSet: rejects({ key, value, options: object({ ...CALL, ...COMPARE }) }),
+  increment: rejects({ key, delta: optional(delta), options: options({ ...CALL, ...INCREMENT }) }),
+  change: rejects({
+    key,
+    elements: object<ElementChange>({ add: iterable, remove: iterable }),
+    options: options({ ...CALL, ...LEVEL }),
+  }),
+  scan: throws({ options: options({ ...CALL, ...SCAN }) }),
+  count: rejects({ options: options({ ...CALL, ...without(SCAN, 'reverse', 'keysOnly', 'pageSize') }) }),
+  deleteRange: rejects({
+    options: object<DeleteRangeCallOptions>({
+      ...CALL,
+      ...LEVEL,
+      prefix: explicit(bound),
+      start: explicit(bound),
+      end: explicit(bound),
+      limit,
+    }),
+  }),
+  atomic: throws(),
+  watch: throws({
+    options: options<WatchCallOptions>({
+      ...BOUNDS,
+      key: bound,
+      from: integer(1),
+      progress: boolean,
+      signal,
+    }),
+  }),
+};
+
+export const BATCH = {
+  get: throws({ keyspace, key, options: options(GET) }),
+  set: throws({ keyspace, key, value, options: options(SET) }),
+  delete: throws({ keyspace, key, options: options(DELETE) }),
+  increment: throws({ keyspace, key, delta: optional(delta), options: options(INCREMENT) }),
+  compareAndSet: throws({ keyspace, key, value, options: object(COMPARE) }),
+  send: rejects({ options: callOptions }),
+};
+
+export const ATOMIC_STEPS = {
+  get: throws({ key }),
+  set: throws({ key, value, options: options({ ttlMs, contentType: string }) }),
+  delete: throws({ key }),
+  increment: throws({ key, delta: optional(delta), options: options({ ttlMs }) }),
+};
+
+const conditions = object({ revision, exists: boolean, value });
+const condition: Rule = (given) => {
+  const problem = conditions(given);
+  if (problem !== undefined) return problem;
+  const parts = Object.values(given as object);
+  return parts.length === 1 && parts[0] !== undefined
+    ? undefined
+    : ' must have exactly one of revision, exists and value, which must not be undefined';
+};
+
+export const ATOMIC = {
+  ...ATOMIC_STEPS,
+  in: throws({ keyspace }),
+  check: throws({ key, condition }),
+  otherwise: throws({ steps: callable }),
+  commit: rejects({ options: options({ ...CALL, idempotencyKey: string }) }),
+};
+
+export const TRANSACTION = { in: ATOMIC.in };
+
+export const TRANSACTION_KEYS = {
+  get: rejects({ key }),
+  set: ATOMIC_STEPS.set,
+  delete: ATOMIC_STEPS.delete,
+  scan: throws({ options: options({ ...BOUNDS, limit, pageSize: SCAN.pageSize }) }),
+};

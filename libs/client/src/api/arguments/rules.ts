@@ -1,0 +1,149 @@
+import { describe, tagOf, isBytes } from '@holdfast/transport';
+import { HoldfastError } from '@holdfast/wire';
+
+/**
+ * Checks a value that comes from an application, where types may be absent or wrong. Returns undefined for a valid value, and
+ * otherwise the rest of a sentence that begins with the name of the value: ` must be a string, not null`, or
+ * `.ttlMs must be …`. A valid value costs no allocation.
+ */
+export type Rule = (value: unknown) => string | undefined;
+
+/** A rule for each property of `T`. A new property does not compile until it has one. */
+export type Fields<T> = { readonly [Name in keyof T & string]-?: Rule };
+
+/** @param expected completes "must be …" */
+export function rule(expected: string, holds: (value: unknown) => boolean): Rule {
+  return (value) => (holds(value) ? undefined : ` must be ${expected}, not ${describe(value)}`);
+}
+
+/** @throws HoldfastError `HF_BAD_REQUEST` when the value breaks the rule. */
+export function check(name: string, value: unknown, valid: Rule): void {
+  const problem = valid(value);
+  if (problem !== undefined) throw badRequest(name + problem);
+}
+
+export function badRequest(detail: string): HoldfastError {
+  return new HoldfastError('HF_BAD_REQUEST', { detail });
+}
+
+const LONE_SURROGATE = /\p{Surrogate}/u;
+
+/** For values that are checked where they are converted. */
+export const anything: Rule = () => undefined;
+export const boolean = rule('true or false', (value) => typeof value === 'boolean');
+export const number = rule('a number', (value) => typeof value === 'number');
+export const string = rule('a string', (value) => typeof value === 'string');
+/** A string that has a UTF-8 form. */
+export const unicode: Rule = (value) =>
+  string(value) ?? (LONE_SURROGATE.test(value as string) ? ' must not contain a lone surrogate' : undefined);
+export const byteArray = rule('a Uint8Array', isBytes);
+export const callable = rule('a function', (value) => typeof value === 'function');
+/** Strings are iterable too, but a string in the place of a list is a mistake. */
+export const iterable = rule(
+  'an array or another iterable object',
+  (value) => isObject(value) && Symbol.iterator in value && !ArrayBuffer.isView(value),
+);
+
+export function integer(min: number, max: number = Number.MAX_SAFE_INTEGER): Rule {
+  return rule(
+    `an integer from ${min} to ${max}`,
+    (value) => Number.isInteger(value) && (value as number) >= min && (value as number) <= max,
+  );
+}
+
+export function oneOf(...choices: readonly unknown[]): Rule {
+  const expected = `one of ${choices.map((choice) => JSON.stringify(choice)).join(', ')}`;
+  return rule(expected, (value) => choices.includes(value));
+}
+
+export function optional(valid: Rule): Rule {
+  return (value) => (value === undefined ? undefined : valid(value));
+}
+
+/** Applies `forString` to strings, and `otherwise` to all other values. */
+export function stringOr(forString: Rule, otherwise: Rule): Rule {
+  return (value) => (typeof value === 'string' ? forString(value) : otherwise(value));
+}
+
+export function arrayOf(element: Rule): Rule {
+  return (value) => {
+    if (!Array.isArray(value)) return ` must be an array, not ${describe(value)}`;
+    for (let i = 0; i < value.length; i++) {
+      const problem = element(value[i]);
+      if (problem !== undefined) return `[${i}]${problem}`;
+    }
+    return undefined;
+  };
+}
+
+/** An object that implements an interface with these methods. It can have any other properties. */
+export function implementing(expected: string, ...methods: readonly string[]): Rule {
+  return rule(
+    expected,
+    (value) => isObject(value) && methods.every((name) => typeof value[name] === 'function'),
+  );
+}
+
+const EXPLICIT = new WeakSet<Rule>();
+
+/**
+ * A property that can be omitted, but must not be undefined, because its absence widens the operation:
+ * `{ ifRevision: item?.revision }` would make a conditional write unconditional.
+ */
+export function explicit(valid: Rule): Rule {
+  const own: Rule = (value) => valid(value);
+  EXPLICIT.add(own);
+  return own;
+}
+
+/**
+ * An object with no other properties than `fields`. A property whose value is undefined counts as absent, unless it is
+ * {@link explicit}. The cost depends on the properties that the object has, and not on those that it could have.
+ */
+export function object<T>(fields: Fields<T>, ...required: readonly (keyof T & string)[]): Rule {
+  const rules = new Map<string, Rule>(Object.entries(fields));
+  const known = [...rules.keys()].sort().join(', ');
+  const checkField = (name: string, given: unknown): string | undefined => {
+    const valid = rules.get(name);
+    if (given === undefined)
+      return valid !== undefined && EXPLICIT.has(valid)
+        ? `.${name} is undefined; omit it if that is intended`
+        : undefined;
+    if (valid === undefined) return `.${name} is not supported here; the supported names are ${known}`;
+    const problem = valid(given);
+    return problem === undefined ? undefined : `.${name}${problem}`;
+  };
+  return (value) => {
+    const isLiteral = isObject(value) && Object.getPrototypeOf(value) === Object.prototype;
+    if (!isObject(value) || (!isLiteral && tagOf(value) !== 'Object'))
+      return ` must be an object, not ${describe(value)}`;
+    for (const name in value) {
+      const problem = checkField(name, value[name]);
+      if (problem !== undefined) return problem;
+    }
+    const hidden = isLiteral ? undefined : hiddenField(value, rules.keys());
+    if (hidden !== undefined) return hidden;
+    for (const name of required) if (value[name] === undefined) return `.${name} is required`;
+    return undefined;
+  };
+}
+
+/** An {@link object} that can be left out. */
+export function options<T>(fields: Fields<T>): Rule {
+  const valid = object(fields);
+  const names = Object.keys(fields);
+  return optional((value) => valid(value) ?? hiddenField(value as Readonly<Record<string, unknown>>, names));
+}
+
+/** A copy of an object lacks the properties that are inherited, such as the getters of a class, or not enumerable. */
+function hiddenField(value: Readonly<Record<string, unknown>>, names: Iterable<string>): string | undefined {
+  for (const name of names) {
+    if (value[name] !== undefined && !Object.prototype.propertyIsEnumerable.call(value, name))
+      return `.${name} must be an own, enumerable property`;
+  }
+  return undefined;
+}
+
+function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null;
+}

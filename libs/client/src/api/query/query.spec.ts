@@ -1,0 +1,29 @@
+import { revision } from '@holdfast/io';
+import { expect, it } from 'vitest';
+import { type Query, queryOver } from './query.ts';
+import type { QueryOptions } from '../options.ts';
+
+/** A query whose result has these rows. */
+function resultOf(rows: readonly string[], options: QueryOptions = {}): Query<unknown> {
+  const runner = { page: async () => ({ rows, revision: revision(7) }) };
+  return queryOver(runner, { text: 'SELECT key, id FROM default', parameters: [] }, options);
+}
+
+it('returns no changed number: the error names the row, and the option for such integers', async () => {
+  const rows = ['{"key":"a","id":1}', '{"key":"b","id":106242075399214372653}'];
+  await expect(resultOf(rows).all()).rejects.toMatchObject({
+    code: 'HF_BAD_REQUEST',
+    detail: expect.stringMatching(/"b".*bigint/) as string,
+  });
+  expect(await resultOf(rows, { bigint: true }).all()).toEqual([
+    { key: 'a', id: 1 },
+    { key: 'b', id: 106242075399214372653n },
+  ]);
+});
+
+it('sends no changed number', () => {
+  const query = (parameter: unknown) => () =>
+    queryOver({ page: () => Promise.reject(new Error('sent')) }, { text: '', parameters: [parameter] }, {});
+  expect(query(Number.NaN)).toThrow(expect.objectContaining({ code: 'HF_BAD_REQUEST' }) as Error);
+  expect(query(2n ** 70n)).not.toThrow();
+});

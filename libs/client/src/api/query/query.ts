@@ -1,0 +1,211 @@
+import { asError, type Revision } from '@holdfast/io';
+import {
+  beginsWithExplain,
+  beginsWithWrite,
+  QueryError,
+  type ChangedRows,
+  sumOfChanges,
+  type StatementPage,
+  type StatementRunner,
+} from '@holdfast/query';
+import { describe } from '@holdfast/transport';
+import { HoldfastError, Consistency } from '@holdfast/wire';
+import type { QueryOptions } from '../options.ts';
+import { parseExactJson, stringifyExactJson } from '../exact-json.ts';
+import { idempotencyKeyBytes } from '../idempotency-key.ts';
+import { QUERY } from '../arguments/client-signatures.ts';
+import { badRequest } from '../arguments/rules.ts';
+import { checkMethods } from '../arguments/signature.ts';
+import { containsStatement, type Statement } from './sql-template.ts';
+import { StatementError } from './statement-error.ts';
+
+/**
+ * The rows of a statement. Pages are loaded on demand and all show the same revision.
+ *
+ * Awaiting it runs the statement once and returns all rows, like {@link all}. Each iteration and each call of a method runs a
+ * `SELECT` again. An `UPDATE` or `DELETE` runs at most once per object, and later uses share its result or its error.
+ *
+ * An `UPDATE` or `DELETE` that could not change all of its rows throws a {@link StatementError}, except in
+ * {@link changes}, whose result has the failures.
+ */
+export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
+  static {
+    checkMethods<Omit<Query<unknown>, keyof Promise<unknown>>>(this.prototype, QUERY);
+  }
+
+  readonly #text: string;
+  readonly #load: () => AsyncGenerator<StatementPage, void, undefined>;
+  readonly #bigint: boolean;
+  #revision: Revision | undefined;
+  #awaited: Promise<T[]> | undefined;
+  #written: Promise<readonly StatementPage[]> | undefined;
+
+  constructor(text: string, pages: () => AsyncGenerator<StatementPage, void, undefined>, bigint: boolean) {
+    this.#text = text;
+    this.#load = pages;
+    this.#bigint = bigint;
+  }
+
+  /** The revision that the rows show, once the first page has arrived. Each execution of the query sets it anew. */
+  get revision(): Revision | undefined {
+    return this.#revision;
+  }
+
+  async *#pages(): AsyncGenerator<StatementPage, void, undefined> {
+    yield* holds(beginsWithWrite, this.#text) === true
+      ? await (this.#written ??= this.#write())
+      : this.#run();
+  }
+
+  /** Runs a writing statement to its end. It returns no rows, so only its last page is kept. */
+  async #write(): Promise<readonly StatementPage[]> {
+    let last: readonly StatementPage[] = [];
+    for await (const page of this.#run()) last = [page];
+    return last;
+  }
+
+  /** The `changes` of each page include those of the earlier pages. */
+  async *#run(): AsyncGenerator<StatementPage, void, undefined> {
+    let changes: ChangedRows | undefined;
+    try {
+      for await (const page of this.#load()) {
+        this.#revision = page.revision;
+        if (page.changes !== undefined) changes = sumOfChanges(changes, page.changes);
+        yield { ...page, changes };
+      }
+    } catch (error) {
+      // The outcome of this error is that of one page.
+      throw changes !== undefined && error instanceof HoldfastError
+        ? new StatementError(changes, error)
+        : error;
+    }
+  }
+
+  async *[Symbol.asyncIterator](): AsyncGenerator<T, void, undefined> {
+    let changes: ChangedRows | undefined;
+    for await (const page of this.#pages()) {
+      ({ changes } = page);
+      for (const row of page.rows) yield rowOf(row, this.#bigint) as T;
+    }
+    if (changes !== undefined && changes.failed + changes.unknown > 0) throw new StatementError(changes);
+  }
+
+  // oxlint-disable-next-line unicorn/no-thenable -- An awaited statement that does not run would lose its writes silently.
+  then<R = T[], F = never>(
+    fulfilled?: ((rows: T[]) => R | PromiseLike<R>) | null,
+    rejected?: ((reason: unknown) => F | PromiseLike<F>) | null,
+  ): Promise<R | F> {
+    this.#awaited ??= this.all();
+    return this.#awaited.then(fulfilled, rejected);
+  }
+
+  catch<F = never>(rejected?: ((reason: unknown) => F | PromiseLike<F>) | null): Promise<T[] | F> {
+    return this.then(undefined, rejected);
+  }
+
+  finally(settled?: (() => void) | null): Promise<T[]> {
+    return this.then().finally(settled);
+  }
+
+  /** All rows. */
+  async all(): Promise<T[]> {
+    const rows: T[] = [];
+    for await (const row of this) rows.push(row);
+    return rows;
+  }
+
+  /** The first row; undefined when there is none. */
+  async first(): Promise<T | undefined> {
+    for await (const row of this) return row;
+    return undefined;
+  }
+
+  /** For `EXPLAIN`: the execution plan. @throws HoldfastError `HF_BAD_REQUEST` for any other statement, which is not run. */
+  async plan(): Promise<StatementPage['plan']> {
+    if (holds(beginsWithExplain, this.#text) === false)
+      throw badRequest('plan() needs a statement that begins with EXPLAIN');
+    for await (const { plan } of this.#pages()) return plan;
+    return undefined;
+  }
+
+  /** For `UPDATE` and `DELETE`: executes the whole statement and returns the result for its rows. */
+  async changes(): Promise<ChangedRows & { readonly revision: Revision }> {
+    let sum: ChangedRows = { changed: 0, unknown: 0, failed: 0, failures: [] };
+    let revision = 0 as Revision;
+    for await (const { changes, ...page } of this.#pages()) {
+      ({ revision } = page);
+      if (changes === undefined) {
+        throw new HoldfastError('HF_BAD_REQUEST', { detail: 'the statement reads rows, and changes none' });
+      }
+      sum = changes;
+    }
+    return { ...sum, revision };
+  }
+}
+
+export function queryOver<T>(
+  runner: StatementRunner,
+  { text, parameters }: Statement,
+  options: QueryOptions,
+): Query<T> {
+  const { consistency = 'strong', idempotencyKey, pageSize, signal, bigint = false, ...rest } = options;
+  const request = {
+    ...rest,
+    text,
+    parameters: parameters.map(parameterOf),
+    consistency: Consistency[consistency],
+    rowsMax: pageSize,
+    idempotencyKey: idempotencyKeyBytes(idempotencyKey),
+  };
+  return new Query(
+    text,
+    async function* () {
+      let cursor: string | undefined;
+      do {
+        if (signal?.aborted === true) throw new HoldfastError('HF_CANCELLED', { cause: signal.reason });
+        // The first page is small, for a short delay. Further pages are large, for fewer requests.
+        const page = await runner.page({ ...request, cursor, isStreamed: cursor !== undefined });
+        yield page;
+        ({ cursor } = page);
+      } while (cursor !== undefined);
+    },
+    bigint,
+  );
+}
+
+/** Undefined for an invalid statement, whose execution reports what is wrong with it. */
+function holds(test: (text: string) => boolean, text: string): boolean | undefined {
+  try {
+    return test(text);
+  } catch (error) {
+    if (error instanceof QueryError) return undefined;
+    throw error;
+  }
+}
+
+/** @throws HoldfastError `HF_BAD_REQUEST` when a number would change */
+function rowOf(text: string, bigint: boolean): unknown {
+  try {
+    return parseExactJson(text, bigint);
+  } catch (cause) {
+    const { key } = JSON.parse(text) as { readonly key?: unknown };
+    const place = typeof key === 'string' ? `the row of the key ${JSON.stringify(key)}` : 'a row';
+    const detail = `${place} cannot be read: ${asError(cause).message}${bigint ? '' : '; see the option bigint'}`;
+    throw new HoldfastError('HF_BAD_REQUEST', { detail, cause });
+  }
+}
+
+/** @throws HoldfastError `HF_BAD_REQUEST` for a value without a JSON form */
+function parameterOf(value: unknown): string {
+  try {
+    const text = stringifyExactJson(value, true);
+    if (text === undefined) throw new TypeError(`it is ${describe(value)}`);
+    if (containsStatement(value, text)) throw new TypeError('it contains a statement of sql');
+    return text;
+  } catch (cause) {
+    throw new HoldfastError('HF_BAD_REQUEST', {
+      detail: `a parameter has no JSON form: ${asError(cause).message}`,
+      cause,
+    });
+  }
+}

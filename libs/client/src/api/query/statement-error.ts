@@ -1,0 +1,33 @@
+import type { ChangedRows } from '@holdfast/query';
+import { ERRORS, type ErrorCode, HoldfastError } from '@holdfast/wire';
+
+/**
+ * An `UPDATE` or `DELETE` did not change all of its rows. The code is that of the first failure. The outcome is `not_applied`
+ * only if certainly no row was changed.
+ */
+export class StatementError extends HoldfastError {
+  override readonly name: string = 'StatementError';
+  /** What is known about the rows that the statement has reached. */
+  readonly changes: ChangedRows;
+
+  /** @param cause the error that ended the statement before its last page */
+  constructor(changes: ChangedRows, cause?: HoldfastError) {
+    const { changed, failed, unknown, failures } = changes;
+    const first = failures.at(0);
+    const counts = `${changed} rows were changed, ${failed} failed, and the outcome of ${unknown} is unknown`;
+    const reason = cause?.message ?? (first && `${first.code}: ${first.detail}`);
+    super(cause?.code ?? codeOf(first?.code), {
+      detail: reason === undefined ? counts : `${counts}; ${reason}`,
+      outcome: changed + unknown === 0 && cause?.outcome !== 'unknown' ? 'not_applied' : 'unknown',
+      retryable: false,
+      cause,
+    });
+    this.changes = changes;
+  }
+}
+
+/** Rows without a response have no code, and a newer gateway can have codes that this client does not know. */
+function codeOf(code: string | undefined): ErrorCode {
+  if (code === undefined) return 'HF_TIMEOUT';
+  return Object.hasOwn(ERRORS, code) ? (code as ErrorCode) : 'HF_INTERNAL';
+}

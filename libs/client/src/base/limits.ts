@@ -1,0 +1,146 @@
+import type { TransactionRequest } from '@holdfast/transport';
+import { stepsOf } from '@holdfast/wire';
+
+/**
+ * Limits and timing of the client. Every queue is bounded and every wait ends. Times are in milliseconds. Limits of the
+ * protocol (keys, values, frames) are in `@holdfast/wire`.
+ */
+
+/** Most unsettled operations. Further ones are rejected with `HF_OVERLOADED`, outcome `not_applied`. */
+export const PENDING_OPS_MAX = 262_144;
+/** Bytes of keys and values of these operations. */
+export const PENDING_BYTES_MAX = 64 * 1024 * 1024;
+/**
+ * A frame is closed when its operations have at least this size, so that small ones need not wait for many large ones.
+ */
+export const BATCH_BYTES_TARGET = 512 * 1024;
+/**
+ * Most operations sent to one node without a response. Further ones wait in its queue, where they can still be
+ * rerouted.
+ */
+export const IN_FLIGHT_OPS_MAX = 32_768;
+/** Most operations of another read level that are skipped in one pass over a queue. */
+export const BATCH_SKIPS_MAX = 256;
+/** Most unused objects kept for reuse. */
+export const POOLED_OPS_MAX = 8192;
+
+/** From the first byte sent to the end of the handshake. */
+export const CONNECT_TIMEOUT_MS = 1000;
+/** Interval between checks of a connection. */
+export const LIVENESS_CHECK_MS = 250;
+/** Silence after which a peer with outstanding responses is pinged. */
+export const SILENCE_IN_FLIGHT_MS = 250;
+/** Silence after which an idle peer is pinged. */
+export const SILENCE_IDLE_MS = 2000;
+/** Silence after a ping: the connection is dead. */
+export const PING_TIMEOUT_MS = 750;
+/** Slowest connection, in bytes per millisecond, that is not taken for dead while it sends a large frame. */
+export const LINK_BYTES_PER_MS_MIN = 250;
+
+/** Consecutive failures that open the circuit of a node; a lost connection opens it at once. */
+export const BREAKER_FAILURES_MAX = 5;
+/** First and longest duration of an open circuit (full jitter). */
+export const BREAKER_OPEN_MS = { base: 20, cap: 1000 } as const;
+/** A deadline counts as a failure of the node only if the node had this much time to respond. */
+export const SLOW_ANSWER_MS = 1000;
+/** A probe without a result is dropped after this. */
+export const BREAKER_PROBE_MS = 1000;
+
+/** Delay before the first search for a lost leader: about the duration of an election. */
+export const SEARCH_FIRST_MS = { min: 10, max: 20 } as const;
+/** Delay between rounds of a search; half of it is jitter. */
+export const SEARCH_ROUND_MS = { base: 16, cap: 100 } as const;
+/** Silence of a node after which the next one is also asked. */
+export const SEARCH_PATIENCE_MS = 100;
+
+/**
+ * Longest deadline of a call whose idempotency key may be forgotten after five minutes: the remaining time is for
+ * repetitions by proxies. Keys of longer calls are stored for a day.
+ */
+export const BRIEF_CALL_MS_MAX = 120_000;
+
+/** Delay between attempts for one operation (full jitter). */
+export const RETRY_MS = { base: 10, cap: 500 } as const;
+/** Most attempts for one operation, without redirects and rejections by a node that is overloaded. */
+export const ATTEMPTS_MAX = 10;
+/**
+ * Most connections that may end during one operation, so that a request that crashes nodes does not reach all of them.
+ */
+export const CONNECTIONS_LOST_MAX = 4;
+/** Most retries at once, and the part of a retry that each success adds. */
+export const RETRY_BUDGET = { capacity: 256, earnedPerSuccess: 0.1 } as const;
+
+/**
+ * Delay before a weak read is also sent to a second replica: the 95th percentile of earlier reads, between `min` and
+ * `max` milliseconds; `initial` until that is known.
+ */
+export const HEDGE_DELAY_MS = { initial: 20, min: 1, max: 200 } as const;
+/** Most second reads at once, and the part that each weak read adds: a load of 5 % more. */
+export const HEDGE_BUDGET = { capacity: 16, earnedPerSuccess: 0.05 } as const;
+
+/** An older map is requested again, without delaying operations. */
+export const MAP_AGE_MAX_MS = 5_000;
+/** With an older map, a write waits for a new one, because the settings of the keyspace may have changed. */
+export const MAP_AGE_WRITES_MS = 2 * MAP_AGE_MAX_MS;
+/** A map that no node has confirmed for this time is replaced by an older one. */
+export const MAP_DOUBT_MS = 2 * MAP_AGE_MAX_MS;
+/** Silence of a node after which another one is asked for the map. */
+export const MAP_PATIENCE_MS = 300;
+/** Delay between failed requests for the map (full jitter). */
+export const MAP_RETRY_MS = { base: 10, cap: 500 } as const;
+/** Connections that are opened in advance when the nodes are known. */
+export const WARM_NODES_MAX = 16;
+
+/** Most concurrent operations of one `getMany` or `setMany`. */
+export const MANY_WINDOW_OPS = 8192;
+/** Most operations in one explicit batch. */
+export const BATCH_ENTRIES_MAX = 65_536;
+/** Most operations in one request to a gateway, which accepts no more. */
+export const REST_BATCH_OPS_MAX = 1000;
+/** Most bytes of such a request: below the 1 MB that proxies accept by default. */
+export const REST_BATCH_BYTES_MAX = 768 * 1024;
+/** A larger value has its own request, where it needs no encoding. In bytes. */
+export const REST_BATCH_VALUE_BYTES_MAX = 16 * 1024;
+/** The deadline at a gateway is earlier by this share, at most `msMax`, so that its error arrives in time. */
+export const REST_RETURN = { share: 0.1, msMax: 250 } as const;
+/** Time for the first probe of a gateway's readiness; each further one gets as much more. */
+export const READY_PROBE_MS = 1500;
+/** Most bytes of changes of one range that are sent to a watch and not consumed yet. */
+export const WATCH_WINDOW_BYTES = 1024 * 1024;
+/** Interval of the progress reports of a watch. A watch over several ranges delivers changes at this interval. */
+export const WATCH_PROGRESS_MS = { alone: 1000, merged: 50 } as const;
+/** Time to find the leader of a watched range. */
+export const WATCH_FIND_MS = 2000;
+/** Most watches of one client over a gateway, because each has a connection. Further ones end with `HF_OVERLOADED`. */
+export const STREAMS_MAX = 1024;
+/** Time for a gateway to find the leaders of the ranges of a watch. */
+export const STREAM_STAND_MS = 3000;
+/** A gateway sends something at least every three seconds. After this silence it counts as dead. */
+export const STREAM_SILENCE_MS = 7000;
+
+/** Rows per request of a `scan`. */
+export const SCAN_PAGE_ROWS = 1000;
+
+/**
+ * Delay before the function of an interactive transaction runs again (full jitter). It begins at the duration of the attempt
+ * that has failed, but at least at `base`, and doubles up to `attemptsMax` times that duration, or up to `cap`.
+ */
+export const TRANSACTION_RETRY_MS = { base: 2, attemptsMax: 64, cap: 4000 } as const;
+/** The default deadline of an interactive transaction with all its attempts, as a multiple of that of one operation. */
+export const TRANSACTION_DEADLINES = 6;
+/** Longest time for which one attempt delays the other transactions of its client that have conflicted on the same key. */
+export const TRANSACTION_TURN_MS_MAX = 500;
+
+/** Fixed size of an operation for the limits of the client, in bytes; at least that of its struct on the wire. */
+export const OP_OVERHEAD_BYTES = 64;
+
+/** Approximate size of the steps of a transaction. */
+export function transactionBytes(transaction: TransactionRequest): number {
+  let bytes = 0;
+  for (const check of transaction.checks)
+    bytes += OP_OVERHEAD_BYTES + check.key.length + (check.value?.length ?? 0);
+  for (const { key, value, contentType } of stepsOf(transaction)) {
+    bytes += OP_OVERHEAD_BYTES + key.length + (value?.length ?? 0) + (contentType?.length ?? 0);
+  }
+  return bytes;
+}

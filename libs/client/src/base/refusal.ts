@@ -1,0 +1,192 @@
+import { findJsonProblem } from '@holdfast/index';
+import { compareBytes, EMPTY_BYTES, keyText } from '@holdfast/io';
+import { isJsonType } from '@holdfast/query';
+import {
+  type Operation,
+  type RequestedStep,
+  type TransactionRequest,
+  revisionRefusal,
+} from '@holdfast/transport';
+import {
+  CONTENT_TYPE_BYTES_MAX,
+  EXPIRES_AT_MS_MAX,
+  HoldfastError,
+  IDEMPOTENCY_KEY_BYTES_MAX,
+  isOfInterval,
+  isOfRange,
+  isWrite,
+  KEY_BYTES_MAX,
+  OP_KIND_MAX,
+  OpKind,
+  stepsOf,
+  TRANSACTION_BYTES_MAX,
+  TRANSACTION_STEPS_MAX,
+  TTL_MS_MAX,
+  VALUE_BYTES_MAX,
+  valueBytesMaxOf,
+  writesValue,
+} from '@holdfast/wire';
+import { PENDING_BYTES_MAX, PENDING_OPS_MAX, transactionBytes } from './limits.ts';
+
+/** Why an operation is invalid, or undefined. Limits are those of the protocol. */
+export function refusalOf(operation: Operation): HoldfastError | undefined {
+  const { kind, key, value, idempotencyKey } = operation;
+  const isBound = kind === OpKind.splitRange || kind === OpKind.mergeRange;
+  const isOfKey = !isOfInterval(kind) && !isOfRange(kind) && !isBound;
+  const needsKey = isOfKey || kind === OpKind.lookup;
+  if (key.length === 0 && needsKey) return new HoldfastError('HF_KEY_INVALID');
+  if ((operation.context?.length ?? 0) > KEY_BYTES_MAX) {
+    return new HoldfastError('HF_BAD_REQUEST', { detail: 'the context is not one that a read has returned' });
+  }
+  if (key.length > KEY_BYTES_MAX || (operation.endKey?.length ?? 0) > KEY_BYTES_MAX) {
+    return new HoldfastError('HF_KEY_TOO_LARGE');
+  }
+  if (value !== undefined && value.length > valueBytesMaxOf(kind))
+    return new HoldfastError('HF_VALUE_TOO_LARGE');
+  if (idempotencyKey !== undefined) {
+    const { length } = idempotencyKey;
+    if (length > IDEMPOTENCY_KEY_BYTES_MAX) return new HoldfastError('HF_IDEMPOTENCY_KEY_INVALID');
+  }
+  if ((operation.contentType?.length ?? 0) > CONTENT_TYPE_BYTES_MAX) {
+    return new HoldfastError('HF_BAD_REQUEST', {
+      detail: `contentType has at most ${CONTENT_TYPE_BYTES_MAX} bytes`,
+    });
+  }
+  const { endKey } = operation;
+  if (endKey !== undefined && endKey.length > 0 && compareBytes(key, endKey) >= 0) {
+    return new HoldfastError('HF_BAD_REQUEST', { detail: 'the end of an interval is not above its start' });
+  }
+  if (kind < OpKind.get || kind > OP_KIND_MAX) return new HoldfastError('HF_UNSUPPORTED');
+  if ((kind === OpKind.transaction) !== (operation.transaction !== undefined)) {
+    return new HoldfastError('HF_BAD_REQUEST', {
+      detail: 'a transaction needs steps; other operations take none',
+    });
+  }
+  if (operation.transaction !== undefined) {
+    const refusal = transactionRefusal(operation.transaction);
+    if (refusal !== undefined) return refusal;
+  }
+  if (kind === OpKind.increment && value?.length !== 8) {
+    return new HoldfastError('HF_BAD_REQUEST', { detail: 'the value of an increment must have 8 bytes' });
+  }
+  if (!isCount(operation.revision) || !isCount(operation.minRevision)) {
+    return new HoldfastError('HF_BAD_REQUEST', {
+      detail: 'revision and minRevision are integers from 0 to 2^53-1',
+    });
+  }
+  const contradiction = isWrite(kind) ? undefined : revisionRefusal(operation);
+  if (contradiction !== undefined) return contradiction;
+  if (!isTtl(operation.ttlMs) && !(kind === OpKind.put && isExpiryTime(operation.ttlMs))) {
+    return new HoldfastError('HF_BAD_REQUEST', { detail: TTL_RULE });
+  }
+  if (Number.isNaN(operation.deadlineMs)) {
+    return new HoldfastError('HF_BAD_REQUEST', { detail: 'deadlineMs is a number of milliseconds' });
+  }
+  if (!isU32(operation.limit) || !isU32(operation.limitBytes) || !isU32(operation.maxStalenessMs)) {
+    return new HoldfastError('HF_BAD_REQUEST', {
+      detail: 'limit, limitBytes and maxStalenessMs are integers from 0 to 2^32-1',
+    });
+  }
+  return jsonRefusal(operation);
+}
+
+const SPACE = 0x20;
+/** A gateway copies the steps when it checks their rights, so it is their values that are remembered. */
+const checkedValues = new WeakSet<Uint8Array>();
+
+/**
+ * Validates the value of a step ahead of its transaction, so that a gateway can divide this work among turns of the event loop.
+ * The value must not change afterwards, and must not be used in another step.
+ *
+ * @throws HoldfastError `HF_BAD_REQUEST`
+ * @internal
+ */
+export function checkedStep<S extends RequestedStep>(step: S): S {
+  const refusal = jsonRefusal(step);
+  if (refusal !== undefined) throw refusal;
+  if (step.value !== undefined) checkedValues.add(step.value);
+  return step;
+}
+
+/** Every value that queries and indexes take for JSON must be readable for them. */
+function jsonRefusal({
+  kind,
+  contentType,
+  value = EMPTY_BYTES,
+}: Operation | RequestedStep): HoldfastError | undefined {
+  if (!writesValue(kind) || contentType === undefined) return undefined;
+  // HTTP trims the value of a header field, so such a type could not be stored or returned through a gateway.
+  if (contentType[0] === SPACE || contentType.at(-1) === SPACE)
+    return new HoldfastError('HF_BAD_REQUEST', {
+      detail: 'a content type must not begin or end with a space',
+    });
+  if (!isJsonType(keyText(contentType))) return undefined;
+  const problem = findJsonProblem(value);
+  if (problem === undefined) return undefined;
+  return new HoldfastError('HF_BAD_REQUEST', { detail: `the value is not valid JSON: ${problem}` });
+}
+
+/** The error when too many operations are in progress, or undefined. */
+export function overload(pendingOps: number, pendingBytes: number): HoldfastError | undefined {
+  return pendingOps < PENDING_OPS_MAX && pendingBytes < PENDING_BYTES_MAX ? undefined : overloadError();
+}
+
+export function overloadError(): HoldfastError {
+  const detail = 'too many operations in progress in this client';
+  return new HoldfastError('HF_OVERLOADED', { detail, retryAfterMs: 10 });
+}
+
+function transactionRefusal(transaction: TransactionRequest): HoldfastError | undefined {
+  const steps = stepsOf(transaction);
+  const { checks } = transaction;
+  const count = checks.length + steps.length;
+  if (count > TRANSACTION_STEPS_MAX) {
+    const detail = `a transaction has at most ${TRANSACTION_STEPS_MAX} checks and steps`;
+    return new HoldfastError('HF_BATCH_TOO_LARGE', { detail });
+  }
+  if (count === 0)
+    return new HoldfastError('HF_BAD_REQUEST', { detail: 'a transaction needs at least one step' });
+  if (transactionBytes(transaction) > TRANSACTION_BYTES_MAX) {
+    return new HoldfastError('HF_BATCH_TOO_LARGE', {
+      detail: `a transaction has at most ${TRANSACTION_BYTES_MAX} bytes`,
+    });
+  }
+  for (const { key, value } of [...checks, ...steps]) {
+    if (key.length === 0) return new HoldfastError('HF_KEY_INVALID');
+    if (key.length > KEY_BYTES_MAX) return new HoldfastError('HF_KEY_TOO_LARGE');
+    if ((value?.length ?? 0) > VALUE_BYTES_MAX) return new HoldfastError('HF_VALUE_TOO_LARGE');
+  }
+  for (const step of steps) {
+    const { contentType, ttlMs, kind, value } = step;
+    if ((contentType?.length ?? 0) > CONTENT_TYPE_BYTES_MAX) {
+      return new HoldfastError('HF_BAD_REQUEST', { detail: 'content type of a step' });
+    }
+    if (!isTtl(ttlMs)) return new HoldfastError('HF_BAD_REQUEST', { detail: TTL_RULE });
+    if (kind === OpKind.increment && value?.length !== 8) {
+      return new HoldfastError('HF_BAD_REQUEST', { detail: 'the value of an increment must have 8 bytes' });
+    }
+    const refusal = value !== undefined && checkedValues.has(value) ? undefined : jsonRefusal(step);
+    if (refusal !== undefined) return refusal;
+  }
+  return undefined;
+}
+
+function isCount(value: number | undefined): boolean {
+  return value === undefined || (Number.isSafeInteger(value) && value >= 0);
+}
+
+const TTL_RULE = `ttlMs is an integer from 0 to ${TTL_MS_MAX}, or 'never'`;
+
+function isTtl(value: Operation['ttlMs']): boolean {
+  if (typeof value === 'number') return isCount(value) && value <= TTL_MS_MAX;
+  return value === undefined || value === 'never';
+}
+
+function isExpiryTime(value: Operation['ttlMs']): boolean {
+  const atMs = typeof value === 'object' ? value?.atMs : 0;
+  return Number.isInteger(atMs) && atMs > 0 && atMs <= EXPIRES_AT_MS_MAX;
+}
+
+function isU32(value: number | undefined): boolean {
+  return value === undefined || (Number.isInteger(value) && value >= 0 && value <= 0xffff_ffff);
+}

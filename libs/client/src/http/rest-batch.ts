@@ -1,0 +1,193 @@
+import { EMPTY_BYTES, utf8, base64Url, fromBase64 } from '@holdfast/io';
+import type { Operation, OpResult } from '@holdfast/transport';
+import { Condition, type ErrorCode, HoldfastError, isWrite, OpKind } from '@holdfast/wire';
+import { REST_BATCH_BYTES_MAX, REST_BATCH_OPS_MAX, REST_BATCH_VALUE_BYTES_MAX } from '../base/limits.ts';
+import type { HttpAnswer, HttpRequest } from './http-exchange.ts';
+import { readRestAnswer } from './rest-answer.ts';
+import type { RestCall } from './rest-call.ts';
+import { errorOfAnswer, type JsonObject, jsonOf, strangerError } from './rest-problem.ts';
+import { addLevel, addWindow, commonHeaders, PAGE_BYTES_MAX } from './rest-request.ts';
+import { stepJson } from './rest-transaction.ts';
+
+type Attempt = Pick<RestCall, 'operation' | 'maybeApplied'>;
+
+/** The result of an operation in a batch. `alone`: it had no effect, and needs a request of its own. */
+export type BatchResult = OpResult | HoldfastError | 'alone';
+
+const KINDS: ReadonlySet<OpKind> = new Set<OpKind>([OpKind.get, OpKind.put, OpKind.delete, OpKind.increment]);
+/** Upper bound for the names and numbers of an operation in JSON, in bytes. */
+const MEMBERS_BYTES = 256;
+/** Rejections of a whole batch that need not hold for its operations: one is invalid, a proxy has a limit, the gateway is older. */
+const OF_THE_BATCH: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
+  'HF_BAD_REQUEST',
+  'HF_BATCH_TOO_LARGE',
+  'HF_VALUE_TOO_LARGE',
+  'HF_NOT_FOUND',
+]);
+/** Reads whose values a batch cannot return. */
+const OF_THE_RESPONSE: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
+  'HF_BATCH_TOO_LARGE',
+  'HF_CONCURRENT_VALUES',
+]);
+/** The members of a result, by the header fields of a single response that they replace. */
+const MEMBER_OF_HEADER: Readonly<Record<string, string>> = {
+  'holdfast-revision': 'revision',
+  'holdfast-consistency': 'consistency',
+  'holdfast-context': 'context',
+  'holdfast-existed': 'existed',
+  'holdfast-expires-at': 'expires_at',
+  'idempotent-replayed': 'replayed',
+  'content-type': 'content_type',
+  'retry-after': 'retry_after',
+};
+
+/**
+ * Divides operations into requests. Those of one request agree in everything that `POST /v1/batch` takes once for all, and
+ * are within its limits. An operation that the route cannot express is alone in its request.
+ */
+export function divideIntoRequests<A extends Attempt>(attempts: readonly A[]): readonly (readonly A[])[] {
+  const requests: A[][] = [];
+  const open = new Map<string, { readonly members: A[]; bytes: number }>();
+  for (const attempt of attempts) {
+    if (!fitsBatch(attempt)) {
+      requests.push([attempt]);
+      continue;
+    }
+    const shared = sharedBy(attempt.operation);
+    const bytes = bytesAtMost(attempt.operation);
+    let batch = open.get(shared);
+    if (
+      batch === undefined ||
+      batch.members.length === REST_BATCH_OPS_MAX ||
+      batch.bytes + bytes > REST_BATCH_BYTES_MAX
+    ) {
+      batch = { members: [], bytes: 0 };
+      open.set(shared, batch);
+      requests.push(batch.members);
+    }
+    batch.members.push(attempt);
+    batch.bytes += bytes;
+  }
+  return requests;
+}
+
+function fitsBatch({ operation, maybeApplied }: Attempt): boolean {
+  const {
+    kind,
+    value = EMPTY_BYTES,
+    contentType = EMPTY_BYTES,
+    context = EMPTY_BYTES,
+    minRevision = 0,
+  } = operation;
+  if (!KINDS.has(kind)) return false;
+  if (!isWrite(kind)) return true;
+  // The route has no `Holdfast-Repeated`.
+  if (kind === OpKind.increment && maybeApplied) return false;
+  return (
+    value.length <= REST_BATCH_VALUE_BYTES_MAX &&
+    context.length === 0 &&
+    minRevision === 0 &&
+    contentType.every((byte) => byte >= 0x20 && byte < 0x7f)
+  );
+}
+
+/** Reads and writes stay apart, so that large values never displace the result of a write. */
+function sharedBy({
+  kind,
+  consistency,
+  maxStalenessMs = 0,
+  minRevision = 0,
+  briefRecord = false,
+  deadlineMs,
+}: Operation): string {
+  // The earliest deadline is that of the request, so others must not be much longer.
+  const patience = deadlineMs === undefined ? '' : Math.ceil(Math.log2(Math.max(1, deadlineMs)));
+  return `${isWrite(kind)} ${consistency} ${maxStalenessMs} ${minRevision} ${briefRecord} ${patience}`;
+}
+
+function bytesAtMost({ keyspace, key, value, contentType, idempotencyKey }: Operation): number {
+  const encoded = key.length + (value?.length ?? 0);
+  const escaped = (contentType?.length ?? 0) + (idempotencyKey?.length ?? 0);
+  return MEMBERS_BYTES + String(keyspace).length + Math.ceil((encoded * 4) / 3) + 2 * escaped;
+}
+
+/**
+ * The request for one group of {@link divideIntoRequests}. Each write has its own idempotency key, so that it can be
+ * repeated in any other request.
+ *
+ * @param leftMs time for the gateway, in milliseconds
+ */
+export function batchRequest(
+  operations: readonly Operation[],
+  leftMs: number,
+  authorization: string,
+): HttpRequest {
+  const [first] = operations;
+  const headers = commonHeaders(leftMs, authorization);
+  headers['content-type'] = 'application/json';
+  addWindow(headers, first);
+  const query: string[] = [];
+  addLevel(query, headers, { ...first, revision: 0 });
+  return {
+    method: 'POST',
+    target: query.length === 0 ? '/v1/batch' : `/v1/batch?${query.join('&')}`,
+    headers,
+    body: utf8(JSON.stringify({ details: true, operations: operations.map(operationJson) })),
+    answerBytesMax: PAGE_BYTES_MAX,
+  };
+}
+
+function operationJson(operation: Operation): JsonObject {
+  const { kind, keyspace, key, condition, revision = 0, idempotencyKey = EMPTY_BYTES } = operation;
+  const json: Record<string, unknown> = { keyspace, key_base64url: base64Url(key), ...stepJson(operation) };
+  if (!isWrite(kind)) {
+    if (revision > 0) json['revision'] = revision;
+    return json;
+  }
+  if (condition === Condition.absent) json['if_absent'] = true;
+  else if (condition === Condition.exists) json['if_exists'] = true;
+  else if (condition === Condition.revisionEquals) json['if_revision'] = revision;
+  if (operation.returnExisted === true && kind !== OpKind.increment) json['return_existed'] = true;
+  if (idempotencyKey.length > 0) json['idempotency_key'] = String.fromCharCode(...idempotencyKey);
+  return json;
+}
+
+/** The result of each operation of a {@link batchRequest}, in order. */
+export function readBatchAnswer(
+  operations: readonly Operation[],
+  answer: HttpAnswer,
+): readonly BatchResult[] {
+  const writes = isWrite(operations[0].kind);
+  if (answer.status !== 200 && answer.status !== 207) {
+    const error = errorOfAnswer(answer, writes);
+    const isOfBatch = OF_THE_BATCH.has(error.code) && error.outcome === 'not_applied';
+    return operations.map(() => (isOfBatch ? 'alone' : error));
+  }
+  const results = jsonOf(answer.body)?.['results'];
+  if (!Array.isArray(results) || results.length !== operations.length) {
+    const error = strangerError(answer, writes);
+    return operations.map(() => error);
+  }
+  return operations.map((operation, i) => {
+    const result = readRestAnswer(operation, asSingleAnswer((results[i] ?? {}) as JsonObject));
+    return !writes && result instanceof HoldfastError && OF_THE_RESPONSE.has(result.code) ? 'alone' : result;
+  });
+}
+
+/** The response that a request of its own would have had, so that one reader serves both. */
+function asSingleAnswer(result: JsonObject): HttpAnswer {
+  const { status, problem, value, base64 } = result;
+  const document = problem ?? (value === undefined ? undefined : { value });
+  return {
+    kind: 'answer',
+    status: Number(status),
+    header(name) {
+      const member = result[MEMBER_OF_HEADER[name]];
+      return typeof member === 'string' ? member : JSON.stringify(member);
+    },
+    body:
+      document === undefined
+        ? fromBase64(typeof base64 === 'string' ? base64 : '')
+        : utf8(JSON.stringify(document)),
+  };
+}

@@ -1,0 +1,80 @@
+import type { IndexFieldOption, IndexInfo, NewIndexOptions, VerifiedIndex, Indexes } from '@holdfast/control';
+import type { KeyspaceId } from '@holdfast/io';
+import type { CallOptions } from '@holdfast/transport';
+import { HoldfastError } from '@holdfast/wire';
+import type { AdminRequest, AdminRoutes } from './admin-routes.ts';
+
+/** An index as a gateway describes it. */
+type Described = Omit<IndexInfo, 'rangesReady'> & { readonly ranges_ready: number };
+
+/** Indexes through a gateway: one request for each call. */
+export class RestIndexes implements Indexes {
+  readonly #routes: AdminRoutes;
+
+  constructor(routes: AdminRoutes) {
+    this.#routes = routes;
+  }
+
+  async create(
+    keyspace: string | KeyspaceId,
+    name: string,
+    fields: readonly IndexFieldOption[],
+    { unique, ...options }: NewIndexOptions = {},
+  ): Promise<IndexInfo> {
+    const request = { method: 'PUT', target: pathOf(keyspace, name), body: { fields, unique } } as const;
+    return infoOf(await this.#routes.ask<Described>(request, options));
+  }
+
+  async list(keyspace: string | KeyspaceId, options: CallOptions = {}): Promise<readonly IndexInfo[]> {
+    const { indexes } = await this.#ask<{ readonly indexes: readonly Described[] }>(
+      'GET',
+      pathOf(keyspace),
+      options,
+    );
+    return indexes.map(infoOf);
+  }
+
+  async describe(keyspace: string | KeyspaceId, name: string, options: CallOptions = {}): Promise<IndexInfo> {
+    return infoOf(await this.#ask('GET', `${pathOf(keyspace, name)}?settings`, options));
+  }
+
+  async delete(keyspace: string | KeyspaceId, name: string, options: CallOptions = {}): Promise<void> {
+    await this.#ask('DELETE', `${pathOf(keyspace, name)}?confirm=${encodeURIComponent(name)}`, options);
+  }
+
+  async rebuild(keyspace: string | KeyspaceId, name: string, options: CallOptions = {}): Promise<IndexInfo> {
+    return infoOf(await this.#ask('POST', `${pathOf(keyspace, name)}:rebuild`, options));
+  }
+
+  async verify(
+    keyspace: string | KeyspaceId,
+    name: string,
+    options: CallOptions = {},
+  ): Promise<VerifiedIndex> {
+    return await this.#ask<VerifiedIndex>('POST', `${pathOf(keyspace, name)}:verify`, options);
+  }
+
+  settle(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  #ask<T extends object = Described>(
+    method: AdminRequest['method'],
+    target: string,
+    options: CallOptions,
+  ): Promise<T> {
+    return this.#routes.ask<T>({ method, target }, options);
+  }
+}
+
+function pathOf(keyspace: string | KeyspaceId, name?: string): string {
+  if (typeof keyspace !== 'string') {
+    throw new HoldfastError('HF_UNSUPPORTED', { detail: 'keyspaces by number are not available over HTTP' });
+  }
+  const indexes = `/v1/keyspaces/${encodeURIComponent(keyspace)}/indexes`;
+  return name === undefined ? indexes : `${indexes}/${encodeURIComponent(name)}`;
+}
+
+function infoOf({ ranges_ready: rangesReady, ...info }: Described): IndexInfo {
+  return { ...info, rangesReady };
+}

@@ -1,0 +1,180 @@
+import { isKeyspaceName, type LeaderlessSettings } from '@holdfast/catalog';
+import {
+  checkedSettings,
+  checkKeyspaceName,
+  type KeyspaceInfo,
+  type Keyspaces,
+  type KeyspaceSettings,
+  type KeyspaceRepair,
+  type ReplicaState,
+} from '@holdfast/control';
+import type { NodeId, Revision } from '@holdfast/io';
+import type { CallOptions } from '@holdfast/transport';
+import { HoldfastError, LEADERLESS_REPLICAS_MAX } from '@holdfast/wire';
+import type { AdminRoutes } from './admin-routes.ts';
+import { isErrorCode } from './rest-problem.ts';
+import { unsupported } from './rest-request.ts';
+
+/** A keyspace as a gateway describes it. */
+interface KeyspaceJson {
+  readonly name: string;
+  readonly id: number;
+  readonly state: KeyspaceInfo['state'];
+  readonly replication:
+    | 'raft'
+    | (Omit<LeaderlessSettings, 'values'> & {
+        readonly values: LeaderlessSettings['values'] | 'latest';
+        readonly nodes: readonly NodeId[];
+      });
+  readonly default_ttl_ms: number;
+  readonly key_bytes_max: number;
+  readonly value_bytes_max: number;
+  readonly retention_ms: number;
+  readonly revision: Revision;
+}
+
+interface ReplicaJson {
+  readonly node: NodeId;
+  readonly error?: string;
+  readonly complete?: boolean;
+  readonly keys?: number;
+  readonly settled_ms?: number;
+  readonly others?: readonly {
+    readonly node: NodeId;
+    readonly connected: boolean;
+    readonly owed_ms?: number;
+    readonly compared_ms?: number;
+    readonly comparison_took_ms?: number;
+    readonly differences?: number;
+  }[];
+}
+
+const PATH = '/v1/keyspaces';
+/** A gateway reads the record, and then does the work. */
+const STEPS = 2;
+
+/** Keyspaces through a gateway, which shows only those in which the token has a right, and purges deleted ones by itself. */
+export class RestKeyspaces implements Keyspaces {
+  readonly deleted = unsupported('deleted keyspaces');
+  readonly purge = unsupported('deleted keyspaces');
+  readonly #routes: AdminRoutes;
+
+  constructor(routes: AdminRoutes) {
+    this.#routes = routes;
+  }
+
+  async create(
+    name: string,
+    settings: KeyspaceSettings = {},
+    options: CallOptions = {},
+  ): Promise<KeyspaceInfo> {
+    checkKeyspaceName(name);
+    const body = { name, ...settingsJson(settings) };
+    return infoOf(await this.#routes.ask({ method: 'POST', target: PATH, body, steps: STEPS }, options));
+  }
+
+  async list(options: CallOptions = {}): Promise<readonly KeyspaceInfo[]> {
+    return (await this.#routes.list<KeyspaceJson>(PATH, 'keyspaces', options)).map(infoOf);
+  }
+
+  async describe(name: string, options: CallOptions = {}): Promise<KeyspaceInfo | undefined> {
+    try {
+      const target = `${pathOf(name)}?settings`;
+      return infoOf(await this.#routes.ask({ method: 'GET', target }, options));
+    } catch (error) {
+      if (error instanceof HoldfastError && error.code === 'HF_KEYSPACE_NOT_FOUND') return undefined;
+      throw error;
+    }
+  }
+
+  async update(name: string, settings: KeyspaceSettings, options: CallOptions = {}): Promise<KeyspaceInfo> {
+    const request = {
+      method: 'PATCH',
+      target: pathOf(name),
+      body: settingsJson(settings),
+      steps: STEPS,
+    } as const;
+    return infoOf(await this.#routes.ask(request, options));
+  }
+
+  async delete(name: string, options: CallOptions = {}): Promise<KeyspaceInfo> {
+    const target = `${pathOf(name)}?confirm=${name}`;
+    return infoOf(await this.#routes.ask({ method: 'DELETE', target, steps: STEPS }, options));
+  }
+
+  async replicas(name: string, options: CallOptions = {}): Promise<readonly ReplicaState[]> {
+    const request = { method: 'GET', target: `${pathOf(name)}/replicas`, steps: STEPS } as const;
+    const { replicas } = await this.#routes.ask<{ readonly replicas: readonly ReplicaJson[] }>(
+      request,
+      options,
+    );
+    return replicas.map(stateOf);
+  }
+
+  async repair(name: string, options: CallOptions = {}): Promise<KeyspaceRepair> {
+    const steps = STEPS + LEADERLESS_REPLICAS_MAX;
+    return await this.#routes.ask({ method: 'POST', target: `${pathOf(name)}/repair`, steps }, options);
+  }
+}
+
+/** A valid name needs no encoding, and an invalid one belongs to no keyspace. */
+function pathOf(name: string): string {
+  if (!isKeyspaceName(name)) throw new HoldfastError('HF_KEYSPACE_NOT_FOUND');
+  return `${PATH}/${name}`;
+}
+
+/** The given settings. They are checked here, so that both transports reject them with the same code. */
+function settingsJson(settings: KeyspaceSettings): object {
+  const { replication } = checkedSettings(settings);
+  return {
+    replication: settings.replication === undefined ? undefined : replication,
+    default_ttl_ms: settings.defaultTtlMs,
+    key_bytes_max: settings.keyBytesMax,
+    value_bytes_max: settings.valueBytesMax,
+    retention_ms: settings.retentionMs,
+  };
+}
+
+function infoOf(json: KeyspaceJson): KeyspaceInfo {
+  return {
+    id: json.id,
+    name: json.name,
+    state: json.state,
+    replication: replicationOf(json),
+    defaultTtlMs: json.default_ttl_ms,
+    keyBytesMax: json.key_bytes_max,
+    valueBytesMax: json.value_bytes_max,
+    retentionMs: json.retention_ms,
+    revision: json.revision,
+  };
+}
+
+function replicationOf({ replication }: KeyspaceJson): KeyspaceInfo['replication'] {
+  if (replication === 'raft') return replication;
+  const { mode, factor, write, read, values, nodes } = replication;
+  const replicas = nodes.map((node) => ({ node }));
+  return { mode, factor, write, read, ...(values !== 'latest' && { values }), replicas };
+}
+
+function stateOf({
+  node,
+  error,
+  complete = false,
+  keys = 0,
+  settled_ms: settledMs,
+  others = [],
+}: ReplicaJson): ReplicaState {
+  if (error !== undefined) {
+    return {
+      node,
+      report: undefined,
+      failure: new HoldfastError(isErrorCode(error) ? error : 'HF_UNAVAILABLE'),
+    };
+  }
+  const seen = others.map((other) => {
+    const { compared_ms: agoMs, differences = 0, comparison_took_ms: tookMs = 0 } = other;
+    const compared = agoMs === undefined ? undefined : { agoMs, differences, tookMs };
+    return { node: other.node, isConnected: other.connected, owedMs: other.owed_ms, compared };
+  });
+  return { node, report: { isComplete: complete, keys, settledMs, others: seen }, failure: undefined };
+}

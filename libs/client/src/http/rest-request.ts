@@ -1,0 +1,241 @@
+import { decodeUtf8, EMPTY_BYTES, encodeUtf8, utf8, base64Url } from '@holdfast/io';
+import type { Operation } from '@holdfast/transport';
+import {
+  Condition,
+  Consistency,
+  decodeSetChange,
+  HoldfastError,
+  isLeaderlessLevel,
+  isWrite,
+  OpKind,
+} from '@holdfast/wire';
+import { REST_RETURN } from '../base/limits.ts';
+import { rangeQuery } from './rest-range.ts';
+import { deltaOf, missingInTransaction, transactionBody } from './rest-transaction.ts';
+import type { HttpRequest } from './http-exchange.ts';
+
+const JSON_TYPE = 'application/json';
+/** Longest deadline that a gateway accepts, in milliseconds. The client itself can wait longer. */
+const REST_DEADLINE_MS_MAX = 60_000;
+/** Most bytes of a page or a transaction result: 4 MiB and a row, times six for text of only escaped characters. */
+export const PAGE_BYTES_MAX = 32 * 1024 * 1024;
+/** Keys that no proxy changes in a path. */
+const PLAIN_KEY = /^[A-Za-z0-9_~-][A-Za-z0-9._~-]*$/;
+
+/** Requests values in JSON documents byte for byte. Otherwise a gateway changes the white space of JSON values. */
+export const EXACT_VALUES = { 'holdfast-value-encoding': 'base64' } as const;
+/** Operations whose response can have values in a JSON document; for a get, those are concurrent values. */
+const RETURN_VALUES: ReadonlySet<OpKind> = new Set([OpKind.get, OpKind.scan, OpKind.transaction]);
+
+const METHODS: { readonly [K in OpKind]?: HttpRequest['method'] } = {
+  [OpKind.get]: 'GET',
+  [OpKind.getRevision]: 'HEAD',
+  [OpKind.put]: 'PUT',
+  [OpKind.delete]: 'DELETE',
+  [OpKind.increment]: 'POST',
+  [OpKind.transaction]: 'POST',
+  [OpKind.scan]: 'GET',
+  [OpKind.deleteRange]: 'DELETE',
+  [OpKind.lookup]: 'GET',
+  [OpKind.query]: 'POST',
+  [OpKind.changeSet]: 'POST',
+};
+
+/** Operations that are actions of a key. */
+const ACTIONS: {
+  readonly [K in OpKind]?: {
+    readonly name: string;
+    readonly bodyOf: (value: Uint8Array | undefined) => Uint8Array;
+  };
+} = {
+  [OpKind.increment]: {
+    name: ':increment',
+    bodyOf: (value) => utf8(JSON.stringify({ delta: deltaOf(value) })),
+  },
+  [OpKind.changeSet]: {
+    name: ':change',
+    bodyOf(value = EMPTY_BYTES) {
+      const { removed = [], added = [] } = decodeSetChange(value) ?? {};
+      return utf8(JSON.stringify({ remove: removed.map(decodeUtf8), add: added.map(decodeUtf8) }));
+    },
+  },
+};
+
+const NAMES = ['strong', 'bounded', 'eventual', 'one', 'quorum', 'all'] as const;
+
+/** Operations that a gateway does not support, with a description. The first match is used. */
+const MISSING: readonly (readonly [string, (operation: Operation) => boolean])[] = [
+  ['this operation', ({ kind }) => METHODS[kind] === undefined],
+  ['keyspaces by number', ({ kind, keyspace }) => kind !== OpKind.lookup && typeof keyspace !== 'string'],
+  [
+    'idempotency keys beyond ASCII',
+    ({ idempotencyKey }) => idempotencyKey?.some((byte) => byte <= 0x20 || byte >= 0x7f) === true,
+  ],
+  ['fixed times of expiry', ({ ttlMs }) => typeof ttlMs === 'object'],
+  [
+    'increments beyond 2^53',
+    ({ kind, value }) => kind === OpKind.increment && !Number.isSafeInteger(deltaOf(value)),
+  ],
+];
+
+/**
+ * Why an operation is not possible over REST, or undefined. A gateway would ignore some options, so the client rejects
+ * them.
+ */
+export function unsupportedOverRest(operation: Operation): HoldfastError | undefined {
+  const missing = MISSING.find(([, isAsked]) => isAsked(operation))?.[0] ?? missingInTransaction(operation);
+  return missing === undefined ? undefined : notOverHttp(missing);
+}
+
+/** @param missing a plural, such as `ranges` */
+export function notOverHttp(missing: string): HoldfastError {
+  return new HoldfastError('HF_UNSUPPORTED', {
+    detail: `${missing} are not available over HTTP; use holdfast://`,
+  });
+}
+
+/** A method for which a gateway has no route. */
+export function unsupported(missing: string): () => Promise<never> {
+  return () => Promise.reject(notOverHttp(missing));
+}
+
+/**
+ * The request for a supported operation.
+ *
+ * @param leftMs time until its deadline, in milliseconds
+ * @param maybeApplied an earlier attempt has no known outcome
+ */
+export function restRequest(
+  operation: Operation,
+  leftMs: number,
+  authorization: string,
+  maybeApplied = false,
+): HttpRequest {
+  const { kind, keyspace, key, value, contentType, idempotencyKey, ttlMs } = operation;
+  const headers = commonHeaders(leftMs, authorization);
+  if (RETURN_VALUES.has(kind)) Object.assign(headers, EXACT_VALUES);
+  if (idempotencyKey !== undefined && idempotencyKey.length > 0) {
+    headers['idempotency-key'] = String.fromCharCode(...idempotencyKey);
+    addWindow(headers, operation);
+  }
+  if (kind === OpKind.transaction) {
+    headers['content-type'] = JSON_TYPE;
+    const body = utf8(transactionBody(operation));
+    return { method: 'POST', target: '/v1/transactions', headers, body, answerBytesMax: PAGE_BYTES_MAX };
+  }
+  if (kind === OpKind.query) {
+    const query: string[] = [];
+    addLevel(query, headers, operation);
+    headers['content-type'] = JSON_TYPE;
+    headers['accept'] = 'application/x-ndjson';
+    const target = query.length === 0 ? '/v1/query' : `/v1/query?${query.join('&')}`;
+    return { method: 'POST', target, headers, body: value, answerBytesMax: PAGE_BYTES_MAX };
+  }
+  if (kind === OpKind.lookup) {
+    return { method: 'GET', target: `/v1/operations/${percentEncoded(key)}`, headers, body: undefined };
+  }
+  if (isRange(operation)) {
+    const query = rangeQuery(operation);
+    const { keyspaceId = 0 } = operation;
+    if (keyspaceId !== 0) headers['holdfast-keyspace-id'] = String(keyspaceId);
+    addLevel(query, headers, operation);
+    const target = `${keyspacePath(String(keyspace))}/keys?${query.join('&')}`;
+    return {
+      method: METHODS[kind] ?? 'GET',
+      target,
+      headers,
+      body: undefined,
+      answerBytesMax: PAGE_BYTES_MAX,
+    };
+  }
+  addCondition(headers, operation);
+  if ((operation.context?.length ?? 0) > 0)
+    headers['holdfast-context'] = base64Url(operation.context ?? EMPTY_BYTES);
+  const put = kind === OpKind.put;
+  if (put && contentType !== undefined && contentType.length > 0) {
+    headers['content-type'] = String.fromCharCode(...contentType);
+  }
+  const query: string[] = [];
+  const text = decodeUtf8(key) ?? '';
+  const plain = PLAIN_KEY.test(text);
+  if (!plain) query.push('key_encoding=base64url');
+  const increment = kind === OpKind.increment;
+  const action = ACTIONS[kind];
+  if ((put || increment) && ttlMs !== undefined) {
+    headers['holdfast-ttl'] = typeof ttlMs === 'number' && ttlMs > 0 ? `${ttlMs}ms` : 'never';
+  }
+  addLevel(query, headers, operation);
+  if (action !== undefined) headers['content-type'] = JSON_TYPE;
+  if (increment && maybeApplied) headers['holdfast-repeated'] = 'true';
+  const path = `${keyspacePath(String(keyspace))}/keys/${plain ? text : base64Url(key)}${action?.name ?? ''}`;
+  return {
+    method: METHODS[kind] ?? 'GET',
+    target: query.length === 0 ? path : `${path}?${query.join('&')}`,
+    headers,
+    body: action?.bodyOf(value) ?? (put ? (value ?? new Uint8Array(0)) : undefined),
+  };
+}
+
+/** The part of the remaining time that the gateway gets, in milliseconds. */
+export function gatewayMs(leftMs: number): number {
+  return leftMs - Math.min(REST_RETURN.msMax, leftMs * REST_RETURN.share);
+}
+
+/** The header fields of every request. @param leftMs time for the gateway, in milliseconds */
+export function commonHeaders(leftMs: number, authorization: string): Record<string, string> {
+  const deadlineMs = Math.min(REST_DEADLINE_MS_MAX, Math.max(1, Math.ceil(leftMs)));
+  const headers: Record<string, string> = { 'holdfast-deadline-ms': String(deadlineMs) };
+  if (authorization !== '') headers['authorization'] = authorization;
+  return headers;
+}
+
+/** Tells the gateway that the idempotency key belongs to one call. */
+export function addWindow(headers: Record<string, string>, { briefRecord = false }: Operation): void {
+  if (briefRecord !== false) headers['holdfast-idempotency-window'] = briefRecord === true ? '5m' : 'call';
+}
+
+/** Whether the operation is on an interval of keys. */
+export function isRange({ kind }: Operation): boolean {
+  return kind === OpKind.scan || kind === OpKind.deleteRange;
+}
+
+/** Adds the consistency and the revision of a read. */
+export function addLevel(query: string[], headers: Record<string, string>, operation: Operation): void {
+  const { kind, revision = 0, minRevision = 0, maxStalenessMs = 0, consistency } = operation;
+  if (isWrite(kind)) {
+    if (consistency !== undefined && isLeaderlessLevel(consistency))
+      query.push(`consistency=${NAMES[consistency]}`);
+    if (minRevision > 0) headers['holdfast-min-revision'] = String(minRevision);
+    return;
+  }
+  if (revision > 0) query.push(`revision=${revision}`);
+  if (consistency !== undefined) query.push(`consistency=${NAMES[consistency]}`);
+  if (consistency === Consistency.bounded) query.push(`max_staleness=${maxStalenessMs}ms`);
+  if (consistency === Consistency.strong) return;
+  if (minRevision > 0) headers['holdfast-min-revision'] = String(minRevision);
+}
+
+/** Adds the condition of a write, and the request for whether the key existed. */
+function addCondition(headers: Record<string, string>, operation: Operation): void {
+  const { kind, condition, revision, returnExisted } = operation;
+  if (!isWrite(kind)) return;
+  if (returnExisted === true && kind !== OpKind.increment) headers['holdfast-tell-existed'] = 'true';
+  if (condition === Condition.absent) headers['if-none-match'] = '*';
+  else if (condition === Condition.exists) headers['if-match'] = '*';
+  else if (condition === Condition.revisionEquals) headers['if-match'] = `"${revision ?? 0}"`;
+}
+
+/** The path of a keyspace. A name with a lone surrogate belongs to none. */
+export function keyspacePath(keyspace: string): string {
+  return `/v1/keyspaces/${percentEncoded(encodeUtf8(keyspace) ?? EMPTY_BYTES)}`;
+}
+
+/** Every byte except letters, digits, `_`, `~` and `-` as `%XX`. */
+function percentEncoded(bytes: Uint8Array): string {
+  let encoded = '';
+  for (const byte of bytes) {
+    const char = String.fromCharCode(byte);
+    encoded += /[A-Za-z0-9_~-]/.test(char) ? char : `%${byte.toString(16).toUpperCase().padStart(2, '0')}`;
+  }
+  return encoded;
+}

@@ -1,0 +1,74 @@
+import { decodeUtf8, type Random, type Revision, utf8 } from '@holdfast/io';
+import {
+  beginsWithWrite,
+  QueryError,
+  type StatementPage,
+  type StatementRequest,
+  type StatementRunner,
+} from '@holdfast/query';
+import { execute, capture, type Transport } from '@holdfast/transport';
+import { HoldfastError, OpKind } from '@holdfast/wire';
+import { jsonOf } from './rest-problem.ts';
+
+/**
+ * Executes statements through a gateway. Each page is a request, and its response has one row per line, so that rows
+ * stay unchanged.
+ *
+ * Each page of a change has an idempotency key because proxies repeat requests. A row is changed once, however often
+ * the request arrives.
+ */
+export class RestStatements implements StatementRunner {
+  readonly #transport: Transport;
+  readonly #random: Random;
+
+  constructor(transport: Transport, random: Random) {
+    this.#transport = transport;
+    this.#random = random;
+  }
+
+  async page(request: StatementRequest): Promise<StatementPage> {
+    const {
+      text,
+      parameters,
+      cursor,
+      rowsMax = 1000,
+      idempotencyKey = mayWrite(text) ? this.#newKey() : undefined,
+      ...others
+    } = capture(request);
+    const { isStreamed: _, ...options } = others;
+    const members = JSON.stringify({ query: text, cursor, limit: rowsMax }).slice(0, -1);
+    const value = utf8(`${members},"parameters":[${parameters.join(',')}]}`);
+    const briefRecord = request.idempotencyKey === undefined ? 'long-call' : request.briefRecord;
+    const operation = {
+      kind: OpKind.query,
+      keyspace: '',
+      key: utf8(''),
+      value,
+      idempotencyKey,
+      ...options,
+      briefRecord,
+    };
+    const body = await execute(this.#transport, operation, (result) => result.value, undefined);
+    const lines = (decodeUtf8(body) ?? '').trimEnd().split('\n');
+    const end = jsonOf(utf8(lines.pop() ?? ''))?.['end'] as Partial<StatementPage> | undefined;
+    if (end?.revision === undefined) {
+      throw new HoldfastError('HF_PROTOCOL', { outcome: 'unknown', detail: 'the response is incomplete' });
+    }
+    return { ...end, rows: lines, revision: end.revision as Revision };
+  }
+
+  #newKey(): Uint8Array {
+    const digits = Array.from({ length: 4 }, () => this.#random.nextU32().toString(36));
+    return utf8(`query-${digits.join('')}`);
+  }
+}
+
+/** A statement that cannot be read here is left to the gateway, which explains the error. */
+function mayWrite(text: string): boolean {
+  try {
+    return beginsWithWrite(text);
+  } catch (error) {
+    if (error instanceof QueryError) return true;
+    throw error;
+  }
+}

@@ -1,0 +1,139 @@
+import { decodeUtf8, EMPTY_BYTES, viewOf, base64, base64Url } from '@holdfast/io';
+import type { Operation, RequestedCheck, RequestedStep, TransactionRequest } from '@holdfast/transport';
+import {
+  Condition,
+  isStepKind,
+  OpKind,
+  type StepResult,
+  stepsOf,
+  type TransactionAnswer,
+} from '@holdfast/wire';
+import { JsonReader } from './json-reader.ts';
+import { jsonIn, type JsonObject } from './rest-problem.ts';
+import { readShownValue } from './rest-value.ts';
+
+/** Why a transaction is not possible through a gateway, or undefined. */
+export function missingInTransaction({ transaction, keyspace }: Operation): string | undefined {
+  if (transaction === undefined) return undefined;
+  const steps = stepsOf(transaction);
+  if ([...transaction.checks, ...steps].some((part) => typeof (part.keyspace ?? keyspace) !== 'string'))
+    return 'keyspaces by number';
+  if (steps.some(({ kind, value }) => kind === OpKind.increment && !Number.isSafeInteger(deltaOf(value))))
+    return 'increments beyond 2^53';
+  if (steps.some(({ kind }) => isStepKind(kind))) return 'steps of Deno KV';
+  return undefined;
+}
+
+/** The body of `POST /v1/transactions`. Always has `else`, so that a failed check is not an error. */
+export function transactionBody({ transaction, keyspace }: Operation): string {
+  const { checks, success, failure } = transaction as TransactionRequest;
+  const steps = (list: readonly RequestedStep[]): readonly JsonObject[] =>
+    list.map((step) => ({ ...placeOf(step, keyspace), ...stepJson(step) }));
+  return JSON.stringify({
+    checks: checks.map((check) => ({ ...placeOf(check, keyspace), ...checkJson(check) })),
+    then: steps(success),
+    else: steps(failure),
+  });
+}
+
+function placeOf(part: RequestedCheck | RequestedStep, byDefault: Operation['keyspace']): JsonObject {
+  return { keyspace: part.keyspace ?? byDefault, key_base64url: base64Url(part.key) };
+}
+
+function checkJson({ condition, revision = 0, value = EMPTY_BYTES }: RequestedCheck): JsonObject {
+  if (condition === Condition.valueEquals) return { base64: base64(value) };
+  if (condition === Condition.exists) return { exists: true };
+  // No version has revision 0.
+  return condition === Condition.absent || revision === 0 ? { exists: false } : { revision };
+}
+
+/** A step without its key, as a transaction and a batch have it. */
+export function stepJson({
+  kind,
+  value = EMPTY_BYTES,
+  contentType = EMPTY_BYTES,
+  ttlMs,
+}: RequestedStep | Operation): JsonObject {
+  if (kind === OpKind.delete) return { op: 'delete' };
+  const ttl = ttlMs === undefined ? {} : { ttl_ms: ttlMs === 'never' ? 0 : ttlMs };
+  if (kind === OpKind.increment) return { op: 'increment', delta: deltaOf(value), ...ttl };
+  if (kind === OpKind.get) return { op: 'get' };
+  return {
+    op: 'put',
+    base64: base64(value),
+    content_type: String.fromCharCode(...contentType),
+    ...ttl,
+  };
+}
+
+/** The response of a gateway to a transaction. */
+export interface TransactionResult {
+  readonly succeeded: boolean;
+  readonly answer: TransactionAnswer;
+}
+
+/** @returns undefined when the body is not that of a gateway. */
+export function readTransaction({ transaction }: Operation, body: Uint8Array): TransactionResult | undefined {
+  if (transaction === undefined) return undefined;
+  try {
+    const reader = new JsonReader(decodeUtf8(body) ?? '');
+    let succeeded: unknown;
+    let failedCheck: unknown;
+    const sources: string[] = [];
+    reader.object((name) => {
+      if (name === 'succeeded') succeeded = reader.value();
+      else if (name === 'failed_check') failedCheck = reader.value();
+      else if (name === 'results') reader.array(() => sources.push(reader.source()));
+    });
+    reader.end();
+    if (typeof succeeded !== 'boolean') return undefined;
+    const steps = succeeded ? transaction.success : transaction.failure;
+    if (sources.length !== steps.length) return undefined;
+    const results = steps.map((step, i) => readStep(step, sources[i]));
+    const answer = { failedCheck: typeof failedCheck === 'number' ? failedCheck : undefined, results };
+    return { succeeded, answer };
+  } catch (error) {
+    if (error instanceof SyntaxError) return undefined;
+    throw error;
+  }
+}
+
+/** @throws SyntaxError for an invalid result of the step. */
+function readStep({ kind }: RequestedStep, source: string): StepResult {
+  const result = jsonIn(source) ?? {};
+  if (kind === OpKind.get) {
+    if (result['found'] === false) return NOTHING;
+    const { value, contentType, revision, expiresAtMs } = readShownValue(new JsonReader(source));
+    if (revision === 0) throw new SyntaxError('a value without revision');
+    return { found: true, revision, value, contentType, expiresAtMs };
+  }
+  const { revision, existed, value } = result;
+  if (!Number.isSafeInteger(revision)) throw new SyntaxError('a write without revision');
+  const isIncrement = kind === OpKind.increment;
+  if (isIncrement && !Number.isFinite(value)) throw new SyntaxError('a counter without value');
+  return {
+    ...NOTHING,
+    revision: Number(revision),
+    found: existed === true,
+    value: isIncrement ? counterBytes(Number(value)) : EMPTY_BYTES,
+  };
+}
+
+const NOTHING: StepResult = {
+  revision: 0,
+  found: false,
+  value: EMPTY_BYTES,
+  contentType: EMPTY_BYTES,
+  expiresAtMs: 0,
+};
+
+/** The number to add, from its eight bytes. */
+export function deltaOf(value: Uint8Array = EMPTY_BYTES): number {
+  return value.length === 8 ? Number(viewOf(value).getBigInt64(0, true)) : Number.NaN;
+}
+
+export function counterBytes(value: number): Uint8Array {
+  const bytes = new Uint8Array(8);
+  viewOf(bytes).setBigInt64(0, BigInt(Math.trunc(value) || 0), true);
+  return bytes;
+}

@@ -1,0 +1,21 @@
+import type { Address, Clock, Kernels, Network, Random } from '@holdfast/io';
+import type { OperationTrace } from '@holdfast/transport';
+import type { VersionRange } from '../link/hello.ts';
+import type { ClientObserver } from '../../base/observer.ts';
+
+export interface EngineOptions {
+  readonly network: Network;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly kernels: Kernels;
+  readonly observer: ClientObserver;
+  readonly seeds: readonly Address[];
+  /** CLUSTER_ID_BYTES bytes. Empty: accept the first cluster that responds. */
+  readonly clusterId: Uint8Array;
+  readonly token: string;
+  readonly agent: string;
+  readonly versions: VersionRange;
+  readonly deadlineMs: number;
+  readonly proxy: boolean;
+  readonly trace?: (() => OperationTrace | undefined) | undefined;
+}

@@ -1,0 +1,304 @@
+import type { Cancel, Clock, Kernels, Network, NodeId, Random } from '@holdfast/io';
+import type {
+  Operation,
+  OpSink,
+  RangeEntry,
+  ClusterSight,
+  Ticket,
+  Transport,
+  ReadyCallback,
+  WatchHandle,
+  WatchQuery,
+  WatchSink,
+} from '@holdfast/transport';
+import {
+  Consistency,
+  type DataResponseReader,
+  DEADLINE_MS_MAX,
+  type Frame,
+  type Hello,
+  HoldfastError,
+  isOfInterval,
+  OpKind,
+  type RangeMap as WireRangeMap,
+} from '@holdfast/wire';
+import { SLOW_ANSWER_MS } from '../../base/limits.ts';
+import { helloOf } from '../link/hello.ts';
+import type { LinkOwner } from '../link/link-owner.ts';
+import type { NodeLink } from '../link/node-link.ts';
+import type { ClientObserver } from '../../base/observer.ts';
+import type { Router } from '../routing/router.ts';
+import { Watches, type WatchesHost } from '../watch/watches.ts';
+import { Answer } from './answer.ts';
+import { Dispatcher } from './dispatcher.ts';
+import type { EngineOptions } from './engine-options.ts';
+import type { HedgeTarget } from './hedged-reads.ts';
+import { closedError, FATAL } from '../../base/error-classification.ts';
+import { deadlineError, PendingOps } from './pending-ops.ts';
+import { LinkTable } from './link-table.ts';
+import { EverywhereLookup, type LookupHost } from './lookup.ts';
+import type { PendingOp } from './pending-op.ts';
+import { Readiness } from '../../base/readiness.ts';
+import { refusalOf } from '../../base/refusal.ts';
+import { Retries } from './retries.ts';
+
+/**
+ * Executes operations from {@link submit} to their sink, and ends every wait at the deadline. The {@link Dispatcher} finds
+ * a node for each attempt, the links carry it, and {@link Retries} decides what follows an error. Uses callbacks; the API
+ * adds promises.
+ *
+ * An operation always has an alarm (deadline or retry). Besides, it is in at most one of: the queue of a link, a sent
+ * batch, the parked list of a route, a list of the map source.
+ */
+export class Engine implements HedgeTarget, LinkOwner<NodeLink>, LookupHost, WatchesHost {
+  readonly network: Network;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly kernels: Kernels;
+  readonly observer: ClientObserver;
+  readonly deadlineMs: number;
+  readonly #options: EngineOptions;
+  readonly #links: LinkTable;
+  readonly #pending: PendingOps;
+  readonly #dispatcher: Dispatcher;
+  readonly #router: Router;
+  readonly #retries: Retries;
+  readonly #watches: Watches;
+  readonly #dirty: NodeLink[] = [];
+  #flushPlanned = false;
+  #clusterId: Uint8Array;
+  #closed = false;
+  #lastTrouble: HoldfastError | undefined;
+  /** Called when the first map has arrived, or the client has failed. */
+  readonly #readiness = new Readiness();
+
+  constructor(options: EngineOptions) {
+    this.network = options.network;
+    this.clock = options.clock;
+    this.random = options.random;
+    this.kernels = options.kernels;
+    this.observer = options.observer;
+    this.deadlineMs = options.deadlineMs;
+    this.#options = options;
+    this.#clusterId = options.clusterId;
+    this.#links = new LinkTable(this, options.seeds);
+    this.#pending = new PendingOps(this.clock, options.proxy, (op, nowMs) => this.#wake(op, nowMs));
+    this.#dispatcher = new Dispatcher(options, this.#links, this.#pending);
+    this.#router = this.#dispatcher.router;
+    this.#retries = new Retries(options, this.#pending, this.#dispatcher);
+    this.#watches = new Watches(this, this.#router, this.#dispatcher.leaders);
+  }
+
+  get pendingOps(): number {
+    return this.#pending.count;
+  }
+
+  get lastTrouble(): HoldfastError | undefined {
+    return this.#lastTrouble;
+  }
+
+  get sight(): ClusterSight {
+    const links = [...this.#links.all()];
+    return {
+      cluster: Array.from(this.#clusterId, (byte) => byte.toString(16).padStart(2, '0')).join(''),
+      connected: links.flatMap(({ ready, nodeId }) => (ready && nodeId !== 0 ? [nodeId] : [])),
+      suspended: links.flatMap(({ breaker, nodeId }) => (breaker.closed || nodeId === 0 ? [] : [nodeId])),
+      leaders: this.#router.routes.map(({ rangeId: range, leader }) => ({ range, leader })),
+      ranges: this.#router.map?.ranges ?? [],
+      leaderless: this.#router.leaderless.flatMap(([keyspace, { range }]) =>
+        range.replicas.some((node) => this.#links.of(node)?.ready === true) ? [keyspace] : [],
+      ),
+      retriesLeft: this.#retries.left,
+    };
+  }
+
+  whenReady(callback: ReadyCallback): Cancel {
+    const forget = this.#readiness.add(callback);
+    if (this.#closed) this.#readiness.settle(closedError());
+    else if (this.#router.map !== undefined) this.#readiness.settle(undefined);
+    else this.#dispatcher.refreshMap();
+    return forget;
+  }
+
+  submit(operation: Operation, sink: OpSink, tag: number): Ticket | undefined {
+    const everywhere = operation.kind === OpKind.lookup && operation.range === undefined;
+    if (!everywhere || this.#closed || refusalOf(operation) !== undefined)
+      return this.submitTo(operation, sink, tag);
+    return new EverywhereLookup(this, operation, sink, tag, this.#deadlineOf(operation));
+  }
+
+  /** Submits to one range. @param avoid a node that must not answer a weak read; 0 = none */
+  submitTo(operation: Operation, sink: OpSink, tag: number, avoid: NodeId | 0 = 0): PendingOp | undefined {
+    const refusal = this.#closed ? closedError() : (refusalOf(operation) ?? this.#pending.refusal(operation));
+    if (refusal !== undefined) {
+      this.clock.defer(() => sink.failed(refusal, tag));
+      return undefined;
+    }
+    const nowMs = this.clock.monotonicMs();
+    const op = this.#pending.begin(operation, sink, tag, nowMs, this.#deadlineOf(operation), avoid);
+    op.trace ??= this.#options.trace?.();
+    this.#dispatcher.begin(op, nowMs);
+    return op;
+  }
+
+  /** Ranges of the map in use. */
+  get ranges(): readonly RangeEntry[] {
+    return this.#router.map?.ranges ?? [];
+  }
+
+  cancel(ticket: Ticket, serial: number, cause: unknown): void {
+    if (ticket instanceof EverywhereLookup) ticket.cancel(cause);
+    else this.#cancelOp(ticket as PendingOp, serial, cause);
+  }
+
+  #cancelOp(op: PendingOp, serial: number, cause: unknown): void {
+    if (op.serial !== serial) return;
+    const outcome = op.isWrite && (op.batch !== undefined || op.maybeApplied) ? 'unknown' : 'not_applied';
+    this.#pending.fail(op, new HoldfastError('HF_CANCELLED', { outcome, cause }));
+  }
+
+  close(): void {
+    if (this.#closed) return;
+    this.#closed = true;
+    this.#watches.close(closedError());
+    this.#dispatcher.close();
+    this.#pending.drain((op) => this.cancel(op, op.serial, undefined));
+    this.#links.close(closedError());
+    this.#readiness.settle(closedError());
+  }
+
+  watch(query: WatchQuery, sink: WatchSink): WatchHandle {
+    return this.#watches.open(query, sink);
+  }
+
+  parts(...interval: Parameters<Transport['parts']>): ReturnType<Transport['parts']> {
+    return this.#router.parts(...interval);
+  }
+
+  // Events of links.
+
+  hello(link: NodeLink): Hello {
+    const { token, agent, versions } = this.#options;
+    return helloOf(this.#clusterId, link.expected, token, agent, versions);
+  }
+
+  linkReady(link: NodeLink, clusterId: Uint8Array): void {
+    if (this.#clusterId.length === 0) this.#clusterId = clusterId;
+    if (link.nodeId !== 0) this.observer.connected?.(link.address, link.nodeId);
+    this.#dispatcher.linkReady(link);
+  }
+
+  linkDown(link: NodeLink, reason: HoldfastError): void {
+    this.observer.disconnected?.(link.address, link.nodeId, reason);
+    this.#watches.linkDown(link);
+    this.#dispatcher.linkDown(link);
+    if (this.#closed) return;
+    this.#lastTrouble = reason;
+    if (reason.code === 'HF_WRONG_NODE') this.#dispatcher.refreshMap();
+    if (this.#router.map === undefined && FATAL.has(reason.code)) {
+      this.#readiness.settle(reason);
+      this.#dispatcher.giveUp(reason);
+    }
+  }
+
+  watchFrame(link: NodeLink, frame: Frame): void {
+    this.#watches.received(link, frame);
+  }
+
+  linkDirty(link: NodeLink): void {
+    if (!link.dirty) {
+      link.dirty = true;
+      this.#dirty.push(link);
+    }
+    if (this.#flushPlanned) return;
+    this.#flushPlanned = true;
+    this.clock.defer(this.#flush);
+  }
+
+  linkOf(node: NodeId): NodeLink | undefined {
+    return this.#links.of(node);
+  }
+
+  readonly refreshMap = (): void => this.#dispatcher.refreshMap();
+
+  mapArrived(link: NodeLink, content: WireRangeMap): void {
+    if (this.#dispatcher.install(link, content)) {
+      this.#lastTrouble = undefined;
+      this.#readiness.settle(undefined);
+    }
+    if (this.#router.map === undefined) this.#dispatcher.mapFailed(link);
+    else this.#dispatcher.mapArrived(link);
+  }
+
+  mapFailed(link: NodeLink): void {
+    this.#dispatcher.mapFailed(link);
+  }
+
+  answered(op: PendingOp, link: NodeLink, reader: DataResponseReader, i: number): void {
+    if (!reader.ok(i)) {
+      this.#retries.failed(op, link, reader.error(i));
+      return;
+    }
+    link.breaker.succeeded();
+    this.#retries.succeeded();
+    if (op.beforeRevision > 0)
+      this.#dispatcher.windows.executed(op, reader.revision(i), this.clock.monotonicMs());
+    const { route } = op;
+    if (route !== undefined && (!op.needsNoLeader || reader.served(i) === Consistency.strong)) {
+      this.#dispatcher.leaders.found(route, link.nodeId);
+    }
+    const resumeKey = isOfInterval(op.kind) ? this.#router.resumeKey(op, reader.resumeKey(i)) : undefined;
+    const { sink, tag, isWrite, keyspace } = op;
+    this.#pending.end(op);
+    sink?.done(new Answer(reader, i, isWrite, resumeKey, keyspace), tag);
+  }
+
+  refused(op: PendingOp, link: NodeLink, error: HoldfastError): void {
+    this.#retries.failed(op, link, error);
+  }
+
+  lost(op: PendingOp, _link: NodeLink, reason: HoldfastError): void {
+    this.#retries.lost(op, reason);
+  }
+
+  unsent(op: PendingOp, _link: NodeLink, reason: HoldfastError): void {
+    this.#retries.unsent(op, reason);
+  }
+
+  // Time.
+
+  #wake(op: PendingOp, nowMs: number): void {
+    if (nowMs >= op.deadlineAtMs) {
+      this.#expire(op);
+      return;
+    }
+    this.#pending.wakeAtDeadline(op, nowMs);
+    this.#dispatcher.resume(op);
+  }
+
+  #expire(op: PendingOp): void {
+    const { batch } = op;
+    const nowMs = this.clock.monotonicMs();
+    // Neither a very short deadline nor slow operations of one caller may open the circuit of a healthy node for all.
+    if (batch !== undefined && nowMs - batch.sentAtMs >= SLOW_ANSWER_MS) {
+      if (!batch.link.hasAnsweredSince(batch.sentAtMs)) batch.link.breaker.failed(nowMs, false);
+    }
+    const noMap = op.lastTrouble === '' && this.#router.map === undefined;
+    this.#pending.fail(op, deadlineError(op, noMap ? (this.#lastTrouble?.message ?? '') : op.lastTrouble));
+  }
+
+  /** Called at the end of a turn: all links with queued operations send them. */
+  readonly #flush = (): void => {
+    this.#flushPlanned = false;
+    const nowMs = this.clock.monotonicMs();
+    for (const link of this.#dirty.splice(0)) {
+      link.dirty = false;
+      link.pump(nowMs);
+    }
+    this.#dispatcher.refreshOldMap(nowMs);
+  };
+
+  #deadlineOf({ deadlineMs = this.#options.deadlineMs }: Operation): number {
+    return Math.min(Math.max(0, deadlineMs), DEADLINE_MS_MAX);
+  }
+}

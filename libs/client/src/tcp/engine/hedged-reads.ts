@@ -1,0 +1,223 @@
+import { assert, type Cancel, type Clock, type NodeId, TransientSet } from '@holdfast/io';
+import type {
+  Operation,
+  OpResult,
+  OpSink,
+  ClusterSight,
+  Ticket,
+  Transport,
+  WatchHandle,
+  WatchQuery,
+  WatchSink,
+} from '@holdfast/transport';
+import {
+  Consistency,
+  type HoldfastError,
+  isExport,
+  isLeaderlessLevel,
+  isOfRange,
+  isWrite,
+} from '@holdfast/wire';
+import { HEDGE_BUDGET, HEDGE_DELAY_MS } from '../../base/limits.ts';
+import type { ClientObserver } from '../../base/observer.ts';
+import { LatencyQuantile } from '../../base/retry/latency-quantile.ts';
+import { RetryBudget } from '../../base/retry/retry-budget.ts';
+import type { PendingOp } from './pending-op.ts';
+
+/** The part of the engine that hedging needs. */
+export interface HedgeTarget extends Transport {
+  /** Submits to one replica. @param avoid the node that must not answer; 0 = none */
+  submitTo(operation: Operation, sink: OpSink, tag: number, avoid?: NodeId | 0): PendingOp | undefined;
+}
+
+const FIRST = 0;
+const SECOND = 1;
+
+/**
+ * Reduces the tail latency of weak reads: a read that takes longer than 95 % of earlier ones is also sent to a second
+ * replica, and the first response is used (Dean and Barroso, "The Tail at Scale", 2013). A budget limits the additional
+ * load to 5 %, so that a slow cluster does not get twice the load. Strong reads and writes are passed on unchanged.
+ */
+export class HedgedReads implements Transport {
+  readonly clock: Clock;
+  readonly deadlineMs: number;
+  readonly #engine: HedgeTarget;
+  readonly #observer: ClientObserver;
+  readonly #p95 = new LatencyQuantile(0.95);
+  readonly #budget = new RetryBudget(HEDGE_BUDGET);
+  /** Reads that may still be sent to a second replica, oldest first. */
+  readonly #waiting = new TransientSet<HedgedRead>();
+  #cancelTimer: Cancel | undefined;
+
+  constructor(engine: HedgeTarget, clock: Clock, observer: ClientObserver, deadlineMs: number) {
+    this.#engine = engine;
+    this.clock = clock;
+    this.#observer = observer;
+    this.deadlineMs = deadlineMs;
+  }
+
+  get pendingOps(): number {
+    return this.#engine.pendingOps;
+  }
+
+  get lastTrouble(): HoldfastError | undefined {
+    return this.#engine.lastTrouble;
+  }
+
+  get sight(): ClusterSight | undefined {
+    return this.#engine.sight;
+  }
+
+  whenReady(callback: (failure: HoldfastError | undefined) => void): Cancel {
+    return this.#engine.whenReady(callback);
+  }
+
+  submit(operation: Operation, sink: OpSink, tag: number): Ticket | undefined {
+    const { consistency = Consistency.strong } = operation;
+    // A replica of a leaderless keyspace contacts the others itself.
+    const weak = consistency !== Consistency.strong && !isLeaderlessLevel(consistency);
+    const isElsewhere = operation.node !== undefined;
+    // A page of an export is large, and two replicas would do the same work.
+    if (
+      !weak ||
+      isElsewhere ||
+      isWrite(operation.kind) ||
+      isOfRange(operation.kind) ||
+      isExport(operation.kind)
+    )
+      return this.#engine.submit(operation, sink, tag);
+    const read = new HedgedRead(this, operation, sink, tag);
+    if (!read.send(this.#engine, FIRST, operation, 0)) return undefined;
+    this.#waiting.add(read);
+    if (this.#cancelTimer === undefined) this.#plan(this.delayMs);
+    return read;
+  }
+
+  watch(query: WatchQuery, sink: WatchSink): WatchHandle {
+    return this.#engine.watch(query, sink);
+  }
+
+  parts(...interval: Parameters<Transport['parts']>): ReturnType<Transport['parts']> {
+    return this.#engine.parts(...interval);
+  }
+
+  cancel(ticket: Ticket, serial: number, cause: unknown): void {
+    if (ticket instanceof HedgedRead) ticket.cancel(this.#engine, cause);
+    else this.#engine.cancel(ticket, serial, cause);
+  }
+
+  close(): void {
+    this.#cancelTimer?.();
+    this.#waiting.clear();
+    this.#engine.close();
+  }
+
+  /** Delay before a read is sent to a second replica, in milliseconds. */
+  get delayMs(): number {
+    const { initial, min, max } = HEDGE_DELAY_MS;
+    return Math.min(max, Math.max(min, this.#p95.valueMs ?? initial));
+  }
+
+  /** The read has a response, or has finally failed. */
+  settled(read: HedgedRead, answered: boolean): void {
+    this.#waiting.delete(read);
+    if (answered) {
+      // If the second attempt wins, the first one would have taken longer than this, so the estimate is rather too low.
+      this.#p95.record(this.clock.monotonicMs() - read.startedMs);
+      this.#budget.succeeded();
+    }
+    read.cancel(this.#engine, undefined);
+  }
+
+  #plan(delayMs: number): void {
+    this.#cancelTimer = this.clock.schedule(delayMs, this.#ring);
+  }
+
+  readonly #ring = (): void => {
+    this.#cancelTimer = undefined;
+    const { delayMs } = this;
+    const nowMs = this.clock.monotonicMs();
+    for (const read of this.#waiting) {
+      const waitMs = read.startedMs + delayMs - nowMs;
+      if (waitMs > 0) {
+        this.#plan(waitMs);
+        return;
+      }
+      this.#waiting.delete(read);
+      this.#hedge(read, nowMs);
+    }
+  };
+
+  #hedge(read: HedgedRead, nowMs: number): void {
+    // A second attempt does not help a read that waits for a map, a connection or a queue.
+    const node = read.askedNode;
+    if (node === 0) return;
+    const { operation } = read;
+    const leftMs = read.startedMs + (operation.deadlineMs ?? this.deadlineMs) - nowMs;
+    if (leftMs <= 0 || !this.#budget.spend()) return;
+    if (read.send(this.#engine, SECOND, { ...operation, deadlineMs: leftMs }, node))
+      this.#observer.hedged?.(node);
+  }
+}
+
+interface Try {
+  readonly op: PendingOp;
+  readonly serial: number;
+}
+
+/** One weak read with one or two attempts. */
+class HedgedRead implements OpSink, Ticket {
+  readonly serial = 0;
+  readonly operation: Operation;
+  readonly startedMs: number;
+  readonly #owner: HedgedReads;
+  readonly #sink: OpSink;
+  readonly #tag: number;
+  readonly #tries: [Try | undefined, Try | undefined] = [undefined, undefined];
+  #underWay = 0;
+  #over = false;
+
+  constructor(owner: HedgedReads, operation: Operation, sink: OpSink, tag: number) {
+    this.#owner = owner;
+    this.operation = operation;
+    this.startedMs = owner.clock.monotonicMs();
+    this.#sink = sink;
+    this.#tag = tag;
+  }
+
+  /** The node of the first attempt while it has not responded; 0 = none. */
+  get askedNode(): NodeId | 0 {
+    const first = this.#tries[FIRST];
+    if (first === undefined || first.op.serial !== first.serial) return 0;
+    return first.op.batch?.link.nodeId ?? 0;
+  }
+
+  send(engine: HedgeTarget, which: 0 | 1, operation: Operation, avoid: NodeId | 0): boolean {
+    this.#underWay++;
+    const op = engine.submitTo(operation, this, which, avoid);
+    if (op === undefined) return false;
+    this.#tries[which] = { op, serial: op.serial };
+    return true;
+  }
+
+  cancel(engine: HedgeTarget, cause: unknown): void {
+    for (const one of this.#tries) if (one !== undefined) engine.cancel(one.op, one.serial, cause);
+  }
+
+  done(result: OpResult): void {
+    if (this.#over) return;
+    this.#over = true;
+    this.#owner.settled(this, true);
+    this.#sink.done(result, this.#tag);
+  }
+
+  /** A failure counts only when no other try is in progress. */
+  failed(error: HoldfastError): void {
+    this.#underWay--;
+    assert(this.#underWay >= 0, 'each try ends once');
+    if (this.#over || this.#underWay > 0) return;
+    this.#over = true;
+    this.#owner.settled(this, false);
+    this.#sink.failed(error, this.#tag);
+  }
+}

@@ -1,0 +1,129 @@
+import { type Cancel, type Clock, type Random, fullJitterMs } from '@holdfast/io';
+import { MAP_PATIENCE_MS, MAP_RETRY_MS } from '../../base/limits.ts';
+import type { NodeLink } from '../link/node-link.ts';
+import { OpList } from './op-list.ts';
+import type { PendingOp } from './pending-op.ts';
+
+export interface MapSourceHost {
+  readonly clock: Clock;
+  readonly random: Random;
+  /** Links to use, best first. @param isMissed an operation waits for a newer map */
+  linksToAsk(isMissed: boolean): readonly NodeLink[];
+  /** Generation of the current map if it has come over this connection; otherwise 0. */
+  mapKnownTo(link: NodeLink): number;
+  dispatch(op: PendingOp): void;
+}
+
+/**
+ * Requests the range map, one request at a time, and from another node if one does not respond. Operations wait for a
+ * request that started after their arrival, because an earlier response may lack what they need.
+ */
+export class MapSource {
+  readonly #host: MapSourceHost;
+  /** Operations that wait for the current request. */
+  readonly #waiting = new OpList<PendingOp>();
+  /** Operations that wait for the next request. */
+  readonly #late = new OpList<PendingOp>();
+  readonly #asked = new Set<NodeLink>();
+  #wanted = false;
+  #link: NodeLink | undefined;
+  #failures = 0;
+  #cancelTimer: Cancel | undefined;
+  #closed = false;
+
+  constructor(host: MapSourceHost) {
+    this.#host = host;
+  }
+
+  /** Requests a map, unless a request is in progress. */
+  refresh(): void {
+    if (this.#wanted || this.#closed) return;
+    this.#wanted = true;
+    this.#ask();
+  }
+
+  /** Keeps the operation until a map arrives that was requested after this call. */
+  wait(op: PendingOp): void {
+    (this.#link === undefined ? this.#waiting : this.#late).push(op);
+    this.refresh();
+  }
+
+  /** A link has become ready. */
+  linkReady(): void {
+    if (this.#wanted && this.#link === undefined) this.#ask();
+  }
+
+  arrived(link: NodeLink): void {
+    if (link !== this.#link) return;
+    this.#link = undefined;
+    this.#wanted = false;
+    this.#failures = 0;
+    this.#asked.clear();
+    this.#stopTimer();
+    const settled = new OpList<PendingOp>();
+    this.#waiting.moveTo(settled);
+    this.#late.moveTo(this.#waiting);
+    if (this.#waiting.length > 0) this.refresh();
+    for (let op = settled.shift(); op !== undefined; op = settled.shift()) this.#host.dispatch(op);
+  }
+
+  failed(link: NodeLink): void {
+    if (link !== this.#link) return;
+    this.#link = undefined;
+    // Operations that arrived during the last request get the result of the next one.
+    this.#late.moveTo(this.#waiting);
+    this.#stopTimer();
+    this.#ask();
+  }
+
+  /** Removes all waiting operations and calls `each` for them. */
+  giveUp(each: (op: PendingOp) => void): void {
+    const waiting = new OpList<PendingOp>();
+    this.#waiting.moveTo(waiting);
+    this.#late.moveTo(waiting);
+    for (let op = waiting.shift(); op !== undefined; op = waiting.shift()) each(op);
+  }
+
+  close(): void {
+    this.#closed = true;
+    this.#wanted = false;
+    this.#stopTimer();
+  }
+
+  #ask(): void {
+    if (this.#closed) return;
+    const { clock } = this.#host;
+    const nowMs = clock.monotonicMs();
+    for (const link of this.#host.linksToAsk(this.#waiting.length > 0)) {
+      if (this.#asked.has(link)) continue;
+      if (link.ready) {
+        if (!link.askMap(this.#host.mapKnownTo(link))) continue;
+        this.#asked.add(link);
+        this.#link = link;
+        this.#stopTimer();
+        this.#cancelTimer = clock.schedule(MAP_PATIENCE_MS, () => {
+          link.forgetMapQuestion();
+          this.#cancelTimer = undefined;
+          this.#link = undefined;
+          this.#late.moveTo(this.#waiting);
+          this.#ask();
+        });
+        return;
+      }
+      // After connecting, the link calls `linkReady`.
+      if (link.admit(nowMs)) link.connect();
+    }
+    if (this.#cancelTimer !== undefined) return;
+    const delayMs = fullJitterMs(MAP_RETRY_MS, this.#failures++, this.#host.random);
+    this.#cancelTimer = clock.schedule(delayMs, () => {
+      this.#cancelTimer = undefined;
+      this.#asked.clear();
+      this.#ask();
+    });
+  }
+
+  #stopTimer(): void {
+    this.#cancelTimer?.();
+    this.#cancelTimer = undefined;
+  }
+}

@@ -1,0 +1,298 @@
+import { type Address, EMPTY_BYTES, type KeyspaceId, type NodeId, type RangeId } from '@holdfast/io';
+import type {
+  OperationTrace,
+  Operation,
+  OpSink,
+  RequestedStep,
+  TransactionRequest,
+} from '@holdfast/transport';
+import {
+  Condition,
+  Consistency,
+  isWrite,
+  mayCreateKey,
+  OpKind,
+  type ScanOptions,
+  stepsOf,
+  type Transaction,
+  type WriteOptions,
+} from '@holdfast/wire';
+import type { CircuitBreaker } from '../../base/retry/circuit-breaker.ts';
+import type { TenantLoad } from '../link/tenant-load.ts';
+import type { WindowedWrite } from '../../base/retry/write-windows.ts';
+import type { Route } from '../routing/route.ts';
+import type { Listed, OpList } from './op-list.ts';
+import type { Timed } from './timer-wheel.ts';
+import { OP_OVERHEAD_BYTES, transactionBytes } from '../../base/limits.ts';
+/** Only the name of the keyspace is known. */
+export const KEYSPACE_UNRESOLVED = -1;
+
+const REPEATABLE: ReadonlySet<OpKind> = new Set([
+  OpKind.dropKeyspace,
+  OpKind.index,
+  OpKind.fence,
+  OpKind.restoreStep,
+  OpKind.splitRange,
+  OpKind.mergeRange,
+]);
+const isWriteStep = ({ kind }: RequestedStep): boolean => isWrite(kind);
+
+/**
+ * An operation in progress, from {@link PendingOp.begin} until its sink is called. Instances are reused; `serial`
+ * distinguishes the operations. At any moment an instance is in one list (a queue), or in one sent batch, or only on
+ * the wheel (it waits for a retry).
+ *
+ * It also serves as the options object for the encoder, so encoding allocates nothing.
+ */
+export class PendingOp
+  implements WriteOptions, ScanOptions, WindowedWrite, Listed<PendingOp>, Timed<PendingOp>
+{
+  // The request.
+  kind: OpKind = OpKind.get;
+  isWrite = false;
+  keyspaceName = '';
+  keyspace: KeyspaceId | typeof KEYSPACE_UNRESOLVED = KEYSPACE_UNRESOLVED;
+  key: Uint8Array = EMPTY_BYTES;
+  endKey: Uint8Array = EMPTY_BYTES;
+  value: Uint8Array = EMPTY_BYTES;
+  contentType: Uint8Array = EMPTY_BYTES;
+  idempotencyKey: Uint8Array = EMPTY_BYTES;
+  context: Uint8Array = EMPTY_BYTES;
+  condition: Condition = Condition.none;
+  revision = 0;
+  /** As on the wire: 0 = no expiry. */
+  ttlMs = 0;
+  expiresAtMs = 0;
+  /** The caller has said nothing about the expiry of a new value, so `ttlMs` is the default of the keyspace. */
+  ttlByDefault = false;
+  /** The write exceeds a limit of its keyspace, and its range has to refuse it unless it has a record of it. */
+  exceedsLimits = false;
+  ignoresLimits = false;
+  /** The idempotency key belongs to this call only. */
+  briefRecord = false;
+  /** The idempotency key belongs to this call, which can outlast a brief record. */
+  isLongCall = false;
+  /** The id that the keyspace must have; 0 = any. */
+  requiredKeyspace = 0;
+  /** No keyspace may have replaced another one after this revision; infinite = any may. */
+  repeatedSince = Number.POSITIVE_INFINITY;
+  limit = 0;
+  limitBytes = 0;
+  reverse = false;
+  keysOnly = false;
+  countOnly = false;
+  pinned = false;
+  returnExisted = false;
+  transaction: TransactionRequest | undefined = undefined;
+  /** The transaction of the latest attempt, with the ids of its keyspaces. */
+  resolved: Transaction | undefined = undefined;
+  /** Lookup: the range to ask; 0 = any. */
+  range: RangeId | 0 = 0;
+  consistency: Consistency = Consistency.strong;
+  /** The level that the caller has named; undefined: the default. */
+  asked: Consistency | undefined = undefined;
+  /** For a leaderless keyspace: any of its replicas can execute it. */
+  isLeaderless = false;
+  /** Of a leaderless keyspace; 0 = that of the keyspace. */
+  level = 0;
+  maxStalenessMs = 0;
+  minRevision = 0;
+  /** The `beforeRevision` of the caller, which no attempt may exceed; infinite = none. */
+  revisionLimit = Number.POSITIVE_INFINITY;
+  /** Remaining time when it is encoded, in milliseconds. */
+  deadlineMs = 0;
+
+  // Receives the result.
+  sink: OpSink | undefined = undefined;
+  tag = 0;
+  serial = 0;
+  deadlineAtMs = 0;
+  /** Its size for the limits of the client. */
+  bytes = 0;
+  /** The load of its tenant; undefined for a client without tenants. */
+  load: TenantLoad | undefined = undefined;
+  trace: OperationTrace | undefined = undefined;
+
+  // Progress.
+  /** Failed attempts, without redirects. */
+  attempts = 0;
+  connectionsLost = 0;
+  /** An attempt ended without a known outcome, so the outcome can no longer be `not_applied`. */
+  maybeApplied = false;
+  beforeRevision = 0;
+  afterRevision = 0;
+  attemptAtMs = 0;
+  expirations = 0;
+  /** Requests for the range map that it has caused. */
+  mapAsks = 0;
+  /** When it wakes, it needs a new range map first. */
+  wantsMap = false;
+  /** A weak read that any replica can serve. */
+  anyReplica = false;
+  /** A weak read that this node must not serve because another attempt uses it; 0 = none. */
+  avoid: NodeId | 0 = 0;
+  /** A weak read that this node alone may answer; 0 = any may. */
+  node: NodeId | 0 = 0;
+  /** Why it is still in progress, for the error at its deadline. */
+  lastTrouble = '';
+  route: Route<PendingOp> | undefined = undefined;
+  /** Scan: the part in the current range, and the start of the next part. */
+  clipStart: Uint8Array = EMPTY_BYTES;
+  clipEnd: Uint8Array = EMPTY_BYTES;
+  clipNext: Uint8Array | undefined = undefined;
+
+  // Its position.
+  list: OpList<PendingOp> | undefined = undefined;
+  listPrevious: PendingOp | undefined = undefined;
+  listNext: PendingOp | undefined = undefined;
+  batch: OpBatch | undefined = undefined;
+  batchIndex = 0;
+  wakeAtMs = 0;
+  wheelSlot = -1;
+  wheelPrevious: PendingOp | undefined = undefined;
+  wheelNext: PendingOp | undefined = undefined;
+
+  /**
+   * Whether a repetition has no further effect: also true for closing a keyspace, and for creating or dropping an
+   * index.
+   */
+  get idempotent(): boolean {
+    const { kind, transaction } = this;
+    // A leaderless keyspace remembers no names of writes. Each retry supersedes the attempts before it: see `WriteWindow`.
+    if (this.isLeaderless) return kind !== OpKind.increment;
+    if (this.idempotencyKey.length > 0 || REPEATABLE.has(kind)) return true;
+    // A transaction without writes can be repeated, too.
+    return transaction !== undefined && !stepsOf(transaction).some(isWriteStep);
+  }
+
+  /** Any replica can execute it. */
+  get needsNoLeader(): boolean {
+    return this.anyReplica || this.isLeaderless;
+  }
+
+  begin(operation: Operation, sink: OpSink, tag: number, deadlineAtMs: number, avoid: NodeId | 0): void {
+    const { kind, keyspace } = operation;
+    this.kind = kind;
+    this.isWrite = isWrite(kind);
+    if (typeof keyspace === 'string') {
+      this.keyspaceName = keyspace;
+      this.keyspace = KEYSPACE_UNRESOLVED;
+    } else {
+      this.keyspaceName = '';
+      this.keyspace = keyspace;
+    }
+    this.key = operation.key;
+    this.endKey = operation.endKey ?? EMPTY_BYTES;
+    this.value = operation.value ?? EMPTY_BYTES;
+    this.contentType = operation.contentType ?? EMPTY_BYTES;
+    this.idempotencyKey = operation.idempotencyKey ?? EMPTY_BYTES;
+    this.context = operation.context ?? EMPTY_BYTES;
+    this.condition = operation.condition ?? Condition.none;
+    this.revision = operation.revision ?? 0;
+    const { ttlMs } = operation;
+    this.ttlMs = typeof ttlMs === 'number' ? ttlMs : 0;
+    this.expiresAtMs = typeof ttlMs === 'object' ? ttlMs.atMs : 0;
+    this.ttlByDefault = ttlMs === undefined && mayCreateKey(kind);
+    this.exceedsLimits = false;
+    this.ignoresLimits = operation.ignoresLimits === true;
+    this.briefRecord = operation.briefRecord === true;
+    this.isLongCall = operation.briefRecord === 'long-call';
+    this.requiredKeyspace = operation.keyspaceId ?? 0;
+    this.repeatedSince = operation.repeatedSince ?? Number.POSITIVE_INFINITY;
+    this.limit = operation.limit ?? 0;
+    this.limitBytes = operation.limitBytes ?? 0;
+    this.reverse = operation.reverse ?? false;
+    this.keysOnly = operation.keysOnly ?? false;
+    this.countOnly = operation.countOnly ?? false;
+    this.pinned = operation.pinned ?? false;
+    this.returnExisted = operation.returnExisted ?? false;
+    this.transaction = operation.transaction;
+    this.range = operation.range ?? 0;
+    this.asked = operation.consistency;
+    this.isLeaderless = false;
+    this.level = 0;
+    this.consistency = this.isWrite ? Consistency.strong : (operation.consistency ?? Consistency.strong);
+    this.anyReplica = this.consistency !== Consistency.strong;
+    this.maxStalenessMs = this.anyReplica ? (operation.maxStalenessMs ?? 0) : 0;
+    this.minRevision = this.anyReplica || this.isWrite ? (operation.minRevision ?? 0) : 0;
+    this.sink = sink;
+    this.trace = operation.trace;
+    this.tag = tag;
+    this.deadlineAtMs = deadlineAtMs;
+    this.bytes =
+      OP_OVERHEAD_BYTES +
+      this.key.length +
+      this.endKey.length +
+      this.value.length +
+      this.contentType.length +
+      this.idempotencyKey.length +
+      (operation.transaction === undefined ? 0 : transactionBytes(operation.transaction));
+    this.avoid = avoid;
+    this.node = this.anyReplica ? (operation.node ?? 0) : 0;
+    this.attempts = 0;
+    this.connectionsLost = 0;
+    this.maybeApplied = operation.maybeApplied ?? false;
+    this.revisionLimit = operation.beforeRevision || Number.POSITIVE_INFINITY;
+    this.beforeRevision = 0;
+    this.afterRevision = operation.afterRevision ?? 0;
+    this.expirations = 0;
+    this.mapAsks = 0;
+    this.wantsMap = false;
+    this.lastTrouble = '';
+  }
+
+  /**
+   * The keyspace was deleted; another one may have its name now. False when the caller specified it by id, and when an earlier
+   * attempt may have been applied: the write would be applied a second time, a transaction also in its other keyspaces.
+   */
+  findKeyspaceAnew(): boolean {
+    if (this.keyspaceName === '' || this.maybeApplied) return false;
+    this.keyspace = KEYSPACE_UNRESOLVED;
+    if (this.ttlByDefault) this.ttlMs = 0;
+    this.isLeaderless = false;
+    this.level = 0;
+    this.beforeRevision = 0;
+    if (!this.isWrite) this.consistency = this.asked ?? Consistency.strong;
+    return true;
+  }
+
+  /** Drops all references, so that an unused object keeps no memory alive. */
+  end(): void {
+    this.serial++;
+    this.key = EMPTY_BYTES;
+    this.endKey = EMPTY_BYTES;
+    this.value = EMPTY_BYTES;
+    this.contentType = EMPTY_BYTES;
+    this.idempotencyKey = EMPTY_BYTES;
+    this.context = EMPTY_BYTES;
+    this.clipStart = EMPTY_BYTES;
+    this.clipEnd = EMPTY_BYTES;
+    this.clipNext = undefined;
+    this.transaction = undefined;
+    this.resolved = undefined;
+    this.sink = undefined;
+    this.trace = undefined;
+    this.route = undefined;
+  }
+}
+
+/** The frame in which an operation was sent. */
+export interface OpBatch {
+  readonly link: BatchLink;
+  readonly requestId: number;
+  readonly sentAtMs: number;
+  /** Removes the operation at this index. */
+  take(index: number): void;
+}
+
+/** The connection on which a frame was sent. */
+export interface BatchLink {
+  readonly nodeId: NodeId | 0;
+  readonly address: Address;
+  readonly breaker: CircuitBreaker;
+  hasAnsweredSince(sinceMs: number): boolean;
+  /** Removes an operation that was sent here, so that its response is ignored. */
+  forget(op: PendingOp): void;
+  /** Asks the node for the spans of a request. */
+  explain(requestId: number, context: Uint8Array): void;
+}

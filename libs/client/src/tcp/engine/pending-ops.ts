@@ -1,0 +1,120 @@
+import type { Clock, NodeId } from '@holdfast/io';
+import type { Operation, OpSink } from '@holdfast/transport';
+import { HoldfastError } from '@holdfast/wire';
+import { PENDING_BYTES_MAX, PENDING_OPS_MAX, POOLED_OPS_MAX } from '../../base/limits.ts';
+import { TenantLoads } from '../link/tenant-load.ts';
+import { Alarm } from './alarm.ts';
+import { finalError } from '../../base/error-classification.ts';
+import { PendingOp } from './pending-op.ts';
+import { overload, overloadError } from '../../base/refusal.ts';
+
+/** The operations of a client in progress: their number, their bytes, and when each of them wakes. */
+export class PendingOps {
+  readonly #clock: Clock;
+  readonly #isProxy: boolean;
+  readonly #alarm: Alarm;
+  readonly #loads = new TenantLoads();
+  /** Unused objects for further operations. */
+  readonly #pool: PendingOp[] = [];
+  #count = 0;
+  #bytes = 0;
+
+  /**
+   * @param isProxy see `ClientOptions.proxy`
+   * @param onWake called once per alarm; the operation has no alarm afterwards
+   */
+  constructor(clock: Clock, isProxy: boolean, onWake: (op: PendingOp, nowMs: number) => void) {
+    this.#clock = clock;
+    this.#isProxy = isProxy;
+    this.#alarm = new Alarm(clock, onWake);
+  }
+
+  get count(): number {
+    return this.#count;
+  }
+
+  /**
+   * Why an operation is not accepted now, or undefined. A tenant can have as much in progress as remains free, so that there is
+   * always room for another one.
+   */
+  refusal({ tenant = 0 }: Pick<Operation, 'tenant'>): HoldfastError | undefined {
+    const opsLeft = PENDING_OPS_MAX - this.#count;
+    const bytesLeft = PENDING_BYTES_MAX - this.#bytes;
+    if (opsLeft > PENDING_OPS_MAX / 2 && bytesLeft > PENDING_BYTES_MAX / 2) return undefined;
+    if (this.#loads.hasMore(tenant, opsLeft, bytesLeft)) return overloadError();
+    return overload(this.#count, this.#bytes);
+  }
+
+  /** @param avoid see {@link PendingOp.avoid} */
+  begin(
+    operation: Operation,
+    sink: OpSink,
+    tag: number,
+    nowMs: number,
+    deadlineMs: number,
+    avoid: NodeId | 0,
+  ): PendingOp {
+    const op = this.#pool.pop() ?? new PendingOp();
+    op.begin(operation, sink, tag, nowMs + deadlineMs, avoid);
+    this.#count++;
+    this.#bytes += op.bytes;
+    op.load = this.#loads.begun(operation.tenant ?? 0, op);
+    this.#alarm.set(op, op.deadlineAtMs, nowMs);
+    return op;
+  }
+
+  /** The operation wakes after `delayMs`, but not later than at its deadline. */
+  wakeIn(op: PendingOp, delayMs: number): void {
+    const nowMs = this.#clock.monotonicMs();
+    this.#alarm.clear(op);
+    this.#alarm.set(op, Math.min(nowMs + delayMs, op.deadlineAtMs), nowMs);
+  }
+
+  /** The operation has just woken; it wakes again at its deadline. */
+  wakeAtDeadline(op: PendingOp, nowMs: number): void {
+    this.#alarm.set(op, op.deadlineAtMs, nowMs);
+  }
+
+  /** Removes an operation from its queue or batch. The object can be reused for another one afterwards. */
+  end(op: PendingOp): void {
+    this.#alarm.clear(op);
+    op.list?.remove(op);
+    op.batch?.link.forget(op);
+    this.#count--;
+    this.#bytes -= op.bytes;
+    if (op.load !== undefined) this.#loads.ended(op.load, op);
+    op.end();
+    if (this.#pool.length < POOLED_OPS_MAX) this.#pool.push(op);
+  }
+
+  /** Ends the operation with an error: see {@link finalError}. */
+  fail(op: PendingOp, error: HoldfastError): void {
+    const { sink, tag } = op;
+    const final = finalError(op, error, this.#isProxy);
+    this.end(op);
+    sink?.failed(final, tag);
+  }
+
+  /** Calls `each` for every operation in progress. There are no further alarms. */
+  drain(each: (op: PendingOp) => void): void {
+    this.#alarm.drain(each);
+  }
+}
+
+/** The error when the deadline of `op` has passed. @param before the cause of the delay, if known */
+export function deadlineError(op: PendingOp, before: string): HoldfastError {
+  const because = before === '' ? '' : `; before: ${before}`;
+  if (op.batch !== undefined) {
+    const outcome = op.isWrite ? 'unknown' : 'not_applied';
+    return new HoldfastError('HF_TIMEOUT', {
+      outcome,
+      detail: `no response from the node in time${because}`,
+    });
+  }
+  if (op.maybeApplied) {
+    return new HoldfastError('HF_TIMEOUT', { outcome: 'unknown', detail: `no response in time${because}` });
+  }
+  return new HoldfastError('HF_DEADLINE_EXCEEDED', {
+    detail: `the operation was not sent in time${because}`,
+  });
+}

@@ -1,0 +1,174 @@
+import { type Clock, type Random, fullJitterMs } from '@holdfast/io';
+import { Consistency, ERRORS, HoldfastError } from '@holdfast/wire';
+import { ATTEMPTS_MAX, CONNECTIONS_LOST_MAX, RETRY_BUDGET, RETRY_MS } from '../../base/limits.ts';
+import type { NodeLink } from '../link/node-link.ts';
+import type { ClientObserver } from '../../base/observer.ts';
+import { RetryBudget } from '../../base/retry/retry-budget.ts';
+import { chooseRetry, isSafeToResend } from '../../base/retry/retry-policy.ts';
+import { supersedeAttempt } from '../../base/retry/write-windows.ts';
+import type { Dispatcher } from './dispatcher.ts';
+import type { EngineOptions } from './engine-options.ts';
+import { FATAL, LEADER_TROUBLE, NODE_TROUBLE } from '../../base/error-classification.ts';
+import { asksKnownRange } from './lookup.ts';
+import type { PendingOp } from './pending-op.ts';
+import type { PendingOps } from './pending-ops.ts';
+
+/** What follows a failed attempt: another node at once, another attempt after a delay, or the error (D7). */
+export class Retries {
+  readonly #clock: Clock;
+  readonly #random: Random;
+  readonly #observer: ClientObserver;
+  readonly #pending: PendingOps;
+  readonly #dispatcher: Dispatcher;
+  readonly #budget = new RetryBudget(RETRY_BUDGET);
+
+  constructor(
+    { clock, random, observer }: Pick<EngineOptions, 'clock' | 'random' | 'observer'>,
+    pending: PendingOps,
+    dispatcher: Dispatcher,
+  ) {
+    this.#clock = clock;
+    this.#random = random;
+    this.#observer = observer;
+    this.#pending = pending;
+    this.#dispatcher = dispatcher;
+  }
+
+  /** Retries that the budget allows now. */
+  get left(): number {
+    return Math.floor(this.#budget.tokens);
+  }
+
+  /** An attempt has succeeded, which earns a part of a later retry. */
+  succeeded(): void {
+    this.#budget.succeeded();
+  }
+
+  /** The connection has ended after the operation was sent: its outcome is unknown. */
+  lost(op: PendingOp, reason: HoldfastError): void {
+    const detail = reason.detail ?? reason.message;
+    op.lastTrouble = detail;
+    if (op.isWrite) markUnknown(op);
+    const again =
+      isSafeToResend(op.isWrite, 'unknown', op.idempotent) && ++op.connectionsLost < CONNECTIONS_LOST_MAX;
+    if (again) {
+      this.#observer.retried?.(reason.code, 0);
+      op.trace?.retried(reason.code);
+      this.#dispatcher.dispatch(op);
+      return;
+    }
+    this.#pending.fail(op, new HoldfastError('HF_CONNECTION_LOST', { detail, cause: reason }));
+  }
+
+  /** The operation was queued but not sent. */
+  unsent(op: PendingOp, reason: HoldfastError): void {
+    op.lastTrouble = reason.message;
+    if (FATAL.has(reason.code)) this.#pending.fail(op, reason);
+    else this.#dispatcher.dispatch(op);
+  }
+
+  /** The node has responded with an error. */
+  failed(op: PendingOp, link: NodeLink, error: HoldfastError): void {
+    const { code } = error;
+    const outcome = op.isWrite ? error.outcome : 'not_applied';
+    if (outcome !== 'not_applied') markUnknown(op);
+    op.lastTrouble = error.message;
+    if (NODE_TROUBLE.has(code)) link.breaker.failed(this.#clock.monotonicMs(), false);
+    else link.breaker.succeeded();
+
+    if (code === 'HF_WRONG_RANGE' && asksKnownRange(op)) {
+      this.#pending.fail(op, error);
+      return;
+    }
+    const { route } = op;
+    if (route !== undefined && ERRORS[code].number >= 200 && ERRORS[code].number < 300 && !op.needsNoLeader) {
+      this.#dispatcher.leaders.found(route, link.nodeId);
+    }
+    if (isSafeToResend(op.isWrite, outcome, op.idempotent) && this.#reroute(op, link, error)) return;
+    const choice = chooseRetry({
+      code,
+      outcome,
+      write: op.isWrite,
+      idempotent: op.idempotent,
+      attempts: ++op.attempts,
+      // The replicas that a level needs are away for longer than a call waits, and another level may do.
+      attemptsMax: op.isLeaderless && code === 'HF_NO_QUORUM' ? 2 : ATTEMPTS_MAX,
+      remainingMs: op.deadlineAtMs - this.#clock.monotonicMs(),
+      backoffMs: fullJitterMs(RETRY_MS, op.attempts - 1, this.#random),
+      retryAfterMs: error.retryAfterMs ?? 0,
+    });
+    if (choice.kind === 'retry' && this.#budget.spend(op.load?.tenant)) {
+      this.#observer.retried?.(code, choice.delayMs);
+      op.trace?.retried(code);
+      this.#pending.wakeIn(op, choice.delayMs);
+      return;
+    }
+    this.#pending.fail(op, error);
+  }
+
+  /** Sends the operation to another node or range at once if the error requires that. */
+  #reroute(op: PendingOp, { nodeId }: NodeLink, error: HoldfastError): boolean {
+    const { code } = error;
+    const { route } = op;
+    if (op.node !== 0 && (code === 'HF_NOT_LEADER' || code === 'HF_REPLICA_BEHIND')) {
+      // Its replica is not there yet, or is being repaired.
+      this.#dispatcher.dispatchLater(op, error.message);
+      return true;
+    }
+    if (code === 'HF_WRITE_EXPIRED') {
+      const { revision = 0 } = error;
+      this.#dispatcher.windows.executed(op, revision, this.#clock.monotonicMs());
+      op.expirations++;
+      // Only the caller can extend its own window.
+      if (op.beforeRevision === op.revisionLimit || revision >= op.revisionLimit)
+        this.#pending.fail(op, error);
+      else this.#dispatcher.dispatch(op);
+      return true;
+    }
+    if (code === 'HF_NOT_LEADER') {
+      if (route !== undefined && nodeId !== 0)
+        this.#dispatcher.leaders.refused(route, nodeId, error.leaderHint ?? 0);
+      // Without a leader, another replica may still have closed the revision of an eventual read.
+      const triesOther =
+        op.anyReplica &&
+        op.consistency === Consistency.eventual &&
+        (op.revision !== 0 || op.pinned) &&
+        (error.leaderHint ?? 0) === 0 &&
+        op.avoid === 0 &&
+        this.#dispatcher.hasOtherReplica(op, nodeId);
+      if (triesOther) op.avoid = nodeId;
+      else op.anyReplica = false;
+      this.#dispatcher.dispatch(op);
+      return true;
+    }
+    if (LEADER_TROUBLE.has(code) && route !== undefined && nodeId !== 0 && !op.needsNoLeader) {
+      // A new leader is expected soon. The search for it determines the delay.
+      this.#dispatcher.leaders.lost(route, nodeId);
+      this.#dispatcher.dispatch(op);
+      return true;
+    }
+    // The client stays with one replica of a leaderless keyspace. This one is behind, or has handed the keyspace over.
+    if (
+      (code === 'HF_REPLICA_BEHIND' || code === 'HF_WRONG_RANGE') &&
+      op.isLeaderless &&
+      route !== undefined
+    ) {
+      const { replicas } = route.range;
+      if (replicas[route.rotation % replicas.length] === nodeId) route.rotation++;
+    }
+    if (code === 'HF_WRONG_RANGE' || (code === 'HF_KEYSPACE_NOT_FOUND' && op.findKeyspaceAnew())) {
+      this.#dispatcher.wantMap(op, error.message);
+      return true;
+    }
+    // Another replica may be more up to date; otherwise the leader is.
+    if (code === 'HF_REPLICA_BEHIND' && op.attempts + 1 >= (route?.range.replicas.length ?? 0))
+      op.anyReplica = false;
+    return false;
+  }
+}
+
+/** The current attempt of a write may have been applied, or may still be. */
+function markUnknown(op: PendingOp): void {
+  op.maybeApplied = true;
+  supersedeAttempt(op);
+}

@@ -1,0 +1,112 @@
+import { KEYSPACE_CHANGES_KEY, SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
+import { type KeyspaceId, type NodeId, type Revision, viewOf } from '@holdfast/io';
+import {
+  type Operation,
+  type OpResult,
+  type RequestedStep,
+  type Transport,
+  readInterval,
+  type RowInterval,
+  type CallOptions,
+  asIs,
+  execute,
+} from '@holdfast/transport';
+import { Condition, Consistency, OpKind } from '@holdfast/wire';
+
+export interface StoredRecord<R> {
+  readonly record: R;
+  readonly revision: Revision;
+}
+
+/** The longest wait for a node to apply a change of the records, in milliseconds. */
+const SPREAD_MS_MAX = 2000;
+
+const keyspace = SYSTEM_KEYSPACE_ID as KeyspaceId;
+
+/** Records in the system keyspace. Each call has the deadline of its options. */
+export class ClusterRecords<R> {
+  readonly #transport: Transport;
+  readonly #decode: (bytes: Uint8Array) => R | undefined;
+
+  /** @param decode returns undefined for any other bytes */
+  constructor(transport: Transport, decode: (bytes: Uint8Array) => R | undefined) {
+    this.#transport = transport;
+    this.#decode = decode;
+  }
+
+  async read(key: Uint8Array, options: CallOptions): Promise<StoredRecord<R> | undefined> {
+    const { found, value, revision } = await this.#execute({ kind: OpKind.get, key }, options);
+    const record = found ? this.#decode(value) : undefined;
+    return record === undefined ? undefined : { record, revision };
+  }
+
+  /** The records of an interval, in its order. */
+  async list(interval: RowInterval, options: CallOptions): Promise<readonly StoredRecord<R>[]> {
+    const found: StoredRecord<R>[] = [];
+    await readInterval(
+      interval,
+      (page) => this.#execute(page, options),
+      ({ value, revision }) => {
+        const record = this.#decode(value);
+        if (record !== undefined) found.push({ record, revision });
+      },
+    );
+    return found;
+  }
+
+  /**
+   * Waits until these nodes act on the records of `revision`. A node that does not get there within two seconds is skipped, because
+   * it is probably down.
+   */
+  async spread(
+    revision: number,
+    nodes: readonly NodeId[],
+    { deadlineMs = SPREAD_MS_MAX, signal }: CallOptions,
+  ): Promise<void> {
+    const read = {
+      kind: OpKind.get,
+      key: KEYSPACE_CHANGES_KEY,
+      consistency: Consistency.eventual,
+      minRevision: revision,
+    };
+    const options = { deadlineMs: Math.min(deadlineMs, SPREAD_MS_MAX), signal };
+    await Promise.allSettled(nodes.map((node) => this.#execute({ ...read, node }, options)));
+  }
+
+  async delete(key: Uint8Array, options: CallOptions): Promise<void> {
+    await this.#execute({ kind: OpKind.delete, key }, options);
+  }
+
+  /** Increments a counter and returns it. */
+  async count(key: Uint8Array, options: CallOptions): Promise<number> {
+    const value = new Uint8Array(8);
+    viewOf(value).setBigInt64(0, 1n, true);
+    const counted = await this.#execute({ kind: OpKind.increment, key, value }, options);
+    return Number(viewOf(counted.value).getBigInt64(0, true));
+  }
+
+  /**
+   * Executes the steps if the record at `key` has the revision `before`; 0: if there is none.
+   * @param other a second record that must be unchanged
+   * @returns undefined after a concurrent change
+   */
+  async write(
+    key: Uint8Array,
+    before: number,
+    steps: readonly RequestedStep[],
+    options: CallOptions,
+    other?: { readonly key: Uint8Array; readonly revision: number },
+  ): Promise<Revision | undefined> {
+    const checks = [{ key, revision: before }, ...(other === undefined ? [] : [other])].map((check) => ({
+      ...check,
+      condition: Condition.revisionEquals,
+    }));
+    const transaction = { checks, success: steps, failure: [] };
+    const result = await this.#execute({ kind: OpKind.transaction, key, transaction }, options);
+    return result.succeeded ? result.revision : undefined;
+  }
+
+  #execute(operation: Omit<Operation, 'keyspace'>, { deadlineMs, signal }: CallOptions): Promise<OpResult> {
+    return execute(this.#transport, { ...operation, keyspace, deadlineMs }, asIs, signal);
+  }
+}

@@ -1,0 +1,237 @@
+import {
+  beginChange,
+  cancelChange,
+  decodeMembership,
+  decodeRangeRecord,
+  encodeMembership,
+  type Membership,
+  MEMBERSHIP_KEY,
+  MEMBERSHIP_KEYSPACE,
+  type MembershipChange,
+  rangeRecordKey,
+} from '@holdfast/catalog';
+import {
+  type Address,
+  type Clock,
+  type KeyspaceId,
+  type NodeId,
+  type RangeId,
+  type Revision,
+  utf8,
+} from '@holdfast/io';
+import {
+  type Operation,
+  type OpResult,
+  readRangeKey,
+  type Transport,
+  keyBytes,
+  type CallOptions,
+  asIs,
+  execute,
+} from '@holdfast/transport';
+import { Condition, Consistency, HoldfastError, OpKind } from '@holdfast/wire';
+import { orderMove } from './move-range.ts';
+import {
+  type ClusterMember,
+  type RangePlacement,
+  type ClusterRange,
+  type ClusterRecord,
+  type ClusterStatus,
+  FORMATS_BEFORE_RECORD,
+  type Cluster,
+  awaitSettled,
+} from './cluster.ts';
+const KEYSPACE = MEMBERSHIP_KEYSPACE as KeyspaceId;
+const TYPE = utf8('application/json');
+/** The cluster updates the record too: it adds the disk ids of nodes. */
+const TRIES_MAX = 20;
+/** Time for the parts of a status that need a majority. */
+const STATUS_MS = 2000;
+
+/** Changes the record of members and the bounds of ranges, over connections to the nodes. */
+export class ClusterAdmin implements Cluster {
+  readonly #transport: Transport;
+  readonly #clock: Clock;
+
+  constructor(transport: Transport) {
+    this.#transport = transport;
+    this.#clock = transport.clock;
+  }
+
+  async members(): Promise<readonly ClusterMember[]> {
+    return (await this.record()).members;
+  }
+
+  async record(): Promise<ClusterRecord> {
+    return recordOf((await this.#read()).membership);
+  }
+
+  async status(): Promise<ClusterStatus> {
+    const current = await this.#read(STATUS_MS).catch(() => undefined);
+    const { membership } = current ?? (await this.#read(undefined, Consistency.eventual));
+    const { members, formats } = recordOf(membership);
+    // An operation on every range finds all leaders. It fails when a range has none, which is part of the result.
+    const question = { kind: OpKind.lookup, keyspace: KEYSPACE, key: utf8('status'), deadlineMs: STATUS_MS };
+    await this.#execute(question).catch(() => undefined);
+    const { sight } = this.#transport;
+    if (sight === undefined)
+      throw new HoldfastError('HF_UNSUPPORTED', { detail: 'not available through a gateway' });
+    const { connected, leaders } = sight;
+    return {
+      members: members.map((member) => ({ ...member, connected: connected.includes(member.id) })),
+      ranges: leaders.map(({ range: id, leader }) => ({ id, leader })).sort((a, b) => a.id - b.id),
+      formats,
+      ...(current === undefined && { lacksMajority: true }),
+    };
+  }
+
+  ranges(): readonly ClusterRange[] {
+    const { sight } = this.#transport;
+    if (sight === undefined)
+      throw new HoldfastError('HF_UNSUPPORTED', { detail: 'not available through a gateway' });
+    const leaders = new Map(sight.leaders.map(({ range, leader }) => [range, leader]));
+    return sight.ranges.map(({ rangeId: id, start, end, replicas, leaderHint }) => ({
+      id,
+      start: readRangeKey(start),
+      end: end.length === 0 ? undefined : readRangeKey(end),
+      leader: leaders.get(id) ?? leaderHint,
+      nodes: replicas,
+    }));
+  }
+
+  async placementOf(range: RangeId): Promise<RangePlacement | undefined> {
+    const { found, value } = await this.#execute({
+      kind: OpKind.get,
+      keyspace: KEYSPACE,
+      key: rangeRecordKey(range),
+    });
+    if (!found) return undefined;
+    const { voters, leader, decision } = decodeRangeRecord(value);
+    return { voters, leader, decision: decision && { reason: decision.reason, at: new Date(decision.atMs) } };
+  }
+
+  async split(
+    keyspace: string | KeyspaceId,
+    key: string | Uint8Array,
+    options: CallOptions = {},
+  ): Promise<void> {
+    await this.#changeBound(OpKind.splitRange, keyspace, key, options);
+  }
+
+  async merge(
+    keyspace: string | KeyspaceId,
+    key: string | Uint8Array,
+    options: CallOptions = {},
+  ): Promise<void> {
+    await this.#changeBound(OpKind.mergeRange, keyspace, key, options);
+  }
+
+  async move(range: RangeId, nodes: readonly NodeId[]): Promise<void> {
+    for (let tries = 1; tries <= TRIES_MAX; tries++) {
+      const { membership } = await this.#read();
+      const execute = (operation: Omit<Operation, 'keyspace'>): Promise<OpResult> =>
+        this.#execute({ ...operation, keyspace: KEYSPACE });
+      if (await orderMove(execute, membership, range, nodes)) return;
+    }
+    throw new HoldfastError('HF_CONFLICT', { detail: 'the cluster is moving many ranges: try again' });
+  }
+
+  async #changeBound(
+    kind: OpKind,
+    keyspace: string | KeyspaceId,
+    key: string | Uint8Array,
+    { deadlineMs, signal }: CallOptions,
+  ): Promise<void> {
+    const operation = { kind, keyspace, key: keyBytes(key), deadlineMs };
+    await execute(this.#transport, operation, asIs, signal);
+  }
+
+  addNode(id: NodeId, address: Address): Promise<void> {
+    return this.change({ add: [{ id, address }] });
+  }
+
+  removeNode(id: NodeId): Promise<void> {
+    return this.change({ remove: [id] });
+  }
+
+  change(change: MembershipChange): Promise<void> {
+    return this.#update((membership) =>
+      holds(membership, change) ? membership : beginChange(membership, change),
+    );
+  }
+
+  cancelChange(): Promise<void> {
+    return this.#update(cancelChange);
+  }
+
+  async settled(timeoutMs?: number): Promise<void> {
+    await awaitSettled(this, this.#clock, timeoutMs);
+  }
+
+  async #update(next: (membership: Membership) => Membership): Promise<void> {
+    for (let tries = 1; ; tries++) {
+      const { membership, revision } = await this.#read();
+      const wanted = next(membership);
+      if (wanted === membership) return;
+      try {
+        await this.#execute({
+          kind: OpKind.put,
+          keyspace: KEYSPACE,
+          key: MEMBERSHIP_KEY,
+          value: encodeMembership(wanted),
+          contentType: TYPE,
+          condition: Condition.revisionEquals,
+          revision,
+        });
+        return;
+      } catch (error) {
+        const lost = error instanceof HoldfastError && error.code === 'HF_PRECONDITION_FAILED';
+        if (!lost || tries === TRIES_MAX) throw error;
+      }
+    }
+  }
+
+  async #read(
+    deadlineMs?: number,
+    consistency: Consistency = Consistency.strong,
+  ): Promise<{ readonly membership: Membership; readonly revision: Revision }> {
+    const { found, value, revision } = await this.#execute({
+      kind: OpKind.get,
+      keyspace: KEYSPACE,
+      key: MEMBERSHIP_KEY,
+      consistency,
+      deadlineMs,
+    });
+    if (!found) throw new HoldfastError('HF_UNSUPPORTED', { detail: 'the cluster has no membership record' });
+    return { membership: decodeMembership(value), revision };
+  }
+
+  #execute(operation: Operation): Promise<OpResult> {
+    return execute(this.#transport, operation, asIs, undefined);
+  }
+}
+
+function recordOf({ nodes, removed, formats = FORMATS_BEFORE_RECORD }: Membership): ClusterRecord {
+  const members = nodes.map(({ id, address, state, drained }): ClusterMember => ({
+    id,
+    address,
+    state,
+    ...(drained === true && { drained }),
+  }));
+  return { members: members.sort((a, b) => a.id - b.id), removed, formats };
+}
+
+/** Whether the whole change was already requested or completed. */
+function holds(
+  { nodes, removed }: Membership,
+  { add = [], remove = [], ...others }: MembershipChange,
+): boolean {
+  if (Object.keys(others).length > 0) return false;
+  const comes = add.every(({ id, address }) =>
+    nodes.some((node) => node.id === id && node.address === address && node.state !== 'leaving'),
+  );
+  const goes = remove.every(
+    (id) => removed.includes(id) || nodes.some((node) => node.id === id && node.state === 'leaving'),
+  );
+  return comes && goes && add.length + remove.length > 0;
+}

@@ -1,0 +1,24 @@
+export { ClusterAdmin } from './cluster/cluster-admin.ts';
+export {
+  awaitSettled,
+  type Cluster,
+  type ClusterMember,
+  type ClusterRange,
+  type ClusterRecord,
+  type ClusterStatus,
+  FORMATS_BEFORE_RECORD,
+} from './cluster/cluster.ts';
+export { RangeIndexes } from './indexes/index-admin.ts';
+export type { IndexFieldOption, IndexInfo, NewIndexOptions, VerifiedIndex } from './indexes/index-info.ts';
+export type { Indexes } from './indexes/indexes.ts';
+export { KeyspaceAdmin } from './keyspaces/keyspace-admin.ts';
+export { KeyspacePurger, PURGE_LOOK_MS, type PurgerOptions } from './keyspaces/keyspace-purger.ts';
+export {
+  checkedSettings,
+  checkKeyspaceName,
+  type KeyspaceInfo,
+  type Keyspaces,
+  type KeyspaceSettings,
+} from './keyspaces/keyspaces.ts';
+export type { KeyspaceRepair, ReplicaState } from './keyspaces/leaderless-replicas.ts';
+export { type ComparedRows, type ReplicaDigest, Replicas } from './replicas/replicas.ts';

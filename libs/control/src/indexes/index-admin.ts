@@ -1,0 +1,473 @@
+import {
+  decodeIndexRecord,
+  droppedKeyspaceRecordKey,
+  encodeIndexRecord,
+  encodeIndexRequest,
+  encodeKeyspaceRecord,
+  INDEX_COUNTER_KEY,
+  INDEX_NAME_BYTES_MAX,
+  INDEX_RECORDS,
+  type IndexRecord,
+  indexRecordKey,
+  indexRecordsOf,
+  type IndexRequest,
+  isIndexName,
+  KEYSPACE_COUNTER_KEY,
+  KEYSPACE_INDEXES_MAX,
+} from '@holdfast/catalog';
+import {
+  copyBytes,
+  decodeUtf8,
+  EMPTY_BYTES,
+  type KeyInterval,
+  type KeyspaceId,
+  keyText,
+  type Revision,
+  base64Url,
+} from '@holdfast/io';
+import { bytesOf, encodeQuestion, type Question } from '@holdfast/query';
+import {
+  type CallOptions,
+  asIs,
+  execute,
+  type Operation,
+  type OpResult,
+  type RequestedStep,
+  type Transport,
+} from '@holdfast/transport';
+import { HoldfastError, OpKind } from '@holdfast/wire';
+import type { Keyspaces } from '../keyspaces/keyspaces.ts';
+import { type StoredRecord, ClusterRecords } from '../cluster-records.ts';
+import type { Indexes } from './indexes.ts';
+import {
+  type IndexFieldOption,
+  type IndexInfo,
+  indexInfoOf,
+  type NewIndexOptions,
+  type RangePart,
+  documentFields,
+  recordedFields,
+  type VerifiedIndex,
+} from './index-info.ts';
+
+const NAME_RULE = `an index name has at most ${INDEX_NAME_BYTES_MAX} letters, digits, "_" and "-", a letter or digit first`;
+
+type Stored = StoredRecord<IndexRecord>;
+
+/**
+ * Manages indexes on the nodes directly. The list of indexes is a record of the cluster. Each range has its own part of
+ * an index, and builds it itself.
+ */
+export class RangeIndexes implements Indexes {
+  readonly #transport: Transport;
+  readonly #keyspaces: Pick<Keyspaces, 'describe' | 'list'>;
+  readonly #records: ClusterRecords<IndexRecord>;
+
+  constructor(transport: Transport, keyspaces: Pick<Keyspaces, 'describe' | 'list'>) {
+    this.#transport = transport;
+    this.#keyspaces = keyspaces;
+    this.#records = new ClusterRecords(transport, decodeIndexRecord);
+  }
+
+  async create(
+    keyspace: string | KeyspaceId,
+    name: string,
+    fields: readonly IndexFieldOption[],
+    { unique = false, ...options }: NewIndexOptions = {},
+  ): Promise<IndexInfo> {
+    if (!isIndexName(name)) throw new HoldfastError('HF_INDEX_INVALID', { detail: NAME_RULE });
+    const { id, name: keyspaceName } = await this.#keyspace(keyspace, options, true);
+    const wanted = recordedFields(fields, keyspaceName);
+    const existing = await this.#records.read(indexRecordKey({ keyspace: id, name }), options);
+    if (existing !== undefined && existing.record.state !== 'dropping') {
+      const { fields: known, claims } = existing.record;
+      if (known.join() !== wanted.join() || unique !== (claims !== undefined))
+        throw new HoldfastError('HF_INDEX_EXISTS');
+      if (existing.record.state === 'defining') await this.#define(existing, options);
+      return this.describe(keyspace, name, options);
+    }
+    if (existing !== undefined) await this.#drop(existing, options);
+    const others = await this.#records.list(indexRecordsOf(id), options);
+    if (others.length >= KEYSPACE_INDEXES_MAX) {
+      const detail = `a keyspace has at most ${KEYSPACE_INDEXES_MAX} indexes`;
+      throw new HoldfastError('HF_INDEX_INVALID', { detail });
+    }
+    await this.#begin({ keyspace: id, name, fields: wanted }, unique, undefined, options);
+    return this.describe(keyspace, name, options);
+  }
+
+  async list(keyspace: string | KeyspaceId, options: CallOptions = {}): Promise<readonly IndexInfo[]> {
+    const { id } = await this.#keyspace(keyspace, options);
+    const stored = await this.#records.list(indexRecordsOf(id), options);
+    if (stored.length === 0) return [];
+    const ranges = await this.#ranges(id, options);
+    return stored.map(({ record }) => indexInfoOf(record, ranges));
+  }
+
+  async describe(keyspace: string | KeyspaceId, name: string, options: CallOptions = {}): Promise<IndexInfo> {
+    const { record } = await this.#known(keyspace, name, options);
+    return indexInfoOf(record, await this.#ranges(record.keyspace as KeyspaceId, options));
+  }
+
+  async delete(keyspace: string | KeyspaceId, name: string, options: CallOptions = {}): Promise<void> {
+    const stored = await this.#known(keyspace, name, options);
+    if (stored.record.state === 'dropping') return this.#drop(stored, options);
+    await this.#drop(await this.#change(stored, { ...stored.record, state: 'dropping' }, options), options);
+  }
+
+  async rebuild(keyspace: string | KeyspaceId, name: string, options: CallOptions = {}): Promise<IndexInfo> {
+    const stored = await this.#known(keyspace, name, options);
+    const { record } = stored;
+    if (record.state === 'dropping') throw new HoldfastError('HF_INDEX_NOT_FOUND');
+    await this.#begin(record, record.claims !== undefined, stored, options);
+    return this.describe(keyspace, name, options);
+  }
+
+  async verify(
+    keyspace: string | KeyspaceId,
+    name: string,
+    options: CallOptions = {},
+  ): Promise<VerifiedIndex> {
+    const { record } = await this.#known(keyspace, name, options);
+    const [result] = await Promise.allSettled([this.#verify(record, options)]);
+    // The entries and claims of a replaced index are removed, so neither differences nor errors mean anything then.
+    const current = await this.#known(keyspace, name, options);
+    if (current.record.id !== record.id) {
+      throw new HoldfastError('HF_CONFLICT', { detail: 'the index was rebuilt while it was being verified' });
+    }
+    if (current.record.state === 'dropping') throw new HoldfastError('HF_INDEX_NOT_FOUND');
+    if (result.status === 'rejected') throw result.reason;
+    return result.value;
+  }
+
+  async #verify(record: IndexRecord, options: CallOptions): Promise<VerifiedIndex> {
+    const found = { rows: 0, entries: 0, missing: [] as string[], foreign: [] as string[] };
+    let revision = 0;
+    await this.#eachPart<VerifiedPart>(record, 'verify', options, (part, at) => {
+      revision = at;
+      found.rows += part.rows;
+      found.entries += part.entries;
+      found.missing.push(...part.missing.map(keyName));
+      found.foreign.push(...part.foreign.map(keyName));
+    });
+    const { claims } = record;
+    if (claims !== undefined) {
+      await this.#eachPart<ClaimedPart>(record, 'claims', options, async (part, at) => {
+        const lacking = await this.#unclaimed(claims as KeyspaceId, part, at, options);
+        found.missing.push(...lacking.filter((key) => !found.missing.includes(key)).slice(0, LACKING_MAX));
+      });
+    }
+    return { revision, ...found };
+  }
+
+  /** Asks every range about its part of an index, page by page. */
+  async #eachPart<P extends { readonly next?: string }>(
+    { id, keyspace }: IndexRecord,
+    ask: 'verify' | 'claims',
+    options: CallOptions,
+    take: (part: P, revision: Revision) => void | Promise<void>,
+  ): Promise<void> {
+    const todo = [{ start: EMPTY_BYTES, end: EMPTY_BYTES, from: EMPTY_BYTES }];
+    for (let step = todo.pop(); step !== undefined; step = todo.pop()) {
+      const { start, end, from } = step;
+      const answer = await this.#question(keyspace as KeyspaceId, step, { ask, index: id, from }, options);
+      const next = answer.resumeKey === undefined ? undefined : copyBytes(answer.resumeKey);
+      const part = JSON.parse(decodeUtf8(answer.value) ?? '{}') as P;
+      await take(part, answer.revision);
+      // The range has answered for the keys before `next` only. After a split, the others continue where this step began.
+      if (next !== undefined) todo.push({ start: next, end, from });
+      if (part.next !== undefined) todo.push({ start, end: next ?? end, from: bytesOf(part.next) });
+    }
+  }
+
+  /** The rows that do not have the claims of all their values, at the revision of the rows. */
+  async #unclaimed(
+    keyspace: KeyspaceId,
+    { claims }: ClaimedPart,
+    revision: Revision,
+    { deadlineMs, signal }: CallOptions,
+  ): Promise<readonly string[]> {
+    const owners = await Promise.all(
+      claims.map(([claim]) => {
+        const get = { kind: OpKind.get, keyspace, key: bytesOf(claim), revision, deadlineMs };
+        return execute(this.#transport, get, ({ found, value }) => (found ? keyText(value) : ''), signal);
+      }),
+    );
+    return [...new Set(claims.filter(([, row], i) => owners[i] !== row).map(([, row]) => keyName(row)))];
+  }
+
+  /** Completes interrupted changes. Any number of clients can call it at the same time. */
+  async settle(options: CallOptions = {}): Promise<void> {
+    const stored = await this.#records.list(INDEX_RECORDS, options);
+    if (stored.length === 0) return;
+    const keyspaces = new Set((await this.#keyspaces.list(options)).map(({ id }) => id));
+    for (const one of stored) {
+      const { record } = one;
+      try {
+        // The entries were removed with the keyspace.
+        if (!keyspaces.has(record.keyspace)) await this.#forget(one, options);
+        else if (record.state === 'defining') await this.#define(one, options);
+        else if (record.state === 'dropping') await this.#drop(one, options);
+        else if (isUnfinished(record)) await this.#conclude(one, options);
+      } catch (error) {
+        // On a conflict, another client is already completing the change. A keyspace can be deleted meanwhile.
+        const code = error instanceof HoldfastError ? error.code : undefined;
+        if (code !== 'HF_CONFLICT' && code !== 'HF_KEYSPACE_NOT_FOUND') throw error;
+      }
+    }
+  }
+
+  /** @param before the index that it replaces */
+  async #begin(
+    { keyspace, name, fields }: Pick<IndexRecord, 'keyspace' | 'name' | 'fields'>,
+    unique: boolean,
+    before: Stored | undefined,
+    options: CallOptions,
+  ): Promise<void> {
+    const id = await this.#records.count(INDEX_COUNTER_KEY, options);
+    // As for the ids of other keyspaces.
+    const claims = unique ? (await this.#records.count(KEYSPACE_COUNTER_KEY, options)) + 1 : undefined;
+    const { replaces, givenUp } = succession(before?.record);
+    const record: IndexRecord = { id, keyspace, name, fields, state: 'defining', claims, replaces };
+    const revision = before?.revision ?? (0 as Revision);
+    const defined = await this.#change({ record, revision }, record, options, endOfClaims(givenUp));
+    await this.#define(defined, options);
+    if (givenUp !== undefined) await this.#ask(record, { do: 'drop', id: givenUp.id }, options);
+  }
+
+  /**
+   * Records that a unique index is complete, or that its build has failed in some range, and then drops what is no longer
+   * needed. In this order, because a rebuild that begins meanwhile keeps the index that is in force.
+   */
+  async #conclude(stored: Stored, options: CallOptions): Promise<void> {
+    const concluded = await this.#concluded(stored, options);
+    if (concluded === undefined) return;
+    const { record } = concluded;
+    await this.#dropReplaced(record, options);
+    if (record.state === 'failed') await this.#ask(record, { do: 'drop', id: record.id }, options);
+    if (record.replaces === undefined) return;
+    const steps = endOfClaims(record.replaces);
+    await this.#change(concluded, { ...record, replaces: undefined }, options, steps);
+  }
+
+  /** Undefined while the index is being built. */
+  async #concluded(stored: Stored, options: CallOptions): Promise<Stored | undefined> {
+    const { record } = stored;
+    if (record.isBuilt === true || record.state === 'failed') return stored;
+    const { state, reason } = indexInfoOf(record, await this.#ranges(record.keyspace as KeyspaceId, options));
+    if (state === 'ready') return this.#change(stored, { ...record, isBuilt: true }, options);
+    return state === 'failed' ? this.#fail(stored, reason, options) : undefined;
+  }
+
+  /**
+   * Records that a build has failed. If it was to replace a complete unique index, that one stays in force: the two change
+   * places in the record, so that the failed one is dropped.
+   */
+  async #fail(stored: Stored, reason: string | undefined, options: CallOptions): Promise<Stored> {
+    const { record } = stored;
+    const { id, claims, replaces } = record;
+    if (replaces?.claims !== undefined) {
+      const kept: IndexRecord = {
+        ...record,
+        ...replaces,
+        state: 'active',
+        isBuilt: true,
+        replaces: { id, claims },
+      };
+      const ranges = await this.#ranges(record.keyspace as KeyspaceId, options);
+      if (indexInfoOf(kept, ranges).state === 'ready') {
+        const failure = `the last rebuild failed: ${reason}`;
+        return this.#change(stored, { ...kept, reason: failure }, options, endOfClaims(record));
+      }
+    }
+    // From now on, no range requires unique values.
+    const steps = [...endOfClaims(replaces), ...endOfClaims(record)];
+    return this.#change(stored, { ...record, state: 'failed', reason }, options, steps);
+  }
+
+  async #dropReplaced(record: IndexRecord, options: CallOptions): Promise<void> {
+    if (record.replaces !== undefined)
+      await this.#ask(record, { do: 'drop', id: record.replaces.id }, options);
+  }
+
+  async #define(stored: Stored, options: CallOptions): Promise<void> {
+    const { record } = stored;
+    const { id, name, fields, claims } = record;
+    try {
+      await this.#ask(record, { do: 'define', id, name, fields: documentFields(fields), claims }, options);
+    } catch (error) {
+      if (!(error instanceof HoldfastError) || error.code !== 'HF_INDEX_INVALID') throw error;
+      await this.#fail(stored, error.detail, options);
+      return;
+    }
+    // Until a unique index is complete, only the previous one has all rows.
+    const keepsReplaced = claims !== undefined;
+    if (!keepsReplaced) await this.#dropReplaced(record, options);
+    const rest = keepsReplaced ? record : { ...record, replaces: undefined };
+    await this.#change(stored, { ...rest, state: 'active' }, options);
+  }
+
+  async #drop(stored: Stored, options: CallOptions): Promise<void> {
+    await this.#dropReplaced(stored.record, options);
+    await this.#ask(stored.record, { do: 'drop', id: stored.record.id }, options);
+    await this.#forget(stored, options);
+  }
+
+  async #forget({ record, revision }: Stored, options: CallOptions): Promise<void> {
+    const key = indexRecordKey(record);
+    await this.#records.write(
+      key,
+      revision,
+      [{ kind: OpKind.delete, key }, ...endOfClaims(record), ...endOfClaims(record.replaces)],
+      options,
+    );
+  }
+
+  /** @throws HoldfastError HF_CONFLICT when the record was changed since it was read */
+  async #change(
+    { revision }: Stored,
+    record: IndexRecord,
+    options: CallOptions,
+    steps: readonly RequestedStep[] = [],
+  ): Promise<Stored> {
+    const key = indexRecordKey(record);
+    const put = { kind: OpKind.put, key, value: encodeIndexRecord(record) };
+    const changed = await this.#records.write(key, revision, [put, ...steps], options);
+    if (changed === undefined) throw new HoldfastError('HF_CONFLICT');
+    return { record, revision: changed };
+  }
+
+  /** Sends a request to each range of the keyspace, one after the other. The requests are idempotent. */
+  async #ask({ keyspace }: IndexRecord, request: IndexRequest, options: CallOptions): Promise<void> {
+    const value = encodeIndexRequest(request);
+    await this.#eachRange({ kind: OpKind.index, keyspace: keyspace as KeyspaceId, value }, options);
+  }
+
+  async #ranges(keyspace: KeyspaceId, options: CallOptions): Promise<readonly (readonly RangePart[])[]> {
+    const value = encodeQuestion({ ask: 'indexes' });
+    const answers = await this.#eachRange({ kind: OpKind.query, keyspace, value }, options);
+    return answers.map((answer) => JSON.parse(decodeUtf8(answer) ?? '[]') as readonly RangePart[]);
+  }
+
+  async #eachRange(
+    operation: Omit<Operation, 'key'>,
+    { deadlineMs, signal }: CallOptions,
+  ): Promise<readonly Uint8Array[]> {
+    const answers: Uint8Array[] = [];
+    for (let key: Uint8Array | undefined = EMPTY_BYTES; key !== undefined;) {
+      const result: OpResult = await execute(
+        this.#transport,
+        { ...operation, key, deadlineMs },
+        asIs,
+        signal,
+      );
+      answers.push(result.value);
+      key = result.resumeKey === undefined ? undefined : copyBytes(result.resumeKey);
+    }
+    return answers;
+  }
+
+  #question(
+    keyspace: KeyspaceId,
+    { start: key, end: endKey }: KeyInterval,
+    question: Question,
+    { deadlineMs, signal }: CallOptions,
+  ): Promise<OpResult> {
+    const value = encodeQuestion(question);
+    return execute(
+      this.#transport,
+      { kind: OpKind.query, keyspace, key, endKey, value, deadlineMs, pinned: true },
+      asIs,
+      signal,
+    );
+  }
+
+  /** @param hasRanges the keyspace must be able to have indexes */
+  async #keyspace(
+    nameOrId: string | KeyspaceId,
+    options: CallOptions,
+    hasRanges = false,
+  ): Promise<{ readonly id: KeyspaceId; readonly name: string }> {
+    const info =
+      typeof nameOrId === 'string'
+        ? await this.#keyspaces.describe(nameOrId, options)
+        : (await this.#keyspaces.list(options)).find(({ id }) => id === nameOrId);
+    if (info?.state !== 'active') throw new HoldfastError('HF_KEYSPACE_NOT_FOUND');
+    if (hasRanges && info.replication !== 'raft')
+      throw new HoldfastError('HF_UNSUPPORTED', { detail: 'a leaderless keyspace has no indexes' });
+    return { id: info.id as KeyspaceId, name: info.name };
+  }
+
+  async #known(keyspace: string | KeyspaceId, name: string, options: CallOptions): Promise<Stored> {
+    const { id } = await this.#keyspace(keyspace, options);
+    const stored = isIndexName(name)
+      ? await this.#records.read(indexRecordKey({ keyspace: id, name }), options)
+      : undefined;
+    if (stored === undefined) throw new HoldfastError('HF_INDEX_NOT_FOUND');
+    return stored;
+  }
+}
+
+/** The build of a unique index has not ended, or the ranges may still have the index that it has replaced. */
+function isUnfinished({ state, claims, isBuilt, replaces }: IndexRecord): boolean {
+  if (claims === undefined || (state !== 'active' && state !== 'failed')) return false;
+  return replaces !== undefined || (state === 'active' && isBuilt !== true);
+}
+
+type Replaced = IndexRecord['replaces'];
+
+/** Which index a rebuild replaces, and which one it gives up: of two, only a complete one has all rows. */
+function succession(before: IndexRecord | undefined): {
+  readonly replaces: Replaced;
+  readonly givenUp: Replaced;
+} {
+  if (before === undefined) return { replaces: undefined, givenUp: undefined };
+  const latest = { id: before.id, claims: before.claims };
+  return before.isBuilt === true || before.replaces === undefined
+    ? { replaces: latest, givenUp: before.replaces }
+    : { replaces: before.replaces, givenUp: latest };
+}
+
+/**
+ * Gives the keyspace of a unique index to the purger, which closes and empties it. Ranges that still have the index no
+ * longer require unique values then.
+ */
+function endOfClaims(index: IndexRecord['replaces']): readonly RequestedStep[] {
+  const { id, claims } = index ?? {};
+  if (claims === undefined) return [];
+  const value = encodeKeyspaceRecord({
+    id: claims,
+    // Not a valid name, so no keyspace of a client has it.
+    name: `unique index ${id}`,
+    replication: 'raft',
+    state: 'deleting',
+    defaultTtlMs: 0,
+    keyBytesMax: 0,
+    valueBytesMax: 0,
+    retentionMs: 0,
+  });
+  return [{ kind: OpKind.put, key: droppedKeyspaceRecordKey(claims), value }];
+}
+
+/** Most rows without their claims that are named for one page. */
+const LACKING_MAX = 20;
+
+/** Claims and rows, each with one character per byte. */
+interface ClaimedPart {
+  readonly claims: readonly (readonly [claim: string, row: string])[];
+  readonly next?: string;
+}
+
+interface VerifiedPart {
+  readonly rows: number;
+  readonly entries: number;
+  /** Keys with one character per byte. */
+  readonly missing: readonly string[];
+  readonly foreign: readonly string[];
+  readonly next?: string;
+}
+
+function keyName(text: string): string {
+  const bytes = bytesOf(text);
+  return decodeUtf8(bytes) ?? `base64url:${base64Url(bytes)}`;
+}

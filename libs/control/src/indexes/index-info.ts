@@ -1,0 +1,141 @@
+import type { IndexRecord } from '@holdfast/catalog';
+import {
+  checkFields,
+  DefinitionError,
+  formatPath,
+  type JsonPath,
+  parsePath,
+  PathError,
+} from '@holdfast/index';
+import { COLUMNS } from '@holdfast/query';
+import type { CallOptions } from '@holdfast/transport';
+import { HoldfastError } from '@holdfast/wire';
+
+/**
+ * A path into the documents as in statements, such as `address.city` or `tags[0]`, and the sort order of its values; default ascending.
+ */
+export type IndexFieldOption =
+  | string
+  | { readonly path: string; readonly order?: 'asc' | 'desc' | undefined };
+
+/** Options of a new index. */
+export interface NewIndexOptions extends CallOptions {
+  /** No two rows can have the same values. See the guide for null and arrays. Default: false. */
+  readonly unique?: boolean | undefined;
+}
+
+/** An index and its state. */
+export interface IndexInfo {
+  readonly name: string;
+  readonly fields: readonly { readonly path: string; readonly order: 'asc' | 'desc' }[];
+  /** No two rows have the same values. */
+  readonly unique: boolean;
+  /** `building`: writes maintain it, but queries do not use it yet. */
+  readonly state: 'building' | 'ready' | 'dropping' | 'failed';
+  /** Why its build failed. With the state `ready`: why its last rebuild failed; the previous index stayed in force. */
+  readonly reason?: string | undefined;
+  /** Rows processed by the build. */
+  readonly rows: number;
+  /** Number of ranges of the keyspace, and in how many of them the index is complete. */
+  readonly ranges: number;
+  readonly rangesReady: number;
+}
+
+/** The differences between an index and its rows. */
+export interface VerifiedIndex {
+  /** The last part of index and rows was read at this revision. */
+  readonly revision: number;
+  readonly rows: number;
+  readonly entries: number;
+  /**
+   * Keys of rows without an entry, or in a unique index without the exclusive right to their values; and keys in wrong
+   * entries: at most 20 per range.
+   */
+  readonly missing: readonly string[];
+  readonly foreign: readonly string[];
+}
+
+/** The fields as they are stored: the direction, and the path as the caller has written it. @throws HoldfastError HF_INDEX_INVALID */
+export function recordedFields(fields: readonly IndexFieldOption[], keyspace: string): readonly string[] {
+  const texts = fields.map((field) =>
+    typeof field === 'string' ? `+${field}` : `${field.order === 'desc' ? '-' : '+'}${field.path}`,
+  );
+  try {
+    for (const text of texts) checkMeaning(parsePath(text.slice(1)), keyspace);
+    checkFields(texts.map((text) => ({ path: documentPath(text), descending: text.startsWith('-') })));
+  } catch (error) {
+    if (!(error instanceof PathError || error instanceof DefinitionError)) throw error;
+    throw new HoldfastError('HF_INDEX_INVALID', { detail: error.message });
+  }
+  return texts;
+}
+
+/** The recorded fields as ranges need them, with paths from the root of the document. */
+export function documentFields(recorded: readonly string[]): readonly string[] {
+  return recorded.map((text) =>
+    isFromValue(parsePath(text.slice(1))) ? text[0] + formatPath(documentPath(text)) : text,
+  );
+}
+
+/** As in statements, `value` is the document itself. */
+function isFromValue(path: JsonPath): boolean {
+  return path[0] === 'value';
+}
+
+function documentPath(recorded: string): JsonPath {
+  const path = parsePath(recorded.slice(1));
+  return isFromValue(path) ? path.slice(1) : path;
+}
+
+/** Rejects a path that is no field in statements: its index would serve no query, and enforce nothing. @throws DefinitionError */
+function checkMeaning(path: JsonPath, keyspace: string): void {
+  const [first, second] = path;
+  const lowered = String(first).toLowerCase();
+  const member = `a member of that name is ${formatPath(['value', ...path])}`;
+  if (isFromValue(path)) {
+    if (typeof second !== 'string')
+      throw new DefinitionError(`value is the whole document, and an index needs its members; ${member}`);
+  } else if (first !== lowered && (lowered === 'value' || COLUMNS.some((column) => column === lowered))) {
+    throw new DefinitionError(`names are case-sensitive, and ${first} is not ${lowered}; ${member}`);
+  } else if (path.length === 1 && COLUMNS.some((column) => column === first)) {
+    throw new DefinitionError(`${first} is no part of the document, and cannot be indexed; ${member}`);
+  } else if (path.length > 1 && first === keyspace) {
+    throw new DefinitionError(`fields stand without the keyspace: ${formatPath(path.slice(1))}; ${member}`);
+  }
+}
+
+/** The part of an index in one range. */
+export interface RangePart {
+  readonly id: number;
+  /** `claiming`: the entries are complete, and the build of a unique index looks for rows with equal values. */
+  readonly state: 'building' | 'claiming' | 'ready' | 'dropping' | 'failed';
+  readonly rows: number;
+  readonly reason?: string;
+}
+
+export function indexInfoOf(
+  { id, name, fields, state, reason, claims }: IndexRecord,
+  ranges: readonly (readonly RangePart[])[],
+): IndexInfo {
+  const parts = ranges.flatMap((range) => range.filter((part) => part.id === id));
+  const rangesReady = parts.filter((part) => part.state === 'ready').length;
+  const failure = parts.find((part) => part.state === 'failed');
+  const why = reason ?? failure?.reason;
+  return {
+    name,
+    fields: fields.map((field) => ({ path: field.slice(1), order: field.startsWith('-') ? 'desc' : 'asc' })),
+    unique: claims !== undefined,
+    state:
+      state === 'dropping' || state === 'failed'
+        ? state
+        : failure !== undefined
+          ? 'failed'
+          : rangesReady === ranges.length
+            ? 'ready'
+            : 'building',
+    ...(why === undefined ? {} : { reason: why }),
+    rows: parts.reduce((sum, { rows }) => sum + rows, 0),
+    ranges: ranges.length,
+    rangesReady,
+  };
+}

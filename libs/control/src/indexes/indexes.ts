@@ -1,0 +1,45 @@
+import type { KeyspaceId } from '@holdfast/io';
+import type { CallOptions } from '@holdfast/transport';
+import type { IndexFieldOption, IndexInfo, NewIndexOptions, VerifiedIndex } from './index-info.ts';
+
+/**
+ * The indexes of keyspaces, for administrators of a keyspace.
+ *
+ * Every method throws a HoldfastError, `HF_KEYSPACE_NOT_FOUND` and `HF_INDEX_NOT_FOUND` among others. Over HTTP, keyspaces
+ * have names only.
+ */
+export interface Indexes {
+  /**
+   * Creates an index. Writes maintain it from then on, and queries use it once it is `ready`. If an index with this
+   * name and these fields exists, it is returned unchanged.
+   *
+   * The build of a unique index fails when rows have equal values. Writes that would add such a row fail with
+   * `HF_NOT_UNIQUE` from then on.
+   *
+   * @throws HoldfastError `HF_INDEX_INVALID`, `HF_INDEX_EXISTS`, `HF_CONFLICT`
+   */
+  create(
+    keyspace: string | KeyspaceId,
+    name: string,
+    fields: readonly IndexFieldOption[],
+    options?: NewIndexOptions,
+  ): Promise<IndexInfo>;
+  /** Sorted by name. */
+  list(keyspace: string | KeyspaceId, options?: CallOptions): Promise<readonly IndexInfo[]>;
+  describe(keyspace: string | KeyspaceId, name: string, options?: CallOptions): Promise<IndexInfo>;
+  /** Deletes an index. Queries and writes stop using it immediately; each range removes its entries in the background. */
+  delete(keyspace: string | KeyspaceId, name: string, options?: CallOptions): Promise<void>;
+  /**
+   * Builds the index again. Until it is complete, no query uses it. A unique index stays in force meanwhile, and also if the
+   * rebuild fails: it then returns to the state `ready`, with the failure as its `reason`.
+   */
+  rebuild(keyspace: string | KeyspaceId, name: string, options?: CallOptions): Promise<IndexInfo>;
+  /**
+   * Compares the index with the rows in parts, each at one revision.
+   *
+   * @throws HoldfastError `HF_BAD_REQUEST` while it is being built; `HF_CONFLICT` when it is rebuilt meanwhile
+   */
+  verify(keyspace: string | KeyspaceId, name: string, options?: CallOptions): Promise<VerifiedIndex>;
+  /** Completes interrupted changes. Any number of clients can call it at the same time, and gateways do so regularly. */
+  settle(options?: CallOptions): Promise<void>;
+}

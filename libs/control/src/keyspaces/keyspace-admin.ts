@@ -1,0 +1,393 @@
+import {
+  decodeKeyspaceEnd,
+  decodeKeyspaceRecord,
+  decodeMembership,
+  DROPPED_KEYSPACE_RECORDS,
+  droppedKeyspaceRecordKey,
+  encodeKeyspaceEnd,
+  encodeKeyspaceRecord,
+  endedKeyspaceKey,
+  isKeyspaceName,
+  KEYSPACE_CHANGES_KEY,
+  KEYSPACE_END_KNOWN_MS,
+  KEYSPACE_COUNTER_KEY,
+  KEYSPACE_RECORDS,
+  type KeyspaceRecord,
+  keyspaceRecordKey,
+  MEMBERSHIP_KEY,
+  placeKeyspace,
+  type Replication,
+  wantedVoters,
+} from '@holdfast/catalog';
+import { EMPTY_BYTES, type KeyspaceId, type Revision } from '@holdfast/io';
+import type { RequestedStep, Transport, CallOptions } from '@holdfast/transport';
+import { DELETE_RANGE_KEYS_MAX, HoldfastError, LEADERLESS_VERSION, OpKind } from '@holdfast/wire';
+import { dropPages } from './drop-pages.ts';
+import { leaseOf, WriteFences } from './write-fence.ts';
+import { type KeyspaceRepair, LeaderlessReplicas, type ReplicaState } from './leaderless-replicas.ts';
+import { type StoredRecord, ClusterRecords } from '../cluster-records.ts';
+import {
+  type KeyspaceSettings,
+  type KeyspaceInfo,
+  type Keyspaces,
+  type Chosen,
+  checkKeyspaceName,
+  checkedSettings,
+} from './keyspaces.ts';
+
+type Stored = StoredRecord<KeyspaceRecord>;
+
+const DEFAULT_NAME = 'default';
+const CHANGED: RequestedStep = { kind: OpKind.put, key: KEYSPACE_CHANGES_KEY, value: EMPTY_BYTES };
+
+/** Changes the records of keyspaces in the system keyspace. Beyond {@link Keyspaces}, it has the steps of restores. */
+export class KeyspaceAdmin implements Keyspaces {
+  readonly #transport: Transport;
+  readonly #records: ClusterRecords<KeyspaceRecord>;
+  readonly fences: WriteFences;
+
+  constructor(transport: Transport) {
+    this.#transport = transport;
+    this.#records = new ClusterRecords(transport, decodeKeyspaceRecord);
+    this.fences = new WriteFences(transport);
+  }
+
+  create(name: string, settings: KeyspaceSettings = {}, options: CallOptions = {}): Promise<KeyspaceInfo> {
+    return this.#create(name, settings, {}, options);
+  }
+
+  /** Creates a keyspace that a restore or a drill fills. */
+  stage(
+    name: string,
+    settings: KeyspaceSettings,
+    staging: 'restore' | 'drill',
+    options: CallOptions = {},
+  ): Promise<KeyspaceInfo> {
+    return this.#create(name, settings, { staging }, options);
+  }
+
+  /**
+   * Refuses the writes to a keyspace until the staging keyspace has replaced it or is deleted. The caller renews its lease, without
+   * which {@link abortStalledRestores} deletes the staging keyspace. The deadline applies to each step.
+   *
+   * @throws HoldfastError `HF_CONFLICT` when the staging keyspace has been deleted
+   */
+  async fence(
+    staged: Pick<KeyspaceInfo, 'name' | 'id'>,
+    keyspace: number,
+    options: CallOptions = {},
+  ): Promise<void> {
+    const { record, revision } = await this.#staged(staged, options);
+    // The record comes first, so that every fence is known to whoever deletes its owner.
+    const steps = [putOf({ ...record, fenced: keyspace }), leaseOf(record.id)];
+    if ((await this.#write(record.name, revision, steps, options)) === undefined) throw restoreConflict();
+    await this.fences.change('fence', keyspace, record.id, options);
+  }
+
+  /** Begins the deletion of staging keyspaces that hold a fence without a lease. {@link purge} completes it. */
+  async abortStalledRestores(options: CallOptions = {}): Promise<void> {
+    for (const { record, revision } of await this.#records.list(KEYSPACE_RECORDS, options)) {
+      const { id, state, staging, fenced } = record;
+      if (state !== 'active' || staging !== 'restore' || fenced === undefined) continue;
+      if (!(await this.fences.hasLease(id, options)))
+        await this.#change({ ...record, state: 'deleting' }, revision, options);
+    }
+  }
+
+  async #staged({ name, id }: Pick<KeyspaceInfo, 'name' | 'id'>, options: CallOptions): Promise<Stored> {
+    const stored = await this.#read(name, options);
+    if (stored?.record.id === id && stored.record.state === 'active' && stored.record.staging === 'restore')
+      return stored;
+    throw restoreConflict();
+  }
+
+  /**
+   * Gives a staging keyspace its final name. A keyspace with that name is closed in all its ranges first, so that none
+   * acknowledges a write after the switch; meanwhile the name is not found. The switch is final after its first step, and whoever
+   * completes deletions completes it too.
+   *
+   * @param replaced the id of the keyspace that has the name; undefined: the name must be free
+   * @throws HoldfastError `HF_CONFLICT` when one of the keyspaces is not the expected one
+   */
+  async publish(
+    staged: Pick<KeyspaceInfo, 'name' | 'id'>,
+    name: string,
+    replaced: number | undefined,
+    options: CallOptions = {},
+  ): Promise<void> {
+    checkKeyspaceName(name);
+    const staging = await this.#staged(staged, options);
+    const old = await this.#read(name, options);
+    const conflict = restoreConflict();
+    if (old?.record.id !== replaced || old?.record.state === 'deleting') throw conflict;
+    if (old === undefined) {
+      const steps = renaming(staging.record, name);
+      if ((await this.#write(name, 0, steps, options, staging)) === undefined) throw conflict;
+      return;
+    }
+    const record: KeyspaceRecord = { ...old.record, state: 'deleting', successor: staged.name };
+    const steps = [putOf(record), putOf({ ...staging.record, staging: 'switching' })];
+    const revision = await this.#write(name, old.revision, steps, options, staging);
+    if (revision === undefined) throw conflict;
+    try {
+      await this.#close({ record, revision }, options);
+    } catch (error) {
+      if (!(error instanceof HoldfastError)) throw error;
+      const detail = `the keyspace is being replaced; this step failed and will be retried: ${error.message}`;
+      throw new HoldfastError(error.code, { outcome: 'unknown', detail, cause: error });
+    }
+  }
+
+  async #create(
+    name: string,
+    settings: KeyspaceSettings,
+    marks: Pick<KeyspaceRecord, 'staging'>,
+    options: CallOptions,
+  ): Promise<KeyspaceInfo> {
+    checkKeyspaceName(name);
+    const wanted = checkedSettings(settings);
+    const existing = await this.#read(name, options);
+    if (existing?.record.state === 'active') return sameOrThrow(existing, wanted);
+    if (existing !== undefined) await this.#close(existing, options);
+    const id = (await this.#records.count(KEYSPACE_COUNTER_KEY, options)) + 1;
+    const replication = await this.place(wanted.replication, id, options);
+    const record: KeyspaceRecord = { id, name, state: 'active', ...wanted, replication, ...marks };
+    const revision = await this.#change(record, 0, options);
+    if (revision !== undefined) return infoOf({ record, revision });
+    const winner = await this.#read(name, options);
+    if (winner?.record.state !== 'active') throw new HoldfastError('HF_CONFLICT');
+    return sameOrThrow(winner, wanted);
+  }
+
+  async list(options: CallOptions = {}): Promise<readonly KeyspaceInfo[]> {
+    return (await this.#records.list(KEYSPACE_RECORDS, options)).map(infoOf);
+  }
+
+  async deleted(options: CallOptions = {}): Promise<readonly KeyspaceInfo[]> {
+    const interrupted = (await this.list(options)).filter(({ state }) => state === 'deleting');
+    return [...interrupted, ...(await this.#records.list(DROPPED_KEYSPACE_RECORDS, options)).map(infoOf)];
+  }
+
+  async describe(name: string, options: CallOptions = {}): Promise<KeyspaceInfo | undefined> {
+    const stored = await this.#read(name, options);
+    return stored === undefined ? undefined : infoOf(stored);
+  }
+
+  async update(name: string, settings: KeyspaceSettings, options: CallOptions = {}): Promise<KeyspaceInfo> {
+    const stored = await this.#active(name, options);
+    const given = Object.entries(settings).filter(([, value]) => value !== undefined);
+    const wanted = checkedSettings({ ...stored.record, ...Object.fromEntries(given) });
+    const replication = changedReplication(stored.record.replication, wanted.replication);
+    const record = { ...stored.record, ...wanted, replication };
+    const revision = await this.#change(record, stored.revision, options);
+    if (revision === undefined) throw new HoldfastError('HF_CONFLICT');
+    return infoOf({ record, revision });
+  }
+
+  async delete(name: string, options: CallOptions = {}): Promise<KeyspaceInfo> {
+    if (name === DEFAULT_NAME)
+      throw new HoldfastError('HF_KEYSPACE_INVALID', { detail: 'the default keyspace cannot be deleted' });
+    const stored = await this.#read(name, options);
+    if (stored === undefined) throw new HoldfastError('HF_KEYSPACE_NOT_FOUND');
+    if (stored.record.staging === 'switching') {
+      throw new HoldfastError('HF_CONFLICT', { detail: 'this keyspace is about to replace another one' });
+    }
+    if (stored.record.successor !== undefined) {
+      await this.#close(stored, options);
+      return this.delete(name, options);
+    }
+    const doomed = stored.record.state === 'active' ? await this.#doom(stored, options) : stored;
+    try {
+      await this.#close(doomed, options);
+    } catch (error) {
+      if (!(error instanceof HoldfastError)) throw error;
+      const detail = `the keyspace is being deleted; this step failed and will be retried: ${error.message}`;
+      throw new HoldfastError(error.code, { outcome: 'unknown', detail, cause: error });
+    }
+    return infoOf(doomed);
+  }
+
+  async replicas(name: string, options: CallOptions = {}): Promise<readonly ReplicaState[]> {
+    return (await this.#leaderless(name, options)).states(options);
+  }
+
+  async repair(name: string, options: CallOptions = {}): Promise<KeyspaceRepair> {
+    return (await this.#leaderless(name, options)).repair(options);
+  }
+
+  async purge(name: string, options: CallOptions = {}): Promise<number> {
+    const stored = await this.#read(name, options);
+    if (stored?.record.state === 'deleting') await this.#close(stored, options);
+    let keys = 0;
+    for (const { record } of await this.#records.list(DROPPED_KEYSPACE_RECORDS, options)) {
+      if (record.name !== name) continue;
+      const id = record.id as KeyspaceId;
+      keys += await dropPages(this.#transport, id, DELETE_RANGE_KEYS_MAX, options);
+      await this.#records.delete(droppedKeyspaceRecordKey(id), options);
+    }
+    return keys;
+  }
+
+  /** Removes the name from all new maps. */
+  async #doom({ record, revision }: Stored, options: CallOptions): Promise<Stored> {
+    const doomed: KeyspaceRecord = { ...record, state: 'deleting' };
+    const changed = await this.#change(doomed, revision, options);
+    if (changed === undefined) throw new HoldfastError('HF_CONFLICT');
+    return { record: doomed, revision: changed };
+  }
+
+  /**
+   * Closes the id of a `deleting` keyspace in every range, and then frees its name or gives it to the successor. Can be
+   * repeated, also concurrently.
+   */
+  async #close({ record, revision }: Stored, options: CallOptions): Promise<void> {
+    await dropPages(this.#transport, record.id as KeyspaceId, 0, options);
+    if (record.fenced !== undefined) await this.fences.change('unfence', record.fenced, record.id, options);
+    // Leaderless replicas have no log in which they could be closed, and would acknowledge writes that are then lost.
+    const { replicas = [] } = record.replication === 'raft' ? {} : record.replication;
+    await this.#records.spread(
+      revision,
+      replicas.map(({ node }) => node),
+      options,
+    );
+    if (record.successor !== undefined) return this.#switch({ record, revision }, record.successor, options);
+    const free = { kind: OpKind.delete, key: keyspaceRecordKey(record.name) };
+    const steps = [free, ...ending(record, this.#transport.clock.wallMs())];
+    await this.#write(record.name, revision, steps, options);
+  }
+
+  /** Gives the name of a closed keyspace to its successor. */
+  async #switch({ record, revision }: Stored, successor: string, options: CallOptions): Promise<void> {
+    const { name, id, origin = id } = record;
+    const ends = new ClusterRecords(this.#transport, decodeKeyspaceEnd);
+    // Tokens stay valid, so the time is that of the last deletion. Watches compare the revision, and cannot resume.
+    const endedMs = (await ends.read(endedKeyspaceKey(name), options))?.record.endedMs ?? 0;
+    const staging = await this.#read(successor, options);
+    if (staging?.record.staging === 'switching') {
+      const next = { ...staging.record, origin, replacedAt: revision };
+      const steps = [...renaming(next, name), ...ending(record, endedMs)];
+      if ((await this.#write(name, revision, steps, options, staging)) !== undefined) return;
+    }
+    // Either another client has made the switch, or the replicas of the successor were changed.
+    if ((await this.#read(name, options))?.record.id === id) throw new HoldfastError('HF_CONFLICT');
+  }
+
+  /** Chooses the nodes of a leaderless keyspace. It can be one of another cluster, which is restored. */
+  async place(
+    replication: Chosen['replication'],
+    id: number,
+    options: CallOptions = {},
+  ): Promise<KeyspaceRecord['replication']> {
+    if (replication === 'raft') return replication;
+    const members = new ClusterRecords(this.#transport, decodeMembership);
+    const membership = (await members.read(MEMBERSHIP_KEY, options))?.record;
+    // Nodes of older releases would take it for a strong keyspace.
+    if (membership === undefined || (membership.formats ?? 0) < LEADERLESS_VERSION) {
+      throw new HoldfastError('HF_UNSUPPORTED', { detail: 'the upgrade of the cluster is not finalized' });
+    }
+    return placeKeyspace(replication, id, wantedVoters(membership));
+  }
+
+  async #leaderless(name: string, options: CallOptions): Promise<LeaderlessReplicas> {
+    const { record } = await this.#active(name, options);
+    if (record.replication !== 'raft')
+      return new LeaderlessReplicas(this.#transport, name, record.replication);
+    throw new HoldfastError('HF_UNSUPPORTED', { detail: 'a strong keyspace has no replicas of its own' });
+  }
+
+  async #active(name: string, options: CallOptions): Promise<Stored> {
+    const stored = await this.#read(name, options);
+    if (stored?.record.state !== 'active') throw new HoldfastError('HF_KEYSPACE_NOT_FOUND');
+    return stored;
+  }
+
+  /** An invalid name belongs to no keyspace. */
+  async #read(name: string, options: CallOptions): Promise<Stored | undefined> {
+    if (!isKeyspaceName(name)) return undefined;
+    return this.#records.read(keyspaceRecordKey(name), options);
+  }
+
+  /** Undefined after a concurrent change. */
+  #change(record: KeyspaceRecord, before: number, options: CallOptions): Promise<Revision | undefined> {
+    return this.#write(record.name, before, [putOf(record)], options);
+  }
+
+  #write(
+    name: string,
+    before: number,
+    steps: readonly RequestedStep[],
+    options: CallOptions,
+    unchanged?: Stored,
+  ): Promise<Revision | undefined> {
+    const other = unchanged && {
+      key: keyspaceRecordKey(unchanged.record.name),
+      revision: unchanged.revision,
+    };
+    return this.#records.write(keyspaceRecordKey(name), before, [...steps, CHANGED], options, other);
+  }
+}
+
+function restoreConflict(): HoldfastError {
+  const detail =
+    'the keyspace or its staging keyspace was changed during the restore, so nothing was restored: try again';
+  return new HoldfastError('HF_CONFLICT', { detail, retryable: false });
+}
+
+function putOf(record: KeyspaceRecord): RequestedStep {
+  return { kind: OpKind.put, key: keyspaceRecordKey(record.name), value: encodeKeyspaceRecord(record) };
+}
+
+/** The steps that make a staging keyspace an ordinary one. */
+function renaming(staged: KeyspaceRecord, name: string): readonly RequestedStep[] {
+  return [
+    { kind: OpKind.delete, key: keyspaceRecordKey(staged.name) },
+    putOf({ ...staged, name, staging: undefined, fenced: undefined }),
+  ];
+}
+
+/** The steps that leave a closed keyspace to the purger. */
+function ending(record: KeyspaceRecord, endedMs: number): readonly RequestedStep[] {
+  const end = encodeKeyspaceEnd({ id: record.id, endedMs });
+  return [
+    { kind: OpKind.put, key: droppedKeyspaceRecordKey(record.id), value: encodeKeyspaceRecord(record) },
+    { kind: OpKind.put, key: endedKeyspaceKey(record.name), value: end, ttlMs: KEYSPACE_END_KNOWN_MS },
+  ];
+}
+
+function isSameReplication(a: Chosen['replication'], b: Chosen['replication']): boolean {
+  if (a === 'raft' || b === 'raft') return a === b;
+  return a.values === b.values && a.factor === b.factor && a.write === b.write && a.read === b.read;
+}
+
+/** A keyspace keeps its kind, because the other one has other promises, and its factor. */
+function changedReplication(before: Replication, wanted: Chosen['replication']): Replication {
+  if (
+    before !== 'raft' &&
+    wanted !== 'raft' &&
+    before.factor === wanted.factor &&
+    before.values === wanted.values
+  )
+    return { ...before, ...wanted };
+  if (isSameReplication(before, wanted)) return before;
+  const detail = 'the replication of a keyspace cannot be changed, except for its write and read levels';
+  throw new HoldfastError('HF_UNSUPPORTED', { detail });
+}
+
+function sameOrThrow(stored: Stored, wanted: Chosen): KeyspaceInfo {
+  const { record } = stored;
+  const same =
+    record.defaultTtlMs === wanted.defaultTtlMs &&
+    record.keyBytesMax === wanted.keyBytesMax &&
+    record.valueBytesMax === wanted.valueBytesMax &&
+    record.retentionMs === wanted.retentionMs &&
+    isSameReplication(record.replication, wanted.replication);
+  if (same) return infoOf(stored);
+  throw new HoldfastError('HF_KEYSPACE_EXISTS');
+}
+
+function infoOf({ record, revision }: Stored): KeyspaceInfo {
+  const { replication } = record;
+  if (replication === 'raft') return { ...record, revision };
+  const replicas = replication.replicas.filter(({ role }) => role !== 'standby');
+  return { ...record, replication: { ...replication, replicas }, revision };
+}

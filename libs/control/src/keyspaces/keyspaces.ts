@@ -1,0 +1,194 @@
+import {
+  isKeyspaceName,
+  type KeyspaceRecord,
+  type KeyspaceValues,
+  type LeaderlessSettings,
+  RETENTION_MS_MAX,
+  type StagingState,
+} from '@holdfast/catalog';
+import type { NodeId, Revision } from '@holdfast/io';
+import type { CallOptions } from '@holdfast/transport';
+import {
+  HoldfastError,
+  KEY_BYTES_MAX,
+  KEYSPACE_NAME_BYTES_MAX,
+  LEADERLESS_REPLICAS_MAX,
+  TTL_MS_MAX,
+  VALUE_BYTES_MAX,
+} from '@holdfast/wire';
+import type { KeyspaceRepair, ReplicaState } from './leaderless-replicas.ts';
+
+/** A leaderless keyspace: any replica accepts reads and writes, and the latest revision of a key counts. */
+interface LeaderlessOptions {
+  readonly mode: 'async';
+  /** Copies of each value, each on another node: 1 to LEADERLESS_REPLICAS_MAX. Default 3. */
+  readonly factor?: number | undefined;
+  /** Replicas that have a write on disk before it is acknowledged, unless the call names a level: 1 to `factor`. Default 1. */
+  readonly write?: number | undefined;
+  /** Replicas that a read compares, unless the call names a level: 1 to `factor`. Default 1. */
+  readonly read?: number | undefined;
+  /**
+   * `latest`, the default: the latest write of a key counts. `counter`: values are integers that only `increment` changes, and
+   * increments at all replicas add up. `set`: values are sets of strings that only `change` changes, and changes at all replicas
+   * merge. `concurrent`: a write replaces only what its caller has seen, and the key keeps values that were written at the same
+   * time.
+   */
+  readonly values?: KeyspaceValues | undefined;
+}
+
+/** Settings of a keyspace. */
+export interface KeyspaceSettings {
+  /** Default `raft`: strong. Otherwise a leaderless keyspace, which cannot become strong later. */
+  readonly replication?: 'raft' | LeaderlessOptions | undefined;
+  /** Default time to live of values in milliseconds, at most TTL_MS_MAX; 0 = no expiry, the default. */
+  readonly defaultTtlMs?: number | undefined;
+  /** Most bytes of a key that is written; 0 = KEY_BYTES_MAX, the default. */
+  readonly keyBytesMax?: number | undefined;
+  /** Most bytes of a value; 0 = VALUE_BYTES_MAX, the default. */
+  readonly valueBytesMax?: number | undefined;
+  /**
+   * How long old versions stay readable and watches can resume, in milliseconds, at most RETENTION_MS_MAX; 0 = the
+   * setting of the nodes (ten minutes), the default. On disk, a node keeps the versions of all keyspaces for the
+   * longest of these times.
+   */
+  readonly retentionMs?: number | undefined;
+}
+
+/** A keyspace and its state. */
+export interface KeyspaceInfo extends Required<Omit<KeyspaceSettings, 'replication'>> {
+  /** With the nodes of a leaderless keyspace. */
+  readonly replication:
+    | 'raft'
+    | (LeaderlessSettings & { readonly replicas: readonly { readonly node: NodeId }[] });
+  readonly name: string;
+  readonly id: number;
+  /** `deleting`: not usable any more; see {@link Keyspaces.deleted}. */
+  readonly state: 'active' | 'deleting';
+  /** Revision of the last change of these settings. */
+  readonly revision: Revision;
+  /** Only of a temporary keyspace of a restore or a drill. Not reported over a gateway. */
+  readonly staging?: StagingState | undefined;
+}
+const NAME_RULE = `a name has at most ${KEYSPACE_NAME_BYTES_MAX} letters, digits, ".", "_" and "-", a letter or digit first`;
+
+const MERGING_VALUES = ['counter', 'set', 'concurrent'] as const;
+
+export interface Chosen extends Pick<
+  KeyspaceRecord,
+  'defaultTtlMs' | 'keyBytesMax' | 'valueBytesMax' | 'retentionMs'
+> {
+  readonly replication: 'raft' | LeaderlessSettings;
+}
+
+/** @throws HoldfastError `HF_KEYSPACE_INVALID` */
+export function checkKeyspaceName(name: string): void {
+  if (!isKeyspaceName(name)) throw new HoldfastError('HF_KEYSPACE_INVALID', { detail: NAME_RULE });
+}
+
+/** The settings with their defaults. @throws HoldfastError `HF_KEYSPACE_INVALID` */
+export function checkedSettings(settings: KeyspaceSettings): Chosen {
+  const { defaultTtlMs = 0, keyBytesMax = 0, valueBytesMax = 0 } = settings;
+  const { retentionMs = 0 } = settings;
+  const replication = checkedReplication(settings.replication);
+  if (replication !== 'raft' && retentionMs !== 0) {
+    const detail = 'a leaderless keyspace keeps no old versions: retentionMs must be 0';
+    throw new HoldfastError('HF_KEYSPACE_INVALID', { detail });
+  }
+  const mayExpire =
+    replication === 'raft' || (replication.values !== 'counter' && replication.values !== 'set');
+  if (!mayExpire && defaultTtlMs !== 0) {
+    throw new HoldfastError('HF_KEYSPACE_INVALID', { detail: 'counters and sets that merge do not expire' });
+  }
+  if (replication !== 'raft' && replication.values === 'set' && valueBytesMax !== 0) {
+    const detail = 'sets that merge can exceed any limit that each replica keeps: valueBytesMax must be 0';
+    throw new HoldfastError('HF_KEYSPACE_INVALID', { detail });
+  }
+  const limits: readonly (readonly [string, number, number])[] = [
+    ['defaultTtlMs', defaultTtlMs, TTL_MS_MAX],
+    ['keyBytesMax', keyBytesMax, KEY_BYTES_MAX],
+    ['valueBytesMax', valueBytesMax, VALUE_BYTES_MAX],
+    ['retentionMs', retentionMs, RETENTION_MS_MAX],
+  ];
+  for (const [field, value, max] of limits) {
+    if (Number.isSafeInteger(value) && value >= 0 && value <= max) continue;
+    throw new HoldfastError('HF_KEYSPACE_INVALID', {
+      detail: `${field} must be an integer from 0 to ${max}`,
+    });
+  }
+  return { replication, defaultTtlMs, keyBytesMax, valueBytesMax, retentionMs };
+}
+
+function checkedReplication(replication: KeyspaceSettings['replication'] = 'raft'): Chosen['replication'] {
+  if (replication === 'raft') return replication;
+  const { mode, factor = 3, write = 1, read = 1, values = 'latest' } = replication;
+  const isCount = (value: number, max: number): boolean =>
+    Number.isInteger(value) && value >= 1 && value <= max;
+  if (mode !== 'async' || !isCount(factor, LEADERLESS_REPLICAS_MAX)) {
+    throw new HoldfastError('HF_KEYSPACE_INVALID', {
+      detail: `replication is "raft", or has mode "async" and a factor from 1 to ${LEADERLESS_REPLICAS_MAX}`,
+    });
+  }
+  if (!isCount(write, factor) || !isCount(read, factor)) {
+    const detail = `write and read must be integers from 1 to the factor, ${factor}`;
+    throw new HoldfastError('HF_KEYSPACE_INVALID', { detail });
+  }
+  if (values === 'latest') return { mode, factor, write, read };
+  if (MERGING_VALUES.includes(values)) return { mode, factor, write, read, values };
+  const detail = 'values are latest, counter, set or concurrent';
+  throw new HoldfastError('HF_KEYSPACE_INVALID', { detail });
+}
+
+/**
+ * The keyspaces of a cluster. Clients receive changes with their next map, and request one when they use an unknown
+ * name. Over a gateway, {@link deleted} and {@link purge} fail with `HF_UNSUPPORTED`: gateways purge by themselves.
+ *
+ * When two callers change the same keyspace concurrently, one gets `HF_CONFLICT`.
+ */
+export interface Keyspaces {
+  /**
+   * Creates a keyspace. If one with this name and these settings exists, it is returned. First completes an interrupted
+   * deletion of the same name.
+   *
+   * @throws HoldfastError `HF_KEYSPACE_INVALID`, `HF_KEYSPACE_EXISTS`, `HF_UNSUPPORTED`.
+   */
+  create(name: string, settings?: KeyspaceSettings, options?: CallOptions): Promise<KeyspaceInfo>;
+  /** All keyspaces by name, including those whose deletion has not reached every range. */
+  list(options?: CallOptions): Promise<readonly KeyspaceInfo[]>;
+  /** Deleted keyspaces with remaining data. Their names can belong to new keyspaces. */
+  deleted(options?: CallOptions): Promise<readonly KeyspaceInfo[]>;
+  /** Undefined if there is none with this name. */
+  describe(name: string, options?: CallOptions): Promise<KeyspaceInfo | undefined>;
+  /**
+   * Changes the given settings. Existing values keep their time to live.
+   *
+   * @throws HoldfastError `HF_KEYSPACE_NOT_FOUND`, `HF_KEYSPACE_INVALID`, `HF_CONFLICT`, `HF_UNSUPPORTED`.
+   */
+  update(name: string, settings: KeyspaceSettings, options?: CallOptions): Promise<KeyspaceInfo>;
+  /**
+   * Deletes a keyspace. When this resolves, it is neither readable nor writable, its watches have ended, and its name
+   * is free. A {@link purge} by a gateway or by the caller removes its data. The deadline applies to each step.
+   *
+   * The deletion is final after the first step. After a later failure the outcome is `unknown` and the keyspace is not
+   * found any more; the same call, {@link create} or a purge completes the deletion.
+   *
+   * @returns the deleted keyspace
+   * @throws HoldfastError `HF_KEYSPACE_NOT_FOUND`, `HF_CONFLICT`; `HF_KEYSPACE_INVALID` for the default keyspace.
+   */
+  delete(name: string, options?: CallOptions): Promise<KeyspaceInfo>;
+  /**
+   * The replicas of a leaderless keyspace, with what they lack.
+   * @throws HoldfastError `HF_KEYSPACE_NOT_FOUND`; `HF_UNSUPPORTED` for strong keyspaces
+   */
+  replicas(name: string, options?: CallOptions): Promise<readonly ReplicaState[]>;
+  /**
+   * Makes the replicas of a leaderless keyspace equal. They also do this by themselves. The deadline applies to each node; what
+   * a node has begun continues after it.
+   * @throws HoldfastError as {@link replicas}
+   */
+  repair(name: string, options?: CallOptions): Promise<KeyspaceRepair>;
+  /**
+   * Removes the remaining data of deleted keyspaces of this name. After an interruption, call it again from any client:
+   * it continues. Returns the number of removed keys; the deadline applies to each step.
+   */
+  purge(name: string, options?: CallOptions): Promise<number>;
+}

@@ -1,0 +1,147 @@
+import {
+  copyBytes,
+  decodeUtf8,
+  EMPTY_BYTES,
+  type KeyspaceId,
+  type NodeId,
+  type Revision,
+} from '@holdfast/io';
+import { bytesOf, encodeQuestion, type Question } from '@holdfast/query';
+import {
+  type Operation,
+  type OpResult,
+  type Transport,
+  type CallOptions,
+  asIs,
+  execute,
+} from '@holdfast/transport';
+import { Consistency, HoldfastError, OpKind } from '@holdfast/wire';
+
+/** What one node has of some rows, or why it has not answered. */
+export interface ReplicaDigest {
+  readonly node: NodeId;
+  readonly checksum: number | undefined;
+  readonly failure: HoldfastError | undefined;
+}
+
+/** Some rows of a keyspace, compared on several nodes at one revision. */
+export interface ComparedRows {
+  readonly revision: number;
+  readonly rows: number;
+  readonly bytes: number;
+  readonly digests: readonly ReplicaDigest[];
+  /** All nodes that have answered have the same. */
+  readonly agree: boolean;
+  /** Where the next rows begin; undefined: there are no more. */
+  readonly next: Uint8Array | undefined;
+}
+
+interface Digest {
+  readonly rows: number;
+  readonly bytes: number;
+  readonly checksum: number;
+  readonly next?: string;
+}
+
+type Place = Pick<Operation, 'keyspace' | 'key' | 'node'>;
+
+/** Comparisons of the same rows, when writes and the end of the retention come between. */
+const TRIES_MAX = 5;
+
+/** The replicas of rows, one by one. Only over `holdfast://`. */
+export class Replicas {
+  readonly #transport: Transport;
+
+  constructor(transport: Transport) {
+    this.#transport = transport;
+  }
+
+  /**
+   * Compares rows from the key `from` on, some thousands at a time. A node that finds damage in its files gets it repaired and
+   * answers afterwards, if the deadline allows that.
+   */
+  async compare(
+    keyspace: KeyspaceId,
+    from: Uint8Array,
+    nodes: readonly NodeId[],
+    options: CallOptions = {},
+  ): Promise<ComparedRows> {
+    for (let tries = 1; ; tries++) {
+      const compared = await this.#compare({ keyspace, key: from }, nodes, options);
+      const hasMoved = compared.digests.some(({ failure }) => failure?.code === 'HF_COMPACTED');
+      if (!hasMoved || tries === TRIES_MAX) return compared;
+    }
+  }
+
+  async #compare(place: Place, nodes: readonly NodeId[], options: CallOptions): Promise<ComparedRows> {
+    // What the leader has applied: the others have it now, or soon.
+    const { revision } = await this.#ask(place, { ask: 'indexes' }, options);
+    const asked = nodes.map(async (node) => {
+      try {
+        const result = await this.#digest({ ...place, node }, revision, options);
+        const digest = JSON.parse(decodeUtf8(result.value) ?? '{}') as Digest;
+        const next = digest.next === undefined ? result.resumeKey : bytesOf(digest.next);
+        return { node, digest, next: next === undefined ? undefined : copyBytes(next) };
+      } catch (error) {
+        if (!(error instanceof HoldfastError) || options.signal?.aborted === true) throw error;
+        return { node, failure: error };
+      }
+    });
+    const answers = await Promise.all(asked);
+    const first = answers.find(({ digest }) => digest !== undefined);
+    const { rows = 0, bytes = 0, checksum } = first?.digest ?? {};
+    return {
+      revision,
+      rows,
+      bytes,
+      digests: answers.map(({ node, digest, failure }) => ({ node, checksum: digest?.checksum, failure })),
+      agree: answers.every(({ digest }) => digest === undefined || digest.checksum === checksum),
+      next: first?.next,
+    };
+  }
+
+  async #digest(place: Place, revision: Revision, options: CallOptions): Promise<OpResult> {
+    const question = { ask: 'digest' } as const;
+    const weak = { ...place, consistency: Consistency.eventual };
+    try {
+      return await this.#ask({ ...weak, revision }, question, options);
+    } catch (error) {
+      if (!(error instanceof HoldfastError) || error.code !== 'HF_COMPACTED') throw error;
+      // The last write was long ago: then the latest state is that of the revision.
+      const latest = await this.#ask({ ...weak, minRevision: revision }, question, options);
+      if (latest.revision !== revision) throw error;
+      return latest;
+    }
+  }
+
+  /**
+   * Merges the files of a node that hold rows of the keyspace, and drops deleted and old versions that are not kept any more.
+   * It continues by itself.
+   *
+   * @param name of this compaction: asking again with it does not begin another one
+   * @returns whether it has ended, in all ranges
+   */
+  async compact(
+    keyspace: KeyspaceId,
+    node: NodeId,
+    name: string,
+    options: CallOptions = {},
+  ): Promise<boolean> {
+    for (let key: Uint8Array | undefined = EMPTY_BYTES; key !== undefined;) {
+      const place = { keyspace, key, consistency: Consistency.eventual, node };
+      const { value, resumeKey }: OpResult = await this.#ask(place, { ask: 'compact', name }, options);
+      if (decodeUtf8(value) !== 'true') return false;
+      key = resumeKey === undefined ? undefined : copyBytes(resumeKey);
+    }
+    return true;
+  }
+
+  #ask(
+    place: Omit<Operation, 'kind' | 'value'>,
+    question: Question,
+    { deadlineMs, signal }: CallOptions,
+  ): Promise<OpResult> {
+    const operation = { ...place, kind: OpKind.query, value: encodeQuestion(question), deadlineMs };
+    return execute(this.#transport, operation, asIs, signal);
+  }
+}

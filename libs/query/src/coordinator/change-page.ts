@@ -1,0 +1,192 @@
+import {
+  type Clock,
+  compareBytes,
+  concatBytes,
+  decodeUtf8,
+  type KeyInterval,
+  type KeyspaceId,
+  utf8,
+  base64Url,
+} from '@holdfast/io';
+import { execute, keepExpiry, type Operation, type Transport } from '@holdfast/transport';
+import { Condition, HoldfastError, OpKind } from '@holdfast/wire';
+import { CostError } from '../value/cost-error.ts';
+import { FieldError } from '../change/set-field.ts';
+import { type FoundRow, newDocumentOf, readFoundRow } from '../change/row-change.ts';
+import type { Pacing } from '../execute/turns.ts';
+import type { PlannedStatement } from '../plan/plan-statement.ts';
+import { WorkBudget } from '../value/work-budget.ts';
+import { type ChangedRows, FAILED_ROWS_MAX, type StatementRequest } from './statement.ts';
+import type { StatementRecord } from './statement-record.ts';
+
+/** Maximum number of attempts to change a row that other clients change at the same time. */
+const TRIES_MAX = 16;
+
+/** The steps of work to derive the idempotency key of a row and to submit its write. */
+const ROW_STEPS = 4000;
+
+type Fate = 'changed' | 'unknown' | 'gone' | HoldfastError;
+
+/** The parameters for the changes of one page. */
+export interface ChangingStatement {
+  readonly transport: Transport;
+  readonly clock: Clock;
+  readonly pacing: Pacing;
+  readonly request: StatementRequest;
+  /** Undefined without an idempotency key. */
+  readonly record: StatementRecord | undefined;
+  readonly planned: PlannedStatement;
+  readonly keyspace: string | KeyspaceId;
+  /** The keyspace in which the rows were found. They are not written to another one with its name. */
+  readonly keyspaceId: number;
+  /** See `GrantedRows.writable`. */
+  readonly writable: readonly KeyInterval[] | undefined;
+  readonly endsAtMs: number;
+  /** The current row if it still matches the condition. */
+  readonly again: (key: Uint8Array) => Promise<string | undefined>;
+}
+
+/**
+ * Changes each row independently. The write requires the revision that matched the condition; after a conflict, the row
+ * is evaluated again. The page is complete unless a repetition could still change one of its rows.
+ */
+export async function changePage(
+  statement: ChangingStatement,
+  rows: readonly string[],
+): Promise<{ readonly changes: ChangedRows; readonly isComplete: boolean }> {
+  const changes: Promise<Fate>[] = [];
+  for (const text of rows) {
+    if (statement.pacing.isOver) await statement.pacing.wait();
+    const change = new RowChange(statement, text).run();
+    // Handled below, when all changes have begun.
+    change.catch(() => undefined);
+    changes.push(change);
+  }
+  const fates = await Promise.all(changes);
+  const failures = fates.flatMap((fate, i) =>
+    fate instanceof HoldfastError
+      ? [{ key: keyOf(rows[i]), code: fate.code, detail: fate.detail ?? fate.message }]
+      : [],
+  );
+  const count = (of: Fate): number => fates.filter((fate) => fate === of).length;
+  const isOpen = (fate: Fate): boolean =>
+    fate === 'unknown' || (fate instanceof HoldfastError && fate.retryable);
+  const counts = {
+    changed: count('changed'),
+    unknown: count('unknown'),
+    failed: failures.length,
+    failures: failures.slice(0, FAILED_ROWS_MAX),
+  };
+  return { changes: counts, isComplete: !fates.some(isOpen) };
+}
+
+function contains({ start, end }: KeyInterval, key: Uint8Array): boolean {
+  return compareBytes(start, key) <= 0 && (end.length === 0 || compareBytes(key, end) < 0);
+}
+
+function keyOf(text: string): string {
+  const { key } = readFoundRow(text, 0);
+  return decodeUtf8(key) ?? `base64url:${base64Url(key)}`;
+}
+
+class RowChange {
+  readonly #statement: ChangingStatement;
+  #text: string | undefined;
+
+  constructor(statement: ChangingStatement, text: string) {
+    this.#statement = statement;
+    this.#text = text;
+  }
+
+  async run(): Promise<Fate> {
+    const { pacing, planned, writable } = this.#statement;
+    try {
+      for (let tries = 0; tries < TRIES_MAX; tries++) {
+        if (this.#text === undefined) return 'gone';
+        const row = readFoundRow(this.#text, planned.assignments.length);
+        pacing.charge(ROW_STEPS + this.#text.length);
+        if (writable?.some((interval) => contains(interval, row.key)) === false)
+          return new HoldfastError('HF_FORBIDDEN');
+        const fate = await this.#write(row, tries);
+        if (fate !== undefined) return fate;
+        this.#text = await this.#statement.again(row.key);
+        if (pacing.isOver) await pacing.wait();
+      }
+      return new HoldfastError('HF_CONFLICT', {
+        detail: `${TRIES_MAX} attempts conflicted with other writes`,
+      });
+    } catch (error) {
+      if (error instanceof FieldError) {
+        return new HoldfastError('HF_QUERY_INVALID', { detail: error.message });
+      }
+      if (error instanceof CostError)
+        return new HoldfastError('HF_QUERY_TOO_LARGE', { detail: error.message });
+      if (!(error instanceof HoldfastError)) throw error;
+      return error;
+    }
+  }
+
+  /** Undefined when the row has changed. */
+  async #write(row: FoundRow, tries: number): Promise<Fate | undefined> {
+    const { transport } = this.#statement;
+    const idempotencyKey = this.#statement.record?.rowKey(row.key, tries);
+    try {
+      await execute(transport, this.#operation(row, idempotencyKey), () => undefined, undefined);
+      return 'changed';
+    } catch (error) {
+      if (!(error instanceof HoldfastError)) throw error;
+      if (error.outcome !== 'not_applied') return 'unknown';
+      if (error.code === 'HF_PRECONDITION_FAILED') return undefined;
+      // An earlier request with this key has changed the row at another revision.
+      if (error.code !== 'HF_IDEMPOTENCY_MISMATCH' || idempotencyKey === undefined) throw error;
+      return (await this.#wasApplied(idempotencyKey)) ? 'changed' : undefined;
+    }
+  }
+
+  #operation(row: FoundRow, idempotencyKey: Uint8Array | undefined): Operation {
+    const { clock, pacing, request, planned, keyspace, keyspaceId, endsAtMs } = this.#statement;
+    const { tenant } = request;
+    const common = {
+      keyspace,
+      keyspaceId,
+      key: row.key,
+      condition: Condition.revisionEquals,
+      revision: row.revision,
+      idempotencyKey,
+      tenant,
+      deadlineMs: Math.max(1, endsAtMs - clock.monotonicMs()),
+    };
+    if (planned.kind === 'delete') return { kind: OpKind.delete, ...common };
+    const budget = new WorkBudget('one row');
+    let value: Uint8Array;
+    try {
+      value = newDocumentOf(row, planned.assignments, budget);
+    } finally {
+      pacing.charge(budget.take());
+    }
+    return {
+      kind: OpKind.put,
+      ...common,
+      value,
+      contentType: utf8(row.contentType),
+      // The condition guarantees that this is still the expiry of the row.
+      ttlMs: keepExpiry(row.expiresAtMs),
+    };
+  }
+
+  async #wasApplied(idempotencyKey: Uint8Array): Promise<boolean> {
+    const lookup: Operation = { kind: OpKind.lookup, keyspace: 0 as KeyspaceId, key: idempotencyKey };
+    const { transport } = this.#statement;
+    return execute(
+      transport,
+      lookup,
+      (result) => result.found && result.record().refusal === undefined,
+      undefined,
+    );
+  }
+}
+
+/** The interval that contains only this key. */
+export function spanOfKey(key: Uint8Array): KeyInterval {
+  return { start: key, end: concatBytes([key, Uint8Array.of(0)]) };
+}

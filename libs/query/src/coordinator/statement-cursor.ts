@@ -1,0 +1,72 @@
+import { crc32, decodeUtf8, keyText, utf8, base64Url, fromBase64 } from '@holdfast/io';
+import { Consistency, HoldfastError } from '@holdfast/wire';
+import { bytesOf, parseObject, QuestionError } from '../message/question.ts';
+import type { StatementRequest } from './statement.ts';
+
+/**
+ * The position of a statement in its result, which is the same with any ranges and any indexes. Valid only for the same text and
+ * parameters. It is neither signed nor encrypted: it contains only what the caller may read, and grants no rights.
+ */
+export interface StatementCursor {
+  readonly revision: number;
+  /** The id of the keyspace that the earlier pages have read. */
+  readonly keyspaceId: number;
+  /** The value of the time functions on every page: milliseconds since 1970. */
+  readonly nowMs: number;
+  /** Rows returned on earlier pages. */
+  readonly given: number;
+  /** The order key up to which all rows were returned. Undefined for groups, which are counted by `given`. */
+  readonly after: Uint8Array | undefined;
+}
+
+/** The largest time of a JavaScript Date, in milliseconds since 1970. */
+const TIME_MS_MAX = 8.64e15;
+
+export function encodeStatementCursor(request: StatementRequest, cursor: StatementCursor): string {
+  const json = JSON.stringify({ of: fingerprint(request), ...cursor }, (_, value: unknown) =>
+    value instanceof Uint8Array ? keyText(value) : value,
+  );
+  return base64Url(utf8(json));
+}
+
+/** @throws HoldfastError HF_BAD_REQUEST */
+export function decodeStatementCursor(request: StatementRequest): StatementCursor | undefined {
+  const { cursor } = request;
+  if (cursor === undefined) return undefined;
+  try {
+    const json = parseObject(decodeUtf8(fromBase64(cursor)));
+    const { of, revision, keyspaceId = 0, nowMs, given, after } = json;
+    if (of !== fingerprint(request)) throw new QuestionError('it belongs to another statement');
+    if (![revision, keyspaceId, nowMs, given].every(isCount)) throw new QuestionError('it is cut off');
+    if ((nowMs as number) > TIME_MS_MAX) throw new QuestionError('its time is out of range');
+    checkRevision(request, revision as number);
+    return {
+      revision: revision as number,
+      keyspaceId: keyspaceId as number,
+      nowMs: nowMs as number,
+      given: given as number,
+      after: after === undefined ? undefined : bytesOf(after),
+    };
+  } catch (error) {
+    if (!(error instanceof QuestionError)) throw error;
+    throw new HoldfastError('HF_BAD_REQUEST', { detail: `invalid cursor: ${error.message}` });
+  }
+}
+
+/** All pages show the revision of the first one, so a request cannot ask for another. @throws QuestionError */
+function checkRevision(
+  { revision = 0, minRevision = 0, consistency }: StatementRequest,
+  pinned: number,
+): void {
+  if (revision !== 0 && revision !== pinned) throw new QuestionError('it belongs to another revision');
+  const isWeak = consistency !== undefined && consistency !== Consistency.strong;
+  if (isWeak && minRevision > pinned) throw new QuestionError('its revision is below the minimum');
+}
+
+function fingerprint({ text, parameters }: StatementRequest): number {
+  return crc32(utf8(JSON.stringify([text, parameters])));
+}
+
+function isCount(value: unknown): boolean {
+  return Number.isSafeInteger(value) && (value as number) >= 0;
+}

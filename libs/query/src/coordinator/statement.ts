@@ -1,0 +1,104 @@
+import type { KeyInterval, KeyspaceId, Revision } from '@holdfast/io';
+import type { PlanStep } from '../plan/explain.ts';
+import type { StatementKind } from '../plan/plan-statement.ts';
+import type { Consistency } from '@holdfast/wire';
+
+export interface StatementRequest {
+  readonly text: string;
+  /** Values of `$1`, `$2` …, each a JSON text. */
+  readonly parameters: readonly string[];
+  /** The cursor of the previous page, for the same statement and parameters. */
+  readonly cursor?: string | undefined;
+  /**
+   * Rows per page; the default is also the maximum: {@link STATEMENT_ROWS_MAX}. A page can have fewer rows, or none,
+   * and still have a cursor.
+   */
+  readonly rowsMax?: number | undefined;
+  /** For callers that pass on rows immediately: without `rowsMax`, a page of a SELECT has up to 50,000 rows. */
+  readonly isStreamed?: boolean | undefined;
+  /** Default strong. */
+  readonly consistency?: Consistency | undefined;
+  readonly maxStalenessMs?: number | undefined;
+  readonly minRevision?: number | undefined;
+  /** Reads the state at this revision; default: the latest one. */
+  readonly revision?: number | undefined;
+  readonly deadlineMs?: number | undefined;
+  /**
+   * For UPDATE and DELETE: each row is changed once, even if the statement is repeated with this key. With the key of another
+   * request, the statement fails with `HF_IDEMPOTENCY_MISMATCH`.
+   */
+  readonly idempotencyKey?: Uint8Array | undefined;
+  /** See `Operation.repeatedSince`. */
+  readonly repeatedSince?: number | undefined;
+  /** As `Operation.briefRecord`. */
+  readonly briefRecord?: boolean | 'long-call' | undefined;
+  readonly tenant?: number | undefined;
+  /**
+   * Returns the rows that exist for the caller.
+   *
+   * @throws HoldfastError when the caller has no such right in the keyspace
+   */
+  readonly permit?: (keyspace: string, kind: StatementKind) => GrantedRows;
+}
+
+/** The part of a keyspace that the caller can access. */
+export interface GrantedRows {
+  /** The id where a later keyspace with the same name must not be accessed. */
+  readonly keyspace: string | KeyspaceId;
+  /** Undefined = all keys. */
+  readonly keys: readonly KeyInterval[] | undefined;
+  /** For a change: those of `keys` that the caller may write. Other matching rows fail. Default: all of them. */
+  readonly writable?: readonly KeyInterval[] | undefined;
+}
+
+/** Maximum number of rows per page. */
+export const STATEMENT_ROWS_MAX = 1000;
+
+/** Maximum number of rows per streamed page. Large, because a sort without an index reads all rows for each page. */
+export const STREAMED_ROWS_MAX = 50_000;
+
+/** The result of UPDATE or DELETE for the rows of one page. */
+export interface ChangedRows {
+  readonly changed: number;
+  /** Rows without a response. They may have been changed. */
+  readonly unknown: number;
+  /** Rows that matched the condition and could not be changed. */
+  readonly failed: number;
+  /** The first 10 failures. */
+  readonly failures: readonly { readonly key: string; readonly code: string; readonly detail: string }[];
+}
+
+/** Most rows whose failure the result of an UPDATE or a DELETE explains. All are counted. */
+export const FAILED_ROWS_MAX = 10;
+
+/** Adds the results of two pages. */
+export function sumOfChanges(before: ChangedRows | undefined, page: ChangedRows): ChangedRows {
+  if (before === undefined) return page;
+  return {
+    changed: before.changed + page.changed,
+    unknown: before.unknown + page.unknown,
+    failed: before.failed + page.failed,
+    failures: [...before.failures, ...page.failures].slice(0, FAILED_ROWS_MAX),
+  };
+}
+
+export interface StatementPage {
+  /** JSON objects. */
+  readonly rows: readonly string[];
+  /** The revision that all pages of a query show. */
+  readonly revision: Revision;
+  /** The cursor for the next page; undefined on the last one. */
+  readonly cursor?: string | undefined;
+  /** For EXPLAIN: the execution plan. */
+  readonly plan?: PlanStep | undefined;
+  /** For UPDATE and DELETE. */
+  readonly changes?: ChangedRows | undefined;
+  /** Rows and index entries that the nodes have read for this page. Undefined through a gateway. */
+  readonly reads?: number | undefined;
+}
+
+/** Executes statements page by page, on the nodes or through a gateway. */
+export interface StatementRunner {
+  /** @throws HoldfastError `HF_QUERY_INVALID`, `HF_QUERY_TOO_LARGE`, and errors of reads and writes */
+  page(request: StatementRequest): Promise<StatementPage>;
+}

@@ -1,0 +1,86 @@
+import type { IndexFields } from '@holdfast/index';
+import type { KeyInterval } from '@holdfast/io';
+import type { Expression, OrderItem } from '../language/ast.ts';
+import type { KeyStatistics } from './statistics.ts';
+
+/** An index that is complete at the revision of the query. */
+export interface UsableIndex {
+  readonly id: number;
+  readonly name: string;
+  readonly fields: IndexFields;
+  readonly statistics: KeyStatistics;
+}
+
+/** The information about a keyspace that one place uses for planning. */
+export interface Surroundings {
+  readonly rows: KeyStatistics;
+  readonly indexes: readonly UsableIndex[];
+}
+
+export interface Estimated {
+  /** Estimated number of rows that are read. */
+  readonly rows: number;
+  /** The unit is the cost of one row in a scan in key order. */
+  readonly cost: number;
+}
+
+export interface ReadOrder {
+  readonly reverse: boolean;
+  /** The number of leading ORDER BY items by which the rows are sorted. */
+  readonly sortedItems: number;
+  /** Whether the rows need no further sorting, not even those with equal values. */
+  readonly isWhole: boolean;
+}
+
+export interface KeyPath extends Estimated {
+  readonly kind: 'keys';
+  readonly spans: readonly KeyInterval[];
+  readonly order: ReadOrder;
+}
+
+export interface IndexPath extends Estimated {
+  readonly kind: 'index';
+  readonly index: UsableIndex;
+  /** Intervals of entry keys. */
+  readonly spans: readonly KeyInterval[];
+  readonly order: ReadOrder;
+  /** Whether the entries contain all fields of the statement. */
+  readonly covering: boolean;
+  /** Whether a row can have several entries in the spans. */
+  readonly repeats: boolean;
+  /**
+   * The bytes that all entries of the spans begin with: the space and the fields that are compared with one value. Undefined
+   * when there are several such beginnings.
+   */
+  readonly prefix: Uint8Array | undefined;
+  /** Whether all fields have one value, so that the entries are sorted by the keys of their rows. */
+  readonly isSortedByKey: boolean;
+}
+
+/** Rows with entries in both indexes. */
+export interface IntersectionPath extends Estimated {
+  readonly kind: 'intersection';
+  readonly parts: readonly [IndexPath, IndexPath];
+}
+
+/** One path for each operand of an OR. A row that several operands match belongs to the first one. */
+export interface UnionPath extends Estimated {
+  readonly kind: 'union';
+  readonly branches: readonly { readonly path: KeyPath | IndexPath; readonly condition: Expression }[];
+}
+
+export type AccessPath = KeyPath | IndexPath | IntersectionPath | UnionPath;
+
+/** The input of the choice. */
+export interface Wanted {
+  readonly where: Expression | undefined;
+  readonly orderBy: readonly OrderItem[];
+  /** The rows are needed in the order of their keys: the statement has neither ORDER BY nor groups. */
+  readonly isInKeyOrder: boolean;
+  /** The number of rows that is sufficient if they are in order; undefined = all. */
+  readonly rowsMax: number | undefined;
+  /** The fields of the statement as text; undefined when it needs more of a row than its key and fields. */
+  readonly fields: ReadonlySet<string> | undefined;
+  /** Only rows with these keys exist for the caller, and no others are read; undefined = all. */
+  readonly keys: readonly KeyInterval[] | undefined;
+}

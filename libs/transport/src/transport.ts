@@ -1,0 +1,111 @@
+import type { Cancel, Clock, KeyspaceId, NodeId, RangeId } from '@holdfast/io';
+import type { HoldfastError } from '@holdfast/wire';
+import type { Operation, OpSink } from './operation.ts';
+import type { WatchHandle, WatchQuery, WatchSink } from './watch-query.ts';
+
+/**
+ * An operation in progress, for {@link Transport.cancel}. Objects are reused; the serial distinguishes the operations.
+ */
+export interface Ticket {
+  readonly serial: number;
+}
+
+/** The state of the cluster as seen over the connections to its nodes. */
+export interface ClusterSight {
+  /** Hexadecimal; empty before the first response. */
+  readonly cluster: string;
+  /** Nodes with an open connection. */
+  readonly connected: readonly NodeId[];
+  /** Nodes that get no requests after repeated failures, except for a probe (open circuit). */
+  readonly suspended: readonly NodeId[];
+  /** The leader of each range; 0 = unknown. */
+  readonly leaders: readonly { readonly range: RangeId; readonly leader: NodeId | 0 }[];
+  /** The map that operations follow, in the order of its keys: see `range-key.ts`. */
+  readonly ranges: readonly RangeEntry[];
+  /** Leaderless keyspaces with a connected replica: they need no majority of the nodes. */
+  readonly leaderless: readonly KeyspaceId[];
+  /** Repetitions that failed requests can still cause at once. Successes earn more. */
+  readonly retriesLeft: number;
+}
+
+/** A part of an interval of keys, in one range. */
+export interface RangePart {
+  readonly start: Uint8Array;
+  /** Empty: the end of the keyspace. */
+  readonly end: Uint8Array;
+  readonly range: RangeId;
+  /** Of the range, in the map. */
+  readonly generation: number;
+  /** 0 when unknown. */
+  readonly leader: NodeId | 0;
+}
+
+/**
+ * Sends operations to a cluster and returns their results: the engine with frames to the nodes, REST with requests to a
+ * gateway. Keyspaces, batches and scans use this interface.
+ */
+export interface Transport {
+  readonly clock: Clock;
+  /** Default deadline in milliseconds. */
+  readonly deadlineMs: number;
+  /** Number of unsettled operations. */
+  readonly pendingOps: number;
+  /** Why the last connection failed, while none has worked yet. */
+  readonly lastTrouble: HoldfastError | undefined;
+  /** Undefined when a gateway stands between. */
+  readonly sight: ClusterSight | undefined;
+
+  /**
+   * Calls back once operations have somewhere to go (with nothing), or when that is hopeless (with the reason).
+   *
+   * @returns forgets the callback
+   */
+  whenReady(callback: ReadyCallback): Cancel;
+
+  /**
+   * Takes over an operation. Its sink is called exactly once, at the latest shortly after its deadline, and never
+   * before this returns. Undefined when the operation was rejected at once; the sink gets the error all the same.
+   */
+  submit(operation: Operation, sink: OpSink, tag: number): Ticket | undefined;
+
+  /**
+   * For the operations of one call that ends when all have ended. They can share a request, so that the result of each
+   * waits for the others. Absent where {@link submit} batches without such a wait.
+   */
+  together?(): Submitter;
+
+  /** Gives up an operation of this transport, if its ticket still has this serial. */
+  cancel(ticket: Ticket, serial: number, cause: unknown): void;
+
+  /** Watches changes until the handle is cancelled or the sink gets the end. Resumes by itself where it can. */
+  watch(query: WatchQuery, sink: WatchSink): WatchHandle;
+
+  /**
+   * The parts of `[start, end)` that one range holds each, in order; undefined while they are not known, or when the way
+   * leads through a gateway.
+   */
+  parts(keyspace: string | KeyspaceId, start: Uint8Array, end: Uint8Array): readonly RangePart[] | undefined;
+
+  /** Fails everything under way and closes every connection. */
+  close(): void;
+}
+
+/** The part of a transport that runs operations. */
+export type Submitter = Pick<Transport, 'submit' | 'cancel' | 'clock' | 'deadlineMs'>;
+
+/** Called without an argument when operations are possible, or with the reason why they never will be. */
+export type ReadyCallback = (failure: HoldfastError | undefined) => void;
+
+/** One range in a map. */
+export interface RangeEntry {
+  readonly rangeId: RangeId;
+  /** Range key of the first key; empty = from the beginning. */
+  readonly start: Uint8Array;
+  /** Range key after the last key; empty = to the end. */
+  readonly end: Uint8Array;
+  readonly replicas: readonly NodeId[];
+  /** 0 = unknown. */
+  readonly leaderHint: NodeId | 0;
+  /** Increases with every change of its bounds or replicas. */
+  readonly generation: number;
+}

@@ -316,7 +316,6 @@ const SURFACES: Readonly<Record<string, Surface>> = {
   },
   keyspaces: {
     visit: (db, work) => work(db.keyspaces),
-    others: ['place', 'stage', 'publish', 'fence', 'abortStalledRestores'],
     methods: () => ({
       create: [ofType('created'), optional(settings), call()],
       update: [name, settings, call()],

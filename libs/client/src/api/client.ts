@@ -156,13 +156,12 @@ export class Client {
   readonly #deadlineMs: number;
   readonly #isProxy: boolean;
   readonly #interactions: Interactions;
+  readonly #keyspaceAdmin: KeyspaceAdmin;
   readonly #contentTypes = new ContentTypes();
   /** The members of the cluster, and changes to them. */
   readonly cluster: Cluster;
   /** Creates, lists, changes and deletes keyspaces. */
   readonly keyspaces: Keyspaces;
-  /** For restores and the purger, which need connections to the nodes. @internal */
-  readonly keyspaceAdmin: KeyspaceAdmin;
   /** The indexes of keyspaces. */
   readonly indexes: Indexes;
   /** API keys and usage. */
@@ -182,8 +181,8 @@ export class Client {
       this.#transport,
       options.random ?? new Prng(Math.floor(options.clock.wallMs())),
     );
-    this.keyspaceAdmin = new KeyspaceAdmin(this.#transport);
-    const keyspaces = given.keyspaces ?? this.keyspaceAdmin;
+    this.#keyspaceAdmin = new KeyspaceAdmin(this.#transport);
+    const keyspaces = given.keyspaces ?? this.#keyspaceAdmin;
     this.cluster = checked(given.cluster ?? new ClusterAdmin(this.#transport), CLUSTER);
     this.keyspaces = checked(keyspaces, KEYSPACES);
     this.indexes = checked(given.indexes ?? new RangeIndexes(this.#transport, keyspaces), INDEXES);
@@ -193,6 +192,11 @@ export class Client {
       given.statements ?? new RangeStatements(this.#transport, options.clock),
       STATEMENTS,
     );
+  }
+
+  /** For restores and the purger, which need connections to the nodes. @internal */
+  get keyspaceAdmin(): KeyspaceAdmin {
+    return this.#keyspaceAdmin;
   }
 
   /** The state of the cluster as seen over the connections to its nodes; undefined over a gateway. */

@@ -12,7 +12,7 @@ import type {
   Indexes,
 } from '@holdfast/control';
 import type { Access, ApiKeyLimits, Grant, NewApiKey, UsageQuery } from '../access.ts';
-import { CALL, callOptions, key, milliseconds, nameOrId, U32_MAX } from './common-rules.ts';
+import { bound, CALL, callOptions, milliseconds, nameOrId, U32_MAX } from './common-rules.ts';
 import {
   arrayOf,
   boolean,
@@ -88,8 +88,8 @@ export const CLUSTER: Signatures<Cluster> = {
   status: rejects(),
   ranges: throws(),
   placementOf: rejects({ range: id }),
-  split: rejects({ keyspace: nameOrId, key, options: callOptions }),
-  merge: rejects({ keyspace: nameOrId, key, options: callOptions }),
+  split: rejects({ keyspace: nameOrId, key: bound, options: callOptions }),
+  merge: rejects({ keyspace: nameOrId, key: bound, options: callOptions }),
   move: rejects({ range: id, nodes: ids }),
   addNode: rejects({ id, address: unicode }),
   removeNode: rejects({ id }),

@@ -60,7 +60,7 @@ export function checkMethods<T extends object>(prototype: T, signatures: NoInfer
  * `target` makes to itself are not checked again.
  */
 export function checked<T extends object>(target: T, signatures: NoInfer<Signatures<T>>): T {
-  const view = Object.create(target) as T;
+  const view = {} as T;
   for (const [name, signature] of Object.entries<Signature>(signatures)) {
     const method: Callable = (...given) => (Reflect.get(target, name) as Callable).apply(target, given);
     Reflect.set(view, name, checking(name, signature, method));

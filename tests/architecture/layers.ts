@@ -79,7 +79,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   },
   // Stands above the gateway, which it puts in front of a simulated cluster.
   'libs/testing': { imports: libs('io', 'client', 'sim', 'gateway'), nodeUnder: 'src/' },
-  'libs/deno-kv': { imports: libs('io', 'wire', 'client'), nodeUnder: 'src/' },
+  'libs/deno-kv': { imports: libs('io', 'index', 'wire', 'client'), nodeUnder: 'src/' },
   'libs/nest': { imports: [...libs('client'), '@nestjs/common'], nodeUnder: 'src/' },
   'libs/backup': {
     core: true,

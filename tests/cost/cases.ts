@@ -167,6 +167,8 @@ function denoKv(genes: Genes): readonly Request[] {
       'atomic_write',
       Array.from({ length: count }, (_, i) => set(i)),
     ),
+    // A document of another client, which a read has to convert.
+    post(`${KEYSPACE_PATH}/keys/%02json%00`, documents(genes, 'foreign', DOCUMENT_BYTES_MAX)(0), 'PUT'),
     send('snapshot_read', Array<Buffer>(genes.size('ranges', 10)).fill(range)),
     send(genes.pick('floodRoute', ['atomic_write', 'snapshot_read', 'watch']), [flood]),
   ];

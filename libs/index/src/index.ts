@@ -25,6 +25,7 @@ export {
   nextItem,
   skipComma,
   skipSpace,
+  skipString,
   skipValue,
 } from './json-scanner.ts';
 export { unescapeString } from './json-string.ts';

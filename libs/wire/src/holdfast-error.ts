@@ -27,6 +27,14 @@ export interface HoldfastErrorOptions {
   readonly cause?: unknown;
 }
 
+/** Without a detail of their own, these errors get their description, which names the limits. */
+const ABOUT_LIMITS: ReadonlySet<ErrorCode> = new Set([
+  'HF_KEY_TOO_LARGE',
+  'HF_VALUE_TOO_LARGE',
+  'HF_BATCH_TOO_LARGE',
+  'HF_VALUE_NOT_INDEXABLE',
+] as const);
+
 /** An expected failure with a code of the table. Programmer errors are `AssertionError`s. */
 export class HoldfastError extends Error {
   override readonly name: string = 'HoldfastError';
@@ -40,11 +48,12 @@ export class HoldfastError extends Error {
   readonly conflict: UniqueValueConflict | undefined;
 
   constructor(code: ErrorCode, options: HoldfastErrorOptions = {}) {
-    super(`${code}: ${options.detail ?? ERRORS[code].title}`, { cause: options.cause });
+    const detail = options.detail ?? (ABOUT_LIMITS.has(code) ? ERRORS[code].description : undefined);
+    super(`${code}: ${detail ?? ERRORS[code].title}`, { cause: options.cause });
     this.code = code;
     this.outcome = options.outcome ?? ERRORS[code].outcome;
     this.retryable = options.retryable ?? ERRORS[code].retryable;
-    this.detail = options.detail;
+    this.detail = detail;
     this.retryAfterMs = options.retryAfterMs;
     this.revision = options.revision;
     this.leaderHint = options.leaderHint;

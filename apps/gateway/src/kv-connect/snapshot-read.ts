@@ -22,6 +22,9 @@ const KEYS_END = Uint8Array.of(0x28);
 const PAGE_BYTES_MAX = 500 * 64 * 1024;
 const PAGE_DETAIL = `a page has more than ${PAGE_BYTES_MAX} bytes of values: list with a smaller batchSize`;
 
+/** The conversion of a value of this size takes at most 0.2 ms. */
+const SMALL_VALUE_BYTES = 1024;
+
 /** Ranges of entries at one revision. */
 export interface Snapshot {
   /** 0: nothing was read. */
@@ -124,12 +127,14 @@ class ResponseSize {
  * @returns undefined when it has none, or the caller may not read it
  */
 export async function readKey(key: Uint8Array, options: SnapshotOptions): Promise<KvEntry | undefined> {
-  const { client, caller, keyspace, consistency, deadlineMs, isDeno, exchange } = options;
+  const { client, caller, keyspace, consistency, deadlineMs, exchange } = options;
   try {
     const get = { kind: OpKind.get, keyspace, key, consistency, deadlineMs };
     const result = await client.execute(caller.permit(get));
     exchange.holdLarge(result.value.length);
-    return result.found ? entryOf(key, result, isDeno) : undefined;
+    if (!result.found) return undefined;
+    const { contentType, value, revision } = result;
+    return (await convert([{ key, contentType, value, revision }], options))[0];
   } catch (error) {
     if (error instanceof HoldfastError && error.code === 'HF_KEY_NOT_FOUND') return undefined;
     throw error;
@@ -137,6 +142,17 @@ export async function readKey(key: Uint8Array, options: SnapshotOptions): Promis
 }
 
 type StoredRow = Pick<OpResult, 'contentType' | 'value' | 'revision'> & { readonly key: Uint8Array };
+
+/** One change can wake thousands of watches in one turn, so only small values are converted without waiting in the queue. */
+function convert(
+  rows: readonly StoredRow[],
+  { isDeno, longWork }: SnapshotOptions,
+): Promise<readonly KvEntry[]> {
+  const steps = convertRows(rows, isDeno);
+  return rows.every(({ value }) => value.length <= SMALL_VALUE_BYTES)
+    ? longWork.begin(steps)
+    : longWork.run(steps);
+}
 
 function* convertRows(
   rows: readonly StoredRow[],
@@ -174,8 +190,9 @@ async function readRange(
   revision: number,
   isStrong: boolean,
   size: ResponseSize,
-  { client, caller, exchange, deadlineMs, isDeno, longWork }: SnapshotOptions,
+  options: SnapshotOptions,
 ): Promise<RangeRead> {
+  const { client, caller, exchange, deadlineMs } = options;
   const rows: StoredRow[] = [];
   const common = {
     keyspace,
@@ -209,7 +226,7 @@ async function readRange(
     });
     if (rows.length === limit) break;
   }
-  return { revision: at, entries: await longWork.begin(convertRows(rows, isDeno)), bytes };
+  return { revision: at, entries: await convert(rows, options), bytes };
 }
 
 /** The parts of an interval that are granted, in order and without overlaps. @param granted undefined: all of it */

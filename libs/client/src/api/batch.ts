@@ -128,7 +128,10 @@ export class Batch<R extends readonly unknown[] = []> {
 
   #add<N extends readonly unknown[]>(entry: Entry): Batch<N> {
     if (this.#sent) throw badRequest('a batch is sent once');
-    if (this.#entries.length === BATCH_ENTRIES_MAX) throw new HoldfastError('HF_BATCH_TOO_LARGE');
+    if (this.#entries.length === BATCH_ENTRIES_MAX)
+      throw new HoldfastError('HF_BATCH_TOO_LARGE', {
+        detail: `a batch has at most ${BATCH_ENTRIES_MAX} operations`,
+      });
     this.#entries.push(entry);
     return this as unknown as Batch<N>;
   }

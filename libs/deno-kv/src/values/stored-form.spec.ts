@@ -50,3 +50,19 @@ it('gives the values of other clients as what they are', () => {
     );
   }
 });
+
+it('returns JSON with as many members and elements as Deno KV may write, and rejects more before parsing them', () => {
+  const read = (value: unknown) =>
+    kvValueOf({ contentType: utf8('application/json'), value: utf8(JSON.stringify(value, undefined, 1)) });
+  const largest = Array.from({ length: 32_768 }, () => ({ ',[{': [] }));
+  expect(storedFormOf(v8(largest)).contentType).toEqual(utf8('application/json'));
+  expect(read(largest).encoding).toBe(ValueEncoding.v8);
+  expect(() => read([...largest, 1])).toThrow('at most 65536 members and elements');
+});
+
+it('returns text in another character set than UTF-8 as bytes', () => {
+  const value = utf8('abc');
+  const read = (type: string) => kvValueOf({ contentType: utf8(type), value }).encoding;
+  expect(read('text/plain; charset=utf-16le')).toBe(ValueEncoding.bytes);
+  expect(read('text/plain; charset="UTF-8"')).toBe(ValueEncoding.v8);
+});

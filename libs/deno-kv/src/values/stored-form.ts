@@ -3,7 +3,7 @@ import { HoldfastError, json } from '@holdfast/client';
 import { copyBytes, decodeUtf8, equalBytes, utf8, viewOf } from '@holdfast/io';
 import { BIGINT_TYPE, readNumber, U64_TYPE, V8_TYPE, writeNumber } from '@holdfast/wire';
 import { type KvValue, ValueEncoding } from '../messages.ts';
-import { bigintOfV8, jsonOfV8, READS_BIGINT } from './v8-json.ts';
+import { bigintOfV8, checkJsonParts, jsonOfV8, READS_BIGINT } from './v8-json.ts';
 
 /** A value as Holdfast stores it. */
 export interface StoredForm {
@@ -38,7 +38,8 @@ export function storedFormOf({ encoding, data }: KvValue): StoredForm {
  * A stored value for Deno KV, whichever client has written it: JSON and text as what they represent, everything else as
  * bytes.
  *
- * @throws HoldfastError `HF_BAD_REQUEST` for JSON with a number that JavaScript would change
+ * @throws HoldfastError `HF_BAD_REQUEST` for JSON with a number that JavaScript would change; `HF_VALUE_TOO_LARGE` for JSON
+ * with more members and elements than a client of Deno KV may write
  */
 export function kvValueOf({ contentType, value }: StoredForm): KvValue {
   if (equalBytes(contentType, JSON_TYPE)) return kvJson(value);
@@ -74,6 +75,7 @@ export function forNode(value: KvValue): KvValue {
 }
 
 function kvJson(value: Uint8Array): KvValue {
+  checkJsonParts(value);
   try {
     return kvObject(exactJson.decode(value));
   } catch (error) {

@@ -1,4 +1,5 @@
 import { HoldfastError, JSON_DEPTH_MAX } from '@holdfast/client';
+import { Char, skipString } from '@holdfast/index';
 
 /**
  * Versions of V8's format for structured clones whose simple values are written alike: Node 20 to 26 write 15, Deno 2.9
@@ -7,9 +8,10 @@ import { HoldfastError, JSON_DEPTH_MAX } from '@holdfast/client';
 const VERSION_MIN = 13;
 const VERSION_MAX = 16;
 const VERSION_TAG = 0xff;
+const SPACE = 0x20;
 /** Longer integers stay as they are: their decimal digits take a time that grows with the square of the length. Bytes. */
 const BIGINT_BYTES_MAX = 128;
-/** Most members and elements of a value from Deno KV, whose conversion cannot pause. Deno itself sends at most 64 KiB. */
+/** Most members and elements of a value from or for Deno KV, whose conversion cannot pause. Deno itself sends at most 64 KiB. */
 const V8_PARTS_MAX = 65_536;
 
 /** Node.js 20, on which `@holdfast/testing` runs a gateway, cannot read the integers of JSON as `bigint`. */
@@ -54,6 +56,32 @@ export function bigintOfV8(bytes: Uint8Array): bigint | undefined {
   return reader?.isAtEnd === true ? integer : undefined;
 }
 
+/**
+ * Checks a JSON text before it is parsed for Deno KV. Objects for a megabyte of `[{},{},…]` take 200 ms and 60 MB.
+ *
+ * @throws HoldfastError `HF_VALUE_TOO_LARGE` beyond {@link V8_PARTS_MAX}
+ */
+export function checkJsonParts(json: Uint8Array): void {
+  if (json.length <= V8_PARTS_MAX) return;
+  let parts = 0;
+  let isFirst = false;
+  for (let at = 0; at < json.length; at++) {
+    const byte = json[at];
+    if (byte <= SPACE) continue;
+    if (byte === Char.comma || (isFirst && byte !== Char.closeArray && byte !== Char.closeObject)) parts++;
+    isFirst = byte === Char.openArray || byte === Char.openObject;
+    if (byte === Char.quote) at = skipString(json, at, json.length) - 1;
+    // Not JSON, which the parser finds out.
+    if (at < 0) return;
+    if (parts > V8_PARTS_MAX) throw tooManyParts();
+  }
+}
+
+function tooManyParts(): HoldfastError {
+  const detail = `a value of Deno KV has at most ${V8_PARTS_MAX} members and elements`;
+  return new HoldfastError('HF_VALUE_TOO_LARGE', { detail });
+}
+
 class V8Reader {
   readonly #bytes: Buffer;
   #at: number;
@@ -75,10 +103,7 @@ class V8Reader {
   }
 
   value(depth: number): string | undefined {
-    if (this.#parts++ > V8_PARTS_MAX)
-      throw new HoldfastError('HF_VALUE_TOO_LARGE', {
-        detail: `a value has at most ${V8_PARTS_MAX} members and elements`,
-      });
+    if (this.#parts++ > V8_PARTS_MAX) throw tooManyParts();
     const tag = this.#tag();
     switch (tag) {
       case Tag.null:

@@ -3,6 +3,7 @@ import { asIs, execute, capture, type OpResult, revisionRefusal, type Transport 
 import { Consistency, HoldfastError, OpKind } from '@holdfast/wire';
 import { encodeQuestion, givensOf, PARAMETERS_MAX, QuestionError } from '../message/question.ts';
 import { CostError } from '../value/cost-error.ts';
+import { GroupMemory } from '../execute/group-memory.ts';
 import { type Pacing, Turns } from '../execute/turns.ts';
 import { type PlannedStatement, planStatement } from '../plan/plan-statement.ts';
 import type { PlanStep } from '../plan/explain.ts';
@@ -33,6 +34,7 @@ export class RangeStatements implements StatementRunner {
   readonly #turns: Turns;
   /** Parsing and planning cannot pause, so concurrent statements take turns. They do not wait for running ones. */
   readonly #planning: Turns;
+  readonly #memory = new GroupMemory();
 
   constructor(transport: Transport, clock: Clock) {
     this.#transport = transport;
@@ -58,6 +60,7 @@ export class RangeStatements implements StatementRunner {
         this.#transport,
         this.#clock,
         this.#turns,
+        this.#memory,
         request,
         planned,
         nowMs,
@@ -97,6 +100,7 @@ class StatementRun {
   readonly #transport: Transport;
   readonly #clock: Clock;
   readonly #turns: Turns;
+  readonly #memory: GroupMemory;
   readonly #request: StatementRequest;
   readonly #planned: PlannedStatement;
   readonly #nowMs: number;
@@ -109,6 +113,7 @@ class StatementRun {
     transport: Transport,
     clock: Clock,
     turns: Turns,
+    memory: GroupMemory,
     request: StatementRequest,
     planned: PlannedStatement,
     nowMs: number,
@@ -117,6 +122,7 @@ class StatementRun {
     this.#transport = transport;
     this.#clock = clock;
     this.#turns = turns;
+    this.#memory = memory;
     this.#request = request;
     this.#planned = planned;
     this.#nowMs = nowMs;
@@ -223,6 +229,7 @@ class StatementRun {
       (revision) => ({ ...this.#readAt(revision), consistency }),
       plan,
       this.#turns,
+      this.#memory,
     );
   }
 

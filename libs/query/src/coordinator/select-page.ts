@@ -12,6 +12,7 @@ import { encodeQuestion } from '../message/question.ts';
 import { gather, type PlaceRequest } from '../execute/gather.ts';
 import { isInKeyOrder } from '../execute/page.ts';
 import { NO_RESULTS } from '../message/joint-answer.ts';
+import type { GroupMemory } from '../execute/group-memory.ts';
 import type { Pacing } from '../execute/turns.ts';
 import type { PageAnswer } from '../message/page-answer.ts';
 import type { PlanStep } from '../plan/explain.ts';
@@ -69,8 +70,16 @@ export class SelectRun {
   readonly #readAt: ReadAt;
   readonly #plan: SelectPlan;
   readonly #pacing: Pacing;
+  readonly #memory: GroupMemory;
 
-  constructor(asking: Omit<Asking, 'options'>, readAt: ReadAt, plan: SelectPlan, pacing: Pacing) {
+  constructor(
+    asking: Omit<Asking, 'options'>,
+    readAt: ReadAt,
+    plan: SelectPlan,
+    pacing: Pacing,
+    memory: GroupMemory,
+  ) {
+    this.#memory = memory;
     this.#pacing = pacing;
     this.#asking = asking;
     this.#readAt = readAt;
@@ -125,7 +134,7 @@ export class SelectRun {
     let last = after;
     let isOver = true;
     try {
-      for await (const row of gather(plan, all, after, this.#pacingOf(log))) {
+      for await (const row of gather(plan, all, after, this.#pacingOf(log), this.#memory)) {
         rows.push(row.text);
         chars += sizeOfRow(row);
         if (plan.kind === 'rows') last = row.order;

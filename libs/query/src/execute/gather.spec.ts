@@ -2,6 +2,7 @@ import { EMPTY_BYTES } from '@holdfast/io';
 import { expect, it } from 'vitest';
 import { planStatement } from '../plan/plan-statement.ts';
 import { gather, type Place, type PlacePage, type PlaceRequest } from './gather.ts';
+import { GroupMemory } from './group-memory.ts';
 
 /** Places with one row each. Records which are asked at the same time. */
 class Places {
@@ -60,4 +61,20 @@ it('asks no place that a limit makes needless, and few at a time when they have 
   const dear = new Places(100, (place) => (place === 4 ? 1 : 0), 50_000);
   expect(await read(dear, 'LIMIT 1')).toEqual(['{"place":4}']);
   expect(dear.rounds.map(({ length }) => length)).toEqual([1, 2, 4]);
+});
+
+it('limits the groups of concurrent statements together, but not those of small ones', async () => {
+  const { plan } = planStatement('SELECT COUNT(*) AS n FROM x GROUP BY a', { parameters: [], nowMs: 0 });
+  const memory = new GroupMemory(3_000_000);
+  const start = (chars: number) => {
+    const groups = [{ key: 'k'.repeat(chars), values: ['1'], parts: [[1]] }];
+    const page = async (): Promise<PlacePage> => ({ rows: [], groups, resume: undefined, isSorted: false });
+    return gather(plan, [{ page }], undefined, undefined, memory);
+  };
+  const first = start(2_900_000);
+  await first.next();
+  await expect(start(2_000_000).next()).rejects.toMatchObject({ code: 'HF_OVERLOADED' });
+  expect((await start(500_000).next()).value?.text).toBe('{"n":1}');
+  await first.return();
+  expect((await start(2_000_000).next()).value?.text).toBe('{"n":1}');
 });

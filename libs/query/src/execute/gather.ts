@@ -1,4 +1,5 @@
 import type { GroupsPlan, RowsPlan, SelectPlan } from '../plan/select-plan.ts';
+import { GroupMemory } from './group-memory.ts';
 import { GroupResults } from './group-results.ts';
 import { compareOrders } from './order-keys.ts';
 import type { Page, PageRequest, ResumePoint } from './page.ts';
@@ -37,19 +38,21 @@ const CHEAP_READS_MAX = 1000;
  * @param places in key order, without gaps or overlaps
  * @param after only rows after this order key
  * @param pacing lets other work run while groups are computed. Default: it does not
- * @throws CostError, and errors of the places
+ * @param memory shared with concurrent statements
+ * @throws CostError, HoldfastError `HF_OVERLOADED`, and errors of the places
  */
 export async function* gather(
   plan: SelectPlan,
   places: readonly Place[],
   after?: Uint8Array,
   pacing: Pacing = new Turns(() => Promise.resolve()),
+  memory: GroupMemory = new GroupMemory(),
 ): AsyncGenerator<ResultRow, void, undefined> {
   const { limit = Number.POSITIVE_INFINITY, offset } = plan;
   if (limit === 0) return;
   const all =
     plan.kind === 'groups'
-      ? gatherGroups(plan, places, pacing)
+      ? gatherGroups(plan, places, pacing, memory)
       : gatherRows(plan, places, after, limit + offset);
   // After a cursor, the offset was already skipped. Groups skip it themselves, without computing their columns.
   let toSkip = after === undefined && plan.kind === 'rows' ? offset : 0;
@@ -217,18 +220,28 @@ async function* gatherGroups(
   plan: GroupsPlan,
   places: readonly Place[],
   pacing: Pacing,
+  memory: GroupMemory,
 ): AsyncGenerator<ResultRow, void, undefined> {
   const results = new GroupResults(plan, pacing);
+  /** After the failure of one place, the others must not continue. */
+  let hasEnded = false;
   const read = async (place: Place, resume: ResumePoint | undefined): Promise<void> => {
     // Only these two are kept of a page, while the following ones are read.
     const { remainder, resume: next } = await place
       .page({ after: undefined, resume, rowsMax: Number.POSITIVE_INFINITY })
       .then(async (page) => {
-        await results.merge(page.groups);
+        if (!hasEnded) await results.merge(page.groups);
+        if (hasEnded) return { remainder: undefined, resume: undefined };
+        memory.resize(results, results.bytes);
         return { remainder: page.remainder, resume: page.resume };
       });
     await Promise.all([remainder && read(remainder, resume), next && read(place, next)]);
   };
-  await Promise.all(places.map((place) => read(place, undefined)));
-  yield* results.rows();
+  try {
+    await Promise.all(places.map((place) => read(place, undefined)));
+    yield* results.rows();
+  } finally {
+    hasEnded = true;
+    memory.release(results);
+  }
 }

@@ -44,6 +44,11 @@ export class GroupResults {
     if (plan.groupBy.length === 0) this.#groups.ensure('', []);
   }
 
+  /** Approximate memory, in bytes. */
+  get bytes(): number {
+    return this.#groups.bytes;
+  }
+
   /** @throws CostError */
   async merge(groups: readonly PartialGroup[]): Promise<void> {
     for (const group of groups) {

@@ -308,7 +308,6 @@ const SURFACES: Readonly<Record<string, Surface>> = {
   },
   'ordered operations': {
     visit: (db, work) => work(db.inOrder()),
-    others: ['ended'],
     methods: () => ({
       submit: [operation, sink, optional(ofType(0))],
       cancel: [instance(undefined), ofType(0), value],

@@ -9,6 +9,7 @@ import { Hold } from './cluster/hold.ts';
 import { ensureIdentity, readIdentity } from './cluster/identity.ts';
 import { mergeReplicas, whileExisting } from './cluster/leaderless-rows.ts';
 import { isGone } from './cluster/patience.ts';
+import { checkNotRestoring } from './cluster/restore-record.ts';
 import { recordsOf, sectionsOf } from './cluster/sections.ts';
 import { newBackupId, partsOf, randomHex } from './format/backup-id.ts';
 import { infoOf, keyIdOf, type Manifest, type PartRecord, totalsOf } from './format/manifest.ts';
@@ -48,7 +49,8 @@ const RECORD_ROUNDS_MAX = 100;
  * so an interrupted one is never used. It starts again at a later revision if the nodes have dropped required versions, or
  * if a leaderless keyspace was deleted before it was read completely.
  *
- * @throws HoldfastError `HF_COMPACTED` or `HF_KEYSPACE_NOT_FOUND` when that happens three times
+ * @throws HoldfastError `HF_COMPACTED` or `HF_KEYSPACE_NOT_FOUND` when that happens three times; `HF_CONFLICT`
+ * during a complete restore
  */
 export async function createBackup(
   world: BackupWorld,
@@ -133,6 +135,7 @@ async function begin(
   const id = newBackupId(createdAtMs, random);
   let pending: PendingBackup | undefined;
   try {
+    await checkNotRestoring(world, revision, signal);
     pending = await PendingBackup.begin(world, { id, base: base?.id }, signal);
     let obstacle = typeof found === 'string' ? found : base && (await pending.checkBase(base.id, signal));
     if (base !== undefined && !(await keepsSince(world, base.revision, revision, signal))) {

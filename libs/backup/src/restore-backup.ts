@@ -9,6 +9,7 @@ import { mergeReplicas } from './cluster/leaderless-rows.ts';
 import { isEmpty, NewCluster } from './cluster/new-cluster.ts';
 import { throwIfAborted } from './cluster/patience.ts';
 import { RestoredRecords } from './cluster/restored-records.ts';
+import { uniqueName } from './cluster/restored-rows.ts';
 import type { Manifest } from './format/manifest.ts';
 import { momentOf, revisionAt } from './format/moment.ts';
 import { rowsAt, type StreamedRow } from './format/row-stream.ts';
@@ -65,6 +66,8 @@ export interface RestoredBackup {
 
 /** The progress of a restore: all keyspaces with smaller ids, and all rows up to a key. */
 interface RestoreCheckpoint {
+  /** Random, and the same in all attempts. */
+  readonly id: string;
   /** The cluster that has these rows. */
   readonly cluster: string;
   readonly revision: number;
@@ -161,6 +164,7 @@ class RestoreRun {
   readonly #chain: readonly Manifest[];
   readonly #revision: number;
   readonly #from: RestoreCheckpoint | undefined;
+  readonly #id: string;
   rows = 0;
   bytes = 0;
 
@@ -176,14 +180,19 @@ class RestoreRun {
     this.#chain = chain;
     this.#revision = revision;
     this.#from = from;
+    this.#id = from?.id ?? uniqueName(world);
   }
 
   async everything(): Promise<number> {
     const { signal, apiKeys = false } = this.#options;
-    const cluster = new NewCluster(this.#world, signal);
+    const cluster = new NewCluster(
+      this.#world,
+      { id: this.#id, backup: lastBackupOf(this.#chain).id },
+      signal,
+    );
     const system = await this.#system();
     if (this.#from === undefined) {
-      await cluster.open(this.#chain[this.#chain.length - 1].revision);
+      await cluster.open(this.#chain[this.#chain.length - 1].revision, system);
       await cluster.describe(system);
     }
     if (this.#from?.isWritten !== true) {
@@ -195,11 +204,14 @@ class RestoreRun {
           signal,
           flags: RestoreFlag.keepRevisions,
           after,
+          beforeBlock: () => cluster.checkRecently(),
           onBlock: this.#count,
           onReached: (key) => this.#checkpoint(record.id, key),
         });
       }
+      await cluster.checkCurrent();
       await this.#records(records.map(({ id }) => id));
+      await cluster.checkCurrent();
       // From here on, ranges accept no rows of the backup any more.
       await this.#checkpoint(0, EMPTY_BYTES, { isWritten: true });
     }
@@ -235,8 +247,7 @@ class RestoreRun {
     if (mode === 'rollback') return this.#staged(selection, to, target, mode, system);
     if (target.replication !== 'raft') return this.#inPlace(selection, target, 0);
     if (mode === 'overwrite') {
-      const revision = await writeAtOnce(world, selection, id, { signal, onBlock: this.#count });
-      return revision ?? this.#staged(selection, to, target, mode, system);
+      return (await this.#atOnce(selection, id)) ?? this.#staged(selection, to, target, mode, system);
     }
     return (await currentIndexes(world, id, signal)).some(({ unique }) => unique)
       ? this.#staged(selection, to, target, mode, system)
@@ -256,6 +267,15 @@ class RestoreRun {
     if (found?.state !== 'deleting') return found;
     await keyspaces.purge(name, options);
     return keyspaces.describe(name, options);
+  }
+
+  /** The write has the id of the restore as its idempotency key, so that a later attempt does not undo what clients wrote after it. */
+  async #atOnce(selection: BackedUpRows, target: KeyspaceId): Promise<number | undefined> {
+    const { signal } = this.#options;
+    if (this.#from === undefined) await this.#checkpoint(selection.keyspace.id, EMPTY_BYTES);
+    const earlier = this.#from && (await this.#world.client.operation(this.#id, { signal }));
+    if (earlier !== undefined && earlier.refusal === undefined) return earlier.revision;
+    return writeAtOnce(this.#world, selection, target, this.#id, { signal, onBlock: this.#count });
   }
 
   /** Writes into a keyspace in use that can refuse no row. The rows appear one after the other. */
@@ -404,6 +424,7 @@ class RestoreRun {
     this.#progress();
     const { part, overwrite, rollback, apiKeys } = this.#options;
     const checkpoint: RestoreCheckpoint = {
+      id: this.#id,
       cluster: this.#world.client.sight?.cluster ?? '',
       revision: this.#revision,
       backup: lastBackupOf(this.#chain).id,

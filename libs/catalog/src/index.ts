@@ -45,6 +45,7 @@ export {
   isPlaced,
   MEMBERSHIP_KEY,
   CLUSTER_IDENTITY_KEY,
+  CLUSTER_RESTORE_KEY,
   MEMBERSHIP_KEYSPACE,
   type Membership,
   type MembershipChange,

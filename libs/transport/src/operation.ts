@@ -67,6 +67,8 @@ export interface Operation extends WriteWindow {
   readonly maybeApplied?: boolean | undefined;
   /** For restores into leaderless keyspaces: the limits of the keyspace are for new values, not for those that it had. */
   readonly ignoresLimits?: boolean | undefined;
+  /** A write of the restore of a whole cluster. A leaderless keyspace accepts it only until that restore has ended. */
+  readonly isCompleteRestore?: boolean | undefined;
   /**
    * For a proxy whose caller repeats a write: a revision from before the first attempt, or 0. If one of the keyspaces has replaced
    * another one of its name since then, the operation fails with `HF_KEYSPACE_NOT_FOUND`, because the record of the first attempt

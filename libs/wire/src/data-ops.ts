@@ -155,6 +155,8 @@ export const OpFlag = {
   exceedsLimits: 1,
   /** Scan: keys and revisions, no values. */
   keysOnly: 2,
+  /** Write to a leaderless keyspace, in the same bit: accepted if and only if the whole cluster is being restored. */
+  isCompleteRestore: 2,
   /** Write: return whether the key had a value before. Costs a read where the write is applied. */
   returnExisted: 4,
   /** Scan: return the number of rows only. */

@@ -32,6 +32,8 @@ export interface WriteOptions extends WriteWindow {
   readonly ttlByDefault?: boolean;
   /** See {@link OpFlag.exceedsLimits}. */
   readonly exceedsLimits?: boolean;
+  /** See {@link OpFlag.isCompleteRestore}. */
+  readonly isCompleteRestore?: boolean;
   /** Put: the time of expiry in milliseconds since 1970, in place of `ttlMs`; 0 = not given. */
   readonly expiresAtMs?: number;
   /** Put: at most CONTENT_TYPE_BYTES_MAX bytes. */
@@ -448,6 +450,7 @@ export class DataRequestBuilder implements PayloadSource {
       (options.returnExisted === true ? OpFlag.returnExisted : 0) |
       (options.briefRecord === true ? OpFlag.briefRecord : 0) |
       (options.exceedsLimits === true ? OpFlag.exceedsLimits : 0) |
+      (options.isCompleteRestore === true ? OpFlag.isCompleteRestore : 0) |
       (options.ttlByDefault === true ? OpFlag.ttlByDefault : 0) |
       (expiresAtMs === 0 ? 0 : OpFlag.expiresAt);
     const at = this.#op(kind, flags, range, keyspace, key, options.revision ?? 0, options.deadlineMs ?? 0);

@@ -248,6 +248,11 @@ export class DataRequestReader {
     return (this.#view.getUint8(this.#at(index) + OP.flags) & OpFlag.exceedsLimits) !== 0;
   }
 
+  /** Of a write: see {@link OpFlag.isCompleteRestore}. */
+  isCompleteRestore(index: number): boolean {
+    return (this.#view.getUint8(this.#at(index) + OP.flags) & OpFlag.isCompleteRestore) !== 0;
+  }
+
   /** Write: the record of its idempotency key is kept for minutes instead of a day. */
   briefRecord(index: number): boolean {
     return (this.#view.getUint8(this.#at(index) + OP.flags) & OpFlag.briefRecord) !== 0;

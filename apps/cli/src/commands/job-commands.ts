@@ -19,6 +19,7 @@ interface Job {
   readonly state: 'waiting' | 'running' | 'done' | 'failed' | 'cancelled';
   readonly created_at: string;
   readonly attempts: number;
+  readonly started_at?: string;
   readonly progress?: { readonly done: number; readonly total?: number; readonly unit: string };
   readonly result?: unknown;
   readonly error?: { readonly code: string; readonly message: string };
@@ -160,9 +161,15 @@ async function ended(admin: HttpConnection, begun: Job, output: Output): Promise
     bar?.[Symbol.dispose]();
   }
   if (job.state === 'done') return job;
-  const { code, message } = job.error ?? { code: 'HF_CANCELLED', message: 'before it was done' };
+  const { code, message } = job.error ?? { code: 'HF_CANCELLED', message: 'it was not seen to its end' };
   const detail = `the job ${id} ${job.state === 'failed' ? 'has failed' : 'was cancelled'}: ${message}`;
-  throw new ClusterError({ status: 409, code, detail, outcome: 'not_applied' });
+  // An attempt can have done a part of the work, or all of it before its process ended.
+  throw new ClusterError({
+    status: 409,
+    code,
+    detail,
+    outcome: job.started_at === undefined ? 'not_applied' : 'unknown',
+  });
 }
 
 function tableOf(jobs: readonly Job[]): string {

@@ -29,6 +29,7 @@ export class LeaderlessWrites {
   readonly #keyspace: KeyspaceId;
   readonly #values: KeyspaceValues;
   readonly #signal: AbortSignalLike | undefined;
+  readonly #isCompleteRestore: boolean;
   readonly #writes = new WritesUnderWay();
 
   /** @param values of the rows and of the keyspace */
@@ -37,7 +38,9 @@ export class LeaderlessWrites {
     keyspace: KeyspaceId,
     values: KeyspaceValues,
     signal: AbortSignalLike | undefined,
+    isCompleteRestore: boolean,
   ) {
+    this.#isCompleteRestore = isCompleteRestore;
     this.#world = world;
     this.#keyspace = keyspace;
     this.#values = values;
@@ -75,7 +78,12 @@ export class LeaderlessWrites {
   /** @param after the revision before it */
   async #execute(step: Step, key: Uint8Array, after: number): Promise<number> {
     const place = { keyspace: this.#keyspace, key, consistency: Consistency.quorum, minRevision: after };
-    const operation: Operation = { ...place, ...step, ignoresLimits: true };
+    const operation: Operation = {
+      ...place,
+      ...step,
+      ignoresLimits: true,
+      isCompleteRestore: this.#isCompleteRestore,
+    };
     const { client } = this.#world;
     const { revision } =
       step.kind === OpKind.increment

@@ -4,11 +4,12 @@ import {
   encodeKeyspaceRecord,
   indexRecordKey,
   KEYSPACE_CHANGES_KEY,
+  KEYSPACE_COUNTER_KEY,
   keyspaceRecordKey,
   SYSTEM_KEYSPACE_ID,
 } from '@holdfast/catalog';
 import { type AbortSignalLike, keepExpiry } from '@holdfast/client';
-import { EMPTY_BYTES, type KeyspaceId, type RangeId, utf8 } from '@holdfast/io';
+import { decodeUtf8, EMPTY_BYTES, equalBytes, type KeyspaceId, type RangeId, utf8 } from '@holdfast/io';
 import {
   Condition,
   encodeRestoreRequest,
@@ -20,9 +21,11 @@ import {
 } from '@holdfast/wire';
 import type { SystemRow, SystemRows } from '../format/system-rows.ts';
 import { awaitIndexes, backedUpIndexes } from '../restore/restored-indexes.ts';
+import { checkReplicas } from '../restore/staging.ts';
 import type { BackupWorld } from '../task.ts';
 import { dropIdentity } from './identity.ts';
-import { execute, PATIENCE_MS } from './patience.ts';
+import { execute, PATIENCE_MS, pause } from './patience.ts';
+import { readRestoreRecord, RESTORE_RECORD, type RestoreRecord } from './restore-record.ts';
 
 /** Contains the metadata of the cluster, which is not restored. */
 const META_RANGE = 1;
@@ -30,6 +33,8 @@ const DEFAULT_KEYSPACE = 'default';
 const JSON_TYPE = utf8('application/json');
 /** Most conditional writes to open one leaderless keyspace. */
 const OPEN_ATTEMPTS_MAX = 100;
+const CHECK_INTERVAL_MS = 100;
+const TAKEOVER_MS = 2000;
 const SYSTEM = SYSTEM_KEYSPACE_ID as KeyspaceId;
 
 type Cluster = Pick<BackupWorld, 'client' | 'clock'>;
@@ -38,8 +43,11 @@ type Cluster = Pick<BackupWorld, 'client' | 'clock'>;
 export class NewCluster {
   readonly #cluster: Cluster;
   readonly #signal: AbortSignalLike | undefined;
+  readonly #restore: RestoreRecord;
+  #checkedAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(cluster: Cluster, signal: AbortSignalLike | undefined) {
+  constructor(cluster: Cluster, restore: RestoreRecord, signal: AbortSignalLike | undefined) {
+    this.#restore = restore;
     this.#cluster = cluster;
     this.#signal = signal;
   }
@@ -48,13 +56,17 @@ export class NewCluster {
    * @param revision the highest one of the backup
    * @throws HoldfastError `HF_CONFLICT` when the cluster has data that were not left by an interrupted restore
    */
-  async open(revision: number): Promise<void> {
+  async open(revision: number, { keyspaces }: SystemRows): Promise<void> {
+    for (const keyspace of keyspaces) await checkReplicas(this.#cluster, keyspace);
     // Ends an interrupted restore that had not removed anything yet; otherwise without effect. A cluster in use must
     // not reject writes.
     const states = await this.#step('abandon', 0);
     // `cleared`: the cluster was empty when that restore began, and has accepted no other writes since.
     const isOurs = states.includes('cleared');
     if (!isOurs) await this.#checkEmpty();
+    const earlier = await readRestoreRecord(this.#cluster, this.#signal);
+    // Rows from an interrupted restore of the same backup are simply written again.
+    if (earlier?.backup !== this.#restore.backup) await this.#checkUnusedIds(keyspaces);
     const { client } = this.#cluster;
     if (!isOurs) await this.#purgeDeleted();
     const ranges = (): string => client.sight?.leaders.map(({ range }) => range).join() ?? '';
@@ -66,11 +78,54 @@ export class NewCluster {
         // The second check is conclusive, because other writes are rejected now.
         if (!isOurs) await this.#checkEmpty();
       } catch (error) {
-        await new NewCluster(this.#cluster, undefined).#step('abandon', 0);
+        await new NewCluster(this.#cluster, this.#restore, undefined).#step('abandon', 0);
         throw error;
       }
     }
+    await this.#put({ key: RESTORE_RECORD.key, value: utf8(JSON.stringify(this.#restore)) });
+    // A restore that still runs notices the new record within one interval, and its last blocks must not outlive the clearing.
+    if (earlier !== undefined) await pause(this.#cluster.clock, TAKEOVER_MS);
     await this.#step('clear', 0);
+  }
+
+  /**
+   * Call this before each step that follows a wait for the backup, which can take any time.
+   *
+   * @param mayHaveEnded whether an earlier attempt can have got to {@link close}
+   * @throws HoldfastError `HF_CONFLICT` when another restore has begun since {@link open}
+   */
+  async checkCurrent(mayHaveEnded = false): Promise<void> {
+    const record = await readRestoreRecord(this.#cluster, this.#signal);
+    if (record === undefined ? mayHaveEnded : record.id === this.#restore.id) return;
+    const detail = 'another restore into this cluster has begun, so this one was abandoned';
+    throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
+  }
+
+  /** As {@link checkCurrent}, for blocks of rows, which are too many for a read each. */
+  async checkRecently(): Promise<void> {
+    const nowMs = this.#cluster.clock.monotonicMs();
+    if (nowMs - this.#checkedAtMs < CHECK_INTERVAL_MS) return;
+    await this.checkCurrent();
+    this.#checkedAtMs = nowMs;
+  }
+
+  /**
+   * Leaderless replicas cannot be cleared at one revision: they would keep rows of an earlier keyspace with the same id, or hide the
+   * restored ones behind its deletion.
+   */
+  async #checkUnusedIds(keyspaces: SystemRows['keyspaces']): Promise<void> {
+    const lastId = (await this.#keyspaceCount()) + 1;
+    const reused = keyspaces.find(({ id, replication }) => replication !== 'raft' && id <= lastId);
+    if (reused === undefined) return;
+    const detail = `the leaderless keyspace ${reused.name} needs an id that this cluster has used before: restore into a cluster with empty data directories`;
+    throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
+  }
+
+  /** The number of keyspaces that were ever created, besides the default one. */
+  async #keyspaceCount(): Promise<number> {
+    const get = { kind: OpKind.get, keyspace: SYSTEM, key: KEYSPACE_COUNTER_KEY };
+    const { found, value } = await execute(this.#cluster, get, this.#signal);
+    return found ? Number(decodeUtf8(value)) : 0;
   }
 
   /** A later purge would remove the restored keyspaces that have the same ids. */
@@ -82,7 +137,12 @@ export class NewCluster {
 
   /** Writes the keyspaces with their ids, and the indexes. The rows will fill the indexes. */
   async describe({ keyspaces, indexes, counters }: SystemRows): Promise<void> {
-    for (const row of counters) await this.#put(row);
+    const count = await this.#keyspaceCount();
+    for (const row of counters) {
+      // Ids that this cluster has used stay used.
+      const isBehind = equalBytes(row.key, KEYSPACE_COUNTER_KEY) && Number(decodeUtf8(row.value)) < count;
+      if (!isBehind) await this.#put(row);
+    }
     for (const record of keyspaces) {
       const replication = await this.#cluster.client.keyspaceAdmin.place(record.replication, record.id);
       const isRestoring = replication === 'raft' ? undefined : true;
@@ -140,6 +200,7 @@ export class NewCluster {
    * @returns the revision from which on all data are readable
    */
   async close({ keyspaces, indexes }: SystemRows): Promise<number> {
+    await this.checkCurrent(true);
     const [cluster, signal] = [this.#cluster, this.#signal];
     const all = keyspaces.map(({ id }) => ({ id: id as KeyspaceId, own: backedUpIndexes(indexes, id) }));
     const fenced = all.filter(({ own }) => own.some(({ unique }) => unique));
@@ -151,6 +212,7 @@ export class NewCluster {
     await this.#step('end', 0, (revision) => (last = Math.max(last, revision)));
     for (const { name, replication } of keyspaces)
       if (replication !== 'raft') await this.#openLeaderless(name);
+    await execute(cluster, { kind: OpKind.delete, ...RESTORE_RECORD }, signal);
     for (const keyspace of all) {
       await awaitIndexes(cluster, keyspace.id, keyspace.own, signal);
       if (fenced.includes(keyspace)) await fences.change('unfence', keyspace.id, 0, options);

@@ -27,8 +27,23 @@ export async function createStaging(
     const detail = `the keyspace ${name} exists, and the ${purpose} needs this name for its staging keyspace`;
     throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
   }
+  await checkReplicas({ client }, settings);
   if (left !== undefined) await removeStaging({ client }, left);
   return client.keyspaceAdmin.stage(name, settings, purpose, { signal });
+}
+
+/** @throws HoldfastError `HF_CONFLICT` when the cluster has too few nodes to write the rows of a leaderless keyspace to a majority */
+export async function checkReplicas(
+  { client }: Pick<BackupWorld, 'client'>,
+  { replication = 'raft' }: KeyspaceSettings,
+): Promise<void> {
+  if (replication === 'raft') return;
+  const { factor = 3 } = replication;
+  const needed = Math.floor(factor / 2) + 1;
+  const { length } = await client.cluster.members();
+  if (length >= needed) return;
+  const detail = `a leaderless keyspace with a factor of ${factor} needs at least ${needed} nodes, and the cluster has ${length}: add nodes first`;
+  throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
 }
 
 /** Deletes a staging keyspace with its data, unless it has got its final name or another task has replaced it. */

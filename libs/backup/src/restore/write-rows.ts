@@ -4,7 +4,7 @@ import { concatBytes, type KeyspaceId, utf8 } from '@holdfast/io';
 import { HoldfastError, OpKind, RestoreFlag, StoredRowsReader } from '@holdfast/wire';
 import { LeaderlessWrites } from '../cluster/leaderless-writes.ts';
 import { execute } from '../cluster/patience.ts';
-import { BLOCK_BYTES, RestoredRows, uniqueName } from '../cluster/restored-rows.ts';
+import { BLOCK_BYTES, RestoredRows } from '../cluster/restored-rows.ts';
 import type { BackupWorld } from '../task.ts';
 import { type BackedUpRows, type SelectedBlock, selectedBlocks } from './backed-up-rows.ts';
 
@@ -17,6 +17,8 @@ export interface WriteRowsOptions {
   readonly flags?: number | undefined;
   /** The rows up to this key are written already. */
   readonly after?: Uint8Array | undefined;
+  /** Called when a block has been read from the backup, before it is written. */
+  readonly beforeBlock?: (() => Promise<void>) | undefined;
   readonly onBlock: (block: SelectedBlock) => void;
   /** All rows up to this key are written. */
   readonly onReached?: ((key: Uint8Array) => Promise<void>) | undefined;
@@ -32,16 +34,17 @@ export async function writeRows(
   world: BackupWorld,
   selection: BackedUpRows,
   target: Pick<KeyspaceInfo, 'id' | 'replication'>,
-  { signal, flags = 0, after, onBlock, onReached }: WriteRowsOptions,
+  { signal, flags = 0, after, beforeBlock, onBlock, onReached }: WriteRowsOptions,
 ): Promise<number> {
   const id = target.id as KeyspaceId;
   const writer =
     target.replication === 'raft'
       ? new RestoredRows(world, id, flags, signal)
-      : new LeaderlessWrites(world, id, valuesOf(target), signal);
+      : new LeaderlessWrites(world, id, valuesOf(target), signal, flags === RestoreFlag.keepRevisions);
   const checkpointBytes = flags === RestoreFlag.keepRevisions ? CHECKPOINT_BYTES.new : CHECKPOINT_BYTES.inUse;
   let sinceCheckpoint = 0;
   for await (const block of selectedBlocks(world, selection, after, signal)) {
+    await beforeBlock?.();
     const sent = writer instanceof RestoredRows && writer.addBlock(block.rows, block.first, block.last);
     if (sent === false) {
       for (const row = new StoredRowsReader(block.rows, true); row.next();) {
@@ -66,6 +69,7 @@ export async function writeRows(
 /**
  * Overwrites rows of a strong keyspace with a single log entry, which is atomic without a staging keyspace.
  *
+ * @param idempotencyKey the same for all attempts of a restore
  * @returns the revision of the write, 0 without rows; undefined, with nothing written, if the rows are too large or belong to
  * several ranges, or if the keyspace has a unique index
  */
@@ -73,6 +77,7 @@ export async function writeAtOnce(
   world: BackupWorld,
   selection: BackedUpRows,
   keyspace: KeyspaceId,
+  idempotencyKey: string,
   { signal, onBlock }: Pick<WriteRowsOptions, 'signal' | 'onBlock'>,
 ): Promise<number | undefined> {
   const blocks: SelectedBlock[] = [];
@@ -88,8 +93,7 @@ export async function writeAtOnce(
     keyspace,
     key: blocks[0].first,
     value: concatBytes([Uint8Array.of(0), ...blocks.map(({ rows }) => rows)]),
-    idempotencyKey: utf8(uniqueName(world)),
-    briefRecord: true,
+    idempotencyKey: utf8(idempotencyKey),
   };
   try {
     const { revision } = await execute(world, operation, signal);

@@ -1,4 +1,5 @@
 import {
+  CLUSTER_RESTORE_KEY,
   decodeKeyspaceEnd,
   decodeKeyspaceRecord,
   decodeMembership,
@@ -149,6 +150,11 @@ export class KeyspaceAdmin implements Keyspaces {
     const existing = await this.#read(name, options);
     if (existing?.record.state === 'active') return sameOrThrow(existing, wanted);
     if (existing !== undefined) await this.#close(existing, options);
+    // The restore assigns the ids, and removes the keyspaces that its backup lacks.
+    if (
+      (await new ClusterRecords(this.#transport, () => true).read(CLUSTER_RESTORE_KEY, options)) !== undefined
+    )
+      throw new HoldfastError('HF_CONFLICT', { detail: 'a backup is being restored into this cluster' });
     const id = (await this.#records.count(KEYSPACE_COUNTER_KEY, options)) + 1;
     const replication = await this.place(wanted.replication, id, options);
     const record: KeyspaceRecord = { id, name, state: 'active', ...wanted, replication, ...marks };

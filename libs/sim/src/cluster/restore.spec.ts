@@ -1,7 +1,7 @@
-import { createBackup, DirectoryStore, restoreBackup, verifyBackup } from '@holdfast/backup';
+import { createBackup, DirectoryStore, type Json, restoreBackup, verifyBackup } from '@holdfast/backup';
 import { SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
 import { type Client, HoldfastError } from '@holdfast/client';
-import { type KeyspaceId, utf8 } from '@holdfast/io';
+import { type KeyspaceId, Prng, utf8 } from '@holdfast/io';
 import { OpKind } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
 import { BackupCluster } from '../../testing/backup-cluster.ts';
@@ -89,7 +89,86 @@ describe('a restore into a new cluster', () => {
   });
 });
 
+describe('a complete restore with a leaderless keyspace', () => {
+  const LEADERLESS = { replication: { mode: 'async', write: 2, read: 2 } } as const;
+
+  async function createTarget(): Promise<{ readonly target: World; readonly backup: string }> {
+    const source = new World();
+    const { id: backup } = await source.run(async () => {
+      await source.client.keyspaces.create('carts', LEADERLESS);
+      await source.client.keyspace('carts').set('k', 'old');
+      return createBackup(source.backups);
+    });
+    return { target: new World(2, source.objects), backup };
+  }
+
+  it.each([
+    ['reads of the restore record', OpKind.get, 'another restore'],
+    ['writes of rows', OpKind.put, 'the restore has ended'],
+  ])('fails when it stalls in its %s until another one has ended', async (_, kind, message) => {
+    const { target, backup } = await createTarget();
+    await target.run(async () => {
+      const client = target.connect(2);
+      const execute = client.execute.bind(client);
+      const [stalled, resumed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+      const isDescribed = async () => (await target.client.keyspaces.describe('carts')) !== undefined;
+      Object.defineProperty(client, 'execute', {
+        value: async (...[operation, signal]: Parameters<Client['execute']>) => {
+          const isRow = operation.keyspace !== SYSTEM_KEYSPACE_ID;
+          if (operation.kind === kind && isRow === (kind === OpKind.put) && (await isDescribed())) {
+            stalled.resolve();
+            await resumed.promise;
+          }
+          return execute(operation, signal);
+        },
+      });
+      await client.ready();
+      const first = restoreBackup({ ...target.backups, client }, { backup });
+      await stalled.promise;
+      await expect(createBackup(target.backups)).rejects.toThrow('is not complete');
+      await expect(target.client.keyspaces.create('other')).rejects.toThrow('is being restored');
+      await restoreBackup({ ...target.backups, random: new Prng(9) }, { backup });
+      await target.client.keyspace('carts').set('k', 'new');
+      resumed.resolve();
+      await expect(first).rejects.toThrow(message);
+      expect(await target.values('carts')).toEqual({ k: 'new' });
+    });
+  });
+
+  it('is refused by a cluster that has used the id, whose replicas would hide the rows', async () => {
+    const { target, backup } = await createTarget();
+    await target.run(async () => {
+      await target.client.keyspaces.create('trial', LEADERLESS);
+      await target.client.keyspace('trial').set('k', 1);
+      await target.client.keyspaces.delete('trial');
+      await expect(restoreBackup(target.backups, { backup })).rejects.toThrow('has used before');
+      await target.client.keyspace('default').set('k', 1);
+    });
+  });
+});
+
 describe('overwriting a keyspace', () => {
+  it('with a single write is not repeated by a later attempt', async () => {
+    const world = new World();
+    await world.run(async () => {
+      const keys = world.client.keyspace('default');
+      await keys.set('k', 'old');
+      await createBackup(world.backups);
+      await keys.set('k', 'wrong');
+      let checkpoint: Json | undefined;
+      const options = { part: { keyspace: 'default' }, overwrite: true };
+      await restoreBackup(world.backups, {
+        ...options,
+        onCheckpoint: async (saved) => void (checkpoint = saved),
+      });
+      expect(await world.values('default')).toEqual({ k: 'old' });
+      await keys.set('k', 'new');
+      await world.client.cluster.split('default', 'j');
+      await restoreBackup(world.backups, { ...options, checkpoint });
+      expect(await world.values('default')).toEqual({ k: 'new' });
+    });
+  });
+
   it('restores unique values that have moved, and loses no write that was acknowledged meanwhile', async () => {
     const world = new World();
     await world.run(async () => {

@@ -12,7 +12,7 @@ import type {
   Indexes,
 } from '@holdfast/control';
 import type { Access, ApiKeyLimits, Grant, NewApiKey, UsageQuery } from '../access.ts';
-import { bound, CALL, callOptions, milliseconds, nameOrId, U32_MAX } from './common-rules.ts';
+import { CALL, callOptions, milliseconds, nameOrId, U32_MAX } from './common-rules.ts';
 import {
   arrayOf,
   boolean,
@@ -82,14 +82,16 @@ export const INDEXES: Signatures<Indexes> = {
   settle: rejects({ options: callOptions }),
 };
 
+const rangeBound = stringOr(unicode, byteArray);
+
 export const CLUSTER: Signatures<Cluster> = {
   members: rejects(),
   record: rejects(),
   status: rejects(),
   ranges: throws(),
   placementOf: rejects({ range: id }),
-  split: rejects({ keyspace: nameOrId, key: bound, options: callOptions }),
-  merge: rejects({ keyspace: nameOrId, key: bound, options: callOptions }),
+  split: rejects({ keyspace: nameOrId, key: rangeBound, options: callOptions }),
+  merge: rejects({ keyspace: nameOrId, key: rangeBound, options: callOptions }),
   move: rejects({ range: id, nodes: ids }),
   addNode: rejects({ id, address: unicode }),
   removeNode: rejects({ id }),

@@ -80,6 +80,7 @@ const operation = object<Operation>(
     maybeApplied: boolean,
     repeatedSince: number,
     ignoresLimits: boolean,
+    isCompleteRestore: boolean,
     beforeRevision: number,
     afterRevision: number,
     consistency,

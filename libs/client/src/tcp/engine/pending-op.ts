@@ -68,6 +68,7 @@ export class PendingOp
   /** The write exceeds a limit of its keyspace, and its range has to refuse it unless it has a record of it. */
   exceedsLimits = false;
   ignoresLimits = false;
+  isCompleteRestore = false;
   /** The idempotency key belongs to this call only. */
   briefRecord = false;
   /** The idempotency key belongs to this call, which can outlast a brief record. */
@@ -194,6 +195,7 @@ export class PendingOp
     this.expiresAtMs = typeof ttlMs === 'object' ? ttlMs.atMs : 0;
     this.ttlByDefault = ttlMs === undefined && mayCreateKey(kind);
     this.exceedsLimits = false;
+    this.isCompleteRestore = operation.isCompleteRestore === true;
     this.ignoresLimits = operation.ignoresLimits === true;
     this.briefRecord = operation.briefRecord === true;
     this.isLongCall = operation.briefRecord === 'long-call';

@@ -107,29 +107,29 @@ export class Leaderless implements Service {
 
   /** Starts an operation of a client. Its answer comes later. */
   execute(call: DataCall, op: number): void {
-    if (this.#disturbsRestore(call, op))
-      this.#refuseDuringRestore(call, op).catch((error: unknown) => failRead(call, op, error));
+    const { reader } = call;
+    const concernsRestore =
+      isWrite(reader.kind(op)) &&
+      (reader.isCompleteRestore(op) || this.#catalog.isRestoring(reader.keyspaceId(op)));
+    if (concernsRestore) this.#checkRestore(call, op).catch((error: unknown) => failRead(call, op, error));
     else this.#execute(call, op);
   }
 
-  /** The writes of a restore are those that are exempt from the limits of the keyspace. */
-  #disturbsRestore({ reader }: DataCall, op: number): boolean {
-    return (
-      this.#catalog.isRestoring(reader.keyspaceId(op)) &&
-      isWrite(reader.kind(op)) &&
-      !reader.exceedsLimits(op)
-    );
-  }
-
-  async #refuseDuringRestore(call: DataCall, op: number): Promise<void> {
+  /** Until a complete restore has ended, only its writes are accepted, and afterwards only those of others. */
+  async #checkRestore(call: DataCall, op: number): Promise<void> {
     call.awaits(op, OpWait.node);
     // This node may lag behind the end of the restore.
-    await this.#catalog.current();
+    const isCurrent = await this.#catalog.current();
     if (!call.waitsFor(op)) return;
     call.awaits(op, OpWait.quorum);
-    if (this.#disturbsRestore(call, op))
-      call.refuse(op, 'HF_CONFLICT', { detail: 'a backup is being restored into this keyspace' });
-    else this.#execute(call, op);
+    const isRestoring = this.#catalog.isRestoring(call.reader.keyspaceId(op));
+    const isOfRestore = call.reader.isCompleteRestore(op);
+    if (isOfRestore && !isCurrent) call.refuse(op, 'HF_NO_QUORUM', { outcome: 'not_applied' });
+    else if (isOfRestore === isRestoring) this.#execute(call, op);
+    else {
+      const detail = isRestoring ? 'a backup is being restored into this keyspace' : 'the restore has ended';
+      call.refuse(op, 'HF_CONFLICT', { detail });
+    }
   }
 
   #execute(call: DataCall, op: number): void {

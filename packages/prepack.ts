@@ -69,8 +69,8 @@ const BUNDLES: Readonly<Record<string, Bundle>> = {
   },
   holdfast: {
     entry: {
-      holdfast: 'scripts/server/holdfast.ts',
-      start: 'scripts/start.ts',
+      holdfast: 'libs/launcher/src/bin/holdfast.ts',
+      start: 'libs/launcher/src/bin/start.ts',
       'data-node': 'apps/data-node/src/main.ts',
       pod: 'apps/data-node/src/pod/main.ts',
       recover: 'apps/data-node/src/recover/main.ts',
@@ -81,11 +81,11 @@ const BUNDLES: Readonly<Record<string, Bundle>> = {
       'compaction-worker': 'libs/lsm-node/src/compaction-worker.ts',
       'log-writer-worker': 'libs/io-node/src/threads/log-writer-worker.ts',
     },
-    page: 'scripts/server/README.md',
+    page: 'libs/launcher/src/bin/README.md',
     types: false,
   },
   '@holdfast/cli': {
-    entry: { main: 'scripts/server/cli.ts', commands: 'apps/cli/src/main.ts' },
+    entry: { main: 'libs/launcher/src/bin/cli.ts', commands: 'apps/cli/src/main.ts' },
     page: 'apps/cli/README.md',
     types: false,
   },

@@ -28,5 +28,4 @@ jobs:
           node-version-file: .nvmrc
           cache: npm
       - run: npm ci --ignore-scripts
-      - run: npm run build
-      - run: npm run bench:history
+      - run: npm run bench -- history

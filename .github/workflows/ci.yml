@@ -47,7 +47,7 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version-file: .nvmrc
-      - run: node scripts/audit.ts
+      - run: node tools/audit/main.ts
 
   # Clients of OpenAPI generators: generated, compiled, and tried against a cluster.
   sdks:
@@ -64,7 +64,7 @@ jobs:
           distribution: temurin
           java-version: 17
           cache: maven
-          cache-dependency-path: scripts/sdk/languages.ts
+          cache-dependency-path: tools/sdk/languages.ts
       - uses: actions/setup-go@v5
         with:
           go-version: stable
@@ -73,8 +73,7 @@ jobs:
         with:
           python-version: '3.12'
       - run: npm ci --ignore-scripts
-      - run: npm run build
-      - run: npm run sdk:others
+      - run: npm run gen -- clients
 
   # Schemathesis against the API document, and the shortest load test with a real k6.
   api:
@@ -94,8 +93,7 @@ jobs:
           go-version: stable
           cache: false
       - run: npm ci --ignore-scripts
-      - run: npm run build
-      - run: npm run fuzz:api
+      - run: npm run fuzz -- api
       - run: npm run load -- smoke
 
   # The chart on a real Kubernetes: it is installed, tested, and put under load.

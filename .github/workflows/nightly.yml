@@ -62,7 +62,7 @@ jobs:
           cache: npm
       - run: npm ci --ignore-scripts
       - run: npm run chaos -- --minutes 30 --seed "$GITHUB_RUN_NUMBER"
-      - run: npm run model -- --minutes 10 --seed "$GITHUB_RUN_NUMBER"
+      - run: npm run fuzz -- model --minutes 10 --seed "$GITHUB_RUN_NUMBER"
 
   restore:
     runs-on: ubuntu-latest
@@ -88,7 +88,7 @@ jobs:
           node-version-file: .nvmrc
           cache: npm
       - run: npm ci --ignore-scripts
-      - run: npm run fuzz:cost -- --minutes 30 --seed "$GITHUB_RUN_NUMBER"
+      - run: npm run fuzz -- cost --minutes 30 --seed "$GITHUB_RUN_NUMBER"
       - run: npx vitest run libs/sim/src/cluster/backup-repository.fuzz.spec.ts
         env:
           HOLDFAST_TEST_BACKUP_SEEDS: '500'

@@ -23,7 +23,7 @@ jobs:
         with:
           node-version-file: .nvmrc
       - id: version
-        run: node scripts/release/version.ts "$GITHUB_REF_NAME" >> "$GITHUB_OUTPUT"
+        run: node tools/release/version.ts "$GITHUB_REF_NAME" >> "$GITHUB_OUTPUT"
 
   evidence:
     needs: version
@@ -35,7 +35,7 @@ jobs:
         with:
           node-version-file: .nvmrc
       - run: npm ci --ignore-scripts
-      - run: npm run release:evidence -- evidence
+      - run: npm run release -- evidence evidence
       - if: always()
         uses: actions/upload-artifact@v4
         with:
@@ -70,7 +70,7 @@ jobs:
       - run: npm run build
       - run: npx vitest run --project long-integration --project night-integration tests/packages
       - run: npm run release
-      - run: node scripts/release/publish.ts .holdfast/release
+      - run: node tools/release/publish.ts .holdfast/release
       - uses: actions/upload-artifact@v4
         with:
           name: packages
@@ -102,4 +102,4 @@ jobs:
           path: .holdfast/page/packages
       - env:
           GH_TOKEN: ${{ github.token }}
-        run: node scripts/release/page.ts "$GITHUB_REF_NAME" .holdfast/page
+        run: node tools/release/page.ts "$GITHUB_REF_NAME" .holdfast/page

@@ -1,5 +1,5 @@
 /**
- * `node infra/docker/try-images.ts`: builds the images with buildah and runs them, without a container engine and
+ * `node --conditions=source infra/docker/try-images.ts`: builds the images with buildah and runs them, without a container engine and
  * without a registry. The base image is made of files of this machine, and the first stage of the Dockerfile is replaced
  * by its result, which is assembled here. Needs Linux, root, buildah, and installed modules; `STORAGE_DRIVER=vfs` where no
  * overlay can be mounted, which copies every layer.
@@ -20,8 +20,7 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { answersOk, until } from '../../scripts/cluster/deadline.ts';
-import { freePorts } from '../../scripts/cluster/free-ports.ts';
+import { answersOk, freePorts, until } from '@holdfast/launcher';
 
 const RUNTIME_IMAGE = 'localhost/runtime-base';
 const CLUSTER_ID = 'c0c0a0c0c0a0c0c0a0c0c0a0c0c0a0c0';

@@ -83,6 +83,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     nodeUnder: 'src/platform/',
     platformImports: ['@aws-sdk/*'],
   },
+  'libs/launcher': { imports: libs('io', 'client', 'service'), nodeUnder: 'src/' },
   'libs/io-node': { imports: libs('io'), nodeUnder: 'src/' },
   'libs/lsm-node': {
     imports: [...libs('io', 'lsm', 'io-node'), '@node-rs/crc32', 'lz4-napi'],

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { BackupInfo } from '@holdfast/backup';
 import type { Client } from '@holdfast/client';
+import { until } from '@holdfast/launcher';
 import { afterAll, expect, it } from 'vitest';
-import { until } from '../../scripts/cluster/deadline.ts';
 import { PATIENCE_MS, ROOT, TestCluster } from '../integration/cluster.ts';
 import { connect } from '../integration/patient-client.ts';
 

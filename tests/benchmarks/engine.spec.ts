@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { parseArguments } from '../../benchmarks/engine/arguments.ts';
-import { benchmarkOf, parseProgram } from '../../benchmarks/engine/db-bench.ts';
-import type { JobResult } from '../../benchmarks/engine/job.ts';
+import { parseArguments } from '../../tools/bench/engine/arguments.ts';
+import { benchmarkOf, parseProgram } from '../../tools/bench/engine/db-bench.ts';
+import type { JobResult } from '../../tools/bench/engine/job.ts';
 import {
   drawn,
   KEY_BYTES,
@@ -9,10 +9,10 @@ import {
   shuffled,
   writeAnyKey,
   writeKey,
-} from '../../benchmarks/engine/keys.ts';
-import { pageOf } from '../../benchmarks/engine/page.ts';
-import { compare } from '../../benchmarks/engine/report.ts';
-import { WORKLOADS } from '../../benchmarks/engine/workloads.ts';
+} from '../../tools/bench/engine/keys.ts';
+import { pageOf } from '../../tools/bench/engine/page.ts';
+import { compare } from '../../tools/bench/engine/report.ts';
+import { WORKLOADS } from '../../tools/bench/engine/workloads.ts';
 
 const workload = (name: string): (typeof WORKLOADS)[number] => {
   const found = WORKLOADS.find((each) => each.name === name);
@@ -33,7 +33,7 @@ const result = (figure: number): JobResult => ({
   facts: {},
 });
 
-describe('bench:engine', () => {
+describe('the engine benchmark', () => {
   it('reads what db_bench of RocksDB and of LevelDB print', () => {
     const rocks = `DB path: [/tmp/x]
 fillrandom   :       2.512 micros/op 398089 ops/sec 2.512 seconds 1000000 operations;   44.0 MB/s

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import type { HistoryEntry } from '../../benchmarks/cluster/history/history-table.ts';
+import type { HistoryEntry } from '../../tools/bench/history/history-table.ts';
 import { type ScriptRun, StandIns } from '../scripts/stand-ins.ts';
 
 const GATE = { 'put:64': { throughput: 0.17, cpu: 6 } };
@@ -12,9 +12,9 @@ const AGAINST = [
 ];
 /** Both benchmarks: the last argument is the file for the ratios. */
 const NPM = `for file; do :; done
-case $2 in
-  bench:gate) echo '${JSON.stringify(GATE)}' > "$file"; exit "$GATE_STATUS";;
-  bench:against) echo '${JSON.stringify(AGAINST)}' > "$file";;
+case $4 in
+  gate) echo '${JSON.stringify(GATE)}' > "$file"; exit "$GATE_STATUS";;
+  against) echo '${JSON.stringify(AGAINST)}' > "$file";;
 esac`;
 
 it('every run adds its ratios to the history, also a failed one', () => {
@@ -33,7 +33,7 @@ it('every run adds its ratios to the history, also a failed one', () => {
   const summary = join(directory, 'summary.md');
   const record = (gateStatus: number): ScriptRun => {
     const variables = { GATE_STATUS: String(gateStatus), GITHUB_STEP_SUMMARY: summary };
-    const run = standIns.run('benchmarks/cluster/history/record.ts', [], variables);
+    const run = standIns.run('tools/bench/history/main.ts', [], variables);
     return { ...run, calls: run.calls.map((call) => call.replace(/ --json .*/, '')) };
   };
   git('init', '--quiet');
@@ -41,11 +41,11 @@ it('every run adds its ratios to the history, also a failed one', () => {
   git('remote', 'add', 'origin', join(directory, 'origin.git'));
 
   const first = commit();
-  expect(record(0)).toMatchObject({ status: 0, calls: ['npm run bench:gate --'] });
+  expect(record(0)).toMatchObject({ status: 0, calls: ['npm run bench -- gate'] });
   const second = commit();
   expect(record(1)).toMatchObject({
     status: 1,
-    calls: ['npm run bench:gate --', `npm run bench:against -- ${first} --quick`],
+    calls: ['npm run bench -- gate', `npm run bench -- against ${first} --quick`],
   });
 
   const lines = git('--git-dir=origin.git', 'show', 'benchmark-history:history.jsonl').split('\n');

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { pairedRatios } from '../../benchmarks/cluster/against/paired-ratios.ts';
-import type { Measurement } from '../../benchmarks/cluster/measure.ts';
+import { pairedRatios } from '../../tools/bench/against/paired-ratios.ts';
+import type { Measurement } from '../../tools/bench/harness/measure.ts';
 
 function measurement(system: string, opsPerSecond: number, more: Partial<Measurement> = {}): Measurement {
   return {

@@ -10,10 +10,9 @@ import {
   TcpNetwork,
   type TlsIdentity,
 } from '@holdfast/io-node';
+import { freePorts, until } from '@holdfast/launcher';
 import { type Member, Node, type NodeObserver, type NodeSettings } from '@holdfast/store';
 import type { HoldfastError } from '@holdfast/wire';
-import { until } from '../../scripts/cluster/deadline.ts';
-import { freePorts } from '../../scripts/cluster/free-ports.ts';
 
 export const CLUSTER_ID = 'c11e27c11e27c11e27c11e27c11e27c1';
 

@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { createServer, request as httpRequest } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { connect, open } from '@holdfast/client/node';
+import { freePorts } from '@holdfast/launcher';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { freePorts } from '../../scripts/cluster/free-ports.ts';
 import { GatewayUnderTest } from './gateway-under-test.ts';
 
 /** What the client does over HTTP only. The cases for both transports are in `tests/client/conformance.int.spec.ts`. */

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
-import { generateTypeScript, GENERATED } from '../../scripts/sdk/typescript.ts';
+import { generateTypeScript, GENERATED } from '../../tools/sdk/typescript.ts';
 import { GatewayUnderTest } from './gateway-under-test.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
@@ -17,7 +17,7 @@ async function filesOf(directory: string): Promise<Readonly<Record<string, strin
   return Object.fromEntries(await Promise.all(texts)) as Readonly<Record<string, string>>;
 }
 
-it('the SDK is what the API document makes; npm run sdk renews it', async () => {
+it('the SDK is what the API document makes; npm run gen -- sdk renews it', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'holdfast-sdk-'));
   try {
     await generateTypeScript(directory);

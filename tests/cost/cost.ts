@@ -1,5 +1,5 @@
 /**
- * `npm run fuzz:cost`: searches for requests that block an event loop or take much memory. Exits with 0 when it finds none,
+ * `npm run fuzz -- cost`: searches for requests that block an event loop or take much memory. Exits with 0 when it finds none,
  * with 1 when it does, and with 2 for invalid arguments.
  */
 import { randomInt } from 'node:crypto';
@@ -11,7 +11,7 @@ import { ROOT } from '../integration/cluster.ts';
 import { type CaseKind, CASES } from './cases.ts';
 import { BLOCK_MS_MAX, type Case, CostFuzzer, describeTrial } from './fuzzer.ts';
 
-const USAGE = `Usage: npm run fuzz:cost -- [--minutes N] [--seed S] [--kind KIND] [--block-ms N] [--build CHECKOUT] [--case FILE]...
+const USAGE = `Usage: npm run fuzz -- cost [--minutes N] [--seed S] [--kind KIND] [--block-ms N] [--build CHECKOUT] [--case FILE]...
 Kinds: ${Object.keys(CASES).join(', ')}`;
 /** Kinds with more genes get more of the time. */
 const SCHEDULE: readonly CaseKind[] = [
@@ -66,7 +66,7 @@ async function main(args: string[]): Promise<number> {
     directory ??= mkdtempSync(join(tmpdir(), 'holdfast-cost-findings-'));
     const file = join(directory, `${++findings}.json`);
     writeFileSync(file, JSON.stringify({ kind: trial.kind, genome: trial.genome }));
-    console.log(`npm run fuzz:cost -- --case ${file}\n${describeTrial(trial)}`);
+    console.log(`npm run fuzz -- cost --case ${file}\n${describeTrial(trial)}`);
   }
   for (const [name, trial] of fuzzer.fittest) {
     if (name.endsWith('blockMs'))

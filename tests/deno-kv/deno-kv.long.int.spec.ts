@@ -4,7 +4,7 @@ import { OpKind } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
 import { FragilePath } from '../client/fragile-path.ts';
 import { sharedCluster } from '../integration/cluster.ts';
-import { type DenoClient, denoPrograms } from './deno-programs.ts';
+import { type DenoClient, denoPrograms } from '../../tools/deno/deno-programs.ts';
 
 const run = await denoPrograms();
 const ADDITIONS = 600;

@@ -1,6 +1,6 @@
 import { REPLICA_PLACES } from '@holdfast/catalog';
+import { until } from '@holdfast/launcher';
 import { beforeAll, expect, it, onTestFailed } from 'vitest';
-import { until } from '../../scripts/cluster/deadline.ts';
 import { PATIENCE_MS, sharedCluster, TestCluster } from '../integration/cluster.ts';
 import { command } from '../integration/command.ts';
 import { type Answer, jsonOf } from '../integration/http.ts';

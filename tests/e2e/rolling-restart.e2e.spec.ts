@@ -1,8 +1,6 @@
+import { type Child, freePorts, until } from '@holdfast/launcher';
 import { expect, it, onTestFinished } from 'vitest';
 import { Pool } from 'undici';
-import type { Child } from '../../scripts/cluster/child.ts';
-import { until } from '../../scripts/cluster/deadline.ts';
-import { freePorts } from '../../scripts/cluster/free-ports.ts';
 import { Balancer, hasBalancer } from '../integration/balancer.ts';
 import { PATIENCE_MS, sharedCluster } from '../integration/cluster.ts';
 import { startGateway } from '../integration/further-gateway.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { startTestCluster } from '@holdfast/testing';
 import { expect, it, onTestFinished } from 'vitest';
-import { denoBinary } from '../deno-kv/deno-programs.ts';
+import { denoBinary } from '../../tools/deno/deno-programs.ts';
 
 const MAIN = join(import.meta.dirname, '..', '..', 'examples', 'deno-sessions', 'main.js');
 const deno = await denoBinary();

@@ -2,10 +2,8 @@ import { spawn, spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { answersOk, freePorts, httpUrl, until } from '@holdfast/launcher';
 import { onTestFinished } from 'vitest';
-import { answersOk, until } from '../../scripts/cluster/deadline.ts';
-import { freePorts } from '../../scripts/cluster/free-ports.ts';
-import { httpUrl } from '../../scripts/cluster/layout.ts';
 import { PATIENCE_MS, ROOT } from './cluster.ts';
 
 export const hasBalancer: boolean = spawnSync('haproxy', ['-v']).status === 0;

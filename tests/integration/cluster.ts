@@ -2,11 +2,15 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { connect } from '@holdfast/client/node';
-import { describeEnding, type Ending } from '../../scripts/cluster/child.ts';
-import { until } from '../../scripts/cluster/deadline.ts';
-import { freeClusterPorts } from '../../scripts/cluster/free-ports.ts';
-import { nodeName, nodesUrl } from '../../scripts/cluster/layout.ts';
-import { LocalCluster } from '../../scripts/cluster/local-cluster.ts';
+import {
+  describeEnding,
+  type Ending,
+  freeClusterPorts,
+  LocalCluster,
+  nodeName,
+  nodesUrl,
+  until,
+} from '@holdfast/launcher';
 import { Http } from './http.ts';
 
 export const ROOT = dirname(dirname(import.meta.dirname));

@@ -1,7 +1,7 @@
+import { until } from '@holdfast/launcher';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { until } from '../../scripts/cluster/deadline.ts';
-import { CHROMIUM, openBrowser } from '../../scripts/dashboard/open-browser.ts';
+import { CHROMIUM, openBrowser } from '../../tools/dashboard/open-browser.ts';
 import { PATIENCE_MS, TestCluster } from './cluster.ts';
 
 const VALUE = '<img src=x onerror="document.title = 1">';
@@ -56,7 +56,7 @@ describe.skipIf(CHROMIUM === undefined)('the dashboard, in a browser', () => {
     const id = leader.replace('node-', '');
     await cluster.end(leader, 'SIGKILL');
     await seen(`Node ${id} does not respond.`);
-    await seen(`npm run cluster:start-node -- ${id}`);
+    await seen(`npm run cluster -- start ${id}`);
     await seen(/^node \d leads \d ranges/);
     await cluster.restart(leader);
     await seen('Healthy');

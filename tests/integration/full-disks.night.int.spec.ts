@@ -4,9 +4,8 @@ import { join } from 'node:path';
 import { createBackup, verifyBackup } from '@holdfast/backup';
 import { backupWorld, openDirectory } from '@holdfast/backup/node';
 import { connect } from '@holdfast/client/node';
+import { FOUNDERS, nodeName, until } from '@holdfast/launcher';
 import { expect, it } from 'vitest';
-import { until } from '../../scripts/cluster/deadline.ts';
-import { FOUNDERS, nodeName } from '../../scripts/cluster/layout.ts';
 import { TestCluster } from './cluster.ts';
 import { mayMount, mountSmallDisks } from './small-disks.ts';
 

@@ -1,7 +1,4 @@
-import { Child } from '../../scripts/cluster/child.ts';
-import { answersOk, until } from '../../scripts/cluster/deadline.ts';
-import { entryOf } from '../../scripts/cluster/installation.ts';
-import { httpUrl } from '../../scripts/cluster/layout.ts';
+import { answersOk, Child, entryOf, httpUrl, until } from '@holdfast/launcher';
 import { ROOT, START_MS, type TestCluster } from './cluster.ts';
 
 /** One more gateway of a cluster. It outlives the cluster unless it is ended before. @param build of its program */

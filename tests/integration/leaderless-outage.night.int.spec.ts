@@ -1,5 +1,5 @@
+import { pause } from '@holdfast/launcher';
 import { expect, it, onTestFailed } from 'vitest';
-import { pause } from '../../scripts/cluster/deadline.ts';
 import { PATIENCE_MS, sharedCluster } from './cluster.ts';
 import { outage } from './outage.ts';
 

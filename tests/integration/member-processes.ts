@@ -3,8 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { Child } from '../../scripts/cluster/child.ts';
-import { freePorts } from '../../scripts/cluster/free-ports.ts';
+import { Child, freePorts } from '@holdfast/launcher';
 import { ROOT } from './cluster.ts';
 
 export const CLUSTER_ID = '0a1b2c3d4e5f60718293a4b5c6d7e8f9';

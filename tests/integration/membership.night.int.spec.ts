@@ -1,6 +1,6 @@
 import { connect } from '@holdfast/client/node';
+import { answersOk, until } from '@holdfast/launcher';
 import { expect, it } from 'vitest';
-import { answersOk, until } from '../../scripts/cluster/deadline.ts';
 import { AcknowledgedWrites } from './acknowledged-writes.ts';
 import { PATIENCE_MS } from './cluster.ts';
 import { CLUSTER_ID, clusterCommand as cluster, MemberProcesses } from './member-processes.ts';

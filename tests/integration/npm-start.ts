@@ -3,13 +3,12 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { describeEnding, type Ending, freeClusterPorts, freePorts, until } from '@holdfast/launcher';
 import { type ClusterView, viewCluster } from '@holdfast/service';
-import { describeEnding, type Ending } from '../../scripts/cluster/child.ts';
-import { until } from '../../scripts/cluster/deadline.ts';
-import { freeClusterPorts, freePorts } from '../../scripts/cluster/free-ports.ts';
 import { PATIENCE_MS, ROOT } from './cluster.ts';
 
-const START = '.holdfast/servers/dist/start.js';
+export const CLUSTER = 'libs/launcher/src/bin/cluster.ts';
+export const START = '.holdfast/servers/dist/start.js';
 
 /** A script of the project, as npm runs it. */
 export class Script {
@@ -62,7 +61,7 @@ export class NpmStart implements AsyncDisposable {
 
   /** Starts a cluster and waits until it is ready. */
   static async ready(): Promise<NpmStart> {
-    await promisify(execFile)(process.execPath, ['scripts/bundle/bundle.mjs'], { cwd: ROOT });
+    await promisify(execFile)(process.execPath, ['tools/bundle/bundle.mjs'], { cwd: ROOT });
     const { gateway, admin, nodes } = await freeClusterPorts();
     const [tcp, http] = await freePorts(2);
     const started = new NpmStart({
@@ -119,7 +118,7 @@ export class NpmStart implements AsyncDisposable {
   }
 
   async status(): Promise<Status> {
-    return JSON.parse((await this.run('scripts/cluster-status.ts', '--json')).output) as Status;
+    return JSON.parse((await this.run(CLUSTER, 'status', '--json')).output) as Status;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -1,7 +1,5 @@
+import { freePorts, httpUrl, until } from '@holdfast/launcher';
 import { expect, onTestFinished } from 'vitest';
-import { until } from '../../scripts/cluster/deadline.ts';
-import { freePorts } from '../../scripts/cluster/free-ports.ts';
-import { httpUrl } from '../../scripts/cluster/layout.ts';
 import { Balancer, hasBalancer } from './balancer.ts';
 import { PATIENCE_MS, type TestCluster } from './cluster.ts';
 import { startGateway } from './further-gateway.ts';

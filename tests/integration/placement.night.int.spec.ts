@@ -1,8 +1,6 @@
 import { connect } from '@holdfast/client/node';
+import { answersOk, freePorts, httpUrl, until } from '@holdfast/launcher';
 import { expect, it, onTestFinished } from 'vitest';
-import { answersOk, until } from '../../scripts/cluster/deadline.ts';
-import { freePorts } from '../../scripts/cluster/free-ports.ts';
-import { httpUrl } from '../../scripts/cluster/layout.ts';
 import { AcknowledgedWrites } from './acknowledged-writes.ts';
 import { PATIENCE_MS } from './cluster.ts';
 import { startGateway } from './further-gateway.ts';

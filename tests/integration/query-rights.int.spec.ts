@@ -1,5 +1,5 @@
+import { until } from '@holdfast/launcher';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { until } from '../../scripts/cluster/deadline.ts';
 import { PATIENCE_MS, sharedCluster, type TestCluster } from './cluster.ts';
 import { Http, jsonOf } from './http.ts';
 

@@ -1,5 +1,5 @@
+import { until } from '@holdfast/launcher';
 import { beforeAll, expect, it, onTestFailed } from 'vitest';
-import { until } from '../../scripts/cluster/deadline.ts';
 import { PATIENCE_MS, sharedCluster, type TestCluster } from './cluster.ts';
 
 let cluster: TestCluster;

@@ -2,9 +2,8 @@ import { spawn, spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { freePorts, until } from '@holdfast/launcher';
 import { afterAll, expect, it } from 'vitest';
-import { until } from '../../scripts/cluster/deadline.ts';
-import { freePorts } from '../../scripts/cluster/free-ports.ts';
 import { nodeBinary } from '../packages/node-versions.ts';
 import { ROOT } from './cluster.ts';
 
@@ -43,7 +42,7 @@ it.skipIf(!canHide)(
       HOLDFAST_DATA_DIR: directory,
       ...Object.fromEntries(names.map((name, i) => [`HOLDFAST_${name}_PORT`, String(ports[i])])),
     };
-    const start = spawn('unshare', [...WITHOUT, installed, 'scripts/bootstrap.mjs', 'start'], {
+    const start = spawn('unshare', [...WITHOUT, installed, 'tools/bootstrap.mjs', 'start'], {
       cwd: ROOT,
       env,
     });

@@ -1,9 +1,9 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { until } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { until } from '../../scripts/cluster/deadline.ts';
 import { PATIENCE_MS } from './cluster.ts';
-import { NpmStart } from './npm-start.ts';
+import { CLUSTER, NpmStart, START } from './npm-start.ts';
 
 /** Several starts of a cluster of five processes. */
 const SLOWLY = { timeout: 6 * PATIENCE_MS };
@@ -32,7 +32,7 @@ describe('npm start after the loss of disks', () => {
       const url = `${npm.gatewayUrl}/v1/keyspaces/default/keys/two-of-three`;
       const headers = { authorization: `Bearer ${npm.rootKey}` };
       expect((await fetch(url, { method: 'PUT', body: 'kept', headers })).status).toBe(200);
-      const back = await npm.run('scripts/cluster-start-node.ts', '3');
+      const back = await npm.run(CLUSTER, 'start', '3');
       expect(back).toEqual({ ending: 'exit code 1', output: 'node-3 has ended again; npm start says why\n' });
 
       await stop();
@@ -42,7 +42,7 @@ describe('npm start after the loss of disks', () => {
       expect(ranges.every(({ leader }) => leader !== null)).toBe(true);
       expect(await (await fetch(url, { headers })).text()).toBe('kept');
       // The new one has a vote: without it and one of the others nothing would be acknowledged.
-      await npm.run('scripts/cluster-kill.ts', '1');
+      await npm.run(CLUSTER, 'kill', '1');
       await npm.script.says('node-1 ended: signal SIGKILL');
       await until(
         'a write is acknowledged',
@@ -58,8 +58,8 @@ describe('npm start after the loss of disks', () => {
     expect(await npm.start().ended).toEqual({ code: 1, signal: null });
     expect(npm.script.output).toContain('2 of 3 data nodes are missing');
     expect(npm.script.output).not.toContain('Holdfast is ready');
-    expect((await npm.run('scripts/start.ts', '--replace', '3')).output).toContain('there is no node 3');
+    expect((await npm.run(START, '--replace', '3')).output).toContain('there is no node 3');
     rmSync(join(npm.directory, 'node-2'), { recursive: true });
-    expect((await npm.run('scripts/start.ts', '--replace', '1')).output).toContain('node 2 has no data');
+    expect((await npm.run(START, '--replace', '1')).output).toContain('node 2 has no data');
   });
 });

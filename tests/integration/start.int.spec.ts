@@ -2,11 +2,10 @@ import { spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { isAlive, readRunFile, until } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { until } from '../../scripts/cluster/deadline.ts';
-import { isAlive, readRunFile } from '../../scripts/cluster/run-file.ts';
 import { PATIENCE_MS, ROOT } from './cluster.ts';
-import { NpmStart } from './npm-start.ts';
+import { CLUSTER, NpmStart, START } from './npm-start.ts';
 
 let npm: NpmStart;
 beforeAll(async () => {
@@ -20,10 +19,10 @@ describe('npm start', () => {
     const { scripts } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as {
       readonly scripts: { readonly start: string };
     };
-    mkdirSync(join(place, 'scripts'));
+    mkdirSync(join(place, 'tools'));
     writeFileSync(join(place, 'package.json'), JSON.stringify({ scripts: { start: scripts.start } }));
     writeFileSync(
-      join(place, 'scripts', 'bootstrap.mjs'),
+      join(place, 'tools', 'bootstrap.mjs'),
       `process.on('SIGTERM', () => { console.log('told'); process.exit(0); });
        setInterval(() => undefined, 1000);
        console.log('runs');`,
@@ -80,7 +79,7 @@ describe('npm start', () => {
   });
 
   it('names the process that uses the ports when it is started twice, and starts nothing', async () => {
-    const { ending, output } = await npm.run('scripts/start.ts');
+    const { ending, output } = await npm.run(START);
     expect(ending).toBe('exit code 1');
     expect(output).toContain(`port ${npm.environment['HOLDFAST_GATEWAY_PORT']} (gateway) is taken by pid `);
     expect(output).toContain(`npm start with pid ${npm.script.process.pid}`);
@@ -90,7 +89,7 @@ describe('npm start', () => {
   it('reports a killed node, does not restart it by itself, and does so on request', async () => {
     const before = await npm.status();
     expect(before.nodes.map(({ state }) => state)).toEqual(['serving', 'serving', 'serving']);
-    const kill = await npm.run('scripts/cluster-kill.ts', 'leader');
+    const kill = await npm.run(CLUSTER, 'kill', 'leader');
     const id = Number(/^killed node-(\d)/.exec(kill.output)?.[1]);
     expect(kill.output).toContain(`(pid ${before.nodes.find((node) => node.id === id)?.pid})`);
     await npm.script.says(`node-${id} ended: signal SIGKILL`);
@@ -103,23 +102,23 @@ describe('npm start', () => {
     expect(after.ranges.every(({ leader }) => leader !== null && leader !== id)).toBe(true);
     expect(after.nodes.find((node) => node.id === id)).toMatchObject({ state: 'down', pid: null });
 
-    const back = await npm.run('scripts/cluster-start-node.ts', String(id));
+    const back = await npm.run(CLUSTER, 'start', String(id));
     expect(back).toEqual({ ending: 'exit code 0', output: `node-${id} is ready\n` });
     expect((await npm.status()).nodes.find((node) => node.id === id)?.state).toBe('serving');
   });
 
   it('refuses a misspelled variable', async () => {
     npm.environment['HOLDFAST_TLS_CERT_FIL'] = 'cert.pem';
-    const refused = await npm.run('scripts/start.ts');
+    const refused = await npm.run(START);
     delete npm.environment['HOLDFAST_TLS_CERT_FIL'];
     expect(refused.ending).toBe('exit code 1');
     expect(refused.output).toContain('did you mean HOLDFAST_TLS_CERT_FILE?');
   });
 
   it('refuses what makes no sense', async () => {
-    expect((await npm.run('scripts/cluster-kill.ts')).output).toContain('usage');
-    expect((await npm.run('scripts/cluster-kill.ts', '9')).output).toContain('no node 9');
-    expect((await npm.run('scripts/cluster-start-node.ts', '1')).output).toContain('runs already');
+    expect((await npm.run(CLUSTER, 'kill')).output).toContain('usage');
+    expect((await npm.run(CLUSTER, 'kill', '9')).output).toContain('no node 9');
+    expect((await npm.run(CLUSTER, 'start', '1')).output).toContain('runs already');
   });
 
   it('leaves no process behind when it is killed itself, and finds its data again', async () => {

@@ -1,4 +1,4 @@
-import { pause } from '../../scripts/cluster/deadline.ts';
+import { pause } from '@holdfast/launcher';
 import type { Answer, Http } from './http.ts';
 
 /** Keys of each client. */

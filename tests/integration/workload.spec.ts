@@ -1,7 +1,7 @@
+import { until } from '@holdfast/launcher';
 import { HoldfastError } from '@holdfast/wire';
 import { problemOf } from '@holdfast/service';
 import { expect, it } from 'vitest';
-import { until } from '../../scripts/cluster/deadline.ts';
 import type { Answer } from './http.ts';
 import { type KeyHttp, Workload } from './workload.ts';
 

@@ -1,7 +1,4 @@
-import { Child } from '../../scripts/cluster/child.ts';
-import { answersOk, until } from '../../scripts/cluster/deadline.ts';
-import { freePorts } from '../../scripts/cluster/free-ports.ts';
-import { entryOf } from '../../scripts/cluster/installation.ts';
+import { answersOk, Child, entryOf, freePorts, until } from '@holdfast/launcher';
 import { PATIENCE_MS, ROOT, type TestCluster } from '../integration/cluster.ts';
 
 /** Further admin processes of a cluster, which take over each other's jobs after two seconds. */

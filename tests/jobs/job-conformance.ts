@@ -2,6 +2,7 @@ import { type Caller, OpenAccess, SystemRecords } from '@holdfast/access';
 import type { Client } from '@holdfast/client';
 import { type Clock, Prng } from '@holdfast/io';
 import { SystemClock } from '@holdfast/io-node';
+import { until } from '@holdfast/launcher';
 import { createLogger } from '@holdfast/telemetry';
 import { HoldfastError } from '@holdfast/wire';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
@@ -10,7 +11,6 @@ import { Jobs } from '../../apps/admin/src/jobs/jobs.ts';
 import { type JobContext, type JobKind, jobKinds } from '../../apps/admin/src/jobs/kinds/job-kind.ts';
 import type { JobQueue } from '../../apps/admin/src/jobs/queue/job-queue.ts';
 import type { JobRecord } from '../../apps/admin/src/jobs/record/job-record.ts';
-import { until } from '../../scripts/cluster/deadline.ts';
 import { StoreNodes } from '../client/store-nodes.ts';
 import { connect } from '../integration/patient-client.ts';
 

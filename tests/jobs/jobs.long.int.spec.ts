@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
+import { until } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { until } from '../../scripts/cluster/deadline.ts';
 import { PATIENCE_MS, ROOT, TestCluster } from '../integration/cluster.ts';
 import { AdminProcesses } from './admin-processes.ts';
 import { connect } from '../integration/patient-client.ts';

@@ -4,8 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { HopelessError, until } from '../../scripts/cluster/deadline.ts';
-import { freePorts } from '../../scripts/cluster/free-ports.ts';
+import { freePorts, HopelessError, until } from '@holdfast/launcher';
 
 const START_MS_MAX = 60_000;
 const TOKEN = 'administrator-of-this-test';

@@ -4,9 +4,8 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { answersOk, Child, type Ending, until } from '@holdfast/launcher';
 import { nodeReportSchema, type NodeReport } from '@holdfast/service';
-import { Child, type Ending } from '../../scripts/cluster/child.ts';
-import { answersOk, until } from '../../scripts/cluster/deadline.ts';
 import { PATIENCE_MS, ROOT } from '../integration/cluster.ts';
 
 const CLUSTER_ID = '5ca1ab1e5ca1ab1e5ca1ab1e5ca1ab1e';
@@ -136,10 +135,7 @@ export class LocalStatefulSet implements AsyncDisposable {
     };
     const entry = join(ROOT, 'apps/data-node/dist/pod/main.js');
     const name = `holdfast-${ordinal}`;
-    const url = this.#urlOf(ordinal);
-    const child = new Child({ name, entry, settings, url, ports: [PORT, HTTP_PORT] }, (line) =>
-      this.log.push(`${name} | ${line}`),
-    );
+    const child = new Child({ name, entry, settings }, (line) => this.log.push(`${name} | ${line}`));
     const pod = { child, isTerminating: false };
     this.#pods.set(ordinal, pod);
     void child.ended.then(() => {

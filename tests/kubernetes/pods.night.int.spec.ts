@@ -1,6 +1,6 @@
 import { connect } from '@holdfast/client/node';
+import { until } from '@holdfast/launcher';
 import { expect, it } from 'vitest';
-import { until } from '../../scripts/cluster/deadline.ts';
 import { AcknowledgedWrites } from '../integration/acknowledged-writes.ts';
 import { PATIENCE_MS } from '../integration/cluster.ts';
 import { LocalStatefulSet } from './local-stateful-set.ts';

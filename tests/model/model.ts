@@ -1,5 +1,5 @@
 /**
- * `npm run model -- --minutes N --seed S`: the model test over HTTP against real processes, which are killed and paused
+ * `npm run fuzz -- model --minutes N --seed S`: the model test over HTTP against real processes, which are killed and paused
  * meanwhile. Exits with 0 when the store behaved like the model, with 1 when it did not, and with 2 for invalid arguments.
  */
 import { randomInt } from 'node:crypto';
@@ -49,7 +49,9 @@ async function main(args: string[]): Promise<number> {
   const minutes = Number(values.minutes ?? 1);
   const seed = Number(values.seed ?? randomInt(1, 2 ** 31));
   if (!(minutes > 0 && minutes <= MINUTES_MAX) || !Number.isSafeInteger(seed)) {
-    console.error(`Usage: npm run model -- [--minutes N] [--seed S], with at most ${MINUTES_MAX} minutes`);
+    console.error(
+      `Usage: npm run fuzz -- model [--minutes N] [--seed S], with at most ${MINUTES_MAX} minutes`,
+    );
     return 2;
   }
   console.log(`model test: seed ${seed}, ${minutes} min of faults`);

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { until } from '@holdfast/launcher';
 import { expect, it } from 'vitest';
-import { until } from '../../scripts/cluster/deadline.ts';
 import { PATIENCE_MS, ROOT, START_MS, TestCluster } from '../integration/cluster.ts';
 import { command, type Ended } from '../integration/command.ts';
 import { run } from './page-session.ts';

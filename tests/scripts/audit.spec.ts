@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { verdictOf } from '../../scripts/audit-verdict.ts';
+import { verdictOf } from '../../tools/audit/verdict.ts';
 
 /** As npm 11 prints it, without what is not read. */
 const report = (...severities: readonly string[]): string =>

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
-import { limitsPage } from '../../scripts/limits-page.ts';
+import { limitsPage } from '../../tools/pages/limits-page.ts';
 
 const root = dirname(dirname(import.meta.dirname));
 const path = join(root, 'docs', 'limits.md');

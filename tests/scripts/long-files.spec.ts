@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { longFiles } from '../../scripts/stages/long-files.ts';
+import { longFiles } from '../../tools/stages/long-files.ts';
 
 it('lists sources longer than 500 lines, longest first, without generated ones', () => {
   const root = mkdtempSync(join(tmpdir(), 'holdfast-lines-'));

@@ -2,7 +2,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { describeRelease } from '../../scripts/release/pack.ts';
+import { describeRelease } from '../../tools/release/pack.ts';
 import { type ScriptRun, StandIns } from './stand-ins.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
@@ -23,9 +23,9 @@ function writePackages({ directory }: StandIns): readonly [string, string] {
 
 it('packages, chart and changelog are ready for the tag of this version, and for no other', () => {
   using standIns = new StandIns({});
-  const ready = standIns.run('scripts/release/version.ts', [`v${version}`]);
+  const ready = standIns.run('tools/release/version.ts', [`v${version}`]);
   expect(ready).toMatchObject({ status: 0, stdout: `version=${version}\n` });
-  const other = standIns.run('scripts/release/version.ts', ['v999.0.0']);
+  const other = standIns.run('tools/release/version.ts', ['v999.0.0']);
   expect(other).toMatchObject({ status: 1, stdout: '' });
   expect(other.stderr).toContain('appVersion of the chart is not 999.0.0');
 });
@@ -34,7 +34,7 @@ it('packages are published in the order of the release, and none when one is dam
   using standIns = new StandIns({ npm: '' });
   const archives = writePackages(standIns);
   const publish = (): ScriptRun =>
-    standIns.run('scripts/release/publish.ts', [join(standIns.directory, 'packages')]);
+    standIns.run('tools/release/publish.ts', [join(standIns.directory, 'packages')]);
   expect(publish()).toMatchObject({
     status: 0,
     calls: archives.map((path) => `npm publish ${path} --provenance`),
@@ -54,7 +54,7 @@ describe('the page of a release', () => {
     mkdirSync(join(standIns.directory, 'evidence'));
     writeFileSync(join(standIns.directory, 'evidence', 'evidence.md'), '## Evidence\n');
     const variables = { GH_TOKEN: 'token', GITHUB_ACTOR: 'ada', GITHUB_REPOSITORY_OWNER: 'Example' };
-    return standIns.run('scripts/release/page.ts', [tag, '.'], variables);
+    return standIns.run('tools/release/page.ts', [tag, '.'], variables);
   }
 
   it.skipIf(HELM === '')('has notes, evidence and packages, after the chart is published', () => {

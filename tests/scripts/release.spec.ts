@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { baseImages } from '../../infra/docker/base-images.ts';
-import { evidencePage, gather } from '../../scripts/release/evidence.ts';
-import { notesOf } from '../../scripts/release/notes.ts';
+import { evidencePage, gather } from '../../tools/release/evidence.ts';
+import { notesOf } from '../../tools/release/notes.ts';
 
 it('the evidence of a release has the end of each check, also of a failed one', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'holdfast-evidence-'));

@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { unknownVariables } from '@holdfast/service';
 import { expect, it } from 'vitest';
-import { settingsPage } from '../../scripts/settings-page.ts';
+import { settingsPage } from '../../tools/pages/settings-page.ts';
 
 const path = join(dirname(dirname(import.meta.dirname)), 'docs', 'settings.md');
 

@@ -7,7 +7,7 @@ import {
   resultOf,
   slowest,
   type VitestReport,
-} from '../../scripts/stages/vitest-report.ts';
+} from '../../tools/stages/vitest-report.ts';
 
 const file = (name: string, seconds: number, status: string, ...tests: readonly string[]) => ({
   name,

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { createProgram } from '../../apps/cli/src/program.ts';
 import { DASHBOARDS } from '../../infra/grafana/source/dashboards.ts';
-import { METRIC_SECTIONS } from '../../scripts/metrics-page.ts';
+import { METRIC_SECTIONS } from '../../tools/pages/metrics-page.ts';
 
 const ROOT = dirname(dirname(import.meta.dirname));
 const PROMETHEUS = join(ROOT, 'infra', 'prometheus');

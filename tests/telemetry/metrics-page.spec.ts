@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
-import { METRIC_SECTIONS, metricsPage } from '../../scripts/metrics-page.ts';
+import { METRIC_SECTIONS, metricsPage } from '../../tools/pages/metrics-page.ts';
 
 const path = join(dirname(dirname(import.meta.dirname)), 'docs', 'metrics.md');
 const METRICS = METRIC_SECTIONS.flatMap(({ metrics }) => metrics);

@@ -1,7 +1,7 @@
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
-import { until } from '../../scripts/cluster/deadline.ts';
+import { until } from '@holdfast/launcher';
 
 /** A span as it arrived at the collector. */
 export interface ReceivedSpan {

@@ -1,5 +1,5 @@
+import { until } from '@holdfast/launcher';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { until } from '../../scripts/cluster/deadline.ts';
 import { PATIENCE_MS, TestCluster } from '../integration/cluster.ts';
 import { OtlpReceiver, type ReceivedSpan } from './otlp-receiver.ts';
 import { connect } from '../integration/patient-client.ts';

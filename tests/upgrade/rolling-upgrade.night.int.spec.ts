@@ -3,12 +3,9 @@ import { join } from 'node:path';
 import type { Client } from '@holdfast/client';
 import { connect } from '@holdfast/client/node';
 import { type KeyspaceId, keyspaceId, nodeId } from '@holdfast/io';
+import { type Child, freePorts, httpUrl, until } from '@holdfast/launcher';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import type { Child } from '../../scripts/cluster/child.ts';
-import { until } from '../../scripts/cluster/deadline.ts';
-import { freePorts } from '../../scripts/cluster/free-ports.ts';
-import { httpUrl } from '../../scripts/cluster/layout.ts';
-import { buildOf, obstacleTo } from '../../scripts/release/build-of.ts';
+import { buildOf, obstacleTo } from '../../tools/release/build-of.ts';
 import { command } from '../integration/command.ts';
 import { PATIENCE_MS, ROOT, START_MS, TestCluster } from '../integration/cluster.ts';
 import { startGateway } from '../integration/further-gateway.ts';
@@ -16,7 +13,7 @@ import { Http, keyPath } from '../integration/http.ts';
 import { type KeyHttp, Workload } from '../integration/workload.ts';
 import { VariousWrites } from './various-writes.ts';
 
-/** The build before the formats of this one: there is no release yet. `npm run test:upgrade` names another one. */
+/** The build before the formats of this one: there is no release yet. `npm run release -- test-upgrade` names another one. */
 const FIRST = '2eadc47fa4c7';
 const EARLIER = process.env['HOLDFAST_UPGRADE_FROM'] ?? FIRST;
 /** Its processes could hang at a late timer, before and after an upgrade. Tested is the way from a build without that. */

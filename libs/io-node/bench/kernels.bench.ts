@@ -1,5 +1,5 @@
 /**
- * Each kernel in TypeScript, and in native code or in WebAssembly with its data copied in and out. Run: `node libs/io-node/bench/kernels.bench.ts` with `--conditions=source`.
+ * Each kernel in TypeScript, and in native code or in WebAssembly with its data copied in and out. Run: `npm run bench -- kernels`.
  */
 import { crc32 as zlibCrc32 } from 'node:zlib';
 import { BLOOM_LINE_BYTES, pureKernels } from '@holdfast/io';

@@ -1,6 +1,6 @@
 /**
  * Hand-over between threads by ring and by message, and what threads share: counters, counts by key, a rate limit.
- * Run: `node --conditions=source libs/io-node/bench/threads.bench.ts`
+ * Run: `npm run bench -- threads`
  */
 import { once } from 'node:events';
 import type { Worker } from 'node:worker_threads';

@@ -1,5 +1,5 @@
 import { type Client, text } from '@holdfast/client';
-import { until } from '../../../scripts/cluster/deadline.ts';
+import { until } from '@holdfast/launcher';
 import { appendKeys, marksOf } from '../workloads/append-worker.ts';
 import { registerKeys, rowKeys } from '../workloads/register-worker.ts';
 import { ROW_INDEX, RowAccess } from '../workloads/row-access.ts';

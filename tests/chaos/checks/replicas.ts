@@ -2,9 +2,9 @@ import { createHash } from 'node:crypto';
 import { bytes, Client } from '@holdfast/client';
 import { type Address, type Connection, type Listener, type Network, Prng } from '@holdfast/io';
 import { FileDisk, nodeKernels, SystemClock, TcpNetwork } from '@holdfast/io-node';
+import { until } from '@holdfast/launcher';
 import { verifyDirectory } from '@holdfast/lsm';
 import type { ChaosCluster, ChaosNode } from '../cluster/chaos-cluster.ts';
-import { until } from '../../../scripts/cluster/deadline.ts';
 
 const SCAN_MS = 10_000;
 

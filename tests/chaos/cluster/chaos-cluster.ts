@@ -2,14 +2,13 @@ import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Prng } from '@holdfast/io';
+import { type Ending, entryOf, freePorts, HopelessError, until } from '@holdfast/launcher';
 import type { NodeSettings } from '@holdfast/store';
-import { freePorts } from '../../../scripts/cluster/free-ports.ts';
-import { HopelessError, until } from '../../../scripts/cluster/deadline.ts';
 import { Links, NODE_HOSTS, type NodeHost } from '../proxy/links.ts';
 import { NodeProxy } from '../proxy/node-proxy.ts';
 import { fetchStatus, type NodeStatus } from './node-status.ts';
 import { STORE_SETTINGS_VARIABLE } from './store-settings.ts';
-import { type Ending, Supervised } from './supervised.ts';
+import { Supervised } from './supervised.ts';
 
 const HOST = '127.0.0.1';
 /** Of the gateway; known to these tests alone. */
@@ -70,10 +69,9 @@ export class ChaosCluster {
       const httpPort = ports[NODE_HOSTS.length + i] ?? 0;
       const program = {
         name,
-        args:
-          storage === undefined
-            ? [join(root, 'apps', 'data-node', 'dist', 'main.js')]
-            : ['--conditions=source', PLAIN_NODE],
+        ...(storage === undefined
+          ? { entry: entryOf(root, 'data-node') }
+          : { entry: PLAIN_NODE, nodeFlags: ['--conditions=source'] }),
         settings: {
           HOLDFAST_NODE_ID: String(proxy.node),
           HOLDFAST_CLUSTER_ID: this.clusterId,
@@ -101,7 +99,7 @@ export class ChaosCluster {
     this.gateway = new Supervised(
       {
         name: 'gateway',
-        args: [join(root, 'apps', 'gateway', 'dist', 'main.js')],
+        entry: entryOf(root, 'gateway'),
         settings: {
           HOLDFAST_HTTP_HOST: HOST,
           HOLDFAST_HTTP_PORT: String(gatewayPort),

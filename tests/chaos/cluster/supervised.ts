@@ -1,24 +1,9 @@
-import { type ChildProcess, spawn } from 'node:child_process';
-import { closeSync, openSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
+import { Child, type Ending, type Server } from '@holdfast/launcher';
 
-/** What to run. */
-export interface Program {
-  /** `node-1`, `gateway`. */
-  readonly name: string;
-  /** Arguments of Node.js: options, file, its arguments. */
-  readonly args: readonly string[];
-  readonly settings: Readonly<Record<string, string>>;
+export interface Program extends Server {
   /** Gets everything that the process writes. */
   readonly logFile: string;
-}
-
-export interface Ending {
-  readonly code: number | null;
-  readonly signal: NodeJS.Signals | null;
-}
-
-export function describeEnding({ code, signal }: Ending): string {
-  return signal === null ? `exit code ${code}` : `signal ${signal}`;
 }
 
 /** Bytes of a log that are worth printing. */
@@ -31,7 +16,7 @@ const TAIL_BYTES = 4_000;
 export class Supervised {
   readonly program: Program;
   readonly #onUnexpectedEnd: (ending: Ending) => void;
-  #child: ChildProcess | undefined;
+  #child: Child | undefined;
   #ended: Promise<Ending> | undefined;
   #endExpected = false;
   #frozen = false;
@@ -58,28 +43,16 @@ export class Supervised {
   /** @param mayEnd the process may end by itself: the caller waits for it and checks its result. */
   start(mayEnd = false): void {
     if (this.#child !== undefined) return;
-    const { args, settings, logFile, name } = this.program;
-    const log = openSync(logFile, 'a');
-    this.#logStart = statSync(logFile).size;
-    const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', ...args], {
-      env: { ...withoutSettings(process.env), ...settings },
-      stdio: ['ignore', log, log],
-      // A group of its own: Ctrl-C in a terminal reaches only this process, which then ends all.
-      detached: true,
-    });
-    closeSync(log);
-    if (child.pid === undefined) throw new Error(`${name} could not be started`);
-    this.#child = child;
+    const { logFile } = this.program;
+    this.#logStart = existsSync(logFile) ? statSync(logFile).size : 0;
+    this.#child = new Child(this.program, { logFile });
     this.#endExpected = mayEnd;
     this.#frozen = false;
-    this.#ended = new Promise((resolve) => {
-      child.once('exit', (code, signal) => {
-        const ending = { code, signal };
-        this.#child = undefined;
-        this.#frozen = false;
-        resolve(ending);
-        if (!this.#endExpected) this.#onUnexpectedEnd(ending);
-      });
+    this.#ended = this.#child.ended.then((ending) => {
+      this.#child = undefined;
+      this.#frozen = false;
+      if (!this.#endExpected) this.#onUnexpectedEnd(ending);
+      return ending;
     });
   }
 
@@ -101,11 +74,12 @@ export class Supervised {
   }
 
   freeze(): void {
-    if (this.#child?.kill('SIGSTOP') === true) this.#frozen = true;
+    this.#child?.signal('SIGSTOP');
+    this.#frozen = this.running;
   }
 
   thaw(): void {
-    if (this.#frozen) this.#child?.kill('SIGCONT');
+    if (this.#frozen) this.#child?.signal('SIGCONT');
     this.#frozen = false;
   }
 
@@ -126,17 +100,12 @@ export class Supervised {
     const child = this.#child;
     if (child === undefined) return undefined;
     this.#endExpected = true;
-    child.kill(signal);
+    child.signal(signal);
     if (this.#frozen && signal !== 'SIGKILL') this.thaw();
     return this.#ended;
   }
 
   readonly #killAtExit = (): void => {
-    this.#child?.kill('SIGKILL');
+    this.#child?.signal('SIGKILL');
   };
-}
-
-/** What configures this process must not configure its children. */
-function withoutSettings(environment: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
-  return Object.fromEntries(Object.entries(environment).filter(([name]) => !name.startsWith('HOLDFAST_')));
 }

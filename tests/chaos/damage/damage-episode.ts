@@ -1,10 +1,9 @@
 import { text } from '@holdfast/client';
 import { type Random, randomChance, randomFraction } from '@holdfast/io';
+import { DeadlineError, describeEnding, pause, until } from '@holdfast/launcher';
 import type { ChaosCluster, ChaosNode } from '../cluster/chaos-cluster.ts';
 import { clientOfOne } from '../checks/replicas.ts';
-import { DeadlineError, pause, until } from '../../../scripts/cluster/deadline.ts';
 import { contentOf } from '../workloads/set-worker.ts';
-import { describeEnding } from '../cluster/supervised.ts';
 import type { Workload } from '../workloads/workload.ts';
 import { type Damage, damageLog, damageTable } from './damage-file.ts';
 

@@ -1,6 +1,6 @@
 import { cpSync, rmSync } from 'node:fs';
+import { pause } from '@holdfast/launcher';
 import type { ChaosCluster } from '../cluster/chaos-cluster.ts';
-import { pause } from '../../../scripts/cluster/deadline.ts';
 
 const READY_MS_MAX = 60_000;
 

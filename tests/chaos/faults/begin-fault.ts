@@ -1,7 +1,6 @@
 import { Prng, randomInteger, randomPick } from '@holdfast/io';
+import { describeEnding, pause } from '@holdfast/launcher';
 import type { ChaosCluster, ChaosNode } from '../cluster/chaos-cluster.ts';
-import { describeEnding } from '../cluster/supervised.ts';
-import { pause } from '../../../scripts/cluster/deadline.ts';
 import type { Link } from '../proxy/link.ts';
 import { NODE_HOSTS } from '../proxy/links.ts';
 import { type PlannedFault, shuffled } from './plan.ts';

@@ -1,4 +1,4 @@
-import { pause } from '../../../scripts/cluster/deadline.ts';
+import { pause } from '@holdfast/launcher';
 import { beginFault, type EndFault, type FaultWorld } from './begin-fault.ts';
 import type { PlannedFault } from './plan.ts';
 

@@ -1,14 +1,13 @@
 import type { Client } from '@holdfast/client';
 import { connect } from '@holdfast/client/node';
 import { Prng, randomPick } from '@holdfast/io';
+import { describeEnding, pause } from '@holdfast/launcher';
 import { judge } from '../checks/judge.ts';
 import { indexProblems, readBack } from '../checks/read-back.ts';
 import { demandEqualReplicas, demandWholeTables } from '../checks/replicas.ts';
 import { ChaosCluster } from '../cluster/chaos-cluster.ts';
-import { describeEnding } from '../cluster/supervised.ts';
 import { logEpisode, tableEpisode } from '../damage/damage-episode.ts';
 import { loseWrites } from '../damage/lose-writes.ts';
-import { pause } from '../../../scripts/cluster/deadline.ts';
 import { Nemesis } from '../faults/nemesis.ts';
 import { planFaults, splitPlan } from '../faults/plan.ts';
 import { ROW_INDEX } from '../workloads/row-access.ts';

@@ -1,6 +1,6 @@
 import { type Random, randomInteger } from '@holdfast/io';
+import { pause } from '@holdfast/launcher';
 import type { History, Operation } from '../../../libs/sim/src/checkers/history.ts';
-import { pause } from '../../../scripts/cluster/deadline.ts';
 import { AccessError, isExpected } from './key-access.ts';
 
 /** What all workers of a run share. */

@@ -60,7 +60,7 @@ describe('the verdict on a cluster', () => {
       {
         title: 'Node 2 does not respond',
         effect: 'The other nodes serve its ranges. If one more fails, writes stop.',
-        command: 'npm run cluster:start-node -- 2',
+        command: 'npm run cluster -- start 2',
       },
     ]);
   });

@@ -81,7 +81,7 @@ function membersFindings({ nodes, ranges }: ClusterPicture): readonly Finding[] 
 }
 
 function startCommand(node: NodeFigures | undefined): string {
-  return `npm run cluster:start-node -- ${node?.id}`;
+  return `npm run cluster -- start ${node?.id}`;
 }
 
 function leaderFindings(ranges: readonly RangeRow[]): readonly Finding[] {

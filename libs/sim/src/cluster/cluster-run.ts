@@ -1,12 +1,4 @@
-import {
-  type Buggify,
-  neverBuggify,
-  Prng,
-  randomChance,
-  randomInteger,
-  randomPick,
-  rangeId,
-} from '@holdfast/io';
+import { type Buggify, Prng, randomChance, randomInteger, randomPick, rangeId } from '@holdfast/io';
 import type { Client } from '@holdfast/client';
 import {
   bootstrapRanges,
@@ -132,11 +124,6 @@ export async function runClusterSeed(seed: number, options: RunOptions = {}): Pr
 
 function* linesOf(workloads: readonly Workload[]): Generator<string> {
   for (const workload of workloads) yield* workload.lines();
-}
-
-/** Initial number of nodes for a seed. */
-export function foundersOf(seed: number): number {
-  return optionsOf(new Prng(seed), undefined, neverBuggify).nodes;
 }
 
 function optionsOf(

@@ -1,0 +1,85 @@
+/**
+ * `npm run bench -- against <commit>`: this build and that of another commit in turns, each with its own servers,
+ * client library and load generator, and the medians of their ratios. A pair takes seconds, so that a machine whose
+ * speed drifts slows both alike.
+ */
+import { writeFileSync } from 'node:fs';
+import { parseArgs } from 'node:util';
+import { parseOptions } from '../cluster/arguments.ts';
+import { environment } from '../harness/environment.ts';
+import { ROOT } from '../../root.ts';
+import { buildOther } from '../harness/other-build.ts';
+import { type Pair, pairedRatios, ratioLines, type RatioRow } from './paired-ratios.ts';
+import { measureInTurns } from './turns.ts';
+
+const USAGE = `npm run bench -- against <commit> [options]
+
+  --quick             three pairs of short turns, about three minutes; default: five pairs, about eight
+  --pairs N
+  --systems a,b       default holdfast,holdfast-http
+  --workloads a,b     default put,get
+  --clients 1,64,256  logical clients, each with one operation under way
+  --seconds N         of each turn
+  --json FILE         an array with one row per workload: { workload, ratio, cpu, p50, p99, … }`;
+
+async function main(): Promise<number> {
+  const { values, positionals } = parseArgs({
+    allowPositionals: true,
+    options: {
+      help: { type: 'boolean', default: false },
+      quick: { type: 'boolean', default: false },
+      pairs: { type: 'string' },
+      systems: { type: 'string', default: 'holdfast,holdfast-http' },
+      workloads: { type: 'string', default: 'put,get' },
+      clients: { type: 'string', default: '1,64,256' },
+      seconds: { type: 'string' },
+      json: { type: 'string' },
+    },
+  });
+  const [commit] = positionals;
+  const pairCount = Number(values.pairs ?? (values.quick ? 3 : 5));
+  if (values.help || commit === undefined || positionals.length > 1 || !(pairCount >= 1)) {
+    console.log(USAGE);
+    return values.help ? 0 : 2;
+  }
+  const seconds = values.seconds ?? (values.quick ? '1' : '3');
+  const chosen = { systems: values.systems, workloads: values.workloads, clients: values.clients, seconds };
+  const options = parseOptions(Object.entries(chosen).map(([name, value]) => `--${name}=${value}`));
+  if (options === 'help') return 2;
+  const points = options.workloads.flatMap((workload) =>
+    options.clients.map((clients) => ({ workload, clients })),
+  );
+  const other = buildOther(commit);
+  const pairs: Pair[] = [];
+  const rows: RatioRow[] = [];
+  for (const system of options.systems) {
+    const measured = await measureInTurns(ROOT, other.root, {
+      system,
+      points,
+      pairs: pairCount,
+      seconds: options.seconds,
+    });
+    pairs.push(...measured);
+    rows.push(...pairedRatios(measured));
+    console.error(`${ratioLines(pairedRatios(measured))}\n`);
+  }
+  const { revision, ...machine } = environment();
+  console.log(`Ran on: ${JSON.stringify(machine)}`);
+  console.log(`${revision} over ${other.revision}, medians of the ratios of ${pairCount} pairs\n`);
+  console.log(ratioLines(rows));
+  if (values.json !== undefined) writeFileSync(values.json, `${JSON.stringify(rows, undefined, 2)}\n`);
+  const failures = pairs
+    .flatMap(({ ours, theirs }) => [...ours, ...theirs])
+    .filter(({ errors }) => errors > 0);
+  for (const { system, workload, clients, error } of failures) {
+    console.log(`${system} ${workload} at ${clients} had errors, the first: ${error}`);
+  }
+  return failures.length > 0 ? 1 : 0;
+}
+
+try {
+  process.exitCode = await main();
+} catch (error) {
+  console.error(error instanceof Error ? error.message : error);
+  process.exitCode = 2;
+}

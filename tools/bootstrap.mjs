@@ -1,0 +1,208 @@
+/**
+ * The entry of `npm start`, `npm test` and `npm run check`: brings the tree to what the lockfile says, then goes on
+ * under the project's own Node. Plain JavaScript without dependencies, since it runs before anything is installed,
+ * under any Node from 20.19.
+ */
+import { spawn, spawnSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { constants } from 'node:os';
+import { delimiter, dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+/** Oldest version that runs the servers and scripts. */
+const NODE_OLDEST = [24, 11, 0];
+/** Runs where libraries are missing that later versions need, such as libatomic on small images. */
+const NODE_BROUGHT = '24.11.0';
+/** Older ones lack `node:ffi`, with which data nodes read files faster. `npm start` installs the project's own then. */
+const NODE_FAST = [26, 0, 0];
+/** The workspaces that `npm start` needs. With their dependencies, they are a quarter of all. */
+const SERVERS = [
+  'apps/admin',
+  'apps/admin/web',
+  'apps/cli',
+  'apps/data-node',
+  'apps/gateway',
+  'libs/launcher',
+  'tools/bundle',
+];
+/** Only compilers and editors read these. */
+const UNUSED = ['@typescript/old'];
+const root = dirname(dirname(fileURLToPath(import.meta.url)));
+const modules = join(root, 'node_modules');
+const bin = join(modules, '.bin');
+/** npm's record of what is installed. */
+const installedRecord = join(modules, '.package-lock.json');
+/** Where only the servers' dependencies are installed: the hash of their lockfile, and the workspaces. */
+const serversRecord = join(modules, '.holdfast-servers');
+
+const commands = {
+  start: (args) => {
+    step([join('tools', 'bundle', 'bundle.mjs')], 'the build failed');
+    // It saves a twentieth of a second with bundles, and takes 4 MB of each process.
+    process.env.NODE_DISABLE_COMPILE_CACHE ??= '1';
+    run(join('.holdfast', 'servers', 'dist', 'start.js'), args);
+  },
+  test: (args) => run('tools/stages/main.ts', args),
+  check: () => run('tools/stages/main.ts', ['format', 'lint', 'types', 'layering', 'unit']),
+  build,
+  run: (args) => run('tools/run.ts', args),
+  /** For scripts that need more than `npm start` installs. */
+  install: () => undefined,
+};
+
+const [name, ...rest] = process.argv.slice(2);
+if (!Object.hasOwn(commands, name ?? '')) {
+  fail(`usage: node tools/bootstrap.mjs ${Object.keys(commands).join('|')} [arguments]`);
+}
+if (name === 'start') installServers();
+else install();
+const node = projectNode();
+commands[name](rest);
+
+/** Installs exactly the lockfile, unless what is installed already agrees with it. */
+function install() {
+  if (!installed()) installWith([]);
+  // It stays when `npm install` has added the rest.
+  rmSync(serversRecord, { force: true });
+}
+
+/** Installs the part of the lockfile that the servers need, unless that or everything is there. */
+function installServers() {
+  // Tools for development that were installed stay so when the lockfile changes.
+  if (existsSync(installedRecord) && !existsSync(serversRecord)) {
+    install();
+    return;
+  }
+  const lock = createHash('sha256')
+    .update(readFileSync(join(root, 'package-lock.json')))
+    .digest('hex');
+  // Some platforms have no package with Node.js. So the record counts, and not what the workspace has brought.
+  const workspaces = isOlder(process.version, NODE_FAST) ? [...SERVERS, 'tools/node'] : SERVERS;
+  const [recorded, ...present] = existsSync(serversRecord)
+    ? readFileSync(serversRecord, 'utf8').split('\n')
+    : [];
+  const isRecorded = recorded === lock && workspaces.every((path) => present.includes(path));
+  if (isRecorded || installed()) return;
+  installWith(['--omit=dev', ...workspaces.flatMap((path) => ['-w', path])]);
+  for (const path of UNUSED) rmSync(join(modules, path), { recursive: true, force: true });
+  writeFileSync(serversRecord, [lock, ...workspaces].join('\n'));
+}
+
+function installWith(options) {
+  console.log('installing dependencies from the lockfile');
+  const { status, error } = npm(['ci', '--no-audit', '--no-fund', '--loglevel=error', ...options], root);
+  if (status !== 0) fail(`npm ci failed${error ? `: ${error.message}` : ''}`);
+  // The headers of Node.js are a third of it, and for compilers of add-ons.
+  for (const name of readdirSync(modules))
+    if (/^node-(bin-)?(darwin|linux)-/.test(name))
+      rmSync(join(modules, name, 'include'), { recursive: true, force: true });
+}
+
+function npm(args, cwd) {
+  // npm's own entry when npm started us: it is certain to exist and to be the version the user chose.
+  const entry = process.env.npm_execpath;
+  const options = { cwd, stdio: 'inherit' };
+  return entry?.endsWith('.js')
+    ? spawnSync(process.execPath, [entry, ...args], options)
+    : spawnSync('npm', args, options);
+}
+
+/** True when npm's record of the installed tree holds the packages of the lockfile: no more, no fewer, no other. */
+function installed() {
+  if (!existsSync(installedRecord)) return false;
+  const present = packagesOf(installedRecord);
+  const wanted = packagesOf(join(root, 'package-lock.json'));
+  for (const [path, entry] of Object.entries(wanted)) {
+    if (!path.startsWith('node_modules/')) continue;
+    const found = present[path];
+    // An optional package belongs to another platform when it is absent.
+    if (found === undefined ? !(entry.optional || entry.devOptional) : !samePackage(found, entry))
+      return false;
+  }
+  return Object.keys(present).every((path) => Object.hasOwn(wanted, path));
+}
+
+function packagesOf(lockfile) {
+  return JSON.parse(readFileSync(lockfile, 'utf8')).packages;
+}
+
+function samePackage(a, b) {
+  return a.version === b.version && a.integrity === b.integrity && a.link === b.link;
+}
+
+/** The Node that the lockfile names, else the one that runs this script, else one that is installed for the purpose. */
+function projectNode() {
+  const problems = [];
+  for (const find of [() => join(bin, 'node'), () => process.execPath, broughtNode]) {
+    const candidate = find();
+    const problem = problemOf(candidate);
+    if (problem === undefined) return candidate;
+    problems.push(`  ${candidate}: ${problem}`);
+  }
+  return fail(
+    `no Node.js runs Holdfast on this machine (${process.platform} ${process.arch}):\n${problems.join('\n')}\n` +
+      `install Node.js ${NODE_OLDEST.join('.')} or later; images without glibc, such as Alpine, need one of their own`,
+  );
+}
+
+/** Why this Node cannot be used; undefined when it runs and is new enough. */
+function problemOf(candidate) {
+  const { status, stdout, stderr, error } = spawnSync(candidate, ['--version'], { encoding: 'utf8' });
+  if (status !== 0) return error?.message ?? stderr.trim();
+  return isOlder(stdout.trim(), NODE_OLDEST) ? `is ${stdout.trim()}` : undefined;
+}
+
+/** @param version such as `v26.10.0` */
+function isOlder(version, than) {
+  const parts = version.slice(1).split('.').map(Number);
+  const differing = parts.findIndex((part, i) => part !== than[i]);
+  return differing >= 0 && parts[differing] < than[differing];
+}
+
+function broughtNode() {
+  const name = `node-${process.platform === 'win32' ? 'win' : process.platform}-${process.arch}`;
+  const directory = join(root, '.holdfast', 'node', NODE_BROUGHT);
+  const binary = join(directory, 'node_modules', name, 'bin', 'node');
+  if (existsSync(binary)) return binary;
+  console.log(`installing Node.js ${NODE_BROUGHT}`);
+  mkdirSync(directory, { recursive: true });
+  writeFileSync(join(directory, 'package.json'), '{}');
+  npm(['install', '--no-audit', '--no-fund', '--ignore-scripts', `${name}@${NODE_BROUGHT}`], directory);
+  return binary;
+}
+
+function build() {
+  const tsc = join(root, 'node_modules', '@typescript', 'native', 'bin', 'tsc');
+  step([tsc, '-b', 'tsconfig.build.json'], 'the build failed');
+  step([join('apps', 'admin', 'web', 'build.mjs')], 'the build of the dashboard failed');
+}
+
+function step(args, failure) {
+  const { status } = spawnSync(node, args, { cwd: root, stdio: 'inherit' });
+  if (status !== 0) fail(failure);
+}
+
+/** Runs a script under the project's Node and ends as it ends. */
+function run(script, args) {
+  const path = [dirname(node), bin, process.env.PATH ?? ''].join(delimiter);
+  const env = { ...process.env, PATH: path };
+  const command = ['--disable-warning=ExperimentalWarning', script, ...args];
+  // Takes the place of this process, which would only wait and hold memory. Node.js 22.15 and later.
+  if (process.platform !== 'win32' && typeof process.execve === 'function') {
+    process.chdir(root);
+    process.execve(node, [node, ...command], env);
+  }
+  const child = spawn(node, command, { cwd: root, stdio: 'inherit', env });
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
+    // A terminal sends SIGINT to the whole group, and twice would mean "now" instead of "please".
+    process.on(signal, () => (signal === 'SIGINT' && process.stdin.isTTY) || child.kill(signal));
+  }
+  child.on('error', (error) => fail(error.message));
+  child.on('exit', (code, signal) => process.exit(code ?? 128 + constants.signals[signal]));
+}
+
+function fail(message) {
+  console.error(message);
+  process.exit(1);
+}

@@ -1,0 +1,150 @@
+/** The npm scripts that have cases. A new benchmark, fuzzer or generator is an entry here, not a new script. */
+export interface Case {
+  readonly about: string;
+  /** The program, from the root of the checkout. */
+  readonly file: string;
+  /** Arguments that come before those of the user. */
+  readonly args?: readonly string[];
+  /** It starts the compiled apps. */
+  readonly needsBuild?: boolean;
+}
+
+type Cases = Readonly<Record<string, Case>>;
+
+const BENCH: Cases = {
+  cluster: {
+    about: 'throughput and latency beside etcd and Redis; also failover and CPU profiles',
+    file: 'tools/bench/cluster/main.ts',
+    needsBuild: true,
+  },
+  http: {
+    about: "the same through the gateway, beside etcd's JSON gateway",
+    file: 'tools/bench/cluster/main.ts',
+    args: ['--systems=holdfast-http,etcd-http', '--workloads=put,get', '--clients=64,256'],
+    needsBuild: true,
+  },
+  against: {
+    about: 'this build and that of another commit in turns, as ratios',
+    file: 'tools/bench/against/main.ts',
+    needsBuild: true,
+  },
+  gate: {
+    about: 'ratios to a reference server, compared with stored ones; CI runs it',
+    file: 'tools/bench/gate/main.ts',
+  },
+  history: {
+    about: 'appends the ratios of gate and against to the branch benchmark-history of origin',
+    file: 'tools/bench/history/main.ts',
+  },
+  memory: {
+    about: 'resident memory of a data node after a load, beside another commit and etcd',
+    file: 'tools/bench/memory.ts',
+    needsBuild: true,
+  },
+  sizing: {
+    about: 'memory, disk space and processor time of a data node by the number of keys',
+    file: 'tools/bench/sizing.ts',
+    needsBuild: true,
+  },
+  growth: {
+    about: 'puts and gets with 10 million keys beside 50,000, and in 100 ranges beside 4',
+    file: 'tools/bench/growth.ts',
+  },
+  splits: {
+    about: 'puts per second while ranges are split',
+    file: 'tools/bench/splits.ts',
+  },
+  start: {
+    about: 'the time from a clone to a ready cluster, installed bytes, and memory at rest',
+    file: 'tools/bench/start.ts',
+  },
+  'deno-kv': {
+    about: 'the clients of Deno KV against the gateway, beside denokv',
+    file: 'tools/bench/deno-kv.ts',
+    needsBuild: true,
+  },
+  engine: {
+    about: 'the storage engine beside LevelDB, LMDB and RocksDB',
+    file: 'tools/bench/engine/main.ts',
+  },
+  'engine-memory': {
+    about: 'loads 2 GiB into a tree with a memory budget of 64 MiB',
+    file: 'libs/lsm-node/testing/memory-load.ts',
+    args: ['--budget', '64', '--load', '2048'],
+  },
+  // These two measure parts that their library does not export.
+  threads: {
+    about: 'shared rings and maps beside postMessage and a lock',
+    file: 'libs/io-node/bench/threads.bench.ts',
+  },
+  kernels: {
+    about: 'the WebAssembly kernels beside their TypeScript twins',
+    file: 'libs/io-node/bench/kernels.bench.ts',
+  },
+};
+
+const FUZZ: Cases = {
+  model: {
+    about: 'the model test over HTTP against real processes, with kills and pauses',
+    file: 'tests/model/model.ts',
+    needsBuild: true,
+  },
+  cost: {
+    about: 'a search for requests that block an event loop or take much memory',
+    file: 'tests/cost/cost.ts',
+    needsBuild: true,
+  },
+  api: {
+    about: 'Schemathesis against the API document and a cluster of its own',
+    file: 'tools/fuzz-api.ts',
+    needsBuild: true,
+  },
+};
+
+const GEN: Cases = {
+  wire: {
+    about: 'the wire code, from its schema (the default)',
+    file: 'libs/wire/scripts/gen.ts',
+  },
+  sdk: {
+    about: 'the TypeScript SDK, from docs/openapi.json',
+    file: 'tools/sdk/typescript.ts',
+  },
+  clients: {
+    about: 'clients for Python, Go, Java, Rust, Ruby and PHP, compiled and tried against a cluster',
+    file: 'tools/sdk/other-languages.ts',
+    needsBuild: true,
+  },
+  reference: {
+    about: 'the reference of the client library, in docs/api',
+    file: 'node_modules/typedoc/bin/typedoc',
+  },
+  images: {
+    about: 'pictures of the dashboard for the guide; needs Chromium',
+    file: 'tools/dashboard/images.ts',
+    needsBuild: true,
+  },
+};
+
+const RELEASE: Cases = {
+  packages: {
+    about: 'the published packages with checksums and versions, in .holdfast/release (the default)',
+    file: 'tools/release/pack.ts',
+  },
+  evidence: {
+    about: 'runs the checks that a release is judged by, and writes their results to a directory',
+    file: 'tools/release/evidence.ts',
+  },
+  'test-upgrade': {
+    about: 'a rolling upgrade under load from a commit or from the archive of a release, and back',
+    file: 'tools/release/test-upgrade.ts',
+    needsBuild: true,
+  },
+};
+
+export const COMMANDS: Readonly<Record<string, { readonly cases: Cases; readonly byDefault?: string }>> = {
+  bench: { cases: BENCH },
+  fuzz: { cases: FUZZ },
+  gen: { cases: GEN, byDefault: 'wire' },
+  release: { cases: RELEASE, byDefault: 'packages' },
+};

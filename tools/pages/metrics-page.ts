@@ -1,0 +1,61 @@
+import { CLIENT_METRICS, TENANT_METRICS } from '@holdfast/access';
+import { HTTP_METRICS, TLS_METRICS } from '@holdfast/service';
+import { type MetricDescription, PROCESS_METRICS, TRACE_METRICS } from '@holdfast/telemetry';
+import { BACKUP_LOG_METRICS } from '../../apps/admin/src/backups/backup-log.ts';
+import { BACKUP_METRICS } from '../../apps/admin/src/backups/backup-metrics.ts';
+import { JOB_METRICS } from '../../apps/admin/src/jobs/job-metrics.ts';
+import { ENGINE_METRICS } from '../../apps/data-node/src/metrics/engine-metrics.ts';
+import { LEADERLESS_METRICS } from '../../apps/data-node/src/metrics/leaderless-metrics.ts';
+import { NODE_METRICS } from '../../apps/data-node/src/metrics/node-metrics.ts';
+import { RAFT_METRICS, RANGE_METRICS } from '../../apps/data-node/src/metrics/raft-metrics.ts';
+import { FAULT_METRICS } from '../../apps/gateway/src/faults.ts';
+
+const HEAD = `# Metrics
+
+Generated from the tables in the code by \`UPDATE=1 npx vitest run tests/telemetry/metrics-page.spec.ts\`.
+
+Every process serves its metrics at \`/metrics\` in the Prometheus text format, without a token. Names follow the conventions of Prometheus; where OpenTelemetry's semantic conventions define a metric, it has their name in the form of Prometheus.
+
+- Counters end in \`_total\` and begin at 0 with the process. Use \`rate()\`.
+- Histograms have a bucket for each doubling from 250 us to 65 s. Use \`histogram_quantile()\`; a quantile is right to a factor of two.
+- The number of series is bounded: routes are patterns, and labels that users can choose have a limit.
+`;
+
+interface Section {
+  readonly title: string;
+  /** The processes that serve these metrics. */
+  readonly processes: string;
+  readonly metrics: readonly MetricDescription[];
+}
+
+/** All metrics of all processes. */
+export const METRIC_SECTIONS: readonly Section[] = [
+  { title: 'HTTP', processes: 'gateway, admin', metrics: HTTP_METRICS },
+  { title: 'Exceptions', processes: 'gateway', metrics: FAULT_METRICS },
+  { title: 'Tenants', processes: 'gateway', metrics: TENANT_METRICS },
+  { title: 'Client library', processes: 'gateway, admin', metrics: CLIENT_METRICS },
+  { title: 'Node', processes: 'data node', metrics: NODE_METRICS },
+  { title: 'Raft and log', processes: 'data node', metrics: RAFT_METRICS },
+  { title: 'Ranges', processes: 'data node', metrics: RANGE_METRICS },
+  { title: 'Leaderless keyspaces', processes: 'data node', metrics: LEADERLESS_METRICS },
+  { title: 'Storage engine', processes: 'data node', metrics: ENGINE_METRICS },
+  { title: 'Jobs', processes: 'admin', metrics: JOB_METRICS },
+  { title: 'Backups', processes: 'admin', metrics: [...BACKUP_METRICS, ...BACKUP_LOG_METRICS] },
+  { title: 'Traces', processes: 'gateway, data node', metrics: TRACE_METRICS },
+  { title: 'Certificates', processes: 'all', metrics: TLS_METRICS },
+  { title: 'Process', processes: 'all', metrics: PROCESS_METRICS },
+];
+
+/** `docs/metrics.md`: every metric, as its table has it. */
+export function metricsPage(): string {
+  return [HEAD, ...METRIC_SECTIONS.flatMap(section)].join('\n');
+}
+
+function section({ title, processes, metrics }: Section): string[] {
+  const rows = metrics.map(
+    ({ name, kind, labels = [], help }) =>
+      `| \`${name}\` | ${kind} | ${labels.map((label) => `\`${label}\``).join(', ')} | ${help} |`,
+  );
+  const head = ['| metric | type | labels | description |', '| --- | --- | --- | --- |'];
+  return [`## ${title}`, '', `Served by: ${processes}.`, '', ...head, ...rows, ''];
+}

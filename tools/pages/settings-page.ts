@@ -1,0 +1,72 @@
+import { variableOf } from '@holdfast/service';
+import { z } from 'zod';
+import { settingsSchema as admin } from '../../apps/admin/src/settings.ts';
+import { podOnlySettings } from '../../apps/data-node/src/pod/pod-settings.ts';
+import { settingsSchema as dataNode } from '../../apps/data-node/src/settings.ts';
+import { settingsSchema as gateway } from '../../apps/gateway/src/settings.ts';
+
+const HEAD = `# Settings
+
+Generated from the schemas in \`apps/*/src/settings.ts\` by \`UPDATE=1 npx vitest run tests/scripts/settings-page.spec.ts\`.
+
+Each process reads a setting from the first of these sources:
+
+1. the environment variable;
+2. for secrets, the file named by the variable with the suffix \`_FILE\`;
+3. the JSON file named by \`HOLDFAST_CONFIG\` (\`httpPort\` for \`HOLDFAST_HTTP_PORT\`);
+4. the default.
+
+A process with invalid settings lists all of them and exits. \`npm start\` has [its own variables](../README.md#settings) and sets these for its processes.
+
+Without \`npm start\`, use the same heap options ([data-path.md](benchmarks/data-path.md) has the measurements):
+
+\`\`\`
+node --initial-old-space-size=512 --max-semi-space-size=64 apps/gateway/dist/main.js
+\`\`\`
+`;
+
+const POD = `\`holdfast pod\` is a data node in a pod of a StatefulSet ([Kubernetes](operations/kubernetes.md)). It finds its id and the members by itself, so it has
+these settings in place of \`HOLDFAST_NODE_ID\`, \`HOLDFAST_ADDRESS\`, \`HOLDFAST_MEMBERS\` and \`HOLDFAST_JOIN\`. The others are those of a data node.
+`;
+
+/** \`docs/settings.md\`: every setting of every app, as its schema has it. */
+export function settingsPage(): string {
+  return [
+    HEAD,
+    ...section('Gateway', gateway),
+    ...section('Data node', dataNode),
+    ...section('Data node in a pod', z.object(podOnlySettings), POD),
+    ...section('Admin', admin),
+  ].join('\n');
+}
+
+function section(title: string, { shape }: z.ZodObject, ...introduction: readonly string[]): string[] {
+  const rows = Object.entries(shape).map(
+    ([key, field]) =>
+      `| \`${variableOf(key)}\` | ${defaultOf(field as z.ZodType)} | ${(field as z.ZodType).description ?? ''} |`,
+  );
+  return [
+    `## ${title}`,
+    '',
+    ...introduction,
+    '| variable | default | description |',
+    '| --- | --- | --- |',
+    ...rows,
+    '',
+  ];
+}
+
+function defaultOf(field: z.ZodType): string {
+  const { success, data } = field.safeParse(undefined);
+  if (!success) return 'required';
+  if (data === undefined) return 'none';
+  return `\`${textOf(data)}\``;
+}
+
+function textOf(value: unknown): string {
+  if (Array.isArray(value)) return value.map((item: unknown) => textOf(item)).join(',');
+  if (typeof value === 'object' && value !== null && 'id' in value && 'value' in value) {
+    return `${String(value.id)}=${String(value.value)}`;
+  }
+  return String(value);
+}

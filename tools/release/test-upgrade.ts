@@ -1,0 +1,27 @@
+/**
+ * `npm run release -- test-upgrade <commit, or holdfast-*.tgz of a release>`: a cluster of that build becomes one of
+ * this build under load, returns, and is upgraded for good. Without an argument: from the build that CI uses.
+ */
+import { spawnSync } from 'node:child_process';
+import { dirname, join } from 'node:path';
+import { obstacleTo } from './build-of.ts';
+
+const ROOT = dirname(dirname(import.meta.dirname));
+
+function main([earlier]: readonly string[]): number {
+  const obstacle = earlier === undefined ? undefined : obstacleTo(earlier);
+  if (obstacle !== undefined) {
+    console.error(obstacle);
+    return 2;
+  }
+  const run = (...command: readonly string[]): number | null =>
+    spawnSync(process.execPath, command, {
+      cwd: ROOT,
+      stdio: 'inherit',
+      env: { ...process.env, ...(earlier !== undefined && { HOLDFAST_UPGRADE_FROM: earlier }) },
+    }).status;
+  const vitest = join('node_modules', 'vitest', 'vitest.mjs');
+  return run(vitest, 'run', '--project', 'night-integration', 'tests/upgrade') ?? 1;
+}
+
+process.exitCode = main(process.argv.slice(2));

@@ -1,9 +1,12 @@
 import { defineConfig } from 'vitest/config';
 
-const specsEnding = (ending: string): string[] =>
-  ['libs', 'apps', 'tests'].map((top) => `${top}/**/*${ending}`);
-const architecture = 'tests/architecture/**/*.spec.ts';
-const longIntegration = '**/*.{long,night}.int.spec.ts';
+/** The folder decides when a test runs: docs/TESTING.md. A test outside of these folders is a unit test. */
+const STAGE_FOLDERS = '{integration,long,e2e,nightly}';
+const inPackages = (folder: string): string => `{libs,apps}/*/test/${folder}/**/*.spec.ts`;
+const inTests = (folder: string): string => `tests/${folder}/**/*.spec.ts`;
+const inFolder = (folder: string): string[] => [inPackages(folder), inTests(folder)];
+/** Unit tests that run a second time among the long ones, with more rounds. */
+const fuzzers = ['libs/raft/src/safety.fuzz.spec.ts', 'libs/wire/src/wire.fuzz.spec.ts'];
 const never = ['**/node_modules/**', '**/dist/**'];
 
 /** A limit for what hangs: far above what anything takes, so that a slow or busy machine fails no test. */
@@ -33,15 +36,20 @@ export default defineConfig({
     // By default, one core stays free, which is half of a small machine.
     maxWorkers: '100%',
     projects: [
-      project('unit', specsEnding('.spec.ts'), [architecture, '**/*.{int,e2e,long}.spec.ts']),
-      project('layering', [architecture]),
-      project('integration', specsEnding('.int.spec.ts'), [longIntegration]),
-      project('long-unit', [...specsEnding('.long.spec.ts'), 'libs/{raft,wire}/**/*.fuzz.spec.ts'], [], {
+      project(
+        'unit',
+        ['{libs,apps,tests}/**/*.spec.ts'],
+        [inTests('architecture'), ...inFolder(STAGE_FOLDERS)],
+      ),
+      project('layering', [inTests('architecture')]),
+      project('integration', inFolder('integration')),
+      // Two projects, so that no test computes for a minute in a worker that has a shared cluster.
+      project('long-unit', [inPackages('long'), ...fuzzers], [], {
         env: { FUZZ_ROUNDS: '1000000', RAFT_FUZZ_RUNS: '100' },
       }),
-      project('long-integration', specsEnding('.long.int.spec.ts'), [], oneByOne),
-      project('night-integration', specsEnding('.night.int.spec.ts'), [], oneByOne),
-      project('e2e', specsEnding('.e2e.spec.ts'), [], oneByOne),
+      project('long-integration', [inTests('long')]),
+      project('e2e', inFolder('e2e'), [], oneByOne),
+      project('night-integration', inFolder('nightly'), [], oneByOne),
     ],
   },
 });

@@ -4,7 +4,7 @@
  * Schemathesis is taken from PATH, or installed once into `.holdfast/fuzz` with Python; without either this says so.
  * Its options may follow: `npm run fuzz -- api --max-examples 200 --seed 1`.
  * Stateful scenarios follow links that Schemathesis infers; the document has none. What it gets wrong there is answered in
- * `tests/contract/schemathesis.toml`; "errors" of scenarios are its own, a wrong answer is a failure.
+ * `tools/schemathesis.toml`; "errors" of scenarios are its own, a wrong answer is a failure.
  */
 import { spawn } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
@@ -13,7 +13,7 @@ import { freeClusterPorts, LocalCluster } from '@holdfast/launcher';
 
 const ROOT = dirname(import.meta.dirname);
 const WORK = join(ROOT, '.holdfast', 'fuzz');
-const CONFIG = join(ROOT, 'tests', 'contract', 'schemathesis.toml');
+const CONFIG = join(ROOT, 'tools', 'schemathesis.toml');
 const SCHEMATHESIS = 'schemathesis==4.32.5';
 const START_MS_MAX = 60_000;
 

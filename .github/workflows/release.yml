@@ -68,7 +68,7 @@ jobs:
           node-version-file: .nvmrc
       - run: npm ci --ignore-scripts
       - run: npm run build
-      - run: npx vitest run --project long-integration --project night-integration tests/packages
+      - run: npx vitest run tests/e2e/packages tests/nightly/packages
       - run: npm run release
       - run: node tools/release/publish.ts .holdfast/release
       - uses: actions/upload-artifact@v4

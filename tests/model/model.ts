@@ -10,7 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { Prng, randomChance, randomInteger, randomPick } from '@holdfast/io';
 import type { ModelTest } from '@holdfast/sim';
-import { TestCluster } from '../integration/cluster.ts';
+import { TestCluster } from '../framework/cluster.ts';
 import { runRealModelTest } from './real-model-test.ts';
 
 const MINUTES_MAX = 60;

@@ -7,7 +7,7 @@ import { type ErrorCode, HoldfastError, type Outcome } from '@holdfast/client';
 import { connect } from '@holdfast/client/node';
 import { Prng } from '@holdfast/io';
 import { Coverage, ModelTest, type PlainHttp } from '@holdfast/sim';
-import type { TestCluster } from '../integration/cluster.ts';
+import type { TestCluster } from '../framework/cluster.ts';
 
 export interface RealModelTestOptions {
   readonly seed: number;

@@ -4,7 +4,7 @@ import { runInNewContext } from 'node:vm';
 
 const HEAD = `# Limits
 
-This page is generated from the constants in the source by \`UPDATE=1 npx vitest run tests/scripts/limits-page.spec.ts\`.
+This page is generated from the constants in the source by \`UPDATE=1 npx vitest run tests/unit/tools/limits-page.spec.ts\`.
 
 A request beyond a limit fails with a status of 4xx and changes nothing, and its error names the limit. The limits of a page are different: the response then ends early and has a cursor. None of these limits can be raised. Keyspaces can lower the sizes of [keys and values](guide/keyspaces.md), tokens can have [rate limits](guide/auth.md), and [settings.md](settings.md) has the limits that depend on the machine.
 `;

@@ -12,7 +12,7 @@ import { FAULT_METRICS } from '../../apps/gateway/src/faults.ts';
 
 const HEAD = `# Metrics
 
-Generated from the tables in the code by \`UPDATE=1 npx vitest run tests/telemetry/metrics-page.spec.ts\`.
+Generated from the tables in the code by \`UPDATE=1 npx vitest run tests/unit/telemetry/metrics-page.spec.ts\`.
 
 Every process serves its metrics at \`/metrics\` in the Prometheus text format, without a token. Names follow the conventions of Prometheus; where OpenTelemetry's semantic conventions define a metric, it has their name in the form of Prometheus.
 

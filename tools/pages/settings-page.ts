@@ -7,7 +7,7 @@ import { settingsSchema as gateway } from '../../apps/gateway/src/settings.ts';
 
 const HEAD = `# Settings
 
-Generated from the schemas in \`apps/*/src/settings.ts\` by \`UPDATE=1 npx vitest run tests/scripts/settings-page.spec.ts\`.
+Generated from the schemas in \`apps/*/src/settings.ts\` by \`UPDATE=1 npx vitest run tests/unit/tools/settings-page.spec.ts\`.
 
 Each process reads a setting from the first of these sources:
 

@@ -1,0 +1,206 @@
+import { Client, type HoldfastError, type Keyspace, text } from '@holdfast/client';
+import { utf8 } from '@holdfast/io';
+import { dataKey } from '@holdfast/store';
+import { describe, expect, it } from 'vitest';
+import { CalmCluster } from '../../testing/calm-cluster.ts';
+import { CLUSTER_ID } from '../../src/cluster/store-cluster.ts';
+
+/** Two clients: one changes keyspaces, and the other one has an old map. Each test has a name of its own. */
+class World extends CalmCluster {
+  readonly admin: Client = this.connect(0);
+  readonly #late = this.connect(1);
+  #tests = 0;
+  /** Of the keyspace. */
+  name = '';
+
+  get late(): Keyspace<string> {
+    return this.#late.keyspace(this.name, text);
+  }
+
+  /** A keyspace that both clients have used. */
+  async withKeyspace(): Promise<void> {
+    this.name = `carts-${++this.#tests}`;
+    await this.within(this.admin.keyspaces.create(this.name));
+    await this.within(this.late.set('old', 'of the first'));
+  }
+
+  /** The name that is in the map of the second client now belongs to another keyspace. */
+  async withNewKeyspace(): Promise<void> {
+    await this.withKeyspace();
+    await this.within(this.admin.keyspaces.delete(this.name));
+    await this.within(this.admin.keyspaces.create(this.name));
+  }
+
+  get batch() {
+    return this.#late.batch();
+  }
+
+  async keys(): Promise<readonly (string | undefined)[]> {
+    const keys: (string | undefined)[] = [];
+    const read = async (): Promise<void> => {
+      for await (const { key } of this.admin.keyspace(this.name, text).scan()) keys.push(key);
+    };
+    await this.within(read());
+    return keys;
+  }
+}
+
+const world = new World().start();
+
+describe('a client with an outdated map after its keyspace was deleted and created again', () => {
+  it.each<[string, (world: World) => Promise<unknown>]>([
+    ['a write', ({ late }) => late.set('new', 'v')],
+    ['a write with an idempotency key', ({ late }) => late.set('new', 'v', { idempotencyKey: 'once' })],
+    ['a conditional write', ({ late }) => late.compareAndSet('new', 'v', { ifAbsent: true })],
+    ['an increment', ({ late }) => late.increment('new')],
+    ['a transaction', ({ late }) => late.atomic().check('old', { exists: false }).set('new', 'v').commit()],
+    ['a batch', ({ late, batch }) => batch.set(late, 'new', 'v').get(late, 'old').send()],
+  ])('does %s in the new one', async (_, write) => {
+    await world.withNewKeyspace();
+    await world.within(write(world));
+    expect(await world.keys()).toEqual(['new']);
+  });
+
+  it('reads the new one', async () => {
+    await world.withNewKeyspace();
+    expect(await world.within(world.late.get('old'))).toBeUndefined();
+    expect(await world.within(world.late.get('old', { consistency: 'eventual' }))).toBeUndefined();
+    expect(await world.within(world.late.count())).toBe(0);
+  });
+});
+
+describe('a deletion whose client dies in the middle', () => {
+  it.each([1, 2, 3, 4, 5, 6, 8, 10])(
+    'after %i ms is completed by the next client that creates the name',
+    async (ms) => {
+      await world.withKeyspace();
+      const doomed = world.connect(1 + ms);
+      await world.within(doomed.ready());
+      const deletion = doomed.keyspaces.delete(world.name).catch(() => undefined);
+      await world.pass(ms);
+      await Promise.all([world.within(doomed.close()), deletion]);
+      await world.within(world.admin.keyspaces.delete(world.name).catch(() => undefined));
+      await world.within(world.admin.keyspaces.create(world.name));
+      await world.within(world.late.set('new', 'v'));
+      expect(await world.keys()).toEqual(['new']);
+    },
+  );
+});
+
+describe('a watch', () => {
+  it('ends with its keyspace, having seen what was written before', async () => {
+    await world.withKeyspace();
+    const events = world.late.watch({ progress: true });
+    // The watch is established.
+    expect((await world.within(events.next())).value).toMatchObject({ type: 'progress' });
+    await world.within(world.admin.keyspace(world.name, text).set('last', 'v'));
+    await world.within(world.admin.keyspaces.delete(world.name));
+    await world.within(world.admin.keyspaces.create(world.name));
+    const seen: unknown[] = [];
+    const follow = async (): Promise<void> => {
+      for await (const event of events) if (event.type !== 'progress') seen.push(event.key);
+    };
+    await expect(world.within(follow())).rejects.toMatchObject({ code: 'HF_KEYSPACE_NOT_FOUND' });
+    expect(seen).toEqual(['last']);
+  });
+
+  it('begins in the new keyspace for a client with an outdated map', async () => {
+    await world.withNewKeyspace();
+    const events = world.late.watch({ progress: true });
+    expect((await world.within(events.next())).value).toMatchObject({ type: 'progress' });
+    await world.within(world.admin.keyspace(world.name, text).set('new', 'v'));
+    for (;;) {
+      const { value } = await world.within(events.next());
+      if (value?.type === 'progress') continue;
+      expect(value).toMatchObject({ type: 'put', key: 'new' });
+      break;
+    }
+  });
+});
+
+it.each(['check', 'write'])(
+  'a transaction whose response was lost is not applied again after the keyspace of a %s was recreated',
+  async (use) => {
+    const calm = new CalmCluster().start();
+    const { network, servers, addresses: seeds } = calm.cluster;
+    const admin = calm.connect(0);
+    const client = new Client({ ...calm.cluster.client(1), seeds, clusterId: CLUSTER_ID });
+    await calm.within(admin.keyspaces.create('accounts'));
+    const { id } = await calm.within(admin.keyspaces.create('receipts'));
+    // Newer keyspaces are in another range, which has no record of the transaction.
+    await calm.within(admin.keyspaces.create('later'));
+    await calm.within(admin.cluster.split('later', 'a'));
+    const accounts = client.keyspace<number>('accounts');
+    await calm.within(client.keyspace<number>('receipts').get('warm-up'));
+    const leader = servers.find(({ node }) => node!.ranges.at(dataKey(id, utf8('receipt')))?.isLeader)!;
+    const responses = network.link(leader.machine.host, '10.0.1.1');
+    responses.sever();
+    const transaction = accounts.atomic().increment('paid');
+    const receipts = transaction.in(client.keyspace<number>('receipts'));
+    if (use === 'check') receipts.check('receipt', { exists: false });
+    else receipts.set('receipt', 1);
+    const outcome = transaction.commit({ idempotencyKey: 'payment', deadlineMs: 25_000 }).then(
+      () => 'applied',
+      (error: HoldfastError) => error.outcome,
+    );
+    await calm.pass(200);
+    expect(await calm.within(admin.keyspace('accounts').get('paid'))).toMatchObject({ value: 1 });
+    await calm.within(admin.keyspaces.delete('receipts'));
+    await calm.within(admin.keyspaces.create('receipts'));
+    await calm.pass(10_000);
+    // An unknown name makes the client fetch the new map.
+    await calm.within(
+      client
+        .keyspace('unknown')
+        .get('key')
+        .catch(() => undefined),
+    );
+    responses.heal();
+    expect(await calm.within(outcome)).not.toBe('not_applied');
+    expect(await calm.within(admin.keyspace('accounts').get('paid'))).toMatchObject({ value: 1 });
+  },
+);
+
+it('the completion of index changes continues when a keyspace is deleted meanwhile', async () => {
+  const calm = new CalmCluster().start();
+  const [admin, gateway] = [calm.connect(0), calm.connect(1)];
+  for (let delayMs = 0; delayMs < 16; delayMs += 2) {
+    const name = `users-${delayMs}`;
+    await calm.within(admin.keyspaces.create(name));
+    await calm.within(admin.indexes.create(name, 'by-mail', ['mail'], { unique: true }));
+    const deletion = admin.keyspaces.delete(name);
+    await calm.pass(delayMs);
+    await expect(calm.within(Promise.all([gateway.indexes.settle(), deletion]))).resolves.toHaveLength(2);
+  }
+});
+
+it('a read at a revision of the earlier keyspace with the same name fails', async () => {
+  await world.withKeyspace();
+  const { revision } = await world.within(world.late.set('old', 'again'));
+  await world.within(world.admin.keyspaces.delete(world.name));
+  await world.within(world.admin.keyspaces.create(world.name));
+  await world.pass(200);
+  await expect(world.within(world.late.count({ revision }))).rejects.toMatchObject({
+    code: 'HF_COMPACTED',
+  });
+  await expect(world.within(world.late.get('old', { revision: 0 }))).rejects.toMatchObject({
+    code: 'HF_BAD_REQUEST',
+  });
+});
+
+it('no replica of a deleted leaderless keyspace acknowledges a write that is meant for the new one', async () => {
+  const calm = new CalmCluster().start();
+  const [admin, late] = [calm.connect(0), calm.connect(1)];
+  const settings = { replication: { mode: 'async' } } as const;
+  for (const name of ['first', 'second', 'third']) {
+    await calm.within(admin.keyspaces.create(name, settings));
+    await calm.within(late.keyspace(name).set('old', 1));
+    await calm.within(admin.keyspaces.delete(name));
+    await calm.within(admin.keyspaces.create(name, settings));
+    await calm.within(late.keyspace(name).set('new', 2));
+    await calm.pass(500);
+    expect(await calm.within(admin.keyspace(name).get('new', { consistency: 'all' }))).toMatchObject({
+      value: 2,
+    });
+  }
+});

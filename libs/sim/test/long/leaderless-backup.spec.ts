@@ -1,0 +1,127 @@
+import { createBackup, DirectoryStore, restoreBackup, verifyBackup } from '@holdfast/backup';
+import { json } from '@holdfast/client';
+import { expect, it } from 'vitest';
+import { BackupCluster } from '../../testing/backup-cluster.ts';
+import { SimDisk } from '../../src/world/sim-disk.ts';
+
+const PATIENCE_MS = 200_000;
+
+it('a backup has what any replica of a leaderless keyspace had, and restores it over later values', async () => {
+  const objects = new DirectoryStore(new SimDisk({ seed: 1 }), '/backups');
+  const source = new BackupCluster(1, objects);
+  const { client, backups, cluster } = source;
+  const create = (name: string, values: 'latest' | 'counter' | 'set' | 'concurrent'): Promise<unknown> =>
+    source.within(client.keyspaces.create(name, { replication: { mode: 'async', values } }));
+  await create('carts', 'latest');
+  await create('hits', 'counter');
+  await create('tags', 'set');
+  await create('lists', 'concurrent');
+  const carts = client.keyspace<string>('carts');
+  const hits = client.keyspace<number>('hits');
+  const tags = client.keyspace('tags', json<readonly string[]>());
+  const lists = client.keyspace<string>('lists');
+  for (const key of ['a', 'b', 'c']) await source.within(carts.set(key, 'old', { consistency: 'all' }));
+
+  // Only one replica has the latest writes, and the deletion.
+  const [, ...others] = cluster.servers;
+  for (const server of others) {
+    server.wanted = false;
+    cluster.kill(server, 'power');
+  }
+  await source.within(carts.set('a', 'new'));
+  await source.within(carts.delete('b'));
+  await source.within(hits.increment('page', 7));
+  await source.within(tags.change('42', { add: ['pen', 'ink'] }));
+  for (const item of ['x', 'y']) await source.within(lists.set('42', item));
+  for (const server of others) cluster.start(server);
+  await source.within(client.ready(PATIENCE_MS));
+  const seen = async (from = client): Promise<unknown> => {
+    const all = [];
+    for (const name of ['carts', 'hits', 'tags', 'lists']) {
+      const rows = [];
+      for await (const { key, value } of from.keyspace(name).scan()) rows.push([key, value]);
+      all.push(rows);
+    }
+    return all;
+  };
+  const expected = [
+    [
+      ['a', 'new'],
+      ['c', 'old'],
+    ],
+    [['page', 7]],
+    [['42', ['ink', 'pen']]],
+    [
+      ['42', 'x'],
+      ['42', 'y'],
+    ],
+  ];
+  await source.within(createBackup(backups), PATIENCE_MS);
+  const verified = await source.within(verifyBackup(backups, { depth: 'restored' }), PATIENCE_MS);
+  expect(verified.problems).toEqual([]);
+
+  await source.within(carts.set('a', 'later'));
+  await source.within(carts.delete('c'));
+  await source.within(hits.increment('page'));
+  await source.within(tags.change('42', { add: ['mat'], remove: ['pen'] }));
+  await source.within(lists.set('42', 'z'));
+  for (const keyspace of ['carts', 'hits', 'tags', 'lists']) {
+    const over = restoreBackup(backups, { part: { keyspace }, overwrite: true });
+    await source.within(over, PATIENCE_MS);
+  }
+  await source.pass(1000);
+  expect(await source.within(seen())).toEqual(expected);
+
+  // An increment has no deleted key of its base.
+  await source.within(carts.delete('c', { consistency: 'all' }));
+  const { id: backup } = await source.within(createBackup(backups, { incremental: true }), PATIENCE_MS);
+  const target = new BackupCluster(2, objects);
+  await target.within(target.client.ready(PATIENCE_MS));
+  await target.within(restoreBackup(target.backups, { backup }), PATIENCE_MS);
+  await target.pass(1000);
+  const [, ...merging] = expected;
+  expect(await target.within(seen(target.client))).toEqual([[['a', 'new']], ...merging]);
+}, 120_000);
+
+it('a leaderless keyspace rejects writes until a complete restore has ended', async () => {
+  const objects = new DirectoryStore(new SimDisk({ seed: 1 }), '/backups');
+  const source = new BackupCluster(1, objects);
+  await source.within(source.client.keyspaces.create('carts', { replication: { mode: 'async' } }));
+  await source.within(source.client.keyspace<string>('carts').set('a', 'old', { consistency: 'all' }));
+  const { id: backup } = await source.within(createBackup(source.backups), PATIENCE_MS);
+  const target = new BackupCluster(2, objects);
+  await target.within(target.client.ready(PATIENCE_MS));
+  const carts = target.client.keyspace<string>('carts');
+  const answers: unknown[] = [];
+  const onCheckpoint = async (): Promise<void> => {
+    for (const write of [carts.set('a', 'new'), carts.delete('a')].map((call) =>
+      call.catch((error: unknown) => error),
+    ))
+      answers.push(await write);
+  };
+  await target.within(restoreBackup(target.backups, { backup, onCheckpoint }), PATIENCE_MS);
+  const rejected = { code: 'HF_CONFLICT', outcome: 'not_applied' };
+  expect(answers).toMatchObject([rejected, rejected]);
+  await target.within(carts.set('a', 'after', { consistency: 'all' }));
+  expect(await target.within(carts.get('a'))).toMatchObject({ value: 'after' });
+}, 60_000);
+
+it('a backup does not wait for a replica that dies while it compares', async () => {
+  const source = new BackupCluster(1, new DirectoryStore(new SimDisk({ seed: 1 }), '/backups'));
+  const { client, cluster, scheduler } = source;
+  await source.within(client.keyspaces.create('carts', { replication: { mode: 'async' } }));
+  const rows = Array.from({ length: 3000 }, (_, i) => [`k${i}`, 'x'.repeat(50)] as const);
+  // All at once would be more than the small memtables of the simulator accept.
+  for (let i = 0; i < rows.length; i += 200) {
+    await source.within(client.keyspace<string>('carts').setMany(rows.slice(i, i + 200)));
+  }
+  const sinceUs = scheduler.nowUs;
+  const making = createBackup(source.backups);
+  making.catch(() => undefined);
+  await source.pass(20);
+  const [, victim] = cluster.servers;
+  victim!.wanted = false;
+  cluster.kill(victim!, 'power');
+  expect((await source.within(making, PATIENCE_MS)).rows).toBeGreaterThanOrEqual(rows.length);
+  expect(scheduler.nowUs - sinceUs).toBeLessThan(60_000_000);
+}, 60_000);

@@ -1,0 +1,214 @@
+import { type Client, json, sql } from '@holdfast/client';
+import { EMPTY_BYTES, utf8 } from '@holdfast/io';
+import { encodeQuestion } from '@holdfast/query';
+import { OpKind } from '@holdfast/wire';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { CalmCluster } from '../../testing/calm-cluster.ts';
+import { leaderFrom } from '../../testing/range-leader.ts';
+import { collect, keysOf, RangesCluster, SHORT_LOG } from '../../testing/ranges-cluster.ts';
+import { checkFinalState } from '../../src/cluster/final-state.ts';
+
+let calm: RangesCluster;
+let client: Client;
+
+beforeAll(async () => {
+  calm = new RangesCluster();
+  ({ client } = calm);
+  await calm.within(client.ready());
+});
+
+afterAll(() => checkFinalState(calm.cluster));
+
+it('one range serves the keys of both, also to clients with the old map', async () => {
+  const keys = keysOf('serve');
+  const other = calm.connect(1).keyspace<number>('default');
+  const numbers = client.keyspace<number>('default');
+  const before = calm.ranges;
+  await calm.within(client.cluster.split('default', keys[20]));
+  await calm.within(numbers.setMany(keys.map((key, i) => [key, i] as const)));
+  await calm.within(other.get(keys[30]));
+  const sinceMs = calm.scheduler.nowMs;
+  await calm.within(client.cluster.merge('default', keys[20]));
+  // Again: nothing is left to do.
+  await calm.within(client.cluster.merge('default', keys[20]));
+  for (const [i, key] of keys.entries()) {
+    expect(await calm.within(other.get(key))).toMatchObject({ value: i });
+    await calm.within(other.set(key, i + 100));
+  }
+  expect(calm.scheduler.nowMs - sinceMs).toBeLessThan(1000);
+  await calm.pass(100);
+  expect(calm.ranges).toEqual(before);
+  const rows = await calm.within(collect(numbers.scan({ prefix: 'm/serve/' })));
+  expect(rows.map(({ value }) => value)).toEqual(keys.map((_, i) => i + 100));
+});
+
+it('the range with the records of the cluster takes over no other one', async () => {
+  await expect(calm.within(client.cluster.merge('default', ''))).rejects.toThrow('HF_BAD_REQUEST');
+});
+
+it('a repeated write of either range is recognized', async () => {
+  const keys = keysOf('once');
+  const numbers = client.keyspace<number>('default');
+  await calm.within(client.cluster.split('default', keys[25]));
+  const add = (key: string): Promise<{ readonly value: number }> =>
+    calm.within(numbers.increment(key, 1, { idempotencyKey: `add ${key}` }));
+  for (const key of keys) await add(key);
+  await calm.within(client.cluster.merge('default', keys[25]));
+  for (const key of keys) expect(await add(key)).toMatchObject({ value: 1 });
+  // The record has moved, and is found by its name alone.
+  expect(await calm.within(client.operation(`add ${keys[39]}`))).toBeDefined();
+});
+
+it('values of both ranges expire, and watches of both continue without a gap', async () => {
+  const keys = keysOf('expire');
+  await calm.within(client.cluster.split('default', keys[15]));
+  await calm.expireDuring(keys, () => client.cluster.merge('default', keys[15]));
+});
+
+it('an index is complete at once, and pages of a query continue where they were', async () => {
+  const keys = keysOf('index');
+  const rows = client.keyspace('default', json<{ readonly n: number }>());
+  for (const [i, key] of keys.entries()) await calm.within(rows.set(key, { n: i % 4 }));
+  await calm.within(client.indexes.create('default', 'by_n', ['n']));
+  await calm.pass(2_000);
+  await calm.within(client.cluster.split('default', keys[22]));
+  const query = client.query(sql`SELECT key FROM "default" WHERE n = ${3}`, [], { pageSize: 2 });
+  const pages = query[Symbol.asyncIterator]();
+  const found = [await calm.within(pages.next()), await calm.within(pages.next())];
+  const { revision } = await calm.within(rows.set(keys[0], { n: 0 }));
+  await calm.within(client.cluster.merge('default', keys[22]));
+  const question = encodeQuestion({ ask: 'verify', index: 1, from: EMPTY_BYTES });
+  const verify = { kind: OpKind.query, keyspace: 'default', key: utf8(keys[0]), value: question, revision };
+  // The entries of the right range are still in its own space at this revision.
+  // Once the map has the merge, a new client asks for both halves at once.
+  await calm.pass(1_000);
+  const forWholeRange = calm.connect(9).execute({ ...verify, deadlineMs: 500 });
+  await expect(calm.within(forWholeRange)).rejects.toThrow('HF_UNAVAILABLE');
+  await calm.within(rows.set(keys[3], { n: 7 }));
+  while (found.at(-1)?.done !== true) found.push(await calm.within(pages.next()));
+  // All of the same revision.
+  expect(found).toHaveLength(10 + 1);
+  const verified = await calm.within(client.indexes.verify('default', 'by_n'));
+  expect(verified).toMatchObject({ missing: [], foreign: [], entries: verified.rows });
+  expect(await calm.within(client.query(sql`SELECT key FROM "default" WHERE n = ${3}`).all())).toHaveLength(
+    9,
+  );
+});
+
+it('a range with many index entries and records is merged in parts', async () => {
+  const world = new CalmCluster({ settings: { stepRows: 8 } }).start();
+  const writer = world.connect(0);
+  const keyOf = (i: number): string => `m/${String(i).padStart(3, '0')}`;
+  const rows = writer.keyspace('default', json<{ readonly n: number }>());
+  await world.within(rows.setMany(Array.from({ length: 100 }, (_, i) => [keyOf(i), { n: i }] as const)));
+  await world.within(writer.indexes.create('default', 'by_n', ['n']));
+  const counters = writer.keyspace<number>('default');
+  const add = (i: number): Promise<{ readonly value: number }> =>
+    world.within(counters.increment(`n/${i % 40}`, 1, { idempotencyKey: `add ${i}` }));
+  for (let i = 0; i < 120; i++) await add(i);
+  await world.pass(500);
+  const countOf = (): number => world.cluster.servers[0].node?.status().ranges.length ?? 0;
+  const before = countOf();
+  await world.within(writer.cluster.split('default', keyOf(10)));
+  await world.pass(1_000);
+  // One entry of the log moves 160 local keys.
+  await world.within(writer.cluster.merge('default', keyOf(10), { deadlineMs: 30_000 }));
+  await world.pass(1_000);
+  expect(countOf()).toBe(before);
+  for (let i = 0; i < 120; i += 7) expect(await add(i)).toMatchObject({ value: Math.floor(i / 40) + 1 });
+  const verified = await world.within(writer.indexes.verify('default', 'by_n'));
+  expect(verified).toMatchObject({ missing: [], foreign: [], entries: verified.rows });
+  expect(await world.within(collect(rows.scan({ prefix: 'm/' })))).toHaveLength(100);
+  await checkFinalState(world.cluster);
+});
+
+it('a node that loses power after a merge does not bring the old range back', async () => {
+  const world = new CalmCluster({ settings: SHORT_LOG }).start();
+  const { cluster } = world;
+  const third = cluster.servers[2];
+  const writer = world.connect(0);
+  const texts = writer.keyspace<string>('default');
+  await world.within(writer.cluster.split('default', 'm/n'));
+  await world.within(texts.set('m/right', 'before'));
+  await world.within(writer.cluster.merge('default', 'm/n'));
+  cluster.kill(third, 'power');
+  // The others drop their log meanwhile, so the node gets a snapshot of the merged range.
+  for (let i = 0; i < 60; i++) await world.within(texts.set(`m/left/${i}`, 'x'.repeat(1024)));
+  await world.within(texts.set('m/right', 'after'));
+  await world.pass(2_000);
+  cluster.start(third);
+  await checkFinalState(cluster);
+});
+
+it('a leader that was replaced does not report bounds that have changed since', async () => {
+  const world = new RangesCluster();
+  await world.within(world.client.cluster.split('default', 'm/n'));
+  await world.within(world.client.keyspace('default').set('m/right', 1));
+  await world.pass(5_000);
+  const { old, other } = await world.replaceLeaderUnnoticed();
+  await world.within(other.cluster.split('default', 'm/p'));
+  expect([...old.node!.ranges.values()].every(({ isLeader }) => isLeader)).toBe(true);
+  // The others cannot merge without the old leader, which finds nothing to do.
+  const merging = world.client.cluster.merge('default', 'm/p', { deadlineMs: 1000 });
+  await expect(world.within(merging)).rejects.toThrow(/HF_/);
+});
+
+it('without one of the nodes, a merge is given up, and both ranges accept writes again', async () => {
+  const world = new CalmCluster().start();
+  const { cluster } = world;
+  const writer = world.connect(0);
+  const texts = writer.keyspace<string>('default');
+  await world.within(writer.cluster.split('default', 'm/n'));
+  await world.within(texts.set('m/right', 'before'));
+  cluster.kill(cluster.servers[2], 'kill');
+  await expect(world.within(writer.cluster.merge('default', 'm/n'))).rejects.toThrow('HF_CONFLICT');
+  await world.within(texts.set('m/right', 'after'));
+  cluster.start(cluster.servers[2]);
+  await world.pass(2_000);
+  await world.within(writer.cluster.merge('default', 'm/n'));
+  expect(await world.within(texts.get('m/right'))).toMatchObject({ value: 'after' });
+  await checkFinalState(cluster);
+});
+
+it('a frozen range responds to a read only after the end of its merge', async () => {
+  const world = new CalmCluster().start();
+  const { cluster, scheduler } = world;
+  const writer = world.connect(0);
+  const texts = writer.keyspace<string>('default');
+  await world.within(writer.cluster.split('default', 'm/n'));
+  await world.within(texts.set('m/right', 'before'));
+  const { server, node, range } = leaderFrom(cluster, 'm/n');
+  const isFrozen = (): boolean => node.ranges.get(range)?.descriptor.frozen !== undefined;
+  // The merge waits for this node.
+  const late = cluster.servers.find((other) => other !== server)!;
+  cluster.network.link(server.machine.host, late.machine.host).clogMs = 200;
+  const merging = writer.cluster.merge('default', 'm/n');
+  await scheduler.runUntil(scheduler.nowUs + 5_000_000, isFrozen);
+  expect(isFrozen()).toBe(true);
+  expect(await world.within(texts.get('m/right'))).toMatchObject({ value: 'before' });
+  expect(isFrozen()).toBe(false);
+  await world.within(merging);
+});
+
+it('a transaction is applied completely, although its leader does not know of the merge yet', async () => {
+  const world = new CalmCluster({ settings: { leaders: 'spread' } }).start();
+  const writer = world.connect(0);
+  const numbers = writer.keyspace<number>('default');
+  // The last one is in a range with another leader, which decides.
+  const keys = ['m/a', 'm/z', 'z'];
+  let written = 0;
+  for (let round = 0; round < 3; round++) {
+    await world.within(writer.cluster.split('default', 'm/n'));
+    let isMerged = false;
+    const merging = writer.cluster.merge('default', 'm/n').then(() => (isMerged = true));
+    for (let later = 0; later < 8; later += Number(isMerged)) {
+      const value = ++written;
+      const transaction = keys.reduce((all, key) => all.set(key, value), numbers.atomic());
+      await world.within(transaction.commit());
+      const found = await world.within(Promise.all(keys.map((key) => numbers.get(key))));
+      expect(found.map((entry) => entry?.value)).toEqual(keys.map(() => value));
+    }
+    await world.within(merging);
+  }
+  await checkFinalState(world.cluster);
+});

@@ -1,0 +1,363 @@
+import { createBackup, DirectoryStore, restoreBackup, verifyBackup } from '@holdfast/backup';
+import { SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
+import { type Client, HoldfastError } from '@holdfast/client';
+import { type KeyspaceId, utf8 } from '@holdfast/io';
+import { OpKind } from '@holdfast/wire';
+import { describe, expect, it } from 'vitest';
+import { BackupCluster } from '../../testing/backup-cluster.ts';
+import { readRows } from '../../testing/generated-keyspaces.ts';
+import { SimDisk } from '../../src/world/sim-disk.ts';
+
+const PATIENCE_MS = 600_000;
+
+/** A cluster whose whole test is one task in simulated time. */
+class World extends BackupCluster {
+  constructor(seed = 1, objects = new DirectoryStore(new SimDisk({ seed }), '/backups')) {
+    super(seed, objects);
+    this.objects = objects;
+  }
+
+  readonly objects: DirectoryStore;
+
+  run<T>(work: () => Promise<T>): Promise<T> {
+    return this.within(this.client.ready(PATIENCE_MS).then(work), PATIENCE_MS);
+  }
+
+  sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => void this.backups.clock.schedule(ms, resolve));
+  }
+
+  async values(name: string): Promise<Record<string, unknown>> {
+    return Object.fromEntries((await readRows(this.client, name)).map(([{ key, value }]) => [key, value]));
+  }
+}
+
+async function createUsers(client: Client, count: number): Promise<void> {
+  await client.keyspaces.create('users');
+  await client
+    .keyspace('users')
+    .setMany(Array.from({ length: count }, (_, i) => [`u${i}`, { mail: `${i}@x` }]));
+  await client.cluster.split('users', 'u5');
+  await client.indexes.create('users', 'by-mail', ['mail'], { unique: true });
+  while ((await client.indexes.describe('users', 'by-mail')).state !== 'ready');
+}
+
+function codeOf(error: unknown): string {
+  if (error instanceof HoldfastError) return error.code;
+  throw error;
+}
+
+describe('a restore into a new cluster', () => {
+  it('accepts no duplicate of a unique value at any moment', async () => {
+    const source = new World();
+    const { id: backup } = await source.run(() =>
+      createUsers(source.client, 100).then(() => createBackup(source.backups)),
+    );
+    const target = new World(2, source.objects);
+    await target.run(async () => {
+      const restoring = restoreBackup(target.backups, { backup });
+      let code: string | undefined;
+      while (code !== 'HF_NOT_UNIQUE') {
+        await target.sleep(2);
+        code = await target.client
+          .keyspace('users')
+          .set('a', { mail: '99@x' })
+          .then(() => 'accepted', codeOf);
+        expect(code).not.toBe('accepted');
+      }
+      await restoring;
+      expect(await target.client.indexes.describe('users', 'by-mail')).toMatchObject({ state: 'ready' });
+    });
+  });
+
+  it('brings the schedules back, and keyspaces whose ids a drill has used there', async () => {
+    const source = new World();
+    const schedule = { keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId, key: utf8('job-schedule/nightly') };
+    const { id: backup } = await source.run(async () => {
+      await source.client.execute({ kind: OpKind.put, ...schedule, value: utf8('{}') });
+      await createUsers(source.client, 1);
+      return createBackup(source.backups);
+    });
+    const target = new World(2, source.objects);
+    await target.run(async () => {
+      await verifyBackup(target.backups, { backup, depth: 'restored' });
+      await restoreBackup(target.backups, { backup });
+      expect((await target.client.execute({ kind: OpKind.get, ...schedule })).found).toBe(true);
+      await target.client.keyspace('users').set('u1', { mail: 'new@x' });
+      expect(await target.values('users')).toEqual({ u0: { mail: '0@x' }, u1: { mail: 'new@x' } });
+    });
+  });
+});
+
+describe('overwriting a keyspace', () => {
+  it('restores unique values that have moved, and loses no write that was acknowledged meanwhile', async () => {
+    const world = new World();
+    await world.run(async () => {
+      await createUsers(world.client, 20);
+      const expected = await world.values('users');
+      const { revision } = await createBackup(world.backups);
+      const users = world.connect(2).keyspace('users');
+      await users.set('u1', { mail: 'other@x' });
+      await users.set('u9', { mail: '1@x' });
+      const state = { isOver: false };
+      const writer = async (prefix: string): Promise<void> => {
+        for (let i = 0; !state.isOver; i++) {
+          const [key, value] = [`${prefix}${i % 5}`, { mail: `${prefix}${i}@y` }];
+          try {
+            await (i % 3 === 2 ? users.delete(key) : users.set(key, value));
+            if (i % 3 === 2) delete expected[key];
+            else expected[key] = value;
+          } catch (error) {
+            expect(error).toMatchObject({ outcome: 'not_applied' });
+          }
+          await world.sleep(1);
+        }
+      };
+      const changeRanges = async ({ cluster }: Client): Promise<void> => {
+        while (!state.isOver) {
+          await cluster.split('users', 'y').catch(codeOf);
+          await cluster.merge('users', 'y').catch(codeOf);
+          await world.sleep(1);
+        }
+      };
+      const writing = Promise.all([writer('a'), writer('z'), changeRanges(world.connect(3))]);
+      await restoreBackup(world.backups, { part: { keyspace: 'users' }, overwrite: true });
+      state.isOver = true;
+      await writing;
+      expect(await world.values('users')).toEqual(expected);
+      // The staging keyspace had other rows then.
+      await expect(world.client.keyspace('users').get('u1', { revision })).rejects.toMatchObject({
+        code: 'HF_COMPACTED',
+      });
+    });
+  });
+
+  it('names the rows and changes nothing when a later row has a restored value; a rollback removes that row', async () => {
+    const world = new World();
+    await world.run(async () => {
+      await createUsers(world.client, 8);
+      const saved = await world.values('users');
+      await createBackup(world.backups);
+      const users = world.client.keyspace('users');
+      await users.delete('u7');
+      await users.set('later', { mail: '7@x' });
+      const before = await readRows(world.client, 'users');
+      const part = { keyspace: 'users' };
+      await expect(restoreBackup(world.backups, { part, overwrite: true })).rejects.toThrow(
+        /"later" and "u7"|"u7" and "later"/,
+      );
+      expect(await readRows(world.client, 'users')).toEqual(before);
+      await users.delete('u0');
+      await restoreBackup(world.backups, { part, rollback: true });
+      expect(await world.values('users')).toEqual(saved);
+    });
+  });
+
+  it('refuses writes during a stall until it is aborted, and does not switch afterwards', async () => {
+    const world = new World();
+    await world.run(async () => {
+      await createUsers(world.client, 8);
+      await createBackup(world.backups);
+      const { client, clock } = world.backups;
+      let isStalled = false;
+      const stalling: typeof clock = {
+        wallMs: () => clock.wallMs(),
+        monotonicMs: () => clock.monotonicMs(),
+        defer: (task) => clock.defer(task),
+        schedule: (ms, task) => clock.schedule(ms, () => (isStalled ? undefined : task())),
+      };
+      const publish = client.keyspaces.publish.bind(client.keyspaces);
+      client.keyspaces.publish = async (...given) => {
+        isStalled = true;
+        await world.client.keyspaces.abortStalledRestores();
+        await world.sleep(100_000);
+        const write = () => world.client.keyspace('users').set('late', { mail: 'late@x' });
+        await expect(write()).rejects.toMatchObject({ code: 'HF_CONFLICT' });
+        await world.client.keyspaces.abortStalledRestores();
+        await world.client.keyspaces.purge(given[0].name);
+        await write();
+        isStalled = false;
+        return publish(...given);
+      };
+      const options = { part: { keyspace: 'users' }, overwrite: true };
+      const restoring = restoreBackup({ ...world.backups, clock: stalling }, options);
+      await expect(restoring).rejects.toMatchObject({ code: 'HF_CONFLICT' });
+      expect(await world.values('users')).toHaveProperty('late');
+    });
+  });
+
+  it('is completed by another client when its process dies during the switch', async () => {
+    const world = new World();
+    await world.run(async () => {
+      const { client } = world;
+      await client.keyspaces.create('docs');
+      await client.keyspace('docs').set('k', 'saved');
+      await createBackup(world.backups);
+      await client.keyspace('docs').set('k', 'later');
+      const dying = world.connect(2);
+      const staged = await dying.keyspaces.stage('staged', {}, 'restore');
+      await dying.keyspace('staged').set('k', 'saved');
+      const publishing = dying.keyspaces.publish(
+        staged,
+        'docs',
+        (await client.keyspaces.describe('docs'))?.id,
+      );
+      publishing.catch(() => undefined);
+      while ((await client.keyspaces.describe('docs'))?.state === 'active');
+      await dying.close();
+      await expect(client.keyspaces.delete('staged')).rejects.toMatchObject({ code: 'HF_CONFLICT' });
+      const { id: backup } = await createBackup(world.backups, { incremental: true });
+      await client.keyspaces.purge('docs');
+      await restoreBackup(world.backups, { backup, part: { keyspace: 'docs', to: 'copy' } });
+      for (const name of ['docs', 'copy']) expect(await world.values(name)).toEqual({ k: 'saved' });
+    });
+  });
+});
+
+it('restores a key whose replicas have merged more concurrent values than a client may write', async () => {
+  const world = new World();
+  await world.run(async () => {
+    const { client, cluster, backups } = world;
+    await client.keyspaces.create('lists', { replication: { mode: 'async', values: 'concurrent' } });
+    await client.keyspace('lists').set('k', 0, { consistency: 'all' });
+    // Each client reaches one replica, and the replicas do not reach each other.
+    cluster.network.partition(...cluster.serverHosts.map((host, i) => [host, `10.0.1.${2 + i}`]));
+    for (const i of [0, 1, 2]) {
+      const lists = world.connect(2 + i).keyspace('lists');
+      for (let n = 1; n <= 10; n++) await lists.set('k', 10 * i + n, { deadlineMs: 30_000 });
+    }
+    cluster.network.healAll();
+    await world.sleep(10_000);
+    await createBackup(backups);
+    await restoreBackup(backups, { part: { keyspace: 'lists', to: 'copy' } });
+    expect(await readRows(client, 'copy')).toHaveLength(31);
+  });
+});
+
+it('a write fence stays through splits and merges until its owner is deleted, and cannot be set again', async () => {
+  const world = new World();
+  await world.run(async () => {
+    const { keyspaces, cluster } = world.client;
+    const staged = await keyspaces.stage('staged', {}, 'restore');
+    const outdated = world.connect(2);
+    await outdated.keyspace('default').get('a');
+    await cluster.split('default', 'u');
+    await outdated.keyspaces.fence(staged, 1);
+    const write = (key: string): Promise<string> =>
+      world.client
+        .keyspace('default')
+        .set(key, 1)
+        .then(() => 'accepted', codeOf);
+    const writeAll = async (): Promise<ReadonlySet<string>> =>
+      new Set(await Promise.all(['a', 'm', 't', 'v', 'x'].map(write)));
+    await cluster.split('default', 'w');
+    await cluster.merge('default', 's');
+    await world.sleep(100_000);
+    expect(await writeAll()).toEqual(new Set(['HF_CONFLICT']));
+    await keyspaces.delete('staged');
+    await outdated.keyspaces.fences.change('fence', 1, staged.id, {});
+    expect(await writeAll()).toEqual(new Set(['accepted']));
+  });
+});
+
+it('a keyspace in use is not purged, as by a gateway that outlives the rebuilding of its cluster', async () => {
+  const world = new World();
+  await world.run(async () => {
+    const { id } = await world.client.keyspaces.create('docs');
+    await world.client.keyspace('docs').set('k', 'v');
+    const purge = { kind: OpKind.dropKeyspace, keyspace: id as KeyspaceId, key: utf8(''), limit: 1000 };
+    await expect(world.client.execute(purge)).rejects.toMatchObject({ code: 'HF_CONFLICT' });
+    expect(await world.values('docs')).toEqual({ k: 'v' });
+  });
+});
+
+it('a restore on a machine whose clock is ahead keeps the rows that have not expired', async () => {
+  const world = new World();
+  await world.run(async () => {
+    await world.client.keyspace('default').set('k', 'v', { ttlMs: 3_600_000 });
+    await createBackup(world.backups);
+    const { clock } = world.backups;
+    const ahead: typeof clock = {
+      wallMs: () => clock.wallMs() + 7_200_000,
+      monotonicMs: () => clock.monotonicMs(),
+      defer: (task) => clock.defer(task),
+      schedule: (ms, task) => clock.schedule(ms, task),
+    };
+    await restoreBackup({ ...world.backups, clock: ahead }, { part: { keyspace: 'default', to: 'copy' } });
+    expect(await world.values('copy')).toEqual({ k: 'v' });
+  });
+});
+
+describe('a backup', () => {
+  it('does not show a leaderless keyspace as empty that is deleted while it runs', async () => {
+    const world = new World();
+    await world.run(async () => {
+      const { client, backups } = world;
+      await client.keyspaces.create('carts', { replication: { mode: 'async' } });
+      await client.keyspace('carts').set('k', 'v');
+      let deleting: Promise<unknown> | undefined;
+      await createBackup(backups, {
+        onCheckpoint: async () => void (await (deleting ??= client.keyspaces.delete('carts'))),
+      });
+      await expect(restoreBackup(backups, { part: { keyspace: 'carts' } })).rejects.toThrow(
+        'the backup has no keyspace carts',
+      );
+    });
+  });
+
+  it('has only the changes as an increment: of leaderless keyspaces too, and nothing of a drill', async () => {
+    const world = new World();
+    await world.run(async () => {
+      const { client, backups } = world;
+      await client.keyspaces.create('carts', { replication: { mode: 'async', write: 3 } });
+      const rows = Array.from({ length: 40 }, (_, i) => [`k${i}`, 'x'.repeat(1000)] as const);
+      for (const name of ['default', 'carts']) await client.keyspace(name).setMany(rows);
+      await client.keyspace('carts').set('brief', 'v', { ttlMs: 3000 });
+      await createBackup(backups);
+      expect((await verifyBackup(backups, { depth: 'restored' })).problems).toEqual([]);
+      await client.keyspace('carts').delete('k1');
+      await client.keyspace('carts').set('k2', 'changed');
+      await world.sleep(3000);
+      expect((await createBackup(backups, { incremental: true })).bytes).toBeLessThan(10_000);
+      await restoreBackup(backups, { part: { keyspace: 'carts', to: 'copy' } });
+      expect(await world.values('copy')).toEqual(await world.values('carts'));
+    });
+  });
+
+  it('succeeds, with the records of idempotency keys, although ranges are merged under every attempt', async () => {
+    const source = new World();
+    const keys = ['a', 'd', 'm', 't'];
+    const { backup, firsts } = await source.run(async () => {
+      const other = source.connect(2);
+      const rows = other.keyspace('default');
+      const written = await Promise.all(keys.map((key) => rows.increment(key, 1, { idempotencyKey: key })));
+      const attempts = new Set<string>();
+      const { id } = await createBackup(source.backups, {
+        async onCheckpoint(checkpoint) {
+          const attempt = (checkpoint as { readonly backup: { readonly id: string } }).backup.id;
+          if (attempts.has(attempt)) return;
+          attempts.add(attempt);
+          await rows.increment('t', 1, { idempotencyKey: 'after the backup' });
+          // The records of the last range move twice.
+          for (const border of ['s', 'k']) await other.cluster.merge('default', border);
+        },
+      });
+      expect(attempts.size).toBe(1);
+      return { backup: id, firsts: written };
+    });
+    const target = new World(2, source.objects);
+    await target.run(async () => {
+      await restoreBackup(target.backups, { backup });
+      const rows = target.client.keyspace('default');
+      for (const [i, key] of keys.entries()) {
+        expect(await rows.increment(key, 1, { idempotencyKey: key })).toMatchObject({
+          replayed: true,
+          revision: firsts[i].revision,
+        });
+      }
+      expect(await rows.increment('t', 1, { idempotencyKey: 'after the backup' })).toMatchObject({
+        replayed: false,
+      });
+    });
+  });
+});

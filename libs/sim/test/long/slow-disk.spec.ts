@@ -1,0 +1,58 @@
+import { Prng } from '@holdfast/io';
+import { describe, expect, it } from 'vitest';
+import { CalmCluster } from '../../testing/calm-cluster.ts';
+import { KEEP_ALL } from '../../src/runs/mask.ts';
+import { RegisterWorkload } from '../../src/workloads/register-workload.ts';
+import type { Server } from '../../src/cluster/store-cluster.ts';
+
+it('large values are written in time when all disks are equally slow', async () => {
+  const world = new CalmCluster().start();
+  const { cluster, coverage, scheduler } = world;
+  const client = world.connect(0);
+  await world.within(client.ready());
+  // A sync takes half a second, or a little more.
+  for (const { machine } of cluster.servers) machine.faults.slowdown = 2_000;
+  const value = 'x'.repeat(900_000);
+  const rows = Array.from({ length: 8 }, (_, i) => [`large/${i}`, value] as const);
+  const steppedDown = coverage.count('leader stepped down');
+  const sinceMs = scheduler.nowMs;
+  await world.within(client.keyspace<string>('default').setMany(rows));
+  expect(scheduler.nowMs - sinceMs).toBeLessThan(5_000);
+  expect(coverage.count('leader stepped down')).toBe(steppedDown);
+});
+
+describe('a leader whose disk hangs', () => {
+  it('hands over leadership, and no write waits for its disk', async () => {
+    const world = new CalmCluster({ seed: 3 });
+    const { cluster, coverage, scheduler } = world;
+    const random = new Prng(3);
+    const workload = new RegisterWorkload(() => scheduler.nowUs, random.fork());
+    const workers = [0, 1, 2].map((process) =>
+      workload.worker({
+        process,
+        client: world.connect(process),
+        scheduler,
+        random: random.fork(),
+        pace: { thinkMs: 20, deadlineMs: 5_000 },
+        mask: KEEP_ALL,
+      }),
+    );
+    const led = ({ node }: Server): number =>
+      node?.status().ranges.filter(({ role }) => role === 'leader').length ?? 0;
+    world.start();
+    for (const worker of workers) worker.start();
+    await world.pass(3_000);
+    const slow = cluster.servers.find((server) => led(server) > 0)!;
+    const before = led(slow);
+    // Every sync takes a second or more.
+    slow.machine.faults.slowdown = 10_000;
+    // Requests in its log at that time reach their deadline.
+    await world.pass(6_000);
+    const written = workers.map(({ writes }) => writes);
+    await world.pass(3_000);
+    expect(coverage.count('ranges offered because of a slow disk')).toBeGreaterThan(0);
+    // Ranges without writes keep their leader.
+    expect(led(slow)).toBeLessThan(before);
+    workers.forEach(({ writes }, i) => expect(writes).toBeGreaterThan(written[i] + 30));
+  });
+});

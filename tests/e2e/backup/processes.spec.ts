@@ -1,0 +1,87 @@
+import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import type { BackupInfo } from '@holdfast/backup';
+import type { Client } from '@holdfast/client';
+import { until } from '@holdfast/launcher';
+import { afterAll, expect, it } from 'vitest';
+import { PATIENCE_MS, ROOT, TestCluster } from '../../framework/cluster.ts';
+import { connect } from '../../framework/patient-client.ts';
+
+const run = promisify(execFile);
+const COMMAND = ['--disable-warning=ExperimentalWarning', join(ROOT, 'apps/cli/bin/holdfast.js')];
+const ROWS = 3000;
+const directory = mkdtempSync(join(tmpdir(), 'holdfast-backups-'));
+
+afterAll(() => rmSync(directory, { recursive: true, force: true }));
+
+/** The `holdfast` command with the address of the nodes. */
+function holdfast(cluster: TestCluster, ...args: readonly string[]): ChildProcess {
+  return spawn(process.execPath, [...COMMAND, ...args, '--url', cluster.nodesUrl], { stdio: 'ignore' });
+}
+
+async function json(cluster: TestCluster, ...args: readonly string[]): Promise<unknown> {
+  const command = [...COMMAND, ...args, '--url', cluster.nodesUrl, '--json'];
+  const { stdout } = await run(process.execPath, command, { timeout: 2 * PATIENCE_MS });
+  return JSON.parse(stdout);
+}
+
+async function rowsAt(db: Client, revision?: number): Promise<readonly unknown[]> {
+  const rows: unknown[] = [];
+  const at = revision === undefined ? {} : { revision };
+  for await (const row of db.keyspace('default').scan(at)) rows.push([row.key, row.value, row.revision]);
+  return rows;
+}
+
+it(
+  'a backup survives its own death and that of a node, and comes back in a new cluster',
+  async () => {
+    await using source = await TestCluster.start();
+    await using db = await connect(source.nodesUrl, { deadlineMs: PATIENCE_MS, exactlyOnce: true });
+    const rows = db.keyspace('default');
+    await rows.setMany(Array.from({ length: ROWS }, (_, i) => [`${'aeiou'[i % 5]}${i}`, { i }] as const));
+    let isOver = false;
+    const writing = (async () => {
+      for (let i = 0; !isOver; i++) await rows.set(`moving-${i % 100}`, i);
+    })();
+
+    const unfinished = join(directory, 'checkpoints', `backup-${db.sight?.cluster ?? ''}`);
+    const complete = (): number => {
+      const manifests = join(directory, 'manifests');
+      return existsSync(manifests) ? readdirSync(manifests).length : 0;
+    };
+    // Killed as soon as it has begun; one that was faster than that is left as it is.
+    for (let before = -1; before !== complete() || !existsSync(unfinished);) {
+      before = complete();
+      const killed = holdfast(source, 'backup', 'create', '--to', directory);
+      const ended = once(killed, 'exit');
+      await until(
+        'the backup has begun',
+        PATIENCE_MS,
+        () => existsSync(unfinished) || killed.exitCode !== null,
+      );
+      killed.kill('SIGKILL');
+      await ended;
+    }
+    const resumed = json(source, 'backup', 'create', '--to', directory, '--resume');
+    await source.end(await source.leader(), 'SIGKILL');
+    const backup = (await resumed) as BackupInfo;
+    expect(existsSync(unfinished)).toBe(false);
+    isOver = true;
+    await writing;
+    const expected = await rowsAt(db, backup.revision);
+    expect(expected.length).toBeGreaterThanOrEqual(ROWS);
+
+    await using target = await TestCluster.start();
+    const from = [directory, '--from-cluster', backup.identity];
+    expect(await json(target, 'backup', 'verify', ...from)).toMatchObject({ problems: [], backup });
+    expect(await json(target, 'backup', 'restore', ...from)).toMatchObject({ backup: { id: backup.id } });
+    await using copy = await connect(target.nodesUrl);
+    expect(await rowsAt(copy)).toEqual(expected);
+    expect((await copy.keyspace('default').set('a0', 'new')).revision).toBeGreaterThan(backup.revision);
+  },
+  6 * PATIENCE_MS,
+);

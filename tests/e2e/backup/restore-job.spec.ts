@@ -1,0 +1,78 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { Client } from '@holdfast/client';
+import { until } from '@holdfast/launcher';
+import { expect, it } from 'vitest';
+import { PATIENCE_MS, TestCluster } from '../../framework/cluster.ts';
+import { AdminProcesses } from '../../framework/admin-processes.ts';
+import { connect } from '../../framework/patient-client.ts';
+
+const ROWS = 40_000;
+const TEXT = 'x'.repeat(400);
+
+interface Job {
+  readonly id: string;
+  readonly state: string;
+  readonly attempts: number;
+  readonly result?: { readonly id: string };
+}
+
+async function rowsOf(db: Client): Promise<readonly string[]> {
+  const rows: string[] = [];
+  for await (const { key, revision } of db.keyspace('default').scan()) rows.push(`${key} ${revision}`);
+  return rows;
+}
+
+it(
+  'everything comes back into an empty cluster by a job, while an admin process and a node are killed',
+  async () => {
+    const directory = mkdtempSync(join(tmpdir(), 'holdfast-restore-'));
+    const place = { HOLDFAST_BACKUP_TO: directory };
+    const call = async (admins: AdminProcesses, url: string, kind: string, parameters = {}): Promise<Job> =>
+      admins.call<Job>(url, 'POST', '/v1/jobs', { kind, parameters });
+    const watch = (
+      admins: AdminProcesses,
+      url: string,
+      { id }: Job,
+      states: readonly string[],
+    ): Promise<Job> =>
+      until(`the job is ${states.join(' or ')}`, 4 * PATIENCE_MS, async () => {
+        const job = await admins.call<Job>(url, 'GET', `/v1/jobs/${id}`);
+        return states.includes(job.state) && job;
+      });
+    const ends = ['done', 'failed'];
+    try {
+      let expected: readonly string[];
+      let backup: Job;
+      {
+        await using source = await TestCluster.start();
+        await using db = await connect(source.nodesUrl);
+        for (let i = 0; i < ROWS; i += 1000) {
+          const rows = Array.from({ length: 1000 }, (_, j) => [`row-${i + j}`, TEXT + (i + j)] as const);
+          await db.keyspace('default').setMany(rows);
+        }
+        expected = await rowsOf(db);
+        using admins = new AdminProcesses(source);
+        const { url } = await admins.start(place);
+        backup = await watch(admins, url, await call(admins, url, 'backup'), ends);
+        expect(backup.state).toBe('done');
+      }
+      await using target = await TestCluster.start();
+      using admins = new AdminProcesses(target);
+      const first = await admins.start(place);
+      const job = await call(admins, first.url, 'restore', { backup: backup.result?.id });
+      await watch(admins, first.url, job, ['running', ...ends]);
+      first.process.signal('SIGKILL');
+      const second = await admins.start(place);
+      await target.end(await target.leader(), 'SIGKILL');
+      expect(await watch(admins, second.url, job, ends)).toMatchObject({ state: 'done' });
+      await using db = await connect(target.nodesUrl, { deadlineMs: PATIENCE_MS });
+      expect(await rowsOf(db)).toEqual(expected);
+      await db.keyspace('default').set('row-0', 'writes go on');
+    } finally {
+      rmSync(directory, { recursive: true, force: true });
+    }
+  },
+  10 * PATIENCE_MS,
+);

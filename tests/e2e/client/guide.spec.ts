@@ -1,0 +1,51 @@
+import { execFile } from 'node:child_process';
+import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { blocksOf, examplesOf } from '../../framework/page-examples.ts';
+import { LocalGateway } from '../../framework/local-gateway.ts';
+import { StoreNodes } from '../../framework/store-nodes.ts';
+
+/** The examples of the guide are programs: each runs as a process of its own, against this process's nodes and gateway. */
+const ROOT = join(import.meta.dirname, '..', '..', '..');
+const SCRATCH = join(ROOT, '.holdfast', 'guide');
+const pageOf = (name: string): Promise<string> => readFile(join(ROOT, 'docs', 'guide', name), 'utf8');
+const pages = await Promise.all(['client.md', 'queries.md', 'transactions.md'].map(pageOf));
+const run = promisify(execFile);
+
+let cluster: StoreNodes;
+let gateway: LocalGateway;
+
+beforeAll(async () => {
+  await mkdir(SCRATCH, { recursive: true });
+  cluster = await StoreNodes.start();
+  gateway = await LocalGateway.start(cluster.target);
+});
+afterAll(async () => {
+  await gateway.stop();
+  await cluster.stop();
+  await rm(SCRATCH, { recursive: true, force: true });
+});
+
+/** The ports of the page stand for those of this run. */
+function atThisRun(code: string, url: string): string {
+  const [first, second] = cluster.addresses;
+  return code
+    .replaceAll('127.0.0.1:7711', first)
+    .replaceAll('127.0.0.1:7712', second)
+    .replaceAll('http://127.0.0.1:7700', url);
+}
+
+it('the pages have examples, and each states its output', () => {
+  const blocks = pages.map((page) => blocksOf(page, 'ts'));
+  expect(pages.map((page) => examplesOf(page, 'ts').length)).toEqual(blocks);
+  expect(blocks[0]).toBeGreaterThanOrEqual(9);
+});
+
+it.each(pages.flatMap((page) => examplesOf(page, 'ts')))('$title', async ({ title, code, output }) => {
+  const file = join(SCRATCH, `${title.toLowerCase().replaceAll(/[^a-z]+/g, '-')}.ts`);
+  await writeFile(file, atThisRun(code, gateway.url));
+  const { stdout } = await run(process.execPath, ['--conditions=source', file], { timeout: 150_000 });
+  expect(stdout).toBe(output);
+});

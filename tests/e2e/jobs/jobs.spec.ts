@@ -1,0 +1,136 @@
+import { spawn } from 'node:child_process';
+import { join } from 'node:path';
+import { until } from '@holdfast/launcher';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { PATIENCE_MS, ROOT, TestCluster } from '../../framework/cluster.ts';
+import { AdminProcesses } from '../../framework/admin-processes.ts';
+import { connect } from '../../framework/patient-client.ts';
+
+const ROWS = 30_000;
+
+interface Job {
+  readonly id: string;
+  readonly state: string;
+  readonly attempts: number;
+  readonly runner?: string;
+  readonly result?: unknown;
+}
+
+let cluster: TestCluster;
+let admins: AdminProcesses;
+beforeAll(async () => {
+  cluster = await TestCluster.start();
+  admins = new AdminProcesses(cluster);
+}, 2 * PATIENCE_MS);
+afterAll(async () => {
+  admins[Symbol.dispose]();
+  await cluster[Symbol.asyncDispose]();
+});
+
+function cli(...args: readonly string[]): Promise<{ readonly code: number | null; readonly out: string }> {
+  const command = spawn(process.execPath, [join(ROOT, 'apps/cli/bin/holdfast.js'), ...args], {
+    env: {
+      HOLDFAST_ADMIN: cluster.adminUrl,
+      HOLDFAST_TOKEN: cluster.rootKey,
+      HOLDFAST_URL: cluster.gatewayUrl,
+    },
+  });
+  let out = '';
+  for (const stream of [command.stdout, command.stderr]) {
+    stream.on('data', (chunk: Buffer) => (out += chunk.toString()));
+  }
+  return new Promise((resolve) => {
+    command.once('close', (code) => resolve({ code, out }));
+  });
+}
+
+describe('jobs of real processes', () => {
+  it('a job goes on in another process when the first is killed in its middle', async () => {
+    const db = await connect(cluster.nodesUrl);
+    const rows = db.keyspace('default');
+    await rows.setMany(
+      Array.from({ length: ROWS }, (_, i) => [`city/${i}`, { city: `c${i % 97}` }] as const),
+    );
+    await db.indexes.create('default', 'by-city', ['city']);
+    await db.close();
+    const first = await admins.start();
+    const parameters = { keyspace: 'default', index: 'by-city' };
+    const { id } = await admins.call<Job>(first.url, 'POST', '/v1/jobs', {
+      kind: 'index-rebuild',
+      parameters,
+    });
+    const running = await until('the job runs', PATIENCE_MS, async () => {
+      const job = await admins.call<Job>(first.url, 'GET', `/v1/jobs/${id}`);
+      return job.runner !== undefined && job;
+    });
+    first.process.signal('SIGKILL');
+    const second = await admins.start();
+    const done = await until('the job is done', PATIENCE_MS, async () => {
+      const job = await admins.call<Job>(second.url, 'GET', `/v1/jobs/${id}`);
+      return job.state === 'done' && job;
+    });
+    expect(running.state).toBe('running');
+    expect(done).toMatchObject({ attempts: 2, result: { rows: ROWS } });
+    expect(done.runner).not.toBe(running.runner);
+  });
+
+  it('the command line starts, lists and follows them', async () => {
+    const asked = ['index-verify', 'keyspace=default', 'index=by-city'];
+    const verified = await cli('job', 'start', ...asked, '--json');
+    expect(verified).toMatchObject({ code: 0 });
+    const { id, result } = JSON.parse(verified.out) as Job;
+    expect(result).toMatchObject({ rows: ROWS, entries: ROWS, agrees: true });
+    expect((await cli('job', 'watch', id)).code).toBe(0);
+    const { out } = await cli('job', 'list', '--kind', 'index-verify');
+    expect(out.split('\n').map((line) => line.split(/ +/).slice(0, 4))).toEqual([
+      ['ID', 'KIND', 'TARGET', 'STATE'],
+      [id, 'index-verify', 'index/default/by-city', 'done'],
+      [''],
+    ]);
+    const failed = await cli('job', 'start', 'index-verify', 'keyspace=default', 'index=other');
+    expect(failed).toMatchObject({ code: 1, out: expect.stringContaining('HF_INDEX_NOT_FOUND') });
+    const unknown = await cli('job', 'start', 'dance');
+    expect(unknown.out).toContain('there is no kind dance; there are');
+    const set = await cli(
+      'schedule',
+      'set',
+      'weekly',
+      ...asked,
+      '--cron',
+      '0 3 * * 0',
+      '--time-zone',
+      'Europe/Zurich',
+    );
+    expect(set.out).toContain('0 3 * * 0 Europe/Zurich');
+    expect((await cli('schedule', 'delete', 'weekly')).code).toBe(0);
+  });
+
+  it('every node is read and compared, and its files are merged', async () => {
+    const scan = await cli('job', 'start', 'integrity-scan', '--json');
+    expect(JSON.parse(scan.out)).toMatchObject({ result: { rows: ROWS, nodes: [1, 2, 3], absent: [] } });
+    const compaction = await cli('compact', '--json');
+    expect(JSON.parse(compaction.out)).toMatchObject({ state: 'done', result: { nodes: 3 } });
+  });
+
+  it('are for callers that may do what the job does', async () => {
+    const grants = [{ role: 'write', keyspace: '*' }];
+    const { key } = (await (
+      await fetch(`${cluster.gatewayUrl}/v1/api-keys`, {
+        method: 'POST',
+        headers: { authorization: `Bearer ${cluster.rootKey}`, 'content-type': 'application/json' },
+        body: JSON.stringify({ tenant: 'acme', grants }),
+      })
+    ).json()) as { readonly key: string };
+    const response = await fetch(`${cluster.adminUrl}/v1/jobs`, {
+      method: 'POST',
+      headers: { authorization: `Bearer ${key}`, 'content-type': 'application/json' },
+      body: JSON.stringify({ kind: 'index-verify', parameters: { keyspace: 'default', index: 'by-city' } }),
+    });
+    expect(await response.json()).toMatchObject({ status: 403, code: 'HF_FORBIDDEN' });
+  });
+
+  it('are measured', async () => {
+    const metrics = await (await fetch(`${cluster.adminUrl}/metrics`)).text();
+    expect(metrics).toContain('holdfast_jobs_attempts_total{kind="index-verify",state="done"} 1');
+  });
+});

@@ -1,0 +1,93 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { until } from '@holdfast/launcher';
+import { expect, it } from 'vitest';
+import { PATIENCE_MS, ROOT, START_MS, TestCluster } from '../../framework/cluster.ts';
+import { command, type Ended } from '../../framework/command.ts';
+import { run } from './page-session.ts';
+
+const PAGES = join(ROOT, 'docs', 'operations');
+const runbooks = readdirSync(join(PAGES, 'runbooks')).map((name) => join('runbooks', name));
+const text = ['observe.md', ...runbooks].map((page) => readFileSync(join(PAGES, page), 'utf8')).join('\n');
+
+/** The commands of the pages in the order of the test, and what each prints. `ID` is a failed drill. */
+const COMMANDS: Readonly<Record<string, RegExp>> = {
+  'curl http://NODE:7721/healthz': /"status":"ok"/,
+  'curl http://NODE:7721/readyz': /"status":"ready"/,
+  'curl http://NODE:7721/status': /"peers"/,
+  'curl http://GATEWAY:7700/readyz': /"ready"/,
+  'holdfast cluster members': /^3 +voter +yes/m,
+  'holdfast status --admin http://ADMIN:7800': /^3 +serving +yes/m,
+  'holdfast job list': /backup-drill .*failed/,
+  'holdfast job show ID': /"error":/,
+  'holdfast schedule list': /NAME/,
+  'holdfast job start backup': /backup .*done/,
+  'holdfast job start backup-drill': /backup-drill .*done/,
+  'holdfast job retry ID': /backup-drill .*(waiting|running|done)/,
+  'holdfast job start integrity-scan': /integrity-scan .*done/,
+  'holdfast keyspace status NAME': /^3 /m,
+  'holdfast keyspace delete NAME': /carts/,
+  'holdfast compact': /compaction .*done/,
+};
+
+it('every command of the pages for a cluster is in the list', () => {
+  const written = Array.from(text.matchAll(/`((?:holdfast|curl) [^`]+)`/g), ([, line]) => line);
+  expect(new Set(written)).toEqual(new Set(Object.keys(COMMANDS)));
+});
+
+it('the commands show and do what the pages say', { timeout: START_MS }, async () => {
+  await using cluster = await TestCluster.start();
+  const holdfast = (...args: readonly string[]): Promise<Ended> =>
+    command(args, {
+      HOLDFAST_URL: cluster.gatewayUrl,
+      HOLDFAST_ADMIN: cluster.adminUrl,
+      HOLDFAST_TOKEN: cluster.rootKey,
+    });
+  expect(await holdfast('keyspace', 'create', 'carts', '--leaderless')).toMatchObject({ code: 0 });
+  // There is no backup yet.
+  expect(await holdfast('job', 'start', 'backup-drill')).toMatchObject({ code: 1 });
+  const [failed] = JSON.parse((await holdfast('job', 'list', '--state', 'failed', '--json')).out) as [
+    { readonly id: string },
+  ];
+
+  for (const [line, output] of Object.entries(COMMANDS)) {
+    const [program, ...args] = line
+      .replace(/\bID\b/, failed.id)
+      // In a terminal, the command would ask.
+      .replace('delete NAME', 'delete NAME --yes')
+      .replace('NAME', 'carts')
+      .replace('NODE:7721', cluster.metricsTargets.node[0] ?? '')
+      .replace('http://GATEWAY:7700', cluster.gatewayUrl)
+      .replace('http://ADMIN:7800', cluster.adminUrl)
+      .split(' ');
+    const { code, out, err } =
+      program === 'curl'
+        ? { code: 0, out: (await run('curl', ['--fail', ...args])).stdout, err: '' }
+        : await holdfast(...args);
+    expect.soft(code, `${line}\n${err}`).toBe(0);
+    expect.soft(out, line).toMatch(output);
+  }
+
+  // observe.md: `kill -USR2`, and from the id in a response to its line in the log.
+  const logged = (part: string): Promise<unknown> =>
+    until(`the log has ${part}`, PATIENCE_MS, () => Promise.resolve(cluster.log.includes(part)));
+  cluster.signal('gateway', 'SIGUSR2');
+  await logged('"now":"debug"');
+  const { headers } = await cluster.http.put('hello', 'world');
+  await logged(`"request":"${String(headers['x-request-id'])}"`);
+  cluster.signal('gateway', 'SIGUSR2');
+  await logged('"now":"info"');
+
+  // node-not-ready.md and range-without-leader.md: what a node without a majority reports.
+  await Promise.all(['node-2', 'node-3'].map((name) => cluster.end(name, 'SIGKILL')));
+  const report = await until('the node is not ready', PATIENCE_MS, async () => {
+    const response = await fetch(`http://${cluster.metricsTargets.node[0]}/readyz`);
+    const body = (await response.json()) as { readonly leaderless?: readonly number[] };
+    return body.leaderless?.includes(1) === true && body;
+  });
+  expect(report).toMatchObject({
+    state: 'serving',
+    reason: expect.any(String),
+    catchingUp: expect.any(Array),
+  });
+});

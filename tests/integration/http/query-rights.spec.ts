@@ -1,0 +1,141 @@
+import { until } from '@holdfast/launcher';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { PATIENCE_MS, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { Http, jsonOf } from '../../framework/http.ts';
+
+const HEADERS = { 'content-type': 'application/json' };
+
+let cluster: TestCluster;
+/** With a token that may write `acme/` and nothing else. */
+let acme: Http;
+
+beforeAll(async () => {
+  cluster = await sharedCluster();
+  await writeRows('acme/', 30);
+  await writeRows('beta/', 30);
+  await createIndex('by-pay', ['pay']);
+  await createIndex('by-team', ['team', 'pay']);
+  const grants = [{ role: 'write', keyspace: 'default', prefix: 'acme/' }];
+  const body = JSON.stringify({ name: 'query', tenant: 'acme', grants });
+  const made = await cluster.http.request('POST', '/v1/api-keys', { headers: HEADERS, body });
+  acme = new Http(cluster.gatewayUrl, (jsonOf(made) as { readonly key: string }).key);
+}, 2 * PATIENCE_MS);
+afterAll(async () => {
+  await acme.close();
+});
+
+async function writeRows(prefix: string, count: number): Promise<void> {
+  const operations = Array.from({ length: count }, (_, i) => ({
+    op: 'put',
+    keyspace: 'default',
+    key: `${prefix}${i}`,
+    value: { team: `t${i % 3}`, pay: 1000 + (i % 10), owner: prefix, tags: [`g${i % 4}`] },
+  }));
+  const answer = await cluster.http.request('POST', '/v1/batch', {
+    headers: HEADERS,
+    body: JSON.stringify({ operations }),
+  });
+  expect(answer.status).toBe(200);
+}
+
+async function createIndex(name: string, fields: readonly string[]): Promise<void> {
+  const path = `/v1/keyspaces/default/indexes/${name}`;
+  await cluster.http.request('PUT', path, { headers: HEADERS, body: JSON.stringify({ fields }) });
+  await until(`the index ${name}`, PATIENCE_MS, async () => {
+    const index = jsonOf(await cluster.http.request('GET', `${path}?settings`));
+    return (index as { readonly state: string }).state === 'ready';
+  });
+}
+
+async function query(http: Http, text: string, more: object = {}): Promise<Record<string, unknown>> {
+  const body = JSON.stringify({ query: text, ...more });
+  return jsonOf(await http.request('POST', '/v1/query', { headers: HEADERS, body })) as Record<
+    string,
+    unknown
+  >;
+}
+
+const STATEMENTS = [
+  'SELECT key, owner, pay FROM default ORDER BY key',
+  'SELECT owner, pay FROM default WHERE pay = 1003 ORDER BY key',
+  'SELECT key FROM default ORDER BY pay DESC, key LIMIT 5',
+  'SELECT key, pay FROM default ORDER BY pay LIMIT 3 OFFSET 2',
+  "SELECT key FROM default WHERE key >= 'b'",
+  'SELECT COUNT(*) AS n, MAX(pay) AS most, COUNT(DISTINCT owner) AS owners FROM default',
+  "SELECT COUNT(*) AS n FROM default WHERE team = 't1' OR pay > 1007",
+  'SELECT owner, COUNT(*) AS n, SUM(pay) AS pay FROM default GROUP BY owner HAVING COUNT(*) > 0',
+  'SELECT DISTINCT owner FROM default',
+  "SELECT key FROM default WHERE 'g1' IN tags ORDER BY key",
+];
+const EXPLAINED = STATEMENTS.flatMap((text) => [`EXPLAIN ${text}`, `EXPLAIN ANALYZE ${text}`]);
+
+/** Without what differs from run to run: revisions, times, and cursors, which hold revisions. */
+function comparable(answer: Record<string, unknown>): string {
+  return JSON.stringify(answer).replaceAll(/"(revision|ms)":[^,}]+/g, '"$1":0');
+}
+
+it('a token for a prefix sees nothing else, whatever others write', async () => {
+  const before = new Map<string, string>();
+  for (const text of [...STATEMENTS, ...EXPLAINED]) before.set(text, comparable(await query(acme, text)));
+  expect(JSON.parse(before.get(STATEMENTS[0]) ?? '')).toMatchObject({ count: 30 });
+  expect(before.get(STATEMENTS[5])).toContain('[{"n":30,"most":1009,"owners":1}]');
+  expect(before.get(`EXPLAIN ${STATEMENTS[1]}`)).toContain('by-pay');
+  await writeRows('beta/', 400);
+  await writeRows('a', 50);
+  // Statistics of the nodes are taken anew when an index comes.
+  await createIndex('by-owner', ['owner', 'team', 'pay']);
+  for (const [text, answer] of before) {
+    expect(answer, text).not.toContain('beta');
+    expect(answer, text).not.toContain('estimatedRows');
+    expect(comparable(await query(acme, text)), text).toBe(answer);
+  }
+});
+
+it('a cursor names no row of others', async () => {
+  let cursor: string | undefined;
+  let rows = 0;
+  do {
+    const page = await query(acme, 'SELECT key FROM default WHERE pay > 0 ORDER BY pay', {
+      limit: 7,
+      cursor,
+    });
+    rows += (page['rows'] as readonly unknown[]).length;
+    cursor = page['cursor'] as string | undefined;
+    // It is encrypted, so not even the names of its members appear.
+    expect(Buffer.from(cursor ?? '', 'base64url').toString('latin1')).not.toMatch(/beta\/|revision/);
+  } while (cursor !== undefined);
+  expect(rows).toBe(30);
+});
+
+it('a token for a prefix changes nothing else', async () => {
+  const count = async (condition: string): Promise<unknown> =>
+    (await query(cluster.http, `SELECT COUNT(*) AS n FROM default WHERE ${condition}`))['rows'];
+  const others = await count("key NOT LIKE 'acme/%'");
+  const plan = await query(acme, 'EXPLAIN DELETE FROM default WHERE TRUE');
+  expect(JSON.stringify(plan)).not.toContain('estimatedRows');
+  expect(await query(acme, 'UPDATE default SET seen = TRUE WHERE pay > 0')).toMatchObject({
+    changes: { changed: 30, failed: 0, unknown: 0 },
+  });
+  expect(await count('seen')).toEqual([{ n: 30 }]);
+  expect(await query(acme, "DELETE FROM default WHERE owner = 'beta/'")).toMatchObject({
+    changes: { changed: 0 },
+  });
+  expect(await query(acme, 'DELETE FROM default WHERE TRUE')).toMatchObject({ changes: { changed: 30 } });
+  expect(await count('TRUE')).toEqual(others);
+});
+
+it('a token that may only read changes nothing', async () => {
+  const grants = [{ role: 'read', keyspace: 'default', prefix: 'beta/' }];
+  const body = JSON.stringify({ name: 'reader', tenant: 'beta', grants });
+  const made = await cluster.http.request('POST', '/v1/api-keys', { headers: HEADERS, body });
+  const reader = new Http(cluster.gatewayUrl, (jsonOf(made) as { readonly key: string }).key);
+  try {
+    const all = "SELECT COUNT(*) AS n FROM default WHERE key LIKE 'beta/%'";
+    const { rows } = await query(cluster.http, all);
+    expect(await query(reader, 'SELECT COUNT(*) AS n FROM default')).toMatchObject({ rows });
+    expect(await query(reader, 'DELETE FROM default WHERE TRUE')).toMatchObject({ code: 'HF_FORBIDDEN' });
+    expect(await query(reader, 'SELECT key FROM other')).toMatchObject({ code: 'HF_KEYSPACE_NOT_FOUND' });
+  } finally {
+    await reader.close();
+  }
+});

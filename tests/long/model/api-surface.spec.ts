@@ -1,0 +1,62 @@
+import { expect, it } from 'vitest';
+import { PATIENCE_MS, sharedCluster } from '../../framework/cluster.ts';
+import { API_SURFACE, RecordingProxy } from '../../model/api-surface.ts';
+import { runRealModelTest } from '../../model/real-model-test.ts';
+
+/**
+ * What the model test does not send, and why. An entry that names an operation also stands for its options. A new
+ * operation or option of the OpenAPI document fails the test until the generator uses it or it is listed here.
+ */
+const NOT_GENERATED: Readonly<Record<string, RegExp>> = {
+  'does not change or return data':
+    /^(getHealth|getReadiness|getMetrics|getUsage|getCluster)\b| X-Request-Id$/,
+  'access control, which has tests of its own':
+    /^(createApiKey|listApiKeys|getApiKey|revokeApiKey|createToken)\b|^watchKeys access_token$/,
+  'the simulator changes members, which needs more machines': /^(changeCluster|cancelClusterChange)\b/,
+  'the simulator changes ranges over its connection to the nodes':
+    /^(listRanges|(get|split|merge|move)Range)\b/,
+  'another spelling of an option that is generated': new RegExp(
+    [
+      '^(putKey|incrementKey) ttl$',
+      '^watchKeys (prefix|Last-Event-ID)$',
+      '^createKeyspace replication_factor$',
+      '^executeBatch (Idempotency-Key|revision|operations\\.(key|value|text))$',
+      '^executeTransaction \\w+\\.(key|value|text)$',
+    ].join('|'),
+  ),
+  'the client library has no way to send it':
+    /^(getKey|headKey) If-None-Match$|^executeBatch operations\.if_exists$|^query Holdfast-Idempotency-Window$/,
+  'sent only with a retry, so only in runs with faults':
+    / Holdfast-(After-Revision|Repeated|Repeated-Since)$/,
+  'sent only when a page of the result is too small': /^listKeyspaces after$| Holdfast-Keyspace-Id$/,
+  'the model assumes that these settings are constant':
+    /^updateKeyspace (replication|default_ttl_ms|retention_ms)/,
+};
+
+const isGenerated = (name: string): boolean =>
+  !Object.values(NOT_GENERATED).some((pattern) => pattern.test(name));
+/** Until the rarest option has been drawn, also on a busy machine. */
+const RUN_MS_MAX = 300_000;
+
+it('lists no exception that the OpenAPI document does not have', () => {
+  const unused = Object.entries(NOT_GENERATED).filter(
+    ([, pattern]) => !API_SURFACE.some((name) => pattern.test(name)),
+  );
+  expect(unused).toEqual([]);
+});
+
+it(
+  'the model test sends every operation and option of the OpenAPI document, and the cluster agrees with the model',
+  async () => {
+    const cluster = await sharedCluster();
+    await using proxy = await RecordingProxy.start(cluster.gatewayUrl);
+    const options = { seed: 1, gatewayUrl: proxy.url, thinkMs: 10, deadlineMs: PATIENCE_MS, isMixEven: true };
+    const missing = (): readonly string[] =>
+      API_SURFACE.filter((name) => isGenerated(name) && !proxy.used.has(name));
+    const { violations } = await runRealModelTest(cluster, options, () =>
+      expect.poll(missing, { timeout: RUN_MS_MAX }).toEqual([]),
+    );
+    expect(violations).toEqual([]);
+  },
+  RUN_MS_MAX + 4 * PATIENCE_MS,
+);

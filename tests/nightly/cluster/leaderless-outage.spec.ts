@@ -1,0 +1,24 @@
+import { pause } from '@holdfast/launcher';
+import { expect, it, onTestFailed } from 'vitest';
+import { PATIENCE_MS, sharedCluster } from '../../framework/cluster.ts';
+import { outage } from '../../framework/outage.ts';
+
+/** How long two of three nodes are dead. */
+const MINUTES = Number(process.env['OUTAGE_MINUTES'] ?? 10);
+/** The end of the log of the nodes. */
+const LOG_CHARACTERS_SHOWN = 20_000;
+
+it(
+  `clients of a leaderless keyspace work for ${MINUTES} minutes with two of three nodes dead`,
+  { timeout: MINUTES * 60_000 + 8 * PATIENCE_MS },
+  async () => {
+    const cluster = await sharedCluster();
+    onTestFailed(() => console.log(cluster.log.slice(-LOG_CHARACTERS_SHOWN)));
+    const created = await cluster.http.request('POST', '/v1/keyspaces', {
+      body: JSON.stringify({ name: 'carts', replication: { mode: 'async' } }),
+      headers: { 'content-type': 'application/json' },
+    });
+    expect(created.status).toBe(201);
+    console.log(await outage(cluster, 'carts', cluster.rootKey, () => pause(MINUTES * 60_000)));
+  },
+);

@@ -1,0 +1,104 @@
+import { connect } from '@holdfast/client/node';
+import { answersOk, freePorts, httpUrl, until } from '@holdfast/launcher';
+import { expect, it, onTestFinished } from 'vitest';
+import { AcknowledgedWrites } from '../../framework/acknowledged-writes.ts';
+import { PATIENCE_MS } from '../../framework/cluster.ts';
+import { startGateway } from '../../framework/further-gateway.ts';
+import { Http } from '../../framework/http.ts';
+import {
+  CLUSTER_ID,
+  clusterCommand as cluster,
+  MemberProcesses,
+  type RunningNode,
+} from '../../framework/member-processes.ts';
+import { SteadyClients } from '../../framework/steady-clients.ts';
+
+const SETTINGS = { HOLDFAST_REPLACE_AFTER_MS: '2000' };
+const ROOT_KEY = 'root_'.padEnd(48, 'k');
+/** All ranges but `meta`, which every node has. */
+const RANGES = [2, 3, 4, 5, 6];
+
+interface Status {
+  readonly ranges: readonly { readonly id: number; readonly role: string }[];
+}
+
+/** The nodes with a replica of each range, and how many ranges each node leads. */
+async function look(
+  nodes: readonly RunningNode[],
+): Promise<{ holders: number[]; leads: Map<number, number> }> {
+  const holders = RANGES.map(() => 0);
+  const leads = new Map<number, number>();
+  for (const { id, http } of nodes) {
+    const { ranges } = (await (await fetch(`${http}/status`)).json()) as Status;
+    for (const range of ranges) if (range.id > 1) holders[RANGES.indexOf(range.id)]++;
+    leads.set(id, ranges.filter(({ role }) => role === 'leader').length);
+  }
+  return { holders, leads };
+}
+
+it(
+  'keeps three replicas on five nodes while nodes join, are drained, killed and removed under load',
+  { timeout: 300_000 },
+  async () => {
+    await using processes = new MemberProcesses();
+    const first = await processes.start(1);
+    await until('the first node is ready', PATIENCE_MS, () => answersOk(`${first.http}/readyz`));
+    // One address is enough, and each node adds itself.
+    const joins = { ...SETTINGS, HOLDFAST_SEEDS: first.address };
+    const nodes = [first];
+    for (const id of [2, 3, 4, 5]) {
+      const node = await processes.start(id, joins);
+      await until(`node ${id} is ready`, 2 * PATIENCE_MS, () => answersOk(`${node.http}/readyz`));
+      nodes.push(node);
+    }
+    const url = `holdfast://${nodes.map(({ address }) => address).join(',')}`;
+    await using db = await connect(url, { clusterId: CLUSTER_ID });
+    const load = new AcknowledgedWrites(db);
+    const [port = 0] = await freePorts(1);
+    const gateway = await startGateway({ nodesUrl: url, rootKey: ROOT_KEY }, port);
+    onTestFinished(() => gateway.signal('SIGKILL'));
+    const http = new SteadyClients(new Http(httpUrl(port), ROOT_KEY), 'default', 4);
+    onTestFinished(() => http.stop());
+    const isPlaced = async (among: readonly RunningNode[]): Promise<boolean> =>
+      (await look(among)).holders.every((count) => count === 3);
+    await until('each range has three replicas', 2 * PATIENCE_MS, () => isPlaced(nodes));
+
+    const { leads } = await look(nodes);
+    const [[busiest]] = [...leads].sort(([, a], [, b]) => b - a);
+    await cluster(url, 'drain', String(busiest));
+    // A range that is being moved can choose it once more, for a second.
+    let looks = 0;
+    await until('a drained node leads nothing', PATIENCE_MS, async () => {
+      looks = (await look(nodes)).leads.get(busiest) === 0 ? looks + 1 : 0;
+      return looks >= 5;
+    });
+    expect(load.failures).toEqual([]);
+
+    // The drained node can be killed without an effect on clients.
+    const victim = nodes.find(({ id }) => id === busiest)!;
+    victim.child.signal('SIGKILL');
+    const rest = nodes.filter((node) => node !== victim);
+    await until('its replicas are replaced', 3 * PATIENCE_MS, () => isPlaced(rest));
+    await cluster(url, 'decommission', String(busiest));
+    expect(load.failures).toEqual([]);
+
+    // The death of a leader comes without a warning, and a new node takes its place.
+    const [[leader]] = [...(await look(rest)).leads].sort(([, a], [, b]) => b - a);
+    rest.find(({ id }) => id === leader)!.child.signal('SIGKILL');
+    const left = rest.filter(({ id }) => id !== leader);
+    const added = await processes.start(6, { ...SETTINGS, HOLDFAST_SEEDS: left[0]!.address });
+    await until('the new node is ready', 2 * PATIENCE_MS, () => answersOk(`${added.http}/readyz`));
+    await until('its replicas are replaced, too', 3 * PATIENCE_MS, () => isPlaced([...left, added]));
+    const before = load.acknowledged.length;
+    await until('writes go on', PATIENCE_MS, () => load.acknowledged.length > before + 100);
+    await Promise.all([load.stop(), http.stop()]);
+    const failed = http.failures.length;
+    console.log(
+      `${load.acknowledged.length} writes and as many strong reads by the client library, ${load.failures.length} failed; ` +
+        `${http.done} requests over HTTP, ${failed} failed (${((100 * failed) / http.done).toFixed(2)} %)\n` +
+        http.failures.slice(0, 10).join('\n'),
+    );
+    expect(load.failures).toEqual([]);
+    expect(await load.lost()).toEqual([]);
+  },
+);

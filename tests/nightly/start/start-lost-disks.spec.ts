@@ -1,0 +1,65 @@
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { until } from '@holdfast/launcher';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { PATIENCE_MS } from '../../framework/cluster.ts';
+import { CLUSTER, NpmStart, START } from '../../framework/npm-start.ts';
+
+/** Several starts of a cluster of five processes. */
+const SLOWLY = { timeout: 6 * PATIENCE_MS };
+
+let npm: NpmStart;
+beforeAll(async () => {
+  npm = await NpmStart.ready();
+}, 2 * PATIENCE_MS);
+afterAll(() => npm[Symbol.asyncDispose]());
+
+describe('npm start after the loss of disks', () => {
+  it(
+    'works without a node that has lost its disk, says so, and puts a new one in its place',
+    SLOWLY,
+    async () => {
+      const stop = async (): Promise<void> => {
+        expect(await npm.interrupt()).toEqual({ code: 0, signal: null });
+      };
+      await stop();
+      rmSync(join(npm.directory, 'node-3'), { recursive: true });
+      await npm.start().says('Holdfast is ready');
+      await npm.script.says('npm start -- --replace 3');
+      expect(npm.script.output).toContain('Holdfast is ready without node-3');
+      expect(npm.script.output).toContain('known with another data directory');
+      expect(npm.script.output).not.toContain('stopping the rest');
+      const url = `${npm.gatewayUrl}/v1/keyspaces/default/keys/two-of-three`;
+      const headers = { authorization: `Bearer ${npm.rootKey}` };
+      expect((await fetch(url, { method: 'PUT', body: 'kept', headers })).status).toBe(200);
+      const back = await npm.run(CLUSTER, 'start', '3');
+      expect(back).toEqual({ ending: 'exit code 1', output: 'node-3 has ended again; npm start says why\n' });
+
+      await stop();
+      await npm.start('--replace', '3').says('Holdfast is ready');
+      const { nodes, ranges } = await npm.status();
+      expect(nodes.map(({ id, state }) => [id, state])).toEqual([1, 2, 4].map((id) => [id, 'serving']));
+      expect(ranges.every(({ leader }) => leader !== null)).toBe(true);
+      expect(await (await fetch(url, { headers })).text()).toBe('kept');
+      // The new one has a vote: without it and one of the others nothing would be acknowledged.
+      await npm.run(CLUSTER, 'kill', '1');
+      await npm.script.says('node-1 ended: signal SIGKILL');
+      await until(
+        'a write is acknowledged',
+        PATIENCE_MS,
+        async () => (await fetch(url, { method: 'PUT', body: 'again', headers })).ok,
+      );
+    },
+  );
+
+  it('stops with an explanation when a majority of the nodes has lost its disk', SLOWLY, async () => {
+    await npm.interrupt();
+    for (const id of [1, 4]) rmSync(join(npm.directory, `node-${id}`), { recursive: true });
+    expect(await npm.start().ended).toEqual({ code: 1, signal: null });
+    expect(npm.script.output).toContain('2 of 3 data nodes are missing');
+    expect(npm.script.output).not.toContain('Holdfast is ready');
+    expect((await npm.run(START, '--replace', '3')).output).toContain('there is no node 3');
+    rmSync(join(npm.directory, 'node-2'), { recursive: true });
+    expect((await npm.run(START, '--replace', '1')).output).toContain('node 2 has no data');
+  });
+});

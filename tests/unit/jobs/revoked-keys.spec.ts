@@ -1,0 +1,78 @@
+import { once } from 'node:events';
+import {
+  ApiKeyRing,
+  ApiKeyStore,
+  Caller,
+  digestOf,
+  FULL_GRANT,
+  newApiKey,
+  newRecord,
+  SystemRecords,
+} from '@holdfast/access';
+import { Prng } from '@holdfast/io';
+import { SystemClock } from '@holdfast/io-node';
+import { createLogger } from '@holdfast/telemetry';
+import { startTestCluster } from '@holdfast/testing';
+import { expect, it, onTestFinished } from 'vitest';
+import { z } from 'zod';
+import { Jobs } from '../../../apps/admin/src/jobs/jobs.ts';
+import { type JobKind, jobKinds } from '../../../apps/admin/src/jobs/kinds/job-kind.ts';
+import { LocalQueue } from '../../../apps/admin/src/jobs/queue/local-queue.ts';
+
+const callerOf = (id: string): Caller => new Caller({ id, tenant: 'acme', grants: [FULL_GRANT], limits: {} });
+
+/** A job that runs until it is stopped. */
+const ENDLESS: JobKind = {
+  name: 'endless',
+  description: '',
+  parameters: z.object({}),
+  target: () => 'all',
+  permit: () => undefined,
+  async run({ signal }) {
+    await once(signal, 'abort');
+    signal.throwIfAborted();
+  },
+};
+
+it('cancels the jobs and deletes the schedules of a revoked key, and of no other caller', async () => {
+  const cluster = await startTestCluster();
+  onTestFinished(() => cluster[Symbol.asyncDispose]());
+  const clock = new SystemClock();
+  const records = new SystemRecords(cluster.connect());
+  const keys = new ApiKeyStore(records);
+  const ring = new ApiKeyRing(keys, clock);
+  const { id, token } = newApiKey();
+  await keys.create(newRecord(id, digestOf(token), { name: '', tenant: 'acme', grants: [], limits: {} }, 0));
+  const jobs = new Jobs({
+    records,
+    kinds: jobKinds([ENDLESS]),
+    isRevoked: (principal) => ring.isRevoked(principal),
+    queue: new LocalQueue(),
+    clock,
+    random: new Prng(1),
+    leaseMs: 60_000,
+    concurrency: 1,
+    name: 'a test',
+    log: createLogger({ app: 'admin', level: 'silent' }),
+  });
+  onTestFinished(() => jobs.close());
+  const [ada, root] = [callerOf(id), callerOf('root')];
+  const stateOf = (job: { readonly id: string }) =>
+    expect.poll(async () => (await jobs.find(root, job.id)).state, { timeout: 10_000 });
+  const hourly = { kind: 'endless', parameters: {}, time_zone: 'UTC', every_seconds: 3600 };
+  const running = await jobs.start(ada, 'endless', {});
+  const waiting = await jobs.start(ada, 'endless', {}, Date.now() + 86_400_000);
+  await jobs.schedule(ada, 'of-ada', hourly);
+  await stateOf(running).toBe('running');
+
+  await keys.revoke(id, Date.now());
+  ring.forget(id);
+  // Any change makes the process check at once.
+  await jobs.schedule(root, 'of-root', hourly);
+  await stateOf(running).toBe('cancelled');
+  await stateOf(waiting).toBe('cancelled');
+  await expect.poll(async () => (await jobs.schedules(root)).map(({ name }) => name)).toEqual(['of-root']);
+
+  await jobs.retry(root, running.id);
+  await stateOf(running).toBe('running');
+});

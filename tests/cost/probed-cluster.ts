@@ -5,10 +5,9 @@ import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
+import { freeClusterPorts, LocalCluster } from '@holdfast/launcher';
 import { request as send } from 'undici';
-import { freeClusterPorts } from '../../scripts/cluster/free-ports.ts';
-import { LocalCluster } from '../../scripts/cluster/local-cluster.ts';
-import { START_MS } from '../integration/cluster.ts';
+import { START_MS } from '../framework/cluster.ts';
 import { KEYSPACE, type Request } from './cases.ts';
 import type { Reading } from './probe.ts';
 

@@ -1,0 +1,202 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { connect } from '@holdfast/client/node';
+import {
+  describeEnding,
+  type Ending,
+  freeClusterPorts,
+  LocalCluster,
+  nodeName,
+  nodesUrl,
+  until,
+} from '@holdfast/launcher';
+import { Http } from './http.ts';
+
+export const ROOT = dirname(dirname(import.meta.dirname));
+/** Far above what anything here needs on a machine with other work. */
+export const PATIENCE_MS = 60_000;
+/** Likewise for the start of a process. It needs a second of processor time, which can take 20 s on a crowded machine. */
+export const START_MS = 4 * PATIENCE_MS;
+
+/** A real cluster of real processes on free ports and in a directory of its own, both gone at the end. */
+export class TestCluster implements AsyncDisposable {
+  readonly http: Http;
+  readonly #cluster: LocalCluster;
+  readonly #directory: string;
+  readonly #lines: string[];
+  readonly #unprepare: (() => void) | undefined;
+
+  /**
+   * @param prepare called with the directory in which each node makes one of its own, `node-1` and so on; gives what takes
+   * that back when the processes have ended
+   * @param gatewaySettings by the names of their variables
+   * @param build that the processes run
+   */
+  static async start(
+    prepare?: (directory: string) => () => void,
+    gatewaySettings: Readonly<Record<string, string>> = {},
+    build: string = ROOT,
+  ): Promise<TestCluster> {
+    const directory = mkdtempSync(join(tmpdir(), 'holdfast-test-'));
+    const unprepare = prepare?.(directory);
+    const lines: string[] = [];
+    const cluster = new LocalCluster({
+      root: build,
+      dataDirectory: directory,
+      ports: await freeClusterPorts(),
+      gatewaySettings,
+      onLine: (name, line) => lines.push(`${name} | ${line}`),
+      onEnd: (name, ending) => lines.push(`${name} | ended: ${describeEnding(ending)}`),
+    });
+    const test = new TestCluster(cluster, directory, lines, unprepare);
+    try {
+      await cluster.start(START_MS);
+    } catch (error) {
+      await test[Symbol.asyncDispose]();
+      throw new Error(`the cluster did not start:\n${lines.join('\n')}`, { cause: error });
+    }
+    return test;
+  }
+
+  private constructor(
+    cluster: LocalCluster,
+    directory: string,
+    lines: string[],
+    unprepare: (() => void) | undefined,
+  ) {
+    this.#unprepare = unprepare;
+    this.#cluster = cluster;
+    this.#directory = directory;
+    this.#lines = lines;
+    this.http = new Http(cluster.gatewayUrl, cluster.rootKey);
+  }
+
+  get gatewayUrl(): string {
+    return this.#cluster.gatewayUrl;
+  }
+
+  /** What the gateway takes as a bearer token for everything. */
+  get rootKey(): string {
+    return this.#cluster.rootKey;
+  }
+
+  get adminUrl(): string {
+    return this.#cluster.adminUrl;
+  }
+
+  /** Where each kind of process serves its metrics: `127.0.0.1:7721`. */
+  get metricsTargets(): Readonly<Record<'node' | 'gateway' | 'admin', readonly string[]>> {
+    const { nodes, gateway, admin } = this.#cluster.ports;
+    const at = (port: number): string => `127.0.0.1:${port}`;
+    return { node: nodes.map(({ http }) => at(http)), gateway: [at(gateway)], admin: [at(admin)] };
+  }
+
+  /** For clients that speak with the data nodes. */
+  get nodesUrl(): string {
+    return nodesUrl(this.#cluster.ports.nodes);
+  }
+
+  get nodes(): readonly string[] {
+    return this.#cluster.names.filter((name) => name.startsWith('node-'));
+  }
+
+  /** What the processes have said so far. */
+  get log(): string {
+    return this.#lines.join('\n');
+  }
+
+  /** The node that leads most ranges, as soon as there is one. */
+  leader(): Promise<string> {
+    return until('a range has a leader', PATIENCE_MS, () => this.#cluster.leader());
+  }
+
+  /** The node that leads a range. */
+  leaderOf(range: number): Promise<string> {
+    return until(`range ${range} has a leader`, PATIENCE_MS, async () => {
+      const { ranges } = await this.#cluster.view();
+      const leader = ranges.find(({ id }) => id === range)?.leader ?? 0;
+      return leader !== 0 && nodeName(leader);
+    });
+  }
+
+  /** Ends a node by a signal. */
+  end(name: string, signal: 'SIGKILL' | 'SIGTERM'): Promise<Ending | undefined> {
+    return this.#cluster.end(name, signal);
+  }
+
+  signal(name: string, signal: 'SIGSTOP' | 'SIGCONT' | 'SIGUSR2'): void {
+    this.#cluster.signal(name, signal);
+  }
+
+  /**
+   * Ends a process in order, and starts the one of another build in its place, with the same data.
+   * @param settings that only this build has
+   */
+  async replace(
+    name: string,
+    build: string,
+    settings: Readonly<Record<string, string>> = {},
+  ): Promise<Ending | undefined> {
+    const ending = await this.#cluster.end(name, 'SIGTERM');
+    this.#cluster.replace(name, build, settings);
+    this.#cluster.spawn(name);
+    await this.#cluster.ready(START_MS, [name]);
+    return ending;
+  }
+
+  /** Starts nodes that have ended, and waits until they and the gateway are ready. */
+  async restart(...names: readonly string[]): Promise<void> {
+    for (const name of names) this.#cluster.spawn(name);
+    await this.#cluster.ready(START_MS, [...names, 'gateway']);
+  }
+
+  /** Deletes keyspaces, indexes and keys, and starts what a failed test has left dead. Keys for the API and jobs stay. */
+  async clear(): Promise<void> {
+    const dead = this.#cluster.names.filter((name) => this.#cluster.pidOf(name) === undefined);
+    await this.restart(...dead);
+    await using db = await connect(this.nodesUrl, { deadlineMs: PATIENCE_MS });
+    for (const { name, state } of await db.keyspaces.list()) {
+      if (name !== 'default' && state === 'active') await db.keyspaces.delete(name);
+    }
+    for (const { name } of await db.indexes.list('default')) await db.indexes.delete('default', name);
+    await db.keyspace('default').deleteRange({ prefix: '' });
+    this.#lines.length = 0;
+  }
+
+  /** Ends everything at once. */
+  kill(): void {
+    this.#cluster.kill();
+    rmSync(this.#directory, { recursive: true, force: true, maxRetries: 10 });
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.http.close();
+    await this.#cluster.stop();
+    this.#unprepare?.();
+    rmSync(this.#directory, { recursive: true, force: true });
+  }
+}
+
+let shared: Promise<TestCluster> | undefined;
+
+/**
+ * The cluster that test files use one after the other, without data. Starting five processes takes longer than most
+ * files, and a worker of Vitest runs one file at a time. A file may kill processes, and starts them again.
+ */
+export async function sharedCluster(): Promise<TestCluster> {
+  shared ??= startShared();
+  const cluster = await shared;
+  await cluster.clear();
+  return cluster;
+}
+
+async function startShared(): Promise<TestCluster> {
+  const cluster = await TestCluster.start();
+  // Vitest ends its workers by this signal.
+  process.once('SIGTERM', () => {
+    cluster.kill();
+    process.kill(process.pid, 'SIGTERM');
+  });
+  return cluster;
+}

@@ -1,4 +1,5 @@
 import { defineConfig } from 'vitest/config';
+import { applyCanary, CANARY_VARIABLE, readCanary } from './libs/sim/src/bin/canaries.ts';
 
 /** The folder decides when a test runs: docs/TESTING.md. A test outside of these folders is a unit test. */
 const STAGE_FOLDERS = '{integration,long,e2e,nightly}';
@@ -28,7 +29,15 @@ const project = (name: string, include: string[], exclude: string[] = [], option
 // Not `module`: what Node.js loads by itself gets the same conditions, and some packages have files for bundlers there.
 const conditions = ['source', 'node', 'development|production'];
 
+/** `npm run sim -- --canaries` runs some tests with a planted bug, and expects them to fail. */
+const canaries = [process.env[CANARY_VARIABLE] ?? []].flat().map(readCanary);
+
 export default defineConfig({
+  plugins: canaries.map((canary) => ({
+    name: 'canary',
+    enforce: 'pre' as const,
+    transform: (source: string, file: string) => applyCanary(canary, file, source),
+  })),
   resolve: { conditions },
   ssr: { resolve: { conditions, externalConditions: ['source', 'node'] } },
   test: {

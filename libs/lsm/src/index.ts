@@ -12,7 +12,6 @@ export type { LogRecord } from './log/log-recovery.ts';
 export type {
   CommitCallback,
   CommittedGroup,
-  LogCanary,
   PendingRecord,
   SegmentedLogOptions,
 } from './log/log-options.ts';
@@ -47,7 +46,7 @@ export {
   verifyDirectory,
 } from './tree/inspect.ts';
 export { MEMORY_BUDGET_BYTES_MIN, optionsForMemory } from './tree/memory-budget.ts';
-export type { Canary, TreeCanary, TreeOptions } from './tree/options.ts';
+export type { TreeOptions } from './tree/options.ts';
 export { treeExists } from './tree/recovery.ts';
 export type { OutlinePoint } from './read/outline.ts';
 export type { Latest, Lookup, Reads, Snapshot, ValueView } from './tree/snapshot.ts';

@@ -1,6 +1,5 @@
 import { assert, type Buggify, neverBuggify, type NodeId, type RangeId } from '@holdfast/io';
 import type { RaftBuggifyPoint } from './buggify.ts';
-import type { RaftCanary } from './canary.ts';
 
 /** The hybrid logical clock of the node (D4). Read for every sent message, updated by every received one. */
 export interface RaftClock {
@@ -80,8 +79,6 @@ export interface RaftConfig {
   readonly lostNodes?: readonly NodeId[];
   /** Events that a simulator causes early. */
   readonly buggify?: Buggify<RaftBuggifyPoint>;
-  /** A planted bug, for simulators only. */
-  readonly canary?: RaftCanary;
 }
 
 /** A configuration with all defaults. */
@@ -105,7 +102,6 @@ export interface Settings {
   readonly clock: RaftClock | undefined;
   readonly mayLead: () => boolean;
   readonly buggify: Buggify<RaftBuggifyPoint>;
-  readonly canary: RaftCanary | undefined;
 }
 
 /** Adds the defaults. @throws AssertionError for contradictory values. */
@@ -130,7 +126,6 @@ export function settingsOf(config: RaftConfig): Settings {
     clock: config.clock,
     mayLead: config.mayLead ?? (() => true),
     buggify: config.buggify ?? neverBuggify,
-    canary: config.canary,
   };
   assert(settings.id > 0, 'a node id is positive: 0 means nobody');
   assert(settings.heartbeatTicks >= 1, 'heartbeatTicks is at least 1');

@@ -57,9 +57,8 @@ export class RaftCore {
   transferDeadline = 0;
   /** A `timeoutNow` was sent in this term: its target can take over at any time, regardless of leases. */
   leaseBroken = false;
-  /** When the latest confirmed round began, by the lease clock and in ticks. 0: none in this term. */
+  /** When the latest confirmed round began, by the lease clock. 0: none in this term. */
   leaseStartMs = 0;
-  leaseStartTick = 0;
   /** This leader is no voter any more. It steps down when a quorum knows the commit index given here. 0: it stays. */
   stepDownAt = 0;
   stepDownDeadline = 0;
@@ -90,13 +89,8 @@ export class RaftCore {
     this.term = hardState.term;
     this.vote = hardState.vote;
     const applied = config.applied ?? storage.firstIndex() - 1;
-    this.log = new RaftLog(storage, hardState.commit, applied, this.settings.canary);
-    this.membership = new Membership(
-      config.id,
-      conf,
-      this.settings.canary === 'learner-in-quorum',
-      config.lostNodes,
-    );
+    this.log = new RaftLog(storage, hardState.commit, applied);
+    this.membership = new Membership(config.id, conf, config.lostNodes);
     this.membership.change(conf, this.log.last + 1, 0);
     this.reads = new ReadQueue(random.nextU32());
   }

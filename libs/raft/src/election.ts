@@ -73,7 +73,7 @@ export function startElection(core: RaftCore, byTransfer: boolean): void {
  */
 function mayVote({ membership, settings }: RaftCore): boolean {
   const hasConf = membership.conf.voters.length > 0;
-  return hasConf || settings.isFirstReplica || settings.canary === 'blank-replica-votes';
+  return hasConf || settings.isFirstReplica;
 }
 
 /** Storage has the hard state of `term`, in which this node campaigned. */
@@ -92,10 +92,9 @@ export function waitsForOwnVote({ role, votes, settings }: RaftCore): boolean {
 }
 
 function recordVote(core: RaftCore, from: NodeId, granted: boolean): void {
-  const counts = core.membership.isVoter(from) || core.settings.canary === 'removed-node-votes';
-  if (!counts || core.votes.has(from)) return;
+  if (!core.membership.isVoter(from) || core.votes.has(from)) return;
   core.votes.set(from, granted);
-  const result = tally(core);
+  const result = core.membership.tally(core.votes);
   switch (result) {
     case 'won':
       if (core.role === 'pre-candidate') startElection(core, false);
@@ -109,13 +108,6 @@ function recordVote(core: RaftCore, from: NodeId, granted: boolean): void {
     default:
       unreachable(result);
   }
-}
-
-function tally(core: RaftCore): 'won' | 'lost' | 'pending' {
-  if (core.settings.canary !== 'removed-node-votes') return core.membership.tally(core.votes);
-  let granted = 0;
-  for (const vote of core.votes.values()) if (vote) granted++;
-  return granted > core.membership.conf.voters.length >> 1 ? 'won' : 'pending';
 }
 
 /**
@@ -163,8 +155,7 @@ export function handleVoteRequest(core: RaftCore, message: Message): void {
   }
   const kind = MessageKind.voteResponse;
   const response = core.message(kind, message.from, core.term, message.index, log.commitTerm, !granted, 0, 0);
-  if (core.settings.canary === 'vote-not-persisted') core.messages.push(response);
-  else core.messagesAfterPersist.push(response);
+  core.messagesAfterPersist.push(response);
 }
 
 /** A grant promises nothing: it leaves at once and changes neither term nor vote. */

@@ -27,12 +27,8 @@ export function handleAppendRequest(core: RaftCore, message: Message): void {
     for (let i = known; i < entries.length; i++) log.append(entries[i]);
   }
   const matched = index + entries.length;
-  const proved = core.settings.canary === 'commit-beyond-append' ? log.last : matched;
-  log.commitTo(Math.min(message.commit, proved));
-  assert(
-    log.confChangesUncommitted <= 1 || core.settings.canary !== undefined,
-    'a leader has at most one uncommitted configuration change',
-  );
+  log.commitTo(Math.min(message.commit, matched));
+  assert(log.confChangesUncommitted <= 1, 'a leader has at most one uncommitted configuration change');
   answer(core, message, matched);
 }
 

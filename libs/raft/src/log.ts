@@ -1,5 +1,4 @@
 import { assert, AssertionError } from '@holdfast/io';
-import type { RaftCanary } from './canary.ts';
 import { type Entry, EntryKind, type SnapshotMeta } from './message.ts';
 import type { LogStorage } from './ready.ts';
 
@@ -43,7 +42,6 @@ export class RaftLog {
   sliceBytes = 0;
 
   private readonly storage: LogStorage;
-  private readonly canary: RaftCanary | undefined;
   /** `tail[head]` has index `stable + 1`; slots before `head` are free. */
   private tail: Entry[] = [];
   private head = 0;
@@ -56,9 +54,8 @@ export class RaftLog {
   private sliceHigh = 0;
   private sliceLimit = 0;
 
-  constructor(storage: LogStorage, commit: number, applied: number, canary?: RaftCanary) {
+  constructor(storage: LogStorage, commit: number, applied: number) {
     this.storage = storage;
-    this.canary = canary;
     this.last = storage.lastIndex();
     this.lastTerm = storage.term(this.last) ?? 0;
     this.stable = this.last;
@@ -94,8 +91,7 @@ export class RaftLog {
 
   /** Paper 5.4.1: whether a log that ends with (`term`, `index`) is at least as up to date as this one. */
   upToDate(term: number, index: number): boolean {
-    const isAsLong = index >= this.last || this.canary === 'vote-by-term-alone';
-    return term > this.lastTerm || (term === this.lastTerm && isAsLong);
+    return term > this.lastTerm || (term === this.lastTerm && index >= this.last);
   }
 
   /** Appends an entry. */
@@ -113,7 +109,7 @@ export class RaftLog {
     assert(index > this.commit, 'a committed entry is never replaced');
     const lastTerm = this.term(index - 1);
     assert(lastTerm !== undefined, 'the entry before a truncation is known');
-    if (this.canary !== 'replaced-entries-vouched') this.lowerWrites(index - 1);
+    this.lowerWrites(index - 1);
     this.forgetSlice();
     if (index > this.stable) {
       this.tail.length = this.head + index - this.stable - 1;

@@ -1,4 +1,4 @@
-import { type NodeId } from '@holdfast/io';
+import type { NodeId } from '@holdfast/io';
 import { checkConfiguration, isJoint, lacksQuorum } from './configuration.ts';
 import type { ConfState } from './message.ts';
 import { Progress } from './progress.ts';
@@ -15,18 +15,15 @@ export class Membership {
   /** This node; undefined when it is not a member. */
   self: Progress | undefined = undefined;
   private readonly id: NodeId;
-  private readonly learnersCount: boolean;
   private readonly lostNodes: readonly NodeId[];
   /** All of `voters` must agree: see `RaftConfig.lostNodes`. */
   private isUnanimous = false;
   private byId = new Map<NodeId, Progress>();
 
-  /** @param learnersCount the canary `learner-in-quorum`. */
-  constructor(id: NodeId, conf: ConfState, learnersCount: boolean, lostNodes: readonly NodeId[] = []) {
+  constructor(id: NodeId, conf: ConfState, lostNodes: readonly NodeId[] = []) {
     this.lostNodes = lostNodes;
     this.id = id;
     this.conf = conf;
-    this.learnersCount = learnersCount;
   }
 
   /** Changes the configuration to `conf`. Existing members keep their progress; new ones are probed at `next`. */
@@ -44,7 +41,7 @@ export class Membership {
       this.byId.set(id, progress);
     }
     this.peers = [...this.byId.values()];
-    this.voters = this.pick(this.learnersCount ? [...conf.voters, ...conf.learners] : conf.voters);
+    this.voters = this.pick(conf.voters);
     this.outgoing = this.pick(conf.votersOutgoing);
     this.self = this.byId.get(this.id);
     this.isUnanimous = lacksQuorum(conf, this.lostNodes);

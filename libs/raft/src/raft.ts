@@ -91,8 +91,7 @@ export class Raft {
     const core = this.#core;
     const { leader, uncommitted, settings } = core;
     if (core.role !== 'leader' || core.stepDownAt > 0) return { ok: false, reason: 'not-leader', leader };
-    if (core.transferee !== 0 && settings.canary !== 'proposals-during-transfer')
-      return { ok: false, reason: 'transferring', leader };
+    if (core.transferee !== 0) return { ok: false, reason: 'transferring', leader };
     if (uncommitted.bytes > 0) {
       let bytes = uncommitted.bytes;
       for (let i = 0; i < datas.length; i++) bytes += datas[i].length + ENTRY_OVERHEAD_BYTES;

@@ -15,7 +15,6 @@ export interface ReadRound {
   readonly waiters: readonly ReadWaiter[];
   /** Lease clock when the round began; 0 without a lease. */
   readonly sentMs: number;
-  readonly sentTick: number;
 }
 
 /** Reads that a follower has forwarded to the leader. */
@@ -53,8 +52,8 @@ export class ReadQueue {
   }
 
   /** Begins a round with all waiting reads. */
-  openRound(index: number, sentMs: number, sentTick: number): ReadRound {
-    const round = { sequence: ++this.sequence, index, waiters: this.waiting, sentMs, sentTick };
+  openRound(index: number, sentMs: number): ReadRound {
+    const round = { sequence: ++this.sequence, index, waiters: this.waiting, sentMs };
     this.rounds.push(round);
     this.waiting = [];
     return round;

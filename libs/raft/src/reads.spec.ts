@@ -144,10 +144,10 @@ describe('ReadIndex', () => {
 });
 
 describe('lease reads', () => {
-  function leased(canary?: 'lease-over-clock-jump') {
+  function leased() {
     let now = 1000;
     const lease = { nowMs: () => now, durationMs: 800 };
-    const solo = leader([1, 2, 3], { readMode: 'lease', lease, ...(canary === undefined ? {} : { canary }) });
+    const solo = leader([1, 2, 3], { readMode: 'lease', lease });
     const confirm = () => {
       const round = roundOf(solo.tick(2));
       solo.receive('heartbeatResponse', 2, { context: round });
@@ -267,12 +267,5 @@ describe('lease reads', () => {
     patient.receive('preVoteResponse', 3, { term: 2, reject: true });
     patient.tick(10);
     expect(patient.receive('voteRequest', 3, { term: 2 })).toMatchObject([{ reject: false }]);
-  });
-
-  test('canary lease-over-clock-jump: a paused leader would still serve', () => {
-    const { confirm, readNow, pass } = leased('lease-over-clock-jump');
-    confirm();
-    pass(60_000);
-    expect(readNow(1)).toBe(true);
   });
 });

@@ -1,8 +1,8 @@
 import { assert } from '@holdfast/io';
-import { type RaftCore } from './core.ts';
+import type { RaftCore } from './core.ts';
 import { type Message, MessageKind } from './message.ts';
-import { type Progress } from './progress.ts';
-import { type ReadRound, type ReadWaiter } from './read-index.ts';
+import type { Progress } from './progress.ts';
+import type { ReadRound, ReadWaiter } from './read-index.ts';
 
 /** A read of this node. The next Ready serves all waiting reads with one round or message. */
 export function readIndex(core: RaftCore, token: number): void {
@@ -30,7 +30,7 @@ export function sendReads(core: RaftCore): void {
  */
 function beginRound(core: RaftCore): void {
   const { log, reads, settings, membership } = core;
-  if (leaseHolds(core) || settings.canary === 'read-without-quorum') {
+  if (leaseHolds(core)) {
     // Existing rounds stay: only the responses of a quorum may confirm them and extend the lease.
     for (const waiter of reads.takeWaiting()) answer(core, waiter, log.commit);
     return;
@@ -49,7 +49,7 @@ function beginRound(core: RaftCore): void {
 export function openRound(core: RaftCore): number {
   const { reads, settings, membership } = core;
   const sentMs = settings.lease === undefined ? 0 : settings.lease.nowMs();
-  const { sequence } = reads.openRound(core.log.commit, sentMs, core.now);
+  const { sequence } = reads.openRound(core.log.commit, sentMs);
   if (membership.self !== undefined) membership.self.readRound = sequence;
   return sequence;
 }
@@ -58,9 +58,8 @@ export function openRound(core: RaftCore): number {
 export function confirmReads(core: RaftCore, peer: Progress, sequence: number): void {
   const { reads } = core;
   assert(sequence <= reads.sequence, 'an answer follows its question');
-  const confirmed = core.settings.canary === 'late-read-index' ? reads.sequence : sequence;
-  if (confirmed <= peer.readRound) return;
-  peer.readRound = confirmed;
+  if (sequence <= peer.readRound) return;
+  peer.readRound = sequence;
   confirmRounds(core);
 }
 
@@ -76,7 +75,6 @@ export function confirmRounds(core: RaftCore): void {
 function completeRounds(core: RaftCore, rounds: readonly ReadRound[]): void {
   for (const round of rounds) {
     core.leaseStartMs = Math.max(core.leaseStartMs, round.sentMs);
-    core.leaseStartTick = Math.max(core.leaseStartTick, round.sentTick);
     for (const waiter of round.waiters) answer(core, waiter, round.index);
   }
 }
@@ -98,9 +96,8 @@ function answer(core: RaftCore, waiter: ReadWaiter, index: number): void {
  * then there is no other leader. The exception is a node that got `timeoutNow`.
  */
 function leaseHolds(core: RaftCore): boolean {
-  const { lease, canary, electionTicks } = core.settings;
+  const { lease } = core.settings;
   if (lease === undefined || core.leaseBroken || core.leaseStartMs === 0) return false;
-  if (canary === 'lease-over-clock-jump') return core.now - core.leaseStartTick < electionTicks;
   return lease.nowMs() - core.leaseStartMs < lease.durationMs;
 }
 

@@ -1,6 +1,6 @@
 import { assert } from '@holdfast/io';
-import { type RaftCore } from './core.ts';
-import { type LogWrite } from './log.ts';
+import type { RaftCore } from './core.ts';
+import type { LogWrite } from './log.ts';
 import type { Entry, HardState, Message, SnapshotMeta } from './message.ts';
 import { readsDue, sendReads } from './reads.ts';
 import type { Ready, ReadState, SnapshotNeed, SoftState } from './ready.ts';
@@ -118,10 +118,6 @@ export class ReadyBuilder {
     this.hardState = { term: core.term, vote: core.vote, commit: core.log.commit };
     work.hardState = this.hardState;
     if (core.term === before.term && core.vote === before.vote) return;
-    if (core.settings.canary === 'term-not-persisted' && core.vote === 0) {
-      work.hardState = { term: before.term, vote: before.vote, commit: core.log.commit };
-      return;
-    }
     work.mustSync = true;
   }
 

@@ -1,7 +1,7 @@
 import { AssertionError, type NodeId } from '@holdfast/io';
 import { type ConfChange, encodeConfChange, LEAVE_JOINT } from './conf-change.ts';
 import { changeConfiguration, type ConfigurationRefusal } from './configuration.ts';
-import { type RaftCore } from './core.ts';
+import type { RaftCore } from './core.ts';
 import { type ConfState, EntryKind } from './message.ts';
 import { wake } from './quiescence.ts';
 import { confirmRounds } from './reads.ts';
@@ -36,10 +36,8 @@ function refusalOf(core: RaftCore, change: ConfChange): ConfChangeRefusal | unde
   const { log, membership } = core;
   if (core.role !== 'leader' || core.stepDownAt > 0) return 'not-leader';
   if (core.transferee !== 0) return 'transferring';
-  if (core.settings.canary !== 'conf-change-without-own-term-commit') {
-    if (!core.ownTermCommitted) return 'term-not-committed';
-    if (core.pendingConf > log.applied) return 'pending';
-  }
+  if (!core.ownTermCommitted) return 'term-not-committed';
+  if (core.pendingConf > log.applied) return 'pending';
   const next = changeConfiguration(membership.conf, change);
   if (typeof next === 'string') return next;
   for (const { action, node } of change.steps) {

@@ -2,7 +2,7 @@ import { assert, EMPTY_BYTES, type NodeId } from '@holdfast/io';
 import { NEEDS_SNAPSHOT, type RaftCore } from './core.ts';
 import { ENTRY_OVERHEAD_BYTES } from './log.ts';
 import { type Entry, EntryKind, type Message, MessageKind } from './message.ts';
-import { type Progress } from './progress.ts';
+import type { Progress } from './progress.ts';
 import { confirmReads, openRound } from './reads.ts';
 import { resetRole } from './role.ts';
 import { continueTransfer, resign } from './transfer.ts';
@@ -51,7 +51,7 @@ export function advanceCommit(core: RaftCore): void {
   const { log, membership } = core;
   const reached = Math.min(membership.reached('match'), log.last);
   if (reached <= log.commit) return;
-  if (log.term(reached) !== core.term && core.settings.canary !== 'old-term-commit') return;
+  if (log.term(reached) !== core.term) return;
   log.commitTo(reached);
   core.uncommitted.freeTo(reached);
   core.appendsDue = true;

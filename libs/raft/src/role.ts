@@ -20,7 +20,6 @@ export function resetRole(core: RaftCore, term: number): void {
   core.transferee = 0;
   core.leaseBroken = false;
   core.leaseStartMs = 0;
-  core.leaseStartTick = 0;
   core.stepDownAt = 0;
   core.termStart = 0;
   core.pendingConf = 0;

@@ -13,7 +13,6 @@ const CALM: StoreClusterOptions = {
   driftMax: 0,
   skewMsMax: 0,
   settings: {},
-  canary: undefined,
 };
 const PATIENCE_MS = 30_000;
 

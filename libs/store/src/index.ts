@@ -13,8 +13,7 @@ export type { NodeOptions } from './base/node-options.ts';
 export type { NodeStatus, RangeStatus } from './node/status.ts';
 export type { NodeState } from './base/node-life.ts';
 export { ANSWER_STEPS, type AnsweredCall, type NodeObserver } from './base/observer.ts';
-export { PlantedError, STORE_BUGGIFY_POINTS, type StoreBuggifyPoint } from './base/faults/buggify.ts';
-export type { StoreCanary } from './base/faults/canary.ts';
+export { PlantedError, STORE_BUGGIFY_POINTS, type StoreBuggifyPoint } from './base/buggify.ts';
 export { expiryOf } from './base/stored-value.ts';
 export {
   dataKey,

@@ -17,7 +17,6 @@ const MACHINES = {
   // Small, because the memory of a memtable is reserved at once.
   settings: { memtableBytes: MIB, segmentBytes: MIB },
   tree: { tableBytes: MIB, levelBaseBytes: 4 * MIB },
-  canary: undefined,
 } as const satisfies Partial<StoreClusterOptions>;
 
 /** The machines are awake for the end of a long time, in milliseconds: enough to elect leaders, and to end faults. */

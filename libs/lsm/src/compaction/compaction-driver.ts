@@ -224,7 +224,7 @@ export class CompactionDriver {
   }
 
   async #merge(choice: MergeChoice<Table>): Promise<void> {
-    const { disk, directory, options, compactor, emit } = this.#world;
+    const { disk, directory, compactor, emit } = this.#world;
     const { level, outputLevel } = choice;
     const inputs = choice.runs.flat();
     const bytesRead = bytesOf(inputs);
@@ -238,8 +238,7 @@ export class CompactionDriver {
     try {
       const result = await compactor.run(job);
       this.#aborts = 0;
-      if (result.tables.length > 0 && options.canary !== 'directory-not-synced')
-        await disk.syncDirectory(directory);
+      if (result.tables.length > 0) await disk.syncDirectory(directory);
       installing = true;
       await this.#install({
         removed: inputs.map(({ meta }) => meta.number),
@@ -286,7 +285,6 @@ export class CompactionDriver {
       numberCount,
       bindingBase: versions.bindingOf(0),
       bytesPerSecond: isPressing(current.levels[0]!, options) ? 0 : options.compactionBytesPerSecond,
-      canary: options.canary,
     };
   }
 

@@ -8,7 +8,6 @@ import type { BlockCodec, Compression } from '../table/codec.ts';
 import { RunCursor } from '../table/run-cursor.ts';
 import type { TableMeta } from '../table/table-info.ts';
 import type { RangeTombstone } from '../version/range-tombstones.ts';
-import type { Canary } from '../tree/options.ts';
 import { LocalRateLimit, pacer, type RateLimit } from './rate-limit.ts';
 import { VersionFilter } from './version-filter.ts';
 import { writeRun } from './write-run.ts';
@@ -40,7 +39,6 @@ export interface CompactionJob {
   readonly bindingBase: number;
   /** Limit of bytes written per second; 0: none. Needs a clock. */
   readonly bytesPerSecond: number;
-  readonly canary?: Canary | undefined;
 }
 
 export interface CompactionResult {
@@ -132,11 +130,7 @@ export async function runCompaction(job: CompactionJob, world: CompactionWorld):
       ),
   );
   const merge = new Merge(sources);
-  const filter = new VersionFilter(
-    job.horizon,
-    job.rangeTombstones,
-    bottomTest(job.deeper, job.canary === 'tombstone-dropped-early'),
-  );
+  const filter = new VersionFilter(job.horizon, job.rangeTombstones, bottomTest(job.deeper));
   let number = job.numberFirst;
   try {
     return await writeRun(merge, filter, {
@@ -168,15 +162,12 @@ export async function runCompaction(job: CompactionJob, world: CompactionWorld):
 }
 
 /** Keys arrive in ascending order, so each level is scanned once. */
-function bottomTest(deeper: readonly (readonly TableBounds[])[], forgetsLast: boolean) {
+function bottomTest(deeper: readonly (readonly TableBounds[])[]) {
   const positions = deeper.map(() => 0);
   return (key: Uint8Array, keyStart: number, keyEnd: number): boolean => {
     for (const [i, level] of deeper.entries()) {
       let position = positions[i]!;
-      while (
-        position < level.length &&
-        isBehind(key, keyStart, keyEnd, level[position]!.largestKey, forgetsLast)
-      )
+      while (position < level.length && isBehind(key, keyStart, keyEnd, level[position]!.largestKey))
         position++;
       positions[i] = position;
       const interval = level[position];
@@ -203,15 +194,8 @@ function overlapCutter(below: readonly TableBounds[]) {
   };
 }
 
-function isBehind(
-  key: Uint8Array,
-  keyStart: number,
-  keyEnd: number,
-  bound: Uint8Array,
-  orAtIt = false,
-): boolean {
-  const order = compareRanges(key, keyStart, keyEnd, bound, 0, bound.length);
-  return order > 0 || (orAtIt && order === 0);
+function isBehind(key: Uint8Array, keyStart: number, keyEnd: number, bound: Uint8Array): boolean {
+  return compareRanges(key, keyStart, keyEnd, bound, 0, bound.length) > 0;
 }
 
 /** The key ranges of tables, sorted. */

@@ -32,16 +32,14 @@ export interface LogEnd {
  * @throws CorruptionError for damage other than a torn end; DiskError.
  */
 export async function openLogEnd(place: LogPlace, firstBytes?: number): Promise<LogEnd> {
-  const { disk, directory, kernels = pureKernels, segmentBytes = SEGMENT_BYTES_DEFAULT, canary } = place;
+  const { disk, directory, kernels = pureKernels, segmentBytes = SEGMENT_BYTES_DEFAULT } = place;
   const { condition = 'unknown' } = place;
   if (condition === 'unknown') await disk.makeDirectory(directory);
   const segments = condition === 'created' ? [CREATED_TAIL.segment] : await listSegments(disk, directory);
-  const truncateOnDamage = canary === 'truncate-on-middle-damage';
-  const recovery = { disk, directory, kernels, onRecord: place.onRecord, truncateOnDamage };
+  const recovery = { disk, directory, kernels, onRecord: place.onRecord };
   const tail = condition === 'created' ? CREATED_TAIL : await recoverLog(recovery, segments);
   if (tail?.torn === true) place.mayCut?.(joinPath(directory, segmentName(tail.segment)), tail.offset);
   const firstSegment = segments[0] ?? 1;
-  const forgetDirectory = canary === 'directory-not-synced';
   const files = await SegmentFiles.open({
     disk,
     directory,
@@ -49,7 +47,6 @@ export async function openLogEnd(place: LogPlace, firstBytes?: number): Promise<
     segmentBytes,
     firstSegment,
     isGrowing: firstBytes !== undefined,
-    forgetDirectory,
   });
   if (tail !== undefined && (tail.torn || condition === 'unknown')) await makeDurable(disk, directory, tail);
   const common = { kernels, segmentBytes, files, group: tail?.group ?? 0 };

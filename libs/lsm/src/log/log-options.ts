@@ -2,9 +2,6 @@ import type { Buggify, Disk, Kernels } from '@holdfast/io';
 import type { LsmBuggifyPoint } from '../buggify.ts';
 import type { LogRecord } from './log-recovery.ts';
 
-/** Planted bugs, which the simulator must find. */
-export type LogCanary = 'forget-sync' | 'truncate-on-middle-damage' | 'directory-not-synced';
-
 /**
  * What is known about a log before it is opened. `clean`: it exists and is durable as it is read, so its last segment
  * need not be written again. `created`: `createLog` has just made it, so it need not be read either.
@@ -24,7 +21,6 @@ export interface LogPlace {
   readonly mayCut?: (path: string, offset: number) => void;
   /** Default `unknown`. */
   readonly condition?: LogCondition;
-  readonly canary?: LogCanary;
 }
 
 export interface SegmentedLogOptions extends LogPlace {

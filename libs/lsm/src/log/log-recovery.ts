@@ -53,8 +53,6 @@ export interface RecoveryOptions {
   readonly directory: string;
   readonly kernels: Kernels;
   readonly onRecord: (record: LogRecord) => void;
-  /** A planted bug: cuts the log at damage in the middle instead of failing. */
-  readonly truncateOnDamage: boolean;
 }
 
 /** Numbers of the segments in a directory, ascending. @throws CorruptionError when one is missing. */
@@ -120,7 +118,7 @@ async function recoverSegment(
     onRecord({ type: head.type, payload, segment, offset });
     offset += recordBytes(head.payloadBytes);
   }
-  if (!isLast && !options.truncateOnDamage) {
+  if (!isLast) {
     throw new CorruptionError(
       'log',
       path,
@@ -132,7 +130,7 @@ async function recoverSegment(
   // The unused part of a segment is mostly zeros, which contain no record.
   const end = contentEnd(bytes, offset);
   const later = findProof(kernels, bytes, view, segment, offset, end, damagedGroup);
-  if (later !== undefined && !options.truncateOnDamage) {
+  if (later !== undefined) {
     throw new CorruptionError(
       'log',
       path,

@@ -76,7 +76,7 @@ export class SegmentFiles {
   /** The file of segment `segment` with `bytes` of allocated space; durable when this resolves. */
   async begin(segment: number, bytes: number): Promise<DiskFile> {
     await this.reserve(bytes);
-    const { disk, directory, kernels, forgetDirectory } = this.#place;
+    const { disk, directory, kernels } = this.#place;
     const spare = joinPath(directory, this.#spares[0]!.name);
     const path = joinPath(directory, segmentName(segment));
     const draft = await disk.open(spare, 'never');
@@ -87,7 +87,7 @@ export class SegmentFiles {
     }
     await disk.rename(spare, path);
     this.#spares.shift();
-    if (!forgetDirectory) await disk.syncDirectory(directory);
+    await disk.syncDirectory(directory);
     const file = await disk.open(path, 'never');
     if (!this.#place.isGrowing) this.prepareNext();
     return file;
@@ -211,8 +211,6 @@ export interface SegmentPlace {
   readonly firstSegment: number;
   /** The owner calls {@link SegmentFiles.prepareNext} when it needs the next segment soon. */
   readonly isGrowing: boolean;
-  /** The planted bug `directory-not-synced`. */
-  readonly forgetDirectory: boolean;
 }
 
 interface Spare {

@@ -47,7 +47,6 @@ export class SegmentedLog {
   readonly #files: SegmentFiles;
   readonly #kernels: Kernels;
   readonly #checkpoint: () => readonly PendingRecord[];
-  readonly #forgetSync: boolean;
   readonly #segmentBytes: number;
   readonly #onFull: SegmentedLogOptions['onFull'];
   readonly #buggify: Buggify<LsmBuggifyPoint>;
@@ -97,7 +96,6 @@ export class SegmentedLog {
     this.#files = end.files;
     this.#kernels = end.kernels;
     this.#checkpoint = options.checkpoint ?? (() => []);
-    this.#forgetSync = options.canary === 'forget-sync';
     this.#segmentBytes = end.segmentBytes;
     this.#onFull = options.onFull;
     this.#buggify = options.buggify ?? neverBuggify;
@@ -299,7 +297,7 @@ export class SegmentedLog {
     let at = 0;
     for (let i = from; i < to; i++) at = this.#encode(records[i]!, at, i === to - 1);
     const bytes = this.#buffer.subarray(0, length);
-    await this.#withRoom(() => this.#file.write([bytes], this.#offset, !this.#forgetSync));
+    await this.#withRoom(() => this.#file.write([bytes], this.#offset, true));
     this.#offset += length;
     if (this.#buffer.length > GROUP_BUFFER_KEEP_BYTES) {
       this.#buffer = new Uint8Array(64 * 1024);

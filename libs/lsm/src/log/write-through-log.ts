@@ -37,7 +37,6 @@ export class WriteThroughLog {
   readonly #files: SegmentFiles;
   readonly #kernels: Kernels;
   readonly #segmentBytes: number;
-  readonly #forgetSync: boolean;
   #file: DiskFile;
   #segment: number;
   /** Offset of the next record. */
@@ -62,14 +61,13 @@ export class WriteThroughLog {
 
   /** @throws CorruptionError for damage other than a torn end; DiskError. */
   static async open(place: LogPlace): Promise<WriteThroughLog> {
-    return new WriteThroughLog(await openLogEnd(place, FIRST_SEGMENT_BYTES), place.canary === 'forget-sync');
+    return new WriteThroughLog(await openLogEnd(place, FIRST_SEGMENT_BYTES));
   }
 
-  private constructor(end: LogEnd, forgetSync: boolean) {
+  private constructor(end: LogEnd) {
     this.#files = end.files;
     this.#kernels = end.kernels;
     this.#segmentBytes = end.segmentBytes;
-    this.#forgetSync = forgetSync;
     this.#file = end.file;
     this.#segment = end.segment;
     this.#offset = end.offset;
@@ -205,7 +203,7 @@ export class WriteThroughLog {
     const end = this.#offset;
     try {
       // An empty write, so that the disk's thread for logs performs the sync, if there is one.
-      await this.#file.write([], end, !this.#forgetSync);
+      await this.#file.write([], end, true);
     } catch (error) {
       throw this.#break(error);
     } finally {

@@ -1,5 +1,4 @@
 import { compareBytes, equalBytes, type KeyInterval } from '@holdfast/io';
-import type { Canary } from '../tree/options.ts';
 import { compareRanges } from './compare.ts';
 
 /** Keys `[start, end)` without a value. */
@@ -45,13 +44,8 @@ export class EmptySpans {
   /** Sorted, without overlap. */
   readonly #spans: EmptySpan[] = [];
   readonly #listeners = new Set<PutListener>();
-  readonly #keepsAll: boolean;
   #learned = 0;
   #puts = 0;
-
-  constructor(canary?: Canary) {
-    this.#keepsAll = canary === 'empty-span-kept';
-  }
 
   /** Total number of keys learned. Increases with every new span. */
   get learned(): number {
@@ -77,7 +71,6 @@ export class EmptySpans {
 
   /** Must be called in the turn in which the value becomes visible. */
   put(key: Uint8Array, keyStart: number, keyEnd: number): void {
-    if (this.#keepsAll) return;
     this.#puts++;
     const before = this.#countUpTo(key, keyStart, keyEnd);
     if (before > 0) {

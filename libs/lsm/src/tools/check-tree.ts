@@ -79,7 +79,6 @@ async function readWal(
       disk,
       directory,
       kernels,
-      truncateOnDamage: false,
       onRecord: ({ payload, segment }) => {
         if (!batch.decode(payload))
           throw new CorruptionError('batch', directory, segment, 'a record is not a batch');

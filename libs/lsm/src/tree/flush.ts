@@ -40,12 +40,12 @@ export async function flushMemtable(
   walFirst: LogPosition | undefined,
   onInstalled: () => void,
 ): Promise<readonly TableMeta[]> {
-  const { disk, directory, options, versions } = world;
+  const { disk, directory, versions } = world;
   let tables: readonly TableMeta[] = [];
   if (memtable.tree.count > 0)
     tables = (await writeElsewhere(world, memtable, horizon)) ?? (await writeHere(world, memtable, horizon));
   try {
-    if (tables.length > 0 && options.canary !== 'directory-not-synced') await disk.syncDirectory(directory);
+    if (tables.length > 0) await disk.syncDirectory(directory);
     await versions.install(
       {
         added: tables.map((meta) => ({ level: 0, meta })),

@@ -1,18 +1,7 @@
 import { assert, type Buggify, neverBuggify } from '@holdfast/io';
 import type { LsmBuggifyPoint } from '../buggify.ts';
-import type { LogCanary } from '../log/log-options.ts';
 import type { BlockCodec, Compression } from '../table/codec.ts';
 import { LEVEL_COUNT } from '../limits.ts';
-
-/**
- * A planted bug, which the simulator must find.
- *
- * - `tombstone-dropped-early`: compaction drops the tombstone of a key although the key is the last one of a deeper
- *   table.
- * - `empty-span-kept`: keys known to have no value stay so after a put.
- */
-export type Canary = LogCanary | TreeCanary;
-export type TreeCanary = 'tombstone-dropped-early' | 'empty-span-kept';
 
 export interface TreeOptions {
   /** Bytes of records in a memtable before it is flushed. Default 32 MiB. */
@@ -77,10 +66,9 @@ export interface TreeOptions {
   readonly reserveBytes?: number;
   /** Events that a simulator causes early. */
   readonly buggify?: Buggify<LsmBuggifyPoint>;
-  readonly canary?: Canary;
 }
 
-export type ResolvedOptions = Required<Omit<TreeOptions, 'canary'>> & Pick<TreeOptions, 'canary'>;
+export type ResolvedOptions = Required<TreeOptions>;
 
 const MIB = 2 ** 20;
 

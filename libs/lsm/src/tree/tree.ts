@@ -80,7 +80,7 @@ export class Tree implements Reads {
     this.#tables = tables;
     this.#cache = cache;
     this.#versions = versions;
-    this.#emptySpans = new EmptySpans(options.canary);
+    this.#emptySpans = new EmptySpans();
     const cursors = { ...options, turns: world.turns, emptySpans: this.#emptySpans };
     this.#reader = new ViewReader(tables, cache, options.readAheadBytes, cursors);
     const emit = (event: TreeEvent): void => {
@@ -516,7 +516,6 @@ export class Tree implements Reads {
         first: { segment: walSegmentFirst, offset: walOffsetFirst },
         onBatch: (batch, position) => this.#memtables.apply(batch, position),
         condition,
-        canary: this.#options.canary,
       },
       (batch, position) => this.#memtables.apply(batch, position),
       (error) => this.#memtables.break(error),

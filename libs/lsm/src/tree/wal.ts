@@ -6,7 +6,6 @@ import type { LogCondition } from '../log/log-options.ts';
 import { WriteThroughLog } from '../log/write-through-log.ts';
 import type { Memtable } from '../memtable/memtable.ts';
 import { WriteBatch } from '../memtable/write-batch.ts';
-import type { Canary } from './options.ts';
 
 export const WAL_DIRECTORY = 'wal';
 const RECORD_BATCH = 1;
@@ -31,7 +30,6 @@ export interface WalOptions {
   /** Called for every batch of the log in order during the opening. The batch is reused afterwards. */
   readonly onBatch: (batch: WriteBatch, position: LogPosition) => void;
   readonly condition: LogCondition;
-  readonly canary: Canary | undefined;
 }
 
 /** The batches of one turn: one record of the log, and one change of the memtable. */
@@ -70,7 +68,7 @@ export class Wal {
     apply: (batch: WriteBatch, position: LogPosition) => void,
     onBroken: (error: unknown) => void,
   ): Promise<Wal> {
-    const { disk, directory, kernels, segmentBytes, first, onBatch, condition, canary } = options;
+    const { disk, directory, kernels, segmentBytes, first, onBatch, condition } = options;
     const path = joinPath(directory, WAL_DIRECTORY);
     await checkSegments(disk, path, first.segment, condition);
     const batch = new WriteBatch();
@@ -88,7 +86,6 @@ export class Wal {
         }
         onBatch(batch, position);
       },
-      ...(canary === 'forget-sync' || canary === 'truncate-on-middle-damage' ? { canary } : {}),
     });
     const wal = new Wal(log, apply, onBroken);
     await log.truncateBefore(first.segment);

@@ -5,7 +5,6 @@ import { TINY_TREE } from '../../testing/tiny-tree.ts';
 import { nameOf } from '../../testing/tree-model.ts';
 import { CorruptionError } from '../../src/errors.ts';
 import { WriteBatch } from '../../src/memtable/write-batch.ts';
-import type { Canary } from '../../src/tree/options.ts';
 import { Tree } from '../../src/tree/tree.ts';
 
 const GROUPS = [1, 2];
@@ -65,11 +64,11 @@ function markOf(tree: Tree, group: number): number {
 
 type Durable = readonly number[];
 
-async function script(disk: SimDisk, acknowledge: (state: Durable) => void, canary?: Canary): Promise<void> {
+async function script(disk: SimDisk, acknowledge: (state: Durable) => void): Promise<void> {
   const tree = await Tree.open({
     disk,
     directory: '/t',
-    options: { ...TINY_TREE, ...(canary && { canary }) },
+    options: TINY_TREE,
   });
   const batch = new WriteBatch();
   const tell = (): void =>
@@ -116,15 +115,6 @@ describe('a power loss at any disk operation', () => {
   it('leaves exactly the batches up to the marks', async () => {
     const points = await exploreCrashes<Durable>({ seed: 7, script, verify, outcomes: 1 });
     expect(points).toBeGreaterThan(100);
-  });
-
-  it('is found out when directories are not synced', async () => {
-    const careless = exploreCrashes<Durable>({
-      seed: 7,
-      script: (disk, acknowledge) => script(disk, acknowledge, 'directory-not-synced'),
-      verify,
-    });
-    await expect(careless).rejects.toThrow('after a power loss');
   });
 
   it('loses nothing that the WAL has acknowledged', async () => {

@@ -1,7 +1,8 @@
 import { parseArgs } from 'node:util';
-import { CANARIES } from '../runs/canaries.ts';
 import { type Kept, parseNumbers, parseSteps } from '../runs/mask.ts';
 import { isWorldName, WORLD_NAMES, type WorldName } from '../runs/worlds.ts';
+import { listCanaries, readCanary } from './canaries.ts';
+import { SEEDS_MAX } from './canary-search.ts';
 
 export const USAGE = `Usage: npm run sim -- [options]
 
@@ -18,7 +19,7 @@ export const USAGE = `Usage: npm run sim -- [options]
   --keep-faults LIST with --seed: only these faults happen, such as 3,7-9 or none (printed by --shrink)
   --keep-steps LIST  with --seed: only these steps of workers, such as 0:1-4,9/2:3 (printed by --shrink)
 
-Canaries: ${[...new Set(CANARIES.map(({ name }) => name))].join(', ')}`;
+Canaries: ${listCanaries().join(', ')}`;
 
 export interface Arguments {
   readonly mode: 'seed' | 'shrink' | 'batch' | 'canary' | 'canaries';
@@ -53,9 +54,9 @@ export function readArguments(argv: readonly string[]): Arguments {
     },
   });
   const { canary, history } = values;
-  const known = CANARIES.filter(({ name }) => name === canary);
-  if (canary !== undefined && known.length === 0) throw new Error(`unknown canary ${canary}`);
-  const world = values.world ?? known[0]?.world ?? 'model';
+  if (canary !== undefined && !listCanaries().includes(canary)) throw new Error(`unknown canary ${canary}`);
+  const known = canary === undefined ? undefined : readCanary(canary);
+  const world = values.world ?? known?.foundBy.find(isWorldName) ?? 'model';
   if (!isWorldName(world)) throw new Error(`unknown world ${world}`);
   const single = values.seed !== undefined;
   let mode: Arguments['mode'] = 'batch';
@@ -66,7 +67,9 @@ export function readArguments(argv: readonly string[]): Arguments {
     mode,
     world,
     from: number('seed', values.seed) ?? number('from', values.from) ?? 1,
-    seeds: single ? 1 : (number('seeds', values.seeds) ?? known[0]?.seedsMax ?? 100),
+    seeds: single
+      ? 1
+      : (number('seeds', values.seeds) ?? (known === undefined ? 100 : (known.seedsMax ?? SEEDS_MAX[world]))),
     jobs: number('jobs', values.jobs) ?? 1,
     once: values.once === true,
     canary,

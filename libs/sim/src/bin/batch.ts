@@ -1,6 +1,7 @@
 import { Worker } from 'node:worker_threads';
 import { BatchReport, type RunReport } from '../runs/report.ts';
 import type { WorldName } from '../runs/worlds.ts';
+import { plantingOptions } from './canaries.ts';
 import { runWatched } from './seed-runner.ts';
 
 export interface Batch {
@@ -20,7 +21,6 @@ export interface Batch {
 export interface WorkerTask {
   readonly world: WorldName;
   readonly seeds: readonly number[];
-  readonly canary: string | undefined;
   readonly times: 'once' | 'twice';
 }
 
@@ -34,10 +34,10 @@ export async function runBatch(batch: Batch): Promise<BatchReport> {
     sum.add(report);
     batch.onReport(report);
   };
-  if (batch.jobs <= 1) {
+  // A planted bug needs a thread that has not loaded the code yet, and searches for several run at the same time.
+  if (batch.jobs <= 1 && !batch.untilFailure && batch.canary === undefined) {
     for (let seed = batch.from; seed < batch.from + batch.seeds; seed++) {
-      take(await runWatched(batch.world, seed, optionsOf(batch.canary), timesOf(batch)));
-      if (batch.untilFailure && sum.failures.length > 0) break;
+      take(await runWatched(batch.world, seed, {}, timesOf(batch)));
     }
     return sum;
   }
@@ -54,8 +54,11 @@ function runWorker(
   const seeds: number[] = [];
   for (let seed = batch.from + job; seed < batch.from + batch.seeds; seed += batch.jobs) seeds.push(seed);
   const { world, canary } = batch;
-  const task: WorkerTask = { world, seeds, canary, times: timesOf(batch) };
-  const worker = new Worker(new URL('./worker.ts', import.meta.url), { workerData: task });
+  const task: WorkerTask = { world, seeds, times: timesOf(batch) };
+  const worker = new Worker(new URL('./worker.ts', import.meta.url), {
+    workerData: task,
+    ...(canary !== undefined && plantingOptions(canary)),
+  });
   return new Promise((resolve, reject) => {
     worker.on('message', (report: RunReport) => {
       take(report);
@@ -64,8 +67,4 @@ function runWorker(
     worker.on('error', reject);
     worker.on('exit', () => resolve());
   });
-}
-
-export function optionsOf(canary: string | undefined): { readonly canary?: string } {
-  return canary === undefined ? {} : { canary };
 }

@@ -1,7 +1,8 @@
-import { Worker } from 'node:worker_threads';
-import type { Canary } from '../runs/canaries.ts';
+import { execFile } from 'node:child_process';
+import { join } from 'node:path';
+import { isWorldName, type WorldName } from '../runs/worlds.ts';
 import { runBatch } from './batch.ts';
-import { runWatched } from './seed-runner.ts';
+import { CANARY_VARIABLE, listCanaries, readCanary, ROOT } from './canaries.ts';
 
 export interface Finding {
   readonly isFound: boolean;
@@ -9,64 +10,67 @@ export interface Finding {
   readonly text: string;
 }
 
-/** The task of a worker, which takes one planted bug after the other. */
-export interface CanaryTask {
-  /** The first seed. */
-  readonly from: number;
-  /** One shared counter: the position of the next bug in `CANARIES`. */
-  readonly next: Int32Array;
-}
+/** A seed of the core alone takes a hundredth of the time of a whole cluster. */
+export const SEEDS_MAX: Readonly<Record<WorldName, number>> = {
+  model: 100,
+  cluster: 200,
+  leaderless: 200,
+  raft: 1_000,
+};
 
 /** A seed finds a planted bug when it fails with the bug and holds without it. */
 export async function findCanary(
-  { name, world, seedsMax }: Canary,
+  name: string,
+  world: WorldName,
   first: number,
+  seedsMax: number,
   jobs: number,
 ): Promise<Finding> {
   const title = `${name} (${world})`.padEnd(46);
+  const search = { world, untilFailure: true, onReport: () => undefined };
   const end = first + seedsMax;
   for (let from = first; from < end;) {
-    const seeds = end - from;
-    const batch = await runBatch({
-      world,
-      from,
-      seeds,
-      jobs,
-      canary: name,
-      untilFailure: true,
-      onReport: () => undefined,
-    });
-    const [suspect] = batch.failures;
+    const [suspect] = (await runBatch({ ...search, from, seeds: end - from, jobs, canary: name })).failures;
     if (suspect === undefined) break;
-    const { failure } = await runWatched(world, suspect.seed, {}, 'once');
-    if (failure === undefined) {
-      return {
-        isFound: true,
-        text: `${title} found by seed ${suspect.seed}: ${suspect.failure?.invariant ?? ''}`,
-      };
-    }
-    from = suspect.seed + 1;
+    const { seed, failure } = suspect;
+    const control = await runBatch({ ...search, from: seed, seeds: 1, jobs: 1, canary: undefined });
+    if (control.failures.length === 0)
+      return { isFound: true, text: `${title} found by seed ${seed}: ${failure?.invariant ?? ''}` };
+    from = seed + 1;
   }
   return { isFound: false, text: `${title} NOT FOUND in ${seedsMax} seeds` };
 }
 
-/**
- * Searches for all planted bugs. Workers share the bugs, not the seeds of one: most are found in a few seeds, and a new worker
- * needs longer than that until its code is compiled.
- */
+/** A file of tests, which passes without the bug, finds it when one of its tests fails. */
+function findCanaryByTests(name: string, file: string): Promise<Finding> {
+  const args = [join(ROOT, 'node_modules/vitest/vitest.mjs'), 'run', '--reporter=tap-flat', '--bail=1', file];
+  const env = { ...process.env, [CANARY_VARIABLE]: name };
+  return new Promise((resolve) => {
+    execFile(process.execPath, args, { cwd: ROOT, env }, (_, output) => {
+      const test = /^not ok \d+ - .* > (.*?)(?: #.*)?$/m.exec(output)?.[1];
+      const result = test === undefined ? `NOT FOUND by ${file}` : `found by the test: ${test}`;
+      resolve({ isFound: test !== undefined, text: `${`${name} (tests)`.padEnd(46)} ${result}` });
+    });
+  });
+}
+
+/** Searches for all planted bugs. Jobs share the bugs, not the seeds of one, because most are found in a few seeds. */
 export async function findCanaries(
   from: number,
   jobs: number,
   onFinding: (finding: Finding) => void,
 ): Promise<void> {
-  const task: CanaryTask = { from, next: new Int32Array(new SharedArrayBuffer(4)) };
-  const work = (): Promise<void> =>
-    new Promise((resolve, reject) => {
-      const worker = new Worker(new URL('./canary-worker.ts', import.meta.url), { workerData: task });
-      worker
-        .on('message', onFinding)
-        .on('error', reject)
-        .on('exit', () => resolve());
-    });
+  const searches = listCanaries()
+    .map(readCanary)
+    .flatMap((canary) => canary.foundBy.map((by) => ({ ...canary, by })))
+    .values();
+  const work = async (): Promise<void> => {
+    for (const { name, by, seedsMax } of searches) {
+      const search = isWorldName(by)
+        ? findCanary(name, by, from, seedsMax ?? SEEDS_MAX[by], 1)
+        : findCanaryByTests(name, by);
+      onFinding(await search);
+    }
+  };
   await Promise.all(Array.from({ length: jobs }, work));
 }

@@ -1,10 +1,11 @@
+import { spawnSync } from 'node:child_process';
 import { createWriteStream } from 'node:fs';
-import { CANARIES } from '../runs/canaries.ts';
 import { maskOf } from '../runs/mask.ts';
 import type { RunOptions, RunReport } from '../runs/report.ts';
 import { shrink } from '../runs/shrink.ts';
 import { type Arguments, readArguments, USAGE } from './arguments.ts';
-import { optionsOf, runBatch } from './batch.ts';
+import { runBatch } from './batch.ts';
+import { CANARY_VARIABLE, plantingOptions } from './canaries.ts';
 import { findCanaries, findCanary } from './canary-search.ts';
 import { printBatch, printRun } from './print.ts';
 import { runWatched } from './seed-runner.ts';
@@ -18,6 +19,14 @@ async function main(argv: readonly string[]): Promise<number> {
     console.error(`${error instanceof Error ? error.message : String(error)}\n\n${USAGE}`);
     return 2;
   }
+  if (args.canary !== undefined && args.mode !== 'canary' && process.env[CANARY_VARIABLE] === undefined) {
+    // This process has loaded the code without the bug.
+    const { execArgv, env } = plantingOptions(args.canary);
+    return (
+      spawnSync(process.execPath, [...execArgv, import.meta.filename, ...argv], { env, stdio: 'inherit' })
+        .status ?? 1
+    );
+  }
   switch (args.mode) {
     case 'seed':
       return runOne(args);
@@ -26,20 +35,21 @@ async function main(argv: readonly string[]): Promise<number> {
     case 'batch':
       return runMany(args);
     case 'canary': {
-      const known = CANARIES.find(({ name, world }) => name === args.canary && world === args.world);
-      if (known === undefined) {
-        console.error(`canary ${args.canary} is not planted in world ${args.world}`);
-        return 2;
-      }
-      const { isFound, text } = await findCanary({ ...known, seedsMax: args.seeds }, args.from, args.jobs);
+      const { isFound, text } = await findCanary(
+        args.canary ?? '',
+        args.world,
+        args.from,
+        args.seeds,
+        args.jobs,
+      );
       console.log(text);
       return isFound ? 0 : 1;
     }
     case 'canaries': {
-      let missed = CANARIES.length;
+      let missed = 0;
       await findCanaries(args.from, args.jobs, ({ isFound, text }) => {
         console.log(text);
-        if (isFound) missed--;
+        if (!isFound) missed++;
       });
       console.log(missed === 0 ? 'every planted bug was found' : `${missed} planted bugs were NOT found`);
       return missed === 0 ? 0 : 1;
@@ -50,7 +60,6 @@ async function main(argv: readonly string[]): Promise<number> {
 async function runOne({ world, from, canary, history, kept }: Arguments): Promise<number> {
   let lines: Iterable<string> = [];
   const report = await runWatched(world, from, {
-    ...optionsOf(canary),
     ...(kept !== undefined && { mask: maskOf(kept) }),
     onHistory: (recorded) => (lines = recorded),
   });
@@ -69,7 +78,7 @@ const SHRINK_RUNS_MAX = 200;
 
 async function shrinkOne({ world, from, canary }: Arguments): Promise<number> {
   const run = (options: RunOptions): Promise<RunReport> => runWatched(world, from, options, 'once');
-  const shrunk = await shrink(run, optionsOf(canary), SHRINK_RUNS_MAX);
+  const shrunk = await shrink(run, {}, SHRINK_RUNS_MAX);
   if (shrunk === undefined) {
     console.log(`seed ${from} holds: there is nothing to reduce`);
     return 0;

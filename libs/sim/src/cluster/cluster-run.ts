@@ -1,12 +1,6 @@
 import { type Buggify, Prng, randomChance, randomInteger, randomPick, rangeId } from '@holdfast/io';
 import type { Client } from '@holdfast/client';
-import {
-  bootstrapRanges,
-  STORE_BUGGIFY_POINTS,
-  type StoreBuggifyPoint,
-  type StoreCanary,
-  TICK_MS,
-} from '@holdfast/store';
+import { bootstrapRanges, STORE_BUGGIFY_POINTS, type StoreBuggifyPoint, TICK_MS } from '@holdfast/store';
 import { Coverage, Violation } from '../checkers/violation.ts';
 import { Nemesis, swarm } from '../faults/nemesis.ts';
 import { SwarmBuggify } from '../faults/swarm-buggify.ts';
@@ -59,12 +53,7 @@ export async function runClusterSeed(seed: number, options: RunOptions = {}): Pr
   // A separate stream, like everything that was added later, so that earlier draws stay the same.
   const buggify = new SwarmBuggify(STORE_BUGGIFY_POINTS, new Prng(seed).fork(), coverage);
   const late = new Prng(seed).fork().fork();
-  const cluster = new StoreCluster(
-    scheduler,
-    optionsOf(random, options.canary as StoreCanary, buggify.ask),
-    coverage,
-    report,
-  );
+  const cluster = new StoreCluster(scheduler, optionsOf(random, buggify.ask), coverage, report);
   const plan = swarm(random, clusterFaults(cluster));
   const moments = randomChance(new Prng(seed + MOMENTS_STREAM), MOMENTS_CHANCE)
     ? momentFaults(cluster, coverage)
@@ -126,11 +115,7 @@ function* linesOf(workloads: readonly Workload[]): Generator<string> {
   for (const workload of workloads) yield* workload.lines();
 }
 
-function optionsOf(
-  random: Prng,
-  canary: StoreCanary | undefined,
-  buggify: Buggify<StoreBuggifyPoint>,
-): StoreClusterOptions {
+function optionsOf(random: Prng, buggify: Buggify<StoreBuggifyPoint>): StoreClusterOptions {
   const seed = random.nextU32();
   const sizes = new Prng(seed);
   const limits = new Prng(seed).fork();
@@ -192,7 +177,6 @@ function optionsOf(
       emptyKeysMin: randomPick(sizes, [1, 4, 32]),
       readsPerTurn: randomPick(sizes, [4, 2_048]),
     },
-    canary,
   };
 }
 

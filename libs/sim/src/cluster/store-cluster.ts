@@ -20,7 +20,6 @@ import {
   type NodeObserver,
   type NodeSettings,
   PlantedError,
-  type StoreCanary,
 } from '@holdfast/store';
 import { CorruptionError, type TreeOptions } from '@holdfast/lsm';
 import { confStateOf, MessageKind, type Ready } from '@holdfast/raft';
@@ -59,7 +58,6 @@ export interface StoreClusterOptions {
   readonly settings: Partial<NodeSettings>;
   /** Options of the engine. */
   readonly tree?: TreeOptions;
-  readonly canary: StoreCanary | undefined;
   /** The fewest voters that a range may ever have. Default 1. */
   readonly votersMin?: number;
   /** What a node measures of its machine. Default: nothing. */
@@ -262,7 +260,7 @@ export class StoreCluster implements DamagedCluster {
     const environment = server.machine.start();
     const { process } = environment;
     server.diskFaults = 0;
-    const { canary, loadOf, settings, tree = {} } = this.options;
+    const { loadOf, settings, tree = {} } = this.options;
     const opening = Node.open({
       ...environment,
       directory: DATA_DIRECTORY,
@@ -275,7 +273,7 @@ export class StoreCluster implements DamagedCluster {
       ...(loadOf !== undefined && { load: () => loadOf(server) }),
       observer: this.#observer(server, process),
       tree: { options: { codecs: [runLengthCodec], ...LEVEL0, ...tree } },
-      settings: { ...settings, ...(canary !== undefined && { canary }) },
+      settings: { ...settings },
     });
     opening
       .then((node) => {

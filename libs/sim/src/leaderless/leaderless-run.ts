@@ -1,6 +1,5 @@
 import { Client, json } from '@holdfast/client';
 import { type KeyspaceId, Prng, randomInteger, randomPick } from '@holdfast/io';
-import type { StoreCanary } from '@holdfast/store';
 import { concurrentProblems } from '../checkers/concurrent-values.ts';
 import { leaderlessProblems } from '../checkers/leaderless.ts';
 import { setProblems } from '../checkers/merging-sets.ts';
@@ -60,7 +59,6 @@ export async function runLeaderlessSeed(seed: number, options: RunOptions = {}):
           settledAfterMs: randomPick(random, [0, 100, 3_000]),
         },
       },
-      canary: options.canary as StoreCanary | undefined,
     },
     coverage,
     (violation) => scheduler.fail(violation),

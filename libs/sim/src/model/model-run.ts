@@ -1,7 +1,7 @@
 import { type BackupWorld, DirectoryStore } from '@holdfast/backup';
 import { Client } from '@holdfast/client';
 import { Prng, randomChance, randomInteger, randomPick } from '@holdfast/io';
-import { type StoreBuggifyPoint, type StoreCanary } from '@holdfast/store';
+import type { StoreBuggifyPoint } from '@holdfast/store';
 import { Coverage, Violation } from '../checkers/violation.ts';
 import { networkFaults, processFaults } from '../cluster/cluster-faults.ts';
 import { checkFinalState, settled } from '../cluster/final-state.ts';
@@ -58,8 +58,7 @@ export async function runModelSeed(seed: number, options: RunOptions = {}): Prom
     ...drawn.settings,
     buggify: (point: StoreBuggifyPoint) => isPrepared && buggify.ask(point),
   };
-  const canary = options.canary as StoreCanary | undefined;
-  const cluster = new StoreCluster(scheduler, { ...drawn, settings, canary }, coverage, onFailure);
+  const cluster = new StoreCluster(scheduler, { ...drawn, settings }, coverage, onFailure);
   const connect = (index: number, exactlyOnce: boolean): Client =>
     new Client({ ...cluster.client(index), seeds: cluster.addresses, clusterId: CLUSTER_ID, exactlyOnce });
   const backups: BackupWorld = {
@@ -172,7 +171,7 @@ function summarize(violations: readonly Violation[]): Violation {
   return first;
 }
 
-function drawCluster(random: Prng): Omit<StoreClusterOptions, 'canary'> {
+function drawCluster(random: Prng): StoreClusterOptions {
   const pick = <T>(...choices: T[]): T => randomPick(random, choices);
   return {
     seed: random.nextU32(),

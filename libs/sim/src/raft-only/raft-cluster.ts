@@ -1,5 +1,5 @@
 import { type NodeId, nodeId, Prng, type RangeId, rangeId } from '@holdfast/io';
-import { confStateOf, type RaftCanary } from '@holdfast/raft';
+import { confStateOf } from '@holdfast/raft';
 import { RaftInvariants } from '../checkers/raft-invariants.ts';
 import type { Coverage, Report } from '../checkers/violation.ts';
 import { Incarnation } from '../world/incarnation.ts';
@@ -21,7 +21,6 @@ export interface RaftClusterOptions {
   readonly tickMs: number;
   readonly lease: boolean;
   readonly compactEvery: number;
-  readonly canary: RaftCanary | undefined;
   readonly membershipChanges: boolean;
 }
 
@@ -98,7 +97,6 @@ export class RaftCluster {
       storage: member.storage,
       observer: this.invariants.of(member.id),
       send: (to, message) => this.network.send(member.id, to, message),
-      canary: this.options.canary,
       lease: this.options.lease,
       tickMs: this.options.tickMs,
       compactEvery: this.options.compactEvery,

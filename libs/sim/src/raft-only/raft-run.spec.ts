@@ -11,9 +11,4 @@ describe('runRaftSeed', () => {
       expect(first.operations.ok).toBeGreaterThan(20);
     }
   });
-
-  it('finds a planted bug', async () => {
-    const { failure } = await runRaftSeed(1, { canary: 'vote-not-persisted' });
-    expect(failure?.invariant).toBe('vote-synced-before-sent');
-  });
 });

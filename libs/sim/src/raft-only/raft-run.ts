@@ -1,5 +1,4 @@
 import { Prng, randomChance, randomInteger, randomPick } from '@holdfast/io';
-import type { RaftCanary } from '@holdfast/raft';
 import { History } from '../checkers/history.ts';
 import { checkRegisters } from '../checkers/linearizable.ts';
 import { Coverage, Violation } from '../checkers/violation.ts';
@@ -26,7 +25,7 @@ export async function runRaftSeed(seed: number, options: RunOptions = {}): Promi
   const scheduler = new Scheduler();
   options.onScheduler?.(scheduler);
   const coverage = new Coverage();
-  const clusterOptions = optionsOf(random, options.canary as RaftCanary | undefined);
+  const clusterOptions = optionsOf(random);
   const cluster = new RaftCluster(scheduler, clusterOptions, coverage, (violation) =>
     scheduler.fail(violation),
   );
@@ -63,7 +62,7 @@ export async function runRaftSeed(seed: number, options: RunOptions = {}): Promi
   return reportOf(seed, { scheduler, coverage, failure, histories: [history], decisions });
 }
 
-function optionsOf(random: Prng, canary: RaftCanary | undefined): RaftClusterOptions {
+function optionsOf(random: Prng): RaftClusterOptions {
   const voters = randomPick(random, [3, 3, 3, 5]);
   const others = randomPick(random, [0, 0, 1, 2]);
   return {
@@ -78,9 +77,8 @@ function optionsOf(random: Prng, canary: RaftCanary | undefined): RaftClusterOpt
       bandwidth: 100_000,
     },
     tickMs: 100,
-    lease: canary === 'lease-over-clock-jump' || randomChance(random, 0.2),
+    lease: randomChance(random, 0.2),
     compactEvery: randomPick(random, [10, 50, 1_000]),
-    canary,
     membershipChanges: randomChance(random, 0.5),
   };
 }

@@ -7,7 +7,6 @@ import {
   EntryKind,
   type Message,
   Raft,
-  type RaftCanary,
   type Ready,
 } from '@holdfast/raft';
 import type { RaftObserver } from '../checkers/raft-invariants.ts';
@@ -31,7 +30,6 @@ export interface ToyNodeParts {
   readonly storage: ToyStorage;
   readonly observer: RaftObserver;
   readonly send: (to: NodeId, message: ToyMessage) => void;
-  readonly canary: RaftCanary | undefined;
   readonly lease: boolean;
   readonly tickMs: number;
   readonly compactEvery: number;
@@ -79,7 +77,6 @@ export class ToyNode {
         applied: this.#applied,
         appendBytesMax: 256,
         inflightMessagesMax: 4,
-        ...(parts.canary !== undefined && { canary: parts.canary }),
         ...(parts.lease && {
           readMode: 'lease' as const,
           lease: { nowMs: () => process.monotonicMs(), durationMs: parts.tickMs * (ELECTION_TICKS - 3) },

@@ -4,8 +4,6 @@ import type { Mask } from './mask.ts';
 
 /** Options of a run in any world. */
 export interface RunOptions {
-  /** Name of a planted bug. */
-  readonly canary?: string;
   /** Called first. Failures that are noticed elsewhere (an unhandled rejection) stop the run through this scheduler. */
   readonly onScheduler?: (scheduler: Scheduler) => void;
   /** Called last with the history of the clients as JSON lines. */

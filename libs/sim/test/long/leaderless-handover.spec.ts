@@ -65,7 +65,10 @@ it.each([
 });
 
 it('a node hands over what it has accepted alone, also without hints and without a successor', async () => {
-  const { calm, client, data, server } = await start({ values: 'counter' }, { canary: 'hint-lost' });
+  const { calm, client, data, server } = await start(
+    { values: 'counter' },
+    { settings: { hintedHandoff: false } },
+  );
   await calm.pass(3000);
   const others = calm.cluster.servers.filter((other) => other !== server);
   for (const other of others) {

@@ -108,7 +108,7 @@ describe.each(Object.entries(CASES))('%s', (_name, { values, before, retried, ne
 describe('a replica that has missed writes', () => {
   /** Restarts a replica without hints for it, and connects a client that can reach no other one. */
   async function afterAbsence(values: Case['values'], before: Case['next'], missed: Case['next']) {
-    const calm = new CalmCluster({ canary: 'hint-lost' }).start();
+    const calm = new CalmCluster({ settings: { hintedHandoff: false } }).start();
     const client = calm.connect(0);
     const replication = { mode: 'async', factor: 3, values } as const;
     await calm.within(client.keyspaces.create('data', { replication }));

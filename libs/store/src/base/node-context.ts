@@ -3,7 +3,7 @@ import type { Tree } from '@holdfast/lsm';
 import type { NodeSelf } from './peers/handshake-self.ts';
 import type { HybridClock } from './time/hybrid-clock.ts';
 import type { NodeTime } from './time/node-time.ts';
-import type { NodeBuggifyPoint } from './faults/buggify.ts';
+import type { NodeBuggifyPoint } from './buggify.ts';
 import type { NodeLife } from './node-life.ts';
 import type { NodeObserver } from './observer.ts';
 import type { NodeSettings } from './settings.ts';

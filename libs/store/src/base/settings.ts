@@ -2,8 +2,7 @@ import { type Buggify, neverBuggify, type Random, randomFraction } from '@holdfa
 import { SEGMENT_BYTES_DEFAULT, type TreeOptions } from '@holdfast/lsm';
 import { COMMAND_VERSION_MAX, type CommandVersion } from './format-version.ts';
 import type { WatchLimits } from './watch-limits.ts';
-import type { StoreBuggifyPoint } from './faults/buggify.ts';
-import type { StoreCanary } from './faults/canary.ts';
+import type { StoreBuggifyPoint } from './buggify.ts';
 
 const MIB = 2 ** 20;
 /** Length of a tick in milliseconds: the time unit of elections and heartbeats. */
@@ -79,10 +78,10 @@ export interface NodeSettings {
     /** After this time, a write that has not reached a replica counts as missing there. Milliseconds. */
     readonly settledAfterMs: number;
   };
+  /** Whether leaderless replicas remember which writes another one has missed. Otherwise only anti-entropy repairs them. */
+  readonly hintedHandoff: boolean;
   /** Rare events, for simulators only. */
   readonly buggify: Buggify<StoreBuggifyPoint>;
-  /** A deliberate bug, for simulators only. */
-  readonly canary?: StoreCanary;
 }
 
 export const DEFAULT_SETTINGS: NodeSettings = {
@@ -104,6 +103,7 @@ export const DEFAULT_SETTINGS: NodeSettings = {
   finalize: 'automatic',
   stepRows: 1000,
   leaderless: { compareEveryMs: 10 * 60 * 1000, settledAfterMs: 10_000 },
+  hintedHandoff: true,
   commandVersion: COMMAND_VERSION_MAX,
   buggify: neverBuggify,
 };

@@ -53,19 +53,14 @@ export class HardStateCopies {
   #retry: (() => void) | undefined;
   #closed = false;
 
-  /** Reads the files and changes nothing. @param unread the canary `hard-state-copy-unread` */
-  static async read(
-    disk: Disk,
-    directory: string,
-    kernels: Kernels,
-    unread = false,
-  ): Promise<HardStateCopies> {
+  /** Reads the files and changes nothing. */
+  static async read(disk: Disk, directory: string, kernels: Kernels): Promise<HardStateCopies> {
     await disk.makeDirectory(directory);
     const found: (HardStateCopy | undefined)[] = [];
     let files = 0;
     for (const copy of NUMBERS) {
       const path = joinPath(directory, fileName(copy));
-      const exists = !unread && (await disk.size(path)) !== undefined;
+      const exists = (await disk.size(path)) !== undefined;
       if (exists) files++;
       found.push(exists ? decodeHardStates(kernels, copy, await readWholeFile(disk, path)) : undefined);
     }

@@ -3,7 +3,6 @@ import { CorruptionError } from '@holdfast/lsm';
 import { type Entry, EntryKind, type HardState, type Ready } from '@holdfast/raft';
 import { SimDisk } from '@holdfast/sim';
 import { describe, expect, it } from 'vitest';
-import type { NodeLogCanary } from '../base/faults/canary.ts';
 import { NodeLog } from './node-log.ts';
 
 const LOG = '/data/log';
@@ -11,14 +10,13 @@ const COPIES = '/data/hard-state';
 const GROUP = rangeId(3);
 const VOTED: HardState = { term: 7, vote: nodeId(2), commit: 0 };
 
-function open(disk: SimDisk, canary?: NodeLogCanary) {
+function open(disk: SimDisk) {
   return NodeLog.open({
     disk,
     directory: LOG,
     hardStateDirectory: COPIES,
     kernels: pureKernels,
     segmentBytes: 4096,
-    ...(canary !== undefined && { canary }),
   });
 }
 
@@ -109,14 +107,6 @@ describe('a vote at the end of the node log', () => {
       await expect(opening).rejects.toBeInstanceOf(CorruptionError);
       await expect(opening).rejects.toThrow('may have promised more than it knows');
     }
-  });
-
-  it('would be lost if the copies were not read', async () => {
-    const disk = new SimDisk({ seed: 1 });
-    await voted(disk);
-    rotLogEnd(disk);
-    const { groups } = await open(disk, 'hard-state-copy-unread');
-    expect(groups.get(GROUP)?.hardState).toEqual({ term: 6, vote: 0, commit: 0 });
   });
 
   it('is known of a group of which the log holds nothing else', async () => {

@@ -2,7 +2,6 @@ import { nodeId, Prng, pureKernels, randomInteger, type RangeId, rangeId } from 
 import { type Entry, EntryKind, type HardState, type Ready } from '@holdfast/raft';
 import { runLengthCodec, SimDisk } from '@holdfast/sim';
 import { describe, expect, it } from 'vitest';
-import type { NodeLogCanary } from '../base/faults/canary.ts';
 import { NodeLog, type NodeLogOptions } from './node-log.ts';
 import { RecoveredGroup } from './recovered-group.ts';
 
@@ -22,7 +21,7 @@ function readyOf(work: { readonly hardState?: HardState; readonly entries?: read
   };
 }
 
-function open(disk: SimDisk, canary?: NodeLogCanary, options: Partial<NodeLogOptions> = {}) {
+function open(disk: SimDisk, options: Partial<NodeLogOptions> = {}) {
   return NodeLog.open({
     disk,
     directory: '/log',
@@ -30,7 +29,6 @@ function open(disk: SimDisk, canary?: NodeLogCanary, options: Partial<NodeLogOpt
     kernels: pureKernels,
     segmentBytes: 2048,
     codec: runLengthCodec,
-    ...(canary !== undefined && { canary }),
     ...options,
   });
 }
@@ -94,10 +92,10 @@ async function forgetsNothingOfQuietGroups(
 
 describe('NodeLog', () => {
   it('drops no segment that a group under way has written to, whenever it looks', async () => {
-    const isWhole = async (canary?: NodeLogCanary): Promise<boolean> => {
+    const isWhole = async (): Promise<boolean> => {
       let log: NodeLog | undefined;
       const disk = new SimDisk({ seed: 1, onOperation: () => log?.dropSegments() });
-      ({ log } = await open(disk, canary));
+      ({ log } = await open(disk));
       const id = rangeId(1);
       for (let index = 1; index <= 20; index++) {
         const entry = { index, term: 1, kind: EntryKind.normal, data: new Uint8Array(600) };
@@ -112,7 +110,6 @@ describe('NodeLog', () => {
       );
     };
     expect(await isWhole()).toBe(true);
-    expect(await isWhole('segment-dropped-early')).toBe(false);
   });
 
   it('names the groups that keep the oldest segment, and drops it when they let go', async () => {
@@ -157,7 +154,7 @@ describe('NodeLog', () => {
       }
       try {
         const buggify = (point: string): boolean => point === 'compress-now' && random.nextU32() % 4 > 0;
-        const { log } = await open(disk, undefined, { buggify });
+        const { log } = await open(disk, { buggify });
         if (seed > 150) log.enableCompression();
         for (let step = 0; step < 80; step++) {
           for (const group of groups) {
@@ -292,7 +289,7 @@ describe('a compressed NodeLog', () => {
   /** Each commit has one entry of both groups. */
   async function written(commits: number, dataOf: (index: number) => Uint8Array, isEnabled = true) {
     const disk = new SimDisk({ seed: 1 });
-    const { log } = await open(disk, undefined, { segmentBytes: SEGMENT_BYTES });
+    const { log } = await open(disk, { segmentBytes: SEGMENT_BYTES });
     if (isEnabled) log.enableCompression();
     const entries: Entry[] = [];
     for (let index = 1; index <= commits; index++) {
@@ -302,7 +299,7 @@ describe('a compressed NodeLog', () => {
       await commit(log);
     }
     await log.close();
-    const again = await open(disk, undefined, { segmentBytes: SEGMENT_BYTES });
+    const again = await open(disk, { segmentBytes: SEGMENT_BYTES });
     await again.log.close();
     for (const group of GROUPS) expect(again.groups.get(group)?.entries).toEqual(entries);
     return { disk, log, recovered: again.log };
@@ -334,7 +331,7 @@ describe('a compressed NodeLog', () => {
 
   it('stays readable without a codec until compression is enabled, and names the codec afterwards', async () => {
     const without = { segmentBytes: SEGMENT_BYTES, codec: undefined };
-    await expect(open((await written(2, sparse, false)).disk, undefined, without)).resolves.toBeDefined();
-    await expect(open((await written(2, sparse)).disk, undefined, without)).rejects.toThrow('LZ4');
+    await expect(open((await written(2, sparse, false)).disk, without)).resolves.toBeDefined();
+    await expect(open((await written(2, sparse)).disk, without)).rejects.toThrow('LZ4');
   });
 });

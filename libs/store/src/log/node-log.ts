@@ -2,14 +2,12 @@ import { type Buggify, type Disk, type Kernels, neverBuggify, type RangeId } fro
 import {
   type BlockCodec,
   CorruptionError,
-  type LogCanary,
   type LsmBuggifyPoint,
   type PendingRecord,
   SEGMENT_BYTES_DEFAULT,
   SegmentedLog,
 } from '@holdfast/lsm';
 import type { Entry, HardState, Ready } from '@holdfast/raft';
-import type { NodeLogCanary } from '../base/faults/canary.ts';
 import { HardStateCopies, laterPromise } from './hard-state-copies.ts';
 import { baseRecord, entriesRecord, hardStateRecord, LogRecordType } from './log-records.ts';
 import { RecordCompressor } from './record-compression.ts';
@@ -35,7 +33,6 @@ export interface NodeLogOptions {
   /** LZ4. Without it, the log is not compressed, and a compressed one cannot be read. */
   readonly codec?: BlockCodec | undefined;
   readonly buggify?: Buggify<LsmBuggifyPoint | 'compress-now'>;
-  readonly canary?: NodeLogCanary;
 }
 
 /**
@@ -74,7 +71,6 @@ export class NodeLog {
   readonly #copies: HardStateCopies;
   readonly segmentBytes: number;
   readonly #groups: Map<RangeId, GroupState>;
-  readonly #canary: NodeLogCanary | undefined;
   readonly #contents: SegmentContents;
   /** Highest index of each group in the records of the next commit. */
   #collecting = new Map<RangeId, number>();
@@ -94,13 +90,11 @@ export class NodeLog {
       kernels,
       segmentBytes = SEGMENT_BYTES_DEFAULT,
       buggify,
-      canary,
     } = options;
     const recovered = new Map<RangeId, RecoveredGroup>();
     const contents = new SegmentContents();
     const states = new Map<RangeId, GroupState>();
-    const unread = canary === 'hard-state-copy-unread';
-    const copies = await HardStateCopies.read(disk, hardStateDirectory, kernels, unread);
+    const copies = await HardStateCopies.read(disk, hardStateDirectory, kernels);
     const segmentedLog = await SegmentedLog.open({
       disk,
       directory,
@@ -118,7 +112,6 @@ export class NodeLog {
         throw new CorruptionError('log', path, offset, detail);
       },
       ...(buggify !== undefined && { buggify }),
-      canary: logCanary(canary),
     });
     const restored = restoreFrom(copies, recovered);
     for (const [range, group] of recovered) {
@@ -138,16 +131,10 @@ export class NodeLog {
     copies: HardStateCopies,
     groups: Map<RangeId, GroupState>,
     contents: SegmentContents,
-    {
-      segmentBytes,
-      codec,
-      buggify = neverBuggify,
-      canary,
-    }: NodeLogOptions & { readonly segmentBytes: number },
+    { segmentBytes, codec, buggify = neverBuggify }: NodeLogOptions & { readonly segmentBytes: number },
   ) {
     this.#log = log;
     this.#records = new RecordCompressor(log, codec, buggify);
-    this.#canary = canary;
     this.#copies = copies;
     this.segmentBytes = segmentBytes;
     this.#groups = groups;
@@ -329,8 +316,7 @@ export class NodeLog {
     if (this.#dropping !== undefined) return;
     let first = this.#log.firstSegment;
     // The highest indexes of a group of records are known only after it is written.
-    const { segment, settledSegment } = this.#log;
-    const end = this.#canary === 'segment-dropped-early' ? segment : settledSegment;
+    const end = this.#log.settledSegment;
     while (first < end && this.#dispensable(first)) {
       this.#contents.forgetSegment(first);
       first++;
@@ -406,18 +392,6 @@ function restoreFrom(copies: HardStateCopies, groups: Map<RangeId, RecoveredGrou
     restored.push(range);
   }
   return restored;
-}
-
-/** The canary of the segmented log. */
-function logCanary(canary: NodeLogCanary | undefined): LogCanary | undefined {
-  switch (canary) {
-    case 'hard-state-copy-unread':
-    case 'segment-dropped-early':
-    case 'replaced-suffix-recovered':
-      return undefined;
-    default:
-      return canary;
-  }
 }
 
 function checkpointOf(groups: ReadonlyMap<RangeId, GroupState>): readonly PendingRecord[] {

@@ -23,9 +23,8 @@ export class RecoveredGroup {
   /**
    * Replaces existing entries from `entries[0].index` on, and skips those before the base. A gap before them was in a
    * dropped segment; a base record that covers it follows.
-   * @param keepsReplaced a deliberate bug: later entries stay
    */
-  append(entries: readonly Entry[], keepsReplaced = false): void {
+  append(entries: readonly Entry[]): void {
     const first = entries[0];
     if (first === undefined) return;
     this.isFirstReplica = false;
@@ -35,9 +34,8 @@ export class RecoveredGroup {
       this.entries = [];
     }
     const keep = Math.max(0, first.index - this.baseIndex - 1);
-    const behind = keepsReplaced ? this.entries.slice(keep + entries.length) : [];
     this.entries.length = keep;
-    for (const entry of [...entries, ...behind]) if (entry.index > this.baseIndex) this.entries.push(entry);
+    for (const entry of entries) if (entry.index > this.baseIndex) this.entries.push(entry);
   }
 
   /** The log now starts after `index`, because of a compaction or a snapshot. */

@@ -1,6 +1,5 @@
 import type { RangeId } from '@holdfast/io';
 import type { BlockCodec, LogRecord } from '@holdfast/lsm';
-import type { NodeLogCanary } from '../base/faults/canary.ts';
 import { LogRecordType, readBaseRecord, readEntriesRecord, readHardStateRecord } from './log-records.ts';
 import { expandRecord } from './record-compression.ts';
 import { RecoveredGroup } from './recovered-group.ts';
@@ -14,7 +13,7 @@ export function replay(
   record: LogRecord,
   groups: Map<RangeId, RecoveredGroup>,
   contents: SegmentContents,
-  { codec, canary }: { readonly codec?: BlockCodec | undefined; readonly canary?: NodeLogCanary },
+  { codec }: { readonly codec?: BlockCodec | undefined },
 ): void {
   const groupOf = (id: RangeId): RecoveredGroup => {
     let group = groups.get(id);
@@ -30,7 +29,7 @@ export function replay(
     switch (type) {
       case LogRecordType.entries: {
         const { group, entries } = readEntriesRecord(payload);
-        groupOf(group).append(entries, canary === 'replaced-suffix-recovered');
+        groupOf(group).append(entries);
         contents.addEntry(record.segment, group, entries.at(-1)!.index);
         break;
       }

@@ -59,7 +59,6 @@ import { NodeTime } from '../base/time/node-time.ts';
 import { Transactions } from '../control/transactions/transactions.ts';
 import { LostNodeRemoval } from '../control/membership/lost-node-removal.ts';
 import { WatchService } from '../serve/watch/watch-service.ts';
-import { canaryOf } from '../base/faults/canary.ts';
 import { DiskRoom } from '../control/space/disk-room.ts';
 import { HandOver } from '../control/leadership/hand-over.ts';
 import type { NodeContext } from '../base/node-context.ts';
@@ -133,7 +132,7 @@ export class Node {
       const { tree, log, groups } = await openStorage(options, settings, kernels, (event) => {
         for (const service of services) service.treeEvent?.(event);
       });
-      const time = new NodeTime(clock, canaryOf(settings.canary).clock);
+      const time = new NodeTime(clock);
       const context: NodeContext = {
         disk,
         network: options.network,
@@ -209,13 +208,7 @@ export class Node {
     const transactions = new Transactions(context, ranges, peers, room, records);
     const rangeIds = new RangeIds(context, ranges, peers, roster);
     const splits = new Splits(context, ranges, room, rangeIds);
-    const merges = new Merges(
-      context,
-      ranges,
-      records,
-      splits,
-      canaryOf(context.settings.canary).replica.canary,
-    );
+    const merges = new Merges(context, ranges, records, splits);
     const endedRanges = new EndedRanges(context, ranges, log);
     const leaderless = new Leaderless(context, {
       peers,

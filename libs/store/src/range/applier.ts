@@ -5,8 +5,7 @@ import { CommandReader } from '../log/commands/command-reader.ts';
 import { MutationKind } from '../log/commands/command.ts';
 import { mergedBy } from './state/merge/merged-by.ts';
 import { mergeStepIn } from '../log/commands/merging.ts';
-import type { NodeBuggifyPoint } from '../base/faults/buggify.ts';
-import type { ReplicaCanary } from '../base/faults/canary.ts';
+import type { NodeBuggifyPoint } from '../base/buggify.ts';
 import type { NodeObserver } from '../base/observer.ts';
 import type { StagedSnapshot } from './state/snapshot-head.ts';
 import type { HybridClock } from '../base/time/hybrid-clock.ts';
@@ -43,7 +42,6 @@ export interface ApplierParts {
   readonly observer: NodeObserver;
   readonly layout: LayoutListener;
   readonly buggify: Buggify<NodeBuggifyPoint>;
-  readonly canary: ReplicaCanary | undefined;
 }
 
 /**
@@ -59,7 +57,6 @@ export class Applier {
   readonly #observer: NodeObserver;
   readonly #layout: LayoutListener;
   readonly #buggify: Buggify<NodeBuggifyPoint>;
-  readonly #canary: ReplicaCanary | undefined;
   #descriptor: RangeDescriptor;
   #confIndex = 0;
   #isMember: boolean;
@@ -94,7 +91,6 @@ export class Applier {
     this.#observer = parts.observer;
     this.#layout = parts.layout;
     this.#buggify = parts.buggify;
-    this.#canary = parts.canary;
     const { descriptor, applied } = parts;
     this.#descriptor = descriptor;
     this.#stateMachine.follow(descriptor);
@@ -145,7 +141,7 @@ export class Applier {
     if (!this.#hasLocks) return 0;
     const { held } = this.locks;
     const { revision } = this.#applied;
-    return held.size === 0 || this.#canary === 'closed-over-locks' ? revision : held.closedUpTo(revision);
+    return held.size === 0 ? revision : held.closedUpTo(revision);
   }
 
   /**
@@ -260,7 +256,7 @@ export class Applier {
       out.wake(replica);
       return;
     }
-    let next = this.#canary === 'apply-past-gap' && this.#toApply.length > 1 ? 1 : 0;
+    let next = 0;
     let pending: Promise<void> | undefined;
     let bytes = 0;
     while (next < this.#toApply.length && pending === undefined && !this.#stuck) {
@@ -299,7 +295,7 @@ export class Applier {
     if (isDamaged && index === this.#applied.index) return true;
     // The right half of a split has a state before its first entry.
     const hasNothing = this.#descriptor.generation === 0;
-    return hasNothing || index > this.#applied.index || this.#canary === 'snapshot-over-newer-state';
+    return hasNothing || index > this.#applied.index;
   }
 
   /**
@@ -374,7 +370,6 @@ export class Applier {
     // Without an effect, the neighbour goes on.
     const isEffective = step?.kind === 'absorb' && mergedBy(this.#descriptor, step, 0, false) !== undefined;
     if (!isEffective) return false;
-    if (this.#canary === 'merged-before-its-end') return false;
     const end = out.endOf(left, merging.right, step.index, step.term);
     // A snapshot of this range will include the other one.
     if (end === 'unreachable') this.#stuck = true;
@@ -407,12 +402,10 @@ export class Applier {
       this.#raft.applied(entry.index);
       return undefined;
     }
-    if (this.#canary !== 'apply-past-gap') {
-      assert(entry.index === this.#applied.index + 1, 'entries are applied without a gap');
-    }
+    assert(entry.index === this.#applied.index + 1, 'entries are applied without a gap');
     const { frozen } = this.#descriptor;
     const isFrozen = frozen !== undefined && entry.kind === EntryKind.normal;
-    if (isFrozen && mergeStepIn(entry.data)?.kind !== 'thaw' && this.#canary !== 'frozen-range-written') {
+    if (isFrozen && mergeStepIn(entry.data)?.kind !== 'thaw') {
       this.#proposals.refuse(entry);
       this.#applyMark(entry);
       return undefined;

@@ -14,7 +14,6 @@ import type { RangeLayout } from './range-layout.ts';
 import { Replica } from './replica.ts';
 import { StateMachine } from './state/state-machine.ts';
 import { META_RANGE } from './bootstrap.ts';
-import { canaryOf } from '../base/faults/canary.ts';
 import type { NodeContext } from '../base/node-context.ts';
 
 /** The state of a range before its first entry, equal on all replicas. */
@@ -73,11 +72,7 @@ export function openReplica(
   }
   hybridClock.observe(applied.revision);
   time.observe(timeOf(applied));
-  const { commit } = group.hardState;
   alignWithTree(group, applied);
-  if (canaryOf(parts.settings.canary).replica.canary === 'stored-commit-trusted') {
-    group.hardState = { ...group.hardState, commit: Math.max(applied.index, commit) };
-  }
   return makeReplica(parts, descriptor, group, applied);
 }
 
@@ -116,7 +111,6 @@ function makeReplica(
       mayLead: (): boolean => time.mayLead && replica.descriptor.generation >= generationMin,
       lostNodes: parts.self.lostNodes,
       buggify: parts.settings.buggify,
-      ...canaryOf(parts.settings.canary).raft,
     },
     log,
     parts.random,
@@ -128,13 +122,11 @@ function makeReplica(
     lastTerm: log.term(log.lastIndex()) ?? 0,
     conf: descriptor.conf,
   });
-  const { buggify, canary } = parts.settings;
-  const { replica: planted } = canaryOf(canary);
+  const { buggify } = parts.settings;
   const replica: Replica = new Replica({
     raft,
     log,
     stateMachine: new StateMachine(tree, descriptor.id, {
-      ...planted,
       pacing: parts.pacing,
       ...(observer.wrote !== undefined && { wrote: observer.wrote.bind(observer, descriptor.id) }),
     }),
@@ -146,7 +138,6 @@ function makeReplica(
     observer,
     builders: parts.builders,
     layout: parts.layout,
-    ...planted,
   });
   return replica;
 }

@@ -6,8 +6,7 @@ import type { CommandBuilders } from '../log/commands/command-builders.ts';
 import { closeCommand, MutationKind } from '../log/commands/command.ts';
 import type { GroupLog } from '../log/group-log.ts';
 import { encodeMergeStep, type MergeStep } from '../log/commands/merging.ts';
-import type { NodeBuggifyPoint } from '../base/faults/buggify.ts';
-import type { ReplicaCanary } from '../base/faults/canary.ts';
+import type { NodeBuggifyPoint } from '../base/buggify.ts';
 import type { NodeObserver } from '../base/observer.ts';
 import type { HybridClock } from '../base/time/hybrid-clock.ts';
 import type { RangeLocks } from './state/transactions/range-locks.ts';
@@ -48,7 +47,6 @@ export class Replica {
   readonly #clock: HybridClock;
   readonly #observer: NodeObserver;
   readonly #buggify: Buggify<NodeBuggifyPoint>;
-  readonly #canary: ReplicaCanary | undefined;
   readonly #builders: CommandBuilders;
   readonly #sleep = new SleepPolicy();
   readonly #layout: LayoutListener;
@@ -75,7 +73,6 @@ export class Replica {
     readonly builders: CommandBuilders;
     readonly layout: LayoutListener;
     readonly buggify?: Buggify<NodeBuggifyPoint>;
-    readonly canary?: ReplicaCanary;
   }) {
     this.raft = parts.raft;
     this.log = parts.log;
@@ -88,13 +85,11 @@ export class Replica {
     this.#clock = parts.clock;
     this.#observer = parts.observer;
     this.#buggify = parts.buggify ?? neverBuggify;
-    this.#canary = parts.canary;
     this.applier = new Applier({
       ...parts,
       proposals: this.proposals,
       reads: this.#reads,
       buggify: this.#buggify,
-      canary: this.#canary,
     });
   }
 
@@ -157,7 +152,7 @@ export class Replica {
 
   /** The time recorded in the log, in milliseconds since 1970. Every later leader has it too. */
   get timeMs(): number {
-    return this.#canary === 'expiry-unrecorded' ? Number.POSITIVE_INFINITY : timeOf(this.applier.applied);
+    return timeOf(this.applier.applied);
   }
 
   /** When the next key may expire. */
@@ -292,10 +287,7 @@ export class Replica {
     // After losing leadership, reject at once so that clients can retry at the new leader.
     const mayGo = logIsIdle || proposals.openOps >= heldOps || !raft.isLeader;
     // A frozen range accepts nothing. Its writes wait for the neighbour that takes it over.
-    const isFrozen =
-      this.applier.descriptor.frozen !== undefined &&
-      raft.isLeader &&
-      this.#canary !== 'frozen-range-written';
+    const isFrozen = this.applier.descriptor.frozen !== undefined && raft.isLeader;
     const due = proposals.hasOpen && mayGo && !isGivenAway && !isFrozen;
     if (due) this.locks.join();
     if (due && this.#buggify('propose-late')) {

@@ -1,6 +1,5 @@
 import type { MachineClock, NodeId } from '@holdfast/io';
 import { ClockStanding } from '@holdfast/wire';
-import type { ClockCanary } from '../faults/canary.ts';
 import { ElapsedTime } from './elapsed-time.ts';
 import { agreement, lowerMedian, PeerTimes, type TimeOpinion } from './peer-times.ts';
 
@@ -42,7 +41,6 @@ export interface ClockStatus {
 export class NodeTime {
   readonly #clock: MachineClock;
   readonly #elapsed: ElapsedTime;
-  readonly #canary: ClockCanary | undefined;
   readonly #peers = new PeerTimes();
   /** Difference to the elapsed time. */
   #offsetMs: number;
@@ -55,9 +53,8 @@ export class NodeTime {
   #wallOffsetMs = 0;
   #jumps = 0;
 
-  constructor(clock: MachineClock, { canary }: { readonly canary?: ClockCanary } = {}) {
+  constructor(clock: MachineClock) {
     this.#clock = clock;
-    this.#canary = canary;
     this.#elapsed = new ElapsedTime(clock);
     this.#tickedMs = this.#elapsed.nowMs();
     this.#offsetMs = -this.#tickedMs;
@@ -65,7 +62,6 @@ export class NodeTime {
 
   /** An integer. */
   nowMs(): number {
-    if (this.#canary === 'expiry-by-wall-clock') return this.#clock.wallMs();
     const nowMs = Math.floor(this.#elapsed.nowMs() + this.#offsetMs);
     if (nowMs > this.#lastMs) this.#lastMs = nowMs;
     return this.#lastMs;

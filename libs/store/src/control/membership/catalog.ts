@@ -31,7 +31,7 @@ import { ClusterMap } from './cluster-map.ts';
 import type { Roster } from '../../base/roster.ts';
 import type { PlacementRecords } from '../placement/placement-records.ts';
 import { META_RANGE, SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
-import { mayBreak } from '../../base/faults/buggify.ts';
+import { mayBreak } from '../../base/buggify.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import { type NodeObserver, reportException } from '../../base/observer.ts';
 import type { Service } from '../../base/service.ts';

@@ -55,7 +55,7 @@ export interface ObservedNodes {
 
 interface ReconcilerContext {
   readonly tree: Pick<Tree, 'durableMark' | 'flush'>;
-  readonly settings: Pick<NodeSettings, 'electionTicks' | 'canary'>;
+  readonly settings: Pick<NodeSettings, 'electionTicks'>;
 }
 
 /**
@@ -182,16 +182,10 @@ export class Reconciler {
       ? confirmingChange(conf)
       : nextConfChange(conf, wanted, heard, listening);
     if (change === undefined) return;
-    const isEarly = this.#context.settings.canary === 'replica-removed-early';
-    const early = isEarly
-      ? conf.voters.filter((node) => ![...wanted, ...listening, raft.id].includes(node))
-      : [];
-    const named = new Set(change.steps.map(({ node }) => node));
-    const removals = early.flatMap((node) => (named.has(node) ? [] : [{ action: 'remove' as const, node }]));
     const context = confChangeContext(revision);
     // A refusal means "not yet": another change, a learner that lags, or no commit in this term. The next check tries
     // again.
-    raft.proposeConfChange({ ...change, steps: [...change.steps, ...removals], context });
+    raft.proposeConfChange({ ...change, context });
   }
 
   /** The record after the next step; the same one if there is nothing to change. */

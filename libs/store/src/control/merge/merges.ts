@@ -2,7 +2,6 @@ import { compareBytes, decodeUtf8, equalBytes, type NodeId, type RangeId } from 
 import { MERGE_VERSION } from '../../log/commands/command.ts';
 import { META_RANGE } from '../../range/bootstrap.ts';
 import { isSettled } from '../../range/state/conf-state.ts';
-import type { ReplicaCanary } from '../../base/faults/canary.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { Service } from '../../base/service.ts';
 import type { PlacementRecords } from '../placement/placement-records.ts';
@@ -68,7 +67,6 @@ export class Merges implements Service {
   readonly #ranges: Ranges;
   readonly #records: Pick<PlacementRecords, 'ranges'>;
   readonly #splits: Pick<Splits, 'request'>;
-  readonly #canary: ReplicaCanary | undefined;
   /** Left ranges of merges. */
   readonly #active = new Map<Replica, ActiveMerge>();
   /** Requests by the right range. */
@@ -81,9 +79,7 @@ export class Merges implements Service {
     ranges: Ranges,
     records: Pick<PlacementRecords, 'ranges'>,
     splits: Pick<Splits, 'request'>,
-    canary?: ReplicaCanary,
   ) {
-    this.#canary = canary;
     this.#context = context;
     this.#ranges = ranges;
     this.#records = records;
@@ -284,7 +280,7 @@ export class Merges implements Service {
 
   /** On the leader: every member has the log up to this entry. */
   #isEverywhere({ raft }: Replica, index: number): boolean {
-    return raft.matchedByAll() >= index || this.#canary === 'merged-before-its-end';
+    return raft.matchedByAll() >= index;
   }
 
   /** A range that has moved to other nodes meanwhile. With this generation, it was never frozen for the merge. */

@@ -126,12 +126,7 @@ export class Leftovers implements Service {
 
   /** Only the leader answers. */
   #ask(replica: Replica): void {
-    const { id, leader, descriptor, raft } = replica;
-    if (this.#context.settings.canary === 'replica-deleted-unasked') {
-      const generation = descriptor.generation + 1;
-      this.#dismissed({ range: id, generation, index: raft.last, term: raft.term });
-      return;
-    }
+    const { id, leader, descriptor } = replica;
     const { peers, records } = this.#parts;
     const { voters, votersOutgoing } = descriptor.conf;
     const recorded = records.ranges.get(id)?.voters ?? [];

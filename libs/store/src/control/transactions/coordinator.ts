@@ -103,10 +103,6 @@ export class Coordinator {
   #carryOut(replica: Replica, decided: DecidedTransaction): void {
     const nowMs = this.#context.clock.monotonicMs();
     this.#sent.set(decided, nowMs);
-    if (this.#context.settings.canary === 'decision-forgotten') {
-      this.#forget(replica, decided);
-      return;
-    }
     const groups = new Map<unknown, Uint8Array[]>();
     for (const key of decided.keys) {
       const range = this.#locator.locate(key)?.id;

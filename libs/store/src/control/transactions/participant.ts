@@ -106,10 +106,6 @@ export class Participant {
     if (watched === undefined) this.#watched.set(part, (watched = { sinceMs: nowMs, askedMs: nowMs }));
     if (nowMs - watched.askedMs < INQUIRE_MS) return;
     watched.askedMs = nowMs;
-    if (this.#context.settings.canary === 'lock-dropped') {
-      this.#end(replica, part.id, Resolution.dropped, 0, () => undefined);
-      return;
-    }
     const question: RangeRequest = {
       kind: TransactionMessageKind.inquire,
       key: part.anchor,

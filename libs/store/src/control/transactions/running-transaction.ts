@@ -33,7 +33,6 @@ import {
   encodeVotes,
   type OtherKey,
   type Vote,
-  type VotedSteps,
   type Votes,
 } from '../../range/state/transactions/votes.ts';
 
@@ -86,16 +85,6 @@ export interface Surroundings {
   running(id: Uint8Array, isRunning: boolean): void;
   /** The transaction is decided: the other ranges have to carry it out. */
   carryOut(replica: Replica, decided: DecidedTransaction): void;
-}
-
-/** For the canary `part-not-prepared`: a possible vote of a range that has not responded. */
-function unseenVote({ transaction: { success, failure } }: TransactionPart): Vote {
-  const result = { revision: 0, found: false, value: EMPTY_BYTES, contentType: EMPTY_BYTES, expiresAtMs: 0 };
-  const steps = ({ length }: { readonly length: number }): VotedSteps => ({
-    problem: undefined,
-    results: Array.from({ length }, () => result),
-  });
-  return { failedCheck: undefined, success: steps(success), failure: steps(failure) };
 }
 
 /** Refusals after which another attempt can succeed. */
@@ -262,7 +251,7 @@ export class RunningTransaction {
   }
 
   #answered(part: number, { refusal: failure, revision, content }: RangeAnswer): void {
-    if (failure !== undefined && this.#node.context.settings.canary !== 'part-not-prepared') {
+    if (failure !== undefined) {
       this.#trouble = failure;
       if (!UNCERTAIN.has(failure)) this.#asking = this.#asking.filter((other) => other !== part);
       if (failure === 'HF_CONFLICT') this.#coordination.conflicted();
@@ -273,7 +262,7 @@ export class RunningTransaction {
     this.#holdsSinceMs = Math.min(this.#holdsSinceMs, this.#node.context.clock.monotonicMs());
     // The revision of the transaction is above every offer.
     this.#node.context.hybridClock.observe(revision);
-    this.#votes[part] = failure === undefined ? decodeVote(content) : unseenVote(this.#others[part]);
+    this.#votes[part] = decodeVote(content);
     this.#perform(this.#coordination.prepared());
   }
 
@@ -338,7 +327,7 @@ export class RunningTransaction {
   async #claim(id: Uint8Array): Promise<void> {
     const { replica } = this.#asked;
     const { context, locator, calls } = this.#node;
-    const { clock, time, tree, settings, hybridClock } = context;
+    const { clock, time, tree, hybridClock } = context;
     const since = replica.applied.revision;
     const foreseen = await foreseeClaims(tree, replica.unique, time.nowMs(), (command) => {
       command.note(MutationKind.decide, encodeVotes(this.#collected(id)));
@@ -354,7 +343,7 @@ export class RunningTransaction {
     if (isAsked) {
       if (!this.#node.ranges.readsCommands(replica, 4)) return this.#giveUp('HF_UNSUPPORTED');
       this.#holdsSinceMs = Math.min(this.#holdsSinceMs, clock.monotonicMs());
-      const host = { clock, tree, hybridClock, locator, calls, canary: settings.canary };
+      const host = { clock, tree, hybridClock, locator, calls };
       const anchor = this.#own?.keys[0].key ?? EMPTY_BYTES;
       this.#claims = new ClaimLocks(host, replica, id, anchor, this.#endsAtMs);
       const all = { claimed, left: changes.flatMap(({ left }) => left) };

@@ -2,7 +2,6 @@ import { assert, type Clock, decodeUtf8, equalBytes, keyText, type RangeId } fro
 import type { Tree } from '@holdfast/lsm';
 import { EMPTY_TRANSACTION_MESSAGE, type ErrorCode, TransactionMessageKind } from '@holdfast/wire';
 import { Resolution } from '../../log/commands/command.ts';
-import type { StoreCanary } from '../../base/faults/canary.ts';
 import type { Replica } from '../../range/replica.ts';
 import type { RangeAnswer, RangeCalls, RangeRequest } from '../transactions/range-calls.ts';
 import type { RangeLocator } from '../transactions/range-locator.ts';
@@ -57,7 +56,6 @@ export interface ClaimHost {
   readonly hybridClock: Pick<HybridClock, 'observe'>;
   readonly locator: RangeLocator;
   readonly calls: () => RangeCalls;
-  readonly canary: StoreCanary | undefined;
 }
 
 /**
@@ -211,7 +209,6 @@ export class ClaimLocks {
     key,
     owner,
   }: OwnedClaim): Promise<string | undefined | (ClaimResult & { kind: 'failed' })> {
-    if (this.#host.canary === 'claim-taken-over') return undefined;
     const { refusal, revision, resolution, content } = await this.#call({
       kind: TransactionMessageKind.holds,
       key: owner,

@@ -103,8 +103,7 @@ export class ClaimReleases {
       content: key,
     });
     if (refusal !== undefined) throw new Error(refusal);
-    const isFreed = resolution === 0 || this.#context.settings.canary === 'claim-removed-unasked';
-    return isFreed ? revision : undefined;
+    return resolution === 0 ? revision : undefined;
   }
 
   #forget(replica: Replica, left: readonly LeftValue[]): Promise<void> {

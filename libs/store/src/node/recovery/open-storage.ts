@@ -2,7 +2,6 @@ import { joinPath, type Kernels, type RangeId } from '@holdfast/io';
 import { Tree, type TreeListener } from '@holdfast/lsm';
 import { NodeLog } from '../../log/node-log.ts';
 import type { RecoveredGroup } from '../../log/recovered-group.ts';
-import { canaryOf } from '../../base/faults/canary.ts';
 import type { NodeOptions } from '../../base/node-options.ts';
 import { logSizes, type NodeSettings, treeOptions } from '../../base/settings.ts';
 import { clearScratch, SCRATCH_DIRECTORY } from '../../range/snapshot/scratch-directory.ts';
@@ -29,7 +28,7 @@ export async function openStorage(
   onEvent: TreeListener,
 ): Promise<Storage> {
   const { disk, directory, random, clock } = options;
-  const { memtableBytes, segmentBytes, buggify, canary } = settings;
+  const { memtableBytes, segmentBytes, buggify } = settings;
   await clearScratch(disk, joinPath(directory, SCRATCH_DIRECTORY));
   const { totalBytes } = await disk.space(directory);
   const reserveBytes = Math.min(
@@ -49,7 +48,6 @@ export async function openStorage(
       reserveBytes,
       ...(memtableBytes === undefined ? {} : { memtableBytes }),
       buggify,
-      ...canaryOf(canary).tree,
     },
   });
   const { log, groups } = await NodeLog.open({
@@ -61,7 +59,6 @@ export async function openStorage(
     onCut: (path, offset) => options.observer?.logCut?.(path, offset),
     buggify,
     segmentBytes: segmentBytes ?? logSizes(totalBytes).segmentBytes,
-    ...canaryOf(canary).log,
   });
   return { tree, log, groups };
 }

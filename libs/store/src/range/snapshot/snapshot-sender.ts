@@ -19,7 +19,7 @@ import {
   descriptorMarkOf,
 } from '../state/applied-mark.ts';
 import { decodeDescriptor, type RangeDescriptor } from '../state/descriptor.ts';
-import type { NodeBuggifyPoint } from '../../base/faults/buggify.ts';
+import type { NodeBuggifyPoint } from '../../base/buggify.ts';
 import type { Replica } from '../replica.ts';
 import { SPANS_MAX, spansOf } from '../../base/tree-keys.ts';
 import { ScratchDirectories } from './scratch-directory.ts';

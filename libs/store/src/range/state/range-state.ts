@@ -1,7 +1,6 @@
 import type { KeyInterval, RangeId } from '@holdfast/io';
 import { type Tree, WriteBatch } from '@holdfast/lsm';
 import type { Pacing } from '@holdfast/query';
-import type { ReplicaCanary } from '../../base/faults/canary.ts';
 import { UNPACED } from './indexes/paced-work.ts';
 import { wallMsOfRevision } from '../../base/revision.ts';
 import { RangeTransactions, type TransactionState } from './transactions/range-transactions.ts';
@@ -18,7 +17,6 @@ export type WroteListener = (index: number, records: Uint8Array) => void;
 
 export interface ApplyOptions {
   readonly wrote?: WroteListener;
-  readonly canary?: ReplicaCanary;
   /** Lets other work run while the index entries of a long command are computed. Default: it does not. */
   readonly pacing?: Pacing;
 }
@@ -33,7 +31,6 @@ interface EmptiedInterval extends KeyInterval {
 export class RangeState {
   readonly tree: Tree;
   readonly range: RangeId;
-  readonly canary: ReplicaCanary | undefined;
   /** The writes of the current command. Small at first: a node can have thousands of ranges without writes. */
   readonly batch = new WriteBatch(256);
   readonly transactions: RangeTransactions;
@@ -50,14 +47,13 @@ export class RangeState {
   #timeMs: number | undefined;
   readonly #wrote: WroteListener | undefined;
 
-  constructor(tree: Tree, range: RangeId, { wrote, canary, pacing = UNPACED }: ApplyOptions = {}) {
+  constructor(tree: Tree, range: RangeId, { wrote, pacing = UNPACED }: ApplyOptions = {}) {
     this.tree = tree;
     this.range = range;
-    this.canary = canary;
     this.#wrote = wrote;
     this.transactions = new RangeTransactions(range);
-    this.rules = new WriteRules(this.transactions.locks, canary);
-    this.rows = new RowWriter(tree, range, this.batch, pacing, canary);
+    this.rules = new WriteRules(this.transactions.locks);
+    this.rows = new RowWriter(tree, range, this.batch, pacing);
   }
 
   /** Undefined only before the first {@link follow}. */

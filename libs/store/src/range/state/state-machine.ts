@@ -158,7 +158,7 @@ export class StateMachine {
     { head, paths }: StagedSnapshot,
     absorbed: AbsorbedRanges = { ranges: [], spans: [] },
   ): Promise<boolean> {
-    const { tree, range, canary } = this.#state;
+    const { tree, range } = this.#state;
     const { mark, descriptor, rangeTombstones, horizon } = head;
     const own = replacedSpans(this.#state.descriptor, descriptor);
     const replaced = [...own, ...unclaimed(absorbed.spans, own)];
@@ -173,9 +173,9 @@ export class StateMachine {
       ]),
       rangeTombstones,
       horizon,
-      replace: canary === 'snapshot-keeps-records' ? replaced.slice(0, 1) : replaced,
+      replace: replaced,
     });
-    if (canary !== 'installed-expiry-unseen') this.expiry.lower(0);
+    this.expiry.lower(0);
     try {
       await this.readState();
       return true;

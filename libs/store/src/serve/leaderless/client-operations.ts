@@ -46,7 +46,7 @@ const LARGE_SET_BYTES = 4 * 1024;
 /** Bytes of a page of sets, for the same reason. */
 const SETS_PAGE_BYTES = 256 * 1024;
 
-type OperationContext = Pick<NodeContext, 'clock' | 'time' | 'hybridClock' | 'self' | 'settings'>;
+type OperationContext = Pick<NodeContext, 'clock' | 'time' | 'hybridClock' | 'self'>;
 
 interface Parts {
   readonly room: Pick<DiskRoom, 'isShort'>;
@@ -304,7 +304,7 @@ export class ClientOperations {
     const byDefault = isWrite(reader.kind(op)) ? write : read;
     const needed = level === 0 ? byDefault : replicasOf(LEVELS[level] ?? 'all', factor);
     const isHandover = keyspace.replication.replicas.some(({ role }) => role === 'leaving');
-    if ((needed === 1 && !isHandover) || this.#context.settings.canary === 'level-ignored') return 1;
+    if (needed === 1 && !isHandover) return 1;
     const self = this.#context.self.nodeId;
     const nodes = [self, ...othersOf(keyspace, self).filter((node) => this.#parts.requests.canReach(node))];
     const reachable = (isWrite(reader.kind(op)) ? countForWrite : countForRead)(keyspace.replication, nodes);

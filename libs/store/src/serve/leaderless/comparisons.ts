@@ -244,11 +244,7 @@ export class Comparisons {
 
   /** Nodes that were removed from the cluster do not come back. */
   #others(keyspace: LeaderlessKeyspace): readonly NodeId[] {
-    const { self, settings } = this.#context;
-    const ignoresAbsent = settings.canary === 'settled-without-absent';
-    return othersOf(keyspace, self.nodeId).filter(
-      (node) => this.#isMember(node) && (!ignoresAbsent || this.#requests.canReach(node)),
-    );
+    return othersOf(keyspace, this.#context.self.nodeId).filter((node) => this.#isMember(node));
   }
 
   #pairOf(keyspace: LeaderlessKeyspace, node: NodeId): Pair {

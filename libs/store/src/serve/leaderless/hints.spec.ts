@@ -21,7 +21,11 @@ async function hintsOf(written: readonly KeyspaceId[], wasRemoved = (): boolean 
   await write(batch);
   const received: string[] = [];
   const hints = new Hints(
-    { time: { nowMs: () => 1_000 }, hybridClock: { now: () => 8 }, settings: {} } as never,
+    {
+      time: { nowMs: () => 1_000 },
+      hybridClock: { now: () => 8 },
+      settings: { hintedHandoff: true },
+    } as never,
     { tree, write, read: (key: Uint8Array) => Promise.resolve(tree.get(key)) } as never,
     {
       canReach: () => !wasRemoved(),

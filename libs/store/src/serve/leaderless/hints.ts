@@ -99,7 +99,7 @@ export class Hints {
       this.#owed.set(node, owed);
       putSince(batch, node, owed);
     }
-    if (owed.isGivenUp || this.#context.settings.canary === 'hint-lost') return;
+    if (owed.isGivenUp || !this.#context.settings.hintedHandoff) return;
     const reader = new StoredRowsReader(rows, true);
     while (reader.next()) batch.put(hintKey(node, keyspace, reader.key), reader.revision, EMPTY_BYTES);
     owed.added++;

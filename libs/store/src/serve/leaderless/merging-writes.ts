@@ -1,5 +1,5 @@
 import { REPLICA_PLACES } from '@holdfast/catalog';
-import { copyBytes, EMPTY_BYTES } from '@holdfast/io';
+import { copyBytes } from '@holdfast/io';
 import { CONCURRENT_BYTES_MAX } from '@holdfast/eventual';
 import {
   decodeSetChange,
@@ -50,14 +50,14 @@ interface Plan {
 
 /** Writes to keyspaces whose values merge: increments, changes of sets, concurrent values, and deletions of all of them. */
 export class MergingWrites {
-  readonly #context: Pick<NodeContext, 'clock' | 'time' | 'settings'>;
+  readonly #context: Pick<NodeContext, 'clock' | 'time'>;
   readonly #writes: Pick<WriteGroups, 'change'>;
   readonly #reads: Pick<ReadRounds, 'add'>;
   /** Monotonic time up to which added elements have used the revisions. */
   #usedUntilMs = 0;
 
   constructor(
-    context: Pick<NodeContext, 'clock' | 'time' | 'settings'>,
+    context: Pick<NodeContext, 'clock' | 'time'>,
     writes: Pick<WriteGroups, 'change'>,
     reads: Pick<ReadRounds, 'add'>,
   ) {
@@ -164,8 +164,6 @@ export class MergingWrites {
         return undefined;
       }
       const removes = change.removed.length > 0;
-      if (removes && this.#context.settings.canary === 'removal-clears-set')
-        return { ...plain, reads: true, changeBy: (write) => clearingOf(write, values, nowMs) };
       return {
         revisions: Math.max(1, change.added.length),
         seen: 0,
@@ -173,7 +171,7 @@ export class MergingWrites {
         changeBy: (write, revisions) => elementChangeOf(write, change, revisions),
       };
     }
-    const given = this.#context.settings.canary === 'context-ignored' ? EMPTY_BYTES : reader.endKey(op);
+    const given = reader.endKey(op);
     const context = given.length === 0 ? [] : contextOf(call, op);
     if (context === undefined) {
       const detail = 'the context is not one that a response about this key had';

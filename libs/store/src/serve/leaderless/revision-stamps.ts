@@ -19,13 +19,13 @@ const KEY = Uint8Array.of(0x06);
  * one twice, even if it loses power and its wall clock is set back.
  */
 export class RevisionStamps {
-  readonly #context: Pick<NodeContext, 'hybridClock' | 'time' | 'settings'>;
+  readonly #context: Pick<NodeContext, 'hybridClock' | 'time'>;
   /** On disk. */
   #reserved = 0;
   /** On disk, or on the way there. */
   #wanted = 0;
 
-  constructor(context: Pick<NodeContext, 'hybridClock' | 'time' | 'settings'>) {
+  constructor(context: Pick<NodeContext, 'hybridClock' | 'time'>) {
     this.#context = context;
   }
 
@@ -47,11 +47,10 @@ export class RevisionStamps {
    * @param settled the replicas have agreed on everything up to this revision: a write there could be taken for a removed one
    */
   next(place: number, after: number, settled: number): number | undefined {
-    const { hybridClock, settings } = this.#context;
+    const { hybridClock } = this.#context;
     hybridClock.observe(settled);
     if (after > hybridClock.now()) return undefined;
-    const own = settings.canary === 'shared-place' ? 0 : place;
-    const revision = stampAfter(hybridClock.now(), own, REPLICA_PLACES);
+    const revision = stampAfter(hybridClock.now(), place, REPLICA_PLACES);
     hybridClock.observe(revision);
     return revision;
   }

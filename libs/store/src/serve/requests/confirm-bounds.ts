@@ -1,4 +1,4 @@
-import { mayBreak } from '../../base/faults/buggify.ts';
+import { mayBreak } from '../../base/buggify.ts';
 import type { Replica } from '../../range/replica.ts';
 import type { DataCall } from '../../base/peers/data-call.ts';
 import { READ_FAILURE } from '../../range/reads.ts';

@@ -18,7 +18,7 @@ import { holdsKeysOf } from '../../range/state/held-keys.ts';
 import type { Replica } from '../../range/replica.ts';
 import type { Leaderships } from '../../range/leaderships.ts';
 import type { Ranges } from '../../range/ranges.ts';
-import { mayBreak } from '../../base/faults/buggify.ts';
+import { mayBreak } from '../../base/buggify.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { Service } from '../../base/service.ts';
 import type { Turn } from '../../range/turn.ts';

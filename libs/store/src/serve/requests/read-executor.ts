@@ -28,7 +28,7 @@ import { recordsIn } from '../../range/state/writes/idempotency-record.ts';
 import type { Replica } from '../../range/replica.ts';
 import { expiryOf, readStoredValue, type StoredValue } from '../../base/stored-value.ts';
 import { dataKey, idempotencyKeyOf } from '../../base/tree-keys.ts';
-import { mayBreak } from '../../base/faults/buggify.ts';
+import { mayBreak } from '../../base/buggify.ts';
 import { type DataCall, OpWait } from '../../base/peers/data-call.ts';
 import type { DiskRoom } from '../../control/space/disk-room.ts';
 import { type DueVersion, ExpiredValues } from './expired-values.ts';
@@ -367,7 +367,6 @@ export class ReadExecutor implements ReadServer {
   #waits(call: DataCall, op: number, replica: Replica, view: ReadView): boolean {
     const { served, revision } = view;
     if (served !== Consistency.strong || replica.locks.held.size === 0) return false;
-    if (this.#context.settings.canary === 'locks-unseen') return false;
     const settledTo = view.settledTo ?? (revision === 0 ? replica.applied.revision : revision);
     const blocker = blockerOfRead(call.reader, op, replica, settledTo);
     if (blocker === undefined) return false;

@@ -1,7 +1,7 @@
 import type { Buggify, NodeId } from '@holdfast/io';
 import { RECORD_PAYLOAD_BYTES_MAX } from '../../range/state/writes/idempotency-record.ts';
 import { type MutationOutcome, VERDICT_CODE } from '../../range/state/writes/outcome.ts';
-import { mayBreak, type NodeBuggifyPoint } from '../../base/faults/buggify.ts';
+import { mayBreak, type NodeBuggifyPoint } from '../../base/buggify.ts';
 import { type WriteFailure, type WriteWaiter, WRITE_FAILURE } from '../../range/proposals.ts';
 import type { DataCall } from '../../base/peers/data-call.ts';
 import { flagsOf, writeKindOf } from './write-kinds.ts';

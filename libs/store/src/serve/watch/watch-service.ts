@@ -10,7 +10,7 @@ import {
 } from '@holdfast/wire';
 import type { Catalog } from '../../control/membership/catalog.ts';
 import type { Retention } from '../../control/membership/retention.ts';
-import { mayBreak } from '../../base/faults/buggify.ts';
+import { mayBreak } from '../../base/buggify.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import { reportException } from '../../base/observer.ts';
 import type { Service } from '../../base/service.ts';

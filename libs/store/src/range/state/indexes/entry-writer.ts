@@ -3,7 +3,6 @@ import { changesOf, type IndexEntry } from '@holdfast/index';
 import type { Tree, WriteBatch } from '@holdfast/lsm';
 import type { Pacing } from '@holdfast/query';
 import { entryKeyOf, isDataKey, keyspaceOf, userKeyOf } from '../../../base/tree-keys.ts';
-import type { ReplicaCanary } from '../../../base/faults/canary.ts';
 import { hasRow } from '../split/entry-space.ts';
 import type { Origin } from '../descriptor.ts';
 import type { RightLocals } from '../split/right-locals.ts';
@@ -33,7 +32,6 @@ const READ_ROWS_MAX = 16;
 export class EntryWriter {
   readonly #tree: Tree;
   readonly #range: RangeId;
-  readonly #canary: ReplicaCanary | undefined;
   readonly batch: EntryBatch;
   /** Set while a split is prepared. */
   right: RightLocals | undefined;
@@ -44,11 +42,10 @@ export class EntryWriter {
   #maintained: ReadonlyMap<number, readonly RowEntries[]> = new Map();
   #changes: RowChange[] = [];
 
-  constructor(tree: Tree, range: RangeId, pacing: Pacing, canary?: ReplicaCanary) {
+  constructor(tree: Tree, range: RangeId, pacing: Pacing) {
     this.batch = new EntryBatch(tree, pacing);
     this.#tree = tree;
     this.#range = range;
-    this.#canary = canary;
     this.leftValues = new LeftValues(range);
   }
 
@@ -142,14 +139,13 @@ export class EntryWriter {
   /** Adds the changes of one row in one index. */
   #writeEntries(
     id: number,
-    { key, value, revision }: RowChange,
+    { key, revision }: RowChange,
     before: readonly IndexEntry[],
     after: readonly IndexEntry[],
   ): void {
     const batch = this.batch.piece;
     const { removed, added } = changesOf(before, after);
-    const keepsOld = this.#canary === 'entry-outlives-overwrite' && value !== undefined;
-    for (const entry of keepsOld ? [] : removed) {
+    for (const entry of removed) {
       batch.delete(entryKeyOf(this.#range, id, entry), revision);
       this.right?.entryChanged(key, id, entry, undefined, revision, batch);
       for (const { range } of this.#originsOf(key, revision))
@@ -175,8 +171,6 @@ export class EntryWriter {
 
   /** The build has not come to this row: it will see this version, or a later one. */
   #isAhead({ index: { state, next } }: RowEntries, userKey: Uint8Array): boolean {
-    return (
-      state === 'building' && (compareBytes(userKey, next) >= 0 || this.#canary === 'build-misses-writes')
-    );
+    return state === 'building' && compareBytes(userKey, next) >= 0;
   }
 }

@@ -63,7 +63,6 @@ async function takeOver(
   const cursor = tree.iterator({ start, end });
   try {
     while (cursor.next() || (await cursor.load())) {
-      if (state.canary === 'merge-forgets-records') break;
       const { key } = cursor;
       if (isEntryKey(key)) {
         const entry = key.subarray(ENTRY_PREFIX_BYTES);
@@ -87,7 +86,7 @@ async function takeOver(
   await given.load(tree);
   transactions.absorb(given, batch, revision);
   batch.deleteRange(start, end, revision);
-  if (state.canary !== 'merged-range-revived') batch.mark(descriptorMarkOf(rangeId(right)), ABSORBED_MARK);
+  batch.mark(descriptorMarkOf(rangeId(right)), ABSORBED_MARK);
   rows.expiry.lower(0);
 }
 

@@ -15,7 +15,7 @@ export async function applySplitStep(
   command: CommandReader,
   sink: MutationSink | undefined,
 ): Promise<void> {
-  const { tree, range, batch, descriptor, transactions, canary } = state;
+  const { tree, range, batch, descriptor, transactions } = state;
   const { index: op, key, revision } = command;
   const step = decodeSplitStep(command.value);
   assert(descriptor !== undefined, 'a state machine follows its range');
@@ -33,10 +33,10 @@ export async function applySplitStep(
   } else {
     const { start, end } = localKeys(range);
     const splitting = descriptor.splitting ?? { right: step.right, key, copied: start };
-    await copyLocalKeys(tree, descriptor, splitting, step.kind === 'copy' ? step.end : end, batch, canary);
+    await copyLocalKeys(tree, descriptor, splitting, step.kind === 'copy' ? step.end : end, batch);
     if (step.kind === 'divide') {
       const given = transactions.divide(key, step.right, batch, revision);
-      state.given = canary === 'lock-lost-on-split' ? { ...given, parts: [] } : given;
+      state.given = given;
     }
   }
   sink?.settled(op, { ...APPLIED, revision });

@@ -3,7 +3,6 @@ import type { Tree, WriteBatch } from '@holdfast/lsm';
 import { writtenKeysIn } from '../writes/idempotency-record.ts';
 import { expiryOf } from '../../../base/stored-value.ts';
 import { EntryRowKeys } from '../indexes/entry-row-key.ts';
-import type { ReplicaCanary } from '../../../base/faults/canary.ts';
 import type { RangeDescriptor } from '../descriptor.ts';
 import {
   dataKey,
@@ -66,9 +65,8 @@ export async function copyLocalKeys(
   splitting: Splitting,
   end: Uint8Array,
   batch: WriteBatch,
-  canary?: ReplicaCanary,
 ): Promise<void> {
-  const right = new RightLocals(left, splitting, canary);
+  const right = new RightLocals(left, splitting);
   const cursor = tree.iterator({ start: splitting.copied, end });
   try {
     while (cursor.next() || (await cursor.load())) {

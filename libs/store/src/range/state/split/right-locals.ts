@@ -4,7 +4,6 @@ import type { TouchedKey } from '@holdfast/wire';
 import { writtenKeysIn } from '../writes/idempotency-record.ts';
 import { expiryOf } from '../../../base/stored-value.ts';
 import { EntryRowKeys } from '../indexes/entry-row-key.ts';
-import type { ReplicaCanary } from '../../../base/faults/canary.ts';
 import type { RangeDescriptor } from '../descriptor.ts';
 import {
   dataKey,
@@ -36,19 +35,13 @@ interface IndexOfRows {
  */
 export class RightLocals {
   readonly splitting: Splitting;
-  readonly #canary: ReplicaCanary | undefined;
   readonly #left: RangeId;
   /** Of the right half. */
   readonly #rows: KeyInterval;
   readonly #indexes: ReadonlyMap<number, IndexOfRows>;
 
-  constructor(
-    left: Pick<RangeDescriptor, 'id' | 'end' | 'indexes'>,
-    splitting: Splitting,
-    canary?: ReplicaCanary,
-  ) {
+  constructor(left: Pick<RangeDescriptor, 'id' | 'end' | 'indexes'>, splitting: Splitting) {
     this.splitting = splitting;
-    this.#canary = canary;
     this.#left = left.id;
     this.#rows = { start: splitting.key, end: left.end };
     const kept = left.indexes.filter(({ state }) => state !== 'dropping' && state !== 'failed');
@@ -90,7 +83,6 @@ export class RightLocals {
     revision: number,
     batch: WriteBatch,
   ): void {
-    if (this.#canary === 'copy-not-maintained') return;
     if (!this.#has(row) || !this.#isCopied(entryKeyOf(this.#left, index, entry))) return;
     const key = entryKeyOf(this.splitting.right, index, entry);
     if (value === undefined) batch.delete(key, revision);
@@ -116,7 +108,6 @@ export class RightLocals {
   }
 
   #putRecord(name: Uint8Array, record: Uint8Array, revision: number, batch: WriteBatch): void {
-    if (this.#canary === 'record-lost-on-split') return;
     const key = idempotencyKeyOf(this.splitting.right, name);
     batch.put(key, revision, record);
     const dueMs = expiryOf(record);

@@ -6,7 +6,6 @@ import {
   TRANSACTION_ANSWER_HEAD_BYTES,
   TRANSACTION_BYTES_MAX,
 } from '@holdfast/wire';
-import type { ReplicaCanary } from '../../../base/faults/canary.ts';
 import { firstFailedCheck, mergeResults, type Votes } from '../transactions/votes.ts';
 import { combined, isArithmetic } from './arithmetic.ts';
 import { ABSENT, type LiveVersion } from './command-overlay.ts';
@@ -30,7 +29,6 @@ export class DecidingTransaction {
   readonly #unit: Unit;
   readonly #liveOf: LiveOf;
   readonly #isAnswered: boolean;
-  readonly #canary: ReplicaCanary | undefined;
   /** Versions written or read (as copies) by earlier steps. */
   readonly #known = new BytesMap<LiveVersion>();
   /** The last write of each key. Earlier ones never become visible, so watches and indexes must not see them. */
@@ -41,11 +39,10 @@ export class DecidingTransaction {
   /** Equal on all replicas, whether or not they build the response. */
   #answerBytes: number = TRANSACTION_ANSWER_HEAD_BYTES;
 
-  constructor(unit: Unit, liveOf: LiveOf, isAnswered: boolean, canary?: ReplicaCanary) {
+  constructor(unit: Unit, liveOf: LiveOf, isAnswered: boolean) {
     this.#unit = unit;
     this.#liveOf = liveOf;
     this.#isAnswered = isAnswered;
-    this.#canary = canary;
   }
 
   decide(): Decision | Promise<Decision> {
@@ -182,8 +179,7 @@ export class DecidingTransaction {
 
   #write(key: Uint8Array, value: Uint8Array | undefined, before: LiveVersion, answer: Uint8Array): void {
     const { revision } = this.#unit;
-    const isUnseen = value === undefined && this.#canary === 'own-delete-unseen';
-    if (!isUnseen) this.#known.set(key, value === undefined ? ABSENT : { revision, value });
+    this.#known.set(key, value === undefined ? ABSENT : { revision, value });
     this.#writes.set(key, { key, value });
     const found = before.revision !== 0;
     const deleted = this.#deleted.get(key);

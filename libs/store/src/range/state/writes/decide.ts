@@ -1,4 +1,3 @@
-import type { ReplicaCanary } from '../../../base/faults/canary.ts';
 import { ABSENT, type LiveVersion } from './command-overlay.ts';
 import { MutationKind } from '../../../log/commands/command.ts';
 import { DecidingTransaction } from './decide-transaction.ts';
@@ -14,14 +13,9 @@ import type { Decision, LiveOf } from './decision.ts';
  * @param isAnswered a client waits for the outcome, or the outcome is stored. Otherwise nothing is read only for the
  * response
  */
-export function decide(
-  unit: Unit,
-  liveOf: LiveOf,
-  isAnswered: boolean,
-  canary?: ReplicaCanary,
-): Decision | Promise<Decision> {
+export function decide(unit: Unit, liveOf: LiveOf, isAnswered: boolean): Decision | Promise<Decision> {
   if (unit.kind === MutationKind.transaction) {
-    return new DecidingTransaction(unit, liveOf, isAnswered, canary).decide();
+    return new DecidingTransaction(unit, liveOf, isAnswered).decide();
   }
   const [step] = unit.success;
   const isSeen = unit.checks.length > 0 || step.returnsExisted || step.kind !== MutationKind.put;

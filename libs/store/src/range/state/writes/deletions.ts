@@ -28,7 +28,6 @@ export async function deleteInterval(
 ): Promise<MutationOutcome> {
   const found = await findInRange(state.tree, start, end, limit, state.timeAt(revision));
   for (const key of found.keys) state.rows.write(key, undefined, revision, overlay);
-  if (state.canary === 'entry-outlives-removal') state.rows.entries.discard();
   const { live: counter, resumeKey } = found;
   const isWhole = resumeKey.length === 0;
   if (isWhole) state.emptied = { start, end, revision, keys: found.keys.length };

@@ -32,8 +32,7 @@ export function expireKey(
       version === 1
         ? live.revision === conditionRevision
         : live.value !== undefined && expiryOf(live.value) === dueMs;
-    if (isDue || state.canary === 'newer-value-swept')
-      rows.write(key, undefined, revision, overlay, ChangeKind.expire);
+    if (isDue) rows.write(key, undefined, revision, overlay, ChangeKind.expire);
   };
   const live = overlay.live(key, 0);
   if (live instanceof Promise) return live.then(remove);

@@ -9,7 +9,6 @@ import { expiryOf } from '../../../base/stored-value.ts';
 import { touchedKeys } from './touched-keys.ts';
 import type { Once, Unit } from './unit.ts';
 import { EntryWriter } from '../indexes/entry-writer.ts';
-import type { ReplicaCanary } from '../../../base/faults/canary.ts';
 import { RightLocals } from '../split/right-locals.ts';
 import { expiryKeyOf, idempotencyKeyOf, isDataKey } from '../../../base/tree-keys.ts';
 import { UniqueRows } from '../unique/unique-rows.ts';
@@ -30,19 +29,17 @@ export class RowWriter {
   tap: ChangeTap | undefined;
   readonly #range: RangeId;
   readonly #pacing: Pacing;
-  readonly #canary: ReplicaCanary | undefined;
   /** Memory for idempotency records until the command is applied. */
   readonly #records = new Slab();
   /** Set while a split is prepared. */
   #right: RightLocals | undefined;
   #unique: UniqueRows | undefined;
 
-  constructor(tree: Tree, range: RangeId, batch: WriteBatch, pacing: Pacing, canary?: ReplicaCanary) {
+  constructor(tree: Tree, range: RangeId, batch: WriteBatch, pacing: Pacing) {
     this.#pacing = pacing;
     this.#range = range;
     this.batch = batch;
-    this.#canary = canary;
-    this.entries = new EntryWriter(tree, range, pacing, canary);
+    this.entries = new EntryWriter(tree, range, pacing);
   }
 
   get right(): RightLocals | undefined {
@@ -58,15 +55,13 @@ export class RowWriter {
   follow(descriptor: RangeDescriptor, before: RangeDescriptor['indexes'] | undefined): void {
     const { splitting, indexes, origins } = descriptor;
     if (splitting !== this.#right?.splitting || indexes !== before) {
-      this.#right =
-        splitting === undefined ? undefined : new RightLocals(descriptor, splitting, this.#canary);
+      this.#right = splitting === undefined ? undefined : new RightLocals(descriptor, splitting);
       this.entries.right = this.#right;
     }
     if (indexes === before) return;
     this.#unique = UniqueRows.of(indexes, this.#pacing);
     this.entries.unique = this.#unique;
-    const isLate = this.#canary === 'index-change-late' && before !== undefined;
-    this.entries.follow(isLate ? before : indexes, origins);
+    this.entries.follow(indexes, origins);
   }
 
   /** The only place that writes a version of a key. @param value undefined: deletes */
@@ -78,8 +73,7 @@ export class RowWriter {
     kind: ChangeKind = value === undefined ? ChangeKind.delete : ChangeKind.put,
   ): void {
     overlay?.write(key, revision, value);
-    if (this.#canary !== 'entry-outlives-expiry' || kind !== ChangeKind.expire)
-      this.entries.changed(key, value, revision);
+    this.entries.changed(key, value, revision);
     if (this.tap !== undefined && isDataKey(key)) this.tap.changed(kind, key, revision, value);
     if (value === undefined) {
       this.batch.delete(key, revision);

@@ -84,7 +84,7 @@ export class UnitApplier {
     overlay: CommandOverlay,
     sink: MutationSink | undefined,
   ): Promise<void> | undefined {
-    const { rules, range, canary } = this.#state;
+    const { rules, range } = this.#state;
     const refusal = rules.refusalOfUnit(unit);
     if (refusal !== undefined) {
       // No record is stored, so that the same request can succeed in the next keyspace of that name.
@@ -108,7 +108,7 @@ export class UnitApplier {
       }
       return this.#perform(unit, deletion, overlay, sink);
     };
-    if (once === undefined || canary === 'duplicate-apply') return settle(undefined);
+    if (once === undefined) return settle(undefined);
     const recorded = overlay.live(idempotencyKeyOf(range, once.key), nowMs);
     return recorded instanceof Promise ? recorded.then(settle) : settle(recorded);
   }
@@ -153,12 +153,9 @@ export class UnitApplier {
   }
 
   #decide(unit: Unit, overlay: CommandOverlay, sink: MutationSink | undefined): Decision | Promise<Decision> {
-    const { canary } = this.#state;
-    const ignores = canary === 'checks-ignored' && unit.kind === MutationKind.transaction;
     const nowMs = this.#state.timeAt(unit.revision);
     const isAnswered = sink !== undefined || unit.once !== undefined;
-    const decided = ignores ? { ...unit, checks: [] } : unit;
-    return decide(decided, (key) => overlay.live(key, nowMs), isAnswered, canary);
+    return decide(unit, (key) => overlay.live(key, nowMs), isAnswered);
   }
 
   #conclude(unit: Unit, decision: Decision, overlay: CommandOverlay, sink: MutationSink | undefined): void {
@@ -184,8 +181,7 @@ export class UnitApplier {
     overlay: CommandOverlay,
     sink: MutationSink | undefined,
   ): void {
-    const forgets = this.#state.canary === 'record-on-leader-only' && sink === undefined;
-    if (unit.once !== undefined && !forgets) this.#state.rows.record(unit, unit.once, outcome, overlay);
+    if (unit.once !== undefined) this.#state.rows.record(unit, unit.once, outcome, overlay);
     sink?.settled(unit.op, outcome);
   }
 

@@ -4,7 +4,6 @@ import type { CommandReader } from '../../../log/commands/command-reader.ts';
 import { deleteEndOf, MutationKind } from '../../../log/commands/command.ts';
 import { keyAtRevision } from './planned-write.ts';
 import type { Unit } from './unit.ts';
-import type { ReplicaCanary } from '../../../base/faults/canary.ts';
 import { usedKeys } from '../transactions/prepare.ts';
 import type { RangeLocks } from '../transactions/range-locks.ts';
 import { dataKey, keyspaceOf } from '../../../base/tree-keys.ts';
@@ -17,16 +16,14 @@ export type Refusal = 'keyspace-closed' | 'restoring' | 'locked' | 'moved';
 /** Which writes the range accepts at their place in the log. Leaders have checked them earlier, with an older state. */
 export class WriteRules {
   readonly #locks: RangeLocks;
-  readonly #canary: ReplicaCanary | undefined;
   #descriptor: RangeDescriptor | undefined;
   /** Deleted keyspaces. */
   closed = ClosedKeyspaces.NONE;
   /** The range may have been split since the current command was proposed: its keys are checked again. */
   isOutdated = false;
 
-  constructor(locks: RangeLocks, canary?: ReplicaCanary) {
+  constructor(locks: RangeLocks) {
     this.#locks = locks;
-    this.#canary = canary;
   }
 
   follow(descriptor: RangeDescriptor): void {
@@ -75,14 +72,11 @@ export class WriteRules {
   /** The reason why the key is not writable. */
   #refusal(keyspace: number, key: Uint8Array): Refusal | undefined {
     if (this.restoring !== undefined) return 'restoring';
-    const isMoved = this.isMoved(key) && this.#canary !== 'moved-key-taken';
-    return isMoved ? 'moved' : this.#refusalOfKeyspace(keyspace);
+    return this.isMoved(key) ? 'moved' : this.#refusalOfKeyspace(keyspace);
   }
 
   #refusalOfKeyspace(keyspace: number): Refusal | undefined {
-    return this.closed.has(keyspace) && this.#canary !== 'closed-keyspace-taken'
-      ? 'keyspace-closed'
-      : undefined;
+    return this.closed.has(keyspace) ? 'keyspace-closed' : undefined;
   }
 
   #refusalOfSteps({ revision, checks, success, failure }: Unit): Refusal | undefined {

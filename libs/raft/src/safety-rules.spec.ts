@@ -1,20 +1,18 @@
-import { describe, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { CALM, Chaos, type ChaosOptions } from '../testing/chaos.ts';
 import { RaftGroup } from '../testing/raft-group.ts';
 import { entriesAfter, messageOf, Solo } from '../testing/solo.ts';
-import { type ConfChange, type Message, MessageKind, type RaftCanary } from './index.ts';
+import { type ConfChange, type Message, MessageKind } from './index.ts';
 
-/** Each planted bug fails a check that passes without it. `lease-over-clock-jump` is tested in reads.spec.ts. */
-type Run = (canary: RaftCanary | undefined) => boolean;
-
-const withCanary = (canary: RaftCanary | undefined) => (canary === undefined ? {} : { canary });
+/** Plays a schedule, and returns whether a rule was broken. Each is named after the planted bug that breaks it. */
+type Run = () => boolean;
 
 /** Whether random schedules find a violation. */
 function chaosFinds(options: ChaosOptions, seeds: number): Run {
-  return (canary) => {
+  return () => {
     for (let seed = 0; seed < seeds; seed++) {
       try {
-        new Chaos(seed, { ...options, config: { ...options.config, ...withCanary(canary) } }).run();
+        new Chaos(seed, options).run();
       } catch {
         return true;
       }
@@ -31,10 +29,10 @@ function removal(cluster: RaftGroup, id: number): ConfChange {
   };
 }
 
-const checks: Record<Exclude<RaftCanary, 'lease-over-clock-jump'>, Run> = {
+const checks: Record<string, Run> = {
   /** A power loss after the vote has left: the node votes for another one in the same term. */
-  'vote-not-persisted': (canary) => {
-    const solo = new Solo([1, 2, 3], withCanary(canary));
+  'vote-not-persisted': () => {
+    const solo = new Solo([1, 2, 3]);
     const ask = (from: number) => {
       solo.raft.step({ ...voteRequest(solo), from: from as Message['from'] });
       solo.replica.take();
@@ -48,8 +46,8 @@ const checks: Record<Exclude<RaftCanary, 'lease-over-clock-jump'>, Run> = {
   },
 
   /** An entry of term 5 is acknowledged; after a crash the node accepts the leader of term 4. */
-  'term-not-persisted': (canary) => {
-    const solo = new Solo([1, 2, 3], withCanary(canary));
+  'term-not-persisted': () => {
+    const solo = new Solo([1, 2, 3]);
     solo.receive('heartbeatRequest', 2, { term: 5 });
     solo.replica.crash();
     solo.replica.restart();
@@ -57,8 +55,8 @@ const checks: Record<Exclude<RaftCanary, 'lease-over-clock-jump'>, Run> = {
   },
 
   /** A disconnected leader, which does not know it yet, serves a read. */
-  'read-without-quorum': (canary) => {
-    const cluster = new RaftGroup([1, 2, 3], withCanary(canary));
+  'read-without-quorum': () => {
+    const cluster = new RaftGroup([1, 2, 3]);
     cluster.elect(1);
     cluster.isolate(1);
     cluster.elect(2);
@@ -68,8 +66,8 @@ const checks: Record<Exclude<RaftCanary, 'lease-over-clock-jump'>, Run> = {
   },
 
   /** The response to a round from before the read confirms it. */
-  'late-read-index': (canary) => {
-    const solo = new Solo([1, 2, 3], withCanary(canary)).lead(2);
+  'late-read-index': () => {
+    const solo = new Solo([1, 2, 3]).lead(2);
     solo.acknowledge(2);
     solo.raft.readIndex(1);
     const old = solo.settle().find(({ context }) => context > 0)!;
@@ -80,8 +78,8 @@ const checks: Record<Exclude<RaftCanary, 'lease-over-clock-jump'>, Run> = {
   },
 
   /** Figure 8 (d): an entry of an older term commits by copies alone. */
-  'old-term-commit': (canary) => {
-    const solo = new Solo([1, 2, 3], withCanary(canary), { term: 3, terms: [1, 2] }).lead(2);
+  'old-term-commit': () => {
+    const solo = new Solo([1, 2, 3], {}, { term: 3, terms: [1, 2] }).lead(2);
     solo.receive('appendResponse', 2, { index: 2 });
     return solo.status.commit === 2;
   },
@@ -92,15 +90,15 @@ const checks: Record<Exclude<RaftCanary, 'lease-over-clock-jump'>, Run> = {
   ),
 
   /** One of three voters and two learners have the entry. */
-  'learner-in-quorum': (canary) => {
-    const solo = new Solo([1, 2, 3], withCanary(canary), { learners: [4, 5, 6, 7] }).lead(2, 3);
+  'learner-in-quorum': () => {
+    const solo = new Solo([1, 2, 3], {}, { learners: [4, 5, 6, 7] }).lead(2, 3);
     solo.acknowledge(4, 5, 6, 7);
     return solo.status.commit > 0;
   },
 
   /** A candidate counts the vote of a node that is not in its configuration. */
-  'removed-node-votes': (canary) => {
-    const cluster = new RaftGroup([1, 2, 3, 4, 5], withCanary(canary));
+  'removed-node-votes': () => {
+    const cluster = new RaftGroup([1, 2, 3, 4, 5]);
     cluster.elect(1);
     for (const id of [5, 4]) {
       cluster.at(1).raft.proposeConfChange(removal(cluster, id));
@@ -115,8 +113,8 @@ const checks: Record<Exclude<RaftCanary, 'lease-over-clock-jump'>, Run> = {
   },
 
   /** Entry 2 of term 1 becomes durable after the one of term 2 has replaced it. */
-  'replaced-entries-vouched': (canary) => {
-    const { raft, replica } = new Solo([1, 2, 3], withCanary(canary));
+  'replaced-entries-vouched': () => {
+    const { raft, replica } = new Solo([1, 2, 3]);
     raft.step(messageOf('appendRequest', 2, { term: 1, entries: entriesAfter(0, 1, 1) }));
     replica.take();
     raft.step(messageOf('appendRequest', 3, { term: 2, index: 1, logTerm: 1, entries: entriesAfter(1, 2) }));
@@ -126,15 +124,15 @@ const checks: Record<Exclude<RaftCanary, 'lease-over-clock-jump'>, Run> = {
   },
 
   /** The leader has committed two entries, but only the first entry of this log is known to match. */
-  'commit-beyond-append': (canary) => {
-    const solo = new Solo([1, 2, 3], withCanary(canary), { term: 3, terms: [1, 1] });
+  'commit-beyond-append': () => {
+    const solo = new Solo([1, 2, 3], {}, { term: 3, terms: [1, 1] });
     solo.receive('appendRequest', 2, { commit: 2 });
     return solo.status.commit > 0;
   },
 
   /** Clients write all the time: the target is always one entry behind, and is never requested to campaign. */
-  'proposals-during-transfer': (canary) => {
-    const solo = new Solo([1, 2, 3], withCanary(canary)).lead(2);
+  'proposals-during-transfer': () => {
+    const solo = new Solo([1, 2, 3]).lead(2);
     solo.acknowledge(2);
     solo.raft.transferLeadership(3 as Message['to']);
     for (let round = 0; round < 5; round++) {
@@ -148,15 +146,15 @@ const checks: Record<Exclude<RaftCanary, 'lease-over-clock-jump'>, Run> = {
   },
 
   /** It has no configuration yet, and may have forgotten entries that the candidate lacks. */
-  'blank-replica-votes': (canary) => {
-    const solo = new Solo([], withCanary(canary));
+  'blank-replica-votes': () => {
+    const solo = new Solo([]);
     const answers = solo.receive('voteRequest', 2, { term: 7, index: 1, logTerm: 1 });
     return answers.some(({ kind, reject }) => kind === MessageKind.voteResponse && !reject);
   },
 
   /** The candidate lacks two entries of the last term of both logs. */
-  'vote-by-term-alone': (canary) => {
-    const solo = new Solo([1, 2, 3], withCanary(canary), { terms: [1, 1, 1] });
+  'vote-by-term-alone': () => {
+    const solo = new Solo([1, 2, 3], {}, { terms: [1, 1, 1] });
     const answers = solo.receive('voteRequest', 2, { term: 7, index: 1, logTerm: 1 });
     return answers.some(({ kind, reject }) => kind === MessageKind.voteResponse && !reject);
   },
@@ -167,11 +165,6 @@ function voteRequest(solo: Solo): Message {
   return { ...base, kind: MessageKind.voteRequest, term: 7, index: 0, logTerm: 0, snapshot: undefined };
 }
 
-describe('planted bugs are seen', () => {
-  for (const [name, run] of Object.entries(checks)) {
-    test(name, () => {
-      expect(run(undefined)).toBe(false);
-      expect(run(name as RaftCanary)).toBe(true);
-    });
-  }
+test.each(Object.entries(checks))('does not have the bug %s', (_, run) => {
+  expect(run()).toBe(false);
 });

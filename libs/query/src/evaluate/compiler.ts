@@ -49,6 +49,7 @@ export class Compiler {
   }
 
   value(expression: Expression): Evaluate {
+    this.#fields.expressions++;
     switch (expression.kind) {
       case 'literal': {
         const { value } = expression;
@@ -118,6 +119,7 @@ export class Compiler {
   }
 
   test(expression: Expression): Test {
+    this.#fields.expressions++;
     switch (expression.kind) {
       case 'and':
         return conjunction(expression.operands.map((operand) => this.test(operand)));

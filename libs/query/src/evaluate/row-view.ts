@@ -23,6 +23,8 @@ export interface Row {
 /** The fields that a statement uses, each with a number. */
 export class FieldList {
   readonly paths: JsonPath[] = [];
+  /** The number of operators and operands that were compiled with these fields. */
+  expressions = 0;
   readonly #numbers = new Map<string, number>();
 
   numberOf(path: JsonPath): number {
@@ -33,6 +35,8 @@ export class FieldList {
   }
 }
 
+/** Steps to evaluate one operator or operand, beyond those for the size of its values. */
+const EXPRESSION_STEPS = 3;
 /** Steps to format a time. */
 const DATE_STEPS = 100;
 
@@ -51,6 +55,7 @@ const NO_ROW: Row = {
 export class RowView {
   readonly #fields: FieldReader;
   readonly #count: number;
+  readonly #expressionSteps: number;
   row: Row = NO_ROW;
   /** The buffer with the fields. */
   json: Uint8Array = EMPTY_BYTES;
@@ -61,11 +66,13 @@ export class RowView {
   constructor(fields: FieldList) {
     this.#fields = new FieldReader(fields.paths);
     this.#count = fields.paths.length;
+    this.#expressionSteps = EXPRESSION_STEPS * fields.expressions;
   }
 
   /** Values that are not JSON have no fields. */
   load(row: Row): void {
     this.row = row;
+    this.budget.charge(this.#expressionSteps);
     if (this.#count === 0) return;
     const { bytes, start, end } = row;
     this.json = bytes;
@@ -77,6 +84,7 @@ export class RowView {
 
   /** Takes the fields from an index instead of the row. @param texts JSON of each field; undefined = missing */
   loadFields(key: Uint8Array, texts: readonly (string | undefined)[]): void {
+    this.budget.charge(this.#expressionSteps);
     const parts = texts.map((text) => utf8(text ?? ''));
     let at = 0;
     for (const [field, part] of parts.entries()) {
@@ -85,6 +93,12 @@ export class RowView {
     }
     this.json = concatBytes(parts);
     this.row = { ...NO_ROW, key };
+  }
+
+  /** Takes the values of a group. */
+  loadSlots(slots: readonly Value[]): void {
+    this.slots = slots;
+    this.budget.charge(this.#expressionSteps);
   }
 
   /** Position of the field in {@link json}; -1 when it is missing. */

@@ -105,10 +105,10 @@ export class GroupResults {
 
   #load({ key, values, accumulators }: Group): void {
     this.#view.budget.charge(SLOT_STEPS * (values.length + accumulators.length) + key.length);
-    this.#view.slots = [
+    this.#view.loadSlots([
       ...values.map((json) => (json === null ? undefined : valueOfJson(json))),
       ...accumulators.map((accumulator) => accumulator.result()),
-    ];
+    ]);
   }
 
   #sink(from: number): void {

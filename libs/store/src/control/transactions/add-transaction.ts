@@ -4,12 +4,17 @@ import type { CommandBuilder } from '../../log/commands/command-builder.ts';
 import { conditionInLog, stepInLog } from '../../log/commands/protocol-numbers.ts';
 import { encodeStoredValue } from '../../base/stored-value.ts';
 
+/** What a check or a step usually needs in a command besides its key and its value. */
+const PART_BYTES = 64;
+
 /** Adds a transaction and its steps to a command. @param expiryOf the time of expiry for a time to live */
 export function addTransaction(
   command: CommandBuilder,
   { checks, success, failure }: Transaction,
   expiryOf: (ttlMs: number) => number,
 ): void {
+  const parts = [...checks, ...success, ...failure];
+  command.expect(parts.reduce((sum, { key, value }) => sum + PART_BYTES + key.length + value.length, 0));
   command.transaction(checks.length, success.length, failure.length);
   for (const { keyspace, key, condition, revision, value } of checks) {
     command.check(keyspace, key, conditionInLog(condition), revision, value);

@@ -286,6 +286,11 @@ export class CommandBuilder {
     return start + OP_HEAD_BYTES;
   }
 
+  /** Makes room for about this many further bytes at once. Growing step by step would copy a large command several times. */
+  expect(bytes: number): void {
+    this.#reserve(this.#length + bytes);
+  }
+
   #reserve(length: number): void {
     if (length <= this.#bytes.length) return;
     const grown = new Uint8Array(Math.max(length, this.#bytes.length * 2));

@@ -78,6 +78,8 @@ interface RestoreCheckpoint {
   readonly isWritten?: boolean;
   /** Of a part: the id of the keyspace that has the written rows, the target or a staging keyspace. */
   readonly into?: number;
+  /** Of a part: the id of the keyspace that had the name of the target at first; 0: there was none. */
+  readonly target?: number;
   /** The options that determine what is restored. */
   readonly asked: Pick<RestoreBackupOptions, 'part' | 'overwrite' | 'rollback' | 'apiKeys'>;
 }
@@ -165,6 +167,7 @@ class RestoreRun {
   readonly #revision: number;
   readonly #from: RestoreCheckpoint | undefined;
   readonly #id: string;
+  #targetId: number | undefined;
   rows = 0;
   bytes = 0;
 
@@ -233,9 +236,14 @@ class RestoreRun {
     }
     const selection = await this.#selection(source, utf8(prefix));
     const target = await this.#target(to);
+    this.#targetId = this.#from?.target ?? target?.id ?? 0;
+    if (target !== undefined && target.id !== this.#targetId && target.id !== this.#from?.into) {
+      const detail = `${to} has been replaced since the interrupted attempt, which may have taken effect: begin a new restore if you still want it`;
+      throw new HoldfastError('HF_CONFLICT', { detail, outcome: 'unknown', retryable: false });
+    }
     if (target === undefined) return this.#staged(selection, to, undefined, mode, system);
     const isResumed = this.#from?.into === target.id;
-    // The process has ended between the switch and its own end.
+    // The process has ended between the switch, or the last write, and its own end.
     if (isResumed && this.#from?.isWritten === true) return target.revision;
     checkTarget(source, target, mode, prefix);
     if (mode === 'add' && !isResumed && !(await isEmpty(world, to, selection.prefix, signal))) {
@@ -293,7 +301,15 @@ class RestoreRun {
       // After this, the keyspace can contain rows of this restore: without a checkpoint, a retry would refuse them.
       await onReached(EMPTY_BYTES);
     }
-    return writeRows(world, selection, target, { signal, flags, after, onBlock: this.#count, onReached });
+    const revision = await writeRows(world, selection, target, {
+      signal,
+      flags,
+      after,
+      onBlock: this.#count,
+      onReached,
+    });
+    await this.#checkpoint(selection.keyspace.id, EMPTY_BYTES, { into: target.id, isWritten: true });
+    return revision;
   }
 
   /** Fills a staging keyspace, which then gets the name in one step. @param target the keyspace that has the name */
@@ -431,6 +447,7 @@ class RestoreRun {
       keyspace,
       key: hexOf(key),
       ...stage,
+      ...(this.#targetId !== undefined && { target: this.#targetId }),
       asked: { part, overwrite, rollback, apiKeys },
     };
     await this.#options.onCheckpoint?.(JSON.parse(JSON.stringify(checkpoint)) as Json);

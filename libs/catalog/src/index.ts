@@ -45,7 +45,6 @@ export {
   isPlaced,
   MEMBERSHIP_KEY,
   CLUSTER_IDENTITY_KEY,
-  CLUSTER_RESTORE_KEY,
   MEMBERSHIP_KEYSPACE,
   type Membership,
   type MembershipChange,
@@ -84,3 +83,9 @@ export {
   type RetentionHold,
   retentionHoldKey,
 } from './retention-hold.ts';
+export {
+  CLUSTER_RESTORE_KEY,
+  decodeRestoreRecord,
+  encodeRestoreRecord,
+  type RestoreRecord,
+} from './restore-record.ts';

@@ -58,8 +58,6 @@ export const MEMBERSHIP_KEYSPACE = 0;
 export const MEMBERSHIP_KEY: Uint8Array = utf8('cluster/membership');
 /** The record that names the history of the cluster in its backups. Deleting it begins a new history. */
 export const CLUSTER_IDENTITY_KEY: Uint8Array = utf8('cluster-identity');
-/** Exists from the beginning of a complete restore until all its rows are written. */
-export const CLUSTER_RESTORE_KEY: Uint8Array = utf8('cluster-restore');
 /** Ids in `removed`. A cluster that has replaced this many nodes takes no further change. */
 const REMOVED_NODES_MAX = 100_000;
 

@@ -1,4 +1,9 @@
-import { KEYSPACE_CHANGES_KEY, SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
+import {
+  CLUSTER_RESTORE_KEY,
+  decodeRestoreRecord,
+  KEYSPACE_CHANGES_KEY,
+  SYSTEM_KEYSPACE_ID,
+} from '@holdfast/catalog';
 import { type KeyspaceId, type NodeId, type Revision, viewOf } from '@holdfast/io';
 import {
   type Operation,
@@ -11,7 +16,7 @@ import {
   asIs,
   execute,
 } from '@holdfast/transport';
-import { Condition, Consistency, OpKind } from '@holdfast/wire';
+import { Condition, Consistency, HoldfastError, OpKind } from '@holdfast/wire';
 
 export interface StoredRecord<R> {
   readonly record: R;
@@ -109,4 +114,15 @@ export class ClusterRecords<R> {
   #execute(operation: Omit<Operation, 'keyspace'>, { deadlineMs, signal }: CallOptions): Promise<OpResult> {
     return execute(this.#transport, { ...operation, keyspace, deadlineMs }, asIs, signal);
   }
+}
+
+/**
+ * A complete restore assigns the ids of keyspaces and indexes, and writes their records again when it is repeated.
+ *
+ * @throws HoldfastError `HF_CONFLICT` until it has written all rows
+ */
+export async function checkNotRestoring(transport: Transport, options: CallOptions): Promise<void> {
+  const stored = await new ClusterRecords(transport, decodeRestoreRecord).read(CLUSTER_RESTORE_KEY, options);
+  if (stored?.record.isDone === false)
+    throw new HoldfastError('HF_CONFLICT', { detail: 'a backup is being restored into this cluster' });
 }

@@ -2,10 +2,12 @@ import {
   decodeKeyspaceRecord,
   encodeIndexRecord,
   encodeKeyspaceRecord,
+  encodeRestoreRecord,
   indexRecordKey,
   KEYSPACE_CHANGES_KEY,
   KEYSPACE_COUNTER_KEY,
   keyspaceRecordKey,
+  type RestoreRecord,
   SYSTEM_KEYSPACE_ID,
 } from '@holdfast/catalog';
 import { type AbortSignalLike, keepExpiry } from '@holdfast/client';
@@ -25,7 +27,7 @@ import { checkReplicas } from '../restore/staging.ts';
 import type { BackupWorld } from '../task.ts';
 import { dropIdentity } from './identity.ts';
 import { execute, PATIENCE_MS, pause } from './patience.ts';
-import { readRestoreRecord, RESTORE_RECORD, type RestoreRecord } from './restore-record.ts';
+import { readRestoreRecord, RESTORE_RECORD } from './restore-record.ts';
 
 /** Contains the metadata of the cluster, which is not restored. */
 const META_RANGE = 1;
@@ -43,10 +45,10 @@ type Cluster = Pick<BackupWorld, 'client' | 'clock'>;
 export class NewCluster {
   readonly #cluster: Cluster;
   readonly #signal: AbortSignalLike | undefined;
-  readonly #restore: RestoreRecord;
+  readonly #restore: Omit<RestoreRecord, 'isDone'>;
   #checkedAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(cluster: Cluster, restore: RestoreRecord, signal: AbortSignalLike | undefined) {
+  constructor(cluster: Cluster, restore: Omit<RestoreRecord, 'isDone'>, signal: AbortSignalLike | undefined) {
     this.#restore = restore;
     this.#cluster = cluster;
     this.#signal = signal;
@@ -64,7 +66,8 @@ export class NewCluster {
     // `cleared`: the cluster was empty when that restore began, and has accepted no other writes since.
     const isOurs = states.includes('cleared');
     if (!isOurs) await this.#checkEmpty();
-    const earlier = await readRestoreRecord(this.#cluster, this.#signal);
+    const latest = await readRestoreRecord(this.#cluster, this.#signal);
+    const earlier = latest?.isDone === false ? latest : undefined;
     // Rows from an interrupted restore of the same backup are simply written again.
     if (earlier?.backup !== this.#restore.backup) await this.#checkUnusedIds(keyspaces);
     const { client } = this.#cluster;
@@ -82,7 +85,10 @@ export class NewCluster {
         throw error;
       }
     }
-    await this.#put({ key: RESTORE_RECORD.key, value: utf8(JSON.stringify(this.#restore)) });
+    await this.#put({
+      key: RESTORE_RECORD.key,
+      value: encodeRestoreRecord({ ...this.#restore, isDone: false }),
+    });
     // A restore that still runs notices the new record within one interval, and its last blocks must not outlive the clearing.
     if (earlier !== undefined) await pause(this.#cluster.clock, TAKEOVER_MS);
     await this.#step('clear', 0);
@@ -91,12 +97,11 @@ export class NewCluster {
   /**
    * Call this before each step that follows a wait for the backup, which can take any time.
    *
-   * @param mayHaveEnded whether an earlier attempt can have got to {@link close}
    * @throws HoldfastError `HF_CONFLICT` when another restore has begun since {@link open}
    */
-  async checkCurrent(mayHaveEnded = false): Promise<void> {
+  async checkCurrent(): Promise<void> {
     const record = await readRestoreRecord(this.#cluster, this.#signal);
-    if (record === undefined ? mayHaveEnded : record.id === this.#restore.id) return;
+    if (record?.id === this.#restore.id) return;
     const detail = 'another restore into this cluster has begun, so this one was abandoned';
     throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
   }
@@ -200,7 +205,7 @@ export class NewCluster {
    * @returns the revision from which on all data are readable
    */
   async close({ keyspaces, indexes }: SystemRows): Promise<number> {
-    await this.checkCurrent(true);
+    await this.checkCurrent();
     const [cluster, signal] = [this.#cluster, this.#signal];
     const all = keyspaces.map(({ id }) => ({ id: id as KeyspaceId, own: backedUpIndexes(indexes, id) }));
     const fenced = all.filter(({ own }) => own.some(({ unique }) => unique));
@@ -212,7 +217,11 @@ export class NewCluster {
     await this.#step('end', 0, (revision) => (last = Math.max(last, revision)));
     for (const { name, replication } of keyspaces)
       if (replication !== 'raft') await this.#openLeaderless(name);
-    await execute(cluster, { kind: OpKind.delete, ...RESTORE_RECORD }, signal);
+    await this.checkCurrent();
+    await this.#put({
+      key: RESTORE_RECORD.key,
+      value: encodeRestoreRecord({ ...this.#restore, isDone: true }),
+    });
     for (const keyspace of all) {
       await awaitIndexes(cluster, keyspace.id, keyspace.own, signal);
       if (fenced.includes(keyspace)) await fences.change('unfence', keyspace.id, 0, options);
@@ -275,10 +284,12 @@ export class NewCluster {
     const { client } = this.#cluster;
     const others = (await client.keyspaces.list()).filter(({ name }) => name !== DEFAULT_KEYSPACE);
     const hasNothing =
-      others.length === 0 && (await isEmpty(this.#cluster, DEFAULT_KEYSPACE, EMPTY_BYTES, this.#signal));
+      others.length === 0 &&
+      (await client.indexes.list(DEFAULT_KEYSPACE)).length === 0 &&
+      (await isEmpty(this.#cluster, DEFAULT_KEYSPACE, EMPTY_BYTES, this.#signal));
     if (hasNothing) return;
     const detail =
-      'the cluster is not empty: restore everything into a new one, or one keyspace into this one';
+      'the cluster is not empty, it has keyspaces, indexes or rows: restore everything into a new one, or one keyspace into this one';
     throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
   }
 

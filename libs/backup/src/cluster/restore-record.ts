@@ -1,17 +1,14 @@
-import { CLUSTER_RESTORE_KEY, SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
+import {
+  CLUSTER_RESTORE_KEY,
+  decodeRestoreRecord,
+  type RestoreRecord,
+  SYSTEM_KEYSPACE_ID,
+} from '@holdfast/catalog';
 import type { AbortSignalLike } from '@holdfast/client';
-import { decodeUtf8, type KeyspaceId } from '@holdfast/io';
+import type { KeyspaceId } from '@holdfast/io';
 import { HoldfastError, OpKind } from '@holdfast/wire';
 import type { BackupWorld } from '../task.ts';
 import { execute } from './patience.ts';
-
-/** Names the complete restore that is in progress or was interrupted. A restore that begins later replaces the record. */
-export interface RestoreRecord {
-  /** Random, and the same after a resumption. */
-  readonly id: string;
-  /** The id of the backup. */
-  readonly backup: string;
-}
 
 export const RESTORE_RECORD = { keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId, key: CLUSTER_RESTORE_KEY };
 
@@ -24,7 +21,7 @@ export async function readRestoreRecord(
   revision = 0,
 ): Promise<RestoreRecord | undefined> {
   const { found, value } = await execute(cluster, { kind: OpKind.get, ...RESTORE_RECORD, revision }, signal);
-  return found ? (JSON.parse(decodeUtf8(value) ?? '') as RestoreRecord) : undefined;
+  return found ? decodeRestoreRecord(value) : undefined;
 }
 
 /** @throws HoldfastError `HF_CONFLICT` when the cluster has only a part of a backup at this revision */
@@ -34,7 +31,7 @@ export async function checkNotRestoring(
   signal: AbortSignalLike | undefined,
 ): Promise<void> {
   const record = await readRestoreRecord(cluster, signal, revision);
-  if (record === undefined) return;
+  if (record === undefined || record.isDone) return;
   const detail = `the restore of ${record.backup} into this cluster is not complete, so a backup would lack rows`;
   throw new HoldfastError('HF_CONFLICT', { detail });
 }

@@ -37,7 +37,7 @@ import {
 } from '@holdfast/transport';
 import { HoldfastError, OpKind } from '@holdfast/wire';
 import type { Keyspaces } from '../keyspaces/keyspaces.ts';
-import { type StoredRecord, ClusterRecords } from '../cluster-records.ts';
+import { checkNotRestoring, ClusterRecords, type StoredRecord } from '../cluster-records.ts';
 import type { Indexes } from './indexes.ts';
 import {
   type IndexFieldOption,
@@ -75,6 +75,7 @@ export class RangeIndexes implements Indexes {
     fields: readonly IndexFieldOption[],
     { unique = false, ...options }: NewIndexOptions = {},
   ): Promise<IndexInfo> {
+    await checkNotRestoring(this.#transport, options);
     if (!isIndexName(name)) throw new HoldfastError('HF_INDEX_INVALID', { detail: NAME_RULE });
     const { id, name: keyspaceName } = await this.#keyspace(keyspace, options, true);
     const wanted = recordedFields(fields, keyspaceName);
@@ -110,12 +111,14 @@ export class RangeIndexes implements Indexes {
   }
 
   async delete(keyspace: string | KeyspaceId, name: string, options: CallOptions = {}): Promise<void> {
+    await checkNotRestoring(this.#transport, options);
     const stored = await this.#known(keyspace, name, options);
     if (stored.record.state === 'dropping') return this.#drop(stored, options);
     await this.#drop(await this.#change(stored, { ...stored.record, state: 'dropping' }, options), options);
   }
 
   async rebuild(keyspace: string | KeyspaceId, name: string, options: CallOptions = {}): Promise<IndexInfo> {
+    await checkNotRestoring(this.#transport, options);
     const stored = await this.#known(keyspace, name, options);
     const { record } = stored;
     if (record.state === 'dropping') throw new HoldfastError('HF_INDEX_NOT_FOUND');

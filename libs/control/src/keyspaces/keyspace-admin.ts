@@ -1,5 +1,4 @@
 import {
-  CLUSTER_RESTORE_KEY,
   decodeKeyspaceEnd,
   decodeKeyspaceRecord,
   decodeMembership,
@@ -26,7 +25,7 @@ import { DELETE_RANGE_KEYS_MAX, HoldfastError, LEADERLESS_VERSION, OpKind } from
 import { dropPages } from './drop-pages.ts';
 import { leaseOf, WriteFences } from './write-fence.ts';
 import { type KeyspaceRepair, LeaderlessReplicas, type ReplicaState } from './leaderless-replicas.ts';
-import { type StoredRecord, ClusterRecords } from '../cluster-records.ts';
+import { checkNotRestoring, ClusterRecords, type StoredRecord } from '../cluster-records.ts';
 import {
   type KeyspaceSettings,
   type KeyspaceInfo,
@@ -150,11 +149,7 @@ export class KeyspaceAdmin implements Keyspaces {
     const existing = await this.#read(name, options);
     if (existing?.record.state === 'active') return sameOrThrow(existing, wanted);
     if (existing !== undefined) await this.#close(existing, options);
-    // The restore assigns the ids, and removes the keyspaces that its backup lacks.
-    if (
-      (await new ClusterRecords(this.#transport, () => true).read(CLUSTER_RESTORE_KEY, options)) !== undefined
-    )
-      throw new HoldfastError('HF_CONFLICT', { detail: 'a backup is being restored into this cluster' });
+    await checkNotRestoring(this.#transport, options);
     const id = (await this.#records.count(KEYSPACE_COUNTER_KEY, options)) + 1;
     const replication = await this.place(wanted.replication, id, options);
     const record: KeyspaceRecord = { id, name, state: 'active', ...wanted, replication, ...marks };
@@ -180,6 +175,7 @@ export class KeyspaceAdmin implements Keyspaces {
   }
 
   async update(name: string, settings: KeyspaceSettings, options: CallOptions = {}): Promise<KeyspaceInfo> {
+    await checkNotRestoring(this.#transport, options);
     const stored = await this.#active(name, options);
     const given = Object.entries(settings).filter(([, value]) => value !== undefined);
     const wanted = checkedSettings({ ...stored.record, ...Object.fromEntries(given) });
@@ -193,6 +189,7 @@ export class KeyspaceAdmin implements Keyspaces {
   async delete(name: string, options: CallOptions = {}): Promise<KeyspaceInfo> {
     if (name === DEFAULT_NAME)
       throw new HoldfastError('HF_KEYSPACE_INVALID', { detail: 'the default keyspace cannot be deleted' });
+    await checkNotRestoring(this.#transport, options);
     const stored = await this.#read(name, options);
     if (stored === undefined) throw new HoldfastError('HF_KEYSPACE_NOT_FOUND');
     if (stored.record.staging === 'switching') {

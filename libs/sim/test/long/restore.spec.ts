@@ -1,4 +1,11 @@
-import { createBackup, DirectoryStore, type Json, restoreBackup, verifyBackup } from '@holdfast/backup';
+import {
+  createBackup,
+  DirectoryStore,
+  type Json,
+  restoreBackup,
+  type RestoreBackupOptions,
+  verifyBackup,
+} from '@holdfast/backup';
 import { SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
 import { type Client, HoldfastError } from '@holdfast/client';
 import { type KeyspaceId, Prng, utf8 } from '@holdfast/io';
@@ -127,11 +134,23 @@ describe('a complete restore with a leaderless keyspace', () => {
       await stalled.promise;
       await expect(createBackup(target.backups)).rejects.toThrow('is not complete');
       await expect(target.client.keyspaces.create('other')).rejects.toThrow('is being restored');
+      await expect(target.client.indexes.create('default', 'a', ['a'])).rejects.toThrow('is being restored');
+      await expect(target.client.keyspaces.delete('carts')).rejects.toThrow('is being restored');
       await restoreBackup({ ...target.backups, random: new Prng(9) }, { backup });
       await target.client.keyspace('carts').set('k', 'new');
       resumed.resolve();
       await expect(first).rejects.toThrow(message);
       expect(await target.values('carts')).toEqual({ k: 'new' });
+    });
+  });
+
+  it('fails when another one has ended after its last row', async () => {
+    const { target, backup } = await createTarget();
+    await target.run(async () => {
+      const onCheckpoint = async () => void (await restoreBackup(target.backups, { backup }));
+      await expect(restoreBackup(target.backups, { backup, onCheckpoint })).rejects.toThrow(
+        'another restore',
+      );
     });
   });
 
@@ -143,6 +162,45 @@ describe('a complete restore with a leaderless keyspace', () => {
       await target.client.keyspaces.delete('trial');
       await expect(restoreBackup(target.backups, { backup })).rejects.toThrow('has used before');
       await target.client.keyspace('default').set('k', 1);
+    });
+  });
+});
+
+describe('a restore that is resumed after it has taken effect', () => {
+  async function restore(world: World, options: RestoreBackupOptions): Promise<() => Promise<unknown>> {
+    let checkpoint: Json | undefined;
+    await restoreBackup(world.backups, {
+      ...options,
+      onCheckpoint: async (saved) => void (checkpoint = saved),
+    });
+    return () => restoreBackup(world.backups, { ...options, checkpoint });
+  }
+
+  it('does not add a row again that a client has deleted', async () => {
+    const world = new World();
+    await world.run(async () => {
+      const keys = world.client.keyspace('default');
+      await keys.set('k', 'old');
+      await createBackup(world.backups);
+      await keys.delete('k');
+      const resume = await restore(world, { part: { keyspace: 'default' } });
+      await keys.delete('k');
+      await resume();
+      expect(await world.values('default')).toEqual({});
+    });
+  });
+
+  it('does not roll back a keyspace that another restore has replaced', async () => {
+    const world = new World();
+    await world.run(async () => {
+      await world.client.keyspaces.create('users');
+      await createBackup(world.backups);
+      const rollback = { part: { keyspace: 'users' }, rollback: true };
+      const resume = await restore(world, rollback);
+      await restoreBackup(world.backups, rollback);
+      await world.client.keyspace('users').set('k', 'new');
+      await expect(resume()).rejects.toThrow('has been replaced');
+      expect(await world.values('users')).toEqual({ k: 'new' });
     });
   });
 });

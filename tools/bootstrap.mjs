@@ -44,7 +44,6 @@ const commands = {
     run(join('.holdfast', 'servers', 'dist', 'start.js'), args);
   },
   test: (args) => run('tools/stages/main.ts', args),
-  check: () => run('tools/stages/main.ts', ['format', 'lint', 'types', 'layering', 'unit']),
   build,
   run: (args) => run('tools/run.ts', args),
   /** For scripts that need more than `npm start` installs. */

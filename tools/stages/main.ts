@@ -1,24 +1,25 @@
 /**
- * `npm test` runs the quick stages, `npm test -- all` all of them, `node tools/stages/main.ts lint types` the named ones.
- * `thorough` stands for what CI runs after `npm test`, `nightly` for the rest. Every stage runs to its end, even when an
- * earlier one failed; then come the slowest files of tests, long sources, what each stage took, the failures, and one line
- * with the sum. The failures also lie in `.holdfast/test/GROUP.failed.txt`.
+ * `npm test` runs the quick stages, `npm test -- all` all of them, `npm test -- lint types` the named ones. `thorough`
+ * stands for what CI runs after `npm test`, `nightly` for the rest. Every stage runs to its end, even when an earlier one
+ * failed; then come the slowest files of tests, long sources, what each stage took, the failures, and one line with the
+ * sum. The failures also lie in `.holdfast/test/GROUP.failed.txt`.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { longFiles } from './long-files.ts';
-import { NIGHTLY, QUICK, type StageContext, type StageResult, THOROUGH } from './stages.ts';
+import { CHANGED, NIGHTLY, QUICK, type StageContext, type StageResult, THOROUGH } from './stages.ts';
 import { slowest } from './vitest-report.ts';
 
 const root = dirname(dirname(import.meta.dirname));
 const SLOWEST_SHOWN = 10;
 
-const stages = { ...QUICK, ...THOROUGH, ...NIGHTLY };
+const stages = { ...QUICK, ...CHANGED, ...THOROUGH, ...NIGHTLY };
 const groups: Readonly<Record<string, readonly string[]>> = {
+  check: ['format', 'lint', 'types', 'layering', ...Object.keys(CHANGED)],
   quick: Object.keys(QUICK),
   thorough: Object.keys(THOROUGH),
   nightly: Object.keys(NIGHTLY),
-  all: Object.keys(stages),
+  all: Object.keys({ ...QUICK, ...THOROUGH, ...NIGHTLY }),
 };
 
 interface Row extends StageResult {
@@ -31,7 +32,7 @@ function main(args: readonly string[]): number {
   const unknown = names.filter((name) => !Object.hasOwn(stages, name));
   if (unknown.length > 0) {
     console.error(
-      `no stage ${unknown.join(', ')}; there are ${[...groups['all'], ...Object.keys(groups)].join(', ')}`,
+      `no stage ${unknown.join(', ')}; there are ${[...Object.keys(stages), ...Object.keys(groups)].join(', ')}`,
     );
     return 2;
   }

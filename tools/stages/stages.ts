@@ -36,7 +36,7 @@ const SILENCE_MS_MAX = 10 * MINUTE_MS;
 /** For tests that set limits of their own. */
 const LONG_SILENCE_MS_MAX = 15 * MINUTE_MS;
 
-/** What `npm test` runs: every capability once, in ten minutes on two cores. */
+/** What `npm test` runs: at most four minutes on two cores. */
 export const QUICK: Readonly<Record<string, Stage>> = {
   format: command('oxfmt', '--check', '.'),
   lint: command('oxlint', '--type-aware', '--deny-warnings', '.'),
@@ -44,15 +44,20 @@ export const QUICK: Readonly<Record<string, Stage>> = {
   page: command(process.execPath, 'apps/admin/web/build.mjs'),
   layering: vitest('layering'),
   unit: vitest('unit'),
-  'sim-model': simulate('--world', 'model', '--seeds', '2'),
-  sim: simulate('--world', 'cluster', '--seeds', '2'),
+  sim: simulate('--world', 'model', '--seeds', '2', '--from', '3', '--once'),
   integration: vitest('integration'),
 };
 
-/** What CI runs after it: more seeds, long and end-to-end tests, ratios of speed. */
+/** What `npm run check` runs instead of all unit tests: those that import a file with uncommitted changes. */
+export const CHANGED: Readonly<Record<string, Stage>> = {
+  'unit-changed': vitest('unit', SILENCE_MS_MAX, ['--changed', '--passWithNoTests']),
+};
+
+/** What CI runs after `npm test`: more seeds, long and end-to-end tests, ratios of speed. */
 export const THOROUGH: Readonly<Record<string, Stage>> = {
-  'sim-model-more': simulate('--world', 'model', '--seeds', '12', '--from', '3', '--once'),
-  'sim-cluster': simulate('--world', 'cluster', '--seeds', '8', '--from', '3'),
+  'sim-model': simulate('--world', 'model', '--seeds', '2'),
+  'sim-model-more': simulate('--world', 'model', '--seeds', '10', '--from', '5', '--once'),
+  'sim-cluster': simulate('--world', 'cluster', '--seeds', '10'),
   'sim-leaderless': simulate('--world', 'leaderless', '--seeds', '8'),
   'long-integration': vitest('long-integration', LONG_SILENCE_MS_MAX),
   e2e: vitest('e2e', LONG_SILENCE_MS_MAX),
@@ -90,14 +95,14 @@ function command(program: string, ...args: readonly string[]): Stage {
 }
 
 /** A stage that is a project of `vitest.config.ts`. A file that hangs ends the stage and fails it. */
-function vitest(project: string, silenceMs = SILENCE_MS_MAX): Stage {
+function vitest(project: string, silenceMs = SILENCE_MS_MAX, options: readonly string[] = []): Stage {
   return (context) => {
     const report = join(context.reports, `${project}.json`);
     const list = join(context.reports, `${project}.unfinished.txt`);
     rmSync(report, { force: true });
     const own = join(import.meta.dirname, 'unfinished-tests.ts');
     const reporters = ['default', 'json', own].map((reporter) => `--reporter=${reporter}`);
-    const args = ['run', '--project', project, ...reporters, `--outputFile.json=${report}`];
+    const args = ['run', '--project', project, ...options, ...reporters, `--outputFile.json=${report}`];
     const environment = { [UNFINISHED_TESTS]: list, [TEST_SILENCE_MS]: String(silenceMs) };
     const ok = exitsWithZero(context, 'vitest', args, environment);
     const written = existsSync(report)

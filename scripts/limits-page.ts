@@ -16,7 +16,7 @@ const SECTIONS: readonly (readonly [title: string, files: RegExp])[] = [
   ['Queries', /^(libs\/(query|client\/src\/query)|apps\/gateway\/src\/statements)\//],
   ['Keyspaces and indexes', /^libs\/(catalog|index|store\/src\/(indexes|unique))\//],
   ['Leaderless keyspaces', /^libs\/(eventual|store\/src\/eventual)\//],
-  ['HTTP', /^(apps\/gateway|libs\/service)\//],
+  ['HTTP', /^(apps\/gateway|libs\/(http|service))\//],
   ['Tokens', /^libs\/access\//],
   ['Jobs and backups', /^(apps\/admin|libs\/backup)\//],
   ['Client library, adapters and command line', /^(libs\/(client|adapters|nest)|apps\/cli)\//],

@@ -49,8 +49,7 @@ const app = await createAdminApp({
   nodes: { list: [] },
   access,
   metrics: [],
-  modules: [],
-  routes: [dashboard],
+  dashboard,
   log,
 });
 await app.listen(0, '127.0.0.1');

@@ -3,7 +3,7 @@
  * and in a node for a write.
  */
 import type { SentFrame } from '@holdfast/client';
-import { HttpRequests } from '@holdfast/service';
+import { HttpRequests } from '@holdfast/http';
 import { createLogger, samplerOf } from '@holdfast/telemetry';
 import { OpKind } from '@holdfast/wire';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';

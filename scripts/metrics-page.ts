@@ -1,5 +1,6 @@
 import { CLIENT_METRICS, TENANT_METRICS } from '@holdfast/access';
-import { HTTP_METRICS, TLS_METRICS } from '@holdfast/service';
+import { HTTP_METRICS } from '@holdfast/http';
+import { TLS_METRICS } from '@holdfast/service';
 import { type MetricDescription, PROCESS_METRICS, TRACE_METRICS } from '@holdfast/telemetry';
 import { BACKUP_LOG_METRICS } from '../apps/admin/src/backups/backup-log.ts';
 import { BACKUP_METRICS } from '../apps/admin/src/backups/backup-metrics.ts';

@@ -159,7 +159,7 @@ ${nodes.join('\n')}
 Try:
   curl -i -X PUT ${key} ${bearer} -H 'Content-Type: text/plain' -d 'world'
   curl -i ${key} ${bearer}
-  curl ${adminUrl}/v1/cluster ${bearer}
+  curl ${adminUrl}/v1/nodes ${bearer}
 
 ${packaged ? '' : 'Break it: npm run cluster:kill -- leader     Look: npm run cluster:status     '}Stop: Ctrl-C
 ${losses.join('')}`;

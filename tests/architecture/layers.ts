@@ -45,6 +45,7 @@ const EVERY_LIB = libs(
   'deno-kv',
   'telemetry',
   'service',
+  'http',
   'access',
   'sim',
 );
@@ -96,10 +97,15 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     imports: [...libs('io'), '@opentelemetry/*', 'pino'],
     nodeUnder: 'src/',
   },
-  'libs/service': { imports: [...libs('io', 'telemetry', 'wire'), 'fastify', 'zod'], nodeUnder: 'src/' },
+  'libs/service': { imports: [...libs('io', 'telemetry'), 'zod'], nodeUnder: 'src/' },
+  'libs/http': {
+    imports: [...libs('io', 'telemetry', 'wire', 'service'), '@nestjs/*', 'fastify', 'zod'],
+    nodeUnder: 'src/',
+  },
   'libs/access': {
     imports: [
-      ...libs('io', 'io-node', 'wire', 'catalog', 'client', 'telemetry', 'service'),
+      ...libs('io', 'io-node', 'wire', 'catalog', 'client', 'telemetry', 'service', 'http'),
+      '@nestjs/common',
       'fastify',
       'jose',
       'zod',

@@ -183,10 +183,10 @@ describe('the edges', () => {
     );
     const api = JSON.parse((await http.request('GET', '/openapi.json')).body.toString()) as { paths: object };
     expect(Object.keys(api.paths)).toContain('/v1/keyspaces/{keyspace}/keys/{key}');
-    expect((await fetch(`${cluster.adminUrl}/v1/cluster`)).status).toBe(401);
+    expect((await fetch(`${cluster.adminUrl}/v1/nodes`)).status).toBe(401);
     const headers = { authorization: `Bearer ${cluster.rootKey}` };
     const summary = async (): Promise<unknown> => {
-      const view = (await (await fetch(`${cluster.adminUrl}/v1/cluster`, { headers })).json()) as {
+      const view = (await (await fetch(`${cluster.adminUrl}/v1/nodes`, { headers })).json()) as {
         nodes: { id: number; state: string }[];
         ranges: { leader: number }[];
       };

@@ -1,4 +1,4 @@
-import type { Problem } from '@holdfast/service';
+import type { Problem } from '@holdfast/http';
 import { Pool } from 'undici';
 import { PATIENT_DEADLINE_MS } from './patient-client.ts';
 

@@ -1,5 +1,5 @@
 import { HoldfastError } from '@holdfast/wire';
-import { problemOf } from '@holdfast/service';
+import { problemOf } from '@holdfast/http';
 import { expect, it } from 'vitest';
 import { until } from '../../scripts/cluster/deadline.ts';
 import type { Answer } from './http.ts';

@@ -1,40 +1,65 @@
-import type { Access } from '@holdfast/access';
-import { ProblemFilter } from '@holdfast/service';
+import { type Access, RightsGuard } from '@holdfast/access';
+import { ProblemFilter, provideGlobally, SchemaPipe } from '@holdfast/http';
 import type { Logger, MetricSource } from '@holdfast/telemetry';
-import { type DynamicModule, Module } from '@nestjs/common';
-import { APP_FILTER } from '@nestjs/core';
-import type { FastifyInstance } from 'fastify';
-import { TokenController } from './access/token-controller.ts';
-import { ClusterController } from './cluster/cluster-controller.ts';
+import { type DynamicModule, Module, type Type } from '@nestjs/common';
+import { APP_FILTER, APP_GUARD, APP_PIPE } from '@nestjs/core';
+import type { BackupLedger } from './backups/backup-ledger.ts';
+import { BackupsModule } from './backups/backups-module.ts';
+import type { Backups } from './backups/backups.ts';
 import type { NodeTargets } from './cluster/node-targets.ts';
-import { HealthController } from './health-controller.ts';
-import { METRIC_SOURCES, NODE_TARGETS, TEMPORARY_TOKENS } from './tokens.ts';
+import { NodesModule } from './cluster/nodes-module.ts';
+import { DashboardModule } from './dashboard/dashboard-module.ts';
+import type { Dashboard } from './dashboard/dashboard.ts';
+import { HealthModule } from './health/health-module.ts';
+import { JobsModule } from './jobs/jobs-module.ts';
+import type { Jobs } from './jobs/jobs.ts';
+import { BACKUP_LEDGER, BACKUPS, DASHBOARD, JOBS, METRIC_SOURCES, NODE_TARGETS } from './tokens.ts';
 
 export interface AdminParts {
   readonly nodes: NodeTargets;
   readonly access: Access;
   readonly metrics: readonly MetricSource[];
-  /** One NestJS module with controllers per area of the app. */
-  readonly modules: readonly DynamicModule[];
-  /** Areas with Fastify routes, which require a token too. */
-  readonly routes: readonly { addTo(fastify: FastifyInstance): void }[];
   readonly log: Logger;
+  /** Without it, there are no routes for jobs and backups. */
+  readonly work?: { readonly jobs: Jobs; readonly backups: Backups; readonly ledger: BackupLedger };
+  /** Without it, there is no dashboard. */
+  readonly dashboard?: Dashboard;
 }
 
-/** The configuration of NestJS. All objects are created in the composition root. */
-@Module({})
+/** The modules of all resources, in the order of the API document. */
+export const RESOURCE_MODULES: readonly Type[] = [
+  JobsModule,
+  BackupsModule,
+  NodesModule,
+  DashboardModule,
+  HealthModule,
+];
+
+/** The root module: the resources, the objects that they inject, and the guard, pipe and filter of all routes. */
+@Module({
+  providers: [
+    { provide: APP_GUARD, useClass: RightsGuard },
+    { provide: APP_PIPE, useClass: SchemaPipe },
+  ],
+})
 export class AdminModule {
-  static of({ nodes, access, metrics, modules, log }: AdminParts): DynamicModule {
+  static forRoot({ nodes, metrics, log, work, dashboard }: AdminParts): DynamicModule {
+    const omitted = new Set<Type>([
+      ...(work === undefined ? [JobsModule, BackupsModule] : []),
+      ...(dashboard === undefined ? [DashboardModule] : []),
+    ]);
+    const dependencies = provideGlobally([
+      [NODE_TARGETS, nodes],
+      [METRIC_SOURCES, metrics],
+      [JOBS, work?.jobs],
+      [BACKUPS, work?.backups],
+      [BACKUP_LEDGER, work?.ledger],
+      [DASHBOARD, dashboard],
+    ]);
     return {
       module: AdminModule,
-      imports: [...modules],
-      controllers: [HealthController, ClusterController, TokenController],
-      providers: [
-        { provide: NODE_TARGETS, useValue: nodes },
-        { provide: METRIC_SOURCES, useValue: metrics },
-        { provide: TEMPORARY_TOKENS, useValue: access.management.tokens },
-        { provide: APP_FILTER, useValue: new ProblemFilter(log) },
-      ],
+      imports: [dependencies, ...RESOURCE_MODULES.filter((module) => !omitted.has(module))],
+      providers: [{ provide: APP_FILTER, useValue: new ProblemFilter(log) }],
     };
   }
 }

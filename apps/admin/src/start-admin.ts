@@ -10,19 +10,16 @@ import { BackupLedger } from './backups/backup-ledger.ts';
 import { BackupLog } from './backups/backup-log.ts';
 import { BackupMetrics } from './backups/backup-metrics.ts';
 import { Backups } from './backups/backups.ts';
-import { BackupsModule } from './backups/backups-module.ts';
 import { MemberTargets } from './cluster/node-targets.ts';
 import { openDashboard } from './dashboard/open-dashboard.ts';
 import { JobMetrics } from './jobs/job-metrics.ts';
 import { Jobs } from './jobs/jobs.ts';
-import { JobsModule } from './jobs/jobs-module.ts';
 import { indexKinds } from './jobs/kinds/index-kinds.ts';
 import { jobKinds } from './jobs/kinds/job-kind.ts';
 import { purgeKind } from './jobs/kinds/purge-kind.ts';
 import { replicaKinds } from './jobs/kinds/replica-kinds.ts';
 import { openQueue } from './jobs/queue/open-queue.ts';
 import { addApiPages } from './openapi/api-pages.ts';
-import { RangesModule } from './ranges/ranges-module.ts';
 import type { Settings } from './settings.ts';
 
 const { version } = JSON.parse(readFileSync(new URL('../package.json', import.meta.url), 'utf8')) as {
@@ -78,8 +75,8 @@ export async function startAdmin(settings: Settings, log: Logger): Promise<Runni
     nodes,
     access,
     metrics: [jobMetrics, new BackupMetrics(ledger, clock), ...backupLogs, ...cluster.metrics],
-    modules: [JobsModule.of(jobs), BackupsModule.of(backups, ledger, jobs), RangesModule.of(client.cluster)],
-    routes: [dashboard],
+    work: { jobs, backups, ledger },
+    dashboard,
     log,
   });
   addApiPages(app, version);

@@ -1,8 +1,7 @@
-/** Injection tokens of the objects that the composition root creates for controllers and filters. */
+/** Injection tokens of the objects that the composition root creates. */
 export const NODE_TARGETS = Symbol('NodeTargets');
 export const METRIC_SOURCES = Symbol('MetricSources');
 export const BACKUPS = Symbol('Backups');
 export const BACKUP_LEDGER = Symbol('BackupLedger');
 export const JOBS = Symbol('Jobs');
-export const TEMPORARY_TOKENS = Symbol('TemporaryTokens');
-export const CLUSTER = Symbol('Cluster');
+export const DASHBOARD = Symbol('Dashboard');

@@ -13,15 +13,11 @@ import { type Node, type NodeOptions, TREE_PREFIX_BYTES } from '@holdfast/store'
 import {
   addEdgeHook,
   awaitEarlierResponses,
-  type Fatal,
   httpEdgeOptions,
   limitConnections,
   refuseUnknownRoutes,
-  returnFreePagesAbove,
-  type Running,
-  TlsFiles,
-  tlsOf,
-} from '@holdfast/service';
+} from '@holdfast/http';
+import { type Fatal, returnFreePagesAbove, type Running, TlsFiles, tlsOf } from '@holdfast/service';
 import { FrameworkLog, type Logger, openSpanExport } from '@holdfast/telemetry';
 import { NestFactory } from '@nestjs/core';
 import { FastifyAdapter, type NestFastifyApplication } from '@nestjs/platform-fastify';

@@ -1,4 +1,4 @@
-import type { Json } from '@holdfast/service/openapi';
+import type { Json } from '@holdfast/http/openapi';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import { PATHS } from './openapi/api-document.ts';
 

@@ -1,8 +1,8 @@
 import { OpenAccess } from '@holdfast/access';
 import type { KeyspaceInfo, Operation, OpResult, OpSink, WatchHandle, WatchSink } from '@holdfast/client';
 import { EMPTY_BYTES, keyspaceId, revision } from '@holdfast/io';
-import { headerName } from '@holdfast/service';
-import type { Json } from '@holdfast/service/openapi';
+import { headerName } from '@holdfast/http';
+import type { Json } from '@holdfast/http/openapi';
 import { createLogger } from '@holdfast/telemetry';
 import { Consistency, HoldfastError, isWrite, OpKind, ScanRowsReader } from '@holdfast/wire';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';

@@ -23,7 +23,7 @@ async function ask(serve: (reply: FastifyReply) => void): Promise<{
   const faults = new Faults(createLogger({ app: 'gateway', level: 'silent' }));
   app.decorate('faults', faults);
   addAccessGate(app, new OpenAccess(), undefined);
-  app.get('/', (_, reply) => serve(reply));
+  app.get('/', { config: { right: { scope: 'token' } } }, (_, reply) => serve(reply));
   const { statusCode: status, body } = await app.inject('/');
   const metrics = new MetricsText();
   faults.addTo(metrics);

@@ -3,42 +3,34 @@ import { type AccessManagement, type Authenticator, takeTokenFromAddress } from 
 import type { Cluster } from '@holdfast/client';
 import {
   addEdgeHook,
+  applyRouteOptions,
   type DirectService,
-  HttpRequests,
   httpEdgeOptions,
+  HttpRequests,
   limitConnections,
   replyProblem,
   sendBeforeClose,
-} from '@holdfast/service';
+} from '@holdfast/http';
 import { FrameworkLog, type Logger, type MetricSource } from '@holdfast/telemetry';
 import { VALUE_BYTES_MAX } from '@holdfast/wire';
 import { NestFactory } from '@nestjs/core';
 import { FastifyAdapter, type NestFastifyApplication } from '@nestjs/platform-fastify';
 import type { FastifyHttpOptions } from 'fastify';
 import { addAccessGate } from './access/access-gate.ts';
-import { addBatchRoute } from './batch/batch-routes.ts';
 import { type CursorSecret, PROCESS_CURSOR_SECRET } from './cursors/cursor-secret.ts';
 import { readBody } from './exchange/read-body.ts';
 import { FastPath } from './fast-path/fast-path.ts';
 import { Faults } from './faults.ts';
 import { GatewayModule } from './gateway-module.ts';
 import { prepareBody } from './json-body.ts';
-import { ConnectOperations } from './kv-connect/connect-operations.ts';
-import { addConnectRoutes } from './kv-connect/connect-routes.ts';
-import { DirectConnect } from './kv-connect/direct-connect.ts';
 import type { KeyspaceManagement } from './keyspaces/keyspace-module.ts';
-import { addKeyRoutes } from './key-routes.ts';
-import { KeyspaceNames } from './operations/keyspace-names.ts';
-import { addOperationRoute } from './operations/operation-routes.ts';
-import { addRangeRoutes } from './listing/range-routes.ts';
-import { ROUTE_INPUTS } from './route-inputs.ts';
+import { ConnectOperations } from './kv-connect/connect-operations.ts';
+import { DirectConnect } from './kv-connect/direct-connect.ts';
 import type { Readiness } from './readiness.ts';
+import { ROUTE_INPUTS } from './route-inputs.ts';
 import { errorAtRoute } from './routing-error.ts';
 import type { StoreClient, WatchClient } from './store-client.ts';
-import { addStatementRoute } from './statements/statement-routes.ts';
 import type { RequestTraces } from './tracing/request-traces.ts';
-import { addWatchRoute } from './watch/watch-routes.ts';
-import { addTransactionRoute } from './transactions/transaction-routes.ts';
 
 declare module 'fastify' {
   interface FastifyInstance {
@@ -106,9 +98,6 @@ export async function createGatewayApp(
   fastify.decorate('fastPath', fastPath);
   fastPath.attach(fastify.server);
   fastify.addHook('preClose', () => fastPath.close());
-  const operations = new ConnectOperations(client, fastify.longWork);
-  const directParts = { operations, authenticator, exchanges, requests, traces, faults };
-  fastify.decorate('direct', new DirectConnect(directParts));
   sendBeforeClose(fastify);
   // Values are bytes of any media type.
   fastify.removeAllContentTypeParsers();
@@ -118,26 +107,13 @@ export async function createGatewayApp(
       else prepareBody(request, body, done);
     });
   });
-  // The data path uses Fastify routes without NestJS.
-  void fastify.register((routes, _options, done) => {
-    addKeyRoutes(routes, client);
-    addRangeRoutes(routes, client, cursors);
-    addBatchRoute(routes, client);
-    addTransactionRoute(routes, client);
-    addOperationRoute(
-      routes,
-      client,
-      new KeyspaceNames(async () => (await keyspaces?.keyspaces.list()) ?? []),
-    );
-    if (keyspaces !== undefined) addStatementRoute(routes, keyspaces.statements, cursors);
-    addWatchRoute(routes, client);
-    addConnectRoutes(routes, client, operations);
-    done();
-  });
-  return NestFactory.create<NestFastifyApplication>(
-    GatewayModule.of({
+  applyRouteOptions(fastify);
+  const app = await NestFactory.create<NestFastifyApplication>(
+    GatewayModule.forRoot({
       client,
       readiness,
+      cursors,
+      longWork: fastify.longWork,
       metrics: [requests, faults, ...metrics],
       log,
       management,
@@ -147,4 +123,8 @@ export async function createGatewayApp(
     adapter,
     { logger: new FrameworkLog(log), bodyParser: false, abortOnError: false },
   );
+  const operations = app.get(ConnectOperations);
+  const direct = new DirectConnect({ operations, authenticator, exchanges, requests, traces, faults });
+  fastify.decorate('direct', direct);
+  return app;
 }

@@ -1,22 +1,42 @@
-import type { AccessManagement } from '@holdfast/access';
+import { type AccessManagement, RightsGuard } from '@holdfast/access';
 import type { Cluster } from '@holdfast/client';
-import { ProblemFilter } from '@holdfast/service';
+import { ProblemFilter, provideGlobally, SchemaPipe } from '@holdfast/http';
 import type { Logger, MetricSource } from '@holdfast/telemetry';
-import { type DynamicModule, Module } from '@nestjs/common';
-import { APP_FILTER } from '@nestjs/core';
+import { type DynamicModule, Module, type Type } from '@nestjs/common';
+import { APP_FILTER, APP_GUARD, APP_PIPE } from '@nestjs/core';
 import { AccessModule } from './access/access-module.ts';
-import { ClusterController } from './cluster/cluster-controller.ts';
-import { ClusterRangeController } from './cluster/cluster-range-controller.ts';
-import { HealthController } from './health-controller.ts';
+import { ClusterModule } from './cluster/cluster-module.ts';
+import type { CursorSecret } from './cursors/cursor-secret.ts';
+import { LongWork } from './exchange/long-work.ts';
+import { IndexModule } from './indexes/index-module.ts';
 import { type KeyspaceManagement, KeyspaceModule } from './keyspaces/keyspace-module.ts';
-import type { Readiness } from './readiness.ts';
+import { Readiness } from './readiness.ts';
+import { RESOURCE_MODULES } from './resource-modules.ts';
 import { errorAtRoute } from './routing-error.ts';
-import { CLIENT, CLUSTER_NODES, METRIC_SOURCES, READINESS } from './tokens.ts';
+import { StatementModule } from './statements/statement-module.ts';
 import type { StoreClient } from './store-client.ts';
+import {
+  API_KEY_RING,
+  API_KEY_STORE,
+  CLIENT,
+  CLOCK,
+  CLUSTER,
+  CURSOR_SECRET,
+  INDEXES,
+  JWTS,
+  KEYSPACE_PURGER,
+  KEYSPACES,
+  METRIC_SOURCES,
+  STATEMENTS,
+  TEMPORARY_TOKENS,
+  USAGE_STORE,
+} from './tokens.ts';
 
 export interface GatewayParts {
   readonly client: StoreClient;
   readonly readiness: Readiness;
+  readonly cursors: CursorSecret;
+  readonly longWork: LongWork;
   readonly metrics: readonly MetricSource[];
   readonly log: Logger;
   readonly management?: AccessManagement | undefined;
@@ -24,35 +44,44 @@ export interface GatewayParts {
   readonly cluster?: Cluster | undefined;
 }
 
-/** The configuration of NestJS. All objects are created in the composition root. */
-@Module({})
+/** The root module: the resources, the objects that they inject, and the guard, pipe and filter of all routes. */
+@Module({
+  providers: [
+    { provide: APP_GUARD, useClass: RightsGuard },
+    { provide: APP_PIPE, useClass: SchemaPipe },
+  ],
+})
 export class GatewayModule {
-  static of({
-    client,
-    readiness,
-    metrics,
-    log,
-    management,
-    keyspaces,
-    cluster,
-  }: GatewayParts): DynamicModule {
+  static forRoot(parts: GatewayParts): DynamicModule {
+    const { management, keyspaces, cluster } = parts;
+    // Gateways of tests and benchmarks run without some resources.
+    const omitted = new Set<Type>([
+      ...(management === undefined ? [AccessModule] : []),
+      ...(keyspaces === undefined ? [KeyspaceModule, IndexModule, StatementModule] : []),
+      ...(cluster === undefined ? [ClusterModule] : []),
+    ]);
+    const dependencies = provideGlobally([
+      [CLIENT, parts.client],
+      [Readiness, parts.readiness],
+      [CURSOR_SECRET, parts.cursors],
+      [LongWork, parts.longWork],
+      [METRIC_SOURCES, parts.metrics],
+      [CLUSTER, cluster],
+      [KEYSPACES, keyspaces?.keyspaces],
+      [KEYSPACE_PURGER, keyspaces?.purger],
+      [INDEXES, keyspaces?.indexes],
+      [STATEMENTS, keyspaces?.statements],
+      [JWTS, keyspaces?.jwts],
+      [API_KEY_STORE, management?.store],
+      [API_KEY_RING, management?.ring],
+      [TEMPORARY_TOKENS, management?.tokens],
+      [USAGE_STORE, management?.usage],
+      [CLOCK, management?.clock],
+    ]);
     return {
       module: GatewayModule,
-      imports: [
-        ...(management === undefined ? [] : [AccessModule.of(management)]),
-        ...(keyspaces === undefined ? [] : [KeyspaceModule.of(keyspaces)]),
-      ],
-      controllers: [
-        HealthController,
-        ...(cluster === undefined ? [] : [ClusterController, ClusterRangeController]),
-      ],
-      providers: [
-        { provide: CLIENT, useValue: client },
-        { provide: READINESS, useValue: readiness },
-        { provide: METRIC_SOURCES, useValue: metrics },
-        { provide: CLUSTER_NODES, useValue: cluster },
-        { provide: APP_FILTER, useValue: new ProblemFilter(log, errorAtRoute) },
-      ],
+      imports: [dependencies, ...RESOURCE_MODULES.filter((module) => !omitted.has(module))],
+      providers: [{ provide: APP_FILTER, useValue: new ProblemFilter(parts.log, errorAtRoute) }],
     };
   }
 }

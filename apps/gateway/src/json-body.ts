@@ -1,6 +1,7 @@
+import { extendRouteConfig, missingValue } from '@holdfast/http';
 import { freeMemory } from '@holdfast/io-node';
-import { missingValue } from '@holdfast/service';
 import { HoldfastError } from '@holdfast/wire';
+import { createParamDecorator } from '@nestjs/common';
 import type { FastifyRequest } from 'fastify';
 import type { z } from 'zod';
 import { parseStrictJson, type StrictJson, strictJsonSteps } from './strict-json.ts';
@@ -30,7 +31,7 @@ class LargeDocument {
 
 /**
  * Call this when the body of a request is complete, before its handler. It parses large documents in steps, so that
- * other requests are not delayed. {@link readJsonBody} uses the result.
+ * other requests are not delayed. {@link JsonBody} uses the result.
  *
  * @param done receives the body for the handler, or a HoldfastError HF_BAD_REQUEST.
  */
@@ -58,15 +59,39 @@ interface JsonBodyOptions {
 }
 
 /**
- * Parses the body of a request as strict JSON and validates it.
+ * The body of the request as strict JSON, which `SchemaPipe` validates. With `rawMembers`, the route accepts a body of up
+ * to `bytesMax` instead of the size of a value, and a large one is parsed in steps before the controller runs.
+ */
+export function JsonBody(schema: z.ZodType, options: JsonBodyOptions): ParameterDecorator {
+  const { bytesMax, rawMembers } = options;
+  return (target, name, index) => {
+    const parse = createParamDecorator((_: unknown, context) =>
+      parseJsonBody(context.getArgByIndex<FastifyRequest>(0), options),
+    );
+    parse({ schema })(target, name, index);
+    if (rawMembers === undefined) return;
+    const handler = Reflect.get(target, name ?? '') as object;
+    extendRouteConfig(handler, { rawMembers, options: { bodyLimit: bytesMax } });
+  };
+}
+
+/**
+ * Like {@link JsonBody}, for a route whose schema depends on the request.
  *
  * @throws HoldfastError HF_UNSUPPORTED_MEDIA_TYPE; HF_BATCH_TOO_LARGE; HF_BAD_REQUEST with the name of the field.
  */
 export function readJsonBody<S extends z.ZodType>(
-  { headers, body }: Pick<FastifyRequest, 'headers' | 'body'>,
+  request: Pick<FastifyRequest, 'headers' | 'body'>,
   schema: S,
-  { bytesMax, rawMembers }: JsonBodyOptions,
+  options: JsonBodyOptions,
 ): z.output<S> {
+  return readMember(schema, parseJsonBody(request, options), []);
+}
+
+function parseJsonBody(
+  { headers, body }: Pick<FastifyRequest, 'headers' | 'body'>,
+  { bytesMax, rawMembers }: JsonBodyOptions,
+): unknown {
   if (!isJson(headers)) {
     throw new HoldfastError('HF_UNSUPPORTED_MEDIA_TYPE', { detail: 'the body must be application/json' });
   }
@@ -74,8 +99,7 @@ export function readJsonBody<S extends z.ZodType>(
   if ((body instanceof LargeDocument ? body.bytes : bytes.length) > bytesMax) {
     throw new HoldfastError('HF_BATCH_TOO_LARGE', { detail: `the limit of the body is ${bytesMax} bytes` });
   }
-  const json = body instanceof LargeDocument ? body.json : parseStrictJson(bytes, rawMembers);
-  return readMember(schema, json, []);
+  return body instanceof LargeDocument ? body.json : parseStrictJson(bytes, rawMembers);
 }
 
 /**

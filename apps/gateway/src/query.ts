@@ -1,5 +1,5 @@
 import { decodeUtf8, EMPTY_BYTES } from '@holdfast/io';
-import { unknownParameter } from '@holdfast/service';
+import { unknownParameter } from '@holdfast/http';
 import { HoldfastError } from '@holdfast/wire';
 import { percentDecoded } from './percent-encoding.ts';
 

@@ -1,6 +1,6 @@
 import { type Caller, callerOf } from '@holdfast/access';
 import type { OpResult, OpSink } from '@holdfast/client';
-import { type MayRead, PROBLEM_CONTENT_TYPE, problemOf, replyProblem } from '@holdfast/service';
+import { type MayRead, PROBLEM_CONTENT_TYPE, problemOf, replyProblem } from '@holdfast/http';
 import { HoldfastError, type Outcome } from '@holdfast/wire';
 import type { FastifyReply } from 'fastify';
 

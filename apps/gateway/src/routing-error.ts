@@ -1,7 +1,7 @@
-import { holdfastErrorOf } from '@holdfast/service';
+import { holdfastErrorOf } from '@holdfast/http';
 import { HoldfastError } from '@holdfast/wire';
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { methodNotAllowed } from './method-not-allowed.ts';
+import { methodNotAllowed } from './keys/method-not-allowed.ts';
 import { allowedMethods } from './openapi/allowed-methods.ts';
 
 const KEY_PATH = /^\/v1\/keyspaces\/[^/?#]+\/keys\//;

@@ -1,6 +1,6 @@
 import { OpenAccess } from '@holdfast/access';
 import type { Client } from '@holdfast/client';
-import { addHttp2 } from '@holdfast/service';
+import { addHttp2 } from '@holdfast/http';
 import { createLogger } from '@holdfast/telemetry';
 import { createGatewayApp } from './gateway-app.ts';
 import { Readiness } from './readiness.ts';

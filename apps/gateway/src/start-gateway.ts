@@ -1,6 +1,7 @@
 import type { Server } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { addHttp2, listenWidely, type Running, tlsOf } from '@holdfast/service';
+import { addHttp2, listenWidely } from '@holdfast/http';
+import { type Running, tlsOf } from '@holdfast/service';
 import type { Logger } from '@holdfast/telemetry';
 import { openGateway } from './open-gateway.ts';
 import type { Settings } from './settings.ts';

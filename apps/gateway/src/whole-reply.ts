@@ -1,5 +1,5 @@
 import type { Writable } from 'node:stream';
-import { headerName } from '@holdfast/service';
+import { headerName } from '@holdfast/http';
 import type { FastifyReply } from 'fastify';
 import type { Exchange } from './exchange/exchange.ts';
 

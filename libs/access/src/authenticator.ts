@@ -1,6 +1,6 @@
 import { HoldfastError } from '@holdfast/wire';
-import { Caller } from './caller.ts';
-import { ANONYMOUS_TENANT, FULL_GRANT, ROOT_TENANT } from './principal.ts';
+import { Caller } from './grants/caller.ts';
+import { ANONYMOUS_TENANT, FULL_GRANT, ROOT_TENANT } from './grants/principal.ts';
 import { bearerToken, digestOf, sameDigest, type TokenDigest } from './token.ts';
 
 /** The same for every reason: which check has failed is not disclosed. */

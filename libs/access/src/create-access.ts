@@ -3,10 +3,10 @@ import type { Client } from '@holdfast/client';
 import type { Clock } from '@holdfast/io';
 import { SettingsError } from '@holdfast/service';
 import type { Logger } from '@holdfast/telemetry';
-import { Accounts } from './accounts.ts';
+import { Accounts } from './usage/accounts.ts';
 import { accessProblems, type AccessSettings } from './access-settings.ts';
-import { ApiKeyRing } from './api-key-ring.ts';
-import { ApiKeyStore } from './api-key-store.ts';
+import { ApiKeyRing } from './api-keys/api-key-ring.ts';
+import { ApiKeyStore } from './api-keys/api-key-store.ts';
 import {
   type Authenticator,
   OpenAccess,
@@ -14,13 +14,13 @@ import {
   TokenAuthenticator,
   type TokenSource,
 } from './authenticator.ts';
-import { JwtKeyFile } from './jwt-key-file.ts';
-import { keysOfIssuer, keysOfUrl } from './jwt-keys.ts';
-import { type JwtOptions, JwtTokens } from './jwt-tokens.ts';
-import { RestoredKeyspaces } from './restored-keyspaces.ts';
-import { SystemRecords } from './system-records.ts';
+import { JwtKeyFile } from './jwt/jwt-key-file.ts';
+import { keysOfIssuer, keysOfUrl } from './jwt/jwt-keys.ts';
+import { type JwtOptions, JwtTokens } from './jwt/jwt-tokens.ts';
+import { RestoredKeyspaces } from './grants/restored-keyspaces.ts';
+import { SystemRecords } from './cluster/system-records.ts';
 import { TemporaryTokens } from './temporary/temporary-tokens.ts';
-import { UsageStore } from './usage-store.ts';
+import { UsageStore } from './usage/usage-store.ts';
 
 /** The services for the routes that manage access. */
 export interface AccessManagement {

@@ -1,8 +1,8 @@
 export { accessSettings, type AccessSettings, tokenSettings } from './access-settings.ts';
-export { Accounts, dayOf } from './accounts.ts';
-export { type ApiKeyRecord, describeApiKey, newApiKeySchema, newRecord } from './api-key-record.ts';
-export { ApiKeyRing } from './api-key-ring.ts';
-export { ApiKeyStore } from './api-key-store.ts';
+export { Accounts, dayOf } from './usage/accounts.ts';
+export { type ApiKeyRecord, describeApiKey, newApiKeySchema, newRecord } from './api-keys/api-key-record.ts';
+export { ApiKeyRing } from './api-keys/api-key-ring.ts';
+export { ApiKeyStore } from './api-keys/api-key-store.ts';
 export {
   type Authenticator,
   OpenAccess,
@@ -10,13 +10,12 @@ export {
   TokenAuthenticator,
   type TokenSource,
 } from './authenticator.ts';
-export type { Span } from './authorize.ts';
-export { Caller } from './caller.ts';
-export { CLIENT_METRICS } from './client-metrics.ts';
+export type { Span } from './grants/authorize.ts';
+export { Caller } from './grants/caller.ts';
+export { CLIENT_METRICS } from './cluster/client-metrics.ts';
 export { type Access, type AccessManagement, createAccess } from './create-access.ts';
-export { JwtTokens } from './jwt-tokens.ts';
-export { type ClusterConnection, clusterSettings, openCluster } from './open-cluster.ts';
-export { readParameters } from './parameters.ts';
+export { JwtTokens } from './jwt/jwt-tokens.ts';
+export { type ClusterConnection, clusterSettings, openCluster } from './cluster/open-cluster.ts';
 export {
   FULL_GRANT,
   type Grant,
@@ -25,16 +24,20 @@ export {
   type Limits,
   type Role,
   ROLES,
-} from './principal.ts';
-export { RangeApi } from './ranges/range-api.ts';
-export { CLUSTER_RANGE_SCHEMAS, clusterRangePaths } from './ranges/range-paths.ts';
-export { type PutOptions, type RecordsChange, type SystemRecord, SystemRecords } from './system-records.ts';
+} from './grants/principal.ts';
+export {
+  type PutOptions,
+  type RecordsChange,
+  type SystemRecord,
+  SystemRecords,
+} from './cluster/system-records.ts';
 export { newTokenSchema } from './temporary/temporary-token.ts';
 export { TemporaryTokens } from './temporary/temporary-tokens.ts';
-export { createdToken } from './temporary/token-response.ts';
-export { takeTokenFromAddress } from './temporary/token-in-address.ts';
-export { addTokenGate, callerOf, type GateHook, refuse, SERVICE_ROUTE } from './token-gate.ts';
+export { takeTokenFromAddress } from './http/token-in-address.ts';
+export { addTokenGate, callerOf, type GateHook, isPublicRoute, refuse } from './http/token-gate.ts';
+export { Public, RequireCluster, RequireGrants, RequireKeyspace, RequireToken } from './http/rights.ts';
+export { CurrentCaller, GrantedKeyspace, RightsGuard } from './http/rights-guard.ts';
 export { digestOf, newApiKey } from './token.ts';
-export { TENANT_METRICS, TenantMetrics } from './tenant-metrics.ts';
-export { sumOfUsage, USAGE_FIELDS, type UsageCounts } from './usage.ts';
-export { UsageStore } from './usage-store.ts';
+export { TENANT_METRICS, TenantMetrics } from './usage/tenant-metrics.ts';
+export { sumOfUsage, USAGE_FIELDS, type UsageCounts } from './usage/usage.ts';
+export { UsageStore } from './usage/usage-store.ts';

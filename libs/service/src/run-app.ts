@@ -1,9 +1,9 @@
 import { createLogger, type Logger } from '@holdfast/telemetry';
 import type { z } from 'zod';
-import { type LogSettings, openLog, switchLevelBySignal } from './log-settings.ts';
-import { releaseMemoryWhenIdle } from './idle-memory.ts';
+import { type LogSettings, openLog, switchLevelBySignal } from './settings/log-settings.ts';
+import { releaseMemoryWhenIdle } from './memory/idle-memory.ts';
 import { type Fatal, type Running, runProcess } from './run-process.ts';
-import { readSettings } from './settings.ts';
+import { readSettings } from './settings/settings.ts';
 
 /** Settings that every app has. */
 interface AppSettings extends LogSettings {

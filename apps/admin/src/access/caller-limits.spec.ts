@@ -16,9 +16,10 @@ async function start(limits: Limits) {
   const clock = { wallMs: () => 0, monotonicMs: () => 0 };
   const access = { authenticator, management: { accounts: new Accounts(clock), clock } } as unknown as Access;
   const app = Fastify({ forceCloseConnections: true });
-  addTokenGate(app, { authenticator, isPublic: () => false, admit: new CallerLimits(access).admit });
-  app.get('/', async () => 'done');
-  app.get('/stream', (_request, reply) => void reply.hijack().raw.write('first'));
+  addTokenGate(app, { authenticator, admit: new CallerLimits(access).admit });
+  const options = { config: { right: { scope: 'token' } } } as const;
+  app.get('/', options, async () => 'done');
+  app.get('/stream', options, (_request, reply) => void reply.hijack().raw.write('first'));
   onTestFinished(() => app.close());
   return { url: await app.listen({ port: 0, host: '127.0.0.1' }), token };
 }

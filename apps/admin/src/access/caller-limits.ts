@@ -1,5 +1,5 @@
 import type { Access, Caller } from '@holdfast/access';
-import { FairShares, holdfastErrorOf } from '@holdfast/service';
+import { FairShares, holdfastErrorOf } from '@holdfast/http';
 import { HoldfastError } from '@holdfast/wire';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 

@@ -59,8 +59,7 @@ beforeAll(async () => {
     nodes: { list: [] },
     access,
     metrics: [],
-    modules: [],
-    routes: [dashboard],
+    dashboard,
     log,
   });
   await app.listen(0, '127.0.0.1');

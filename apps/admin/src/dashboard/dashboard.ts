@@ -1,9 +1,5 @@
-import type { FastifyInstance } from 'fastify';
 import type { Collector } from './collector.ts';
-import { addDashboardRoutes } from './dashboard-routes.ts';
 import { DashboardStreams } from './dashboard-stream.ts';
-import { addGatewayProxy } from './gateway-proxy.ts';
-import { addWebFiles } from './web-files.ts';
 
 export interface DashboardOptions {
   readonly collector: Collector;
@@ -13,29 +9,23 @@ export interface DashboardOptions {
   readonly webDirectory: string;
 }
 
-/** The dashboard page and its API. */
+/** The state behind the dashboard page, which `DashboardModule` serves. */
 export class Dashboard {
-  readonly #options: DashboardOptions;
-  readonly #streams: DashboardStreams;
+  readonly options: DashboardOptions;
+  readonly streams: DashboardStreams;
 
   constructor(options: DashboardOptions) {
-    this.#options = options;
-    this.#streams = new DashboardStreams(options.collector);
-  }
-
-  addTo(fastify: FastifyInstance): void {
-    addWebFiles(fastify, this.#options.webDirectory);
-    addDashboardRoutes(fastify, this.#options.collector, this.#streams);
-    addGatewayProxy(fastify, this.#options.gateways);
+    this.options = options;
+    this.streams = new DashboardStreams(options.collector);
   }
 
   start(): void {
-    this.#options.collector.start();
+    this.options.collector.start();
   }
 
   /** Ends the streams of open pages, which would delay the shutdown of the server. */
   close(): void {
-    this.#options.collector.close();
-    this.#streams.close();
+    this.options.collector.close();
+    this.streams.close();
   }
 }

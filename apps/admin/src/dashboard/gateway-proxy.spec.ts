@@ -2,9 +2,15 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, request, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
-import Fastify, { type FastifyInstance } from 'fastify';
+import { createAccess, tokenSettings } from '@holdfast/access';
+import { SystemClock } from '@holdfast/io-node';
+import { createLogger } from '@holdfast/telemetry';
+import { HoldfastError } from '@holdfast/wire';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { addGatewayProxy } from './gateway-proxy.ts';
+import { z } from 'zod';
+import { createAdminApp } from '../admin-app.ts';
+import type { Collector } from './collector.ts';
+import { Dashboard } from './dashboard.ts';
 
 const seen: (string | undefined)[] = [];
 let gateway: Server;
@@ -20,9 +26,17 @@ afterAll(() => gateway.close());
 
 /** As a client that sends addresses as they are. */
 async function send(method: string, path: string, gateways: readonly string[]): Promise<unknown> {
-  const app: FastifyInstance = Fastify();
-  addGatewayProxy(app, gateways);
-  const url = await app.listen({ port: 0, host: '127.0.0.1' });
+  const log = createLogger({ app: 'admin', level: 'silent' });
+  const client = { execute: () => Promise.reject(new HoldfastError('HF_UNAVAILABLE')) };
+  const access = createAccess(z.object(tokenSettings).parse({ auth: 'off' }), client, new SystemClock(), log);
+  const dashboard = new Dashboard({
+    collector: {} as Collector,
+    gateways,
+    webDirectory: import.meta.dirname,
+  });
+  const app = await createAdminApp({ nodes: { list: [] }, access, metrics: [], dashboard, log });
+  await app.listen(0, '127.0.0.1');
+  const url = await app.getUrl();
   try {
     const asked = request(url, { method, path }).end(method === 'PUT' ? '1' : undefined);
     const [answer] = (await once(asked, 'response')) as [IncomingMessage];

@@ -1,8 +1,12 @@
 import { Readable } from 'node:stream';
 import type { ReadableStream } from 'node:stream/web';
-import { holdfastErrorOf, replyProblem } from '@holdfast/service';
+import { RequireToken } from '@holdfast/access';
 import { HoldfastError } from '@holdfast/wire';
-import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { All, Controller, Inject, Req, Res } from '@nestjs/common';
+import type { FastifyReply, FastifyRequest } from 'fastify';
+import { RawBodyLimit } from '../body-parser.ts';
+import { DASHBOARD } from '../tokens.ts';
+import type { Dashboard } from './dashboard.ts';
 
 /** The prefix of the gateway's API. */
 const PREFIX = '/v1/gateway';
@@ -22,29 +26,20 @@ const ANSWER_FIELDS =
 /**
  * Forwards `/v1/gateway/keyspaces/…` to `/v1/keyspaces/…` of a gateway, so that the data browser needs no other origin.
  * The gateway authorizes the token as usual. Keys must be sent as base64url, because paths are normalized here.
- *
- * @param gateways their addresses; the first one that responds is used
  */
-export function addGatewayProxy(fastify: FastifyInstance, gateways: readonly string[]): void {
-  void fastify.register((routes, _options, done) => {
-    routes.removeAllContentTypeParsers();
-    routes.addContentTypeParser(
-      '*',
-      { parseAs: 'buffer', bodyLimit: BODY_BYTES_MAX },
-      (_request, body, parsed) => parsed(null, body),
-    );
-    routes.all(`${PREFIX}/*`, async (request, reply) => {
-      try {
-        await pass(request, reply, gateways);
-      } catch (error) {
-        replyProblem(reply, holdfastErrorOf(error));
-      }
-      return reply;
-    });
-    done();
-  });
+@Controller(PREFIX)
+export class GatewayProxyController {
+  constructor(@Inject(DASHBOARD) private readonly dashboard: Dashboard) {}
+
+  @All('*')
+  @RequireToken()
+  @RawBodyLimit(BODY_BYTES_MAX)
+  forward(@Req() request: FastifyRequest, @Res() reply: FastifyReply): Promise<void> {
+    return pass(request, reply, this.dashboard.options.gateways);
+  }
 }
 
+/** @param gateways their addresses; the first one that responds is used */
 async function pass(
   request: FastifyRequest,
   reply: FastifyReply,

@@ -1,18 +1,8 @@
-import { type DynamicModule, Module } from '@nestjs/common';
-import { JOBS } from '../tokens.ts';
+import { Module } from '@nestjs/common';
 import { JobController } from './http/job-controller.ts';
 import { JobKindController } from './http/job-kind-controller.ts';
 import { ScheduleController } from './http/schedule-controller.ts';
-import type { Jobs } from './jobs.ts';
 
-/** The routes of jobs. */
-@Module({})
-export class JobsModule {
-  static of(jobs: Jobs): DynamicModule {
-    return {
-      module: JobsModule,
-      controllers: [JobController, JobKindController, ScheduleController],
-      providers: [{ provide: JOBS, useValue: jobs }],
-    };
-  }
-}
+/** Jobs, their kinds and their schedules. */
+@Module({ controllers: [JobController, JobKindController, ScheduleController] })
+export class JobsModule {}

@@ -1,5 +1,5 @@
 import type { Caller, SystemRecords } from '@holdfast/access';
-import { readParameters } from '@holdfast/access';
+import { readParameters } from '@holdfast/http';
 import type { Clock, Random } from '@holdfast/io';
 import type { Logger } from '@holdfast/telemetry';
 import { HoldfastError } from '@holdfast/wire';

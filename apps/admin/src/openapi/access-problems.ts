@@ -1,4 +1,4 @@
-import { type Json, problem } from '@holdfast/service/openapi';
+import { type Json, problem } from '@holdfast/http/openapi';
 
 /** Responses of every route that needs a right. */
 export const ACCESS_PROBLEMS: Json = {

@@ -5,7 +5,7 @@ import { columns } from '../columns.ts';
 import { connectionOptions, type ConnectionOptions, openClient } from '../connection.ts';
 import type { Output } from '../output.ts';
 
-/** The displayed fields of the admin app's `GET /v1/cluster`. */
+/** The displayed fields of the admin app's `GET /v1/nodes`. */
 interface AdminView {
   readonly nodes: readonly {
     readonly id: number;
@@ -35,7 +35,7 @@ export function addStatusCommand(program: Command, output: Output): void {
       const { admin, json } = options;
       if (admin !== undefined) {
         await using app = await openAdmin({ ...options, admin });
-        const view = (await app.json({ method: 'GET', path: '/v1/cluster' })) as AdminView;
+        const view = (await app.json({ method: 'GET', path: '/v1/nodes' })) as AdminView;
         if (json === true) output.json(view);
         else output.line(`${processes(view)}\n\n${leaders(view)}`);
         return;

@@ -5,7 +5,6 @@ import {
   callerOf,
   type GateHook,
   refuse,
-  SERVICE_ROUTE,
 } from '@holdfast/access';
 import type { Cancel, Clock } from '@holdfast/io';
 import type { FastifyInstance } from 'fastify';
@@ -40,7 +39,6 @@ export function addAccessGate(
   });
   addTokenGate(fastify, {
     authenticator,
-    isPublic: (route) => SERVICE_ROUTE.test(route),
     admit(caller, request, reply) {
       request.exchange = exchanges.begin(caller, new FrameworkConversation(request, reply));
       exchanges.admit(request.exchange);

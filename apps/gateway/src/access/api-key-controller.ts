@@ -1,68 +1,95 @@
 import {
   type ApiKeyRing,
   type ApiKeyStore,
-  callerOf,
   describeApiKey,
   digestOf,
   newApiKey,
   newApiKeySchema,
   newRecord,
-  readParameters,
+  RequireCluster,
 } from '@holdfast/access';
+import { Endpoint, Resource } from '@holdfast/http';
+import { parameter, ref, REQUEST_ID, success, text } from '@holdfast/http/openapi';
 import type { Clock } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
-import { Controller, Delete, Get, Header, HttpCode, Inject, Param, Post, Query, Req } from '@nestjs/common';
-import type { FastifyRequest } from 'fastify';
+import { Controller, Delete, Get, Header, HttpCode, Inject, Param, Post, Query } from '@nestjs/common';
 import { z } from 'zod';
-import { readJsonBody } from '../json-body.ts';
-import { API_KEY_RING, API_KEY_STORE, CLOCK } from './access-tokens.ts';
+import { JsonBody } from '../json-body.ts';
+import { PROBLEMS, WRITE_PROBLEMS } from '../openapi/parts.ts';
+import { API_KEY_RING, API_KEY_STORE, CLOCK } from '../tokens.ts';
+import { ACCESS_SCHEMAS } from './access-docs.ts';
 
 const BODY_BYTES_MAX = 64 * 1024;
 const API_KEY_ID = /^[0-9a-f]{16}$/;
 const PAGE_MAX = 1000;
 const pageSchema = z.object({
-  limit: z.coerce.number().int().min(1).max(PAGE_MAX).default(100),
-  after: z.string().max(64).optional(),
+  limit: z.coerce.number().int().min(1).max(PAGE_MAX).default(100).describe('Keys of one page.'),
+  after: z.string().max(64).optional().describe('`next` of the page before.'),
 });
+const ID = parameter('path', 'id', 'Id of the key: what stands between `hf_` and the next `_`.', text);
 
 /** `/v1/api-keys`: for administrators of the cluster. */
 @Controller('v1/api-keys')
+@Resource({ tag: 'Access', schemas: ACCESS_SCHEMAS })
 export class ApiKeyController {
-  readonly #store: ApiKeyStore;
-  readonly #ring: ApiKeyRing;
-  readonly #clock: Clock;
-
   constructor(
-    @Inject(API_KEY_STORE) store: ApiKeyStore,
-    @Inject(API_KEY_RING) ring: ApiKeyRing,
-    @Inject(CLOCK) clock: Clock,
-  ) {
-    this.#store = store;
-    this.#ring = ring;
-    this.#clock = clock;
-  }
+    @Inject(API_KEY_STORE) private readonly store: ApiKeyStore,
+    @Inject(API_KEY_RING) private readonly ring: ApiKeyRing,
+    @Inject(CLOCK) private readonly clock: Clock,
+  ) {}
 
   /** Creates a key. No other response contains it. */
   @Post()
   @HttpCode(201)
   @Header('cache-control', 'no-store')
-  async create(@Req() request: FastifyRequest): Promise<Record<string, unknown>> {
-    callerOf(request).permitCluster('admin');
-    const asked = readJsonBody(request, newApiKeySchema, { bytesMax: BODY_BYTES_MAX });
+  @RequireCluster('admin')
+  @Endpoint({
+    operationId: 'createApiKey',
+    summary: 'Make an API key',
+    description: 'For administrators of the cluster. Only this response contains the key.',
+    parameters: [REQUEST_ID],
+    responses: {
+      ...WRITE_PROBLEMS,
+      201: success('The key.', {
+        allOf: [ref('ApiKey'), { type: 'object', required: ['key'], properties: { key: text } }],
+      }),
+    },
+  })
+  async create(
+    @JsonBody(newApiKeySchema, { bytesMax: BODY_BYTES_MAX }) asked: z.output<typeof newApiKeySchema>,
+  ): Promise<Record<string, unknown>> {
     const { id, token } = newApiKey();
-    const nowMs = this.#clock.wallMs();
+    const nowMs = this.clock.wallMs();
     const record = newRecord(id, digestOf(token), asked, nowMs);
-    await this.#store.create(record);
-    this.#ring.forget(id);
+    await this.store.create(record);
+    this.ring.forget(id);
     return { ...describeApiKey(record, nowMs), key: token };
   }
 
   @Get()
-  async list(@Req() request: FastifyRequest, @Query() query: unknown): Promise<Record<string, unknown>> {
-    callerOf(request).permitCluster('admin');
-    const { limit, after } = readParameters(query, pageSchema);
-    const records = await this.#store.list(after, limit + 1);
-    const nowMs = this.#clock.wallMs();
+  @RequireCluster('admin')
+  @Endpoint({
+    operationId: 'listApiKeys',
+    summary: 'List API keys',
+    description: 'For administrators of the cluster, in the order of ids.',
+    parameters: [REQUEST_ID],
+    responses: {
+      ...PROBLEMS,
+      200: success('A page.', {
+        type: 'object',
+        required: ['keys'],
+        properties: {
+          keys: { type: 'array', items: ref('ApiKey') },
+          next: { type: 'string', description: 'For the next page; absent on the last one.' },
+        },
+      }),
+    },
+  })
+  async list(
+    @Query({ schema: pageSchema }) { limit, after }: z.output<typeof pageSchema>,
+  ): Promise<Record<string, unknown>> {
+    const records = await this.store.list(after, limit + 1);
+    const nowMs = this.clock.wallMs();
     const page = records.slice(0, limit);
     return {
       keys: page.map((record) => describeApiKey(record, nowMs)),
@@ -71,20 +98,33 @@ export class ApiKeyController {
   }
 
   @Get(':id')
-  async describe(@Req() request: FastifyRequest, @Param('id') id: string): Promise<Record<string, unknown>> {
-    callerOf(request).permitCluster('admin');
-    const record = await this.#store.find(known(id));
+  @RequireCluster('admin')
+  @Endpoint({
+    operationId: 'getApiKey',
+    summary: 'Describe an API key',
+    parameters: [ID, REQUEST_ID],
+    responses: { ...PROBLEMS, 200: success('The key, without its secret.', ref('ApiKey')) },
+  })
+  async describe(@Param('id') id: string): Promise<Record<string, unknown>> {
+    const record = await this.store.find(known(id));
     if (record === undefined) throw new HoldfastError('HF_NOT_FOUND');
-    return describeApiKey(record, this.#clock.wallMs());
+    return describeApiKey(record, this.clock.wallMs());
   }
 
   /** Revokes a key: for this gateway immediately, for others within API_KEY_FRESH_MS. */
   @Delete(':id')
-  async revoke(@Req() request: FastifyRequest, @Param('id') id: string): Promise<Record<string, unknown>> {
-    callerOf(request).permitCluster('admin');
-    const nowMs = this.#clock.wallMs();
-    const record = await this.#store.revoke(known(id), nowMs);
-    this.#ring.forget(id);
+  @RequireCluster('admin')
+  @Endpoint({
+    operationId: 'revokeApiKey',
+    summary: 'Revoke an API key',
+    description: 'Rejected by this gateway at once, by all others within 5 s; listed for 90 more days.',
+    parameters: [ID, REQUEST_ID],
+    responses: { ...PROBLEMS, 200: success('The revoked key.', ref('ApiKey')) },
+  })
+  async revoke(@Param('id') id: string): Promise<Record<string, unknown>> {
+    const nowMs = this.clock.wallMs();
+    const record = await this.store.revoke(known(id), nowMs);
+    this.ring.forget(id);
     return describeApiKey(record, nowMs);
   }
 }

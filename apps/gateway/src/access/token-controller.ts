@@ -1,25 +1,52 @@
-import { createdToken, newTokenSchema, type TemporaryTokens } from '@holdfast/access';
-import { Controller, HttpCode, Inject, Post, Req } from '@nestjs/common';
-import type { FastifyRequest } from 'fastify';
-import { readJsonBody } from '../json-body.ts';
-import { TEMPORARY_TOKENS } from './access-tokens.ts';
+import {
+  type Caller,
+  CurrentCaller,
+  newTokenSchema,
+  RequireGrants,
+  type TemporaryTokens,
+} from '@holdfast/access';
+import { Endpoint, Resource } from '@holdfast/http';
+import { REQUEST_ID, success, text } from '@holdfast/http/openapi';
+import { Controller, Inject, Post } from '@nestjs/common';
+import type { z } from 'zod';
+import { JsonBody } from '../json-body.ts';
+import { WRITE_PROBLEMS } from '../openapi/parts.ts';
+import { TEMPORARY_TOKENS } from '../tokens.ts';
+import { TIME, TOKEN_GRANTS } from './access-docs.ts';
 
 const BODY_BYTES_MAX = 64 * 1024;
 
 /** `/v1/tokens`: for all callers with an API key or a JWT. */
 @Controller('v1/tokens')
+@Resource({ tag: 'Access' })
 export class TokenController {
-  readonly #tokens: TemporaryTokens;
-
-  constructor(@Inject(TEMPORARY_TOKENS) tokens: TemporaryTokens) {
-    this.#tokens = tokens;
-  }
+  constructor(@Inject(TEMPORARY_TOKENS) private readonly tokens: TemporaryTokens) {}
 
   /** Creates a token. No other response contains it. */
   @Post()
-  @HttpCode(201)
-  create(@Req() request: FastifyRequest): Promise<Record<string, unknown>> {
-    const asked = readJsonBody(request, newTokenSchema, { bytesMax: BODY_BYTES_MAX });
-    return createdToken(this.#tokens, request, asked);
+  @RequireGrants()
+  @Endpoint({
+    operationId: 'createToken',
+    summary: 'Create a temporary token',
+    description:
+      'For a browser: with a part of the rights of the caller, and with its limits. It is a bearer token like others, and ' +
+      'GET also takes it as the parameter `access_token`, which `EventSource` needs. It ends with the key that made it, ' +
+      'and makes no tokens itself.',
+    parameters: [REQUEST_ID],
+    responses: {
+      ...WRITE_PROBLEMS,
+      201: success('The token.', {
+        type: 'object',
+        required: ['token', 'expires_at', 'grants'],
+        properties: { token: text, expires_at: TIME, grants: TOKEN_GRANTS },
+      }),
+    },
+  })
+  async create(
+    @CurrentCaller() caller: Caller,
+    @JsonBody(newTokenSchema, { bytesMax: BODY_BYTES_MAX }) asked: z.output<typeof newTokenSchema>,
+  ): Promise<Record<string, unknown>> {
+    const { token, expiresAtMs } = await this.tokens.create(caller, asked);
+    return { token, expires_at: new Date(expiresAtMs).toISOString(), grants: asked.grants };
   }
 }

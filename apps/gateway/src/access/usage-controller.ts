@@ -1,50 +1,77 @@
 import {
-  callerOf,
+  type Caller,
+  CurrentCaller,
   dayOf,
   knownTenantSchema,
-  readParameters,
+  RequireToken,
   sumOfUsage,
   type UsageStore,
 } from '@holdfast/access';
+import { Endpoint, Resource } from '@holdfast/http';
+import { ref, REQUEST_ID, success, text } from '@holdfast/http/openapi';
 import type { Clock } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
-import { Controller, Get, Inject, Query, Req } from '@nestjs/common';
-import type { FastifyRequest } from 'fastify';
+import { Controller, Get, Inject, Query } from '@nestjs/common';
 import { z } from 'zod';
-import { CLOCK, USAGE_STORE } from './access-tokens.ts';
+import { PROBLEMS } from '../openapi/parts.ts';
+import { CLOCK, USAGE_STORE } from '../tokens.ts';
+import { DAY } from './access-docs.ts';
 
 const DAY_MS = 86_400_000;
 const DAYS_DEFAULT = 30;
 
+/** Generated clients have a type for dates, to which a pattern does not apply. */
+const daySchema = z.iso.date().meta({ pattern: undefined });
 const querySchema = z.object({
-  tenant: knownTenantSchema.optional(),
-  from: z.iso.date().optional(),
-  to: z.iso.date().optional(),
+  tenant: knownTenantSchema.optional().describe('Default: the own one.'),
+  from: daySchema.optional().describe('First day; default 30 days ago.'),
+  to: daySchema.optional().describe('Last day; default today.'),
 });
 
 /** `/v1/usage`: the usage of a tenant per day (UTC). */
 @Controller('v1/usage')
+@Resource({ tag: 'Access' })
 export class UsageController {
-  readonly #store: UsageStore;
-  readonly #clock: Clock;
-
-  constructor(@Inject(USAGE_STORE) store: UsageStore, @Inject(CLOCK) clock: Clock) {
-    this.#store = store;
-    this.#clock = clock;
-  }
+  constructor(
+    @Inject(USAGE_STORE) private readonly store: UsageStore,
+    @Inject(CLOCK) private readonly clock: Clock,
+  ) {}
 
   /** For the caller's own tenant. Administrators of the cluster can name another one. */
   @Get()
-  async usage(@Req() request: FastifyRequest, @Query() query: unknown): Promise<Record<string, unknown>> {
-    const caller = callerOf(request);
-    const asked = readParameters(query, querySchema);
+  @RequireToken()
+  @Endpoint({
+    operationId: 'getUsage',
+    summary: 'What a tenant has used, by day',
+    description:
+      'Of the own tenant; of another one for administrators of the cluster. Days are those of UTC.',
+    parameters: [REQUEST_ID],
+    responses: {
+      ...PROBLEMS,
+      200: success('Usage.', {
+        type: 'object',
+        required: ['tenant', 'from', 'to', 'total', 'days'],
+        properties: {
+          tenant: text,
+          from: DAY,
+          to: DAY,
+          total: ref('UsageCounts'),
+          days: { type: 'array', items: ref('UsageOfDay') },
+        },
+      }),
+    },
+  })
+  async usage(
+    @CurrentCaller() caller: Caller,
+    @Query({ schema: querySchema }) asked: z.output<typeof querySchema>,
+  ): Promise<Record<string, unknown>> {
     const { tenant = caller.principal.tenant } = asked;
     if (tenant !== caller.principal.tenant) caller.permitCluster('admin');
-    const nowMs = this.#clock.wallMs();
+    const nowMs = this.clock.wallMs();
     const to = asked.to ?? dayOf(nowMs);
     const from = asked.from ?? dayOf(nowMs - DAYS_DEFAULT * DAY_MS);
     if (from > to) throw new HoldfastError('HF_BAD_REQUEST', { detail: 'from is after to' });
-    const days = await this.#store.read(tenant, from, to);
+    const days = await this.store.read(tenant, from, to);
     return {
       tenant,
       from,

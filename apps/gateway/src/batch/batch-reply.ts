@@ -1,10 +1,10 @@
 import { callerOf } from '@holdfast/access';
 import type { Operation, OpResult, ReplicaRole } from '@holdfast/client';
 import { freeMemory } from '@holdfast/io-node';
-import { problemOf, retryAfterSeconds } from '@holdfast/service';
+import { problemOf, retryAfterSeconds } from '@holdfast/http';
 import { Consistency, HoldfastError, OpKind, type Outcome } from '@holdfast/wire';
 import type { FastifyReply } from 'fastify';
-import { servedText } from '../key-reply.ts';
+import { servedText } from '../keys/key-reply.ts';
 import { readableBy, ReplySink } from '../reply-sink.ts';
 import { weakerOf } from '../request-options.ts';
 import { replyWhole } from '../whole-reply.ts';

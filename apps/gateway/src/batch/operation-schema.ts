@@ -10,7 +10,7 @@ import {
   TTL_MS_MAX,
 } from '@holdfast/wire';
 import { z } from 'zod';
-import { readBase64Key } from '../key-target.ts';
+import { readBase64Key } from '../keys/key-target.ts';
 import { jsonValueSchema, storedOf } from '../values/json-value.ts';
 
 const revision = z.int().min(1);

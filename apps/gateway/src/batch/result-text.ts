@@ -1,7 +1,7 @@
 import type { Operation, OpResult } from '@holdfast/client';
-import type { Problem } from '@holdfast/service';
+import type { Problem } from '@holdfast/http';
 import { OpKind } from '@holdfast/wire';
-import { counterOf, servedText } from '../key-reply.ts';
+import { counterOf, servedText } from '../keys/key-reply.ts';
 import { valueMembers } from '../values/json-value.ts';
 
 /** The result of a successful operation of a batch as a JSON object. */

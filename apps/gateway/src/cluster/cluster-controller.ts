@@ -1,18 +1,21 @@
-import { callerOf } from '@holdfast/access';
+import { RequireCluster } from '@holdfast/access';
 import type { Cluster, ClusterStatus } from '@holdfast/client';
+import { Endpoint, Resource } from '@holdfast/http';
+import { ref, REQUEST_ID, success } from '@holdfast/http/openapi';
 import { type Address, nodeId } from '@holdfast/io';
-import { Controller, Delete, Get, HttpCode, Inject, Post, Req } from '@nestjs/common';
-import type { FastifyRequest } from 'fastify';
+import { Controller, Delete, Get, HttpCode, Inject, Post } from '@nestjs/common';
 import { z } from 'zod';
-import { readJsonBody } from '../json-body.ts';
-import { CLUSTER_NODES } from '../tokens.ts';
+import { JsonBody } from '../json-body.ts';
+import { PROBLEMS, WRITE_PROBLEMS } from '../openapi/parts.ts';
+import { CLUSTER } from '../tokens.ts';
+import { CLUSTER_SCHEMAS } from './cluster-docs.ts';
 
 const BODY = { bytesMax: 64 * 1024 };
 const NODES_MAX = 32;
 const idSchema = z.int().min(1).max(0xffff_ffff);
 
 /** Nodes to add and to remove in one change. */
-export const clusterChangeSchema = z.strictObject({
+const clusterChangeSchema = z.strictObject({
   add: z
     .array(
       z.strictObject({
@@ -48,33 +51,42 @@ export const clusterChangeSchema = z.strictObject({
 
 /** `/v1/cluster`: the members of the cluster, for its administrators. */
 @Controller('v1/cluster')
+@Resource({ tag: 'Cluster', schemas: CLUSTER_SCHEMAS })
 export class ClusterController {
-  readonly #cluster: Cluster;
-
-  constructor(@Inject(CLUSTER_NODES) cluster: Cluster) {
-    this.#cluster = cluster;
-  }
+  constructor(@Inject(CLUSTER) private readonly cluster: Cluster) {}
 
   @Get()
-  status(@Req() request: FastifyRequest): Promise<ClusterStatus> {
-    callerOf(request).permitCluster('read');
-    return this.#cluster.status();
+  @RequireCluster('read')
+  @Endpoint({
+    operationId: 'getCluster',
+    summary: 'The nodes, and the leader of every range',
+    description:
+      'For callers that may read everything. While a range has no leader, the answer takes as long as an operation may.',
+    parameters: [REQUEST_ID],
+    responses: { ...PROBLEMS, 200: success('The cluster as the gateway sees it.', ref('ClusterStatus')) },
+  })
+  status(): Promise<ClusterStatus> {
+    return this.cluster.status();
   }
 
   /** Begins a change, which continues in the background until every member is a voter. */
   @Post('changes')
   @HttpCode(202)
-  async change(@Req() request: FastifyRequest): Promise<ClusterStatus> {
-    callerOf(request).permitCluster('admin');
-    const {
-      add = [],
-      remove = [],
-      drain,
-      undrain,
-      replicas,
-      finalize,
-    } = readJsonBody(request, clusterChangeSchema, BODY);
-    await this.#cluster.change({
+  @RequireCluster('admin')
+  @Endpoint({
+    operationId: 'changeCluster',
+    summary: 'Add, remove and drain nodes',
+    description:
+      'For administrators of the cluster. The change continues by itself, and is complete when every member is a voter. Repeating the request ' +
+      'for what has been asked for changes nothing; 409 while another change is under way.',
+    parameters: [REQUEST_ID],
+    responses: { ...WRITE_PROBLEMS, 202: success('It has begun.', ref('ClusterStatus')) },
+  })
+  async change(
+    @JsonBody(clusterChangeSchema, BODY) change: z.output<typeof clusterChangeSchema>,
+  ): Promise<ClusterStatus> {
+    const { add = [], remove = [], drain, undrain, replicas, finalize } = change;
+    await this.cluster.change({
       add: add.map(({ id, address }) => ({ id: nodeId(id), address: address as Address })),
       remove: remove.map(nodeId),
       ...(drain !== undefined && { drain: drain.map(nodeId) }),
@@ -82,14 +94,21 @@ export class ClusterController {
       ...(replicas !== undefined && { replicas }),
       ...(finalize === true && { finalize }),
     });
-    return this.#cluster.status();
+    return this.cluster.status();
   }
 
   /** Cancels the current change. */
   @Delete('changes')
-  async cancel(@Req() request: FastifyRequest): Promise<ClusterStatus> {
-    callerOf(request).permitCluster('admin');
-    await this.#cluster.cancelChange();
-    return this.#cluster.status();
+  @RequireCluster('admin')
+  @Endpoint({
+    operationId: 'cancelClusterChange',
+    summary: 'Revert the change in progress',
+    description: 'For administrators of the cluster. Nodes that were to come go, nodes that were to go stay.',
+    parameters: [REQUEST_ID],
+    responses: { ...WRITE_PROBLEMS, 200: success('It is taken back.', ref('ClusterStatus')) },
+  })
+  async cancel(): Promise<ClusterStatus> {
+    await this.cluster.cancelChange();
+    return this.cluster.status();
   }
 }

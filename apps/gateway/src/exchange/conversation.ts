@@ -1,4 +1,4 @@
-import { replyProblem } from '@holdfast/service';
+import { replyProblem } from '@holdfast/http';
 import type { HoldfastError } from '@holdfast/wire';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 

@@ -1,6 +1,6 @@
 import type { Accounts, Authenticator, Caller } from '@holdfast/access';
 import { TransientSet } from '@holdfast/io';
-import { holdfastErrorOf } from '@holdfast/service';
+import { holdfastErrorOf } from '@holdfast/http';
 import type { HoldfastError } from '@holdfast/wire';
 import type { Conversation } from './conversation.ts';
 import { Exchange } from './exchange.ts';

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { freeMemory } from '@holdfast/io-node';
-import { HTTP_REQUEST_MS_MAX, lastResponse } from '@holdfast/service';
+import { HTTP_REQUEST_MS_MAX, lastResponse } from '@holdfast/http';
 import type { FastExchange } from './fast-exchange.ts';
 import type { FastPath } from './fast-path.ts';
 import { PlainRequestReader } from './plain-request.ts';

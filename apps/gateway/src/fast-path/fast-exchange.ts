@@ -8,13 +8,13 @@ import {
   PROBLEM_CONTENT_TYPE,
   problemOf,
   retryAfterSeconds,
-} from '@holdfast/service';
+} from '@holdfast/http';
 import { HoldfastError, OpKind, type Outcome } from '@holdfast/wire';
 import type { Conversation } from '../exchange/conversation.ts';
 import type { Exchange } from '../exchange/exchange.ts';
-import type { KeyOperation } from '../key-operations.ts';
-import { type KeyResponder, respondToRead, respondToWrite, VALUE_CACHING } from '../key-reply.ts';
-import { KEY_ROUTE } from '../key-routes.ts';
+import type { KeyOperation } from '../keys/key-operations.ts';
+import { type KeyResponder, respondToRead, respondToWrite, VALUE_CACHING } from '../keys/key-reply.ts';
+import { KEY_ROUTE } from '../keys/key-target.ts';
 import { readableBy, ResultSink } from '../reply-sink.ts';
 import type { RequestTrace } from '../tracing/request-trace.ts';
 import { JOINED_BYTES_MAX, latin1Text, writePieces } from '../whole-reply.ts';

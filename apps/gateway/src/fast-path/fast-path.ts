@@ -1,7 +1,7 @@
 import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Authenticator, Caller } from '@holdfast/access';
-import { type ConnectionLimits, type HttpRequests, requestIds, type RouteInput } from '@holdfast/service';
+import { type ConnectionLimits, type HttpRequests, requestIds, type RouteInput } from '@holdfast/http';
 import type { Exchange } from '../exchange/exchange.ts';
 import type { Exchanges } from '../exchange/exchanges.ts';
 import { SMALL_BODY_BYTES } from '../exchange/held-bytes.ts';
@@ -13,8 +13,8 @@ import {
   type KeyRequest,
   putOperation,
   readOperation,
-} from '../key-operations.ts';
-import { KEY_ROUTE } from '../key-routes.ts';
+} from '../keys/key-operations.ts';
+import { KEY_ROUTE } from '../keys/key-target.ts';
 import { ROUTE_INPUTS } from '../route-inputs.ts';
 import type { Readiness } from '../readiness.ts';
 import type { StoreClient } from '../store-client.ts';

@@ -1,5 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { isHost } from '@holdfast/service';
+import { isHost } from '@holdfast/http';
 
 /** Longest request line with header fields, in bytes. */
 const HEAD_BYTES_MAX = 16 * 1024;

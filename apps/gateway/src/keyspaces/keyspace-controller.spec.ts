@@ -32,10 +32,13 @@ it.each([
     const grants = [grantOf({ role: 'admin', keyspace, prefix: '' })];
     const request = {
       caller: new Caller({ id: 'a', tenant: 'a', grants, limits: {} }),
-      headers: { 'content-type': 'application/json' },
-      body: Buffer.from(JSON.stringify({ retention_ms: wanted })),
+      headers: {},
     };
-    const updating = controller.update(request as unknown as FastifyRequest, 'carts');
+    const updating = controller.update(
+      { retention_ms: wanted },
+      request as unknown as FastifyRequest,
+      'carts',
+    );
     expect(
       await updating.then(
         () => 'updated',

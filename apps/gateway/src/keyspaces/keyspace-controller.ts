@@ -1,5 +1,17 @@
-import { callerOf, type JwtTokens, readParameters } from '@holdfast/access';
+import { callerOf, type JwtTokens, RequireCluster, RequireGrants, RequireKeyspace } from '@holdfast/access';
 import type { CallOptions, KeyspaceInfo, KeyspacePurger, KeyspaceRepair, Keyspaces } from '@holdfast/client';
+import { Endpoint, Resource } from '@holdfast/http';
+import {
+  flag,
+  header,
+  type Json,
+  parameter,
+  ref,
+  REQUEST_ID,
+  schemaOf,
+  success,
+  text,
+} from '@holdfast/http/openapi';
 import { HoldfastError, KEYSPACE_NAME_BYTES_MAX } from '@holdfast/wire';
 import {
   Controller,
@@ -7,6 +19,7 @@ import {
   Get,
   HttpCode,
   Inject,
+  Optional,
   Param,
   Patch,
   Post,
@@ -16,11 +29,18 @@ import {
 } from '@nestjs/common';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { z } from 'zod';
-import { readJsonBody } from '../json-body.ts';
+import { JsonBody } from '../json-body.ts';
+import { DEADLINE, PROBLEMS, WRITE_PROBLEMS } from '../openapi/parts.ts';
 import { deadlineOf } from '../request-options.ts';
 import { JWTS, KEYSPACE_PURGER, KEYSPACES } from '../tokens.ts';
-import { type ReplicasJson, replicasJson } from './replica-schema.ts';
-import { keyspaceJson, keyspaceSettingsSchema, newKeyspaceSchema, settingsOf } from './keyspace-schema.ts';
+import {
+  keyspaceJson,
+  keyspaceSchema,
+  keyspaceSettingsSchema,
+  newKeyspaceSchema,
+  settingsOf,
+} from './keyspace-schema.ts';
+import { repairSchema, type ReplicasJson, replicasJson, replicasSchema } from './replica-schema.ts';
 
 /**
  * The longest retention that the administrator of a keyspace can set without rights on the cluster, in milliseconds. It is
@@ -31,55 +51,80 @@ export const TENANT_RETENTION_MS_MAX: number = 10 * 60 * 1000;
 const BODY = { bytesMax: 16 * 1024 };
 const PAGE_MAX = 1000;
 const pageSchema = z.object({
-  limit: z.coerce.number().int().min(1).max(PAGE_MAX).default(100),
-  after: z.string().max(KEYSPACE_NAME_BYTES_MAX).optional(),
+  limit: z.coerce.number().int().min(1).max(PAGE_MAX).default(100).describe('Keyspaces of one page.'),
+  after: z.string().max(KEYSPACE_NAME_BYTES_MAX).optional().describe('`next` of the page before.'),
 });
 
 /** A hint for requests that were meant for a key. */
 const DOTS = 'keys such as ".." are sent as base64url, with ?key_encoding=base64url';
 
+const NAME = parameter('path', 'name', 'Name of the keyspace.', text);
+const LOCATION: Json = { Location: header('Where the keyspace is described.') };
+
 type Described = ReturnType<typeof keyspaceJson>;
 
 /**
  * `/v1/keyspaces`: created by administrators of the cluster, changed and deleted by administrators of the keyspace,
- * visible to every caller with a grant in it.
+ * visible to every caller with a grant in it. The guard checks the name of a keyspace. The methods check again with its
+ * id, because a grant can belong to an earlier keyspace of the same name.
  */
 @Controller('v1/keyspaces')
+@Resource({ tag: 'Keyspaces', schemas: { Keyspace: schemaOf(keyspaceSchema, 'output') } })
 export class KeyspaceController {
-  readonly #keyspaces: Keyspaces;
-  readonly #purger: Pick<KeyspacePurger, 'wake'>;
-  readonly #jwts: Pick<JwtTokens, 'settle'> | undefined;
-
   constructor(
-    @Inject(KEYSPACES) keyspaces: Keyspaces,
-    @Inject(KEYSPACE_PURGER) purger: Pick<KeyspacePurger, 'wake'>,
-    @Inject(JWTS) jwts: Pick<JwtTokens, 'settle'> | undefined,
-  ) {
-    this.#keyspaces = keyspaces;
-    this.#purger = purger;
-    this.#jwts = jwts;
-  }
+    @Inject(KEYSPACES) private readonly keyspaces: Keyspaces,
+    @Inject(KEYSPACE_PURGER) private readonly purger: Pick<KeyspacePurger, 'wake'>,
+    @Optional() @Inject(JWTS) private readonly jwts: Pick<JwtTokens, 'settle'> | undefined,
+  ) {}
 
   @Post()
+  @RequireCluster('admin')
+  @Endpoint({
+    operationId: 'createKeyspace',
+    summary: 'Make a keyspace',
+    description:
+      'For administrators of the cluster. Sent again with the same settings, it gives the same answer; with others, 409.',
+    parameters: [DEADLINE, REQUEST_ID],
+    responses: { ...WRITE_PROBLEMS, 201: success('The keyspace.', ref('Keyspace'), LOCATION) },
+  })
   async create(
+    @JsonBody(newKeyspaceSchema, BODY) { name, ...settings }: z.output<typeof newKeyspaceSchema>,
     @Req() request: FastifyRequest,
     @Res({ passthrough: true }) reply: FastifyReply,
   ): Promise<Described> {
-    callerOf(request).permitCluster('admin');
-    const { name, ...settings } = readJsonBody(request, newKeyspaceSchema, BODY);
-    const info = await this.#keyspaces.create(name, settingsOf(settings), {
+    const info = await this.keyspaces.create(name, settingsOf(settings), {
       deadlineMs: deadlineOf(request),
     });
-    await this.#jwts?.settle(name);
+    await this.jwts?.settle(name);
     void reply.header('location', `/v1/keyspaces/${name}?settings`);
     return keyspaceJson(info);
   }
 
   @Get()
-  async list(@Req() request: FastifyRequest, @Query() query: unknown): Promise<Record<string, unknown>> {
+  @RequireGrants()
+  @Endpoint({
+    operationId: 'listKeyspaces',
+    summary: 'List keyspaces',
+    description: 'Those in which the token has a right, by name.',
+    parameters: [DEADLINE, REQUEST_ID],
+    responses: {
+      ...PROBLEMS,
+      200: success('A page.', {
+        type: 'object',
+        required: ['keyspaces'],
+        properties: {
+          keyspaces: { type: 'array', items: ref('Keyspace') },
+          next: { type: 'string', description: 'For the next page; absent on the last one.' },
+        },
+      }),
+    },
+  })
+  async list(
+    @Query({ schema: pageSchema }) { limit, after = '' }: z.output<typeof pageSchema>,
+    @Req() request: FastifyRequest,
+  ): Promise<Record<string, unknown>> {
     const caller = callerOf(request);
-    const { limit, after = '' } = readParameters(query, pageSchema);
-    const all = await this.#keyspaces.list({ deadlineMs: deadlineOf(request) });
+    const all = await this.keyspaces.list({ deadlineMs: deadlineOf(request) });
     const seen = all.filter((info) => info.name > after && caller.maySee(info));
     const page = seen.slice(0, limit);
     return {
@@ -88,8 +133,64 @@ export class KeyspaceController {
     };
   }
 
+  /** The replicas of a leaderless keyspace. Their reports count all its keys. */
+  @Get(':name/replicas')
+  @RequireKeyspace('read', 'name')
+  @Endpoint({
+    operationId: 'getKeyspaceReplicas',
+    summary: 'Describe the replicas of a leaderless keyspace',
+    description: 'What each replica lacks, as far as known. Strong keyspaces: 501.',
+    parameters: [NAME, DEADLINE, REQUEST_ID],
+    responses: { ...PROBLEMS, 200: success('The replicas.', schemaOf(replicasSchema, 'output')) },
+  })
+  async replicas(@Req() request: FastifyRequest, @Param('name') name: string): Promise<ReplicasJson> {
+    const caller = callerOf(request);
+    const options = { deadlineMs: deadlineOf(request) };
+    caller.permitKeyspace('read', await this.#known(name, options));
+    return replicasJson(await this.keyspaces.replicas(name, options));
+  }
+
+  /** Makes the replicas of a leaderless keyspace equal. */
+  @Post(':name/repair')
+  @HttpCode(200)
+  @RequireKeyspace('admin', 'name')
+  @Endpoint({
+    operationId: 'repairKeyspace',
+    summary: 'Make the replicas of a leaderless keyspace equal',
+    description:
+      'For administrators of the keyspace. Replicas also do this by themselves. What takes longer than the deadline continues.',
+    parameters: [NAME, DEADLINE, REQUEST_ID],
+    responses: { ...PROBLEMS, 200: success('What was missing.', schemaOf(repairSchema, 'output')) },
+  })
+  async repair(@Req() request: FastifyRequest, @Param('name') name: string): Promise<KeyspaceRepair> {
+    const caller = callerOf(request);
+    const options = { deadlineMs: deadlineOf(request) };
+    caller.permitKeyspace('admin', await this.#known(name, options));
+    return this.keyspaces.repair(name, options);
+  }
+
   /** Requires `?settings`, because clients that remove dot segments send this request for the key `..`. */
   @Get(':name')
+  @RequireGrants()
+  @Endpoint({
+    operationId: 'getKeyspace',
+    summary: 'Describe a keyspace',
+    parameters: [
+      NAME,
+      {
+        ...parameter(
+          'query',
+          'settings',
+          'Required: distinguishes this request from one for the key `..`.',
+          flag,
+        ),
+        required: true,
+      },
+      DEADLINE,
+      REQUEST_ID,
+    ],
+    responses: { ...PROBLEMS, 200: success('The keyspace.', ref('Keyspace')) },
+  })
   async describe(
     @Req() request: FastifyRequest,
     @Param('name') name: string,
@@ -107,32 +208,22 @@ export class KeyspaceController {
     return keyspaceJson(info);
   }
 
-  /** The replicas of a leaderless keyspace. Their reports count all its keys. */
-  @Get(':name/replicas')
-  async replicas(@Req() request: FastifyRequest, @Param('name') name: string): Promise<ReplicasJson> {
-    const caller = callerOf(request);
-    caller.permitKeyspace('read', { name });
-    const options = { deadlineMs: deadlineOf(request) };
-    caller.permitKeyspace('read', await this.#known(name, options));
-    return replicasJson(await this.#keyspaces.replicas(name, options));
-  }
-
-  /** Makes the replicas of a leaderless keyspace equal. */
-  @Post(':name/repair')
-  @HttpCode(200)
-  async repair(@Req() request: FastifyRequest, @Param('name') name: string): Promise<KeyspaceRepair> {
-    const caller = callerOf(request);
-    caller.permitKeyspace('admin', { name });
-    const options = { deadlineMs: deadlineOf(request) };
-    caller.permitKeyspace('admin', await this.#known(name, options));
-    return this.#keyspaces.repair(name, options);
-  }
-
   @Patch(':name')
-  async update(@Req() request: FastifyRequest, @Param('name') name: string): Promise<Described> {
+  @RequireKeyspace('admin', 'name')
+  @Endpoint({
+    operationId: 'updateKeyspace',
+    summary: 'Change settings of a keyspace',
+    description:
+      'For administrators of the keyspace. What is not given stays. Values that exist keep their time to live.',
+    parameters: [NAME, DEADLINE, REQUEST_ID],
+    responses: { ...WRITE_PROBLEMS, 200: success('The keyspace as it is now.', ref('Keyspace')) },
+  })
+  async update(
+    @JsonBody(keyspaceSettingsSchema, BODY) settings: z.output<typeof keyspaceSettingsSchema>,
+    @Req() request: FastifyRequest,
+    @Param('name') name: string,
+  ): Promise<Described> {
     const caller = callerOf(request);
-    caller.permitKeyspace('admin', { name });
-    const settings = readJsonBody(request, keyspaceSettingsSchema, BODY);
     const options = { deadlineMs: deadlineOf(request) };
     const known = await this.#known(name, options);
     caller.permitKeyspace('admin', known);
@@ -141,7 +232,7 @@ export class KeyspaceController {
       const detail = `Only an administrator of the cluster can raise retention_ms above ${retentionMsMax}, because that keeps old versions of all keyspaces.`;
       throw new HoldfastError('HF_FORBIDDEN', { detail });
     }
-    return keyspaceJson(await this.#keyspaces.update(name, settingsOf(settings), options));
+    return keyspaceJson(await this.keyspaces.update(name, settingsOf(settings), options));
   }
 
   /**
@@ -150,13 +241,29 @@ export class KeyspaceController {
    */
   @Delete(':name')
   @HttpCode(202)
+  @RequireKeyspace('admin', 'name')
+  @Endpoint({
+    operationId: 'deleteKeyspace',
+    summary: 'Delete a keyspace with all its values',
+    description:
+      'For administrators of the keyspace. When this answers, nothing is read or written in it any more, its watches have ended, and its name is free; the values are removed afterwards, whatever fails meanwhile. After an error with the outcome `unknown`, send it again.',
+    parameters: [
+      NAME,
+      { ...parameter('query', 'confirm', 'The name once more.', text), required: true },
+      DEADLINE,
+      REQUEST_ID,
+    ],
+    responses: {
+      ...WRITE_PROBLEMS,
+      202: success('What it was; its values are being removed.', ref('Keyspace')),
+    },
+  })
   async delete(
     @Req() request: FastifyRequest,
     @Param('name') name: string,
     @Query('confirm') confirm: unknown,
   ): Promise<Described> {
     const caller = callerOf(request);
-    caller.permitKeyspace('admin', { name });
     if (confirm !== name) {
       throw new HoldfastError('HF_BAD_REQUEST', {
         detail: `deleting a keyspace deletes all its values: confirm with ?confirm=<name>; ${DOTS}`,
@@ -165,15 +272,15 @@ export class KeyspaceController {
     const options = { deadlineMs: deadlineOf(request) };
     caller.permitKeyspace('admin', await this.#known(name, options));
     try {
-      return keyspaceJson(await this.#keyspaces.delete(name, options));
+      return keyspaceJson(await this.keyspaces.delete(name, options));
     } finally {
-      this.#purger.wake();
+      this.purger.wake();
     }
   }
 
   /** @throws HoldfastError HF_KEYSPACE_NOT_FOUND. */
   async #known(name: string, options: CallOptions): Promise<KeyspaceInfo> {
-    const info = await this.#keyspaces.describe(name, options);
+    const info = await this.keyspaces.describe(name, options);
     if (info === undefined) throw new HoldfastError('HF_KEYSPACE_NOT_FOUND');
     return info;
   }

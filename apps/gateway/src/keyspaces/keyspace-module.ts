@@ -1,8 +1,6 @@
 import type { JwtTokens } from '@holdfast/access';
 import type { Indexes, KeyspacePurger, Keyspaces, StatementRunner } from '@holdfast/client';
-import { type DynamicModule, Module } from '@nestjs/common';
-import { IndexController } from '../indexes/index-controller.ts';
-import { INDEXES, JWTS, KEYSPACE_PURGER, KEYSPACES } from '../tokens.ts';
+import { Module } from '@nestjs/common';
 import { KeyspaceController } from './keyspace-controller.ts';
 
 /** The services for the routes of keyspaces, indexes and queries. */
@@ -16,19 +14,6 @@ export interface KeyspaceManagement {
   readonly jwts?: Pick<JwtTokens, 'settle'> | undefined;
 }
 
-/** The routes for keyspaces and indexes. */
-@Module({})
-export class KeyspaceModule {
-  static of({ keyspaces, indexes, purger, jwts }: KeyspaceManagement): DynamicModule {
-    return {
-      module: KeyspaceModule,
-      controllers: [IndexController, KeyspaceController],
-      providers: [
-        { provide: KEYSPACES, useValue: keyspaces },
-        { provide: INDEXES, useValue: indexes },
-        { provide: KEYSPACE_PURGER, useValue: purger },
-        { provide: JWTS, useValue: jwts },
-      ],
-    };
-  }
-}
+/** Keyspaces and their settings. */
+@Module({ controllers: [KeyspaceController] })
+export class KeyspaceModule {}

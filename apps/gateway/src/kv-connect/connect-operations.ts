@@ -8,7 +8,7 @@ import {
   writeSnapshotReadOutput,
   WriteStatus,
 } from '@holdfast/deno-kv';
-import { holdfastErrorOf } from '@holdfast/service';
+import { holdfastErrorOf } from '@holdfast/http';
 import { Consistency, HoldfastError, OpKind } from '@holdfast/wire';
 import type { Exchange } from '../exchange/exchange.ts';
 import type { LongWork } from '../exchange/long-work.ts';

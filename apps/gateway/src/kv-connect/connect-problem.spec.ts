@@ -1,4 +1,4 @@
-import { problemOf } from '@holdfast/service';
+import { problemOf } from '@holdfast/http';
 import { ERROR_CODES, errorInfo, HoldfastError } from '@holdfast/wire';
 import { expect, it } from 'vitest';
 import { refusalOf } from './connect-problem.ts';

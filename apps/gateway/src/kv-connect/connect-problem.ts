@@ -1,6 +1,8 @@
-import { WriteStatus, writeAtomicWriteOutput } from '@holdfast/deno-kv';
-import type { Problem } from '@holdfast/service';
+import { MessageError, writeAtomicWriteOutput, WriteStatus } from '@holdfast/deno-kv';
+import { holdfastErrorOf, type Problem, replyProblem } from '@holdfast/http';
+import { HoldfastError } from '@holdfast/wire';
 import type { FastifyReply, FastifyRequest } from 'fastify';
+import type { Faults } from '../faults.ts';
 
 export const MESSAGE_TYPE = 'application/x-protobuf';
 const ATOMIC_WRITE = /\/atomic_write$/;
@@ -51,4 +53,21 @@ export function translateProblem(
   const { status, contentType, body } = refusalOf(reply.problem, ATOMIC_WRITE.test(routeOptions.url ?? ''));
   reply.code(status).header('content-type', contentType);
   done(null, body);
+}
+
+/** The error for a response. An unexpected exception is logged, because clients get no status of 500 or more. */
+export function connectErrorOf(thrown: unknown, faults: Faults, request: string): HoldfastError {
+  if (thrown instanceof MessageError) return new HoldfastError('HF_BAD_REQUEST', { detail: thrown.message });
+  const error = holdfastErrorOf(thrown);
+  if (error !== thrown && error.code === 'HF_INTERNAL') faults.note('answer', thrown, request);
+  return error;
+}
+
+/** Sends the problem document of an error, which {@link translateProblem} then translates. */
+export function replyConnectError(
+  thrown: unknown,
+  { id, server }: FastifyRequest,
+  reply: FastifyReply,
+): void {
+  replyProblem(reply, connectErrorOf(thrown, server.faults, id));
 }

@@ -11,7 +11,7 @@ import {
   problemOf,
   requestIds,
   retryAfterSeconds,
-} from '@holdfast/service';
+} from '@holdfast/http';
 import type { HoldfastError } from '@holdfast/wire';
 import type { Conversation } from '../exchange/conversation.ts';
 import type { Exchange } from '../exchange/exchange.ts';
@@ -21,8 +21,8 @@ import type { Faults } from '../faults.ts';
 import type { RequestTrace } from '../tracing/request-trace.ts';
 import type { RequestTraces } from '../tracing/request-traces.ts';
 import type { ConnectCall, ConnectOperations } from './connect-operations.ts';
-import { MESSAGE_TYPE, refusalOf } from './connect-problem.ts';
-import { connectErrorOf, READ_ROUTE, WRITE_ROUTE } from './connect-routes.ts';
+import { connectErrorOf, MESSAGE_TYPE, refusalOf } from './connect-problem.ts';
+import { READ_ROUTE, WRITE_ROUTE } from './connect-controller.ts';
 import type { EndpointLevel } from './metadata.ts';
 
 const PATH = /^\/kv\/([\w.~-]+)\/(strong|eventual)\/[\w-]+\/(snapshot_read|atomic_write)$/;

@@ -1,7 +1,7 @@
 import type { WatchHandle, WatchQuery } from '@holdfast/client';
 import { type KvEntry, writeWatchOutput } from '@holdfast/deno-kv';
 import { equalBytes, storeU32 } from '@holdfast/io';
-import { replyProblem } from '@holdfast/service';
+import { replyProblem } from '@holdfast/http';
 import { Consistency, HoldfastError } from '@holdfast/wire';
 import type { FastifyReply } from 'fastify';
 import type { Exchange } from '../exchange/exchange.ts';

@@ -1,7 +1,7 @@
 import { concatBytes, decodeUtf8, EMPTY_BYTES, prefixEnd, utf8 } from '@holdfast/io';
 import { Consistency, HoldfastError, KEY_BYTES_MAX } from '@holdfast/wire';
 import type { CursorCipher } from '../cursors/cursor-cipher.ts';
-import { readBase64Key, readKeyspaceOf } from '../key-target.ts';
+import { readBase64Key, readKeyspaceOf } from '../keys/key-target.ts';
 import { Query } from '../query.ts';
 import { type ReadLevel, readLevel, single } from '../request-options.ts';
 import { decodeCursor, encodeCursor, type Position } from './cursor.ts';

@@ -1,4 +1,4 @@
-import { count, header, type Json, oneOf, parameter, problem, text } from '@holdfast/service/openapi';
+import { count, header, type Json, oneOf, parameter, problem, text } from '@holdfast/http/openapi';
 import { HTTP_DEADLINE_MS_MAX } from '../request-options.ts';
 
 /** The errors of every protected route. */

@@ -1,6 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { SERVICE_ROUTE } from '@holdfast/access';
+import { isPublicRoute } from '@holdfast/access';
 import type { OperationTrace } from '@holdfast/client';
+import type { AnsweredRequest } from '@holdfast/http';
 import {
   encodeContext,
   type Logger,
@@ -8,8 +9,8 @@ import {
   type Sampler,
   type SpanExport,
 } from '@holdfast/telemetry';
-import type { AnsweredRequest } from '@holdfast/service';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { KEY_ROUTE } from '../keys/key-target.ts';
 import { type EndedRequest, requestSpans } from './request-spans.ts';
 import { RequestTrace } from './request-trace.ts';
 
@@ -20,8 +21,6 @@ declare module 'fastify' {
   }
 }
 
-/** These routes pass their trace to the operation, which costs less than a context for asynchronous work. */
-const KEY_ROUTE = '/v1/keyspaces/:keyspace/keys/*';
 /** The duration of a watch depends on its reader. */
 const WATCH_ROUTE = /\/watch$/;
 /** Most traces of slow and failed requests per second: when all requests are slow, a part shows the cause. */
@@ -58,9 +57,10 @@ export class RequestTraces {
     fastify.decorateRequest('trace', undefined);
     if (this.#options.spans === undefined) return;
     fastify.addHook('onRoute', (route) => {
-      if (SERVICE_ROUTE.test(route.url)) return;
+      if (isPublicRoute(route)) return;
       const { onRequest = [], preHandler = [] } = route;
       route.onRequest = [this.#begin, ...(Array.isArray(onRequest) ? onRequest : [onRequest])];
+      // These routes pass their trace to the operation, which costs less than a context for asynchronous work.
       if (route.url === KEY_ROUTE) return;
       route.preHandler = [this.#enter, ...(Array.isArray(preHandler) ? preHandler : [preHandler])];
     });

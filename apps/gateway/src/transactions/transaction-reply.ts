@@ -1,7 +1,7 @@
 import type { OpResult, RequestedStep, StepResult } from '@holdfast/client';
 import { HoldfastError, OpKind } from '@holdfast/wire';
 import type { FastifyReply } from 'fastify';
-import { counterOf, replyWritten } from '../key-reply.ts';
+import { counterOf, replyWritten } from '../keys/key-reply.ts';
 import { ReplySink } from '../reply-sink.ts';
 import { wantsBase64 } from '../request-options.ts';
 import { valueMembers } from '../values/json-value.ts';

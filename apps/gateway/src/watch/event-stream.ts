@@ -1,6 +1,6 @@
 import type { ServerResponse } from 'node:http';
 import type { Change, ChangeRecord, WatchHandle, WatchSink } from '@holdfast/client';
-import { replyProblem } from '@holdfast/service';
+import { replyProblem } from '@holdfast/http';
 import { HoldfastError } from '@holdfast/wire';
 import type { FastifyReply } from 'fastify';
 import { type Exchange, exchangeOf } from '../exchange/exchange.ts';

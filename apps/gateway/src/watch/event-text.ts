@@ -1,5 +1,5 @@
 import { ChangeKind, type ChangeRecord } from '@holdfast/client';
-import { problemOf } from '@holdfast/service';
+import { problemOf } from '@holdfast/http';
 import type { HoldfastError } from '@holdfast/wire';
 import { type Encodings, keyMember } from '../listing/row-text.ts';
 import { valueMembers } from '../values/json-value.ts';

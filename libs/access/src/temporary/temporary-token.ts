@@ -1,6 +1,6 @@
 import { createHmac, randomBytes } from 'node:crypto';
 import { z } from 'zod';
-import { GRANTS_MAX, grantSchema, limitsSchema, storedGrantSchema } from '../principal.ts';
+import { GRANTS_MAX, grantSchema, limitsSchema, storedGrantSchema } from '../grants/principal.ts';
 
 /** Longest validity of a temporary token in seconds. */
 const TOKEN_SECONDS_MAX = 3600;

@@ -1,8 +1,8 @@
 import { HoldfastError } from '@holdfast/wire';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { Caller } from '../caller.ts';
-import { FULL_GRANT, type GrantJson, grantOf, type Principal } from '../principal.ts';
-import type { PutOptions, SystemRecord } from '../system-records.ts';
+import { Caller } from '../grants/caller.ts';
+import { FULL_GRANT, type GrantJson, grantOf, type Principal } from '../grants/principal.ts';
+import type { PutOptions, SystemRecord } from '../cluster/system-records.ts';
 import { digestOf } from '../token.ts';
 import { newTokenSchema } from './temporary-token.ts';
 import { TemporaryTokens } from './temporary-tokens.ts';

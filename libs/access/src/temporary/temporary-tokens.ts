@@ -1,14 +1,14 @@
 import type { Clock } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import type { z } from 'zod';
-import type { ApiKeyRing } from '../api-key-ring.ts';
+import type { ApiKeyRing } from '../api-keys/api-key-ring.ts';
 import type { TokenSource } from '../authenticator.ts';
-import { boundGrants } from '../bound-grants.ts';
-import { Caller } from '../caller.ts';
-import { grantOf, type StoredGrant } from '../principal.ts';
-import type { SystemRecords } from '../system-records.ts';
+import { boundGrants } from '../grants/bound-grants.ts';
+import { Caller } from '../grants/caller.ts';
+import { grantOf, type StoredGrant } from '../grants/principal.ts';
+import type { SystemRecords } from '../cluster/system-records.ts';
 import { digestOf, sameDigest, type TokenDigest } from '../token.ts';
-import { TokenBucket } from '../token-bucket.ts';
+import { TokenBucket } from '../usage/token-bucket.ts';
 import {
   newTemporaryToken,
   type newTokenSchema,

@@ -162,6 +162,54 @@ export type StepResult = {
     base64?: string;
 };
 
+/**
+ * A step of a plan, over the steps that feed it.
+ */
+export type PlanStep = {
+    step: string;
+    detail?: string;
+    estimatedRows?: number;
+    actual?: {
+        [key: string]: number;
+    };
+    from?: Array<PlanStep>;
+};
+
+export type QueryResult = {
+    rows: Array<{
+        [key: string]: unknown;
+    }>;
+    /**
+     * Rows of this page.
+     */
+    count: number;
+    /**
+     * All pages show the keyspace as it was at this revision.
+     */
+    revision: number;
+    /**
+     * For the next page; absent on the last one.
+     */
+    cursor?: string;
+    plan?: PlanStep;
+    /**
+     * For UPDATE and DELETE: the outcome for the rows that met the condition.
+     */
+    changes?: {
+        changed: number;
+        /**
+         * No response arrived: they may have been changed.
+         */
+        unknown: number;
+        failed: number;
+        failures: Array<{
+            key?: string;
+            code?: string;
+            detail?: string;
+        }>;
+    };
+};
+
 export type Keyspace = {
     name: string;
     /**
@@ -247,54 +295,6 @@ export type VerifiedIndex = {
 };
 
 /**
- * A step of a plan, over the steps that feed it.
- */
-export type PlanStep = {
-    step: string;
-    detail?: string;
-    estimatedRows?: number;
-    actual?: {
-        [key: string]: number;
-    };
-    from?: Array<PlanStep>;
-};
-
-export type QueryResult = {
-    rows: Array<{
-        [key: string]: unknown;
-    }>;
-    /**
-     * Rows of this page.
-     */
-    count: number;
-    /**
-     * All pages show the keyspace as it was at this revision.
-     */
-    revision: number;
-    /**
-     * For the next page; absent on the last one.
-     */
-    cursor?: string;
-    plan?: PlanStep;
-    /**
-     * For UPDATE and DELETE: the outcome for the rows that met the condition.
-     */
-    changes?: {
-        changed: number;
-        /**
-         * No response arrived: they may have been changed.
-         */
-        unknown: number;
-        failed: number;
-        failures: Array<{
-            key?: string;
-            code?: string;
-            detail?: string;
-        }>;
-    };
-};
-
-/**
  * An API key without its secret.
  */
 export type ApiKey = {
@@ -362,6 +362,37 @@ export type UsageOfDay = {
     watches: number;
 };
 
+export type ClusterStatus = {
+    members: Array<{
+        id: number;
+        address: string;
+        state: 'voter' | 'joining' | 'leaving';
+        /**
+         * It leads no ranges, and gets no new replicas.
+         */
+        drained?: boolean;
+        /**
+         * The gateway has a connection to the node.
+         */
+        connected: boolean;
+    }>;
+    ranges: Array<{
+        id: number;
+        /**
+         * Id of the node that leads it; 0 when none does.
+         */
+        leader: number;
+    }>;
+    /**
+     * Set when no majority of the nodes responds: the members are those of one node.
+     */
+    lacksMajority?: boolean;
+    /**
+     * The newest formats in use, as a protocol version. Nodes without this version cannot return.
+     */
+    formats: number;
+};
+
 export type ClusterRange = {
     id: number;
     /**
@@ -397,37 +428,6 @@ export type ClusterRange = {
      */
     leader: number;
     nodes: Array<number>;
-};
-
-export type ClusterStatus = {
-    members: Array<{
-        id: number;
-        address: string;
-        state: 'voter' | 'joining' | 'leaving';
-        /**
-         * It leads no ranges, and gets no new replicas.
-         */
-        drained?: boolean;
-        /**
-         * The gateway has a connection to the node.
-         */
-        connected: boolean;
-    }>;
-    ranges: Array<{
-        id: number;
-        /**
-         * Id of the node that leads it; 0 when none does.
-         */
-        leader: number;
-    }>;
-    /**
-     * Set when no majority of the nodes responds: the members are those of one node.
-     */
-    lacksMajority?: boolean;
-    /**
-     * The newest formats in use, as a protocol version. Nodes without this version cannot return.
-     */
-    formats: number;
 };
 
 export type DeleteKeyData = {

@@ -1,45 +1,75 @@
-import { callerOf, readParameters } from '@holdfast/access';
-import { Controller, Get, Inject, Post, Req, Res } from '@nestjs/common';
-import type { FastifyReply, FastifyRequest } from 'fastify';
-import type { Jobs } from '../../jobs/jobs.ts';
+import { type Caller, CurrentCaller, RequireCluster } from '@holdfast/access';
+import { Endpoint, Resource } from '@holdfast/http';
+import { type Json, problem, ref, REQUEST_ID, schemaOf, success, text } from '@holdfast/http/openapi';
+import { Body, Controller, Get, Inject, Post, Res } from '@nestjs/common';
+import type { FastifyReply } from 'fastify';
+import { z } from 'zod';
 import { jobJson, type JobJson } from '../../jobs/http/job-schema.ts';
+import type { Jobs } from '../../jobs/jobs.ts';
+import { ACCESS_PROBLEMS } from '../../openapi/access-problems.ts';
 import { BACKUP_LEDGER, BACKUPS, JOBS } from '../../tokens.ts';
 import type { BackupLedger } from '../backup-ledger.ts';
 import type { Backups } from '../backups.ts';
 import {
   backupJson,
   type BackupJson,
+  backupSchema,
   newBackupSchema,
   provenJson,
   type ProvenJson,
+  provenSchema,
 } from './backup-schema.ts';
+
+const BACKUP_SCHEMAS: Readonly<Record<string, Json>> = {
+  Backup: schemaOf(backupSchema, 'output'),
+  ProvenBackup: schemaOf(provenSchema, 'output'),
+};
+const PROBLEMS: Json = {
+  ...ACCESS_PROBLEMS,
+  501: problem('No place for backups is set.'),
+  503: problem('The cluster does not answer; see `outcome`.'),
+};
+
+/** The body can be left out. */
+const bodySchema = z.preprocess((body) => body ?? {}, newBackupSchema);
 
 /** `/v1/backups`: for administrators of the cluster. */
 @Controller('v1/backups')
+@Resource({ tag: 'Backups', schemas: BACKUP_SCHEMAS })
 export class BackupController {
-  readonly #backups: Backups;
-  readonly #ledger: BackupLedger;
-  readonly #jobs: Jobs;
-
   constructor(
-    @Inject(BACKUPS) backups: Backups,
-    @Inject(BACKUP_LEDGER) ledger: BackupLedger,
-    @Inject(JOBS) jobs: Jobs,
-  ) {
-    this.#backups = backups;
-    this.#ledger = ledger;
-    this.#jobs = jobs;
-  }
+    @Inject(BACKUPS) private readonly backups: Backups,
+    @Inject(BACKUP_LEDGER) private readonly ledger: BackupLedger,
+    @Inject(JOBS) private readonly jobs: Jobs,
+  ) {}
 
   /** The newest first. */
   @Get()
-  async list(@Req() request: FastifyRequest): Promise<{
+  @RequireCluster('admin')
+  @Endpoint({
+    operationId: 'listBackups',
+    summary: 'List backups',
+    description: 'For administrators of the cluster.',
+    parameters: [REQUEST_ID],
+    responses: {
+      ...PROBLEMS,
+      200: success('The newest first, and the last one that was proven.', {
+        type: 'object',
+        required: ['backups'],
+        properties: {
+          backups: { type: 'array', items: ref('Backup') },
+          damaged: { type: 'array', items: text, description: 'Manifests that cannot be read, and why.' },
+          last_proven: ref('ProvenBackup'),
+        },
+      }),
+    },
+  })
+  async list(): Promise<{
     readonly backups: readonly BackupJson[];
     readonly damaged?: readonly string[] | undefined;
     readonly last_proven?: ProvenJson | undefined;
   }> {
-    callerOf(request).permitCluster('admin');
-    const [{ backups, damaged }, { proven }] = await Promise.all([this.#backups.list(), this.#ledger.read()]);
+    const [{ backups, damaged }, { proven }] = await Promise.all([this.backups.list(), this.ledger.read()]);
     return {
       backups: backups.toReversed().map(backupJson),
       damaged: damaged.length === 0 ? undefined : damaged.map(({ message }) => message),
@@ -49,12 +79,24 @@ export class BackupController {
 
   /** Starts a job of the kind `backup`. */
   @Post()
+  @RequireCluster('admin')
+  @Endpoint({
+    operationId: 'startBackup',
+    summary: 'Make a backup',
+    description: 'For administrators of the cluster. The same as a job of the kind `backup`.',
+    parameters: [REQUEST_ID],
+    responses: {
+      ...PROBLEMS,
+      400: problem('The request is malformed.'),
+      201: success('The job that makes it.', ref('Job')),
+    },
+  })
   async create(
-    @Req() request: FastifyRequest,
+    @Body({ schema: bodySchema }) parameters: z.output<typeof bodySchema>,
+    @CurrentCaller() caller: Caller,
     @Res({ passthrough: true }) reply: FastifyReply,
   ): Promise<JobJson> {
-    const parameters = readParameters(request.body ?? {}, newBackupSchema);
-    const job = await this.#jobs.start(callerOf(request), 'backup', parameters);
+    const job = await this.jobs.start(caller, 'backup', parameters);
     void reply.header('location', `/v1/jobs/${job.id}`);
     return jobJson(job);
   }

@@ -1,62 +1,87 @@
-import { callerOf, readParameters } from '@holdfast/access';
+import { type Caller, CurrentCaller, RequireGrants } from '@holdfast/access';
+import { Endpoint, Resource } from '@holdfast/http';
+import { parameter, problem, ref, REQUEST_ID, schemaOf, success, text } from '@holdfast/http/openapi';
 import { HoldfastError } from '@holdfast/wire';
-import { Controller, Get, HttpCode, Inject, Param, Post, Query, Req, Res } from '@nestjs/common';
-import type { FastifyReply, FastifyRequest } from 'fastify';
+import { Body, Controller, Get, HttpCode, Inject, Param, Post, Query, Res } from '@nestjs/common';
+import type { FastifyReply } from 'fastify';
 import { z } from 'zod';
 import { JOBS } from '../../tokens.ts';
 import type { Jobs } from '../jobs.ts';
 import { JOB_ID, JOB_STATES, type JobRecord } from '../record/job-record.ts';
-import { jobJson, type JobJson, newJobSchema } from './job-schema.ts';
+import { CHANGE_PROBLEMS, listOf, MISSING, PROBLEMS } from './job-docs.ts';
+import { jobJson, type JobJson, jobSchema, newJobSchema } from './job-schema.ts';
 
 const PAGE_MAX = 200;
 /** Maximum number of jobs that one request reads to find matching ones. */
 const SEEN_MAX = 1000;
 
 /** The parameters of `GET /v1/jobs`. */
-export const jobPageSchema = z.strictObject({
-  state: z.enum(JOB_STATES).optional(),
-  kind: z.string().max(64).optional(),
-  before: z.string().regex(JOB_ID, 'not the id of a job').optional(),
-  limit: z.coerce.number().int().min(1).max(PAGE_MAX).default(50),
+const jobPageSchema = z.strictObject({
+  state: z.enum(JOB_STATES).optional().describe('Only jobs in this state.'),
+  kind: z.string().max(64).optional().describe('Only jobs of this kind.'),
+  before: z
+    .string()
+    .regex(JOB_ID, 'not the id of a job')
+    .optional()
+    .describe('Only jobs that are older than the one with this id.'),
+  limit: z.coerce.number().int().min(1).max(PAGE_MAX).default(50).describe('Jobs at most.'),
 });
+const ID = parameter('path', 'id', 'Id of the job.', text);
 
 /** `/v1/jobs`: for callers with the rights that the job needs. */
 @Controller('v1/jobs')
+@Resource({ tag: 'Jobs', schemas: { Job: schemaOf(jobSchema, 'output') } })
 export class JobController {
-  readonly #jobs: Jobs;
-
-  constructor(@Inject(JOBS) jobs: Jobs) {
-    this.#jobs = jobs;
-  }
+  constructor(@Inject(JOBS) private readonly jobs: Jobs) {}
 
   @Post()
+  @RequireGrants()
+  @Endpoint({
+    operationId: 'startJob',
+    summary: 'Start a job',
+    description:
+      'It runs in one of the admin processes, and continues in another one when that ends. Jobs that have ended are kept for 30 days.',
+    parameters: [REQUEST_ID],
+    responses: { ...CHANGE_PROBLEMS, 201: success('The job waits for its turn.', ref('Job')) },
+  })
   async create(
-    @Req() request: FastifyRequest,
+    @Body({ schema: newJobSchema }) { kind, parameters, due_at: dueAt }: z.output<typeof newJobSchema>,
+    @CurrentCaller() caller: Caller,
     @Res({ passthrough: true }) reply: FastifyReply,
   ): Promise<JobJson> {
-    const { kind, parameters, due_at: dueAt } = readParameters(request.body, newJobSchema);
     const dueAtMs = dueAt === undefined ? undefined : Date.parse(dueAt);
-    const job = await this.#jobs.start(callerOf(request), kind, parameters, dueAtMs);
+    const job = await this.jobs.start(caller, kind, parameters, dueAtMs);
     void reply.header('location', `/v1/jobs/${job.id}`);
     return jobJson(job);
   }
 
   /** The newest first. A page can have fewer jobs than requested, or none, and still have a `next`. */
   @Get()
+  @RequireGrants()
+  @Endpoint({
+    operationId: 'listJobs',
+    summary: 'List jobs',
+    description:
+      'The newest first, those that the caller may see. A page may have fewer jobs than asked for and still a `next`: the next value for `before`.',
+    parameters: [REQUEST_ID],
+    responses: {
+      ...PROBLEMS,
+      400: problem('The request is malformed.'),
+      200: success('The jobs.', listOf('jobs', ref('Job'), { next: text })),
+    },
+  })
   async list(
-    @Req() request: FastifyRequest,
-    @Query() query: unknown,
+    @CurrentCaller() caller: Caller,
+    @Query({ schema: jobPageSchema }) { state, kind, before, limit }: z.output<typeof jobPageSchema>,
   ): Promise<{ readonly jobs: readonly JobJson[]; readonly next?: string | undefined }> {
-    const caller = callerOf(request);
-    const { state, kind, before, limit } = readParameters(query, jobPageSchema);
     const isWanted = (job: JobRecord): boolean =>
       (state === undefined || job.state === state) &&
       (kind === undefined || job.kind === kind) &&
-      this.#jobs.maySee(caller, job);
+      this.jobs.maySee(caller, job);
     const found: JobRecord[] = [];
     let next = before;
     for (let seen = 0; seen < SEEN_MAX; seen += PAGE_MAX) {
-      const page = await this.#jobs.list(next, PAGE_MAX);
+      const page = await this.jobs.list(next, PAGE_MAX);
       for (const job of page) {
         if (found.length === limit) return { jobs: found.map(jobJson), next };
         if (isWanted(job)) found.push(job);
@@ -68,20 +93,44 @@ export class JobController {
   }
 
   @Get(':id')
-  async describe(@Req() request: FastifyRequest, @Param('id') id: string): Promise<JobJson> {
-    return jobJson(await this.#jobs.find(callerOf(request), known(id)));
+  @RequireGrants()
+  @Endpoint({
+    operationId: 'getJob',
+    summary: 'Describe a job',
+    parameters: [ID, REQUEST_ID],
+    responses: { ...PROBLEMS, ...MISSING, 200: success('The job.', ref('Job')) },
+  })
+  async describe(@CurrentCaller() caller: Caller, @Param('id') id: string): Promise<JobJson> {
+    return jobJson(await this.jobs.find(caller, known(id)));
   }
 
   /** `:id` includes the action after a colon, which ids cannot contain. */
   @Post(':id')
   @HttpCode(200)
-  async act(@Req() request: FastifyRequest, @Param('id') target: string): Promise<JobJson> {
+  @RequireGrants()
+  @Endpoint({
+    operationId: 'cancelJob',
+    action: 'cancel',
+    summary: 'Cancel a job',
+    description: 'A running job ends at its next checkpoint. Its effects so far remain.',
+    parameters: [ID, REQUEST_ID],
+    responses: { ...CHANGE_PROBLEMS, ...MISSING, 200: success('The job.', ref('Job')) },
+  })
+  @Endpoint({
+    operationId: 'retryJob',
+    action: 'retry',
+    summary: 'Run a failed or cancelled job again',
+    description: 'It continues from its checkpoint. A job that waits for its next attempt runs at once.',
+    parameters: [ID, REQUEST_ID],
+    responses: { ...CHANGE_PROBLEMS, ...MISSING, 200: success('The job.', ref('Job')) },
+  })
+  async act(@CurrentCaller() caller: Caller, @Param('id') target: string): Promise<JobJson> {
     const [id = '', action] = target.split(':');
     switch (action) {
       case 'cancel':
-        return jobJson(await this.#jobs.cancel(callerOf(request), known(id)));
+        return jobJson(await this.jobs.cancel(caller, known(id)));
       case 'retry':
-        return jobJson(await this.#jobs.retry(callerOf(request), known(id)));
+        return jobJson(await this.jobs.retry(caller, known(id)));
       default:
         throw new HoldfastError('HF_BAD_REQUEST', { detail: 'a job takes :cancel and :retry' });
     }

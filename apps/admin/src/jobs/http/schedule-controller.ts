@@ -1,40 +1,66 @@
-import { callerOf, readParameters } from '@holdfast/access';
-import { Controller, Delete, Get, HttpCode, Inject, Param, Put, Req } from '@nestjs/common';
-import type { FastifyRequest } from 'fastify';
+import { type Caller, CurrentCaller, RequireGrants } from '@holdfast/access';
+import { Endpoint, Resource } from '@holdfast/http';
+import { parameter, ref, REQUEST_ID, schemaOf, success, text } from '@holdfast/http/openapi';
+import { Body, Controller, Delete, Get, HttpCode, Inject, Param, Put } from '@nestjs/common';
 import { z } from 'zod';
 import { JOBS } from '../../tokens.ts';
 import type { Jobs } from '../jobs.ts';
 import { newScheduleSchema, scheduleNameSchema } from '../schedule/schedule-record.ts';
-import { scheduleJson, type ScheduleJson } from './job-schema.ts';
+import { CHANGE_PROBLEMS, listOf, MISSING, PROBLEMS } from './job-docs.ts';
+import { scheduleJson, type ScheduleJson, scheduleSchema } from './job-schema.ts';
 
 const named = z.object({ name: scheduleNameSchema });
+const NAME = parameter('path', 'name', 'Name of the schedule.', text);
 
 /** `/v1/schedules`: recurring jobs, for callers with the rights that the jobs need. */
 @Controller('v1/schedules')
+@Resource({ tag: 'Jobs', schemas: { Schedule: schemaOf(scheduleSchema, 'output') } })
 export class ScheduleController {
-  readonly #jobs: Jobs;
-
-  constructor(@Inject(JOBS) jobs: Jobs) {
-    this.#jobs = jobs;
-  }
+  constructor(@Inject(JOBS) private readonly jobs: Jobs) {}
 
   @Get()
-  async list(@Req() request: FastifyRequest): Promise<{ readonly schedules: readonly ScheduleJson[] }> {
-    return { schedules: (await this.#jobs.schedules(callerOf(request))).map(scheduleJson) };
+  @RequireGrants()
+  @Endpoint({
+    operationId: 'listSchedules',
+    summary: 'List schedules',
+    parameters: [REQUEST_ID],
+    responses: { ...PROBLEMS, 200: success('By name.', listOf('schedules', ref('Schedule'))) },
+  })
+  async list(@CurrentCaller() caller: Caller): Promise<{ readonly schedules: readonly ScheduleJson[] }> {
+    return { schedules: (await this.jobs.schedules(caller)).map(scheduleJson) };
   }
 
   /** Creates or replaces the schedule. */
   @Put(':name')
-  async put(@Req() request: FastifyRequest, @Param() path: unknown): Promise<ScheduleJson> {
-    const { name } = readParameters(path, named);
-    const asked = readParameters(request.body, newScheduleSchema);
-    return scheduleJson(await this.#jobs.schedule(callerOf(request), name, asked));
+  @RequireGrants()
+  @Endpoint({
+    operationId: 'putSchedule',
+    summary: 'Make or replace a schedule',
+    description:
+      'While its last job waits or runs, no further one is made. Missed times are not made up for.',
+    parameters: [NAME, REQUEST_ID],
+    responses: { ...CHANGE_PROBLEMS, 200: success('The schedule.', ref('Schedule')) },
+  })
+  async put(
+    @CurrentCaller() caller: Caller,
+    @Param({ schema: named }) { name }: z.output<typeof named>,
+    @Body({ schema: newScheduleSchema }) asked: z.output<typeof newScheduleSchema>,
+  ): Promise<ScheduleJson> {
+    return scheduleJson(await this.jobs.schedule(caller, name, asked));
   }
 
   /** Deletes the schedule, but not its jobs. */
   @Delete(':name')
   @HttpCode(204)
-  async delete(@Req() request: FastifyRequest, @Param('name') name: string): Promise<void> {
-    await this.#jobs.unschedule(callerOf(request), name);
+  @RequireGrants()
+  @Endpoint({
+    operationId: 'deleteSchedule',
+    summary: 'Delete a schedule',
+    description: 'Its jobs remain.',
+    parameters: [NAME, REQUEST_ID],
+    responses: { ...CHANGE_PROBLEMS, ...MISSING, 204: { description: 'Deleted.' } },
+  })
+  async delete(@CurrentCaller() caller: Caller, @Param('name') name: string): Promise<void> {
+    await this.jobs.unschedule(caller, name);
   }
 }

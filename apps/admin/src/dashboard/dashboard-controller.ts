@@ -1,0 +1,48 @@
+import { RequireCluster } from '@holdfast/access';
+import { Controller, Get, Inject, Query, Res } from '@nestjs/common';
+import type { FastifyReply } from 'fastify';
+import { z } from 'zod';
+import { DASHBOARD } from '../tokens.ts';
+import type { TimeWindow } from './dashboard-stream.ts';
+import type { Dashboard } from './dashboard.ts';
+import { heatmapOf } from './heatmap.ts';
+
+const DAY_MS = 86_400_000;
+const ROWS_MAX = 72;
+const COLUMNS_MAX = 180;
+
+/** The last `last` milliseconds, or the time between `from` and `to`, in milliseconds since 1970. */
+const windowSchema = z.union([
+  z
+    .object({ last: z.coerce.number().int().min(10_000).max(DAY_MS) })
+    .transform(({ last }) => ({ lastMs: last })),
+  z
+    .object({ from: z.coerce.number().int().min(0), to: z.coerce.number().int().min(0) })
+    .refine(({ from, to }) => to - from >= 1000 && to - from <= DAY_MS, 'from one second to a day')
+    .transform(({ from, to }) => ({ fromMs: from, toMs: to })),
+]);
+const kindSchema = z.object({ kind: z.enum(['reads', 'writes']) });
+
+/** The data of the dashboard page. Only that page uses these routes, so they are not in the API document. */
+@Controller('v1/dashboard')
+export class DashboardController {
+  constructor(@Inject(DASHBOARD) private readonly dashboard: Dashboard) {}
+
+  @Get('stream')
+  @RequireCluster('read')
+  stream(@Query({ schema: windowSchema }) window: TimeWindow, @Res() reply: FastifyReply): void {
+    this.dashboard.streams.open(() => reply.hijack().raw, window);
+  }
+
+  @Get('heatmap')
+  @RequireCluster('read')
+  heatmap(
+    @Query({ schema: windowSchema }) window: TimeWindow,
+    @Query({ schema: kindSchema }) { kind }: z.output<typeof kindSchema>,
+  ): object {
+    const nowMs = Date.now();
+    const [fromMs, toMs] = 'lastMs' in window ? [nowMs - window.lastMs, nowMs] : [window.fromMs, window.toMs];
+    const options = { kind, fromMs, toMs, rowsMax: ROWS_MAX, columnsMax: COLUMNS_MAX };
+    return heatmapOf(this.dashboard.options.collector.heat.columns, options);
+  }
+}

@@ -1,0 +1,8 @@
+import { Module } from '@nestjs/common';
+import { DashboardController } from './dashboard-controller.ts';
+import { GatewayProxyController } from './gateway-proxy.ts';
+import { PageController } from './page-controller.ts';
+
+/** The dashboard page, its data, and its access to the gateways. */
+@Module({ controllers: [PageController, DashboardController, GatewayProxyController] })
+export class DashboardModule {}

@@ -1,0 +1,45 @@
+import { Public } from '@holdfast/access';
+import { Endpoint, Resource } from '@holdfast/http';
+import { type Json, success, text } from '@holdfast/http/openapi';
+import { METRICS_CONTENT_TYPE, type MetricSource, scrape } from '@holdfast/telemetry';
+import { Controller, Get, Header, Inject } from '@nestjs/common';
+import { METRIC_SOURCES } from '../tokens.ts';
+
+const STATUS: Json = {
+  200: success('It does.', { type: 'object', required: ['status'], properties: { status: text } }),
+};
+
+/** Status routes for operators, scrapers and load balancers. */
+@Controller()
+@Resource({ tag: 'Service' })
+export class HealthController {
+  constructor(@Inject(METRIC_SOURCES) private readonly sources: readonly MetricSource[]) {}
+
+  /** The process is alive. */
+  @Get('healthz')
+  @Public()
+  @Endpoint({ operationId: 'getHealth', summary: 'The process works', responses: STATUS })
+  health(): { readonly status: string } {
+    return { status: 'ok' };
+  }
+
+  /** Always ready: the process reports failed nodes, but does not depend on them. */
+  @Get('readyz')
+  @Public()
+  @Endpoint({ operationId: 'getReadiness', summary: 'The process serves requests', responses: STATUS })
+  ready(): { readonly status: string } {
+    return { status: 'ready' };
+  }
+
+  @Get('metrics')
+  @Header('content-type', METRICS_CONTENT_TYPE)
+  @Public()
+  @Endpoint({
+    operationId: 'getMetrics',
+    summary: 'Metrics for Prometheus',
+    responses: { 200: { description: 'Text.', content: { 'text/plain': { schema: text } } } },
+  })
+  metrics(): string {
+    return scrape(this.sources);
+  }
+}

@@ -1,0 +1,34 @@
+import { newApiKeySchema, newTokenSchema, USAGE_FIELDS } from '@holdfast/access';
+import { type Json, schemaOf, text } from '@holdfast/http/openapi';
+
+export const TIME: Json = { type: 'string', format: 'date-time' };
+export const DAY: Json = { type: 'string', format: 'date' };
+const { grants: GRANTS, limits: LIMITS } = (schemaOf(newApiKeySchema, 'output') as { properties: Json })
+  .properties;
+export const TOKEN_GRANTS = schemaOf(newTokenSchema.shape.grants, 'output');
+
+const API_KEY: Json = {
+  type: 'object',
+  description: 'An API key without its secret.',
+  required: ['id', 'prefix', 'name', 'tenant', 'state', 'grants', 'limits', 'created_at'],
+  properties: {
+    id: text,
+    prefix: { type: 'string', description: 'How the key begins; no secret.' },
+    name: text,
+    tenant: text,
+    state: { type: 'string', enum: ['active', 'expired', 'revoked'] },
+    grants: GRANTS,
+    limits: LIMITS,
+    created_at: TIME,
+    expires_at: TIME,
+    revoked_at: TIME,
+  },
+};
+
+const COUNTS: Json = Object.fromEntries(USAGE_FIELDS.map((field) => [field, { type: 'integer' }]));
+
+export const ACCESS_SCHEMAS: Readonly<Record<string, Json>> = {
+  ApiKey: API_KEY,
+  UsageCounts: { type: 'object', required: [...USAGE_FIELDS], properties: COUNTS },
+  UsageOfDay: { type: 'object', required: ['day', ...USAGE_FIELDS], properties: { day: DAY, ...COUNTS } },
+};

@@ -1,0 +1,48 @@
+import { OpenAccess } from '@holdfast/access';
+import type { Cluster } from '@holdfast/client';
+import { createLogger } from '@holdfast/telemetry';
+import request from 'supertest';
+import { expect, it, onTestFinished } from 'vitest';
+import { createGatewayApp } from '../gateway-app.ts';
+import { Readiness } from '../readiness.ts';
+import type { StoreClient, WatchClient } from '../store-client.ts';
+
+const bound = (keyspace: number, key: string) => ({ keyspace, key: Buffer.from(key) });
+const RANGES = [
+  { id: 1, start: bound(0, ''), end: bound(1, ''), leader: 2, nodes: [1, 2, 3] },
+  { id: 7, start: bound(1, ''), end: undefined, leader: 3, nodes: [1, 2, 3] },
+];
+
+it('lists ranges in pages, moves one, and rejects a bound without a key', async () => {
+  const client = {} as StoreClient & WatchClient;
+  const moves: unknown[] = [];
+  const cluster = {
+    ranges: () => RANGES,
+    move: (...move: unknown[]) => moves.push(move),
+  } as unknown as Cluster;
+  const log = createLogger({ app: 'gateway', level: 'silent' });
+  const app = await createGatewayApp(
+    client,
+    new Readiness(client),
+    log,
+    new OpenAccess(),
+    undefined,
+    undefined,
+    cluster,
+  );
+  onTestFinished(() => app.close());
+  await app.listen(0, '127.0.0.1');
+  const http = request(await app.getUrl());
+
+  const { body } = await http.get('/v1/cluster/ranges?limit=1').expect(200);
+  expect(body).toMatchObject({ ranges: [{ id: 1, start: { keyspace: 0, key: '' } }], next: 1 });
+  const { body: rest } = await http.get('/v1/cluster/ranges?after=1').expect(200);
+  expect(rest).toEqual({ ranges: [expect.objectContaining({ id: 7, leader: 3 })] });
+  await http.get('/v1/cluster/ranges/9').expect(404);
+  await http.post('/v1/cluster/ranges/merges').send({ keyspace: 'default' }).expect(400);
+  await http
+    .post('/v1/cluster/ranges/7/moves')
+    .send({ nodes: [4] })
+    .expect(202);
+  expect(moves).toEqual([[7, [4]]]);
+});

@@ -1,0 +1,245 @@
+import { callerOf, RequireGrants } from '@holdfast/access';
+import { Endpoint, Resource, RouteOptions } from '@holdfast/http';
+import { json, schemaOf, success } from '@holdfast/http/openapi';
+import { encodeSetChange, OpKind } from '@holdfast/wire';
+import { Controller, Delete, Get, Head, HttpCode, Inject, Post, Put, Req, Res } from '@nestjs/common';
+import type { FastifyReply, FastifyRequest } from 'fastify';
+import { counterBytes } from '../batch/operation-schema.ts';
+import { once } from '../idempotency.ts';
+import { readJsonBody } from '../json-body.ts';
+import {
+  IDEMPOTENCY,
+  LEVEL_HEADER,
+  READ_LEVEL,
+  READ_PROBLEMS,
+  REPLAYED_HEADER,
+  REVISION_HEADERS,
+  VALUE_ENCODING,
+  WRITE_LEVEL,
+  WRITE_PROBLEMS,
+} from '../openapi/parts.ts';
+import { deadlineOf, isRepeated, ttlMs, writeLevel } from '../request-options.ts';
+import type { StoreClient } from '../store-client.ts';
+import { CLIENT } from '../tokens.ts';
+import { writeCondition } from './entity-tag.ts';
+import {
+  ADDRESS,
+  BINARY,
+  BYTES,
+  CONDITIONS,
+  CONTEXT,
+  CONTEXT_HEADER,
+  EXPIRY_HEADER,
+  IF_NONE_MATCH,
+  NOT_MODIFIED,
+  REPEATED,
+  SEVERAL_VALUES,
+  TELL_EXISTED,
+  TIME_TO_LIVE,
+  WRITTEN,
+} from './key-docs.ts';
+import { deleteOperation, type KeyQuery, putOperation, readOperation, targetOf } from './key-operations.ts';
+import { CountReply, ReadReply, WriteReply } from './key-reply.ts';
+import { countedSchema, elementChangeSchema, incrementSchema, revisionSchema } from './key-schema.ts';
+import { KEY_ROUTE, pathEndsWith } from './key-target.ts';
+import { methodNotAllowed } from './method-not-allowed.ts';
+
+interface KeyRoute {
+  readonly Querystring: KeyQuery;
+}
+type KeyHttpRequest = FastifyRequest<KeyRoute>;
+
+const INCREMENT = ':increment';
+/** Largest body of an increment, in bytes. */
+const INCREMENT_BYTES_MAX = 1024;
+const CHANGE = ':change';
+/** Largest body of a change of a set, in bytes. */
+const CHANGE_BYTES_MAX = 2 * 1024 * 1024;
+
+/**
+ * Translates requests for one key into operations. The sink of the operation sends the response. Most `GET`, `PUT` and
+ * `DELETE` requests take the fast path instead, which calls the same functions.
+ */
+@Controller(KEY_ROUTE)
+@Resource({ tag: 'Keys' })
+export class KeyController {
+  constructor(@Inject(CLIENT) private readonly client: StoreClient) {}
+
+  @Get()
+  @RequireGrants()
+  @RouteOptions({ exposeHeadRoute: false })
+  @Endpoint({
+    operationId: 'getKey',
+    summary: 'Read a value',
+    parameters: [...ADDRESS, ...READ_LEVEL, IF_NONE_MATCH, VALUE_ENCODING],
+    responses: {
+      ...READ_PROBLEMS,
+      ...NOT_MODIFIED,
+      ...SEVERAL_VALUES,
+      200: {
+        description: 'The value, with the content type it was written with.',
+        headers: { ...REVISION_HEADERS, ...LEVEL_HEADER, ...EXPIRY_HEADER, ...CONTEXT_HEADER },
+        content: BYTES,
+      },
+    },
+  })
+  read(@Req() request: KeyHttpRequest, @Res() reply: FastifyReply): void {
+    const operation = readOperation(request);
+    const sink = new ReadReply(reply, operation.consistency);
+    this.client.submit(callerOf(request).permit(operation), sink);
+  }
+
+  @Head()
+  @RequireGrants()
+  @Endpoint({
+    operationId: 'headKey',
+    summary: 'Read the revision and type of a value, without the value',
+    parameters: [...ADDRESS, ...READ_LEVEL, IF_NONE_MATCH],
+    responses: {
+      ...READ_PROBLEMS,
+      ...NOT_MODIFIED,
+      200: {
+        description: 'There is a value.',
+        headers: { ...REVISION_HEADERS, ...LEVEL_HEADER, ...EXPIRY_HEADER, ...CONTEXT_HEADER },
+      },
+    },
+  })
+  head(@Req() request: KeyHttpRequest, @Res() reply: FastifyReply): void {
+    this.read(request, reply);
+  }
+
+  @Put()
+  @RequireGrants()
+  @Endpoint({
+    operationId: 'putKey',
+    summary: 'Write a value',
+    description:
+      'The body is the value: any bytes, returned with their content type. JSON is validated and stored as written.',
+    parameters: [
+      ...ADDRESS,
+      ...CONDITIONS,
+      ...TIME_TO_LIVE,
+      TELL_EXISTED,
+      ...WRITE_LEVEL,
+      CONTEXT,
+      ...IDEMPOTENCY,
+    ],
+    // Only one media type, because several generators cannot choose between more.
+    requestBody: { description: 'Up to 1 MiB, of any media type.', content: BINARY },
+    responses: WRITTEN,
+  })
+  put(@Req() request: KeyHttpRequest, @Res() reply: FastifyReply): void {
+    const operation = putOperation(request);
+    this.client.submit(callerOf(request).permit(operation), new WriteReply(reply, operation));
+  }
+
+  @Delete()
+  @RequireGrants()
+  @Endpoint({
+    operationId: 'deleteKey',
+    summary: 'Remove a key',
+    parameters: [...ADDRESS, ...CONDITIONS, TELL_EXISTED, ...WRITE_LEVEL, CONTEXT, ...IDEMPOTENCY],
+    responses: WRITTEN,
+  })
+  delete(@Req() request: KeyHttpRequest, @Res() reply: FastifyReply): void {
+    const operation = deleteOperation(request);
+    this.client.submit(callerOf(request).permit(operation), new WriteReply(reply, operation));
+  }
+
+  @Post()
+  @HttpCode(200)
+  @RequireGrants()
+  @Endpoint({
+    operationId: 'incrementKey',
+    action: 'increment',
+    summary: 'Add to a counter',
+    description:
+      'A counter is a JSON integer; a missing key counts from 0. The increment that creates a counter sets its expiry; ' +
+      'later ones keep it.',
+    parameters: [...ADDRESS, ...CONDITIONS, ...TIME_TO_LIVE, ...WRITE_LEVEL, REPEATED, ...IDEMPOTENCY],
+    requestBody: { required: false, content: json(schemaOf(incrementSchema, 'input')) },
+    responses: {
+      ...WRITTEN,
+      200: success('Durable on a majority.', schemaOf(countedSchema, 'output'), {
+        ...REVISION_HEADERS,
+        ...LEVEL_HEADER,
+        ...REPLAYED_HEADER,
+      }),
+    },
+  })
+  @Endpoint({
+    operationId: 'changeSet',
+    action: 'change',
+    summary: 'Add elements to a set, and remove others',
+    description:
+      'Only in a leaderless keyspace of sets, where the changes of all replicas merge. A removal removes what a read with the same ' +
+      'level and `Holdfast-Min-Revision` would return; an element that is added elsewhere at the same time stays.',
+    parameters: [...ADDRESS, ...WRITE_LEVEL],
+    requestBody: { required: true, content: json(schemaOf(elementChangeSchema, 'input')) },
+    responses: {
+      ...WRITE_PROBLEMS,
+      200: success(
+        'On the disks of as many replicas as the level says.',
+        schemaOf(revisionSchema, 'output'),
+        {
+          ...REVISION_HEADERS,
+          ...LEVEL_HEADER,
+        },
+      ),
+    },
+  })
+  act(@Req() request: KeyHttpRequest, @Res() reply: FastifyReply): void {
+    const url = request.raw.url ?? '';
+    if (pathEndsWith(url, INCREMENT)) this.#increment(request, reply);
+    else if (pathEndsWith(url, CHANGE)) this.#change(request, reply);
+    else throw methodNotAllowed(reply);
+  }
+
+  #increment(request: KeyHttpRequest, reply: FastifyReply): void {
+    const { headers, body } = request;
+    const { keyspace, key } = targetOf(request, INCREMENT);
+    const { condition, revision } = writeCondition(headers['if-match'], headers['if-none-match']);
+    const { delta } =
+      !(body instanceof Uint8Array) || body.length === 0
+        ? { delta: 1 }
+        : readJsonBody(request, incrementSchema, { bytesMax: INCREMENT_BYTES_MAX });
+    const level = writeLevel(request.query, headers);
+    this.client.submit(
+      callerOf(request).permit({
+        kind: OpKind.increment,
+        keyspace,
+        key,
+        value: counterBytes(delta),
+        ttlMs: ttlMs(request.query.ttl, headers['holdfast-ttl']),
+        condition,
+        revision,
+        ...once(request),
+        ...level,
+        maybeApplied: isRepeated(headers['holdfast-repeated']),
+        deadlineMs: deadlineOf(request),
+        trace: request.trace,
+      }),
+      new CountReply(reply, level.consistency),
+    );
+  }
+
+  #change(request: KeyHttpRequest, reply: FastifyReply): void {
+    const { headers } = request;
+    const { keyspace, key } = targetOf(request, CHANGE);
+    const change = readJsonBody(request, elementChangeSchema, { bytesMax: CHANGE_BYTES_MAX });
+    const operation = {
+      kind: OpKind.changeSet,
+      keyspace,
+      key,
+      value: encodeSetChange(change),
+      // Leaderless keyspaces reject what they cannot do, instead of ignoring it.
+      ...writeCondition(headers['if-match'], headers['if-none-match']),
+      ...once(request),
+      ttlMs: ttlMs(undefined, headers['holdfast-ttl']),
+      ...writeLevel(request.query, headers),
+      deadlineMs: deadlineOf(request),
+      trace: request.trace,
+    };
+    this.client.submit(callerOf(request).permit(operation), new WriteReply(reply, operation));
+  }
+}

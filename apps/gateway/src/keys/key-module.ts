@@ -1,0 +1,6 @@
+import { Module } from '@nestjs/common';
+import { KeyController } from './key-controller.ts';
+
+/** Single keys. */
+@Module({ controllers: [KeyController] })
+export class KeyModule {}

@@ -1,0 +1,151 @@
+import { randomBytes } from 'node:crypto';
+import { callerOf, RequireGrants } from '@holdfast/access';
+import type { Operation } from '@holdfast/client';
+import { readWatch } from '@holdfast/deno-kv';
+import { RouteOptions } from '@holdfast/http';
+import { Consistency, HoldfastError, OpKind } from '@holdfast/wire';
+import {
+  type BeforeApplicationShutdown,
+  Controller,
+  type ExceptionFilter,
+  Inject,
+  Post,
+  Req,
+  Res,
+  UseFilters,
+} from '@nestjs/common';
+import type { FastifyReply, FastifyRequest } from 'fastify';
+import { exchangeOf } from '../exchange/exchange.ts';
+import type { StoreClient, WatchClient } from '../store-client.ts';
+import { CLIENT } from '../tokens.ts';
+import { replyWhole } from '../whole-reply.ts';
+import { type ConnectCall, ConnectOperations, DEADLINE_MS } from './connect-operations.ts';
+import { MESSAGE_TYPE, replyConnectError, translateProblem } from './connect-problem.ts';
+import { checkWatch, READ_BODY_BYTES_MAX, WATCHES_MAX, WRITE_BODY_BYTES_MAX } from './limits.ts';
+import { type EndpointLevel, metadataFor } from './metadata.ts';
+import { ANY_KEY } from './transaction-of.ts';
+import { WatchFrames } from './watch-frames.ts';
+
+/** The existence of a keyspace is checked for this long, in milliseconds. */
+const PROBE_MS = 1000;
+
+/** The two endpoints of each client, as {@link metadataFor} names them. */
+const ENDPOINT = '/kv/:keyspace/:level(^(?:strong|eventual)$)/:client';
+export const READ_ROUTE = `${ENDPOINT}/snapshot_read`;
+export const WRITE_ROUTE = `${ENDPOINT}/atomic_write`;
+
+interface ConnectRoute {
+  readonly Params: { readonly keyspace: string; readonly level: EndpointLevel; readonly client: string };
+}
+type ConnectRequest = FastifyRequest<ConnectRoute>;
+
+/** For errors before the controller runs, such as a missing token or too large a body. */
+const ERROR_HOOKS = { onSend: translateProblem, errorHandler: replyConnectError };
+const ERROR_FILTER: ExceptionFilter = {
+  catch: (thrown, host) => replyConnectError(thrown, host.getArgByIndex(0), host.getArgByIndex(1)),
+};
+
+/**
+ * KV Connect, the protocol of Deno KV: `Deno.openKv('http://gateway/kv/default')`. Its specification is
+ * `proto/kv-connect.md` in denoland/denokv; how its clients behave beyond that is in `docs/guide/deno-kv.md`.
+ */
+@Controller()
+@UseFilters(ERROR_FILTER)
+export class ConnectController implements BeforeApplicationShutdown {
+  readonly #watches = new Set<WatchFrames>();
+
+  constructor(
+    @Inject(CLIENT) private readonly client: StoreClient & WatchClient,
+    @Inject(ConnectOperations) private readonly operations: ConnectOperations,
+  ) {}
+
+  @Post('kv/:keyspace')
+  @RequireGrants()
+  @RouteOptions({ ...ERROR_HOOKS, bodyLimit: READ_BODY_BYTES_MAX, allowTrailingSlash: true })
+  async exchange(@Req() request: ConnectRequest, @Res() reply: FastifyReply): Promise<void> {
+    const { keyspace } = request.params;
+    const granted = callerOf(request).rowsOf('read', keyspace);
+    const metadata = metadataFor(request, keyspace, randomBytes(9).toString('base64url'), Date.now());
+    await this.#findKeyspace(granted.keyspace);
+    // Without a charset, which `@deno/kv` does not accept.
+    replyWhole(reply, ['Content-Type', 'application/json'], Buffer.from(metadata));
+  }
+
+  /** Any replica can determine whether the keyspace exists. Without a response, clients have to try. */
+  async #findKeyspace(keyspace: Operation['keyspace']): Promise<void> {
+    const probe = { kind: OpKind.getRevision, keyspace, key: ANY_KEY, consistency: Consistency.eventual };
+    try {
+      await this.client.execute({ ...probe, deadlineMs: PROBE_MS });
+    } catch (error) {
+      if (error instanceof HoldfastError && error.code === 'HF_KEYSPACE_NOT_FOUND') throw error;
+    }
+  }
+
+  @Post(READ_ROUTE)
+  @RequireGrants()
+  @RouteOptions({ ...ERROR_HOOKS, bodyLimit: READ_BODY_BYTES_MAX })
+  async read(@Req() request: ConnectRequest, @Res() reply: FastifyReply): Promise<void> {
+    replyWhole(reply, ['Content-Type', MESSAGE_TYPE], await this.operations.read(callOf(request)));
+  }
+
+  @Post(`${ENDPOINT}/watch`)
+  @RequireGrants()
+  @RouteOptions({ ...ERROR_HOOKS, bodyLimit: READ_BODY_BYTES_MAX })
+  async watch(@Req() request: ConnectRequest, @Res() reply: FastifyReply): Promise<void> {
+    const keys = readWatch(bodyOf(request));
+    checkWatch(keys);
+    if (this.#watches.size >= WATCHES_MAX)
+      throw new HoldfastError('HF_OVERLOADED', { detail: 'too many watches' });
+    const { client } = this;
+    const frames = new WatchFrames(reply, keys, {
+      client,
+      watches: client,
+      caller: callerOf(request),
+      keyspace: request.params.keyspace,
+      deadlineMs: DEADLINE_MS,
+      isDeno: isDeno(request),
+      exchange: exchangeOf(request),
+      longWork: request.server.longWork,
+      closed: () => this.#watches.delete(frames),
+    });
+    this.#watches.add(frames);
+    await frames.begin();
+  }
+
+  /** Ends every watch. They would delay the shutdown, and their clients reconnect to another gateway. */
+  beforeApplicationShutdown(): void {
+    for (const frames of this.#watches) frames.end();
+  }
+
+  @Post(WRITE_ROUTE)
+  @RequireGrants()
+  @RouteOptions({ ...ERROR_HOOKS, bodyLimit: WRITE_BODY_BYTES_MAX })
+  async write(@Req() request: ConnectRequest, @Res() reply: FastifyReply): Promise<void> {
+    const call = callOf(request);
+    const writing = this.operations.write(call);
+    reply.raw.once('close', () => {
+      if (!reply.raw.writableEnded) this.operations.left(call, writing);
+    });
+    replyWhole(reply, ['Content-Type', MESSAGE_TYPE], await writing);
+  }
+}
+
+function callOf(request: ConnectRequest): ConnectCall {
+  return {
+    caller: callerOf(request),
+    exchange: exchangeOf(request),
+    keyspace: request.params.keyspace,
+    level: request.params.level,
+    url: request.raw.url ?? '',
+    isDeno: isDeno(request),
+    body: bodyOf(request),
+  };
+}
+
+function bodyOf({ body }: FastifyRequest): Uint8Array {
+  return body instanceof Uint8Array ? body : new Uint8Array(0);
+}
+
+function isDeno({ headers }: FastifyRequest): boolean {
+  return headers['user-agent']?.startsWith('Deno/') === true;
+}

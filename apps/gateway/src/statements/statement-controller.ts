@@ -1,0 +1,171 @@
+import { callerOf, RequireGrants } from '@holdfast/access';
+import {
+  OpKind,
+  StatementError,
+  type StatementPage,
+  type StatementRequest,
+  type StatementRunner,
+  sumOfChanges,
+} from '@holdfast/client';
+import { Endpoint, holdfastErrorOf, problemOf, Resource } from '@holdfast/http';
+import { header, ref, REQUEST_ID, success } from '@holdfast/http/openapi';
+import { HoldfastError } from '@holdfast/wire';
+import { Controller, HttpCode, Inject, Post, Req, Res } from '@nestjs/common';
+import type { FastifyReply, FastifyRequest } from 'fastify';
+import type { z } from 'zod';
+import type { CursorSecret } from '../cursors/cursor-secret.ts';
+import { type Exchange, exchangeOf } from '../exchange/exchange.ts';
+import { PER_OPERATION } from '../exchange/per-operation.ts';
+import { idempotencyKeyText, isBrief, scopedKey } from '../idempotency.ts';
+import { JsonBody } from '../json-body.ts';
+import { LineStream } from '../listing/line-stream.ts';
+import { prefersLines } from '../listing/prefers-lines.ts';
+import { DEADLINE, IDEMPOTENCY, READ_LEVEL, WRITE_PROBLEMS } from '../openapi/parts.ts';
+import { deadlineOf, readLevel, type ReadQuery, repeatedSince } from '../request-options.ts';
+import { CURSOR_SECRET, STATEMENTS } from '../tokens.ts';
+import { replyWhole } from '../whole-reply.ts';
+import { StatementCursors } from './statement-cursors.ts';
+import { STATEMENT_SCHEMAS } from './statement-docs.ts';
+import {
+  STATEMENT_BODY_BYTES_MAX,
+  STATEMENT_RAW_MEMBERS,
+  statementOf,
+  statementSchema,
+} from './statement-schema.ts';
+
+const NDJSON = 'application/x-ndjson';
+
+type StatementBody = z.output<typeof statementSchema>;
+
+/** Runs one statement and returns its rows as a page or as lines. */
+@Controller('v1/query')
+@Resource({ tag: 'Queries', schemas: STATEMENT_SCHEMAS })
+export class StatementController {
+  constructor(
+    @Inject(STATEMENTS) private readonly statements: StatementRunner,
+    @Inject(CURSOR_SECRET) private readonly secret: CursorSecret,
+  ) {}
+
+  @Post()
+  @HttpCode(200)
+  @RequireGrants()
+  @Endpoint({
+    operationId: 'query',
+    summary: 'Run a statement',
+    description:
+      'A subset of SQL over JSON values. Rows are an object each; with `Accept: application/x-ndjson` they come as lines, all of them, and `{"end": …}` behind the last. With an `Idempotency-Key`, UPDATE and DELETE change each row once.',
+    parameters: [DEADLINE, REQUEST_ID, ...IDEMPOTENCY, ...READ_LEVEL],
+    responses: {
+      ...WRITE_PROBLEMS,
+      200: success('A page of rows.', ref('QueryResult'), {
+        'Holdfast-Revision': header('Of the snapshot.', 'integer'),
+      }),
+    },
+  })
+  async execute(
+    @JsonBody(statementSchema, { bytesMax: STATEMENT_BODY_BYTES_MAX, rawMembers: STATEMENT_RAW_MEMBERS })
+    statement: StatementBody,
+    @Req() request: FastifyRequest,
+    @Res() reply: FastifyReply,
+  ): Promise<void> {
+    const { statements, secret } = this;
+    const { headers } = request;
+    const given = requestOf(statement, request);
+    const cursors = new StatementCursors(await secret.cipher(), given);
+    const wanted = { ...given, cursor: cursors.open(given.cursor) };
+    const exchange = exchangeOf(request);
+    if (prefersLines(headers.accept)) return stream(statements, wanted, cursors, exchange, reply);
+    const page = await pageOf(statements, wanted, exchange);
+    const { rows } = page;
+    reply.header('holdfast-revision', String(page.revision)).header('content-type', 'application/json');
+    const body = Buffer.from(
+      `{"rows":[${rows.join(',')}],"count":${rows.length},${membersOf(page, cursors)}}`,
+    );
+    exchange.holdLarge(body.length);
+    replyWhole(reply, [], body);
+  }
+}
+
+function requestOf(body: StatementBody, request: FastifyRequest): StatementRequest {
+  const { headers, query } = request;
+  const caller = callerOf(request);
+  const level = readLevel(query as ReadQuery, headers['holdfast-min-revision']);
+  return {
+    ...statementOf(body),
+    ...level,
+    deadlineMs: deadlineOf(request),
+    idempotencyKey: scopedKey(caller, idempotencyKeyText(headers['idempotency-key'])),
+    briefRecord: isBrief(headers),
+    repeatedSince: repeatedSince(headers),
+    tenant: caller.tenant,
+    permit: (keyspace, kind) => {
+      const rows = caller.rowsOf(kind === 'select' ? 'read' : 'write', keyspace);
+      caller.usage?.operation(OpKind.query);
+      if (kind === 'select' || rows.keys === undefined) return rows;
+      // A change selects the rows that a SELECT would show, so that it skips none of them silently.
+      return { keyspace: rows.keyspace, keys: caller.rowsOf('read', keyspace).keys, writable: rows.keys };
+    },
+  };
+}
+
+async function pageOf(
+  statements: StatementRunner,
+  wanted: StatementRequest,
+  exchange: Exchange,
+): Promise<StatementPage> {
+  const page = await statements.page(wanted);
+  const { rows, reads = 0, changes } = page;
+  exchange.spendOperations((changes?.changed ?? 0) + rows.length / PER_OPERATION.returned);
+  exchange.spendReads(reads);
+  return page;
+}
+
+/** Sends all rows as lines, as fast as the reader accepts them. The deadline of the request applies to each page. */
+async function stream(
+  statements: StatementRunner,
+  wanted: StatementRequest,
+  cursors: StatementCursors,
+  exchange: Exchange,
+  reply: FastifyReply,
+): Promise<void> {
+  // Until the first page is complete, a failure can be reported by the status.
+  let page = await pageOf(statements, wanted, exchange);
+  let count = 0;
+  let changes = page.changes;
+  reply.header('holdfast-revision', String(page.revision));
+  const lines = new LineStream(reply, NDJSON);
+  const breakOff = (error: HoldfastError): void => {
+    // The outcome of the error is that of one page.
+    const whole = changes === undefined ? error : new StatementError(changes, error);
+    lines.breakOff(`${JSON.stringify({ problem: problemOf(whole, reply.request.id), changes })}\n`);
+  };
+  exchange.onEnd(breakOff);
+  try {
+    for (;;) {
+      count += page.rows.length;
+      if (page.rows.length > 0) await lines.write(`${page.rows.map(oneLine).join('\n')}\n`);
+      // With a limit, the caller requests each page itself.
+      if (page.cursor === undefined || wanted.rowsMax !== undefined) break;
+      exchange.goOn();
+      page = await pageOf(statements, { ...wanted, cursor: page.cursor, isStreamed: true }, exchange);
+      if (page.changes !== undefined) changes = sumOfChanges(changes, page.changes);
+    }
+    lines.end(`{"end":{"count":${count},${membersOf({ ...page, changes }, cursors)}}}\n`);
+  } catch (error) {
+    const { server, request } = reply;
+    if (!(error instanceof HoldfastError)) server.faults.note('stream', error, request.id);
+    breakOff(holdfastErrorOf(error));
+  }
+}
+
+/** A row has the white space of its document. In JSON, a line break can only stand between two tokens. */
+function oneLine(row: string): string {
+  return row.replaceAll(/[\r\n]/g, ' ');
+}
+
+function membersOf(
+  { revision, cursor, plan, changes }: Omit<StatementPage, 'rows'>,
+  cursors: StatementCursors,
+): string {
+  return JSON.stringify({ revision, cursor: cursors.seal(cursor), plan, changes }).slice(1, -1);
+}

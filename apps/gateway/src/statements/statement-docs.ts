@@ -1,0 +1,48 @@
+import { type Json, ref } from '@holdfast/http/openapi';
+
+export const STATEMENT_SCHEMAS: Readonly<Record<string, Json>> = {
+  PlanStep: {
+    type: 'object',
+    description: 'A step of a plan, over the steps that feed it.',
+    required: ['step'],
+    properties: {
+      step: { type: 'string' },
+      detail: { type: 'string' },
+      estimatedRows: { type: 'integer' },
+      actual: { type: 'object', additionalProperties: { type: 'number' } },
+      from: { type: 'array', items: ref('PlanStep') },
+    },
+  },
+  QueryResult: {
+    type: 'object',
+    required: ['rows', 'count', 'revision'],
+    properties: {
+      rows: { type: 'array', items: { type: 'object', additionalProperties: true } },
+      count: { type: 'integer', description: 'Rows of this page.' },
+      revision: { type: 'integer', description: 'All pages show the keyspace as it was at this revision.' },
+      cursor: { type: 'string', description: 'For the next page; absent on the last one.' },
+      plan: ref('PlanStep'),
+      changes: {
+        type: 'object',
+        description: 'For UPDATE and DELETE: the outcome for the rows that met the condition.',
+        required: ['changed', 'unknown', 'failed', 'failures'],
+        properties: {
+          changed: { type: 'integer' },
+          unknown: { type: 'integer', description: 'No response arrived: they may have been changed.' },
+          failed: { type: 'integer' },
+          failures: {
+            type: 'array',
+            items: {
+              type: 'object',
+              properties: {
+                key: { type: 'string' },
+                code: { type: 'string' },
+                detail: { type: 'string' },
+              },
+            },
+          },
+        },
+      },
+    },
+  },
+};

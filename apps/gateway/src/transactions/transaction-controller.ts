@@ -1,0 +1,129 @@
+import { callerOf, RequireGrants } from '@holdfast/access';
+import { Endpoint, Resource } from '@holdfast/http';
+import { type Json, json, ref, REQUEST_ID, schemaOf, success } from '@holdfast/http/openapi';
+import { OpKind, TRANSACTION_BYTES_MAX } from '@holdfast/wire';
+import { Controller, HttpCode, Inject, Post, Req, Res } from '@nestjs/common';
+import type { FastifyReply, FastifyRequest } from 'fastify';
+import type { z } from 'zod';
+import { exchangeOf } from '../exchange/exchange.ts';
+import { once } from '../idempotency.ts';
+import { JsonBody } from '../json-body.ts';
+import {
+  CONDITION_PROBLEM,
+  DEADLINE,
+  IDEMPOTENCY,
+  LEVEL_HEADER,
+  REPLAYED_HEADER,
+  REVISION_HEADERS,
+  VALUE_ENCODING,
+  WRITE_PROBLEMS,
+} from '../openapi/parts.ts';
+import { deadlineOf } from '../request-options.ts';
+import type { StoreClient } from '../store-client.ts';
+import { CLIENT } from '../tokens.ts';
+import { RAW_MEMBERS } from '../values/json-value.ts';
+import { TransactionReply } from './transaction-reply.ts';
+import { envelopeSchema, readTransaction, transactionSchema } from './transaction-schema.ts';
+
+/** Largest body of a transaction, in bytes. Base64 is a third longer than its content. */
+const TRANSACTION_BODY_BYTES_MAX = 2 * TRANSACTION_BYTES_MAX;
+
+const TRANSACTION_SCHEMAS: Readonly<Record<string, Json>> = {
+  StepResult: {
+    type: 'object',
+    description: 'The result of one step.',
+    properties: {
+      found: { type: 'boolean', description: 'Get: the key has a value.' },
+      existed: { type: 'boolean', description: 'Put, delete: the key had a value before.' },
+      revision: { type: 'integer' },
+      expires_at: {
+        type: 'string',
+        format: 'date-time',
+        description: 'Get: expiry of the value, if any.',
+      },
+      content_type: { type: 'string' },
+      value: { description: 'JSON, as it was written; after an increment, the counter.' },
+      text: { type: 'string' },
+      base64: { type: 'string' },
+    },
+    additionalProperties: false,
+  },
+};
+
+type Envelope = z.output<typeof envelopeSchema>;
+
+/** Checks and steps, all applied at one revision or not at all. */
+@Controller('v1/transactions')
+@Resource({ tag: 'Transactions', schemas: TRANSACTION_SCHEMAS })
+export class TransactionController {
+  constructor(@Inject(CLIENT) private readonly client: StoreClient) {}
+
+  @Post()
+  @HttpCode(200)
+  @RequireGrants()
+  @Endpoint({
+    operationId: 'executeTransaction',
+    summary: 'Apply all steps or none, depending on checks',
+    description:
+      'Checks are held against the state in front of the transaction. When all hold, the steps of `then` happen, at ' +
+      'one revision, each seeing what the ones before it wrote; else those of `else` do, or, without them, nothing. ' +
+      'The keys can be in any keyspaces.',
+    parameters: [DEADLINE, REQUEST_ID, ...IDEMPOTENCY, VALUE_ENCODING],
+    requestBody: { required: true, content: json(schemaOf(transactionSchema, 'input')) },
+    responses: {
+      ...WRITE_PROBLEMS,
+      ...CONDITION_PROBLEM,
+      200: success(
+        'It was decided, durable on a majority.',
+        {
+          type: 'object',
+          required: ['succeeded', 'revision', 'results'],
+          properties: {
+            succeeded: { type: 'boolean', description: 'Every check held.' },
+            failed_check: { type: 'integer', description: 'Position of the first that did not.' },
+            revision: { type: 'integer' },
+            results: {
+              type: 'array',
+              items: ref('StepResult'),
+              description: 'Of the steps that were done.',
+            },
+          },
+          additionalProperties: false,
+        },
+        { ...REVISION_HEADERS, ...LEVEL_HEADER, ...REPLAYED_HEADER },
+      ),
+    },
+  })
+  execute(
+    @JsonBody(envelopeSchema, { bytesMax: TRANSACTION_BODY_BYTES_MAX, rawMembers: RAW_MEMBERS })
+    body: Envelope,
+    @Req() request: FastifyRequest,
+    @Res() reply: FastifyReply,
+  ): Promise<void> {
+    return request.server.longWork.begin(executeInSteps(this.client, body, request, reply));
+  }
+}
+
+function* executeInSteps(
+  client: StoreClient,
+  body: Envelope,
+  request: FastifyRequest,
+  reply: FastifyReply,
+): Generator<undefined, void, undefined> {
+  const transaction = yield* readTransaction(body);
+  const { checks, success, failure } = transaction;
+  const steps = [...checks, ...success, ...failure];
+  const [first] = steps;
+  exchangeOf(request).admitOperations(steps.length);
+  client.submit(
+    callerOf(request).permit({
+      kind: OpKind.transaction,
+      keyspace: first.keyspace,
+      key: first.key,
+      transaction,
+      ...once(request),
+      deadlineMs: deadlineOf(request),
+    }),
+    new TransactionReply(reply, transaction, body.else !== undefined),
+  );
+}

@@ -1,0 +1,110 @@
+import { keyspaceRecordKey } from '@holdfast/catalog';
+import { type Clock, keyspaceId } from '@holdfast/io';
+import { z } from 'zod';
+import type { TokenSource } from '../authenticator.ts';
+import { Caller } from './caller.ts';
+import type { Grant } from './principal.ts';
+import type { SystemRecords } from '../cluster/system-records.ts';
+
+/** After this time the record of a keyspace is read again in the background, in milliseconds. */
+const REFRESH_AFTER_MS = 1000;
+/** After this time a request waits for it. */
+const FRESH_MS = 3000;
+const LOOKUP_MS_MAX = 1000;
+/** Most cached names. The oldest is dropped first. */
+const KNOWN_MAX = 10_000;
+
+const recordSchema = z.object({ id: z.int().positive(), origin: z.int().positive() });
+const text = new TextDecoder();
+
+interface Entry {
+  /** Undefined unless a restore has replaced the keyspace. */
+  ids: z.output<typeof recordSchema> | undefined;
+  /** Monotonic. */
+  readAtMs: number;
+  reading: Promise<void> | undefined;
+}
+
+/**
+ * Keeps grants valid when a restore replaces their keyspace. A grant is bound to the id of a keyspace, and a restore gives the
+ * name another id. Ids only grow, so every id that the name has had since the `origin` of its record is of the same keyspace.
+ */
+export class RestoredKeyspaces {
+  readonly #records: Pick<SystemRecords, 'get'>;
+  readonly #clock: Pick<Clock, 'monotonicMs'>;
+  readonly #known = new Map<string, Entry>();
+  /** The caller with current ids, which keeps its budget between requests. */
+  readonly #rebound = new WeakMap<Caller, Caller>();
+
+  constructor(records: Pick<SystemRecords, 'get'>, clock: Pick<Clock, 'monotonicMs'>) {
+    this.#records = records;
+    this.#clock = clock;
+  }
+
+  /** A source of the same callers, whose grants have the current ids. */
+  following(source: TokenSource): TokenSource {
+    const follow = (caller: Caller | undefined): Caller | undefined | Promise<Caller> =>
+      caller && this.#follow(caller);
+    return {
+      find(token, digest) {
+        const found = source.find(token, digest);
+        return found instanceof Promise ? found.then(follow) : follow(found);
+      },
+    };
+  }
+
+  #follow(caller: Caller): Caller | Promise<Caller> {
+    let awaited: Promise<void>[] | undefined;
+    for (const grant of caller.principal.grants) {
+      const reading = grant.keyspaceId === undefined ? undefined : this.#refresh(grant.keyspace);
+      if (reading !== undefined) (awaited ??= []).push(reading);
+    }
+    return awaited === undefined
+      ? this.#rebind(caller)
+      : Promise.all(awaited).then(() => this.#rebind(caller));
+  }
+
+  #rebind(original: Caller): Caller {
+    const caller = this.#rebound.get(original) ?? original;
+    const { principal } = caller;
+    if (principal.grants.every((grant) => this.#current(grant) === grant)) return caller;
+    const rebound = new Caller({
+      ...principal,
+      grants: principal.grants.map((grant) => this.#current(grant)),
+    });
+    this.#rebound.set(original, rebound);
+    return rebound;
+  }
+
+  #current(grant: Grant): Grant {
+    const bound = grant.keyspaceId;
+    const ids = bound === undefined ? undefined : this.#known.get(grant.keyspace)?.ids;
+    if (bound === undefined || ids === undefined || bound < ids.origin || bound >= ids.id) return grant;
+    return { ...grant, keyspaceId: keyspaceId(ids.id) };
+  }
+
+  /** Returns a promise when the caller must wait for the record. */
+  #refresh(name: string): Promise<void> | undefined {
+    let entry = this.#known.get(name);
+    if (entry === undefined) {
+      const [oldest] = this.#known.keys();
+      if (this.#known.size >= KNOWN_MAX && oldest !== undefined) this.#known.delete(oldest);
+      entry = { ids: undefined, readAtMs: Number.NEGATIVE_INFINITY, reading: undefined };
+      this.#known.set(name, entry);
+    }
+    const ageMs = this.#clock.monotonicMs() - entry.readAtMs;
+    if (ageMs < REFRESH_AFTER_MS) return undefined;
+    entry.reading ??= this.#read(name, entry);
+    return ageMs < FRESH_MS ? undefined : entry.reading;
+  }
+
+  /** Never rejects. An outdated id is safe, because it reaches no other keyspace. */
+  async #read(name: string, entry: Entry): Promise<void> {
+    const [read] = await Promise.allSettled([
+      this.#records.get(text.decode(keyspaceRecordKey(name)), LOOKUP_MS_MAX),
+    ]);
+    if (read.status === 'fulfilled') entry.ids = recordSchema.safeParse(read.value?.json).data;
+    entry.readAtMs = this.#clock.monotonicMs();
+    entry.reading = undefined;
+  }
+}

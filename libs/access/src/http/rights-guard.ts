@@ -1,0 +1,52 @@
+import { getRouteConfig } from '@holdfast/http';
+import { assert, type KeyspaceId } from '@holdfast/io';
+import { HoldfastError } from '@holdfast/wire';
+import { type CanActivate, createParamDecorator, type ExecutionContext } from '@nestjs/common';
+import type { FastifyRequest } from 'fastify';
+import type { Caller } from '../grants/caller.ts';
+import type { Right } from './rights.ts';
+import { callerOf } from './token-gate.ts';
+
+/**
+ * Checks the right that a controller method declares, and denies a method that declares none. The token gate has
+ * authenticated the caller before, because guards run only after the body has been read.
+ */
+export class RightsGuard implements CanActivate {
+  /** @throws HoldfastError HF_FORBIDDEN, or HF_KEYSPACE_NOT_FOUND for a keyspace that the caller cannot see. */
+  canActivate(context: ExecutionContext): boolean {
+    const { right, isPublic } = getRouteConfig(context.getHandler());
+    if (right === undefined && isPublic === true) return true;
+    const request = getRequest(context);
+    if (right === undefined || request.caller === undefined) throw new HoldfastError('HF_FORBIDDEN');
+    if (right.scope === 'cluster') request.caller.permitCluster(right.role);
+    if (right.scope === 'keyspace') permitKeyspace(request, right);
+    return true;
+  }
+}
+
+/** The {@link Caller} of a route that is not public. */
+export function CurrentCaller(): ParameterDecorator {
+  return createParamDecorator((_: unknown, context): Caller => callerOf(getRequest(context)))();
+}
+
+/** The keyspace that `@RequireKeyspace()` has granted: its name, or its id if the grant is bound to one. */
+export function GrantedKeyspace(): ParameterDecorator {
+  return createParamDecorator((_: unknown, context) => {
+    const { right } = getRouteConfig(context.getHandler());
+    assert(right?.scope === 'keyspace', 'the method has @RequireKeyspace()');
+    return permitKeyspace(getRequest(context), right);
+  })();
+}
+
+function permitKeyspace(
+  request: FastifyRequest,
+  { role, parameter }: Extract<Right, { scope: 'keyspace' }>,
+): string | KeyspaceId {
+  const name = (request.params as Readonly<Partial<Record<string, string>>>)[parameter];
+  assert(name !== undefined, 'the path has the parameter of @RequireKeyspace()');
+  return callerOf(request).permitKeyspace(role, { name });
+}
+
+function getRequest(context: ExecutionContext): FastifyRequest {
+  return context.getArgByIndex<FastifyRequest>(0);
+}

@@ -1,0 +1,142 @@
+import type { Clock } from '@holdfast/io';
+import { HoldfastError } from '@holdfast/wire';
+import { errors, type JWTPayload, jwtVerify, type JWTVerifyGetKey } from 'jose';
+import type { TokenSource } from '../authenticator.ts';
+import { Caller } from '../grants/caller.ts';
+import { principalOfClaims } from './jwt-claims.ts';
+import type { Principal } from '../grants/principal.ts';
+import type { SystemRecords } from '../cluster/system-records.ts';
+import type { TokenDigest } from '../token.ts';
+import { SECOND_MS, sameSecondMs, tokenGrants } from '../grants/token-grants.ts';
+
+/** Signatures that only the issuer can make. Shared secrets (HS256) and `none` are not among them. */
+const JWT_ALGORITHMS = [
+  'ES256',
+  'ES384',
+  'ES512',
+  'EdDSA',
+  'PS256',
+  'PS384',
+  'PS512',
+  'RS256',
+  'RS384',
+  'RS512',
+];
+/** Header, claims, signature. */
+const JWT = /^[\w-]+\.[\w-]+\.[\w-]+$/;
+/** A token that was verified is believed this long, or until it expires, in milliseconds. */
+const VERIFIED_MS = 60_000;
+/** Maximum number of cached verified tokens; the oldest is removed first. */
+const VERIFIED_MAX = 10_000;
+/** As long as a keyspace that a token names does not exist, the token is looked at this often, in milliseconds. */
+const UNBOUND_MS = 1000;
+/** A token without an expiry is rejected; its grants are for keyspaces of the time when it was issued. */
+const REQUIRED_CLAIMS = ['sub', 'exp', 'iat'];
+
+export interface JwtOptions {
+  readonly keys: JWTVerifyGetKey;
+  /** How often the keys have changed; absent when unknown. */
+  readonly keyChanges?: (() => number) | undefined;
+  readonly audience: string;
+  /** Undefined: any issuer that signs with the keys. */
+  readonly issuer: string | undefined;
+  /** How far clocks may be apart, in seconds. */
+  readonly clockToleranceSeconds: number;
+}
+
+interface Verified {
+  readonly caller: Caller;
+  /** Its grants stay as they are. */
+  readonly isFinal: boolean;
+  /** Monotonic. */
+  readonly untilMs: number;
+  /** The keys that it was verified with, by the number of their change. */
+  readonly keys: number;
+}
+
+/** JSON Web Tokens (RFC 7519) of one issuer; what was verified once is remembered for a while. */
+export class JwtTokens implements TokenSource {
+  readonly #options: JwtOptions;
+  readonly #clock: Pick<Clock, 'wallMs' | 'monotonicMs' | 'schedule'>;
+  readonly #records: Pick<SystemRecords, 'get'>;
+  readonly #verified = new Map<string, Verified>();
+
+  constructor(
+    options: JwtOptions,
+    clock: Pick<Clock, 'wallMs' | 'monotonicMs' | 'schedule'>,
+    records: Pick<SystemRecords, 'get'>,
+  ) {
+    this.#options = options;
+    this.#clock = clock;
+    this.#records = records;
+  }
+
+  find(token: string, digest: TokenDigest): Caller | undefined | Promise<Caller | undefined> {
+    if (!JWT.test(token)) return undefined;
+    const name = digest.toString('base64url');
+    const known = this.#verified.get(name);
+    const keys = this.#options.keyChanges?.() ?? 0;
+    if (known?.keys === keys && this.#clock.monotonicMs() < known.untilMs) return known.caller;
+    return this.#verify(token, name, known);
+  }
+
+  /**
+   * Resolves when new tokens are for the present keyspace of this name, at most a second after the previous one has ended.
+   * Wait for this before the name of a new keyspace is handed out.
+   */
+  async settle(keyspace: string): Promise<void> {
+    const leftMs = await sameSecondMs(this.#records, keyspace, this.#clock.wallMs()).catch(() => SECOND_MS);
+    if (leftMs > 0) await new Promise<void>((resolve) => this.#clock.schedule(leftMs, resolve));
+  }
+
+  async #verify(token: string, name: string, before: Verified | undefined): Promise<Caller | undefined> {
+    const { keys, keyChanges, audience, issuer, clockToleranceSeconds } = this.#options;
+    // Read before the keys are: a change while they are in use is a reason to verify once more.
+    const changes = keyChanges?.() ?? 0;
+    const wallMs = this.#clock.wallMs();
+    let payload: JWTPayload;
+    try {
+      ({ payload } = await jwtVerify(token, keys, {
+        audience,
+        ...(issuer === undefined ? {} : { issuer }),
+        algorithms: JWT_ALGORITHMS,
+        clockTolerance: clockToleranceSeconds,
+        requiredClaims: REQUIRED_CLAIMS,
+        currentDate: new Date(wallMs),
+      }));
+    } catch (cause) {
+      if (isRefusal(cause)) return undefined;
+      throw new HoldfastError('HF_UNAVAILABLE', {
+        detail: 'the keys of the token issuer cannot be read at the moment',
+        cause,
+      });
+    }
+    const principal = principalOfClaims(payload);
+    if (principal === undefined) return undefined;
+    const { caller, isFinal } = before?.isFinal === true ? before : await this.#admit(principal, payload);
+    const leftMs = (payload.exp ?? 0) * 1000 + clockToleranceSeconds * 1000 - wallMs;
+    const untilMs = this.#clock.monotonicMs() + Math.min(isFinal ? VERIFIED_MS : UNBOUND_MS, leftMs);
+    if (this.#verified.size >= VERIFIED_MAX && !this.#verified.has(name)) {
+      const [oldest] = this.#verified.keys();
+      if (oldest !== undefined) this.#verified.delete(oldest);
+    }
+    this.#verified.set(name, { caller, isFinal, untilMs, keys: changes });
+    return caller;
+  }
+
+  async #admit(principal: Principal, { iat = 0 }: JWTPayload): Promise<Pick<Verified, 'caller' | 'isFinal'>> {
+    try {
+      const { grants, isFinal } = await tokenGrants(this.#records, principal.grants, iat);
+      return { caller: new Caller({ ...principal, grants }), isFinal };
+    } catch (cause) {
+      const detail = 'the keyspaces that the token names cannot be read at the moment';
+      throw new HoldfastError('HF_UNAVAILABLE', { detail, outcome: 'not_applied', cause });
+    }
+  }
+}
+
+/** The token is wrong; anything else is trouble with the keys. */
+function isRefusal(error: unknown): boolean {
+  if (error instanceof errors.JWKSTimeout || error instanceof errors.JWKSInvalid) return false;
+  return error instanceof errors.JOSEError && error.code !== 'ERR_JOSE_GENERIC';
+}

@@ -1,0 +1,94 @@
+import {
+  type ClientRequest,
+  type IncomingMessage,
+  request,
+  type ServerResponse,
+  type RequestOptions,
+  type Server,
+} from 'node:http';
+import type { Socket } from 'node:net';
+import { type Duplex, duplexPair } from 'node:stream';
+import type { FastifyInstance } from 'fastify';
+import { HTTP_HEADER_BYTES_MAX } from '../server/http-edge.ts';
+import type { DirectService } from './direct-service.ts';
+import { Http2Server } from './http2-server.ts';
+
+/** The first bytes of every HTTP/2 connection (RFC 9113, section 3.4). */
+const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
+/** From the start of a connection to its first bytes, in milliseconds. */
+const FIRST_BYTES_MS_MAX = 10_000;
+
+/**
+ * Makes one side of a pair of streams copy what it sends. Routes free the memory of a large response when it is sent, and the
+ * other side has not read all of it by then.
+ */
+function copying(side: Duplex): Duplex {
+  const write = side._write.bind(side);
+  side._write = (chunk: Buffer, encoding, done) => write(Buffer.from(chunk), encoding, done);
+  return side;
+}
+
+/**
+ * Serves HTTP/2 without TLS on the port of an HTTP/1.1 server, for clients that know it in advance (RFC 9113, section 3.3);
+ * Deno is one. The first bytes of a connection decide. Requests of both protocols take the same routes.
+ *
+ * @param idleMs connections without requests are closed after this time, in milliseconds
+ * @param service checks tokens, and serves some requests without the routes
+ * @returns ends all connections with their last response; new ones are accepted until the server is closed
+ */
+export function addHttp2(fastify: FastifyInstance, idleMs: number, service: DirectService): () => void {
+  const http1 = fastify.server as Server;
+  // Node.js adds the first listener.
+  const listeners = http1.listeners('connection') as ((this: Server, socket: Duplex) => void)[];
+  const ordinary = (options: RequestOptions): ClientRequest =>
+    request({
+      ...options,
+      maxHeaderSize: HTTP_HEADER_BYTES_MAX,
+      createConnection() {
+        const [near, far] = duplexPair();
+        listeners[0].call(http1, copying(far));
+        return near;
+      },
+    });
+  const http2 = new Http2Server({
+    service,
+    ordinary,
+    // The framework also works with the compatibility API of `node:http2`.
+    route: (incoming, response) =>
+      fastify.routing(incoming as unknown as IncomingMessage, response as unknown as ServerResponse),
+    connections: fastify.connections,
+    idleMs,
+  });
+
+  http1.removeAllListeners('connection');
+  http1.on('connection', (socket: Socket) => {
+    const drop = (): void => void socket.destroy();
+    fastify.connections?.accept(socket);
+    // Not a timeout of the socket, which every byte would restart.
+    const timer = setTimeout(drop, FIRST_BYTES_MS_MAX);
+    socket.once('error', drop).once('close', () => clearTimeout(timer));
+    let first = Buffer.alloc(0);
+    const look = (): void => {
+      const bytes = socket.read() as Buffer | null;
+      if (bytes !== null) first = Buffer.concat([first, bytes]);
+      const { length } = first;
+      if (bytes !== null && length < PREFACE.length && PREFACE.subarray(0, length).equals(first)) {
+        // With these bytes the socket would be readable again at once, and the process would do nothing else.
+        socket.once('readable', look);
+        return;
+      }
+      clearTimeout(timer);
+      if (socket.destroyed) return;
+      socket.off('error', drop);
+      if (length > 0) socket.unshift(first);
+      if (first.subarray(0, PREFACE.length).equals(PREFACE)) http2.serve(socket);
+      else for (const listener of listeners) listener.call(http1, socket);
+    };
+    socket.once('readable', look);
+  });
+  fastify.addHook('preClose', (done) => {
+    http2.close();
+    done();
+  });
+  return () => http2.endConnections();
+}

@@ -1,34 +1,6 @@
-import { keyspaceOfPrefix, type Node } from '@holdfast/store';
-import { BoundedNames, type Metric, OTHER_NAMES, type Sample } from '@holdfast/telemetry';
-import type { NodeCounts } from './node-counts.ts';
-import type { NodeReading } from './node-metrics.ts';
-
-/** Most keyspaces with series of their own. */
-const KEYSPACES_MAX = 100;
-
-/** Bytes written to tables by keyspace. Internal records and deleted keyspaces count as others. */
-export class KeyspaceBytes {
-  readonly #node: Pick<Node, 'keyspaceName'>;
-  readonly #written: NodeCounts['tableBytes'];
-  readonly #names = new BoundedNames(KEYSPACES_MAX);
-
-  constructor(node: Pick<Node, 'keyspaceName'>, written: NodeCounts['tableBytes']) {
-    this.#node = node;
-    this.#written = written;
-  }
-
-  samples(): Sample[] {
-    const totals = new Map([[OTHER_NAMES, 0]]);
-    const largestFirst = [...this.#written.bytesByPrefix()].toSorted(([, a], [, b]) => b - a);
-    for (const [prefix, bytes] of largestFirst) {
-      const id = keyspaceOfPrefix(prefix);
-      const name = id === undefined ? undefined : this.#node.keyspaceName(id);
-      const label = name === undefined ? OTHER_NAMES : this.#names.labelOf(name);
-      totals.set(label, (totals.get(label) ?? 0) + bytes);
-    }
-    return Array.from(totals, ([label, bytes]) => [bytes, label]);
-  }
-}
+import type { Metric } from '@holdfast/telemetry';
+import { KEYSPACES_MAX } from './keyspace-bytes.ts';
+import type { NodeReading } from './node-reading.ts';
 
 /** The LSM tree of the node. */
 export const ENGINE_METRICS: readonly Metric<NodeReading>[] = [

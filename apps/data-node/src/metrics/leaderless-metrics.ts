@@ -1,5 +1,5 @@
 import type { Metric } from '@holdfast/telemetry';
-import type { NodeReading } from './node-metrics.ts';
+import type { NodeReading } from './node-reading.ts';
 
 /** Leaderless keyspaces of which the node is a replica. */
 export const LEADERLESS_METRICS: readonly Metric<NodeReading>[] = [

@@ -1,23 +1,12 @@
-import type { Node, NodeActivity, NodeStatus } from '@holdfast/store';
+import type { Node } from '@holdfast/store';
 import type { Metric, MetricSource, MetricsText } from '@holdfast/telemetry';
 import { VERSION } from '../node-report.ts';
-import { ENGINE_METRICS, KeyspaceBytes } from './engine-metrics.ts';
+import { ENGINE_METRICS } from './engine-metrics.ts';
+import { KeyspaceBytes } from './keyspace-bytes.ts';
 import { LEADERLESS_METRICS } from './leaderless-metrics.ts';
 import type { NodeCounts } from './node-counts.ts';
+import type { NodeReading } from './node-reading.ts';
 import { labelledRanges, RAFT_METRICS, RANGE_METRICS } from './raft-metrics.ts';
-
-/** The state of the node at a scrape. */
-export interface NodeReading {
-  readonly status: NodeStatus;
-  readonly activity: NodeActivity;
-  readonly engine: ReturnType<Node['tree']['stats']>;
-  readonly leaderless: ReturnType<Node['leaderless']['activity']>;
-  readonly replication: ReturnType<Node['replication']>;
-  readonly counts: NodeCounts;
-  readonly keyspaceBytes: KeyspaceBytes;
-  /** Ranges that have samples of their own. */
-  readonly labelled: ReadonlySet<number>;
-}
 
 /** A node with its ranges and its engine. */
 export class NodeMetrics implements MetricSource {

@@ -1,6 +1,6 @@
 import type { NodeActivity, RangeStatus } from '@holdfast/store';
 import type { Metric, Sample } from '@holdfast/telemetry';
-import type { NodeReading } from './node-metrics.ts';
+import type { NodeReading } from './node-reading.ts';
 
 export const RAFT_METRICS: readonly Metric<NodeReading>[] = [
   {

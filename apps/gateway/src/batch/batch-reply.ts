@@ -1,5 +1,5 @@
 import { callerOf } from '@holdfast/access';
-import type { Operation, OpResult, ReplicaRole } from '@holdfast/client';
+import type { Operation, OpResult, OpSink, ReplicaRole } from '@holdfast/client';
 import { freeMemory } from '@holdfast/io-node';
 import { problemOf, retryAfterSeconds } from '@holdfast/http';
 import { Consistency, HoldfastError, OpKind, type Outcome } from '@holdfast/wire';
@@ -9,7 +9,6 @@ import { readableBy, ReplySink } from '../reply-sink.ts';
 import { weakerOf } from '../request-options.ts';
 import { replyWhole } from '../whole-reply.ts';
 import { detailedText, detailMembers, failureText, resultText } from './result-text.ts';
-import type { BatchSink } from './waves.ts';
 
 /** Limit of the response to one batch, in characters; a result that does not fit is replaced by an error. */
 export const ANSWER_CHARS_MAX = 16 * 1024 * 1024;
@@ -19,6 +18,12 @@ const SMALL_ANSWER_CHARS = 64 * 1024;
 
 /** Memory for a response is reserved in steps of this size. */
 const HELD_BYTES_STEP = 64 * 1024;
+
+/** Receives the results of a batch, and keeps no reference to them. */
+export interface BatchSink extends OpSink {
+  /** Set when the response accepts no further value: it is full, there is no memory for it, or its reader has left. */
+  readonly refusal: HoldfastError | undefined;
+}
 
 /** Responds to a batch when every operation has ended: 200 if all succeeded, else 207. */
 export class BatchReply extends ReplySink implements BatchSink {

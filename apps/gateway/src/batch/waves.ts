@@ -1,16 +1,10 @@
 import type { Operation, OpResult, OpSink, Ticket } from '@holdfast/client';
 import { HoldfastError, isWrite, VALUE_BYTES_MAX } from '@holdfast/wire';
 import type { StoreClient } from '../store-client.ts';
-import { ANSWER_CHARS_MAX } from './batch-reply.ts';
+import { ANSWER_CHARS_MAX, type BatchSink } from './batch-reply.ts';
 
 /** Reads that are sent before the size of any value is known. Their values fit into the response in any case. */
 const FIRST_WAVE = Math.floor(ANSWER_CHARS_MAX / VALUE_BYTES_MAX);
-
-/** Receives the results of a batch, and keeps no reference to them. */
-export interface BatchSink extends OpSink {
-  /** Set when the response accepts no further value: it is full, there is no memory for it, or its reader has left. */
-  readonly refusal: HoldfastError | undefined;
-}
 
 /**
  * Sends the operations of one batch in order. A small request can read large values a thousand times. So after the

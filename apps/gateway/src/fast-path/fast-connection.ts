@@ -1,11 +1,24 @@
 import type { Socket } from 'node:net';
 import { freeMemory } from '@holdfast/io-node';
 import { HTTP_REQUEST_MS_MAX, lastResponse } from '@holdfast/http';
-import type { FastExchange } from './fast-exchange.ts';
-import type { FastPath } from './fast-path.ts';
-import { PlainRequestReader } from './plain-request.ts';
+import type { Faults } from '../faults.ts';
+import type { FastExchange, ResponseConnection } from './fast-exchange.ts';
+import { type PlainRequest, PlainRequestReader } from './plain-request.ts';
 
 type Receive = (chunk: Buffer) => void;
+
+/** Decides which requests of a connection bypass `node:http`, and serves them. */
+export interface FastRequestHandler {
+  readonly faults: Faults;
+  /** Whether to keep the beginning of a request until the rest of its body has arrived. */
+  waitsFor(request: PlainRequest): boolean;
+  /** Returns undefined for a request that needs the ordinary path. Nothing has happened then. */
+  begin(
+    connection: ResponseConnection,
+    request: PlainRequest,
+    body: Uint8Array | undefined,
+  ): FastExchange | undefined;
+}
 
 /**
  * A connection whose requests are served here if possible, and by `node:http` otherwise. It receives all data before
@@ -14,9 +27,9 @@ type Receive = (chunk: Buffer) => void;
  * The first request always belongs to `node:http`, which then stops waiting for one (`headersTimeout`). A connection
  * whose requests cannot be followed, for example because they are pipelined, belongs to `node:http` from then on.
  */
-export class FastConnection {
+export class FastConnection implements ResponseConnection {
   readonly socket: Socket;
-  readonly #path: FastPath;
+  readonly #path: FastRequestHandler;
   readonly #reader = new PlainRequestReader();
   /** The input of `node:http`. */
   readonly #passOn: Receive;
@@ -33,7 +46,7 @@ export class FastConnection {
   #early: Buffer | undefined;
 
   /** @param socket after `node:http` has added its listeners */
-  constructor(socket: Socket, path: FastPath) {
+  constructor(socket: Socket, path: FastRequestHandler) {
     this.socket = socket;
     this.#path = path;
     const [passOn] = socket.listeners('data') as Receive[];
@@ -46,7 +59,6 @@ export class FastConnection {
     return this.#exchange !== undefined;
   }
 
-  /** Call this when the response to the current request is written. */
   answered(): void {
     this.#exchange = undefined;
     const early = this.#early;

@@ -1,4 +1,5 @@
 import { STATUS_CODES } from 'node:http';
+import type { Socket } from 'node:net';
 import type { Caller } from '@holdfast/access';
 import type { OpResult } from '@holdfast/client';
 import {
@@ -12,15 +13,35 @@ import {
 import { HoldfastError, OpKind, type Outcome } from '@holdfast/wire';
 import type { Conversation } from '../exchange/conversation.ts';
 import type { Exchange } from '../exchange/exchange.ts';
+import type { Exchanges } from '../exchange/exchanges.ts';
+import type { Faults } from '../faults.ts';
 import type { KeyOperation } from '../keys/key-operations.ts';
 import { type KeyResponder, respondToRead, respondToWrite, VALUE_CACHING } from '../keys/key-reply.ts';
 import { KEY_ROUTE } from '../keys/key-target.ts';
 import { readableBy, ResultSink } from '../reply-sink.ts';
+import type { StoreClient } from '../store-client.ts';
 import type { RequestTrace } from '../tracing/request-trace.ts';
 import { JOINED_BYTES_MAX, latin1Text, writePieces } from '../whole-reply.ts';
-import type { FastConnection } from './fast-connection.ts';
-import type { FastPath } from './fast-path.ts';
 import type { PlainRequest } from './plain-request.ts';
+
+/** What all requests of the fast path share. */
+export interface FastPathContext {
+  readonly client: StoreClient;
+  readonly exchanges: Exchanges;
+  readonly faults: Faults;
+  idOf(request: PlainRequest): string;
+  /** The header fields that `node:http` and the framework add to a response. */
+  commonFields(): string;
+  /** Called once for each exchange. */
+  ended(answered: FastExchange, exchange: Exchange): void;
+}
+
+/** The connection to which an exchange writes its response. */
+export interface ResponseConnection {
+  readonly socket: Socket;
+  /** Called when the response is written. */
+  answered(): void;
+}
 
 export interface FastExchangeParts {
   readonly request: PlainRequest;
@@ -34,8 +55,8 @@ export class FastExchange extends ResultSink implements AnsweredRequest, Convers
   readonly id: string;
   readonly startMs = performance.now();
   readonly trace: RequestTrace | undefined;
-  readonly #path: FastPath;
-  readonly #connection: FastConnection;
+  readonly #path: FastPathContext;
+  readonly #connection: ResponseConnection;
   readonly #request: PlainRequest;
   readonly #operation: KeyOperation;
   readonly #exchange: Exchange;
@@ -47,8 +68,8 @@ export class FastExchange extends ResultSink implements AnsweredRequest, Convers
   isOver = false;
 
   constructor(
-    path: FastPath,
-    connection: FastConnection,
+    path: FastPathContext,
+    connection: ResponseConnection,
     { request, operation, caller, trace }: FastExchangeParts,
   ) {
     super();

@@ -19,8 +19,8 @@ import { ROUTE_INPUTS } from '../route-inputs.ts';
 import type { Readiness } from '../readiness.ts';
 import type { StoreClient } from '../store-client.ts';
 import type { RequestTraces } from '../tracing/request-traces.ts';
-import { FastConnection } from './fast-connection.ts';
-import { FastExchange } from './fast-exchange.ts';
+import { FastConnection, type FastRequestHandler } from './fast-connection.ts';
+import { FastExchange, type FastPathContext, type ResponseConnection } from './fast-exchange.ts';
 import type { PlainRequest } from './plain-request.ts';
 
 interface Method {
@@ -55,7 +55,7 @@ export interface FastPathParts {
  * the rest of such a request. Checks, operations and responses are those of the ordinary routes. A request that is
  * invalid, unusual or rejected before it has any effect takes the ordinary path, so each of these rules exists once.
  */
-export class FastPath {
+export class FastPath implements FastRequestHandler, FastPathContext {
   readonly client: StoreClient;
   readonly exchanges: Exchanges;
   readonly faults: Faults;
@@ -97,7 +97,6 @@ export class FastPath {
     });
   }
 
-  /** Whether to keep the beginning of a request until the rest of its body has arrived. */
   waitsFor({ method, url, bodyBytes }: PlainRequest): boolean {
     return method === 'PUT' && bodyBytes <= SMALL_BODY_BYTES && KEY_PATH.test(url) && this.#isOpen;
   }
@@ -106,9 +105,8 @@ export class FastPath {
     return this.#closed === undefined && !this.#parts.readiness.isDraining;
   }
 
-  /** Returns undefined for a request that needs the ordinary path. Nothing has happened then. */
   begin(
-    connection: FastConnection,
+    connection: ResponseConnection,
     request: PlainRequest,
     body: Uint8Array | undefined,
   ): FastExchange | undefined {
@@ -143,7 +141,6 @@ export class FastPath {
     return exchange;
   }
 
-  /** Called once for each exchange. */
   ended(answered: FastExchange, exchange: Exchange): void {
     this.#underWay--;
     this.exchanges.end(exchange);
@@ -155,7 +152,6 @@ export class FastPath {
     if (this.#underWay === 0) this.#closed?.();
   }
 
-  /** The header fields that `node:http` and the framework add to a response. */
   commonFields(): string {
     const nowMs = Date.now();
     const second = Math.floor(nowMs / 1000);

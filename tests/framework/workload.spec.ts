@@ -1,6 +1,6 @@
 import { until } from '@holdfast/launcher';
 import { HoldfastError } from '@holdfast/wire';
-import { problemOf } from '@holdfast/service';
+import { problemOf } from '@holdfast/http';
 import { expect, it } from 'vitest';
 import type { Answer } from './http.ts';
 import { type KeyHttp, Workload } from './workload.ts';

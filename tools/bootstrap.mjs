@@ -77,7 +77,9 @@ function installServers() {
     .update(readFileSync(join(root, 'package-lock.json')))
     .digest('hex');
   // Some platforms have no package with Node.js. So the record counts, and not what the workspace has brought.
-  const workspaces = isOlder(process.version, NODE_FAST) ? [...SERVERS, 'tools/node'] : SERVERS;
+  // After the first start, npm runs this file with the project's own Node.js, which a new installation must not remove.
+  const needsNode = isOlder(process.version, NODE_FAST) || process.execPath.startsWith(modules);
+  const workspaces = needsNode ? [...SERVERS, 'tools/node'] : SERVERS;
   const [recorded, ...present] = existsSync(serversRecord)
     ? readFileSync(serversRecord, 'utf8').split('\n')
     : [];

@@ -47,26 +47,9 @@ export function applyRouteOptions(fastify: FastifyInstance): void {
     route: FastifyRouteOptions,
   ) => void;
   function route(this: FastifyInstance, declared: FastifyRouteOptions): FastifyInstance {
-    const { url, config, handler } = declared;
-    // Every controller method has a config, because it declares a right. Routes of plugins are left alone.
-    if (config === undefined) {
-      register.call(this, declared);
-      return this;
-    }
-    const { allowTrailingSlash = false, ...options } = config.options ?? {};
-    for (const path of allowTrailingSlash ? [url, `${url}/`] : [url]) {
-      register.call(this, {
-        ...declared,
-        ...options,
-        url: path,
-        // Fastify sends an empty response when a returned promise resolves, but a method with `@Res()` can respond later.
-        handler(request, reply) {
-          Promise.resolve(handler.call(this, request, reply)).catch(
-            (error: unknown) => void reply.send(error),
-          );
-        },
-      });
-    }
+    const { allowTrailingSlash = false, ...options } = declared.config?.options ?? {};
+    register.call(this, { ...declared, ...options });
+    if (allowTrailingSlash) register.call(this, { ...declared, ...options, url: `${declared.url}/` });
     return this;
   }
   Object.assign(fastify, { route });

@@ -97,7 +97,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     imports: [...libs('io'), '@opentelemetry/*', 'pino'],
     nodeUnder: 'src/',
   },
-  'libs/service': { imports: [...libs('io', 'telemetry'), 'zod'], nodeUnder: 'src/' },
+  'libs/service': { imports: [...libs('telemetry'), 'zod'], nodeUnder: 'src/' },
   'libs/http': {
     imports: [...libs('io', 'telemetry', 'wire', 'service'), '@nestjs/*', 'fastify', 'zod'],
     nodeUnder: 'src/',

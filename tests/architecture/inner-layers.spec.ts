@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { buildImportGraph, findCycles, findLayerViolations, INNER_LAYERS } from './inner-layers.ts';
 
 const root = join(import.meta.dirname, '../..');
-const paths = globSync('libs/**/*.ts', {
+const paths = globSync('{libs,apps}/**/*.ts', {
   cwd: root,
   exclude: ['**/node_modules', '**/dist', '**/generated', '**/*.{spec,bench}.ts'],
 });

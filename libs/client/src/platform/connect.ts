@@ -41,7 +41,7 @@ export type { ConnectOptions, TlsIdentity };
  * - Each watch has its own connection, 1,024 at most. After 7 s without data, the watch resumes over a new connection.
  * - Of the options, `token`, `deadlineMs`, `clock`, `random`, `observer` and `traceparent` apply; `exactlyOnce` always holds.
  *
- * Every write has an idempotency key, so the failure of a node does not end it: see {@link ClientOptions.exactlyOnce}.
+ * Every write has an idempotency key, so the failure of a node does not end it: see {@link ConnectOptions.exactlyOnce}.
  *
  * @param target `holdfast://host:port[,host:port …]`: nodes to contact first, of which one must respond; or
  *   `http://host:port[,host:port …]`, likewise `https://`: gateways.

@@ -85,6 +85,8 @@ export function implementing(expected: string, ...methods: readonly string[]): R
 }
 
 const EXPLICIT = new WeakSet<Rule>();
+/** The caller expects a condition, so these are errors even where they are undefined and not supported. */
+const CONDITIONS: ReadonlySet<string> = new Set(['ifRevision', 'ifAbsent']);
 
 /**
  * A property that can be omitted, but must not be undefined, because its absence widens the operation:
@@ -105,12 +107,10 @@ export function object<T>(fields: Fields<T>, ...required: readonly (keyof T & st
   const known = [...rules.keys()].sort().join(', ');
   const checkField = (name: string, given: unknown): string | undefined => {
     const valid = rules.get(name);
-    if (given === undefined)
-      return valid !== undefined && EXPLICIT.has(valid)
-        ? `.${name} is undefined; omit it if that is intended`
-        : undefined;
+    if (given === undefined && !(valid === undefined ? CONDITIONS.has(name) : EXPLICIT.has(valid)))
+      return undefined;
     if (valid === undefined) return `.${name} is not supported here; the supported names are ${known}`;
-    const problem = valid(given);
+    const problem = given === undefined ? ' is undefined; omit it if that is intended' : valid(given);
     return problem === undefined ? undefined : `.${name}${problem}`;
   };
   return (value) => {

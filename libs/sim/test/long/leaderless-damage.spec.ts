@@ -14,7 +14,9 @@ it('a replica with a damaged table gets the values in it from the others, and no
   );
   const carts = client.keyspace<string>('carts');
   const keys = Array.from({ length: 2000 }, (_, i) => `key-${i}`);
-  await calm.within(carts.setMany(keys.map((key) => [key, key.repeat(10)])));
+  // In portions, because one burst can fill the small memtables and be rejected as overload.
+  for (let i = 0; i < keys.length; i += 200)
+    await calm.within(carts.setMany(keys.slice(i, i + 200).map((key) => [key, key.repeat(10)])));
   for (const key of keys.slice(0, 100)) void carts.delete(key).catch(() => undefined);
   // Deletions are settled, and their records removed.
   await calm.pass(5000);

@@ -34,7 +34,8 @@ const canaries = [process.env[CANARY_VARIABLE] ?? []].flat().map(readCanary);
 
 export default defineConfig({
   plugins: canaries.map((canary) => ({
-    name: 'canary',
+    // The cache of transformed modules distinguishes plugins by their names.
+    name: `canary ${JSON.stringify(canary)}`,
     enforce: 'pre' as const,
     transform: (source: string, file: string) => applyCanary(canary, file, source),
   })),

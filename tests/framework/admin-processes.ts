@@ -1,4 +1,4 @@
-import { answersOk, Child, entryOf, freePorts, until } from '@holdfast/launcher';
+import { answersOk, Child, findEntryPoint, freePorts, until } from '@holdfast/launcher';
 import { PATIENCE_MS, ROOT, type TestCluster } from './cluster.ts';
 
 /** Further admin processes of a cluster, which take over each other's jobs after two seconds. */
@@ -22,7 +22,7 @@ export class AdminProcesses implements Disposable {
       HOLDFAST_JOB_LEASE_MS: '2000',
       ...settings,
     };
-    const spec = { name: 'admin', entry: entryOf(ROOT, 'admin'), settings: all, url, ports: [port] };
+    const spec = { name: 'admin', entry: findEntryPoint(ROOT, 'admin'), settings: all, url, ports: [port] };
     const process = new Child(spec, () => undefined);
     this.#processes.push(process);
     await until('the admin app is ready', PATIENCE_MS, () => answersOk(`${url}/readyz`));

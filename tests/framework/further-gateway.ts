@@ -1,4 +1,4 @@
-import { answersOk, Child, entryOf, httpUrl, until } from '@holdfast/launcher';
+import { answersOk, Child, findEntryPoint, httpUrl, until } from '@holdfast/launcher';
 import { ROOT, START_MS, type TestCluster } from './cluster.ts';
 
 /** One more gateway of a cluster. It outlives the cluster unless it is ended before. @param build of its program */
@@ -11,7 +11,7 @@ export async function startGateway(
   const url = httpUrl(port);
   const spec = {
     name: 'gateway',
-    entry: entryOf(build, 'gateway'),
+    entry: findEntryPoint(build, 'gateway'),
     settings: {
       HOLDFAST_HTTP_PORT: String(port),
       HOLDFAST_SEEDS: new URL(nodesUrl.replace('holdfast:', 'http:').replace(/,.*/, '')).host,

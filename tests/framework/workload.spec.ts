@@ -1,6 +1,6 @@
 import { until } from '@holdfast/launcher';
 import { HoldfastError } from '@holdfast/wire';
-import { problemOf } from '@holdfast/http';
+import { toProblem } from '@holdfast/http';
 import { expect, it } from 'vitest';
 import type { Answer } from './http.ts';
 import { type KeyHttp, Workload } from './workload.ts';
@@ -29,7 +29,7 @@ function fakeHttp(put: Put): KeyHttp {
     put(key, body) {
       const result = put(store, key, String(body), ++count);
       if (typeof result === 'number') return answer(200, '', result);
-      return answer(result.info.status, JSON.stringify(problemOf(result, '')));
+      return answer(result.info.status, JSON.stringify(toProblem(result, '')));
     },
   };
 }

@@ -1,4 +1,4 @@
-import { variableOf } from '@holdfast/service';
+import { variableName } from '@holdfast/service';
 import { z } from 'zod';
 import { settingsSchema as admin } from '../../apps/admin/src/settings.ts';
 import { podOnlySettings } from '../../apps/data-node/src/pod/pod-settings.ts';
@@ -43,7 +43,7 @@ export function settingsPage(): string {
 function section(title: string, { shape }: z.ZodObject, ...introduction: readonly string[]): string[] {
   const rows = Object.entries(shape).map(
     ([key, field]) =>
-      `| \`${variableOf(key)}\` | ${defaultOf(field as z.ZodType)} | ${(field as z.ZodType).description ?? ''} |`,
+      `| \`${variableName(key)}\` | ${defaultOf(field as z.ZodType)} | ${(field as z.ZodType).description ?? ''} |`,
   );
   return [
     `## ${title}`,

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { connectionOptions, type ConnectionOptions, httpTargetOf } from './connection.ts';
+import { connectionOptions, type ConnectionOptions, resolveHttpTarget } from './connection.ts';
 import type { HttpConnection } from './http-connection.ts';
 
 const ADMIN_URL_DEFAULT = 'http://127.0.0.1:7800';
@@ -22,5 +22,5 @@ export function adminOptions(command: Command): Command {
 export async function openAdmin(options: AdminOptions): Promise<HttpConnection> {
   // Loaded on demand, because `status` and `backup` mostly do without it.
   const http = await import('./http-connection.ts');
-  return new http.HttpConnection(httpTargetOf({ ...options, url: options.admin }));
+  return new http.HttpConnection(resolveHttpTarget({ ...options, url: options.admin }));
 }

@@ -2,9 +2,9 @@ import { GatewayError, HoldfastError } from '@holdfast/client';
 import { ClusterError } from './cluster-error.ts';
 
 /** An error of the client library as commands print it: with the problem document of a gateway, if it has one. */
-export function clusterErrorOf(error: HoldfastError): ClusterError {
+export function toClusterError(error: HoldfastError): ClusterError {
   const { code, detail, outcome, retryable, revision, info } = error;
-  const exchange = gatewayErrorOf(error);
+  const exchange = toGatewayError(error);
   if (exchange?.status === 0)
     return new ClusterError({ status: 0, code: 'unreachable', detail, outcome, retryable: true });
   if (exchange?.code === code && exchange.problem !== undefined)
@@ -15,16 +15,16 @@ export function clusterErrorOf(error: HoldfastError): ClusterError {
 
 /** Converts errors of the client library, and returns all others unchanged. */
 export function printable(error: unknown): unknown {
-  return error instanceof HoldfastError ? clusterErrorOf(error) : error;
+  return error instanceof HoldfastError ? toClusterError(error) : error;
 }
 
 /** Whether the error concerns the connection or its token, and not the operation. */
 export function isOfConnection(error: HoldfastError): boolean {
   if (error.code === 'HF_UNAUTHENTICATED' || error.code === 'HF_QUOTA_EXCEEDED') return true;
-  const exchange = gatewayErrorOf(error);
+  const exchange = toGatewayError(error);
   return exchange !== undefined && exchange.problem === undefined;
 }
 
-function gatewayErrorOf(error: HoldfastError): GatewayError | undefined {
+function toGatewayError(error: HoldfastError): GatewayError | undefined {
   return [error, error.cause].find((one) => one instanceof GatewayError);
 }

@@ -11,9 +11,9 @@ export class ClusterError extends Error {
 
   constructor(problem: Readonly<Record<string, unknown>>) {
     const status = Number(problem['status'] ?? 0);
-    const code = textOf(problem['code']) ?? `HTTP ${status}`;
-    const outcome = textOf(problem['outcome']) ?? 'unknown';
-    const what = textOf(problem['detail']) ?? textOf(problem['title']) ?? 'no answer that is understood';
+    const code = toText(problem['code']) ?? `HTTP ${status}`;
+    const outcome = toText(problem['outcome']) ?? 'unknown';
+    const what = toText(problem['detail']) ?? toText(problem['title']) ?? 'no answer that is understood';
     super(`${code}: ${what} (outcome: ${outcome})`);
     this.code = code;
     this.status = status;
@@ -23,7 +23,7 @@ export class ClusterError extends Error {
   }
 }
 
-function textOf(value: unknown): string | undefined {
+function toText(value: unknown): string | undefined {
   return typeof value === 'string' ? value : undefined;
 }
 
@@ -46,7 +46,7 @@ export const EXIT = {
   tryAgain: 75,
 } as const;
 
-export function exitCodeOf(error: unknown): number {
+export function toExitCode(error: unknown): number {
   if (!(error instanceof ClusterError)) return EXIT.usage;
   const { status, outcome, retryable } = error;
   if (status === 0) return EXIT.unreachable;

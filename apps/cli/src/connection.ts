@@ -53,8 +53,8 @@ export function connectionOptions(command: Command): Command {
  *
  * @throws UsageError for an invalid configuration.
  */
-export function targetOf(options: ConnectionOptions, environment: Environment): Target {
-  const profile = profileOf(options.profile, environment);
+export function resolveTarget(options: ConnectionOptions, environment: Environment): Target {
+  const profile = parseProfile(options.profile, environment);
   const url = options.url ?? set(environment['HOLDFAST_URL']) ?? profile.url ?? URL_DEFAULT;
   if (!/^(https?|holdfast):\/\//.test(url)) {
     throw new UsageError(`${url}: an address begins with http://, https:// or holdfast://`);
@@ -68,13 +68,13 @@ export function targetOf(options: ConnectionOptions, environment: Environment): 
   return {
     url,
     token: token ?? (file === undefined ? undefined : readText(file)),
-    tls: tlsOf(environment),
+    tls: readTls(environment),
     deadlineMs: options.deadlineMs ?? DEADLINE_MS_DEFAULT,
   };
 }
 
 /** @throws UsageError when one of certificate and key is missing. */
-function tlsOf(environment: Environment): TlsIdentity | undefined {
+function readTls(environment: Environment): TlsIdentity | undefined {
   const [cert, key, ca] = ['CERT', 'KEY', 'CA'].map((part) => set(environment[`HOLDFAST_TLS_${part}_FILE`]));
   if (cert === undefined && key === undefined && ca === undefined) return undefined;
   if (cert === undefined || key === undefined || ca === undefined) {
@@ -87,7 +87,7 @@ function tlsOf(environment: Environment): TlsIdentity | undefined {
 
 /** Connects to a cluster. The caller must dispose of the client. @throws UsageError, HoldfastError. */
 export async function openClient(options: ConnectionOptions): Promise<Client> {
-  return await connectTo(targetOf(options, process.env));
+  return await connectTo(resolveTarget(options, process.env));
 }
 
 /** Runs `work` with a client, and closes it. */
@@ -101,12 +101,12 @@ export async function withClient(
 
 /** {@link openClient} for commands that need a gateway. */
 export async function openGateway(options: ConnectionOptions): Promise<Client> {
-  return await connectTo(httpTargetOf(options));
+  return await connectTo(resolveHttpTarget(options));
 }
 
 /** @throws UsageError for the address of data nodes. */
-export function httpTargetOf(options: ConnectionOptions): Target {
-  const target = targetOf(options, process.env);
+export function resolveHttpTarget(options: ConnectionOptions): Target {
+  const target = resolveTarget(options, process.env);
   if (!isGateway(target)) throw new UsageError('this command needs a gateway: --url http://host:port');
   return target;
 }
@@ -125,7 +125,7 @@ export function isGateway({ url }: Target): boolean {
   return url.startsWith('http');
 }
 
-function profileOf(name: string | undefined, environment: Environment): Profile {
+function parseProfile(name: string | undefined, environment: Environment): Profile {
   const path =
     set(environment['HOLDFAST_CLI_CONFIG']) ??
     join(set(environment['XDG_CONFIG_HOME']) ?? join(homeDirectory(), '.config'), 'holdfast', 'config.json');

@@ -7,6 +7,6 @@ const HINTS: Readonly<Record<string, string>> = {
 };
 
 /** A suggestion for users of the command line. Not part of JSON output. */
-export function hintOf(error: unknown): string | undefined {
+export function findHint(error: unknown): string | undefined {
   return error instanceof ClusterError ? HINTS[error.code] : undefined;
 }

@@ -50,7 +50,7 @@ export class HttpConnection implements AsyncDisposable {
       .catch(unreachable);
     if (response.statusCode < 400) return response;
     const body = await response.body.text().catch(() => '');
-    throw new ClusterError(problemOf(response.statusCode, body));
+    throw new ClusterError(parseProblem(response.statusCode, body));
   }
 
   async request(
@@ -70,7 +70,7 @@ export class HttpConnection implements AsyncDisposable {
   }
 }
 
-function problemOf(status: number, text: string): Readonly<Record<string, unknown>> {
+function parseProblem(status: number, text: string): Readonly<Record<string, unknown>> {
   try {
     const problem: unknown = JSON.parse(text);
     if (typeof problem === 'object' && problem !== null) return { status, ...problem };

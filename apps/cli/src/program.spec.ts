@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execFileSync, spawnSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
-import { ClusterError, exitCodeOf } from './cluster-error.ts';
+import { ClusterError, toExitCode } from './cluster-error.ts';
 import { completionScript } from './commands/completion-command.ts';
-import { targetOf, URL_DEFAULT } from './connection.ts';
+import { resolveTarget, URL_DEFAULT } from './connection.ts';
 import { HttpConnection } from './http-connection.ts';
 import type { Output } from './output.ts';
 import { createProgram } from './program.ts';
@@ -23,14 +23,14 @@ const NOWHERE = { HOLDFAST_CLI_CONFIG: '', XDG_CONFIG_HOME: '/no/such/directory'
 
 describe('the target', () => {
   it('is that of the options, else of the environment, else of a profile, else the default', () => {
-    expect(targetOf({}, NOWHERE)).toMatchObject({ url: URL_DEFAULT, token: undefined });
+    expect(resolveTarget({}, NOWHERE)).toMatchObject({ url: URL_DEFAULT, token: undefined });
     const environment = { ...NOWHERE, HOLDFAST_URL: 'http://a:1', HOLDFAST_TOKEN: 'of-a' };
-    expect(targetOf({}, environment)).toMatchObject({ url: 'http://a:1', token: 'of-a' });
-    expect(targetOf({ url: 'holdfast://b:2', token: 'of-b' }, environment)).toMatchObject({
+    expect(resolveTarget({}, environment)).toMatchObject({ url: 'http://a:1', token: 'of-a' });
+    expect(resolveTarget({ url: 'holdfast://b:2', token: 'of-b' }, environment)).toMatchObject({
       url: 'holdfast://b:2',
       token: 'of-b',
     });
-    expect(targetOf({}, { ...NOWHERE, HOLDFAST_URL: '', HOLDFAST_TOKEN: '' })).toMatchObject({
+    expect(resolveTarget({}, { ...NOWHERE, HOLDFAST_URL: '', HOLDFAST_TOKEN: '' })).toMatchObject({
       url: URL_DEFAULT,
     });
   });
@@ -41,16 +41,16 @@ describe('the target', () => {
     const pem = '-----BEGIN X-----';
     writeFileSync(file, `${pem}\n`);
     const files = { ...NOWHERE, HOLDFAST_TLS_CERT_FILE: file, HOLDFAST_TLS_KEY_FILE: file };
-    expect(() => targetOf({}, files)).toThrow('all three or none');
-    const whole = targetOf({}, { ...files, HOLDFAST_TLS_CA_FILE: file });
+    expect(() => resolveTarget({}, files)).toThrow('all three or none');
+    const whole = resolveTarget({}, { ...files, HOLDFAST_TLS_CA_FILE: file });
     expect(whole.tls).toEqual({ cert: pem, key: pem, ca: pem });
     rmSync(directory, { recursive: true });
   });
 
   it('is refused when it is none', () => {
-    expect(() => targetOf({ url: 'ftp://x' }, NOWHERE)).toThrow(UsageError);
-    expect(() => targetOf({ profile: 'x' }, NOWHERE)).toThrow('/no/such/directory/holdfast/config.json');
-    expect(() => targetOf({ tokenFile: '/no/such/file' }, NOWHERE)).toThrow('ENOENT');
+    expect(() => resolveTarget({ url: 'ftp://x' }, NOWHERE)).toThrow(UsageError);
+    expect(() => resolveTarget({ profile: 'x' }, NOWHERE)).toThrow('/no/such/directory/holdfast/config.json');
+    expect(() => resolveTarget({ tokenFile: '/no/such/file' }, NOWHERE)).toThrow('ENOENT');
   });
 });
 
@@ -65,7 +65,7 @@ describe('the exit code', () => {
     [new ClusterError({ status: 503, outcome: 'not_applied', retryable: true }), 75],
     [new UsageError('no'), 2],
   ])('of %s is %i', (error, code) => {
-    expect(exitCodeOf(error)).toBe(code);
+    expect(toExitCode(error)).toBe(code);
   });
 });
 
@@ -80,7 +80,7 @@ describe('one command', async () => {
 });
 
 it('an address without a process has the outcome not_applied: nothing was sent', async () => {
-  await using store = new HttpConnection(targetOf({ url: 'http://127.0.0.1:1' }, NOWHERE));
+  await using store = new HttpConnection(resolveTarget({ url: 'http://127.0.0.1:1' }, NOWHERE));
   await expect(store.json({ method: 'POST', path: '/v1/batch' })).rejects.toMatchObject({
     status: 0,
     outcome: 'not_applied',

@@ -54,7 +54,7 @@ function overGateway(http: HttpConnection): RangeAdmin {
       for (let query = ''; ;) {
         const { ranges, next } = (await http.json({ method: 'GET', path: PATH + query })) as RangePage;
         for (const { start, end, ...range } of ranges)
-          all.push({ ...range, start: placeOf(start), end: end && placeOf(end) });
+          all.push({ ...range, start: parseBound(start), end: end && parseBound(end) });
         if (next === undefined) return all;
         query = `?after=${next}`;
       }
@@ -70,6 +70,6 @@ function overGateway(http: HttpConnection): RangeAdmin {
   };
 }
 
-function placeOf({ keyspace, key_base64url: key }: PlaceJson): ClusterRange['start'] {
+function parseBound({ keyspace, key_base64url: key }: PlaceJson): ClusterRange['start'] {
   return { keyspace, key: Buffer.from(key, 'base64url') };
 }

@@ -1,6 +1,6 @@
 import { CommanderError } from 'commander';
-import { ClusterError, EXIT, exitCodeOf } from './cluster-error.ts';
-import { hintOf } from './hint.ts';
+import { ClusterError, EXIT, toExitCode } from './cluster-error.ts';
+import { findHint } from './hint.ts';
 import type { Output } from './output.ts';
 import { createProgram } from './program.ts';
 import { UsageError } from './usage-error.ts';
@@ -30,8 +30,8 @@ export async function runCommand(args: readonly string[], output: Output): Promi
     const asJson = args.includes('--json') && error instanceof ClusterError;
     const text = error instanceof Error ? error.message : String(error);
     output.note(asJson ? JSON.stringify(error.problem) : `holdfast: ${text}`);
-    const hint = hintOf(error);
+    const hint = findHint(error);
     if (!asJson && hint !== undefined) output.note(hint);
-    return exitCodeOf(error);
+    return toExitCode(error);
   }
 }

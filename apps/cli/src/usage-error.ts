@@ -28,7 +28,7 @@ export function duration(text: string): number {
  *
  * @throws UsageError
  */
-export function parametersOf(given: readonly string[]): Readonly<Record<string, unknown>> {
+export function parseParameters(given: readonly string[]): Readonly<Record<string, unknown>> {
   return Object.fromEntries(
     given.map((one) => {
       const at = one.indexOf('=');

@@ -1,4 +1,4 @@
-import { hostOf } from '@holdfast/io';
+import { parseHost } from '@holdfast/io';
 import type { Fatal } from '@holdfast/service';
 import type { NodeObserver } from '@holdfast/store';
 import type { Logger } from '@holdfast/telemetry';
@@ -82,7 +82,7 @@ export function logNode(
       } else if (reason instanceof HoldfastError) {
         const { code, detail } = reason;
         counts.refused.count(code);
-        const omitted = rejected.omitted(`${hostOf(remoteAddress)} ${code} ${detail}`, performance.now());
+        const omitted = rejected.omitted(`${parseHost(remoteAddress)} ${code} ${detail}`, performance.now());
         if (omitted !== undefined) log.warn({ remoteAddress, code, detail, omitted }, 'refused a connection');
       }
     },

@@ -1,4 +1,4 @@
-import { hostOf, nodeId, Prng } from '@holdfast/io';
+import { parseHost, nodeId, Prng } from '@holdfast/io';
 import {
   FileDisk,
   LogWriter,
@@ -17,7 +17,7 @@ import {
   limitConnections,
   refuseUnknownRoutes,
 } from '@holdfast/http';
-import { type Fatal, returnFreePagesAbove, type Running, TlsFiles, tlsOf } from '@holdfast/service';
+import { type Fatal, returnFreePagesAbove, type Running, TlsFiles, readTls } from '@holdfast/service';
 import { FrameworkLog, type Logger, openSpanExport } from '@holdfast/telemetry';
 import { NestFactory } from '@nestjs/core';
 import { FastifyAdapter, type NestFastifyApplication } from '@nestjs/platform-fastify';
@@ -67,7 +67,7 @@ export async function startDataNode(settings: Settings, log: Logger, fatal: Fata
   const recorder = spans && new FlightRecorder(spans);
   const refusals = new Map<number, Refusal>();
   const nodeLog = logNode(log, fatal, counts, refusals);
-  const network = networkOf(settings, log, counts);
+  const network = createNetwork(settings, log, counts);
   const tlsFiles = new TlsFiles({ settings, renew: (tls) => network.renewTls(tls), log });
   const transport = await HoldfastTransport.open(
     {
@@ -115,7 +115,7 @@ export async function startDataNode(settings: Settings, log: Logger, fatal: Fata
       transport.node,
       readiness,
       [new NodeMetrics(transport.node, counts), tlsFiles, ...(spans ? [spans] : [])],
-      sealWith(clientToken?.[0], tlsOf(settings) !== undefined),
+      sealWith(clientToken?.[0], readTls(settings) !== undefined),
     ),
     adapter,
     { logger: new FrameworkLog(log), bodyParser: false, abortOnError: false },
@@ -128,7 +128,7 @@ export async function startDataNode(settings: Settings, log: Logger, fatal: Fata
       node: self,
       address: transport.node.address,
       http: `${settings.httpHost}:${settings.httpPort}`,
-      tls: tlsOf(settings) !== undefined,
+      tls: readTls(settings) !== undefined,
       token: settings.nodeToken !== undefined,
     },
     'serving',
@@ -166,8 +166,8 @@ function warnOfReaders(directory: string, log: Logger): void {
   );
 }
 
-function networkOf(settings: Settings, log: Logger, counts: NodeCounts): TcpNetwork {
-  const tls = tlsOf(settings);
+function createNetwork(settings: Settings, log: Logger, counts: NodeCounts): TcpNetwork {
+  const tls = readTls(settings);
   const { listenHost } = settings;
   const listening = listenHost === undefined ? {} : { listenHost };
   if (tls === undefined) return new TcpNetwork(listening);
@@ -177,7 +177,7 @@ function networkOf(settings: Settings, log: Logger, counts: NodeCounts): TcpNetw
     tls,
     onTlsRefused(remoteAddress, { message: reason }) {
       counts.refused.count('tls');
-      const omitted = rejected.omitted(`${hostOf(remoteAddress)} ${reason}`, performance.now());
+      const omitted = rejected.omitted(`${parseHost(remoteAddress)} ${reason}`, performance.now());
       if (omitted === undefined) return;
       log.warn({ remoteAddress, reason, omitted }, 'refused a connection without a valid certificate');
     },

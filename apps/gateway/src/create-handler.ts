@@ -36,7 +36,8 @@ export async function createHandler(
   const fastify = gateway.app.getHttpAdapter().getInstance();
   await fastify.ready();
   const handle = async (request: Request): Promise<Response> => {
-    const body = request.body === null ? undefined : await bodyOf(request.body as ReadableStream<Uint8Array>);
+    const body =
+      request.body === null ? undefined : await readBody(request.body as ReadableStream<Uint8Array>);
     const answer = await fastify.inject({
       method: request.method as 'GET',
       url: request.url.slice(new URL(request.url).origin.length),
@@ -44,13 +45,13 @@ export async function createHandler(
       ...(body === undefined ? {} : { payload: body }),
       payloadAsStream: true,
     });
-    return responseOf(request.method, answer);
+    return parseResponse(request.method, answer);
   };
   return Object.assign(handle, { close: () => gateway.close() });
 }
 
 /** Returns at most one byte more than allowed, so that the route rejects the body as too large. */
-async function bodyOf(stream: ReadableStream<Uint8Array>): Promise<Buffer> {
+async function readBody(stream: ReadableStream<Uint8Array>): Promise<Buffer> {
   const chunks: Uint8Array[] = [];
   let bytes = 0;
   for await (const chunk of stream) {
@@ -67,7 +68,7 @@ interface Answer {
   stream(): Readable;
 }
 
-function responseOf(method: string, answer: Answer): Response {
+function parseResponse(method: string, answer: Answer): Response {
   const headers = new Headers();
   for (const [name, value] of Object.entries(answer.headers)) {
     if (value === undefined || HOP_BY_HOP.has(name)) continue;

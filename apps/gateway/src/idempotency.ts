@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { type Caller, callerOf } from '@holdfast/access';
+import { type Caller, getCaller } from '@holdfast/access';
 import {
   HoldfastError,
   IDEMPOTENCY_BRIEF_WINDOW_MS,
@@ -10,7 +10,7 @@ import type { FastifyRequest } from 'fastify';
 import { durationMs, repeatedSince, single } from './request-options.ts';
 
 /** The idempotency fields of an operation. */
-export interface Once {
+export interface IdempotencyFields {
   readonly idempotencyKey: Uint8Array | undefined;
   readonly briefRecord: boolean | 'long-call';
   readonly repeatedSince: number | undefined;
@@ -21,12 +21,12 @@ export interface Once {
  *
  * @throws HoldfastError HF_IDEMPOTENCY_KEY_INVALID, HF_BAD_REQUEST.
  */
-export function once(request: Pick<FastifyRequest, 'headers' | 'caller'>): Once {
+export function once(request: Pick<FastifyRequest, 'headers' | 'caller'>): IdempotencyFields {
   const { headers } = request;
   const header = headers['idempotency-key'];
   if (header === undefined)
     return { idempotencyKey: undefined, briefRecord: false, repeatedSince: repeatedSince(headers) };
-  const idempotencyKey = scopedKey(callerOf(request), idempotencyKeyText(header));
+  const idempotencyKey = scopedKey(getCaller(request), idempotencyKeyText(header));
   return { idempotencyKey, briefRecord: isBrief(headers), repeatedSince: repeatedSince(headers) };
 }
 
@@ -36,7 +36,7 @@ export function once(request: Pick<FastifyRequest, 'headers' | 'caller'>): Once 
  *
  * @throws HoldfastError HF_BAD_REQUEST.
  */
-export function isBrief(headers: FastifyRequest['headers']): Once['briefRecord'] {
+export function isBrief(headers: FastifyRequest['headers']): IdempotencyFields['briefRecord'] {
   const name = 'Holdfast-Idempotency-Window';
   const window = single(headers['holdfast-idempotency-window'], name);
   if (window === undefined) return false;

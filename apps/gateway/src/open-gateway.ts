@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { createAccess, openCluster, SystemRecords, TenantMetrics } from '@holdfast/access';
 import { KeyspacePurger } from '@holdfast/control';
-import { type Logger, openSpanExport, samplerOf } from '@holdfast/telemetry';
+import { type Logger, openSpanExport, createSampler } from '@holdfast/telemetry';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import { allowOrigins } from './cors.ts';
 import { ClusterCursorSecret } from './cursors/cursor-secret.ts';
@@ -31,7 +31,7 @@ export interface Gateway {
 export async function openGateway(settings: Settings, log: Logger): Promise<Gateway> {
   const { env: environment } = process;
   const spans = await openSpanExport({ service: 'holdfast-gateway', version, environment, log });
-  const sampler = samplerOf(environment);
+  const sampler = createSampler(environment);
   const traces = new RequestTraces({ spans, sampler, slowMs: settings.slowRequestMs, log });
   const cluster = openCluster(settings, {
     log,

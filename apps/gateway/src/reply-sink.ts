@@ -1,6 +1,6 @@
-import { type Caller, callerOf } from '@holdfast/access';
+import { type Caller, getCaller } from '@holdfast/access';
 import type { OpResult, OpSink } from '@holdfast/client';
-import { type MayRead, PROBLEM_CONTENT_TYPE, problemOf, replyProblem } from '@holdfast/http';
+import { type MayRead, PROBLEM_CONTENT_TYPE, toProblem, replyProblem } from '@holdfast/http';
 import { HoldfastError, type Outcome } from '@holdfast/wire';
 import type { FastifyReply } from 'fastify';
 
@@ -47,7 +47,7 @@ export abstract class ReplySink extends ResultSink {
   }
 
   protected refuse(error: HoldfastError, _tag: number): void {
-    replyProblem(this.reply, error, readableBy(callerOf(this.reply.request)));
+    replyProblem(this.reply, error, readableBy(getCaller(this.reply.request)));
   }
 
   protected broke(thrown: unknown, outcome: Outcome, _tag: number): void {
@@ -76,7 +76,7 @@ function replyFault(reply: FastifyReply, error: HoldfastError): void {
   } else if (raw.headersSent) {
     raw.destroy();
   } else {
-    const problem = problemOf(error, request.id);
+    const problem = toProblem(error, request.id);
     raw.writeHead(problem.status, {
       'content-type': PROBLEM_CONTENT_TYPE,
       'cache-control': 'no-store',

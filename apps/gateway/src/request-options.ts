@@ -26,7 +26,7 @@ const BY_STRENGTH: readonly Consistency[] = [
 ];
 
 /** The level of an answer that combines two. */
-export function weakerOf(a: Consistency, b: Consistency): Consistency {
+export function weakerConsistency(a: Consistency, b: Consistency): Consistency {
   return BY_STRENGTH.indexOf(a) > BY_STRENGTH.indexOf(b) ? a : b;
 }
 
@@ -63,7 +63,7 @@ export function readLevel(query: ReadQuery, floor: Multiple): ReadLevel {
   if (consistency === undefined && staleness === undefined && revision === undefined && floor === undefined) {
     return DEFAULT;
   }
-  const level = consistencyOf(single(consistency, 'consistency'));
+  const level = parseConsistency(single(consistency, 'consistency'));
   const bound = single(staleness, 'max_staleness');
   if ((bound !== undefined) !== (level === Consistency.bounded)) {
     throw new HoldfastError('HF_BAD_REQUEST', {
@@ -73,8 +73,8 @@ export function readLevel(query: ReadQuery, floor: Multiple): ReadLevel {
   const read = {
     consistency: level,
     maxStalenessMs: bound === undefined ? 0 : durationMs(bound, 'max_staleness', STALENESS_MS_MAX),
-    minRevision: floorOf(single(floor, 'Holdfast-Min-Revision')),
-    revision: revisionOf(single(revision, 'revision'), 'revision'),
+    minRevision: parseFloor(single(floor, 'Holdfast-Min-Revision')),
+    revision: parseRevision(single(revision, 'revision'), 'revision'),
   };
   if (read.revision !== 0 && read.revision < read.minRevision)
     throw new HoldfastError('HF_BAD_REQUEST', { detail: 'revision is below Holdfast-Min-Revision' });
@@ -92,11 +92,11 @@ export type WriteLevel = Pick<ReadLevel, 'consistency' | 'minRevision'> & WriteW
  * @throws HoldfastError HF_BAD_REQUEST.
  */
 export function writeLevel({ consistency }: Pick<ReadQuery, 'consistency'>, headers: Headers): WriteLevel {
-  const level = consistencyOf(single(consistency, 'consistency'));
+  const level = parseConsistency(single(consistency, 'consistency'));
   if (level !== undefined && !isLeaderlessLevel(level)) {
     throw new HoldfastError('HF_BAD_REQUEST', { detail: 'the consistency of a write is one, quorum or all' });
   }
-  const minRevision = floorOf(single(headers['holdfast-min-revision'], 'Holdfast-Min-Revision'));
+  const minRevision = parseFloor(single(headers['holdfast-min-revision'], 'Holdfast-Min-Revision'));
   const { beforeRevision, afterRevision } = writeWindow(headers);
   return { consistency: level, minRevision, beforeRevision, afterRevision };
 }
@@ -105,8 +105,8 @@ export function writeLevel({ consistency }: Pick<ReadQuery, 'consistency'>, head
 export function writeWindow(headers: Headers): WriteWindow {
   const [before, after] = ['Holdfast-Before-Revision', 'Holdfast-After-Revision'];
   return {
-    beforeRevision: revisionOf(single(headers['holdfast-before-revision'], before), before),
-    afterRevision: revisionOf(single(headers['holdfast-after-revision'], after), after),
+    beforeRevision: parseRevision(single(headers['holdfast-before-revision'], before), before),
+    afterRevision: parseRevision(single(headers['holdfast-after-revision'], after), after),
   };
 }
 
@@ -115,10 +115,10 @@ export function repeatedSince(headers: Headers): number | undefined {
   const name = 'Holdfast-Repeated-Since';
   const text = single(headers['holdfast-repeated-since'], name);
   if (text === undefined) return undefined;
-  return text === '0' ? 0 : revisionOf(text, name);
+  return text === '0' ? 0 : parseRevision(text, name);
 }
 
-function consistencyOf(value: string | undefined): Consistency | undefined {
+function parseConsistency(value: string | undefined): Consistency | undefined {
   if (value === undefined) return undefined;
   const level = CONSISTENCY_NAMES.findIndex((name) => name === value);
   if (level < 0) {
@@ -130,11 +130,11 @@ function consistencyOf(value: string | undefined): Consistency | undefined {
 }
 
 /** 0, the revision of an absent key, is no minimum. */
-function floorOf(text: string | undefined): number {
-  return text === '0' ? 0 : revisionOf(text, 'Holdfast-Min-Revision');
+function parseFloor(text: string | undefined): number {
+  return text === '0' ? 0 : parseRevision(text, 'Holdfast-Min-Revision');
 }
 
-function revisionOf(text: string | undefined, name: string): number {
+function parseRevision(text: string | undefined, name: string): number {
   if (text === undefined) return 0;
   const revision = /^[1-9]\d{0,15}$/.test(text) ? Number(text) : 0;
   if (revision === 0 || !Number.isSafeInteger(revision)) {
@@ -156,7 +156,7 @@ export function deadlineMs(header: string | undefined): number {
 }
 
 /** The deadline of a request, in milliseconds. @throws HoldfastError HF_BAD_REQUEST. */
-export function deadlineOf({ headers }: { readonly headers: Readonly<Record<string, Multiple>> }): number {
+export function readDeadline({ headers }: { readonly headers: Readonly<Record<string, Multiple>> }): number {
   return deadlineMs(single(headers['holdfast-deadline-ms'], 'Holdfast-Deadline-Ms'));
 }
 

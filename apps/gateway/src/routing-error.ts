@@ -1,4 +1,4 @@
-import { holdfastErrorOf } from '@holdfast/http';
+import { toHoldfastError } from '@holdfast/http';
 import { HoldfastError } from '@holdfast/wire';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { methodNotAllowed } from './keys/method-not-allowed.ts';
@@ -11,7 +11,7 @@ const KEY_PATH = /^\/v1\/keyspaces\/[^/?#]+\/keys\//;
  * unknown path, and a path that cannot be decoded at the address of a key is an invalid key.
  */
 export function errorAtRoute(thrown: unknown, request: FastifyRequest, reply: FastifyReply): HoldfastError {
-  const error = holdfastErrorOf(thrown);
+  const error = toHoldfastError(thrown);
   if (error === thrown) return error;
   const target = request.raw.url ?? '';
   if (KEY_PATH.test(target)) {

@@ -1,7 +1,7 @@
 import type { Server } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { addHttp2, listenWidely } from '@holdfast/http';
-import { type Running, tlsOf } from '@holdfast/service';
+import { type Running, readTls } from '@holdfast/service';
 import type { Logger } from '@holdfast/telemetry';
 import { openGateway } from './open-gateway.ts';
 import type { Settings } from './settings.ts';
@@ -15,7 +15,7 @@ export async function startGateway(settings: Settings, log: Logger): Promise<Run
   const fastify = gateway.app.getHttpAdapter().getInstance();
   const endHttp2 = addHttp2(fastify, idleMs, fastify.direct);
   await listenWidely(server, { port: httpPort, host: httpHost }, (address) => gateway.app.listen(address));
-  const toNodes = { tls: tlsOf(settings) !== undefined, token: (clientToken ?? nodeToken) !== undefined };
+  const toNodes = { tls: readTls(settings) !== undefined, token: (clientToken ?? nodeToken) !== undefined };
   log.info({ http: `${httpHost}:${httpPort}`, auth, seeds, ...toNodes }, 'serving');
   return {
     async stop() {

@@ -1,7 +1,7 @@
 import type { Writable } from 'node:stream';
 import { headerName } from '@holdfast/http';
 import type { FastifyReply } from 'fastify';
-import type { Exchange } from './exchange/exchange.ts';
+import type { RequestContext } from './exchange/exchange.ts';
 
 /** Shorter bodies are copied and written together with the head; length in bytes. */
 export const JOINED_BYTES_MAX = 16 * 1024;
@@ -45,7 +45,7 @@ export function replyWhole(
 export function writePieces(
   output: Writable,
   body: Uint8Array,
-  exchange: Exchange | undefined,
+  exchange: RequestContext | undefined,
   ended: () => void,
 ): void {
   for (let at = 0; at < body.length; at += PIECE_BYTES) {

@@ -1,7 +1,7 @@
 import { FileDisk } from '@holdfast/io-node';
 import { nodeCodecs, storageKernels } from '@holdfast/lsm-node';
 import { CommanderError } from 'commander';
-import { createProgram, EXIT_UNUSABLE, exitCodeOf } from './program.ts';
+import { createProgram, EXIT_UNUSABLE, toExitCode } from './program.ts';
 
 const world = { disk: new FileDisk(), kernels: storageKernels, codecs: nodeCodecs };
 
@@ -17,6 +17,6 @@ try {
     process.exitCode = error.exitCode === 0 ? 0 : EXIT_UNUSABLE;
   } else {
     process.stderr.write(`holdfast-lsm: ${error instanceof Error ? error.message : String(error)}\n`);
-    process.exitCode = exitCodeOf(error);
+    process.exitCode = toExitCode(error);
   }
 }

@@ -2,7 +2,7 @@ import { utf8 } from '@holdfast/io';
 import { Tree, WriteBatch } from '@holdfast/lsm';
 import { SimDisk } from '@holdfast/sim';
 import { describe, expect, it } from 'vitest';
-import { createProgram, EXIT_DAMAGED, exitCodeOf } from './program.ts';
+import { createProgram, EXIT_DAMAGED, toExitCode } from './program.ts';
 
 async function treeOn(disk: SimDisk): Promise<Tree> {
   const tree = await Tree.open({ disk, directory: '/t', wal: true, options: { walSegmentBytes: 8_192 } });
@@ -60,7 +60,7 @@ describe('holdfast-lsm', () => {
     expect(lines).toContain('DAMAGED /t/MANIFEST: byte 0: checksum');
     expect(lines.join(' ')).not.toContain('harmless');
     const error: unknown = await run(disk, 'stats', '/t').catch((failure: unknown) => failure);
-    expect(exitCodeOf(error)).toBe(EXIT_DAMAGED);
+    expect(toExitCode(error)).toBe(EXIT_DAMAGED);
   });
 
   it('refuses a limit that is no number', async () => {

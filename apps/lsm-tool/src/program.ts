@@ -7,11 +7,11 @@ export const EXIT_DAMAGED = 1;
 /** It could not be looked at: it is in use, not there, or the disk fails; or the command was not understood. */
 export const EXIT_UNUSABLE = 2;
 
-export function exitCodeOf(error: unknown): number {
+export function toExitCode(error: unknown): number {
   return error instanceof CorruptionError ? EXIT_DAMAGED : EXIT_UNUSABLE;
 }
 
-export interface Surroundings {
+export interface ProgramContext {
   readonly world: InspectWorld;
   readonly print: (line: string) => void;
   readonly exitWith: (code: number) => void;
@@ -24,7 +24,7 @@ interface DumpOptions {
 }
 
 /** The `holdfast-lsm` command. Changes nothing but the lock file. */
-export function createProgram({ world, print, exitWith }: Surroundings): Command {
+export function createProgram({ world, print, exitWith }: ProgramContext): Command {
   const program = new Command('holdfast-lsm')
     .description('Inspects the directory of a storage engine that is not in use.')
     .exitOverride();
@@ -57,7 +57,7 @@ export function createProgram({ world, print, exitWith }: Surroundings): Command
     .description('print the entries of a table file (000123.sst), one a line, while checking them')
     .option('--json', 'one JSON object a line; keys and values in base64url')
     .option('--values', 'print values, not only their lengths')
-    .option('--limit <count>', 'stop printing after so many entries', countOf)
+    .option('--limit <count>', 'stop printing after so many entries', parseCount)
     .exitOverride()
     .action(async (table: string, { json, values, limit }: DumpOptions) => {
       let left = limit ?? Number.POSITIVE_INFINITY;
@@ -71,7 +71,7 @@ export function createProgram({ world, print, exitWith }: Surroundings): Command
   return program;
 }
 
-function countOf(text: string): number {
+function parseCount(text: string): number {
   const count = Number(text);
   if (!Number.isSafeInteger(count) || count < 0) throw new InvalidArgumentError('expected a whole number');
   return count;

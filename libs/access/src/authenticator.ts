@@ -1,7 +1,7 @@
 import { HoldfastError } from '@holdfast/wire';
 import { Caller } from './grants/caller.ts';
 import { ANONYMOUS_TENANT, FULL_GRANT, ROOT_TENANT } from './grants/principal.ts';
-import { bearerToken, digestOf, sameDigest, type TokenDigest } from './token.ts';
+import { bearerToken, digestToken, sameDigest, type TokenDigest } from './token.ts';
 
 /** The same for every reason: which check has failed is not disclosed. */
 const DETAIL = 'the request needs a valid token: Authorization: Bearer <token>';
@@ -69,7 +69,7 @@ export class TokenAuthenticator implements Authenticator {
 function readToken(authorization: string | undefined): ReadToken | undefined {
   const token = bearerToken(authorization);
   if (authorization === undefined || token === undefined) return undefined;
-  return { authorization, token, digest: digestOf(token) };
+  return { authorization, token, digest: digestToken(token) };
 }
 
 /** The key of the operator, from the settings. It has all rights and creates the other keys. */
@@ -78,7 +78,7 @@ export class RootKey implements TokenSource {
   readonly #caller = new Caller({ id: 'root', tenant: ROOT_TENANT, grants: [FULL_GRANT], limits: {} });
 
   constructor(key: string) {
-    this.#digest = digestOf(key);
+    this.#digest = digestToken(key);
   }
 
   find(_token: string, digest: TokenDigest): Caller | undefined {

@@ -1,5 +1,5 @@
 export { accessSettings, type AccessSettings, tokenSettings } from './access-settings.ts';
-export { Accounts, dayOf } from './usage/accounts.ts';
+export { Accounts, formatDay } from './usage/accounts.ts';
 export { type ApiKeyRecord, describeApiKey, newApiKeySchema, newRecord } from './api-keys/api-key-record.ts';
 export { ApiKeyRing } from './api-keys/api-key-ring.ts';
 export { ApiKeyStore } from './api-keys/api-key-store.ts';
@@ -19,7 +19,7 @@ export { type ClusterConnection, clusterSettings, openCluster } from './cluster/
 export {
   FULL_GRANT,
   type Grant,
-  grantOf,
+  toGrant,
   knownTenantSchema,
   type Limits,
   type Role,
@@ -34,10 +34,10 @@ export {
 export { newTokenSchema } from './temporary/temporary-token.ts';
 export { TemporaryTokens } from './temporary/temporary-tokens.ts';
 export { takeTokenFromAddress } from './http/token-in-address.ts';
-export { addTokenGate, callerOf, type GateHook, isPublicRoute, refuse } from './http/token-gate.ts';
+export { addTokenGate, getCaller, type GateHook, isPublicRoute, refuse } from './http/token-gate.ts';
 export { Public, RequireCluster, RequireGrants, RequireKeyspace, RequireToken } from './http/rights.ts';
 export { CurrentCaller, GrantedKeyspace, RightsGuard } from './http/rights-guard.ts';
-export { digestOf, newApiKey } from './token.ts';
+export { digestToken, newApiKey } from './token.ts';
 export { TENANT_METRICS, TenantMetrics } from './usage/tenant-metrics.ts';
 export { sumOfUsage, USAGE_FIELDS, type UsageCounts } from './usage/usage.ts';
 export { UsageStore } from './usage/usage-store.ts';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { apiKeyId, bearerToken, digestOf, newApiKey, sameDigest, TOKEN_LENGTH_MAX } from './token.ts';
+import { apiKeyId, bearerToken, digestToken, newApiKey, sameDigest, TOKEN_LENGTH_MAX } from './token.ts';
 
 describe('bearerToken', () => {
   it.each([
@@ -48,7 +48,7 @@ describe('API keys', () => {
   it('are the same exactly when their digests are', () => {
     fc.assert(
       fc.property(fc.string(), fc.string(), (a, b) => {
-        expect(sameDigest(digestOf(a), digestOf(b))).toBe(a === b);
+        expect(sameDigest(digestToken(a), digestToken(b))).toBe(a === b);
       }),
     );
   });

@@ -16,7 +16,7 @@ export type TokenDigest = Buffer;
  * SHA-256, without salt and stretching: secrets here are 256 random bits, so there is no dictionary to try and nothing
  * that a slow hash would make harder; and each request pays for it.
  */
-export function digestOf(token: string): TokenDigest {
+export function digestToken(token: string): TokenDigest {
   return hash('sha256', token, 'buffer');
 }
 

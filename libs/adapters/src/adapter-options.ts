@@ -7,7 +7,7 @@ import { type ConnectOptions, open } from '@holdfast/client/node';
  * @param connecting the options that the adapter itself does not know
  * @throws HoldfastError `HF_BAD_REQUEST` for unknown options, and for those that would have no effect
  */
-export function clientOf(
+export function resolveClient(
   shared: Client | undefined,
   target: string | undefined,
   connecting: ConnectOptions,
@@ -36,7 +36,7 @@ export function keyText(key: string | number): string {
  *
  * @throws HoldfastError `HF_BAD_REQUEST` for what is not a number
  */
-export function ttlOf(ms: number | undefined): SetOptions['ttlMs'] {
+export function toTtl(ms: number | undefined): SetOptions['ttlMs'] {
   if (ms === undefined || ms === 0) return 'never';
   if (typeof ms !== 'number' || Number.isNaN(ms))
     throw new HoldfastError('HF_BAD_REQUEST', { detail: 'a time to live must be a number' });

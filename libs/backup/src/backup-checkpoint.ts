@@ -56,9 +56,9 @@ export function encodeCheckpoint({ backup, seal, sections }: BackupCheckpoint): 
     sections: sections.map(({ section, parts, next, isDone }) => ({
       ...('range' in section
         ? section
-        : { ...section, start: hexOf(section.start), end: hexOf(section.end) }),
+        : { ...section, start: toHex(section.start), end: toHex(section.end) }),
       parts,
-      ...(next && { next: { key: hexOf(next.key), below: next.below } }),
+      ...(next && { next: { key: toHex(next.key), below: next.below } }),
       isDone,
     })),
   };
@@ -92,27 +92,27 @@ export function decodeCheckpoint(checkpoint: Json): BackupCheckpoint {
           range === undefined
             ? {
                 keyspace: keyspace as KeyspaceId,
-                start: bytesOf(start),
-                end: bytesOf(end),
+                start: fromHex(start),
+                end: fromHex(end),
                 isLeaderless,
                 replicas,
               }
             : { range: range as RangeId, generation, readAt },
         parts: [...parts],
-        next: next && { key: bytesOf(next.key), below: next.below },
+        next: next && { key: fromHex(next.key), below: next.below },
         isDone,
       }),
     ),
   };
 }
 
-export function hexOf(bytes: Uint8Array): string {
+export function toHex(bytes: Uint8Array): string {
   let text = '';
   for (const byte of bytes) text += byte.toString(16).padStart(2, '0');
   return text;
 }
 
-export function bytesOf(hex: string): Uint8Array {
+export function fromHex(hex: string): Uint8Array {
   const bytes = new Uint8Array(hex.length / 2);
   for (let i = 0; i < bytes.length; i++) bytes[i] = Number.parseInt(hex.slice(2 * i, 2 * i + 2), 16);
   return bytes;

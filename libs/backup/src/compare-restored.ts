@@ -3,7 +3,7 @@ import { compareBytes, EMPTY_BYTES, equalBytes, type KeyspaceId } from '@holdfas
 import { HoldfastError, readJoinedRecords } from '@holdfast/wire';
 import { rowsIn } from './cluster/changed-rows.ts';
 import { exported } from './cluster/exported.ts';
-import { Hold } from './cluster/hold.ts';
+import { RetentionHold } from './cluster/hold.ts';
 import { CONCURRENT_VALUES_TYPE, mergeReplicas } from './cluster/leaderless-rows.ts';
 import { uniqueName } from './cluster/restored-rows.ts';
 import { type Manifest, manifestName } from './format/manifest.ts';
@@ -12,7 +12,7 @@ import { readStoredValue } from './format/stored-value.ts';
 import { systemRowsAt } from './format/system-rows.ts';
 import { type BackedUpRows, hasExpired, type SelectedBlock, selectedRows } from './restore/backed-up-rows.ts';
 import { backedUpIndexes, buildIndexes } from './restore/restored-indexes.ts';
-import { createStaging, removeStaging, settingsOf, stagingName } from './restore/staging.ts';
+import { createStaging, removeStaging, copySettings, stagingName } from './restore/staging.ts';
 import { writeRows } from './restore/write-rows.ts';
 import type { BackupWorld, TaskOptions } from './task.ts';
 
@@ -53,7 +53,7 @@ export async function compareRestored(
       world,
       name,
       'drill',
-      { ...settingsOf(keyspace), retentionMs: 0 },
+      { ...copySettings(keyspace), retentionMs: 0 },
       signal,
     );
     const selection = { chain, revision, keyspace, prefix: EMPTY_BYTES, nowMs: clock.wallMs() };
@@ -62,7 +62,7 @@ export async function compareRestored(
       await writeRows(world, selection, staging, { signal, onBlock });
       await buildIndexes(world, staging.id as KeyspaceId, backedUpIndexes(indexes, keyspace.id), signal);
       restoreMs += clock.monotonicMs() - sinceMs;
-      problem = await differenceOf(world, selection, staging, signal);
+      problem = await findDifference(world, selection, staging, signal);
     } catch (error) {
       if (!(error instanceof HoldfastError) || error.code !== 'HF_NOT_UNIQUE') throw error;
       problem = error.message;
@@ -76,7 +76,7 @@ export async function compareRestored(
 }
 
 /** Undefined when the keyspace has the same rows as the backup, with the same expiries. */
-async function differenceOf(
+async function findDifference(
   world: BackupWorld,
   selection: BackedUpRows,
   { id, replication }: KeyspaceInfo,
@@ -86,7 +86,7 @@ async function differenceOf(
   const isLeaderless = replication !== 'raft';
   const replicas = isLeaderless ? await mergeReplicas(world, keyspace, signal) : undefined;
   const section = { keyspace, start: EMPTY_BYTES, end: EMPTY_BYTES, isLeaderless, replicas };
-  const { hold, now: revision } = await Hold.take(world, uniqueName(world), 0, signal);
+  const { hold, now: revision } = await RetentionHold.take(world, uniqueName(world), 0, signal);
   const found = new VersionStream(
     rowsIn(exported(world, section, { after: 0, revision }, undefined, signal)),
   );

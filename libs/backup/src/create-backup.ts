@@ -5,15 +5,15 @@ import { each } from './ahead.ts';
 import { exported, type RecordSection, type Section, type Versions } from './cluster/exported.ts';
 import type { Position, ExportedBlock, RowSection } from './cluster/exported-block.ts';
 import { changedRows } from './cluster/changed-rows.ts';
-import { Hold } from './cluster/hold.ts';
+import { RetentionHold } from './cluster/hold.ts';
 import { ensureIdentity, readIdentity } from './cluster/identity.ts';
 import { mergeReplicas, whileExisting } from './cluster/leaderless-rows.ts';
 import { isGone } from './cluster/patience.ts';
 import { checkNotRestoring } from './cluster/restore-record.ts';
-import { recordsOf, sectionsOf } from './cluster/sections.ts';
-import { newBackupId, partsOf, randomHex } from './format/backup-id.ts';
-import { infoOf, keyIdOf, type Manifest, type PartRecord, totalsOf } from './format/manifest.ts';
-import { timeOf } from './format/moment.ts';
+import { listRecordSections, listSections } from './cluster/sections.ts';
+import { newBackupId, partsPrefix, randomHex } from './format/backup-id.ts';
+import { toBackupInfo, deriveKeyId, type Manifest, type PartRecord, sumTotals } from './format/manifest.ts';
+import { revisionToMs } from './format/moment.ts';
 import { PART_ROW_BYTES, writePart } from './format/write-part.ts';
 import { readChain } from './format/read-manifests.ts';
 import { blocksAt } from './format/row-stream.ts';
@@ -77,10 +77,10 @@ export async function createBackup(
 export async function copyChanges(
   world: BackupWorld,
   segment: BackupCheckpoint['backup'],
-  hold: Hold,
+  hold: RetentionHold,
   signal: TaskOptions['signal'],
 ): Promise<Manifest> {
-  const sections = (await sectionsOf(world, segment, signal)).filter((section) => !isLeaderless(section));
+  const sections = (await listSections(world, segment, signal)).filter((section) => !isLeaderless(section));
   return new BackupRun(world, { signal }, { backup: segment, sections: sections.map(newState) }).run(hold);
 }
 
@@ -93,7 +93,7 @@ async function finish(
     const manifest = await new BackupRun(world, options, state).run(hold);
     await pending.commit(manifest, options.signal);
     await discardUploads(world, options);
-    return infoOf(manifest);
+    return toBackupInfo(manifest);
   } finally {
     await pending.release();
     await hold.release();
@@ -110,7 +110,7 @@ function isOvertaken(error: unknown): boolean {
 }
 
 interface Begun {
-  readonly hold: Hold;
+  readonly hold: RetentionHold;
   readonly pending: PendingBackup;
   readonly state: BackupCheckpoint;
 }
@@ -127,11 +127,18 @@ async function begin(
   }
   const identity = await ensureIdentity(world, signal);
   const found =
-    incremental === true ? chooseBase(await readCatalog(world, signal), identity, keyIdOf(world)) : undefined;
+    incremental === true
+      ? chooseBase(await readCatalog(world, signal), identity, deriveKeyId(world))
+      : undefined;
   const base = typeof found === 'string' ? undefined : found;
-  const { hold, now: revision } = await Hold.take(world, randomHex(random, 16), base?.revision ?? 0, signal);
+  const { hold, now: revision } = await RetentionHold.take(
+    world,
+    randomHex(random, 16),
+    base?.revision ?? 0,
+    signal,
+  );
   // The clock of this machine may be wrong, so it decides nothing.
-  const createdAtMs = timeOf(revision);
+  const createdAtMs = revisionToMs(revision);
   const id = newBackupId(createdAtMs, random);
   let pending: PendingBackup | undefined;
   try {
@@ -146,7 +153,7 @@ async function begin(
     const after = goesOn ? base.revision : 0;
     await hold.moveTo(goesOn ? after : revision, signal);
     const sections: Section[] = [];
-    for (const section of await sectionsOf(world, { after, revision }, signal)) {
+    for (const section of await listSections(world, { after, revision }, signal)) {
       const replicas = isLeaderless(section)
         ? await mergeReplicas(world, section.keyspace, signal)
         : undefined;
@@ -154,7 +161,7 @@ async function begin(
     }
     const state = {
       backup: { id, createdAtMs, revision, after, base: goesOn ? base.id : undefined, cluster, identity },
-      seal: sealOf(world, id),
+      seal: computeSeal(world, id),
       sections: sections.map(newState),
     };
     return { hold, pending, state };
@@ -176,12 +183,12 @@ async function resume(world: BackupWorld, state: BackupCheckpoint, options: Task
   try {
     const goesOn =
       // With another key, or without one, nothing could read the parts that are there.
-      state.seal === sealOf(world, id) &&
+      state.seal === computeSeal(world, id) &&
       identity === (await readIdentity(world, signal)) &&
       (await hasParts(world, state, signal)) &&
       (base === undefined || (await pending.checkBase(base, signal)) === undefined);
     if (goesOn) {
-      const { hold } = await Hold.take(world, id, after === 0 ? revision : after, signal);
+      const { hold } = await RetentionHold.take(world, id, after === 0 ? revision : after, signal);
       return { hold, pending, state };
     }
   } catch (error) {
@@ -192,7 +199,7 @@ async function resume(world: BackupWorld, state: BackupCheckpoint, options: Task
   return begin(world, { ...options, incremental: after > 0 });
 }
 
-function sealOf({ cipher }: BackupWorld, id: string): string | undefined {
+function computeSeal({ cipher }: BackupWorld, id: string): string | undefined {
   return cipher?.sign(utf8(id), 'checkpoint');
 }
 
@@ -204,7 +211,7 @@ async function hasParts(
 ): Promise<boolean> {
   const left = new Set(sections.flatMap(({ parts }) => parts.map(({ name }) => name)));
   if (left.size === 0) return true;
-  for await (const { name } of objects.list(partsOf(backup.id), signal)) left.delete(name);
+  for await (const { name } of objects.list(partsPrefix(backup.id), signal)) left.delete(name);
   return left.size === 0;
 }
 
@@ -216,7 +223,7 @@ export async function keepsSince(
   signal: TaskOptions['signal'],
 ): Promise<boolean> {
   try {
-    const [section] = await sectionsOf(world, { after, revision }, signal);
+    const [section] = await listSections(world, { after, revision }, signal);
     for await (const _ of exported(world, section, { after, revision }, undefined, signal)) return true;
     return true;
   } catch (error) {
@@ -248,7 +255,7 @@ class BackupRun {
     return this.#state.sections.flatMap(({ parts }) => parts);
   }
 
-  async run(hold: Hold): Promise<Manifest> {
+  async run(hold: RetentionHold): Promise<Manifest> {
     const { codec, cipher } = this.#world;
     const { sections } = this.#state;
     await this.#checkpoint();
@@ -261,7 +268,7 @@ class BackupRun {
     // Reading all rows has shown the ranges that were new to the client.
     const known = new Set(sections.map(({ section }) => 'range' in section && section.range));
     sections.push(
-      ...recordsOf(this.#world)
+      ...listRecordSections(this.#world)
         .filter(({ range }) => !known.has(range))
         .map(newState),
     );
@@ -269,9 +276,9 @@ class BackupRun {
     const parts = this.#parts;
     return {
       ...this.#state.backup,
-      ...totalsOf(parts),
+      ...sumTotals(parts),
       encrypted: cipher !== undefined,
-      keyId: keyIdOf(this.#world),
+      keyId: deriveKeyId(this.#world),
       compression: codec.compression,
       parts,
     };
@@ -281,7 +288,7 @@ class BackupRun {
    * Reads the records of idempotency keys of the planned ranges. When one has been merged away, its records are in a range whose
    * generation has changed since, so all of those are read again.
    */
-  async #writeRecords(hold: Hold): Promise<void> {
+  async #writeRecords(hold: RetentionHold): Promise<void> {
     const { client } = this.#world;
     const { sections } = this.#state;
     for (let round = 0; round < RECORD_ROUNDS_MAX; round++) {
@@ -294,8 +301,10 @@ class BackupRun {
         }),
       );
       if (gone.length === 0) return;
-      const known = new Set(sections.map(({ section }) => 'range' in section && versionOf(section)));
-      const changed = recordsOf(this.#world).filter((section) => !known.has(versionOf(section)));
+      const known = new Set(sections.map(({ section }) => 'range' in section && sectionVersion(section)));
+      const changed = listRecordSections(this.#world).filter(
+        (section) => !known.has(sectionVersion(section)),
+      );
       const readAt = await hold.latest(this.#options.signal);
       sections.push(...changed.map((section) => newState({ ...section, readAt })));
       for (const state of gone) state.isDone = true;
@@ -320,7 +329,7 @@ class BackupRun {
     return each(sections, SECTIONS_AT_ONCE, async (section) => {
       const number = this.#state.sections.indexOf(section) + 1;
       while (!section.isDone) {
-        const prefix = partsOf(this.#state.backup.id);
+        const prefix = partsPrefix(this.#state.backup.id);
         const name = `${prefix}${number}-${section.parts.length + 1}-${this.#attempt}`;
         const { part, next } = await this.#writePart(name, section.section, section.next);
         if (part !== undefined) section.parts.push(part);
@@ -383,7 +392,7 @@ function isLeaderless(section: Section): section is RowSection {
   return 'keyspace' in section && section.isLeaderless === true;
 }
 
-function versionOf({ range, generation }: RecordSection): string {
+function sectionVersion({ range, generation }: RecordSection): string {
   return `${range}/${generation}`;
 }
 

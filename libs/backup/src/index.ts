@@ -3,7 +3,7 @@ export type { BackupCipher, BackupCodec, RunningHash } from './codec.ts';
 export { createBackup, type CreateBackupOptions } from './create-backup.ts';
 export { readIdentity } from './cluster/identity.ts';
 export { DamagedObjectError } from './format/damaged-object-error.ts';
-export { momentOf } from './format/moment.ts';
+export { formatMoment } from './format/moment.ts';
 export { type ListedBackups, listBackups } from './list-backups.ts';
 export { shipLog } from './log/ship-log.ts';
 export { DirectoryStore } from './objects/directory-store.ts';

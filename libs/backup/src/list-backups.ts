@@ -1,7 +1,7 @@
 import type { AbortSignalLike } from '@holdfast/client';
 import type { BackupInfo } from './backup-info.ts';
 import type { DamagedObjectError } from './format/damaged-object-error.ts';
-import { infoOf } from './format/manifest.ts';
+import { toBackupInfo } from './format/manifest.ts';
 import type { ManifestSource } from './format/read-manifests.ts';
 import { readCatalog } from './repository/catalog.ts';
 
@@ -19,7 +19,7 @@ export async function listBackups(
 ): Promise<ListedBackups> {
   const { entries, unreadable } = await readCatalog(source, signal);
   return {
-    backups: entries.filter(({ damage }) => damage === undefined).map(infoOf),
+    backups: entries.filter(({ damage }) => damage === undefined).map(toBackupInfo),
     damaged: [...unreadable.values(), ...entries.flatMap(({ damage }) => damage ?? [])],
   };
 }

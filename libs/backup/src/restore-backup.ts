@@ -2,25 +2,25 @@ import { isKeyspaceName, type KeyspaceRecord } from '@holdfast/catalog';
 import type { KeyspaceInfo } from '@holdfast/client';
 import { EMPTY_BYTES, type KeyspaceId, utf8 } from '@holdfast/io';
 import { HoldfastError, OpKind, RestoreFlag } from '@holdfast/wire';
-import { bytesOf, hexOf } from './backup-checkpoint.ts';
+import { fromHex, toHex } from './backup-checkpoint.ts';
 import type { BackupInfo } from './backup-info.ts';
 import { withClusterTime } from './cluster/cluster-time.ts';
 import { mergeReplicas } from './cluster/leaderless-rows.ts';
-import { isEmpty, NewCluster } from './cluster/new-cluster.ts';
+import { isEmpty, ClusterRestore } from './cluster/new-cluster.ts';
 import { throwIfAborted } from './cluster/patience.ts';
 import { RestoredRecords } from './cluster/restored-records.ts';
 import { uniqueName } from './cluster/restored-rows.ts';
 import type { Manifest } from './format/manifest.ts';
-import { momentOf, revisionAt } from './format/moment.ts';
+import { formatMoment, revisionAt } from './format/moment.ts';
 import { rowsAt, type StreamedRow } from './format/row-stream.ts';
-import { lastBackupOf } from './format/segment-id.ts';
+import { findLastBackup } from './format/segment-id.ts';
 import { type SystemRows, systemRowsAt } from './format/system-rows.ts';
 import { type BackupChoice, useBackup } from './repository/use-backup.ts';
 import { type BackedUpRows, hasExpired, type SelectedBlock, selectedRows } from './restore/backed-up-rows.ts';
-import { KeptRows, type RestoreMode } from './restore/kept-rows.ts';
+import { KeyspaceReplacement, type RestoreMode } from './restore/kept-rows.ts';
 import { backedUpIndexes, buildIndexes, currentIndexes } from './restore/restored-indexes.ts';
-import { createStaging, removeStaging, settingsOf, stagingName } from './restore/staging.ts';
-import { valuesOf, writeAtOnce, writeRows } from './restore/write-rows.ts';
+import { createStaging, removeStaging, copySettings, stagingName } from './restore/staging.ts';
+import { valueKind, writeAtOnce, writeRows } from './restore/write-rows.ts';
 import type { BackupWorld, Json } from './task.ts';
 
 /** From this difference between the clocks of the cluster and of this machine, a named moment gets a warning. Milliseconds. */
@@ -188,9 +188,9 @@ class RestoreRun {
 
   async everything(): Promise<number> {
     const { signal, apiKeys = false } = this.#options;
-    const cluster = new NewCluster(
+    const cluster = new ClusterRestore(
       this.#world,
-      { id: this.#id, backup: lastBackupOf(this.#chain).id },
+      { id: this.#id, backup: findLastBackup(this.#chain).id },
       signal,
     );
     const system = await this.#system();
@@ -202,7 +202,7 @@ class RestoreRun {
       const records = system.keyspaces.toSorted((a, b) => a.id - b.id);
       for (const record of records) {
         if (record.id < (this.#from?.keyspace ?? 0)) continue;
-        const after = this.#from?.keyspace === record.id ? bytesOf(this.#from.key) : undefined;
+        const after = this.#from?.keyspace === record.id ? fromHex(this.#from.key) : undefined;
         await writeRows(this.#world, await this.#selection(record, EMPTY_BYTES), record, {
           signal,
           flags: RestoreFlag.keepRevisions,
@@ -231,7 +231,7 @@ class RestoreRun {
     const system = await this.#system();
     const source = system.keyspaces.find(({ name }) => name === keyspace);
     if (source === undefined) {
-      const detail = `the backup has no keyspace ${keyspace} at ${momentOf(this.#revision)}`;
+      const detail = `the backup has no keyspace ${keyspace} at ${formatMoment(this.#revision)}`;
       throw new HoldfastError('HF_KEYSPACE_NOT_FOUND', { detail });
     }
     const selection = await this.#selection(source, utf8(prefix));
@@ -290,7 +290,7 @@ class RestoreRun {
   async #inPlace(selection: BackedUpRows, target: KeyspaceInfo, flags: number): Promise<number> {
     const world = this.#world;
     const { signal } = this.#options;
-    const after = this.#from?.into === target.id ? bytesOf(this.#from.key) : undefined;
+    const after = this.#from?.into === target.id ? fromHex(this.#from.key) : undefined;
     // So that the rows get later revisions than everything that is there.
     if (target.replication !== 'raft') await mergeReplicas(world, target.id as KeyspaceId, signal);
     const onReached = (key: Uint8Array): Promise<void> =>
@@ -334,13 +334,13 @@ class RestoreRun {
         : undefined;
     const staging =
       (from && left) ??
-      (await createStaging(world, temporary, 'restore', settingsOf(kept ?? source), signal));
+      (await createStaging(world, temporary, 'restore', copySettings(kept ?? source), signal));
     const into = staging.id;
     let isResumable = from !== undefined;
     try {
       const written = await writeRows(world, selection, staging, {
         signal,
-        after: from && bytesOf(from.key),
+        after: from && fromHex(from.key),
         onBlock: this.#count,
         onReached: async (key) => {
           await this.#checkpoint(source.id, key, { into });
@@ -356,7 +356,13 @@ class RestoreRun {
         else await mergeReplicas(world, into as KeyspaceId, signal);
         await keyspaces.publish(staging, name, target?.id);
       } else {
-        await new KeptRows(world, selection, mode, { target: kept, staging }, signal).copyAndSwitch();
+        await new KeyspaceReplacement(
+          world,
+          selection,
+          mode,
+          { target: kept, staging },
+          signal,
+        ).copyAndSwitch();
       }
       await this.#awaitName(name, into);
       return Math.max(written, (await keyspaces.describe(name))?.revision ?? 0);
@@ -387,14 +393,14 @@ class RestoreRun {
   /** The keyspace whose rows are restored. The log has no rows of leaderless keyspaces, so they get those of the last backup. */
   async #sourceOf(keyspace: KeyspaceRecord): Promise<KeyspaceRecord> {
     const { name, replication, replacedAt = 0 } = keyspace;
-    const { id, revision } = lastBackupOf(this.#chain);
+    const { id, revision } = findLastBackup(this.#chain);
     if (replication === 'raft' || revision >= this.#revision) return keyspace;
     const { part, signal, onWarning } = this.#options;
     const earlier =
       replacedAt <= revision
         ? [keyspace]
         : (await systemRowsAt(this.#world, this.#chain, revision, signal)).keyspaces;
-    const source = earlier.find((other) => other.name === name && valuesOf(other) === valuesOf(keyspace));
+    const source = earlier.find((other) => other.name === name && valueKind(other) === valueKind(keyspace));
     if (source !== undefined && source.replication !== 'raft') {
       onWarning?.(`The leaderless keyspace ${name} gets only the rows that it had in ${id}.`);
       return source;
@@ -443,9 +449,9 @@ class RestoreRun {
       id: this.#id,
       cluster: this.#world.client.sight?.cluster ?? '',
       revision: this.#revision,
-      backup: lastBackupOf(this.#chain).id,
+      backup: findLastBackup(this.#chain).id,
       keyspace,
-      key: hexOf(key),
+      key: toHex(key),
       ...stage,
       ...(this.#targetId !== undefined && { target: this.#targetId }),
       asked: { part, overwrite, rollback, apiKeys },
@@ -463,8 +469,8 @@ class RestoreRun {
 /** @throws HoldfastError when the rows of `source` cannot be restored into `target` in this way */
 function checkTarget(source: KeyspaceRecord, target: KeyspaceInfo, mode: RestoreMode, prefix: string): void {
   const { name } = target;
-  if (valuesOf(target) !== valuesOf(source)) {
-    const detail = `the values of ${name} are ${valuesOf(target)}, those of the backup are ${valuesOf(source)}`;
+  if (valueKind(target) !== valueKind(source)) {
+    const detail = `the values of ${name} are ${valueKind(target)}, those of the backup are ${valueKind(source)}`;
     throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
   }
   const isStrong = target.replication === 'raft';

@@ -4,9 +4,9 @@ import type { BackupInfo } from './backup-info.ts';
 import { withClusterTime } from './cluster/cluster-time.ts';
 import { compareRestored, type BackupProblem } from './compare-restored.ts';
 import { DamagedObjectError } from './format/damaged-object-error.ts';
-import { infoOf, type Manifest, type PartRecord } from './format/manifest.ts';
+import { toBackupInfo, type Manifest, type PartRecord } from './format/manifest.ts';
 import { rowsOfPart } from './format/row-stream.ts';
-import { lastBackupOf } from './format/segment-id.ts';
+import { findLastBackup } from './format/segment-id.ts';
 import { MissingObjectError } from './objects/object-store.ts';
 import { checkObject } from './repository/catalog.ts';
 import { type BackupChoice, useBackup } from './repository/use-backup.ts';
@@ -51,7 +51,7 @@ async function verifyChain(
   { depth = 'rows', signal, onProgress }: VerifyBackupOptions,
 ): Promise<VerifiedBackup> {
   const sinceMs = world.clock.monotonicMs();
-  const newest = lastBackupOf(chain);
+  const newest = findLastBackup(chain);
   const problems: BackupProblem[] = [];
   const totalBytes = chain.reduce((sum, { bytes }) => sum + bytes, 0);
   let [rows, bytes] = [0, 0];
@@ -65,7 +65,7 @@ async function verifyChain(
         if (depth === 'objects') await checkObject(world, part, signal);
         else last = await checkRows(world, part, last, signal);
       } catch (error) {
-        problems.push(problemOf(part, error));
+        problems.push(toProblem(part, error));
       }
       rows += part.rows;
       bytes += part.rowBytes;
@@ -77,7 +77,7 @@ async function verifyChain(
       ? await compareRestored(await withClusterTime(world, signal), chain, { signal, onProgress })
       : undefined;
   return {
-    backup: infoOf(newest),
+    backup: toBackupInfo(newest),
     depth,
     problems: [...problems, ...(restored?.problems ?? [])],
     rows,
@@ -116,7 +116,7 @@ async function checkRows(
 }
 
 /** Other errors are thrown, because the storage may be unreachable. */
-function problemOf({ name }: Pick<Manifest['parts'][number], 'name'>, error: unknown): BackupProblem {
+function toProblem({ name }: Pick<Manifest['parts'][number], 'name'>, error: unknown): BackupProblem {
   if (error instanceof DamagedObjectError) return { object: error.object, problem: error.problem };
   if (error instanceof MissingObjectError) return { object: name, problem: 'it is missing' };
   if (error instanceof HoldfastError && error.code !== 'HF_CORRUPTION') throw error;

@@ -1,6 +1,6 @@
 import { Prng, utf8 } from '@holdfast/io';
 import { SimDisk } from '@holdfast/sim';
-import { beginOf, newBackupId, partsOf } from '../src/format/backup-id.ts';
+import { findBegin, newBackupId, partsPrefix } from '../src/format/backup-id.ts';
 import { encodeManifest, manifestName } from '../src/format/manifest.ts';
 import { revisionAt } from '../src/format/moment.ts';
 import { DirectoryStore } from '../src/objects/directory-store.ts';
@@ -23,19 +23,19 @@ export class Place {
 
   async part(beganAtMs: number): Promise<string> {
     const id = newBackupId(beganAtMs, this.#random);
-    await this.objects.put(`${partsOf(id)}1-1-000000`, once('rows'));
+    await this.objects.put(`${partsPrefix(id)}1-1-000000`, once('rows'));
     return id;
   }
 
   async backup(daysAgo: number, identity = OURS, base?: string): Promise<string> {
     const createdAtMs = NOW_MS - daysAgo * DAY_MS;
     const id = await this.part(createdAtMs);
-    const after = base === undefined ? 0 : revisionAt(beginOf(base) ?? 0);
+    const after = base === undefined ? 0 : revisionAt(findBegin(base) ?? 0);
     const sizes = { rows: 1, bytes: 4, storedBytes: 4 };
     const hash = this.world.codec.hash();
     hash.update(new TextEncoder().encode('rows'));
     const parts = [
-      { name: `${partsOf(id)}1-1-000000`, bytes: 4, sha256: hash.digest(), rows: 1, rowBytes: 4 },
+      { name: `${partsPrefix(id)}1-1-000000`, bytes: 4, sha256: hash.digest(), rows: 1, rowBytes: 4 },
     ];
     const made = {
       id,

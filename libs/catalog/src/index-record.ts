@@ -42,7 +42,7 @@ export const INDEX_COUNTER_KEY = utf8('index-ids');
 /** Interval of the records, by keyspace and name: `[start, end)`. */
 export const INDEX_RECORDS = { start: utf8(PREFIX), end: utf8('index0') } as const;
 
-export function indexRecordsOf(keyspace: number): KeyInterval {
+export function indexRecordInterval(keyspace: number): KeyInterval {
   return { start: utf8(`${PREFIX}${keyspace}/`), end: utf8(`${PREFIX}${keyspace}0`) };
 }
 

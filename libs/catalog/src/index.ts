@@ -9,7 +9,7 @@ export {
   INDEX_RECORDS,
   type IndexRecord,
   indexRecordKey,
-  indexRecordsOf,
+  indexRecordInterval,
   type IndexRequest,
   isIndexName,
   KEYSPACE_INDEXES_MAX,

@@ -76,7 +76,7 @@ export {
   type CallOptions,
   type Change,
   type ChangeRecord,
-  type ClusterSight,
+  type ClusterTopology,
   type ExpiryTime,
   keepExpiry,
   type Key,

@@ -4,7 +4,7 @@ import {
   KEYSPACE_CHANGES_KEY,
   SYSTEM_KEYSPACE_ID,
 } from '@holdfast/catalog';
-import { type KeyspaceId, type NodeId, type Revision, viewOf } from '@holdfast/io';
+import { type KeyspaceId, type NodeId, type Revision, toDataView } from '@holdfast/io';
 import {
   type Operation,
   type OpResult,
@@ -85,9 +85,9 @@ export class ClusterRecords<R> {
   /** Increments a counter and returns it. */
   async count(key: Uint8Array, options: CallOptions): Promise<number> {
     const value = new Uint8Array(8);
-    viewOf(value).setBigInt64(0, 1n, true);
+    toDataView(value).setBigInt64(0, 1n, true);
     const counted = await this.#execute({ kind: OpKind.increment, key, value }, options);
-    return Number(viewOf(counted.value).getBigInt64(0, true));
+    return Number(toDataView(counted.value).getBigInt64(0, true));
   }
 
   /**

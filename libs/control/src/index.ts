@@ -8,7 +8,7 @@ export {
   type ClusterStatus,
   FORMATS_BEFORE_RECORD,
 } from './cluster/cluster.ts';
-export { RangeIndexes } from './indexes/index-admin.ts';
+export { IndexAdmin } from './indexes/index-admin.ts';
 export type { IndexFieldOption, IndexInfo, NewIndexOptions, VerifiedIndex } from './indexes/index-info.ts';
 export type { Indexes } from './indexes/indexes.ts';
 export { KeyspaceAdmin } from './keyspaces/keyspace-admin.ts';

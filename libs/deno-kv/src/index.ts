@@ -24,5 +24,5 @@ export {
   writeWatchOutput,
 } from './messages.ts';
 export { MessageError } from './protobuf/message-reader.ts';
-export { forNode, kvValueOf, type StoredForm, storedFormOf } from './values/stored-form.ts';
-export { revisionOf, VERSIONSTAMP_BYTES, versionstampOf } from './versionstamp.ts';
+export { forNode, toKvValue, type StoredForm, toStoredForm } from './values/stored-form.ts';
+export { decodeVersionstamp, VERSIONSTAMP_BYTES, encodeVersionstamp } from './versionstamp.ts';

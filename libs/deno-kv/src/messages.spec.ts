@@ -13,7 +13,7 @@ import {
   writeSnapshotReadOutput,
 } from './messages.ts';
 import { MessageError } from './protobuf/message-reader.ts';
-import { revisionOf, versionstampOf } from './versionstamp.ts';
+import { decodeVersionstamp, encodeVersionstamp } from './versionstamp.ts';
 
 const hex = (digits: string): Uint8Array => Uint8Array.from(Buffer.from(digits.replaceAll(' ', ''), 'hex'));
 
@@ -67,7 +67,7 @@ it('writes what it reads', () => {
     key: utf8('k'),
     data: new Uint8Array(bytes).fill(7),
     encoding: ValueEncoding.bytes,
-    versionstamp: versionstampOf(2 ** 50 + 3),
+    versionstamp: encodeVersionstamp(2 ** 50 + 3),
   });
   const output = [[], [entry(0), entry(300), entry(70_000)]];
   expect(readSnapshotReadOutput(writeSnapshotReadOutput(output, true))).toEqual(output);
@@ -75,11 +75,11 @@ it('writes what it reads', () => {
 
 it('gives versionstamps the order of revisions', () => {
   const revisions = [1, 255, 256, 2 ** 32, Number.MAX_SAFE_INTEGER];
-  const stamps = revisions.map((revision) => Buffer.from(versionstampOf(revision)).toString('hex'));
+  const stamps = revisions.map((revision) => Buffer.from(encodeVersionstamp(revision)).toString('hex'));
   expect(stamps).toEqual(stamps.toSorted());
-  expect(revisions.map((revision) => revisionOf(versionstampOf(revision)))).toEqual(revisions);
-  expect(revisionOf(hex('0000000000000001 0001'))).toBeUndefined();
-  expect(revisionOf(hex('ffffffffffffffff 0000'))).toBeUndefined();
+  expect(revisions.map((revision) => decodeVersionstamp(encodeVersionstamp(revision)))).toEqual(revisions);
+  expect(decodeVersionstamp(hex('0000000000000001 0001'))).toBeUndefined();
+  expect(decodeVersionstamp(hex('ffffffffffffffff 0000'))).toBeUndefined();
 });
 
 it.each([

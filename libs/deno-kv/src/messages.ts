@@ -166,7 +166,7 @@ function readEntry(bytes: Uint8Array): KvEntry {
     else if (message.field === 3) encoding = message.integer();
     else if (message.field === 4) versionstamp = message.bytes();
   }
-  return { key, data, encoding: encodingOf(encoding), versionstamp };
+  return { key, data, encoding: toEncoding(encoding), versionstamp };
 }
 
 /** @throws MessageError */
@@ -217,7 +217,7 @@ function readValue(bytes: Uint8Array): KvValue {
   }
   if (encoding === ValueEncoding.u64 && data.length !== U64_BYTES)
     throw new MessageError('a KvU64 has 8 bytes');
-  return { data, encoding: encodingOf(encoding) };
+  return { data, encoding: toEncoding(encoding) };
 }
 
 /** @param versionstamp of the commit, if it succeeded */
@@ -267,7 +267,7 @@ function isMutationType(type: number): type is MutationType {
   return (Object.values(MutationType) as number[]).includes(type);
 }
 
-function encodingOf(encoding: number): ValueEncoding {
+function toEncoding(encoding: number): ValueEncoding {
   if (encoding === ValueEncoding.v8 || encoding === ValueEncoding.u64 || encoding === ValueEncoding.bytes)
     return encoding;
   throw new MessageError(`there is no encoding ${encoding} of values`);

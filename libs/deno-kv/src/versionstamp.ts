@@ -1,4 +1,4 @@
-import { viewOf } from '@holdfast/io';
+import { toDataView } from '@holdfast/io';
 
 export const VERSIONSTAMP_BYTES = 10;
 
@@ -6,15 +6,15 @@ export const VERSIONSTAMP_BYTES = 10;
  * The versionstamp of a revision: its 8 bytes, the highest first, and two zeros. So versionstamps have the order of
  * revisions.
  */
-export function versionstampOf(revision: number): Uint8Array {
+export function encodeVersionstamp(revision: number): Uint8Array {
   const stamp = new Uint8Array(VERSIONSTAMP_BYTES);
-  viewOf(stamp).setBigUint64(0, BigInt(revision));
+  toDataView(stamp).setBigUint64(0, BigInt(revision));
   return stamp;
 }
 
 /** The revision with this versionstamp; undefined if there can be none. */
-export function revisionOf(stamp: Uint8Array): number | undefined {
-  const view = viewOf(stamp);
+export function decodeVersionstamp(stamp: Uint8Array): number | undefined {
+  const view = toDataView(stamp);
   const revision = Number(view.getBigUint64(0));
   return Number.isSafeInteger(revision) && view.getUint16(8) === 0 ? revision : undefined;
 }

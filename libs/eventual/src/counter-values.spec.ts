@@ -1,12 +1,12 @@
 import { Prng, randomInteger, randomPick } from '@holdfast/io';
 import { expect, it } from 'vitest';
-import { addToCounter, COUNTER_MAX, counterOf } from './counter-values.ts';
+import { addToCounter, COUNTER_MAX, sumCounter } from './counter-values.ts';
 import {
   clearDotted,
   decodeDotted,
   type DottedValues,
   encodeDotted,
-  latestOf,
+  latestRevision,
   mergeDotted,
   NO_VALUES,
 } from './dotted-values.ts';
@@ -30,7 +30,7 @@ it('increments of all replicas add up, in whatever order and however often their
     }
     const [a, b, c] = replicas.map((state) => decodeDotted(encodeDotted(state))!);
     const all = mergeDotted(mergeDotted(a!, b!, PLACES), c!, PLACES);
-    expect(counterOf(all), `seed ${seed}`).toBe(sum);
+    expect(sumCounter(all), `seed ${seed}`).toBe(sum);
     const other = mergeDotted(c!, mergeDotted(all, mergeDotted(b!, a!, PLACES), PLACES), PLACES);
     expect(encodeDotted(other)).toEqual(encodeDotted(all));
   }
@@ -41,14 +41,14 @@ it('a deletion removes what its replica has, and no increment that it does not h
   const two = addToCounter(one, 2 * PLACES + 1, 7, PLACES)!;
   const cleared = clearDotted(one, 3 * PLACES + 2, PLACES);
   const merged = mergeDotted(two, cleared, PLACES);
-  expect(counterOf(merged)).toBe(7);
-  expect(latestOf(merged)).toBe(3 * PLACES + 2);
-  expect(counterOf(mergeDotted(merged, one, PLACES))).toBe(7);
+  expect(sumCounter(merged)).toBe(7);
+  expect(latestRevision(merged)).toBe(3 * PLACES + 2);
+  expect(sumCounter(mergeDotted(merged, one, PLACES))).toBe(7);
 });
 
 it('a counter stays within its range', () => {
   const full = addToCounter(NO_VALUES, 32, COUNTER_MAX, PLACES)!;
-  expect(counterOf(decodeDotted(encodeDotted(full))!)).toBe(COUNTER_MAX);
+  expect(sumCounter(decodeDotted(encodeDotted(full))!)).toBe(COUNTER_MAX);
   expect(addToCounter(full, 65, 1, PLACES)).toBeUndefined();
-  expect(counterOf(addToCounter(full, 65, -COUNTER_MAX, PLACES)!)).toBe(0);
+  expect(sumCounter(addToCounter(full, 65, -COUNTER_MAX, PLACES)!)).toBe(0);
 });

@@ -15,8 +15,8 @@ export function addToCounter(
   places: number,
 ): DottedValues | undefined {
   const own = state.dots.find((dot) => dot.revision % places === revision % places);
-  const part = (own === undefined ? 0 : amountOf(own)) + delta;
-  if (Math.abs(part) > COUNTER_MAX || Math.abs(counterOf(state) + delta) > COUNTER_MAX) return undefined;
+  const part = (own === undefined ? 0 : readAmount(own)) + delta;
+  if (Math.abs(part) > COUNTER_MAX || Math.abs(sumCounter(state) + delta) > COUNTER_MAX) return undefined;
   const others = state.dots.filter((dot) => dot !== own);
   return {
     dots: ascending([...others, { revision, value: encodeAmount(part) }]),
@@ -24,8 +24,8 @@ export function addToCounter(
   };
 }
 
-export function counterOf({ dots }: DottedValues): number {
-  return dots.reduce((sum, dot) => sum + amountOf(dot), 0);
+export function sumCounter({ dots }: DottedValues): number {
+  return dots.reduce((sum, dot) => sum + readAmount(dot), 0);
 }
 
 /** `u64 amount + COUNTER_MAX` */
@@ -35,6 +35,6 @@ function encodeAmount(amount: number): Uint8Array {
   return bytes;
 }
 
-function amountOf({ value }: Dot): number {
+function readAmount({ value }: Dot): number {
   return loadU53(value, 0) - COUNTER_MAX;
 }

@@ -1,6 +1,6 @@
 import { EMPTY_BYTES, type KeyInterval, Prng, randomInteger, utf8 } from '@holdfast/io';
 import { expect, it } from 'vitest';
-import { DigestTree, LeafScan } from './digest-tree.ts';
+import { MerkleTree, LeafScan } from './digest-tree.ts';
 
 const EVERYTHING: KeyInterval = { start: EMPTY_BYTES, end: EMPTY_BYTES };
 const ALIVE = Number.POSITIVE_INFINITY;
@@ -13,7 +13,7 @@ interface Version {
 /** A replica without a disk: its versions by key, and their digests. */
 class MemoryReplica {
   readonly versions = new Map<string, Version>();
-  readonly digests = new DigestTree();
+  readonly digests = new MerkleTree();
   horizon = 0;
 
   write(key: string, revision: number, deadFrom = ALIVE): void {

@@ -64,7 +64,7 @@ export class LeafScan {
  *
  * In its intervals, an empty end is after all keys.
  */
-export class DigestTree {
+export class MerkleTree {
   /** By start; the first one starts before all keys. */
   #leaves: Leaf[] = [{ ...newLeaf(EMPTY_BYTES), isOutdated: true }];
   /** Leaves that were not written since they were read. Without any, a write has nothing to mark. */

@@ -35,13 +35,13 @@ export interface Retry {
 export const NO_VALUES: DottedValues = { dots: [], seen: [] };
 
 /** The latest write that is included; 0: none. */
-export function latestOf({ seen }: Pick<DottedValues, 'seen'>): number {
+export function latestRevision({ seen }: Pick<DottedValues, 'seen'>): number {
   return seen.at(-1) ?? 0;
 }
 
 /** Whether the write with this revision is included, or replaced. @param places number of places of replicas */
 export function includes({ seen }: Pick<DottedValues, 'seen'>, revision: number, places: number): boolean {
-  return revision <= seenOf(seen, revision % places, places);
+  return revision <= highestSeen(seen, revision % places, places);
 }
 
 /** @param places number of places of replicas */
@@ -185,6 +185,6 @@ export function ascending(dots: readonly Dot[]): readonly Dot[] {
   return dots.toSorted((a, b) => a.revision - b.revision);
 }
 
-function seenOf(seen: readonly number[], place: number, places: number): number {
+function highestSeen(seen: readonly number[], place: number, places: number): number {
   return seen.find((revision) => revision % places === place) ?? 0;
 }

@@ -1,10 +1,10 @@
-export { DigestTree, LEAF_KEYS, LeafScan, type ScannedVersion } from './digest-tree.ts';
+export { MerkleTree, LEAF_KEYS, LeafScan, type ScannedVersion } from './digest-tree.ts';
 export { type HintLimits, keepsHints } from './hint-window.ts';
-export { type Level, levelOf, quorumOf, replicasOf } from './levels.ts';
+export { type Level, toLevel, quorumSize, requiredReplicas } from './levels.ts';
 export { SettlingWatch } from './settling-watch.ts';
 export { stampAfter } from './stamp.ts';
 export { hashBytes, VersionSum } from './version-hash.ts';
-export { addToCounter, COUNTER_MAX, counterOf } from './counter-values.ts';
+export { addToCounter, COUNTER_MAX, sumCounter } from './counter-values.ts';
 export {
   CONCURRENT_BYTES_MAX,
   CONCURRENT_VALUES_MAX,
@@ -15,7 +15,7 @@ export {
 } from './concurrent-values.ts';
 export {
   changeSet,
-  elementsOf,
+  listElements,
   isSetWithinLimits,
   SET_BYTES_MAX,
   SET_ELEMENTS_MAX,
@@ -29,9 +29,9 @@ export {
   encodeContext,
   encodeDotted,
   includes,
-  latestOf,
+  latestRevision,
   mergeDotted,
   NO_VALUES,
   withoutReplaced,
 } from './dotted-values.ts';
-export { retryOf, withRetries } from './retried-values.ts';
+export { readRetry, withRetries } from './retried-values.ts';

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
-import { levelOf, quorumOf, replicasOf } from './levels.ts';
+import { toLevel, quorumSize, requiredReplicas } from './levels.ts';
 import { stampAfter } from './stamp.ts';
 
 it('two quorums have a replica in common, and a level is never called stronger than it is', () => {
   for (let factor = 1; factor <= 7; factor++) {
-    expect(2 * quorumOf(factor)).toBeGreaterThan(factor);
+    expect(2 * quorumSize(factor)).toBeGreaterThan(factor);
     for (let replicas = 1; replicas <= factor; replicas++) {
-      expect(replicasOf(levelOf(replicas, factor), factor)).toBeLessThanOrEqual(replicas);
+      expect(requiredReplicas(toLevel(replicas, factor), factor)).toBeLessThanOrEqual(replicas);
     }
   }
 });

@@ -2,17 +2,17 @@
 export type Level = 'one' | 'quorum' | 'all';
 
 /** Two quorums have a replica in common. */
-export function quorumOf(factor: number): number {
+export function quorumSize(factor: number): number {
   return Math.floor(factor / 2) + 1;
 }
 
-export function replicasOf(level: Level, factor: number): number {
+export function requiredReplicas(level: Level, factor: number): number {
   if (level === 'one') return 1;
-  return level === 'all' ? factor : quorumOf(factor);
+  return level === 'all' ? factor : quorumSize(factor);
 }
 
 /** The strongest level that this many replicas reach. */
-export function levelOf(replicas: number, factor: number): Level {
+export function toLevel(replicas: number, factor: number): Level {
   if (replicas >= factor) return 'all';
-  return replicas >= quorumOf(factor) ? 'quorum' : 'one';
+  return replicas >= quorumSize(factor) ? 'quorum' : 'one';
 }

@@ -6,7 +6,7 @@ import { hashBytes } from './version-hash.ts';
 const RETRIES_MAX = 1024;
 
 /** The record of a value that a retry writes. */
-export function retryOf({ revision, value }: Dot, contentOf: (value: Uint8Array) => Content): Retry {
+export function readRetry({ revision, value }: Dot, contentOf: (value: Uint8Array) => Content): Retry {
   const { bytes, endsAtMs } = contentOf(value);
   return {
     revision,
@@ -31,7 +31,7 @@ export function withRetries(
   const unique = [...new Map(retries.map((retry) => [retry.revision, retry])).values()];
   const byHash = Map.groupBy(unique, ({ hash }) => hash);
   const isKept = (dot: Dot): boolean => {
-    const { revision, hash, endsAtMs } = retryOf(dot, contentOf);
+    const { revision, hash, endsAtMs } = readRetry(dot, contentOf);
     return (
       byHash.get(hash)?.some((retry) => retry.revision > revision && retry.endsAtMs >= endsAtMs) !== true
     );

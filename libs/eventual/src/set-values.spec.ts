@@ -1,7 +1,7 @@
 import { decodeUtf8, Prng, randomInteger, randomPick, utf8 } from '@holdfast/io';
 import { expect, it } from 'vitest';
 import { type DottedValues, encodeDotted, mergeDotted, NO_VALUES } from './dotted-values.ts';
-import { changeSet, elementsOf, isSetWithinLimits, SET_BYTES_MAX, SET_ELEMENTS_MAX } from './set-values.ts';
+import { changeSet, listElements, isSetWithinLimits, SET_BYTES_MAX, SET_ELEMENTS_MAX } from './set-values.ts';
 
 const PLACES = 32;
 const ELEMENTS = ['a', 'b', 'c', 'd'];
@@ -13,7 +13,7 @@ interface Twin {
   readonly removed: Set<number>;
 }
 
-const shown = (state: DottedValues): readonly (string | undefined)[] => elementsOf(state).map(decodeUtf8);
+const shown = (state: DottedValues): readonly (string | undefined)[] => listElements(state).map(decodeUtf8);
 
 it('a removal removes exactly the additions that its replica has, in any order of merges', () => {
   for (let seed = 1; seed <= 50; seed++) {

@@ -39,7 +39,7 @@ export function changeSet(
 }
 
 /** The elements in the order of their bytes. */
-export function elementsOf({ dots }: Pick<DottedValues, 'dots'>): readonly Uint8Array[] {
+export function listElements({ dots }: Pick<DottedValues, 'dots'>): readonly Uint8Array[] {
   const sorted = dots.map(({ value }) => value).sort(compareBytes);
   // Replicas that have added the same element apart have an addition each.
   return sorted.filter((element, i) => i === 0 || !equalBytes(element, sorted[i - 1]!));
@@ -47,12 +47,12 @@ export function elementsOf({ dots }: Pick<DottedValues, 'dots'>): readonly Uint8
 
 /** Whether a client may leave a set like this. */
 export function isSetWithinLimits({ dots }: DottedValues): boolean {
-  const bytes = dots.reduce((sum, { value }) => sum + jsonBytesOf(value), 0);
+  const bytes = dots.reduce((sum, { value }) => sum + countJsonBytes(value), 0);
   return dots.length <= SET_ELEMENTS_MAX && bytes <= SET_BYTES_MAX;
 }
 
 /** An upper bound. */
-function jsonBytesOf(element: Uint8Array): number {
+function countJsonBytes(element: Uint8Array): number {
   let bytes = element.length + ELEMENT_JSON_BYTES;
   for (const byte of element) {
     if (byte < 0x20) bytes += 5;

@@ -1,4 +1,4 @@
-import { type NodeId, readU53, viewOf, writeU53 } from '@holdfast/io';
+import { type NodeId, readU53, toDataView, writeU53 } from '@holdfast/io';
 import { type Claim, VERDICTS } from './claim.ts';
 import { FACTS_BYTES_MAX } from './limits.ts';
 
@@ -43,7 +43,7 @@ const KINDS: ReadonlySet<number> = new Set(Object.values(MessageKind));
 export function encodeMessage({ kind, sequence, subject, claims }: GossipMessage): Uint8Array {
   const factsBytes = claims.reduce((sum, { facts }) => sum + (facts?.length ?? 0), 0);
   const bytes = new Uint8Array(HEAD_BYTES + claims.length * CLAIM_BYTES + factsBytes);
-  const view = viewOf(bytes);
+  const view = toDataView(bytes);
   view.setUint8(0, FORMAT);
   view.setUint8(1, kind);
   view.setUint32(2, sequence, true);
@@ -67,7 +67,7 @@ export function encodeMessage({ kind, sequence, subject, claims }: GossipMessage
 /** Undefined when the bytes are no message of this format. Facts are copied. */
 export function decodeMessage(bytes: Uint8Array): GossipMessage | undefined {
   if (bytes.length < HEAD_BYTES || bytes[0] !== FORMAT || !KINDS.has(bytes[1])) return undefined;
-  const view = viewOf(bytes);
+  const view = toDataView(bytes);
   const claims: Claim[] = [];
   let offset = HEAD_BYTES;
   for (let left = view.getUint16(10, true); left > 0; left--) {

@@ -1,6 +1,6 @@
 export type { DirectRequest, DirectResponse, DirectService } from './http2/direct-service.ts';
 export { addHttp2 } from './http2/http2-edge.ts';
-export { tokenRefusalOf } from './http2/http2-server.ts';
+export { findTokenRefusal } from './http2/http2-server.ts';
 export {
   HTTP2_CONNECTION_STREAMS_MAX,
   HTTP2_READER_MS_MAX,
@@ -16,11 +16,11 @@ export { ProblemFilter } from './problems/problem-filter.ts';
 export { replyProblem } from './problems/problem-reply.ts';
 export { describeModules, Endpoint, Resource } from './openapi/controller-api.ts';
 export {
-  holdfastErrorOf,
+  toHoldfastError,
   type MayRead,
   type Problem,
   PROBLEM_CONTENT_TYPE,
-  problemOf,
+  toProblem,
   retryAfterSeconds,
 } from './problems/problem.ts';
 export { missingValue } from './routes/missing-value.ts';

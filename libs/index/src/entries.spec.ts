@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import type { IndexFields } from './definition.ts';
 import {
-  changesOf,
+  diffEntries,
   ELEMENT_GROWTH_MAX,
   ELEMENTS_MAX,
   elementSpace,
@@ -155,7 +155,7 @@ it('changes only what is not the same any more', () => {
   const made = (document: string, expires = false): ReturnType<EntryMaker['entriesOf']> =>
     maker.entriesOf(utf8('row'), utf8(document), expires);
   const change = (before: string, after: string): readonly string[] => {
-    const { removed, added } = changesOf(made(before), made(after));
+    const { removed, added } = diffEntries(made(before), made(after));
     return [
       ...removed.map((key) => `- ${shown(fields, key)}`),
       ...added.map(({ key }) => `+ ${shown(fields, key)}`),
@@ -171,5 +171,5 @@ it('changes only what is not the same any more', () => {
   ]);
   expect(change('{"tags":1}', 'no JSON')).toEqual(['- 0 1 row', '+ 0 - row']);
   // The same key, but the row expires now.
-  expect(changesOf(made('{"tags":1}'), made('{"tags":1}', true)).added).toHaveLength(1);
+  expect(diffEntries(made('{"tags":1}'), made('{"tags":1}', true)).added).toHaveLength(1);
 });

@@ -152,7 +152,7 @@ export interface EntryChanges {
 }
 
 /** Unchanged entries are not written again, because an entry identifies its row at any revision. */
-export function changesOf(before: readonly IndexEntry[], after: readonly IndexEntry[]): EntryChanges {
+export function diffEntries(before: readonly IndexEntry[], after: readonly IndexEntry[]): EntryChanges {
   if (before.length <= 1 && after.length <= 1) return changeOfOne(before.at(0), after.at(0));
   const old = before.toSorted((a, b) => compareBytes(a.key, b.key));
   const now = after.toSorted((a, b) => compareBytes(a.key, b.key));

@@ -55,7 +55,7 @@ export class FieldReader {
   read(bytes: Uint8Array, start = 0, end = bytes.length, envelope = 0): boolean {
     if (bytes !== this.#bytes) {
       this.#bytes = bytes;
-      this.#words = wordsOf(bytes);
+      this.#words = toWords(bytes);
     }
     this.#end = end;
     this.#forget();
@@ -91,7 +91,7 @@ export class FieldReader {
     let node = this.#root;
     node.fields.push(field);
     for (const step of path) {
-      node = typeof step === 'string' ? memberOf(node, nameBytes(step)) : itemOf(node, step);
+      node = typeof step === 'string' ? memberNode(node, nameBytes(step)) : itemNode(node, step);
       node.fields.push(field);
     }
     assert(node.field === -1, 'each path is asked for once');
@@ -179,7 +179,7 @@ const NO_WORDS = new Int32Array(0);
 /** For shorter memory, creating the view costs more than it saves. */
 const WORDS_BYTES_MIN = 2048;
 
-function wordsOf({ buffer, byteOffset, length }: Uint8Array): Int32Array {
+function toWords({ buffer, byteOffset, length }: Uint8Array): Int32Array {
   if (length < WORDS_BYTES_MIN || byteOffset % 4 !== 0) return NO_WORDS;
   return new Int32Array(buffer, byteOffset, length >> 2);
 }
@@ -193,7 +193,7 @@ function newNode(): PathNode {
   return { field: -1, members: [], items: [], fields: [] };
 }
 
-function memberOf(node: PathNode, name: Uint8Array): PathNode {
+function memberNode(node: PathNode, name: Uint8Array): PathNode {
   const known = node.members.find((member) => equalBytes(member.name, name));
   if (known !== undefined) return known.node;
   const member = { name, node: newNode() };
@@ -201,7 +201,7 @@ function memberOf(node: PathNode, name: Uint8Array): PathNode {
   return member.node;
 }
 
-function itemOf(node: PathNode, position: number): PathNode {
+function itemNode(node: PathNode, position: number): PathNode {
   const known = node.items.find((item) => item.position === position);
   if (known !== undefined) return known.node;
   const item = { position, node: newNode() };

@@ -6,7 +6,7 @@ export {
   type IndexFields,
 } from './definition.ts';
 export {
-  changesOf,
+  diffEntries,
   ELEMENTS_MAX,
   elementSpace,
   type EntryChanges,
@@ -46,7 +46,7 @@ export {
   spanFrom,
   spanOfPrefix,
   spanOfType,
-  spanOfTypeOf,
+  typeSpan,
   spanUpTo,
 } from './span.ts';
 export { UNIQUE_COMPOUND_BYTES_MAX, UNIQUE_VALUES_MAX, UniqueValues } from './unique-values.ts';

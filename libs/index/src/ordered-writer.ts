@@ -250,7 +250,7 @@ export class OrderedWriter {
   #object(json: Uint8Array, at: number): number {
     this.#push(Tag.object);
     const membersMax = Math.floor((this.#end - this.#length) / MEMBER_BYTES_MIN) + 1;
-    const { members, behind } = membersOf(json, at, membersMax, this.#ends);
+    const { members, behind } = readMembers(json, at, membersMax, this.#ends);
     for (const { bytes, start, end, value } of members) {
       if (this.#isFull) break;
       this.#string(bytes, start, end);
@@ -355,7 +355,7 @@ interface Member {
  * The first members in the order of their names. Of a repeated name, only the last one. Takes linear time for a fixed
  * `countMax`, so a large object costs an index little more than one pass.
  */
-function membersOf(
+function readMembers(
   json: Uint8Array,
   at: number,
   countMax: number,

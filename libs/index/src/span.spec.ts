@@ -12,7 +12,7 @@ import {
   spanFrom,
   spanOfPrefix,
   spanOfType,
-  spanOfTypeOf,
+  typeSpan,
   spanUpTo,
 } from './span.ts';
 
@@ -38,7 +38,7 @@ function found(span: KeyInterval | undefined, descending: boolean): readonly str
 
 const one = (json: string): KeyInterval => spanOfPrefix(written(json));
 const typed = (json: string, span: KeyInterval): KeyInterval | undefined =>
-  intersectSpans(spanOfTypeOf(written(json)), span);
+  intersectSpans(typeSpan(written(json)), span);
 
 it.each([false, true])('finds the values of a span, descending: %s', (descending) => {
   expect(found(typed('0', spanFrom(written('0'), false)), descending)).toEqual(['1', '2', '10']);

@@ -42,7 +42,7 @@ export function spanOfType(type: OrderedType): KeyInterval {
 }
 
 /** The type of a value in ordered form. */
-export function spanOfTypeOf(value: Uint8Array): KeyInterval {
+export function typeSpan(value: Uint8Array): KeyInterval {
   return Object.values(TYPES).find((span) => isWithin(span, value)) ?? EVERYTHING;
 }
 

@@ -14,7 +14,7 @@ import {
   writeSync,
 } from 'node:fs';
 import { DiskError, type DiskLock, joinPath } from '@holdfast/io';
-import { codeOf, diskError } from './disk-errors.ts';
+import { getErrorCode, diskError } from './disk-errors.ts';
 import { loadLibc, type Libc } from './libc.ts';
 import { PRIVATE_FILE_MODE } from './private-files.ts';
 import { isAlive, ownIdentity } from './process-identity.ts';
@@ -116,7 +116,7 @@ function removeStale(path: string, aside: string, holder: string, directory: str
   try {
     renameSync(path, aside);
   } catch (error) {
-    if (codeOf(error) === 'ENOENT') return; // Another process was faster; `link` decides.
+    if (getErrorCode(error) === 'ENOENT') return; // Another process was faster; `link` decides.
     throw error;
   }
   const moved = readHolder(aside);
@@ -133,7 +133,7 @@ function tryLink(existing: string, path: string): boolean {
     linkSync(existing, path);
     return true;
   } catch (error) {
-    if (codeOf(error) === 'EEXIST') return false;
+    if (getErrorCode(error) === 'EEXIST') return false;
     throw error;
   }
 }
@@ -142,7 +142,7 @@ function readHolder(path: string): string {
   try {
     return readFileSync(path, 'utf8');
   } catch (error) {
-    if (codeOf(error) === 'ENOENT') return '';
+    if (getErrorCode(error) === 'ENOENT') return '';
     throw error;
   }
 }

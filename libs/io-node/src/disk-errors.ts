@@ -23,7 +23,7 @@ const CODES: Readonly<Record<string, DiskErrorCode>> = {
 };
 
 /** The `code` of an error of `node:fs` or `node:net`, or undefined. */
-export function codeOf(error: unknown): string | undefined {
+export function getErrorCode(error: unknown): string | undefined {
   const code = error instanceof Error && 'code' in error ? error.code : undefined;
   return typeof code === 'string' ? code : undefined;
 }
@@ -31,7 +31,7 @@ export function codeOf(error: unknown): string | undefined {
 /** Turns any failure of `node:fs` into a `DiskError`. A `DiskError` stays as it is. */
 export function diskError(error: unknown, operation: string, path: string): DiskError {
   if (error instanceof DiskError) return error;
-  const code = codeOf(error);
+  const code = getErrorCode(error);
   const known = code === undefined ? undefined : CODES[code];
   if (known !== undefined) return new DiskError(known, operation, path, { cause: error });
   return new DiskError('EIO', operation, path, { cause: error, detail: code ?? String(error) });

@@ -7,10 +7,10 @@ import {
   type DiskFile,
   type DiskLock,
   type DiskSpace,
-  directoryOf,
+  parentDirectory,
 } from '@holdfast/io';
 import { lockDirectory } from './directory-lock.ts';
-import { codeOf, diskError, translated } from './disk-errors.ts';
+import { getErrorCode, diskError, translated } from './disk-errors.ts';
 import { FileStates } from './file-state.ts';
 import { OpenFile } from './open-file.ts';
 import { PRIVATE_DIRECTORY_MODE, PRIVATE_FILE_MODE } from './private-files.ts';
@@ -65,7 +65,7 @@ export class FileDisk implements Disk {
     try {
       return (await stat(path)).size;
     } catch (error) {
-      if (codeOf(error) === 'ENOENT') return undefined;
+      if (getErrorCode(error) === 'ENOENT') return undefined;
       throw diskError(error, 'size', path);
     }
   }
@@ -78,13 +78,13 @@ export class FileDisk implements Disk {
     try {
       await mkdir(path, mode);
     } catch (error) {
-      if (codeOf(error) === 'EEXIST' && (await isDirectory(path))) return;
-      const parent = directoryOf(path);
-      if (codeOf(error) !== 'ENOENT' || parent === path) throw diskError(error, 'make-directory', path);
+      if (getErrorCode(error) === 'EEXIST' && (await isDirectory(path))) return;
+      const parent = parentDirectory(path);
+      if (getErrorCode(error) !== 'ENOENT' || parent === path) throw diskError(error, 'make-directory', path);
       await this.#makeDirectory(parent, 0o777);
       return this.#makeDirectory(path, mode);
     }
-    await this.syncDirectory(directoryOf(path));
+    await this.syncDirectory(parentDirectory(path));
   }
 
   rename(from: string, to: string): Promise<void> {

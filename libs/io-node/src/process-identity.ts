@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { kill, pid } from 'node:process';
-import { codeOf } from './disk-errors.ts';
+import { getErrorCode } from './disk-errors.ts';
 
 let own: string | undefined;
 
@@ -10,7 +10,7 @@ let own: string | undefined;
  * `0`, and only the pid is left.
  */
 export function ownIdentity(): string {
-  own ??= `${pid} ${startOf(pid)} ${bootId()}`;
+  own ??= `${pid} ${readStartTime(pid)} ${bootId()}`;
   return own;
 }
 
@@ -23,16 +23,16 @@ export function isAlive(identity: string): boolean {
   try {
     kill(other, 0);
   } catch (error) {
-    if (codeOf(error) === 'ESRCH') return false;
+    if (getErrorCode(error) === 'ESRCH') return false;
   }
-  return startOf(other) === start;
+  return readStartTime(other) === start;
 }
 
 /**
  * Field 22 of `/proc/<pid>/stat`. The name in field 2 may contain blanks and brackets, so the fields are counted from
  * its end. A dead process that its parent has not collected (state Z or X) has no start time.
  */
-function startOf(process: number): string {
+function readStartTime(process: number): string {
   const stat = readText(`/proc/${process}/stat`);
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   return fields[0] === 'Z' || fields[0] === 'X' ? 'dead' : (fields[19] ?? '0');

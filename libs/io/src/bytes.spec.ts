@@ -15,7 +15,7 @@ import {
   storeU16,
   storeU32,
   storeU53,
-  viewOf,
+  toDataView,
   writeU53,
 } from './bytes.ts';
 
@@ -126,7 +126,7 @@ describe('integers without a view', () => {
     fc.assert(
       fc.property(fc.maxSafeNat(), offsets, (value, at) => {
         const expected = new Uint8Array(20);
-        const view = viewOf(expected);
+        const view = toDataView(expected);
         const bytes = new Uint8Array(20);
         writeU53(view, at, value);
         storeU53(bytes, at, value);
@@ -144,18 +144,18 @@ describe('integers without a view', () => {
   it('reads what a DataView reads', () => {
     fc.assert(
       fc.property(fc.uint8Array({ minLength: 20, maxLength: 20 }), offsets, (bytes, at) => {
-        expect(loadU16(bytes, at)).toBe(viewOf(bytes).getUint16(at, true));
-        expect(loadU32(bytes, at)).toBe(viewOf(bytes).getUint32(at, true));
-        expect(loadU53(bytes, at)).toBe(readU53(viewOf(bytes), at));
+        expect(loadU16(bytes, at)).toBe(toDataView(bytes).getUint16(at, true));
+        expect(loadU32(bytes, at)).toBe(toDataView(bytes).getUint32(at, true));
+        expect(loadU53(bytes, at)).toBe(readU53(toDataView(bytes), at));
       }),
     );
   });
 });
 
-describe('viewOf', () => {
+describe('toDataView', () => {
   it('covers the bytes and nothing around them', () => {
     const memory = Uint8Array.of(9, 1, 2, 9);
-    const view = viewOf(memory.subarray(1, 3));
+    const view = toDataView(memory.subarray(1, 3));
     expect(view.byteLength).toBe(2);
     expect(view.getUint16(0)).toBe(0x0102);
   });

@@ -69,7 +69,7 @@ export function readU53(view: DataView, offset: number): number {
 }
 
 /** A DataView of exactly `bytes`. */
-export function viewOf(bytes: Uint8Array): DataView {
+export function toDataView(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { DiskError, directoryOf, joinPath } from './disk.ts';
+import { DiskError, parentDirectory, joinPath } from './disk.ts';
 
 describe('paths', () => {
   it.each([
@@ -9,12 +9,12 @@ describe('paths', () => {
     ['a', '.'],
     ['./a', '.'],
   ])('the directory of %s is %s', (path, directory) => {
-    expect(directoryOf(path)).toBe(directory);
+    expect(parentDirectory(path)).toBe(directory);
   });
 
   it('joins with one slash', () => {
     expect(joinPath('a', 'b', 'c')).toBe('a/b/c');
-    expect(directoryOf(joinPath('data', 'log', '1'))).toBe('data/log');
+    expect(parentDirectory(joinPath('data', 'log', '1'))).toBe('data/log');
   });
 });
 

@@ -115,7 +115,7 @@ export function joinPath(...parts: readonly string[]): string {
 }
 
 /** The directory part of a path. */
-export function directoryOf(path: string): string {
+export function parentDirectory(path: string): string {
   const slash = path.lastIndexOf('/');
   return slash <= 0 ? (slash === 0 ? '/' : '.') : path.slice(0, slash);
 }
@@ -146,5 +146,5 @@ export async function replaceFile(disk: Disk, path: string, bytes: Uint8Array): 
     await file.close();
   }
   await disk.rename(temporary, path);
-  await disk.syncDirectory(directoryOf(path));
+  await disk.syncDirectory(parentDirectory(path));
 }

@@ -1,5 +1,5 @@
 /** The place in `bytes[start .. end)` where `sought` begins first; -1 when it does not lie in there whole. */
-export function indexOf(bytes: Uint8Array, sought: Uint8Array, start: number, end: number): number {
+export function readIndexId(bytes: Uint8Array, sought: Uint8Array, start: number, end: number): number {
   const last = end - sought.length;
   for (let at = start; at <= last; at++) {
     let same = 0;

@@ -15,7 +15,7 @@ export {
   storeU16,
   storeU32,
   storeU53,
-  viewOf,
+  toDataView,
   writeU53,
 } from './bytes.ts';
 export { BytesMap } from './bytes-map.ts';
@@ -29,7 +29,7 @@ export {
   type DiskFile,
   type DiskLock,
   type DiskSpace,
-  directoryOf,
+  parentDirectory,
   joinPath,
   readWholeFile,
   replaceFile,
@@ -56,7 +56,7 @@ export {
   type Address,
   type Connection,
   type ConnectionHandler,
-  hostOf,
+  parseHost,
   type Listener,
   type Network,
 } from './network.ts';

@@ -1,6 +1,6 @@
 import { crc32 } from './crc32.ts';
 import { fillBloom } from './fill-bloom.ts';
-import { indexOf } from './index-of.ts';
+import { readIndexId } from './index-of.ts';
 import { sha256 } from './sha256.ts';
 
 /**
@@ -21,4 +21,4 @@ export interface Kernels {
   indexOf(bytes: Uint8Array, sought: Uint8Array, start: number, end: number): number;
 }
 
-export const pureKernels: Kernels = { crc32, fillBloom, indexOf, sha256 };
+export const pureKernels: Kernels = { crc32, fillBloom, indexOf: readIndexId, sha256 };

@@ -2,7 +2,7 @@
 export type Address = string;
 
 /** An IPv6 host keeps its brackets. */
-export function hostOf(address: Address): string {
+export function parseHost(address: Address): string {
   return address.slice(0, address.lastIndexOf(':'));
 }
 

@@ -26,7 +26,7 @@ export interface LastWords {
 }
 
 /** Of a line of a log that says why its process ends; undefined for any other line. */
-export function lastWordsOf(line: string): LastWords | undefined {
+export function readLastLines(line: string): LastWords | undefined {
   if (!line.includes('"level":"fatal"')) return undefined;
   try {
     const { msg, err } = JSON.parse(line) as {
@@ -86,7 +86,7 @@ export class Child {
     for (const stream of [stdout, stderr]) {
       if (stream === null || typeof output !== 'function') continue;
       createInterface({ input: stream }).on('line', (line) => {
-        this.#lastWords = lastWordsOf(line) ?? this.#lastWords;
+        this.#lastWords = readLastLines(line) ?? this.#lastWords;
         output(line);
       });
     }

@@ -6,7 +6,7 @@ const CLUSTER_ID_FILE = 'cluster-id';
 const DEVELOPMENT_KEY_FILE = 'development-key';
 
 /** Where a cluster on this machine keeps everything: `HOLDFAST_DATA_DIR`, by default `.holdfast` in the project. */
-export function dataDirectoryOf(
+export function resolveDataDirectory(
   root: string,
   environment: Readonly<Record<string, string | undefined>>,
 ): string {
@@ -21,19 +21,19 @@ export function makeDataDirectory(path: string): void {
 }
 
 /** The id of the cluster whose data this is; made up at the first start and kept. */
-export function clusterIdOf(dataDirectory: string): string {
+export function readClusterId(dataDirectory: string): string {
   const { path, text: id } = keptText(dataDirectory, CLUSTER_ID_FILE, () => randomBytes(16).toString('hex'));
   if (!/^[0-9a-f]{32}$/.test(id))
     throw new Error(`${path} does not hold a cluster id (32 hexadecimal digits)`);
   return id;
 }
 
-export function developmentKeyFileOf(dataDirectory: string): string {
+export function developmentKeyPath(dataDirectory: string): string {
   return join(dataDirectory, DEVELOPMENT_KEY_FILE);
 }
 
 /** The root key of the gateway of this cluster; made up at the first start and kept, for its owner's eyes only. */
-export function developmentKeyOf(dataDirectory: string): string {
+export function readDevelopmentKey(dataDirectory: string): string {
   const make = (): string => `hf_dev_${randomBytes(32).toString('base64url')}`;
   const { path, text: key } = keptText(dataDirectory, DEVELOPMENT_KEY_FILE, make);
   if (!/^[\x21-\x7e]{32,}$/.test(key))

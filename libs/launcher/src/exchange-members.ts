@@ -1,6 +1,6 @@
 import { connect } from '@holdfast/client/node';
 import { nodeId } from '@holdfast/io';
-import { addressOf, type NodePorts, nodesUrl } from './layout.ts';
+import { formatNodeAddress, type NodePorts, nodesUrl } from './layout.ts';
 
 /**
  * Makes the running cluster consist of these nodes, in one step; nothing when it does. Every node that comes must run, as
@@ -20,7 +20,7 @@ export async function exchangeMembers(
   const members = await cluster.members();
   const add = nodes
     .filter(({ id }) => !members.some((member) => member.id === id))
-    .map((node) => ({ id: nodeId(node.id), address: addressOf(node) }));
+    .map((node) => ({ id: nodeId(node.id), address: formatNodeAddress(node) }));
   const remove = members.map(({ id }) => id).filter((id) => !nodes.some((node) => node.id === id));
   if (add.length + remove.length === 0) return;
   await cluster.change({ add, remove });

@@ -1,8 +1,17 @@
 export { Child, type Command, describeEnding, type Ending, type Server } from './child.ts';
 export { answersOk, DeadlineError, HopelessError, pause, until } from './deadline.ts';
 export { freeClusterPorts, freePorts } from './free-ports.ts';
-export { entryOf } from './installation.ts';
-export { addressOf, FOUNDERS, HOST, httpUrl, nodeName, nodesUrl, type Ports, processesOf } from './layout.ts';
+export { findEntryPoint } from './installation.ts';
+export {
+  formatNodeAddress,
+  FOUNDERS,
+  HOST,
+  httpUrl,
+  nodeName,
+  nodesUrl,
+  type Ports,
+  listProcesses,
+} from './layout.ts';
 export { LocalCluster } from './local-cluster.ts';
 export { isAlive, readRunFile } from './run-file.ts';
 export { RUNTIME_FLAGS } from './runtime-flags.ts';

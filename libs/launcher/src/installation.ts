@@ -14,6 +14,6 @@ export function isOfCheckout(root: string): boolean {
 }
 
 /** The file that Node.js runs for an app. */
-export function entryOf(root: string, app: App): string {
+export function findEntryPoint(root: string, app: App): string {
   return isPackaged(root) ? join(root, 'dist', `${app}.js`) : join(root, 'apps', app, 'dist', 'main.js');
 }

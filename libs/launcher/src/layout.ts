@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { type App, entryOf } from './installation.ts';
+import { type App, findEntryPoint } from './installation.ts';
 
 /** Everything listens here and nowhere else. */
 export const HOST = '127.0.0.1';
@@ -40,7 +40,7 @@ export interface ProcessSpec {
  * The ports of a cluster on this machine: all of them move with `HOLDFAST_PORT_BASE`, and each can be set alone
  * (`HOLDFAST_GATEWAY_PORT`, `HOLDFAST_ADMIN_PORT`, `HOLDFAST_NODE_1_PORT`, `HOLDFAST_NODE_1_HTTP_PORT` …).
  */
-export function portsOf(
+export function readPorts(
   environment: Readonly<Record<string, string | undefined>>,
   nodeIds: readonly number[] = FOUNDERS,
 ): Ports {
@@ -73,17 +73,17 @@ export function httpUrl(portNumber: number): string {
 }
 
 /** Where a node is reached by other nodes and by clients that speak with nodes. */
-export function addressOf({ tcp }: NodePorts): string {
+export function formatNodeAddress({ tcp }: NodePorts): string {
   return `${HOST}:${tcp}`;
 }
 
 /** For `connect`: these nodes, without a gateway between. */
 export function nodesUrl(nodes: readonly NodePorts[]): string {
-  return `holdfast://${nodes.map(addressOf).join(',')}`;
+  return `holdfast://${nodes.map(formatNodeAddress).join(',')}`;
 }
 
 export interface LayoutOptions {
-  /** Where the programs are: {@link entryOf}. */
+  /** Where the programs are: {@link findEntryPoint}. */
   readonly root: string;
   readonly dataDirectory: string;
   readonly clusterId: string;
@@ -98,7 +98,7 @@ export interface LayoutOptions {
 }
 
 /** The processes of a cluster, data nodes first. */
-export function processesOf({
+export function listProcesses({
   root,
   dataDirectory,
   clusterId,
@@ -109,7 +109,7 @@ export function processesOf({
   nodeSettings,
 }: LayoutOptions): ProcessSpec[] {
   const { gateway, admin, nodes } = ports;
-  const entry = (app: App): string => entryOf(root, app);
+  const entry = (app: App): string => findEntryPoint(root, app);
   const common = { HOLDFAST_HTTP_HOST: HOST, HOLDFAST_LOG_LEVEL: logLevel };
   const http = (portNumber: number): Record<string, string> => ({
     ...common,
@@ -123,7 +123,7 @@ export function processesOf({
         ...http(node.http),
         HOLDFAST_NODE_ID: String(node.id),
         HOLDFAST_CLUSTER_ID: clusterId,
-        HOLDFAST_MEMBERS: nodes.map((one) => `${one.id}=${addressOf(one)}`).join(','),
+        HOLDFAST_MEMBERS: nodes.map((one) => `${one.id}=${formatNodeAddress(one)}`).join(','),
         HOLDFAST_JOIN: String(!FOUNDERS.includes(node.id)),
         HOLDFAST_DATA_DIRECTORY: join(dataDirectory, nodeName(node.id)),
         ...nodeSettings,
@@ -140,7 +140,7 @@ export function processesOf({
         HOLDFAST_ROOT_KEY: rootKey,
         // Nothing stands in front that would have to notice.
         HOLDFAST_LEAVE_MS: '0',
-        HOLDFAST_SEEDS: nodes.map(addressOf).join(','),
+        HOLDFAST_SEEDS: nodes.map(formatNodeAddress).join(','),
         ...gatewaySettings,
       },
       url: httpUrl(gateway),
@@ -153,7 +153,7 @@ export function processesOf({
         ...http(admin),
         HOLDFAST_CLUSTER_ID: clusterId,
         HOLDFAST_ROOT_KEY: rootKey,
-        HOLDFAST_SEEDS: nodes.map(addressOf).join(','),
+        HOLDFAST_SEEDS: nodes.map(formatNodeAddress).join(','),
         HOLDFAST_NODES: nodes.map((node) => `${node.id}=${httpUrl(node.http)}`).join(','),
         HOLDFAST_BACKUP_TO: join(dataDirectory, 'backups'),
         HOLDFAST_GATEWAYS: httpUrl(gateway),
@@ -164,8 +164,8 @@ export function processesOf({
   ];
 }
 
-/** The app that a process of {@link processesOf} runs. */
-export function appOf(name: string): App {
+/** The app that a process of {@link listProcesses} runs. */
+export function findApp(name: string): App {
   return name === 'gateway' || name === 'admin' ? name : 'data-node';
 }
 

@@ -4,18 +4,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { lastWordsOf } from './child.ts';
+import { readLastLines } from './child.ts';
 import { until } from './deadline.ts';
 import { freeClusterPorts } from './free-ports.ts';
-import { portsOf, processesOf } from './layout.ts';
+import { readPorts, listProcesses } from './layout.ts';
 import { busiestLeader, missingTooMuch } from './local-cluster.ts';
 import { readable } from './bin/log-printer.ts';
-import { keepNodeIds, nodeIdsOf, withReplaced } from './node-ids.ts';
-import { isTaken, ownerOf } from './port-owner.ts';
+import { keepNodeIds, parseNodeIds, withReplaced } from './node-ids.ts';
+import { isTaken, findPortOwner } from './port-owner.ts';
 
-describe('portsOf', () => {
+describe('readPorts', () => {
   it('moves all ports with the base, and one by its own name', () => {
-    expect(portsOf({})).toEqual({
+    expect(readPorts({})).toEqual({
       gateway: 7700,
       admin: 7800,
       nodes: [
@@ -24,7 +24,7 @@ describe('portsOf', () => {
         { id: 3, tcp: 7713, http: 7723 },
       ],
     });
-    const moved = portsOf({ HOLDFAST_PORT_BASE: '9000', HOLDFAST_NODE_2_HTTP_PORT: '1234' });
+    const moved = readPorts({ HOLDFAST_PORT_BASE: '9000', HOLDFAST_NODE_2_HTTP_PORT: '1234' });
     expect([moved.gateway, moved.admin, moved.nodes[1]]).toEqual([
       9000,
       9100,
@@ -34,18 +34,18 @@ describe('portsOf', () => {
 
   it('refuses what is no port', () => {
     for (const bad of ['0', 'x', '70000', '1.5'])
-      expect(() => portsOf({ HOLDFAST_ADMIN_PORT: bad })).toThrow('port');
-    expect(() => portsOf({ HOLDFAST_PORT_BASE: '65500' })).toThrow('port');
+      expect(() => readPorts({ HOLDFAST_ADMIN_PORT: bad })).toThrow('port');
+    expect(() => readPorts({ HOLDFAST_PORT_BASE: '65500' })).toThrow('port');
   });
 });
 
 it('gives every process the addresses of the others', () => {
-  const processes = processesOf({
+  const processes = listProcesses({
     root: '/project',
     dataDirectory: '/data',
     clusterId: 'c'.repeat(32),
     rootKey: 'the-root-key',
-    ports: portsOf({}),
+    ports: readPorts({}),
     logLevel: 'info',
   });
   expect(processes.map(({ name, url }) => `${name} ${url}`)).toEqual([
@@ -67,25 +67,25 @@ it('gives every process the addresses of the others', () => {
 describe('the nodes of a cluster', () => {
   it('are its founders until one is replaced, and no id comes back', () => {
     const directory = mkdtempSync(join(tmpdir(), 'holdfast-nodes-'));
-    expect(nodeIdsOf(directory)).toEqual([1, 2, 3]);
+    expect(parseNodeIds(directory)).toEqual([1, 2, 3]);
     keepNodeIds(directory, withReplaced([1, 2, 3], 3));
-    expect(nodeIdsOf(directory)).toEqual([1, 2, 4]);
+    expect(parseNodeIds(directory)).toEqual([1, 2, 4]);
     expect(withReplaced([1, 2, 4], 4)).toEqual([1, 2, 5]);
     expect(withReplaced([1, 2, 4], 1)).toEqual([5, 2, 4]);
     expect(() => withReplaced([1, 2, 4], 3)).toThrow('there is no node 3');
     expect(() => withReplaced([1, 2, 9], 1)).toThrow('up to 9');
     for (const bad of ['[1,2]', '[1,2,2]', '[0,1,2]', '{}']) {
       writeFileSync(join(directory, 'nodes.json'), bad);
-      expect(() => nodeIdsOf(directory)).toThrow('does not hold the ids');
+      expect(() => parseNodeIds(directory)).toThrow('does not hold the ids');
     }
     rmSync(directory, { recursive: true });
   });
 
   it('join when they are new', () => {
-    const ports = portsOf({}, [1, 2, 4]);
+    const ports = readPorts({}, [1, 2, 4]);
     expect(ports.nodes[2]).toEqual({ id: 4, tcp: 7714, http: 7724 });
     const layout = { root: '/', dataDirectory: '/data', clusterId: '', rootKey: '', logLevel: 'info' };
-    const nodes = processesOf({ ...layout, ports }).slice(0, 3);
+    const nodes = listProcesses({ ...layout, ports }).slice(0, 3);
     expect(nodes.map(({ settings }) => settings['HOLDFAST_JOIN'])).toEqual(['false', 'false', 'true']);
   });
 });
@@ -106,9 +106,9 @@ it('accepts optional parts of a cluster', () => {
 
 it('keeps the reason that a process logs when it ends', () => {
   const fatal = { level: 'fatal', msg: 'no: disk', err: { code: 'HF_NODE_DISK_LOST' } };
-  expect(lastWordsOf(JSON.stringify(fatal))).toEqual({ message: 'no: disk', code: 'HF_NODE_DISK_LOST' });
-  expect(lastWordsOf('{"level":"info","msg":"x"}')).toBeUndefined();
-  expect(lastWordsOf('not "level":"fatal"')).toBeUndefined();
+  expect(readLastLines(JSON.stringify(fatal))).toEqual({ message: 'no: disk', code: 'HF_NODE_DISK_LOST' });
+  expect(readLastLines('{"level":"info","msg":"x"}')).toBeUndefined();
+  expect(readLastLines('not "level":"fatal"')).toBeUndefined();
 });
 
 it('finds the node that leads most ranges with data', () => {
@@ -154,10 +154,11 @@ describe('ports', () => {
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
     const { port } = server.address() as { readonly port: number };
     expect(await isTaken('127.0.0.1', port)).toBe(true);
-    if (process.platform === 'linux') expect(ownerOf(port)).toMatch(new RegExp(`^pid ${process.pid} \\(`));
+    if (process.platform === 'linux')
+      expect(findPortOwner(port)).toMatch(new RegExp(`^pid ${process.pid} \\(`));
     await new Promise((resolve) => server.close(resolve));
     expect(await isTaken('127.0.0.1', port)).toBe(false);
-    expect(ownerOf(port)).toBeUndefined();
+    expect(findPortOwner(port)).toBeUndefined();
   });
 });
 

@@ -1,9 +1,17 @@
 import { type ClusterView, viewCluster } from '@holdfast/service';
 import { Child, describeEnding, type Ending, type LastWords, STOP_MS } from './child.ts';
 import { answersOk, until } from './deadline.ts';
-import { clusterIdOf, developmentKeyOf } from './data-directory.ts';
-import { entryOf } from './installation.ts';
-import { appOf, FOUNDERS, httpUrl, nodeName, type Ports, processesOf, type ProcessSpec } from './layout.ts';
+import { readClusterId, readDevelopmentKey } from './data-directory.ts';
+import { findEntryPoint } from './installation.ts';
+import {
+  findApp,
+  FOUNDERS,
+  httpUrl,
+  nodeName,
+  type Ports,
+  listProcesses,
+  type ProcessSpec,
+} from './layout.ts';
 import { removeRunFile, writeRunFile } from './run-file.ts';
 
 const REPORT_MS = 1000;
@@ -52,11 +60,11 @@ export class LocalCluster {
     this.ports = ports;
     this.gatewayUrl = httpUrl(ports.gateway);
     this.adminUrl = httpUrl(ports.admin);
-    const clusterId = clusterIdOf(dataDirectory);
+    const clusterId = readClusterId(dataDirectory);
     this.#clusterId = clusterId;
-    this.rootKey = options.rootKey ?? developmentKeyOf(dataDirectory);
+    this.rootKey = options.rootKey ?? readDevelopmentKey(dataDirectory);
     const { rootKey } = this;
-    this.#specs = processesOf({
+    this.#specs = listProcesses({
       root,
       dataDirectory,
       clusterId,
@@ -121,12 +129,12 @@ export class LocalCluster {
   }
 
   /**
-   * From its next start on, the process is that of the build below `root`: see {@link entryOf}.
+   * From its next start on, the process is that of the build below `root`: see {@link findEntryPoint}.
    * @param settings that only this build has
    */
   replace(name: string, root: string, settings: Readonly<Record<string, string>>): void {
     const spec = this.#specOf(name);
-    const entry = entryOf(root, appOf(name));
+    const entry = findEntryPoint(root, findApp(name));
     this.#replaced.set(name, { ...spec, entry, settings: { ...spec.settings, ...settings } });
   }
 

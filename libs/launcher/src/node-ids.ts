@@ -5,7 +5,7 @@ import { FOUNDERS, NODE_ID_MAX } from './layout.ts';
 const FILE = 'nodes.json';
 
 /** The ids of the nodes of the cluster whose data this is: the founders, until one of them is replaced. */
-export function nodeIdsOf(dataDirectory: string): readonly number[] {
+export function parseNodeIds(dataDirectory: string): readonly number[] {
   const path = join(dataDirectory, FILE);
   let text: string;
   try {

@@ -17,7 +17,7 @@ export function isTaken(host: string, port: number): Promise<boolean> {
  * Which process listens on a port, as `pid 123 (node server.js)`. Linux only, and only for processes that this user
  * may look at; undefined otherwise.
  */
-export function ownerOf(port: number): string | undefined {
+export function findPortOwner(port: number): string | undefined {
   const sockets = new Set([
     ...listeningInodes('/proc/net/tcp', port),
     ...listeningInodes('/proc/net/tcp6', port),
@@ -25,8 +25,8 @@ export function ownerOf(port: number): string | undefined {
   if (sockets.size === 0) return undefined;
   for (const pid of namesIn('/proc').filter((name) => /^\d+$/.test(name))) {
     for (const fd of namesIn(`/proc/${pid}/fd`)) {
-      const inode = /^socket:\[(\d+)\]$/.exec(linkOf(`/proc/${pid}/fd/${fd}`))?.[1];
-      if (inode !== undefined && sockets.has(inode)) return `pid ${pid} (${commandOf(pid)})`;
+      const inode = /^socket:\[(\d+)\]$/.exec(readLink(`/proc/${pid}/fd/${fd}`))?.[1];
+      if (inode !== undefined && sockets.has(inode)) return `pid ${pid} (${formatCommand(pid)})`;
     }
   }
   return undefined;
@@ -35,15 +35,15 @@ export function ownerOf(port: number): string | undefined {
 /** Lines of `/proc/net/tcp`: `sl local_address rem_address st … inode`; state 0A is LISTEN. */
 function listeningInodes(path: string, port: number): string[] {
   const suffix = `:${port.toString(16).toUpperCase().padStart(4, '0')}`;
-  return textOf(path)
+  return readText(path)
     .split('\n')
     .map((line) => line.trim().split(/\s+/))
     .filter((fields) => fields[1]?.endsWith(suffix) === true && fields[3] === '0A')
     .map((fields) => fields[9] ?? '');
 }
 
-function commandOf(pid: string): string {
-  const command = textOf(`/proc/${pid}/cmdline`).split('\0').join(' ').trim();
+function formatCommand(pid: string): string {
+  const command = readText(`/proc/${pid}/cmdline`).split('\0').join(' ').trim();
   return command === '' ? 'unknown command' : command;
 }
 
@@ -55,7 +55,7 @@ function namesIn(directory: string): string[] {
   }
 }
 
-function linkOf(path: string): string {
+function readLink(path: string): string {
   try {
     return readlinkSync(path);
   } catch {
@@ -63,7 +63,7 @@ function linkOf(path: string): string {
   }
 }
 
-function textOf(path: string): string {
+function readText(path: string): string {
   try {
     return readFileSync(path, 'utf8');
   } catch {

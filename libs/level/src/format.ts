@@ -8,7 +8,7 @@ export type Encoded = string | Uint8Array;
 const NO_MEMORY = new ArrayBuffer(0);
 
 /** The bytes of a key or value, without a copy if possible. */
-export function bytesOf(data: Encoded): Uint8Array {
+export function toBytes(data: Encoded): Uint8Array {
   return typeof data === 'string' ? Buffer.from(data, 'utf8') : data;
 }
 

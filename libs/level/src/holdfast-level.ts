@@ -8,7 +8,7 @@ import {
   type AbstractSnapshot,
 } from 'abstract-level';
 import { clearRange } from './clear-range.ts';
-import { bytesOf, type Encoded, FormatReader, ownedAs } from './format.ts';
+import { toBytes, type Encoded, FormatReader, ownedAs } from './format.ts';
 import { InFlight } from './in-flight.ts';
 import { LevelError, levelError } from './level-error.ts';
 import { LevelIterator, LevelKeyIterator, LevelValueIterator } from './level-iterators.ts';
@@ -30,7 +30,7 @@ import { Scratch } from './scratch.ts';
 import type { Place } from './range-cursor.ts';
 import { storedKey } from './stored-key.ts';
 import { TreeWriter } from './tree-writer.ts';
-import { Turns } from './turns.ts';
+import { Pacer } from './turns.ts';
 
 const MANIFEST = {
   encodings: { buffer: true, utf8: true, view: true },
@@ -66,7 +66,7 @@ export class HoldfastLevel<K = string, V = string> extends AbstractLevel<string 
   readonly #sync: boolean;
   readonly #keys = new Scratch();
   readonly #format = new FormatReader();
-  readonly #turns = new Turns();
+  readonly #turns = new Pacer();
   #open: OpenedTree | undefined;
   #writer: TreeWriter | undefined;
   #inFlight = new InFlight();
@@ -122,7 +122,7 @@ export class HoldfastLevel<K = string, V = string> extends AbstractLevel<string 
   async compactRange(start?: K, end?: K): Promise<void> {
     const encoding = this.keyEncoding();
     const bound = (key: K | undefined): Uint8Array | undefined =>
-      key === undefined ? undefined : storedKey(bytesOf(encoding.encode(key)));
+      key === undefined ? undefined : storedKey(toBytes(encoding.encode(key)));
     await this.#run(() => this.#opened.compactRange(bound(start), bound(end)));
   }
 
@@ -288,5 +288,5 @@ export class HoldfastLevel<K = string, V = string> extends AbstractLevel<string 
 }
 
 function storedKeys(keys: readonly Encoded[]): Uint8Array[] {
-  return keys.map((key) => storedKey(bytesOf(key)));
+  return keys.map((key) => storedKey(toBytes(key)));
 }

@@ -1,6 +1,6 @@
 import { compareBytes } from '@holdfast/io';
 import type { Encoded } from './format.ts';
-import { bytesOf } from './format.ts';
+import { toBytes } from './format.ts';
 import { storedKey } from './stored-key.ts';
 
 /** The range options of `abstract-level`, already encoded. */
@@ -20,7 +20,7 @@ export interface KeyRange {
 /** `gte` has priority over `gt`, and `lte` over `lt`, as in `abstract-level`. */
 export function keyRange({ gt, gte, lt, lte }: RangeOptions): KeyRange {
   const bound = (key: Encoded | undefined, extra: number): Uint8Array | undefined =>
-    key === undefined ? undefined : storedKey(bytesOf(key), extra);
+    key === undefined ? undefined : storedKey(toBytes(key), extra);
   return { start: bound(gte, 0) ?? bound(gt, 1), end: bound(lte, 1) ?? bound(lt, 0) };
 }
 

@@ -1,12 +1,12 @@
 import { setImmediate } from 'node:timers/promises';
 import type { Cursor, EntryView, Reads } from '@holdfast/lsm';
 import type { Encoded, Format } from './format.ts';
-import { bytesOf, FormatReader } from './format.ts';
+import { toBytes, FormatReader } from './format.ts';
 import { isInRange, type KeyRange, keyRange } from './key-range.ts';
 import { LevelError, levelError } from './level-error.ts';
 import type { IteratorOptions } from './level-options.ts';
 import { storedKey, storedKeyEnd } from './stored-key.ts';
-import type { Turns } from './turns.ts';
+import type { Pacer } from './turns.ts';
 
 /** Default size of the result of `nextv`, in bytes. */
 const NEXTV_BYTES = 64 * 1024;
@@ -36,7 +36,7 @@ export class EntryReader {
 /** What the iterators of a database share. */
 export interface Place {
   readonly reads: Reads;
-  readonly turns: Turns;
+  readonly turns: Pacer;
 }
 
 /** The common implementation of iterators over entries, keys and values. */
@@ -55,7 +55,7 @@ export class RangeCursor<T> {
   #given = 0;
   /** Size of the entry that {@link next} has returned last. */
   #lastBytes = 0;
-  readonly #turns: Turns;
+  readonly #turns: Pacer;
   /** Most bytes of one {@link take}. */
   readonly bytesMax: number;
 
@@ -79,7 +79,7 @@ export class RangeCursor<T> {
 
   /** Moves to the target; to the end if it is outside of the range. */
   seek(target: Encoded): void {
-    const key = storedKey(bytesOf(target));
+    const key = storedKey(toBytes(target));
     this.#isOver = !isInRange(key, this.#range);
     if (this.#isOver) return;
     if (this.#cursor === undefined) this.#target = key;

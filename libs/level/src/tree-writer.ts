@@ -1,4 +1,4 @@
-import { viewOf, writeU53, readU53 } from '@holdfast/io';
+import { toDataView, writeU53, readU53 } from '@holdfast/io';
 import { KEY_BYTES_MAX, REVISION_MAX, type Tree, VALUE_BYTES_MAX, WriteBatch } from '@holdfast/lsm';
 import type { Encoded } from './format.ts';
 import { LevelError } from './level-error.ts';
@@ -28,7 +28,7 @@ export class TreeWriter {
   constructor(tree: Tree) {
     this.#tree = tree;
     const mark = tree.mark(EPOCH_GROUP);
-    this.#epoch = mark === undefined ? 0 : readU53(viewOf(mark), 0);
+    this.#epoch = mark === undefined ? 0 : readU53(toDataView(mark), 0);
     // Old versions are not readable; snapshots and iterators keep the versions that they need.
     tree.setHorizon(REVISION_MAX);
   }
@@ -67,7 +67,7 @@ export class TreeWriter {
     batch.deleteRange(start, end, this.#epoch);
     this.#epoch++;
     const mark = new Uint8Array(8);
-    writeU53(viewOf(mark), 0, this.#epoch);
+    writeU53(toDataView(mark), 0, this.#epoch);
     batch.mark(EPOCH_GROUP, mark);
     return this.#tree.write(batch, { sync });
   }

@@ -1,11 +1,11 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { Turns } from './turns.ts';
+import { Pacer } from './turns.ts';
 
 afterEach(() => vi.restoreAllMocks());
 
 it('checks the time after every large value, and after many small ones', async () => {
   const uptime = vi.spyOn(process, 'uptime').mockReturnValue(1);
-  const turns = new Turns();
+  const turns = new Pacer();
   expect(turns.due(1_000_000)).toBeUndefined();
   uptime.mockReturnValue(1.003);
   const small = Array.from({ length: 16 }, () => turns.due(100));

@@ -13,7 +13,7 @@ export const lz4Codec: BlockCodec = {
   name: 'lz4',
 
   compress(input, bytesMax) {
-    const packed = compressSync(bufferOf(input)).subarray(LZ4_HEAD_BYTES);
+    const packed = compressSync(toBuffer(input)).subarray(LZ4_HEAD_BYTES);
     return packed.length < bytesMax ? packed : undefined;
   },
 
@@ -80,6 +80,6 @@ function filled(output: Uint8Array, decompress: () => Uint8Array): boolean {
   return true;
 }
 
-function bufferOf(bytes: Uint8Array): Buffer {
+function toBuffer(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }

@@ -114,7 +114,7 @@ export class WorkerCompactor implements Compactor {
       const packed = packJob(job);
       const memory = this.#memory;
       const sent = this.#merging.run({ kind: 'compaction', job: packed, cancel, memory }, [packed.keys]);
-      return resultOf(await answerOf(sent));
+      return toResult(await awaitAnswer(sent));
     } finally {
       this.#running.delete(job);
     }
@@ -130,9 +130,9 @@ export class WorkerCompactor implements Compactor {
     this.#addresses = undefined;
     const packed = await packFlush(job, used, nextTurn);
     const sent = this.#flushing.run({ kind: 'flush', job: packed, memory: this.#memory }, [packed.keys]);
-    const answer = await answerOf(sent);
+    const answer = await awaitAnswer(sent);
     this.#addresses = packed.addresses;
-    return resultOf(answer);
+    return toResult(answer);
   }
 
   /** Cancels running jobs and ends the threads. Close the trees first. */
@@ -143,7 +143,7 @@ export class WorkerCompactor implements Compactor {
 }
 
 /** Threads return errors as data, so a rejection means that the thread itself failed. */
-async function answerOf(sent: Promise<WorkerAnswer>): Promise<WorkerAnswer> {
+async function awaitAnswer(sent: Promise<WorkerAnswer>): Promise<WorkerAnswer> {
   try {
     return await sent;
   } catch (error) {
@@ -151,7 +151,7 @@ async function answerOf(sent: Promise<WorkerAnswer>): Promise<WorkerAnswer> {
   }
 }
 
-function resultOf(answer: WorkerAnswer): CompactionResult {
+function toResult(answer: WorkerAnswer): CompactionResult {
   if ('error' in answer) throw unpackError(answer.error);
   return unpackResult(answer.result);
 }

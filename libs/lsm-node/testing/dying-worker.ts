@@ -4,7 +4,7 @@
  */
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import process from 'node:process';
-import { directoryOf } from '@holdfast/io';
+import { parentDirectory } from '@holdfast/io';
 import { FileDisk } from '@holdfast/io-node';
 import { serveCompactions } from '../src/serve-compactions.ts';
 
@@ -14,7 +14,7 @@ const DEATHS_SUFFIX = '.deaths';
 class DyingDisk extends FileDisk {
   override async open(...[path, create]: Parameters<FileDisk['open']>): ReturnType<FileDisk['open']> {
     const file = await super.open(path, create);
-    const deaths = directoryOf(path) + DEATHS_SUFFIX;
+    const deaths = parentDirectory(path) + DEATHS_SUFFIX;
     if (create === 'exclusive' && existsSync(deaths)) {
       const left = Number(readFileSync(deaths, 'utf8')) - 1;
       if (left === 0) rmSync(deaths);

@@ -33,8 +33,8 @@ export type { FlushJob } from './compaction/compaction-job.ts';
 export { RATE_BURST_MS } from './compaction/rate-limit.ts';
 export type { BlockCodec, Compression } from './table/codec.ts';
 export type { StallReason, TreeEvent, TreeListener } from './tree/events.ts';
-export { segmentOf } from './log/log-format.ts';
-export { lastGroupOf, recordsOf } from './tools/last-group.ts';
+export { parseSegmentNumber } from './log/log-format.ts';
+export { readLastGroup, readRecords } from './tools/last-group.ts';
 export { checkTree, type TreeReport } from './tools/check-tree.ts';
 export { type DirectoryStats, directoryStats } from './tools/directory-stats.ts';
 export {

@@ -56,7 +56,7 @@ export class HoldfastModule {
   /** Makes keyspaces with JSON values injectable. */
   static forFeature(keyspaces: readonly string[]): DynamicModule {
     const providers = keyspaces.map((name) => ({
-      provide: tokenOf(name),
+      provide: readToken(name),
       inject: [Client],
       useFactory: (client: Client): Keyspace<unknown> => client.keyspace(name),
     }));
@@ -66,10 +66,10 @@ export class HoldfastModule {
 
 /** `constructor(@InjectKeyspace('users') users: Keyspace<User>)`, for keyspaces of {@link HoldfastModule.forFeature}. */
 export function InjectKeyspace(name: string): ParameterDecorator & PropertyDecorator {
-  return Inject(tokenOf(name));
+  return Inject(readToken(name));
 }
 
-function tokenOf(keyspace: string): string {
+function readToken(keyspace: string): string {
   return `holdfast keyspace ${keyspace}`;
 }
 

@@ -57,7 +57,7 @@ export class HoldfastThrottlerStorage {
     const { committed, results } = await this.#counters
       .atomic()
       .check(block, { exists: false })
-      .increment(hits, 1, { ttlMs: ttlOf(ttl) })
+      .increment(hits, 1, { ttlMs: toTtl(ttl) })
       .get(hits)
       .otherwise((steps) => steps.get(block))
       .commit();
@@ -73,7 +73,7 @@ export class HoldfastThrottlerStorage {
     await this.#counters
       .atomic()
       .check(block, { exists: false })
-      .set(block, totalHits, { ttlMs: ttlOf(blockMs) })
+      .set(block, totalHits, { ttlMs: toTtl(blockMs) })
       .delete(hits)
       .commit();
     return blocked(totalHits, blockMs);
@@ -81,7 +81,7 @@ export class HoldfastThrottlerStorage {
 }
 
 /** A counter with a time to live of 0 would never expire, and would block its sender for good. */
-function ttlOf(ms: number): number {
+function toTtl(ms: number): number {
   return Math.min(Math.max(1, Math.ceil(ms)), TTL_MS_MAX);
 }
 

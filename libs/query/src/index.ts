@@ -1,5 +1,5 @@
 export { changedDocument, type ChangePlan, planChange } from './change/change-plan.ts';
-export { type FoundRow, newDocumentOf, readFoundRow } from './change/row-change.ts';
+export { type FoundRow, buildNewDocument, readFoundRow } from './change/row-change.ts';
 export { FieldError } from './change/set-field.ts';
 export { isJsonType } from './evaluate/json-type.ts';
 export type { Row } from './evaluate/row-view.ts';
@@ -18,7 +18,7 @@ export {
 export { RESULT_CHARS_ENOUGH } from './execute/result-size.ts';
 export type { EntryCursor, RowCursor, Source } from './execute/source.ts';
 export { type ResultRow, sizeOfRow } from './execute/top-rows.ts';
-export { type Pacing, TURN_STEPS, Turns } from './execute/turns.ts';
+export { type Pacing, TURN_STEPS, Pacer } from './execute/turns.ts';
 export type {
   DeleteStatement,
   Expression,
@@ -31,7 +31,7 @@ export { COLUMNS } from './language/ast.ts';
 export { beginsWithExplain, beginsWithWrite, parseQuery } from './language/parse-query.ts';
 export { QueryError } from './language/query-error.ts';
 export { QUERY_CHARS_MAX } from './language/token-stream.ts';
-export type { AccessPath, IndexPath, Surroundings, UsableIndex } from './plan/path-types.ts';
+export type { AccessPath, IndexPath, PlanningContext, UsableIndex } from './plan/path-types.ts';
 export { explainPlan, type PlanStep } from './plan/explain.ts';
 export {
   decodeJointAnswer,
@@ -42,25 +42,25 @@ export {
 export { decodePageAnswer, encodePageAnswer, type PageAnswer, type PageCost } from './message/page-answer.ts';
 export {
   type AskedRange,
-  bytesOf,
-  decodeQuestion,
-  encodeQuestion,
-  givensOf,
-  isJointQuestion,
+  parseBytes,
+  decodeQueryRequest,
+  encodeQueryRequest,
+  parseBindings,
+  isMultiRangeRequest,
   JOINT_RANGES_MAX,
   parseObject,
   PARAMETERS_MAX,
-  type Question,
-  QuestionError,
+  type QueryRequest,
+  QueryRequestError,
   type SentStatement,
 } from './message/question.ts';
 export { type PlannedStatement, planStatement, type StatementKind } from './plan/plan-statement.ts';
-export { rowKeysOf } from './plan/row-keys.ts';
+export { deriveRowKeys } from './plan/row-keys.ts';
 export { planSelect, type SelectPlan } from './plan/select-plan.ts';
 export type { KeyStatistics } from './plan/statistics.ts';
 export { type Value, valueOfJson } from './value/value.ts';
 export { STEPS_MAX, WorkBudget } from './value/work-budget.ts';
-export { RangeStatements } from './coordinator/range-statements.ts';
+export { QueryCoordinator } from './coordinator/range-statements.ts';
 export { encodeStatementCursor } from './coordinator/statement-cursor.ts';
 export { findOperation } from './coordinator/statement-record.ts';
 export {

@@ -2,7 +2,7 @@ import { compareBytes } from '@holdfast/io';
 import { EntryMaker, type IndexFields } from '@holdfast/index';
 import type { Row } from '../src/evaluate/row-view.ts';
 import type { EntryCursor, RowCursor, Source } from '../src/execute/source.ts';
-import type { Surroundings, UsableIndex } from '../src/plan/path-types.ts';
+import type { PlanningContext, UsableIndex } from '../src/plan/path-types.ts';
 import type { KeyStatistics } from '../src/plan/statistics.ts';
 
 interface Item {
@@ -11,7 +11,7 @@ interface Item {
 
 /** Rows and indexes in sorted arrays. */
 export class MemorySource implements Source {
-  readonly surroundings: Surroundings;
+  readonly surroundings: PlanningContext;
   readonly #rows: readonly Row[];
   readonly #entries = new Map<number, readonly { readonly key: Uint8Array; readonly value: Uint8Array }[]>();
 

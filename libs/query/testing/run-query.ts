@@ -1,5 +1,5 @@
 import { decodeUtf8, type KeyInterval, utf8 } from '@holdfast/io';
-import { newDocumentOf, readFoundRow } from '../src/change/row-change.ts';
+import { buildNewDocument, readFoundRow } from '../src/change/row-change.ts';
 import { FieldError } from '../src/change/set-field.ts';
 import { type Place, gather } from '../src/execute/gather.ts';
 import { SelectRunner } from '../src/execute/page.ts';
@@ -44,7 +44,7 @@ export async function runChange(
     const key = decodeUtf8(row.key) ?? '';
     try {
       const document =
-        kind === 'delete' ? utf8('deleted') : newDocumentOf(row, assignments, new WorkBudget('one row'));
+        kind === 'delete' ? utf8('deleted') : buildNewDocument(row, assignments, new WorkBudget('one row'));
       changes.set(key, decodeUtf8(document) ?? '');
     } catch (error) {
       if (!(error instanceof FieldError)) throw error;

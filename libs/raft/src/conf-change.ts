@@ -1,4 +1,4 @@
-import { assert, EMPTY_BYTES, type NodeId, nodeId, viewOf } from '@holdfast/io';
+import { assert, EMPTY_BYTES, type NodeId, nodeId, toDataView } from '@holdfast/io';
 
 /** One step of a configuration change. */
 export interface ConfChangeStep {
@@ -43,7 +43,7 @@ export function encodeConfChange(change: ConfChange): Uint8Array {
   const { steps, context } = change;
   assert(steps.length < 0x10000, 'a configuration change has fewer than 65536 steps');
   const bytes = new Uint8Array(HEADER_BYTES + steps.length * STEP_BYTES + context.length);
-  const view = viewOf(bytes);
+  const view = toDataView(bytes);
   view.setUint8(0, FORMAT);
   view.setUint8(1, TRANSITIONS.indexOf(change.transition));
   view.setUint16(2, steps.length, true);
@@ -60,7 +60,7 @@ export function encodeConfChange(change: ConfChange): Uint8Array {
 /** @throws AssertionError when the bytes are not a configuration change. Log and network have verified checksums. */
 export function decodeConfChange(bytes: Uint8Array): ConfChange {
   assert(bytes.length >= HEADER_BYTES, 'a configuration change has a header');
-  const view = viewOf(bytes);
+  const view = toDataView(bytes);
   const transition = TRANSITIONS[view.getUint8(1)];
   const end = HEADER_BYTES + view.getUint16(2, true) * STEP_BYTES;
   assert(view.getUint8(0) === FORMAT, 'the format of a configuration change is known');

@@ -105,7 +105,7 @@ export interface Settings {
 }
 
 /** Adds the defaults. @throws AssertionError for contradictory values. */
-export function settingsOf(config: RaftConfig): Settings {
+export function resolveSettings(config: RaftConfig): Settings {
   const settings: Settings = {
     id: config.id,
     group: config.group,

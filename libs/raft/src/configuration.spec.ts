@@ -9,7 +9,7 @@ import {
   encodeConfChange,
   LEAVE_JOINT,
 } from './conf-change.ts';
-import { changeConfiguration, checkConfiguration, confStateOf, isJoint } from './configuration.ts';
+import { changeConfiguration, checkConfiguration, createConfState, isJoint } from './configuration.ts';
 import type { ConfState } from './message.ts';
 
 /** `+1` adds a voter, `~1` a learner, `-1` removes. */
@@ -23,7 +23,7 @@ function changeOf(text: string, transition: ConfChangeTransition = 'auto'): Conf
 }
 
 function confOf(voters: readonly number[], learners: readonly number[] = []): ConfState {
-  return confStateOf(voters.map(nodeId), learners.map(nodeId));
+  return createConfState(voters.map(nodeId), learners.map(nodeId));
 }
 
 function follow(conf: ConfState, ...changes: readonly ConfChange[]): string {

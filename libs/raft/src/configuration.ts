@@ -14,7 +14,7 @@ export type ConfigurationRefusal =
   | 'invalid';
 
 /** A configuration with these members, sorted. */
-export function confStateOf(voters: readonly NodeId[], learners: readonly NodeId[] = []): ConfState {
+export function createConfState(voters: readonly NodeId[], learners: readonly NodeId[] = []): ConfState {
   return {
     voters: sort(voters),
     votersOutgoing: [],

@@ -1,5 +1,5 @@
 import type { NodeId, Random } from '@holdfast/io';
-import { settingsOf, type RaftConfig, type Settings } from './config.ts';
+import { resolveSettings, type RaftConfig, type Settings } from './config.ts';
 import { NO_ENTRIES, RaftLog } from './log.ts';
 import { Membership } from './membership.ts';
 import type { Entry, Message, MessageKind, SnapshotMeta } from './message.ts';
@@ -83,7 +83,7 @@ export class RaftCore {
   noticesDue = false;
 
   constructor(config: RaftConfig, storage: LogStorage, random: Random) {
-    this.settings = settingsOf(config);
+    this.settings = resolveSettings(config);
     this.random = random;
     const { hardState, conf } = storage.initialState();
     this.term = hardState.term;

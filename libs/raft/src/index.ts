@@ -11,7 +11,7 @@ export { type LeaseConfig, type RaftClock, type RaftConfig } from './config.ts';
 export {
   changeConfiguration,
   type ConfigurationRefusal,
-  confStateOf,
+  createConfState,
   isJoint,
   lacksQuorum,
 } from './configuration.ts';

@@ -2,10 +2,10 @@ import { nodeId } from '@holdfast/io';
 import { describe, expect, test } from 'vitest';
 import { MemoryStorage } from '../testing/memory-storage.ts';
 import { entryOf } from '../testing/solo.ts';
-import { confStateOf } from './configuration.ts';
+import { createConfState } from './configuration.ts';
 import { RaftLog } from './log.ts';
 
-const conf = confStateOf([nodeId(1)]);
+const conf = createConfState([nodeId(1)]);
 
 function logOf(...terms: readonly number[]): RaftLog {
   const storage = new MemoryStorage(conf);

@@ -8,7 +8,7 @@ import {
   type ConfChange,
   type ConfChangeTransition,
   type ConfState,
-  confStateOf,
+  createConfState,
   LEAVE_JOINT,
   MessageKind,
 } from './index.ts';
@@ -261,20 +261,20 @@ describe('membership', () => {
       solo.tick(20);
       return solo;
     };
-    const joint = { ...confStateOf(ids(1, 4)), votersOutgoing: ids(1, 2, 3), autoLeave: true };
+    const joint = { ...createConfState(ids(1, 4)), votersOutgoing: ids(1, 2, 3), autoLeave: true };
     const candidate = receive('(1 4) && (1 2 3) leaves by itself', joint);
     candidate.receive('voteResponse', 2);
     expect(candidate.raft.role).toBe('candidate');
     candidate.receive('voteResponse', 4);
     expect(candidate.raft.role).toBe('leader');
-    const demoted = receive('(2 3) learners (1)', confStateOf(ids(2, 3), ids(1)));
+    const demoted = receive('(2 3) learners (1)', createConfState(ids(2, 3), ids(1)));
     expect(demoted.raft.campaign()).toBe(false);
-    expect(receive('(2 3)', confStateOf(ids(2, 3))).raft.role).toBe('follower');
+    expect(receive('(2 3)', createConfState(ids(2, 3))).raft.role).toBe('follower');
   });
 
   test('a new leader leaves a joint configuration that came with a snapshot', () => {
     const solo = new Solo([1, 2, 3], { preVote: false });
-    const joint = { ...confStateOf(ids(1, 4)), votersOutgoing: ids(1, 2, 3), autoLeave: true };
+    const joint = { ...createConfState(ids(1, 4)), votersOutgoing: ids(1, 2, 3), autoLeave: true };
     solo.receive('snapshotRequest', 2, { term: 1, snapshot: { index: 9, term: 1, conf: joint } });
     solo.tick(20);
     solo.receive('voteResponse', 2);

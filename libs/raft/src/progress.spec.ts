@@ -1,6 +1,6 @@
 import { nodeId, rangeId } from '@holdfast/io';
 import { describe, expect, test } from 'vitest';
-import { settingsOf } from './config.ts';
+import { resolveSettings } from './config.ts';
 import { Progress } from './progress.ts';
 import { Window } from './window.ts';
 
@@ -36,7 +36,7 @@ describe('Progress', () => {
   });
 
   test('replicate runs ahead until the limits', () => {
-    const settings = settingsOf({
+    const settings = resolveSettings({
       id: nodeId(1),
       group: rangeId(1),
       inflightMessagesMax: 2,

@@ -18,7 +18,7 @@ import {
   reportUnreachable,
 } from './replication.ts';
 import { becomeFollower, resetElectionTimer } from './role.ts';
-import { type RaftStatus, statusOf } from './status.ts';
+import { type RaftStatus, buildStatus } from './status.ts';
 import { step } from './step.ts';
 import { tick } from './tick.ts';
 import { transferLeadership, type TransferResult } from './transfer.ts';
@@ -310,7 +310,7 @@ export class Raft {
 
   /** A summary for observers. Allocates, so not for every message. */
   status(): RaftStatus {
-    return statusOf(this.#core);
+    return buildStatus(this.#core);
   }
 
   get role(): Role {

@@ -24,7 +24,7 @@ export type ConfChangeResult =
 
 /** Appends a configuration change. It takes effect on each replica when it is applied there. */
 export function proposeConfChange(core: RaftCore, change: ConfChange): ConfChangeResult {
-  const reason = refusalOf(core, change);
+  const reason = findRefusal(core, change);
   if (reason !== undefined) return { ok: false, reason, leader: core.leader };
   appendEntries(core, [encodeConfChange(change)], EntryKind.confChange);
   core.pendingConf = core.log.last;
@@ -32,7 +32,7 @@ export function proposeConfChange(core: RaftCore, change: ConfChange): ConfChang
   return { ok: true, index: core.log.last, term: core.term };
 }
 
-function refusalOf(core: RaftCore, change: ConfChange): ConfChangeRefusal | undefined {
+function findRefusal(core: RaftCore, change: ConfChange): ConfChangeRefusal | undefined {
   const { log, membership } = core;
   if (core.role !== 'leader' || core.stepDownAt > 0) return 'not-leader';
   if (core.transferee !== 0) return 'transferring';

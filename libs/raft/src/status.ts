@@ -40,7 +40,7 @@ export interface RaftStatus {
   readonly peers: readonly PeerStatus[];
 }
 
-export function statusOf(core: RaftCore): RaftStatus {
+export function buildStatus(core: RaftCore): RaftStatus {
   const { log, membership } = core;
   return {
     id: core.settings.id,
@@ -59,11 +59,11 @@ export function statusOf(core: RaftCore): RaftStatus {
     readsWaiting: core.reads.size,
     transferee: core.transferee,
     quiet: core.quiet,
-    peers: core.role === 'leader' ? membership.peers.map((peer) => peerStatusOf(core, peer.id)) : [],
+    peers: core.role === 'leader' ? membership.peers.map((peer) => readPeerStatus(core, peer.id)) : [],
   };
 }
 
-function peerStatusOf(core: RaftCore, id: NodeId): PeerStatus {
+function readPeerStatus(core: RaftCore, id: NodeId): PeerStatus {
   const peer = core.membership.get(id)!;
   return {
     id,

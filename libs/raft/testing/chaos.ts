@@ -1,7 +1,7 @@
 import { assert, type NodeId, Prng, randomChance, randomInteger, randomPick } from '@holdfast/io';
 import {
   type ConfChangeStep,
-  confStateOf,
+  createConfState,
   type Entry,
   type Message,
   MessageKind,
@@ -84,7 +84,7 @@ export class Chaos implements ReplicaObserver {
     this.#options = options;
     const voters = Array.from({ length: options.voters }, (_, i) => i + 1);
     for (let id = 1; id <= options.voters + options.spares; id++) {
-      const conf = id <= options.voters ? confStateOf(ids(...voters)) : confStateOf([]);
+      const conf = id <= options.voters ? createConfState(ids(...voters)) : createConfState([]);
       const replica = new Replica(id, conf, this, this.#configOf(options), seed * 100 + id);
       replica.lazy = options.lazy;
       this.replicas.push(replica);

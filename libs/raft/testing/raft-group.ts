@@ -1,5 +1,5 @@
 import type { NodeId } from '@holdfast/io';
-import { confStateOf, type Entry, type Message, type RaftConfig, type ReadState } from '../src/index.ts';
+import { createConfState, type Entry, type Message, type RaftConfig, type ReadState } from '../src/index.ts';
 import { ids } from './memory-storage.ts';
 import { Replica, type ReplicaObserver } from './replica.ts';
 
@@ -21,7 +21,7 @@ export class RaftGroup implements ReplicaObserver {
   }
 
   add(id: number, voters: readonly number[] = [], learners: readonly number[] = []): Replica {
-    const replica = new Replica(id, confStateOf(ids(...voters), ids(...learners)), this, this.#config);
+    const replica = new Replica(id, createConfState(ids(...voters), ids(...learners)), this, this.#config);
     this.replicas.set(id, replica);
     this.log.set(id, []);
     return replica;

@@ -1,6 +1,6 @@
 import { nodeId } from '@holdfast/io';
 import {
-  confStateOf,
+  createConfState,
   type Entry,
   EntryKind,
   type Message,
@@ -32,7 +32,7 @@ export class Solo implements ReplicaObserver {
       readonly learners?: readonly number[];
     } = {},
   ) {
-    const conf = confStateOf(ids(...voters), ids(...(start.learners ?? [])));
+    const conf = createConfState(ids(...voters), ids(...(start.learners ?? [])));
     const storage = new MemoryStorage(conf);
     const terms = start.terms ?? [];
     storage.hardState = { term: start.term ?? terms.at(-1) ?? 0, vote: nodeId(start.vote ?? 0), commit: 0 };

@@ -2,7 +2,7 @@ import { assert, nodeId } from '@holdfast/io';
 import {
   type ConfChangeStep,
   type ConfChangeTransition,
-  confStateOf,
+  createConfState,
   LEAVE_JOINT,
   type Message,
   MessageKind,
@@ -45,7 +45,7 @@ export class Transcript implements ReplicaObserver {
   }
 
   add(id: number, voters: readonly number[]): void {
-    this.#replicas.set(id, new Replica(id, confStateOf(ids(...voters)), this, this.#config));
+    this.#replicas.set(id, new Replica(id, createConfState(ids(...voters)), this, this.#config));
   }
 
   at(word: string | undefined): Replica {

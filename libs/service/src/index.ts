@@ -31,12 +31,12 @@ export {
   readSettings,
   SettingsError,
   sizeSetting,
-  variableOf,
+  variableName,
 } from './settings/settings.ts';
 export {
   isWholeTls,
   nodeTokenSetting,
-  tlsOf,
+  readTls,
   tlsSettings,
   WHOLE_TLS,
 } from './settings/transport-settings.ts';

@@ -14,14 +14,14 @@ export type { NodeStatus, RangeStatus } from './node/status.ts';
 export type { NodeState } from './base/node-life.ts';
 export { ANSWER_STEPS, type AnsweredCall, type NodeObserver } from './base/observer.ts';
 export { PlantedError, STORE_BUGGIFY_POINTS, type StoreBuggifyPoint } from './base/buggify.ts';
-export { expiryOf } from './base/stored-value.ts';
+export { readExpiry } from './base/stored-value.ts';
 export {
   dataKey,
   isDataKey,
-  keyspaceOf,
+  decodeKeyspaceId,
   keyspaceOfPrefix,
   TREE_PREFIX_BYTES,
-  userKeyOf,
+  decodeUserKey,
 } from './base/tree-keys.ts';
 export { SESSIONS_MAX, STRANGERS_MAX } from './base/peers/sessions.ts';
 export { DEFAULT_SETTINGS, type NodeSettings, TICK_MS } from './base/settings.ts';

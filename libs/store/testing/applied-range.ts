@@ -1,6 +1,6 @@
 import { EMPTY_BYTES, rangeId, utf8 } from '@holdfast/io';
 import type { Tree } from '@holdfast/lsm';
-import { Turns } from '@holdfast/query';
+import { Pacer } from '@holdfast/query';
 import { CommandBuilder } from '../src/log/commands/command-builder.ts';
 import { CommandReader } from '../src/log/commands/command-reader.ts';
 import type { MutationOutcome } from '../src/range/state/writes/outcome.ts';
@@ -9,7 +9,7 @@ import { describedBy } from '../src/range/state/described-by.ts';
 import type { RangeDescriptor } from '../src/range/state/descriptor.ts';
 import { StateMachine } from '../src/range/state/state-machine.ts';
 import type { RangeTransactions } from '../src/range/state/transactions/range-transactions.ts';
-import { dataKey, userKeyOf } from '../src/base/tree-keys.ts';
+import { dataKey, decodeUserKey } from '../src/base/tree-keys.ts';
 
 /** A range as a replica drives it, without Raft. */
 export class AppliedRange {
@@ -30,7 +30,7 @@ export class AppliedRange {
     const conf = { voters: [], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
     this.tree = tree;
     this.#machine = new StateMachine(tree, different.id ?? AppliedRange.id, {
-      pacing: new Turns(() => {
+      pacing: new Pacer(() => {
         this.turns++;
         return this.onTurn();
       }),
@@ -90,7 +90,7 @@ export class AppliedRange {
     const keys: string[] = [];
     const interval = { start: dataKey(keyspace, EMPTY_BYTES), end: dataKey(keyspace + 1, EMPTY_BYTES) };
     for await (const { key } of this.tree.scan(interval)) {
-      keys.push(new TextDecoder().decode(userKeyOf(key)));
+      keys.push(new TextDecoder().decode(decodeUserKey(key)));
     }
     return keys;
   }

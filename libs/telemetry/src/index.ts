@@ -5,10 +5,10 @@ export { createLogger, LOG_LEVELS, type Logger, type LoggerOptions, type LogLeve
 export { BoundedNames, OTHER_NAMES } from './metrics/bounded-names.ts';
 export type { Durations, Metric, MetricDescription, Sample } from './metrics/metric.ts';
 export { METRICS_CONTENT_TYPE, type MetricSource, MetricsText } from './metrics/metrics-text.ts';
-export { durationsOf, PROCESS_METRICS, scrape } from './metrics/process-metrics.ts';
+export { toDurations, PROCESS_METRICS, scrape } from './metrics/process-metrics.ts';
 export { openSpanExport } from './trace/open-span-export.ts';
 export type { SpanExport } from './trace/span-export.ts';
-export { type Sampler, samplerOf } from './trace/sampler.ts';
+export { type Sampler, createSampler } from './trace/sampler.ts';
 export type { SpanRecord } from './trace/span.ts';
 export { TRACE_METRICS } from './trace/span-metrics.ts';
 export {

@@ -19,7 +19,7 @@ export {
 export { boundInKeyspace, rangeKey, readRangeKey } from './range-key.ts';
 export type { OperationTrace, SentFrame } from './trace.ts';
 export type {
-  ClusterSight,
+  ClusterTopology,
   RangeEntry,
   RangePart,
   ReadyCallback,
@@ -27,7 +27,7 @@ export type {
   Ticket,
   Transport,
 } from './transport.ts';
-export { describe, isBytes, tagOf } from './value-kind.ts';
+export { describe, isBytes, builtInClass } from './value-kind.ts';
 export {
   type Change,
   type ChangeRecord,

@@ -1,4 +1,4 @@
-import { KEYSPACE_ID_BYTES, type KeyspaceId, viewOf } from '@holdfast/io';
+import { KEYSPACE_ID_BYTES, type KeyspaceId, toDataView } from '@holdfast/io';
 
 // The bounds of ranges are range keys: `u32 keyspace id, big-endian | user key`, in the order of `compareToBound`. An empty
 // end means "to the end".
@@ -30,5 +30,5 @@ export function rangeKey(keyspace: KeyspaceId, key: Uint8Array): Uint8Array {
 export function readRangeKey(bound: Uint8Array): { readonly keyspace: KeyspaceId; readonly key: Uint8Array } {
   const id = new Uint8Array(KEYSPACE_ID_BYTES);
   id.set(bound.subarray(0, KEYSPACE_ID_BYTES));
-  return { keyspace: viewOf(id).getUint32(0) as KeyspaceId, key: bound.slice(KEYSPACE_ID_BYTES) };
+  return { keyspace: toDataView(id).getUint32(0) as KeyspaceId, key: bound.slice(KEYSPACE_ID_BYTES) };
 }

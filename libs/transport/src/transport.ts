@@ -11,7 +11,7 @@ export interface Ticket {
 }
 
 /** The state of the cluster as seen over the connections to its nodes. */
-export interface ClusterSight {
+export interface ClusterTopology {
   /** Hexadecimal; empty before the first response. */
   readonly cluster: string;
   /** Nodes with an open connection. */
@@ -53,7 +53,7 @@ export interface Transport {
   /** Why the last connection failed, while none has worked yet. */
   readonly lastTrouble: HoldfastError | undefined;
   /** Undefined when a gateway stands between. */
-  readonly sight: ClusterSight | undefined;
+  readonly sight: ClusterTopology | undefined;
 
   /**
    * Calls back once operations have somewhere to go (with nothing), or when that is hopeless (with the reason).

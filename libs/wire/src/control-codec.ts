@@ -1,4 +1,4 @@
-import { decodeUtf8, viewOf } from '@holdfast/io';
+import { decodeUtf8, toDataView } from '@holdfast/io';
 import { Builder, ByteBuffer } from 'flatbuffers';
 import { detailBytes } from './data-response-builder.ts';
 import { ProtocolError } from './holdfast-error.ts';
@@ -16,12 +16,12 @@ export function buildTable(fill: (builder: Builder) => number): Uint8Array {
 
 /** Verified bytes for a generated accessor. @throws ProtocolError */
 export function openTable(payload: Uint8Array, shape: TableShape): ByteBuffer {
-  verifyTable(viewOf(payload), shape);
+  verifyTable(toDataView(payload), shape);
   return new ByteBuffer(payload);
 }
 
 /** Text of a string field. @throws ProtocolError when it is longer than its limit or not UTF-8. */
-export function textOf(bytes: unknown, bytesMax: number, field: string): string {
+export function toText(bytes: unknown, bytesMax: number, field: string): string {
   if (!(bytes instanceof Uint8Array)) return '';
   if (bytes.length > bytesMax) throw new ProtocolError('limit', `${field} of ${bytes.length} bytes`);
   const text = decodeUtf8(bytes);
@@ -30,7 +30,7 @@ export function textOf(bytes: unknown, bytesMax: number, field: string): string 
 }
 
 /** A u64 field below 2^53. @throws ProtocolError */
-export function u53Of(value: bigint, field: string): number {
+export function toU53(value: bigint, field: string): number {
   if (value > BigInt(Number.MAX_SAFE_INTEGER))
     throw new ProtocolError('malformed', `${field} of 2^53 or more`);
   return Number(value);

@@ -1,7 +1,7 @@
 import { assert, type Kernels, type NodeId } from '@holdfast/io';
 import { Encoding } from 'flatbuffers';
-import { buildTable, createDetail, openTable, textOf } from './control-codec.ts';
-import { type ErrorCode, ERRORS, errorCode, errorNumber, outcomeNumber, outcomeOf } from './errors.ts';
+import { buildTable, createDetail, openTable, toText } from './control-codec.ts';
+import { type ErrorCode, ERRORS, errorCode, errorNumber, outcomeNumber, decodeOutcome } from './errors.ts';
 import { encodeFrame, type Frame, FrameType } from './frame.ts';
 import { ErrorFrame as ErrorFrameTable } from './generated/error-frame.ts';
 import { GoAway as GoAwayTable } from './generated/go-away.ts';
@@ -65,8 +65,8 @@ export function readError(payload: Uint8Array): HoldfastError {
   const table = ErrorFrameTable.getRootAsErrorFrame(openTable(payload, ERROR_FRAME));
   const leaderHint = table.leaderHint();
   return new HoldfastError(errorCode(table.status()), {
-    outcome: outcomeOf(table.outcome()),
-    detail: textOf(table.detail(Encoding.UTF8_BYTES), DETAIL_BYTES_MAX, 'detail'),
+    outcome: decodeOutcome(table.outcome()),
+    detail: toText(table.detail(Encoding.UTF8_BYTES), DETAIL_BYTES_MAX, 'detail'),
     retryAfterMs: table.retryAfterMs(),
     ...(leaderHint === 0 ? {} : { leaderHint: leaderHint as NodeId }),
   });
@@ -90,6 +90,6 @@ export function readGoAway(payload: Uint8Array): GoAway {
   return {
     reason: errorCode(table.status()),
     drainMs: table.drainMs(),
-    detail: textOf(table.detail(Encoding.UTF8_BYTES), DETAIL_BYTES_MAX, 'detail'),
+    detail: toText(table.detail(Encoding.UTF8_BYTES), DETAIL_BYTES_MAX, 'detail'),
   };
 }

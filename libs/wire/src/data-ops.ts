@@ -139,7 +139,7 @@ export function isOfInterval(kind: number): boolean {
 }
 
 /** The limit for the value of an operation, in bytes. */
-export function valueBytesMaxOf(kind: number): number {
+export function valueBytesLimit(kind: number): number {
   if (kind === OpKind.transaction) return TRANSACTION_BYTES_MAX;
   return kind === OpKind.restoreRows ? RESTORED_ROWS_BYTES_MAX : VALUE_BYTES_MAX;
 }

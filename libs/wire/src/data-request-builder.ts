@@ -1,5 +1,5 @@
 import { assert, EMPTY_BYTES, type Kernels, type KeyspaceId, type RangeId } from '@holdfast/io';
-import { Condition, type Consistency, OpFlag, OpKind, valueBytesMaxOf } from './data-ops.ts';
+import { Condition, type Consistency, OpFlag, OpKind, valueBytesLimit } from './data-ops.ts';
 import {
   encodeFrame,
   FRAME_HEADER_BYTES,
@@ -438,7 +438,7 @@ export class DataRequestBuilder implements PayloadSource {
   ): number {
     assert(key.length > 0 && key.length <= KEY_BYTES_MAX, 'key of 1 to KEY_BYTES_MAX bytes');
     assert(
-      value.length <= valueBytesMaxOf(kind),
+      value.length <= valueBytesLimit(kind),
       'value above VALUE_BYTES_MAX, or above the limit of its operation',
     );
     const { ttlMs = 0, contentType = EMPTY_BYTES, idempotencyKey = EMPTY_BYTES } = options;

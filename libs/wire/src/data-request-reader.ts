@@ -1,4 +1,11 @@
-import { EMPTY_BYTES, type KeyspaceId, type RangeId, retainBytes, type Revision, viewOf } from '@holdfast/io';
+import {
+  EMPTY_BYTES,
+  type KeyspaceId,
+  type RangeId,
+  retainBytes,
+  type Revision,
+  toDataView,
+} from '@holdfast/io';
 import {
   Condition,
   type Consistency,
@@ -10,7 +17,7 @@ import {
   OP_KIND_MAX,
   OpFlag,
   OpKind,
-  valueBytesMaxOf,
+  valueBytesLimit,
 } from './data-ops.ts';
 import type { ErrorCode } from './errors.ts';
 import { DATA_REQUEST, DATA_REQUEST_SLOT as SLOT, REQUEST_OP as OP } from './generated/layout.ts';
@@ -62,7 +69,7 @@ export class DataRequestReader {
   }
 
   private constructor(payload: Uint8Array) {
-    const view = viewOf(payload);
+    const view = toDataView(payload);
     const table = verifyTable(view, DATA_REQUEST);
     const ops = vectorAt(view, table, SLOT.ops);
     const blob = vectorAt(view, table, SLOT.blob);
@@ -84,7 +91,7 @@ export class DataRequestReader {
   /** Copies the batch if its payload is a small part of its memory. Existing views stay valid. */
   retain(): void {
     this.#bytes = retainBytes(this.#bytes);
-    this.#view = viewOf(this.#bytes);
+    this.#view = toDataView(this.#bytes);
     this.#keyOp = -1;
   }
 
@@ -124,7 +131,7 @@ export class DataRequestReader {
     const valueLength = view.getUint32(at + OP.valueLength, true);
     if (valueLength > VALUE_BYTES_MAX) {
       const isBatch = kind === OpKind.transaction || kind === OpKind.restoreRows;
-      if (valueLength > valueBytesMaxOf(kind)) return isBatch ? 'HF_BATCH_TOO_LARGE' : 'HF_VALUE_TOO_LARGE';
+      if (valueLength > valueBytesLimit(kind)) return isBatch ? 'HF_BATCH_TOO_LARGE' : 'HF_VALUE_TOO_LARGE';
     }
     if (kind === 0 || kind > OP_KIND_MAX) return 'HF_UNSUPPORTED';
     if (keyLength === 0 && !isOfInterval(kind) && !mayLackKey(kind)) return 'HF_KEY_INVALID';

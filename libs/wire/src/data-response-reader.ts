@@ -1,6 +1,6 @@
-import { decodeUtf8, EMPTY_BYTES, type NodeId, type Revision, viewOf } from '@holdfast/io';
+import { decodeUtf8, EMPTY_BYTES, type NodeId, type Revision, toDataView } from '@holdfast/io';
 import { AnswerFlag, Consistency } from './data-ops.ts';
-import { type ErrorCode, errorCode, type Outcome, outcomeOf } from './errors.ts';
+import { type ErrorCode, errorCode, type Outcome, decodeOutcome } from './errors.ts';
 import { DATA_RESPONSE, DATA_RESPONSE_SLOT as SLOT, RESPONSE_OP as OP } from './generated/layout.ts';
 import { remoteError, type HoldfastError, ProtocolError } from './holdfast-error.ts';
 import { BATCH_OPS_MAX } from './limits.ts';
@@ -33,7 +33,7 @@ export class DataResponseReader {
   }
 
   private constructor(payload: Uint8Array, opsCount: number) {
-    const view = viewOf(payload);
+    const view = toDataView(payload);
     const table = verifyTable(view, DATA_RESPONSE);
     const ops = vectorAt(view, table, SLOT.ops);
     const blob = vectorAt(view, table, SLOT.blob);
@@ -108,7 +108,7 @@ export class DataResponseReader {
   }
 
   outcome(i: number): Outcome {
-    return outcomeOf(this.#view.getUint8(this.#at(i) + OP.outcome));
+    return decodeOutcome(this.#view.getUint8(this.#at(i) + OP.outcome));
   }
 
   revision(i: number): Revision {

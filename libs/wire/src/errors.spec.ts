@@ -9,7 +9,7 @@ import {
   errorNumber,
   OUTCOMES,
   outcomeNumber,
-  outcomeOf,
+  decodeOutcome,
 } from './errors.ts';
 import { HoldfastError, ProtocolError } from './holdfast-error.ts';
 
@@ -38,8 +38,8 @@ describe('the table of errors', () => {
   it('reads a number from a later version as an internal error, outcome unknown', () => {
     expect(errorCode(64_000)).toBe('HF_INTERNAL');
     expect(errorInfo('HF_INTERNAL').outcome).toBe('unknown');
-    expect(outcomeOf(9)).toBe('unknown');
-    for (const outcome of OUTCOMES) expect(outcomeOf(outcomeNumber(outcome))).toBe(outcome);
+    expect(decodeOutcome(9)).toBe('unknown');
+    for (const outcome of OUTCOMES) expect(decodeOutcome(outcomeNumber(outcome))).toBe(outcome);
   });
 
   it('matches docs/errors.md', () => {

@@ -32,6 +32,6 @@ export function outcomeNumber(outcome: Outcome): number {
 }
 
 /** The outcome with this number. Unknown numbers are `unknown`. */
-export function outcomeOf(number: number): Outcome {
+export function decodeOutcome(number: number): Outcome {
   return OUTCOMES[number] ?? 'unknown';
 }

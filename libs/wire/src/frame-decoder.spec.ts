@@ -1,4 +1,4 @@
-import { concatBytes, copyBytes, pureKernels, utf8, viewOf } from '@holdfast/io';
+import { concatBytes, copyBytes, pureKernels, utf8, toDataView } from '@holdfast/io';
 import { describe, expect, it } from 'vitest';
 import { SAMPLE_FRAMES } from '../testdata/sample-frames.ts';
 import { encodeFrame, FRAME_HEADER_BYTES, type Frame, FrameType, TRACE_CONTEXT_BYTES } from './frame.ts';
@@ -25,7 +25,7 @@ function decode(chunks: readonly Uint8Array[], decoder = new FrameDecoder(kernel
 /** A sample frame with changed bytes, and optionally with corrected checksums. */
 function damaged(change: (view: DataView) => void, seal: boolean): Uint8Array {
   const bytes = copyBytes(SAMPLE_FRAMES.get('data-request')!);
-  const view = viewOf(bytes);
+  const view = toDataView(bytes);
   change(view);
   if (seal) view.setUint32(20, kernels.crc32(bytes, 0, 20, 0), true);
   return bytes;

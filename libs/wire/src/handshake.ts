@@ -1,6 +1,6 @@
 import { assert, copyBytes, EMPTY_BYTES, equalBytes, type Kernels, type NodeId } from '@holdfast/io';
 import { Encoding } from 'flatbuffers';
-import { buildTable, createDetail, openTable, textOf, u53Of } from './control-codec.ts';
+import { buildTable, createDetail, openTable, toText, toU53 } from './control-codec.ts';
 import { type ErrorCode, errorCode, errorNumber } from './errors.ts';
 import { encodeFrame, FrameType } from './frame.ts';
 import { HelloAck as HelloAckTable } from './generated/hello-ack.ts';
@@ -117,7 +117,7 @@ export function readHello(payload: Uint8Array): Hello {
   if (frameBytesMax < HANDSHAKE_FRAME_BYTES_MAX)
     throw new ProtocolError('limit', `frames of ${frameBytesMax} bytes`);
   return {
-    clusterId: clusterIdOf(table.clusterIdArray()),
+    clusterId: readClusterId(table.clusterIdArray()),
     nodeId: table.nodeId() as NodeId | 0,
     toNodeId: table.toNodeId() as NodeId | 0,
     role,
@@ -125,11 +125,11 @@ export function readHello(payload: Uint8Array): Hello {
     versionMax,
     features: table.features(),
     frameBytesMax,
-    token: textOf(table.token(Encoding.UTF8_BYTES), TOKEN_BYTES_MAX, 'token'),
-    address: textOf(table.address(Encoding.UTF8_BYTES), ADDRESS_BYTES_MAX, 'address'),
-    agent: textOf(table.agent(Encoding.UTF8_BYTES), AGENT_BYTES_MAX, 'agent'),
-    diskId: u53Of(table.storage(), 'diskId'),
-    membership: u53Of(table.membership(), 'membership') || undefined,
+    token: toText(table.token(Encoding.UTF8_BYTES), TOKEN_BYTES_MAX, 'token'),
+    address: toText(table.address(Encoding.UTF8_BYTES), ADDRESS_BYTES_MAX, 'address'),
+    agent: toText(table.agent(Encoding.UTF8_BYTES), AGENT_BYTES_MAX, 'agent'),
+    diskId: toU53(table.storage(), 'diskId'),
+    membership: toU53(table.membership(), 'membership') || undefined,
     diskEpoch: table.diskEpoch() || undefined,
   };
 }
@@ -214,11 +214,11 @@ export function readHelloAck(payload: Uint8Array): HelloAck {
     refusal: status === 0 ? undefined : errorCode(status),
     version: table.version(),
     nodeId: table.nodeId() as NodeId | 0,
-    clusterId: clusterIdOf(table.clusterIdArray()),
+    clusterId: readClusterId(table.clusterIdArray()),
     features: table.features(),
     frameBytesMax: Math.min(table.frameBytesMax(), FRAME_BYTES_MAX),
-    detail: textOf(table.detail(Encoding.UTF8_BYTES), DETAIL_BYTES_MAX, 'detail'),
-    agent: textOf(table.agent(Encoding.UTF8_BYTES), AGENT_BYTES_MAX, 'agent'),
+    detail: toText(table.detail(Encoding.UTF8_BYTES), DETAIL_BYTES_MAX, 'detail'),
+    agent: toText(table.agent(Encoding.UTF8_BYTES), AGENT_BYTES_MAX, 'agent'),
   };
 }
 
@@ -247,7 +247,7 @@ export function checkHelloAck(hello: Hello, ack: HelloAck): HoldfastError | unde
   return undefined;
 }
 
-function clusterIdOf(bytes: Uint8Array | null): Uint8Array {
+function readClusterId(bytes: Uint8Array | null): Uint8Array {
   if (bytes === null || bytes.length === 0) return EMPTY_BYTES;
   if (bytes.length !== CLUSTER_ID_BYTES)
     throw new ProtocolError('malformed', `cluster id of ${bytes.length} bytes`);

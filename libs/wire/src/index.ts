@@ -40,7 +40,7 @@ export {
   RestoreFlag,
   StepKind,
   takesIdempotencyKey,
-  valueBytesMaxOf,
+  valueBytesLimit,
   writesValue,
 } from './data-ops.ts';
 export {
@@ -193,7 +193,7 @@ export {
 } from './stored-rows.ts';
 export {
   asksForTime,
-  ClockStanding,
+  ClockHealth,
   encodeTimePing,
   encodeTimePong,
   readTimePong,
@@ -209,7 +209,7 @@ export {
   readTransactionAnswer,
   STEP_RESULT_HEAD_BYTES,
   type StepResult,
-  stepsOf,
+  allSteps,
   type Transaction,
   TRANSACTION_ANSWER_HEAD_BYTES,
   type TransactionAnswer,

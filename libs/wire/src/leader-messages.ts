@@ -1,9 +1,9 @@
-import { briefBytes, type Kernels, rangeId, type RangeId, viewOf } from '@holdfast/io';
+import { briefBytes, type Kernels, rangeId, type RangeId, toDataView } from '@holdfast/io';
 import { encodeFrame, FrameType } from './frame.ts';
 import { ProtocolError } from './holdfast-error.ts';
 
 /**
- * A node asks another one whether it still leads ranges, see `Leaderships` of the store:
+ * A node asks another one whether it still leads ranges, see `BatchedReadIndex` of the store:
  * `u32 round | f64 clock | for each range: u32 range, f64 term`. Little-endian.
  */
 export interface LeaderQuestion {
@@ -51,7 +51,7 @@ export function encodeLeaderQuestion(
   { round, clock, ranges }: LeaderQuestion,
 ): Uint8Array {
   const payload = briefBytes(HEAD_BYTES + ranges.length * LED_RANGE_BYTES);
-  const view = headOf(payload, round, clock);
+  const view = readHead(payload, round, clock);
   for (let i = 0; i < ranges.length; i++) {
     const { range, term } = ranges[i];
     const at = HEAD_BYTES + i * LED_RANGE_BYTES;
@@ -67,7 +67,7 @@ export function encodeLeaderAnswer(
   { round, clock, ranges }: LeaderAnswer,
 ): Uint8Array {
   const payload = briefBytes(HEAD_BYTES + ranges.length * RANGE_BYTES);
-  const view = headOf(payload, round, clock);
+  const view = readHead(payload, round, clock);
   for (let i = 0; i < ranges.length; i++) view.setUint32(HEAD_BYTES + i * RANGE_BYTES, ranges[i], true);
   return encodeFrame(kernels, { type: FrameType.leaderAnswer, requestId: 0, version }, payload);
 }
@@ -78,7 +78,7 @@ export function encodeClosedRevision(
   { revision, ranges }: ClosedRevision,
 ): Uint8Array {
   const payload = briefBytes(HEAD_BYTES + ranges.length * LED_RANGE_BYTES);
-  const view = headOf(payload, 0, revision);
+  const view = readHead(payload, 0, revision);
   for (const [i, { range, index }] of ranges.entries()) {
     const at = HEAD_BYTES + i * LED_RANGE_BYTES;
     view.setUint32(at, range, true);
@@ -116,8 +116,8 @@ export function readLeaderAnswer(payload: Uint8Array): LeaderAnswer {
   return { round, clock, ranges };
 }
 
-function headOf(payload: Uint8Array, round: number, clock: number): DataView {
-  const view = viewOf(payload);
+function readHead(payload: Uint8Array, round: number, clock: number): DataView {
+  const view = toDataView(payload);
   view.setUint32(0, round, true);
   view.setFloat64(4, clock, true);
   return view;
@@ -129,7 +129,7 @@ function open(
 ): { readonly view: DataView; readonly round: number; readonly clock: number } {
   const count = (payload.length - HEAD_BYTES) / itemBytes;
   const isWhole = Number.isInteger(count) && count >= 0;
-  const view = viewOf(payload);
+  const view = toDataView(payload);
   const clock = isWhole ? view.getFloat64(4, true) : -1;
   if (!Number.isSafeInteger(clock) || clock < 0)
     throw new ProtocolError('malformed', 'a question about leaders');

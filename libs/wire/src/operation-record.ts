@@ -6,7 +6,7 @@ import {
   storeU16,
   storeU32,
   storeU53,
-  viewOf,
+  toDataView,
 } from '@holdfast/io';
 import { AnswerFlag, type OpKind } from './data-ops.ts';
 import { type ErrorCode, errorCode, errorNumber } from './errors.ts';
@@ -65,7 +65,7 @@ export function operationRecordBytes({ keys, payload }: OperationRecord): number
 export function writeOperationRecord(target: Uint8Array, start: number, record: OperationRecord): void {
   const { refusal, counter, keys } = record;
   storeU53(target, start + RECORD.revision, record.revision);
-  if (counter !== 0) viewOf(target).setBigInt64(start + RECORD.counter, BigInt(counter), true);
+  if (counter !== 0) toDataView(target).setBigInt64(start + RECORD.counter, BigInt(counter), true);
   storeU53(target, start + RECORD.expiresAtMs, record.expiresAtMs);
   storeU16(target, start + RECORD.status, refusal === undefined ? 0 : errorNumber(refusal));
   target[start + RECORD.kind] = record.kind;
@@ -98,7 +98,7 @@ export function withoutKeys(record: Uint8Array): Uint8Array {
 
 /** @throws ProtocolError */
 export function readOperationRecord(bytes: Uint8Array): OperationRecord {
-  const view = viewOf(bytes);
+  const view = toDataView(bytes);
   if (bytes.length < RECORD.bytes || !isU53(view, RECORD.revision) || !isU53(view, RECORD.expiresAtMs)) {
     throw new ProtocolError('malformed', 'record of an operation');
   }

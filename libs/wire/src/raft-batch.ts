@@ -5,7 +5,7 @@ import {
   type NodeId,
   type RangeId,
   retainBytes,
-  viewOf,
+  toDataView,
 } from '@holdfast/io';
 import type { Entry, Message, MessageKind, SnapshotMeta } from '@holdfast/raft';
 import { ByteParts } from './byte-parts.ts';
@@ -158,7 +158,7 @@ export class RaftBatchBuilder implements PayloadSource {
  * @throws ProtocolError
  */
 export function readRaftBatch(payload: Uint8Array, from: NodeId, to: NodeId): Message[] {
-  const view = viewOf(payload);
+  const view = toDataView(payload);
   const table = verifyTable(view, RAFT_BATCH);
   if (scalarU32(view, table, SLOT.from) !== from || scalarU32(view, table, SLOT.to) !== to) {
     throw new ProtocolError('unexpected', 'Raft messages between other nodes');

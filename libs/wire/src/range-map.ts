@@ -9,7 +9,7 @@ import {
   type RangeId,
 } from '@holdfast/io';
 import { type Builder, Encoding } from 'flatbuffers';
-import { buildTable, openTable, textOf, u53Of } from './control-codec.ts';
+import { buildTable, openTable, toText, toU53 } from './control-codec.ts';
 import { encodeFrame, FrameType } from './frame.ts';
 import { Keyspace as KeyspaceTable } from './generated/keyspace.ts';
 import { RANGE_MAP, RANGE_MAP_REQUEST } from './generated/layout.ts';
@@ -98,7 +98,7 @@ export function encodeRangeMapRequest(
 /** @returns the generation of the sender's map. @throws ProtocolError */
 export function readRangeMapRequest(payload: Uint8Array): number {
   const table = RangeMapRequestTable.getRootAsRangeMapRequest(openTable(payload, RANGE_MAP_REQUEST));
-  return u53Of(table.generation(), 'generation');
+  return toU53(table.generation(), 'generation');
 }
 
 /** Whether the answer can have a `base`. @throws ProtocolError */
@@ -177,7 +177,7 @@ export function readRangeMap(payload: Uint8Array): RangeMap {
     const node = present(table.nodes(i));
     return {
       nodeId: node.nodeId() as NodeId,
-      address: textOf(node.address(Encoding.UTF8_BYTES), ADDRESS_BYTES_MAX, 'address'),
+      address: toText(node.address(Encoding.UTF8_BYTES), ADDRESS_BYTES_MAX, 'address'),
     };
   });
   const ranges = Array.from({ length: table.rangesLength() }, (_, i) => readRange(present(table.ranges(i))));
@@ -188,20 +188,20 @@ export function readRangeMap(payload: Uint8Array): RangeMap {
       throw new ProtocolError('limit', `${replicas} replicas of a keyspace`);
     return {
       keyspaceId: keyspace.keyspaceId() as KeyspaceId,
-      name: textOf(keyspace.name(Encoding.UTF8_BYTES), KEYSPACE_NAME_BYTES_MAX, 'keyspace name'),
+      name: toText(keyspace.name(Encoding.UTF8_BYTES), KEYSPACE_NAME_BYTES_MAX, 'keyspace name'),
       replication: keyspace.replication() === 0 ? 'raft' : 'async',
       factor: keyspace.factor(),
       ...(replicas > 0 && {
         replicas: Array.from({ length: replicas }, (_r, at) => (keyspace.replicas(at) ?? 0) as NodeId),
       }),
-      defaultTtlMs: u53Of(keyspace.defaultTtlMs(), 'default time to live'),
+      defaultTtlMs: toU53(keyspace.defaultTtlMs(), 'default time to live'),
       keyBytesMax: keyspace.keyBytesMax(),
       valueBytesMax: keyspace.valueBytesMax(),
-      nameFreedAt: u53Of(keyspace.nameFreedAt(), 'nameFreedAt') || undefined,
+      nameFreedAt: toU53(keyspace.nameFreedAt(), 'nameFreedAt') || undefined,
     };
   });
-  const base = u53Of(table.base(), 'base');
-  const generation = u53Of(table.generation(), 'generation');
+  const base = toU53(table.base(), 'base');
+  const generation = toU53(table.generation(), 'generation');
   return { generation, nodes, ranges, keyspaces, ...(base > 0 && { base }) };
 }
 
@@ -214,7 +214,7 @@ function readRange(table: RangeDescriptorTable): RangeDescriptor {
     end: copyBytes(table.endArray() ?? EMPTY_BYTES),
     replicas: Array.from({ length: count }, (_, i) => (table.replicas(i) ?? 0) as NodeId),
     leaderHint: table.leaderHint() as NodeId | 0,
-    generation: u53Of(table.generation(), 'generation'),
+    generation: toU53(table.generation(), 'generation'),
   };
 }
 

@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, Prng, randomInteger, viewOf } from '@holdfast/io';
+import { EMPTY_BYTES, Prng, randomInteger, toDataView } from '@holdfast/io';
 import { expect, it } from 'vitest';
 import { KEY_BYTES_MAX } from './limits.ts';
 import { ScanRowsBuilder, ScanRowsReader, verifyScanRows } from './scan-rows.ts';
@@ -41,7 +41,7 @@ it('contains the time of expiry', () => {
   rows.add(Uint8Array.of(97), Uint8Array.of(1), 5, Uint8Array.of(116), 2 ** 41);
   rows.add(Uint8Array.of(98), Uint8Array.of(2), 6);
   const { bytes } = rows;
-  verifyScanRows(viewOf(bytes), 0, bytes.length, 2);
+  verifyScanRows(toDataView(bytes), 0, bytes.length, 2);
   const reader = new ScanRowsReader(bytes, 2);
   reader.next();
   expect([reader.expiresAtMs, reader.keyText(), [...reader.contentType], [...reader.value]]).toEqual([
@@ -55,7 +55,7 @@ it('contains the time of expiry', () => {
   expect([reader.expiresAtMs, reader.keyText()]).toEqual([0, 'b']);
   // The time is cut off.
   for (let end = 1; end < 24; end++)
-    expect(() => verifyScanRows(viewOf(bytes), 0, end, 1)).toThrow('malformed');
+    expect(() => verifyScanRows(toDataView(bytes), 0, end, 1)).toThrow('malformed');
 });
 
 it('writes the expiry of a row wherever its buffer has to grow', () => {

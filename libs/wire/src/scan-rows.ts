@@ -1,4 +1,4 @@
-import { assert, decodeUtf8, EMPTY_BYTES, type Revision, viewOf } from '@holdfast/io';
+import { assert, decodeUtf8, EMPTY_BYTES, type Revision, toDataView } from '@holdfast/io';
 import { SCAN_ROW as ROW } from './generated/layout.ts';
 import { GrowableBytes } from './growable-bytes.ts';
 import { ProtocolError } from './holdfast-error.ts';
@@ -138,7 +138,7 @@ export class ScanRowsReader {
   /** @param bytes value of a response whose rows `verifyScanRows` has accepted. */
   constructor(bytes: Uint8Array, count: number) {
     this.#bytes = bytes;
-    this.#view = viewOf(bytes);
+    this.#view = toDataView(bytes);
     this.#left = count;
   }
 

@@ -1,4 +1,4 @@
-import { assert, type NodeId, viewOf } from '@holdfast/io';
+import { assert, type NodeId, toDataView } from '@holdfast/io';
 import type { SnapshotMeta } from '@holdfast/raft';
 import { SNAPSHOT_HEAD as HEAD } from './generated/layout.ts';
 import { ProtocolError } from './holdfast-error.ts';
@@ -12,7 +12,7 @@ export function encodeSnapshotMeta(meta: SnapshotMeta): Uint8Array {
   for (const ids of lists) assert(ids.length <= REPLICAS_MAX, 'more than REPLICAS_MAX replicas');
   const ids = lists.flat();
   const bytes = new Uint8Array(HEAD.bytes + 4 * ids.length);
-  const view = viewOf(bytes);
+  const view = toDataView(bytes);
   putU53(view, HEAD.index, meta.index);
   putU53(view, HEAD.term, meta.term);
   view.setUint16(HEAD.voterCount, voters.length, true);

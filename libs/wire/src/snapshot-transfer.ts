@@ -1,4 +1,4 @@
-import { assert, type Kernels, type NodeId, type RangeId, viewOf } from '@holdfast/io';
+import { assert, type Kernels, type NodeId, type RangeId, toDataView } from '@holdfast/io';
 import { type ErrorCode, errorCode, errorNumber } from './errors.ts';
 import { encodeFrame, FrameType } from './frame.ts';
 import {
@@ -78,7 +78,7 @@ export function encodeSnapshotChunk(kernels: Kernels, version: number, chunk: Sn
 
 /** @throws ProtocolError */
 export function readSnapshotChunk(payload: Uint8Array): SnapshotChunk {
-  const view = viewOf(payload);
+  const view = toDataView(payload);
   const table = verifyTable(view, SNAPSHOT_CHUNK);
   const data = vectorAt(view, table, SLOT.data);
   const length = view.getUint32(data, true);
@@ -130,7 +130,7 @@ export function encodeSnapshotAck(kernels: Kernels, version: number, ack: Snapsh
 
 /** @throws ProtocolError */
 export function readSnapshotAck(payload: Uint8Array): SnapshotAck {
-  const view = viewOf(payload);
+  const view = toDataView(payload);
   const table = verifyTable(view, SNAPSHOT_ACK);
   const status = scalarU16(view, table, SNAPSHOT_ACK_SLOT.status);
   return {

@@ -4,7 +4,7 @@ import { encodePong } from './control.ts';
 import type { Frame } from './frame.ts';
 import { FrameDecoder } from './frame-decoder.ts';
 import { ProtocolError } from './holdfast-error.ts';
-import { asksForTime, ClockStanding, encodeTimePing, encodeTimePong, readTimePong } from './time-ping.ts';
+import { asksForTime, ClockHealth, encodeTimePing, encodeTimePong, readTimePong } from './time-ping.ts';
 
 const NOW_MS = Date.UTC(2026, 11, 24);
 
@@ -19,8 +19,8 @@ function frameOf(bytes: Uint8Array, version: number): Frame {
 it('brings the time back with the question', () => {
   const ping = frameOf(encodeTimePing(pureKernels, 2, 12.75), 2);
   expect(asksForTime(ping)).toBe(true);
-  const pong = frameOf(encodeTimePong(pureKernels, ping, { ms: NOW_MS, standing: ClockStanding.ahead }), 2);
-  expect(readTimePong(pong.payload)).toEqual({ askedMs: 12.75, ms: NOW_MS, standing: ClockStanding.ahead });
+  const pong = frameOf(encodeTimePong(pureKernels, ping, { ms: NOW_MS, standing: ClockHealth.ahead }), 2);
+  expect(readTimePong(pong.payload)).toEqual({ askedMs: 12.75, ms: NOW_MS, standing: ClockHealth.ahead });
 });
 
 it('asks nothing of a peer that speaks version 1', () => {

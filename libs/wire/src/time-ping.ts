@@ -1,4 +1,4 @@
-import { type Kernels, loadU53, storeU53, viewOf } from '@holdfast/io';
+import { type Kernels, loadU53, storeU53, toDataView } from '@holdfast/io';
 import { encodeFrame, type Frame, FrameType } from './frame.ts';
 import { ProtocolError } from './holdfast-error.ts';
 
@@ -8,7 +8,7 @@ import { ProtocolError } from './holdfast-error.ts';
  *
  * ```
  * ping   f64 asked
- * pong   f64 asked | u64 milliseconds since 1970 | u8 {@link ClockStanding}
+ * pong   f64 asked | u64 milliseconds since 1970 | u8 {@link ClockHealth}
  * ```
  */
 const PING_BYTES = 8;
@@ -18,7 +18,7 @@ const PONG_BYTES = 17;
 export const TIME_PING_VERSION = 2;
 
 /** The state of a node's time. */
-export const ClockStanding = {
+export const ClockHealth = {
   /** Not compared with a majority yet: the time of its wall clock. */
   alone: 0,
   /** It agrees with a majority. */
@@ -26,19 +26,19 @@ export const ClockStanding = {
   /** It is ahead of a majority. */
   ahead: 2,
 } as const;
-export type ClockStanding = (typeof ClockStanding)[keyof typeof ClockStanding];
+export type ClockHealth = (typeof ClockHealth)[keyof typeof ClockHealth];
 
 export interface TimePong {
   /** Copied from the ping. */
   readonly askedMs: number;
   readonly ms: number;
-  readonly standing: ClockStanding;
+  readonly standing: ClockHealth;
 }
 
 /** @param askedMs by any clock of the sender */
 export function encodeTimePing(kernels: Kernels, version: number, askedMs: number): Uint8Array {
   const payload = new Uint8Array(version < TIME_PING_VERSION ? 0 : PING_BYTES);
-  if (payload.length > 0) viewOf(payload).setFloat64(0, askedMs, true);
+  if (payload.length > 0) toDataView(payload).setFloat64(0, askedMs, true);
   return encodeFrame(kernels, { type: FrameType.ping, requestId: 0, version }, payload);
 }
 
@@ -63,7 +63,7 @@ export function encodeTimePong(
 /** @throws ProtocolError when it has no time. */
 export function readTimePong(payload: Uint8Array): TimePong {
   if (payload.length !== PONG_BYTES) throw new ProtocolError('malformed', 'a pong without the time');
-  const askedMs = viewOf(payload).getFloat64(0, true);
+  const askedMs = toDataView(payload).getFloat64(0, true);
   const ms = loadU53(payload, PING_BYTES);
   if (!Number.isFinite(askedMs) || Number.isNaN(ms)) throw new ProtocolError('malformed', 'time of a pong');
   const standing = payload[PONG_BYTES - 1];
@@ -71,6 +71,6 @@ export function readTimePong(payload: Uint8Array): TimePong {
   return { askedMs, ms, standing };
 }
 
-function isStanding(byte: number): byte is ClockStanding {
-  return byte <= ClockStanding.ahead;
+function isStanding(byte: number): byte is ClockHealth {
+  return byte <= ClockHealth.ahead;
 }

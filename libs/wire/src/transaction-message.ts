@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, type Kernels, viewOf } from '@holdfast/io';
+import { EMPTY_BYTES, type Kernels, toDataView } from '@holdfast/io';
 import { type ErrorCode, errorCode, errorNumber } from './errors.ts';
 import { encodeFrame, FrameType } from './frame.ts';
 import { TRANSACTION_MESSAGE, TRANSACTION_MESSAGE_SLOT as SLOT } from './generated/layout.ts';
@@ -107,7 +107,7 @@ export function encodeTransactionMessage(
 
 /** Its byte fields are views. @throws ProtocolError */
 export function readTransactionMessage(payload: Uint8Array): TransactionMessage {
-  const view = viewOf(payload);
+  const view = toDataView(payload);
   const table = verifyTable(view, TRANSACTION_MESSAGE);
   const bytes = (slot: number): Uint8Array => {
     const start = vectorAt(view, table, slot);

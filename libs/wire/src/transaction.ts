@@ -10,7 +10,7 @@ import {
   storeU16,
   storeU32,
   storeU53,
-  viewOf,
+  toDataView,
 } from '@holdfast/io';
 import { Condition, OpKind, StepKind } from './data-ops.ts';
 import {
@@ -51,7 +51,7 @@ export interface Transaction {
 }
 
 /** The steps of both lists, whichever is performed. */
-export function stepsOf<Step>({
+export function allSteps<Step>({
   success,
   failure,
 }: Readonly<Record<'success' | 'failure', readonly Step[]>>): readonly Step[] {
@@ -126,8 +126,8 @@ export function encodeTransaction({ checks, success, failure }: Transaction): Ui
   assert(count > 0 && count <= TRANSACTION_STEPS_MAX, 'a transaction has 1 to TRANSACTION_STEPS_MAX steps');
   let length: number = HEAD.bytes;
   for (const { key, value } of checks) length += STEP.bytes + key.length + value.length;
-  for (const step of success) length += bytesOf(step);
-  for (const step of failure) length += bytesOf(step);
+  for (const step of success) length += stepBytes(step);
+  for (const step of failure) length += stepBytes(step);
   const bytes = briefBytes(length);
   storeU16(bytes, HEAD.checkCount, checks.length);
   storeU16(bytes, HEAD.successCount, success.length);
@@ -139,7 +139,7 @@ export function encodeTransaction({ checks, success, failure }: Transaction): Ui
   return bytes;
 }
 
-function bytesOf({ key, contentType, value }: TransactionStep): number {
+function stepBytes({ key, contentType, value }: TransactionStep): number {
   return STEP.bytes + key.length + contentType.length + value.length;
 }
 
@@ -208,7 +208,7 @@ export function readTransaction(bytes: Uint8Array): Transaction {
  * @param part `times` leaves only what the caller has requested; `flags` is for peers of version 1
  */
 export function clearDefaults(steps: Uint8Array, part: 'times' | 'flags'): void {
-  const view = viewOf(steps);
+  const view = toDataView(steps);
   for (let at: number = HEAD.bytes; at + STEP.bytes <= steps.length;) {
     const kind = steps[at + STEP.kind];
     if ((kind & TTL_BY_DEFAULT) !== 0) {
@@ -240,13 +240,13 @@ function readStep(bytes: Uint8Array, at: number): AnyStep {
     ttlMs,
     keyspace: loadU32(bytes, at + STEP.keyspaceId) as KeyspaceId,
     key: bytes.subarray(key, contentType),
-    contentType: partOf(bytes, contentType, value),
-    value: partOf(bytes, value, end),
+    contentType: slicePart(bytes, contentType, value),
+    value: slicePart(bytes, value, end),
   };
 }
 
 /** Most fields are empty, and a view costs more than reading a step. */
-function partOf(bytes: Uint8Array, start: number, end: number): Uint8Array {
+function slicePart(bytes: Uint8Array, start: number, end: number): Uint8Array {
   return start === end ? EMPTY_BYTES : bytes.subarray(start, end);
 }
 
@@ -272,7 +272,7 @@ function isPossible(step: AnyStep, check: boolean): boolean {
     case OpKind.delete:
       return value.length === 0;
     case OpKind.increment:
-      return value.length === 8 && Number.isSafeInteger(Number(viewOf(value).getBigInt64(0, true)));
+      return value.length === 8 && Number.isSafeInteger(Number(toDataView(value).getBigInt64(0, true)));
     default:
       return false;
   }
@@ -320,8 +320,8 @@ export function readTransactionAnswer(bytes: Uint8Array): TransactionAnswer {
     results.push({
       revision,
       found: (bytes[at + RESULT.flags] & FLAG_FOUND) !== 0,
-      value: partOf(bytes, value, end),
-      contentType: partOf(bytes, contentType, value),
+      value: slicePart(bytes, value, end),
+      contentType: slicePart(bytes, contentType, value),
       expiresAtMs,
     });
     at = end;

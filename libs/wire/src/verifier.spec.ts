@@ -1,4 +1,4 @@
-import { utf8, viewOf } from '@holdfast/io';
+import { utf8, toDataView } from '@holdfast/io';
 import { Builder } from 'flatbuffers';
 import { describe, expect, it } from 'vitest';
 import { RANGE_MAP } from './generated/layout.ts';
@@ -33,7 +33,7 @@ describe('verifyTable', () => {
       const one = NodeAddress.createNodeAddress(builder, 1, builder.createString('x'.repeat(1000)));
       return new Array<number>(1000).fill(one);
     });
-    expect(() => verifyTable(viewOf(map), RANGE_MAP)).toThrow('parts overlap');
+    expect(() => verifyTable(toDataView(map), RANGE_MAP)).toThrow('parts overlap');
   });
 
   it('refuses a missing required field', () => {
@@ -42,7 +42,7 @@ describe('verifyTable', () => {
     RangeMap.addGeneration(builder, 1n);
     // Not endRangeMap, which would reject this.
     builder.finish(builder.endObject());
-    expect(() => verifyTable(viewOf(builder.asUint8Array()), RANGE_MAP)).toThrow('nodes missing');
+    expect(() => verifyTable(toDataView(builder.asUint8Array()), RANGE_MAP)).toThrow('nodes missing');
   });
 
   it('reads a table that a later version has made longer', () => {
@@ -82,7 +82,7 @@ describe('verifyTable', () => {
 
   it('refuses a vtable that begins inside the buffer and ends outside', () => {
     const bytes = new Uint8Array(16);
-    const view = viewOf(bytes);
+    const view = toDataView(bytes);
     view.setUint32(0, 4, true); // table at 4
     view.setInt32(4, 4 - 12, true); // vtable at 12
     view.setUint16(12, 60, true);
@@ -94,7 +94,7 @@ describe('verifyTable', () => {
     const sound = mapOf((builder) => [
       NodeAddress.createNodeAddress(builder, 1, builder.createString('a:1')),
     ]);
-    const root = viewOf(sound).getUint32(0, true);
+    const root = toDataView(sound).getUint32(0, true);
     const hostile = [
       0,
       1,
@@ -110,8 +110,8 @@ describe('verifyTable', () => {
     for (const value of hostile) {
       for (const at of [0, root]) {
         const map = sound.slice();
-        if (viewOf(map).getUint32(at, true) === value) continue;
-        viewOf(map).setUint32(at, value, true);
+        if (toDataView(map).getUint32(at, true) === value) continue;
+        toDataView(map).setUint32(at, value, true);
         try {
           readRangeMap(map);
         } catch (error) {
@@ -120,7 +120,7 @@ describe('verifyTable', () => {
       }
     }
     for (let length = 0; length < 12; length++) {
-      expect(() => verifyTable(viewOf(utf8('x'.repeat(length))), RANGE_MAP)).toThrow(ProtocolError);
+      expect(() => verifyTable(toDataView(utf8('x'.repeat(length))), RANGE_MAP)).toThrow(ProtocolError);
     }
   });
 });

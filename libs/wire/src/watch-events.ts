@@ -1,4 +1,4 @@
-import { assert, type Kernels, type Revision, viewOf } from '@holdfast/io';
+import { assert, type Kernels, type Revision, toDataView } from '@holdfast/io';
 import { encodeFrame, FrameType } from './frame.ts';
 import { WATCH_EVENT as EVENT, WATCH_EVENTS, WATCH_EVENTS_SLOT as SLOT } from './generated/layout.ts';
 import { ProtocolError } from './holdfast-error.ts';
@@ -40,7 +40,7 @@ export function encodeChange(
   const contentTypeAt = EVENT.bytes + key.length;
   const valueAt = contentTypeAt + contentType.length;
   const bytes = new Uint8Array(valueAt + value.length);
-  const view = viewOf(bytes);
+  const view = toDataView(bytes);
   putU53(view, EVENT.revision, revision);
   view.setUint32(EVENT.valueLength, value.length, true);
   view.setUint16(EVENT.keyLength, key.length, true);
@@ -120,7 +120,7 @@ export class WatchEventsReader {
 
   /** @throws ProtocolError */
   constructor(payload: Uint8Array) {
-    const view = viewOf(payload);
+    const view = toDataView(payload);
     const table = verifyTable(view, WATCH_EVENTS);
     const watchesAt = vectorAt(view, table, SLOT.watches);
     const watches = view.getUint32(watchesAt, true);

@@ -8,7 +8,7 @@ import {
   type RangeId,
 } from '@holdfast/io';
 import { Encoding } from 'flatbuffers';
-import { buildTable, createDetail, openTable, textOf, u53Of } from './control-codec.ts';
+import { buildTable, createDetail, openTable, toText, toU53 } from './control-codec.ts';
 import { type ErrorCode, errorCode, errorNumber } from './errors.ts';
 import { encodeFrame, FrameType } from './frame.ts';
 import { WATCH_CREDIT, WATCH_END, WATCH_START } from './generated/layout.ts';
@@ -83,16 +83,16 @@ export function readWatchStart(payload: Uint8Array): WatchStart {
   return {
     range: table.rangeId() as RangeId,
     keyspace: table.keyspaceId() as KeyspaceId,
-    start: boundOf(table.startArray()),
-    end: boundOf(table.endArray()),
-    after: u53Of(table.after(), 'after'),
+    start: readBound(table.startArray()),
+    end: readBound(table.endArray()),
+    after: toU53(table.after(), 'after'),
     credit: table.credit(),
     progressMs: table.progressMs(),
     tenant: table.tenant(),
   };
 }
 
-function boundOf(bytes: Uint8Array | null): Uint8Array {
+function readBound(bytes: Uint8Array | null): Uint8Array {
   const bound = copyBytes(bytes ?? EMPTY_BYTES);
   if (bound.length > BOUND_BYTES_MAX) throw new ProtocolError('limit', `bound of ${bound.length} bytes`);
   return bound;
@@ -146,8 +146,8 @@ export function readWatchEnd(payload: Uint8Array): WatchEnd {
     reason: errorCode(table.status()),
     leaderHint: table.leaderHint() as NodeId | 0,
     retryAfterMs: table.retryAfterMs(),
-    progress: u53Of(table.progress(), 'progress'),
-    oldest: u53Of(table.oldest(), 'oldest'),
-    detail: textOf(table.detail(Encoding.UTF8_BYTES), DETAIL_BYTES_MAX, 'detail'),
+    progress: toU53(table.progress(), 'progress'),
+    oldest: toU53(table.oldest(), 'oldest'),
+    detail: toText(table.detail(Encoding.UTF8_BYTES), DETAIL_BYTES_MAX, 'detail'),
   };
 }

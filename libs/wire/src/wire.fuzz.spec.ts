@@ -1,4 +1,4 @@
-import { concatBytes, Prng, pureKernels, randomInteger, randomPick, viewOf } from '@holdfast/io';
+import { concatBytes, Prng, pureKernels, randomInteger, randomPick, toDataView } from '@holdfast/io';
 import { describe, expect, it } from 'vitest';
 import { describePayload } from '../testdata/describe-frame.ts';
 import { mutate } from '../testdata/mutate.ts';
@@ -92,7 +92,7 @@ describe('malformed bytes', () => {
 /** Corrects length and checksums. */
 function seal(bytes: Uint8Array): void {
   if (bytes.length < FRAME_HEADER_BYTES || bytes.length > FRAME_BYTES_MAX) return;
-  const view = viewOf(bytes);
+  const view = toDataView(bytes);
   view.setUint32(4, bytes.length, true);
   view.setUint32(16, kernels.crc32(bytes, FRAME_HEADER_BYTES, bytes.length, 0), true);
   view.setUint32(20, kernels.crc32(bytes, 0, 20, 0), true);

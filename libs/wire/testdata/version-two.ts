@@ -1,4 +1,4 @@
-import { viewOf } from '@holdfast/io';
+import { toDataView } from '@holdfast/io';
 import { Builder, ByteBuffer } from 'flatbuffers';
 import { DataRequest } from '../src/generated/data-request.ts';
 import { Hello } from '../src/generated/hello.ts';
@@ -78,5 +78,5 @@ function fieldOf(payload: Uint8Array, slot: number): number {
   const buffer = new ByteBuffer(payload);
   const table = buffer.readInt32(0);
   const offset = buffer.__offset(table, 4 + 2 * slot);
-  return offset === 0 ? 0 : viewOf(payload).getInt32(table + offset, true);
+  return offset === 0 ? 0 : toDataView(payload).getInt32(table + offset, true);
 }

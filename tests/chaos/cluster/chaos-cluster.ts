@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Prng } from '@holdfast/io';
-import { type Ending, entryOf, freePorts, HopelessError, until } from '@holdfast/launcher';
+import { type Ending, findEntryPoint, freePorts, HopelessError, until } from '@holdfast/launcher';
 import type { NodeSettings } from '@holdfast/store';
 import { Links, NODE_HOSTS, type NodeHost } from '../proxy/links.ts';
 import { NodeProxy } from '../proxy/node-proxy.ts';
@@ -70,7 +70,7 @@ export class ChaosCluster {
       const program = {
         name,
         ...(storage === undefined
-          ? { entry: entryOf(root, 'data-node') }
+          ? { entry: findEntryPoint(root, 'data-node') }
           : { entry: PLAIN_NODE, nodeFlags: ['--conditions=source'] }),
         settings: {
           HOLDFAST_NODE_ID: String(proxy.node),
@@ -99,7 +99,7 @@ export class ChaosCluster {
     this.gateway = new Supervised(
       {
         name: 'gateway',
-        entry: entryOf(root, 'gateway'),
+        entry: findEntryPoint(root, 'gateway'),
         settings: {
           HOLDFAST_HTTP_HOST: HOST,
           HOLDFAST_HTTP_PORT: String(gatewayPort),

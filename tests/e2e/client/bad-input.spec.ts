@@ -12,7 +12,7 @@ import {
   randomPick,
   rangeId,
   utf8,
-  viewOf,
+  toDataView,
 } from '@holdfast/io';
 import {
   Consistency,
@@ -88,7 +88,7 @@ async function violationOf(peer: RawPeer): Promise<string | undefined> {
 /** A ping with bytes changed; sealed = the header's checksum is made to fit again. */
 function ping(change: (view: DataView) => void, sealed = true): Uint8Array {
   const bytes = copyBytes(encodePing(kernels, VERSION, 7, utf8('payload')));
-  const view = viewOf(bytes);
+  const view = toDataView(bytes);
   change(view);
   if (sealed) view.setUint32(20, kernels.crc32(bytes, 0, 20, 0), true);
   return bytes;
@@ -221,7 +221,7 @@ describe('random damage', () => {
 function resealed(frame: Uint8Array): Uint8Array {
   if (frame.length < 24) return frame;
   const bytes = copyBytes(frame);
-  const view = viewOf(bytes);
+  const view = toDataView(bytes);
   view.setUint32(0, 0x31464648, true);
   view.setUint32(4, bytes.length, true);
   view.setUint8(10, 1);

@@ -1,7 +1,7 @@
 import { CreateMultipartUploadCommand, S3Client, UploadPartCommand } from '@aws-sdk/client-s3';
 import { objectStoreConformance } from '@holdfast/backup/conformance';
 import { afterAll, afterEach, describe, expect, it } from 'vitest';
-import { s3PlaceOf } from '../../../libs/backup/src/platform/s3-place.ts';
+import { parseS3Place } from '../../../libs/backup/src/platform/s3-place.ts';
 import { S3Store } from '../../../libs/backup/src/platform/s3-store.ts';
 import { S3Server } from '../../framework/s3-server.ts';
 
@@ -16,7 +16,7 @@ if (typeof server === 'string') {
     server.fault = undefined;
   });
   let count = 0;
-  const open = (): S3Store => new S3Store(s3PlaceOf(server.place(`place-${count++}`)));
+  const open = (): S3Store => new S3Store(parseS3Place(server.place(`place-${count++}`)));
   objectStoreConformance('objects over S3', () => Promise.resolve(open()));
 
   describe('a service with trouble', () => {
@@ -88,7 +88,7 @@ if (typeof server === 'string') {
     });
 
     it('that rejects requests permanently gets no others, and the error has its reason', async () => {
-      const place = { ...s3PlaceOf(server.place('refused')), bucket: 'no-such-bucket' };
+      const place = { ...parseS3Place(server.place('refused')), bucket: 'no-such-bucket' };
       const refusal = { code: 'HF_UNSUPPORTED', detail: expect.stringMatching(/404 NoSuchBucket/) as string };
       await expect(new S3Store(place).put('parts/a', whole())).rejects.toMatchObject(refusal);
     });
@@ -117,7 +117,7 @@ if (typeof server === 'string') {
 
     it('what a killed process has left is found and removed', async ({ skip }) => {
       skip(!server.listsUploads, 'this service lists the uploads of one object only');
-      const place = s3PlaceOf(server.place('killed'));
+      const place = parseS3Place(server.place('killed'));
       const { bucket: Bucket, endpoint = '', region } = place;
       const client = new S3Client({ endpoint, region, forcePathStyle: true });
       const Key = 'killed/parts/a';
@@ -142,12 +142,12 @@ async function allOf<T>(source: AsyncIterable<T>): Promise<T[]> {
 }
 
 it('a place is checked before it is used', () => {
-  expect(s3PlaceOf('s3://b/a/b/?region=eu-1')).toEqual({
+  expect(parseS3Place('s3://b/a/b/?region=eu-1')).toEqual({
     bucket: 'b',
     prefix: 'a/b/',
     endpoint: undefined,
     region: 'eu-1',
   });
-  expect(() => s3PlaceOf('s3://key:secret@b/')).toThrow(/AWS_ACCESS_KEY_ID/);
-  expect(() => s3PlaceOf('s3://b/?endpiont=x')).toThrow(/endpiont/);
+  expect(() => parseS3Place('s3://key:secret@b/')).toThrow(/AWS_ACCESS_KEY_ID/);
+  expect(() => parseS3Place('s3://b/?endpiont=x')).toThrow(/endpiont/);
 });

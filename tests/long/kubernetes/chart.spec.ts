@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { unknownVariables, variableOf } from '@holdfast/service';
+import { unknownVariables, variableName } from '@holdfast/service';
 import { describe, expect, it } from 'vitest';
 import { settingsSchema as admin } from '../../../apps/admin/src/settings.ts';
 import { podSettingsSchema } from '../../../apps/data-node/src/pod/pod-settings.ts';
@@ -71,7 +71,7 @@ describe.skipIf(!has('helm'))('the chart', () => {
     ] as const;
     for (const [name, { shape }] of processes) {
       const variables = variablesIn(objects.get(name)).filter((variable) => variable !== 'NODE_OPTIONS');
-      const known = Object.keys(shape).map(variableOf);
+      const known = Object.keys(shape).map(variableName);
       expect(variables.length, name).toBeGreaterThan(8);
       expect(variables.filter((variable) => !known.includes(variable.replace(/_FILE$/, '')))).toEqual([]);
       expect(unknownVariables(Object.fromEntries(variables.map((variable) => [variable, 'x'])))).toEqual([]);

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
-import { readSettings, variableOf } from '@holdfast/service';
+import { readSettings, variableName } from '@holdfast/service';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { settingsSchema as admin } from '../../../apps/admin/src/settings.ts';
@@ -59,7 +59,7 @@ describe.each(processes)('%s', (_, service) => {
   it('is a target of the Dockerfile, with settings that its process accepts', () => {
     expect(imageOf(service)).toContain(`CMD ["${target}"]`);
     const environment = environmentOf(service);
-    const known = Object.keys(SCHEMAS[target].shape).map(variableOf);
+    const known = Object.keys(SCHEMAS[target].shape).map(variableName);
     expect(Object.keys(environment).filter((name) => !known.includes(name))).toEqual([]);
     const { httpPort } = readSettings(SCHEMAS[target], environment);
     expect(portsOf(service)).toContain(String(httpPort));

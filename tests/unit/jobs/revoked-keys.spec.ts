@@ -3,7 +3,7 @@ import {
   ApiKeyRing,
   ApiKeyStore,
   Caller,
-  digestOf,
+  digestToken,
   FULL_GRANT,
   newApiKey,
   newRecord,
@@ -42,7 +42,9 @@ it('cancels the jobs and deletes the schedules of a revoked key, and of no other
   const keys = new ApiKeyStore(records);
   const ring = new ApiKeyRing(keys, clock);
   const { id, token } = newApiKey();
-  await keys.create(newRecord(id, digestOf(token), { name: '', tenant: 'acme', grants: [], limits: {} }, 0));
+  await keys.create(
+    newRecord(id, digestToken(token), { name: '', tenant: 'acme', grants: [], limits: {} }, 0),
+  );
   const jobs = new Jobs({
     records,
     kinds: jobKinds([ENDLESS]),

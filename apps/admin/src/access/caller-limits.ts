@@ -1,5 +1,5 @@
 import type { Access, Caller } from '@holdfast/access';
-import { FairShares, holdfastErrorOf } from '@holdfast/http';
+import { FairShares, toHoldfastError } from '@holdfast/http';
 import { HoldfastError } from '@holdfast/wire';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 
@@ -60,7 +60,7 @@ export class CallerLimits {
     try {
       await this.#access.authenticator.authenticate(headers.authorization);
     } catch (error) {
-      if (holdfastErrorOf(error).code === 'HF_UNAUTHENTICATED') raw.socket.destroy();
+      if (toHoldfastError(error).code === 'HF_UNAUTHENTICATED') raw.socket.destroy();
     }
   }
 }

@@ -151,7 +151,7 @@ export function backupKinds({ backups, ledger, clock, log }: BackupKindsParts): 
       return result;
     },
   };
-  return [jobKindOf(create, log), jobKindOf(verify, log), jobKindOf(drill, log), jobKindOf(restore, log)];
+  return [toJobKind(create, log), toJobKind(verify, log), toJobKind(drill, log), toJobKind(restore, log)];
 }
 
 interface BackupKind<P> extends Omit<JobKind<P>, 'run'> {
@@ -159,7 +159,7 @@ interface BackupKind<P> extends Omit<JobKind<P>, 'run'> {
 }
 
 /** The warnings of a task go to the log, and the first ones into the result of its job. */
-function jobKindOf<P>(kind: BackupKind<P>, log: Logger): JobKind<P> {
+function toJobKind<P>(kind: BackupKind<P>, log: Logger): JobKind<P> {
   return {
     ...kind,
     async run(context) {
@@ -168,7 +168,7 @@ function jobKindOf<P>(kind: BackupKind<P>, log: Logger): JobKind<P> {
         log.warn({ kind: kind.name }, warning);
         if (warnings.length < NAMED_MAX) warnings.push(warning);
       };
-      const result = await kind.run(context, { ...taskOf(context), onWarning });
+      const result = await kind.run(context, { ...toTaskOptions(context), onWarning });
       return warnings.length === 0 ? result : { ...result, warnings };
     },
   };
@@ -178,7 +178,7 @@ function saveChoice(context: JobContext): (chosen: ChosenBackup) => Promise<void
   return ({ backup }) => context.save({ backup: backup.id });
 }
 
-function taskOf(context: JobContext): TaskOptions {
+function toTaskOptions(context: JobContext): TaskOptions {
   return {
     signal: context.signal,
     checkpoint: context.checkpoint as Json | undefined,

@@ -1,5 +1,5 @@
 import type { ClusterMember } from '@holdfast/client';
-import { hostOf } from '@holdfast/io';
+import { parseHost } from '@holdfast/io';
 import type { ClusterView, NodeTarget } from '@holdfast/service';
 
 /** Interval between two readings of the members, in milliseconds. */
@@ -53,7 +53,7 @@ export class MemberTargets implements NodeTargets {
         ({ id, address }) =>
           configured.find((node) => node.id === id) ?? {
             id,
-            url: `http://${hostOf(address)}:${this.#ports.get(id) ?? httpPort}`,
+            url: `http://${parseHost(address)}:${this.#ports.get(id) ?? httpPort}`,
           },
       );
     if (targets().some((target) => !configured.includes(target))) {

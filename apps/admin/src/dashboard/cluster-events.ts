@@ -23,8 +23,8 @@ export function eventsBetween(before: EventView, now: EventView): readonly Found
       const earlier = before.gateways.find(({ url }) => url === gateway.url);
       if (earlier === undefined || earlier.isUp === gateway.isUp) return [];
       return gateway.isUp
-        ? [note(`gateway ${hostOf(gateway)} responds`)]
-        : [warning(`gateway ${hostOf(gateway)} does not respond`)];
+        ? [note(`gateway ${formatHost(gateway)} responds`)]
+        : [warning(`gateway ${formatHost(gateway)} does not respond`)];
     }),
   ];
 }
@@ -77,7 +77,7 @@ function leaderEvents(before: readonly RangeRow[], now: readonly RangeRow[]): re
   });
 }
 
-function hostOf({ url }: GatewayFigures): string {
+function formatHost({ url }: GatewayFigures): string {
   return url.replace(/^https?:\/\//, '');
 }
 

@@ -23,7 +23,7 @@ export function figuresBetween(
 ): ClusterFigures {
   const committed = committedIndexes(now.nodes);
   const spans = now.nodes.map((node) =>
-    spanOf(
+    toNodeSpan(
       before?.nodes.find(({ id }) => id === node.id),
       node,
     ),
@@ -60,7 +60,7 @@ interface NodeSpan {
 }
 
 /** Undefined unless both readings are from the same process. */
-function spanOf(before: NodeReading | undefined, now: NodeReading): NodeSpan | undefined {
+function toNodeSpan(before: NodeReading | undefined, now: NodeReading): NodeSpan | undefined {
   if (before?.activity === undefined || now.activity === undefined) return undefined;
   const seconds = (now.atMs - before.atMs) / 1000;
   const isSame = before.report?.pid === now.report?.pid;
@@ -114,8 +114,8 @@ function verdictOn(id: number, nodes: readonly NodeReading[]): NodeFigures['verd
 function nodeRates({ seconds, before, now, reads, writes, syncs }: NodeSpan): NodeRates {
   const [syncMsP50, syncMsP99] = [quantile(syncs, 0.5), quantile(syncs, 0.99)];
   return {
-    readsPerSecond: countOf(reads) / seconds,
-    writesPerSecond: countOf(writes) / seconds,
+    readsPerSecond: countSamples(reads) / seconds,
+    writesPerSecond: countSamples(writes) / seconds,
     cpuCores: (now.process.cpuSeconds - before.process.cpuSeconds) / seconds,
     residentBytes: now.process.residentBytes,
     ...(now.disk === undefined ? {} : { disk: now.disk }),
@@ -129,7 +129,7 @@ function nodeRates({ seconds, before, now, reads, writes, syncs }: NodeSpan): No
   };
 }
 
-function countOf(buckets: Buckets): number {
+function countSamples(buckets: Buckets): number {
   return buckets.reduce((sum, [, count]) => sum + count, 0);
 }
 

@@ -9,7 +9,7 @@ import {
 } from '@holdfast/service';
 import { type ErrorCode, ERRORS } from '@holdfast/wire';
 import type { NodeTargets } from '../cluster/node-targets.ts';
-import { bucketsOf, readMetrics } from './metrics-reader.ts';
+import { toBuckets, readMetrics } from './metrics-reader.ts';
 import type { Buckets } from './quantile.ts';
 
 /** The state of one node at one time. */
@@ -109,9 +109,9 @@ export class HttpClusterSource implements ClusterSource {
       atMs,
       counts: {
         requests: samples(`${REQUESTS}_count`).reduce((sum, { value }) => sum + value, 0),
-        failures: failuresOf(samples('holdfast_http_problems_total')),
+        failures: collectFailures(samples('holdfast_http_problems_total')),
         // The duration of a watch depends on its reader.
-        durations: bucketsOf(
+        durations: toBuckets(
           metrics,
           REQUESTS,
           ({ http_route: route }) => route?.endsWith('/watch') !== true,
@@ -133,7 +133,7 @@ export class HttpClusterSource implements ClusterSource {
 }
 
 /** Problems that the caller has not caused, by their outcome. */
-function failuresOf(
+function collectFailures(
   problems: readonly { readonly labels: Readonly<Record<string, string>>; readonly value: number }[],
 ): Readonly<Record<string, number>> {
   const failures: Record<string, number> = { applied: 0, not_applied: 0, unknown: 0 };

@@ -2,9 +2,9 @@ import type { KeyHeat } from '@holdfast/service';
 import { eventsBetween, type EventView } from './cluster-events.ts';
 import { figuresBetween } from './cluster-figures.ts';
 import type { ClusterReading, ClusterSource } from './cluster-reading.ts';
-import { verdictOf } from './health-verdict.ts';
+import { judgeHealth } from './health-verdict.ts';
 import { HeatHistory } from './heat-history.ts';
-import { treeKeyOf } from './heatmap.ts';
+import { parseTreeKey } from './heatmap.ts';
 import { History, rounded } from './history.ts';
 import type { ClusterEvent, ClusterState, RangeRow } from './messages.ts';
 
@@ -93,7 +93,7 @@ export class Collector {
         .filter(([name]) => !name.includes('/'))
         .map(([name, value]) => [name, value === null ? null : rounded(value)]),
     );
-    const verdict = verdictOf({ ...view, unknownOutcomes });
+    const verdict = judgeHealth({ ...view, unknownOutcomes });
     this.#reading = reading;
     this.#view = view;
     this.#latest = { state: { atMs, verdict, nodes, gateways, latest }, ranges, events, hasNewHeat };
@@ -125,7 +125,7 @@ export class Collector {
 
   #learnStarts({ ranges }: KeyHeat): void {
     for (const { id, start } of ranges) {
-      this.#starts.set(id, treeKeyOf(Buffer.from(start, 'base64url').toString('latin1')));
+      this.#starts.set(id, parseTreeKey(Buffer.from(start, 'base64url').toString('latin1')));
     }
   }
 }

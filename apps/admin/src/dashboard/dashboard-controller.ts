@@ -5,7 +5,7 @@ import { z } from 'zod';
 import { DASHBOARD } from '../tokens.ts';
 import type { TimeWindow } from './dashboard-stream.ts';
 import type { Dashboard } from './dashboard.ts';
-import { heatmapOf } from './heatmap.ts';
+import { buildHeatmap } from './heatmap.ts';
 
 const DAY_MS = 86_400_000;
 const ROWS_MAX = 72;
@@ -43,6 +43,6 @@ export class DashboardController {
     const nowMs = Date.now();
     const [fromMs, toMs] = 'lastMs' in window ? [nowMs - window.lastMs, nowMs] : [window.fromMs, window.toMs];
     const options = { kind, fromMs, toMs, rowsMax: ROWS_MAX, columnsMax: COLUMNS_MAX };
-    return heatmapOf(this.dashboard.options.collector.heat.columns, options);
+    return buildHeatmap(this.dashboard.options.collector.heat.columns, options);
   }
 }

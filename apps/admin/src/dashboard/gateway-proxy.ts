@@ -45,7 +45,7 @@ async function pass(
   reply: FastifyReply,
   gateways: readonly string[],
 ): Promise<void> {
-  const answer = await answerOf(request, gateways);
+  const answer = await forwardRequest(request, gateways);
   for (const [name, value] of answer.headers) if (ANSWER_FIELDS.test(name)) reply.header(name, value);
   // The page shows values itself. The browser must not open them as documents of this origin.
   reply
@@ -57,7 +57,7 @@ async function pass(
   else void reply.send(Readable.fromWeb(body as ReadableStream));
 }
 
-async function answerOf(request: FastifyRequest, gateways: readonly string[]): Promise<Response> {
+async function forwardRequest(request: FastifyRequest, gateways: readonly string[]): Promise<Response> {
   const headers = Object.entries(request.headers).flatMap(([name, value]): [string, string][] =>
     REQUEST_FIELDS.test(name) && typeof value === 'string' ? [[name, value]] : [],
   );

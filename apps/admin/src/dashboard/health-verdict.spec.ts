@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { type ClusterPicture, verdictOf } from './health-verdict.ts';
+import { type ClusterPicture, judgeHealth } from './health-verdict.ts';
 import type { NodeFigures, NodeRates, RangeRow } from './messages.ts';
 
 const activity: NodeRates = {
@@ -25,7 +25,7 @@ const down = { state: 'down', ready: false } as const;
 
 function verdict(picture: Partial<ClusterPicture>) {
   const ranges = [range(1, 1), range(2, 1)];
-  return verdictOf({
+  return judgeHealth({
     nodes: [node(1), node(2), node(3)],
     ranges,
     gateways: [],

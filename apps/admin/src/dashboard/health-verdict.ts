@@ -18,7 +18,7 @@ export interface ClusterPicture {
 }
 
 /** The health of the cluster, with suggested actions. */
-export function verdictOf(picture: ClusterPicture): Verdict {
+export function judgeHealth(picture: ClusterPicture): Verdict {
   const { nodes, ranges } = picture;
   const hasLeaders = ranges.every(([, leader]) => leader !== 0);
   const findings = [
@@ -30,12 +30,12 @@ export function verdictOf(picture: ClusterPicture): Verdict {
   ].toSorted((a, b) => RANK[a.level] - RANK[b.level]);
   const worst = findings[0]?.level ?? 'note';
   const health = worst === 'critical' ? 'failing' : worst === 'warning' ? 'degraded' : 'healthy';
-  return { health, summary: summaryOf(health, picture, findings), findings };
+  return { health, summary: summarize(health, picture, findings), findings };
 }
 
 const RANK = { critical: 0, warning: 1, note: 2 } as const;
 
-function summaryOf(
+function summarize(
   health: Verdict['health'],
   { nodes, ranges }: ClusterPicture,
   findings: readonly Finding[],

@@ -1,7 +1,7 @@
 import type { KeyHeat } from '@holdfast/service';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { HEAT_STEP_MS, HeatHistory } from './heat-history.ts';
-import { heatmapOf } from './heatmap.ts';
+import { buildHeatmap } from './heatmap.ts';
 
 const START = 1_000_000_000;
 const options = { kind: 'reads', fromMs: START, toMs: START + 60_000, rowsMax: 8, columnsMax: 100 } as const;
@@ -26,20 +26,20 @@ describe('the heatmap', () => {
     history.add(START + HEAT_STEP_MS, heat(100, ['a']));
     // Another node in the same window.
     history.add(START + HEAT_STEP_MS + 1, heat(100, ['a']));
-    const { rows, columns, cells } = heatmapOf(history.columns, options);
+    const { rows, columns, cells } = buildHeatmap(history.columns, options);
     expect(rows).toEqual([
       { keyspace: 1, first: 'a', last: 'a' },
       { keyspace: 1, first: 'b', last: 'b' },
     ]);
     expect(columns).toBe(6);
     expect(cells).toEqual([10, 20, 0, 0, 0, 0, 20, 0, 0, 0, 0, 0]);
-    expect(heatmapOf(history.columns, { ...options, kind: 'writes' }).rows).toEqual([]);
+    expect(buildHeatmap(history.columns, { ...options, kind: 'writes' }).rows).toEqual([]);
   });
 
   it('gives a hot key a row of its own, and shares the others', () => {
     const cold = Array.from({ length: 60 }, (_, i) => `user/${String(i).padStart(2, '0')}`);
     history.add(START, heat(10_000, [...cold, ...Array.from({ length: 60 }, () => 'user/30')]));
-    const { rows, columns, cells } = heatmapOf(history.columns, options);
+    const { rows, columns, cells } = buildHeatmap(history.columns, options);
     expect(rows.length).toBeLessThanOrEqual(options.rowsMax);
     const hot = rows.findIndex(({ first, last }) => first === 'user/30' && last === 'user/30');
     expect(hot).toBeGreaterThan(0);
@@ -51,7 +51,7 @@ describe('the heatmap', () => {
   it('keeps keyspaces apart', () => {
     const reads = { count: 40, keys: Array.from({ length: 40 }, (_, i) => treeKey(`k${i}`, 1 + (i % 2))) };
     history.add(START, { window: 1, ranges: [{ id: 2, start: '', reads, writes: { count: 0, keys: [] } }] });
-    const { rows } = heatmapOf(history.columns, options);
+    const { rows } = buildHeatmap(history.columns, options);
     expect(new Set(rows.map(({ keyspace }) => keyspace))).toEqual(new Set([1, 2]));
     expect(rows.length).toBeLessThanOrEqual(options.rowsMax + 1);
   });
@@ -79,7 +79,7 @@ describe('the heatmap', () => {
 
   it('merges columns when there are more than fit', () => {
     for (let i = 0; i < 360; i++) history.add(START + i * HEAT_STEP_MS, heat(10, ['a']));
-    const { columns, stepMs, cells } = heatmapOf(history.columns, {
+    const { columns, stepMs, cells } = buildHeatmap(history.columns, {
       ...options,
       toMs: START + 3_600_000,
     });

@@ -19,7 +19,7 @@ export interface HeatmapOptions {
  * Computes the heatmap of keys over time. Keys are grouped into rows with about the same number of operations. A key
  * with more operations has its own row, so a hot key is clearly visible.
  */
-export function heatmapOf(columns: readonly HeatColumn[], options: HeatmapOptions): Heatmap {
+export function buildHeatmap(columns: readonly HeatColumn[], options: HeatmapOptions): Heatmap {
   const { kind, fromMs, toMs, rowsMax, columnsMax } = options;
   const merged = Math.max(1, Math.ceil((toMs - fromMs) / HEAT_STEP_MS / columnsMax));
   const stepMs = merged * HEAT_STEP_MS;
@@ -28,7 +28,7 @@ export function heatmapOf(columns: readonly HeatColumn[], options: HeatmapOption
   const seen = columns
     .filter(({ atMs }) => atMs >= start && atMs < start + count * stepMs)
     .map((column) => ({ atMs: column.atMs, keys: [...column[kind]].filter(isOfUsers) }));
-  const rows = rowsOf(
+  const rows = buildRows(
     seen.map(({ keys }) => keys),
     rowsMax,
   );
@@ -58,16 +58,16 @@ interface Keys {
 
 /** The first keyspace contains metadata of the cluster. */
 function isOfUsers([key]: KeyCount): boolean {
-  return treeKeyOf(key).keyspace !== 0;
+  return parseTreeKey(key).keyspace !== 0;
 }
 
-function rowsOf(all: readonly (readonly KeyCount[])[], rowsMax: number): readonly Keys[] {
+function buildRows(all: readonly (readonly KeyCount[])[], rowsMax: number): readonly Keys[] {
   const totals = new Map<string, number>();
   for (const counts of all)
     for (const [key, count] of counts) totals.set(key, (totals.get(key) ?? 0) + count);
   const keys = [...totals].toSorted(([a], [b]) => (a < b ? -1 : 1));
   if (keys.length <= rowsMax) return keys.map(([key]) => ({ first: key, last: key }));
-  const share = shareOf(
+  const share = computeShare(
     keys.map(([, count]) => count).toSorted((a, b) => b - a),
     rowsMax,
   );
@@ -89,7 +89,7 @@ function rowsOf(all: readonly (readonly KeyCount[])[], rowsMax: number): readonl
  * The most operations of a shared row. Keys with more operations have their own row and are not counted here.
  * @param counts of all keys, in descending order
  */
-function shareOf(counts: readonly number[], rowsMax: number): number {
+function computeShare(counts: readonly number[], rowsMax: number): number {
   let rest = counts.reduce((sum, count) => sum + count, 0);
   let rows = rowsMax - 1;
   for (const count of counts) {
@@ -114,7 +114,11 @@ function rowAt(rows: readonly Keys[], key: string): number {
 }
 
 function described({ first, last }: Keys): HeatRow {
-  return { keyspace: treeKeyOf(first).keyspace, first: treeKeyOf(first).key, last: treeKeyOf(last).key };
+  return {
+    keyspace: parseTreeKey(first).keyspace,
+    first: parseTreeKey(first).key,
+    last: parseTreeKey(last).key,
+  };
 }
 
 /** The Unicode symbol for a control character, such as `␀`. */
@@ -124,7 +128,7 @@ function visible(character: string): string {
 }
 
 /** Splits a tree key, given as Latin-1 text. A truncated key ends with `…`. */
-export function treeKeyOf(text: string): { readonly keyspace: number; readonly key: string } {
+export function parseTreeKey(text: string): { readonly keyspace: number; readonly key: string } {
   const bytes = Buffer.from(text, 'latin1');
   if (bytes.length < PREFIX_BYTES) return { keyspace: 0, key: '' };
   const key = bytes

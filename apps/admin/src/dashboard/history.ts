@@ -1,5 +1,5 @@
 import type { SeriesWindow } from './messages.ts';
-import { type Combine, combineOf } from './series.ts';
+import { type Combine, parseCombine } from './series.ts';
 
 /** The resolution of stored values, and the number of steps. */
 interface TierOptions {
@@ -42,7 +42,7 @@ class Tier {
       const ring = this.#ringOf(name);
       if (ring === undefined) continue;
       const at = step % this.#steps;
-      ring[at] = combined(combineOf(name), ring[at] ?? Number.NaN, value, this.#combined);
+      ring[at] = combined(parseCombine(name), ring[at] ?? Number.NaN, value, this.#combined);
     }
   }
 
@@ -59,7 +59,7 @@ class Tier {
   read(name: string, fromMs: number, toMs: number): number | null {
     const ring = this.#series.get(name);
     if (ring === undefined) return null;
-    const combine = combineOf(name);
+    const combine = parseCombine(name);
     let value = Number.NaN;
     let count = 0;
     const first = Math.max(Math.floor(fromMs / this.stepMs), this.#last - this.#steps + 1);

@@ -1,7 +1,7 @@
 import { Latencies } from '@holdfast/io';
-import { durationsOf, MetricsText } from '@holdfast/telemetry';
+import { toDurations, MetricsText } from '@holdfast/telemetry';
 import { expect, it } from 'vitest';
-import { bucketsOf, readMetrics } from './metrics-reader.ts';
+import { toBuckets, readMetrics } from './metrics-reader.ts';
 
 it('reads what the processes write', () => {
   const [gets, puts] = [new Latencies(), new Latencies()];
@@ -22,7 +22,7 @@ it('reads what the processes write', () => {
           name: 'took_seconds',
           help: 'Time.',
           labels: ['method'],
-          read: () => [[durationsOf(gets), 'GET'] as const, [durationsOf(puts), 'PUT'] as const],
+          read: () => [[toDurations(gets), 'GET'] as const, [toDurations(puts), 'PUT'] as const],
         },
       ],
       undefined,
@@ -30,7 +30,7 @@ it('reads what the processes write', () => {
     .toString();
   const metrics = readMetrics(text);
   expect(metrics.get('requests_total')).toMatchObject([{ labels: { method: 'GET' }, value: 3 }]);
-  const buckets = bucketsOf(metrics, 'took_seconds').filter(([, count]) => count > 0);
+  const buckets = toBuckets(metrics, 'took_seconds').filter(([, count]) => count > 0);
   expect(buckets).toEqual([
     [0.25, 1],
     [4, 2],

@@ -23,7 +23,7 @@ export function readMetrics(text: string): ReadonlyMap<string, readonly Sample[]
 }
 
 /** Adds the series of a histogram in seconds, as buckets in milliseconds. @param counts which series, by their labels */
-export function bucketsOf(
+export function toBuckets(
   metrics: ReturnType<typeof readMetrics>,
   name: string,
   counts: (labels: Sample['labels']) => boolean = () => true,

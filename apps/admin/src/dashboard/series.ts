@@ -2,7 +2,7 @@
 export type Combine = 'mean' | 'max';
 
 /** High quantiles are combined by their maximum, because their mean has no meaning. */
-export function combineOf(name: string): Combine {
+export function parseCombine(name: string): Combine {
   return /P99\d*$/.test(name) ? 'max' : 'mean';
 }
 

@@ -1,4 +1,4 @@
-import { Caller, grantOf } from '@holdfast/access';
+import { Caller, toGrant } from '@holdfast/access';
 import { expect, it } from 'vitest';
 import { checkQuota } from './job-quota.ts';
 
@@ -10,7 +10,7 @@ it.each([
   ['*', ['ada', 'ada', 'ada', 'bob', 'cy'], true],
   ['*', ['ada', 'ada', 'ada', 'ada', 'bob', 'cy'], false],
 ])('lets the administrator of %s add a job to those of %j: %s', (keyspace, creators, isAllowed) => {
-  const grants = [grantOf({ role: 'admin', keyspace, prefix: '' })];
+  const grants = [toGrant({ role: 'admin', keyspace, prefix: '' })];
   const caller = new Caller({ id: 'ada', tenant: 'acme', grants, limits: {} });
   const check = expect(() => checkQuota(caller, creators, { what: 'jobs', clusterMax: 6, principalMax: 2 }));
   (isAllowed ? check.not : check).toThrow('HF_QUOTA_EXCEEDED');

@@ -55,7 +55,7 @@ export function addAccessCommands(program: Command, output: Output): void {
       await using gateway = await openGateway(options);
       const all = await gateway.access.listKeys();
       if (options.json === true) output.json(all);
-      else output.line(tableOf(all));
+      else output.line(formatTable(all));
     });
 
   connectionOptions(keys.command('revoke'))
@@ -96,7 +96,7 @@ function grants(text: string, before: readonly Grant[] = []): readonly Grant[] {
   return [...before, { role, keyspace, ...(prefix === undefined ? {} : { prefix }) }];
 }
 
-function tableOf(keys: readonly ApiKey[]): string {
+function formatTable(keys: readonly ApiKey[]): string {
   return columns(
     ['id', 'name', 'tenant', 'state', 'grants', 'expires'],
     keys.map(({ id, name, tenant, state, grants: granted, expires_at: expires = 'never' }) => {

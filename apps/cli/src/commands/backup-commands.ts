@@ -7,7 +7,7 @@ import {
   deleteBackups,
   type Json,
   listBackups,
-  momentOf,
+  formatMoment,
   type Progress as TaskProgress,
   removeBackups,
   restoreBackup,
@@ -15,7 +15,7 @@ import {
   verifyBackup,
   type VerifyDepth,
 } from '@holdfast/backup';
-import { repositoryOf } from '@holdfast/backup/node';
+import { openRepository } from '@holdfast/backup/node';
 import { HoldfastError } from '@holdfast/client';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { EXIT } from '../cluster-error.ts';
@@ -27,8 +27,8 @@ import { type BackupOptions, createPlace, withBackups, withPlace } from '../stor
 import { SavedCheckpoint } from '../store/saved-checkpoint.ts';
 import { duration, UsageError } from '../usage-error.ts';
 import { addBackupSchedule } from './backup-schedule-command.ts';
-import { type KeepOptions, keepOptions, keepRulesOf } from './keep-options.ts';
-import { timeOf } from '../rows/json-row.ts';
+import { type KeepOptions, keepOptions, toKeepRules } from './keep-options.ts';
+import { parseTime } from '../rows/json-row.ts';
 
 interface TaskFlags extends BackupOptions {
   readonly resume?: boolean;
@@ -81,9 +81,9 @@ export function addBackupCommands(program: Command, output: Output): void {
         if (flags.json === true) output.json(backup);
         else output.line(backup.id);
         output.note(
-          `${kindOf(backup)}, ${backup.rows.toLocaleString('en')} rows, ${sizeOf(backup.storedBytes)}`,
+          `${describeKind(backup)}, ${backup.rows.toLocaleString('en')} rows, ${formatSize(backup.storedBytes)}`,
         );
-        const rules = keepRulesOf(flags);
+        const rules = toKeepRules(flags);
         if (rules === undefined) return;
         const { removed } = await removeBackups(world, backup, rules, options);
         for (const id of removed) output.note(`${id} deleted`);
@@ -125,7 +125,7 @@ export function addBackupCommands(program: Command, output: Output): void {
     .description('the backups of a place, the oldest first; needs no cluster')
     .action(async (place: string, flags: BackupOptions) => {
       const { backups: found, damaged } = await withPlace(place, (objects) =>
-        listBackups(repositoryOf(objects)),
+        listBackups(openRepository(objects)),
       );
       if (damaged.length > 0) process.exitCode = EXIT.refused;
       for (const { message } of damaged) output.note(message);
@@ -135,7 +135,7 @@ export function addBackupCommands(program: Command, output: Output): void {
         new Date(backup.createdAtMs).toISOString(),
         backup.after === 0 ? 'everything' : 'increment',
         backup.rows,
-        sizeOf(backup.storedBytes),
+        formatSize(backup.storedBytes),
         backup.identity,
       ]);
       output.line(columns(['id', 'made', 'what', 'rows', 'size', 'cluster'], rows));
@@ -148,7 +148,7 @@ export function addBackupCommands(program: Command, output: Output): void {
     .description('delete backups by name, also damaged ones and those of other clusters; needs no cluster')
     .action((place: string, ids: readonly string[]) =>
       withPlace(place, async (objects) => {
-        const { removed } = await deleteBackups(repositoryOf(objects), ids);
+        const { removed } = await deleteBackups(openRepository(objects), ids);
         for (const id of removed) output.line(`${id} deleted`);
       }),
     );
@@ -176,7 +176,7 @@ export function addBackupCommands(program: Command, output: Output): void {
       return runTask('restore', place, flags, output, async (options, world) => {
         const restored = await restoreBackup(world, {
           ...options,
-          ...choiceOf(flags, output),
+          ...toBackupChoice(flags, output),
           backup,
           ...at,
           part,
@@ -211,14 +211,14 @@ function warnings(output: Output): (warning: string) => void {
 }
 
 /** Says which backup is used before anything is written. */
-function choiceOf(
+function toBackupChoice(
   { fromCluster }: RestoreFlags,
   output: Output,
 ): { readonly fromCluster: string | undefined; readonly onChosen: (chosen: ChosenBackup) => void } {
   return {
     fromCluster,
     onChosen: ({ backup, revision }) =>
-      output.note(`using backup ${backup.id} of cluster ${backup.identity}, as of ${momentOf(revision)}`),
+      output.note(`using backup ${backup.id} of cluster ${backup.identity}, as of ${formatMoment(revision)}`),
   };
 }
 
@@ -265,18 +265,18 @@ function runTask(
   });
 }
 
-function kindOf({ after, base }: BackupInfo): string {
+function describeKind({ after, base }: BackupInfo): string {
   return after === 0 ? 'everything' : `changes since ${base ?? ''}`;
 }
 
-function sizeOf(bytes: number): string {
+function formatSize(bytes: number): string {
   return `${(bytes / 1e6).toFixed(1)} MB`;
 }
 
 function moment(text: string): Moment {
   const ago = /^(\S+) ago$/.exec(text)?.[1];
   if (ago !== undefined) return { agoMs: duration(ago) };
-  const atMs = timeOf(text);
+  const atMs = parseTime(text);
   if (Number.isNaN(atMs)) throw new InvalidArgumentError('a time like 2026-12-24T18:00:00Z or "2m ago".');
   return { atMs };
 }

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { type AdminOptions, adminOptions } from '../admin-connection.ts';
 import type { Output } from '../output.ts';
-import { type KeepOptions, keepOptions, keepRulesOf } from './keep-options.ts';
+import { type KeepOptions, keepOptions, toKeepRules } from './keep-options.ts';
 import { putSchedule, scheduleTable, type TimingOptions, timingOptions } from './schedule-commands.ts';
 
 interface ScheduleOptions extends AdminOptions, TimingOptions, KeepOptions {
@@ -22,7 +22,7 @@ export function addBackupSchedule(backups: Command, output: Output): void {
         : [
             incremental ? 'backup-increments' : 'backup',
             'backup',
-            { incremental, keep: keepRulesOf(options) },
+            { incremental, keep: toKeepRules(options) },
           ];
       const schedule = await putSchedule(options, name, { kind, parameters });
       if (json === true) output.json(schedule);

@@ -1,6 +1,6 @@
 import { HoldfastError } from '@holdfast/client';
 import { type Command, Option } from 'commander';
-import { clusterErrorOf } from '../client-error.ts';
+import { toClusterError } from '../client-error.ts';
 import { connectionOptions, type ConnectionOptions } from '../connection.ts';
 import type { Output } from '../output.ts';
 import { Progress } from '../progress.ts';
@@ -64,7 +64,7 @@ async function bench(options: BenchOptions, output: Output): Promise<void> {
         fromMs = nowMs;
       } catch (thrown) {
         if (!(thrown instanceof HoldfastError)) throw thrown;
-        const error = clusterErrorOf(thrown);
+        const error = toClusterError(thrown);
         failures.set(error.code, (failures.get(error.code) ?? 0) + 1);
         if (!error.retryable || error.status === 0) throw error;
         fromMs = performance.now();

@@ -37,13 +37,13 @@ export function addClusterCommand(program: Command, output: Output): void {
     .argument('<address>', 'where nodes and clients reach it: host:port', address)
     .option('--replace <id>', 'a node that leaves in the same step', id)
     .action((node: number, at: string, options: AddOptions) =>
-      change({ add: [{ id: nodeId(node), address: at }], remove: idsOf(options.replace) }, options, output),
+      change({ add: [{ id: nodeId(node), address: at }], remove: toIds(options.replace) }, options, output),
     );
 
   changeOptions(cluster.command('remove').alias('decommission'))
     .description('remove a node, running or not; its id is never used again')
     .argument('<id>', 'its id', id)
-    .action((node: number, options: ChangeOptions) => change({ remove: idsOf(node) }, options, output));
+    .action((node: number, options: ChangeOptions) => change({ remove: toIds(node) }, options, output));
 
   connectionOptions(cluster.command('drain'))
     .description('let a node lead no ranges and get no new replicas, before it is stopped')
@@ -88,7 +88,7 @@ function changeOptions(command: Command): Command {
 
 async function change(wanted: MembershipChange, options: ChangeOptions, output: Output): Promise<void> {
   await withClient(options, async ({ cluster: nodes, keyspaces }) => {
-    const losses = await lossesOf(keyspaces, wanted.remove ?? []);
+    const losses = await listLosses(keyspaces, wanted.remove ?? []);
     await nodes.change(wanted);
     for (const loss of losses) output.note(loss);
     await seeThrough(nodes, options, output);
@@ -100,7 +100,7 @@ async function change(wanted: MembershipChange, options: ChangeOptions, output: 
  *
  * @throws HoldfastError `HF_CONFLICT` when that would be a whole keyspace, which the cluster never gives up by itself.
  */
-async function lossesOf(keyspaces: Keyspaces, removed: readonly NodeId[]): Promise<readonly string[]> {
+async function listLosses(keyspaces: Keyspaces, removed: readonly NodeId[]): Promise<readonly string[]> {
   const losses: string[] = [];
   for (const { name, state, replication } of removed.length === 0 ? [] : await keyspaces.list()) {
     if (replication === 'raft' || state !== 'active') continue;
@@ -144,7 +144,7 @@ function show(status: ClusterStatus, { json }: ConnectionOptions, output: Output
   }
 }
 
-function idsOf(node: number | undefined): MembershipChange['remove'] {
+function toIds(node: number | undefined): MembershipChange['remove'] {
   return node === undefined ? [] : [nodeId(node)];
 }
 

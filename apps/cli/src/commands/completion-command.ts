@@ -24,7 +24,7 @@ interface Level {
 }
 
 export function completionScript(program: Command, shell: Shell): string {
-  const levels = levelsOf(program, '');
+  const levels = listLevels(program, '');
   switch (shell) {
     case 'bash':
       return bashScript(levels);
@@ -36,13 +36,13 @@ export function completionScript(program: Command, shell: Shell): string {
 }
 
 /** Every command with its possible next words. */
-function levelsOf(command: Command, path: string): Level[] {
+function listLevels(command: Command, path: string): Level[] {
   const options = command.options.flatMap(({ short, long }) =>
     [short, long].filter((name) => name !== undefined),
   );
   const level = { path, words: [...command.commands.map((inner) => inner.name()), ...options, '--help'] };
   const inner = command.commands.flatMap((sub) =>
-    levelsOf(sub, path === '' ? sub.name() : `${path} ${sub.name()}`),
+    listLevels(sub, path === '' ? sub.name() : `${path} ${sub.name()}`),
   );
   return [level, ...inner];
 }

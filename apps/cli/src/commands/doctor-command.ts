@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { ClusterError } from '../cluster-error.ts';
-import { connectionOptions, type ConnectionOptions, httpTargetOf } from '../connection.ts';
+import { connectionOptions, type ConnectionOptions, resolveHttpTarget } from '../connection.ts';
 import { type Finding, findings } from '../doctor/findings.ts';
 import { HttpConnection } from '../http-connection.ts';
 import type { Output } from '../output.ts';
@@ -21,7 +21,7 @@ export function addDoctorCommand(program: Command, output: Output): void {
     .option('--hold <time>', 'hold a watch open for this long, to find time limits', duration, 0)
     .action(async (url: string | undefined, options: DoctorOptions) => {
       await using gateway = new HttpConnection(
-        httpTargetOf(url === undefined ? options : { ...options, url }),
+        resolveHttpTarget(url === undefined ? options : { ...options, url }),
       );
       const all: Finding[] = [];
       for await (const finding of findings(gateway, options.hold)) {

@@ -31,8 +31,8 @@ export function addIndexCommands(program: Command, output: Output): void {
     .command('index')
     .description('make, list, check and delete indexes over JSON values');
   const show = ({ json }: ConnectionOptions, row: IndexInfo): void => {
-    if (json === true) output.json(jsonOf(row));
-    else output.line(tableOf([row]));
+    if (json === true) output.json(toJson(row));
+    else output.line(formatTable([row]));
   };
 
   connectionOptions(indexes.command('list'))
@@ -41,8 +41,8 @@ export function addIndexCommands(program: Command, output: Output): void {
     .action((keyspace: string, options: ConnectionOptions) =>
       withClient(options, async ({ indexes: all }) => {
         const rows = await all.list(keyspace);
-        if (options.json === true) output.json(rows.map(jsonOf));
-        else output.line(tableOf(rows));
+        if (options.json === true) output.json(rows.map(toJson));
+        else output.line(formatTable(rows));
       }),
     );
 
@@ -54,7 +54,7 @@ export function addIndexCommands(program: Command, output: Output): void {
 
   building(named(indexes.command('create')))
     .description('make an index, and wait until queries use it')
-    .argument('<fields...>', 'paths into the documents: city, address.zip, age:desc', fieldsOf)
+    .argument('<fields...>', 'paths into the documents: city, address.zip, age:desc', parseFields)
     .option('--unique', 'no two rows have the same values; fails when some do', false)
     .action((keyspace: string, name: string, fields: readonly IndexField[], options: CreateOptions) =>
       withClient(options, async ({ indexes: all }) => {
@@ -141,18 +141,18 @@ async function built(
   }
 }
 
-function fieldsOf(text: string, before: readonly IndexField[] = []): readonly IndexField[] {
+function parseFields(text: string, before: readonly IndexField[] = []): readonly IndexField[] {
   const [, path, order = 'asc'] = /^(.+?)(?::(asc|desc))?$/.exec(text) ?? [];
   if (path === undefined) throw new InvalidArgumentError('a path, and if you like :asc or :desc.');
   return [...before, { path, order: order as IndexField['order'] }];
 }
 
 /** An index with the members of the HTTP API. */
-function jsonOf({ rangesReady, ...info }: IndexInfo): object {
+function toJson({ rangesReady, ...info }: IndexInfo): object {
   return { ...info, ranges_ready: rangesReady };
 }
 
-function tableOf(rows: readonly IndexInfo[]): string {
+function formatTable(rows: readonly IndexInfo[]): string {
   return columns(
     ['name', 'state', 'rows', 'ranges', 'fields'],
     rows.map(({ name, state, rows: count, ranges, rangesReady: ready, fields, unique }) => [

@@ -6,7 +6,7 @@ import { columns } from '../columns.ts';
 import type { Output } from '../output.ts';
 import { Progress } from '../progress.ts';
 import type { HttpConnection } from '../http-connection.ts';
-import { parametersOf, wholeNumber } from '../usage-error.ts';
+import { parseParameters, wholeNumber } from '../usage-error.ts';
 
 const POLL_MS = 300;
 const LIST_MAX = 200;
@@ -40,7 +40,7 @@ export function addJobCommands(program: Command, output: Output): void {
   const jobs = program.command('job').description('start, follow and cancel jobs of the admin app');
   const show = ({ json }: AdminOptions, job: Job): void => {
     if (json === true) output.json(job);
-    else output.line(tableOf([job]));
+    else output.line(formatTable([job]));
   };
   const start = async (kind: string, parameters: object, options: StartOptions): Promise<void> => {
     await using admin = await openAdmin(options);
@@ -67,7 +67,7 @@ export function addJobCommands(program: Command, output: Output): void {
         readonly jobs: readonly Job[];
       };
       if (json === true) output.json(page.jobs);
-      else output.line(tableOf(page.jobs));
+      else output.line(formatTable(page.jobs));
     });
 
   adminOptions(jobs.command('kinds'))
@@ -94,7 +94,7 @@ export function addJobCommands(program: Command, output: Output): void {
     .argument('<kind>', 'see: holdfast job kinds')
     .argument('[parameters...]', 'name=value; a value that is JSON is taken as such')
     .action((kind: string, given: readonly string[], options: StartOptions) =>
-      start(kind, parametersOf(given), options),
+      start(kind, parseParameters(given), options),
     );
 
   startOptions(program.command('compact'))
@@ -109,7 +109,7 @@ export function addJobCommands(program: Command, output: Output): void {
     .argument('<id>')
     .action(async (id: string, options: AdminOptions) => {
       await using admin = await openAdmin(options);
-      show(options, await ended(admin, await jobOf(admin, id), output));
+      show(options, await ended(admin, await fetchJob(admin, id), output));
     });
 
   adminOptions(jobs.command('show'))
@@ -117,7 +117,7 @@ export function addJobCommands(program: Command, output: Output): void {
     .argument('<id>')
     .action(async (id: string, options: AdminOptions) => {
       await using admin = await openAdmin(options);
-      output.json(await jobOf(admin, id));
+      output.json(await fetchJob(admin, id));
     });
 
   for (const [action, description] of [
@@ -139,7 +139,7 @@ function startOptions(command: Command): Command {
   return adminOptions(command).option('--no-wait', 'do not wait; the job runs in any case');
 }
 
-async function jobOf(admin: HttpConnection, id: string): Promise<Job> {
+async function fetchJob(admin: HttpConnection, id: string): Promise<Job> {
   return (await admin.json({ method: 'GET', path: `/v1/jobs/${encodeURIComponent(id)}` })) as Job;
 }
 
@@ -151,7 +151,7 @@ async function ended(admin: HttpConnection, begun: Job, output: Output): Promise
   try {
     while (job.state === 'waiting' || job.state === 'running') {
       await sleep(POLL_MS);
-      job = await jobOf(admin, id);
+      job = await fetchJob(admin, id);
       if (job.progress === undefined) continue;
       const { done, total = 0, unit } = job.progress;
       bar ??= new Progress(output, kind, total, unit);
@@ -172,7 +172,7 @@ async function ended(admin: HttpConnection, begun: Job, output: Output): Promise
   });
 }
 
-function tableOf(jobs: readonly Job[]): string {
+function formatTable(jobs: readonly Job[]): string {
   return columns(
     ['id', 'kind', 'target', 'state', 'progress', 'attempts', 'created'],
     jobs.map((job) => [
@@ -180,14 +180,14 @@ function tableOf(jobs: readonly Job[]): string {
       job.kind,
       job.target,
       job.state,
-      progressOf(job),
+      formatProgress(job),
       job.attempts,
       job.created_at,
     ]),
   );
 }
 
-function progressOf({ progress }: Job): string {
+function formatProgress({ progress }: Job): string {
   if (progress === undefined) return '';
   const { done, total, unit } = progress;
   return total === undefined || total === 0 ? `${done} ${unit}` : `${Math.floor((done / total) * 100)}%`;

@@ -22,7 +22,7 @@ export function keepOptions(command: Command): Command {
 }
 
 /** Undefined when nothing is to be deleted. */
-export function keepRulesOf({
+export function toKeepRules({
   keepLast: last,
   keepDaily: daily,
   keepWeekly: weekly,

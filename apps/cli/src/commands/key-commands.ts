@@ -129,7 +129,11 @@ export function addKeyCommands(program: Command, output: Output): void {
     .action(async (prefix: string | undefined, options: ScanOptions) => {
       await using store = await ClientStore.open(options);
       const { keyspace, start, end } = options;
-      const bounds = { prefix: bytesOf(prefix), start: bytesOf(start), end: bytesOf(end) };
+      const bounds = {
+        prefix: readValueBytes(prefix),
+        start: readValueBytes(start),
+        end: readValueBytes(end),
+      };
       for await (const row of store.scan(keyspace, { ...options, ...bounds })) {
         const { key: _, ...shown } = jsonRow(row);
         const key = row.key.toString();
@@ -209,6 +213,6 @@ function keyNotFound(): ClusterError {
   });
 }
 
-function bytesOf(text: string | undefined): Buffer | undefined {
+function readValueBytes(text: string | undefined): Buffer | undefined {
   return text === undefined ? undefined : Buffer.from(text);
 }

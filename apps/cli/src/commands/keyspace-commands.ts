@@ -33,7 +33,7 @@ export function addKeyspaceCommands(program: Command, output: Output): void {
   const keyspaces = program.command('keyspace').description('make, list, change and delete keyspaces');
   const show = ({ json }: ConnectionOptions, row: KeyspaceInfo): void => {
     if (json === true) output.json(keyspaceJson(row));
-    else output.line(tableOf([row]));
+    else output.line(formatTable([row]));
   };
 
   settingsOptions(keyspaces.command('create'))
@@ -59,7 +59,7 @@ export function addKeyspaceCommands(program: Command, output: Output): void {
       const replication =
         leaderless === true ? ({ mode: 'async', factor, write, read, values } as const) : undefined;
       await using client = await openClient(options);
-      show(options, await client.keyspaces.create(name, { replication, ...settingsOf(options) }));
+      show(options, await client.keyspaces.create(name, { replication, ...toSettings(options) }));
     });
 
   connectionOptions(keyspaces.command('list'))
@@ -68,7 +68,7 @@ export function addKeyspaceCommands(program: Command, output: Output): void {
       await using client = await openClient(options);
       const all = await client.keyspaces.list();
       if (options.json === true) output.json(all.map(keyspaceJson));
-      else output.line(tableOf(all));
+      else output.line(formatTable(all));
     });
 
   connectionOptions(keyspaces.command('describe'))
@@ -117,7 +117,7 @@ export function addKeyspaceCommands(program: Command, output: Output): void {
     .argument('<name>')
     .action(async (name: string, options: SettingsOptions) => {
       await using client = await openClient(options);
-      show(options, await client.keyspaces.update(name, settingsOf(options)));
+      show(options, await client.keyspaces.update(name, toSettings(options)));
     });
 
   connectionOptions(keyspaces.command('delete'))
@@ -140,7 +140,7 @@ function settingsOptions(command: Command): Command {
     .option('--retention <time>', 'how long old versions stay readable: 1h, 7d', duration);
 }
 
-function settingsOf({
+function toSettings({
   defaultTtl,
   keyBytesMax,
   valueBytesMax,
@@ -149,7 +149,7 @@ function settingsOf({
   return { defaultTtlMs: defaultTtl, keyBytesMax, valueBytesMax, retentionMs: retention };
 }
 
-function tableOf(rows: readonly KeyspaceInfo[]): string {
+function formatTable(rows: readonly KeyspaceInfo[]): string {
   return columns(
     ['name', 'state', 'default ttl ms', 'key bytes', 'value bytes', 'retention ms'],
     rows.map(({ name, state, defaultTtlMs, keyBytesMax, valueBytesMax, retentionMs }) => [

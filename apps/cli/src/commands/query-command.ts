@@ -8,12 +8,12 @@ import {
   sumOfChanges,
 } from '@holdfast/client';
 import type { Command } from 'commander';
-import { clusterErrorOf } from '../client-error.ts';
+import { toClusterError } from '../client-error.ts';
 import { EXIT } from '../cluster-error.ts';
 import { connectionOptions, type ConnectionOptions, openClient } from '../connection.ts';
 import type { Output } from '../output.ts';
 import { planText, ResultTable } from '../query/result-table.ts';
-import { historyFileOf, StatementReader } from '../query/statement-reader.ts';
+import { resolveHistoryFile, StatementReader } from '../query/statement-reader.ts';
 import { standardInput } from '../standard-input.ts';
 import { nonEmpty, UsageError } from '../usage-error.ts';
 import { type ReadOptions, reads } from './key-commands.ts';
@@ -35,7 +35,7 @@ export function addQueryCommand(program: Command, output: Output): void {
       await using client = await openClient(options);
       const runner = new StatementPrinter(client, options, output);
       if (text === undefined) await prompt(runner, output);
-      else await runner.run(text, parameters.map(jsonOf));
+      else await runner.run(text, parameters.map(toJson));
     });
 }
 
@@ -45,7 +45,7 @@ async function prompt(runner: StatementPrinter, output: Output): Promise<void> {
     input: standardInput(),
     output: process.stderr,
     isTerminal,
-    historyFile: historyFileOf(process.env),
+    historyFile: resolveHistoryFile(process.env),
   });
   if (isTerminal) output.note('A statement ends with ";". Ctrl-D ends the prompt.');
   for await (const { text, signal } of reader.statements()) {
@@ -55,7 +55,7 @@ async function prompt(runner: StatementPrinter, output: Output): Promise<void> {
       if (!isTerminal && runner.hasFailedRows) return;
     } catch (error) {
       if (!isTerminal || !(error instanceof HoldfastError)) throw error;
-      output.note(clusterErrorOf(error).message);
+      output.note(toClusterError(error).message);
     }
   }
 }
@@ -103,7 +103,7 @@ class StatementPrinter {
       ({ cursor } = page);
     } while (cursor !== undefined && signal?.aborted !== true);
     if (changes !== undefined) this.#changes(changes);
-    else if (this.#output.interactive) this.#output.note(countOf(rows));
+    else if (this.#output.interactive) this.#output.note(formatCount(rows));
     if (cursor !== undefined) this.#output.note('the statement was interrupted before its last row');
   }
 
@@ -123,18 +123,18 @@ class StatementPrinter {
     if (failed > 0) process.exitCode = EXIT.refused;
     if (unknown > 0) process.exitCode = EXIT.unknown;
     if (this.#options.json === true) return this.#output.json(changes);
-    this.#output.line(`${countOf(changed)} changed`);
-    if (failed > 0) this.#output.note(`${countOf(failed)} not changed`);
+    this.#output.line(`${formatCount(changed)} changed`);
+    if (failed > 0) this.#output.note(`${formatCount(failed)} not changed`);
     for (const { key, code, detail } of failures) this.#output.note(`${key}: ${code}: ${detail}`);
-    if (unknown > 0) this.#output.note(`${countOf(unknown)} without an answer: changed or not`);
+    if (unknown > 0) this.#output.note(`${formatCount(unknown)} without an answer: changed or not`);
   }
 }
 
-function countOf(rows: number): string {
+function formatCount(rows: number): string {
   return rows === 1 ? '1 row' : `${rows} rows`;
 }
 
-function jsonOf(text: string): string {
+function toJson(text: string): string {
   try {
     JSON.parse(text);
     return text;

@@ -3,7 +3,7 @@ import { type NodeId, nodeId } from '@holdfast/io';
 import { type Command, InvalidArgumentError } from 'commander';
 import { ClusterError } from '../cluster-error.ts';
 import { columns } from '../columns.ts';
-import { connectionOptions, type ConnectionOptions, connectTo, targetOf } from '../connection.ts';
+import { connectionOptions, type ConnectionOptions, connectTo, resolveTarget } from '../connection.ts';
 import type { Output } from '../output.ts';
 import { openRangeAdmin, type RangeAdmin } from '../range-admin.ts';
 
@@ -27,9 +27,9 @@ export function addRangeCommands(program: Command, output: Output): void {
     .description('all ranges in the order of their keys')
     .action((options: ConnectionOptions) =>
       withRanges(options, async (admin, client) => {
-        const rows = await rowsOf(client, await admin.list());
+        const rows = await fetchRows(client, await admin.list());
         if (options.json === true) output.json(rows);
-        else output.line(tableOf(rows));
+        else output.line(formatTable(rows));
       }),
     );
 
@@ -58,7 +58,7 @@ export function addRangeCommands(program: Command, output: Output): void {
     .argument('<nodes>', 'the ids of its nodes afterwards: 1,2,3', nodeIds)
     .action((keyspace: string, key: string, nodes: readonly NodeId[], options: ConnectionOptions) =>
       withRanges(options, async (admin, client) => {
-        const { id } = await rangeOf(admin, client, keyspace, key);
+        const { id } = await findRange(admin, client, keyspace, key);
         await admin.move(id, nodes);
         if (options.json === true) output.json({ range: id, nodes });
         else output.line(`range ${id} moves to nodes ${nodes.join(', ')}: see 'holdfast range explain'`);
@@ -69,11 +69,11 @@ export function addRangeCommands(program: Command, output: Output): void {
     .description('the range of a key, its nodes, and the reason for them')
     .action((keyspace: string, key: string, options: ConnectionOptions) =>
       withRanges(options, async (admin, client) => {
-        const range = await rangeOf(admin, client, keyspace, key);
-        const [row] = await rowsOf(client, [range]);
+        const range = await findRange(admin, client, keyspace, key);
+        const [row] = await fetchRows(client, [range]);
         const reason = await admin.reasonOf(range.id);
         if (options.json === true) output.json({ ...row, reason });
-        else output.line(`${tableOf([row])}\n${reason ?? 'It was never moved.'}`);
+        else output.line(`${formatTable([row])}\n${reason ?? 'It was never moved.'}`);
       }),
     );
 }
@@ -82,7 +82,7 @@ async function withRanges(
   options: ConnectionOptions,
   work: (admin: RangeAdmin, client: Client) => Promise<void>,
 ): Promise<void> {
-  const target = targetOf(options, process.env);
+  const target = resolveTarget(options, process.env);
   await using client = await connectTo(target);
   await using admin = await openRangeAdmin(target, client);
   await work(admin, client);
@@ -98,7 +98,12 @@ function keyOptions(command: Command): Command {
   return connectionOptions(command).argument('<keyspace>').argument('<key>');
 }
 
-async function rangeOf(admin: RangeAdmin, client: Client, name: string, key: string): Promise<ClusterRange> {
+async function findRange(
+  admin: RangeAdmin,
+  client: Client,
+  name: string,
+  key: string,
+): Promise<ClusterRange> {
   const keyspace = (await client.keyspaces.list()).find((one) => one.name === name);
   if (keyspace === undefined) throw new ClusterError({ status: 404, code: 'HF_KEYSPACE_NOT_FOUND' });
   const wanted = { keyspace: keyspace.id, key: new TextEncoder().encode(key) };
@@ -115,7 +120,7 @@ function compare(a: Place, b: Place): number {
   return a.keyspace - b.keyspace || Buffer.compare(a.key, b.key);
 }
 
-async function rowsOf(client: Client, ranges: readonly ClusterRange[]): Promise<readonly RangeRow[]> {
+async function fetchRows(client: Client, ranges: readonly ClusterRange[]): Promise<readonly RangeRow[]> {
   const names = new Map((await client.keyspaces.list()).map(({ id, name }) => [id, name]));
   const text = ({ keyspace, key }: ClusterRange['start']): string =>
     `${names.get(keyspace) ?? `#${keyspace}`}/${Buffer.from(key).toString()}`;
@@ -128,7 +133,7 @@ async function rowsOf(client: Client, ranges: readonly ClusterRange[]): Promise<
   }));
 }
 
-function tableOf(rows: readonly RangeRow[]): string {
+function formatTable(rows: readonly RangeRow[]): string {
   return columns(
     ['range', 'from', 'leader', 'nodes'],
     rows.map(({ id, start, leader, nodes }) => [id, start, leader, nodes.join(',')]),

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { type AdminOptions, adminOptions, openAdmin } from '../admin-connection.ts';
 import { columns } from '../columns.ts';
 import type { Output } from '../output.ts';
-import { duration, parametersOf, UsageError } from '../usage-error.ts';
+import { duration, parseParameters, UsageError } from '../usage-error.ts';
 
 interface Schedule {
   readonly name: string;
@@ -43,7 +43,7 @@ export function addScheduleCommands(program: Command, output: Output): void {
     .argument('<kind>', 'of the jobs; see: holdfast job kinds')
     .argument('[parameters...]', 'name=value; a value that is JSON is taken as such')
     .action(async (name: string, kind: string, given: readonly string[], options: SetOptions) => {
-      const schedule = await putSchedule(options, name, { kind, parameters: parametersOf(given) });
+      const schedule = await putSchedule(options, name, { kind, parameters: parseParameters(given) });
       if (options.json === true) output.json(schedule);
       else show([schedule]);
     });
@@ -91,13 +91,13 @@ export function scheduleTable(schedules: readonly Schedule[]): string {
     schedules.map((schedule) => [
       schedule.name,
       schedule.kind,
-      whenOf(schedule),
+      formatSchedule(schedule),
       schedule.next_at,
       schedule.last_job ?? '',
     ]),
   );
 }
 
-function whenOf({ cron, time_zone: zone = '', every_seconds: every }: Schedule): string {
+function formatSchedule({ cron, time_zone: zone = '', every_seconds: every }: Schedule): string {
   return cron === undefined ? `every ${every} s` : `${cron} ${zone}`;
 }

@@ -14,10 +14,17 @@ import { connectionOptions, type ConnectionOptions } from '../connection.ts';
 import type { Output } from '../output.ts';
 import { Progress } from '../progress.ts';
 import { ExportSource } from '../rows/export-source.ts';
-import { lastRowOf } from '../rows/export-tail.ts';
+import { readLastRow } from '../rows/export-tail.ts';
 import { ImportCheckpoint } from '../rows/import-checkpoint.ts';
 import { importRows } from '../rows/import-rows.ts';
-import { type Format, FORMATS, formatOf, headOf, lineOf, readEntries } from '../rows/row-format.ts';
+import {
+  type Format,
+  FORMATS,
+  detectFormat,
+  formatHead,
+  formatLine,
+  readEntries,
+} from '../rows/row-format.ts';
 import { ClientStore } from '../store/client-store.ts';
 import { READ_LEVELS, type ReadLevel } from '../store/store.ts';
 import { standardInput } from '../standard-input.ts';
@@ -99,7 +106,7 @@ async function importFile(file: string, options: ImportOptions, output: Output):
   const interrupt = (): void => void (interrupted = true);
   process.once('SIGINT', interrupt);
   try {
-    const written = await importRows(readEntries(options.format ?? formatOf(file), input), {
+    const written = await importRows(readEntries(options.format ?? detectFormat(file), input), {
       store,
       keyspace,
       skip,
@@ -139,8 +146,8 @@ async function exportFile(file: string, options: ExportOptions, output: Output):
   if (standard && resume) throw new UsageError('standard output cannot be resumed');
   if (!standard && !resume && existsSync(file))
     throw new UsageError(`${file} exists; --resume continues after its last row`);
-  const format = options.format ?? formatOf(file);
-  const tail = resume && existsSync(file) ? await lastRowOf(file, format) : undefined;
+  const format = options.format ?? detectFormat(file);
+  const tail = resume && existsSync(file) ? await readLastRow(file, format) : undefined;
   const whole = { prefix: prefix === undefined ? undefined : Buffer.from(prefix) };
   const bounds = tail?.key === undefined ? whole : rest(tail.key, whole.prefix);
   await using store = await ClientStore.open(options);
@@ -156,7 +163,7 @@ async function exportFile(file: string, options: ExportOptions, output: Output):
   // Rows that go to the terminal show the progress themselves, and a bar would overwrite them.
   const interactive = output.interactive && !(file === STANDARD_STREAM && process.stdout.isTTY);
   using progress = new Progress({ ...output, interactive }, 'export', 0, 'rows');
-  let text = (tail?.bytes ?? 0) === 0 ? headOf(format) : '';
+  let text = (tail?.bytes ?? 0) === 0 ? formatHead(format) : '';
   let rows = 0;
   const flush = (): void => {
     if (target === undefined) output.bytes(Buffer.from(text));
@@ -167,7 +174,7 @@ async function exportFile(file: string, options: ExportOptions, output: Output):
     // An eventual export rescues all that the remaining nodes have. The revision that their ranges have in common can be older.
     const snapshot = consistency !== 'eventual';
     for await (const row of store.scan(keyspace, { consistency, snapshot, ...bounds })) {
-      text += lineOf(format, row, exact);
+      text += formatLine(format, row, exact);
       rows += 1;
       if (text.length < WRITE_CHARS) continue;
       flush();

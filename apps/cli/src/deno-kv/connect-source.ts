@@ -1,7 +1,7 @@
 import { readSnapshotReadOutput, writeSnapshotRead } from '@holdfast/deno-kv';
 import type { Numbered } from '../rows/import-rows.ts';
 import { UsageError } from '../usage-error.ts';
-import { rowOf } from './deno-entry.ts';
+import { toRow } from './deno-entry.ts';
 
 /** Entries per request. */
 const PAGE = 500;
@@ -40,7 +40,7 @@ export async function* readConnectUrl(url: string, token: string): AsyncGenerato
     const request = writeSnapshotRead([{ start, end: LAST, limit: PAGE, reverse: false }]);
     const response = await post(target, metadata.token, 'application/x-protobuf', request, headers);
     const [entries = []] = readSnapshotReadOutput(new Uint8Array(await response.arrayBuffer()));
-    for (const entry of entries) yield rowOf(entry.key, entry, ++line);
+    for (const entry of entries) yield toRow(entry.key, entry, ++line);
     const last = entries.at(-1);
     if (last === undefined || entries.length < PAGE) return;
     start = Buffer.concat([last.key, FIRST]);

@@ -1,11 +1,11 @@
-import { type KvValue, storedFormOf, ValueEncoding } from '@holdfast/deno-kv';
+import { type KvValue, toStoredForm, ValueEncoding } from '@holdfast/deno-kv';
 import { TTL_MS_MAX } from '@holdfast/wire';
 import type { Numbered } from '../rows/import-rows.ts';
 import { UsageError } from '../usage-error.ts';
 
 /** A key and value of Deno KV as a row. @param line its number, from 1 */
-export function rowOf(key: Uint8Array, value: KvValue, line: number, expiresAtMs?: number): Numbered {
-  const { contentType, value: bytes } = storedFormOf(value);
+export function toRow(key: Uint8Array, value: KvValue, line: number, expiresAtMs?: number): Numbered {
+  const { contentType, value: bytes } = toStoredForm(value);
   const entry = {
     key: Buffer.from(key),
     bytes: Buffer.from(bytes),
@@ -18,7 +18,7 @@ export function rowOf(key: Uint8Array, value: KvValue, line: number, expiresAtMs
 }
 
 /** @throws UsageError for an encoding of a later version */
-export function encodingOf(encoding: number): ValueEncoding {
+export function toEncoding(encoding: number): ValueEncoding {
   const known = Object.values(ValueEncoding).find((value) => value === encoding);
   if (known === undefined) throw new UsageError(`a value has the encoding ${encoding}, which is not known`);
   return known;

@@ -1,6 +1,6 @@
 import type { Numbered } from '../rows/import-rows.ts';
 import { UsageError } from '../usage-error.ts';
-import { encodingOf, rowOf } from './deno-entry.ts';
+import { toEncoding, toRow } from './deno-entry.ts';
 
 /** A row of the table `kv`. */
 interface KvRow {
@@ -26,8 +26,8 @@ export async function* readSqliteFile(path: string): AsyncGenerator<Numbered> {
       .prepare('select k, v, v_encoding, expiration_ms from kv order by k')
       .iterate()) {
       const { k, v, v_encoding: encoding, expiration_ms: expiresAtMs } = row as unknown as KvRow;
-      const value = { encoding: encodingOf(encoding), data: v };
-      yield rowOf(k, value, ++line, expiresAtMs < 0 ? undefined : expiresAtMs);
+      const value = { encoding: toEncoding(encoding), data: v };
+      yield toRow(k, value, ++line, expiresAtMs < 0 ? undefined : expiresAtMs);
     }
   } catch (error) {
     if (!(error instanceof Error) || !('errcode' in error)) throw error;

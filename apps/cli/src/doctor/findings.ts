@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ClusterError } from '../cluster-error.ts';
 import { type HttpConnection, unreachable } from '../http-connection.ts';
-import { entryOf, type JsonRow } from '../rows/json-row.ts';
+import { toEntry, type JsonRow } from '../rows/json-row.ts';
 import { readEvents } from './event-stream.ts';
 
 /** The result of one check. */
@@ -59,7 +59,7 @@ async function* keys(gateway: HttpConnection, plain: string, folder: string): As
     try {
       await gateway.request({ method: 'PUT', path: plain + path, body: key });
     } catch (error) {
-      refused.set(key, reasonOf(error));
+      refused.set(key, describeReason(error));
     }
   }
   // No proxy changes this query, so it shows the keys that were really written.
@@ -70,7 +70,7 @@ async function* keys(gateway: HttpConnection, plain: string, folder: string): As
       readonly rows: readonly JsonRow[];
       readonly cursor?: string;
     };
-    for (const entry of rows.map(entryOf)) {
+    for (const entry of rows.map(toEntry)) {
       if (entry !== undefined) stored.set(entry.bytes.toString(), entry.key.toString().slice(folder.length));
     }
     more = cursor === undefined ? undefined : `&cursor=${cursor}`;
@@ -100,7 +100,7 @@ async function* tags(gateway: HttpConnection, path: string): AsyncGenerator<Find
     await gateway.request({ method: 'PUT', path, headers: { 'if-match': etag }, body: 'changed' });
     yield { ok: true, text: `the tag ${etag} is accepted in If-Match` };
   } catch (error) {
-    yield { ok: false, text: `the tag ${etag} is not accepted in If-Match: ${reasonOf(error)}` };
+    yield { ok: false, text: `the tag ${etag} is not accepted in If-Match: ${describeReason(error)}` };
   }
 }
 
@@ -117,7 +117,7 @@ async function* body(gateway: HttpConnection): AsyncGenerator<Finding> {
     await gateway.json(request);
     yield { ok: true, text: 'a request body of 8 MB arrives' };
   } catch (error) {
-    yield { ok: false, text: `a request body of 8 MB does not arrive: ${reasonOf(error)}` };
+    yield { ok: false, text: `a request body of 8 MB does not arrive: ${describeReason(error)}` };
   }
 }
 
@@ -129,7 +129,7 @@ async function* watch(
 ): AsyncGenerator<Finding> {
   const from = await gateway.request({ method: 'PUT', path: `${plain}watch`, body: '0' });
   const stop = AbortSignal.timeout(WATCH_MS_MAX + holdMs);
-  const changes = putsOf(gateway, `${folder}watch`, Number(from.headers['holdfast-revision']) - 1, stop);
+  const changes = sendPuts(gateway, `${folder}watch`, Number(from.headers['holdfast-revision']) - 1, stop);
   const delays: number[] = [];
   try {
     await changes.next();
@@ -151,12 +151,12 @@ async function* watch(
     const last = await changes.next();
     if (last.done !== true) yield { ok: true, text: `a watch stays open for ${holdMs / 1000} s` };
   } catch (error) {
-    yield { ok: false, text: `a watch ends: ${reasonOf(error)}` };
+    yield { ok: false, text: `a watch ends: ${describeReason(error)}` };
   }
 }
 
 /** Yields for each put in one stream, which is not opened again. Ends normally only by the signal. */
-async function* putsOf(
+async function* sendPuts(
   gateway: HttpConnection,
   prefix: string,
   from: number,
@@ -186,7 +186,7 @@ function prefixQuery(prefix: string): string {
   return `key_encoding=base64url&prefix=${Buffer.from(prefix).toString('base64url')}`;
 }
 
-function reasonOf(error: unknown): string {
+function describeReason(error: unknown): string {
   if (!(error instanceof ClusterError)) return String(error);
   return error.status === 0 ? error.message : `${error.status} ${error.code}`;
 }

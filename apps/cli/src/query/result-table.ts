@@ -15,13 +15,13 @@ export class ResultTable {
     const heads = [...new Set([...this.#heads, ...objects.flatMap((object) => Object.keys(object))])];
     const isNew = heads.length > this.#heads.length;
     this.#heads = heads;
-    const cells = objects.map((object) => heads.map((head) => cellOf(object[head])));
+    const cells = objects.map((object) => heads.map((head) => formatCell(object[head])));
     return aligned(isNew ? [heads.map(visible), ...cells] : cells);
   }
 }
 
 /** A missing member is `-`. Text has no quotes. */
-function cellOf(value: unknown): string {
+function formatCell(value: unknown): string {
   if (value === undefined || value === '') return '-';
   return typeof value === 'string' ? visible(value) : JSON.stringify(value);
 }

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { afterAll, describe, expect, it } from 'vitest';
-import { historyFileOf, StatementReader } from './statement-reader.ts';
+import { resolveHistoryFile, StatementReader } from './statement-reader.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-history-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -97,8 +97,8 @@ describe('a prompt', () => {
   });
 
   it('stores its history at the path of the environment', () => {
-    expect(historyFileOf({ HOLDFAST_QUERY_HISTORY: '/a' })).toBe('/a');
-    expect(historyFileOf({ HOLDFAST_QUERY_HISTORY: '' })).toBeUndefined();
-    expect(historyFileOf({ XDG_STATE_HOME: '/s' })).toBe('/s/holdfast/query-history');
+    expect(resolveHistoryFile({ HOLDFAST_QUERY_HISTORY: '/a' })).toBe('/a');
+    expect(resolveHistoryFile({ HOLDFAST_QUERY_HISTORY: '' })).toBeUndefined();
+    expect(resolveHistoryFile({ XDG_STATE_HOME: '/s' })).toBe('/s/holdfast/query-history');
   });
 });

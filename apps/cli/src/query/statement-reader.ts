@@ -144,7 +144,9 @@ function skeleton(lines: readonly string[]): string {
 }
 
 /** `HOLDFAST_QUERY_HISTORY` sets the path of the history; empty = no history. */
-export function historyFileOf(environment: Readonly<Record<string, string | undefined>>): string | undefined {
+export function resolveHistoryFile(
+  environment: Readonly<Record<string, string | undefined>>,
+): string | undefined {
   const { HOLDFAST_QUERY_HISTORY: file, XDG_STATE_HOME: state } = environment;
   if (file !== undefined) return file === '' ? undefined : file;
   const folder = state === undefined || state === '' ? join(homeDirectory(), '.local', 'state') : state;

@@ -1,6 +1,6 @@
 import { closeSync, createReadStream, openSync, readSync, statSync } from 'node:fs';
 import { Readable } from 'node:stream';
-import { type Format, headOf, readEntries } from './row-format.ts';
+import { type Format, formatHead, readEntries } from './row-format.ts';
 
 /** The position from which an export continues. */
 export interface ExportTail {
@@ -13,7 +13,7 @@ export interface ExportTail {
 const PIECE_BYTES = 64 * 1024;
 
 /** Finds the last complete row of an interrupted export. @throws UsageError. */
-export async function lastRowOf(path: string, format: Format): Promise<ExportTail> {
+export async function readLastRow(path: string, format: Format): Promise<ExportTail> {
   return format === 'csv' ? lastOfCsv(path) : lastOfLines(path);
 }
 
@@ -44,7 +44,7 @@ async function lastOfLines(path: string): Promise<ExportTail> {
 
 /** Quoted fields can contain line breaks, so the whole file must be read. */
 async function lastOfCsv(path: string): Promise<ExportTail> {
-  let bytes = Buffer.byteLength(headOf('csv'));
+  let bytes = Buffer.byteLength(formatHead('csv'));
   let key: Buffer | undefined;
   const text: Buffer[] = [];
   for await (const piece of createReadStream(path) as AsyncIterable<Buffer>) text.push(piece);

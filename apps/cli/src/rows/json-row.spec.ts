@@ -2,8 +2,8 @@ import { Readable } from 'node:stream';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseExactJson } from './exact-json.ts';
-import { entryOf, type JsonRow, jsonRow } from './json-row.ts';
-import { type Format, FORMATS, headOf, lineOf, readEntries } from './row-format.ts';
+import { toEntry, type JsonRow, jsonRow } from './json-row.ts';
+import { type Format, FORMATS, formatHead, formatLine, readEntries } from './row-format.ts';
 
 const bytes = fc.oneof(
   fc.uint8Array({ maxLength: 40 }).map((array) => Buffer.from(array)),
@@ -48,7 +48,7 @@ describe('a row', () => {
   it('comes back from JSON as it was', () => {
     fc.assert(
       fc.property(row, fc.boolean(), (one, exact) => {
-        const back = entryOf(parseExactJson(JSON.stringify(jsonRow(one, exact))) as JsonRow);
+        const back = toEntry(parseExactJson(JSON.stringify(jsonRow(one, exact))) as JsonRow);
         expect(back?.key.equals(one.key)).toBe(true);
         expect(back?.contentType).toBe(one.contentType);
         expect(back?.expiresAtMs).toBe(one.expiresAtMs);
@@ -62,7 +62,7 @@ describe('a row', () => {
   it.each(FORMATS)('comes back from %s as it was', async (format) => {
     await fc.assert(
       fc.asyncProperty(fc.array(row, { maxLength: 5 }), fc.boolean(), async (rows, exact) => {
-        const text = headOf(format) + rows.map((one) => lineOf(format, one, exact)).join('');
+        const text = formatHead(format) + rows.map((one) => formatLine(format, one, exact)).join('');
         const back = await through(format, text);
         expect(back).toHaveLength(rows.length);
         for (const [i, one] of rows.entries()) {
@@ -106,7 +106,7 @@ describe('a row', () => {
 
   it('keeps digits that a double cannot hold', () => {
     const text = '{"key":"a","value":[12345678901234567890,1.10,1e400,-0]}';
-    expect(entryOf(parseExactJson(text) as JsonRow)?.bytes.toString()).toBe(
+    expect(toEntry(parseExactJson(text) as JsonRow)?.bytes.toString()).toBe(
       '[12345678901234567890,1.10,1e400,-0]',
     );
   });

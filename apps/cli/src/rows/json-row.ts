@@ -19,7 +19,7 @@ export interface JsonRow {
 }
 
 /** The text of the bytes; undefined when they are not valid UTF-8. */
-export function textOf(bytes: Buffer): string | undefined {
+export function decodeText(bytes: Buffer): string | undefined {
   try {
     return utf8.decode(bytes);
   } catch {
@@ -28,7 +28,7 @@ export function textOf(bytes: Buffer): string | undefined {
 }
 
 export function keyMember(key: Buffer): Pick<JsonRow, 'key' | 'key_base64url'> {
-  const text = textOf(key);
+  const text = decodeText(key);
   return text === undefined ? { key_base64url: key.toString('base64url') } : { key: text };
 }
 
@@ -36,9 +36,9 @@ export function keyMember(key: Buffer): Pick<JsonRow, 'key' | 'key_base64url'> {
 export function valueMember(bytes: Buffer, contentType: string, exact = false): JsonRow {
   const type = contentType === '' ? {} : { content_type: contentType };
   const isJson = JSON_TYPE.test(contentType);
-  const text = !exact && (isJson || TEXT_TYPE.test(contentType)) ? textOf(bytes) : undefined;
+  const text = !exact && (isJson || TEXT_TYPE.test(contentType)) ? decodeText(bytes) : undefined;
   if (text !== undefined && !isJson) return { ...type, text };
-  const value = text === undefined ? undefined : jsonOf(text);
+  const value = text === undefined ? undefined : parseJson(text);
   return value === undefined ? { ...type, base64: bytes.toString('base64') } : { ...type, value };
 }
 
@@ -56,7 +56,7 @@ export function jsonRow({ key, revision, bytes, contentType, expiresAtMs }: Row,
 }
 
 /** Undefined when it is not a valid row. Reverses {@link jsonRow}, except for the revision. */
-export function entryOf(row: JsonRow): Entry | undefined {
+export function toEntry(row: JsonRow): Entry | undefined {
   const { key, key_base64url: keyBase64, text, base64, content_type: type } = row;
   const forms = [row.value, text, base64].filter((form) => form !== undefined).length;
   if ((key === undefined) === (keyBase64 === undefined) || forms !== 1) return undefined;
@@ -69,7 +69,7 @@ export function entryOf(row: JsonRow): Entry | undefined {
         : [decoded(base64, 'base64'), ''];
   if (keyBytes === undefined || bytes === undefined) return undefined;
   if (type !== undefined && typeof type !== 'string') return undefined;
-  const expiresAtMs = row.expires_at === undefined ? undefined : timeOf(row.expires_at);
+  const expiresAtMs = row.expires_at === undefined ? undefined : parseTime(row.expires_at);
   if (Number.isNaN(expiresAtMs)) return undefined;
   return { key: keyBytes, bytes, contentType: type ?? typeOfForm, expiresAtMs };
 }
@@ -78,7 +78,7 @@ export function entryOf(row: JsonRow): Entry | undefined {
 const TIME = /^((?:\d{4}|\+\d{6})-\d\d-\d\dT\d\d:\d\d:\d\d)(?:\.\d+)?(?:Z|[+-]\d\d:\d\d)$/;
 
 /** Milliseconds since 1970, or NaN. `Date.parse` alone guesses at other formats, and turns February 31 into March 3. */
-export function timeOf(text: unknown): number {
+export function parseTime(text: unknown): number {
   const match = typeof text === 'string' ? TIME.exec(text) : null;
   if (match === null) return Number.NaN;
   const [whole, local = ''] = match;
@@ -99,7 +99,7 @@ function decoded(text: unknown, encoding: 'base64' | 'base64url'): Buffer | unde
   return bytes.toString(encoding) === text ? bytes : undefined;
 }
 
-function jsonOf(text: string): unknown {
+function parseJson(text: string): unknown {
   try {
     return parseExactJson(text);
   } catch {

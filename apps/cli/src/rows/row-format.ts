@@ -5,7 +5,7 @@ import type { Entry, Row } from '../store/store.ts';
 import { UsageError } from '../usage-error.ts';
 import { linesOf } from './lines-of.ts';
 import { parseExactJson } from './exact-json.ts';
-import { entryOf, type JsonRow, jsonRow, keyMember, textOf } from './json-row.ts';
+import { toEntry, type JsonRow, jsonRow, keyMember, decodeText } from './json-row.ts';
 
 export const FORMATS = ['ndjson', 'csv'] as const;
 export type Format = (typeof FORMATS)[number];
@@ -27,21 +27,21 @@ const LINE_FEED = 0x0a;
 const CSV_RECORD_CHARS_MAX = 4 * 1024 * 1024;
 
 /** The format for the extension of a file; default: NDJSON. */
-export function formatOf(path: string): Format {
+export function detectFormat(path: string): Format {
   return path.endsWith('.csv') ? 'csv' : 'ndjson';
 }
 
 /** The text before the first row. */
-export function headOf(format: Format): string {
+export function formatHead(format: Format): string {
   return format === 'csv' ? `${CSV_COLUMNS.join(',')}\n` : '';
 }
 
 /** Formats a row with its line end. @param exact encode all values as base64. */
-export function lineOf(format: Format, row: Row, exact: boolean): string {
+export function formatLine(format: Format, row: Row, exact: boolean): string {
   if (format === 'ndjson') return `${JSON.stringify(jsonRow(row, exact))}\n`;
-  const key = textOf(row.key);
+  const key = decodeText(row.key);
   // An import takes text without a content type for plain text.
-  const value = exact || row.contentType === '' ? undefined : textOf(row.bytes);
+  const value = exact || row.contentType === '' ? undefined : decodeText(row.bytes);
   const cells =
     key === undefined || value === undefined
       ? [row.key.toString('base64'), row.bytes.toString('base64'), row.contentType, 'base64']
@@ -103,7 +103,7 @@ async function* readLines(input: AsyncIterable<Uint8Array>) {
     } catch {
       throw notUnderstood(line);
     }
-    const entry = typeof row === 'object' && row !== null ? entryOf(row as JsonRow) : undefined;
+    const entry = typeof row === 'object' && row !== null ? toEntry(row as JsonRow) : undefined;
     if (entry === undefined) throw notUnderstood(line);
     checkNames(Object.keys(row as JsonRow), JSON_MEMBERS, `line ${line}: the member`);
     yield { entry, line };
@@ -145,9 +145,9 @@ function entryOfCsv(row: CsvRow): Entry | undefined {
   if (key === undefined || value === undefined || !['', 'base64'].includes(encoding)) return undefined;
   const expiry = expiresAt === '' ? {} : { expires_at: expiresAt };
   if (encoding === '')
-    return entryOf({ key, text: value, content_type: type || 'text/plain; charset=utf-8', ...expiry });
+    return toEntry({ key, text: value, content_type: type || 'text/plain; charset=utf-8', ...expiry });
   const bytes = Buffer.from(key, 'base64');
-  const decoded = entryOf({ ...keyMember(bytes), base64: value, content_type: type, ...expiry });
+  const decoded = toEntry({ ...keyMember(bytes), base64: value, content_type: type, ...expiry });
   return bytes.toString('base64') === key ? decoded : undefined;
 }
 

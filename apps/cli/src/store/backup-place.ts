@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { type BackupWorld, DamagedObjectError, type ObjectStore } from '@holdfast/backup';
 import { backupWorld, openPlace, parsePlace, type PlaceAddress } from '@holdfast/backup/node';
 import { ClusterError } from '../cluster-error.ts';
-import { type ConnectionOptions, connectTo, isGateway, type Target, targetOf } from '../connection.ts';
+import { type ConnectionOptions, connectTo, isGateway, type Target, resolveTarget } from '../connection.ts';
 import { UsageError } from '../usage-error.ts';
 
 export interface BackupOptions extends ConnectionOptions {
@@ -23,25 +23,25 @@ export function withBackups<T>(
   work: (world: BackupWorld) => Promise<T>,
 ): Promise<T> {
   return withPlace(place, async (objects) => {
-    const target = targetOf(options, process.env);
+    const target = resolveTarget(options, process.env);
     const [url, token] = isGateway(target)
-      ? [await nodesOf(target), clientToken()]
+      ? [await fetchNodes(target), clientToken()]
       : [target.url, target.token];
     await using client = await connectTo({ ...target, url, token });
-    return await work(backupWorld(client, objects, keyOf(options.keyFile)));
+    return await work(backupWorld(client, objects, parseEncryptionKey(options.keyFile)));
   });
 }
 
 /** Opens a directory or a bucket. It needs no cluster, so that it works after a disaster. */
 export async function withPlace<T>(text: string, work: (objects: ObjectStore) => Promise<T>): Promise<T> {
-  const address = addressOf(text);
+  const address = parsePlaceAddress(text);
   if ('directory' in address && !existsSync(text))
     throw new UsageError(`${text}: there is no such directory`);
   const place = await openPlace(address);
   try {
     return await work(place.objects);
   } catch (error) {
-    throw damageOf(error);
+    throw toDamage(error);
   } finally {
     place.close();
   }
@@ -49,10 +49,10 @@ export async function withPlace<T>(text: string, work: (objects: ObjectStore) =>
 
 /** Creates the directory of a place. A bucket must exist. */
 export function createPlace(text: string): void {
-  if ('directory' in addressOf(text)) mkdirSync(text, { recursive: true });
+  if ('directory' in parsePlaceAddress(text)) mkdirSync(text, { recursive: true });
 }
 
-function addressOf(text: string): PlaceAddress {
+function parsePlaceAddress(text: string): PlaceAddress {
   try {
     return parsePlace(text);
   } catch (error) {
@@ -63,14 +63,14 @@ function addressOf(text: string): PlaceAddress {
   }
 }
 
-function damageOf(error: unknown): unknown {
+function toDamage(error: unknown): unknown {
   if (!(error instanceof DamagedObjectError)) return error;
   const { object, problem } = error;
   const detail = `${object}: ${problem}`;
   return new ClusterError({ status: 500, code: 'HF_CORRUPTION', detail, outcome: 'not_applied' });
 }
 
-async function nodesOf(gateway: Target): Promise<string> {
+async function fetchNodes(gateway: Target): Promise<string> {
   await using client = await connectTo(gateway);
   const members = await client.cluster.members();
   return `holdfast://${members.map(({ address }) => address).join(',')}`;
@@ -82,7 +82,7 @@ function clientToken(): string | undefined {
 }
 
 /** Reads 64 hexadecimal digits, as `openssl rand -hex 32` prints them. */
-function keyOf(file: string | undefined): Uint8Array | undefined {
+function parseEncryptionKey(file: string | undefined): Uint8Array | undefined {
   if (file === undefined) return undefined;
   const text = readFileSync(file, 'utf8').trim();
   if (!/^[0-9a-fA-F]+$/.test(text) || text.length !== 2 * KEY_BYTES) {

@@ -8,8 +8,8 @@ import {
   type Operation,
   OpKind,
 } from '@holdfast/client';
-import { EMPTY_BYTES, prefixEnd, viewOf } from '@holdfast/io';
-import { clusterErrorOf, isOfConnection } from '../client-error.ts';
+import { EMPTY_BYTES, prefixEnd, toDataView } from '@holdfast/io';
+import { toClusterError, isOfConnection } from '../client-error.ts';
 import { type ConnectionOptions, openClient } from '../connection.ts';
 import {
   type Change,
@@ -23,7 +23,7 @@ import {
   type WriteFailure,
   type IncrementOptions,
   type WriteOptions,
-  ttlMsOf,
+  toTtlMs,
 } from './store.ts';
 
 const PAGE_ROWS = 1000;
@@ -83,7 +83,7 @@ export class ClientStore implements AsyncDisposable {
 
   async increment(keyspace: string, key: Buffer, delta: number, options: IncrementOptions) {
     const operand = new Uint8Array(8);
-    viewOf(operand).setBigInt64(0, BigInt(delta), true);
+    toDataView(operand).setBigInt64(0, BigInt(delta), true);
     const { value, revision } = await this.#client.execute({
       kind: OpKind.increment,
       keyspace,
@@ -92,7 +92,7 @@ export class ClientStore implements AsyncDisposable {
       ttlMs: options.ttlMs,
       ...write(options),
     });
-    return { value: Number(viewOf(value).getBigInt64(0, true)), revision };
+    return { value: Number(toDataView(value).getBigInt64(0, true)), revision };
   }
 
   async *scan(keyspace: string, options: ScanOptions): AsyncGenerator<Row> {
@@ -148,7 +148,7 @@ export class ClientStore implements AsyncDisposable {
       try {
         batch.set(values, entry.key, entry.bytes, {
           contentType: entry.contentType,
-          ttlMs: ttlMsOf(entry),
+          ttlMs: toTtlMs(entry),
         });
         return undefined;
       } catch (error) {
@@ -164,7 +164,7 @@ export class ClientStore implements AsyncDisposable {
     return settled.map((outcome) => {
       const result = outcome ?? results[next++];
       if (!(result instanceof HoldfastError)) return undefined;
-      const failure = clusterErrorOf(result);
+      const failure = toClusterError(result);
       if (isOfConnection(result)) throw failure;
       return failure;
     });

@@ -90,7 +90,7 @@ export interface Entry {
 }
 
 /** The remaining time to live of an entry, in milliseconds, at least 1. */
-export function ttlMsOf({ expiresAtMs }: Entry): number | 'never' {
+export function toTtlMs({ expiresAtMs }: Entry): number | 'never' {
   return expiresAtMs === undefined ? 'never' : Math.max(1, expiresAtMs - Date.now());
 }
 

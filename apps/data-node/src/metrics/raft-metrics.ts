@@ -103,7 +103,7 @@ function perRange(value: (range: RangeStatus) => number) {
     status.ranges.filter(({ id }) => labelled.has(id)).map((range) => [value(range), range.id]);
 }
 
-function loadOf(value: (range: NodeActivity['ranges'][number]) => number) {
+function toLoad(value: (range: NodeActivity['ranges'][number]) => number) {
   return ({ activity, labelled }: NodeReading): Sample[] =>
     activity.ranges.filter(({ id }) => labelled.has(id)).map((range) => [value(range), range.id]);
 }
@@ -150,20 +150,20 @@ export const RANGE_METRICS: readonly Metric<NodeReading>[] = [
     kind: 'counter',
     name: 'holdfast_range_reads_total',
     help: 'Reads of clients that began at this node.',
-    read: loadOf(({ reads }) => reads),
+    read: toLoad(({ reads }) => reads),
   },
   {
     ...RANGE,
     kind: 'counter',
     name: 'holdfast_range_writes_total',
     help: 'Writes of clients that began at this node.',
-    read: loadOf(({ writes }) => writes),
+    read: toLoad(({ writes }) => writes),
   },
   {
     ...RANGE,
     kind: 'gauge',
     name: 'holdfast_range_size_bytes',
     help: 'Estimate of what the range takes on this node.',
-    read: loadOf(({ bytes }) => bytes),
+    read: toLoad(({ bytes }) => bytes),
   },
 ];

@@ -1,5 +1,5 @@
 import { createServer } from 'node:http';
-import { hostOf } from '@holdfast/io';
+import { parseHost } from '@holdfast/io';
 import { z } from 'zod';
 
 const ANSWER_MS_MAX = 2000;
@@ -15,11 +15,11 @@ const waitingSchema = z.object({
 type Waiting = Pick<z.output<typeof waitingSchema>, 'address' | 'directory'>;
 
 /** Serves `/healthz` and `/readyz` at the address of the node for as long as there is no node. */
-export interface Lobby {
+export interface StartupProbeServer {
   close(): Promise<void>;
 }
 
-export async function openLobby(host: string, port: number, self: Waiting): Promise<Lobby> {
+export async function openLobby(host: string, port: number, self: Waiting): Promise<StartupProbeServer> {
   const ready = JSON.stringify({ status: 'not ready', state: 'waiting', ...self });
   const answers: Readonly<Record<string, readonly [status: number, body: string]>> = {
     '/healthz': [200, '{"status":"ok"}'],
@@ -45,7 +45,7 @@ export async function openLobby(host: string, port: number, self: Waiting): Prom
 /** Whether the pod with this address waits, and has never had data. False when it does not answer. */
 export async function waitsEmpty(address: string, httpPort: number): Promise<boolean> {
   try {
-    const response = await fetch(`http://${hostOf(address)}:${httpPort}/readyz`, {
+    const response = await fetch(`http://${parseHost(address)}:${httpPort}/readyz`, {
       signal: AbortSignal.timeout(ANSWER_MS_MAX),
     });
     const waiting = waitingSchema.safeParse(await response.json()).data;

@@ -8,7 +8,7 @@ import { arrive } from './arrival.ts';
 import { connectMembership, type Membership } from './membership.ts';
 import { ordinalOfPod, PodPlaces } from './pod-places.ts';
 import type { PodSettings } from './pod-settings.ts';
-import { Upkeep } from './upkeep.ts';
+import { ScaleDownReconciler } from './upkeep.ts';
 import { WantedReplicas } from './wanted-replicas.ts';
 
 const FOUNDER = nodeId(1);
@@ -27,7 +27,7 @@ export function startPod(settings: PodSettings, log: Logger, fatal: Fatal): Prom
 interface Member {
   readonly running: RunningDataNode;
   readonly membership: Membership;
-  readonly upkeep: Upkeep;
+  readonly upkeep: ScaleDownReconciler;
 }
 
 class Pod {
@@ -73,7 +73,14 @@ class Pod {
     const address = places.addressOf(ordinal);
     const running = await startDataNode(this.#nodeSettings(node, address), log, this.#ended);
     const membership = connect([address, ...SEED_ORDINALS.map((other) => places.addressOf(other))]);
-    const upkeep = new Upkeep({ ordinal, places, node: running.node, replicas, membership, log });
+    const upkeep = new ScaleDownReconciler({
+      ordinal,
+      places,
+      node: running.node,
+      replicas,
+      membership,
+      log,
+    });
     void upkeep.run(signal).then((isRemoved) => (isRemoved ? this.#beginAnew(running) : undefined));
     return { running, membership, upkeep };
   }

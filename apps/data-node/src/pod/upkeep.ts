@@ -25,7 +25,7 @@ export interface UpkeepParts {
  * Removes the nodes of pods that are no longer wanted, one by one. The leader of `meta` does it for all. Also notices
  * that this node itself was removed while it was away.
  */
-export class Upkeep {
+export class ScaleDownReconciler {
   readonly #parts: UpkeepParts;
   /** When a connection to each node was last seen. */
   readonly #seenMs = new Map<NodeId, number>();
@@ -54,7 +54,7 @@ export class Upkeep {
     const { ordinal, replicas, log, node } = this.#parts;
     const endMs = performance.now() + patienceMs;
     for (let looks = 0; performance.now() < endMs && !signal.aborted; looks++) {
-      const wanted = await replicas.read().catch((error: unknown) => this.#reportWait(messageOf(error)));
+      const wanted = await replicas.read().catch((error: unknown) => this.#reportWait(errorMessage(error)));
       const isLeaving = wanted !== undefined && wanted > 0 && ordinal >= wanted;
       if (!isLeaving) return false;
       if (looks === 0) log.info({ node: node.status().id, wanted }, 'pod: this node leaves the cluster');
@@ -69,7 +69,7 @@ export class Upkeep {
     try {
       return await this.#step();
     } catch (error) {
-      this.#reportWait(messageOf(error));
+      this.#reportWait(errorMessage(error));
       return true;
     }
   }
@@ -116,6 +116,6 @@ export class Upkeep {
   }
 }
 
-function messageOf(error: unknown): string {
+function errorMessage(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }

@@ -63,13 +63,13 @@ export function reasonNotReady(
     return `the cluster connects to node ${id} at ${recordedAddress}, and this process is at ${address}: if both run, this is a copy of its data directory, stop it; if the node has moved, check that the other nodes can reach the new address`;
   const leaderless = ranges.filter(({ leader }) => leader === 0).map(({ id }) => id);
   if (leaderless.length > 0)
-    return `${listOf(leaderless)} without a leader: start the nodes that are down; connected: ${connected.join(', ') || 'none'}`;
+    return `${formatList(leaderless)} without a leader: start the nodes that are down; connected: ${connected.join(', ') || 'none'}`;
   const catchingUp = ranges.filter(({ hasCaughtUp }) => !hasCaughtUp).map(({ id }) => id);
-  return `${listOf(catchingUp)} without the latest writes, which the node is copying: wait`;
+  return `${formatList(catchingUp)} without the latest writes, which the node is copying: wait`;
 }
 
 /** `range 3`, `ranges 3, 4`, `12 ranges (3, 4, 5, 6, 7, …)`. */
-function listOf(ids: readonly number[]): string {
+function formatList(ids: readonly number[]): string {
   if (ids.length === 1) return `range ${ids.join('')}`;
   if (ids.length <= RANGES_SHOWN) return `ranges ${ids.join(', ')}`;
   return `${ids.length} ranges (${ids.slice(0, RANGES_SHOWN).join(', ')}, …)`;

@@ -1,5 +1,11 @@
 import { decodeUtf8 } from '@holdfast/io';
-import { isDataKey, keyspaceOf, type RangeOutcome, type RecoveryPlan, userKeyOf } from '@holdfast/store';
+import {
+  isDataKey,
+  decodeKeyspaceId,
+  type RangeOutcome,
+  type RecoveryPlan,
+  decodeUserKey,
+} from '@holdfast/store';
 
 /** The consequences of a plan, as the operator sees them before the confirmation. */
 export function describePlan(plan: RecoveryPlan): string {
@@ -35,8 +41,8 @@ function describeLoss({ range, state, nodes, lastWriteMs }: RangeOutcome): strin
 function describeBound(bound: string, { keyspaces }: RecoveryPlan): string {
   const treeKey = Buffer.from(bound, 'hex');
   if (!isDataKey(treeKey)) return 'the end';
-  const id = keyspaceOf(treeKey);
-  const key = userKeyOf(treeKey);
+  const id = decodeKeyspaceId(treeKey);
+  const key = decodeUserKey(treeKey);
   const name =
     id === 0
       ? 'the records of the cluster'

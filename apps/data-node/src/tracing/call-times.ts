@@ -30,7 +30,7 @@ export class CallHistory {
   add(call: AnsweredCall, endMs: number, index: number): void {
     let port = this.#ports.get(call.port);
     if (port === undefined) this.#ports.set(call.port, (port = ++this.#lastPort));
-    const at = slotOf(port, call.requestId);
+    const at = findSlot(port, call.requestId);
     const fields = this.#fields;
     fields[at] = port;
     fields[at + 1] = call.requestId;
@@ -46,7 +46,7 @@ export class CallHistory {
   find(port: object, requestId: number): CallTimes | undefined {
     const number = this.#ports.get(port);
     if (number === undefined) return undefined;
-    const at = slotOf(number, requestId);
+    const at = findSlot(number, requestId);
     const [foundPort, foundId, sinceMs, begunMs, readableMs, endMs, operations, range, index] =
       this.#fields.subarray(at, at + FIELDS);
     if (foundPort !== number || foundId !== requestId) return undefined;
@@ -55,6 +55,6 @@ export class CallHistory {
 }
 
 /** Request ids of a connection increase by one, so that they have different slots. */
-function slotOf(port: number, requestId: number): number {
+function findSlot(port: number, requestId: number): number {
   return ((port * 7919 + requestId) % SLOTS) * FIELDS;
 }

@@ -22,7 +22,7 @@ export class EntryHistory {
   readonly #fields = new Float64Array(SLOTS * FIELDS);
 
   begin(range: number, index: number, nowMs: number): void {
-    const at = slotOf(range, index);
+    const at = findSlot(range, index);
     const fields = this.#fields;
     fields[at + FIELD.range] = range;
     fields[at + FIELD.index] = index;
@@ -34,12 +34,12 @@ export class EntryHistory {
 
   /** The entry reached a step. Ignored for an entry that is no longer remembered. */
   reached(step: Step, range: number, index: number, nowMs: number): void {
-    const at = slotOf(range, index);
+    const at = findSlot(range, index);
     if (this.#has(at, range, index)) this.#fields[at + FIELD[step]] = nowMs;
   }
 
   find(range: number, index: number): EntryTimes | undefined {
-    const at = slotOf(range, index);
+    const at = findSlot(range, index);
     if (!this.#has(at, range, index)) return undefined;
     const [, , writtenMs, durableMs, committedMs, appliedMs] = this.#fields.subarray(at, at + FIELDS);
     return { range, index, writtenMs, durableMs, committedMs, appliedMs };
@@ -51,6 +51,6 @@ export class EntryHistory {
 }
 
 /** Consecutive entries of a range have different slots, and those of another range begin elsewhere. */
-function slotOf(range: number, index: number): number {
+function findSlot(range: number, index: number): number {
   return ((range * 7919 + index) % SLOTS) * FIELDS;
 }

@@ -10,7 +10,7 @@ const QUESTIONS_MAX = 256;
 /** A question about an unknown batch is dropped after this time, in milliseconds. */
 const QUESTION_MS_MAX = 30_000;
 
-interface Question {
+interface SpanRequest {
   readonly port: object;
   readonly requestId: number;
   readonly parent: SpanIds;
@@ -28,7 +28,7 @@ export class FlightRecorder {
   /** The last applied entry of each range. */
   readonly #applied = new Map<number, number>();
   readonly #calls = new CallHistory();
-  #questions: Question[] = [];
+  #questions: SpanRequest[] = [];
   #node: Pick<Node, 'explainElsewhere'> | undefined;
 
   constructor(spans: Pick<SpanExport, 'add'>) {
@@ -71,7 +71,7 @@ export class FlightRecorder {
     },
   };
 
-  #ask(question: Question): void {
+  #ask(question: SpanRequest): void {
     if (this.#questions.length < QUESTIONS_MAX) this.#questions.push(question);
   }
 
@@ -86,7 +86,7 @@ export class FlightRecorder {
 
   /** A batch ended after the question, for example because the client did not wait for it. */
   #explainLate({ port, requestId }: AnsweredCall, endMs: number): void {
-    const asked: Question[] = [];
+    const asked: SpanRequest[] = [];
     this.#questions = this.#questions.filter((question) => {
       const isAsked = question.port === port && question.requestId === requestId;
       if (isAsked) asked.push(question);

@@ -1,11 +1,11 @@
 import { newApiKeySchema, newTokenSchema, USAGE_FIELDS } from '@holdfast/access';
-import { type Json, schemaOf, text } from '@holdfast/http/openapi';
+import { type Json, toJsonSchema, text } from '@holdfast/http/openapi';
 
 export const TIME: Json = { type: 'string', format: 'date-time' };
 export const DAY: Json = { type: 'string', format: 'date' };
-const { grants: GRANTS, limits: LIMITS } = (schemaOf(newApiKeySchema, 'output') as { properties: Json })
+const { grants: GRANTS, limits: LIMITS } = (toJsonSchema(newApiKeySchema, 'output') as { properties: Json })
   .properties;
-export const TOKEN_GRANTS = schemaOf(newTokenSchema.shape.grants, 'output');
+export const TOKEN_GRANTS = toJsonSchema(newTokenSchema.shape.grants, 'output');
 
 const API_KEY: Json = {
   type: 'object',

@@ -1,6 +1,6 @@
 import {
   Caller,
-  grantOf,
+  toGrant,
   type Limits,
   RootKey,
   TokenAuthenticator,
@@ -47,13 +47,13 @@ class EmptyStore implements StoreClient, WatchClient {
   }
 }
 
-const member = (tenant: string, ...grants: Parameters<typeof grantOf>[0][]): Caller =>
-  new Caller({ id: tenant, tenant, grants: grants.map(grantOf), limits: {} });
+const member = (tenant: string, ...grants: Parameters<typeof toGrant>[0][]): Caller =>
+  new Caller({ id: tenant, tenant, grants: grants.map(toGrant), limits: {} });
 const limited = (id: string, limits: Limits): Caller =>
   new Caller({
     id,
     tenant: 'limited',
-    grants: [grantOf({ role: 'write', keyspace: '*', prefix: '' })],
+    grants: [toGrant({ role: 'write', keyspace: '*', prefix: '' })],
     limits,
   });
 const CALLERS: Readonly<Record<string, Caller>> = {

@@ -2,7 +2,7 @@ import {
   type AccessManagement,
   addTokenGate,
   type Authenticator,
-  callerOf,
+  getCaller,
   type GateHook,
   refuse,
 } from '@holdfast/access';
@@ -71,7 +71,7 @@ function tickExchanges(fastify: FastifyInstance, exchanges: Exchanges, clock: Pi
 const openWatch: GateHook = (request, reply, done) => {
   // The reader has left while its token was checked, and `close` was emitted before.
   if (reply.raw.destroyed) return;
-  const { budget } = callerOf(request);
+  const { budget } = getCaller(request);
   try {
     budget?.openWatch();
   } catch (error) {

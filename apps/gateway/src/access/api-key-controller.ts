@@ -2,7 +2,7 @@ import {
   type ApiKeyRing,
   type ApiKeyStore,
   describeApiKey,
-  digestOf,
+  digestToken,
   newApiKey,
   newApiKeySchema,
   newRecord,
@@ -60,7 +60,7 @@ export class ApiKeyController {
   ): Promise<Record<string, unknown>> {
     const { id, token } = newApiKey();
     const nowMs = this.clock.wallMs();
-    const record = newRecord(id, digestOf(token), asked, nowMs);
+    const record = newRecord(id, digestToken(token), asked, nowMs);
     await this.store.create(record);
     this.ring.forget(id);
     return { ...describeApiKey(record, nowMs), key: token };

@@ -1,7 +1,7 @@
 import {
   addTokenGate,
   Caller,
-  grantOf,
+  toGrant,
   Public,
   RequireCluster,
   RequireKeyspace,
@@ -51,7 +51,7 @@ class DeclaredController {
 function authenticate(authorization: string | undefined): Caller {
   if (authorization === undefined) throw new HoldfastError('HF_UNAUTHENTICATED');
   const [role, keyspace, prefix = ''] = authorization.split(' ');
-  const grants = [grantOf({ role: role as Role, keyspace, prefix })];
+  const grants = [toGrant({ role: role as Role, keyspace, prefix })];
   return new Caller({ id: 'a', tenant: 'a', grants, limits: {} });
 }
 

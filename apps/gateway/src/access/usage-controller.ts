@@ -1,7 +1,7 @@
 import {
   type Caller,
   CurrentCaller,
-  dayOf,
+  formatDay,
   knownTenantSchema,
   RequireToken,
   sumOfUsage,
@@ -68,8 +68,8 @@ export class UsageController {
     const { tenant = caller.principal.tenant } = asked;
     if (tenant !== caller.principal.tenant) caller.permitCluster('admin');
     const nowMs = this.clock.wallMs();
-    const to = asked.to ?? dayOf(nowMs);
-    const from = asked.from ?? dayOf(nowMs - DAYS_DEFAULT * DAY_MS);
+    const to = asked.to ?? formatDay(nowMs);
+    const from = asked.from ?? formatDay(nowMs - DAYS_DEFAULT * DAY_MS);
     if (from > to) throw new HoldfastError('HF_BAD_REQUEST', { detail: 'from is after to' });
     const days = await this.store.read(tenant, from, to);
     return {

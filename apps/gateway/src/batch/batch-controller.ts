@@ -1,12 +1,12 @@
-import { callerOf, RequireGrants } from '@holdfast/access';
+import { getCaller, RequireGrants } from '@holdfast/access';
 import type { Operation } from '@holdfast/client';
 import { Endpoint, Resource } from '@holdfast/http';
-import { type Json, json, ref, REQUEST_ID, schemaOf, success } from '@holdfast/http/openapi';
+import { type Json, json, ref, REQUEST_ID, toJsonSchema, success } from '@holdfast/http/openapi';
 import { HoldfastError, isLeaderlessLevel, isWrite } from '@holdfast/wire';
 import { Controller, HttpCode, Inject, Post, Req, Res } from '@nestjs/common';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { z } from 'zod';
-import { exchangeOf } from '../exchange/exchange.ts';
+import { getRequestContext } from '../exchange/exchange.ts';
 import { idempotencyKeyText, isBrief, scopedKey } from '../idempotency.ts';
 import { JsonBody, readMember } from '../json-body.ts';
 import {
@@ -17,13 +17,13 @@ import {
   WRITE_PROBLEMS,
   WRITE_WINDOW,
 } from '../openapi/parts.ts';
-import { deadlineOf, readLevel, type ReadQuery, repeatedSince, writeWindow } from '../request-options.ts';
+import { readDeadline, readLevel, type ReadQuery, repeatedSince, writeWindow } from '../request-options.ts';
 import type { StoreClient } from '../store-client.ts';
 import { CLIENT } from '../tokens.ts';
 import { RAW_MEMBERS } from '../values/json-value.ts';
 import { BatchReply } from './batch-reply.ts';
-import { operationOf, operationSchema } from './operation-schema.ts';
-import { Waves } from './waves.ts';
+import { toOperation, operationSchema } from './operation-schema.ts';
+import { BatchWindow } from './waves.ts';
 
 /** Maximum number of operations in one batch. */
 const BATCH_OPERATIONS_MAX = 1000;
@@ -98,7 +98,7 @@ export class BatchController {
       'are in the order of the operations. With an `Idempotency-Key`, operation i has the key `<key>#<i>`, ' +
       'unless it has an `idempotency_key`.',
     parameters: [DEADLINE, REQUEST_ID, ...IDEMPOTENCY, ...READ_LEVEL, ...WRITE_WINDOW],
-    requestBody: { required: true, content: json(schemaOf(batchSchema, 'input')) },
+    requestBody: { required: true, content: json(toJsonSchema(batchSchema, 'input')) },
     responses: {
       ...WRITE_PROBLEMS,
       200: success('Every operation succeeded.', RESULTS, LEVEL_HEADER),
@@ -127,14 +127,14 @@ function* executeInSteps(
   const attempt = { ...writeWindow(headers), repeatedSince: repeatedSince(headers) };
   const named = idempotencyKeyText(headers['idempotency-key']);
   const briefRecord = isBrief(headers);
-  const caller = callerOf(request);
-  exchangeOf(request).admitOperations(operations.length);
-  const waitMs = deadlineOf(request);
+  const caller = getCaller(request);
+  getRequestContext(request).admitOperations(operations.length);
+  const waitMs = readDeadline(request);
   // All operations are validated before any is sent.
   const parts: (Operation & { readonly keyspace: string })[] = [];
   for (const [i, json] of operations.entries()) {
     const written = readMember(operationSchema, json, ['operations', i]);
-    const operation = operationOf(written);
+    const operation = toOperation(written);
     const ownKey = written.op === 'get' ? undefined : written.idempotency_key;
     const asked = isWrite(operation.kind)
       ? {
@@ -151,12 +151,12 @@ function* executeInSteps(
     yield;
   }
   const sink = new BatchReply(reply, parts, consistency, details);
-  const waves = new Waves(client.inOrder(), sink);
+  const waves = new BatchWindow(client.inOrder(), sink);
   const leave = (): void => void longWork.run(waves.leave()).catch(() => undefined);
   if (reply.raw.destroyed) leave();
   else reply.raw.once('close', () => sink.isOver || leave());
   for (const [i, operation] of parts.entries()) {
-    const refusal = refusalOf(() => caller.permit(operation));
+    const refusal = catchRefusal(() => caller.permit(operation));
     if (refusal === undefined) waves.add(operation, i);
     else sink.failed(refusal, i);
     yield;
@@ -165,7 +165,7 @@ function* executeInSteps(
 }
 
 /** An error of authorization ends one operation, not the batch. */
-function refusalOf(permit: () => unknown): HoldfastError | undefined {
+function catchRefusal(permit: () => unknown): HoldfastError | undefined {
   try {
     permit();
   } catch (error) {

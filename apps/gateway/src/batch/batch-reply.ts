@@ -1,12 +1,12 @@
-import { callerOf } from '@holdfast/access';
+import { getCaller } from '@holdfast/access';
 import type { Operation, OpResult, OpSink, ReplicaRole } from '@holdfast/client';
 import { freeMemory } from '@holdfast/io-node';
-import { problemOf, retryAfterSeconds } from '@holdfast/http';
+import { toProblem, retryAfterSeconds } from '@holdfast/http';
 import { Consistency, HoldfastError, OpKind, type Outcome } from '@holdfast/wire';
 import type { FastifyReply } from 'fastify';
 import { servedText } from '../keys/key-reply.ts';
 import { readableBy, ReplySink } from '../reply-sink.ts';
-import { weakerOf } from '../request-options.ts';
+import { weakerConsistency } from '../request-options.ts';
 import { replyWhole } from '../whole-reply.ts';
 import { detailedText, detailMembers, failureText, resultText } from './result-text.ts';
 
@@ -110,7 +110,7 @@ export class BatchReply extends ReplySink implements BatchSink {
     this.#failed = true;
     const text = raw.destroyed
       ? ''
-      : failureText(problemOf(error, request.id, readableBy(callerOf(request))), details);
+      : failureText(toProblem(error, request.id, readableBy(getCaller(request))), details);
     this.#ended(text, tag);
   }
 
@@ -139,7 +139,7 @@ export class BatchReply extends ReplySink implements BatchSink {
   }
 
   #serve({ servedLevel, stalenessMs, role }: OpResult): void {
-    this.#servedLevel = weakerOf(servedLevel, this.#servedLevel);
+    this.#servedLevel = weakerConsistency(servedLevel, this.#servedLevel);
     this.#stalenessMs = Math.max(this.#stalenessMs, stalenessMs);
     if (role === 'follower') this.#role = 'follower';
   }

@@ -1,5 +1,5 @@
 import type { Operation } from '@holdfast/client';
-import { encodeUtf8, viewOf } from '@holdfast/io';
+import { encodeUtf8, toDataView } from '@holdfast/io';
 import {
   Condition,
   HoldfastError,
@@ -11,7 +11,7 @@ import {
 } from '@holdfast/wire';
 import { z } from 'zod';
 import { readBase64Key } from '../keys/key-target.ts';
-import { jsonValueSchema, storedOf } from '../values/json-value.ts';
+import { jsonValueSchema, toStored } from '../values/json-value.ts';
 
 const revision = z.int().min(1);
 
@@ -82,11 +82,11 @@ type Conditions = Readonly<{
 }>;
 
 /** @throws HoldfastError HF_BAD_REQUEST, HF_KEY_INVALID, HF_KEY_TOO_LARGE, HF_VALUE_TOO_LARGE. */
-export function operationOf(
+export function toOperation(
   request: z.output<typeof operationSchema>,
 ): Operation & { readonly keyspace: string } {
   const { keyspace } = request;
-  const key = keyOf(request);
+  const key = decodeKey(request);
   switch (request.op) {
     case 'get':
       return { kind: OpKind.get, keyspace, key, revision: request.revision };
@@ -95,10 +95,10 @@ export function operationOf(
         kind: OpKind.put,
         keyspace,
         key,
-        ...storedOf(request),
+        ...toStored(request),
         ttlMs: request.ttl_ms,
         returnExisted: request.return_existed,
-        ...conditionOf(request),
+        ...toCondition(request),
       };
     case 'delete':
       return {
@@ -106,7 +106,7 @@ export function operationOf(
         keyspace,
         key,
         returnExisted: request.return_existed,
-        ...conditionOf(request),
+        ...toCondition(request),
       };
     case 'increment':
       return {
@@ -115,13 +115,13 @@ export function operationOf(
         key,
         value: counterBytes(request.delta),
         ttlMs: request.ttl_ms,
-        ...conditionOf(request),
+        ...toCondition(request),
       };
   }
 }
 
 /** @throws HoldfastError HF_BAD_REQUEST unless exactly one of the two is given; HF_KEY_INVALID, HF_KEY_TOO_LARGE. */
-export function keyOf({ key, key_base64url: base64 }: Omit<Place, 'keyspace'>): Uint8Array {
+export function decodeKey({ key, key_base64url: base64 }: Omit<Place, 'keyspace'>): Uint8Array {
   if ((key === undefined) === (base64 === undefined)) {
     throw new HoldfastError('HF_BAD_REQUEST', { detail: 'exactly one of key and key_base64url is required' });
   }
@@ -131,7 +131,7 @@ export function keyOf({ key, key_base64url: base64 }: Omit<Place, 'keyspace'>): 
   return bytes;
 }
 
-function conditionOf({ if_revision: revisionEquals, if_absent: absent, if_exists: exists }: Conditions) {
+function toCondition({ if_revision: revisionEquals, if_absent: absent, if_exists: exists }: Conditions) {
   const given = [revisionEquals, absent, exists].filter((condition) => condition !== undefined).length;
   if (given > 1) throw new HoldfastError('HF_BAD_REQUEST', { detail: 'an operation takes one condition' });
   if (revisionEquals !== undefined) {
@@ -144,6 +144,6 @@ function conditionOf({ if_revision: revisionEquals, if_absent: absent, if_exists
 /** The operand of an increment in its transport form. */
 export function counterBytes(delta: number): Uint8Array {
   const bytes = new Uint8Array(8);
-  viewOf(bytes).setBigInt64(0, BigInt(delta), true);
+  toDataView(bytes).setBigInt64(0, BigInt(delta), true);
   return bytes;
 }

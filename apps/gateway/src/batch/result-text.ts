@@ -1,12 +1,12 @@
 import type { Operation, OpResult } from '@holdfast/client';
 import type { Problem } from '@holdfast/http';
 import { OpKind } from '@holdfast/wire';
-import { counterOf, servedText } from '../keys/key-reply.ts';
+import { readCounter, servedText } from '../keys/key-reply.ts';
 import { valueMembers } from '../values/json-value.ts';
 
 /** The result of a successful operation of a batch as a JSON object. */
 export function resultText(operation: Operation, result: OpResult): string {
-  const head = headOf(operation, result);
+  const head = formatHead(operation, result);
   return operation.kind === OpKind.get
     ? `${head},${valueMembers(result.value, result.contentType)}}`
     : `${head}}`;
@@ -14,7 +14,7 @@ export function resultText(operation: Operation, result: OpResult): string {
 
 /** {@link resultText} for a batch with `details`. */
 export function detailedText(operation: Operation, result: OpResult): string {
-  const head = headOf(operation, result) + detailMembers(operation, result);
+  const head = formatHead(operation, result) + detailMembers(operation, result);
   if (operation.kind !== OpKind.get) return `${head}}`;
   const { value, contentType, expiresAtMs } = result;
   const expiry = expiresAtMs === 0 ? '' : `,"expires_at":"${new Date(expiresAtMs).toISOString()}"`;
@@ -35,10 +35,10 @@ export function failureText(problem: Problem, details: string): string {
 }
 
 /** Everything but a value that was read and the closing brace. */
-function headOf({ kind, returnExisted }: Operation, result: OpResult): string {
+function formatHead({ kind, returnExisted }: Operation, result: OpResult): string {
   const { revision, replayed, found } = result;
   const head = `{"status":200,"revision":${revision}${replayed ? ',"replayed":true' : ''}`;
-  if (kind === OpKind.increment) return `${head},"value":${counterOf(result)}`;
+  if (kind === OpKind.increment) return `${head},"value":${readCounter(result)}`;
   return returnExisted === true ? `${head},"existed":${found}` : head;
 }
 

@@ -2,7 +2,7 @@ import type { Operation, OpResult, OpSink, Ticket } from '@holdfast/client';
 import { HoldfastError, OpKind, VALUE_BYTES_MAX } from '@holdfast/wire';
 import { expect, it } from 'vitest';
 import { ANSWER_CHARS_MAX } from './batch-reply.ts';
-import { Waves } from './waves.ts';
+import { BatchWindow } from './waves.ts';
 
 const READ: Operation = { kind: OpKind.get, keyspace: 'default', key: new Uint8Array(1) };
 
@@ -32,7 +32,7 @@ function read(valueBytes: number, answerBytesMax = ANSWER_CHARS_MAX) {
   };
   let refusal: HoldfastError | undefined;
   let bytes = 0;
-  const waves = new Waves(way, {
+  const waves = new BatchWindow(way, {
     get refusal() {
       return refusal;
     },
@@ -83,7 +83,7 @@ it('keeps the order of the batch: a write follows the reads before it', () => {
     submit: (_: Operation, sink: OpSink, tag: number) => void (sent.push(tag), sinks.push(sink)),
     cancel: () => undefined,
   };
-  const waves = new Waves(way, { refusal: undefined, done: () => undefined, failed: () => undefined });
+  const waves = new BatchWindow(way, { refusal: undefined, done: () => undefined, failed: () => undefined });
   waves.add({ ...READ, kind: OpKind.put }, 0);
   for (let tag = 1; tag <= 20; tag++) waves.add(READ, tag);
   waves.add({ ...READ, kind: OpKind.put }, 21);
@@ -105,7 +105,7 @@ it('sends nothing more when the client has left, and gives up what is in progres
       sink.failed(new HoldfastError('HF_CANCELLED'), tag);
     },
   };
-  const waves = new Waves(way, {
+  const waves = new BatchWindow(way, {
     refusal: undefined,
     done: () => undefined,
     failed: ({ code }, tag) => void (ended[tag] = code),

@@ -12,7 +12,7 @@ const FIRST_WAVE = Math.floor(ANSWER_CHARS_MAX / VALUE_BYTES_MAX);
  * far. When the response accepts no further value, the reads in progress are given up and no others are sent. For small
  * values, this costs one more round trip.
  */
-export class Waves implements OpSink {
+export class BatchWindow implements OpSink {
   readonly #way: ReturnType<StoreClient['inOrder']>;
   readonly #sink: BatchSink;
   readonly #waiting: { readonly operation: Operation; readonly tag: number }[] = [];

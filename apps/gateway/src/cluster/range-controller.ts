@@ -1,7 +1,7 @@
 import { RequireCluster } from '@holdfast/access';
 import type { Cluster } from '@holdfast/client';
 import { Endpoint, Resource } from '@holdfast/http';
-import { type Json, problem, ref, REQUEST_ID, schemaOf, success } from '@holdfast/http/openapi';
+import { type Json, problem, ref, REQUEST_ID, toJsonSchema, success } from '@holdfast/http/openapi';
 import { nodeId, rangeId } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import { Controller, Get, HttpCode, Inject, Param, Post, Query } from '@nestjs/common';
@@ -13,7 +13,7 @@ import {
   boundSchema,
   decisionSchema,
   idSchema,
-  keyOf,
+  decodeBound,
   listSchema,
   moveSchema,
   rangeJson,
@@ -39,7 +39,7 @@ type RangePath = z.output<typeof idSchema>;
 
 /** The parts into which the keys are divided, and their nodes. */
 @Controller('v1/cluster/ranges')
-@Resource({ tag: 'Cluster', schemas: { ClusterRange: schemaOf(rangeSchema, 'output') } })
+@Resource({ tag: 'Cluster', schemas: { ClusterRange: toJsonSchema(rangeSchema, 'output') } })
 export class RangeController {
   constructor(@Inject(CLUSTER) private readonly cluster: Cluster) {}
 
@@ -83,7 +83,7 @@ export class RangeController {
       ...RANGE_PROBLEMS,
       200: success(
         'The range.',
-        schemaOf(rangeSchema.extend({ decision: decisionSchema.optional() }), 'output'),
+        toJsonSchema(rangeSchema.extend({ decision: decisionSchema.optional() }), 'output'),
       ),
     },
   })
@@ -108,7 +108,7 @@ export class RangeController {
     responses: { ...CHANGE_PROBLEMS, 204: { description: 'The change is complete.' } },
   })
   async split(@JsonBody(boundSchema, BODY) bound: Bound): Promise<void> {
-    await this.cluster.split(bound.keyspace, keyOf(bound));
+    await this.cluster.split(bound.keyspace, decodeBound(bound));
   }
 
   @Post('merges')
@@ -123,7 +123,7 @@ export class RangeController {
     responses: { ...CHANGE_PROBLEMS, 204: { description: 'The change is complete.' } },
   })
   async merge(@JsonBody(boundSchema, BODY) bound: Bound): Promise<void> {
-    await this.cluster.merge(bound.keyspace, keyOf(bound));
+    await this.cluster.merge(bound.keyspace, decodeBound(bound));
   }
 
   @Post(':id/moves')

@@ -64,7 +64,7 @@ export const moveSchema = z.strictObject({
 
 export const idSchema = z.object({ id: z.coerce.number().int().min(1).max(ID_MAX) });
 
-export function keyOf({
+export function decodeBound({
   key = '',
   key_base64url: encoded,
 }: z.output<typeof boundSchema>): string | Uint8Array {

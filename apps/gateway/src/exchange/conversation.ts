@@ -3,7 +3,7 @@ import type { HoldfastError } from '@holdfast/wire';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 
 /** A request and its response, as far as an exchange needs them. */
-export interface Conversation {
+export interface ResponseWriter {
   readonly method: string;
   /** The credentials of the request. */
   readonly authorization: string | undefined;
@@ -24,7 +24,7 @@ export interface Conversation {
 }
 
 /** A request that the framework handles. */
-export class FrameworkConversation implements Conversation {
+export class FrameworkConversation implements ResponseWriter {
   readonly #request: FastifyRequest;
   readonly #reply: FastifyReply;
 

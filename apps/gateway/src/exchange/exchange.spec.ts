@@ -4,7 +4,7 @@ import { connect, type Socket } from 'node:net';
 import {
   type Accounts,
   Caller,
-  grantOf,
+  toGrant,
   type Limits,
   TokenAuthenticator,
   type UsageCounts,
@@ -152,7 +152,7 @@ async function start(): Promise<void> {
   const source = {
     find: (token: string) => {
       if (!valid) return undefined;
-      const grants = [grantOf({ role: 'write', keyspace: 'default', prefix: '' })];
+      const grants = [toGrant({ role: 'write', keyspace: 'default', prefix: '' })];
       const caller = callers.get(token) ?? new Caller({ id: token, tenant: token, grants, limits });
       callers.set(token, caller);
       lookups++;

@@ -2,14 +2,14 @@ import type { Accounts, Caller } from '@holdfast/access';
 import { assert } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import type { FastifyRequest } from 'fastify';
-import type { Conversation } from './conversation.ts';
+import type { ResponseWriter } from './conversation.ts';
 import { type HeldBytes, MemoryRefusal, SMALL_BODY_BYTES } from './held-bytes.ts';
 import { PER_OPERATION } from './per-operation.ts';
 
 declare module 'fastify' {
   interface FastifyRequest {
     /** Set before a protected route runs. */
-    exchange: Exchange | undefined;
+    exchange: RequestContext | undefined;
   }
 }
 
@@ -35,9 +35,9 @@ export interface ExchangeParts {
  * caller's budget: at the end, and every second during a long exchange. A response that is written in pieces is counted
  * per piece.
  */
-export class Exchange {
+export class RequestContext {
   readonly caller: Caller;
-  readonly conversation: Conversation;
+  readonly conversation: ResponseWriter;
   readonly #accounts: Accounts | undefined;
   readonly #memory: HeldBytes;
   #held = 0;
@@ -59,7 +59,7 @@ export class Exchange {
   #ended: HoldfastError | undefined;
   #onEnd: ((error: HoldfastError) => void) | undefined;
 
-  constructor(conversation: Conversation, { caller, accounts, memory }: ExchangeParts) {
+  constructor(conversation: ResponseWriter, { caller, accounts, memory }: ExchangeParts) {
     this.conversation = conversation;
     this.caller = caller;
     this.#accounts = accounts;
@@ -260,7 +260,7 @@ export class Exchange {
 }
 
 /** The exchange of a protected route. */
-export function exchangeOf({ exchange }: FastifyRequest): Exchange {
+export function getRequestContext({ exchange }: FastifyRequest): RequestContext {
   assert(exchange !== undefined, 'the route is behind the gate');
   return exchange;
 }

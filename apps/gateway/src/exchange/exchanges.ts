@@ -1,9 +1,9 @@
 import type { Accounts, Authenticator, Caller } from '@holdfast/access';
 import { TransientSet } from '@holdfast/io';
-import { holdfastErrorOf } from '@holdfast/http';
+import { toHoldfastError } from '@holdfast/http';
 import type { HoldfastError } from '@holdfast/wire';
-import type { Conversation } from './conversation.ts';
-import { Exchange } from './exchange.ts';
+import type { ResponseWriter } from './conversation.ts';
+import { RequestContext } from './exchange.ts';
 import { HeldBytes } from './held-bytes.ts';
 import type { LongWork } from './long-work.ts';
 
@@ -26,7 +26,7 @@ export class Exchanges {
   readonly #accounts: Accounts | undefined;
   readonly #longWork: LongWork;
   readonly #memory = new HeldBytes();
-  readonly #open = new TransientSet<Exchange>();
+  readonly #open = new TransientSet<RequestContext>();
 
   constructor({ authenticator, accounts, longWork }: ExchangesParts) {
     this.#authenticator = authenticator;
@@ -35,9 +35,13 @@ export class Exchanges {
   }
 
   /** Begins the exchange of an authenticated request. It lasts until {@link end}. */
-  begin(caller: Caller, conversation: Conversation): Exchange {
+  begin(caller: Caller, conversation: ResponseWriter): RequestContext {
     this.#longWork.arrived(caller.tenant);
-    const exchange = new Exchange(conversation, { caller, accounts: this.#accounts, memory: this.#memory });
+    const exchange = new RequestContext(conversation, {
+      caller,
+      accounts: this.#accounts,
+      memory: this.#memory,
+    });
     this.#open.add(exchange);
     return exchange;
   }
@@ -48,7 +52,7 @@ export class Exchanges {
    *
    * @throws HoldfastError HF_QUOTA_EXCEEDED beyond the limits of the caller.
    */
-  admit({ caller, conversation }: Exchange): void {
+  admit({ caller, conversation }: RequestContext): void {
     if (this.#accounts === undefined) return;
     caller.countIn(this.#accounts);
     const { budget, usage } = caller;
@@ -64,7 +68,7 @@ export class Exchanges {
     }
   }
 
-  end(exchange: Exchange): void {
+  end(exchange: RequestContext): void {
     if (this.#open.delete(exchange)) exchange.settle();
   }
 
@@ -91,7 +95,7 @@ export class Exchanges {
     try {
       await this.#authenticator.authenticate(authorization);
     } catch (thrown) {
-      const error = holdfastErrorOf(thrown);
+      const error = toHoldfastError(thrown);
       if (error.code === 'HF_UNAUTHENTICATED') return error;
     }
     return undefined;

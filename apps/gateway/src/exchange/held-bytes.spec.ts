@@ -1,7 +1,7 @@
 import { OpenAccess } from '@holdfast/access';
 import { expect, it } from 'vitest';
-import type { Conversation } from './conversation.ts';
-import { Exchange } from './exchange.ts';
+import type { ResponseWriter } from './conversation.ts';
+import { RequestContext } from './exchange.ts';
 import { HeldBytes, OVERDRAFT_REQUESTS_MAX } from './held-bytes.ts';
 
 /** Reserves one byte at a time until there is no memory left. */
@@ -49,7 +49,7 @@ it('lends nothing to a principal at its limit until it has returned a quarter', 
 it('lends nothing to an exchange that has ended, for a value that its reader did not wait for', () => {
   const memory = new HeldBytes();
   const caller = new OpenAccess().authenticate();
-  const exchange = new Exchange({} as Conversation, { caller, accounts: undefined, memory });
+  const exchange = new RequestContext({} as ResponseWriter, { caller, accounts: undefined, memory });
   exchange.holdLarge(50_000);
   exchange.settle();
   exchange.holdLarge(100_000);
@@ -74,7 +74,7 @@ it('refuses a read that has waited too long for an overdraft', async () => {
   const memory = new HeldBytes(100);
   const caller = new OpenAccess().authenticate();
   memory.requestOverdraft(caller.principal.id, () => undefined);
-  const exchange = new Exchange({} as Conversation, { caller, accounts: undefined, memory });
+  const exchange = new RequestContext({} as ResponseWriter, { caller, accounts: undefined, memory });
   const read = exchange.readInParts(async (reserve) => [40, 40].map(reserve), 1);
   await expect(read).rejects.toMatchObject({ code: 'HF_OVERLOADED' });
   expect(memory.total).toBe(0);

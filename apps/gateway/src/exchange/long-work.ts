@@ -46,13 +46,13 @@ export class LongWork {
 
   /** Runs all steps. @returns their result; rejects when a step throws. */
   run<T>(steps: Iterator<undefined, T, undefined>): Promise<T> {
-    return new Promise<T>((resolve, reject) => this.#add(stepperOf(steps, resolve, reject)));
+    return new Promise<T>((resolve, reject) => this.#add(createStepper(steps, resolve, reject)));
   }
 
   /** Like {@link run}, but starts immediately, so that short work ends without a delay. */
   begin<T>(steps: Iterator<undefined, T, undefined>): Promise<T> {
     return new Promise<T>((resolve, reject) => {
-      const step = stepperOf(steps, resolve, reject);
+      const step = createStepper(steps, resolve, reject);
       const endsAtMs = performance.now() + Math.min(SHORT_MS, this.#turnMs);
       do {
         if (step()) return;
@@ -89,7 +89,7 @@ export class LongWork {
   };
 }
 
-function stepperOf<T>(
+function createStepper<T>(
   steps: Iterator<undefined, T, undefined>,
   resolve: (value: T) => void,
   reject: (error: unknown) => void,

@@ -4,15 +4,15 @@ import type { Caller } from '@holdfast/access';
 import type { OpResult } from '@holdfast/client';
 import {
   type AnsweredRequest,
-  holdfastErrorOf,
+  toHoldfastError,
   type Problem,
   PROBLEM_CONTENT_TYPE,
-  problemOf,
+  toProblem,
   retryAfterSeconds,
 } from '@holdfast/http';
 import { HoldfastError, OpKind, type Outcome } from '@holdfast/wire';
-import type { Conversation } from '../exchange/conversation.ts';
-import type { Exchange } from '../exchange/exchange.ts';
+import type { ResponseWriter } from '../exchange/conversation.ts';
+import type { RequestContext } from '../exchange/exchange.ts';
 import type { Exchanges } from '../exchange/exchanges.ts';
 import type { Faults } from '../faults.ts';
 import type { KeyOperation } from '../keys/key-operations.ts';
@@ -33,7 +33,7 @@ export interface FastPathContext {
   /** The header fields that `node:http` and the framework add to a response. */
   commonFields(): string;
   /** Called once for each exchange. */
-  ended(answered: FastExchange, exchange: Exchange): void;
+  ended(answered: FastExchange, exchange: RequestContext): void;
 }
 
 /** The connection to which an exchange writes its response. */
@@ -51,7 +51,7 @@ export interface FastExchangeParts {
 }
 
 /** A request for one key, and its response, which is written directly to the connection. */
-export class FastExchange extends ResultSink implements AnsweredRequest, Conversation, KeyResponder {
+export class FastExchange extends ResultSink implements AnsweredRequest, ResponseWriter, KeyResponder {
   readonly id: string;
   readonly startMs = performance.now();
   readonly trace: RequestTrace | undefined;
@@ -59,7 +59,7 @@ export class FastExchange extends ResultSink implements AnsweredRequest, Convers
   readonly #connection: ResponseConnection;
   readonly #request: PlainRequest;
   readonly #operation: KeyOperation;
-  readonly #exchange: Exchange;
+  readonly #exchange: RequestContext;
   /** Header fields about the limits of the caller. */
   #limits = '';
   /** 0 = no response yet. */
@@ -113,7 +113,7 @@ export class FastExchange extends ResultSink implements AnsweredRequest, Convers
       this.#path.client.submit(this.#exchange.caller.permit(this.#operation), this);
     } catch (error) {
       if (error instanceof HoldfastError) this.failed(error, 0);
-      else this.broke(error, holdfastErrorOf(error).outcome);
+      else this.broke(error, toHoldfastError(error).outcome);
     }
   }
 
@@ -149,7 +149,7 @@ export class FastExchange extends ResultSink implements AnsweredRequest, Convers
   }
 
   sendProblem(error: HoldfastError, fields: readonly string[]): void {
-    const problem = problemOf(error, this.id, readableBy(this.#exchange.caller));
+    const problem = toProblem(error, this.id, readableBy(this.#exchange.caller));
     const retryAfter = retryAfterSeconds(error);
     const more = ['Content-Type', PROBLEM_CONTENT_TYPE];
     if (retryAfter !== undefined) more.push('Retry-After', String(retryAfter));

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import type { Server } from 'node:http';
 import { connect, type Socket } from 'node:net';
-import { type Accounts, Caller, grantOf, RootKey, TokenAuthenticator } from '@holdfast/access';
+import { type Accounts, Caller, toGrant, RootKey, TokenAuthenticator } from '@holdfast/access';
 import type { Operation, OpResult, OpSink, WatchHandle } from '@holdfast/client';
 import { EMPTY_BYTES, revision } from '@holdfast/io';
 import { createLogger } from '@holdfast/telemetry';
@@ -20,7 +20,7 @@ const limitedCaller = (): Caller =>
   new Caller({
     id: 'limited',
     tenant: 'limited',
-    grants: [grantOf({ role: 'write', keyspace: 'default', prefix: 'mine/' })],
+    grants: [toGrant({ role: 'write', keyspace: 'default', prefix: 'mine/' })],
     limits: { requestsPerSecond: 100, bytesPerSecond: 1e6 },
   });
 

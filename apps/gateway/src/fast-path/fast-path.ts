@@ -2,7 +2,7 @@ import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Authenticator, Caller } from '@holdfast/access';
 import { type ConnectionLimits, type HttpRequests, requestIds, type RouteInput } from '@holdfast/http';
-import type { Exchange } from '../exchange/exchange.ts';
+import type { RequestContext } from '../exchange/exchange.ts';
 import type { Exchanges } from '../exchange/exchanges.ts';
 import { SMALL_BODY_BYTES } from '../exchange/held-bytes.ts';
 import type { Faults } from '../faults.ts';
@@ -119,7 +119,7 @@ export class FastPath implements FastRequestHandler, FastPathContext {
     if (input === undefined || input.findIgnored(headers, bodyBytes > 0) !== undefined) return undefined;
     const mediaType = headers['content-type'];
     if (mediaType !== undefined && !PLAIN_MEDIA_TYPE.test(mediaType)) return undefined;
-    const query = queryOf(url, input.parameters);
+    const query = parseQuery(url, input.parameters);
     if (query === undefined || !this.#isOpen) return undefined;
     let caller: Caller | Promise<Caller>;
     let operation: KeyOperation;
@@ -141,7 +141,7 @@ export class FastPath implements FastRequestHandler, FastPathContext {
     return exchange;
   }
 
-  ended(answered: FastExchange, exchange: Exchange): void {
+  ended(answered: FastExchange, exchange: RequestContext): void {
     this.#underWay--;
     this.exchanges.end(exchange);
     if (answered.hasBegun) {
@@ -167,7 +167,7 @@ export class FastPath implements FastRequestHandler, FastPathContext {
 }
 
 /** The parameters of a request target; undefined unless they are plain and known to the route. */
-function queryOf(url: string, names: ReadonlySet<string>): KeyQuery | undefined {
+function parseQuery(url: string, names: ReadonlySet<string>): KeyQuery | undefined {
   const start = url.indexOf('?') + 1;
   if (start === 0) return NO_QUERY;
   const text = url.slice(start);

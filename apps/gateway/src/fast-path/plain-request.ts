@@ -51,7 +51,7 @@ export class PlainRequestReader {
       if (end < 0) return text.length < HEAD_BYTES_MAX ? 'incomplete' : undefined;
       if (lineEnd < 0 || end < fieldsStart) return undefined;
       // A text of its own, which does not keep the memory of the body.
-      fields = fieldsOf(bytes.toString('latin1', fieldsStart, end + HEAD_END.length));
+      fields = parseFields(bytes.toString('latin1', fieldsStart, end + HEAD_END.length));
       if (fields === undefined) return undefined;
       this.#last = fields;
     }
@@ -63,7 +63,7 @@ export class PlainRequestReader {
   }
 }
 
-function fieldsOf(text: string): Fields | undefined {
+function parseFields(text: string): Fields | undefined {
   const headers = Object.create(null) as Record<string, string>;
   const end = text.length - 2;
   FIELD.lastIndex = 0;

@@ -1,7 +1,16 @@
 import { GrantedKeyspace, RequireKeyspace } from '@holdfast/access';
 import type { Indexes } from '@holdfast/client';
 import { Endpoint, Resource } from '@holdfast/http';
-import { flag, type Json, parameter, ref, REQUEST_ID, schemaOf, success, text } from '@holdfast/http/openapi';
+import {
+  flag,
+  type Json,
+  parameter,
+  ref,
+  REQUEST_ID,
+  toJsonSchema,
+  success,
+  text,
+} from '@holdfast/http/openapi';
 import type { KeyspaceId } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import { Controller, Delete, Get, HttpCode, Inject, Param, Post, Put, Query, Req } from '@nestjs/common';
@@ -9,7 +18,7 @@ import type { FastifyRequest } from 'fastify';
 import type { z } from 'zod';
 import { JsonBody } from '../json-body.ts';
 import { DEADLINE, KEYSPACE, PROBLEMS, WRITE_PROBLEMS } from '../openapi/parts.ts';
-import { deadlineOf } from '../request-options.ts';
+import { readDeadline } from '../request-options.ts';
 import { INDEXES } from '../tokens.ts';
 import { indexJson, indexSchema, newIndexSchema, verifiedJson, verifiedSchema } from './index-schema.ts';
 
@@ -18,8 +27,8 @@ const BODY = { bytesMax: 16 * 1024 };
 const DOTS = 'keys such as "../indexes/x" are sent as base64url, with ?key_encoding=base64url';
 
 const INDEX_SCHEMAS: Readonly<Record<string, Json>> = {
-  Index: schemaOf(indexSchema, 'output'),
-  VerifiedIndex: schemaOf(verifiedSchema, 'output'),
+  Index: toJsonSchema(indexSchema, 'output'),
+  VerifiedIndex: toJsonSchema(verifiedSchema, 'output'),
 };
 const NAME = parameter('path', 'name', 'Name of the index.', text);
 const SETTINGS: Json = {
@@ -59,7 +68,7 @@ export class IndexController {
     @Req() request: FastifyRequest,
     @GrantedKeyspace() granted: string | KeyspaceId,
   ): Promise<{ readonly indexes: readonly Described[] }> {
-    const indexes = await this.indexes.list(granted, { deadlineMs: deadlineOf(request) });
+    const indexes = await this.indexes.list(granted, { deadlineMs: readDeadline(request) });
     return { indexes: indexes.map(indexJson) };
   }
 
@@ -80,7 +89,7 @@ export class IndexController {
     @GrantedKeyspace() granted: string | KeyspaceId,
     @Param('name') name: string,
   ): Promise<Described> {
-    const options = { deadlineMs: deadlineOf(request), unique };
+    const options = { deadlineMs: readDeadline(request), unique };
     return indexJson(await this.indexes.create(granted, name, fields, options));
   }
 
@@ -101,7 +110,7 @@ export class IndexController {
     if (settings !== '' && settings !== 'true') {
       throw new HoldfastError('HF_BAD_REQUEST', { detail: `an index is described at ?settings; ${DOTS}` });
     }
-    return indexJson(await this.indexes.describe(granted, name, { deadlineMs: deadlineOf(request) }));
+    return indexJson(await this.indexes.describe(granted, name, { deadlineMs: readDeadline(request) }));
   }
 
   @Delete(':name')
@@ -131,7 +140,7 @@ export class IndexController {
         detail: `confirm the deletion of the index with ?confirm=<name>; ${DOTS}`,
       });
     }
-    const options = { deadlineMs: deadlineOf(request) };
+    const options = { deadlineMs: readDeadline(request) };
     const info = await this.indexes.describe(granted, name, options);
     await this.indexes.delete(granted, name, options);
     return indexJson({ ...info, state: 'dropping' });
@@ -162,7 +171,7 @@ export class IndexController {
     @Param('name') target: string,
   ): Promise<Described | z.output<typeof verifiedSchema>> {
     const [name, action] = target.split(':');
-    const options = { deadlineMs: deadlineOf(request) };
+    const options = { deadlineMs: readDeadline(request) };
     switch (action) {
       case 'rebuild':
         return indexJson(await this.indexes.rebuild(granted, name, options));

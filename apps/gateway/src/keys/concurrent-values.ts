@@ -7,7 +7,7 @@ import { valueMembers } from '../values/json-value.ts';
 const CONTEXT = /^[\w-]{1,512}$/;
 
 /** `Holdfast-Context` of a write. @throws HoldfastError HF_BAD_REQUEST. */
-export function contextOf(header: string | string[] | undefined): Uint8Array | undefined {
+export function parseContext(header: string | string[] | undefined): Uint8Array | undefined {
   if (header === undefined) return undefined;
   const text = single(header, 'Holdfast-Context') ?? '';
   if (!CONTEXT.test(text)) {

@@ -32,7 +32,7 @@ export function writeCondition(ifMatch: string | undefined, ifNoneMatch: string 
   }
   const tag = (ifMatch ?? '').trim();
   if (tag === '*') return EXISTS;
-  const revision = revisionOf(tag);
+  const revision = parseRevision(tag);
   if (revision === undefined) {
     throw new HoldfastError('HF_BAD_REQUEST', {
       detail: 'If-Match must be * or one entity tag: "<revision>"',
@@ -44,7 +44,7 @@ export function writeCondition(ifMatch: string | undefined, ifNoneMatch: string 
 /** True when a read's `If-None-Match` names this revision or is `*`. */
 export function matchesEntityTag(ifNoneMatch: string, revision: number): boolean {
   if (ifNoneMatch.trim() === '*') return true;
-  return ifNoneMatch.split(',').some((tag) => revisionOf(tag.trim()) === revision);
+  return ifNoneMatch.split(',').some((tag) => parseRevision(tag.trim()) === revision);
 }
 
 /**
@@ -53,7 +53,7 @@ export function matchesEntityTag(ifNoneMatch: string, revision: number): boolean
  */
 const TAG = /^(?:W\/)?"(0|[1-9]\d{0,15})(?:-{1,2}[a-z]{1,8})?"$/;
 
-function revisionOf(tag: string): number | undefined {
+function parseRevision(tag: string): number | undefined {
   const digits = TAG.exec(tag)?.[1];
   const revision = Number(digits);
   return digits !== undefined && Number.isSafeInteger(revision) ? revision : undefined;

@@ -1,6 +1,6 @@
-import { callerOf, RequireGrants } from '@holdfast/access';
+import { getCaller, RequireGrants } from '@holdfast/access';
 import { Endpoint, Resource, RouteOptions } from '@holdfast/http';
-import { json, schemaOf, success } from '@holdfast/http/openapi';
+import { json, toJsonSchema, success } from '@holdfast/http/openapi';
 import { encodeSetChange, OpKind } from '@holdfast/wire';
 import { Controller, Delete, Get, Head, HttpCode, Inject, Post, Put, Req, Res } from '@nestjs/common';
 import type { FastifyReply, FastifyRequest } from 'fastify';
@@ -18,7 +18,7 @@ import {
   WRITE_LEVEL,
   WRITE_PROBLEMS,
 } from '../openapi/parts.ts';
-import { deadlineOf, isRepeated, ttlMs, writeLevel } from '../request-options.ts';
+import { readDeadline, isRepeated, ttlMs, writeLevel } from '../request-options.ts';
 import type { StoreClient } from '../store-client.ts';
 import { CLIENT } from '../tokens.ts';
 import { writeCondition } from './entity-tag.ts';
@@ -38,7 +38,13 @@ import {
   TIME_TO_LIVE,
   WRITTEN,
 } from './key-docs.ts';
-import { deleteOperation, type KeyQuery, putOperation, readOperation, targetOf } from './key-operations.ts';
+import {
+  deleteOperation,
+  type KeyQuery,
+  putOperation,
+  readOperation,
+  parseTarget,
+} from './key-operations.ts';
 import { CountReply, ReadReply, WriteReply } from './key-reply.ts';
 import { countedSchema, elementChangeSchema, incrementSchema, revisionSchema } from './key-schema.ts';
 import { KEY_ROUTE, pathEndsWith } from './key-target.ts';
@@ -86,7 +92,7 @@ export class KeyController {
   read(@Req() request: KeyHttpRequest, @Res() reply: FastifyReply): void {
     const operation = readOperation(request);
     const sink = new ReadReply(reply, operation.consistency);
-    this.client.submit(callerOf(request).permit(operation), sink);
+    this.client.submit(getCaller(request).permit(operation), sink);
   }
 
   @Head()
@@ -130,7 +136,7 @@ export class KeyController {
   })
   put(@Req() request: KeyHttpRequest, @Res() reply: FastifyReply): void {
     const operation = putOperation(request);
-    this.client.submit(callerOf(request).permit(operation), new WriteReply(reply, operation));
+    this.client.submit(getCaller(request).permit(operation), new WriteReply(reply, operation));
   }
 
   @Delete()
@@ -143,7 +149,7 @@ export class KeyController {
   })
   delete(@Req() request: KeyHttpRequest, @Res() reply: FastifyReply): void {
     const operation = deleteOperation(request);
-    this.client.submit(callerOf(request).permit(operation), new WriteReply(reply, operation));
+    this.client.submit(getCaller(request).permit(operation), new WriteReply(reply, operation));
   }
 
   @Post()
@@ -157,10 +163,10 @@ export class KeyController {
       'A counter is a JSON integer; a missing key counts from 0. The increment that creates a counter sets its expiry; ' +
       'later ones keep it.',
     parameters: [...ADDRESS, ...CONDITIONS, ...TIME_TO_LIVE, ...WRITE_LEVEL, REPEATED, ...IDEMPOTENCY],
-    requestBody: { required: false, content: json(schemaOf(incrementSchema, 'input')) },
+    requestBody: { required: false, content: json(toJsonSchema(incrementSchema, 'input')) },
     responses: {
       ...WRITTEN,
-      200: success('Durable on a majority.', schemaOf(countedSchema, 'output'), {
+      200: success('Durable on a majority.', toJsonSchema(countedSchema, 'output'), {
         ...REVISION_HEADERS,
         ...LEVEL_HEADER,
         ...REPLAYED_HEADER,
@@ -175,12 +181,12 @@ export class KeyController {
       'Only in a leaderless keyspace of sets, where the changes of all replicas merge. A removal removes what a read with the same ' +
       'level and `Holdfast-Min-Revision` would return; an element that is added elsewhere at the same time stays.',
     parameters: [...ADDRESS, ...WRITE_LEVEL],
-    requestBody: { required: true, content: json(schemaOf(elementChangeSchema, 'input')) },
+    requestBody: { required: true, content: json(toJsonSchema(elementChangeSchema, 'input')) },
     responses: {
       ...WRITE_PROBLEMS,
       200: success(
         'On the disks of as many replicas as the level says.',
-        schemaOf(revisionSchema, 'output'),
+        toJsonSchema(revisionSchema, 'output'),
         {
           ...REVISION_HEADERS,
           ...LEVEL_HEADER,
@@ -197,7 +203,7 @@ export class KeyController {
 
   #increment(request: KeyHttpRequest, reply: FastifyReply): void {
     const { headers, body } = request;
-    const { keyspace, key } = targetOf(request, INCREMENT);
+    const { keyspace, key } = parseTarget(request, INCREMENT);
     const { condition, revision } = writeCondition(headers['if-match'], headers['if-none-match']);
     const { delta } =
       !(body instanceof Uint8Array) || body.length === 0
@@ -205,7 +211,7 @@ export class KeyController {
         : readJsonBody(request, incrementSchema, { bytesMax: INCREMENT_BYTES_MAX });
     const level = writeLevel(request.query, headers);
     this.client.submit(
-      callerOf(request).permit({
+      getCaller(request).permit({
         kind: OpKind.increment,
         keyspace,
         key,
@@ -216,7 +222,7 @@ export class KeyController {
         ...once(request),
         ...level,
         maybeApplied: isRepeated(headers['holdfast-repeated']),
-        deadlineMs: deadlineOf(request),
+        deadlineMs: readDeadline(request),
         trace: request.trace,
       }),
       new CountReply(reply, level.consistency),
@@ -225,7 +231,7 @@ export class KeyController {
 
   #change(request: KeyHttpRequest, reply: FastifyReply): void {
     const { headers } = request;
-    const { keyspace, key } = targetOf(request, CHANGE);
+    const { keyspace, key } = parseTarget(request, CHANGE);
     const change = readJsonBody(request, elementChangeSchema, { bytesMax: CHANGE_BYTES_MAX });
     const operation = {
       kind: OpKind.changeSet,
@@ -237,9 +243,9 @@ export class KeyController {
       ...once(request),
       ttlMs: ttlMs(undefined, headers['holdfast-ttl']),
       ...writeLevel(request.query, headers),
-      deadlineMs: deadlineOf(request),
+      deadlineMs: readDeadline(request),
       trace: request.trace,
     };
-    this.client.submit(callerOf(request).permit(operation), new WriteReply(reply, operation));
+    this.client.submit(getCaller(request).permit(operation), new WriteReply(reply, operation));
   }
 }

@@ -5,7 +5,7 @@ import {
   parameter,
   ref,
   REQUEST_ID,
-  schemaOf,
+  toJsonSchema,
   success,
   text,
 } from '@holdfast/http/openapi';
@@ -70,7 +70,7 @@ export const CONTEXT_HEADER = {
 export const WRITTEN = {
   ...WRITE_PROBLEMS,
   ...CONDITION_PROBLEM,
-  200: success('Durable on a majority.', schemaOf(revisionSchema, 'output'), {
+  200: success('Durable on a majority.', toJsonSchema(revisionSchema, 'output'), {
     ...REVISION_HEADERS,
     ...LEVEL_HEADER,
     ...REPLAYED_HEADER,

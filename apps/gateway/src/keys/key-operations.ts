@@ -3,12 +3,12 @@ import type { Caller } from '@holdfast/access';
 import type { Operation, OperationTrace } from '@holdfast/client';
 import { EMPTY_BYTES } from '@holdfast/io';
 import { CONTENT_TYPE_BYTES_MAX, HoldfastError, OpKind } from '@holdfast/wire';
-import { contextOf } from './concurrent-values.ts';
+import { parseContext } from './concurrent-values.ts';
 import { writeCondition } from './entity-tag.ts';
 import { once } from '../idempotency.ts';
 import { type KeyTarget, readKeyTarget } from './key-target.ts';
 import {
-  deadlineOf,
+  readDeadline,
   readLevel,
   type ReadQuery,
   returnsExisted,
@@ -51,7 +51,7 @@ export function readOperation(request: KeyRequest): KeyOperation {
   // Validated here, because the response uses it only when the key has concurrent values.
   wantsBase64(headers);
   const level = readLevel(query, headers['holdfast-min-revision']);
-  const { keyspace, key } = targetOf(request);
+  const { keyspace, key } = parseTarget(request);
   return {
     kind: OpKind.get,
     keyspace,
@@ -60,7 +60,7 @@ export function readOperation(request: KeyRequest): KeyOperation {
     maxStalenessMs: level.maxStalenessMs,
     minRevision: level.minRevision,
     revision: level.revision,
-    deadlineMs: deadlineOf(request),
+    deadlineMs: readDeadline(request),
     trace: request.trace,
   };
 }
@@ -70,7 +70,7 @@ export function putOperation(request: KeyRequest): KeyOperation {
   const { headers, query, body } = request;
   const value = body instanceof Uint8Array ? body : EMPTY_BYTES;
   refuseTransformed(headers);
-  const { keyspace, key } = targetOf(request);
+  const { keyspace, key } = parseTarget(request);
   const { condition, revision } = writeCondition(headers['if-match'], headers['if-none-match']);
   const returnExisted = returnsExisted(headers['holdfast-tell-existed']);
   const { idempotencyKey, briefRecord, repeatedSince } = once(request);
@@ -80,7 +80,7 @@ export function putOperation(request: KeyRequest): KeyOperation {
     keyspace,
     key,
     value,
-    contentType: contentTypeOf(headers['content-type']),
+    contentType: parseContentType(headers['content-type']),
     ttlMs: ttlMs(query.ttl, headers['holdfast-ttl']),
     condition,
     revision,
@@ -92,8 +92,8 @@ export function putOperation(request: KeyRequest): KeyOperation {
     minRevision,
     beforeRevision,
     afterRevision,
-    context: contextOf(headers['holdfast-context']),
-    deadlineMs: deadlineOf(request),
+    context: parseContext(headers['holdfast-context']),
+    deadlineMs: readDeadline(request),
     trace: request.trace,
   };
 }
@@ -101,7 +101,7 @@ export function putOperation(request: KeyRequest): KeyOperation {
 /** `DELETE`. @throws HoldfastError when the request is invalid. */
 export function deleteOperation(request: KeyRequest): KeyOperation {
   const { headers } = request;
-  const { keyspace, key } = targetOf(request);
+  const { keyspace, key } = parseTarget(request);
   const { condition, revision } = writeCondition(headers['if-match'], headers['if-none-match']);
   const returnExisted = returnsExisted(headers['holdfast-tell-existed']);
   const { idempotencyKey, briefRecord, repeatedSince } = once(request);
@@ -120,14 +120,14 @@ export function deleteOperation(request: KeyRequest): KeyOperation {
     minRevision,
     beforeRevision,
     afterRevision,
-    context: contextOf(headers['holdfast-context']),
-    deadlineMs: deadlineOf(request),
+    context: parseContext(headers['holdfast-context']),
+    deadlineMs: readDeadline(request),
     trace: request.trace,
   };
 }
 
 /** @param suffix text after the key in the path, if any */
-export function targetOf({ url, query }: Pick<KeyRequest, 'url' | 'query'>, suffix?: string): KeyTarget {
+export function parseTarget({ url, query }: Pick<KeyRequest, 'url' | 'query'>, suffix?: string): KeyTarget {
   return readKeyTarget(url, single(query.key_encoding, 'key_encoding'), suffix);
 }
 
@@ -146,7 +146,7 @@ function refuseTransformed(headers: IncomingHttpHeaders): void {
   }
 }
 
-function contentTypeOf(header: string | undefined): Uint8Array {
+function parseContentType(header: string | undefined): Uint8Array {
   if (header === undefined) return EMPTY_BYTES;
   if (header.length > CONTENT_TYPE_BYTES_MAX) {
     throw new HoldfastError('HF_BAD_REQUEST', {

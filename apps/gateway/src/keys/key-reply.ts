@@ -1,6 +1,6 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Operation, OpResult } from '@holdfast/client';
-import { copyBytes, EMPTY_BYTES, equalBytes, viewOf } from '@holdfast/io';
+import { copyBytes, EMPTY_BYTES, equalBytes, toDataView } from '@holdfast/io';
 import { freeMemory } from '@holdfast/io-node';
 import { replyProblem } from '@holdfast/http';
 import { Consistency, HoldfastError, isLeaderlessLevel } from '@holdfast/wire';
@@ -83,7 +83,7 @@ export function respondToRead(
     responder.sendValue(fields, undefined);
     return;
   }
-  fields.push('Content-Type', mediaTypeOf(contentType), ...VALUE_SAFETY);
+  fields.push('Content-Type', parseMediaType(contentType), ...VALUE_SAFETY);
   responder.sendValue(fields, value);
 }
 
@@ -103,7 +103,7 @@ export function respondToWrite(
 /** Most values have the type of the previous one. */
 let lastType = { bytes: EMPTY_BYTES, text: DEFAULT_CONTENT_TYPE };
 
-function mediaTypeOf(contentType: Uint8Array): string {
+function parseMediaType(contentType: Uint8Array): string {
   if (!equalBytes(contentType, lastType.bytes)) {
     const text = Buffer.from(contentType).toString('latin1');
     lastType = { bytes: copyBytes(contentType), text: MEDIA_TYPE.test(text) ? text : DEFAULT_CONTENT_TYPE };
@@ -206,15 +206,15 @@ export class CountReply extends ReplySink {
   }
 
   protected answer(result: OpResult): void {
-    const value = counterOf(result);
+    const value = readCounter(result);
     const json = `{"value":${value},"revision":${result.revision}}`;
     replyWhole(this.reply, writtenFields(result, [], this.#asked), json);
   }
 }
 
 /** The new value of the counter. */
-export function counterOf({ value }: Pick<OpResult, 'value'>): number {
-  return Number(viewOf(value).getBigInt64(0, true));
+export function readCounter({ value }: Pick<OpResult, 'value'>): number {
+  return Number(toDataView(value).getBigInt64(0, true));
 }
 
 /**

@@ -46,7 +46,7 @@ export function readKeyTarget(target: string, encoding: string | undefined, suff
  *
  * @throws HoldfastError HF_KEYSPACE_NOT_FOUND for an invalid name.
  */
-export function readKeyspaceOf(target: string): string {
+export function parseKeyspaceName(target: string): string {
   const start = afterSlash(target, pathStart(target), SLASHES_BEFORE_KEYSPACE);
   return readKeyspace(target, start, target.indexOf('/', start));
 }

@@ -1,4 +1,4 @@
-import { Caller, grantOf } from '@holdfast/access';
+import { Caller, toGrant } from '@holdfast/access';
 import type { Keyspaces } from '@holdfast/client';
 import type { FastifyRequest } from 'fastify';
 import { expect, it } from 'vitest';
@@ -9,7 +9,7 @@ it('shows the replicas of a keyspace only to callers that may read all its keys'
   const purger = { wake: () => undefined };
   const controller = new KeyspaceController(keyspaces as unknown as Keyspaces, purger, undefined);
   const shown = (prefix: string): Promise<unknown> => {
-    const grants = [grantOf({ role: 'read', keyspace: 'carts', prefix })];
+    const grants = [toGrant({ role: 'read', keyspace: 'carts', prefix })];
     const caller = new Caller({ id: 'a', tenant: 'a', grants, limits: {} });
     return controller.replicas({ caller, headers: {} } as unknown as FastifyRequest, 'carts');
   };
@@ -29,7 +29,7 @@ it.each([
     const info = { name: 'carts', id: 7, replication: 'raft', retentionMs };
     const keyspaces = { describe: async () => info, update: async () => info } as unknown as Keyspaces;
     const controller = new KeyspaceController(keyspaces, { wake: () => undefined }, undefined);
-    const grants = [grantOf({ role: 'admin', keyspace, prefix: '' })];
+    const grants = [toGrant({ role: 'admin', keyspace, prefix: '' })];
     const request = {
       caller: new Caller({ id: 'a', tenant: 'a', grants, limits: {} }),
       headers: {},

@@ -1,4 +1,4 @@
-import { callerOf, type JwtTokens, RequireCluster, RequireGrants, RequireKeyspace } from '@holdfast/access';
+import { getCaller, type JwtTokens, RequireCluster, RequireGrants, RequireKeyspace } from '@holdfast/access';
 import type { CallOptions, KeyspaceInfo, KeyspaceRepair, Keyspaces } from '@holdfast/client';
 import type { KeyspacePurger } from '@holdfast/control';
 import { Endpoint, Resource } from '@holdfast/http';
@@ -9,7 +9,7 @@ import {
   parameter,
   ref,
   REQUEST_ID,
-  schemaOf,
+  toJsonSchema,
   success,
   text,
 } from '@holdfast/http/openapi';
@@ -32,14 +32,14 @@ import type { FastifyReply, FastifyRequest } from 'fastify';
 import { z } from 'zod';
 import { JsonBody } from '../json-body.ts';
 import { DEADLINE, PROBLEMS, WRITE_PROBLEMS } from '../openapi/parts.ts';
-import { deadlineOf } from '../request-options.ts';
+import { readDeadline } from '../request-options.ts';
 import { JWTS, KEYSPACE_PURGER, KEYSPACES } from '../tokens.ts';
 import {
   keyspaceJson,
   keyspaceSchema,
   keyspaceSettingsSchema,
   newKeyspaceSchema,
-  settingsOf,
+  toSettings,
 } from './keyspace-schema.ts';
 import { repairSchema, type ReplicasJson, replicasJson, replicasSchema } from './replica-schema.ts';
 
@@ -70,7 +70,7 @@ type Described = ReturnType<typeof keyspaceJson>;
  * id, because a grant can belong to an earlier keyspace of the same name.
  */
 @Controller('v1/keyspaces')
-@Resource({ tag: 'Keyspaces', schemas: { Keyspace: schemaOf(keyspaceSchema, 'output') } })
+@Resource({ tag: 'Keyspaces', schemas: { Keyspace: toJsonSchema(keyspaceSchema, 'output') } })
 export class KeyspaceController {
   constructor(
     @Inject(KEYSPACES) private readonly keyspaces: Keyspaces,
@@ -93,8 +93,8 @@ export class KeyspaceController {
     @Req() request: FastifyRequest,
     @Res({ passthrough: true }) reply: FastifyReply,
   ): Promise<Described> {
-    const info = await this.keyspaces.create(name, settingsOf(settings), {
-      deadlineMs: deadlineOf(request),
+    const info = await this.keyspaces.create(name, toSettings(settings), {
+      deadlineMs: readDeadline(request),
     });
     await this.jwts?.settle(name);
     void reply.header('location', `/v1/keyspaces/${name}?settings`);
@@ -124,8 +124,8 @@ export class KeyspaceController {
     @Query({ schema: pageSchema }) { limit, after = '' }: z.output<typeof pageSchema>,
     @Req() request: FastifyRequest,
   ): Promise<Record<string, unknown>> {
-    const caller = callerOf(request);
-    const all = await this.keyspaces.list({ deadlineMs: deadlineOf(request) });
+    const caller = getCaller(request);
+    const all = await this.keyspaces.list({ deadlineMs: readDeadline(request) });
     const seen = all.filter((info) => info.name > after && caller.maySee(info));
     const page = seen.slice(0, limit);
     return {
@@ -142,11 +142,11 @@ export class KeyspaceController {
     summary: 'Describe the replicas of a leaderless keyspace',
     description: 'What each replica lacks, as far as known. Strong keyspaces: 501.',
     parameters: [NAME, DEADLINE, REQUEST_ID],
-    responses: { ...PROBLEMS, 200: success('The replicas.', schemaOf(replicasSchema, 'output')) },
+    responses: { ...PROBLEMS, 200: success('The replicas.', toJsonSchema(replicasSchema, 'output')) },
   })
   async replicas(@Req() request: FastifyRequest, @Param('name') name: string): Promise<ReplicasJson> {
-    const caller = callerOf(request);
-    const options = { deadlineMs: deadlineOf(request) };
+    const caller = getCaller(request);
+    const options = { deadlineMs: readDeadline(request) };
     caller.permitKeyspace('read', await this.#known(name, options));
     return replicasJson(await this.keyspaces.replicas(name, options));
   }
@@ -161,11 +161,11 @@ export class KeyspaceController {
     description:
       'For administrators of the keyspace. Replicas also do this by themselves. What takes longer than the deadline continues.',
     parameters: [NAME, DEADLINE, REQUEST_ID],
-    responses: { ...PROBLEMS, 200: success('What was missing.', schemaOf(repairSchema, 'output')) },
+    responses: { ...PROBLEMS, 200: success('What was missing.', toJsonSchema(repairSchema, 'output')) },
   })
   async repair(@Req() request: FastifyRequest, @Param('name') name: string): Promise<KeyspaceRepair> {
-    const caller = callerOf(request);
-    const options = { deadlineMs: deadlineOf(request) };
+    const caller = getCaller(request);
+    const options = { deadlineMs: readDeadline(request) };
     caller.permitKeyspace('admin', await this.#known(name, options));
     return this.keyspaces.repair(name, options);
   }
@@ -197,9 +197,9 @@ export class KeyspaceController {
     @Param('name') name: string,
     @Query('settings') settings: unknown,
   ): Promise<Described> {
-    const caller = callerOf(request);
+    const caller = getCaller(request);
     if (!caller.maySee({ name })) throw new HoldfastError('HF_KEYSPACE_NOT_FOUND');
-    const info = await this.#known(name, { deadlineMs: deadlineOf(request) });
+    const info = await this.#known(name, { deadlineMs: readDeadline(request) });
     if (!caller.maySee(info)) throw new HoldfastError('HF_KEYSPACE_NOT_FOUND');
     if (settings !== '' && settings !== 'true') {
       throw new HoldfastError('HF_BAD_REQUEST', {
@@ -224,8 +224,8 @@ export class KeyspaceController {
     @Req() request: FastifyRequest,
     @Param('name') name: string,
   ): Promise<Described> {
-    const caller = callerOf(request);
-    const options = { deadlineMs: deadlineOf(request) };
+    const caller = getCaller(request);
+    const options = { deadlineMs: readDeadline(request) };
     const known = await this.#known(name, options);
     caller.permitKeyspace('admin', known);
     const retentionMsMax = Math.max(TENANT_RETENTION_MS_MAX, known.retentionMs);
@@ -233,7 +233,7 @@ export class KeyspaceController {
       const detail = `Only an administrator of the cluster can raise retention_ms above ${retentionMsMax}, because that keeps old versions of all keyspaces.`;
       throw new HoldfastError('HF_FORBIDDEN', { detail });
     }
-    return keyspaceJson(await this.keyspaces.update(name, settingsOf(settings), options));
+    return keyspaceJson(await this.keyspaces.update(name, toSettings(settings), options));
   }
 
   /**
@@ -264,13 +264,13 @@ export class KeyspaceController {
     @Param('name') name: string,
     @Query('confirm') confirm: unknown,
   ): Promise<Described> {
-    const caller = callerOf(request);
+    const caller = getCaller(request);
     if (confirm !== name) {
       throw new HoldfastError('HF_BAD_REQUEST', {
         detail: `deleting a keyspace deletes all its values: confirm with ?confirm=<name>; ${DOTS}`,
       });
     }
-    const options = { deadlineMs: deadlineOf(request) };
+    const options = { deadlineMs: readDeadline(request) };
     caller.permitKeyspace('admin', await this.#known(name, options));
     try {
       return keyspaceJson(await this.keyspaces.delete(name, options));

@@ -111,7 +111,7 @@ export const keyspaceSchema = z.object({
 type Settings = z.output<typeof keyspaceSettingsSchema>;
 
 /** Converts the given settings for the client. @throws HoldfastError HF_UNSUPPORTED. */
-export function settingsOf(asked: Settings): KeyspaceSettings {
+export function toSettings(asked: Settings): KeyspaceSettings {
   const { replication, default_ttl_ms: ttl, key_bytes_max: key, value_bytes_max: value } = asked;
   const { retention_ms: retention, replication_factor: factor = 0 } = asked;
   if (factor !== 0) {

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { callerOf, RequireGrants } from '@holdfast/access';
+import { getCaller, RequireGrants } from '@holdfast/access';
 import type { Operation } from '@holdfast/client';
 import { readWatch } from '@holdfast/deno-kv';
 import { RouteOptions } from '@holdfast/http';
@@ -15,7 +15,7 @@ import {
   UseFilters,
 } from '@nestjs/common';
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { exchangeOf } from '../exchange/exchange.ts';
+import { getRequestContext } from '../exchange/exchange.ts';
 import type { StoreClient, WatchClient } from '../store-client.ts';
 import { CLIENT } from '../tokens.ts';
 import { replyWhole } from '../whole-reply.ts';
@@ -64,7 +64,7 @@ export class ConnectController implements BeforeApplicationShutdown {
   @RouteOptions({ ...ERROR_HOOKS, bodyLimit: READ_BODY_BYTES_MAX, allowTrailingSlash: true })
   async exchange(@Req() request: ConnectRequest, @Res() reply: FastifyReply): Promise<void> {
     const { keyspace } = request.params;
-    const granted = callerOf(request).rowsOf('read', keyspace);
+    const granted = getCaller(request).rowsOf('read', keyspace);
     const metadata = metadataFor(request, keyspace, randomBytes(9).toString('base64url'), Date.now());
     await this.#findKeyspace(granted.keyspace);
     // Without a charset, which `@deno/kv` does not accept.
@@ -85,14 +85,14 @@ export class ConnectController implements BeforeApplicationShutdown {
   @RequireGrants()
   @RouteOptions({ ...ERROR_HOOKS, bodyLimit: READ_BODY_BYTES_MAX })
   async read(@Req() request: ConnectRequest, @Res() reply: FastifyReply): Promise<void> {
-    replyWhole(reply, ['Content-Type', MESSAGE_TYPE], await this.operations.read(callOf(request)));
+    replyWhole(reply, ['Content-Type', MESSAGE_TYPE], await this.operations.read(toCall(request)));
   }
 
   @Post(`${ENDPOINT}/watch`)
   @RequireGrants()
   @RouteOptions({ ...ERROR_HOOKS, bodyLimit: READ_BODY_BYTES_MAX })
   async watch(@Req() request: ConnectRequest, @Res() reply: FastifyReply): Promise<void> {
-    const keys = readWatch(bodyOf(request));
+    const keys = readWatch(requireBody(request));
     checkWatch(keys);
     if (this.#watches.size >= WATCHES_MAX)
       throw new HoldfastError('HF_OVERLOADED', { detail: 'too many watches' });
@@ -100,11 +100,11 @@ export class ConnectController implements BeforeApplicationShutdown {
     const frames = new WatchFrames(reply, keys, {
       client,
       watches: client,
-      caller: callerOf(request),
+      caller: getCaller(request),
       keyspace: request.params.keyspace,
       deadlineMs: DEADLINE_MS,
       isDeno: isDeno(request),
-      exchange: exchangeOf(request),
+      exchange: getRequestContext(request),
       longWork: request.server.longWork,
       closed: () => this.#watches.delete(frames),
     });
@@ -121,7 +121,7 @@ export class ConnectController implements BeforeApplicationShutdown {
   @RequireGrants()
   @RouteOptions({ ...ERROR_HOOKS, bodyLimit: WRITE_BODY_BYTES_MAX })
   async write(@Req() request: ConnectRequest, @Res() reply: FastifyReply): Promise<void> {
-    const call = callOf(request);
+    const call = toCall(request);
     const writing = this.operations.write(call);
     reply.raw.once('close', () => {
       if (!reply.raw.writableEnded) this.operations.left(call, writing);
@@ -130,19 +130,19 @@ export class ConnectController implements BeforeApplicationShutdown {
   }
 }
 
-function callOf(request: ConnectRequest): ConnectCall {
+function toCall(request: ConnectRequest): ConnectCall {
   return {
-    caller: callerOf(request),
-    exchange: exchangeOf(request),
+    caller: getCaller(request),
+    exchange: getRequestContext(request),
     keyspace: request.params.keyspace,
     level: request.params.level,
     url: request.raw.url ?? '',
     isDeno: isDeno(request),
-    body: bodyOf(request),
+    body: requireBody(request),
   };
 }
 
-function bodyOf({ body }: FastifyRequest): Uint8Array {
+function requireBody({ body }: FastifyRequest): Uint8Array {
   return body instanceof Uint8Array ? body : new Uint8Array(0);
 }
 

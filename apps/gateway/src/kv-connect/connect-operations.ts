@@ -3,21 +3,21 @@ import type { Caller } from '@holdfast/access';
 import {
   readAtomicWrite,
   readSnapshotRead,
-  versionstampOf,
+  encodeVersionstamp,
   writeAtomicWriteOutput,
   writeSnapshotReadOutput,
   WriteStatus,
 } from '@holdfast/deno-kv';
-import { holdfastErrorOf } from '@holdfast/http';
+import { toHoldfastError } from '@holdfast/http';
 import { Consistency, HoldfastError, OpKind } from '@holdfast/wire';
-import type { Exchange } from '../exchange/exchange.ts';
+import type { RequestContext } from '../exchange/exchange.ts';
 import type { LongWork } from '../exchange/long-work.ts';
 import type { StoreClient } from '../store-client.ts';
 import { checkRanges } from './limits.ts';
 import { LostAnswers } from './lost-answers.ts';
 import type { EndpointLevel } from './metadata.ts';
-import { onlyKeyOf, readKey, readSnapshot } from './snapshot-read.ts';
-import { transactionOf } from './transaction-of.ts';
+import { findOnlyKey, readKey, readSnapshot } from './snapshot-read.ts';
+import { toTransaction } from './transaction-of.ts';
 
 /**
  * Deadline of reads and writes, in milliseconds. Clients have none, and a new leader is there much earlier. Most proxies
@@ -28,7 +28,7 @@ export const DEADLINE_MS = 20_000;
 /** A request for a read or an atomic write. */
 export interface ConnectCall {
   readonly caller: Caller;
-  readonly exchange: Exchange;
+  readonly exchange: RequestContext;
   readonly keyspace: string;
   readonly level: EndpointLevel;
   /** The request target. It names the keyspace and the client. */
@@ -68,7 +68,7 @@ export class ConnectOperations {
       exchange,
       longWork,
     };
-    const key = ranges.length === 1 ? onlyKeyOf(ranges[0]) : undefined;
+    const key = ranges.length === 1 ? findOnlyKey(ranges[0]) : undefined;
     const entries =
       key === undefined
         ? (await readSnapshot(ranges, options)).ranges
@@ -78,7 +78,7 @@ export class ConnectOperations {
 
   /** The repetition of a write whose client had left gets the response to the first one. */
   async write(call: ConnectCall): Promise<Uint8Array> {
-    return (await this.#lost.take(senderOf(call), call.body, performance.now())) ?? this.#write(call);
+    return (await this.#lost.take(senderName(call), call.body, performance.now())) ?? this.#write(call);
   }
 
   /** Call this when a client has left before the response to its write. */
@@ -86,15 +86,15 @@ export class ConnectOperations {
     // `@deno/kv` does not repeat a write after the loss of its connection.
     if (!call.isDeno) return;
     const answer = writing.catch((error: unknown) =>
-      holdfastErrorOf(error).outcome === 'not_applied'
+      toHoldfastError(error).outcome === 'not_applied'
         ? undefined
         : writeAtomicWriteOutput(WriteStatus.unspecified),
     );
-    this.#lost.keep(senderOf(call), call.body, answer, performance.now());
+    this.#lost.keep(senderName(call), call.body, answer, performance.now());
   }
 
   async #write({ caller, exchange, keyspace, body }: ConnectCall): Promise<Uint8Array> {
-    const transaction = await this.#longWork.begin(transactionOf(readAtomicWrite(body), Date.now()));
+    const transaction = await this.#longWork.begin(toTransaction(readAtomicWrite(body), Date.now()));
     const { checks, success } = transaction;
     exchange.admitOperations(checks.length + success.length);
     const operation = caller.permit({
@@ -112,11 +112,12 @@ export class ConnectOperations {
       const detail = 'sum, min and max need a KvU64, or a number or bigint like the operand';
       throw new HoldfastError('HF_BAD_REQUEST', { detail, cause: error });
     });
-    if (result.succeeded) return writeAtomicWriteOutput(WriteStatus.success, versionstampOf(result.revision));
+    if (result.succeeded)
+      return writeAtomicWriteOutput(WriteStatus.success, encodeVersionstamp(result.revision));
     return writeAtomicWriteOutput(WriteStatus.checkFailure, undefined, result.transaction().failedCheck);
   }
 }
 
-function senderOf({ caller, url }: ConnectCall): string {
+function senderName({ caller, url }: ConnectCall): string {
   return `${caller.principal.id} ${url}`;
 }

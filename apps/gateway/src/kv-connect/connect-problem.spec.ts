@@ -1,10 +1,10 @@
-import { problemOf } from '@holdfast/http';
+import { toProblem } from '@holdfast/http';
 import { ERROR_CODES, errorInfo, HoldfastError } from '@holdfast/wire';
 import { expect, it } from 'vitest';
-import { refusalOf } from './connect-problem.ts';
+import { toRefusal } from './connect-problem.ts';
 
 const statusOf = (code: (typeof ERROR_CODES)[number], isWrite: boolean): number =>
-  refusalOf(problemOf(new HoldfastError(code), ''), isWrite).status;
+  toRefusal(toProblem(new HoldfastError(code), ''), isWrite).status;
 
 it('lets clients repeat a request exactly if that is safe and useful', () => {
   for (const code of ERROR_CODES) {
@@ -16,13 +16,13 @@ it('lets clients repeat a request exactly if that is safe and useful', () => {
 });
 
 it('reports a write that may have been applied with a status that both clients take for an error', () => {
-  expect(refusalOf(problemOf(new HoldfastError('HF_TIMEOUT'), ''), true)).toMatchObject({
+  expect(toRefusal(toProblem(new HoldfastError('HF_TIMEOUT'), ''), true)).toMatchObject({
     status: 200,
     contentType: 'application/x-protobuf',
   });
 });
 
 it('explains in one line of text', () => {
-  const { body } = refusalOf(problemOf(new HoldfastError('HF_QUOTA_EXCEEDED', { detail: 'wait' }), ''), true);
+  const { body } = toRefusal(toProblem(new HoldfastError('HF_QUOTA_EXCEEDED', { detail: 'wait' }), ''), true);
   expect(Buffer.from(body).toString()).toBe('Quota exceeded: wait');
 });

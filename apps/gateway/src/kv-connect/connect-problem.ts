@@ -1,5 +1,5 @@
 import { MessageError, writeAtomicWriteOutput, WriteStatus } from '@holdfast/deno-kv';
-import { holdfastErrorOf, type Problem, replyProblem } from '@holdfast/http';
+import { toHoldfastError, type Problem, replyProblem } from '@holdfast/http';
 import { HoldfastError } from '@holdfast/wire';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { Faults } from '../faults.ts';
@@ -24,7 +24,7 @@ interface ConnectRefusal {
  *   repeat it.
  * - 4xx for everything else. The client shows the text.
  */
-export function refusalOf(
+export function toRefusal(
   { status, retryable, outcome, title, detail }: Problem,
   isWrite: boolean,
 ): ConnectRefusal {
@@ -50,15 +50,15 @@ export function translateProblem(
     done(null, payload);
     return;
   }
-  const { status, contentType, body } = refusalOf(reply.problem, ATOMIC_WRITE.test(routeOptions.url ?? ''));
+  const { status, contentType, body } = toRefusal(reply.problem, ATOMIC_WRITE.test(routeOptions.url ?? ''));
   reply.code(status).header('content-type', contentType);
   done(null, body);
 }
 
 /** The error for a response. An unexpected exception is logged, because clients get no status of 500 or more. */
-export function connectErrorOf(thrown: unknown, faults: Faults, request: string): HoldfastError {
+export function toConnectError(thrown: unknown, faults: Faults, request: string): HoldfastError {
   if (thrown instanceof MessageError) return new HoldfastError('HF_BAD_REQUEST', { detail: thrown.message });
-  const error = holdfastErrorOf(thrown);
+  const error = toHoldfastError(thrown);
   if (error !== thrown && error.code === 'HF_INTERNAL') faults.note('answer', thrown, request);
   return error;
 }
@@ -69,5 +69,5 @@ export function replyConnectError(
   { id, server }: FastifyRequest,
   reply: FastifyReply,
 ): void {
-  replyProblem(reply, connectErrorOf(thrown, server.faults, id));
+  replyProblem(reply, toConnectError(thrown, server.faults, id));
 }

@@ -4,24 +4,24 @@ import {
   type DirectRequest,
   type DirectResponse,
   type DirectService,
-  holdfastErrorOf,
+  toHoldfastError,
   type HttpRequests,
   isHost,
   type Problem,
-  problemOf,
+  toProblem,
   requestIds,
   retryAfterSeconds,
 } from '@holdfast/http';
 import type { HoldfastError } from '@holdfast/wire';
-import type { Conversation } from '../exchange/conversation.ts';
-import type { Exchange } from '../exchange/exchange.ts';
+import type { ResponseWriter } from '../exchange/conversation.ts';
+import type { RequestContext } from '../exchange/exchange.ts';
 import type { Exchanges } from '../exchange/exchanges.ts';
 import { SMALL_BODY_BYTES } from '../exchange/held-bytes.ts';
 import type { Faults } from '../faults.ts';
 import type { RequestTrace } from '../tracing/request-trace.ts';
 import type { RequestTraces } from '../tracing/request-traces.ts';
 import type { ConnectCall, ConnectOperations } from './connect-operations.ts';
-import { connectErrorOf, MESSAGE_TYPE, refusalOf } from './connect-problem.ts';
+import { toConnectError, MESSAGE_TYPE, toRefusal } from './connect-problem.ts';
 import { READ_ROUTE, WRITE_ROUTE } from './connect-controller.ts';
 import type { EndpointLevel } from './metadata.ts';
 
@@ -98,7 +98,7 @@ export class DirectConnect implements DirectService {
   }
 }
 
-class DirectExchange implements Conversation, AnsweredRequest {
+class DirectExchange implements ResponseWriter, AnsweredRequest {
   readonly #service: DirectConnect;
   readonly #response: DirectResponse;
   readonly #isWrite: boolean;
@@ -159,7 +159,7 @@ class DirectExchange implements Conversation, AnsweredRequest {
       exchanges.admit(exchange);
       exchange.arrived(request.body.length);
     } catch (error) {
-      this.refuse(holdfastErrorOf(error));
+      this.refuse(toHoldfastError(error));
       return;
     }
     const work = (): Promise<Uint8Array> => (this.#isWrite ? operations.write(call) : operations.read(call));
@@ -170,7 +170,7 @@ class DirectExchange implements Conversation, AnsweredRequest {
           exchange.answerBytes = message.length;
           this.#send(200, MESSAGE_TYPE, message);
         },
-        (error: unknown) => this.refuse(connectErrorOf(error, faults, this.id)),
+        (error: unknown) => this.refuse(toConnectError(error, faults, this.id)),
       )
       .catch((error: unknown) => {
         // No framework catches it, and the process must continue.
@@ -184,9 +184,9 @@ class DirectExchange implements Conversation, AnsweredRequest {
   }
 
   refuse(error: HoldfastError): void {
-    const problem = problemOf(error, this.id);
+    const problem = toProblem(error, this.id);
     if (!this.hasBegun) this.problem = problem;
-    const { status, contentType, body } = refusalOf(problem, this.#isWrite);
+    const { status, contentType, body } = toRefusal(problem, this.#isWrite);
     const retryAfter = retryAfterSeconds(error);
     this.#send(
       status,
@@ -207,7 +207,7 @@ class DirectExchange implements Conversation, AnsweredRequest {
     this.#response.respond(status, fields, body);
   }
 
-  #ended(exchange: Exchange): void {
+  #ended(exchange: RequestContext): void {
     const { exchanges, requests, traces } = this.#service.parts;
     exchanges.end(exchange);
     if (!this.hasBegun) return;

@@ -31,19 +31,19 @@ export class LostAnswers<T> {
       this.#lost.delete(name);
     }
     if (this.#lost.size < KEPT_MAX)
-      this.#lost.set(nameOf(sender, body), { answer, untilMs: nowMs + KEPT_MS });
+      this.#lost.set(digestName(sender, body), { answer, untilMs: nowMs + KEPT_MS });
   }
 
   /** The response to an earlier request that was equal. */
   take(sender: string, body: Uint8Array, nowMs: number): Promise<T> | undefined {
     if (this.#lost.size === 0) return undefined;
-    const name = nameOf(sender, body);
+    const name = digestName(sender, body);
     const lost = this.#lost.get(name);
     this.#lost.delete(name);
     return lost !== undefined && lost.untilMs > nowMs ? lost.answer : undefined;
   }
 }
 
-function nameOf(sender: string, body: Uint8Array): string {
+function digestName(sender: string, body: Uint8Array): string {
   return `${sender} ${hash('sha256', body, 'base64')}`;
 }

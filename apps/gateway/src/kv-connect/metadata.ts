@@ -41,7 +41,7 @@ export function metadataFor(
   });
   return JSON.stringify({
     version,
-    databaseId: databaseIdOf(keyspace),
+    databaseId: deriveDatabaseId(keyspace),
     endpoints: [endpointOf('strong'), endpointOf('eventual')],
     // The same token: it must outlive these metadata, because clients use an old one after long pauses.
     token: /^Bearer +(\S+)$/i.exec(headers.authorization ?? '')?.[1] ?? 'none',
@@ -60,7 +60,7 @@ function commonVersion(request: FastifyRequest): (typeof VERSIONS)[number] {
 }
 
 /** A UUID of version 8 (RFC 9562, section 5.8): always the same for a keyspace. */
-function databaseIdOf(keyspace: string): string {
+function deriveDatabaseId(keyspace: string): string {
   const digits = hash('sha256', `kv ${keyspace}`, 'hex');
   const variant = ((Number.parseInt(digits[16], 16) & 3) | 8).toString(16);
   return [

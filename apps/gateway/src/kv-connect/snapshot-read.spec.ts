@@ -3,21 +3,21 @@ import type { OpResult } from '@holdfast/client';
 import { EMPTY_BYTES, utf8 } from '@holdfast/io';
 import { Consistency, ScanRowsBuilder, ScanRowsReader } from '@holdfast/wire';
 import { expect, it } from 'vitest';
-import type { Conversation } from '../exchange/conversation.ts';
-import { Exchange } from '../exchange/exchange.ts';
+import type { ResponseWriter } from '../exchange/conversation.ts';
+import { RequestContext } from '../exchange/exchange.ts';
 import { HeldBytes } from '../exchange/held-bytes.ts';
 import { LongWork } from '../exchange/long-work.ts';
 import type { StoreClient } from '../store-client.ts';
-import { partsOf, readSnapshot } from './snapshot-read.ts';
+import { grantedParts, readSnapshot } from './snapshot-read.ts';
 
 const span = (start: string, end: string) => ({ start: utf8(start), end: utf8(end) });
 
 it('shows only granted keys, and none of other clients', () => {
-  expect(partsOf(span('\x02a', '\x02m'), undefined)).toEqual([span('\x02a', '\x02m')]);
-  expect(partsOf(span('\x00', '\xff'), undefined)).toEqual([span('\x00', '(')]);
-  expect(partsOf(span('users/', 'users0'), undefined)).toEqual([]);
+  expect(grantedParts(span('\x02a', '\x02m'), undefined)).toEqual([span('\x02a', '\x02m')]);
+  expect(grantedParts(span('\x00', '\xff'), undefined)).toEqual([span('\x00', '(')]);
+  expect(grantedParts(span('users/', 'users0'), undefined)).toEqual([]);
   const granted = [span('\x02k', '\x02z'), span('\x02b', '\x02d'), span('\x02c', '\x02e')];
-  expect(partsOf(span('\x02c', '\x02m'), granted)).toEqual([
+  expect(grantedParts(span('\x02c', '\x02m'), granted)).toEqual([
     span('\x02c', '\x02d'),
     span('\x02d', '\x02e'),
     span('\x02k', '\x02m'),
@@ -35,7 +35,7 @@ function list(memory: HeldBytes, rangeCount = 1, valueBytes = 1000) {
     rows: () => new ScanRowsReader(rows.bytes, rows.count),
   };
   const caller = new OpenAccess().authenticate();
-  const exchange = new Exchange({} as Conversation, { caller, accounts: undefined, memory });
+  const exchange = new RequestContext({} as ResponseWriter, { caller, accounts: undefined, memory });
   const range = { ...span('\x02', '\x03'), limit: 500, reverse: false };
   const snapshot = readSnapshot(new Array<typeof range>(rangeCount).fill(range), {
     client: { execute: async () => page as unknown as OpResult } as unknown as StoreClient,

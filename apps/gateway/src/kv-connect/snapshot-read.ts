@@ -1,9 +1,9 @@
 import type { Caller } from '@holdfast/access';
 import { type GrantedRows, type KeySpan, type OpResult, readInterval } from '@holdfast/client';
-import { forNode, type KvEntry, kvValueOf, type ReadRange, versionstampOf } from '@holdfast/deno-kv';
+import { forNode, type KvEntry, toKvValue, type ReadRange, encodeVersionstamp } from '@holdfast/deno-kv';
 import { compareBytes, equalBytes } from '@holdfast/io';
 import { Consistency, HoldfastError, OpKind } from '@holdfast/wire';
-import type { Exchange } from '../exchange/exchange.ts';
+import type { RequestContext } from '../exchange/exchange.ts';
 import { SMALL_BODY_BYTES } from '../exchange/held-bytes.ts';
 import type { LongWork } from '../exchange/long-work.ts';
 import { PER_OPERATION } from '../exchange/per-operation.ts';
@@ -41,7 +41,7 @@ export interface SnapshotOptions {
   /** The client is Deno, not Node.js. */
   readonly isDeno: boolean;
   /** Its memory has to hold the entries. */
-  readonly exchange: Exchange;
+  readonly exchange: RequestContext;
   /** Converts the values to the format of V8. */
   readonly longWork: LongWork;
 }
@@ -160,19 +160,19 @@ function* convertRows(
 ): Generator<undefined, readonly KvEntry[], undefined> {
   const entries: KvEntry[] = [];
   for (const row of rows) {
-    entries.push(entryOf(row.key, row, isDeno));
+    entries.push(toEntry(row.key, row, isDeno));
     yield;
   }
   return entries;
 }
 
-function entryOf(
+function toEntry(
   key: Uint8Array,
   { contentType, value, revision }: Omit<StoredRow, 'key'>,
   isDeno: boolean,
 ): KvEntry {
-  const entry = kvValueOf({ contentType, value });
-  return { key, ...(isDeno ? entry : forNode(entry)), versionstamp: versionstampOf(revision) };
+  const entry = toKvValue({ contentType, value });
+  return { key, ...(isDeno ? entry : forNode(entry)), versionstamp: encodeVersionstamp(revision) };
 }
 
 interface RangeRead {
@@ -204,7 +204,7 @@ async function readRange(
   // Later pages must not continue in a new keyspace of the same name.
   let keyspaceId = 0;
   let bytes = 0;
-  const spans = partsOf({ start, end }, granted);
+  const spans = grantedParts({ start, end }, granted);
   for (const span of reverse ? spans.toReversed() : spans) {
     const scan = async (
       page: Pick<Parameters<StoreClient['execute']>[0], 'kind' | 'key'>,
@@ -230,7 +230,7 @@ async function readRange(
 }
 
 /** The parts of an interval that are granted, in order and without overlaps. @param granted undefined: all of it */
-export function partsOf(
+export function grantedParts(
   { start, end }: KeySpan,
   granted: readonly KeySpan[] | undefined,
 ): readonly KeySpan[] {
@@ -247,10 +247,10 @@ export function partsOf(
 }
 
 function isCovered(range: KeySpan, granted: readonly KeySpan[] | undefined): boolean {
-  const [whole] = partsOf(range, undefined);
+  const [whole] = grantedParts(range, undefined);
   if (whole === undefined) return true;
   let reached = whole.start;
-  for (const { start, end } of partsOf(range, granted)) if (equalBytes(start, reached)) reached = end;
+  for (const { start, end } of grantedParts(range, granted)) if (equalBytes(start, reached)) reached = end;
   return equalBytes(reached, whole.end);
 }
 
@@ -263,7 +263,7 @@ function earlier(a: Uint8Array, b: Uint8Array): Uint8Array {
 }
 
 /** The key of a range that contains only one; undefined for others. */
-export function onlyKeyOf({ start, end }: ReadRange): Uint8Array | undefined {
+export function findOnlyKey({ start, end }: ReadRange): Uint8Array | undefined {
   const { length } = start;
   const isOne = length > 0 && end.length === length + 1 && end[length] === 0;
   return isOne && equalBytes(end.subarray(0, length), start) ? start : undefined;

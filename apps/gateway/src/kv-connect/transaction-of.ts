@@ -10,9 +10,9 @@ import {
   type KvMutation,
   type KvValue,
   MutationType,
-  revisionOf,
+  decodeVersionstamp,
   type StoredForm,
-  storedFormOf,
+  toStoredForm,
   ValueEncoding,
 } from '@holdfast/deno-kv';
 import {
@@ -38,7 +38,7 @@ export const ANY_KEY = Uint8Array.of(0);
  * @param nowMs milliseconds since 1970
  * @throws HoldfastError HF_BAD_REQUEST, HF_KEY_INVALID, HF_KEY_TOO_LARGE, HF_VALUE_TOO_LARGE, HF_UNSUPPORTED.
  */
-export function* transactionOf(
+export function* toTransaction(
   { checks, mutations, enqueues }: AtomicWrite,
   nowMs: number,
 ): Generator<undefined, TransactionRequest, undefined> {
@@ -51,27 +51,27 @@ export function* transactionOf(
     // It returns a versionstamp, like any other.
     return { checks: [], success: [{ kind: OpKind.get, key: ANY_KEY }], failure: [] };
   }
-  const conditions = checks.map(checkOf);
+  const conditions = checks.map(toCheck);
   const success: RequestedStep[] = [];
   for (const mutation of mutations) {
-    success.push(checkedStep(stepOf(mutation, nowMs)));
+    success.push(checkedStep(toStep(mutation, nowMs)));
     yield;
   }
   return { checks: conditions, success, failure: [] };
 }
 
-function checkOf({ key, versionstamp }: KvCheck): RequestedCheck {
+function toCheck({ key, versionstamp }: KvCheck): RequestedCheck {
   checkKey(key);
   if (versionstamp.length === 0) return { key, condition: Condition.absent };
-  return { key, condition: Condition.revisionEquals, revision: revisionOf(versionstamp) ?? NEVER };
+  return { key, condition: Condition.revisionEquals, revision: decodeVersionstamp(versionstamp) ?? NEVER };
 }
 
-function stepOf({ type, key, value, expiresAtMs, isLimited }: KvMutation, nowMs: number): RequestedStep {
+function toStep({ type, key, value, expiresAtMs, isLimited }: KvMutation, nowMs: number): RequestedStep {
   checkKey(type === MutationType.setVersionstampedKey ? keyOfNextRevision(key) : key);
   if (type === MutationType.delete || value === undefined) return { kind: OpKind.delete, key };
-  const stored = storedFormOf(value);
+  const stored = toStoredForm(value);
   if (stored.value.length > VALUE_BYTES_MAX) throw new HoldfastError('HF_VALUE_TOO_LARGE');
-  const written = { ...stored, ttlMs: ttlMsOf(expiresAtMs, nowMs) };
+  const written = { ...stored, ttlMs: toTtlMs(expiresAtMs, nowMs) };
   switch (type) {
     case MutationType.set:
       return { kind: OpKind.put, key, ...written };
@@ -105,7 +105,7 @@ function checkOperand(
 }
 
 /** The time left, so that the clocks of clients and nodes may differ. Undefined without an expiry: the keyspace decides. */
-function ttlMsOf(expiresAtMs: number, nowMs: number): RequestedStep['ttlMs'] {
+function toTtlMs(expiresAtMs: number, nowMs: number): RequestedStep['ttlMs'] {
   if (expiresAtMs <= 0) return undefined;
   const leftMs = Math.max(1, expiresAtMs - nowMs);
   return leftMs > TTL_MS_MAX ? 'never' : leftMs;

@@ -1,12 +1,12 @@
 import { EventEmitter } from 'node:events';
-import { Caller, grantOf, OpenAccess } from '@holdfast/access';
+import { Caller, toGrant, OpenAccess } from '@holdfast/access';
 import type { Change, OpResult, WatchSink } from '@holdfast/client';
 import { EMPTY_BYTES, utf8 } from '@holdfast/io';
 import { ScanRowsBuilder, ScanRowsReader } from '@holdfast/wire';
 import type { FastifyReply } from 'fastify';
 import { expect, it } from 'vitest';
-import type { Conversation } from '../exchange/conversation.ts';
-import { Exchange } from '../exchange/exchange.ts';
+import type { ResponseWriter } from '../exchange/conversation.ts';
+import { RequestContext } from '../exchange/exchange.ts';
 import { HeldBytes } from '../exchange/held-bytes.ts';
 import { LongWork } from '../exchange/long-work.ts';
 import type { StoreClient } from '../store-client.ts';
@@ -55,7 +55,7 @@ function watchBy(caller: Caller) {
     deadlineMs: 1000,
     isDeno: true,
     longWork: new LongWork(),
-    exchange: new Exchange({} as Conversation, { caller, accounts: undefined, memory }),
+    exchange: new RequestContext({} as ResponseWriter, { caller, accounts: undefined, memory }),
     closed: () => undefined,
   });
   return { frames, memory, output, sinks };
@@ -72,7 +72,7 @@ it('holds memory for its entries only until they are sent', async () => {
 });
 
 it('refuses a key that the caller may not read before it sends anything', async () => {
-  const grants = [grantOf({ role: 'read', keyspace: 'default', prefix: 'mine/' })];
+  const grants = [toGrant({ role: 'read', keyspace: 'default', prefix: 'mine/' })];
   const { frames, output } = watchBy(new Caller({ id: 'a', tenant: 'a', grants, limits: {} }));
   await expect(frames.begin()).rejects.toMatchObject({ code: 'HF_FORBIDDEN' });
   expect(output.headersSent).toBe(false);

@@ -4,7 +4,7 @@ import { equalBytes, storeU32 } from '@holdfast/io';
 import { replyProblem } from '@holdfast/http';
 import { Consistency, HoldfastError } from '@holdfast/wire';
 import type { FastifyReply } from 'fastify';
-import type { Exchange } from '../exchange/exchange.ts';
+import type { RequestContext } from '../exchange/exchange.ts';
 import type { WatchClient } from '../store-client.ts';
 import { rangeOfKey, readSnapshot, type Snapshot, type SnapshotOptions } from './snapshot-read.ts';
 
@@ -25,7 +25,7 @@ export interface WatchFramesOptions extends Omit<SnapshotOptions, 'consistency'>
  */
 export class WatchFrames {
   readonly #reply: FastifyReply;
-  readonly #exchange: Exchange;
+  readonly #exchange: RequestContext;
   readonly #keys: readonly Uint8Array[];
   readonly #options: WatchFramesOptions;
   readonly #handles: WatchHandle[] = [];

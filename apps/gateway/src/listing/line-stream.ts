@@ -1,7 +1,7 @@
 import type { ServerResponse } from 'node:http';
 import { HoldfastError } from '@holdfast/wire';
 import type { FastifyReply } from 'fastify';
-import { type Exchange, exchangeOf } from '../exchange/exchange.ts';
+import { type RequestContext, getRequestContext } from '../exchange/exchange.ts';
 import { onOneLine } from '../values/one-line.ts';
 
 /** A reader that accepts nothing for this long is disconnected, in milliseconds. */
@@ -16,14 +16,14 @@ const PIECE_BYTES_MIN = 1024;
  */
 export class LineStream {
   readonly #response: ServerResponse;
-  readonly #exchange: Exchange;
+  readonly #exchange: RequestContext;
   readonly #stallMs: number;
 
   /** Sends the response head. After that, failures end the connection, because the status cannot change. */
   constructor(reply: FastifyReply, contentType: string, stallMs = STALLED_READER_MS_MAX) {
     reply.hijack();
     this.#response = reply.raw;
-    this.#exchange = exchangeOf(reply.request);
+    this.#exchange = getRequestContext(reply.request);
     this.#stallMs = stallMs;
     for (const [name, value] of Object.entries(reply.getHeaders())) {
       if (value !== undefined) reply.raw.setHeader(name, value);

@@ -1,6 +1,6 @@
-import { callerOf, RequireGrants } from '@holdfast/access';
+import { getCaller, RequireGrants } from '@holdfast/access';
 import { type OpResult, RangeDeletionError } from '@holdfast/client';
-import { Endpoint, holdfastErrorOf, problemOf, Resource, RouteOptions } from '@holdfast/http';
+import { Endpoint, toHoldfastError, toProblem, Resource, RouteOptions } from '@holdfast/http';
 import { count, flag, header, parameter, ref, success, text } from '@holdfast/http/openapi';
 import { copyBytes } from '@holdfast/io';
 import {
@@ -14,7 +14,7 @@ import {
 import { Controller, Delete, Get, Inject, Req, Res } from '@nestjs/common';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { CursorSecret } from '../cursors/cursor-secret.ts';
-import { exchangeOf } from '../exchange/exchange.ts';
+import { getRequestContext } from '../exchange/exchange.ts';
 import { MemoryRefusal } from '../exchange/held-bytes.ts';
 import { PER_OPERATION } from '../exchange/per-operation.ts';
 import { idempotencyKeyText, isBrief, scopedKey } from '../idempotency.ts';
@@ -29,7 +29,13 @@ import {
   WRITE_LEVEL,
   WRITE_PROBLEMS,
 } from '../openapi/parts.ts';
-import { deadlineOf, repeatedSince, wantsBase64, weakerOf, writeLevel } from '../request-options.ts';
+import {
+  readDeadline,
+  repeatedSince,
+  wantsBase64,
+  weakerConsistency,
+  writeLevel,
+} from '../request-options.ts';
 import type { StoreClient } from '../store-client.ts';
 import { CLIENT, CURSOR_SECRET } from '../tokens.ts';
 import { replyWhole } from '../whole-reply.ts';
@@ -116,14 +122,14 @@ export class ListingController {
     const cipher = await this.cursors.cipher();
     const wanted = readListRequest(raw.url ?? '', headers['holdfast-min-revision'], meant, cipher);
     const { start: key, end: endKey } = wanted;
-    const { keyspace } = callerOf(request).permit({
+    const { keyspace } = getCaller(request).permit({
       kind: OpKind.scan,
       keyspace: wanted.keyspace,
       key,
       endKey,
     });
-    const exchange = exchangeOf(request);
-    const waitMs = deadlineOf(request);
+    const exchange = getRequestContext(request);
+    const waitMs = readDeadline(request);
     const keyspaceId = readKeyspaceId(headers['holdfast-keyspace-id']);
     const listing = new Listing(this.client, { ...wanted, keyspace, keyspaceId }, exchange);
     if (listing.complete) await listing.pinIfEmpty(waitMs);
@@ -175,7 +181,7 @@ export class ListingController {
     const { start, end, limit, position } = wanted;
     const level = writeLevel(wanted, headers);
     const since = repeatedSince(headers);
-    const caller = callerOf(request);
+    const caller = getCaller(request);
     const { keyspace } = caller.permit({
       kind: OpKind.deleteRange,
       keyspace: wanted.keyspace,
@@ -184,9 +190,9 @@ export class ListingController {
     });
     const name = idempotencyKeyText(headers['idempotency-key']);
     const briefRecord = isBrief(headers);
-    const waitMs = deadlineOf(request);
+    const waitMs = readDeadline(request);
     const endsAtMs = performance.now() + waitMs;
-    const exchange = exchangeOf(request);
+    const exchange = getRequestContext(request);
     let deleted = 0;
     let replayed = false;
     let revision = 0;
@@ -227,7 +233,7 @@ export class ListingController {
       exchange.spendOperations(result.count);
       replayed ||= result.replayed;
       revision = Math.max(revision, result.revision);
-      servedLevel = weakerOf(servedLevel, result.servedLevel);
+      servedLevel = weakerConsistency(servedLevel, result.servedLevel);
       from = result.resumeKey === undefined ? undefined : copyBytes(result.resumeKey);
     }
     const isStrong = servedLevel === Consistency.strong;
@@ -247,7 +253,7 @@ export class ListingController {
         detail: `limit is at most ${LIST_ROWS_MAX}; request ${NDJSON} to read more at once`,
       });
     }
-    const exchange = exchangeOf(reply.request);
+    const exchange = getRequestContext(reply.request);
     const { longWork } = reply.server;
     const texts: string[] = [];
     let bytesLeft = LIST_BYTES_MAX;
@@ -255,7 +261,7 @@ export class ListingController {
     while (texts.length < limit && bytesLeft > 0 && !listing.complete) {
       const page = await listing.nextInTime({ rows: limit - texts.length, bytes: bytesLeft, endsAtMs });
       if (page === undefined) break;
-      const rows = await longWork.begin(rowTexts(page, formOf(wanted, reply)));
+      const rows = await longWork.begin(rowTexts(page, chooseForm(wanted, reply)));
       bytesLeft -= rows.storedBytes;
       try {
         exchange.hold(rows.texts.reduce((chars, { length }) => chars + length, 0));
@@ -269,14 +275,14 @@ export class ListingController {
       exchange.spendOperations(page.rowCount / PER_OPERATION.returned);
     }
     const body = Buffer.from(
-      `{"rows":[${texts.join(',')}],${tailOf({ revision: listing.revision, position }, wanted, texts.length)}}`,
+      `{"rows":[${texts.join(',')}],${formatTail({ revision: listing.revision, position }, wanted, texts.length)}}`,
     );
     replyWhole(addHead(reply, listing, wanted), [], body);
   }
 
   async #count(listing: Listing, wanted: ListRequest, endsAtMs: number, reply: FastifyReply) {
     const { limit = COUNT_KEYS_MAX } = wanted;
-    const exchange = exchangeOf(reply.request);
+    const exchange = getRequestContext(reply.request);
     let count = 0;
     while (count < limit && !listing.complete) {
       const rows = Math.min(limit - count, COUNT_ROWS_MAX);
@@ -285,13 +291,13 @@ export class ListingController {
       exchange.spendOperations(page.count / PER_OPERATION.counted);
       count += page.count;
     }
-    void addHead(reply, listing, wanted).send(`{${tailOf(listing, wanted, count)}}`);
+    void addHead(reply, listing, wanted).send(`{${formatTail(listing, wanted, count)}}`);
   }
 
   /** Sends rows as lines as fast as the reader accepts them. The deadline of the request applies to each page. */
   async #stream(listing: Listing, wanted: ListRequest, waitMs: number, reply: FastifyReply): Promise<void> {
     const { limit = Number.POSITIVE_INFINITY } = wanted;
-    const exchange = exchangeOf(reply.request);
+    const exchange = getRequestContext(reply.request);
     exchange.hold(STREAM_PAGE.bytes);
     let count = 0;
     /** A page has at least one row, however large. */
@@ -307,7 +313,7 @@ export class ListingController {
       });
       count += page.rowCount;
       exchange.spendOperations(page.rowCount / PER_OPERATION.returned);
-      const { texts } = await reply.server.longWork.begin(rowTexts(page, formOf(wanted, reply)));
+      const { texts } = await reply.server.longWork.begin(rowTexts(page, chooseForm(wanted, reply)));
       const chars = texts.reduce((sum, { length }) => sum + length, 0);
       if (chars > 2 * STREAM_PAGE.bytes) {
         exchange.hold(chars);
@@ -320,23 +326,23 @@ export class ListingController {
     addHead(reply, listing, wanted);
     const stream = new LineStream(reply, NDJSON);
     const breakOff = (error: HoldfastError): void =>
-      stream.breakOff(`${JSON.stringify({ problem: problemOf(error, reply.request.id) })}\n`);
+      stream.breakOff(`${JSON.stringify({ problem: toProblem(error, reply.request.id) })}\n`);
     exchange.onEnd(breakOff);
     try {
       for (let text = first; ; text = await next()) {
         if (text !== '') await stream.write(text);
         if (listing.complete || count >= limit) break;
       }
-      stream.end(`{"end":{${tailOf(listing, wanted, count)}}}\n`);
+      stream.end(`{"end":{${formatTail(listing, wanted, count)}}}\n`);
     } catch (error) {
       const { server, request } = reply;
       if (!(error instanceof HoldfastError)) server.faults.note('stream', error, request.id);
-      breakOff(holdfastErrorOf(error));
+      breakOff(toHoldfastError(error));
     }
   }
 }
 
-function formOf({ keysOnly, keysAsBase64 }: ListRequest, { request }: FastifyReply): RowForm {
+function chooseForm({ keysOnly, keysAsBase64 }: ListRequest, { request }: FastifyReply): RowForm {
   return { keysOnly, keysAsBase64, valuesAsBase64: wantsBase64(request.headers) };
 }
 
@@ -348,7 +354,7 @@ function addHead(reply: FastifyReply, listing: Listing, { level }: ListRequest):
 }
 
 /** The final fields of a listing: members of a JSON object, without braces. */
-function tailOf(
+function formatTail(
   { revision, position }: Pick<Listing, 'revision' | 'position'>,
   wanted: ListRequest,
   count: number,

@@ -1,9 +1,9 @@
 import { compareBytes, copyBytes } from '@holdfast/io';
 import type { Operation, OpResult, ReplicaRole } from '@holdfast/client';
 import { Consistency, type ErrorCode, HoldfastError, OpKind } from '@holdfast/wire';
-import type { Exchange } from '../exchange/exchange.ts';
+import type { RequestContext } from '../exchange/exchange.ts';
 import type { StoreClient } from '../store-client.ts';
-import { weakerOf } from '../request-options.ts';
+import { weakerConsistency } from '../request-options.ts';
 import type { ListRequest } from './range-request.ts';
 import type { Position } from './cursor.ts';
 
@@ -28,7 +28,7 @@ export type GrantedList = Omit<ListRequest, 'keyspace'> & Pick<Operation, 'keysp
 export class Listing {
   readonly #client: StoreClient;
   readonly #request: GrantedList;
-  readonly #exchange: Exchange;
+  readonly #exchange: RequestContext;
   #position: Position | undefined;
   #complete: boolean;
   /** The weakest level at which a page was served, and the greatest staleness. */
@@ -37,7 +37,7 @@ export class Listing {
   #role: ReplicaRole = 'leader';
   #pages = 0;
 
-  constructor(client: StoreClient, request: GrantedList, exchange: Exchange) {
+  constructor(client: StoreClient, request: GrantedList, exchange: RequestContext) {
     const { start, end, reverse, level, position, keyspaceId = 0 } = request;
     this.#client = client;
     this.#request = request;
@@ -139,7 +139,7 @@ export class Listing {
       keyspaceId: page.keyspaceId ?? keyspaceId,
       key: resumeKey === undefined ? key : copyBytes(resumeKey),
     };
-    this.#servedLevel = weakerOf(page.servedLevel, this.#servedLevel);
+    this.#servedLevel = weakerConsistency(page.servedLevel, this.#servedLevel);
     this.#stalenessMs = Math.max(this.#stalenessMs, page.stalenessMs);
     if (page.role === 'follower') this.#role = 'follower';
     return page;

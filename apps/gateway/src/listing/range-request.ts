@@ -1,7 +1,7 @@
 import { concatBytes, decodeUtf8, EMPTY_BYTES, prefixEnd, utf8 } from '@holdfast/io';
 import { Consistency, HoldfastError, KEY_BYTES_MAX } from '@holdfast/wire';
 import type { CursorCipher } from '../cursors/cursor-cipher.ts';
-import { readBase64Key, readKeyspaceOf } from '../keys/key-target.ts';
+import { readBase64Key, parseKeyspaceName } from '../keys/key-target.ts';
 import { Query } from '../query.ts';
 import { type ReadLevel, readLevel, single } from '../request-options.ts';
 import { decodeCursor, encodeCursor, type Position } from './cursor.ts';
@@ -95,7 +95,7 @@ export function readListRequest(
     floor,
   );
   const max = countOnly ? COUNT_KEYS_MAX : Number.MAX_SAFE_INTEGER;
-  const listing = listingOf(span, reverse ? 'reverse' : 'forward');
+  const listing = encodeListing(span, reverse ? 'reverse' : 'forward');
   const cursor = query.text('cursor');
   const position = cursor === undefined ? undefined : decodeCursor(cipher, listing, cursor);
   if (position !== undefined) checkRevision(position, level);
@@ -108,7 +108,7 @@ export function readListRequest(
     isSnapshot: !query.has('snapshot') || query.flag('snapshot'),
     level,
     position,
-    continuationAt: continuationOf(query, cipher, listing),
+    continuationAt: createContinuation(query, cipher, listing),
   };
 }
 
@@ -137,14 +137,14 @@ export function readDeleteRequest(target: string, cipher: CursorCipher): DeleteR
         detail: `${name} must not be empty; prefix= selects every key`,
       });
   }
-  const listing = listingOf(span, 'delete');
+  const listing = encodeListing(span, 'delete');
   const cursor = query.text('cursor');
   return {
     ...span,
     consistency: query.text('consistency'),
     limit: query.count('limit', DELETE_KEYS_DEFAULT, DELETE_KEYS_MAX),
     position: cursor === undefined ? undefined : decodeCursor(cipher, listing, cursor),
-    continuationAt: continuationOf(query, cipher, listing),
+    continuationAt: createContinuation(query, cipher, listing),
   };
 }
 
@@ -155,14 +155,14 @@ export function readSpan(target: string, query: Query): Span {
     throw new HoldfastError('HF_BAD_REQUEST', { detail: 'key_encoding must be base64url' });
   }
   const keysAsBase64 = encoding !== undefined;
-  const prefix = keyOf(query, 'prefix', keysAsBase64);
-  const start = keyOf(query, 'start', keysAsBase64);
-  const end = keyOf(query, 'end', keysAsBase64);
+  const prefix = decodeKey(query, 'prefix', keysAsBase64);
+  const start = decodeKey(query, 'start', keysAsBase64);
+  const end = decodeKey(query, 'end', keysAsBase64);
   if (prefix !== undefined && (start !== undefined || end !== undefined)) {
     throw new HoldfastError('HF_BAD_REQUEST', { detail: 'prefix cannot be combined with start or end' });
   }
   return {
-    keyspace: readKeyspaceOf(target),
+    keyspace: parseKeyspaceName(target),
     start: prefix ?? start ?? EMPTY_BYTES,
     end: (prefix === undefined ? end : prefixEnd(prefix)) ?? EMPTY_BYTES,
     bounded: prefix !== undefined || start !== undefined || end !== undefined,
@@ -171,7 +171,7 @@ export function readSpan(target: string, query: Query): Span {
 }
 
 /** Parses a key of a query; undefined when it is missing. @throws HoldfastError HF_KEY_INVALID, HF_KEY_TOO_LARGE. */
-export function keyOf(query: Query, name: string, base64: boolean): Uint8Array | undefined {
+export function decodeKey(query: Query, name: string, base64: boolean): Uint8Array | undefined {
   const bytes = query.bytes(name);
   if (bytes === undefined || bytes.length === 0) return bytes;
   if (base64) return readBase64Key(query.text(name) ?? '');
@@ -183,12 +183,12 @@ export function keyOf(query: Query, name: string, base64: boolean): Uint8Array |
 }
 
 /** Identifies a listing in its cursors. */
-function listingOf({ keyspace, start, end }: Span, kind: string): Uint8Array {
+function encodeListing({ keyspace, start, end }: Span, kind: string): Uint8Array {
   const head = utf8(`${kind} ${keyspace.length} ${keyspace} ${start.length} `);
   return concatBytes([head, start, end]);
 }
 
-function continuationOf(
+function createContinuation(
   query: Query,
   cipher: CursorCipher,
   listing: Uint8Array,

@@ -1,7 +1,7 @@
-import { callerOf, RequireGrants } from '@holdfast/access';
+import { getCaller, RequireGrants } from '@holdfast/access';
 import { findOperation } from '@holdfast/client';
 import { Endpoint, Resource, RouteOptions } from '@holdfast/http';
-import { parameter, REQUEST_ID, schemaOf, success, text } from '@holdfast/http/openapi';
+import { parameter, REQUEST_ID, toJsonSchema, success, text } from '@holdfast/http/openapi';
 import {
   ERRORS,
   HoldfastError,
@@ -17,7 +17,7 @@ import { scopedKey } from '../idempotency.ts';
 import { WRITTEN_TEXT } from '../keys/key-reply.ts';
 import { DEADLINE, LEVEL_HEADER, PROBLEMS } from '../openapi/parts.ts';
 import { percentDecoded } from '../percent-encoding.ts';
-import { deadlineOf } from '../request-options.ts';
+import { readDeadline } from '../request-options.ts';
 import type { StoreClient } from '../store-client.ts';
 import { CLIENT } from '../tokens.ts';
 import { findRecord } from './find-record.ts';
@@ -87,12 +87,12 @@ export class OperationController {
     ],
     responses: {
       ...PROBLEMS,
-      200: success('It was decided.', schemaOf(operationRecordSchema, 'output'), LEVEL_HEADER),
+      200: success('It was decided.', toJsonSchema(operationRecordSchema, 'output'), LEVEL_HEADER),
     },
   })
   async lookUp(@Req() request: FastifyRequest, @Res() reply: FastifyReply): Promise<void> {
-    const caller = callerOf(request);
-    const endsAtMs = performance.now() + deadlineOf(request);
+    const caller = getCaller(request);
+    const endsAtMs = performance.now() + readDeadline(request);
     const findScoped = (key: Uint8Array): Promise<OperationRecord | undefined> =>
       findRecord(this.client, request, key, endsAtMs);
     const find: FindRecord = (key) => findOperation(findScoped, scopedKey(caller, key));

@@ -1,4 +1,4 @@
-import { Caller, FULL_GRANT, type Grant, grantOf } from '@holdfast/access';
+import { Caller, FULL_GRANT, type Grant, toGrant } from '@holdfast/access';
 import { EMPTY_BYTES, type KeyspaceId, utf8 } from '@holdfast/io';
 import { HoldfastError, type OperationRecord, OpKind } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
@@ -69,7 +69,7 @@ describe('rights to read the record of a write', () => {
     ]);
   });
   const callerWith = (...grants: Grant[]): Caller => new Caller({ id: 'x', tenant: 'x', grants, limits: {} });
-  const acme = callerWith(grantOf({ role: 'write', keyspace: 'default', prefix: 'acme/' }));
+  const acme = callerWith(toGrant({ role: 'write', keyspace: 'default', prefix: 'acme/' }));
 
   it('takes the right to read every key that the write named', async () => {
     expect(await mayKnow(acme, record({}), names)).toBe(true);

@@ -1,4 +1,4 @@
-import { callerOf, RequireGrants } from '@holdfast/access';
+import { getCaller, RequireGrants } from '@holdfast/access';
 import {
   OpKind,
   StatementError,
@@ -7,21 +7,21 @@ import {
   type StatementRunner,
   sumOfChanges,
 } from '@holdfast/client';
-import { Endpoint, holdfastErrorOf, problemOf, Resource } from '@holdfast/http';
+import { Endpoint, toHoldfastError, toProblem, Resource } from '@holdfast/http';
 import { header, ref, REQUEST_ID, success } from '@holdfast/http/openapi';
 import { HoldfastError } from '@holdfast/wire';
 import { Controller, HttpCode, Inject, Post, Req, Res } from '@nestjs/common';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { z } from 'zod';
 import type { CursorSecret } from '../cursors/cursor-secret.ts';
-import { type Exchange, exchangeOf } from '../exchange/exchange.ts';
+import { type RequestContext, getRequestContext } from '../exchange/exchange.ts';
 import { PER_OPERATION } from '../exchange/per-operation.ts';
 import { idempotencyKeyText, isBrief, scopedKey } from '../idempotency.ts';
 import { JsonBody } from '../json-body.ts';
 import { LineStream } from '../listing/line-stream.ts';
 import { prefersLines } from '../listing/prefers-lines.ts';
 import { DEADLINE, IDEMPOTENCY, READ_LEVEL, WRITE_PROBLEMS } from '../openapi/parts.ts';
-import { deadlineOf, readLevel, type ReadQuery, repeatedSince } from '../request-options.ts';
+import { readDeadline, readLevel, type ReadQuery, repeatedSince } from '../request-options.ts';
 import { CURSOR_SECRET, STATEMENTS } from '../tokens.ts';
 import { replyWhole } from '../whole-reply.ts';
 import { StatementCursors } from './statement-cursors.ts';
@@ -29,7 +29,7 @@ import { STATEMENT_SCHEMAS } from './statement-docs.ts';
 import {
   STATEMENT_BODY_BYTES_MAX,
   STATEMENT_RAW_MEMBERS,
-  statementOf,
+  toStatementRequest,
   statementSchema,
 } from './statement-schema.ts';
 
@@ -70,30 +70,30 @@ export class StatementController {
   ): Promise<void> {
     const { statements, secret } = this;
     const { headers } = request;
-    const given = requestOf(statement, request);
+    const given = toRequest(statement, request);
     const cursors = new StatementCursors(await secret.cipher(), given);
     const wanted = { ...given, cursor: cursors.open(given.cursor) };
-    const exchange = exchangeOf(request);
+    const exchange = getRequestContext(request);
     if (prefersLines(headers.accept)) return stream(statements, wanted, cursors, exchange, reply);
-    const page = await pageOf(statements, wanted, exchange);
+    const page = await fetchPage(statements, wanted, exchange);
     const { rows } = page;
     reply.header('holdfast-revision', String(page.revision)).header('content-type', 'application/json');
     const body = Buffer.from(
-      `{"rows":[${rows.join(',')}],"count":${rows.length},${membersOf(page, cursors)}}`,
+      `{"rows":[${rows.join(',')}],"count":${rows.length},${formatMembers(page, cursors)}}`,
     );
     exchange.holdLarge(body.length);
     replyWhole(reply, [], body);
   }
 }
 
-function requestOf(body: StatementBody, request: FastifyRequest): StatementRequest {
+function toRequest(body: StatementBody, request: FastifyRequest): StatementRequest {
   const { headers, query } = request;
-  const caller = callerOf(request);
+  const caller = getCaller(request);
   const level = readLevel(query as ReadQuery, headers['holdfast-min-revision']);
   return {
-    ...statementOf(body),
+    ...toStatementRequest(body),
     ...level,
-    deadlineMs: deadlineOf(request),
+    deadlineMs: readDeadline(request),
     idempotencyKey: scopedKey(caller, idempotencyKeyText(headers['idempotency-key'])),
     briefRecord: isBrief(headers),
     repeatedSince: repeatedSince(headers),
@@ -108,10 +108,10 @@ function requestOf(body: StatementBody, request: FastifyRequest): StatementReque
   };
 }
 
-async function pageOf(
+async function fetchPage(
   statements: StatementRunner,
   wanted: StatementRequest,
-  exchange: Exchange,
+  exchange: RequestContext,
 ): Promise<StatementPage> {
   const page = await statements.page(wanted);
   const { rows, reads = 0, changes } = page;
@@ -125,11 +125,11 @@ async function stream(
   statements: StatementRunner,
   wanted: StatementRequest,
   cursors: StatementCursors,
-  exchange: Exchange,
+  exchange: RequestContext,
   reply: FastifyReply,
 ): Promise<void> {
   // Until the first page is complete, a failure can be reported by the status.
-  let page = await pageOf(statements, wanted, exchange);
+  let page = await fetchPage(statements, wanted, exchange);
   let count = 0;
   let changes = page.changes;
   reply.header('holdfast-revision', String(page.revision));
@@ -137,7 +137,7 @@ async function stream(
   const breakOff = (error: HoldfastError): void => {
     // The outcome of the error is that of one page.
     const whole = changes === undefined ? error : new StatementError(changes, error);
-    lines.breakOff(`${JSON.stringify({ problem: problemOf(whole, reply.request.id), changes })}\n`);
+    lines.breakOff(`${JSON.stringify({ problem: toProblem(whole, reply.request.id), changes })}\n`);
   };
   exchange.onEnd(breakOff);
   try {
@@ -147,14 +147,14 @@ async function stream(
       // With a limit, the caller requests each page itself.
       if (page.cursor === undefined || wanted.rowsMax !== undefined) break;
       exchange.goOn();
-      page = await pageOf(statements, { ...wanted, cursor: page.cursor, isStreamed: true }, exchange);
+      page = await fetchPage(statements, { ...wanted, cursor: page.cursor, isStreamed: true }, exchange);
       if (page.changes !== undefined) changes = sumOfChanges(changes, page.changes);
     }
-    lines.end(`{"end":{"count":${count},${membersOf({ ...page, changes }, cursors)}}}\n`);
+    lines.end(`{"end":{"count":${count},${formatMembers({ ...page, changes }, cursors)}}}\n`);
   } catch (error) {
     const { server, request } = reply;
     if (!(error instanceof HoldfastError)) server.faults.note('stream', error, request.id);
-    breakOff(holdfastErrorOf(error));
+    breakOff(toHoldfastError(error));
   }
 }
 
@@ -163,7 +163,7 @@ function oneLine(row: string): string {
   return row.replaceAll(/[\r\n]/g, ' ');
 }
 
-function membersOf(
+function formatMembers(
   { revision, cursor, plan, changes }: Omit<StatementPage, 'rows'>,
   cursors: StatementCursors,
 ): string {

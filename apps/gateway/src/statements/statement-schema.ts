@@ -35,7 +35,7 @@ export const statementSchema = z.strictObject({
 });
 
 /** Converts the body for the client. @throws HoldfastError HF_BAD_REQUEST */
-export function statementOf({
+export function toStatementRequest({
   query,
   parameters,
   cursor,

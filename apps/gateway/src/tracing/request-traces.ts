@@ -99,8 +99,8 @@ export class RequestTraces {
       reason: status >= 500 ? 'failed' : isSlow ? 'slow' : 'sampled',
     };
     const isKept = isSampled || (ended.reason !== 'sampled' && this.#takesLate(endMs));
-    if (isKept && isSlow) log.info(lineOf(ended, trace), 'slow request');
-    else if (isDebugging) log.debug(lineOf(ended, isKept ? trace : undefined), 'request');
+    if (isKept && isSlow) log.info(toLogLine(ended, trace), 'slow request');
+    else if (isDebugging) log.debug(toLogLine(ended, isKept ? trace : undefined), 'request');
     if (isKept && trace !== undefined) this.#keep(ended, trace);
   }
 
@@ -129,7 +129,7 @@ export class RequestTraces {
 }
 
 /** The fields of a log line. The route is a pattern, because paths have keys. */
-function lineOf(
+function toLogLine(
   { id, method, route, status, startMs, endMs }: EndedRequest,
   trace: RequestTrace | undefined,
 ) {

@@ -1,11 +1,11 @@
-import { callerOf, RequireGrants } from '@holdfast/access';
+import { getCaller, RequireGrants } from '@holdfast/access';
 import { Endpoint, Resource } from '@holdfast/http';
-import { type Json, json, ref, REQUEST_ID, schemaOf, success } from '@holdfast/http/openapi';
+import { type Json, json, ref, REQUEST_ID, toJsonSchema, success } from '@holdfast/http/openapi';
 import { OpKind, TRANSACTION_BYTES_MAX } from '@holdfast/wire';
 import { Controller, HttpCode, Inject, Post, Req, Res } from '@nestjs/common';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { z } from 'zod';
-import { exchangeOf } from '../exchange/exchange.ts';
+import { getRequestContext } from '../exchange/exchange.ts';
 import { once } from '../idempotency.ts';
 import { JsonBody } from '../json-body.ts';
 import {
@@ -18,7 +18,7 @@ import {
   VALUE_ENCODING,
   WRITE_PROBLEMS,
 } from '../openapi/parts.ts';
-import { deadlineOf } from '../request-options.ts';
+import { readDeadline } from '../request-options.ts';
 import type { StoreClient } from '../store-client.ts';
 import { CLIENT } from '../tokens.ts';
 import { RAW_MEMBERS } from '../values/json-value.ts';
@@ -69,7 +69,7 @@ export class TransactionController {
       'one revision, each seeing what the ones before it wrote; else those of `else` do, or, without them, nothing. ' +
       'The keys can be in any keyspaces.',
     parameters: [DEADLINE, REQUEST_ID, ...IDEMPOTENCY, VALUE_ENCODING],
-    requestBody: { required: true, content: json(schemaOf(transactionSchema, 'input')) },
+    requestBody: { required: true, content: json(toJsonSchema(transactionSchema, 'input')) },
     responses: {
       ...WRITE_PROBLEMS,
       ...CONDITION_PROBLEM,
@@ -114,15 +114,15 @@ function* executeInSteps(
   const { checks, success, failure } = transaction;
   const steps = [...checks, ...success, ...failure];
   const [first] = steps;
-  exchangeOf(request).admitOperations(steps.length);
+  getRequestContext(request).admitOperations(steps.length);
   client.submit(
-    callerOf(request).permit({
+    getCaller(request).permit({
       kind: OpKind.transaction,
       keyspace: first.keyspace,
       key: first.key,
       transaction,
       ...once(request),
-      deadlineMs: deadlineOf(request),
+      deadlineMs: readDeadline(request),
     }),
     new TransactionReply(reply, transaction, body.else !== undefined),
   );

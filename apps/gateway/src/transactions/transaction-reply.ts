@@ -1,7 +1,7 @@
 import type { OpResult, RequestedStep, StepResult } from '@holdfast/client';
 import { HoldfastError, OpKind } from '@holdfast/wire';
 import type { FastifyReply } from 'fastify';
-import { counterOf, replyWritten } from '../keys/key-reply.ts';
+import { readCounter, replyWritten } from '../keys/key-reply.ts';
 import { ReplySink } from '../reply-sink.ts';
 import { wantsBase64 } from '../request-options.ts';
 import { valueMembers } from '../values/json-value.ts';
@@ -47,7 +47,7 @@ function stepText({ kind }: RequestedStep, result: StepResult, asBase64: boolean
       return `{"found":true,"revision":${revision},${expires}${valueMembers(value, contentType, asBase64)}}`;
     }
     case OpKind.increment:
-      return `{"revision":${revision},"value":${counterOf(result)}}`;
+      return `{"revision":${revision},"value":${readCounter(result)}}`;
     default:
       return `{"revision":${revision},"existed":${found}}`;
   }

@@ -11,12 +11,12 @@ import {
   deleteSchema,
   getSchema,
   incrementOpSchema,
-  keyOf,
+  decodeKey,
   placeSchema,
   putSchema,
 } from '../batch/operation-schema.ts';
 import { readMember } from '../json-body.ts';
-import { jsonValueSchema, storedOf } from '../values/json-value.ts';
+import { jsonValueSchema, toStored } from '../values/json-value.ts';
 
 const checkSchema = z.strictObject({
   ...placeSchema,
@@ -85,9 +85,9 @@ export function* readTransaction(
       detail: `a transaction has at most ${TRANSACTION_STEPS_MAX} checks and steps`,
     });
   }
-  const readStep = (step: Step): RequestedStep & Placed => checkedStep(stepOf(step));
+  const readStep = (step: Step): RequestedStep & Placed => checkedStep(toStep(step));
   return {
-    checks: yield* readEach(checks, 'checks', checkSchema, checkOf),
+    checks: yield* readEach(checks, 'checks', checkSchema, toCheck),
     success: yield* readEach(success, 'then', stepSchema, readStep),
     failure: yield* readEach(failure, 'else', stepSchema, readStep),
   };
@@ -107,7 +107,7 @@ function* readEach<S extends z.ZodType, T>(
   return results;
 }
 
-function checkOf(check: Check): RequestedCheck & Placed {
+function toCheck(check: Check): RequestedCheck & Placed {
   const { keyspace, revision, exists, value, text, base64 } = check;
   const comparesValue = value !== undefined || text !== undefined || base64 !== undefined;
   const given = [revision !== undefined, exists !== undefined, comparesValue].filter(Boolean).length;
@@ -116,19 +116,19 @@ function checkOf(check: Check): RequestedCheck & Placed {
       detail: 'a check needs exactly one of revision, exists and a value',
     });
   }
-  const place = { keyspace, key: keyOf(check) };
+  const place = { keyspace, key: decodeKey(check) };
   if (revision !== undefined) return { ...place, condition: Condition.revisionEquals, revision };
   if (exists !== undefined) return { ...place, condition: exists ? Condition.exists : Condition.absent };
-  return { ...place, condition: Condition.valueEquals, value: storedOf({ value, text, base64 }).value };
+  return { ...place, condition: Condition.valueEquals, value: toStored({ value, text, base64 }).value };
 }
 
-function stepOf(step: Step): RequestedStep & Placed {
-  const place = { keyspace: step.keyspace, key: keyOf(step) };
+function toStep(step: Step): RequestedStep & Placed {
+  const place = { keyspace: step.keyspace, key: decodeKey(step) };
   switch (step.op) {
     case 'get':
       return { kind: OpKind.get, ...place };
     case 'put': {
-      const stored = storedOf(step);
+      const stored = toStored(step);
       return { kind: OpKind.put, ...place, ...stored, ttlMs: step.ttl_ms };
     }
     case 'delete':

@@ -2,7 +2,7 @@ import { utf8 } from '@holdfast/io';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { RawJson } from '../strict-json.ts';
-import { storedOf, valueMembers } from './json-value.ts';
+import { toStored, valueMembers } from './json-value.ts';
 
 const shown = (bytes: Uint8Array, type: string): unknown =>
   JSON.parse(`{${valueMembers(bytes, utf8(type))}}`) as unknown;
@@ -28,23 +28,23 @@ it('changes no digit, and stays on one line', () => {
 });
 
 it('stores what it is given, in one form', () => {
-  expect(storedOf({ value: new RawJson('{"a": 1.0}') })).toEqual({
+  expect(toStored({ value: new RawJson('{"a": 1.0}') })).toEqual({
     value: utf8('{"a": 1.0}'),
     contentType: utf8('application/json'),
   });
-  expect(storedOf({ base64: 'AAE=', content_type: 'image/x' })).toEqual({
+  expect(toStored({ base64: 'AAE=', content_type: 'image/x' })).toEqual({
     value: Buffer.from([0, 1]),
     contentType: utf8('image/x'),
   });
-  expect(() => storedOf({})).toThrow('HF_BAD_REQUEST');
-  expect(() => storedOf({ text: 'a', base64: 'AAE=' })).toThrow('HF_BAD_REQUEST');
-  expect(() => storedOf({ text: 'x'.repeat(1024 * 1024 + 1) })).toThrow('HF_VALUE_TOO_LARGE');
+  expect(() => toStored({})).toThrow('HF_BAD_REQUEST');
+  expect(() => toStored({ text: 'a', base64: 'AAE=' })).toThrow('HF_BAD_REQUEST');
+  expect(() => toStored({ text: 'x'.repeat(1024 * 1024 + 1) })).toThrow('HF_VALUE_TOO_LARGE');
 });
 
 it('gives back every text and every byte', () => {
   fc.assert(
     fc.property(fc.string({ unit: 'binary' }), fc.uint8Array(), (text, bytes) => {
-      const stored = storedOf({ text });
+      const stored = toStored({ text });
       const type = Buffer.from(stored.contentType).toString();
       expect(shown(stored.value, type)).toMatchObject({ text });
       expect(shown(bytes, 'image/png')).toMatchObject({ base64: Buffer.from(bytes).toString('base64') });

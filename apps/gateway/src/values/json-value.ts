@@ -31,7 +31,7 @@ interface JsonValue {
 }
 
 /** @throws HoldfastError HF_BAD_REQUEST unless there is exactly one value; HF_VALUE_TOO_LARGE. */
-export function storedOf({ value, text, base64, content_type: type }: JsonValue): {
+export function toStored({ value, text, base64, content_type: type }: JsonValue): {
   readonly value: Uint8Array;
   readonly contentType: Uint8Array;
 } {

@@ -3,7 +3,7 @@ import type { Change, ChangeRecord, WatchHandle, WatchSink } from '@holdfast/cli
 import { replyProblem } from '@holdfast/http';
 import { HoldfastError } from '@holdfast/wire';
 import type { FastifyReply } from 'fastify';
-import { type Exchange, exchangeOf } from '../exchange/exchange.ts';
+import { type RequestContext, getRequestContext } from '../exchange/exchange.ts';
 import { SMALL_BODY_BYTES } from '../exchange/held-bytes.ts';
 import { compactedText, endText, HEARTBEAT_TEXT, idText, progressText, RETRY_TEXT } from './event-text.ts';
 
@@ -22,7 +22,7 @@ const HEARTBEAT_MS = 2000;
 export class EventStream implements WatchSink {
   readonly #reply: FastifyReply;
   readonly #response: ServerResponse;
-  readonly #exchange: Exchange;
+  readonly #exchange: RequestContext;
   readonly #textOf: (record: ChangeRecord) => string;
   readonly #onClosed: (stream: EventStream) => void;
   readonly #waiting: Change[] = [];
@@ -51,7 +51,7 @@ export class EventStream implements WatchSink {
   ) {
     this.#reply = reply;
     this.#response = reply.raw;
-    this.#exchange = exchangeOf(reply.request);
+    this.#exchange = getRequestContext(reply.request);
     this.#exchange.onEnd((error) => this.end(error));
     this.#textOf = textOf;
     this.#onClosed = onClosed;
@@ -174,7 +174,7 @@ export class EventStream implements WatchSink {
 
   /** Waiting changes need memory like any other response. If there is none, the reader has to resume later. */
   #keep(change: Change): void {
-    if (this.#hold(bytesOf(change))) this.#waiting.push(change);
+    if (this.#hold(eventBytes(change))) this.#waiting.push(change);
   }
 
   #hold(bytes: number): boolean {
@@ -189,7 +189,7 @@ export class EventStream implements WatchSink {
 
   /** Every watch needs a copy of its own, so the memory of a large event is reserved before it is encoded. */
   #tell(change: Change): void {
-    const bytes = bytesOf(change);
+    const bytes = eventBytes(change);
     if (!this.#holdUnsent(bytes > SMALL_BODY_BYTES ? bytes : 0)) return;
     const text = this.#textOf(change.record);
     if (!this.#holdUnsent(text.length - bytes > SMALL_BODY_BYTES ? text.length - bytes : 0)) return;
@@ -244,7 +244,7 @@ export class EventStream implements WatchSink {
     let told = 0;
     while (told < this.#waiting.length && !this.#isHeld && !this.#closed) {
       const change = this.#waiting[told++];
-      this.#exchange.giveBack(bytesOf(change));
+      this.#exchange.giveBack(eventBytes(change));
       this.#tell(change);
     }
     this.#waiting.splice(0, told);
@@ -258,6 +258,6 @@ export class EventStream implements WatchSink {
   }
 }
 
-function bytesOf({ record: { key, value } }: Change): number {
+function eventBytes({ record: { key, value } }: Change): number {
   return key.length + value.length;
 }

@@ -1,10 +1,10 @@
-import { callerOf } from '@holdfast/access';
+import { getCaller } from '@holdfast/access';
 import type { ChangeRecord } from '@holdfast/client';
 import { HoldfastError } from '@holdfast/wire';
 import { type BeforeApplicationShutdown, Inject, Injectable } from '@nestjs/common';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { Encodings } from '../listing/row-text.ts';
-import { deadlineOf, single, wantsBase64 } from '../request-options.ts';
+import { readDeadline, single, wantsBase64 } from '../request-options.ts';
 import type { WatchClient } from '../store-client.ts';
 import { CLIENT } from '../tokens.ts';
 import { EventStream } from './event-stream.ts';
@@ -33,9 +33,9 @@ export class EventStreams implements BeforeApplicationShutdown {
     const wanted = readWatchRequest(raw.url ?? '', single(headers['last-event-id'], 'Last-Event-ID'));
     const { start, end, after, keysAsBase64 } = wanted;
     const encodings = { keysAsBase64, valuesAsBase64: wantsBase64(headers) };
-    const caller = callerOf(request);
+    const caller = getCaller(request);
     const keyspace = caller.permitWatch(wanted.keyspace, start, end);
-    const standMs = deadlineOf(request);
+    const standMs = readDeadline(request);
     if (this.#draining) throw new HoldfastError('HF_UNAVAILABLE', { detail: 'draining' });
     if (this.#open.size >= WATCHES_MAX) {
       throw new HoldfastError('HF_OVERLOADED', { retryAfterMs: TICK_MS, detail: 'too many watches' });

@@ -1,5 +1,5 @@
 import { ChangeKind, type ChangeRecord } from '@holdfast/client';
-import { problemOf } from '@holdfast/http';
+import { toProblem } from '@holdfast/http';
 import type { HoldfastError } from '@holdfast/wire';
 import { type Encodings, keyMember } from '../listing/row-text.ts';
 import { valueMembers } from '../values/json-value.ts';
@@ -44,5 +44,5 @@ export const compactedText = (oldest: number): string =>
 
 /** The last event of a stream: a problem document with the reason. If it is retryable, the reader can reconnect. */
 export function endText(error: HoldfastError, requestId: string): string {
-  return `event: end\ndata: ${JSON.stringify(problemOf(error, requestId))}\n\n`;
+  return `event: end\ndata: ${JSON.stringify(toProblem(error, requestId))}\n\n`;
 }

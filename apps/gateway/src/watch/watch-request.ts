@@ -1,7 +1,7 @@
 import { EMPTY_BYTES } from '@holdfast/io';
 import { HoldfastError, keyBehind } from '@holdfast/wire';
 import { Query } from '../query.ts';
-import { keyOf, readSpan, type Span } from '../listing/range-request.ts';
+import { decodeKey, readSpan, type Span } from '../listing/range-request.ts';
 
 const WATCH_PARAMETERS: ReadonlySet<string> = new Set([
   'prefix',
@@ -28,7 +28,7 @@ export function readWatchRequest(target: string, lastEventId: string | undefined
   const from = revisionIn(query.text('from'), 'from');
   const after = revisionIn(lastEventId === '' ? undefined : lastEventId, 'Last-Event-ID') ?? from ?? 0;
   const span = readSpan(target, query);
-  const key = keyOf(query, 'key', span.keysAsBase64);
+  const key = decodeKey(query, 'key', span.keysAsBase64);
   if (key === undefined) return { ...span, after };
   if (span.bounded) {
     throw new HoldfastError('HF_BAD_REQUEST', { detail: 'key cannot be combined with prefix, start or end' });

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import {
   GRANTS_MAX,
-  grantOf,
+  toGrant,
   grantSchema,
   limitsSchema,
   storedGrantSchema,
@@ -56,8 +56,8 @@ export function isUsable({ revokedAtMs, expiresAtMs }: ApiKeyRecord, nowMs: numb
   return revokedAtMs === undefined && (expiresAtMs === undefined || nowMs < expiresAtMs);
 }
 
-export function principalOf({ id, tenant, grants, limits, expiresAtMs }: ApiKeyRecord): Principal {
-  return { id, tenant: tenantOfApiKey(tenant), grants: grants.map(grantOf), limits, expiresAtMs };
+export function toPrincipal({ id, tenant, grants, limits, expiresAtMs }: ApiKeyRecord): Principal {
+  return { id, tenant: tenantOfApiKey(tenant), grants: grants.map(toGrant), limits, expiresAtMs };
 }
 
 /** The visible part of a record, without its digest. */

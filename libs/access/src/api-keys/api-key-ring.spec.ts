@@ -3,7 +3,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import type { ApiKeyRecord } from './api-key-record.ts';
 import { API_KEY_FRESH_MS, API_KEY_STALE_MS, ApiKeyRing } from './api-key-ring.ts';
 import type { Caller } from '../grants/caller.ts';
-import { digestOf, newApiKey } from '../token.ts';
+import { digestToken, newApiKey } from '../token.ts';
 
 let nowMs = 0;
 const clock = { monotonicMs: () => nowMs, wallMs: () => 1_000_000 + nowMs };
@@ -21,11 +21,11 @@ let ring: ApiKeyRing;
 
 function stored(changes: Partial<ApiKeyRecord> = {}): { id: string; token: string } {
   const { id, token } = newApiKey();
-  const digest = digestOf(token).toString('hex');
+  const digest = digestToken(token).toString('hex');
   records.set(id, { id, name: '', tenant: 't', grants: [], limits: {}, digest, createdAtMs: 0, ...changes });
   return { id, token };
 }
-const find = async (token: string): Promise<Caller | undefined> => ring.find(token, digestOf(token));
+const find = async (token: string): Promise<Caller | undefined> => ring.find(token, digestToken(token));
 
 beforeEach(() => {
   records.clear();
@@ -40,7 +40,7 @@ describe('a key', () => {
     const { id, token } = stored({ tenant: 'acme' });
     expect((await find(token))?.principal).toMatchObject({ id, tenant: 'acme' });
     nowMs = 1000;
-    expect(ring.find(token, digestOf(token))).toBeDefined();
+    expect(ring.find(token, digestToken(token))).toBeDefined();
     expect(asked).toBe(1);
   });
 
@@ -66,7 +66,7 @@ describe('a key', () => {
     await find(token);
     records.delete(id);
     nowMs = API_KEY_FRESH_MS - 1;
-    expect(ring.find(token, digestOf(token))).not.toBeInstanceOf(Promise);
+    expect(ring.find(token, digestToken(token))).not.toBeInstanceOf(Promise);
     expect(asked).toBe(2);
     await Promise.resolve();
     expect(await find(token)).toBeUndefined();

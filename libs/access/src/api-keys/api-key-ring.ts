@@ -1,6 +1,6 @@
 import type { Clock } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
-import { type ApiKeyRecord, isUsable, principalOf } from './api-key-record.ts';
+import { type ApiKeyRecord, isUsable, toPrincipal } from './api-key-record.ts';
 import type { ApiKeyStore } from './api-key-store.ts';
 import type { TokenSource } from '../authenticator.ts';
 import { Caller } from '../grants/caller.ts';
@@ -159,7 +159,7 @@ function newEntry(record: ApiKeyRecord, readAtMs: number): Entry {
   return {
     record,
     digest: Buffer.from(record.digest, 'hex'),
-    caller: new Caller(principalOf(record)),
+    caller: new Caller(toPrincipal(record)),
     readAtMs,
     retryAtMs: 0,
   };

@@ -24,19 +24,19 @@ export class ApiKeyStore {
   /** A strong read, if a majority of the nodes answers: see `SystemRecords.recall`. */
   async find(id: string, deadlineMs?: number): Promise<ApiKeyRecord | undefined> {
     const record = await this.#records.recall(PREFIX + id, deadlineMs);
-    return record === undefined ? undefined : recordOf(record.json);
+    return record === undefined ? undefined : parseRecord(record.json);
   }
 
   async list(after: string | undefined, limit: number): Promise<ApiKeyRecord[]> {
     const records = await this.#records.list(PREFIX, after === undefined ? undefined : PREFIX + after, limit);
-    return records.map(({ json }) => recordOf(json));
+    return records.map(({ json }) => parseRecord(json));
   }
 
   /** A key that is already revoked stays unchanged. @throws HoldfastError HF_NOT_FOUND. */
   async revoke(id: string, nowMs: number): Promise<ApiKeyRecord> {
     const found = await this.#records.get(PREFIX + id);
     if (found === undefined) throw new HoldfastError('HF_NOT_FOUND');
-    const record = recordOf(found.json);
+    const record = parseRecord(found.json);
     if (record.revokedAtMs !== undefined) return record;
     const revoked = { ...record, revokedAtMs: nowMs };
     await this.#records.put(PREFIX + id, revoked, { expect: found.revision, ttlMs: REVOKED_KEPT_MS });
@@ -44,7 +44,7 @@ export class ApiKeyStore {
   }
 }
 
-function recordOf(json: unknown): ApiKeyRecord {
+function parseRecord(json: unknown): ApiKeyRecord {
   const { success, data, error } = apiKeyRecordSchema.safeParse(json);
   if (!success) throw new HoldfastError('HF_CORRUPTION', { detail: 'not an API key', cause: error });
   return data;

@@ -7,7 +7,7 @@ import {
   listSetting,
   nodeTokenSetting,
   TlsFiles,
-  tlsOf,
+  readTls,
   tlsSettings,
 } from '@holdfast/service';
 import type { Logger, MetricSource } from '@holdfast/telemetry';
@@ -62,7 +62,7 @@ export function openCluster(
   { log, agent, exactlyOnce = false, trace }: ClusterOptions,
 ): ClusterConnection {
   const { clusterId, seeds, nodeToken, clientToken: token = nodeToken } = settings;
-  const tls = tlsOf(settings);
+  const tls = readTls(settings);
   const clock = new SystemClock();
   const random = new Prng(systemRandomSeed());
   const network = new TcpNetwork(tls === undefined ? {} : { tls });

@@ -103,7 +103,7 @@ export class SystemRecords {
       key: utf8(key),
       value: utf8(JSON.stringify(json)),
       contentType: JSON_TYPE,
-      ...(expect === undefined ? {} : conditionOf(expect)),
+      ...(expect === undefined ? {} : toCondition(expect)),
       ttlMs,
       deadlineMs,
     });
@@ -117,8 +117,8 @@ export class SystemRecords {
    */
   async change({ checks, steps }: RecordsChange, deadlineMs?: number): Promise<number | undefined> {
     const transaction = {
-      checks: checks.map(({ key, expect }): RequestedCheck => ({ key: utf8(key), ...conditionOf(expect) })),
-      success: steps.map(stepOf),
+      checks: checks.map(({ key, expect }): RequestedCheck => ({ key: utf8(key), ...toCondition(expect) })),
+      success: steps.map(toStep),
       failure: [],
     };
     const result = await this.#client.execute({
@@ -162,13 +162,13 @@ export class SystemRecords {
   }
 }
 
-function conditionOf(expect: Expected): { readonly condition: Condition; readonly revision?: number } {
+function toCondition(expect: Expected): { readonly condition: Condition; readonly revision?: number } {
   return expect === 'absent'
     ? { condition: Condition.absent }
     : { condition: Condition.revisionEquals, revision: expect };
 }
 
-function stepOf({ key, json, ttlMs }: RecordsChange['steps'][number]): RequestedStep {
+function toStep({ key, json, ttlMs }: RecordsChange['steps'][number]): RequestedStep {
   if (json === undefined) return { kind: OpKind.delete, key: utf8(key) };
   const value = utf8(JSON.stringify(json));
   return { kind: OpKind.put, key: utf8(key), value, contentType: JSON_TYPE, ttlMs };

@@ -6,7 +6,7 @@ import {
   CLUSTER,
   FULL_GRANT,
   type GrantJson,
-  grantOf,
+  toGrant,
   type Principal,
   type Role,
   ROLES,
@@ -17,7 +17,7 @@ function principal(...grants: readonly Partial<GrantJson>[]): Principal {
     id: 'p',
     tenant: 't',
     limits: {},
-    grants: grants.map((grant) => grantOf({ role: 'read', keyspace: 'users', prefix: '', ...grant })),
+    grants: grants.map((grant) => toGrant({ role: 'read', keyspace: 'users', prefix: '', ...grant })),
   };
 }
 const key = (text: string): Span => ({ key: utf8(text) });
@@ -99,7 +99,7 @@ describe('authorize, over all short keys', () => {
   it('allows an interval exactly where each of its keys is allowed', () => {
     fc.assert(
       fc.property(grants, role, word(0), word(1), (granted, asked, start, end) => {
-        const who = { id: 'p', tenant: 't', limits: {}, grants: granted.map(grantOf) };
+        const who = { id: 'p', tenant: 't', limits: {}, grants: granted.map(toGrant) };
         const [from, to] = [utf8(start), utf8(end)];
         fc.pre(compareBytes(from, to) < 0);
         const inside = everyKey.filter(
@@ -120,7 +120,7 @@ describe('authorize, over all short keys', () => {
     fc.assert(
       fc.property(grants, grants, role, word(1), (granted, more, asked, text) => {
         const decide = (list: readonly GrantJson[], as: Role) =>
-          authorize({ grants: list.map(grantOf) }, as, { name: 'x' }, key(text));
+          authorize({ grants: list.map(toGrant) }, as, { name: 'x' }, key(text));
         if (decide(granted, asked) === 'allowed') {
           expect(decide([...granted, ...more], asked)).toBe('allowed');
           expect(decide(granted, 'read')).toBe('allowed');
@@ -149,7 +149,7 @@ describe('authorize, over all short keys', () => {
 });
 
 describe('a grant for the keyspace that had the name when it was given', () => {
-  const exact = grantOf({ role: 'write', keyspace: 'proj', prefix: '', keyspaceId: 7 });
+  const exact = toGrant({ role: 'write', keyspace: 'proj', prefix: '', keyspaceId: 7 });
 
   it('is none for the next one of that name', () => {
     const who = { grants: [exact] };
@@ -159,7 +159,7 @@ describe('a grant for the keyspace that had the name when it was given', () => {
   });
 
   it('takes nothing from one for all names that begin so', () => {
-    const who = { grants: [exact, grantOf({ role: 'read', keyspace: 'pr*', prefix: '' })] };
+    const who = { grants: [exact, toGrant({ role: 'read', keyspace: 'pr*', prefix: '' })] };
     expect(grantedKeyspace(who, 'read', 'proj', key('k'))).toBe('proj');
     expect(grantedKeyspace(who, 'write', 'proj', key('k'))).toBe(7);
   });

@@ -3,15 +3,15 @@ import { Condition, OpKind } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
 import { Accounts } from '../usage/accounts.ts';
 import { Caller } from './caller.ts';
-import { grantOf } from './principal.ts';
+import { toGrant } from './principal.ts';
 
 const caller = new Caller({
   id: 'p',
   tenant: 't',
   limits: {},
   grants: [
-    grantOf({ role: 'write', keyspace: 'users', prefix: 'acme/' }),
-    grantOf({ role: 'read', keyspace: 'users', prefix: 'shared/' }),
+    toGrant({ role: 'write', keyspace: 'users', prefix: 'acme/' }),
+    toGrant({ role: 'read', keyspace: 'users', prefix: 'shared/' }),
   ],
 });
 const [mine, shared, foreign] = ['acme/1', 'shared/1', 'beta/1'].map(utf8);

@@ -113,11 +113,11 @@ export function tenantOfJwt(name: string): string {
   return `jwt:${name}`;
 }
 
-export function grantOf({ role, keyspace, prefix, keyspaceId: id }: StoredGrant): Grant {
+export function toGrant({ role, keyspace, prefix, keyspaceId: id }: StoredGrant): Grant {
   const start = utf8(prefix);
   const end = prefixEnd(start) ?? new Uint8Array(0);
   return { role, keyspace, start, end, ...(id === undefined ? {} : { keyspaceId: keyspaceId(id) }) };
 }
 
 /** All rights everywhere. */
-export const FULL_GRANT: Grant = grantOf({ role: 'admin', keyspace: CLUSTER, prefix: '' });
+export const FULL_GRANT: Grant = toGrant({ role: 'admin', keyspace: CLUSTER, prefix: '' });

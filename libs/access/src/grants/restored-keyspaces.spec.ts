@@ -1,22 +1,22 @@
 import { keyspaceId } from '@holdfast/io';
 import { expect, it } from 'vitest';
 import { Caller } from './caller.ts';
-import { grantOf } from './principal.ts';
+import { toGrant } from './principal.ts';
 import { RestoredKeyspaces } from './restored-keyspaces.ts';
 import type { SystemRecord } from '../cluster/system-records.ts';
-import { digestOf } from '../token.ts';
+import { digestToken } from '../token.ts';
 
 it('a grant follows its keyspace through restores, but not to a later keyspace of the same name', async () => {
   let [nowMs, json]: [number, object] = [0, { id: 5 }];
   const records = { get: async () => ({ json }) as SystemRecord };
-  const grants = [grantOf({ role: 'write', keyspace: 'users', prefix: '', keyspaceId: keyspaceId(5) })];
+  const grants = [toGrant({ role: 'write', keyspace: 'users', prefix: '', keyspaceId: keyspaceId(5) })];
   const caller = new Caller({ id: 'key', tenant: 'acme', grants, limits: {} });
   const source = new RestoredKeyspaces(records, { monotonicMs: () => nowMs }).following({
     find: () => caller,
   });
   const idWith = async (record: object): Promise<number | undefined> => {
     [nowMs, json] = [nowMs + 10_000, record];
-    return (await source.find('token', digestOf('token')))?.principal.grants[0].keyspaceId;
+    return (await source.find('token', digestToken('token')))?.principal.grants[0].keyspaceId;
   };
   expect(await idWith({ id: 5 })).toBe(5);
   expect(await idWith({ id: 8, origin: 5 })).toBe(8);

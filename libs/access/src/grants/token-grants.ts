@@ -56,7 +56,7 @@ async function keyspaceOfToken(
 ): Promise<z.output<typeof recordSchema> | 'ended' | 'none'> {
   const record = await records.get(text.decode(keyspaceRecordKey(name)));
   // Asked afterwards: when nothing has ended by now, the record was that of the first keyspace.
-  const endedMs = await endOf(records, name);
+  const endedMs = await readKeyspaceEnd(records, name);
   if (issuedAtSeconds * SECOND_MS <= endedMs) return 'ended';
   return recordSchema.safeParse(record?.json).data ?? 'none';
 }
@@ -71,13 +71,13 @@ export async function sameSecondMs(
   name: string,
   wallMs: number,
 ): Promise<number> {
-  const nextSecondMs = (Math.floor((await endOf(records, name)) / SECOND_MS) + 1) * SECOND_MS;
+  const nextSecondMs = (Math.floor((await readKeyspaceEnd(records, name)) / SECOND_MS) + 1) * SECOND_MS;
   // The end was stamped by another clock, which may be ahead.
   return Math.min(Math.max(nextSecondMs - wallMs, 0), SECOND_MS);
 }
 
 /** When the last keyspace of this name has ended, in milliseconds since 1970; 0 when none has. */
-async function endOf(records: Pick<SystemRecords, 'get'>, name: string): Promise<number> {
+async function readKeyspaceEnd(records: Pick<SystemRecords, 'get'>, name: string): Promise<number> {
   const end = await records.get(text.decode(endedKeyspaceKey(name)));
   return endSchema.safeParse(end?.json).data?.endedMs ?? 0;
 }

@@ -5,7 +5,7 @@ import { type CanActivate, createParamDecorator, type ExecutionContext } from '@
 import type { FastifyRequest } from 'fastify';
 import type { Caller } from '../grants/caller.ts';
 import type { Right } from './rights.ts';
-import { callerOf } from './token-gate.ts';
+import { getCaller } from './token-gate.ts';
 
 /**
  * Checks the right that a controller method declares, and denies a method that declares none. The token gate has
@@ -26,7 +26,7 @@ export class RightsGuard implements CanActivate {
 
 /** The {@link Caller} of a route that is not public. */
 export function CurrentCaller(): ParameterDecorator {
-  return createParamDecorator((_: unknown, context): Caller => callerOf(getRequest(context)))();
+  return createParamDecorator((_: unknown, context): Caller => getCaller(getRequest(context)))();
 }
 
 /** The keyspace that `@RequireKeyspace()` has granted: its name, or its id if the grant is bound to one. */
@@ -44,7 +44,7 @@ function permitKeyspace(
 ): string | KeyspaceId {
   const name = (request.params as Readonly<Partial<Record<string, string>>>)[parameter];
   assert(name !== undefined, 'the path has the parameter of @RequireKeyspace()');
-  return callerOf(request).permitKeyspace(role, { name });
+  return getCaller(request).permitKeyspace(role, { name });
 }
 
 function getRequest(context: ExecutionContext): FastifyRequest {

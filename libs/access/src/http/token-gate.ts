@@ -1,5 +1,5 @@
 import { assert } from '@holdfast/io';
-import { awaitEarlierResponses, holdfastErrorOf, replyProblem, tokenRefusalOf } from '@holdfast/http';
+import { awaitEarlierResponses, toHoldfastError, replyProblem, findTokenRefusal } from '@holdfast/http';
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteOptions } from 'fastify';
 import type { Authenticator } from '../authenticator.ts';
 import type { Caller } from '../grants/caller.ts';
@@ -60,7 +60,7 @@ export function addTokenGate(fastify: FastifyInstance, { authenticator, admit }:
 }
 
 /** The caller of a protected route. */
-export function callerOf({ caller }: Pick<FastifyRequest, 'caller'>): Caller {
+export function getCaller({ caller }: Pick<FastifyRequest, 'caller'>): Caller {
   assert(caller !== undefined, 'the route is behind the gate');
   return caller;
 }
@@ -80,7 +80,7 @@ function authenticateBy(
       done();
     };
     try {
-      const refusal = tokenRefusalOf(request.raw);
+      const refusal = findTokenRefusal(request.raw);
       if (refusal !== undefined) throw refusal;
       const caller = authenticator.authenticate(request.headers.authorization, request.raw.socket);
       if (caller instanceof Promise) caller.then(found, (error: unknown) => refuse(reply, error));
@@ -93,7 +93,7 @@ function authenticateBy(
 
 /** Responds to a rejected request. */
 export function refuse(reply: FastifyReply, thrown: unknown): void {
-  const error = holdfastErrorOf(thrown);
+  const error = toHoldfastError(thrown);
   // RFC 9110, section 11.6.1: a 401 names the accepted authentication.
   if (error.code === 'HF_UNAUTHENTICATED') reply.header('www-authenticate', 'Bearer');
   replyProblem(reply, error);

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import {
   type Grant,
   GRANTS_MAX,
-  grantOf,
+  toGrant,
   grantSchema,
   limitsSchema,
   type Principal,
@@ -35,7 +35,7 @@ export function principalOfClaims(claims: Readonly<Record<string, unknown>>): Pr
   const scoped = grantsOfScope(claims['scope']);
   const tenant = tenantSchema.safeParse(own.data.tenant ?? claims['tenant'] ?? sub);
   if (scoped === undefined || !tenant.success) return undefined;
-  const grants = [...(own.data.grants ?? []).map(grantOf), ...scoped];
+  const grants = [...(own.data.grants ?? []).map(toGrant), ...scoped];
   if (grants.length > GRANTS_MAX) return undefined;
   return {
     id: `jwt:${sub}`,
@@ -66,7 +66,7 @@ function grantOfWord(word: string): Grant | undefined {
       keyspace: decodeURIComponent(keyspace ?? ''),
       prefix: decodeURIComponent(prefix),
     });
-    return success ? grantOf(data) : undefined;
+    return success ? toGrant(data) : undefined;
   } catch {
     return undefined;
   }

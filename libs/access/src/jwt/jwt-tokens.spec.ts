@@ -11,7 +11,7 @@ import { keysOfIssuer } from './jwt-keys.ts';
 import { JwtTokens } from './jwt-tokens.ts';
 import { ANONYMOUS_TENANT, ROOT_TENANT, tenantOfApiKey } from '../grants/principal.ts';
 import type { SystemRecord } from '../cluster/system-records.ts';
-import { digestOf } from '../token.ts';
+import { digestToken } from '../token.ts';
 
 const ISSUER = 'https://issuer.example';
 const AUDIENCE = 'holdfast';
@@ -52,7 +52,7 @@ beforeEach(() => {
 const CLAIMS: JWTPayload = { sub: 'ada', iss: ISSUER, aud: AUDIENCE, iat: NOW_S - 10, exp: NOW_S + 600 };
 const sign = (claims: JWTPayload, key = pair.privateKey, kid = 'one'): Promise<string> =>
   new SignJWT(claims).setProtectedHeader({ alg: 'ES256', kid }).sign(key);
-const find = async (token: string): Promise<Caller | undefined> => tokens.find(token, digestOf(token));
+const find = async (token: string): Promise<Caller | undefined> => tokens.find(token, digestToken(token));
 
 describe('a token', () => {
   it('has the rights of its claims', async () => {
@@ -136,9 +136,9 @@ describe('a token', () => {
   it('is verified once, and keeps its caller', async () => {
     const token = await sign(CLAIMS);
     const caller = await find(token);
-    expect(tokens.find(token, digestOf(token))).toBe(caller);
+    expect(tokens.find(token, digestToken(token))).toBe(caller);
     passedMs = 60_000;
-    expect(tokens.find(token, digestOf(token))).toBeInstanceOf(Promise);
+    expect(tokens.find(token, digestToken(token))).toBeInstanceOf(Promise);
     expect(await find(token)).toBe(caller);
   });
 });

@@ -1,9 +1,9 @@
 import { HoldfastError } from '@holdfast/wire';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Caller } from '../grants/caller.ts';
-import { FULL_GRANT, type GrantJson, grantOf, type Principal } from '../grants/principal.ts';
+import { FULL_GRANT, type GrantJson, toGrant, type Principal } from '../grants/principal.ts';
 import type { PutOptions, SystemRecord } from '../cluster/system-records.ts';
-import { digestOf } from '../token.ts';
+import { digestToken } from '../token.ts';
 import { newTokenSchema } from './temporary-token.ts';
 import { TemporaryTokens } from './temporary-tokens.ts';
 
@@ -33,7 +33,7 @@ const caller = (parts: Partial<Principal> = {}): Caller =>
   new Caller({
     id: KEY_ID,
     tenant: 'acme',
-    grants: [grantOf({ role: 'write', keyspace: 'orders', prefix: 'eu/' })],
+    grants: [toGrant({ role: 'write', keyspace: 'orders', prefix: 'eu/' })],
     limits: { watchers: 3 },
     ...parts,
   });
@@ -45,7 +45,7 @@ let tokens: TemporaryTokens;
 const create = (by: Caller, grants: readonly Partial<GrantJson>[], expiresInSeconds?: number) =>
   tokens.create(by, newTokenSchema.parse({ grants, expiresInSeconds }));
 const find = async (token: string, at = tokens): Promise<Caller | undefined> =>
-  at.find(token, digestOf(token));
+  at.find(token, digestToken(token));
 const READ_EU = { role: 'read', keyspace: 'orders', prefix: 'eu/1/' } as const;
 
 beforeEach(() => {
@@ -72,9 +72,9 @@ describe('a temporary token', () => {
     for (const at of [tokens, gateway()]) {
       const found = await find(token, at);
       expect(found?.principal).toMatchObject({ id: KEY_ID, tenant: 'acme', limits: { watchers: 3 } });
-      expect(found?.mayGrant(grantOf(READ_EU))).toBe(true);
-      expect(found?.mayGrant(grantOf({ ...READ_EU, role: 'write' }))).toBe(false);
-      expect(found?.mayGrant(grantOf({ ...READ_EU, prefix: 'eu/2/' }))).toBe(false);
+      expect(found?.mayGrant(toGrant(READ_EU))).toBe(true);
+      expect(found?.mayGrant(toGrant({ ...READ_EU, role: 'write' }))).toBe(false);
+      expect(found?.mayGrant(toGrant({ ...READ_EU, prefix: 'eu/2/' }))).toBe(false);
     }
   });
 

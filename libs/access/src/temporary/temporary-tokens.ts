@@ -5,9 +5,9 @@ import type { ApiKeyRing } from '../api-keys/api-key-ring.ts';
 import type { TokenSource } from '../authenticator.ts';
 import { boundGrants } from '../grants/bound-grants.ts';
 import { Caller } from '../grants/caller.ts';
-import { grantOf, type StoredGrant } from '../grants/principal.ts';
+import { toGrant, type StoredGrant } from '../grants/principal.ts';
 import type { SystemRecords } from '../cluster/system-records.ts';
-import { digestOf, sameDigest, type TokenDigest } from '../token.ts';
+import { digestToken, sameDigest, type TokenDigest } from '../token.ts';
 import { TokenBucket } from '../usage/token-bucket.ts';
 import {
   newTemporaryToken,
@@ -83,7 +83,7 @@ export class TemporaryTokens implements TokenSource {
     this.#countCreation(parent, nowMs);
     const expiresAtMs = Math.min(nowMs + expiresInSeconds * 1000, parentEndsMs ?? Number.POSITIVE_INFINITY);
     const record: TokenRecord = {
-      digest: digestOf(token).toString('hex'),
+      digest: digestToken(token).toString('hex'),
       parent,
       ...(parent === 'root' && rootKey !== undefined ? { rootProof: rootProof(rootKey, id) } : {}),
       tenant,
@@ -168,7 +168,7 @@ export class TemporaryTokens implements TokenSource {
     if (found === undefined) return undefined;
     const { success, data: record, error } = tokenRecordSchema.safeParse(found.json);
     if (!success) throw new HoldfastError('HF_CORRUPTION', { detail: 'not a token', cause: error });
-    const entry = { record, digest: Buffer.from(record.digest, 'hex'), caller: callerOf(record) };
+    const entry = { record, digest: Buffer.from(record.digest, 'hex'), caller: toCaller(record) };
     if (this.#known.size >= KNOWN_MAX) {
       const [oldest] = this.#known.keys();
       if (oldest !== undefined) this.#known.delete(oldest);
@@ -179,12 +179,12 @@ export class TemporaryTokens implements TokenSource {
 }
 
 /** The same principal as its creator for limits and usage, but with fewer rights. */
-function callerOf({ parent, tenant, limits, grants, expiresAtMs }: TokenRecord): Caller {
+function toCaller({ parent, tenant, limits, grants, expiresAtMs }: TokenRecord): Caller {
   return new Caller({
     id: parent,
     tenant,
     limits,
-    grants: grants.map(grantOf),
+    grants: grants.map(toGrant),
     expiresAtMs,
     isTemporary: true,
   });
@@ -192,7 +192,7 @@ function callerOf({ parent, tenant, limits, grants, expiresAtMs }: TokenRecord):
 
 /** @throws HoldfastError HF_FORBIDDEN when the caller lacks one of them. */
 function demandGrants(caller: Caller, grants: readonly StoredGrant[]): void {
-  const missing = grants.findIndex((grant) => !caller.mayGrant(grantOf(grant)));
+  const missing = grants.findIndex((grant) => !caller.mayGrant(toGrant(grant)));
   if (missing < 0) return;
   throw new HoldfastError('HF_FORBIDDEN', { detail: `grants.${missing}: exceeds the rights of the caller` });
 }

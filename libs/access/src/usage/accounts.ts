@@ -8,7 +8,7 @@ const BUDGETS_MAX = 20_000;
 const DAY_MS = 86_400_000;
 
 /** `2026-11-23`, in UTC. */
-export function dayOf(wallMs: number): string {
+export function formatDay(wallMs: number): string {
   return new Date(wallMs).toISOString().slice(0, 10);
 }
 
@@ -28,7 +28,7 @@ export class Accounts {
     this.#clock = clock;
     this.#defaults = defaults;
     const wallMs = clock.wallMs();
-    this.#day = dayOf(wallMs);
+    this.#day = formatDay(wallMs);
     this.#dayEndsAtMs = endOfDay(wallMs);
   }
 
@@ -74,7 +74,7 @@ export class Accounts {
   #turnDay(wallMs: number): void {
     this.#ended.push({ day: this.#day, usage: this.#usage });
     this.#usage = new Map();
-    this.#day = dayOf(wallMs);
+    this.#day = formatDay(wallMs);
     this.#dayEndsAtMs = endOfDay(wallMs);
   }
 }

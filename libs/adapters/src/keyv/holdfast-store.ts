@@ -2,7 +2,7 @@ import { EventEmitter } from 'node:events';
 import { type Client, json, type Keyspace, type StoredItem, text } from '@holdfast/client';
 import type { ConnectOptions } from '@holdfast/client/node';
 import { Keyv } from 'keyv';
-import { checkDefaultTtl, clientOf, keyText, ttlOf } from '../adapter-options.ts';
+import { checkDefaultTtl, resolveClient, keyText, toTtl } from '../adapter-options.ts';
 import { OBJECT_TYPE, textType } from '../text-type.ts';
 
 /** The result of a method that the two versions of Keyv declare with incompatible types. */
@@ -54,7 +54,7 @@ export class HoldfastStore extends EventEmitter {
   constructor(target?: string, options: HoldfastStoreOptions = {}) {
     super();
     const { client, keyspace = 'default', prefix = 'keyv/', namespace, ...connecting } = options;
-    this.#client = clientOf(client, target, connecting);
+    this.#client = resolveClient(client, target, connecting);
     this.#ownsClient = client === undefined;
     this.#entries = this.#client.keyspace(keyspace, text);
     this.#prefix = keyText(prefix);
@@ -77,17 +77,17 @@ export class HoldfastStore extends EventEmitter {
   }
 
   async get<Value>(key: string): Promise<Value | undefined> {
-    return valueOf<Value>(await this.#entries.get(this.#root + keyText(key)));
+    return toValue<Value>(await this.#entries.get(this.#root + keyText(key)));
   }
 
   async getMany<Value>(keys: string[]): Promise<(Value | undefined)[]> {
     const items = await this.#entries.getMany(keys.map((key) => this.#root + keyText(key)));
-    return items.map((item) => valueOf<Value>(item));
+    return items.map((item) => toValue<Value>(item));
   }
 
   /** @param ttl in milliseconds. Without one, with 0 and above ten years, the entry does not expire */
   async set(key: string, value: unknown, ttl?: number): Promise<boolean> {
-    const ttlMs = ttlOf(ttl);
+    const ttlMs = toTtl(ttl);
     if (ttl !== undefined && ttl < 0) {
       await this.delete(key);
     } else if (typeof value === 'string') {
@@ -135,7 +135,7 @@ export class HoldfastStore extends EventEmitter {
     const root = this.#root;
     // The caller sets the pace, and can take longer than a snapshot is kept.
     for await (const row of this.#entries.scan({ prefix: root, snapshot: false })) {
-      yield [String(row.key).slice(root.length), valueOf<Value>(row)];
+      yield [String(row.key).slice(root.length), toValue<Value>(row)];
     }
   }
 
@@ -189,7 +189,7 @@ function keepNamespace(keyv: Keyv): void {
   });
 }
 
-function valueOf<Value>(
+function toValue<Value>(
   item: Pick<StoredItem<string>, 'value' | 'contentType'> | undefined,
 ): Value | undefined {
   if (item === undefined) return undefined;

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Client, Keyspace } from '@holdfast/client';
 import type { ConnectOptions } from '@holdfast/client/node';
 import { type SessionData, Store } from 'express-session';
-import { checkDefaultTtl, clientOf, keyText, ttlOf } from '../adapter-options.ts';
+import { checkDefaultTtl, resolveClient, keyText, toTtl } from '../adapter-options.ts';
 
 /** Of sessions whose cookie ends with the browser, in milliseconds: one day. */
 const TTL_MS_DEFAULT = 24 * 60 * 60 * 1000;
@@ -44,7 +44,7 @@ export class HoldfastSessionStore extends Store {
       ...connecting
     } = options;
     checkDefaultTtl('ttlMs', ttlMs);
-    this.#client = clientOf(client, target, connecting);
+    this.#client = resolveClient(client, target, connecting);
     this.#ownsClient = client === undefined;
     this.#sessions = this.#client.keyspace<SessionData>(keyspace);
     this.#prefix = keyText(prefix);
@@ -68,7 +68,7 @@ export class HoldfastSessionStore extends Store {
   async #write(key: string, session: SessionData): Promise<void> {
     const leftMs = this.#leftMs(session);
     if (leftMs <= 0) await this.#sessions.delete(key);
-    else await this.#sessions.set(key, session, { ttlMs: ttlOf(leftMs) });
+    else await this.#sessions.set(key, session, { ttlMs: toTtl(leftMs) });
   }
 
   override destroy(id: string, done?: Done<void>): void {
@@ -89,9 +89,10 @@ export class HoldfastSessionStore extends Store {
   async #prolong(key: string, session: SessionData): Promise<void> {
     const item = await this.#sessions.get(key);
     // Another request has saved the session since this one has read it, and has given it a cookie and an expiry of its own.
-    if (item === undefined || !isDeepStrictEqual(dataOf(item.value), dataOf(session))) return;
+    if (item === undefined || !isDeepStrictEqual(toStoredSession(item.value), toStoredSession(session)))
+      return;
     const value = { ...item.value, cookie: session.cookie };
-    const ttlMs = ttlOf(Math.max(1, this.#leftMs(session)));
+    const ttlMs = toTtl(Math.max(1, this.#leftMs(session)));
     await this.#sessions.compareAndSet(key, value, { ifRevision: item.revision, ttlMs });
   }
 
@@ -116,7 +117,7 @@ export class HoldfastSessionStore extends Store {
 }
 
 /** The members of a session as they are stored, without its cookie. */
-function dataOf(session: SessionData): unknown {
+function toStoredSession(session: SessionData): unknown {
   return JSON.parse(JSON.stringify({ ...session, cookie: undefined }));
 }
 

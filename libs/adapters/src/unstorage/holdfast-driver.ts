@@ -3,7 +3,7 @@ import { inspect } from 'node:util';
 import { bytes, type Client, HoldfastError, type Item, json, text } from '@holdfast/client';
 import type { ConnectOptions } from '@holdfast/client/node';
 import type { Driver, StorageMeta, WatchCallback } from 'unstorage';
-import { clientOf, keyText, ttlOf } from '../adapter-options.ts';
+import { resolveClient, keyText, toTtl } from '../adapter-options.ts';
 import { OBJECT_TYPE, textType } from '../text-type.ts';
 
 /** The content type of a string that `setItemRaw` has stored. Other text is returned by `getItemRaw` as bytes. */
@@ -38,14 +38,14 @@ export function holdfastDriver(options: HoldfastDriverOptions = {}): Driver<Hold
   const { url, client: shared, keyspace = 'default', prefix = 'unstorage/', ttl, ...others } = options;
   const { driver: _driver, ...connecting } = others;
   const root = keyText(prefix);
-  const client = clientOf(shared, url, connecting);
+  const client = resolveClient(shared, url, connecting);
   const items = client.keyspace(keyspace, text);
   const raw = items.with(bytes);
   const watches = new Set<AbortController>();
   const keyOf = (key: string): string => root + key;
   const writing = (call: ItemOptions | undefined, contentType?: string) => {
     const seconds = call?.ttl ?? ttl;
-    return { ttlMs: ttlOf(seconds === undefined ? undefined : seconds * 1000), contentType };
+    return { ttlMs: toTtl(seconds === undefined ? undefined : seconds * 1000), contentType };
   };
 
   return {
@@ -59,7 +59,7 @@ export function holdfastDriver(options: HoldfastDriverOptions = {}): Driver<Hold
       const found = await items.getMany(wanted.map(({ key }) => keyOf(key)));
       return wanted.map(({ key }, i) => ({ key, value: found[i]?.value ?? null }));
     },
-    getItemRaw: async (key) => rawValueOf(await raw.get(keyOf(key))),
+    getItemRaw: async (key) => toRawValue(await raw.get(keyOf(key))),
     setItem: async (key, value, call: ItemOptions) => {
       await items.set(keyOf(key), value, writing(call, textType(value)));
     },
@@ -73,7 +73,7 @@ export function holdfastDriver(options: HoldfastDriverOptions = {}): Driver<Hold
       await Promise.all(written.map(set));
     },
     setItemRaw: async (key, value: unknown, call: ItemOptions) => {
-      const binary = bytesOf(value);
+      const binary = toBytes(value);
       if (binary !== undefined) await raw.set(keyOf(key), binary, writing(call));
       else if (typeof value === 'string') await items.set(keyOf(key), value, writing(call, STRING_TYPE));
       else await items.with(json()).set(keyOf(key), value, writing(call, OBJECT_TYPE));
@@ -81,7 +81,7 @@ export function holdfastDriver(options: HoldfastDriverOptions = {}): Driver<Hold
     removeItem: async (key) => {
       await items.delete(keyOf(key));
     },
-    getMeta: async (key) => metaOf(await raw.get(keyOf(key))),
+    getMeta: async (key) => toMeta(await raw.get(keyOf(key))),
     // Without a base, unstorage passes undefined, contrary to its types.
     getKeys: async (base: string | undefined) => {
       const keys: string[] = [];
@@ -131,19 +131,19 @@ function asError(error: unknown): Error {
   return error instanceof Error ? error : new Error(inspect(error));
 }
 
-function bytesOf(value: unknown): Uint8Array | undefined {
+function toBytes(value: unknown): Uint8Array | undefined {
   if (ArrayBuffer.isView(value)) return new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
   return value instanceof ArrayBuffer ? new Uint8Array(value) : undefined;
 }
 
 /** A raw item has the type with which it was written: Auth.js stores strings and objects that way. */
-function rawValueOf(item: Item<Uint8Array> | undefined): unknown {
+function toRawValue(item: Item<Uint8Array> | undefined): unknown {
   if (item === undefined) return null;
   if (item.contentType === STRING_TYPE) return text.decode(item.value);
   return item.contentType === OBJECT_TYPE ? json().decode(item.value) : item.value;
 }
 
-function metaOf(item: Item<Uint8Array> | undefined): StorageMeta | null {
+function toMeta(item: Item<Uint8Array> | undefined): StorageMeta | null {
   if (item === undefined) return null;
   const { revision, contentType, expiresAtMs, value } = item;
   return {

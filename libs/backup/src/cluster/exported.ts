@@ -74,7 +74,7 @@ export async function* exported(
     while (coming.length < PAGES_AHEAD) request();
     for (let next = await coming.shift(); next !== undefined; next = await coming.shift()) {
       request();
-      yield { ...next, count: countOf(next.rows) };
+      yield { ...next, count: countRows(next.rows) };
     }
   } finally {
     isOver = true;
@@ -118,7 +118,7 @@ async function page(
 }
 
 /** @throws ProtocolError for invalid rows, which would make the backup useless */
-export function countOf(rows: Uint8Array): number {
+export function countRows(rows: Uint8Array): number {
   const reader = new StoredRowsReader(rows);
   let count = 0;
   while (reader.next()) count++;

@@ -12,7 +12,7 @@ const TYPE = utf8('application/json');
 const keyspace = SYSTEM_KEYSPACE_ID as KeyspaceId;
 
 /** Makes the nodes keep the versions that a running backup needs. */
-export class Hold {
+export class RetentionHold {
   readonly #world: Pick<BackupWorld, 'client' | 'clock'>;
   readonly #key: Uint8Array;
   readonly #leaseMs: number;
@@ -41,8 +41,8 @@ export class Hold {
     revision: number,
     signal: AbortSignalLike | undefined,
     leaseMs = LEASE_MS,
-  ): Promise<{ readonly hold: Hold; readonly now: number }> {
-    const hold = new Hold(world, name, revision, leaseMs);
+  ): Promise<{ readonly hold: RetentionHold; readonly now: number }> {
+    const hold = new RetentionHold(world, name, revision, leaseMs);
     await hold.#write(signal);
     const now = await hold.latest(signal);
     hold.#plan();

@@ -121,12 +121,12 @@ export async function* listed(
       nodes,
     );
     key = kept(page.resumeKey);
-    yield { ...rowsOf(page), next: key && { key, below: 0 } };
+    yield { ...toStoredRows(page), next: key && { key, below: 0 } };
   }
 }
 
 /** One row for each key, also if it has several values. */
-function rowsOf(page: OpResult): Pick<ExportedBlock, 'rows' | 'count'> {
+function toStoredRows(page: OpResult): Pick<ExportedBlock, 'rows' | 'count'> {
   const rows = new StoredRowsBuilder();
   let key: Uint8Array = EMPTY_BYTES;
   let revision = 0;

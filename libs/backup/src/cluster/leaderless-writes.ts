@@ -1,6 +1,6 @@
 import type { KeyspaceValues } from '@holdfast/catalog';
 import { type AbortSignalLike, keepExpiry, type Operation } from '@holdfast/client';
-import { decodeUtf8, equalBytes, type KeyspaceId, viewOf } from '@holdfast/io';
+import { decodeUtf8, equalBytes, type KeyspaceId, toDataView } from '@holdfast/io';
 import {
   CHANGED_ELEMENTS_MAX,
   Consistency,
@@ -13,7 +13,7 @@ import { readStoredValue } from '../format/stored-value.ts';
 import type { BackupWorld } from '../task.ts';
 import { CONCURRENT_VALUES_TYPE } from './leaderless-rows.ts';
 import { execute } from './patience.ts';
-import { WritesUnderWay } from './writes-under-way.ts';
+import { InFlightWrites } from './writes-under-way.ts';
 
 /** An increment without a known outcome is taken back, and sent again. */
 const ATTEMPTS_MAX = 5;
@@ -30,7 +30,7 @@ export class LeaderlessWrites {
   readonly #values: KeyspaceValues;
   readonly #signal: AbortSignalLike | undefined;
   readonly #isCompleteRestore: boolean;
-  readonly #writes = new WritesUnderWay();
+  readonly #writes = new InFlightWrites();
 
   /** @param values of the rows and of the keyspace */
   constructor(
@@ -94,8 +94,8 @@ export class LeaderlessWrites {
 
   #stepsOf(stored: Uint8Array): readonly Step[] {
     const { contentType, value } = readStoredValue(stored);
-    if (this.#values === 'counter') return [{ kind: OpKind.increment, value: operandOf(value) }];
-    if (this.#values === 'set') return changesOf(value);
+    if (this.#values === 'counter') return [{ kind: OpKind.increment, value: encodeOperand(value) }];
+    if (this.#values === 'set') return toSetChanges(value);
     const isJoined = equalBytes(contentType, CONCURRENT_VALUES_TYPE);
     return (isJoined ? readJoinedRecords(value) : [stored]).flatMap((each) => this.#putOf(each));
   }
@@ -108,13 +108,13 @@ export class LeaderlessWrites {
   }
 }
 
-function operandOf(json: Uint8Array): Uint8Array {
+function encodeOperand(json: Uint8Array): Uint8Array {
   const operand = new Uint8Array(8);
-  viewOf(operand).setBigInt64(0, BigInt(decodeUtf8(json) ?? '0'), true);
+  toDataView(operand).setBigInt64(0, BigInt(decodeUtf8(json) ?? '0'), true);
   return operand;
 }
 
-function changesOf(json: Uint8Array): readonly Step[] {
+function toSetChanges(json: Uint8Array): readonly Step[] {
   const elements = JSON.parse(decodeUtf8(json) ?? '[]') as readonly string[];
   const steps: Step[] = [];
   for (let i = 0; i < elements.length; i += CHANGED_ELEMENTS_MAX) {

@@ -42,7 +42,7 @@ const SYSTEM = SYSTEM_KEYSPACE_ID as KeyspaceId;
 type Cluster = Pick<BackupWorld, 'client' | 'clock'>;
 
 /** A new cluster that takes over a complete backup with its revisions. It rejects other writes from `open` to `close`. */
-export class NewCluster {
+export class ClusterRestore {
   readonly #cluster: Cluster;
   readonly #signal: AbortSignalLike | undefined;
   readonly #restore: Omit<RestoreRecord, 'isDone'>;
@@ -81,7 +81,7 @@ export class NewCluster {
         // The second check is conclusive, because other writes are rejected now.
         if (!isOurs) await this.#checkEmpty();
       } catch (error) {
-        await new NewCluster(this.#cluster, this.#restore, undefined).#step('abandon', 0);
+        await new ClusterRestore(this.#cluster, this.#restore, undefined).#step('abandon', 0);
         throw error;
       }
     }
@@ -313,7 +313,7 @@ export async function isEmpty(
   prefix: Uint8Array,
   signal: AbortSignalLike | undefined,
 ): Promise<boolean> {
-  const end = prefix.length === 0 ? EMPTY_BYTES : endOf(prefix);
+  const end = prefix.length === 0 ? EMPTY_BYTES : endOfPrefix(prefix);
   for (let key: Uint8Array | undefined = prefix; key !== undefined;) {
     const scan = { kind: OpKind.scan, keyspace, key, endKey: end, limit: 1, keysOnly: true };
     const page = await execute(cluster, scan, signal);
@@ -323,7 +323,7 @@ export async function isEmpty(
   return true;
 }
 
-function endOf(prefix: Uint8Array): Uint8Array {
+function endOfPrefix(prefix: Uint8Array): Uint8Array {
   let length = prefix.length;
   while (length > 0 && prefix[length - 1] === 0xff) length--;
   const end = prefix.slice(0, length);

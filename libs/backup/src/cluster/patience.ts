@@ -9,7 +9,7 @@ const TRY_MS = 30_000;
 export const PATIENCE_MS = 120_000;
 const PAUSE_MS = { first: 50, longest: 2000 } as const;
 
-interface Patient {
+interface RetryContext {
   readonly client: Client;
   readonly clock: Clock;
 }
@@ -21,7 +21,7 @@ interface Patient {
  * @throws HoldfastError the last failure; `HF_CANCELLED` when `signal` is aborted
  */
 export async function execute(
-  { client, clock }: Patient,
+  { client, clock }: RetryContext,
   operation: Operation,
   signal: AbortSignalLike | undefined,
   nodes: NodeId[] = [],

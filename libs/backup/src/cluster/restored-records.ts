@@ -69,7 +69,7 @@ export class RestoredRecords {
     const name = `${place.keyspace}/${range}`;
     const batch = this.#batches.get(name) ?? {
       rows: new StoredRowsBuilder(),
-      place: copyOf(place),
+      place: copyTouchedKey(place),
       last: undefined,
     };
     this.#batches.set(name, batch);
@@ -98,7 +98,7 @@ export class RestoredRecords {
   }
 }
 
-function copyOf({ keyspace, key, endKey }: TouchedKey): TouchedKey {
+function copyTouchedKey({ keyspace, key, endKey }: TouchedKey): TouchedKey {
   // The deletion of a range can start at the beginning of the keyspace, which is not a valid key.
   return { keyspace, key: key.length === 0 ? Uint8Array.of(0) : key.slice(), endKey: endKey.slice() };
 }

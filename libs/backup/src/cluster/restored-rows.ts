@@ -164,7 +164,7 @@ export class RestoredRows {
       this.written += count;
       this.revision = Math.max(this.revision, revision);
     } catch (error) {
-      const halves = isDivided(error) ? halvesOf(value.subarray(1)) : undefined;
+      const halves = isDivided(error) ? splitInHalves(value.subarray(1)) : undefined;
       if (halves === undefined) throw error;
       // The range was split, and the new border is in one of the halves, or between them.
       for (const [i, half] of halves.entries()) {
@@ -184,7 +184,7 @@ function isDivided(error: unknown): boolean {
 }
 
 /** Undefined for a single row. */
-function halvesOf(rows: Uint8Array): readonly [Uint8Array, Uint8Array] | undefined {
+function splitInHalves(rows: Uint8Array): readonly [Uint8Array, Uint8Array] | undefined {
   const reader = new StoredRowsReader(rows, true);
   let half = 0;
   while (reader.next() && (half === 0 || 2 * reader.valueEnd <= rows.length)) half = reader.valueEnd;

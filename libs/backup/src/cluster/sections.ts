@@ -20,7 +20,7 @@ const DIVIDED_KEYS_MIN = 10_000;
  * the copies of drills, divided at
  * the bounds of their ranges, and the records of idempotency keys of each range.
  */
-export async function sectionsOf(
+export async function listSections(
   world: Pick<BackupWorld, 'client' | 'clock'>,
   versions: Versions,
   signal: AbortSignalLike | undefined,
@@ -37,7 +37,7 @@ export async function sectionsOf(
         const record = reader.isValue ? decodeKeyspaceRecord(readStoredValue(reader.value).value) : undefined;
         if (record === undefined || record.staging === 'drill') continue;
         if (record.replication === 'raft') ids.add(record.id);
-        else if (state.after === 0 && record.state === 'active') leaderless.push(wholeOf(record.id));
+        else if (state.after === 0 && record.state === 'active') leaderless.push(wholeSection(record.id));
       }
     }
   }
@@ -50,20 +50,20 @@ export async function sectionsOf(
     });
   const rows = [...strong, ...leaderless];
   // An increment is mostly small.
-  if (after > 0 || rows.length > DIVIDED_RANGES_MAX) return [...rows, ...recordsOf(world)];
+  if (after > 0 || rows.length > DIVIDED_RANGES_MAX) return [...rows, ...listRecordSections(world)];
   const divided = await Promise.all(
     // A keyspace that was deleted since is read as a whole.
-    strong.map((section) => halvesOf(world, section, signal).catch(() => [section])),
+    strong.map((section) => splitInHalves(world, section, signal).catch(() => [section])),
   );
-  return [...divided.flat(), ...leaderless, ...recordsOf(world)];
+  return [...divided.flat(), ...leaderless, ...listRecordSections(world)];
 }
 
-function wholeOf(keyspace: number): RowSection {
+function wholeSection(keyspace: number): RowSection {
   return { keyspace: keyspace as KeyspaceId, start: EMPTY_BYTES, end: EMPTY_BYTES, isLeaderless: true };
 }
 
 /** Two sections of one large range, because each page is requested when the one before it is there. */
-async function halvesOf(
+async function splitInHalves(
   world: Pick<BackupWorld, 'client' | 'clock'>,
   section: RowSection,
   signal: AbortSignalLike | undefined,
@@ -89,6 +89,6 @@ async function halvesOf(
 }
 
 /** The records of idempotency keys of each range in the map of the client. */
-export function recordsOf({ client }: Pick<BackupWorld, 'client'>): readonly RecordSection[] {
+export function listRecordSections({ client }: Pick<BackupWorld, 'client'>): readonly RecordSection[] {
   return client.sight?.ranges.map(({ rangeId: range, generation }) => ({ range, generation })) ?? [];
 }

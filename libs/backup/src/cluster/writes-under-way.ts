@@ -2,7 +2,7 @@
 const AT_ONCE = 64;
 
 /** Writes of a restore whose rows are written one by one. */
-export class WritesUnderWay {
+export class InFlightWrites {
   readonly #writes: Promise<void>[] = [];
   /** The highest revision of a write. */
   revision = 0;

@@ -12,14 +12,14 @@ export function newBackupId(createdAtMs: number, random: Random): string {
 }
 
 /** When the backup with this id began, in milliseconds since 1970. Undefined for other names. */
-export function beginOf(id: string): number | undefined {
+export function findBegin(id: string): number | undefined {
   const [, year, month, day, hour, minute, second, ms] = ID.exec(id) ?? [];
   if (year === undefined) return undefined;
   return Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}.${ms}Z`);
 }
 
 /** What the names of the parts of a backup begin with. */
-export function partsOf(id: string): string {
+export function partsPrefix(id: string): string {
   return `${isSegment({ id }) ? LOG_PARTS : PARTS}${id}.`;
 }
 

@@ -25,7 +25,7 @@ export interface PartRecord {
 /** The content of a backup. The parts of a keyspace are in key order. */
 export interface Manifest extends BackupInfo {
   readonly compression: BackupCodec['compression'];
-  /** Tells the keys of encrypted backups apart: see {@link keyIdOf}. */
+  /** Tells the keys of encrypted backups apart: see {@link deriveKeyId}. */
   readonly keyId?: string | undefined;
   readonly parts: readonly PartRecord[];
 }
@@ -41,12 +41,12 @@ export interface ManifestCodec {
 }
 
 /** A fingerprint of the key, from which the key cannot be computed. Undefined without encryption. */
-export function keyIdOf({ cipher }: Pick<ManifestCodec, 'cipher'>): string | undefined {
+export function deriveKeyId({ cipher }: Pick<ManifestCodec, 'cipher'>): string | undefined {
   return cipher?.sign(utf8(''), 'key id').slice(0, 16);
 }
 
 /** The totals that a manifest with these parts states. */
-export function totalsOf(parts: readonly PartRecord[]): Pick<Manifest, 'rows' | 'bytes' | 'storedBytes'> {
+export function sumTotals(parts: readonly PartRecord[]): Pick<Manifest, 'rows' | 'bytes' | 'storedBytes'> {
   const sum = (field: 'rows' | 'rowBytes' | 'bytes'): number =>
     parts.reduce((total, part) => total + part[field], 0);
   return { rows: sum('rows'), bytes: sum('rowBytes'), storedBytes: sum('bytes') };
@@ -57,7 +57,7 @@ export function encodeManifest(manifest: Manifest, { codec, cipher }: ManifestCo
   const json = JSON.stringify({ format: FORMAT, ...manifest }, undefined, 1);
   const content =
     cipher === undefined ? json : `${json}\n${cipher.sign(utf8(json), manifestName(manifest.id))}`;
-  return utf8(`${content}\n${sha256Of(codec, utf8(content))}\n`);
+  return utf8(`${content}\n${sha256Hex(codec, utf8(content))}\n`);
 }
 
 /**
@@ -70,14 +70,14 @@ export function decodeManifest(name: string, bytes: Uint8Array, { codec, cipher 
   const text = decodeUtf8(bytes) ?? '';
   const end = text.lastIndexOf('\n', text.length - 2);
   const content = text.slice(0, Math.max(0, end));
-  if (end < 0 || text.slice(end) !== `\n${sha256Of(codec, utf8(content))}\n`) {
+  if (end < 0 || text.slice(end) !== `\n${sha256Hex(codec, utf8(content))}\n`) {
     throw new DamagedObjectError(name, 'the manifest is damaged');
   }
   const jsonEnd = content.lastIndexOf('}') + 1;
   const json = content.slice(0, jsonEnd);
   const manifest = parseManifest(name, json);
   if (cipher === undefined) return manifest;
-  if (manifest.keyId !== keyIdOf({ cipher })) {
+  if (manifest.keyId !== deriveKeyId({ cipher })) {
     const problem = manifest.encrypted
       ? 'is encrypted with another key'
       : 'is not encrypted, but a key was given';
@@ -94,7 +94,8 @@ function parseManifest(name: string, json: string): Manifest {
   let problem: string | undefined;
   try {
     const { format, ...manifest } = JSON.parse(json) as Manifest & { readonly format: number };
-    problem = format === FORMAT ? inconsistencyOf(name, manifest) : `format ${format} needs a newer release`;
+    problem =
+      format === FORMAT ? findInconsistency(name, manifest) : `format ${format} needs a newer release`;
     if (problem === undefined) return { ...manifest, base: manifest.base };
   } catch {
     problem = 'it does not have the fields of a manifest';
@@ -102,7 +103,7 @@ function parseManifest(name: string, json: string): Manifest {
   throw new DamagedObjectError(name, problem);
 }
 
-function inconsistencyOf(name: string, manifest: Manifest): string | undefined {
+function findInconsistency(name: string, manifest: Manifest): string | undefined {
   const { id, identity, createdAtMs, revision, after, base, parts } = manifest;
   if (manifestName(id) !== name) return `it is the manifest of ${id}`;
   if (typeof identity !== 'string' || ![createdAtMs, revision, after].every(Number.isSafeInteger)) {
@@ -119,20 +120,20 @@ function inconsistencyOf(name: string, manifest: Manifest): string | undefined {
   }
   if (!parts.every((part) => isObjectName(part.name))) return 'a part has no name of an object';
   if (new Set(parts.map((part) => part.name)).size < parts.length) return 'it lists a part twice';
-  const { rows, bytes, storedBytes } = totalsOf(parts);
+  const { rows, bytes, storedBytes } = sumTotals(parts);
   if (rows === manifest.rows && bytes === manifest.bytes && storedBytes === manifest.storedBytes)
     return undefined;
   return `a part is not listed: the parts have ${rows} of ${manifest.rows} rows, and ${storedBytes} of ${manifest.storedBytes} bytes`;
 }
 
 /** The public fields of a manifest. */
-export function infoOf(backup: BackupInfo): BackupInfo {
+export function toBackupInfo(backup: BackupInfo): BackupInfo {
   const { id, createdAtMs, revision, after, base, cluster, identity, rows, bytes, storedBytes, encrypted } =
     backup;
   return { id, createdAtMs, revision, after, base, cluster, identity, rows, bytes, storedBytes, encrypted };
 }
 
-function sha256Of(codec: Pick<BackupCodec, 'hash'>, bytes: Uint8Array): string {
+function sha256Hex(codec: Pick<BackupCodec, 'hash'>, bytes: Uint8Array): string {
   const hash = codec.hash();
   hash.update(bytes);
   return hash.digest();

@@ -8,10 +8,10 @@ export function revisionAt(ms: number): number {
 }
 
 /** The time of a revision by the clock of the cluster, in milliseconds since 1970. */
-export function timeOf(revision: number): number {
+export function revisionToMs(revision: number): number {
   return REVISION_EPOCH_MS + Math.floor(revision / REVISIONS_PER_MS);
 }
 
-export function momentOf(revision: number): string {
-  return new Date(timeOf(revision)).toISOString();
+export function formatMoment(revision: number): string {
+  return new Date(revisionToMs(revision)).toISOString();
 }

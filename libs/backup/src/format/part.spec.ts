@@ -3,7 +3,7 @@ import { StoredRowsBuilder, StoredRowsReader } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
 import { backupWorld } from '../platform/backup-world.ts';
 import { DamagedObjectError } from './damaged-object-error.ts';
-import { decodeManifest, encodeManifest, keyIdOf, type Manifest } from './manifest.ts';
+import { decodeManifest, encodeManifest, deriveKeyId, type Manifest } from './manifest.ts';
 import { encodeBlock, type PartCodec, partHead, readBlocks } from './part.ts';
 
 const NAME = 'parts/backup.1-1';
@@ -126,7 +126,7 @@ describe('a manifest', () => {
     ['of an open backup', open],
     ['of an encrypted one', sealed],
   ])('%s comes back, and is refused with any flipped bit', (_, codec) => {
-    const written = { ...manifest, keyId: keyIdOf(codec) };
+    const written = { ...manifest, keyId: deriveKeyId(codec) };
     const bytes = encodeManifest(written, codec);
     expect(decodeManifest(PLACE, bytes, codec)).toEqual(written);
     for (let at = 0; at < bytes.length; at++) {
@@ -138,7 +138,7 @@ describe('a manifest', () => {
 
   it('that was written, changed or moved without the key is rejected with it', () => {
     const signature = 'not signed with this key';
-    const original = { ...manifest, encrypted: true, keyId: keyIdOf(sealed) };
+    const original = { ...manifest, encrypted: true, keyId: deriveKeyId(sealed) };
     const signed = encodeManifest(original, sealed);
     expect(() => decodeManifest('manifests/later', signed, sealed)).toThrow(DamagedObjectError);
     expect(() => decodeManifest(PLACE, signed, other)).toThrow('is encrypted with another key');

@@ -41,7 +41,7 @@ export async function encodeBlock(
   { rows, count }: RowBlock,
 ): Promise<Uint8Array> {
   const compressed = await codec.compress(rows);
-  const content = cipher === undefined ? compressed : cipher.seal(compressed, placeOf(name, index));
+  const content = cipher === undefined ? compressed : cipher.seal(compressed, partPlace(name, index));
   const block = new Uint8Array(BLOCK_HEAD_BYTES + content.length);
   storeU32(block, 0, content.length);
   storeU32(block, 4, rows.length);
@@ -98,7 +98,7 @@ async function openBlock(
   stored: Uint8Array,
   rowBytes: number,
 ): Promise<Uint8Array> {
-  const compressed = cipher === undefined ? stored : cipher.open(stored, placeOf(name, index));
+  const compressed = cipher === undefined ? stored : cipher.open(stored, partPlace(name, index));
   if (compressed === undefined) {
     throw new DamagedObjectError(name, `block ${index} does not open with this key`);
   }
@@ -109,7 +109,7 @@ async function openBlock(
   }
 }
 
-function placeOf(name: string, index: number): string {
+function partPlace(name: string, index: number): string {
   return `${name}#${index}`;
 }
 

@@ -157,7 +157,7 @@ export async function* mergeVersions(
     await Promise.all(streams.map(async (stream) => stream.next()));
     const live = streams.filter(({ isOver }) => !isOver);
     const rows = new StoredRowsBuilder();
-    for (let stream = firstOf(live); stream !== undefined; stream = firstOf(live)) {
+    for (let stream = pickFirst(live); stream !== undefined; stream = pickFirst(live)) {
       const { row } = stream;
       if (isKept(row)) rows.add(row.key, row.isValue ? row.value : undefined, row.revision);
       if (rows.byteLength >= STORED_ROWS_BYTES_TARGET) {
@@ -185,7 +185,7 @@ export async function* blocksOf(
 }
 
 /** The stream with the smallest key; of equal keys, that of the latest backup. */
-function firstOf(streams: readonly VersionStream[]): VersionStream | undefined {
+function pickFirst(streams: readonly VersionStream[]): VersionStream | undefined {
   let first: VersionStream | undefined;
   for (const stream of streams) {
     if (stream.isOver) continue;

@@ -15,14 +15,14 @@ export const LOG = 'log/';
 export const LOG_PARTS = 'log-parts/';
 
 /** What the ids of the segments of a cluster begin with. */
-export function segmentsOf(identity: string): string {
+export function segmentsPrefix(identity: string): string {
   return `log-${identity}-`;
 }
 
 /** @param suffix six random digits, because two processes may write the same interval */
 export function newSegment({ identity, after, revision }: Omit<Segment, 'id'>, suffix: string): Segment {
   const [from, to] = [after, revision].map((bound) => bound.toString(16).padStart(REVISION_DIGITS, '0'));
-  return { id: `${segmentsOf(identity)}${from}-${to}-${suffix}`, identity, after, revision };
+  return { id: `${segmentsPrefix(identity)}${from}-${to}-${suffix}`, identity, after, revision };
 }
 
 /** Undefined for any other text. */
@@ -37,6 +37,6 @@ export function isSegment({ id }: { readonly id: string }): boolean {
 }
 
 /** The last backup of a chain, which only segments of the log can follow. */
-export function lastBackupOf<M extends { readonly id: string }>(chain: readonly M[]): M {
+export function findLastBackup<M extends { readonly id: string }>(chain: readonly M[]): M {
   return chain.findLast((manifest) => !isSegment(manifest)) ?? chain[0];
 }

@@ -61,7 +61,7 @@ export async function systemRowsAt(
     }
   };
   await rowsAt(source, chain, SYSTEM_KEYSPACE_ID, revision, use, signal);
-  const keyspaces = [...records.values()].flatMap((record) => visibleOf(record, records));
+  const keyspaces = [...records.values()].flatMap((record) => filterVisible(record, records));
   const ids = new Set(keyspaces.map(({ id }) => id));
   return {
     keyspaces,
@@ -73,7 +73,7 @@ export async function systemRowsAt(
 }
 
 /** What applications know under the name of a record. The switch to a successor was already decided. */
-function visibleOf(
+function filterVisible(
   record: KeyspaceRecord,
   records: ReadonlyMap<string, KeyspaceRecord>,
 ): readonly KeyspaceRecord[] {

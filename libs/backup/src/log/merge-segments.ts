@@ -1,12 +1,12 @@
 import type { AbortSignalLike } from '@holdfast/client';
-import { countOf } from '../cluster/exported.ts';
-import { partsOf, randomHex } from '../format/backup-id.ts';
+import { countRows } from '../cluster/exported.ts';
+import { partsPrefix, randomHex } from '../format/backup-id.ts';
 import {
   encodeManifest,
   type Manifest,
   manifestName,
   type PartRecord,
-  totalsOf,
+  sumTotals,
 } from '../format/manifest.ts';
 import type { RowBlock } from '../format/part.ts';
 import { readManifest } from '../format/read-manifests.ts';
@@ -35,7 +35,7 @@ export async function mergeSegments(
     const blocks = keyspace === undefined ? concatenated(sources) : mergeVersions(sources);
     try {
       for (let first = await blocks.next(); first.done !== true; first = await blocks.next()) {
-        const name = `${partsOf(segment.id)}${parts.length + 1}`;
+        const name = `${partsPrefix(segment.id)}${parts.length + 1}`;
         parts.push({
           ...(await writePart(world, name, blocksOfPart(first.value, blocks), signal)),
           keyspace,
@@ -45,7 +45,7 @@ export async function mergeSegments(
       await blocks.return(undefined);
     }
   }
-  const manifest = { ...last, ...segment, ...totalsOf(parts), parts };
+  const manifest = { ...last, ...segment, ...sumTotals(parts), parts };
   await writeObject(world.objects, manifestName(segment.id), encodeManifest(manifest, world), signal);
 }
 
@@ -60,7 +60,7 @@ async function* blocksOfPart(
   rest: AsyncIterator<Uint8Array, unknown>,
 ): AsyncGenerator<RowBlock> {
   for (let [rows, rowBytes] = [first, 0]; ;) {
-    yield { rows, count: countOf(rows) };
+    yield { rows, count: countRows(rows) };
     rowBytes += rows.length;
     if (rowBytes >= PART_ROW_BYTES) return;
     const next = await rest.next();

@@ -1,7 +1,7 @@
 import type { AbortSignalLike } from '@holdfast/client';
 import { backupOfPart } from '../format/backup-id.ts';
 import { manifestName } from '../format/manifest.ts';
-import { LOG_PARTS, parseSegment, type Segment, segmentsOf } from '../format/segment-id.ts';
+import { LOG_PARTS, parseSegment, type Segment, segmentsPrefix } from '../format/segment-id.ts';
 import { listNames } from '../objects/whole-objects.ts';
 import { type Repository, RepositoryLock } from '../repository/lock.ts';
 import { listSegments, withoutCovered } from './segments.ts';
@@ -36,7 +36,7 @@ export async function removeSegments(
     await lock.release();
   }
   const listed = new Set(segments.map(({ id }) => id));
-  for (const name of await listNames(objects, LOG_PARTS + segmentsOf(identity), signal)) {
+  for (const name of await listNames(objects, LOG_PARTS + segmentsPrefix(identity), signal)) {
     const owner = parseSegment(backupOfPart(name));
     if (owner === undefined || (listed.has(owner.id) && !deleted.has(owner.id))) continue;
     // Without a manifest, the part may be of a segment that is being written. Nothing reads it if it is superfluous.

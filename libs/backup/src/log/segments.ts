@@ -1,6 +1,6 @@
 import type { AbortSignalLike } from '@holdfast/client';
-import { timeOf } from '../format/moment.ts';
-import { LOG, parseSegment, type Segment, segmentsOf } from '../format/segment-id.ts';
+import { revisionToMs } from '../format/moment.ts';
+import { LOG, parseSegment, type Segment, segmentsPrefix } from '../format/segment-id.ts';
 import type { ObjectStore } from '../objects/object-store.ts';
 import { listNames } from '../objects/whole-objects.ts';
 
@@ -14,7 +14,7 @@ export async function listSegments(
   identity: string,
   signal: AbortSignalLike | undefined,
 ): Promise<readonly Segment[]> {
-  return (await listNames(objects, LOG + segmentsOf(identity), signal))
+  return (await listNames(objects, LOG + segmentsPrefix(identity), signal))
     .flatMap((name) => parseSegment(name.slice(LOG.length)) ?? [])
     .sort((a, b) => a.after - b.after || b.revision - a.revision);
 }
@@ -52,7 +52,7 @@ export function reach(segments: readonly Segment[], from: number): number {
 export function pickMerge(segments: readonly Segment[]): readonly Segment[] | undefined {
   const needed = withoutCovered(segments);
   for (const windowMs of WINDOWS_MS) {
-    const windowOf = ({ revision }: Segment): number => Math.floor(timeOf(revision) / windowMs);
+    const windowOf = ({ revision }: Segment): number => Math.floor(revisionToMs(revision) / windowMs);
     const runs: Segment[][] = [];
     for (const segment of needed) {
       const run = runs.at(-1) ?? [];

@@ -1,12 +1,12 @@
 import type { AbortSignalLike } from '@holdfast/client';
 import type { Clock } from '@holdfast/io';
-import { Hold } from '../cluster/hold.ts';
+import { RetentionHold } from '../cluster/hold.ts';
 import { ensureIdentity, readIdentity } from '../cluster/identity.ts';
 import { copyChanges, createBackup, keepsSince } from '../create-backup.ts';
 import { randomHex } from '../format/backup-id.ts';
 import { DamagedObjectError } from '../format/damaged-object-error.ts';
-import { encodeManifest, keyIdOf, manifestName } from '../format/manifest.ts';
-import { timeOf } from '../format/moment.ts';
+import { encodeManifest, deriveKeyId, manifestName } from '../format/manifest.ts';
+import { revisionToMs } from '../format/moment.ts';
 import { readManifest } from '../format/read-manifests.ts';
 import { newSegment } from '../format/segment-id.ts';
 import { writeObject } from '../objects/whole-objects.ts';
@@ -65,7 +65,7 @@ class LogRun {
     const identity = await ensureIdentity(world, signal);
     const cluster = world.client.sight?.cluster ?? '';
     const starts = await this.#starts(identity);
-    const { hold, now } = await Hold.take(world, HOLD_NAME, starts[0] ?? 0, signal, OUTAGE_MS_MAX);
+    const { hold, now } = await RetentionHold.take(world, HOLD_NAME, starts[0] ?? 0, signal, OUTAGE_MS_MAX);
     try {
       let after = await this.#begin(starts, hold, now);
       for (let count = 0; count < SEGMENTS_PER_CHECK && !signal.aborted; count++) {
@@ -75,11 +75,11 @@ class LogRun {
         // A restore of everything has begun another history.
         if ((await readIdentity(world, signal)) !== identity) return;
         const segment = newSegment({ identity, after, revision }, randomHex(world.random, 6));
-        const described = { ...segment, createdAtMs: timeOf(revision), base: undefined, cluster };
+        const described = { ...segment, createdAtMs: revisionToMs(revision), base: undefined, cluster };
         const manifest = await copyChanges(world, described, hold, signal);
         await writeObject(world.objects, manifestName(segment.id), encodeManifest(manifest, world), signal);
         after = revision;
-        await onShipped?.(timeOf(revision));
+        await onShipped?.(revisionToMs(revision));
         if (count === 0) this.#startMerging(identity);
         await pauseUnlessAborted(world.clock, INTERVAL_MS, signal);
       }
@@ -95,7 +95,7 @@ class LogRun {
     const { signal } = this.#options;
     const { entries } = await readCatalog(world, signal);
     const newest = entries.findLast((entry) => entry.identity === identity);
-    if (newest === undefined || newest.damage !== undefined || newest.keyId !== keyIdOf(world)) return [];
+    if (newest === undefined || newest.damage !== undefined || newest.keyId !== deriveKeyId(world)) return [];
     const segments = await listSegments(objects, identity, signal);
     const last = withoutCovered(segments).at(-1);
     if (last === undefined) return [newest.revision];
@@ -112,10 +112,10 @@ class LogRun {
   }
 
   /** The first of `starts` since which the nodes have all changes, or else the revision of a new full backup. */
-  async #begin(starts: readonly number[], hold: Hold, now: number): Promise<number> {
+  async #begin(starts: readonly number[], hold: RetentionHold, now: number): Promise<number> {
     const { signal, onWarning } = this.#options;
     for (const start of starts) {
-      const isRecent = timeOf(now) - timeOf(start) < OUTAGE_MS_MAX;
+      const isRecent = revisionToMs(now) - revisionToMs(start) < OUTAGE_MS_MAX;
       if (isRecent && (await keepsSince(this.#world, start, now, signal))) return start;
     }
     onWarning?.(

@@ -1,5 +1,13 @@
 import type { AbortSignalLike } from '@holdfast/client';
-import { assert, type Disk, DiskError, type DiskFile, directoryOf, isDiskFull, joinPath } from '@holdfast/io';
+import {
+  assert,
+  type Disk,
+  DiskError,
+  type DiskFile,
+  parentDirectory,
+  isDiskFull,
+  joinPath,
+} from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import {
   isObjectName,
@@ -26,7 +34,7 @@ export class DirectoryStore implements ObjectStore {
   /** @throws HoldfastError `HF_DISK_FULL` */
   async put(name: string, content: AsyncIterable<Uint8Array>, signal?: AbortSignalLike): Promise<void> {
     const path = this.#pathOf(name);
-    const folder = directoryOf(path);
+    const folder = parentDirectory(path);
     const temporary = joinPath(folder, `${UNFINISHED}${path.slice(folder.length + 1)}`);
     await this.#disk.makeDirectory(folder);
     const file = await this.#disk.open(temporary, 'if-missing');
@@ -81,7 +89,7 @@ export class DirectoryStore implements ObjectStore {
 
   async delete(name: string): Promise<void> {
     const path = this.#pathOf(name);
-    if (await this.#remove(path)) await this.#disk.syncDirectory(directoryOf(path));
+    if (await this.#remove(path)) await this.#disk.syncDirectory(parentDirectory(path));
   }
 
   async uploads(prefix: string): Promise<readonly UnfinishedUpload[]> {

@@ -9,7 +9,7 @@ import { DirectoryStore } from '../objects/directory-store.ts';
 import type { ObjectStore } from '../objects/object-store.ts';
 import type { Repository } from '../repository/lock.ts';
 import type { BackupWorld } from '../task.ts';
-import { type S3Place, s3PlaceOf } from './s3-place.ts';
+import { type S3Place, parseS3Place } from './s3-place.ts';
 
 const compress = promisify(zstdCompress);
 const decompress = promisify(zstdDecompress);
@@ -45,7 +45,7 @@ const codec: BackupCodec = {
 };
 
 /** Format: nonce, ciphertext, tag. The nonce is random, so one key can encrypt at most 2^32 blocks. */
-function cipherOf(key: Uint8Array): BackupCipher {
+function createCipher(key: Uint8Array): BackupCipher {
   if (key.length !== KEY_BYTES)
     throw new RangeError(`the key has ${key.length} bytes instead of ${KEY_BYTES}`);
   // One key for one purpose.
@@ -94,7 +94,7 @@ const SCHEME = /^\s*([a-z][a-z0-9+.-]+):/i;
  */
 export function parsePlace(text: string): PlaceAddress {
   const scheme = SCHEME.exec(text)?.[1].toLowerCase();
-  if (scheme === 's3') return { s3: s3PlaceOf(text) };
+  if (scheme === 's3') return { s3: parseS3Place(text) };
   if (scheme === undefined && text !== '' && !/^s3\/\//i.test(text)) return { directory: text };
   const problem = scheme === undefined ? 'this is not a place' : `the scheme ${scheme}: is not supported`;
   throw new Error(
@@ -116,7 +116,7 @@ export function openDirectory(path: string): ObjectStore {
 }
 
 /** The environment for listing and deleting backups, which needs no cluster. */
-export function repositoryOf(objects: ObjectStore): Repository {
+export function openRepository(objects: ObjectStore): Repository {
   return { objects, clock: new SystemClock(), random: new Prng(systemRandomSeed()), codec };
 }
 
@@ -127,5 +127,5 @@ export function repositoryOf(objects: ObjectStore): Repository {
  * @param key of the operator, 32 bytes; with it, backups are encrypted, and only encrypted ones can be read
  */
 export function backupWorld(client: Client, objects: ObjectStore, key?: Uint8Array): BackupWorld {
-  return { ...repositoryOf(objects), client, cipher: key === undefined ? undefined : cipherOf(key) };
+  return { ...openRepository(objects), client, cipher: key === undefined ? undefined : createCipher(key) };
 }

@@ -18,7 +18,7 @@ const PARAMETERS = new Set(['endpoint', 'region']);
  *
  * @throws Error with the problem
  */
-export function s3PlaceOf(text: string): S3Place {
+export function parseS3Place(text: string): S3Place {
   const url = new URL(text);
   if (url.protocol !== 's3:' || url.hostname === '') throw new Error('s3://bucket/prefix is expected');
   if (url.username !== '') throw new Error('credentials are read from AWS_ACCESS_KEY_ID and the like');

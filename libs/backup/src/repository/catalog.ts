@@ -2,7 +2,7 @@ import type { AbortSignalLike } from '@holdfast/client';
 import type { BackupInfo } from '../backup-info.ts';
 import { PARTS } from '../format/backup-id.ts';
 import { DamagedObjectError } from '../format/damaged-object-error.ts';
-import { infoOf, type Manifest, manifestName, type PartRecord } from '../format/manifest.ts';
+import { toBackupInfo, type Manifest, manifestName, type PartRecord } from '../format/manifest.ts';
 import { brokenLink, findManifest, type ManifestSource } from '../format/read-manifests.ts';
 import { isSegment, LOG_PARTS } from '../format/segment-id.ts';
 import { listNames, listSizes } from '../objects/whole-objects.ts';
@@ -61,7 +61,7 @@ async function readEntries(
       const manifest = await findManifest(source, id, signal);
       if (manifest === undefined) continue;
       found.push({
-        ...infoOf(manifest),
+        ...toBackupInfo(manifest),
         keyId: manifest.keyId,
         root: id,
         damage: missingPart(manifest, sizes),

@@ -1,5 +1,5 @@
 import { HoldfastError } from '@holdfast/wire';
-import { momentOf } from '../format/moment.ts';
+import { formatMoment } from '../format/moment.ts';
 import type { Segment } from '../format/segment-id.ts';
 import { reach } from '../log/segments.ts';
 import type { Catalog, CatalogEntry } from './catalog.ts';
@@ -75,7 +75,7 @@ export function backupAt(
   log: readonly Segment[] = [],
 ): CatalogEntry {
   const own = candidates(catalog, chooser);
-  const covering = own.filter((entry) => startOf(entry) <= revision && revision <= entry.revision);
+  const covering = own.filter((entry) => startRevision(entry) <= revision && revision <= entry.revision);
   covering.push(
     ...own.filter((entry) => entry.revision < revision && revision <= reach(log, entry.revision)).reverse(),
   );
@@ -84,13 +84,13 @@ export function backupAt(
   const [damage] = catalog.unreadable.values();
   if (damage !== undefined) throw damage;
   const intervals = restorableIntervals(own, log).slice(-NAMED_MAX);
-  const known = intervals.map(({ from, to }) => `${momentOf(from)} to ${momentOf(to)}`).join(', ');
-  const detail = `no backup has the state of ${momentOf(revision)}. The backups cover ${known || 'nothing'}`;
+  const known = intervals.map(({ from, to }) => `${formatMoment(from)} to ${formatMoment(to)}`).join(', ');
+  const detail = `no backup has the state of ${formatMoment(revision)}. The backups cover ${known || 'nothing'}`;
   throw new HoldfastError('HF_NOT_FOUND', { detail });
 }
 
 /** The lowest revision that a backup adds to its chain. */
-function startOf({ after, revision }: CatalogEntry): number {
+function startRevision({ after, revision }: CatalogEntry): number {
   return after === 0 ? revision : after;
 }
 
@@ -101,11 +101,11 @@ function restorableIntervals(
 ): readonly { from: number; to: number }[] {
   const intervals: { from: number; to: number }[] = [];
   const sound = own.filter(({ damage }) => damage === undefined);
-  for (const entry of sound.sort((a, b) => startOf(a) - startOf(b))) {
+  for (const entry of sound.sort((a, b) => startRevision(a) - startRevision(b))) {
     const last = intervals.at(-1);
     const to = reach(log, entry.revision);
-    if (last !== undefined && startOf(entry) <= last.to) last.to = Math.max(last.to, to);
-    else intervals.push({ from: startOf(entry), to });
+    if (last !== undefined && startRevision(entry) <= last.to) last.to = Math.max(last.to, to);
+    else intervals.push({ from: startRevision(entry), to });
   }
   return intervals;
 }

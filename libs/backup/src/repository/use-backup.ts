@@ -1,10 +1,10 @@
 import { HoldfastError } from '@holdfast/wire';
 import { readIdentity } from '../cluster/identity.ts';
 import { DamagedObjectError } from '../format/damaged-object-error.ts';
-import { infoOf, type Manifest } from '../format/manifest.ts';
-import { momentOf } from '../format/moment.ts';
+import { toBackupInfo, type Manifest } from '../format/manifest.ts';
+import { formatMoment } from '../format/moment.ts';
 import { readChain, readManifest } from '../format/read-manifests.ts';
-import { LOG, segmentsOf } from '../format/segment-id.ts';
+import { LOG, segmentsPrefix } from '../format/segment-id.ts';
 import { continuation, listSegments, reach } from '../log/segments.ts';
 import type { BackupWorld, ChosenBackup, TaskOptions } from '../task.ts';
 import { readCatalog, requireParts } from './catalog.ts';
@@ -98,8 +98,8 @@ async function choose(world: BackupWorld, wanted: Wanted): Promise<readonly stri
     revision === undefined ? latestBackup(catalog, chooser) : backupAt(catalog, chooser, revision, log);
   const end = reach(log, chosen.revision);
   if (revision === undefined && log.some((segment) => segment.revision > end)) {
-    const problem = `it has a gap after ${momentOf(end)}. Its later changes cannot be restored: name a moment before that, or a backup`;
-    throw new DamagedObjectError(LOG + segmentsOf(chosen.identity), problem);
+    const problem = `it has a gap after ${formatMoment(end)}. Its later changes cannot be restored: name a moment before that, or a backup`;
+    throw new DamagedObjectError(LOG + segmentsPrefix(chosen.identity), problem);
   }
   return [chosen.id, ...continuation(log, chosen.revision, revision).map(({ id }) => id)];
 }
@@ -139,11 +139,11 @@ async function openChain(
   const end = chain[chain.length - 1].revision;
   const { revision = end } = wanted;
   if (revision < chain[0].revision || revision > end) {
-    const covered = `${momentOf(chain[0].revision)} to ${momentOf(end)}`;
-    const detail = `${id} does not have the state of ${momentOf(revision)}: it covers ${covered}`;
+    const covered = `${formatMoment(chain[0].revision)} to ${formatMoment(end)}`;
+    const detail = `${id} does not have the state of ${formatMoment(revision)}: it covers ${covered}`;
     throw new HoldfastError('HF_NOT_FOUND', { detail });
   }
   // The other keyspaces of a backup that lacks a part can still be restored one by one.
   if (wanted.isNew === true) await requireParts(world, chain, signal);
-  return { backup: infoOf(last), chain, revision };
+  return { backup: toBackupInfo(last), chain, revision };
 }

@@ -2,15 +2,15 @@ import type { AbortSignalLike, KeyspaceInfo } from '@holdfast/client';
 import { type Cancel, EMPTY_BYTES, equalBytes, type KeyspaceId } from '@holdfast/io';
 import { HoldfastError, OpKind, StoredRowsReader } from '@holdfast/wire';
 import { exported } from '../cluster/exported.ts';
-import { Hold } from '../cluster/hold.ts';
+import { RetentionHold } from '../cluster/hold.ts';
 import { execute, PATIENCE_MS } from '../cluster/patience.ts';
 import { RestoredRows, uniqueName } from '../cluster/restored-rows.ts';
-import { WritesUnderWay } from '../cluster/writes-under-way.ts';
+import { InFlightWrites } from '../cluster/writes-under-way.ts';
 import { VersionStream } from '../format/row-stream.ts';
 import type { BackupWorld } from '../task.ts';
 import { type BackedUpRows, selectedRows, startsWith } from './backed-up-rows.ts';
 import { buildIndexes, currentIndexes } from './restored-indexes.ts';
-import { settingsOf } from './staging.ts';
+import { copySettings } from './staging.ts';
 
 /** Interval between renewals of the lease of the restore, in milliseconds. */
 const RENEW_MS = 5000;
@@ -31,7 +31,7 @@ export type RestoreMode = 'add' | 'overwrite' | 'rollback';
  * built, which cannot take blocks of rows. The fence holds until the staging keyspace has got the name or is deleted, so the caller
  * must delete it after an error.
  */
-export class KeptRows {
+export class KeyspaceReplacement {
   readonly #world: BackupWorld;
   readonly #selection: BackedUpRows;
   readonly #mode: RestoreMode;
@@ -62,7 +62,7 @@ export class KeptRows {
     const [world, signal] = [this.#world, this.#signal];
     const { name, id } = this.#target;
     const staging = this.#staging.id as KeyspaceId;
-    const { hold } = await Hold.take(world, uniqueName(world), 0, signal);
+    const { hold } = await RetentionHold.take(world, uniqueName(world), 0, signal);
     try {
       await this.#copy(hold, true);
       const indexes = await currentIndexes(world, id as KeyspaceId, signal);
@@ -92,7 +92,7 @@ export class KeptRows {
   }
 
   /** A pass waits for transactions that had locked rows before the fence, and the next one sees their writes. */
-  async #catchUp(hold: Hold, takesRows: boolean): Promise<void> {
+  async #catchUp(hold: RetentionHold, takesRows: boolean): Promise<void> {
     for (let pass = 1; pass <= PASSES_MAX; pass++) {
       const written = await this.#copy(hold, takesRows);
       if (written === 0 && pass > 1) return;
@@ -115,13 +115,13 @@ export class KeptRows {
    * @param takesRows false: only deletions can be copied. Rows also expire behind a fence
    * @returns the number of written rows, without deletions
    */
-  async #copy(hold: Hold, takesRows: boolean): Promise<number> {
+  async #copy(hold: RetentionHold, takesRows: boolean): Promise<number> {
     const [world, signal] = [this.#world, this.#signal];
     const versions = { after: this.#copiedAt, revision: await hold.latest(signal) };
     const section = { keyspace: this.#target.id as KeyspaceId, start: EMPTY_BYTES, end: EMPTY_BYTES };
     const keyspace = this.#staging.id as KeyspaceId;
     const rows = new RestoredRows(world, keyspace, 0, signal);
-    const deletions = new WritesUnderWay();
+    const deletions = new InFlightWrites();
     let restored: VersionStream | undefined;
     const isRestored = async (key: Uint8Array, isValue: boolean): Promise<boolean> => {
       if (this.#mode === 'add' && isValue) throw this.#changed();
@@ -166,7 +166,7 @@ export class KeptRows {
     const now = await this.#world.client.keyspaces.describe(name, { signal: this.#signal });
     const isSame =
       now?.id === id &&
-      JSON.stringify(settingsOf(now)) === JSON.stringify(settingsOf(this.#staging)) &&
+      JSON.stringify(copySettings(now)) === JSON.stringify(copySettings(this.#staging)) &&
       JSON.stringify(await currentIndexes(this.#world, id as KeyspaceId, this.#signal)) === indexes;
     if (!isSame) throw this.#changed();
   }

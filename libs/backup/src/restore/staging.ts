@@ -57,7 +57,7 @@ export async function removeStaging(
 }
 
 /** The settings for a new keyspace like this one. The cluster chooses its replicas anew. */
-export function settingsOf(keyspace: KeyspaceRecord | KeyspaceInfo): KeyspaceSettings {
+export function copySettings(keyspace: KeyspaceRecord | KeyspaceInfo): KeyspaceSettings {
   const { replication, defaultTtlMs, keyBytesMax, valueBytesMax, retentionMs } = keyspace;
   const limits = { defaultTtlMs, keyBytesMax, valueBytesMax, retentionMs };
   if (replication === 'raft') return { replication, ...limits };

@@ -40,7 +40,7 @@ export async function writeRows(
   const writer =
     target.replication === 'raft'
       ? new RestoredRows(world, id, flags, signal)
-      : new LeaderlessWrites(world, id, valuesOf(target), signal, flags === RestoreFlag.keepRevisions);
+      : new LeaderlessWrites(world, id, valueKind(target), signal, flags === RestoreFlag.keepRevisions);
   const checkpointBytes = flags === RestoreFlag.keepRevisions ? CHECKPOINT_BYTES.new : CHECKPOINT_BYTES.inUse;
   let sinceCheckpoint = 0;
   for await (const block of selectedBlocks(world, selection, after, signal)) {
@@ -107,6 +107,6 @@ export async function writeAtOnce(
 }
 
 /** What becomes of several writes to one key. */
-export function valuesOf({ replication }: Pick<KeyspaceInfo, 'replication'>): KeyspaceValues {
+export function valueKind({ replication }: Pick<KeyspaceInfo, 'replication'>): KeyspaceValues {
   return replication === 'raft' ? 'latest' : (replication.values ?? 'latest');
 }

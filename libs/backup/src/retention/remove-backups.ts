@@ -1,7 +1,7 @@
 import type { AbortSignalLike } from '@holdfast/client';
 import { HoldfastError } from '@holdfast/wire';
 import type { BackupInfo } from '../backup-info.ts';
-import { backupOfPart, beginOf, PARTS, partsOf } from '../format/backup-id.ts';
+import { backupOfPart, findBegin, PARTS, partsPrefix } from '../format/backup-id.ts';
 import { DamagedObjectError } from '../format/damaged-object-error.ts';
 import { manifestName } from '../format/manifest.ts';
 import { findManifest } from '../format/read-manifests.ts';
@@ -137,7 +137,7 @@ async function abandonedBefore(
   const locks = await readLocks(repository, signal);
   const ids = new Set([...parts.map(backupOfPart), ...locks.flatMap(({ backups }) => backups)]);
   for (const { id } of entries) ids.delete(id);
-  return new Set([...ids].filter((id) => (beginOf(id) ?? beforeMs) < beforeMs));
+  return new Set([...ids].filter((id) => (findBegin(id) ?? beforeMs) < beforeMs));
 }
 
 /** Those of `ids` that no remaining backup builds on. */
@@ -181,7 +181,8 @@ async function deleteUnused(
         throw new HoldfastError('HF_UNAVAILABLE', { detail });
       }
       await objects.delete(manifestName(id), signal);
-      for (const name of await listNames(objects, partsOf(id), signal)) await objects.delete(name, signal);
+      for (const name of await listNames(objects, partsPrefix(id), signal))
+        await objects.delete(name, signal);
     }
     return removed;
   } finally {

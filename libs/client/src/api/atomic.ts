@@ -1,4 +1,4 @@
-import { type Revision, viewOf } from '@holdfast/io';
+import { type Revision, toDataView } from '@holdfast/io';
 import {
   type Operation,
   type OpResult,
@@ -256,7 +256,7 @@ function written({ revision, found }: StepResult): Written {
 
 function counted({ revision, value }: StepResult): Counted {
   return {
-    value: Number(viewOf(value).getBigInt64(0, true)),
+    value: Number(toDataView(value).getBigInt64(0, true)),
     revision: revision as Revision,
     replayed: false,
   };

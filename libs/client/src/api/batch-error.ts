@@ -16,7 +16,7 @@ export class BatchError extends HoldfastError {
     const [first] = failures;
     super(first?.code ?? 'HF_INTERNAL', {
       detail: `${failures.length} of ${results.length} entries failed; first: ${first?.message ?? 'none'}`,
-      outcome: outcomeOf(results, wrote),
+      outcome: combineOutcomes(results, wrote),
       cause: first,
     });
     this.results = results;
@@ -33,7 +33,7 @@ export class BatchWriteError extends BatchError {
   }
 }
 
-function outcomeOf(results: readonly unknown[], wrote: (index: number) => boolean): Outcome {
+function combineOutcomes(results: readonly unknown[], wrote: (index: number) => boolean): Outcome {
   const nothing = results.every((result, index) =>
     result instanceof HoldfastError ? result.outcome === 'not_applied' : !wrote(index),
   );

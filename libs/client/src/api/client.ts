@@ -1,7 +1,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import {
   type Indexes,
-  RangeIndexes,
+  IndexAdmin,
   ClusterAdmin,
   type Cluster,
   KeyspaceAdmin,
@@ -21,7 +21,7 @@ import {
   pureKernels,
   type Random,
 } from '@holdfast/io';
-import { RangeStatements, type StatementRunner, findOperation } from '@holdfast/query';
+import { QueryCoordinator, type StatementRunner, findOperation } from '@holdfast/query';
 import {
   type Operation,
   type OpResult,
@@ -30,7 +30,7 @@ import {
   type AbortSignalLike,
   capture,
   type OperationTrace,
-  type ClusterSight,
+  type ClusterTopology,
   type Transport,
   type WatchHandle,
   type WatchQuery,
@@ -58,13 +58,13 @@ import type { ClientObserver } from '../base/observer.ts';
 import { type Query, queryOver } from './query/query.ts';
 import type { QueryOptions } from './options.ts';
 import type { Statement } from './query/sql-template.ts';
-import { NamedWrites } from '../base/retry/named-writes.ts';
+import { IdempotentWrites } from '../base/retry/named-writes.ts';
 import { Access } from './access.ts';
 import { Batch } from './batch.ts';
 import { type Codec, json } from './codec.ts';
 import { ContentTypes } from './content-type.ts';
 import { idempotencyKeyBytes } from './idempotency-key.ts';
-import { Interactions, type Transaction } from './interaction.ts';
+import { InteractiveTransactions, type Transaction } from './interaction.ts';
 import { KeyOrder } from './key-order.ts';
 import { KeyRequests } from './key-requests.ts';
 import { Keyspace } from './keyspace.ts';
@@ -155,7 +155,7 @@ export class Client {
   readonly #clock: Clock;
   readonly #deadlineMs: number;
   readonly #isProxy: boolean;
-  readonly #interactions: Interactions;
+  readonly #interactions: InteractiveTransactions;
   readonly #keyspaceAdmin: KeyspaceAdmin;
   readonly #contentTypes = new ContentTypes();
   /** The members of the cluster, and changes to them. */
@@ -177,7 +177,7 @@ export class Client {
     this.#transport = 'transport' in options ? options.transport : engineTransport(options, this.#deadlineMs);
     const given: Partial<TransportOptions> = 'transport' in options ? options : {};
     this.#isProxy = 'proxy' in options && options.proxy === true;
-    this.#interactions = new Interactions(
+    this.#interactions = new InteractiveTransactions(
       this.#transport,
       options.random ?? new Prng(Math.floor(options.clock.wallMs())),
     );
@@ -185,11 +185,11 @@ export class Client {
     const keyspaces = given.keyspaces ?? this.#keyspaceAdmin;
     this.cluster = checked(given.cluster ?? new ClusterAdmin(this.#transport), CLUSTER);
     this.keyspaces = checked(keyspaces, KEYSPACES);
-    this.indexes = checked(given.indexes ?? new RangeIndexes(this.#transport, keyspaces), INDEXES);
+    this.indexes = checked(given.indexes ?? new IndexAdmin(this.#transport, keyspaces), INDEXES);
     this.access = checked(given.access ?? new Access(undefined), ACCESS);
     this.replicas = checked(new Replicas(this.#transport), REPLICAS);
     this.statements = checked(
-      given.statements ?? new RangeStatements(this.#transport, options.clock),
+      given.statements ?? new QueryCoordinator(this.#transport, options.clock),
       STATEMENTS,
     );
   }
@@ -200,7 +200,7 @@ export class Client {
   }
 
   /** The state of the cluster as seen over the connections to its nodes; undefined over a gateway. */
-  get sight(): ClusterSight | undefined {
+  get sight(): ClusterTopology | undefined {
     return this.#transport.sight;
   }
 
@@ -387,7 +387,7 @@ function engineTransport(options: ClientOptions, deadlineMs: number): Transport 
     trace: options.trace ?? (traceparent && (() => callerTrace(traceparent()))),
   });
   const transport = options.hedging === false ? engine : new HedgedReads(engine, clock, observer, deadlineMs);
-  return options.exactlyOnce === true ? new NamedWrites(transport, random) : transport;
+  return options.exactlyOnce === true ? new IdempotentWrites(transport, random) : transport;
 }
 
 function clusterIdBytes(text: string): Uint8Array {

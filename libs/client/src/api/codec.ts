@@ -74,7 +74,7 @@ function jsonCodec(bigint: boolean): Codec<unknown> {
       try {
         encoded = stringifyExactJson(value, bigint);
       } catch (cause) {
-        throw new HoldfastError('HF_BAD_REQUEST', { detail: reasonOf(cause), cause });
+        throw new HoldfastError('HF_BAD_REQUEST', { detail: describeReason(cause), cause });
       }
       if (encoded === undefined) return refuse('the value has no JSON form');
       // `JSON.stringify` escapes lone surrogates, so this is always exact.
@@ -107,7 +107,7 @@ export function encodeValue<T>(codec: Codec<T>, value: T): Uint8Array {
 }
 
 /** Why `JSON.stringify` failed: a cycle, a `bigint`, or an error thrown by a `toJSON` method. */
-function reasonOf(cause: unknown): string {
+function describeReason(cause: unknown): string {
   return `the value has no JSON form: ${cause instanceof Error ? cause.message : String(cause)}`;
 }
 

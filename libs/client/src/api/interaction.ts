@@ -33,7 +33,7 @@ import { badRequest } from './arguments/rules.ts';
 import { checkMethods } from './arguments/signature.ts';
 import { SLOW_ANSWER_MS, TRANSACTION_DEADLINES, TRANSACTION_RETRY_MS } from '../base/limits.ts';
 import { ConflictQueues } from './conflict-queues.ts';
-import { intervalOf, isEmptyInterval } from './interval.ts';
+import { toInterval, isEmptyInterval } from './interval.ts';
 import type { KeyRequests } from './key-requests.ts';
 import type { Keyspace } from './keyspace.ts';
 import type { StoredItem } from './results.ts';
@@ -204,7 +204,7 @@ export class TransactionKeys<T> {
   async *#scan(options: ScanCallOptions): AsyncGenerator<Row<T>, void, undefined> {
     const attempt = this.#open();
     const { keyspace } = this.#requests;
-    const { start: first, end } = intervalOf(options);
+    const { start: first, end } = toInterval(options);
     const start = first.length === 0 ? FIRST_KEY : first;
     if (isEmptyInterval({ start, end })) return;
     const revision = await attempt.snapshot(keyspace, start);
@@ -245,7 +245,7 @@ export class TransactionKeys<T> {
   }
 
   #nameOf(key: Uint8Array): string {
-    return nameOf(this.#requests.keyspace, key);
+    return readName(this.#requests.keyspace, key);
   }
 
   #itemOf({
@@ -259,7 +259,7 @@ export class TransactionKeys<T> {
   }
 }
 
-function nameOf(keyspace: Read['keyspace'], key: Uint8Array): string {
+function readName(keyspace: Read['keyspace'], key: Uint8Array): string {
   return `${keyspace}\0${keyText(key)}`;
 }
 
@@ -290,7 +290,7 @@ interface Conflict {
 }
 
 /** The interactive transactions of one client. */
-export class Interactions {
+export class InteractiveTransactions {
   readonly #transport: Transport;
   readonly #random: Random;
   readonly #queues: ConflictQueues;
@@ -401,8 +401,8 @@ async function commit(attempt: Attempt, checked: Attempt | undefined): Promise<C
   const isReadOnly = writes.size === 0;
   if (isReadOnly && checked !== undefined && attempt.readsWithin(checked)) return undefined;
   const checks = [
-    ...Array.from(reads.values(), checkOf),
-    ...intervals.flatMap((interval) => checksOf(transport, interval)),
+    ...Array.from(reads.values(), toCheck),
+    ...intervals.flatMap((interval) => buildChecks(transport, interval)),
   ];
   // A single strong read needs no check.
   if (isReadOnly && checks.length <= (checked === undefined ? 1 : 0)) return undefined;
@@ -420,18 +420,18 @@ async function commit(attempt: Attempt, checked: Attempt | undefined): Promise<C
     const { revision } = result;
     if (isReadOnly && revision > 0) return { current: { attempt, revision } };
     const { keyspace, key } = checks[result.transaction().failedCheck ?? 0];
-    return { key: nameOf(keyspace, key) };
+    return { key: readName(keyspace, key) };
   };
   return execute(transport, operation, conflictOf, signal);
 }
 
-function checkOf({ keyspace, key, revision = 0 }: Read): RequestedCheck {
+function toCheck({ keyspace, key, revision = 0 }: Read): RequestedCheck {
   const condition = revision === 0 ? Condition.absent : Condition.revisionEquals;
   return { keyspace, key, condition, revision };
 }
 
 /** One check for each range. */
-function checksOf(
+function buildChecks(
   transport: Transport,
   { keyspace, start, end, rows }: ReadInterval,
 ): readonly RequestedCheck[] {

@@ -12,7 +12,7 @@ export interface Bounds {
 }
 
 /** The intersection of the bounds. An empty end is the end of the keyspace. See also {@link isEmptyInterval}. */
-export function intervalOf(bounds: Bounds): KeyInterval {
+export function toInterval(bounds: Bounds): KeyInterval {
   const [prefix, start, end] = [bounds.prefix, bounds.start, bounds.end].map((key) =>
     key === undefined ? EMPTY_BYTES : keyBytes(key),
   );

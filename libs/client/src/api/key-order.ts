@@ -52,7 +52,7 @@ export class KeyOrder implements Pick<Transport, 'submit' | 'cancel'> {
     while (next !== undefined) {
       if (!next.isOver) {
         const leftMs = this.#leftMs(next);
-        const refusal = refusalOf(next.operation, leftMs, before);
+        const refusal = findRefusal(next.operation, leftMs, before);
         if (refusal === undefined) {
           next.before = before;
           next.send(this.#transport, following(next.operation, leftMs, before));
@@ -127,7 +127,7 @@ class OrderedOp implements OpSink, Ticket {
   }
 }
 
-function refusalOf({ kind }: Operation, leftMs: number, { isOpen }: Before): HoldfastError | undefined {
+function findRefusal({ kind }: Operation, leftMs: number, { isOpen }: Before): HoldfastError | undefined {
   if (isOpen && isWrite(kind)) {
     const detail = 'not sent: an earlier write of the batch to the same key may still be applied';
     return new HoldfastError('HF_CANCELLED', { outcome: 'not_applied', detail });

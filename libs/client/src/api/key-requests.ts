@@ -1,4 +1,4 @@
-import { copyBytes, type Revision, Slab, viewOf } from '@holdfast/io';
+import { copyBytes, type Revision, Slab, toDataView } from '@holdfast/io';
 import type { Operation, OpResult, RequestedStep, Transport, WatchQuery } from '@holdfast/transport';
 import {
   Condition,
@@ -33,13 +33,13 @@ type KeyWrite = Operation & Pick<RequestedStep, 'ttlMs'>;
 
 const LEVELS: readonly ConsistencyName[] = ['strong', 'bounded', 'eventual', 'one', 'quorum', 'all'];
 
-export function levelOf({ consistency }: Pick<ReadOptions, 'consistency'>): Consistency | undefined {
+export function toConsistency({ consistency }: Pick<ReadOptions, 'consistency'>): Consistency | undefined {
   return consistency === undefined ? undefined : Consistency[consistency];
 }
 
 const strings = arrayOf(string);
 
-function listOf(elements: Iterable<string> = []): readonly string[] {
+function toList(elements: Iterable<string> = []): readonly string[] {
   const list = Array.from(elements);
   check('elements', list, strings);
   return list;
@@ -89,7 +89,7 @@ export class KeyRequests<T> {
     keyspace: this.keyspace,
     key,
     revision,
-    consistency: levelOf(options),
+    consistency: toConsistency(options),
     maxStalenessMs: options.maxStalenessMs,
     minRevision: options.minRevision,
     deadlineMs: options.deadlineMs,
@@ -104,7 +104,7 @@ export class KeyRequests<T> {
     ttlMs: options.ttlMs,
     returnExisted: options.returnExisted,
     idempotencyKey: idempotencyKeyBytes(options.idempotencyKey),
-    consistency: levelOf(options),
+    consistency: toConsistency(options),
     minRevision: options.minRevision,
     context: options.context && copyBytes(options.context),
     deadlineMs: options.deadlineMs,
@@ -118,7 +118,7 @@ export class KeyRequests<T> {
     revision: options.ifRevision,
     returnExisted: true,
     idempotencyKey: idempotencyKeyBytes(options.idempotencyKey),
-    consistency: levelOf(options),
+    consistency: toConsistency(options),
     minRevision: options.minRevision,
     context: options.context && copyBytes(options.context),
     deadlineMs: options.deadlineMs,
@@ -141,7 +141,7 @@ export class KeyRequests<T> {
 
   readonly increment = (key: Uint8Array, delta: number, options: IncrementOptions): KeyWrite => {
     const value = new Uint8Array(8);
-    viewOf(value).setBigInt64(0, BigInt(delta), true);
+    toDataView(value).setBigInt64(0, BigInt(delta), true);
     return {
       kind: OpKind.increment,
       keyspace: this.keyspace,
@@ -149,7 +149,7 @@ export class KeyRequests<T> {
       value,
       ttlMs: options.ttlMs,
       idempotencyKey: idempotencyKeyBytes(options.idempotencyKey),
-      consistency: levelOf(options),
+      consistency: toConsistency(options),
       minRevision: options.minRevision,
       deadlineMs: options.deadlineMs,
     };
@@ -160,8 +160,8 @@ export class KeyRequests<T> {
     kind: OpKind.changeSet,
     keyspace: this.keyspace,
     key,
-    value: encodeSetChange({ add: listOf(elements.add), remove: listOf(elements.remove) }),
-    consistency: levelOf(options),
+    value: encodeSetChange({ add: toList(elements.add), remove: toList(elements.remove) }),
+    consistency: toConsistency(options),
     minRevision: options.minRevision,
     deadlineMs: options.deadlineMs,
   });
@@ -212,7 +212,7 @@ export class KeyRequests<T> {
     context.length === 0 ? { revision, replayed } : { revision, replayed, context: copyBytes(context) };
 
   readonly counted = (result: OpResult): Counted => ({
-    value: Number(viewOf(result.value).getBigInt64(0, true)),
+    value: Number(toDataView(result.value).getBigInt64(0, true)),
     revision: result.revision,
     replayed: result.replayed,
   });

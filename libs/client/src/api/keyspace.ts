@@ -7,8 +7,8 @@ import { checkMethods } from './arguments/signature.ts';
 import { Atomic } from './atomic.ts';
 import { BatchWriteError } from './batch-error.ts';
 import type { Codec } from './codec.ts';
-import { intervalOf, isEmptyInterval } from './interval.ts';
-import { type KeyRequests, levelOf } from './key-requests.ts';
+import { toInterval, isEmptyInterval } from './interval.ts';
+import { type KeyRequests, toConsistency } from './key-requests.ts';
 import { executeMany } from './many.ts';
 import type {
   CompareOptions,
@@ -181,7 +181,7 @@ export class Keyspace<T> {
   scan(options: ScanCallOptions & { readonly keysOnly: true }): Scan<undefined>;
   scan(options?: ScanCallOptions): Scan<T | undefined>;
   scan(options: ScanCallOptions = NO_OPTIONS): Scan<T | undefined> {
-    const { start, end } = intervalOf(options);
+    const { start, end } = toInterval(options);
     const read = this.#requests.get(start, options, options.revision);
     const rowOf = this.#requests.rowMaker(options.keysOnly === true);
     return scanPages(this.#transport, read, end, options, rowOf);
@@ -191,7 +191,7 @@ export class Keyspace<T> {
   async count(
     options: Omit<ScanCallOptions, 'reverse' | 'keysOnly' | 'pageSize'> = NO_OPTIONS,
   ): Promise<number> {
-    const { start, end } = intervalOf(options);
+    const { start, end } = toInterval(options);
     const { get } = this.#requests;
     return countPages(this.#transport, get(start, options, options.revision), end, options);
   }
@@ -203,11 +203,11 @@ export class Keyspace<T> {
    * @throws RangeDeletionError when it fails halfway; it has the number of keys deleted so far.
    */
   async deleteRange(options: DeleteRangeCallOptions): Promise<number> {
-    const { start, end } = intervalOf(options);
+    const { start, end } = toInterval(options);
     if (options.end?.length === 0) throw badRequest('deleteRange(): options.end must not be empty');
     if (start.length === 0 && end.length === 0 && options.prefix === undefined)
       throw badRequest("deleteRange() needs a prefix, a start or an end; { prefix: '' } deletes all keys");
-    return deletePages(this.#transport, this.name, start, end, options, levelOf(options));
+    return deletePages(this.#transport, this.name, start, end, options, toConsistency(options));
   }
 
   /** A transaction on any keys, applied completely or not at all. It can continue in other keyspaces. */
@@ -248,7 +248,7 @@ export class Keyspace<T> {
 /** @throws HoldfastError `HF_BAD_REQUEST` when the options select no keys, or a key together with other bounds. */
 function watchBounds({ key, prefix, start, end }: WatchCallOptions): KeyInterval {
   if (key === undefined) {
-    const interval = intervalOf({ prefix, start, end });
+    const interval = toInterval({ prefix, start, end });
     if (isEmptyInterval(interval))
       throw badRequest('start must be before end, and both must overlap the prefix');
     return interval;

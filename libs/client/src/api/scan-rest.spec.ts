@@ -1,7 +1,7 @@
 import type { KeyspaceId } from '@holdfast/io';
 import { expect, it } from 'vitest';
 import { FakeCluster, USERS } from '../../testing/fake-cluster.ts';
-import { optionsOfRest, restOf } from './scan.ts';
+import { optionsOfRest, getScanRest } from './scan.ts';
 
 it('reads the rest of a scan only in the keyspace in which it began', async () => {
   const cluster = await FakeCluster.start(1);
@@ -9,10 +9,10 @@ it('reads the rest of a scan only in the keyspace in which it began', async () =
   for (const key of ['a', 'b']) await cluster.clock.settle(users.set(key, 1));
   const first = users.scan({ limit: 1 });
   await cluster.clock.settle(first.next());
-  const rest = optionsOfRest(restOf(first)!);
+  const rest = optionsOfRest(getScanRest(first)!);
   const second = users.scan(rest);
   expect((await cluster.clock.settle(second.next())).value?.key).toBe('b');
-  expect(restOf(second)).toBeUndefined();
+  expect(getScanRest(second)).toBeUndefined();
 
   cluster.keyspaces = [{ ...cluster.keyspaces[0], keyspaceId: (USERS + 1) as KeyspaceId }];
   cluster.generation++;

@@ -54,7 +54,7 @@ export function optionsOfRest({ start, end, keyspaceId }: ScanRest): ScanCallOpt
 }
 
 /** The rest of a scan whose rows have all been taken; undefined when it reached the end of its interval. */
-export function restOf(scan: Scan<unknown>): ScanRest | undefined {
+export function getScanRest(scan: Scan<unknown>): ScanRest | undefined {
   return scan instanceof PagedScan ? scan.pages.rest : undefined;
 }
 
@@ -144,7 +144,7 @@ class ScanPages<T> implements RowSource<Row<T>> {
     this.#next = undefined;
     const { reverse = false, snapshot } = this.#options;
     this.#left -= page.rowCount;
-    this.#revision ??= snapshotOf(page, snapshot);
+    this.#revision ??= snapshotRevision(page, snapshot);
     this.#keyspaceId = page.keyspaceId;
     const { resumeKey } = page;
     this.#hasMore = resumeKey !== undefined;
@@ -189,7 +189,7 @@ function moment(
 }
 
 /** The revision for the pages after the first one. @throws HoldfastError when a snapshot is required and there is none */
-function snapshotOf({ revision }: OpResult, snapshot: boolean | undefined): number | undefined {
+function snapshotRevision({ revision }: OpResult, snapshot: boolean | undefined): number | undefined {
   if (snapshot === true && revision === 0)
     throw new HoldfastError('HF_UNSUPPORTED', { detail: 'a leaderless keyspace has no snapshots' });
   return snapshot === false || revision === 0 ? undefined : revision;
@@ -225,7 +225,7 @@ export async function countPages(
       signal,
     );
     count = Math.min(count + page.count, limit);
-    revision ??= snapshotOf(page, snapshot);
+    revision ??= snapshotRevision(page, snapshot);
     ({ keyspaceId } = page);
     from = page.resumeKey === undefined ? undefined : copyBytes(page.resumeKey);
   }

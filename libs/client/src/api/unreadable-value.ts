@@ -16,7 +16,7 @@ export class UnreadableValueError extends HoldfastError {
     const text = decodeUtf8(key);
     const shown = text === undefined ? `of bytes ${hex(key)}` : JSON.stringify(text);
     super('HF_BAD_REQUEST', {
-      detail: `the value of the key ${shown} cannot be read: ${reasonOf(cause)}`,
+      detail: `the value of the key ${shown} cannot be read: ${describeReason(cause)}`,
       cause,
     });
     this.key = text;
@@ -55,7 +55,7 @@ export function fillValue<T, R extends { value: T | undefined }>(
   return holder as R & { value: T };
 }
 
-function reasonOf(cause: unknown): string {
+function describeReason(cause: unknown): string {
   if (cause instanceof HoldfastError) return cause.detail ?? cause.message;
   return cause instanceof Error ? cause.message : String(cause);
 }

@@ -48,17 +48,17 @@ export function watchStream<T>(
   contentTypes: ContentTypes,
 ): Watch<T> {
   const position = { resume: query.after === 0 ? undefined : query.after };
-  const events = eventsOf(
+  const events = streamEvents(
     transport,
     query,
     options,
-    (change) => eventOf(change, codec, contentTypes),
+    (change) => toEvent(change, codec, contentTypes),
     position,
   );
   return Object.defineProperty(events, 'resume', { get: () => position.resume }) as Watch<T>;
 }
 
-async function* eventsOf<T>(
+async function* streamEvents<T>(
   transport: Transport,
   query: WatchQuery,
   options: WatchStreamOptions,
@@ -94,7 +94,7 @@ async function* eventsOf<T>(
   }
 }
 
-function eventOf<T>(change: Change, codec: Codec<T>, contentTypes: ContentTypes): WatchEvent<T> {
+function toEvent<T>(change: Change, codec: Codec<T>, contentTypes: ContentTypes): WatchEvent<T> {
   const { record, resume } = change;
   const { kind, key } = record;
   const common = { key: decodeUtf8(key), keyBytes: key, revision: record.revision as Revision, resume };

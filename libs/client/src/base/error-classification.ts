@@ -36,7 +36,7 @@ const VERDICTS: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
  * @param proxy see `ClientOptions.proxy`
  */
 export function finalError(op: Tried, error: HoldfastError, proxy: boolean): HoldfastError {
-  const outcome = outcomeOf(op, error);
+  const outcome = finalOutcome(op, error);
   if (proxy && FATAL.has(error.code)) {
     const detail = `a node rejected this client: ${error.message}`;
     return new HoldfastError('HF_UNAVAILABLE', { outcome, detail, cause: error });
@@ -44,7 +44,7 @@ export function finalError(op: Tried, error: HoldfastError, proxy: boolean): Hol
   return outcome === error.outcome ? error : withOutcome(error, outcome);
 }
 
-function outcomeOf(op: Tried, { code, outcome }: HoldfastError): Outcome {
+function finalOutcome(op: Tried, { code, outcome }: HoldfastError): Outcome {
   if (!op.isWrite) return 'not_applied';
   if (!op.maybeApplied || outcome !== 'not_applied') return outcome;
   return op.idempotent && VERDICTS.has(code) ? 'not_applied' : 'unknown';

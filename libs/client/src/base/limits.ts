@@ -1,5 +1,5 @@
 import type { TransactionRequest } from '@holdfast/transport';
-import { stepsOf } from '@holdfast/wire';
+import { allSteps } from '@holdfast/wire';
 
 /**
  * Limits and timing of the client. Every queue is bounded and every wait ends. Times are in milliseconds. Limits of the
@@ -139,7 +139,7 @@ export function transactionBytes(transaction: TransactionRequest): number {
   let bytes = 0;
   for (const check of transaction.checks)
     bytes += OP_OVERHEAD_BYTES + check.key.length + (check.value?.length ?? 0);
-  for (const { key, value, contentType } of stepsOf(transaction)) {
+  for (const { key, value, contentType } of allSteps(transaction)) {
     bytes += OP_OVERHEAD_BYTES + key.length + (value?.length ?? 0) + (contentType?.length ?? 0);
   }
   return bytes;

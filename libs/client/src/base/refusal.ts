@@ -18,18 +18,18 @@ import {
   KEY_BYTES_MAX,
   OP_KIND_MAX,
   OpKind,
-  stepsOf,
+  allSteps,
   TRANSACTION_BYTES_MAX,
   TRANSACTION_STEPS_MAX,
   TTL_MS_MAX,
   VALUE_BYTES_MAX,
-  valueBytesMaxOf,
+  valueBytesLimit,
   writesValue,
 } from '@holdfast/wire';
 import { PENDING_BYTES_MAX, PENDING_OPS_MAX, transactionBytes } from './limits.ts';
 
 /** Why an operation is invalid, or undefined. Limits are those of the protocol. */
-export function refusalOf(operation: Operation): HoldfastError | undefined {
+export function validateOperation(operation: Operation): HoldfastError | undefined {
   const { kind, key, value, idempotencyKey } = operation;
   const isBound = kind === OpKind.splitRange || kind === OpKind.mergeRange;
   const isOfKey = !isOfInterval(kind) && !isOfRange(kind) && !isBound;
@@ -41,7 +41,7 @@ export function refusalOf(operation: Operation): HoldfastError | undefined {
   if (key.length > KEY_BYTES_MAX || (operation.endKey?.length ?? 0) > KEY_BYTES_MAX) {
     return new HoldfastError('HF_KEY_TOO_LARGE');
   }
-  if (value !== undefined && value.length > valueBytesMaxOf(kind))
+  if (value !== undefined && value.length > valueBytesLimit(kind))
     return new HoldfastError('HF_VALUE_TOO_LARGE');
   if (idempotencyKey !== undefined) {
     const { length } = idempotencyKey;
@@ -137,7 +137,7 @@ export function overloadError(): HoldfastError {
 }
 
 function transactionRefusal(transaction: TransactionRequest): HoldfastError | undefined {
-  const steps = stepsOf(transaction);
+  const steps = allSteps(transaction);
   const { checks } = transaction;
   const count = checks.length + steps.length;
   if (count > TRANSACTION_STEPS_MAX) {

@@ -3,7 +3,7 @@ import type { CallOptions } from '@holdfast/transport';
 import { DEADLINE_MS_MAX, HoldfastError, type Outcome } from '@holdfast/wire';
 import { GatewayError, NO_RESPONSE } from './gateway-error.ts';
 import type { HttpAnswer, HttpExchange, HttpFailure, HttpRequest } from './http-exchange.ts';
-import { errorOfAnswer, errorOfFailure, jsonOf, strangerError } from './rest-problem.ts';
+import { errorOfAnswer, errorOfFailure, parseJson, strangerError } from './rest-problem.ts';
 import { commonHeaders, gatewayMs } from './rest-request.ts';
 
 export interface AdminRoutesOptions {
@@ -54,7 +54,7 @@ export class AdminRoutes {
       outcome = await this.#send(request, endMs, signal);
     if (outcome.kind === 'failure') throw errorOfFailure(outcome, writes);
     if (outcome.status < 200 || outcome.status > 299) throw errorOfAnswer(outcome, writes);
-    const document = jsonOf(outcome.body);
+    const document = parseJson(outcome.body);
     if (document === undefined) throw strangerError(outcome, writes);
     return document as T;
   }

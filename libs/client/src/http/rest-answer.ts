@@ -15,7 +15,7 @@ import type { HttpAnswer } from './http-exchange.ts';
 import { changesData } from './rest-call.ts';
 import { JsonReader } from './json-reader.ts';
 import { readOperationRecord } from './rest-lookup.ts';
-import { errorOfAnswer, jsonOf, strangerError } from './rest-problem.ts';
+import { errorOfAnswer, parseJson, strangerError } from './rest-problem.ts';
 import { type RangeAnswer, readRangeAnswer } from './rest-range.ts';
 import { isRange } from './rest-request.ts';
 import { readShownValue } from './rest-value.ts';
@@ -69,10 +69,10 @@ class RestResult implements OpResult {
     const hasValue = found && !write && record === undefined;
     this.outcome = write ? 'applied' : 'not_applied';
     this.found = found && (!write || answer.header('holdfast-existed') === 'true');
-    this.revision = (found ? revisionOf(answer) : 0) as Revision;
+    this.revision = (found ? readRevision(answer) : 0) as Revision;
     this.contentType = hasValue ? latin1(answer.header('content-type') ?? '') : EMPTY_BYTES;
     this.value = hasValue ? answer.body : EMPTY_BYTES;
-    if (kind === OpKind.increment) this.value = counterBytes(Number(jsonOf(answer.body)?.['value']));
+    if (kind === OpKind.increment) this.value = counterBytes(Number(parseJson(answer.body)?.['value']));
     this.expiresAtMs = hasValue ? Date.parse(answer.header('holdfast-expires-at') ?? '') || 0 : 0;
     this.replayed = answer.header('idempotent-replayed') === 'true';
     const served = servedAt(answer.header('holdfast-consistency') ?? '');
@@ -104,7 +104,7 @@ export function readRestAnswer(operation: Operation, answer: HttpAnswer): OpResu
   if (status === 200) {
     if (isRange(operation)) return readRange(operation, answer);
     if (kind === OpKind.lookup) return readLookup(operation, answer);
-    if (revisionOf(answer) === 0) return strangerError(answer, writes);
+    if (readRevision(answer) === 0) return strangerError(answer, writes);
     if (kind === OpKind.transaction) return readCommit(operation, answer);
     return new RestResult(operation, answer, true);
   }
@@ -140,7 +140,7 @@ function readConcurrent(operation: Operation, answer: HttpAnswer): OpResult | Ho
 }
 
 function readLookup(operation: Operation, answer: HttpAnswer): OpResult | HoldfastError {
-  const record = readOperationRecord(jsonOf(answer.body));
+  const record = readOperationRecord(parseJson(answer.body));
   return record === undefined
     ? strangerError(answer, false)
     : new RestResult(operation, answer, true, { record });
@@ -170,7 +170,7 @@ function readRange(operation: Operation, answer: HttpAnswer): OpResult | Holdfas
   return new RestResult(operation, answer, true, { range });
 }
 
-function revisionOf(answer: HttpAnswer): number {
+function readRevision(answer: HttpAnswer): number {
   const revision = Number(answer.header('holdfast-revision') ?? 0);
   return Number.isSafeInteger(revision) && revision > 0 ? revision : 0;
 }

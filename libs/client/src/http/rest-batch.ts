@@ -5,7 +5,7 @@ import { REST_BATCH_BYTES_MAX, REST_BATCH_OPS_MAX, REST_BATCH_VALUE_BYTES_MAX } 
 import type { HttpAnswer, HttpRequest } from './http-exchange.ts';
 import { readRestAnswer } from './rest-answer.ts';
 import type { RestCall } from './rest-call.ts';
-import { errorOfAnswer, type JsonObject, jsonOf, strangerError } from './rest-problem.ts';
+import { errorOfAnswer, type JsonObject, parseJson, strangerError } from './rest-problem.ts';
 import { addLevel, addWindow, commonHeaders, PAGE_BYTES_MAX } from './rest-request.ts';
 import { stepJson } from './rest-transaction.ts';
 
@@ -163,7 +163,7 @@ export function readBatchAnswer(
     const isOfBatch = OF_THE_BATCH.has(error.code) && error.outcome === 'not_applied';
     return operations.map(() => (isOfBatch ? 'alone' : error));
   }
-  const results = jsonOf(answer.body)?.['results'];
+  const results = parseJson(answer.body)?.['results'];
   if (!Array.isArray(results) || results.length !== operations.length) {
     const error = strangerError(answer, writes);
     return operations.map(() => error);

@@ -21,29 +21,29 @@ export class RestIndexes implements Indexes {
     fields: readonly IndexFieldOption[],
     { unique, ...options }: NewIndexOptions = {},
   ): Promise<IndexInfo> {
-    const request = { method: 'PUT', target: pathOf(keyspace, name), body: { fields, unique } } as const;
-    return infoOf(await this.#routes.ask<Described>(request, options));
+    const request = { method: 'PUT', target: buildPath(keyspace, name), body: { fields, unique } } as const;
+    return toIndexInfo(await this.#routes.ask<Described>(request, options));
   }
 
   async list(keyspace: string | KeyspaceId, options: CallOptions = {}): Promise<readonly IndexInfo[]> {
     const { indexes } = await this.#ask<{ readonly indexes: readonly Described[] }>(
       'GET',
-      pathOf(keyspace),
+      buildPath(keyspace),
       options,
     );
-    return indexes.map(infoOf);
+    return indexes.map(toIndexInfo);
   }
 
   async describe(keyspace: string | KeyspaceId, name: string, options: CallOptions = {}): Promise<IndexInfo> {
-    return infoOf(await this.#ask('GET', `${pathOf(keyspace, name)}?settings`, options));
+    return toIndexInfo(await this.#ask('GET', `${buildPath(keyspace, name)}?settings`, options));
   }
 
   async delete(keyspace: string | KeyspaceId, name: string, options: CallOptions = {}): Promise<void> {
-    await this.#ask('DELETE', `${pathOf(keyspace, name)}?confirm=${encodeURIComponent(name)}`, options);
+    await this.#ask('DELETE', `${buildPath(keyspace, name)}?confirm=${encodeURIComponent(name)}`, options);
   }
 
   async rebuild(keyspace: string | KeyspaceId, name: string, options: CallOptions = {}): Promise<IndexInfo> {
-    return infoOf(await this.#ask('POST', `${pathOf(keyspace, name)}:rebuild`, options));
+    return toIndexInfo(await this.#ask('POST', `${buildPath(keyspace, name)}:rebuild`, options));
   }
 
   async verify(
@@ -51,7 +51,7 @@ export class RestIndexes implements Indexes {
     name: string,
     options: CallOptions = {},
   ): Promise<VerifiedIndex> {
-    return await this.#ask<VerifiedIndex>('POST', `${pathOf(keyspace, name)}:verify`, options);
+    return await this.#ask<VerifiedIndex>('POST', `${buildPath(keyspace, name)}:verify`, options);
   }
 
   settle(): Promise<void> {
@@ -67,7 +67,7 @@ export class RestIndexes implements Indexes {
   }
 }
 
-function pathOf(keyspace: string | KeyspaceId, name?: string): string {
+function buildPath(keyspace: string | KeyspaceId, name?: string): string {
   if (typeof keyspace !== 'string') {
     throw new HoldfastError('HF_UNSUPPORTED', { detail: 'keyspaces by number are not available over HTTP' });
   }
@@ -75,6 +75,6 @@ function pathOf(keyspace: string | KeyspaceId, name?: string): string {
   return name === undefined ? indexes : `${indexes}/${encodeURIComponent(name)}`;
 }
 
-function infoOf({ ranges_ready: rangesReady, ...info }: Described): IndexInfo {
+function toIndexInfo({ ranges_ready: rangesReady, ...info }: Described): IndexInfo {
   return { ...info, rangesReady };
 }

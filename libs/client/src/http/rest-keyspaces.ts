@@ -70,17 +70,19 @@ export class RestKeyspaces implements Keyspaces {
   ): Promise<KeyspaceInfo> {
     checkKeyspaceName(name);
     const body = { name, ...settingsJson(settings) };
-    return infoOf(await this.#routes.ask({ method: 'POST', target: PATH, body, steps: STEPS }, options));
+    return toKeyspaceInfo(
+      await this.#routes.ask({ method: 'POST', target: PATH, body, steps: STEPS }, options),
+    );
   }
 
   async list(options: CallOptions = {}): Promise<readonly KeyspaceInfo[]> {
-    return (await this.#routes.list<KeyspaceJson>(PATH, 'keyspaces', options)).map(infoOf);
+    return (await this.#routes.list<KeyspaceJson>(PATH, 'keyspaces', options)).map(toKeyspaceInfo);
   }
 
   async describe(name: string, options: CallOptions = {}): Promise<KeyspaceInfo | undefined> {
     try {
-      const target = `${pathOf(name)}?settings`;
-      return infoOf(await this.#routes.ask({ method: 'GET', target }, options));
+      const target = `${buildPath(name)}?settings`;
+      return toKeyspaceInfo(await this.#routes.ask({ method: 'GET', target }, options));
     } catch (error) {
       if (error instanceof HoldfastError && error.code === 'HF_KEYSPACE_NOT_FOUND') return undefined;
       throw error;
@@ -90,35 +92,35 @@ export class RestKeyspaces implements Keyspaces {
   async update(name: string, settings: KeyspaceSettings, options: CallOptions = {}): Promise<KeyspaceInfo> {
     const request = {
       method: 'PATCH',
-      target: pathOf(name),
+      target: buildPath(name),
       body: settingsJson(settings),
       steps: STEPS,
     } as const;
-    return infoOf(await this.#routes.ask(request, options));
+    return toKeyspaceInfo(await this.#routes.ask(request, options));
   }
 
   async delete(name: string, options: CallOptions = {}): Promise<KeyspaceInfo> {
-    const target = `${pathOf(name)}?confirm=${name}`;
-    return infoOf(await this.#routes.ask({ method: 'DELETE', target, steps: STEPS }, options));
+    const target = `${buildPath(name)}?confirm=${name}`;
+    return toKeyspaceInfo(await this.#routes.ask({ method: 'DELETE', target, steps: STEPS }, options));
   }
 
   async replicas(name: string, options: CallOptions = {}): Promise<readonly ReplicaState[]> {
-    const request = { method: 'GET', target: `${pathOf(name)}/replicas`, steps: STEPS } as const;
+    const request = { method: 'GET', target: `${buildPath(name)}/replicas`, steps: STEPS } as const;
     const { replicas } = await this.#routes.ask<{ readonly replicas: readonly ReplicaJson[] }>(
       request,
       options,
     );
-    return replicas.map(stateOf);
+    return replicas.map(toReplicaState);
   }
 
   async repair(name: string, options: CallOptions = {}): Promise<KeyspaceRepair> {
     const steps = STEPS + LEADERLESS_REPLICAS_MAX;
-    return await this.#routes.ask({ method: 'POST', target: `${pathOf(name)}/repair`, steps }, options);
+    return await this.#routes.ask({ method: 'POST', target: `${buildPath(name)}/repair`, steps }, options);
   }
 }
 
 /** A valid name needs no encoding, and an invalid one belongs to no keyspace. */
-function pathOf(name: string): string {
+function buildPath(name: string): string {
   if (!isKeyspaceName(name)) throw new HoldfastError('HF_KEYSPACE_NOT_FOUND');
   return `${PATH}/${name}`;
 }
@@ -135,12 +137,12 @@ function settingsJson(settings: KeyspaceSettings): object {
   };
 }
 
-function infoOf(json: KeyspaceJson): KeyspaceInfo {
+function toKeyspaceInfo(json: KeyspaceJson): KeyspaceInfo {
   return {
     id: json.id,
     name: json.name,
     state: json.state,
-    replication: replicationOf(json),
+    replication: parseReplication(json),
     defaultTtlMs: json.default_ttl_ms,
     keyBytesMax: json.key_bytes_max,
     valueBytesMax: json.value_bytes_max,
@@ -149,14 +151,14 @@ function infoOf(json: KeyspaceJson): KeyspaceInfo {
   };
 }
 
-function replicationOf({ replication }: KeyspaceJson): KeyspaceInfo['replication'] {
+function parseReplication({ replication }: KeyspaceJson): KeyspaceInfo['replication'] {
   if (replication === 'raft') return replication;
   const { mode, factor, write, read, values, nodes } = replication;
   const replicas = nodes.map((node) => ({ node }));
   return { mode, factor, write, read, ...(values !== 'latest' && { values }), replicas };
 }
 
-function stateOf({
+function toReplicaState({
   node,
   error,
   complete = false,

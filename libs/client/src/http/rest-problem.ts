@@ -27,7 +27,7 @@ const CODE_OF_STATUS: Readonly<Record<number, ErrorCode>> = {
 /** The error of a failed request. @param writes whether the request is a write */
 export function errorOfAnswer(answer: HttpAnswer, writes: boolean): HoldfastError {
   const retryAfterMs = 1000 * Number(answer.header('retry-after') ?? 0);
-  return errorOfProblem(jsonOf(answer.body), retryAfterMs) ?? strangerError(answer, writes);
+  return errorOfProblem(parseJson(answer.body), retryAfterMs) ?? strangerError(answer, writes);
 }
 
 /** The error in a problem document (RFC 9457); undefined when the code is unknown. */
@@ -47,12 +47,12 @@ export function errorOfProblem(
       ...(Number.isSafeInteger(revision) && { revision: revision as Revision }),
       ...(retryAfterMs > 0 && { retryAfterMs }),
       ...(typeof conflict === 'object' &&
-        conflict !== null && { conflict: conflictOf(conflict as JsonObject) }),
+        conflict !== null && { conflict: parseConflict(conflict as JsonObject) }),
     },
   );
 }
 
-function conflictOf({ index, keyspace, key }: JsonObject): UniqueValueConflict {
+function parseConflict({ index, keyspace, key }: JsonObject): UniqueValueConflict {
   return {
     index: String(index),
     keyspace: String(keyspace),
@@ -94,7 +94,7 @@ export function isErrorCode(code: string): code is ErrorCode {
 }
 
 /** The body as an object, or undefined. */
-export function jsonOf(body: Uint8Array): JsonObject | undefined {
+export function parseJson(body: Uint8Array): JsonObject | undefined {
   return jsonIn(decodeUtf8(body) ?? '');
 }
 

@@ -79,11 +79,11 @@ export function readRangeAnswer(operation: Operation, body: Uint8Array): RangeAn
     return { rows, count, ...(readPosition(position) ?? { resumeKey: operation.key }) };
   }
   if (operation.countOnly !== true && !hasRows) return undefined;
-  return { rows, count: hasRows ? rows.count : count, ...continuationOf(cursor, position) };
+  return { rows, count: hasRows ? rows.count : count, ...parseContinuation(cursor, position) };
 }
 
 /** @throws HoldfastError for a cursor without a position: an incomplete response must not look complete. */
-function continuationOf(cursor: unknown, position: unknown): Continuation {
+function parseContinuation(cursor: unknown, position: unknown): Continuation {
   if (cursor === undefined) return { resumeKey: undefined };
   const continuation = readPosition(position);
   if (continuation === undefined)

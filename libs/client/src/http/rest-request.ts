@@ -11,7 +11,7 @@ import {
 } from '@holdfast/wire';
 import { REST_RETURN } from '../base/limits.ts';
 import { rangeQuery } from './rest-range.ts';
-import { deltaOf, missingInTransaction, transactionBody } from './rest-transaction.ts';
+import { readDelta, missingInTransaction, transactionBody } from './rest-transaction.ts';
 import type { HttpRequest } from './http-exchange.ts';
 
 const JSON_TYPE = 'application/json';
@@ -50,7 +50,7 @@ const ACTIONS: {
 } = {
   [OpKind.increment]: {
     name: ':increment',
-    bodyOf: (value) => utf8(JSON.stringify({ delta: deltaOf(value) })),
+    bodyOf: (value) => utf8(JSON.stringify({ delta: readDelta(value) })),
   },
   [OpKind.changeSet]: {
     name: ':change',
@@ -74,7 +74,7 @@ const MISSING: readonly (readonly [string, (operation: Operation) => boolean])[]
   ['fixed times of expiry', ({ ttlMs }) => typeof ttlMs === 'object'],
   [
     'increments beyond 2^53',
-    ({ kind, value }) => kind === OpKind.increment && !Number.isSafeInteger(deltaOf(value)),
+    ({ kind, value }) => kind === OpKind.increment && !Number.isSafeInteger(readDelta(value)),
   ],
 ];
 

@@ -8,7 +8,7 @@ import {
 } from '@holdfast/query';
 import { execute, capture, type Transport } from '@holdfast/transport';
 import { HoldfastError, OpKind } from '@holdfast/wire';
-import { jsonOf } from './rest-problem.ts';
+import { parseJson } from './rest-problem.ts';
 
 /**
  * Executes statements through a gateway. Each page is a request, and its response has one row per line, so that rows
@@ -50,7 +50,7 @@ export class RestStatements implements StatementRunner {
     };
     const body = await execute(this.#transport, operation, (result) => result.value, undefined);
     const lines = (decodeUtf8(body) ?? '').trimEnd().split('\n');
-    const end = jsonOf(utf8(lines.pop() ?? ''))?.['end'] as Partial<StatementPage> | undefined;
+    const end = parseJson(utf8(lines.pop() ?? ''))?.['end'] as Partial<StatementPage> | undefined;
     if (end?.revision === undefined) {
       throw new HoldfastError('HF_PROTOCOL', { outcome: 'unknown', detail: 'the response is incomplete' });
     }

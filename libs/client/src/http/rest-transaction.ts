@@ -1,11 +1,11 @@
-import { decodeUtf8, EMPTY_BYTES, viewOf, base64, base64Url } from '@holdfast/io';
+import { decodeUtf8, EMPTY_BYTES, toDataView, base64, base64Url } from '@holdfast/io';
 import type { Operation, RequestedCheck, RequestedStep, TransactionRequest } from '@holdfast/transport';
 import {
   Condition,
   isStepKind,
   OpKind,
   type StepResult,
-  stepsOf,
+  allSteps,
   type TransactionAnswer,
 } from '@holdfast/wire';
 import { JsonReader } from './json-reader.ts';
@@ -15,10 +15,10 @@ import { readShownValue } from './rest-value.ts';
 /** Why a transaction is not possible through a gateway, or undefined. */
 export function missingInTransaction({ transaction, keyspace }: Operation): string | undefined {
   if (transaction === undefined) return undefined;
-  const steps = stepsOf(transaction);
+  const steps = allSteps(transaction);
   if ([...transaction.checks, ...steps].some((part) => typeof (part.keyspace ?? keyspace) !== 'string'))
     return 'keyspaces by number';
-  if (steps.some(({ kind, value }) => kind === OpKind.increment && !Number.isSafeInteger(deltaOf(value))))
+  if (steps.some(({ kind, value }) => kind === OpKind.increment && !Number.isSafeInteger(readDelta(value))))
     return 'increments beyond 2^53';
   if (steps.some(({ kind }) => isStepKind(kind))) return 'steps of Deno KV';
   return undefined;
@@ -28,15 +28,15 @@ export function missingInTransaction({ transaction, keyspace }: Operation): stri
 export function transactionBody({ transaction, keyspace }: Operation): string {
   const { checks, success, failure } = transaction as TransactionRequest;
   const steps = (list: readonly RequestedStep[]): readonly JsonObject[] =>
-    list.map((step) => ({ ...placeOf(step, keyspace), ...stepJson(step) }));
+    list.map((step) => ({ ...toPlaceJson(step, keyspace), ...stepJson(step) }));
   return JSON.stringify({
-    checks: checks.map((check) => ({ ...placeOf(check, keyspace), ...checkJson(check) })),
+    checks: checks.map((check) => ({ ...toPlaceJson(check, keyspace), ...checkJson(check) })),
     then: steps(success),
     else: steps(failure),
   });
 }
 
-function placeOf(part: RequestedCheck | RequestedStep, byDefault: Operation['keyspace']): JsonObject {
+function toPlaceJson(part: RequestedCheck | RequestedStep, byDefault: Operation['keyspace']): JsonObject {
   return { keyspace: part.keyspace ?? byDefault, key_base64url: base64Url(part.key) };
 }
 
@@ -56,7 +56,7 @@ export function stepJson({
 }: RequestedStep | Operation): JsonObject {
   if (kind === OpKind.delete) return { op: 'delete' };
   const ttl = ttlMs === undefined ? {} : { ttl_ms: ttlMs === 'never' ? 0 : ttlMs };
-  if (kind === OpKind.increment) return { op: 'increment', delta: deltaOf(value), ...ttl };
+  if (kind === OpKind.increment) return { op: 'increment', delta: readDelta(value), ...ttl };
   if (kind === OpKind.get) return { op: 'get' };
   return {
     op: 'put',
@@ -128,12 +128,12 @@ const NOTHING: StepResult = {
 };
 
 /** The number to add, from its eight bytes. */
-export function deltaOf(value: Uint8Array = EMPTY_BYTES): number {
-  return value.length === 8 ? Number(viewOf(value).getBigInt64(0, true)) : Number.NaN;
+export function readDelta(value: Uint8Array = EMPTY_BYTES): number {
+  return value.length === 8 ? Number(toDataView(value).getBigInt64(0, true)) : Number.NaN;
 }
 
 export function counterBytes(value: number): Uint8Array {
   const bytes = new Uint8Array(8);
-  viewOf(bytes).setBigInt64(0, BigInt(Math.trunc(value) || 0), true);
+  toDataView(bytes).setBigInt64(0, BigInt(Math.trunc(value) || 0), true);
   return bytes;
 }

@@ -21,7 +21,7 @@ import type {
 import { DEADLINE_MS_MAX, HoldfastError, OpKind } from '@holdfast/wire';
 import { closedError, FATAL, finalError } from '../base/error-classification.ts';
 import { Readiness } from '../base/readiness.ts';
-import { overload, refusalOf } from '../base/refusal.ts';
+import { overload, validateOperation } from '../base/refusal.ts';
 import {
   ATTEMPTS_MAX,
   MAP_RETRY_MS,
@@ -177,7 +177,7 @@ export class RestTransport implements Transport {
     const { clock } = this.#options;
     const refusal = this.#closed
       ? closedError()
-      : (refusalOf(operation) ??
+      : (validateOperation(operation) ??
         unsupportedOverRest(operation) ??
         overload(this.#calls.size, this.#pendingBytes));
     if (refusal !== undefined) {
@@ -248,7 +248,7 @@ export class RestTransport implements Transport {
   }
 
   #answered(calls: readonly RestCall[], outcome: HttpAnswer | HttpFailure): void {
-    const results = resultsOf(calls, outcome);
+    const results = parseResults(calls, outcome);
     // Before any sink runs: it can cancel the other operations, whose outcomes must be right by then.
     for (const [i, call] of calls.entries()) {
       const result = results[i];
@@ -410,7 +410,7 @@ function isRenewable({ idempotent, expirations }: RestCall, { code, outcome }: H
   );
 }
 
-function resultsOf(calls: readonly RestCall[], outcome: HttpAnswer | HttpFailure): readonly BatchResult[] {
+function parseResults(calls: readonly RestCall[], outcome: HttpAnswer | HttpFailure): readonly BatchResult[] {
   const [{ operation, isWrite }] = calls;
   if (outcome.kind === 'failure')
     return new Array<BatchResult>(calls.length).fill(errorOfFailure(outcome, isWrite));

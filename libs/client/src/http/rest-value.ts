@@ -25,7 +25,7 @@ export function readShownValue(reader: JsonReader): ShownValue {
   let expiresAtMs = 0;
   reader.object((name) => {
     if (name === 'key_base64url') key = fromBase64(reader.string());
-    else if (name === 'revision') revision = revisionOf(reader.value());
+    else if (name === 'revision') revision = parseRevision(reader.value());
     else if (name === 'content_type') contentType = utf8(reader.string());
     else if (name === 'expires_at') expiresAtMs = Date.parse(reader.string()) || 0;
     else if (name === 'value') value = utf8(reader.source());
@@ -47,7 +47,7 @@ export function readShownRow(reader: JsonReader): ShownRow {
   return { ...shown, key };
 }
 
-function revisionOf(value: unknown): number {
+function parseRevision(value: unknown): number {
   if (!Number.isSafeInteger(value) || Number(value) < 0) throw new SyntaxError('not a revision');
   return Number(value);
 }

@@ -190,7 +190,7 @@ export class RestWatch implements WatchHandle, HttpStreamReader {
   }
 
   #change(kind: ChangeKind, data: string, resume: number): void {
-    const change = changeOf(kind, data, resume);
+    const change = parseChange(kind, data, resume);
     if (change === undefined) {
       this.end(misunderstood());
       return;
@@ -286,7 +286,7 @@ function watchTarget({ keyspace, start, end }: WatchQuery, after: number): strin
 }
 
 /** @returns undefined when the data are not from a gateway */
-function changeOf(kind: ChangeKind, data: string, resume: number): Change | undefined {
+function parseChange(kind: ChangeKind, data: string, resume: number): Change | undefined {
   try {
     const reader = new JsonReader(data);
     const { key, revision, contentType, value } = readShownRow(reader);

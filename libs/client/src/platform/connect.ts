@@ -12,7 +12,7 @@ import { RestIndexes } from '../http/rest-indexes.ts';
 import { RestKeyspaces } from '../http/rest-keyspaces.ts';
 import { RestStatements } from '../http/rest-statements.ts';
 import { RestTransport } from '../http/rest-transport.ts';
-import { NamedWrites } from '../base/retry/named-writes.ts';
+import { IdempotentWrites } from '../base/retry/named-writes.ts';
 import { targetOfEnvironment } from './environment.ts';
 import { NodeHttpExchange } from './node-http-exchange.ts';
 import { CONNECT } from './platform-signatures.ts';
@@ -95,7 +95,7 @@ function overGateways(
   const routes = new AdminRoutes({ http, clock, token, deadlineMs });
   return new Client({
     // Proxies may repeat any write when its connection ends.
-    transport: new NamedWrites(rest, random),
+    transport: new IdempotentWrites(rest, random),
     statements: new RestStatements(rest, random),
     indexes: new RestIndexes(routes),
     keyspaces: new RestKeyspaces(routes),

@@ -31,7 +31,7 @@ export function connecting(request: ClientRequest, clock: Clock): Connecting {
   return state;
 }
 
-export function headOf({ statusCode = 0, headers }: IncomingMessage): HttpHead {
+export function toHead({ statusCode = 0, headers }: IncomingMessage): HttpHead {
   return {
     status: statusCode,
     header: (name) => {

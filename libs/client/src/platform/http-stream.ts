@@ -1,6 +1,6 @@
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import type { HttpFailure, HttpStream, HttpStreamReader } from '../http/http-exchange.ts';
-import { type Connecting, headOf, readBody } from './http-parts.ts';
+import { type Connecting, toHead, readBody } from './http-parts.ts';
 
 /** A request whose response is read while it arrives. */
 export class NodeHttpStream implements HttpStream {
@@ -47,7 +47,7 @@ export class NodeHttpStream implements HttpStream {
     this.#response = response;
     response.on('error', (reason) => this.#fail(reason));
     response.on('close', () => this.#fail(new Error('the answer broke off')));
-    const head = headOf(response);
+    const head = toHead(response);
     if (this.#reader.opened(head)) {
       response.on('data', (piece: Uint8Array) => {
         if (!this.#over) this.#reader.piece(piece);

@@ -17,7 +17,7 @@ import type {
   HttpStreamReader,
 } from '../http/http-exchange.ts';
 import type { Traceparent } from '../base/caller-trace.ts';
-import { type Connecting, connecting, headOf, readBody } from './http-parts.ts';
+import { type Connecting, connecting, toHead, readBody } from './http-parts.ts';
 import { NodeHttpStream } from './http-stream.ts';
 
 /** Most connections to one gateway; further requests wait. */
@@ -113,7 +113,7 @@ class Exchange {
     readBody(this.#request, response, this.#answerBytesMax, (body) => {
       if (this.#over) return;
       this.#over = true;
-      this.#done({ kind: 'answer', ...headOf(response), body });
+      this.#done({ kind: 'answer', ...toHead(response), body });
     });
   }
 

@@ -63,13 +63,13 @@ export class ClusterAdmin implements Cluster {
   }
 
   async record(): Promise<ClusterRecord> {
-    return recordOf((await this.#read()).membership);
+    return toClusterRecord((await this.#read()).membership);
   }
 
   async status(): Promise<ClusterStatus> {
     const current = await this.#read(STATUS_MS).catch(() => undefined);
     const { membership } = current ?? (await this.#read(undefined, Consistency.eventual));
-    const { members, formats } = recordOf(membership);
+    const { members, formats } = toClusterRecord(membership);
     // An operation on every range finds all leaders. It fails when a range has none, which is part of the result.
     const question = { kind: OpKind.lookup, keyspace: KEYSPACE, key: utf8('status'), deadlineMs: STATUS_MS };
     await this.#execute(question).catch(() => undefined);
@@ -211,7 +211,7 @@ export class ClusterAdmin implements Cluster {
   }
 }
 
-function recordOf({ nodes, removed, formats = FORMATS_BEFORE_RECORD }: Membership): ClusterRecord {
+function toClusterRecord({ nodes, removed, formats = FORMATS_BEFORE_RECORD }: Membership): ClusterRecord {
   const members = nodes.map(({ id, address, state, drained }): ClusterMember => ({
     id,
     address,

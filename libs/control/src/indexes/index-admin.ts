@@ -9,7 +9,7 @@ import {
   INDEX_RECORDS,
   type IndexRecord,
   indexRecordKey,
-  indexRecordsOf,
+  indexRecordInterval,
   type IndexRequest,
   isIndexName,
   KEYSPACE_COUNTER_KEY,
@@ -25,7 +25,7 @@ import {
   type Revision,
   base64Url,
 } from '@holdfast/io';
-import { bytesOf, encodeQuestion, type Question } from '@holdfast/query';
+import { parseBytes, encodeQueryRequest, type QueryRequest } from '@holdfast/query';
 import {
   type CallOptions,
   asIs,
@@ -42,7 +42,7 @@ import type { Indexes } from './indexes.ts';
 import {
   type IndexFieldOption,
   type IndexInfo,
-  indexInfoOf,
+  toIndexInfo,
   type NewIndexOptions,
   type RangePart,
   documentFields,
@@ -58,7 +58,7 @@ type Stored = StoredRecord<IndexRecord>;
  * Manages indexes on the nodes directly. The list of indexes is a record of the cluster. Each range has its own part of
  * an index, and builds it itself.
  */
-export class RangeIndexes implements Indexes {
+export class IndexAdmin implements Indexes {
   readonly #transport: Transport;
   readonly #keyspaces: Pick<Keyspaces, 'describe' | 'list'>;
   readonly #records: ClusterRecords<IndexRecord>;
@@ -88,7 +88,7 @@ export class RangeIndexes implements Indexes {
       return this.describe(keyspace, name, options);
     }
     if (existing !== undefined) await this.#drop(existing, options);
-    const others = await this.#records.list(indexRecordsOf(id), options);
+    const others = await this.#records.list(indexRecordInterval(id), options);
     if (others.length >= KEYSPACE_INDEXES_MAX) {
       const detail = `a keyspace has at most ${KEYSPACE_INDEXES_MAX} indexes`;
       throw new HoldfastError('HF_INDEX_INVALID', { detail });
@@ -99,15 +99,15 @@ export class RangeIndexes implements Indexes {
 
   async list(keyspace: string | KeyspaceId, options: CallOptions = {}): Promise<readonly IndexInfo[]> {
     const { id } = await this.#keyspace(keyspace, options);
-    const stored = await this.#records.list(indexRecordsOf(id), options);
+    const stored = await this.#records.list(indexRecordInterval(id), options);
     if (stored.length === 0) return [];
     const ranges = await this.#ranges(id, options);
-    return stored.map(({ record }) => indexInfoOf(record, ranges));
+    return stored.map(({ record }) => toIndexInfo(record, ranges));
   }
 
   async describe(keyspace: string | KeyspaceId, name: string, options: CallOptions = {}): Promise<IndexInfo> {
     const { record } = await this.#known(keyspace, name, options);
-    return indexInfoOf(record, await this.#ranges(record.keyspace as KeyspaceId, options));
+    return toIndexInfo(record, await this.#ranges(record.keyspace as KeyspaceId, options));
   }
 
   async delete(keyspace: string | KeyspaceId, name: string, options: CallOptions = {}): Promise<void> {
@@ -179,7 +179,7 @@ export class RangeIndexes implements Indexes {
       await take(part, answer.revision);
       // The range has answered for the keys before `next` only. After a split, the others continue where this step began.
       if (next !== undefined) todo.push({ start: next, end, from });
-      if (part.next !== undefined) todo.push({ start, end: next ?? end, from: bytesOf(part.next) });
+      if (part.next !== undefined) todo.push({ start, end: next ?? end, from: parseBytes(part.next) });
     }
   }
 
@@ -192,7 +192,7 @@ export class RangeIndexes implements Indexes {
   ): Promise<readonly string[]> {
     const owners = await Promise.all(
       claims.map(([claim]) => {
-        const get = { kind: OpKind.get, keyspace, key: bytesOf(claim), revision, deadlineMs };
+        const get = { kind: OpKind.get, keyspace, key: parseBytes(claim), revision, deadlineMs };
         return execute(this.#transport, get, ({ found, value }) => (found ? keyText(value) : ''), signal);
       }),
     );
@@ -257,7 +257,7 @@ export class RangeIndexes implements Indexes {
   async #concluded(stored: Stored, options: CallOptions): Promise<Stored | undefined> {
     const { record } = stored;
     if (record.isBuilt === true || record.state === 'failed') return stored;
-    const { state, reason } = indexInfoOf(record, await this.#ranges(record.keyspace as KeyspaceId, options));
+    const { state, reason } = toIndexInfo(record, await this.#ranges(record.keyspace as KeyspaceId, options));
     if (state === 'ready') return this.#change(stored, { ...record, isBuilt: true }, options);
     return state === 'failed' ? this.#fail(stored, reason, options) : undefined;
   }
@@ -278,7 +278,7 @@ export class RangeIndexes implements Indexes {
         replaces: { id, claims },
       };
       const ranges = await this.#ranges(record.keyspace as KeyspaceId, options);
-      if (indexInfoOf(kept, ranges).state === 'ready') {
+      if (toIndexInfo(kept, ranges).state === 'ready') {
         const failure = `the last rebuild failed: ${reason}`;
         return this.#change(stored, { ...kept, reason: failure }, options, endOfClaims(record));
       }
@@ -347,7 +347,7 @@ export class RangeIndexes implements Indexes {
   }
 
   async #ranges(keyspace: KeyspaceId, options: CallOptions): Promise<readonly (readonly RangePart[])[]> {
-    const value = encodeQuestion({ ask: 'indexes' });
+    const value = encodeQueryRequest({ ask: 'indexes' });
     const answers = await this.#eachRange({ kind: OpKind.query, keyspace, value }, options);
     return answers.map((answer) => JSON.parse(decodeUtf8(answer) ?? '[]') as readonly RangePart[]);
   }
@@ -373,10 +373,10 @@ export class RangeIndexes implements Indexes {
   #question(
     keyspace: KeyspaceId,
     { start: key, end: endKey }: KeyInterval,
-    question: Question,
+    question: QueryRequest,
     { deadlineMs, signal }: CallOptions,
   ): Promise<OpResult> {
-    const value = encodeQuestion(question);
+    const value = encodeQueryRequest(question);
     return execute(
       this.#transport,
       { kind: OpKind.query, keyspace, key, endKey, value, deadlineMs, pinned: true },
@@ -471,6 +471,6 @@ interface VerifiedPart {
 }
 
 function keyName(text: string): string {
-  const bytes = bytesOf(text);
+  const bytes = parseBytes(text);
   return decodeUtf8(bytes) ?? `base64url:${base64Url(bytes)}`;
 }

@@ -113,7 +113,7 @@ export interface RangePart {
   readonly reason?: string;
 }
 
-export function indexInfoOf(
+export function toIndexInfo(
   { id, name, fields, state, reason, claims }: IndexRecord,
   ranges: readonly (readonly RangePart[])[],
 ): IndexInfo {

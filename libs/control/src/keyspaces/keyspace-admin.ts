@@ -23,7 +23,7 @@ import { EMPTY_BYTES, type KeyspaceId, type Revision } from '@holdfast/io';
 import type { RequestedStep, Transport, CallOptions } from '@holdfast/transport';
 import { DELETE_RANGE_KEYS_MAX, HoldfastError, LEADERLESS_VERSION, OpKind } from '@holdfast/wire';
 import { dropPages } from './drop-pages.ts';
-import { leaseOf, WriteFences } from './write-fence.ts';
+import { leaseStep, WriteFences } from './write-fence.ts';
 import { type KeyspaceRepair, LeaderlessReplicas, type ReplicaState } from './leaderless-replicas.ts';
 import { checkNotRestoring, ClusterRecords, type StoredRecord } from '../cluster-records.ts';
 import {
@@ -79,7 +79,7 @@ export class KeyspaceAdmin implements Keyspaces {
   ): Promise<void> {
     const { record, revision } = await this.#staged(staged, options);
     // The record comes first, so that every fence is known to whoever deletes its owner.
-    const steps = [putOf({ ...record, fenced: keyspace }), leaseOf(record.id)];
+    const steps = [putStep({ ...record, fenced: keyspace }), leaseStep(record.id)];
     if ((await this.#write(record.name, revision, steps, options)) === undefined) throw restoreConflict();
     await this.fences.change('fence', keyspace, record.id, options);
   }
@@ -126,7 +126,7 @@ export class KeyspaceAdmin implements Keyspaces {
       return;
     }
     const record: KeyspaceRecord = { ...old.record, state: 'deleting', successor: staged.name };
-    const steps = [putOf(record), putOf({ ...staging.record, staging: 'switching' })];
+    const steps = [putStep(record), putStep({ ...staging.record, staging: 'switching' })];
     const revision = await this.#write(name, old.revision, steps, options, staging);
     if (revision === undefined) throw conflict;
     try {
@@ -154,24 +154,27 @@ export class KeyspaceAdmin implements Keyspaces {
     const replication = await this.place(wanted.replication, id, options);
     const record: KeyspaceRecord = { id, name, state: 'active', ...wanted, replication, ...marks };
     const revision = await this.#change(record, 0, options);
-    if (revision !== undefined) return infoOf({ record, revision });
+    if (revision !== undefined) return toKeyspaceInfo({ record, revision });
     const winner = await this.#read(name, options);
     if (winner?.record.state !== 'active') throw new HoldfastError('HF_CONFLICT');
     return sameOrThrow(winner, wanted);
   }
 
   async list(options: CallOptions = {}): Promise<readonly KeyspaceInfo[]> {
-    return (await this.#records.list(KEYSPACE_RECORDS, options)).map(infoOf);
+    return (await this.#records.list(KEYSPACE_RECORDS, options)).map(toKeyspaceInfo);
   }
 
   async deleted(options: CallOptions = {}): Promise<readonly KeyspaceInfo[]> {
     const interrupted = (await this.list(options)).filter(({ state }) => state === 'deleting');
-    return [...interrupted, ...(await this.#records.list(DROPPED_KEYSPACE_RECORDS, options)).map(infoOf)];
+    return [
+      ...interrupted,
+      ...(await this.#records.list(DROPPED_KEYSPACE_RECORDS, options)).map(toKeyspaceInfo),
+    ];
   }
 
   async describe(name: string, options: CallOptions = {}): Promise<KeyspaceInfo | undefined> {
     const stored = await this.#read(name, options);
-    return stored === undefined ? undefined : infoOf(stored);
+    return stored === undefined ? undefined : toKeyspaceInfo(stored);
   }
 
   async update(name: string, settings: KeyspaceSettings, options: CallOptions = {}): Promise<KeyspaceInfo> {
@@ -183,7 +186,7 @@ export class KeyspaceAdmin implements Keyspaces {
     const record = { ...stored.record, ...wanted, replication };
     const revision = await this.#change(record, stored.revision, options);
     if (revision === undefined) throw new HoldfastError('HF_CONFLICT');
-    return infoOf({ record, revision });
+    return toKeyspaceInfo({ record, revision });
   }
 
   async delete(name: string, options: CallOptions = {}): Promise<KeyspaceInfo> {
@@ -207,7 +210,7 @@ export class KeyspaceAdmin implements Keyspaces {
       const detail = `the keyspace is being deleted; this step failed and will be retried: ${error.message}`;
       throw new HoldfastError(error.code, { outcome: 'unknown', detail, cause: error });
     }
-    return infoOf(doomed);
+    return toKeyspaceInfo(doomed);
   }
 
   async replicas(name: string, options: CallOptions = {}): Promise<readonly ReplicaState[]> {
@@ -312,7 +315,7 @@ export class KeyspaceAdmin implements Keyspaces {
 
   /** Undefined after a concurrent change. */
   #change(record: KeyspaceRecord, before: number, options: CallOptions): Promise<Revision | undefined> {
-    return this.#write(record.name, before, [putOf(record)], options);
+    return this.#write(record.name, before, [putStep(record)], options);
   }
 
   #write(
@@ -336,7 +339,7 @@ function restoreConflict(): HoldfastError {
   return new HoldfastError('HF_CONFLICT', { detail, retryable: false });
 }
 
-function putOf(record: KeyspaceRecord): RequestedStep {
+function putStep(record: KeyspaceRecord): RequestedStep {
   return { kind: OpKind.put, key: keyspaceRecordKey(record.name), value: encodeKeyspaceRecord(record) };
 }
 
@@ -344,7 +347,7 @@ function putOf(record: KeyspaceRecord): RequestedStep {
 function renaming(staged: KeyspaceRecord, name: string): readonly RequestedStep[] {
   return [
     { kind: OpKind.delete, key: keyspaceRecordKey(staged.name) },
-    putOf({ ...staged, name, staging: undefined, fenced: undefined }),
+    putStep({ ...staged, name, staging: undefined, fenced: undefined }),
   ];
 }
 
@@ -384,11 +387,11 @@ function sameOrThrow(stored: Stored, wanted: Chosen): KeyspaceInfo {
     record.valueBytesMax === wanted.valueBytesMax &&
     record.retentionMs === wanted.retentionMs &&
     isSameReplication(record.replication, wanted.replication);
-  if (same) return infoOf(stored);
+  if (same) return toKeyspaceInfo(stored);
   throw new HoldfastError('HF_KEYSPACE_EXISTS');
 }
 
-function infoOf({ record, revision }: Stored): KeyspaceInfo {
+function toKeyspaceInfo({ record, revision }: Stored): KeyspaceInfo {
   const { replication } = record;
   if (replication === 'raft') return { ...record, revision };
   const replicas = replication.replicas.filter(({ role }) => role !== 'standby');

@@ -1,6 +1,6 @@
 import type { LeaderlessReplication } from '@holdfast/catalog';
 import { decodeUtf8, EMPTY_BYTES, type NodeId } from '@holdfast/io';
-import { encodeQuestion, type Question } from '@holdfast/query';
+import { encodeQueryRequest, type QueryRequest } from '@holdfast/query';
 import { type Transport, type CallOptions, execute } from '@holdfast/transport';
 import { Consistency, decodeReplicaReport, HoldfastError, OpKind, type ReplicaReport } from '@holdfast/wire';
 
@@ -60,14 +60,14 @@ export class LeaderlessReplicas {
 
   async #ask(
     node: NodeId,
-    question: Question,
+    question: QueryRequest,
     { deadlineMs, signal }: CallOptions,
   ): Promise<Uint8Array | HoldfastError> {
     const operation = {
       kind: OpKind.query,
       keyspace: this.#keyspace,
       key: EMPTY_BYTES,
-      value: encodeQuestion(question),
+      value: encodeQueryRequest(question),
       consistency: Consistency.eventual,
       node,
       deadlineMs,

@@ -15,7 +15,7 @@ const RESTORE_LEASE_MS = 30_000;
 const SYSTEM = SYSTEM_KEYSPACE_ID as KeyspaceId;
 
 /** The write that starts or renews the lease of the restore into a staging keyspace. */
-export function leaseOf(staging: number): RequestedStep & { readonly kind: typeof OpKind.put } {
+export function leaseStep(staging: number): RequestedStep & { readonly kind: typeof OpKind.put } {
   return { kind: OpKind.put, key: restoreLeaseKey(staging), value: EMPTY_BYTES, ttlMs: RESTORE_LEASE_MS };
 }
 
@@ -57,7 +57,7 @@ export class WriteFences {
   }
 
   async renewLease(staging: number): Promise<void> {
-    await execute(this.#transport, { ...leaseOf(staging), keyspace: SYSTEM }, () => undefined, undefined);
+    await execute(this.#transport, { ...leaseStep(staging), keyspace: SYSTEM }, () => undefined, undefined);
   }
 
   hasLease(staging: number, { signal, deadlineMs }: CallOptions): Promise<boolean> {

@@ -6,7 +6,7 @@ import {
   type NodeId,
   type Revision,
 } from '@holdfast/io';
-import { bytesOf, encodeQuestion, type Question } from '@holdfast/query';
+import { parseBytes, encodeQueryRequest, type QueryRequest } from '@holdfast/query';
 import {
   type Operation,
   type OpResult,
@@ -80,7 +80,7 @@ export class Replicas {
       try {
         const result = await this.#digest({ ...place, node }, revision, options);
         const digest = JSON.parse(decodeUtf8(result.value) ?? '{}') as Digest;
-        const next = digest.next === undefined ? result.resumeKey : bytesOf(digest.next);
+        const next = digest.next === undefined ? result.resumeKey : parseBytes(digest.next);
         return { node, digest, next: next === undefined ? undefined : copyBytes(next) };
       } catch (error) {
         if (!(error instanceof HoldfastError) || options.signal?.aborted === true) throw error;
@@ -138,10 +138,10 @@ export class Replicas {
 
   #ask(
     place: Omit<Operation, 'kind' | 'value'>,
-    question: Question,
+    question: QueryRequest,
     { deadlineMs, signal }: CallOptions,
   ): Promise<OpResult> {
-    const operation = { ...place, kind: OpKind.query, value: encodeQuestion(question), deadlineMs };
+    const operation = { ...place, kind: OpKind.query, value: encodeQueryRequest(question), deadlineMs };
     return execute(this.#transport, operation, asIs, signal);
   }
 }

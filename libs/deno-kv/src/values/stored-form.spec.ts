@@ -2,12 +2,12 @@ import { deserialize, serialize } from 'node:v8';
 import { utf8 } from '@holdfast/io';
 import { expect, it } from 'vitest';
 import { type KvValue, ValueEncoding } from '../messages.ts';
-import { kvValueOf, storedFormOf } from './stored-form.ts';
+import { toKvValue, toStoredForm } from './stored-form.ts';
 
 const v8 = (value: unknown): KvValue => ({ encoding: ValueEncoding.v8, data: serialize(value) });
 const u64 = (digits: string): KvValue => ({ encoding: ValueEncoding.u64, data: Buffer.from(digits, 'hex') });
 const shown = (value: KvValue): string => {
-  const { contentType, value: stored } = storedFormOf(value);
+  const { contentType, value: stored } = toStoredForm(value);
   return `${Buffer.from(contentType).toString()}: ${Buffer.from(stored).toString('latin1')}`;
 };
 
@@ -31,13 +31,13 @@ it.each([
   ['date', new Date(5)],
   ['map', new Map([[{ a: 1 }, new Set([Number.NaN])]])],
 ])('returns a %s', (_, value) => {
-  const { encoding, data } = kvValueOf(storedFormOf(v8(value)));
+  const { encoding, data } = toKvValue(toStoredForm(v8(value)));
   expect([encoding, deserialize(data)]).toEqual([ValueEncoding.v8, value]);
 });
 
 it('gives the values of other clients as what they are', () => {
   const of = (contentType: string, text: string): unknown => {
-    const { encoding, data } = kvValueOf({ contentType: utf8(contentType), value: utf8(text) });
+    const { encoding, data } = toKvValue({ contentType: utf8(contentType), value: utf8(text) });
     return encoding === ValueEncoding.v8 ? (deserialize(data) as unknown) : Buffer.from(data).toString();
   };
   expect(of('application/problem+json; charset=utf-8', '{"a":1}')).toEqual({ a: 1 });
@@ -45,7 +45,7 @@ it('gives the values of other clients as what they are', () => {
   expect(of('application/json', '106242075399214372653')).toBe(106242075399214372653n);
   expect(() => of('application/json', '{"at":1735689600.123456789}')).toThrow('more digits');
   for (const type of ['application/json', 'application/json; type=u64', 'image/png', '']) {
-    expect(kvValueOf({ contentType: utf8(type), value: utf8('no number') }).encoding).toBe(
+    expect(toKvValue({ contentType: utf8(type), value: utf8('no number') }).encoding).toBe(
       ValueEncoding.bytes,
     );
   }
@@ -53,16 +53,16 @@ it('gives the values of other clients as what they are', () => {
 
 it('returns JSON with as many members and elements as Deno KV may write, and rejects more before parsing them', () => {
   const read = (value: unknown) =>
-    kvValueOf({ contentType: utf8('application/json'), value: utf8(JSON.stringify(value, undefined, 1)) });
+    toKvValue({ contentType: utf8('application/json'), value: utf8(JSON.stringify(value, undefined, 1)) });
   const largest = Array.from({ length: 32_768 }, () => ({ ',[{': [] }));
-  expect(storedFormOf(v8(largest)).contentType).toEqual(utf8('application/json'));
+  expect(toStoredForm(v8(largest)).contentType).toEqual(utf8('application/json'));
   expect(read(largest).encoding).toBe(ValueEncoding.v8);
   expect(() => read([...largest, 1])).toThrow('at most 65536 members and elements');
 });
 
 it('returns text in another character set than UTF-8 as bytes', () => {
   const value = utf8('abc');
-  const read = (type: string) => kvValueOf({ contentType: utf8(type), value }).encoding;
+  const read = (type: string) => toKvValue({ contentType: utf8(type), value }).encoding;
   expect(read('text/plain; charset=utf-16le')).toBe(ValueEncoding.bytes);
   expect(read('text/plain; charset="UTF-8"')).toBe(ValueEncoding.v8);
 });

@@ -1,6 +1,6 @@
 import { serialize } from 'node:v8';
 import { HoldfastError, json } from '@holdfast/client';
-import { copyBytes, decodeUtf8, equalBytes, utf8, viewOf } from '@holdfast/io';
+import { copyBytes, decodeUtf8, equalBytes, utf8, toDataView } from '@holdfast/io';
 import { BIGINT_TYPE, readNumber, U64_TYPE, V8_TYPE, writeNumber } from '@holdfast/wire';
 import { type KvValue, ValueEncoding } from '../messages.ts';
 import { bigintOfV8, checkJsonParts, jsonOfV8, READS_BIGINT } from './v8-json.ts';
@@ -22,10 +22,10 @@ const BYTES_TYPE = utf8('application/octet-stream');
 const exactJson = json({ bigint: READS_BIGINT });
 
 /** The form in which a value of Deno KV is stored. */
-export function storedFormOf({ encoding, data }: KvValue): StoredForm {
+export function toStoredForm({ encoding, data }: KvValue): StoredForm {
   if (encoding === ValueEncoding.bytes) return { contentType: BYTES_TYPE, value: data };
   if (encoding === ValueEncoding.u64) {
-    return writeNumber({ type: 'u64', value: viewOf(data).getBigUint64(0, true) });
+    return writeNumber({ type: 'u64', value: toDataView(data).getBigUint64(0, true) });
   }
   const text = jsonOfV8(data);
   if (text !== undefined) return { contentType: JSON_TYPE, value: utf8(text) };
@@ -41,7 +41,7 @@ export function storedFormOf({ encoding, data }: KvValue): StoredForm {
  * @throws HoldfastError `HF_BAD_REQUEST` for JSON with a number that JavaScript would change; `HF_VALUE_TOO_LARGE` for JSON
  * with more members and elements than a client of Deno KV may write
  */
-export function kvValueOf({ contentType, value }: StoredForm): KvValue {
+export function toKvValue({ contentType, value }: StoredForm): KvValue {
   if (equalBytes(contentType, JSON_TYPE)) return kvJson(value);
   if (equalBytes(contentType, V8_TYPE)) return { encoding: ValueEncoding.v8, data: value };
   if (equalBytes(contentType, U64_TYPE) || equalBytes(contentType, BIGINT_TYPE)) {
@@ -92,7 +92,7 @@ function kvObject(value: unknown): KvValue {
 
 function kvU64(integer: bigint): KvValue {
   const data = new Uint8Array(8);
-  viewOf(data).setBigUint64(0, integer, true);
+  toDataView(data).setBigUint64(0, integer, true);
   return { encoding: ValueEncoding.u64, data };
 }
 

@@ -8,7 +8,7 @@ import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { HTTP_REQUEST_MS_MAX } from '../server/http-edge.ts';
 import type { DirectRequest } from './direct-service.ts';
 import { addHttp2 } from './http2-edge.ts';
-import { tokenRefusalOf } from './http2-server.ts';
+import { findTokenRefusal } from './http2-server.ts';
 import {
   HTTP2_READER_MS_MAX,
   HTTP2_UNAUTHENTICATED_CONNECTION_STREAMS_MAX,
@@ -145,7 +145,7 @@ describe('a server that checks tokens', () => {
     const versions: number[] = [];
     app.addHook('onRequest', ({ raw }, reply, done) => {
       versions.push(raw.httpVersionMajor);
-      if (tokenRefusalOf(raw) === undefined) done();
+      if (findTokenRefusal(raw) === undefined) done();
       else void reply.code(401).send();
     });
     app.all('/', async ({ body }) => body ?? 'nothing');

@@ -13,7 +13,7 @@ import type { HoldfastError } from '@holdfast/wire';
 import type { ConnectionLimits } from '../server/connection-limits.ts';
 import { EvictingPool } from '../server/evicting-pool.ts';
 import { FairShares } from '../server/fair-shares.ts';
-import { holdfastErrorOf } from '../problems/problem.ts';
+import { toHoldfastError } from '../problems/problem.ts';
 import type { DirectService } from './direct-service.ts';
 import {
   HTTP2_CONNECTION_STREAMS_MAX,
@@ -25,7 +25,7 @@ import {
   HTTP2_UNAUTHENTICATED_STREAMS_MAX,
   HTTP2_UNAUTHENTICATED_STREAMS_PER_TURN_MAX,
 } from './limits.ts';
-import { type RequestHead, requestHeadOf } from './request-head.ts';
+import { type RequestHead, parseRequestHead } from './request-head.ts';
 import { abort, RequestStream } from './request-stream.ts';
 
 /** Interval between checks of the deadlines, in milliseconds. */
@@ -47,14 +47,14 @@ const SERVER_OPTIONS = {
   settings: { maxConcurrentStreams: HTTP2_UNAUTHENTICATED_CONNECTION_STREAMS_MAX },
   // In megabytes, including unsent data: a piece of a response for each stream has to fit.
   maxSessionMemory: 128,
-  // Otherwise a field with a blank at its end is dropped silently, even `If-Match`. `requestHeadOf` rejects the request.
+  // Otherwise a field with a blank at its end is dropped silently, even `If-Match`. `parseRequestHead` rejects the request.
   strictFieldWhitespaceValidation: false,
 };
 
 const REFUSALS = new WeakMap<object, HoldfastError>();
 
 /** Why the token of an HTTP/2 request was refused before it was routed. Routes that need a token must answer with this error. */
-export function tokenRefusalOf(request: object): HoldfastError | undefined {
+export function findTokenRefusal(request: object): HoldfastError | undefined {
   return REFUSALS.get(request);
 }
 
@@ -171,7 +171,7 @@ export class Http2Server {
   #arrived(request: Http2ServerRequest, response: Http2ServerResponse): void {
     const { stream } = request;
     const connection = this.#connections.get(stream.session);
-    const head = requestHeadOf(request.rawHeaders);
+    const head = parseRequestHead(request.rawHeaders);
     if (connection === undefined || head === undefined) {
       stream.close(constants.NGHTTP2_PROTOCOL_ERROR);
       return;
@@ -253,7 +253,7 @@ export class Http2Server {
       destroy(connection);
       return;
     }
-    REFUSALS.set(request, holdfastErrorOf(thrown));
+    REFUSALS.set(request, toHoldfastError(thrown));
     // The body is dropped. After a reset instead, some clients lose the response, such as curl 7.88 and httpx 0.29.
     stream.resume();
     this.#unanswered.add(arrival);

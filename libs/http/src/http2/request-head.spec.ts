@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ordinaryOptions, requestHeadOf } from './request-head.ts';
+import { ordinaryOptions, parseRequestHead } from './request-head.ts';
 
 const METHOD = [':method', 'DELETE'] as const;
 const SCHEME = [':scheme', 'http'] as const;
@@ -18,7 +18,7 @@ it.each<readonly [string, readonly (readonly string[])[]]>([
   ['a line feed', [...ALL, ['a', 'b\nc: d']]],
   ['a blank at the end', [...ALL, ['a', 'b ']]],
 ])('refuses a request with %s', (_what, fields) => {
-  expect(requestHeadOf(fields.flat())).toBeUndefined();
+  expect(parseRequestHead(fields.flat())).toBeUndefined();
 });
 
 it('passes on the fields of a request, and frames a body of unknown length', () => {
@@ -29,7 +29,7 @@ it('passes on the fields of a request, and frames a body of unknown length', () 
     ['cookie', 'b'],
     ['empty', ''],
   ] as const;
-  const head = requestHeadOf([...ALL, ...more].flat());
+  const head = parseRequestHead([...ALL, ...more].flat());
   expect(head).toMatchObject({ method: 'DELETE', url: '/a?b', isUnusual: true, declaredBytes: Number.NaN });
   const headers = { host: 'x:1', cookie: ['a', 'b'], empty: '' };
   expect(ordinaryOptions(head!, false)).toMatchObject({ method: 'DELETE', path: '/a?b', headers });

@@ -34,7 +34,7 @@ const OF_CONNECTION = new Set([
  * @param raw names and values, alternating
  * @returns undefined for a request that HTTP/1.1 cannot express, or that names two hosts (RFC 9113, section 8.3.1)
  */
-export function requestHeadOf(raw: readonly string[]): RequestHead | undefined {
+export function parseRequestHead(raw: readonly string[]): RequestHead | undefined {
   const headers = Object.create(null) as Record<string, string | string[]>;
   let [method, url] = ['', ''];
   let authority: string | undefined;

@@ -9,7 +9,7 @@ import {
 import { RouteParamtypes } from '@nestjs/common/internal';
 import type { z } from 'zod';
 import { getRouteConfig } from '../routes/route-config.ts';
-import { type ApiDescription, json, type Json, parameter, schemaOf } from './openapi.ts';
+import { type ApiDescription, json, type Json, parameter, toJsonSchema } from './openapi.ts';
 
 declare module 'fastify' {
   interface FastifyContextConfig {
@@ -113,7 +113,7 @@ function describeArguments(controller: Type, name: string): { query: Json[]; bod
     // The key is `<type>:<position>`. Custom decorators have a random type, and ours with a schema read the body.
     const [type] = key.split(':');
     if (schema === undefined || type === String(RouteParamtypes.PARAM)) continue;
-    const described = schemaOf(schema, 'input');
+    const described = toJsonSchema(schema, 'input');
     if (type !== String(RouteParamtypes.QUERY)) {
       body = { required: !schema.safeParse(undefined).success, content: json(described) };
       continue;

@@ -17,7 +17,7 @@ export const count = (max?: number): Json => ({
 });
 
 /** The JSON Schema of a Zod schema. `input`: for requests; `output`: for responses. */
-export function schemaOf(schema: z.ZodType, io: 'input' | 'output'): Json {
+export function toJsonSchema(schema: z.ZodType, io: 'input' | 'output'): Json {
   // Members with unchanged source text can have any JSON, so they have no schema.
   const { $schema: _, ...rest } = z.toJSONSchema(schema, {
     io,

@@ -2,7 +2,7 @@ import type { Logger } from '@holdfast/telemetry';
 import type { HoldfastError } from '@holdfast/wire';
 import type { ArgumentsHost, ExceptionFilter } from '@nestjs/common';
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { holdfastErrorOf } from './problem.ts';
+import { toHoldfastError } from './problem.ts';
 import { replyProblem } from './problem-reply.ts';
 
 /**
@@ -20,7 +20,7 @@ export class ProblemFilter implements ExceptionFilter {
       thrown: unknown,
       request: FastifyRequest,
       reply: FastifyReply,
-    ) => HoldfastError = holdfastErrorOf,
+    ) => HoldfastError = toHoldfastError,
   ) {
     this.#log = log;
     this.#errorOf = errorOf;

@@ -1,6 +1,6 @@
 import type { HoldfastError } from '@holdfast/wire';
 import type { FastifyReply } from 'fastify';
-import { type MayRead, type Problem, PROBLEM_CONTENT_TYPE, problemOf, retryAfterSeconds } from './problem.ts';
+import { type MayRead, type Problem, PROBLEM_CONTENT_TYPE, toProblem, retryAfterSeconds } from './problem.ts';
 
 declare module 'fastify' {
   interface FastifyReply {
@@ -9,12 +9,12 @@ declare module 'fastify' {
   }
 }
 
-/** Sends the problem document of `error`, unless a response was already started. @param mayRead see {@link problemOf} */
+/** Sends the problem document of `error`, unless a response was already started. @param mayRead see {@link toProblem} */
 export function replyProblem(reply: FastifyReply, error: HoldfastError, mayRead?: MayRead): void {
   if (reply.sent) return;
   const retryAfter = retryAfterSeconds(error);
   if (retryAfter !== undefined) reply.header('retry-after', String(retryAfter));
-  const problem = problemOf(error, reply.request.id, mayRead);
+  const problem = toProblem(error, reply.request.id, mayRead);
   reply.problem = problem;
   // As bytes, because the framework would add a charset to the media type of text.
   void reply

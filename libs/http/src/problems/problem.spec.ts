@@ -1,12 +1,12 @@
 import { revision } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
-import { holdfastErrorOf, problemOf, retryAfterSeconds } from './problem.ts';
+import { toHoldfastError, toProblem, retryAfterSeconds } from './problem.ts';
 
-describe('problemOf', () => {
+describe('toProblem', () => {
   it('contains code, status, outcome and the request', () => {
     expect(
-      problemOf(new HoldfastError('HF_NO_QUORUM', { outcome: 'unknown', detail: 'one of three' }), 'r1'),
+      toProblem(new HoldfastError('HF_NO_QUORUM', { outcome: 'unknown', detail: 'one of three' }), 'r1'),
     ).toEqual({
       type: 'urn:holdfast:error:HF_NO_QUORUM',
       title: 'No quorum',
@@ -20,12 +20,12 @@ describe('problemOf', () => {
   });
 
   it('has no empty detail', () => {
-    expect(problemOf(new HoldfastError('HF_COMPACTED', { detail: '' }), '')).not.toHaveProperty('detail');
+    expect(toProblem(new HoldfastError('HF_COMPACTED', { detail: '' }), '')).not.toHaveProperty('detail');
   });
 
   it('carries the current revision of a refused condition, 0 included', () => {
     expect(
-      problemOf(new HoldfastError('HF_PRECONDITION_FAILED', { revision: revision(0) }), '').revision,
+      toProblem(new HoldfastError('HF_PRECONDITION_FAILED', { revision: revision(0) }), '').revision,
     ).toBe(0);
   });
 });
@@ -40,7 +40,7 @@ describe('retryAfterSeconds', () => {
   });
 });
 
-describe('holdfastErrorOf', () => {
+describe('toHoldfastError', () => {
   it.each([
     [Object.assign(new Error('too big'), { statusCode: 413 }), 'HF_VALUE_TOO_LARGE', 'too big'],
     [Object.assign(new Error('no'), { statusCode: 418 }), 'HF_BAD_REQUEST', 'no'],
@@ -50,11 +50,11 @@ describe('holdfastErrorOf', () => {
     ['a string', 'HF_INTERNAL', undefined],
     [null, 'HF_INTERNAL', undefined],
   ])('%s is %s', (thrown, code, detail) => {
-    expect(holdfastErrorOf(thrown)).toMatchObject({ code, detail, cause: thrown });
+    expect(toHoldfastError(thrown)).toMatchObject({ code, detail, cause: thrown });
   });
 
   it('leaves errors of the table as they are', () => {
     const error = new HoldfastError('HF_CONFLICT');
-    expect(holdfastErrorOf(error)).toBe(error);
+    expect(toHoldfastError(error)).toBe(error);
   });
 });

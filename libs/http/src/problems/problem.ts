@@ -33,7 +33,7 @@ interface ProblemConflict {
 export type MayRead = (keyspace: string, key: Uint8Array) => boolean;
 
 /** @param mayRead default: no row */
-export function problemOf(error: HoldfastError, requestId: string, mayRead: MayRead = () => false): Problem {
+export function toProblem(error: HoldfastError, requestId: string, mayRead: MayRead = () => false): Problem {
   const { code, detail, outcome, retryable, revision, conflict, info } = error;
   return {
     type: `urn:holdfast:error:${code}`,
@@ -45,11 +45,11 @@ export function problemOf(error: HoldfastError, requestId: string, mayRead: MayR
     outcome,
     request_id: requestId,
     ...(revision === undefined ? {} : { revision }),
-    ...(conflict === undefined ? {} : { conflict: conflictOf(conflict, mayRead) }),
+    ...(conflict === undefined ? {} : { conflict: toProblemConflict(conflict, mayRead) }),
   };
 }
 
-function conflictOf({ index, keyspace, key }: UniqueValueConflict, mayRead: MayRead): ProblemConflict {
+function toProblemConflict({ index, keyspace, key }: UniqueValueConflict, mayRead: MayRead): ProblemConflict {
   const text = key !== undefined && mayRead(keyspace, key) ? decodeUtf8(key) : undefined;
   return { index, keyspace, ...(text !== undefined && { key: text }) };
 }
@@ -76,16 +76,16 @@ const CODE_OF_STATUS: Readonly<Record<number, ErrorCode>> = {
  * Converts any thrown value. Messages of the framework about invalid requests are passed on; internal errors are only
  * logged.
  */
-export function holdfastErrorOf(error: unknown): HoldfastError {
+export function toHoldfastError(error: unknown): HoldfastError {
   if (error instanceof HoldfastError) return error;
-  const status = statusOf(error);
+  const status = readStatus(error);
   const code = CODE_OF_STATUS[status] ?? (status >= 400 && status < 500 ? 'HF_BAD_REQUEST' : 'HF_INTERNAL');
   const telling = code !== 'HF_INTERNAL' && code !== 'HF_NOT_FOUND';
   if (!telling || !(error instanceof Error)) return new HoldfastError(code, { cause: error });
   return new HoldfastError(code, { detail: error.message, cause: error });
 }
 
-function statusOf(error: unknown): number {
+function readStatus(error: unknown): number {
   if (typeof error !== 'object' || error === null) return 500;
   if ('getStatus' in error && typeof error.getStatus === 'function') return Number(error.getStatus());
   if ('statusCode' in error && typeof error.statusCode === 'number') return error.statusCode;

@@ -62,7 +62,7 @@ export class RouteInputs {
     for (const [path, item] of Object.entries(paths)) {
       if (!path.startsWith('/v1/')) continue;
       for (const [method, { parameters = [] }] of Object.entries(item)) {
-        const route = `${method.toUpperCase()} ${patternOf(path)}`;
+        const route = `${method.toUpperCase()} ${toPattern(path)}`;
         const input = this.#routes.get(route) ?? new RouteInput(method.toUpperCase(), known);
         for (const { in: place, name } of parameters as readonly {
           readonly in: string;
@@ -78,7 +78,7 @@ export class RouteInputs {
 
   /** Undefined for a route that the document does not have. */
   of(method: string, url: string): RouteInput | undefined {
-    return this.#routes.get(`${method} ${patternOf(url)}`);
+    return this.#routes.get(`${method} ${toPattern(url)}`);
   }
 
   /**
@@ -120,6 +120,6 @@ function refusal(ignored: string | undefined): HoldfastError | undefined {
 }
 
 /** Normalizes the path of a document or of the framework: `{key}:increment`, `:name` and `*` are equal. */
-function patternOf(path: string): string {
+function toPattern(path: string): string {
   return path.replace(/\{\w+\}:\w+$/, '*').replaceAll(/\{\w+\}|:\w+/g, '*');
 }

@@ -4,7 +4,7 @@ import { type ErrorCode, HoldfastError } from '@holdfast/wire';
 import type { FastifyHttpOptions, FastifyInstance } from 'fastify';
 import { canRefuse, EdgeResponse } from './edge-response.ts';
 import { closeLingering } from './lingering-close.ts';
-import { holdfastErrorOf, PROBLEM_CONTENT_TYPE, problemOf } from '../problems/problem.ts';
+import { toHoldfastError, PROBLEM_CONTENT_TYPE, toProblem } from '../problems/problem.ts';
 import { replyProblem } from '../problems/problem-reply.ts';
 import { requestIds } from './request-id.ts';
 
@@ -37,7 +37,7 @@ export function httpEdgeOptions(): FastifyHttpOptions<Server> {
       connectionsCheckingInterval: HTTP_CHECK_MS,
     },
     routerOptions: { maxParamLength: HTTP_HEADER_BYTES_MAX },
-    frameworkErrors: (error, _request, reply) => replyProblem(reply, holdfastErrorOf(error)),
+    frameworkErrors: (error, _request, reply) => replyProblem(reply, toHoldfastError(error)),
     clientErrorHandler: refuseRaw,
   };
 }
@@ -93,7 +93,7 @@ function refuseRaw(error: Error & { readonly code?: string }, socket: Socket): v
     return;
   }
   const code = CODE_OF_PARSER[error.code ?? ''] ?? 'HF_BAD_REQUEST';
-  const problem = problemOf(
+  const problem = toProblem(
     new HoldfastError(code, code === 'HF_BAD_REQUEST' ? { detail: 'not HTTP' } : {}),
     '',
   );

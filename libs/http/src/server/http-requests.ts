@@ -1,5 +1,5 @@
 import { Latencies } from '@holdfast/io';
-import { durationsOf, type Metric, type MetricsText, type MetricSource } from '@holdfast/telemetry';
+import { toDurations, type Metric, type MetricsText, type MetricSource } from '@holdfast/telemetry';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { Problem } from '../problems/problem.ts';
 
@@ -91,7 +91,7 @@ export const HTTP_METRICS: readonly Metric<HttpRequests>[] = [
     help: 'From a request to the end of its response. A watch lasts as long as its reader stays.',
     labels: ['http_request_method', 'http_route', 'http_response_status_code'],
     read: (requests) =>
-      Array.from(requests.responses(), ([latencies, ...labels]) => [durationsOf(latencies), ...labels]),
+      Array.from(requests.responses(), ([latencies, ...labels]) => [toDurations(latencies), ...labels]),
   },
   {
     kind: 'counter',

@@ -3,8 +3,8 @@
  */
 import { fdatasyncSync } from 'node:fs';
 import { workerData } from 'node:worker_threads';
-import { viewOf } from '@holdfast/io';
-import { codeOf } from '../disk-errors.ts';
+import { toDataView } from '@holdfast/io';
+import { getErrorCode } from '../disk-errors.ts';
 import { writeFullySync } from '../positional-io.ts';
 import {
   LAST,
@@ -20,7 +20,7 @@ const { requests, answers, counters } = workerData as LogWriterData;
 serve(new RingConsumer(requests), new RingProducer(answers), new SharedCounters(counters));
 
 function serve(consumer: RingConsumer, producer: RingProducer, counters: SharedCounters): void {
-  const view = viewOf(consumer.bytes);
+  const view = toDataView(consumer.bytes);
   /** Complete requests of this batch, with their files. */
   const complete: { readonly id: number; readonly fd: number }[] = [];
   /** Failed requests, of which more parts may arrive. */
@@ -32,7 +32,7 @@ function serve(consumer: RingConsumer, producer: RingProducer, counters: SharedC
     try {
       writeFullySync(fd, consumer.bytes, start + REQUEST_HEADER_BYTES, end, offset);
     } catch (error) {
-      failures.set(id, codeOf(error) ?? 'EIO');
+      failures.set(id, getErrorCode(error) ?? 'EIO');
     }
     if (tag === LAST) complete.push({ id, fd });
   };
@@ -64,7 +64,7 @@ function sync(fd: number): string {
     fdatasyncSync(fd);
     return '';
   } catch (error) {
-    return `sync:${codeOf(error) ?? 'EIO'}`;
+    return `sync:${getErrorCode(error) ?? 'EIO'}`;
   }
 }
 

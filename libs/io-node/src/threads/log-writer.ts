@@ -1,5 +1,5 @@
 import type { Worker } from 'node:worker_threads';
-import { shareable, viewOf } from '@holdfast/io';
+import { shareable, toDataView } from '@holdfast/io';
 import type { SyncedWriter } from '../synced-writer.ts';
 import {
   LAST,
@@ -57,7 +57,7 @@ export class LogWriter implements SyncedWriter {
     const requests = shareable(allocateRing(REQUEST_RING_BYTES));
     const answers = shareable(allocateRing(ANSWER_RING_BYTES));
     this.#producer = new RingProducer(requests);
-    this.#producerView = viewOf(this.#producer.bytes);
+    this.#producerView = toDataView(this.#producer.bytes);
     this.#consumer = new RingConsumer(answers);
     const counters = allocateCounters(Object.keys(LogCounter).length);
     this.#counters = new SharedCounters(counters);

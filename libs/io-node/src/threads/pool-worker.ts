@@ -1,6 +1,6 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import type { Crossing, Transferable } from '@holdfast/io';
-import { codeOf } from '../disk-errors.ts';
+import { getErrorCode } from '../disk-errors.ts';
 
 /** The message for a job. `undefined` instead ends the thread. */
 export interface JobRequest {
@@ -47,7 +47,7 @@ export function serveJobs<Job, Result>(
       port?.postMessage({ result } satisfies JobAnswer, moved as ArrayBuffer[]);
     } catch (error) {
       const message = error instanceof Error ? error.message : String(error);
-      port?.postMessage({ message, code: codeOf(error) } satisfies JobAnswer);
+      port?.postMessage({ message, code: getErrorCode(error) } satisfies JobAnswer);
     }
   }
 }

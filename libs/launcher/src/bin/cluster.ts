@@ -2,11 +2,11 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type ClusterView, viewCluster } from '@holdfast/service';
-import { dataDirectoryOf } from '../data-directory.ts';
+import { resolveDataDirectory } from '../data-directory.ts';
 import { answersOk, until } from '../deadline.ts';
-import { httpUrl, nodeName, portsOf } from '../layout.ts';
+import { httpUrl, nodeName, readPorts } from '../layout.ts';
 import { busiestLeader } from '../local-cluster.ts';
-import { nodeIdsOf } from '../node-ids.ts';
+import { parseNodeIds } from '../node-ids.ts';
 import { readRunFile } from '../run-file.ts';
 import { START_REQUEST_FILE, START_SIGNAL } from '../start-request.ts';
 
@@ -19,8 +19,8 @@ const NOT_RUNNING = 'no cluster runs here: npm start';
 const REPORT_MS = 1000;
 const READY_MS = 30_000;
 
-const dataDirectory = dataDirectoryOf(process.cwd(), process.env);
-const ports = portsOf(process.env, nodeIdsOf(dataDirectory));
+const dataDirectory = resolveDataDirectory(process.cwd(), process.env);
+const ports = readPorts(process.env, parseNodeIds(dataDirectory));
 const run = readRunFile(dataDirectory);
 const findProcess = (name: string) => run?.processes.find((one) => one.name === name);
 

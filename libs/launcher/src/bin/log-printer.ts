@@ -35,13 +35,13 @@ export function readable(line: string): string {
     return line;
   }
   const { level, time, msg, app: _app, err, ...rest } = fields;
-  const details = Object.entries(rest).map(([name, value]) => `${name}=${textOf(value)}`);
-  const stack = typeof err === 'object' && err !== null && 'stack' in err ? `\n${textOf(err.stack)}` : '';
-  const text = [textOf(time).slice(11, 23), textOf(level).padEnd(5), textOf(msg), ...details].join(' ');
-  const colour = LEVEL_COLOURS[textOf(level)];
+  const details = Object.entries(rest).map(([name, value]) => `${name}=${toText(value)}`);
+  const stack = typeof err === 'object' && err !== null && 'stack' in err ? `\n${toText(err.stack)}` : '';
+  const text = [toText(time).slice(11, 23), toText(level).padEnd(5), toText(msg), ...details].join(' ');
+  const colour = LEVEL_COLOURS[toText(level)];
   return (colour === undefined ? text : styleText(colour, text)) + stack;
 }
 
-function textOf(value: unknown): string {
+function toText(value: unknown): string {
   return typeof value === 'string' ? value : (JSON.stringify(value) ?? '');
 }

@@ -9,13 +9,13 @@ import { dirname, join, relative } from 'node:path';
 import { parseArgs } from 'node:util';
 import { releaseMemoryWhenIdle, unknownVariables } from '@holdfast/service';
 import { describeEnding } from '../child.ts';
-import { dataDirectoryOf, developmentKeyFileOf, makeDataDirectory } from '../data-directory.ts';
-import { entryOf, isOfCheckout, isPackaged } from '../installation.ts';
-import { HOST, nodeName, type Ports, portsOf } from '../layout.ts';
+import { resolveDataDirectory, developmentKeyPath, makeDataDirectory } from '../data-directory.ts';
+import { findEntryPoint, isOfCheckout, isPackaged } from '../installation.ts';
+import { HOST, nodeName, type Ports, readPorts } from '../layout.ts';
 import { LocalCluster, type Missing } from '../local-cluster.ts';
 import { LogPrinter } from './log-printer.ts';
-import { keepNodeIds, nodeIdsOf, withReplaced } from '../node-ids.ts';
-import { isTaken, ownerOf } from '../port-owner.ts';
+import { keepNodeIds, parseNodeIds, withReplaced } from '../node-ids.ts';
+import { isTaken, findPortOwner } from '../port-owner.ts';
 import { readRunFile } from '../run-file.ts';
 import { START_REQUEST_FILE, START_SIGNAL } from '../start-request.ts';
 
@@ -31,11 +31,11 @@ const root = dirname(import.meta.dirname);
 const packaged = isPackaged(root) && !isOfCheckout(root);
 const START = packaged ? 'holdfast start' : 'npm start';
 const START_WITH = packaged ? START : 'npm start --';
-const dataDirectory = dataDirectoryOf(process.cwd(), process.env);
-if (!existsSync(entryOf(root, 'gateway'))) fail('not built: run npm start, or npm run build');
+const dataDirectory = resolveDataDirectory(process.cwd(), process.env);
+if (!existsSync(findEntryPoint(root, 'gateway'))) fail('not built: run npm start, or npm run build');
 const running = readRunFile(dataDirectory);
 const nodeIds = wantedNodes(process.argv.slice(2));
-const ports = portsOf(process.env, nodeIds);
+const ports = readPorts(process.env, nodeIds);
 const taken = await takenPorts(ports);
 if (taken.length > 0) {
   const hint =
@@ -124,7 +124,7 @@ async function takenPorts({ gateway, admin, nodes }: Ports): Promise<string[]> {
   const lines: string[] = [];
   for (const [port, use] of uses) {
     if (!(await isTaken(HOST, port))) continue;
-    const owner = ownerOf(port);
+    const owner = findPortOwner(port);
     lines.push(`port ${port} (${use}) is taken${owner === undefined ? '' : ` by ${owner}`}`);
   }
   return lines;
@@ -133,7 +133,7 @@ async function takenPorts({ gateway, admin, nodes }: Ports): Promise<string[]> {
 function welcome(seconds: number, missing: readonly Missing[]): string {
   const { gatewayUrl, adminUrl, rootKey } = cluster;
   const isGiven = (process.env['HOLDFAST_ROOT_KEY'] ?? '') !== '';
-  const keyFile = shown(developmentKeyFileOf(dataDirectory));
+  const keyFile = shown(developmentKeyPath(dataDirectory));
   // Logs of CI are kept, and read by many: the key itself stays out of them.
   const bearer = `-H "Authorization: Bearer ${isGiven ? '$HOLDFAST_ROOT_KEY' : `$(cat '${keyFile}')`}"`;
   // The part behind # is never sent. Only a terminal gets it: what is written to a file may be read by others.
@@ -180,7 +180,7 @@ function wayBack(name: string): string {
 function wantedNodes(args: readonly string[]): readonly number[] {
   try {
     const { values } = parseArgs({ args: [...args], options: { replace: { type: 'string' } } });
-    const ids = nodeIdsOf(dataDirectory);
+    const ids = parseNodeIds(dataDirectory);
     if (values.replace === undefined) return ids;
     const lost = Number(values.replace);
     const wanted = withReplaced(ids, lost);

@@ -6,7 +6,7 @@ import type { TreeListener } from '../tree/events.ts';
 import type { ResolvedOptions } from '../tree/options.ts';
 import { mayHoldCovered, type RangeTombstone } from '../version/range-tombstones.ts';
 import type { VersionEdit, VersionSet } from '../version/version-set.ts';
-import { type CompactionJob, type Compactor, intervalsOf } from './compaction-job.ts';
+import { type CompactionJob, type Compactor, toTableBounds } from './compaction-job.ts';
 import {
   type Choice,
   type MergeChoice,
@@ -215,7 +215,7 @@ export class CompactionDriver {
           added: tables.map(({ meta }) => ({ level: outputLevel, meta })),
         });
         this.totals.moves += tables.length;
-        emit({ type: 'trivial-move', level, outputLevel, bytes: bytesOf(tables) });
+        emit({ type: 'trivial-move', level, outputLevel, bytes: sumBytes(tables) });
         return;
       }
       default:
@@ -227,7 +227,7 @@ export class CompactionDriver {
     const { disk, directory, compactor, emit } = this.#world;
     const { level, outputLevel } = choice;
     const inputs = choice.runs.flat();
-    const bytesRead = bytesOf(inputs);
+    const bytesRead = sumBytes(inputs);
     emit({ type: 'compaction-begin', level, outputLevel, tables: inputs.length, bytes: bytesRead });
     for (const table of inputs) table.isCompacting = true;
     // The reference to the version keeps the inputs until they have been read.
@@ -275,7 +275,7 @@ export class CompactionDriver {
       runs: choice.runs.map((run) => run.map(({ meta }) => meta)),
       horizon: this.#world.horizon(),
       rangeTombstones: current.rangeTombstones,
-      deeper: current.levels.slice(choice.outputLevel + 1).map(intervalsOf),
+      deeper: current.levels.slice(choice.outputLevel + 1).map(toTableBounds),
       tableBytes: options.tableBytes,
       blockBytes: options.blockBytes,
       restartInterval: options.restartInterval,
@@ -333,7 +333,7 @@ function isHit({ meta, damage }: Table, start: Uint8Array | undefined, end: Uint
   return end === undefined || compareBytes(meta.smallestKey, end) < 0;
 }
 
-function bytesOf(tables: readonly Table[]): number {
+function sumBytes(tables: readonly Table[]): number {
   let bytes = 0;
   for (const { meta } of tables) bytes += meta.fileBytes;
   return bytes;

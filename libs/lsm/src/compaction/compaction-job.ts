@@ -199,7 +199,7 @@ function isBehind(key: Uint8Array, keyStart: number, keyEnd: number, bound: Uint
 }
 
 /** The key ranges of tables, sorted. */
-export function intervalsOf(tables: readonly { readonly meta: TableMeta }[]): readonly TableBounds[] {
+export function toTableBounds(tables: readonly { readonly meta: TableMeta }[]): readonly TableBounds[] {
   const intervals = tables.map(({ meta: { smallestKey, largestKey } }) => ({ smallestKey, largestKey }));
   return intervals.sort((a, b) => compareBytes(a.smallestKey, b.smallestKey));
 }

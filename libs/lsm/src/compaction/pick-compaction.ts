@@ -140,7 +140,7 @@ export function pickRange<T extends PickTable>(
   }
   const all = inputs.flat();
   if (all.length === 0 || all.some(({ isCompacting }) => isCompacting)) return NONE;
-  return { kind: 'merge', level: 0, outputLevel: BOTTOM, runs: runsOf(inputs) };
+  return { kind: 'merge', level: 0, outputLevel: BOTTOM, runs: groupRuns(inputs) };
 }
 
 function emptied<T extends PickTable>({ levels, rangeTombstones }: PickVersion<T>): readonly T[] {
@@ -167,7 +167,7 @@ export function pickLevel0<T extends PickTable>(version: PickVersion<T>, limits:
   }
   const below = overlapping(version.levels[baseLevel]!, level0);
   if (below.some(({ isCompacting }) => isCompacting)) return NONE;
-  return { kind: 'merge', level: 0, outputLevel: baseLevel, runs: runsOf([level0, below]) };
+  return { kind: 'merge', level: 0, outputLevel: baseLevel, runs: groupRuns([level0, below]) };
 }
 
 function pickLevel<T extends PickTable>(
@@ -188,11 +188,11 @@ function pickLevel<T extends PickTable>(
   if (below.length === 0 && limits.canMove(level, level + 1)) {
     return { kind: 'move', level, outputLevel: level + 1, tables: [table] };
   }
-  return { kind: 'merge', level, outputLevel: level + 1, runs: runsOf([[], [table], below]) };
+  return { kind: 'merge', level, outputLevel: level + 1, runs: groupRuns([[], [table], below]) };
 }
 
 /** Runs of inputs given by level. The first level is level 0. */
-export function runsOf<T extends PickTable>(levels: readonly (readonly T[])[]): readonly (readonly T[])[] {
+export function groupRuns<T extends PickTable>(levels: readonly (readonly T[])[]): readonly (readonly T[])[] {
   const [level0 = [], ...sorted] = levels;
   return [...level0.map((table) => [table]), ...sorted.filter((run) => run.length > 0)];
 }

@@ -7,7 +7,7 @@ import {
   type PickLimits,
   type PickTable,
   type PickVersion,
-  runsOf,
+  groupRuns,
 } from './pick-compaction.ts';
 
 const BOTTOM = LEVEL_COUNT - 1;
@@ -49,7 +49,7 @@ export function pickDeletions<T extends PickTable>(
   const { table, level } = found;
   if (level === 0) return pickLevel0(version, limits);
   if (table.meta.tombstones === 0)
-    return { kind: 'merge', level, outputLevel: level, runs: runsOf([[], [table]]) };
+    return { kind: 'merge', level, outputLevel: level, runs: groupRuns([[], [table]]) };
   const outputLevel = Math.min(level + 1, BOTTOM);
   const below = level === BOTTOM ? [] : overlapping(version.levels[outputLevel]!, [table]);
   if (below.some(({ isCompacting }) => isCompacting)) return NONE;
@@ -59,5 +59,5 @@ export function pickDeletions<T extends PickTable>(
   // A move is cheaper than a rewrite.
   if (below.length === 0 && !isLast && level < BOTTOM && limits.canMove(level, outputLevel))
     return { kind: 'move', level, outputLevel, tables: [table] };
-  return { kind: 'merge', level, outputLevel, runs: runsOf([[], [table], below]) };
+  return { kind: 'merge', level, outputLevel, runs: groupRuns([[], [table], below]) };
 }

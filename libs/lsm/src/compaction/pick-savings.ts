@@ -5,7 +5,7 @@ import {
   overlapping,
   type PickTable,
   type PickVersion,
-  runsOf,
+  groupRuns,
 } from './pick-compaction.ts';
 
 const BOTTOM = LEVEL_COUNT - 1;
@@ -31,7 +31,7 @@ export function pickSavings<T extends PickTable>({ levels }: PickVersion<T>, hor
       const outputLevel = goesDown ? level + 1 : level;
       const below = goesDown ? overlapping(levels[outputLevel]!, [table]) : [];
       if (below.some(({ isCompacting }) => isCompacting)) continue;
-      return { kind: 'merge', level, outputLevel, runs: runsOf([[], [table], below]) };
+      return { kind: 'merge', level, outputLevel, runs: groupRuns([[], [table], below]) };
     }
   }
   return NONE;

@@ -1,4 +1,4 @@
-import { type Kernels, readU53, viewOf, writeU53 } from '@holdfast/io';
+import { type Kernels, readU53, toDataView, writeU53 } from '@holdfast/io';
 
 /**
  * Format of a log segment (docs/formats/log.md). All integers are little-endian.
@@ -33,7 +33,7 @@ export const FLAG_UNSYNCED = 2;
 
 export function encodeSegmentHeader(kernels: Kernels, segment: number): Uint8Array {
   const bytes = new Uint8Array(SEGMENT_HEADER_BYTES);
-  const view = viewOf(bytes);
+  const view = toDataView(bytes);
   view.setUint32(0, SEGMENT_MAGIC, true);
   view.setUint32(4, SEGMENT_FORMAT, true);
   writeU53(view, 8, segment);
@@ -44,7 +44,7 @@ export function encodeSegmentHeader(kernels: Kernels, segment: number): Uint8Arr
 /** The fault of a header, or undefined. */
 export function headerFault(kernels: Kernels, bytes: Uint8Array, segment: number): string | undefined {
   if (bytes.length < SEGMENT_HEADER_BYTES) return 'the header is cut short';
-  const view = viewOf(bytes);
+  const view = toDataView(bytes);
   if (view.getUint32(0, true) !== SEGMENT_MAGIC) return 'not a log segment';
   if (view.getUint32(16, true) !== kernels.crc32(bytes, 0, 16, 0))
     return 'the header does not match its checksum';
@@ -112,7 +112,7 @@ export function readRecord(
 }
 
 const place = new Uint8Array(16);
-const placeView = viewOf(place);
+const placeView = toDataView(place);
 
 /** Binds a checksum to its position. Never 0 for zeros, so that empty space is not a record. */
 function placeSeed(kernels: Kernels, segment: number, offset: number): number {
@@ -126,6 +126,6 @@ export function segmentName(segment: number): string {
 }
 
 /** The number in a segment's file name, or undefined for other files. */
-export function segmentOf(name: string): number | undefined {
+export function parseSegmentNumber(name: string): number | undefined {
   return /^[0-9a-f]{14}\.log$/.test(name) ? Number.parseInt(name.slice(0, 14), 16) : undefined;
 }

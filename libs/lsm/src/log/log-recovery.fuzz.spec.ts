@@ -1,4 +1,4 @@
-import { pureKernels, utf8, viewOf } from '@holdfast/io';
+import { pureKernels, utf8, toDataView } from '@holdfast/io';
 import { SimDisk } from '@holdfast/sim';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -32,7 +32,7 @@ describe('whatever the bytes of a log are', () => {
         fc.nat(300),
         (bytes, at) => {
           expect(headerFault(pureKernels, bytes, 1)).toBeDefined();
-          expect(readRecord(pureKernels, bytes, viewOf(bytes), 1, at & ~7)).toBeUndefined();
+          expect(readRecord(pureKernels, bytes, toDataView(bytes), 1, at & ~7)).toBeUndefined();
         },
       ),
       { numRuns: 3_000 },

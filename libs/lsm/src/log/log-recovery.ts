@@ -1,4 +1,4 @@
-import { type Disk, joinPath, type Kernels, readWholeFile, viewOf } from '@holdfast/io';
+import { type Disk, joinPath, type Kernels, readWholeFile, toDataView } from '@holdfast/io';
 import { CorruptionError } from '../errors.ts';
 import {
   FLAG_GROUP_END,
@@ -12,7 +12,7 @@ import {
   SEAL_TYPE,
   SEGMENT_HEADER_BYTES,
   segmentName,
-  segmentOf,
+  parseSegmentNumber,
 } from './log-format.ts';
 
 /** A record during recovery. The payload is a view that is valid during the call. */
@@ -57,7 +57,9 @@ export interface RecoveryOptions {
 
 /** Numbers of the segments in a directory, ascending. @throws CorruptionError when one is missing. */
 export async function listSegments(disk: Disk, directory: string): Promise<readonly number[]> {
-  const numbers = (await disk.list(directory)).map(segmentOf).filter((number) => number !== undefined);
+  const numbers = (await disk.list(directory))
+    .map(parseSegmentNumber)
+    .filter((number) => number !== undefined);
   numbers.sort((a, b) => a - b);
   for (let i = 1; i < numbers.length; i++) {
     if (numbers[i] !== numbers[i - 1]! + 1) {
@@ -101,7 +103,7 @@ async function recoverSegment(
   const bytes = await readWholeFile(options.disk, path);
   const fault = headerFault(kernels, bytes, segment);
   if (fault !== undefined) throw new CorruptionError('log', path, 0, fault);
-  const view = viewOf(bytes);
+  const view = toDataView(bytes);
   let offset = SEGMENT_HEADER_BYTES;
   let group = before?.group ?? 0;
   let atGroupEnd = true;

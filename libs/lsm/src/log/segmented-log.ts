@@ -5,7 +5,7 @@ import {
   type DiskFile,
   type Kernels,
   neverBuggify,
-  viewOf,
+  toDataView,
 } from '@holdfast/io';
 import type { LsmBuggifyPoint } from '../buggify.ts';
 import { BrokenError, ClosedError } from '../errors.ts';
@@ -74,7 +74,7 @@ export class SegmentedLog {
   #openBytes = 0;
   #writing: Promise<void> | undefined;
   #buffer: Uint8Array = new Uint8Array(64 * 1024);
-  #view: DataView = viewOf(this.#buffer);
+  #view: DataView = toDataView(this.#buffer);
   #failure: Error | undefined;
   #closed = false;
   /** Resumes operations that wait for space. */
@@ -213,7 +213,7 @@ export class SegmentedLog {
         const records = this.#takeGroup();
         this.#groupSegment = this.#segment;
         const group = await this.#writeGroup(records);
-        this.#openBytes -= sumOf(records);
+        this.#openBytes -= sumBytes(records);
         for (const { done } of this.#served.splice(0)) done(undefined, group);
         this.#groupSegment = undefined;
       }
@@ -279,7 +279,7 @@ export class SegmentedLog {
 
   /** Bytes for records in the current segment, without those for a seal. */
   get #room(): number {
-    const due = this.#checkpointDue ? sumOf(this.#checkpoint()) : 0;
+    const due = this.#checkpointDue ? sumBytes(this.#checkpoint()) : 0;
     return this.#file.size - this.#offset - recordBytes(0) - due;
   }
 
@@ -301,7 +301,7 @@ export class SegmentedLog {
     this.#offset += length;
     if (this.#buffer.length > GROUP_BUFFER_KEEP_BYTES) {
       this.#buffer = new Uint8Array(64 * 1024);
-      this.#view = viewOf(this.#buffer);
+      this.#view = toDataView(this.#buffer);
     }
   }
 
@@ -358,7 +358,7 @@ export class SegmentedLog {
 
   /** Size of a segment for its checkpoint and one record. */
   #bytesNeeded(nextPayloadBytes: number, checkpoint: readonly PendingRecord[]): number {
-    return SEGMENT_HEADER_BYTES + recordBytes(0) + recordBytes(nextPayloadBytes) + sumOf(checkpoint);
+    return SEGMENT_HEADER_BYTES + recordBytes(0) + recordBytes(nextPayloadBytes) + sumBytes(checkpoint);
   }
 
   #reserve(length: number): void {
@@ -366,7 +366,7 @@ export class SegmentedLog {
     this.#buffer = new Uint8Array(
       Math.max(length, Math.min(2 * this.#buffer.length, GROUP_BUFFER_KEEP_BYTES)),
     );
-    this.#view = viewOf(this.#buffer);
+    this.#view = toDataView(this.#buffer);
   }
 
   #break(error: unknown): void {
@@ -378,7 +378,7 @@ export class SegmentedLog {
   }
 }
 
-function sumOf(records: readonly PendingRecord[]): number {
+function sumBytes(records: readonly PendingRecord[]): number {
   let bytes = 0;
   for (const record of records) bytes += recordBytes(payloadBytes(record));
   return bytes;

@@ -1,4 +1,4 @@
-import { type Disk, type DiskError, type DiskFile, isDiskFull, type Kernels, viewOf } from '@holdfast/io';
+import { type Disk, type DiskError, type DiskFile, isDiskFull, type Kernels, toDataView } from '@holdfast/io';
 import { BrokenError } from '../errors.ts';
 import { createLog } from './create-log.ts';
 import { type LogEnd, openLogEnd } from './log-end.ts';
@@ -51,7 +51,7 @@ export class WriteThroughLog {
   /** The sync that follows the running one. */
   #nextSync: Promise<void> | undefined;
   #buffer = new Uint8Array(64 * 1024);
-  #view = viewOf(this.#buffer);
+  #view = toDataView(this.#buffer);
   #failure: BrokenError | undefined;
 
   /** Creates an empty log in a new directory, with fewer syncs than {@link open} needs for that. Durable. */
@@ -233,7 +233,7 @@ export class WriteThroughLog {
     const isTooLarge = this.#buffer.length > BUFFER_KEEP_BYTES && bytes <= BUFFER_KEEP_BYTES;
     if (bytes > this.#buffer.length || isTooLarge) {
       this.#buffer = new Uint8Array(Math.max(bytes, 64 * 1024));
-      this.#view = viewOf(this.#buffer);
+      this.#view = toDataView(this.#buffer);
     }
     return this.#buffer;
   }

@@ -21,12 +21,12 @@ export class KeyFilter {
   }
 
   add(hash: number): void {
-    this.#words[hash >>> this.#shift]! |= bitsOf(hash);
+    this.#words[hash >>> this.#shift]! |= countBits(hash);
   }
 
   /** False only when no key with this hash was added. */
   mayHold(hash: number): boolean {
-    const bits = bitsOf(hash);
+    const bits = countBits(hash);
     return (this.#words[hash >>> this.#shift]! & bits) === bits;
   }
 
@@ -36,7 +36,7 @@ export class KeyFilter {
 }
 
 /** Three bits of a word, from other parts of the hash than the index of the word. */
-function bitsOf(hash: number): number {
+function countBits(hash: number): number {
   const mixed = Math.imul(hash, 0x9e37_79b1);
   return (1 << (mixed >>> 27)) | (1 << ((mixed >>> 22) & 31)) | (1 << ((mixed >>> 17) & 31));
 }

@@ -5,11 +5,11 @@ import { KIND_DELETE } from '../memtable/record.ts';
 import { coveringRevision } from '../version/range-tombstones.ts';
 import { compareRanges, equalRanges } from './compare.ts';
 import { EmptyRun } from './empty-run.ts';
-import { type EmptySpans, successorOf } from './empty-spans.ts';
+import { type EmptySpans, keySuccessor } from './empty-spans.ts';
 import { EntryCopy, type EntryView } from './entry-view.ts';
 import type { Merge } from './merge.ts';
 import { BLOCKED, END, ENTRY, type Source, type Status } from './source.ts';
-import type { Turns } from './turns.ts';
+import type { Pacer } from './turns.ts';
 import type { View } from './view.ts';
 
 export interface CursorOptions {
@@ -54,7 +54,7 @@ export interface EntryExpiry {
 /** What a cursor shares with others of its tree. */
 export interface CursorWorld {
   /** Undefined: the cursor never yields to the event loop, except while it waits for the disk. */
-  readonly turns: Turns | undefined;
+  readonly turns: Pacer | undefined;
   /** Versions that are read in one turn. */
   readonly readsPerTurn: number;
   /** Only for a cursor over the current state. */
@@ -280,7 +280,7 @@ export class Cursor {
       if (source.kind === KIND_DELETE) source.tombstonesMet++;
       // The caller can limit the bytes of what it is shown, but not of hidden keys.
       this.#reads += (source.keyEnd - source.keyStart) >>> HIDDEN_KEY_SHIFT;
-      const jump = this.#run?.isDue === true ? this.#run.jumpFrom(successorOf(keyOf(source))) : undefined;
+      const jump = this.#run?.isDue === true ? this.#run.jumpFrom(keySuccessor(copyKey(source))) : undefined;
       status = jump === undefined ? merge.next() : this.#seekForwards(jump);
     }
   }
@@ -298,15 +298,15 @@ export class Cursor {
    */
   #passKey(source: Source): Status {
     this.#passed = 0;
-    const key = keyOf(source);
+    const key = copyKey(source);
     if (this.#allVersions && source.revision > 0) return this.#merge.seek(key, source.revision - 1);
-    return this.#merge.seek(successorOf(key), REVISION_MAX);
+    return this.#merge.seek(keySuccessor(key), REVISION_MAX);
   }
 
   /** Forwards, all further versions of the key are too new as well. */
   #passNewerForwards(source: Source): Status {
     this.#passed = 0;
-    return this.#merge.seek(keyOf(source), this.#revision);
+    return this.#merge.seek(copyKey(source), this.#revision);
   }
 
   /** The entry is invisible to readers at this revision and time. */
@@ -338,7 +338,7 @@ export class Cursor {
     const run = this.#run;
     if (run === undefined) return;
     if (!run.isLong) run.drop();
-    else run.endAt(this.#isReverse ? successorOf(keyOf(entry)) : keyOf(entry));
+    else run.endAt(this.#isReverse ? keySuccessor(copyKey(entry)) : copyKey(entry));
   }
 
   #coveringRevision({ key, keyStart, keyEnd }: EntryView): number {
@@ -395,7 +395,7 @@ export class Cursor {
           this.#endRun(candidate);
           return true;
         }
-        const jump = this.#run?.isDue === true ? this.#run.jumpFrom(keyOf(candidate)) : undefined;
+        const jump = this.#run?.isDue === true ? this.#run.jumpFrom(copyKey(candidate)) : undefined;
         if (jump !== undefined) {
           status = this.#seekBackwards(jump);
           continue;
@@ -413,7 +413,7 @@ export class Cursor {
       if (++this.#passed <= STEPS_MAX || this.#allVersions) {
         status = merge.previous();
       } else {
-        this.#sought = keyOf(source);
+        this.#sought = copyKey(source);
         status = merge.seek(this.#sought, this.#revision);
       }
     }
@@ -422,7 +422,7 @@ export class Cursor {
   /** Backwards, all further versions of the key are too new as well. */
   #passNewer(source: Source): Status {
     this.#passed = 0;
-    return this.#merge.seekBefore(keyOf(source), REVISION_MAX);
+    return this.#merge.seekBefore(copyKey(source), REVISION_MAX);
   }
 
   /**
@@ -447,7 +447,7 @@ export class Cursor {
     const end = this.#end;
     // After all versions of `key`, which is included; before all versions of `end`, which is excluded.
     const border =
-      key !== undefined && (end === undefined || compareBytes(key, end) < 0) ? successorOf(key) : end;
+      key !== undefined && (end === undefined || compareBytes(key, end) < 0) ? keySuccessor(key) : end;
     if (border === undefined) return this.#merge.seekLast();
     return this.#seekBackwards(this.#run?.jumpFrom(border) ?? border);
   }
@@ -463,17 +463,17 @@ export class Cursor {
     this.#isWaiting = status === BLOCKED;
     if (status === END && this.#run?.isLong === true) {
       if (this.#isReverse) this.#run.endAt(this.#start ?? EMPTY_BYTES);
-      else this.#run.endAt(this.#end ?? successorOf(this.#last.slice(0, this.#lastLength)));
+      else this.#run.endAt(this.#end ?? keySuccessor(this.#last.slice(0, this.#lastLength)));
     }
     return false;
   }
 
   /** The merge is at `source`, a new key: the cursor yields here, or stops. */
   #pauseAt(source: Source): false {
-    const key = keyOf(source);
+    const key = copyKey(source);
     const run = this.#run;
     if (run?.isLong === true) {
-      const border = this.#isReverse ? successorOf(key) : key;
+      const border = this.#isReverse ? keySuccessor(key) : key;
       run.endAt(border);
       run.beginAt(border);
     }
@@ -497,7 +497,7 @@ export class Cursor {
   }
 }
 
-function keyOf({ key, keyStart, keyEnd }: EntryView): Uint8Array {
+function copyKey({ key, keyStart, keyEnd }: EntryView): Uint8Array {
   return key.slice(keyStart, keyEnd);
 }
 

@@ -77,7 +77,7 @@ export class EmptySpans {
       const { end } = this.#spans[before - 1]!;
       if (compareRanges(key, keyStart, keyEnd, end, 0, end.length) < 0) {
         const own = key.slice(keyStart, keyEnd);
-        this.#clip(own, successorOf(own));
+        this.#clip(own, keySuccessor(own));
       }
     }
     for (const listener of this.#listeners) listener.put(key, keyStart, keyEnd);
@@ -205,7 +205,7 @@ function serves(span: EmptySpan, reader: SpanReader): boolean {
 }
 
 /** The smallest key after `key`. */
-export function successorOf(key: Uint8Array): Uint8Array {
+export function keySuccessor(key: Uint8Array): Uint8Array {
   const next = new Uint8Array(key.length + 1);
   next.set(key);
   return next;

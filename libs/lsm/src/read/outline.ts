@@ -17,7 +17,7 @@ const POINTS_MAX = 1024;
  * An estimate of what is in `[start, end)`, without reading the disk: keys in order, from the leaves of memtables and
  * the indexes of open tables. Old versions count, and a table that is not open is one point.
  */
-export function outlineOf(view: View, start: Uint8Array, end: Uint8Array): readonly OutlinePoint[] {
+export function sampleOutline(view: View, start: Uint8Array, end: Uint8Array): readonly OutlinePoint[] {
   const points: OutlinePoint[] = [];
   for (const memtable of view.memtables) addMemtable(points, memtable, start, end);
   const tables = [...view.version.tables()].filter(

@@ -14,15 +14,15 @@ const POINTS_MAX = 64;
 export function spanBytes(view: View, spans: readonly KeyInterval[]): Float64Array {
   const bytes = new Float64Array(spans.length);
   const add = (key: Uint8Array, amount: number): void => {
-    const span = spanOf(spans, key);
+    const span = findSpan(spans, key);
     if (span >= 0) bytes[span] += amount;
   };
   for (const memtable of view.memtables) addMemtable(memtable, add);
   for (const table of view.version.tables()) {
     const { smallestKey, largestKey, fileBytes } = table.meta;
-    const first = spanOf(spans, smallestKey);
+    const first = findSpan(spans, smallestKey);
     // Most tables lie in one span.
-    if (first >= 0 && first === spanOf(spans, largestKey)) bytes[first] += fileBytes;
+    if (first >= 0 && first === findSpan(spans, largestKey)) bytes[first] += fileBytes;
     else if (table.reader !== undefined) addTable(table.meta, table.reader, add);
     else addClosed(bytes, spans, table.meta);
   }
@@ -30,7 +30,7 @@ export function spanBytes(view: View, spans: readonly KeyInterval[]): Float64Arr
 }
 
 /** The span that holds the key, or -1. */
-function spanOf(spans: readonly KeyInterval[], key: Uint8Array): number {
+function findSpan(spans: readonly KeyInterval[], key: Uint8Array): number {
   let low = 0;
   let high = spans.length;
   while (low < high) {

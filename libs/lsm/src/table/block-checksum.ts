@@ -1,4 +1,4 @@
-import { type Kernels, viewOf, writeU53 } from '@holdfast/io';
+import { type Kernels, toDataView, writeU53 } from '@holdfast/io';
 
 /**
  * The checksum of a block: CRC-32 over its position (binding of the file and offset, 8 bytes each, little-endian), then
@@ -7,7 +7,7 @@ import { type Kernels, viewOf, writeU53 } from '@holdfast/io';
 export class BlockChecksum {
   readonly #kernels: Kernels;
   readonly #place = new Uint8Array(16);
-  readonly #view: DataView = viewOf(this.#place);
+  readonly #view: DataView = toDataView(this.#place);
 
   constructor(kernels: Kernels, binding: number) {
     this.#kernels = kernels;

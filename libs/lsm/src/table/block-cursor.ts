@@ -1,7 +1,7 @@
 import { compareRanges } from '../read/compare.ts';
 import type { Source } from '../read/source.ts';
 import { readU32 } from './block-checksum.ts';
-import { entriesEndOf, restartBefore } from './block-search.ts';
+import { findEntriesEnd, restartBefore } from './block-search.ts';
 import { readRevision, REVISION_BYTES } from './block-writer.ts';
 
 /** Blocks that any cursor has opened: two cursors can get the same memory, one after the other, with different blocks. */
@@ -42,7 +42,7 @@ export class BlockCursor {
     this.#start = start;
     this.#end = end;
     this.#restarts = readU32(data, end - 4);
-    this.#entriesEnd = entriesEndOf(data, end);
+    this.#entriesEnd = findEntriesEnd(data, end);
     this.#interval = -1;
   }
 

@@ -30,7 +30,7 @@ export function findInBlock(
   skip: number,
   found: Found,
 ): typeof ABSENT | typeof PRESENT | typeof BEHIND {
-  const entriesEnd = entriesEndOf(data, end);
+  const entriesEnd = findEntriesEnd(data, end);
   const keyLength = key.length;
   // A key without the common prefix is not in the block, so any restart point will do.
   let at = start + readU32(data, entriesEnd + 4 * restartAmongHeads(data, start, end, key, revision));
@@ -92,7 +92,7 @@ export function findInBlock(
 }
 
 /** End of the entries of the block `data[.. end)`, where its restart points begin. */
-export function entriesEndOf(data: Uint8Array, end: number): number {
+export function findEntriesEnd(data: Uint8Array, end: number): number {
   return end - TAIL_BYTES - RESTART_BYTES * readU32(data, end - 4);
 }
 

@@ -57,7 +57,7 @@ export function addToBloom(
 /** False only when no key with this hash was added. `filter[start .. end)` is a filter from {@link newBloom}. */
 export function bloomMayHold(filter: Uint8Array, start: number, end: number, hash: number): boolean {
   const lines = (end - start - 1) / LINE_BYTES;
-  const line = start + lineOf(hash, lines);
+  const line = start + cacheLine(hash, lines);
   let walk = Math.imul(hash, 0x9e3779b1);
   const step = (walk >>> 17) | (walk << 15) | 1;
   for (let probe = filter[end - 1]!; probe > 0; probe--) {
@@ -72,6 +72,6 @@ export function isBloomLength(length: number): boolean {
   return length > LINE_BYTES && (length - 1) % LINE_BYTES === 0;
 }
 
-function lineOf(hash: number, lines: number): number {
+function cacheLine(hash: number, lines: number): number {
   return Math.floor((hash / 2 ** 32) * lines) * LINE_BYTES;
 }

@@ -1,4 +1,4 @@
-import { type Kernels, viewOf, writeU53 } from '@holdfast/io';
+import { type Kernels, toDataView, writeU53 } from '@holdfast/io';
 import { BlockChecksum, readU32, writeU32 } from './block-checksum.ts';
 import type { TableInfo } from './table-info.ts';
 import { ByteWriter, VarintReader } from './varint.ts';
@@ -53,7 +53,7 @@ export function encodeFooter(footer: Footer, kernels: Kernels, fileOffset: numbe
     writeU32(bytes, at + 4, length);
     at += 8;
   }
-  writeU53(viewOf(bytes), 24, footer.binding);
+  writeU53(toDataView(bytes), 24, footer.binding);
   bytes[56] = TABLE_FORMAT_VERSION;
   writeU32(bytes, 60, MAGIC);
   writeU32(bytes, 52, footerChecksum(bytes, footer.binding, kernels, fileOffset));

@@ -126,7 +126,7 @@ export class TableIndex {
       const end = reader.offset - REVISION_BYTES;
       index.#suffixStart[i] = end - suffixBytes;
       index.#suffixEnd[i] = end;
-      index.#heads[i] = headOf(bytes, end - suffixBytes, end);
+      index.#heads[i] = readHead(bytes, end - suffixBytes, end);
       index.#offsets[i] = offset;
       const length = reader.next();
       if (length < 0) return undefined;
@@ -157,7 +157,7 @@ export class TableIndex {
     if (side !== 0) return side < 0 ? 0 : this.blocks - 1;
     const skip = this.#prefix.length;
     const heads = this.#heads;
-    const head = headOf(key, skip, key.length);
+    const head = readHead(key, skip, key.length);
     let low = 1;
     let high = this.blocks;
     while (low < high) {
@@ -212,7 +212,7 @@ export class TableIndex {
 }
 
 /** Six bytes from `start` as a big-endian number. Bytes after `end` count as zero. */
-function headOf(bytes: Uint8Array, start: number, end: number): number {
+function readHead(bytes: Uint8Array, start: number, end: number): number {
   let high = 0;
   let low = 0;
   for (let i = start; i < start + 2; i++) high = high * 256 + (i < end ? bytes[i]! : 0);

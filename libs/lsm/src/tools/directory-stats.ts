@@ -1,7 +1,7 @@
 import { type Disk, DiskError, joinPath, type Kernels, pureKernels } from '@holdfast/io';
 import { CorruptionError } from '../errors.ts';
-import { segmentOf } from '../log/log-format.ts';
-import { type LevelStats, spaceAmplification, obsoleteBytesOf } from '../tree/stats.ts';
+import { parseSegmentNumber } from '../log/log-format.ts';
+import { type LevelStats, spaceAmplification, estimateObsoleteBytes } from '../tree/stats.ts';
 import { WAL_DIRECTORY } from '../tree/wal.ts';
 import { readManifest } from '../version/manifest.ts';
 
@@ -43,7 +43,7 @@ export async function directoryStats(
     };
     for (const table of tables) {
       const { fileBytes, entries, tombstones, rawBytes } = table;
-      stats.obsoleteBytes += obsoleteBytesOf(table);
+      stats.obsoleteBytes += estimateObsoleteBytes(table);
       stats.bytes += fileBytes;
       stats.entries += entries;
       stats.tombstones += tombstones;
@@ -76,7 +76,7 @@ async function walFiles(
   let segments = 0;
   let bytes = 0;
   for (const name of await listIfThere(disk, directory)) {
-    if (segmentOf(name) !== undefined) segments++;
+    if (parseSegmentNumber(name) !== undefined) segments++;
     bytes += (await disk.size(joinPath(directory, name))) ?? 0;
   }
   return { segments, bytes };

@@ -2,7 +2,7 @@ import { pureKernels, readWholeFile } from '@holdfast/io';
 import { SimDisk } from '@holdfast/sim';
 import { describe, expect, it } from 'vitest';
 import { SegmentedLog } from '../log/segmented-log.ts';
-import { lastGroupOf } from './last-group.ts';
+import { readLastGroup } from './last-group.ts';
 
 const PATH = '/log/00000000000001.log';
 
@@ -24,22 +24,22 @@ async function logOf(...groups: readonly (readonly number[])[]): Promise<Uint8Ar
   return readWholeFile(disk, PATH);
 }
 
-describe('lastGroupOf', () => {
+describe('readLastGroup', () => {
   it('gives the records of the last group, which recovery would cut if they were damaged', async () => {
     const bytes = await logOf([1, 2], [3], [4, 5]);
-    const group = lastGroupOf(pureKernels, 1, bytes);
+    const group = readLastGroup(pureKernels, 1, bytes);
     expect(group.map(({ type }) => type)).toEqual([4, 5]);
     const [first] = group;
     bytes[first.offset + first.bytes - 1] ^= 1;
-    expect(lastGroupOf(pureKernels, 1, bytes)).toEqual([]);
+    expect(readLastGroup(pureKernels, 1, bytes)).toEqual([]);
   });
 
   it('returns nothing when valid records follow the damage, and for an empty log', async () => {
     const bytes = await logOf([1], [2], [3]);
-    const [last] = lastGroupOf(pureKernels, 1, bytes);
+    const [last] = readLastGroup(pureKernels, 1, bytes);
     const damaged = bytes.slice();
     damaged[last.offset - 30] ^= 1;
-    expect(lastGroupOf(pureKernels, 1, damaged)).toEqual([]);
-    expect(lastGroupOf(pureKernels, 1, await logOf())).toEqual([]);
+    expect(readLastGroup(pureKernels, 1, damaged)).toEqual([]);
+    expect(readLastGroup(pureKernels, 1, await logOf())).toEqual([]);
   });
 });

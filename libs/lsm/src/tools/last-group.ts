@@ -1,4 +1,4 @@
-import { type Kernels, viewOf } from '@holdfast/io';
+import { type Kernels, toDataView } from '@holdfast/io';
 import {
   FLAG_GROUP_END,
   readRecord,
@@ -17,12 +17,12 @@ export interface RecordPlace {
 }
 
 /** The valid records of a segment, in order. For tests that check logs. */
-export function* recordsOf(
+export function* readRecords(
   kernels: Kernels,
   segment: number,
   bytes: Uint8Array,
 ): Generator<RecordPlace & { readonly head: RecordHead; readonly payload: Uint8Array }> {
-  const view = viewOf(bytes);
+  const view = toDataView(bytes);
   let offset = SEGMENT_HEADER_BYTES;
   for (;;) {
     const head = readRecord(kernels, bytes, view, segment, offset);
@@ -39,13 +39,13 @@ export function* recordsOf(
  * The last group of the last segment of a log, if recovery would treat damage in it as a torn write: the group is
  * complete, and nothing valid follows. Otherwise empty. For tests that damage logs.
  */
-export function lastGroupOf(kernels: Kernels, segment: number, bytes: Uint8Array): readonly RecordPlace[] {
-  const view = viewOf(bytes);
+export function readLastGroup(kernels: Kernels, segment: number, bytes: Uint8Array): readonly RecordPlace[] {
+  const view = toDataView(bytes);
   let records: RecordPlace[] = [];
   let group: number | undefined;
   let isWhole = false;
   let behind = SEGMENT_HEADER_BYTES;
-  for (const { head, type, offset, bytes: length } of recordsOf(kernels, segment, bytes)) {
+  for (const { head, type, offset, bytes: length } of readRecords(kernels, segment, bytes)) {
     if (head.group !== group) records = [];
     group = head.group;
     isWhole = (head.flags & FLAG_GROUP_END) !== 0;

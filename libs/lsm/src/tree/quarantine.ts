@@ -1,7 +1,7 @@
 import { type Disk, DiskError, joinPath } from '@holdfast/io';
 import type { CorruptionError } from '../errors.ts';
 import { parseTableFileName, tableFileName } from '../table/table-info.ts';
-import { type DamagedSpan, spanOf } from '../version/damaged-spans.ts';
+import { type DamagedSpan, toDamagedSpan } from '../version/damaged-spans.ts';
 import type { VersionSet } from '../version/version-set.ts';
 import type { Version } from '../version/version.ts';
 
@@ -12,7 +12,7 @@ export function noteDamage(version: Version, error: CorruptionError): DamagedSpa
   for (const table of version.tables()) {
     if (table.meta.number !== number) continue;
     table.damage ??= error;
-    return spanOf(table.meta);
+    return toDamagedSpan(table.meta);
   }
   return undefined;
 }
@@ -28,7 +28,7 @@ export async function takeOut(
   const table = versions.table(number);
   if (table === undefined) return;
   await keepAside(disk, directory, number);
-  const damagedSpans = [...versions.current.damagedSpans, spanOf(table.meta)];
+  const damagedSpans = [...versions.current.damagedSpans, toDamagedSpan(table.meta)];
   await versions.install({ removed: [number], damagedSpans }, onInstalled);
 }
 

@@ -4,7 +4,7 @@ import { LEVEL_COUNT } from '../limits.ts';
 import type { LogCondition } from '../log/log-options.ts';
 import { WriteThroughLog } from '../log/write-through-log.ts';
 import { parseTableFileName, tableFileName } from '../table/table-info.ts';
-import { type DamagedSpan, spanOf } from '../version/damaged-spans.ts';
+import { type DamagedSpan, toDamagedSpan } from '../version/damaged-spans.ts';
 import { MANIFEST_NAME, type ManifestState, readManifest, writeManifest } from '../version/manifest.ts';
 import { CLEAN_NAME } from './clean-shutdown.ts';
 import { keepAside } from './quarantine.ts';
@@ -115,7 +115,7 @@ async function withoutLost(
     if (error === undefined) continue;
     if (!isLenient) throw error;
     await keepAside(disk, directory, meta.number);
-    lost.push({ error, table: spanOf(meta) });
+    lost.push({ error, table: toDamagedSpan(meta) });
   }
   if (lost.length === 0) return { state, lost };
   const gone = new Set(lost.map(({ table }) => table.table));

@@ -75,7 +75,7 @@ function levelStats(version: Version): readonly LevelStats[] {
     const stats = { tables: level.length, bytes: 0, obsoleteBytes: 0, entries: 0, tombstones: 0 };
     for (const { meta } of level) {
       stats.bytes += meta.fileBytes;
-      stats.obsoleteBytes += obsoleteBytesOf(meta);
+      stats.obsoleteBytes += estimateObsoleteBytes(meta);
       stats.entries += meta.entries;
       stats.tombstones += meta.tombstones;
     }
@@ -90,6 +90,6 @@ export function spaceAmplification(levels: readonly LevelStats[]): number {
 }
 
 /** An estimate, as if all entries had the same size. */
-export function obsoleteBytesOf({ fileBytes, entries, tombstones, superseded = 0 }: TableMeta): number {
+export function estimateObsoleteBytes({ fileBytes, entries, tombstones, superseded = 0 }: TableMeta): number {
   return entries === 0 ? 0 : Math.round((fileBytes * (tombstones + superseded)) / entries);
 }

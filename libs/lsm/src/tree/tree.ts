@@ -8,7 +8,7 @@ import { WriteBatch } from '../memtable/write-batch.ts';
 import { copiedEntries, type CopiedEntry } from '../read/copied-entries.ts';
 import type { Cursor, CursorOptions } from '../read/cursor.ts';
 import { EmptySpans } from '../read/empty-spans.ts';
-import { type OutlinePoint, outlineOf } from '../read/outline.ts';
+import { type OutlinePoint, sampleOutline } from '../read/outline.ts';
 import { spanBytes } from '../read/span-bytes.ts';
 import { ViewReader } from '../read/view-reader.ts';
 import type { DamagedSpan } from '../version/damaged-spans.ts';
@@ -334,7 +334,7 @@ export class Tree implements Reads {
   /** An estimate of the content of `[start, end)`, see {@link OutlinePoint}. Does not read the disk. */
   outline(start: Uint8Array, end: Uint8Array): readonly OutlinePoint[] {
     this.#checkOpen();
-    return outlineOf(this.#memtables.view, start, end);
+    return sampleOutline(this.#memtables.view, start, end);
   }
 
   /** About how many bytes each span takes, on disk and in memory: see {@link spanBytes}. Reads nothing from the disk. */

@@ -15,7 +15,7 @@ export interface DamagedSpan {
 }
 
 /** The span of a table, from its smallest to its largest key, inclusive. */
-export function spanOf({ number, smallestKey, largestKey }: TableMeta): DamagedSpan {
+export function toDamagedSpan({ number, smallestKey, largestKey }: TableMeta): DamagedSpan {
   const end = new Uint8Array(largestKey.length + 1);
   end.set(largestKey);
   return { start: smallestKey, end, table: number };

@@ -116,7 +116,7 @@ export function encodeManifest(state: ManifestState, kernels: Kernels): Uint8Arr
   bytes[4] = MANIFEST_FORMAT_VERSION;
   writeU32(bytes, 8, payload.length);
   bytes.set(payload, HEAD_BYTES);
-  writeU32(bytes, 12, checksumOf(bytes, kernels));
+  writeU32(bytes, 12, computeChecksum(bytes, kernels));
   return bytes;
 }
 
@@ -126,7 +126,7 @@ export function decodeManifest(bytes: Uint8Array, kernels: Kernels): ManifestSta
   const version = bytes[4]! | (bytes[5]! << 8);
   if (version !== MANIFEST_FORMAT_VERSION) return `format version ${version} is not known`;
   if (readU32(bytes, 8) !== bytes.length - HEAD_BYTES) return 'length';
-  if (readU32(bytes, 12) !== checksumOf(bytes, kernels)) return 'checksum';
+  if (readU32(bytes, 12) !== computeChecksum(bytes, kernels)) return 'checksum';
   let treeId = -1;
   let nextFileNumber = -1;
   let walSegmentFirst = -1;
@@ -263,6 +263,6 @@ function decodeTable(field: VarintReader): { readonly level: number; readonly me
 }
 
 /** Covers all bytes except the checksum itself. */
-function checksumOf(bytes: Uint8Array, kernels: Kernels): number {
+function computeChecksum(bytes: Uint8Array, kernels: Kernels): number {
   return kernels.crc32(bytes, HEAD_BYTES, bytes.length, kernels.crc32(bytes, 0, 12, 0));
 }

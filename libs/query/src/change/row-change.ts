@@ -1,6 +1,6 @@
 import { decodeUtf8, EMPTY_BYTES, utf8 } from '@holdfast/io';
 import { FieldReader, formatPath, type JsonPath } from '@holdfast/index';
-import { bytesOf } from '../message/question.ts';
+import { parseBytes } from '../message/question.ts';
 import type { WorkBudget } from '../value/work-budget.ts';
 import { changedDocument } from './change-plan.ts';
 import { FieldError } from './set-field.ts';
@@ -44,7 +44,7 @@ export function readFoundRow(text: string, assignments: number): FoundRow {
     head.start(i) < 0 ? undefined : JSON.parse(textOf(bytes.subarray(head.start(i), head.end(i))));
   const expiresAt = member(3);
   return {
-    key: bytesOf(member(0)),
+    key: parseBytes(member(0)),
     revision: member(1) as number,
     contentType: (member(2) as string | undefined) ?? '',
     expiresAtMs: typeof expiresAt === 'string' ? Date.parse(expiresAt) : 0,
@@ -56,7 +56,7 @@ export function readFoundRow(text: string, assignments: number): FoundRow {
 const textOf = (bytes: Uint8Array): string => decodeUtf8(bytes) ?? 'null';
 
 /** @throws FieldError, CostError */
-export function newDocumentOf(
+export function buildNewDocument(
   { document, values }: FoundRow,
   assignments: readonly JsonPath[],
   budget: WorkBudget,

@@ -12,7 +12,7 @@ import { execute, keepExpiry, type Operation, type Transport } from '@holdfast/t
 import { Condition, HoldfastError, OpKind } from '@holdfast/wire';
 import { CostError } from '../value/cost-error.ts';
 import { FieldError } from '../change/set-field.ts';
-import { type FoundRow, newDocumentOf, readFoundRow } from '../change/row-change.ts';
+import { type FoundRow, buildNewDocument, readFoundRow } from '../change/row-change.ts';
 import type { Pacing } from '../execute/turns.ts';
 import type { PlannedStatement } from '../plan/plan-statement.ts';
 import { WorkBudget } from '../value/work-budget.ts';
@@ -65,7 +65,7 @@ export async function changePage(
   const fates = await Promise.all(changes);
   const failures = fates.flatMap((fate, i) =>
     fate instanceof HoldfastError
-      ? [{ key: keyOf(rows[i]), code: fate.code, detail: fate.detail ?? fate.message }]
+      ? [{ key: readRowKey(rows[i]), code: fate.code, detail: fate.detail ?? fate.message }]
       : [],
   );
   const count = (of: Fate): number => fates.filter((fate) => fate === of).length;
@@ -84,7 +84,7 @@ function contains({ start, end }: KeyInterval, key: Uint8Array): boolean {
   return compareBytes(start, key) <= 0 && (end.length === 0 || compareBytes(key, end) < 0);
 }
 
-function keyOf(text: string): string {
+function readRowKey(text: string): string {
   const { key } = readFoundRow(text, 0);
   return decodeUtf8(key) ?? `base64url:${base64Url(key)}`;
 }
@@ -160,7 +160,7 @@ class RowChange {
     const budget = new WorkBudget('one row');
     let value: Uint8Array;
     try {
-      value = newDocumentOf(row, planned.assignments, budget);
+      value = buildNewDocument(row, planned.assignments, budget);
     } finally {
       pacing.charge(budget.take());
     }

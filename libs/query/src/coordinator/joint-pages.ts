@@ -2,7 +2,7 @@ import type { NodeId } from '@holdfast/io';
 import { asIs, execute, type OpResult, type RangePart } from '@holdfast/transport';
 import { Consistency, OpKind } from '@holdfast/wire';
 import { decodeJointAnswer, type JointAnswer } from '../message/joint-answer.ts';
-import { encodeQuestion, JOINT_RANGES_MAX } from '../message/question.ts';
+import { encodeQueryRequest, JOINT_RANGES_MAX } from '../message/question.ts';
 import type { PageAnswer } from '../message/page-answer.ts';
 import type { PlaceRequest } from '../execute/gather.ts';
 import type { Asking, PlaceAnswer } from './range-place.ts';
@@ -32,7 +32,7 @@ export interface FirstPages {
  * Asks for the first pages of many ranges: in one turn, one request goes to each node, for all ranges that it leads. So a
  * query by index costs little more over a hundred ranges than over one.
  */
-export class JointPages {
+export class MultiRangePages {
   readonly #asking: Asking;
   #waiting: Waiting[] = [];
 
@@ -132,7 +132,7 @@ export class JointPages {
   ): Promise<Omit<NodeAnswer, 'parts'> | undefined> {
     const { statement, keyspace, transport } = this.#asking;
     const ranges = parts.map(({ range, start, end }) => ({ range, start, end }));
-    const value = encodeQuestion({
+    const value = encodeQueryRequest({
       ask: 'pages',
       ...statement,
       after,

@@ -2,7 +2,7 @@ import { copyBytes, type KeyInterval } from '@holdfast/io';
 import { asIs, execute, type Operation, type OpResult, type Transport } from '@holdfast/transport';
 import { HoldfastError, OpKind } from '@holdfast/wire';
 import { decodePageAnswer, type PageAnswer } from '../message/page-answer.ts';
-import { encodeQuestion, QuestionError, type SentStatement } from '../message/question.ts';
+import { encodeQueryRequest, QueryRequestError, type SentStatement } from '../message/question.ts';
 import type { Place, PlacePage, PlaceRequest } from '../execute/gather.ts';
 
 /** Common parameters of all requests of one statement. */
@@ -51,7 +51,7 @@ export async function askForPage(
     const next = resumeKey === undefined ? undefined : copyBytes(resumeKey);
     return { ...decodePageAnswer(result.value), revision, next };
   } catch (error) {
-    if (!(error instanceof QuestionError)) throw error;
+    if (!(error instanceof QueryRequestError)) throw error;
     throw new HoldfastError('HF_INTERNAL', { detail: `response of a range: ${error.message}`, cause: error });
   }
 }
@@ -60,7 +60,7 @@ function encodePageRequest({ statement, explain, firstPages }: Asking, request: 
   const isFirst = request.after === undefined && request.resume === undefined;
   const known = isFirst ? firstPages.get(request.rowsMax) : undefined;
   if (known !== undefined) return known;
-  const value = encodeQuestion({ ask: 'page', ...statement, ...request, explain });
+  const value = encodeQueryRequest({ ask: 'page', ...statement, ...request, explain });
   if (isFirst) firstPages.set(request.rowsMax, value);
   return value;
 }
@@ -72,7 +72,7 @@ type AskJointly = (request: PlaceRequest) => Promise<PlaceAnswer | undefined>;
 export interface PlaceLog {
   /** The rows of a place are due from this request on. */
   asks(request: PlaceRequest): void;
-  answered(place: RangePlace, answer: PageAnswer): void;
+  answered(place: RangeSource, answer: PageAnswer): void;
 }
 
 /**
@@ -80,7 +80,7 @@ export interface PlaceLog {
  * it ends inside the interval, this place shrinks to the part that was answered, and returns the remainder as another place. So
  * each key belongs to exactly one place, however the ranges change.
  */
-export class RangePlace implements Place {
+export class RangeSource implements Place {
   readonly #asking: Asking;
   readonly #log: PlaceLog;
   #span: KeyInterval;
@@ -125,7 +125,7 @@ export class RangePlace implements Place {
     if (next === undefined) return answer;
     const { start, end } = this.#span;
     this.#span = { start, end: next };
-    return { ...answer, remainder: new RangePlace(this.#asking, { start: next, end }, this.#log) };
+    return { ...answer, remainder: new RangeSource(this.#asking, { start: next, end }, this.#log) };
   }
 
   async #ask(request: PlaceRequest): Promise<PlaceAnswer> {

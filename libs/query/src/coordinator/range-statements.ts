@@ -1,10 +1,10 @@
 import { type Clock, copyBytes, decodeUtf8, type KeyInterval, type Revision } from '@holdfast/io';
 import { asIs, execute, capture, type OpResult, revisionRefusal, type Transport } from '@holdfast/transport';
 import { Consistency, HoldfastError, OpKind } from '@holdfast/wire';
-import { encodeQuestion, givensOf, PARAMETERS_MAX, QuestionError } from '../message/question.ts';
+import { encodeQueryRequest, parseBindings, PARAMETERS_MAX, QueryRequestError } from '../message/question.ts';
 import { CostError } from '../value/cost-error.ts';
 import { GroupMemory } from '../execute/group-memory.ts';
-import { type Pacing, Turns } from '../execute/turns.ts';
+import { type Pacing, Pacer } from '../execute/turns.ts';
 import { type PlannedStatement, planStatement } from '../plan/plan-statement.ts';
 import type { PlanStep } from '../plan/explain.ts';
 import { QUERY_CHARS_MAX } from '../language/token-stream.ts';
@@ -27,20 +27,20 @@ import { StatementRecord } from './statement-record.ts';
 const TEXT_STEPS = 64;
 
 /** Executes statements on the nodes: each range processes its own rows, and the results are merged here. */
-export class RangeStatements implements StatementRunner {
+export class QueryCoordinator implements StatementRunner {
   readonly #transport: Transport;
   readonly #clock: Clock;
   /** Shared by all statements of the client. */
-  readonly #turns: Turns;
+  readonly #turns: Pacer;
   /** Parsing and planning cannot pause, so concurrent statements take turns. They do not wait for running ones. */
-  readonly #planning: Turns;
+  readonly #planning: Pacer;
   readonly #memory = new GroupMemory();
 
   constructor(transport: Transport, clock: Clock) {
     this.#transport = transport;
     this.#clock = clock;
-    this.#turns = Turns.on(clock);
-    this.#planning = Turns.on(clock);
+    this.#turns = Pacer.on(clock);
+    this.#planning = Pacer.on(clock);
   }
 
   async page(given: StatementRequest): Promise<StatementPage> {
@@ -53,7 +53,7 @@ export class RangeStatements implements StatementRunner {
         request.parameters.reduce((sum, { length }) => sum + PARAMETER_STEPS * length, 0),
       );
       if (this.#planning.isOver) await this.#planning.wait();
-      const planned = planOf(request, nowMs, this.#planning);
+      const planned = planRequest(request, nowMs, this.#planning);
       const { keyspace } = planned.plan;
       const rows = request.permit?.(keyspace, planned.kind) ?? { keyspace, keys: undefined };
       return await new StatementRun(
@@ -67,7 +67,7 @@ export class RangeStatements implements StatementRunner {
         rows,
       ).page(cursor);
     } catch (error) {
-      throw apiErrorOf(error);
+      throw toApiError(error);
     }
   }
 }
@@ -84,9 +84,10 @@ function checkReadsLatest({ consistency = Consistency.strong, revision = 0 }: St
 }
 
 /** Converts errors of the query library to those of the API. */
-function apiErrorOf(error: unknown): unknown {
+function toApiError(error: unknown): unknown {
   if (error instanceof QueryError) return new HoldfastError('HF_QUERY_INVALID', { detail: error.message });
-  if (error instanceof QuestionError) return new HoldfastError('HF_BAD_REQUEST', { detail: error.message });
+  if (error instanceof QueryRequestError)
+    return new HoldfastError('HF_BAD_REQUEST', { detail: error.message });
   if (error instanceof CostError) return new HoldfastError('HF_QUERY_TOO_LARGE', { detail: error.message });
   if (!(error instanceof HoldfastError) || error.code !== 'HF_KEYSPACE_NOT_FOUND') return error;
   return new HoldfastError(error.code, {
@@ -99,7 +100,7 @@ function apiErrorOf(error: unknown): unknown {
 class StatementRun {
   readonly #transport: Transport;
   readonly #clock: Clock;
-  readonly #turns: Turns;
+  readonly #turns: Pacer;
   readonly #memory: GroupMemory;
   readonly #request: StatementRequest;
   readonly #planned: PlannedStatement;
@@ -112,7 +113,7 @@ class StatementRun {
   constructor(
     transport: Transport,
     clock: Clock,
-    turns: Turns,
+    turns: Pacer,
     memory: GroupMemory,
     request: StatementRequest,
     planned: PlannedStatement,
@@ -237,7 +238,7 @@ class StatementRun {
   async #explain(): Promise<StatementPage> {
     const { text, parameters } = this.#request;
     const { keyspace } = this.#rows;
-    const value = encodeQuestion({
+    const value = encodeQueryRequest({
       ask: 'plan',
       text,
       parameters,
@@ -272,14 +273,18 @@ class StatementRun {
 }
 
 /** @throws HoldfastError HF_QUERY_INVALID, QueryError, CostError */
-function planOf({ text, parameters }: StatementRequest, nowMs: number, pacing: Pacing): PlannedStatement {
+function planRequest(
+  { text, parameters }: StatementRequest,
+  nowMs: number,
+  pacing: Pacing,
+): PlannedStatement {
   if (text.length > QUERY_CHARS_MAX || parameters.length > PARAMETERS_MAX) {
     const detail = `a statement has at most ${QUERY_CHARS_MAX} characters and ${PARAMETERS_MAX} parameters`;
     throw new HoldfastError('HF_QUERY_INVALID', { detail });
   }
   pacing.charge(parameters.reduce((sum, { length }) => sum + length, TEXT_STEPS * text.length));
   try {
-    const planned = planStatement(text, givensOf({ parameters, nowMs }));
+    const planned = planStatement(text, parseBindings({ parameters, nowMs }));
     pacing.charge(planned.plan.steps);
     const { unusedParameter: unused } = planned;
     if (unused !== undefined) {

@@ -8,7 +8,7 @@ import {
 } from '@holdfast/io';
 import { execute, type RangePart } from '@holdfast/transport';
 import { HoldfastError, KEY_BYTES_MAX, OpKind } from '@holdfast/wire';
-import { encodeQuestion } from '../message/question.ts';
+import { encodeQueryRequest } from '../message/question.ts';
 import { gather, type PlaceRequest } from '../execute/gather.ts';
 import { isInKeyOrder } from '../execute/page.ts';
 import { NO_RESULTS } from '../message/joint-answer.ts';
@@ -17,11 +17,11 @@ import type { Pacing } from '../execute/turns.ts';
 import type { PageAnswer } from '../message/page-answer.ts';
 import type { PlanStep } from '../plan/explain.ts';
 import { RESULT_CHARS_ENOUGH } from '../execute/result-size.ts';
-import { rowKeysOf } from '../plan/row-keys.ts';
+import { deriveRowKeys } from '../plan/row-keys.ts';
 import type { SelectPlan } from '../plan/select-plan.ts';
 import { sizeOfRow } from '../execute/top-rows.ts';
-import { JointPages } from './joint-pages.ts';
-import { type Asking, askForPage, type PlaceAnswer, type PlaceLog, RangePlace } from './range-place.ts';
+import { MultiRangePages } from './joint-pages.ts';
+import { type Asking, askForPage, type PlaceAnswer, type PlaceLog, RangeSource } from './range-place.ts';
 import type { StatementCursor } from './statement-cursor.ts';
 
 /** Returns the options for a read at a revision; 0 = the latest one, which the response contains. */
@@ -45,7 +45,7 @@ const LATE: ReadonlySet<string> = new Set(['HF_TIMEOUT', 'HF_DEADLINE_EXCEEDED']
 
 /** Places that cover all keys of a statement, and the revision at which they are read. */
 interface Places {
-  readonly all: readonly RangePlace[];
+  readonly all: readonly RangeSource[];
   readonly revision: number;
 }
 
@@ -63,7 +63,7 @@ export interface SelectPage {
  * Reads the next rows of a query from all ranges with possible matches.
  *
  * The first page determines the revision for all of them: the leader of the first range chooses it, or for a query with a
- * condition, the nodes have one in common (see {@link JointPages.first}).
+ * condition, the nodes have one in common (see {@link MultiRangePages.first}).
  */
 export class SelectRun {
   readonly #asking: Omit<Asking, 'options'>;
@@ -194,7 +194,7 @@ export class SelectRun {
     if (begun !== undefined) return begun;
     const { next, ...first } = await askForPage(this.#at(0), whole, request);
     const span = { start: whole.start, end: next ?? whole.end };
-    const place = new RangePlace(this.#at(first.revision), span, log, {
+    const place = new RangeSource(this.#at(first.revision), span, log, {
       first: { ...first, next: undefined },
     });
     const rest = next && (await this.#placesIn({ start: next, end: whole.end }, first.revision, log));
@@ -206,7 +206,7 @@ export class SelectRun {
     { start, end }: KeyInterval,
     revision: number,
     log: PlaceLog,
-  ): Promise<readonly RangePlace[]> {
+  ): Promise<readonly RangeSource[]> {
     return (await this.#partsFrom(start, end)).map(jointPlaces(this.#at(revision), log));
   }
 
@@ -220,12 +220,12 @@ export class SelectRun {
     if (parts === undefined || parts.length < 2) return undefined;
     // In key order, the first ranges may have enough rows.
     const rowsMax = isInKeyOrder(this.#plan) ? Math.min(request.rowsMax, FIRST_ROWS_MAX) : request.rowsMax;
-    const first = await new JointPages(this.#at(0)).first(parts, { ...request, rowsMax });
+    const first = await new MultiRangePages(this.#at(0)).first(parts, { ...request, rowsMax });
     if (first === undefined) return undefined;
     const { revision } = first;
     const asking = this.#at(revision);
     const placeOf = jointPlaces(asking, log);
-    const all: RangePlace[] = [];
+    const all: RangeSource[] = [];
     for (let i = 0; i < parts.length;) {
       const { start } = parts[i]!;
       const page = first.pages[i];
@@ -235,7 +235,7 @@ export class SelectRun {
       all.push(
         page === undefined
           ? placeOf(parts[i]!)
-          : new RangePlace(asking, { start, end }, log, { first: { ...page, revision, next: undefined } }),
+          : new RangeSource(asking, { start, end }, log, { first: { ...page, revision, next: undefined } }),
       );
       i = last + 1;
     }
@@ -252,7 +252,7 @@ export class SelectRun {
     const known = transport.parts(keyspace, start, end);
     if (known !== undefined) return known;
     // A new client gets the ranges of a keyspace with its first operation there.
-    const value = encodeQuestion({ ask: 'indexes' });
+    const value = encodeQueryRequest({ ask: 'indexes' });
     const { consistency, deadlineMs, tenant } = this.#readAt(0);
     const question = { kind: OpKind.query, keyspace, key: start, value, consistency, deadlineMs, tenant };
     await execute(transport, question, () => undefined, undefined);
@@ -263,17 +263,17 @@ export class SelectRun {
 }
 
 /** Places that ask for their first pages together. */
-function jointPlaces(asking: Asking, log: PlaceLog): (part: RangePart) => RangePlace {
-  const joint = new JointPages(asking);
+function jointPlaces(asking: Asking, log: PlaceLog): (part: RangePart) => RangeSource {
+  const joint = new MultiRangePages(asking);
   return (part) => {
     const askJointly = (request: PlaceRequest): Promise<PlaceAnswer | undefined> => joint.ask(part, request);
-    return new RangePlace(asking, part, log, { askJointly });
+    return new RangeSource(asking, part, log, { askJointly });
   };
 }
 
 /** The smallest interval with all possible keys of the result. @param keys those that exist for the caller */
 export function spanOfResult(plan: SelectPlan, keys: readonly KeyInterval[] | undefined): KeyInterval {
-  const spans = rowKeysOf(plan, keys);
+  const spans = deriveRowKeys(plan, keys);
   const [first] = spans;
   // No row can match, so any range can return the empty result.
   if (first === undefined) return { start: EMPTY_BYTES, end: Uint8Array.of(0) };
@@ -294,13 +294,13 @@ class PageLog implements PlaceLog {
   steps = 0;
   /** The position from which a place has continued last. In key order, all rows up to it have been returned. */
   resumedAfter: Uint8Array | undefined;
-  readonly #steps = new Map<RangePlace, Required<Pick<PlanStep, 'actual' | 'from'>>>();
+  readonly #steps = new Map<RangeSource, Required<Pick<PlanStep, 'actual' | 'from'>>>();
 
   asks({ resume }: PlaceRequest): void {
     this.resumedAfter = resume?.position.key ?? this.resumedAfter;
   }
 
-  answered(place: RangePlace, { cost, rows, groups, plan }: PageAnswer): void {
+  answered(place: RangeSource, { cost, rows, groups, plan }: PageAnswer): void {
     this.reads += QUESTION_READS + Math.max(cost.entries + cost.rows, READS_PER_MS * cost.ms);
     if (plan === undefined) return;
     const { actual, from = [plan] } = this.#steps.get(place) ?? {};

@@ -1,6 +1,6 @@
 import { crc32, decodeUtf8, keyText, utf8, base64Url, fromBase64 } from '@holdfast/io';
 import { Consistency, HoldfastError } from '@holdfast/wire';
-import { bytesOf, parseObject, QuestionError } from '../message/question.ts';
+import { parseBytes, parseObject, QueryRequestError } from '../message/question.ts';
 import type { StatementRequest } from './statement.ts';
 
 /**
@@ -36,19 +36,19 @@ export function decodeStatementCursor(request: StatementRequest): StatementCurso
   try {
     const json = parseObject(decodeUtf8(fromBase64(cursor)));
     const { of, revision, keyspaceId = 0, nowMs, given, after } = json;
-    if (of !== fingerprint(request)) throw new QuestionError('it belongs to another statement');
-    if (![revision, keyspaceId, nowMs, given].every(isCount)) throw new QuestionError('it is cut off');
-    if ((nowMs as number) > TIME_MS_MAX) throw new QuestionError('its time is out of range');
+    if (of !== fingerprint(request)) throw new QueryRequestError('it belongs to another statement');
+    if (![revision, keyspaceId, nowMs, given].every(isCount)) throw new QueryRequestError('it is cut off');
+    if ((nowMs as number) > TIME_MS_MAX) throw new QueryRequestError('its time is out of range');
     checkRevision(request, revision as number);
     return {
       revision: revision as number,
       keyspaceId: keyspaceId as number,
       nowMs: nowMs as number,
       given: given as number,
-      after: after === undefined ? undefined : bytesOf(after),
+      after: after === undefined ? undefined : parseBytes(after),
     };
   } catch (error) {
-    if (!(error instanceof QuestionError)) throw error;
+    if (!(error instanceof QueryRequestError)) throw error;
     throw new HoldfastError('HF_BAD_REQUEST', { detail: `invalid cursor: ${error.message}` });
   }
 }
@@ -58,9 +58,9 @@ function checkRevision(
   { revision = 0, minRevision = 0, consistency }: StatementRequest,
   pinned: number,
 ): void {
-  if (revision !== 0 && revision !== pinned) throw new QuestionError('it belongs to another revision');
+  if (revision !== 0 && revision !== pinned) throw new QueryRequestError('it belongs to another revision');
   const isWeak = consistency !== undefined && consistency !== Consistency.strong;
-  if (isWeak && minRevision > pinned) throw new QuestionError('its revision is below the minimum');
+  if (isWeak && minRevision > pinned) throw new QueryRequestError('its revision is below the minimum');
 }
 
 function fingerprint({ text, parameters }: StatementRequest): number {

@@ -1,6 +1,6 @@
 import type { Expression } from '../language/ast.ts';
 import { formatExpression } from '../language/format-expression.ts';
-import { operandsOf } from '../language/operands.ts';
+import { listOperands } from '../language/operands.ts';
 import { Compiler, OperandError, type Write } from './compiler.ts';
 import type { FieldList, RowView } from './row-view.ts';
 
@@ -54,5 +54,5 @@ function nullSources(expression: Expression): readonly Expression[] {
 }
 
 function fieldsIn(expression: Expression): readonly Expression[] {
-  return expression.kind === 'path' ? [expression] : operandsOf(expression).flatMap(fieldsIn);
+  return expression.kind === 'path' ? [expression] : listOperands(expression).flatMap(fieldsIn);
 }

@@ -1,7 +1,7 @@
 import { compareBytes } from '@holdfast/io';
 import { Tag } from '@holdfast/index';
 import type { ComparisonOperator } from '../language/ast.ts';
-import { isNull, orderedOf, type Value } from '../value/value.ts';
+import { isNull, toOrderedBytes, type Value } from '../value/value.ts';
 
 /** The three values of SQL; null is "unknown". */
 export type Truth = boolean | null;
@@ -26,7 +26,7 @@ export function compareValues(operator: ComparisonOperator, a: Value, b: Value):
   if (isNull(a) || isNull(b)) return null;
   if (typeof a === 'number' && typeof b === 'number') return holds(operator, a - b);
   if (typeof a === 'string' && typeof b === 'string' && a === b) return holds(operator, 0);
-  return compareOrdered(operator, orderedOf(a), orderedOf(b));
+  return compareOrdered(operator, toOrderedBytes(a), toOrderedBytes(b));
 }
 
 /** @param order negative, zero or positive: the left side is less than, equal to or greater than the right side */

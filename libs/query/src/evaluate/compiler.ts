@@ -2,18 +2,18 @@ import { AssertionError, decodeUtf8, keyText, utf8 } from '@holdfast/io';
 import { OrderedWriter, Tag } from '@holdfast/index';
 import type { ArithmeticOperator, ComparisonOperator, Expression } from '../language/ast.ts';
 import { isLookedUp } from '../plan/statement-steps.ts';
-import { calculatorOf, opposite } from '../value/arithmetic.ts';
+import { createCalculator, opposite } from '../value/arithmetic.ts';
 import { Decimal } from '../value/decimal.ts';
 import { callFunction, FUNCTIONS } from '../value/functions.ts';
 import { LikePattern, PART_STEPS } from '../value/like.ts';
-import { stepsOf, stepsOfJson, stepsOfScan } from '../value/steps.ts';
+import { valueSteps, stepsOfJson, stepsOfScan } from '../value/steps.ts';
 import {
   isNull,
-  jsonOf,
+  toJsonText,
   JsonText,
-  orderedOf,
+  toOrderedBytes,
   readValue,
-  typeOf,
+  typeName,
   type Value,
   writeOrdered,
 } from '../value/value.ts';
@@ -71,7 +71,7 @@ export class Compiler {
           const end = view.end(field);
           view.budget.charge((end - start) >>> 1);
           const value = readValue(view.json, start, end);
-          if (value instanceof Decimal) view.budget.charge(stepsOf(value));
+          if (value instanceof Decimal) view.budget.charge(valueSteps(value));
           // Escapes and characters of several bytes take longer to decode.
           else if (typeof value === 'string') view.budget.charge(end - start - value.length);
           return value;
@@ -113,7 +113,7 @@ export class Compiler {
     const evaluate = this.value(expression);
     return (view) => {
       const value = evaluate(view);
-      view.budget.charge(stepsOf(value));
+      view.budget.charge(valueSteps(value));
       return value;
     };
   }
@@ -172,7 +172,7 @@ export class Compiler {
       return (view) => {
         const value = evaluate(view);
         view.budget.charge(stepsOfScan(value));
-        return jsonOf(value);
+        return toJsonText(value);
       };
     }
     const field = this.#fields.numberOf(expression.path);
@@ -202,7 +202,7 @@ export class Compiler {
   }
 
   #arithmetic(operator: ArithmeticOperator, left: Evaluate, right: Evaluate): Evaluate {
-    const calculate = calculatorOf(operator);
+    const calculate = createCalculator(operator);
     return (view) => {
       const [a, b] = [left(view), right(view)];
       return calculate(a, b, view.budget) ?? this.#noResult(operator, [a, b]);
@@ -240,7 +240,7 @@ export class Compiler {
 
   /** One hash lookup instead of a comparison with each constant. */
   #isAmong(operand: Expression, constants: readonly Value[]): Test {
-    const known = new Set(constants.map((constant) => keyText(orderedOf(constant))));
+    const known = new Set(constants.map((constant) => keyText(toOrderedBytes(constant))));
     const write = this.ordered(operand);
     const writer = newWriter();
     return (view) => {
@@ -257,7 +257,7 @@ export class Compiler {
     return (view) => {
       const [value, elements] = [evaluate(view), list(view)];
       // Without an array the result is unknown, so NOT IN does not match either.
-      if (isNull(value) || !(elements instanceof JsonText) || typeOf(elements) !== 'array') return null;
+      if (isNull(value) || !(elements instanceof JsonText) || typeName(elements) !== 'array') return null;
       view.budget.charge(stepsOfScan(elements));
       return hasElement(utf8(elements.text), value, item, view.budget);
     };
@@ -297,7 +297,7 @@ function firstValue(operands: readonly Evaluate[]): Evaluate {
 /** Names only the type, and zero: a caller who may change a row need not have the right to read it. */
 function describe(value: Value): string {
   if (value === 0) return 'zero';
-  const type = typeOf(value);
+  const type = typeName(value);
   return `${type === 'array' || type === 'object' ? 'an' : 'a'} ${type}`;
 }
 

@@ -2,7 +2,7 @@ import { utf8 } from '@holdfast/io';
 import { Char, OrderedWriter, Tag } from '@holdfast/index';
 import type { ComparisonOperator } from '../language/ast.ts';
 import { stepsOfJson } from '../value/steps.ts';
-import { orderedOf, type Value } from '../value/value.ts';
+import { toOrderedBytes, type Value } from '../value/value.ts';
 import { compareOrdered, holds, type Truth } from './compare.ts';
 import type { RowView } from './row-view.ts';
 
@@ -44,7 +44,7 @@ function compareInGeneral(
   return (view) => {
     const start = view.start(field);
     if (start === -1) return null;
-    ordered ??= orderedOf(constant);
+    ordered ??= toOrderedBytes(constant);
     const first = view.json[start];
     // An array or an object differs from a scalar by its type alone.
     if (ordered[0] < Tag.array && (first === Char.openArray || first === Char.openObject)) {

@@ -1,7 +1,7 @@
 import { equalBytes, utf8 } from '@holdfast/io';
 import { Char, isDigit, type OrderedWriter, skipComma, skipSpace, skipValue, Tag } from '@holdfast/index';
 import { stepsOfJson } from '../value/steps.ts';
-import { jsonOf, orderedOf, type Value } from '../value/value.ts';
+import { toJsonText, toOrderedBytes, type Value } from '../value/value.ts';
 import type { WorkBudget } from '../value/work-budget.ts';
 
 /** Steps to compare one element in its ordered form, besides those for its characters. */
@@ -20,8 +20,8 @@ export function hasElement(
   writer: OrderedWriter,
   budget: WorkBudget,
 ): boolean {
-  const wanted = orderedOf(value);
-  const written = utf8(jsonOf(value) ?? '');
+  const wanted = toOrderedBytes(value);
+  const written = utf8(toJsonText(value) ?? '');
   // A number such as 1e21 equals an integer that is written in another way.
   const isSpelledOnce = wanted[0] === Tag.string || isPlain(written, 0, written.length);
   for (
@@ -33,7 +33,7 @@ export function hasElement(
     while (isDigit(json[end])) end++;
     const isInteger = json[end] === Char.comma || json[end] === Char.closeArray;
     if (!isInteger) end = skipValue(json, at, json.length, 0);
-    if (tagOf(json[at]) !== wanted[0]) continue;
+    if (toTag(json[at]) !== wanted[0]) continue;
     if (isSpelledOnce && (isInteger || isPlain(json, at, end))) {
       if (end - at === written.length && isAt(json, at, written)) return true;
       continue;
@@ -59,7 +59,7 @@ function isAt(json: Uint8Array, start: number, written: Uint8Array): boolean {
   return true;
 }
 
-function tagOf(firstByte: number): number {
+function toTag(firstByte: number): number {
   switch (firstByte) {
     case Char.quote:
       return Tag.string;

@@ -2,7 +2,7 @@ import { compareBytes, keyText } from '@holdfast/io';
 import type { Aggregate } from '../plan/select-plan.ts';
 import {
   add,
-  digitsOf,
+  countDigits,
   divide,
   isInteger,
   type Numeric,
@@ -12,7 +12,7 @@ import {
 } from '../value/decimal.ts';
 import { isNumeric } from '../value/functions.ts';
 import { stepsOfArithmetic } from '../value/steps.ts';
-import { isNull, jsonOf, orderedOf, typeOf, type Value, valueOfJson } from '../value/value.ts';
+import { isNull, toJsonText, toOrderedBytes, typeName, type Value, valueOfJson } from '../value/value.ts';
 import type { WorkBudget } from '../value/work-budget.ts';
 
 /** The partial result of an aggregate in one place, as JSON. Parts can be merged in any order. */
@@ -87,7 +87,7 @@ class Sum implements Accumulator {
   }
 
   get bytes(): number {
-    return 44 + digitsOf(this.#sum ?? 0);
+    return 44 + countDigits(this.#sum ?? 0);
   }
 
   #add(value: Numeric): void {
@@ -97,7 +97,7 @@ class Sum implements Accumulator {
   }
 
   add(value: Value): void {
-    if (typeOf(value) !== 'number') return;
+    if (typeName(value) !== 'number') return;
     this.#count++;
     if (isNumeric(value)) {
       this.#ofIntegers &&= isInteger(value);
@@ -143,9 +143,9 @@ class Extreme implements Accumulator {
 
   add(value: Value): void {
     if (isNull(value)) return;
-    const ordered = orderedOf(value);
+    const ordered = toOrderedBytes(value);
     if (this.#best !== undefined && compareBytes(ordered, this.#best.ordered) * this.#sign <= 0) return;
-    this.#best = { ordered, json: jsonOf(value) ?? 'null' };
+    this.#best = { ordered, json: toJsonText(value) ?? 'null' };
   }
 
   merge([json]: PartialAggregate): void {
@@ -180,9 +180,9 @@ class DistinctValues implements Accumulator {
 
   add(value: Value): void {
     if (isNull(value)) return;
-    const ordered = keyText(orderedOf(value));
+    const ordered = keyText(toOrderedBytes(value));
     if (this.#values.has(ordered)) return;
-    const json = jsonOf(value) ?? 'null';
+    const json = toJsonText(value) ?? 'null';
     this.#values.set(ordered, json);
     this.#plain.add(value);
     this.#bytes += ordered.length + json.length + 64;

@@ -4,7 +4,7 @@ import { GroupResults } from './group-results.ts';
 import { compareOrders } from './order-keys.ts';
 import type { Page, PageRequest, ResumePoint } from './page.ts';
 import { type ResultRow, TopRows } from './top-rows.ts';
-import { type Pacing, Turns } from './turns.ts';
+import { type Pacing, Pacer } from './turns.ts';
 
 /** A part of the keyspace with its own results, such as a range. A page continues at the `resume` of the previous one. */
 export interface Place {
@@ -45,7 +45,7 @@ export async function* gather(
   plan: SelectPlan,
   places: readonly Place[],
   after?: Uint8Array,
-  pacing: Pacing = new Turns(() => Promise.resolve()),
+  pacing: Pacing = new Pacer(() => Promise.resolve()),
   memory: GroupMemory = new GroupMemory(),
 ): AsyncGenerator<ResultRow, void, undefined> {
   const { limit = Number.POSITIVE_INFINITY, offset } = plan;

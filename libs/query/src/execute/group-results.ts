@@ -5,7 +5,7 @@ import type { GroupsPlan } from '../plan/select-plan.ts';
 import { valueOfJson } from '../value/value.ts';
 import { type Group, Groups, type PartialGroup } from './groups.ts';
 import { OrderKeys } from './order-keys.ts';
-import { columnsOf, objectText } from './page.ts';
+import { compileColumns, objectText } from './page.ts';
 import type { ResultRow } from './top-rows.ts';
 import type { Pacing } from './turns.ts';
 
@@ -35,7 +35,7 @@ export class GroupResults {
     const compiler = new Compiler(fields);
     this.#plan = plan;
     this.#pacing = pacing;
-    this.#columns = columnsOf(plan.items, fields);
+    this.#columns = compileColumns(plan.items, fields);
     this.#order = new OrderKeys(compiler, plan.orderBy);
     this.#having = plan.having === undefined ? undefined : compiler.test(plan.having);
     this.#view = new RowView(fields);

@@ -110,7 +110,7 @@ export class OrderKeys {
     if (path.prefix === undefined) return undefined;
     const values = order.subarray(0, length).map((byte) => (reverse ? 0xff - byte : byte));
     const start = concatBytes([path.prefix, values]);
-    if (isWhole && !isTruncated) return entryOf(path, start, reader.rowKey(this.#keyDescending));
+    if (isWhole && !isTruncated) return toEntryKey(path, start, reader.rowKey(this.#keyDescending));
     return reverse ? prefixEnd(start) : start;
   }
 
@@ -131,7 +131,7 @@ export class OrderKeys {
 }
 
 /** The entry of a row in the index of a path. @param values its bytes before the key of the row */
-export function entryOf({ index }: IndexPath, values: Uint8Array, rowKey: Uint8Array): Uint8Array {
+export function toEntryKey({ index }: IndexPath, values: Uint8Array, rowKey: Uint8Array): Uint8Array {
   const writer = new OrderedWriter(Number.POSITIVE_INFINITY);
   writer.rowKey(rowKey, index.fields[index.fields.length - 1].descending);
   return concatBytes([values, writer.view()]);

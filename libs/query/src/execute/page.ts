@@ -6,11 +6,11 @@ import { RawFilter } from '../evaluate/raw-filter.ts';
 import { FieldList, RowView } from '../evaluate/row-view.ts';
 import type { Expression, SelectItem } from '../language/ast.ts';
 import { chooseAccess, keyAccess, nameOfAccess } from '../plan/access-path.ts';
-import type { AccessPath, Surroundings, Wanted } from '../plan/path-types.ts';
+import type { AccessPath, PlanningContext, Wanted } from '../plan/path-types.ts';
 import { fieldsUsed, type GroupsPlan, type RowsPlan, type SelectPlan } from '../plan/select-plan.ts';
 import { PAGE_ROWS_MAX } from '../plan/single-paths.ts';
 import { CostError } from '../value/cost-error.ts';
-import { jsonOf, orderedOf } from '../value/value.ts';
+import { toJsonText, toOrderedBytes } from '../value/value.ts';
 import { Groups, type PartialGroup } from './groups.ts';
 import { compareOrders, OrderKeys } from './order-keys.ts';
 import { RESULT_CHARS_ENOUGH, ROW_CHARS_MAX } from './result-size.ts';
@@ -92,7 +92,7 @@ export class SelectRunner {
     this.#where = plan.where === undefined ? () => true : compiler.test(plan.where);
     this.#sides = plan.where?.kind === 'or' ? plan.where.operands.map((side) => compiler.test(side)) : [];
     this.#orderKeys = new OrderKeys(compiler, isRows ? plan.orderBy : []);
-    this.#columns = isRows ? columnsOf(plan.items, this.#fields) : [];
+    this.#columns = isRows ? compileColumns(plan.items, this.#fields) : [];
     this.#groupBy = isRows ? [] : plan.groupBy.map((expression) => compiler.operand(expression));
     this.#operands = isRows
       ? []
@@ -104,15 +104,15 @@ export class SelectRunner {
   }
 
   /** The access path that the statement would use. */
-  access(surroundings: Surroundings): AccessPath {
-    const path = chooseAccess(wantedOf(this.#plan, this.#keys), surroundings);
+  access(surroundings: PlanningContext): AccessPath {
+    const path = chooseAccess(toWanted(this.#plan, this.#keys), surroundings);
     if (path === undefined) throw new AccessGoneError();
     return path;
   }
 
   /** @throws CostError, AccessGoneError, and errors of the source */
-  run(source: Source, surroundings: Surroundings, request: PageRequest): Promise<Page> {
-    const access = chooseAccess(wantedOf(this.#plan, this.#keys), surroundings, request.resume?.access);
+  run(source: Source, surroundings: PlanningContext, request: PageRequest): Promise<Page> {
+    const access = chooseAccess(toWanted(this.#plan, this.#keys), surroundings, request.resume?.access);
     if (access === undefined) throw new AccessGoneError();
     return this.runBy(access, source, request);
   }
@@ -135,7 +135,7 @@ export class SelectRunner {
       const visitMatch: Visit = () =>
         this.#isVisible() && this.#where(this.#view) === true ? visit() : 'next';
       if (!isByKey) return reader.read(access, resume?.position ?? this.#seek(access, after), visitMatch);
-      const scan = (): ReturnType<typeof keyAccess> => keyAccess(wantedOf(this.#plan, this.#keys));
+      const scan = (): ReturnType<typeof keyAccess> => keyAccess(toWanted(this.#plan, this.#keys));
       return reader.readInKeyOrder(access, resume?.position.key ?? after, visitMatch, scan);
     };
     const found =
@@ -165,10 +165,10 @@ export class SelectRunner {
     const view = this.#view;
     const position = await read(() => {
       const values = this.#groupBy.map((evaluate) => evaluate(view) ?? null);
-      const key = values.map((value) => keyText(orderedOf(value))).join('');
+      const key = values.map((value) => keyText(toOrderedBytes(value))).join('');
       groups.add(
         key,
-        () => values.map((value) => jsonOf(value) ?? null),
+        () => values.map((value) => toJsonText(value) ?? null),
         this.#operands.map((evaluate) => evaluate(view)),
       );
       return groups.bytes < GROUPS_BYTES_ENOUGH ? 'next' : 'pause';
@@ -252,7 +252,7 @@ export function objectText(
   return `{${text}}`;
 }
 
-export function columnsOf(
+export function compileColumns(
   items: readonly SelectItem[],
   fields: FieldList,
 ): readonly (readonly [name: string, write: Write])[] {
@@ -268,7 +268,7 @@ export function isInKeyOrder({ kind, orderBy }: SelectPlan): boolean {
   return kind === 'rows' && orderBy.length === 0;
 }
 
-function wantedOf(plan: SelectPlan, keys: readonly KeyInterval[] | undefined): Wanted {
+function toWanted(plan: SelectPlan, keys: readonly KeyInterval[] | undefined): Wanted {
   const { where } = plan;
   const condition = where === undefined ? [] : [where];
   if (plan.kind === 'groups') {

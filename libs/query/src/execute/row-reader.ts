@@ -6,7 +6,7 @@ import type { FieldList, Row, RowView } from '../evaluate/row-view.ts';
 import { INTERSECTION_KEYS_MAX } from '../plan/access-path.ts';
 import type { AccessPath, IndexPath, KeyPath } from '../plan/path-types.ts';
 import { SORTED_ENTRIES_MAX } from '../plan/single-paths.ts';
-import { entryOf } from './order-keys.ts';
+import { toEntryKey } from './order-keys.ts';
 import type { Source } from './source.ts';
 
 /** The end of a page. The next page continues after it. It has the same meaning in every place that uses the same path. */
@@ -128,7 +128,7 @@ export class RowReader {
     if (path.kind === 'keys') return this.#readKeys(path, from, visit);
     if (path.kind === 'index' && path.isSortedByKey && path.prefix !== undefined) {
       const order = { ...path.order, reverse: path.index.fields[path.index.fields.length - 1].descending };
-      const entry = after && { branch: 0, key: entryOf(path, path.prefix, after) };
+      const entry = after && { branch: 0, key: toEntryKey(path, path.prefix, after) };
       const position = await this.#readIndex({ ...path, order }, entry, visit, () => true);
       if (position === undefined) return undefined;
       const reader = new EntryReader(path, this.#fields);
@@ -178,7 +178,7 @@ export class RowReader {
       }
       return budget.entries + budget.rows <= SORTED_ENTRIES_MAX && budget.bytes <= SORTED_BYTES_MAX;
     };
-    for (const part of partsOf(path)) {
+    for (const part of listBranches(path)) {
       const reader = part.kind === 'index' ? new EntryReader(part, this.#fields) : undefined;
       for (const { start, end } of part.spans) {
         const cursor =
@@ -336,7 +336,7 @@ export class RowReader {
 }
 
 /** The paths whose rows together contain those of `path`. */
-function partsOf(path: AccessPath): readonly (KeyPath | IndexPath)[] {
+function listBranches(path: AccessPath): readonly (KeyPath | IndexPath)[] {
   if (path.kind === 'union') return path.branches.map((branch) => branch.path);
   return [path.kind === 'intersection' ? path.parts[1] : path];
 }

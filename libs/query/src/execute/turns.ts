@@ -14,7 +14,7 @@ export interface Pacing {
 }
 
 /** Paces all statements of a node or a client together. Those that wait continue in order, one per turn. */
-export class Turns implements Pacing {
+export class Pacer implements Pacing {
   readonly #turn: () => Promise<void>;
   #steps = 0;
   #last: Promise<void> = Promise.resolve();
@@ -23,8 +23,8 @@ export class Turns implements Pacing {
    * Pauses on the event loop of a clock. A task that is deferred while input is handled runs in the same turn, before timers and
    * further input, so a pause defers twice.
    */
-  static on(clock: Pick<Clock, 'defer'>): Turns {
-    return new Turns(() => new Promise((resolve) => clock.defer(() => clock.defer(resolve))));
+  static on(clock: Pick<Clock, 'defer'>): Pacer {
+    return new Pacer(() => new Promise((resolve) => clock.defer(() => clock.defer(resolve))));
   }
 
   /** @param turn resolves in a later turn of the event loop, and never rejects */

@@ -6,7 +6,7 @@ import { planStatement } from '../plan/plan-statement.ts';
 import { STEPS_MAX } from '../value/work-budget.ts';
 import { gather, type Place } from './gather.ts';
 import { SelectRunner } from './page.ts';
-import { type Pacing, TURN_STEPS, Turns } from './turns.ts';
+import { type Pacing, TURN_STEPS, Pacer } from './turns.ts';
 
 const LIMIT = `needs more than the limit of ${STEPS_MAX} steps of work`;
 const times = (count: number, text: string, separator: string): string =>
@@ -84,7 +84,7 @@ describe('groups', () => {
       page: (request) => new SelectRunner(plan).run(source, source.surroundings, { ...request, ...limits }),
     };
     const stepsOfTurns = [0];
-    const turns = new Turns(async () => void stepsOfTurns.push(0));
+    const turns = new Pacer(async () => void stepsOfTurns.push(0));
     const pacing: Pacing = {
       charge(steps) {
         turns.charge(steps);

@@ -1,5 +1,5 @@
 import { formatPath, type JsonPath } from '@holdfast/index';
-import { calculatorOf } from '../value/arithmetic.ts';
+import { createCalculator } from '../value/arithmetic.ts';
 import { negate } from '../value/decimal.ts';
 import { callFunction, FUNCTIONS, isNumeric, MOMENTS } from '../value/functions.ts';
 import { PATTERN_CHARS_MAX } from '../value/like.ts';
@@ -8,7 +8,7 @@ import {
   isNull,
   JsonText,
   type TypeName,
-  typeOf,
+  typeName,
   type Value,
   valueOfJson,
 } from '../value/value.ts';
@@ -24,7 +24,7 @@ import {
   KEY_BYTES,
 } from './ast.ts';
 import { OTHER_FUNCTIONS } from './dialects.ts';
-import { operandsOf } from './operands.ts';
+import { listOperands } from './operands.ts';
 import type { TokenStream } from './token-stream.ts';
 
 /** Keywords that begin or join parts of a statement, or are values in standard SQL. A field with such a name needs double quotes. */
@@ -52,7 +52,7 @@ const COLUMN_TYPES: Readonly<Record<ColumnName, TypeName>> = {
 };
 
 /** The values that a statement needs besides its text. */
-export interface Givens {
+export interface Bindings {
   /** Values of `$1`, `$2` … */
   readonly parameters: readonly Value[];
   /** The time for all time functions of the statement, milliseconds since 1970. */
@@ -65,7 +65,7 @@ export interface Givens {
  */
 export class ExpressionParser {
   readonly #tokens: TokenStream;
-  readonly #givens: Givens;
+  readonly #givens: Bindings;
   /** Paths with several steps, and their positions. */
   readonly #paths: { readonly path: JsonPath; readonly at: number }[] = [];
   /** For the computation of constants. */
@@ -76,7 +76,7 @@ export class ExpressionParser {
   #insertedChars = 0;
   #operators = 0;
 
-  constructor(tokens: TokenStream, givens: Givens) {
+  constructor(tokens: TokenStream, givens: Bindings) {
     this.#tokens = tokens;
     this.#givens = givens;
   }
@@ -213,10 +213,10 @@ export class ExpressionParser {
     const array = this.#unary();
     if (array.kind !== 'literal') return array;
     const { value, at } = array;
-    if (!(value instanceof JsonText) || typeOf(value) !== 'array') {
+    if (!(value instanceof JsonText) || typeName(value) !== 'array') {
       return this.#tokens.fail(
         at,
-        `IN takes an array or a list in parentheses, and this is of type ${typeOf(value)}`,
+        `IN takes an array or a list in parentheses, and this is of type ${typeName(value)}`,
       );
     }
     if (!this.#elementTypes.has(value)) this.#budget.charge(stepsOfScan(value));
@@ -315,7 +315,7 @@ export class ExpressionParser {
       this.#tokens.fail(operand.at, `${operator} takes a ${type}, and this is a ${found}${hint}`);
     }
     if (left.kind === 'literal' && right.kind === 'literal') {
-      const value = calculatorOf(operator)(left.value, right.value, this.#budget);
+      const value = createCalculator(operator)(left.value, right.value, this.#budget);
       if (value !== null) return literal(left.at, value);
     }
     return { kind: 'arithmetic', at, operator, left, right };
@@ -461,7 +461,7 @@ export class ExpressionParser {
       [operand, other],
       [other, operand],
     ]) {
-      if (constant.kind === 'literal') this.#checkColumnType(column, typeOf(constant.value), constant.at);
+      if (constant.kind === 'literal') this.#checkColumnType(column, typeName(constant.value), constant.at);
     }
     return other;
   }
@@ -509,9 +509,9 @@ function isExpiry(expression: Expression): boolean {
   const keepsType =
     (expression.kind === 'call' || expression.kind === 'aggregate') &&
     ['MIN', 'MAX', 'COALESCE'].includes(expression.name);
-  return keepsType && operandsOf(expression).some(isExpiry);
+  return keepsType && listOperands(expression).some(isExpiry);
 }
 
 function literalType(expression: Expression): TypeName | undefined {
-  return expression.kind === 'literal' ? typeOf(expression.value) : undefined;
+  return expression.kind === 'literal' ? typeName(expression.value) : undefined;
 }

@@ -1,5 +1,5 @@
 import { formatPath } from '@holdfast/index';
-import { jsonOf, type Value } from '../value/value.ts';
+import { toJsonText, type Value } from '../value/value.ts';
 import type { Expression } from './ast.ts';
 
 /** Formats an expression as SQL, for plans. */
@@ -56,5 +56,5 @@ function inner(expression: Expression): string {
 
 function formatLiteral(value: Value): string {
   if (typeof value === 'string') return `'${value.replaceAll("'", "''")}'`;
-  return jsonOf(value)?.toUpperCase() ?? 'NULL';
+  return toJsonText(value)?.toUpperCase() ?? 'NULL';
 }

@@ -1,7 +1,7 @@
 import type { Expression } from './ast.ts';
 
 /** The direct operands of an expression. */
-export function operandsOf(expression: Expression): readonly Expression[] {
+export function listOperands(expression: Expression): readonly Expression[] {
   switch (expression.kind) {
     case 'literal':
     case 'column':

@@ -11,7 +11,7 @@ import type {
   UpdateStatement,
 } from './ast.ts';
 import { OTHER_WORDS } from './dialects.ts';
-import { ExpressionParser, type Givens, isColumn } from './expression-parser.ts';
+import { ExpressionParser, type Bindings, isColumn } from './expression-parser.ts';
 import { TokenStream } from './token-stream.ts';
 
 /** The clauses of SELECT in their order. */
@@ -27,7 +27,7 @@ const LIST_MAX = 64;
  *
  * @throws QueryError with line, column, and the expected syntax
  */
-export function parseQuery(text: string, givens: Givens): ParsedQuery {
+export function parseQuery(text: string, givens: Bindings): ParsedQuery {
   const tokens = new TokenStream(text);
   const expressions = new ExpressionParser(tokens, givens);
   const query = new StatementParser(tokens, expressions).query();
@@ -120,7 +120,7 @@ class StatementParser {
       const expression = this.#expressions.expression();
       const { at } = this.#tokens.peek();
       const alias = this.#tokens.tookWords('AS') ? this.#name('a name for the column') : undefined;
-      const name = alias ?? freeName(nameOf(expression), names);
+      const name = alias ?? freeName(columnName(expression), names);
       if (names.has(name)) this.#tokens.fail(at, `two columns have the name ${name}`);
       names.add(name);
       return { expression, name };
@@ -247,7 +247,7 @@ function isClause(word: string): boolean {
 }
 
 /** The default name of a column: `city` for `address.city`, `count` for `COUNT(*)`. */
-function nameOf(expression: Expression): string {
+function columnName(expression: Expression): string {
   switch (expression.kind) {
     case 'column':
     case 'call':

@@ -54,14 +54,14 @@ function tokenAt(text: string, at: number): { readonly token: Token; readonly en
     pattern.lastIndex = at;
     const found = pattern.exec(text)?.[0];
     if (found !== undefined)
-      return { token: { kind, text: meaningOf(kind, found), at }, end: pattern.lastIndex };
+      return { token: { kind, text: describeToken(kind, found), at }, end: pattern.lastIndex };
   }
   const character = String.fromCodePoint(text.codePointAt(at) ?? 0);
   const hint = HINTS.find(([characters]) => characters.includes(character))?.[1];
   throw new QueryError(text, at, hint ?? `${JSON.stringify(character)} is unexpected`);
 }
 
-function meaningOf(kind: TokenKind, written: string): string {
+function describeToken(kind: TokenKind, written: string): string {
   switch (kind) {
     case 'string':
       return written.slice(1, -1).replaceAll("''", "'");

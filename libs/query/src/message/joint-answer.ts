@@ -1,6 +1,6 @@
-import { concatBytes, EMPTY_BYTES, loadU32, storeU32, viewOf } from '@holdfast/io';
+import { concatBytes, EMPTY_BYTES, loadU32, storeU32, toDataView } from '@holdfast/io';
 import { decodePageAnswer, encodePageAnswer, type PageAnswer } from './page-answer.ts';
-import { QuestionError } from './question.ts';
+import { QueryRequestError } from './question.ts';
 
 const LENGTH_BYTES = 4;
 /** In place of a page that is complete, has no results and has cost no more than the search for them. */
@@ -46,7 +46,7 @@ export function encodeJointAnswer({ pages, since }: JointAnswer): Uint8Array {
   if (since !== undefined) {
     const end = new Uint8Array(LENGTH_BYTES + REVISION_BYTES);
     storeU32(end, 0, SINCE_MARK);
-    viewOf(end).setFloat64(LENGTH_BYTES, since, true);
+    toDataView(end).setFloat64(LENGTH_BYTES, since, true);
     parts.push(end);
   }
   return concatBytes(parts);
@@ -66,9 +66,9 @@ export function decodeJointAnswer(bytes: Uint8Array): JointAnswer {
     const start = at + LENGTH_BYTES;
     const length = start > bytes.length ? 0 : loadU32(bytes, at);
     if (length === SINCE_MARK && start + REVISION_BYTES === bytes.length)
-      return { pages, since: viewOf(bytes).getFloat64(start, true) };
+      return { pages, since: toDataView(bytes).getFloat64(start, true) };
     const end = start + length;
-    if (end > bytes.length) throw new QuestionError('a page is cut off');
+    if (end > bytes.length) throw new QueryRequestError('a page is cut off');
     pages.push(end === start ? undefined : decodePage(bytes.subarray(start, end)));
     at = end;
   }

@@ -3,7 +3,7 @@ import type { PartialGroup } from '../execute/groups.ts';
 import type { Page, ResumePoint } from '../execute/page.ts';
 import type { ResultRow } from '../execute/top-rows.ts';
 import type { PlanStep } from '../plan/explain.ts';
-import { jsonOfResume, parseObject, QuestionError, resumeOf } from './question.ts';
+import { jsonOfResume, parseObject, QueryRequestError, parseResume } from './question.ts';
 
 /** The cost of a page. */
 export interface PageCost {
@@ -54,7 +54,7 @@ interface HeadJson {
 
 /** @throws QuestionError for invalid bytes */
 export function decodePageAnswer(bytes: Uint8Array): PageAnswer {
-  if (bytes.length < NUMBER_BYTES) throw new QuestionError('a page has a head');
+  if (bytes.length < NUMBER_BYTES) throw new QueryRequestError('a page has a head');
   let at = NUMBER_BYTES + loadU32(bytes, 0);
   const head = parseObject(decodeUtf8(bytes.subarray(NUMBER_BYTES, at))) as unknown as HeadJson;
   const rows: ResultRow[] = [];
@@ -62,11 +62,11 @@ export function decodePageAnswer(bytes: Uint8Array): PageAnswer {
     const orderAt = at + 2 * NUMBER_BYTES;
     const textAt = orderAt + loadU32(bytes, at);
     const end = textAt + loadU32(bytes, at + NUMBER_BYTES);
-    if (end > bytes.length) throw new QuestionError('a row is cut off');
+    if (end > bytes.length) throw new QueryRequestError('a row is cut off');
     rows.push({ order: bytes.slice(orderAt, textAt), text: decodeUtf8(bytes.subarray(textAt, end)) ?? '{}' });
     at = end;
   }
   const { groups, isSorted, cost, plan } = head;
-  const resume: ResumePoint | undefined = head.resume === undefined ? undefined : resumeOf(head.resume);
+  const resume: ResumePoint | undefined = head.resume === undefined ? undefined : parseResume(head.resume);
   return { rows, groups, isSorted, resume, cost, plan };
 }

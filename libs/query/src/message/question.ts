@@ -3,7 +3,7 @@ import { findJsonProblem } from '@holdfast/index';
 import { decodeUtf8, encodeUtf8, type KeyInterval, keyText, utf8 } from '@holdfast/io';
 import type { ResumePoint } from '../execute/page.ts';
 import { valueOfJson } from '../value/value.ts';
-import type { Givens } from '../language/expression-parser.ts';
+import type { Bindings } from '../language/expression-parser.ts';
 
 /** A statement as it is sent to the ranges. */
 export interface SentStatement {
@@ -25,7 +25,7 @@ export interface AskedRange extends KeyInterval {
 export const JOINT_RANGES_MAX = 1024;
 
 /** A request about the rows of a keyspace. JSON on the wire; byte strings have one character per byte. */
-export type Question =
+export type QueryRequest =
   | (SentStatement & {
       readonly ask: 'page';
       /** See `PageRequest`. */
@@ -68,23 +68,23 @@ const SPANS_MAX = 4096;
 const NAME_CHARS_MAX = 128;
 
 /** Bytes that are not a valid question. */
-export class QuestionError extends Error {
+export class QueryRequestError extends Error {
   override readonly name = 'QuestionError';
 }
 
-export function encodeQuestion(question: Question): Uint8Array {
+export function encodeQueryRequest(question: QueryRequest): Uint8Array {
   return utf8(JSON.stringify(jsonOfQuestion(question)));
 }
 
 const JOINT_HEAD = utf8('{"ask":"pages"');
 
 /** Whether an encoded question is for several ranges. */
-export function isJointQuestion(bytes: Uint8Array): boolean {
+export function isMultiRangeRequest(bytes: Uint8Array): boolean {
   return JOINT_HEAD.every((byte, i) => bytes[i] === byte);
 }
 
 /** Converts byte strings to text. Hand-written, because a callback for each member costs more than all the rest. */
-function jsonOfQuestion(question: Question): object {
+function jsonOfQuestion(question: QueryRequest): object {
   switch (question.ask) {
     case 'verify':
     case 'claims':
@@ -127,7 +127,7 @@ export function jsonOfResume(resume: ResumePoint | undefined): object | undefine
 }
 
 /** @throws QuestionError for invalid bytes; nothing from a connection is trusted */
-export function decodeQuestion(bytes: Uint8Array): Question {
+export function decodeQueryRequest(bytes: Uint8Array): QueryRequest {
   const json = parseObject(decodeUtf8(bytes));
   switch (json['ask']) {
     case 'indexes':
@@ -139,46 +139,46 @@ export function decodeQuestion(bytes: Uint8Array): Question {
     case 'repair':
       return { ask: 'repair' };
     case 'compact':
-      return { ask: 'compact', name: textOf(json['name']).slice(0, NAME_CHARS_MAX) };
+      return { ask: 'compact', name: parseText(json['name']).slice(0, NAME_CHARS_MAX) };
     case 'verify':
-      return { ask: 'verify', index: numberOf(json['index']), from: bytesOf(json['from']) };
+      return { ask: 'verify', index: parseNumber(json['index']), from: parseBytes(json['from']) };
     case 'claims':
-      return { ask: 'claims', index: numberOf(json['index']), from: bytesOf(json['from']) };
+      return { ask: 'claims', index: parseNumber(json['index']), from: parseBytes(json['from']) };
     case 'plan':
-      return { ask: 'plan', ...statementOf(json) };
+      return { ask: 'plan', ...parseStatement(json) };
     case 'pages':
       return {
         ask: 'pages',
-        ...statementOf(json),
-        after: json['after'] === undefined ? undefined : bytesOf(json['after']),
-        rowsMax: json['rowsMax'] === undefined ? Number.POSITIVE_INFINITY : numberOf(json['rowsMax']),
-        ranges: listOf(json['ranges'], JOINT_RANGES_MAX).map((range): AskedRange => {
-          const [id, start, end] = listOf(range, 3);
-          return { range: numberOf(id), start: bytesOf(start), end: bytesOf(end) };
+        ...parseStatement(json),
+        after: json['after'] === undefined ? undefined : parseBytes(json['after']),
+        rowsMax: json['rowsMax'] === undefined ? Number.POSITIVE_INFINITY : parseNumber(json['rowsMax']),
+        ranges: parseList(json['ranges'], JOINT_RANGES_MAX).map((range): AskedRange => {
+          const [id, start, end] = parseList(range, 3);
+          return { range: parseNumber(id), start: parseBytes(start), end: parseBytes(end) };
         }),
         isFirst: json['isFirst'] === true,
       };
     case 'page':
       return {
         ask: 'page',
-        ...statementOf(json),
-        after: json['after'] === undefined ? undefined : bytesOf(json['after']),
-        resume: json['resume'] === undefined ? undefined : resumeOf(json['resume']),
-        rowsMax: json['rowsMax'] === undefined ? Number.POSITIVE_INFINITY : numberOf(json['rowsMax']),
+        ...parseStatement(json),
+        after: json['after'] === undefined ? undefined : parseBytes(json['after']),
+        resume: json['resume'] === undefined ? undefined : parseResume(json['resume']),
+        rowsMax: json['rowsMax'] === undefined ? Number.POSITIVE_INFINITY : parseNumber(json['rowsMax']),
         explain: json['explain'] === true,
       };
     default:
-      throw new QuestionError('a question of an unknown kind');
+      throw new QueryRequestError('a question of an unknown kind');
   }
 }
 
 /** The values that the parser needs besides the text. @throws QuestionError for a parameter that could not be stored */
-export function givensOf({ parameters, nowMs }: Pick<SentStatement, 'parameters' | 'nowMs'>): Givens {
+export function parseBindings({ parameters, nowMs }: Pick<SentStatement, 'parameters' | 'nowMs'>): Bindings {
   const values = parameters.map((json, i) => {
     const bytes = encodeUtf8(json);
     const problem = bytes === undefined ? 'it is not UTF-8' : findJsonProblem(bytes);
     if (problem !== undefined)
-      throw new QuestionError(`the parameter $${i + 1} is not valid JSON: ${problem}`);
+      throw new QueryRequestError(`the parameter $${i + 1} is not valid JSON: ${problem}`);
     return valueOfJson(json);
   });
   return { parameters: values, nowMs };
@@ -186,67 +186,68 @@ export function givensOf({ parameters, nowMs }: Pick<SentStatement, 'parameters'
 
 type Json = Readonly<Record<string, unknown>>;
 
-function statementOf({ text, parameters, nowMs, keys }: Json): SentStatement {
+function parseStatement({ text, parameters, nowMs, keys }: Json): SentStatement {
   if (typeof text !== 'string' || text.length > QUERY_CHARS_MAX)
-    throw new QuestionError('the statement is too long');
+    throw new QueryRequestError('the statement is too long');
   return {
     text,
-    parameters: listOf(parameters, PARAMETERS_MAX).map(textOf),
-    nowMs: numberOf(nowMs),
-    keys: keys === undefined ? undefined : listOf(keys, SPANS_MAX).map(spanOf),
+    parameters: parseList(parameters, PARAMETERS_MAX).map(parseText),
+    nowMs: parseNumber(nowMs),
+    keys: keys === undefined ? undefined : parseList(keys, SPANS_MAX).map(parseSpan),
   };
 }
 
-function spanOf(json: unknown): KeyInterval {
-  const { start, end } = objectOf(json);
-  return { start: bytesOf(start), end: bytesOf(end) };
+function parseSpan(json: unknown): KeyInterval {
+  const { start, end } = expectObject(json);
+  return { start: parseBytes(start), end: parseBytes(end) };
 }
 
-export function resumeOf(json: unknown): ResumePoint {
-  const { access, position } = objectOf(json);
-  const { branch, key } = objectOf(position);
+export function parseResume(json: unknown): ResumePoint {
+  const { access, position } = expectObject(json);
+  const { branch, key } = expectObject(position);
   return {
-    access: access === undefined ? undefined : textOf(access),
-    position: { branch: numberOf(branch), key: bytesOf(key) },
+    access: access === undefined ? undefined : parseText(access),
+    position: { branch: parseNumber(branch), key: parseBytes(key) },
   };
 }
 
 /** @throws QuestionError */
 export function parseObject(text: string | undefined): Json {
   try {
-    return objectOf(JSON.parse(text ?? ''));
+    return expectObject(JSON.parse(text ?? ''));
   } catch {
-    throw new QuestionError('not a JSON object');
+    throw new QueryRequestError('not a JSON object');
   }
 }
 
-function objectOf(value: unknown): Json {
-  if (typeof value !== 'object' || value === null) throw new QuestionError('an object was expected');
+function expectObject(value: unknown): Json {
+  if (typeof value !== 'object' || value === null) throw new QueryRequestError('an object was expected');
   return value as Json;
 }
 
-function listOf(value: unknown, itemsMax: number): readonly unknown[] {
-  if (!Array.isArray(value) || value.length > itemsMax) throw new QuestionError('a list was expected');
+function parseList(value: unknown, itemsMax: number): readonly unknown[] {
+  if (!Array.isArray(value) || value.length > itemsMax) throw new QueryRequestError('a list was expected');
   return value;
 }
 
-function numberOf(value: unknown): number {
-  if (!Number.isSafeInteger(value) || (value as number) < 0) throw new QuestionError('a number was expected');
+function parseNumber(value: unknown): number {
+  if (!Number.isSafeInteger(value) || (value as number) < 0)
+    throw new QueryRequestError('a number was expected');
   return value as number;
 }
 
-function textOf(value: unknown): string {
-  if (typeof value !== 'string') throw new QuestionError('a text was expected');
+function parseText(value: unknown): string {
+  if (typeof value !== 'string') throw new QueryRequestError('a text was expected');
   return value;
 }
 
 /** The bytes of `keyText`. */
-export function bytesOf(value: unknown): Uint8Array {
-  const text = textOf(value);
+export function parseBytes(value: unknown): Uint8Array {
+  const text = parseText(value);
   const bytes = new Uint8Array(text.length);
   for (let i = 0; i < text.length; i++) {
     const byte = text.charCodeAt(i);
-    if (byte > 0xff) throw new QuestionError('bytes were expected');
+    if (byte > 0xff) throw new QueryRequestError('bytes were expected');
     bytes[i] = byte;
   }
   return bytes;

@@ -1,8 +1,8 @@
-import { constraintsOf } from './constraints.ts';
+import { deriveConstraints } from './constraints.ts';
 import { ENTRY_COST, keySortCost, ROW_LOOKUP_COST, singlePaths } from './single-paths.ts';
 import { UNKNOWN } from './statistics.ts';
 import type {
-  Surroundings,
+  PlanningContext,
   Estimated,
   KeyPath,
   IndexPath,
@@ -26,11 +26,11 @@ const UNION_BRANCHES_MAX = 128;
  */
 export function chooseAccess(
   wanted: Wanted,
-  surroundings: Surroundings,
+  surroundings: PlanningContext,
   name?: string,
 ): AccessPath | undefined {
   const known = wanted.keys === undefined ? surroundings : withoutStatistics(surroundings);
-  const single = singlePaths(wanted, constraintsOf(wanted.where), known);
+  const single = singlePaths(wanted, deriveConstraints(wanted.where), known);
   const candidates: readonly AccessPath[] = [
     ...single,
     ...intersections(wanted, single, known),
@@ -42,11 +42,11 @@ export function chooseAccess(
 
 /** The path that needs no index. */
 export function keyAccess(wanted: Wanted): KeyPath {
-  return singlePaths(wanted, constraintsOf(wanted.where), { rows: UNKNOWN, indexes: [] })[0] as KeyPath;
+  return singlePaths(wanted, deriveConstraints(wanted.where), { rows: UNKNOWN, indexes: [] })[0] as KeyPath;
 }
 
 /** For a caller with access to some keys only, the choice must not depend on other rows. */
-function withoutStatistics({ indexes }: Surroundings): Surroundings {
+function withoutStatistics({ indexes }: PlanningContext): PlanningContext {
   return { rows: UNKNOWN, indexes: indexes.map((index) => ({ ...index, statistics: UNKNOWN })) };
 }
 
@@ -68,7 +68,7 @@ export function nameOfAccess(path: AccessPath): string {
 function intersections(
   wanted: Wanted,
   paths: readonly (KeyPath | IndexPath)[],
-  { rows }: Surroundings,
+  { rows }: PlanningContext,
 ): readonly IntersectionPath[] {
   const indexes = paths.filter((path) => path.kind === 'index').toSorted((a, b) => a.rows - b.rows);
   const [first, ...others] = indexes.filter((path) => path.rows < rows.count);
@@ -80,7 +80,7 @@ function intersections(
   return [{ kind: 'intersection', parts: [first, second], rows: found, cost }];
 }
 
-function unions(wanted: Wanted, surroundings: Surroundings): readonly UnionPath[] {
+function unions(wanted: Wanted, surroundings: PlanningContext): readonly UnionPath[] {
   const { where } = wanted;
   if (where?.kind !== 'or' || where.operands.length > UNION_BRANCHES_MAX || wanted.orderBy.length > 0)
     return [];
@@ -89,7 +89,7 @@ function unions(wanted: Wanted, surroundings: Surroundings): readonly UnionPath[
     const whole = wanted.isInKeyOrder ? { isInKeyOrder: false, rowsMax: undefined } : {};
     const paths = singlePaths(
       { ...wanted, ...whole, where: condition },
-      constraintsOf(condition),
+      deriveConstraints(condition),
       surroundings,
     );
     return { condition, path: paths.reduce((best, path) => (path.cost < best.cost ? path : best)) };

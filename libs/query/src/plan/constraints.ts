@@ -10,14 +10,14 @@ import {
   spanFrom,
   spanOfPrefix,
   spanOfType,
-  spanOfTypeOf,
+  typeSpan,
   spanUpTo,
   Tag,
 } from '@holdfast/index';
 import { MIRRORED } from '../evaluate/compare.ts';
 import type { ComparisonOperator, Expression } from '../language/ast.ts';
 import { LikePattern } from '../value/like.ts';
-import { isNull, orderedOf, type Value } from '../value/value.ts';
+import { isNull, toOrderedBytes, type Value } from '../value/value.ts';
 
 /**
  * Properties of every row that a condition matches. They are necessary but not sufficient, so rows are tested again
@@ -46,16 +46,16 @@ const INVERSE: Readonly<Record<ComparisonOperator, ComparisonOperator>> = {
 };
 
 /** @param holds false: constraints of the rows for which the condition is false */
-export function constraintsOf(condition: Expression | undefined, holds = true): Constraints {
+export function deriveConstraints(condition: Expression | undefined, holds = true): Constraints {
   if (condition === undefined) return ANY;
   switch (condition.kind) {
     case 'and':
     case 'or': {
-      const parts = condition.operands.map((operand) => constraintsOf(operand, holds));
-      return (condition.kind === 'and') === holds ? allOf(parts) : anyOf(parts);
+      const parts = condition.operands.map((operand) => deriveConstraints(operand, holds));
+      return (condition.kind === 'and') === holds ? intersectConstraints(parts) : uniteConstraints(parts);
     }
     case 'not':
-      return constraintsOf(condition.operand, !holds);
+      return deriveConstraints(condition.operand, !holds);
     case 'comparison': {
       const { left, right } = condition;
       const operator = holds ? condition.operator : INVERSE[condition.operator];
@@ -67,7 +67,7 @@ export function constraintsOf(condition: Expression | undefined, holds = true): 
       const parts = condition.items.map((item) =>
         comparison(condition.operand, holds ? '=' : '<>', item.kind === 'literal' ? item.value : null),
       );
-      return holds ? anyOf(parts) : allOf(parts);
+      return holds ? uniteConstraints(parts) : intersectConstraints(parts);
     }
     case 'isNull': {
       const span = condition.missing ? MISSING : spanOfType('null');
@@ -78,7 +78,7 @@ export function constraintsOf(condition: Expression | undefined, holds = true): 
     case 'element': {
       const { operand, array } = condition;
       if (!holds || operand.kind !== 'literal' || array.kind !== 'path' || isNull(operand.value)) return ANY;
-      const spans = [spanOfPrefix(orderedOf(operand.value))];
+      const spans = [spanOfPrefix(toOrderedBytes(operand.value))];
       return { ...ANY, elements: new Map([[formatPath(array.path), spans]]) };
     }
     case 'literal':
@@ -95,7 +95,7 @@ function ofField(operand: Expression, spans: readonly KeyInterval[]): Constraint
 
 function comparison(operand: Expression, operator: ComparisonOperator, value: Value): Constraints {
   if (operand.kind === 'column' && operand.name === 'key') return { ...ANY, keys: keySpans(operator, value) };
-  return ofField(operand, valueSpans(operator, orderedOf(value)));
+  return ofField(operand, valueSpans(operator, toOrderedBytes(value)));
 }
 
 function valueSpans(operator: ComparisonOperator, value: Uint8Array): readonly KeyInterval[] {
@@ -108,7 +108,7 @@ function valueSpans(operator: ComparisonOperator, value: Uint8Array): readonly K
   const isUpper = operator === '<' || operator === '<=';
   const inclusive = operator === '<=' || operator === '>=';
   const span = isUpper ? spanUpTo(value, inclusive) : spanFrom(value, inclusive);
-  const typed = intersectSpans(spanOfTypeOf(value), span);
+  const typed = intersectSpans(typeSpan(value), span);
   return typed === undefined ? [] : [typed];
 }
 
@@ -147,10 +147,10 @@ function like(operand: Expression, pattern: Expression, escape: string, holds: b
 }
 
 /** Combines halves, so that no list of spans is copied once for each part. @param parts at least one */
-function allOf(parts: readonly Constraints[]): Constraints {
+function intersectConstraints(parts: readonly Constraints[]): Constraints {
   if (parts.length === 1) return parts[0];
   const half = parts.length >> 1;
-  return both(allOf(parts.slice(0, half)), allOf(parts.slice(half)));
+  return both(intersectConstraints(parts.slice(0, half)), intersectConstraints(parts.slice(half)));
 }
 
 function both(a: Constraints, b: Constraints): Constraints {
@@ -169,7 +169,7 @@ export function inKeys(constraints: Constraints, keys: readonly KeyInterval[]): 
   return both(constraints, { ...ANY, keys: joinSpans(keys) });
 }
 
-function anyOf(parts: readonly Constraints[]): Constraints {
+function uniteConstraints(parts: readonly Constraints[]): Constraints {
   const possible = parts.filter((part) => !isEmpty(part));
   if (possible.length === 0) return NOTHING;
   const keys = possible.flatMap((part) => (part.keys === undefined ? [] : [part.keys]));

@@ -12,7 +12,7 @@ export interface UsableIndex {
 }
 
 /** The information about a keyspace that one place uses for planning. */
-export interface Surroundings {
+export interface PlanningContext {
   readonly rows: KeyStatistics;
   readonly indexes: readonly UsableIndex[];
 }

@@ -1,7 +1,7 @@
 import { planChange } from '../change/change-plan.ts';
 import type { JsonPath } from '@holdfast/index';
 import type { ParsedQuery } from '../language/ast.ts';
-import type { Givens } from '../language/expression-parser.ts';
+import type { Bindings } from '../language/expression-parser.ts';
 import { parseQuery } from '../language/parse-query.ts';
 import { planSelect, type SelectPlan } from './select-plan.ts';
 
@@ -23,7 +23,7 @@ export interface PlannedStatement {
  *
  * @throws QueryError
  */
-export function planStatement(text: string, givens: Givens): PlannedStatement {
+export function planStatement(text: string, givens: Bindings): PlannedStatement {
   const { explain, unusedParameter, statement } = parseQuery(text, givens);
   const { kind } = statement;
   if (kind === 'select')

@@ -1,8 +1,8 @@
 import { ALL_KEYS } from '@holdfast/index';
 import type { KeyInterval } from '@holdfast/io';
-import { constraintsOf, inKeys } from './constraints.ts';
+import { deriveConstraints, inKeys } from './constraints.ts';
 import type { Expression } from '../language/ast.ts';
-import { operandsOf } from '../language/operands.ts';
+import { listOperands } from '../language/operands.ts';
 import type { SelectPlan } from './select-plan.ts';
 
 /**
@@ -10,15 +10,15 @@ import type { SelectPlan } from './select-plan.ts';
  *
  * @param keys only rows with these keys exist for the statement; undefined = all
  */
-export function rowKeysOf(
+export function deriveRowKeys(
   { where }: SelectPlan,
   keys: readonly KeyInterval[] | undefined,
 ): readonly KeyInterval[] {
   // Constraints on fields are not needed here, and take longer to compute.
-  const constraints = constraintsOf(where !== undefined && hasKey(where) ? where : undefined);
+  const constraints = deriveConstraints(where !== undefined && hasKey(where) ? where : undefined);
   return inKeys(constraints, keys ?? [ALL_KEYS]).keys ?? [ALL_KEYS];
 }
 
 function hasKey(expression: Expression): boolean {
-  return expression.kind === 'column' ? expression.name === 'key' : operandsOf(expression).some(hasKey);
+  return expression.kind === 'column' ? expression.name === 'key' : listOperands(expression).some(hasKey);
 }

@@ -1,6 +1,6 @@
 import { formatPath, type JsonPath } from '@holdfast/index';
 import type { AggregateName, Expression, OrderItem, SelectItem, SelectStatement } from '../language/ast.ts';
-import { operandsOf } from '../language/operands.ts';
+import { listOperands } from '../language/operands.ts';
 import { QueryError } from '../language/query-error.ts';
 import { WorkBudget } from '../value/work-budget.ts';
 import { stepsOfExpressions } from './statement-steps.ts';
@@ -95,7 +95,7 @@ export function planSelect(text: string, statement: SelectStatement): SelectPlan
 
 function findAggregate(expression: Expression): Expression | undefined {
   if (expression.kind === 'aggregate') return expression;
-  for (const operand of operandsOf(expression)) {
+  for (const operand of listOperands(expression)) {
     const found = findAggregate(operand);
     if (found !== undefined) return found;
   }
@@ -123,13 +123,13 @@ class SlotMaker {
   constructor(text: string, groupBy: readonly Expression[], distinct: boolean) {
     this.#text = text;
     this.#distinct = distinct;
-    this.#groupBy = groupBy.map(shapeOf);
+    this.#groupBy = groupBy.map(describeShape);
   }
 
   /** @param columns result columns that the expression may use by name */
   replace(expression: Expression, columns?: Columns): Expression {
     const { at } = expression;
-    const shape = shapeOf(expression);
+    const shape = describeShape(expression);
     this.#budget.charge(shape.length);
     const grouped = this.#groupBy.indexOf(shape);
     if (grouped !== -1) return { kind: 'slot', at, slot: grouped };
@@ -161,7 +161,7 @@ class SlotMaker {
 }
 
 /** Expressions with the same shape have the same value. */
-function shapeOf(expression: Expression): string {
+function describeShape(expression: Expression): string {
   return JSON.stringify(expression, (name, value: unknown) => {
     if (name === 'at') return undefined;
     return typeof value === 'bigint' ? `${value}n` : value;
@@ -201,7 +201,7 @@ export function fieldsUsed(expressions: readonly Expression[]): ReadonlySet<stri
       fields.add(formatPath(expression.path satisfies JsonPath));
     }
     if (expression.kind === 'column' && expression.name !== 'key') return false;
-    return operandsOf(expression).every(visit);
+    return listOperands(expression).every(visit);
   };
   return expressions.every(visit) ? fields : undefined;
 }

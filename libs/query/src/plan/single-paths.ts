@@ -12,7 +12,7 @@ import {
   VALUE_SPACE,
 } from '@holdfast/index';
 import type { OrderItem } from '../language/ast.ts';
-import type { IndexPath, KeyPath, ReadOrder, Surroundings, UsableIndex, Wanted } from './path-types.ts';
+import type { IndexPath, KeyPath, ReadOrder, PlanningContext, UsableIndex, Wanted } from './path-types.ts';
 import { type Constraints, inKeys, isEmpty } from './constraints.ts';
 import { estimateKeys, type KeyStatistics } from './statistics.ts';
 
@@ -37,7 +37,7 @@ type Unpriced<Path> = Path extends unknown ? Omit<Path, 'cost'> : never;
 export function singlePaths(
   wanted: Wanted,
   found: Constraints,
-  { rows, indexes }: Surroundings,
+  { rows, indexes }: PlanningContext,
 ): readonly (KeyPath | IndexPath)[] {
   const constraints = wanted.keys === undefined ? found : inKeys(found, wanted.keys);
   const keys = keyPath(wanted, constraints, rows);
@@ -47,7 +47,7 @@ export function singlePaths(
   ];
   // Every path finds all rows of the result, so the smallest estimate is an upper bound for their number.
   const resultRows = paths.reduce((least, path) => Math.min(least, path.rows), keys.rows);
-  return paths.map((path) => ({ ...path, cost: costOf(wanted, path, resultRows) }));
+  return paths.map((path) => ({ ...path, cost: estimateCost(wanted, path, resultRows) }));
 }
 
 function keyPath(wanted: Wanted, constraints: Constraints, statistics: KeyStatistics): Unpriced<KeyPath> {
@@ -69,7 +69,7 @@ function keyPath(wanted: Wanted, constraints: Constraints, statistics: KeyStatis
  *
  * @param resultRows number of matching rows without the limit, assumed to be evenly distributed
  */
-function costOf(wanted: Wanted, path: Unpriced<KeyPath | IndexPath>, resultRows: number): number {
+function estimateCost(wanted: Wanted, path: Unpriced<KeyPath | IndexPath>, resultRows: number): number {
   const { rowsMax = Number.POSITIVE_INFINITY, orderBy, isInKeyOrder } = wanted;
   const { rows, order } = path;
   // Values often grow with the keys, such as times. The matching rows are then the last ones of a scan.
@@ -156,7 +156,12 @@ function indexPath(
   const isOneStretch = prefixes.length === 1 && element === undefined;
   // Each row has exactly one entry for whole values, even if the two statistics differ.
   const isAll = isOneStretch && spans === undefined && equalFields === 0;
-  const order = orderOf(isOneStretch ? wanted.orderBy : [], index.fields, equalFields, wanted.orderBy.length);
+  const order = deriveOrder(
+    isOneStretch ? wanted.orderBy : [],
+    index.fields,
+    equalFields,
+    wanted.orderBy.length,
+  );
   const covering = element === undefined && isCovering(wanted.fields, index.fields);
   return {
     kind: 'index',
@@ -190,7 +195,7 @@ function compareStarts(a: KeyInterval, b: KeyInterval): number {
 }
 
 /** The number of ORDER BY items that the order of the entries satisfies, forwards or backwards. */
-function orderOf(
+function deriveOrder(
   orderBy: readonly OrderItem[],
   fields: IndexFields,
   equalFields: number,

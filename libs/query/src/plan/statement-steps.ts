@@ -1,6 +1,6 @@
 import type { Expression } from '../language/ast.ts';
-import { operandsOf } from '../language/operands.ts';
-import { stepsOf, stepsOfScan } from '../value/steps.ts';
+import { listOperands } from '../language/operands.ts';
+import { valueSteps, stepsOfScan } from '../value/steps.ts';
 import { WorkBudget } from '../value/work-budget.ts';
 
 /** Steps to plan and compile one operator or operand. */
@@ -31,8 +31,8 @@ export function stepsOfExpressions(expressions: readonly (Expression | undefined
       times * (EXPRESSION_STEPS + (expression.kind === 'literal' ? stepsOfConstant(expression.value) : 0)),
     );
     const repeats = expression.kind === 'in' && !isLookedUp(expression.items) ? expression.items.length : 1;
-    for (const [i, operand] of operandsOf(expression).entries())
-      visit(operand, i === 0 ? times * repeats : times, isCompared(expression, i) ? stepsOf : stepsOfScan);
+    for (const [i, operand] of listOperands(expression).entries())
+      visit(operand, i === 0 ? times * repeats : times, isCompared(expression, i) ? valueSteps : stepsOfScan);
   };
   for (const expression of expressions) if (expression !== undefined) visit(expression, 1);
   return budget.take();

@@ -2,7 +2,7 @@ import type { ArithmeticOperator } from '../language/ast.ts';
 import { CostError } from './cost-error.ts';
 import { add, divide, isInteger, multiply, negate, type Numeric, remainder, toResult } from './decimal.ts';
 import { isNumeric } from './functions.ts';
-import { stepsOf, stepsOfArithmetic } from './steps.ts';
+import { valueSteps, stepsOfArithmetic } from './steps.ts';
 import type { Value } from './value.ts';
 import type { WorkBudget } from './work-budget.ts';
 
@@ -20,7 +20,7 @@ const OF_NUMBERS: Readonly<
 const STRING_CHARS_MAX = 1024 * 1024;
 
 /** The result is null if the operator has no meaning, such as `'x' + 1` and `1 / 0`, or if it is too large. */
-export function calculatorOf(
+export function createCalculator(
   operator: ArithmeticOperator,
 ): (a: Value, b: Value, budget: WorkBudget) => Value {
   if (operator === '||') return concatenation;
@@ -35,7 +35,7 @@ export function calculatorOf(
 /** The unary minus. */
 export function opposite(value: Value, budget: WorkBudget): Value {
   if (!isNumeric(value)) return null;
-  budget.charge(stepsOf(value));
+  budget.charge(valueSteps(value));
   return toResult(negate(value), isInteger(value)) ?? null;
 }
 

@@ -41,7 +41,7 @@ const DOUBLE_COEFFICIENT_END = 10n ** 15n;
 const DOUBLE_EXPONENT_MAX = 290;
 
 /** An estimate of the digits that are written for a number, in linear time. */
-export function digitsOf(value: Numeric): number {
+export function countDigits(value: Numeric): number {
   if (typeof value === 'number') return SHORT_DIGITS;
   const zeros = value.isInteger ? value.exponent : 0;
   if (magnitude(value.coefficient) < SHORT_END) return SHORT_DIGITS + zeros;
@@ -79,12 +79,12 @@ export function parseNumeric(text: string): Numeric {
   assert(match !== null, 'a number has the form of JSON');
   const [, sign, whole, fraction = '', exponent = '0'] = match;
   const power = Math.max(-EXPONENT_MAX, Math.min(EXPONENT_MAX, Number(exponent)));
-  const value = numericOf(BigInt(`${sign}${whole}${fraction}`), power - fraction.length);
+  const value = toNumeric(BigInt(`${sign}${whole}${fraction}`), power - fraction.length);
   if (typeof value === 'number' || text.length > sign.length + whole.length) return value;
   return new Decimal(value.coefficient, value.exponent, true);
 }
 
-function numericOf(coefficient: bigint, exponent: number): Numeric {
+function toNumeric(coefficient: bigint, exponent: number): Numeric {
   if (coefficient === 0n) return 0;
   const digits = coefficient.toString();
   // A regular expression for trailing zeros takes quadratic time on zeros in the middle.
@@ -113,7 +113,7 @@ export function numericText(value: Numeric): string {
   return `${sign}${digits[0]}${digits.length > 1 ? '.' : ''}${digits.slice(1)}e+${places - 1}`;
 }
 
-function partsOf(value: Numeric): Decimal {
+function toDecimal(value: Numeric): Decimal {
   return typeof value === 'number' ? new Decimal(BigInt(value), 0) : value;
 }
 
@@ -123,10 +123,10 @@ export function add(a: Numeric, b: Numeric): Numeric | undefined {
     const sum = a + b;
     if (Number.isSafeInteger(sum)) return sum;
   }
-  const [x, y] = aligned(partsOf(a), partsOf(b)) ?? [];
+  const [x, y] = aligned(toDecimal(a), toDecimal(b)) ?? [];
   return x === undefined || y === undefined
     ? undefined
-    : numericOf(x.coefficient + y.coefficient, x.exponent);
+    : toNumeric(x.coefficient + y.coefficient, x.exponent);
 }
 
 export function negate(value: Numeric): Numeric {
@@ -139,9 +139,9 @@ export function multiply(a: Numeric, b: Numeric): Numeric | undefined {
     const product = a * b;
     if (Number.isSafeInteger(product)) return product === 0 ? 0 : product;
   }
-  const [x, y] = [partsOf(a), partsOf(b)];
+  const [x, y] = [toDecimal(a), toDecimal(b)];
   const exponent = x.exponent + y.exponent;
-  return Number.isSafeInteger(exponent) ? numericOf(x.coefficient * y.coefficient, exponent) : undefined;
+  return Number.isSafeInteger(exponent) ? toNumeric(x.coefficient * y.coefficient, exponent) : undefined;
 }
 
 /**
@@ -151,32 +151,32 @@ export function multiply(a: Numeric, b: Numeric): Numeric | undefined {
 export function divide(a: Numeric, b: Numeric): Numeric | undefined {
   if (b === 0) return undefined;
   if (typeof a === 'number' && typeof b === 'number' && a % b === 0) return a / b === 0 ? 0 : a / b;
-  const [x, y] = aligned(partsOf(a), partsOf(b)) ?? [partsOf(a), partsOf(b)];
+  const [x, y] = aligned(toDecimal(a), toDecimal(b)) ?? [toDecimal(a), toDecimal(b)];
   const lengthOf = (value: bigint): number => magnitude(value).toString().length;
   const shift = Math.max(0, QUOTIENT_DIGITS + lengthOf(y.coefficient) - lengthOf(x.coefficient));
   const dividend = x.coefficient * 10n ** BigInt(shift);
   const quotient = dividend / y.coefficient;
   // One more digit stands for the remainder, so that an inexact quotient looks neither like an integer nor like a tie.
   const sticky = dividend % y.coefficient === 0n ? 0n : quotient < 0n ? -1n : 1n;
-  return numericOf(quotient * 10n + sticky, x.exponent - y.exponent - shift - 1);
+  return toNumeric(quotient * 10n + sticky, x.exponent - y.exponent - shift - 1);
 }
 
 /** The result has the sign of the left side. Undefined for a division by 0. */
 export function remainder(a: Numeric, b: Numeric): Numeric | undefined {
   if (b === 0) return undefined;
   if (typeof a === 'number' && typeof b === 'number') return a % b === 0 ? 0 : a % b;
-  const [x, y] = aligned(partsOf(a), partsOf(b)) ?? [];
+  const [x, y] = aligned(toDecimal(a), toDecimal(b)) ?? [];
   return x === undefined || y === undefined
     ? undefined
-    : numericOf(x.coefficient % y.coefficient, x.exponent);
+    : toNumeric(x.coefficient % y.coefficient, x.exponent);
 }
 
 /** Rounds to this many decimal places, half away from zero. */
 export function roundTo(value: Numeric, digits: number): Numeric {
   if (typeof value === 'number' || value.exponent >= 0) return value;
-  const shifted = toInteger(numericOf(value.coefficient, value.exponent + digits), 'round');
-  const { coefficient, exponent } = partsOf(shifted);
-  return numericOf(coefficient, exponent - digits);
+  const shifted = toInteger(toNumeric(value.coefficient, value.exponent + digits), 'round');
+  const { coefficient, exponent } = toDecimal(shifted);
+  return toNumeric(coefficient, exponent - digits);
 }
 
 /** Rounds to an integer: `floor`, `ceil`, or half away from zero. */
@@ -195,7 +195,7 @@ export function toInteger(value: Numeric, direction: 'floor' | 'ceil' | 'round')
     ceil: rest > 0n,
     round: 2n * magnitude(rest) >= unit,
   }[direction];
-  return numericOf(away ? whole + (coefficient < 0n ? -1n : 1n) : whole, 0);
+  return toNumeric(away ? whole + (coefficient < 0n ? -1n : 1n) : whole, 0);
 }
 
 function magnitude(value: bigint): bigint {

@@ -1,7 +1,7 @@
 import { Decimal, isInteger, negate, type Numeric, roundTo, toInteger, toResult } from './decimal.ts';
 import { characterLength } from './like.ts';
 import { stepsOfArithmetic, stepsOfScan } from './steps.ts';
-import { countElements, isNull, JsonText, typeOf, type Value } from './value.ts';
+import { countElements, isNull, JsonText, typeName, type Value } from './value.ts';
 import type { WorkBudget } from './work-budget.ts';
 
 /** A function of the language. It returns null for operands without a meaning. */
@@ -115,7 +115,7 @@ export const FUNCTIONS: Readonly<Record<string, ScalarFunction>> = {
     operands: [1, 1],
     call: ([value]) => {
       if (typeof value === 'string') return countCharacters(value);
-      return value instanceof JsonText && typeOf(value) === 'array' ? countElements(value) : null;
+      return value instanceof JsonText && typeName(value) === 'array' ? countElements(value) : null;
     },
   },
   SUBSTRING: {
@@ -147,7 +147,7 @@ export const FUNCTIONS: Readonly<Record<string, ScalarFunction>> = {
     const ms = ISO_TIME.test(text) && isCalendarDay(text.slice(0, 10)) ? Date.parse(text) : Number.NaN;
     return Number.isNaN(ms) ? null : ms;
   }),
-  TYPE: { usage: 'TYPE(value)', operands: [1, 1], isShallow: true, call: ([value]) => typeOf(value) },
+  TYPE: { usage: 'TYPE(value)', operands: [1, 1], isShallow: true, call: ([value]) => typeName(value) },
 };
 
 /** Functions of the current time, which is the same for the whole statement. */

@@ -1,5 +1,5 @@
 import { Char } from '@holdfast/index';
-import { Decimal, DIGITS_APART_MAX, digitsOf, type Numeric } from './decimal.ts';
+import { Decimal, DIGITS_APART_MAX, countDigits, type Numeric } from './decimal.ts';
 import { JsonText, type Value } from './value.ts';
 
 // The cost of values in the steps of a `WorkBudget`.
@@ -12,18 +12,18 @@ const SCAN_STEPS = 2;
 const DECIMAL_STEPS = 100;
 
 /** The steps to compare, sort or group a value. */
-export function stepsOf(value: Value): number {
+export function valueSteps(value: Value): number {
   if (typeof value === 'string') return TEXT_STEPS * value.length;
   if (typeof value !== 'object' || value === null) return 1;
-  return value instanceof JsonText ? COMPOUND_STEPS * value.text.length : stepsOfDigits(digitsOf(value));
+  return value instanceof JsonText ? COMPOUND_STEPS * value.text.length : stepsOfDigits(countDigits(value));
 }
 
 /** The steps of one pass over a value, which does not take it apart: to write it, or to apply a function to it. */
 export function stepsOfScan(value: Value): number {
-  return value instanceof JsonText ? SCAN_STEPS * value.text.length : stepsOf(value);
+  return value instanceof JsonText ? SCAN_STEPS * value.text.length : valueSteps(value);
 }
 
-/** As {@link stepsOf}, for the JSON value in `[start, end)`. */
+/** As {@link valueSteps}, for the JSON value in `[start, end)`. */
 export function stepsOfJson(json: Uint8Array, start: number, end: number): number {
   const isCompound = json[start] === Char.openArray || json[start] === Char.openObject;
   return (isCompound ? COMPOUND_STEPS : TEXT_STEPS) * (end - start);
@@ -32,11 +32,11 @@ export function stepsOfJson(json: Uint8Array, start: number, end: number): numbe
 /** The steps of arithmetic. Operands are aligned first, so the distance of their exponents counts as digits. */
 export function stepsOfArithmetic(a: Numeric, b: Numeric): number {
   if (typeof a === 'number' && typeof b === 'number') return DECIMAL_STEPS;
-  const apart = Math.min(DIGITS_APART_MAX, Math.abs(exponentOf(a) - exponentOf(b)));
-  return stepsOfDigits(digitsOf(a) + digitsOf(b) + apart);
+  const apart = Math.min(DIGITS_APART_MAX, Math.abs(getExponent(a) - getExponent(b)));
+  return stepsOfDigits(countDigits(a) + countDigits(b) + apart);
 }
 
-function exponentOf(value: Numeric): number {
+function getExponent(value: Numeric): number {
   return value instanceof Decimal ? value.exponent : 0;
 }
 

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { calculatorOf } from './arithmetic.ts';
+import { createCalculator } from './arithmetic.ts';
 import { numericText, parseNumeric, toInteger } from './decimal.ts';
-import { jsonOf } from './value.ts';
+import { toJsonText } from './value.ts';
 import { LikePattern } from './like.ts';
 import { WorkBudget } from './work-budget.ts';
 
@@ -32,8 +32,8 @@ it.each([
   ['1 / 0', 'null'],
 ])('computes integers exactly, and all other results as doubles: case %#', (expression, expected) => {
   const [a, operator, b] = expression.split(' ');
-  const calculate = calculatorOf(operator as '+');
-  expect(jsonOf(calculate(parseNumeric(a), parseNumeric(b), new WorkBudget('one row')))).toBe(expected);
+  const calculate = createCalculator(operator as '+');
+  expect(toJsonText(calculate(parseNumeric(a), parseNumeric(b), new WorkBudget('one row')))).toBe(expected);
 });
 
 it('rounds negative numbers to integers', () => {

@@ -71,7 +71,7 @@ export function valueOfJson(text: string): Value {
 }
 
 /** JSON text; undefined when the value is missing. */
-export function jsonOf(value: Value): string | undefined {
+export function toJsonText(value: Value): string | undefined {
   if (value === undefined) return undefined;
   if (value instanceof JsonText) return value.text;
   if (typeof value === 'number' || value instanceof Decimal) return numericText(value);
@@ -81,7 +81,7 @@ export function jsonOf(value: Value): string | undefined {
 /** Appends the complete ordered form of a value, without truncation. */
 export function writeOrdered(writer: OrderedWriter, value: Value): void {
   if (typeof value === 'string' && value.isWellFormed()) return writer.text(utf8(value));
-  const text = jsonOf(value);
+  const text = toJsonText(value);
   if (text === undefined) writer.missing();
   else writer.value(utf8(text), 0);
 }
@@ -90,7 +90,7 @@ export function writeOrdered(writer: OrderedWriter, value: Value): void {
 const orderedWriter = new OrderedWriter(Number.POSITIVE_INFINITY);
 
 /** The complete ordered form of a value, without truncation. */
-export function orderedOf(value: Value): Uint8Array {
+export function toOrderedBytes(value: Value): Uint8Array {
   orderedWriter.clear();
   writeOrdered(orderedWriter, value);
   return orderedWriter.view().slice();
@@ -98,7 +98,7 @@ export function orderedOf(value: Value): Uint8Array {
 
 export type TypeName = 'missing' | 'null' | 'boolean' | 'number' | 'string' | 'array' | 'object';
 
-export function typeOf(value: Value): TypeName {
+export function typeName(value: Value): TypeName {
   if (value === undefined) return 'missing';
   if (value === null) return 'null';
   if (value instanceof JsonText) {

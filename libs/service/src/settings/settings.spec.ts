@@ -10,7 +10,7 @@ import {
   portSetting,
   readSettings,
   SettingsError,
-  variableOf,
+  variableName,
 } from './settings.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-settings-'));
@@ -70,7 +70,7 @@ describe('readSettings', () => {
 });
 
 it('names variables after settings', () => {
-  expect(variableOf('nodeId')).toBe('HOLDFAST_NODE_ID');
+  expect(variableName('nodeId')).toBe('HOLDFAST_NODE_ID');
 });
 
 it('reads lists of numbered addresses', () => {

@@ -33,14 +33,14 @@ export function readSettings<S extends z.ZodObject>(schema: S, environment: Envi
   }
   const values: Record<string, unknown> = {};
   for (const key of keys) {
-    const value = valueOf(variableOf(key), environment, problems) ?? file[key];
+    const value = readValue(variableName(key), environment, problems) ?? file[key];
     if (value !== undefined) values[key] = value;
   }
   const result = schema.safeParse(values);
   if (!result.success) {
     for (const { code, path, message } of result.error.issues) {
       const [key, ...inside] = path;
-      const where = [variableOf(String(key)), ...inside.map(String)].join(' ');
+      const where = [variableName(String(key)), ...inside.map(String)].join(' ');
       // A rule about several settings says why this one is needed.
       const missing = code === 'custom' ? `is missing: ${message}` : 'is missing';
       problems.push(`${where}: ${key !== undefined && String(key) in values ? message : missing}`);
@@ -51,11 +51,11 @@ export function readSettings<S extends z.ZodObject>(schema: S, environment: Envi
 }
 
 /** `HOLDFAST_HTTP_PORT` for `httpPort`. */
-export function variableOf(key: string): string {
+export function variableName(key: string): string {
   return `HOLDFAST_${key.replaceAll(/[A-Z]/g, (letter) => `_${letter}`).toUpperCase()}`;
 }
 
-function valueOf(variable: string, environment: Environment, problems: string[]): string | undefined {
+function readValue(variable: string, environment: Environment, problems: string[]): string | undefined {
   const value = environment[variable];
   if (value !== undefined && value !== '') return value;
   const path = environment[`${variable}_FILE`];
@@ -63,7 +63,7 @@ function valueOf(variable: string, environment: Environment, problems: string[])
   try {
     return readFileSync(path, 'utf8').trimEnd();
   } catch (error) {
-    problems.push(`${variable}_FILE: ${messageOf(error)}`);
+    problems.push(`${variable}_FILE: ${errorMessage(error)}`);
     return undefined;
   }
 }
@@ -75,12 +75,12 @@ function readConfigFile(path: string | undefined, problems: string[]): Readonly<
     if (typeof content === 'object' && content !== null && !Array.isArray(content)) return { ...content };
     problems.push(`${CONFIG_FILE_VARIABLE}: ${path} does not hold a JSON object`);
   } catch (error) {
-    problems.push(`${CONFIG_FILE_VARIABLE}: ${path}: ${messageOf(error)}`);
+    problems.push(`${CONFIG_FILE_VARIABLE}: ${path}: ${errorMessage(error)}`);
   }
   return {};
 }
 
-function messageOf(error: unknown): string {
+function errorMessage(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 

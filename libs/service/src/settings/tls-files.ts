@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import type { Logger, Metric, MetricSource, MetricsText } from '@holdfast/telemetry';
-import { variableOf } from './settings.ts';
+import { variableName } from './settings.ts';
 import type { TlsSettings } from './transport-settings.ts';
 
 /** Interval at which the files are read, in milliseconds. */
@@ -38,7 +38,7 @@ export class TlsFiles implements MetricSource {
     this.#options = options;
     const { tlsCert, tlsKey, tlsCa } = options.settings;
     this.#used = [tlsCert, tlsKey, tlsCa].join('\n');
-    this.#expiresAtMs = expiryOf(tlsCert);
+    this.#expiresAtMs = readExpiry(tlsCert);
     this.#warnOfExpiry();
     this.#timer = setInterval(() => void this.look(), LOOK_MS).unref();
   }
@@ -55,7 +55,7 @@ export class TlsFiles implements MetricSource {
       if (found !== this.#used) {
         renew({ cert, key, ca });
         this.#used = found;
-        this.#expiresAtMs = expiryOf(cert);
+        this.#expiresAtMs = readExpiry(cert);
         log.info('TLS certificate renewed');
       }
       this.#hasFailed = false;
@@ -99,7 +99,7 @@ export class TlsFiles implements MetricSource {
   /** A value that is not from a file stays. */
   async #read(name: keyof TlsSettings): Promise<string | undefined> {
     const { settings, environment = process.env } = this.#options;
-    const variable = variableOf(name);
+    const variable = variableName(name);
     const path = environment[`${variable}_FILE`] ?? '';
     if (path === '' || (environment[variable] ?? '') !== '') return settings[name];
     return (await readFile(path, 'utf8')).trimEnd();
@@ -116,7 +116,7 @@ export const TLS_METRICS: readonly Metric<TlsFiles>[] = [
 ];
 
 /** Undefined for text that is no certificate, which the TLS stack reports. */
-function expiryOf(cert: string | undefined): number | undefined {
+function readExpiry(cert: string | undefined): number | undefined {
   if (cert === undefined) return undefined;
   try {
     return new X509Certificate(cert).validToDate.getTime();

@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest';
 import { z } from 'zod';
-import { isWholeTls, nodeTokenSetting, tlsOf, tlsSettings, WHOLE_TLS } from './transport-settings.ts';
+import { isWholeTls, nodeTokenSetting, readTls, tlsSettings, WHOLE_TLS } from './transport-settings.ts';
 
 const schema = z.object(tlsSettings).refine(isWholeTls, WHOLE_TLS);
 const pem = '-----BEGIN X-----';
 
 it('takes all of an identity, or nothing', () => {
   const whole = { tlsCert: pem, tlsKey: `${pem} key`, tlsCa: `${pem} ca` };
-  expect(tlsOf(schema.parse(whole))).toEqual({ cert: pem, key: `${pem} key`, ca: `${pem} ca` });
-  expect(tlsOf(schema.parse({}))).toBeUndefined();
+  expect(readTls(schema.parse(whole))).toEqual({ cert: pem, key: `${pem} key`, ca: `${pem} ca` });
+  expect(readTls(schema.parse({}))).toBeUndefined();
 });
 
 it.each([[{ tlsCert: pem }], [{ tlsKey: pem, tlsCa: pem }], [{ tlsCert: pem, tlsKey: pem }]])(

@@ -41,7 +41,7 @@ export function isWholeTls({ tlsCert, tlsKey, tlsCa }: TlsSettings): boolean {
 export const WHOLE_TLS = { error: 'tlsCert, tlsKey and tlsCa: all three or none', path: ['tlsKey'] };
 
 /** The identity for a network; undefined for connections without TLS. */
-export function tlsOf({
+export function readTls({
   tlsCert: cert,
   tlsKey: key,
   tlsCa: ca,

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { rangesOf } from './cluster-view.ts';
+import { collectRanges } from './cluster-view.ts';
 import type { NodeReport } from './node-report.ts';
 
 function node(id: number, ranges: readonly (readonly [id: number, role: string, term: number])[]) {
@@ -18,7 +18,7 @@ function node(id: number, ranges: readonly (readonly [id: number, role: string, 
 }
 
 it('reports the leader of the highest term, and none for a range without one', () => {
-  const ranges = rangesOf([
+  const ranges = collectRanges([
     node(1, [
       [1, 'leader', 3],
       [2, 'follower', 4],

@@ -33,7 +33,7 @@ export interface ClusterView {
 /** Requests the reports of all nodes concurrently and combines them. Does not throw when nodes are down. */
 export async function viewCluster(targets: readonly NodeTarget[], timeoutMs: number): Promise<ClusterView> {
   const nodes = await Promise.all(targets.map((target) => viewNode(target, timeoutMs)));
-  return { nodes, ranges: rangesOf(nodes) };
+  return { nodes, ranges: collectRanges(nodes) };
 }
 
 async function viewNode({ id, url }: NodeTarget, timeoutMs: number): Promise<NodeView> {
@@ -53,7 +53,7 @@ async function viewNode({ id, url }: NodeTarget, timeoutMs: number): Promise<Nod
  * The leader of a range is the node that reports to be, in the highest term, because an old leader may not know the new
  * one yet.
  */
-export function rangesOf(nodes: readonly Pick<NodeView, 'id' | 'report'>[]): readonly RangeView[] {
+export function collectRanges(nodes: readonly Pick<NodeView, 'id' | 'report'>[]): readonly RangeView[] {
   const ranges = new Map<number, { leader: number; term: number; ledIn: number }>();
   for (const { id: node, report } of nodes) {
     for (const { id, role, term } of report?.ranges ?? []) {

@@ -12,7 +12,7 @@ const TAG_BYTES = 16;
  */
 export function sealText(text: string, token: string): string {
   const nonce = randomBytes(NONCE_BYTES);
-  const cipher = createCipheriv(ALGORITHM, keyOf(token), nonce);
+  const cipher = createCipheriv(ALGORITHM, deriveKey(token), nonce);
   const sealed = Buffer.concat([cipher.update(text, 'utf8'), cipher.final()]);
   return Buffer.concat([nonce, cipher.getAuthTag(), sealed]).toString('base64url');
 }
@@ -21,7 +21,7 @@ export function sealText(text: string, token: string): string {
 export function openText(sealed: string, token: string): string | undefined {
   const bytes = Buffer.from(sealed, 'base64url');
   if (bytes.length < NONCE_BYTES + TAG_BYTES) return undefined;
-  const decipher = createDecipheriv(ALGORITHM, keyOf(token), bytes.subarray(0, NONCE_BYTES), {
+  const decipher = createDecipheriv(ALGORITHM, deriveKey(token), bytes.subarray(0, NONCE_BYTES), {
     authTagLength: TAG_BYTES,
   });
   decipher.setAuthTag(bytes.subarray(NONCE_BYTES, NONCE_BYTES + TAG_BYTES));
@@ -33,6 +33,6 @@ export function openText(sealed: string, token: string): string | undefined {
   }
 }
 
-function keyOf(token: string): Uint8Array {
+function deriveKey(token: string): Uint8Array {
   return new Uint8Array(hkdfSync('sha256', token, '', 'holdfast sealed text', KEY_BYTES));
 }

@@ -74,11 +74,11 @@ export function readArguments(argv: readonly string[]): Arguments {
     once: values.once === true,
     canary,
     history,
-    kept: keptOf(values['keep-faults'], values['keep-steps']),
+    kept: parseKept(values['keep-faults'], values['keep-steps']),
   };
 }
 
-function keptOf(faults: string | undefined, steps: string | undefined): Kept | undefined {
+function parseKept(faults: string | undefined, steps: string | undefined): Kept | undefined {
   if (faults === undefined && steps === undefined) return undefined;
   return {
     faults: faults === undefined ? undefined : parseNumbers(faults),

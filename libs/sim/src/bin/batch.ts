@@ -24,7 +24,7 @@ export interface WorkerTask {
   readonly times: 'once' | 'twice';
 }
 
-function timesOf({ untilFailure, once = false }: Batch): WorkerTask['times'] {
+function runsPerSeed({ untilFailure, once = false }: Batch): WorkerTask['times'] {
   return untilFailure || once ? 'once' : 'twice';
 }
 
@@ -37,7 +37,7 @@ export async function runBatch(batch: Batch): Promise<BatchReport> {
   // A planted bug needs a thread that has not loaded the code yet, and searches for several run at the same time.
   if (batch.jobs <= 1 && !batch.untilFailure && batch.canary === undefined) {
     for (let seed = batch.from; seed < batch.from + batch.seeds; seed++) {
-      take(await runWatched(batch.world, seed, {}, timesOf(batch)));
+      take(await runWatched(batch.world, seed, {}, runsPerSeed(batch)));
     }
     return sum;
   }
@@ -54,7 +54,7 @@ function runWorker(
   const seeds: number[] = [];
   for (let seed = batch.from + job; seed < batch.from + batch.seeds; seed += batch.jobs) seeds.push(seed);
   const { world, canary } = batch;
-  const task: WorkerTask = { world, seeds, times: timesOf(batch) };
+  const task: WorkerTask = { world, seeds, times: runsPerSeed(batch) };
   const worker = new Worker(new URL('./worker.ts', import.meta.url), {
     workerData: task,
     ...(canary !== undefined && plantingOptions(canary)),

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { createWriteStream } from 'node:fs';
-import { maskOf } from '../runs/mask.ts';
+import { createMask } from '../runs/mask.ts';
 import type { RunOptions, RunReport } from '../runs/report.ts';
 import { shrink } from '../runs/shrink.ts';
 import { type Arguments, readArguments, USAGE } from './arguments.ts';
@@ -60,7 +60,7 @@ async function main(argv: readonly string[]): Promise<number> {
 async function runOne({ world, from, canary, history, kept }: Arguments): Promise<number> {
   let lines: Iterable<string> = [];
   const report = await runWatched(world, from, {
-    ...(kept !== undefined && { mask: maskOf(kept) }),
+    ...(kept !== undefined && { mask: createMask(kept) }),
     onHistory: (recorded) => (lines = recorded),
   });
   printRun(world, report, canary, kept);

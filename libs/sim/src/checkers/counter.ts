@@ -63,10 +63,10 @@ interface Step {
   readonly amount: number;
 }
 
-const byCompletion = ({ call, completed }: Recorded): Step => ({ at: completed, amount: amountOf(call) });
-const byInvocation = ({ call, invoked }: Recorded): Step => ({ at: invoked, amount: amountOf(call) });
+const byCompletion = ({ call, completed }: Recorded): Step => ({ at: completed, amount: signedAmount(call) });
+const byInvocation = ({ call, invoked }: Recorded): Step => ({ at: invoked, amount: signedAmount(call) });
 
-function amountOf(call: CounterCall): number {
+function signedAmount(call: CounterCall): number {
   return call.kind === 'add' ? call.amount : 0;
 }
 

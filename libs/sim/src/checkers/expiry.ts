@@ -37,14 +37,14 @@ interface Version {
  * checked any more.
  */
 export function expiryProblems(operations: readonly Recorded[]): readonly string[] {
-  return [...Map.groupBy(operations, ({ key }) => key).values()].flatMap(problemsOf);
+  return [...Map.groupBy(operations, ({ key }) => key).values()].flatMap(findProblems);
 }
 
 /** Keys that had an expiring value after the last write, and no write with an unknown outcome. */
 export function expiring(operations: readonly Recorded[]): ReadonlyMap<string, number> {
   const keys = new Map<string, number>();
   for (const [key, own] of Map.groupBy(operations, (operation) => operation.key)) {
-    const { versions, knownUntil } = historyOf(own, []);
+    const { versions, knownUntil } = buildHistory(own, []);
     const last = versions.at(-1);
     if (last?.value === undefined || knownUntil !== Number.POSITIVE_INFINITY) continue;
     if (Number.isFinite(last.endsByUs)) keys.set(key, last.endsByUs);
@@ -52,7 +52,7 @@ export function expiring(operations: readonly Recorded[]): ReadonlyMap<string, n
   return keys;
 }
 
-function historyOf(
+function buildHistory(
   operations: readonly Recorded[],
   problems: string[],
 ): { readonly versions: readonly Version[]; readonly knownUntil: number } {
@@ -83,9 +83,9 @@ function earliest({ endsFromUs }: Version): number {
   return endsFromUs - EARLY.us;
 }
 
-function problemsOf(operations: readonly Recorded[]): readonly string[] {
+function findProblems(operations: readonly Recorded[]): readonly string[] {
   const problems: string[] = [];
-  const { versions, knownUntil } = historyOf(operations, problems);
+  const { versions, knownUntil } = buildHistory(operations, problems);
   /** The first read that did not find each version. */
   const hidden = new Map<Version, Recorded>();
   const reads = operations.filter(

@@ -37,13 +37,13 @@ export const registerModel: Model<RegisterCall, RegisterResult> = {
     switch (call.kind) {
       case 'get':
         if (result?.kind !== 'value') return state;
-        return contentOf(result.value) === content ? `${seen} ${content}` : undefined;
+        return describeContent(result.value) === content ? `${seen} ${content}` : undefined;
       case 'put':
         return written(present(call.value));
       case 'delete':
         return written(ABSENT);
       case 'cas': {
-        const holds = content === contentOf(call.expected);
+        const holds = content === describeContent(call.expected);
         if (result === undefined) return holds ? `${newest} ${present(call.value)}` : state;
         if (holds !== (result.kind === 'done')) return undefined;
         if (holds) return written(present(call.value));
@@ -53,7 +53,7 @@ export const registerModel: Model<RegisterCall, RegisterResult> = {
   },
 };
 
-function contentOf(value: string | undefined): string {
+function describeContent(value: string | undefined): string {
   return value === undefined ? ABSENT : present(value);
 }
 

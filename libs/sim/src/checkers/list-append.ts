@@ -91,7 +91,7 @@ function versionOrders(
   report: Reporter,
 ): ReadonlyMap<string, readonly number[]> {
   const longest = new Map<string, readonly number[]>();
-  const reads = [...readsOf(transactions)];
+  const reads = [...listReads(transactions)];
   for (const { key, values } of reads)
     if (values.length > (longest.get(key)?.length ?? -1)) longest.set(key, values);
   for (const { key, values } of reads) {
@@ -105,7 +105,7 @@ function versionOrders(
   return longest;
 }
 
-function* readsOf(
+function* listReads(
   transactions: readonly ListTransaction[],
 ): Generator<{ readonly index: number; readonly key: string; readonly values: readonly number[] }> {
   for (const [index, { steps, outcome }] of transactions.entries()) {
@@ -122,7 +122,7 @@ function checkReads(
   writers: ReadonlyMap<string, Writer>,
   report: Reporter,
 ): void {
-  for (const { index, key, values } of readsOf(transactions)) {
+  for (const { index, key, values } of listReads(transactions)) {
     for (const value of values) {
       const writer = writers.get(nameOf(key, value));
       if (writer === undefined)
@@ -172,7 +172,7 @@ function checkLost(
   report: Reporter,
 ): void {
   const begun = new Map<string, number>();
-  for (const { index, key, values } of readsOf(transactions)) {
+  for (const { index, key, values } of listReads(transactions)) {
     if (values.length !== orders.get(key)?.length) continue;
     begun.set(key, Math.max(begun.get(key) ?? 0, transactions[index].invoked));
   }
@@ -203,7 +203,7 @@ function dependencies(
   for (const [key, order] of orders) {
     for (let i = 1; i < order.length; i++) edge(writerOf(key, order[i - 1]), writerOf(key, order[i]), 'ww');
   }
-  for (const { index, key, values } of readsOf(transactions)) {
+  for (const { index, key, values } of listReads(transactions)) {
     edge(writerOf(key, values.at(-1)), index, 'wr');
     edge(index, writerOf(key, orders.get(key)?.[values.length]), 'rw');
   }

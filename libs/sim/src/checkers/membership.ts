@@ -27,7 +27,7 @@ export function membershipProblems(
   operations: readonly Recorded[],
   final: readonly number[],
 ): readonly string[] {
-  const changes = operations.flatMap(changeOf);
+  const changes = operations.flatMap(toChanges);
   const undone = operations.filter(({ call }) => call.kind === 'take back');
   const problemsAt = (ids: readonly number[], from: number, to: number): readonly string[] => {
     const present = new Set(ids);
@@ -68,7 +68,7 @@ interface Change {
 }
 
 /** Changes that may have happened. */
-function changeOf({ call, result, outcome, invoked, completed }: Recorded): readonly Change[] {
+function toChanges({ call, result, outcome, invoked, completed }: Recorded): readonly Change[] {
   if (call.kind !== 'change' || outcome === 'fail' || result?.kind === 'refused') return [];
   const done = result?.kind === 'done' ? completed : Number.POSITIVE_INFINITY;
   return [{ add: call.add, remove: call.remove, begun: invoked, done }];

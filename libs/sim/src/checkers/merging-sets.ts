@@ -57,14 +57,14 @@ export function setProblems(
     const elements = new Set(changes.map(({ call }) => call.element));
     return [...elements].flatMap((element) => {
       const own = changes.filter(({ call }) => call.element === element);
-      const problem = problemOf(own, sight, sight.elements.includes(element), isDiskLost);
+      const problem = findProblem(own, sight, sight.elements.includes(element), isDiskLost);
       return problem === undefined ? [] : [`${element} of ${sight.key} ${problem}: ${JSON.stringify(sight)}`];
     });
   });
 }
 
 /** @param changes of one element that can have taken effect */
-function problemOf(
+function findProblem(
   changes: readonly Change[],
   sight: Sight,
   isThere: boolean,

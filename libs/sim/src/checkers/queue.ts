@@ -33,7 +33,7 @@ interface Life {
  */
 export function queueProblems(operations: readonly Recorded[], final: readonly string[]): readonly string[] {
   const problems: string[] = [];
-  const lives = livesOf(operations);
+  const lives = collectLives(operations);
   for (const [job, { takers }] of lives) if (takers > 1) problems.push(`${job} was taken by ${takers}`);
   const left = new Set(final);
   for (const job of left) if (!lives.has(job)) problems.push(`${job} was never added`);
@@ -57,7 +57,7 @@ export function queueProblems(operations: readonly Recorded[], final: readonly s
   return problems;
 }
 
-function livesOf(operations: readonly Recorded[]): ReadonlyMap<string, Life> {
+function collectLives(operations: readonly Recorded[]): ReadonlyMap<string, Life> {
   const lives = new Map<string, Life>();
   for (const { call, outcome, invoked, completed } of operations) {
     if (call.kind !== 'add' || outcome === 'fail') continue;

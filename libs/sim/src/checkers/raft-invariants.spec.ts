@@ -1,6 +1,6 @@
 import { nodeId, type NodeId, rangeId, utf8 } from '@holdfast/io';
 import {
-  confStateOf,
+  createConfState,
   type Entry,
   type HardState,
   type Message,
@@ -19,7 +19,7 @@ function checker() {
   const invariants = new RaftInvariants(
     (violation) => violations.push(violation),
     new Coverage(),
-    confStateOf([one, two, three]),
+    createConfState([one, two, three]),
   );
   const nodes = new Map([one, two, three].map((id) => [id, invariants.of(id)] as const));
   const node = (id: NodeId) => nodes.get(id)!;
@@ -206,7 +206,7 @@ describe('RaftInvariants', () => {
     [
       'snapshot-is-committed',
       ({ node }) => {
-        const meta = { index: 5, term: 1, conf: confStateOf([one]) };
+        const meta = { index: 5, term: 1, conf: createConfState([one]) };
         node(three).ready(group, ready({ snapshot: meta }));
       },
       committed,

@@ -28,7 +28,7 @@ interface Deletion {
  */
 export function nameProblems(operations: readonly Recorded[], final: readonly string[]): readonly string[] {
   const problems: string[] = [];
-  const deletions = deletionsOf(operations);
+  const deletions = collectDeletions(operations);
   const adds = new Map<string, Recorded>();
   for (const add of operations) if (add.call.kind === 'add') adds.set(add.call.key, add);
   const looks = operations.flatMap(({ result, invoked, completed }) =>
@@ -61,7 +61,7 @@ export function nameProblems(operations: readonly Recorded[], final: readonly st
  * An abandoned deletion may still change the keyspace record that it has read, unless a later deletion has removed that
  * keyspace.
  */
-function deletionsOf(operations: readonly Recorded[]): readonly Deletion[] {
+function collectDeletions(operations: readonly Recorded[]): readonly Deletion[] {
   const deletions = operations.filter(({ call, outcome }) => call.kind === 'delete' && outcome !== 'fail');
   const done = deletions.filter(({ outcome }) => outcome === 'ok');
   return deletions.map(({ outcome, invoked: from, completed }) => {

@@ -15,7 +15,8 @@ export function checkRevisions(operations: readonly Operation[]): void {
   );
   for (const operation of done) {
     const { key, call, result } = operation;
-    const value = call.kind === 'get' ? (result?.kind === 'value' ? result.value : undefined) : valueOf(call);
+    const value =
+      call.kind === 'get' ? (result?.kind === 'value' ? result.value : undefined) : writtenValue(call);
     if (value === undefined) continue;
     const revision = revisionIn(result) ?? 0;
     const known = revisionOf.get(`${key}=${value}`);
@@ -46,7 +47,7 @@ export function checkRevisions(operations: readonly Operation[]): void {
   }
 }
 
-function valueOf(call: Operation['call']): string | undefined {
+function writtenValue(call: Operation['call']): string | undefined {
   return call.kind === 'put' || call.kind === 'cas' ? call.value : undefined;
 }
 

@@ -23,7 +23,7 @@ export function sessionProblems(operations: readonly Recorded[]): readonly strin
   const problems: string[] = [];
   const writes = new Map<string, Recorded>();
   for (const operation of operations)
-    if (operation.call.kind === 'write') writes.set(nameOf(operation.key, operation.call.number), operation);
+    if (operation.call.kind === 'write') writes.set(toName(operation.key, operation.call.number), operation);
   /** The revision of each write, and the write of each revision. */
   const revisionOf = new Map<string, number>();
   const writeOf = new Map<number, string>();
@@ -33,7 +33,7 @@ export function sessionProblems(operations: readonly Recorded[]): readonly strin
     const { process, key, call, result, completed } = operation;
     if (result === undefined) continue;
     const text = JSON.stringify(operation);
-    const name = nameOf(key, result.number);
+    const name = toName(key, result.number);
     if (result.number > 0) {
       const write = writes.get(name);
       if (write === undefined || write.invoked > completed)
@@ -61,6 +61,6 @@ export function sessionProblems(operations: readonly Recorded[]): readonly strin
   return problems;
 }
 
-function nameOf(key: string, number: number): string {
+function toName(key: string, number: number): string {
   return `${key}#${number}`;
 }

@@ -6,7 +6,7 @@ import { Phase } from '../world/scheduler.ts';
 import { type DiskFaults, noDiskFaults } from '../world/disk-options.ts';
 import { clockFaults } from './clock-faults.ts';
 import type { TableDamage } from './disk-damage.ts';
-import { type StoreCluster, zoneOf } from './store-cluster.ts';
+import { type StoreCluster, findZone } from './store-cluster.ts';
 import type { Server } from './server.ts';
 
 /** All faults for a cluster of real nodes. */
@@ -19,7 +19,7 @@ export function clusterFaults(cluster: StoreCluster): readonly Fault[] {
   ];
 }
 
-function leaderOf(cluster: StoreCluster, random: Random): Server | undefined {
+function findLeader(cluster: StoreCluster, random: Random): Server | undefined {
   const id = cluster.invariants.leader(rangeId(randomInteger(random, 2, 5)));
   return cluster.servers.find((server) => server.id === id);
 }
@@ -53,12 +53,12 @@ export function processFaults(cluster: StoreCluster): readonly Fault[] {
     {
       name: 'kill leader',
       durationMs: [10, 3_000],
-      begin: (random) => down([leaderOf(cluster, random)], 'kill'),
+      begin: (random) => down([findLeader(cluster, random)], 'kill'),
     },
     {
       name: 'power off leader',
       durationMs: [10, 3_000],
-      begin: (random) => down([leaderOf(cluster, random)], 'power'),
+      begin: (random) => down([findLeader(cluster, random)], 'power'),
     },
     {
       name: 'zone lost',
@@ -66,7 +66,7 @@ export function processFaults(cluster: StoreCluster): readonly Fault[] {
       begin: (random) => {
         const { id } = any(random);
         return down(
-          cluster.servers.filter((server) => zoneOf(server.id) === zoneOf(id)),
+          cluster.servers.filter((server) => findZone(server.id) === findZone(id)),
           'power',
         );
       },
@@ -79,7 +79,7 @@ export function processFaults(cluster: StoreCluster): readonly Fault[] {
       begin: () => down(cluster.servers, 'power'),
     },
     { name: 'pause', durationMs: [100, 5_000], begin: (random) => pause(any(random)) },
-    { name: 'pause leader', durationMs: [500, 5_000], begin: (random) => pause(leaderOf(cluster, random)) },
+    { name: 'pause leader', durationMs: [500, 5_000], begin: (random) => pause(findLeader(cluster, random)) },
     {
       name: 'slow process',
       durationMs: [500, 5_000],
@@ -125,7 +125,7 @@ export function networkFaults(cluster: StoreCluster): readonly Fault[] {
       durationMs: [500, 6_000],
       weight: 2,
       begin: (random) => {
-        const host = leaderOf(cluster, random)?.machine.host;
+        const host = findLeader(cluster, random)?.machine.host;
         return cut(pairs((a, b) => a === host || b === host));
       },
     },
@@ -136,7 +136,7 @@ export function networkFaults(cluster: StoreCluster): readonly Fault[] {
       durationMs: [500, 3_000],
       weight: 3,
       begin: (random) => {
-        const host = leaderOf(cluster, random)?.machine.host;
+        const host = findLeader(cluster, random)?.machine.host;
         if (host === undefined) return undefined;
         const here = new Set([host, ...cluster.clientHosts.filter(() => randomChance(random, 0.5))]);
         const all = [...cluster.serverHosts, ...cluster.clientHosts];
@@ -250,7 +250,7 @@ function hardStateRots(cluster: StoreCluster): Fault {
     name: 'hard state rots',
     durationMs: [1_000, 5_000],
     begin: (random) => {
-      const leader = leaderOf(cluster, random);
+      const leader = findLeader(cluster, random);
       if (leader?.machine.process === undefined) return undefined;
       const down: Server[] = [];
       const powerOff = (server: Server): void => {

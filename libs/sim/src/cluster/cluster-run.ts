@@ -5,8 +5,8 @@ import { Coverage, Violation } from '../checkers/violation.ts';
 import { Nemesis, swarm } from '../faults/nemesis.ts';
 import { SwarmBuggify } from '../faults/swarm-buggify.ts';
 import { KEEP_ALL, type Mask } from '../runs/mask.ts';
-import { failureOf, reportOf, type RunFailure, type RunOptions, type RunReport } from '../runs/report.ts';
-import { lateMixOf, mixOf } from '../workloads/mix.ts';
+import { toFailure, buildReport, type RunFailure, type RunOptions, type RunReport } from '../runs/report.ts';
+import { drawLateMix, drawMix } from '../workloads/mix.ts';
 import type { Pace, Worker } from '../workloads/worker.ts';
 import type { Workload } from '../workloads/workload.ts';
 import { Scheduler } from '../world/scheduler.ts';
@@ -53,7 +53,7 @@ export async function runClusterSeed(seed: number, options: RunOptions = {}): Pr
   // A separate stream, like everything that was added later, so that earlier draws stay the same.
   const buggify = new SwarmBuggify(STORE_BUGGIFY_POINTS, new Prng(seed).fork(), coverage);
   const late = new Prng(seed).fork().fork();
-  const cluster = new StoreCluster(scheduler, optionsOf(random, buggify.ask), coverage, report);
+  const cluster = new StoreCluster(scheduler, drawOptions(random, buggify.ask), coverage, report);
   const plan = swarm(random, clusterFaults(cluster));
   const moments = randomChance(new Prng(seed + MOMENTS_STREAM), MOMENTS_CHANCE)
     ? momentFaults(cluster, coverage)
@@ -61,7 +61,10 @@ export async function runClusterSeed(seed: number, options: RunOptions = {}): Pr
   const faults = { ...plan, enabled: [...plan.enabled, ...moments] };
   const nemesis = new Nemesis(scheduler, random.fork(), coverage, faults, mask);
   const view = { nowUs: () => scheduler.nowUs };
-  const workloads = [...mixOf(view, random), ...lateMixOf(view, new Prng(seed).fork().fork().fork().fork())];
+  const workloads = [
+    ...drawMix(view, random),
+    ...drawLateMix(view, new Prng(seed).fork().fork().fork().fork()),
+  ];
   const { workers, client } = makeWorkers(cluster, workloads, random, mask);
   const churn = makeChurn(cluster, coverage, workers.length, random, mask);
   const splits = makeSplits(
@@ -103,19 +106,19 @@ export async function runClusterSeed(seed: number, options: RunOptions = {}): Pr
     }
     await checkFinalState(cluster);
   } catch (error) {
-    failure = failureOf(error, [...nemesis.log, ...buggify.log]);
+    failure = toFailure(error, [...nemesis.log, ...buggify.log]);
   }
-  options.onHistory?.(linesOf([...workloads, ...changes.map(({ workload }) => workload)]));
+  options.onHistory?.(historyLines([...workloads, ...changes.map(({ workload }) => workload)]));
   const steps = [...workers, ...changes.map(({ worker }) => worker)].map((worker) => worker.steps);
   const decisions = { faults: nemesis.due, steps };
-  return reportOf(seed, { scheduler, coverage, failure, histories: workloads, decisions });
+  return buildReport(seed, { scheduler, coverage, failure, histories: workloads, decisions });
 }
 
-function* linesOf(workloads: readonly Workload[]): Generator<string> {
+function* historyLines(workloads: readonly Workload[]): Generator<string> {
   for (const workload of workloads) yield* workload.lines();
 }
 
-function optionsOf(random: Prng, buggify: Buggify<StoreBuggifyPoint>): StoreClusterOptions {
+function drawOptions(random: Prng, buggify: Buggify<StoreBuggifyPoint>): StoreClusterOptions {
   const seed = random.nextU32();
   const sizes = new Prng(seed);
   const limits = new Prng(seed).fork();

@@ -1,5 +1,5 @@
 import { pureKernels } from '@holdfast/io';
-import { recordsOf, segmentOf } from '@holdfast/lsm';
+import { readRecords, parseSegmentNumber } from '@holdfast/lsm';
 import { expandRecord, LogRecordType, type Node, readEntriesRecord } from '@holdfast/store';
 import type { FoundFile } from '../world/disk-image.ts';
 import { runLengthCodec } from '../world/run-length-codec.ts';
@@ -9,9 +9,9 @@ import { runLengthCodec } from '../world/run-length-codec.ts';
  * would be missing. Undefined when the segment can be dropped.
  */
 export function neededEntryIn({ path, inode }: FoundFile, { ranges }: Node): string | undefined {
-  const segment = segmentOf(path.slice(path.lastIndexOf('/') + 1));
+  const segment = parseSegmentNumber(path.slice(path.lastIndexOf('/') + 1));
   if (segment === undefined) return undefined;
-  const records = [...recordsOf(pureKernels, segment, inode.content())];
+  const records = [...readRecords(pureKernels, segment, inode.content())];
   for (const { type, payload } of records.flatMap((record) => expandRecord(record, runLengthCodec))) {
     if (type !== LogRecordType.entries) continue;
     const { group, entries } = readEntriesRecord(payload);

@@ -1,11 +1,11 @@
 import type { RangeId } from '@holdfast/io';
 import { checkTree, CorruptionError } from '@holdfast/lsm';
-import { expiryOf, type Node } from '@holdfast/store';
+import { readExpiry, type Node } from '@holdfast/store';
 import { Violation } from '../checkers/violation.ts';
 import { hostKernels } from '../world/host-kernels.ts';
 import type { Machine } from '../world/machine.ts';
 import type { Scheduler } from '../world/scheduler.ts';
-import { digestOf, type NodeDigest } from './replica-digests.ts';
+import { digestNode, type NodeDigest } from './replica-digests.ts';
 import { SCRATCH_DIRECTORY, TREE_DIRECTORY } from './directories.ts';
 import type { StoreCluster } from './store-cluster.ts';
 import type { Server } from './server.ts';
@@ -82,7 +82,7 @@ export async function checkFinalState(cluster: StoreCluster): Promise<void> {
 async function checkEqual(cluster: StoreCluster): Promise<void> {
   const { scheduler } = cluster;
   for (let look = 1; ; look++) {
-    const before = positionsOf(cluster);
+    const before = describePositions(cluster);
     const differences: string[] = [];
     let hasStrayKeys = false;
     const digests = new Map<RangeId, string>();
@@ -102,7 +102,7 @@ async function checkEqual(cluster: StoreCluster): Promise<void> {
       }
     }
     if (differences.length === 0) return;
-    const isStill = !hasStrayKeys && before === positionsOf(cluster) && unevenIn(cluster).length === 0;
+    const isStill = !hasStrayKeys && before === describePositions(cluster) && unevenIn(cluster).length === 0;
     if (isStill || look === LOOKS_MAX) throw new Violation('equal-replicas', differences.join('; '));
     // A replica leaves the list of ranges before its keys leave the tree.
     if (hasStrayKeys) await scheduler.runUntil(scheduler.nowUs + REMOVAL_MS * 1000);
@@ -119,7 +119,7 @@ async function checkSwept(cluster: StoreCluster): Promise<void> {
     const overdue = async (): Promise<number> => {
       let keys = 0;
       for await (const { key, value } of node.tree.scan()) {
-        const expiresAtMs = key[0] === DATA_KEYS ? expiryOf(value) : 0;
+        const expiresAtMs = key[0] === DATA_KEYS ? readExpiry(value) : 0;
         if (expiresAtMs !== 0 && expiresAtMs <= dueMs) keys++;
       }
       return keys;
@@ -151,7 +151,7 @@ async function repaired(scheduler: Scheduler, { id, node, rottenTables }: Server
   const deadlineUs = scheduler.nowUs + REPAIR_MS * 1000;
   while (scheduler.nowUs < deadlineUs) {
     try {
-      return await settled(scheduler, digestOf(node), 'a scan of a tree');
+      return await settled(scheduler, digestNode(node), 'a scan of a tree');
     } catch (error) {
       if (!(error instanceof CorruptionError) || rottenTables.size === 0) throw error;
     }
@@ -161,7 +161,7 @@ async function repaired(scheduler: Scheduler, { id, node, rottenTables }: Server
 }
 
 /** Applied and committed index of every replica. */
-function positionsOf({ members }: StoreCluster): string {
+function describePositions({ members }: StoreCluster): string {
   return members
     .flatMap(({ id: server, node }) =>
       (node?.status().ranges ?? []).map(({ id, applied, commit }) => `${server}/${id}:${applied}/${commit}`),

@@ -6,7 +6,7 @@ import {
   randomInteger,
   randomPick,
 } from '@holdfast/io';
-import { lastGroupOf, segmentOf } from '@holdfast/lsm';
+import { readLastGroup, parseSegmentNumber } from '@holdfast/lsm';
 import { decodeHardStates, LogRecordType } from '@holdfast/store';
 import type { Inode } from '../world/disk-inode.ts';
 import type { SimDisk } from '../world/sim-disk.ts';
@@ -48,11 +48,11 @@ function lastVote(
 ): { readonly inode: Inode; readonly offset: number; readonly bytes: number } | undefined {
   let newest: { readonly segment: number; readonly inode: Inode } | undefined;
   for (const { path, inode } of disk.files(directory)) {
-    const segment = segmentOf(path.slice(path.lastIndexOf('/') + 1));
+    const segment = parseSegmentNumber(path.slice(path.lastIndexOf('/') + 1));
     if (segment !== undefined && segment > (newest?.segment ?? 0)) newest = { segment, inode };
   }
   if (newest === undefined) return undefined;
-  const records = lastGroupOf(KERNELS, newest.segment, newest.inode.content());
+  const records = readLastGroup(KERNELS, newest.segment, newest.inode.content());
   const last = records.at(-1);
   if (last === undefined || records.some(({ type }) => type !== LogRecordType.hardState)) return undefined;
   return { inode: newest.inode, offset: last.offset, bytes: last.bytes };

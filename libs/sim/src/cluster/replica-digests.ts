@@ -1,4 +1,4 @@
-import { compareBytes, crc32, keyText, type RangeId, rangeId, viewOf } from '@holdfast/io';
+import { compareBytes, crc32, keyText, type RangeId, rangeId, toDataView } from '@holdfast/io';
 import type { Node } from '@holdfast/store';
 
 /** First byte of user keys in a tree. Others begin with a family and the id of their range. */
@@ -11,13 +11,13 @@ export interface NodeDigest {
 }
 
 /** Reads the newest version of every key of a node. */
-export async function digestOf(node: Node): Promise<NodeDigest> {
+export async function digestNode(node: Node): Promise<NodeDigest> {
   const found = new Map<RangeId, { keys: number; digest: number }>();
   const descriptors = Array.from(node.ranges.values(), ({ descriptor }) => descriptor);
   for (const { id } of descriptors) found.set(id, { keys: 0, digest: 0 });
   const strayKeys: string[] = [];
   const ownerOf = (key: Uint8Array): RangeId | undefined => {
-    if (key[0] !== DATA_KEYS) return rangeId(viewOf(key).getUint32(1));
+    if (key[0] !== DATA_KEYS) return rangeId(toDataView(key).getUint32(1));
     return descriptors.find(({ start, end }) => compareBytes(start, key) <= 0 && compareBytes(key, end) < 0)
       ?.id;
   };

@@ -22,7 +22,7 @@ import {
   PlantedError,
 } from '@holdfast/store';
 import { CorruptionError, type TreeOptions } from '@holdfast/lsm';
-import { confStateOf, MessageKind, type Ready } from '@holdfast/raft';
+import { createConfState, MessageKind, type Ready } from '@holdfast/raft';
 import { RaftInvariants } from '../checkers/raft-invariants.ts';
 import { type Coverage, type Report, Violation } from '../checkers/violation.ts';
 import { runLengthCodec } from '../world/run-length-codec.ts';
@@ -65,7 +65,7 @@ export interface StoreClusterOptions {
 }
 
 /** Every third node is in the same zone. */
-export function zoneOf(id: NodeId): string {
+export function findZone(id: NodeId): string {
   return `zone ${id % 3}`;
 }
 
@@ -103,7 +103,7 @@ export class StoreCluster implements DamagedCluster {
     this.network = new SimNetwork(scheduler, this.#random.nextU32(), options.latency, options.turnUs);
     const ids = Array.from({ length: options.nodes }, (_, i) => nodeId(i + 1));
     this.#members = ids.map((id) => ({ id, address: `10.0.0.${id}:7711` }));
-    this.invariants = new RaftInvariants(report, coverage, confStateOf(ids), options.votersMin);
+    this.invariants = new RaftInvariants(report, coverage, createConfState(ids), options.votersMin);
     this.#servers = this.#members.map((member) => this.#server(member, false));
   }
 
@@ -268,7 +268,7 @@ export class StoreCluster implements DamagedCluster {
       nodeId: server.id,
       address: server.address,
       members: this.#members,
-      zone: zoneOf(server.id),
+      zone: findZone(server.id),
       join: server.joins,
       ...(loadOf !== undefined && { load: () => loadOf(server) }),
       observer: this.#observer(server, process),
@@ -312,13 +312,13 @@ export class StoreCluster implements DamagedCluster {
         return;
       }
     }
-    if (server.diskFaults === 0 || !causesOf(error).some((cause) => cause instanceof DiskError)) {
+    if (server.diskFaults === 0 || !listCauses(error).some((cause) => cause instanceof DiskError)) {
       const invariant = error instanceof AssertionError ? 'assertion' : 'unexpected-end';
       this.#report(new Violation(invariant, `node ${server.id} ended: ${describe(error)}`));
       return;
     }
     // A running node rejects writes without space, and continues.
-    if (server.node !== undefined && causesOf(error).some(isDiskFull)) {
+    if (server.node !== undefined && listCauses(error).some(isDiskFull)) {
       this.#report(new Violation('full-disk-survived', `node ${server.id} ended: ${describe(error)}`));
       return;
     }
@@ -411,8 +411,8 @@ export class StoreCluster implements DamagedCluster {
 }
 
 /** The error and its causes. */
-function causesOf(error: unknown): readonly Error[] {
-  return error instanceof Error ? [error, ...causesOf(error.cause)] : [];
+function listCauses(error: unknown): readonly Error[] {
+  return error instanceof Error ? [error, ...listCauses(error.cause)] : [];
 }
 
 function describe(error: unknown): string {

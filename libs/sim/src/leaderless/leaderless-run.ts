@@ -9,7 +9,7 @@ import { settled } from '../cluster/final-state.ts';
 import { CLUSTER_ID, StoreCluster } from '../cluster/store-cluster.ts';
 import { Nemesis, swarm } from '../faults/nemesis.ts';
 import { KEEP_ALL } from '../runs/mask.ts';
-import { failureOf, reportOf, type RunFailure, type RunOptions, type RunReport } from '../runs/report.ts';
+import { toFailure, buildReport, type RunFailure, type RunOptions, type RunReport } from '../runs/report.ts';
 import { Scheduler } from '../world/scheduler.ts';
 import { ConcurrentWorkload } from './concurrent-workload.ts';
 import { checkHints } from './hint-check.ts';
@@ -130,11 +130,11 @@ export async function runLeaderlessSeed(seed: number, options: RunOptions = {}):
       throw new Violation('too-little-work', `${workload.count('ok')} operations completed`);
     await checkHints(cluster, client.keyspace(KEYSPACE), values, id);
   } catch (error) {
-    failure = failureOf(error, nemesis.log);
+    failure = toFailure(error, nemesis.log);
   }
   options.onHistory?.(workload.lines());
   const decisions = { faults: nemesis.due, steps: workers.map(({ steps }) => steps) };
-  return reportOf(seed, { scheduler, coverage, failure, histories: [workload], decisions });
+  return buildReport(seed, { scheduler, coverage, failure, histories: [workload], decisions });
 }
 
 /** All values of each key, where concurrent ones are kept. */

@@ -7,7 +7,7 @@ import {
   randomInteger,
   randomPick,
   type RangeId,
-  viewOf,
+  toDataView,
 } from '@holdfast/io';
 import { TREE_PREFIX_BYTES } from '@holdfast/store';
 import { Ambush } from '../cluster/ambush.ts';
@@ -75,7 +75,7 @@ export function rangeChangeUnderLock(cluster: StoreCluster, client: Client): Fau
         const change = randomChance(random, 0.8) ? 'split' : 'merge';
         const bound = change === 'split' ? key : start;
         ambush.after(randomInteger(random, 1_000, link.clogMs * 900), () => {
-          const keyspace = keyspaceId(viewOf(bound).getUint32(1));
+          const keyspace = keyspaceId(toDataView(bound).getUint32(1));
           client.cluster[change](keyspace, bound.subarray(TREE_PREFIX_BYTES)).catch((error: unknown) => {
             // The operator may be changing the same range, and other faults go on.
             if (!(error instanceof HoldfastError)) cluster.scheduler.fail(error);

@@ -10,7 +10,7 @@ import { CLUSTER_ID, StoreCluster, type StoreClusterOptions } from '../cluster/s
 import { type Fault, Nemesis, swarm } from '../faults/nemesis.ts';
 import { SwarmBuggify } from '../faults/swarm-buggify.ts';
 import { KEEP_ALL } from '../runs/mask.ts';
-import { failureOf, reportOf, type RunFailure, type RunOptions, type RunReport } from '../runs/report.ts';
+import { toFailure, buildReport, type RunFailure, type RunOptions, type RunReport } from '../runs/report.ts';
 import { uncompressedCodec } from '../world/backup-codec.ts';
 import { Phase, Scheduler } from '../world/scheduler.ts';
 import { SimDisk } from '../world/sim-disk.ts';
@@ -146,7 +146,7 @@ export async function runModelSeed(seed: number, options: RunOptions = {}): Prom
     if (violations.length > 0) throw summarize(violations);
     await checkFinalState(cluster);
   } catch (error) {
-    failure = failureOf(error, [...nemesis.log, ...buggify.log]);
+    failure = toFailure(error, [...nemesis.log, ...buggify.log]);
   }
   options.onHistory?.(recorder.history.map((entry) => JSON.stringify(entry)));
   const counts = {
@@ -158,7 +158,7 @@ export async function runModelSeed(seed: number, options: RunOptions = {}): Prom
   };
   const histories = [{ count: (outcome: keyof typeof counts) => counts[outcome] }];
   const decisions = { faults: nemesis.due, steps: [...test.steps, membershipSteps] };
-  return reportOf(seed, { scheduler, coverage, failure, histories, decisions });
+  return buildReport(seed, { scheduler, coverage, failure, histories, decisions });
 }
 
 /** The first violation, followed by the first one of each other invariant. */

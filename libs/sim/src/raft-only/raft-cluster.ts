@@ -1,5 +1,5 @@
 import { type NodeId, nodeId, Prng, type RangeId, rangeId } from '@holdfast/io';
-import { confStateOf } from '@holdfast/raft';
+import { createConfState } from '@holdfast/raft';
 import { RaftInvariants } from '../checkers/raft-invariants.ts';
 import type { Coverage, Report } from '../checkers/violation.ts';
 import { Incarnation } from '../world/incarnation.ts';
@@ -49,7 +49,7 @@ export class RaftCluster {
     this.#random = new Prng(options.seed);
     this.#coverage = coverage;
     const ids = Array.from({ length: options.nodes }, (_, i) => nodeId(i + 1));
-    const conf = confStateOf(
+    const conf = createConfState(
       ids.slice(0, options.voters),
       ids.slice(options.voters, options.voters + options.learners),
     );

@@ -3,7 +3,7 @@ import { History } from '../checkers/history.ts';
 import { checkRegisters } from '../checkers/linearizable.ts';
 import { Coverage, Violation } from '../checkers/violation.ts';
 import { Nemesis, type NemesisPlan, swarm } from '../faults/nemesis.ts';
-import { failureOf, reportOf, type RunFailure, type RunOptions, type RunReport } from '../runs/report.ts';
+import { toFailure, buildReport, type RunFailure, type RunOptions, type RunReport } from '../runs/report.ts';
 import { Scheduler } from '../world/scheduler.ts';
 import { RaftCluster, type RaftClusterOptions } from './raft-cluster.ts';
 import { raftFaults } from './raft-faults.ts';
@@ -25,7 +25,7 @@ export async function runRaftSeed(seed: number, options: RunOptions = {}): Promi
   const scheduler = new Scheduler();
   options.onScheduler?.(scheduler);
   const coverage = new Coverage();
-  const clusterOptions = optionsOf(random);
+  const clusterOptions = drawOptions(random);
   const cluster = new RaftCluster(scheduler, clusterOptions, coverage, (violation) =>
     scheduler.fail(violation),
   );
@@ -55,14 +55,14 @@ export async function runRaftSeed(seed: number, options: RunOptions = {}): Promi
     await demandProgress(scheduler, cluster, clients);
     judge(history);
   } catch (error) {
-    failure = failureOf(error, nemesis.log);
+    failure = toFailure(error, nemesis.log);
   }
   options.onHistory?.(history.lines());
   const decisions = { faults: nemesis.due, steps: [] };
-  return reportOf(seed, { scheduler, coverage, failure, histories: [history], decisions });
+  return buildReport(seed, { scheduler, coverage, failure, histories: [history], decisions });
 }
 
-function optionsOf(random: Prng): RaftClusterOptions {
+function drawOptions(random: Prng): RaftClusterOptions {
   const voters = randomPick(random, [3, 3, 3, 5]);
   const others = randomPick(random, [0, 0, 1, 2]);
   return {

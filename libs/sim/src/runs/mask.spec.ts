@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { formatNumbers, formatSteps, maskOf, parseNumbers, parseSteps } from './mask.ts';
+import { formatNumbers, formatSteps, createMask, parseNumbers, parseSteps } from './mask.ts';
 
 describe('numbers as people type them', () => {
   it.each([[[], 'none'] as const, [[4], '4'] as const, [[0, 1, 2, 5, 7, 8], '0-2,5,7-8'] as const])(
@@ -27,9 +27,9 @@ describe('numbers as people type them', () => {
   });
 });
 
-describe('maskOf', () => {
+describe('createMask', () => {
   it('keeps what it names', () => {
-    const mask = maskOf({ faults: [2], steps: [{ process: 1, step: 5 }] });
+    const mask = createMask({ faults: [2], steps: [{ process: 1, step: 5 }] });
     expect([1, 2, 3].map((index) => mask.keepsFault(index))).toEqual([false, true, false]);
     expect(mask.keepsStep(1, 5)).toBe(true);
     expect(mask.keepsStep(1, 4)).toBe(false);
@@ -38,7 +38,7 @@ describe('maskOf', () => {
   });
 
   it('keeps everything by default', () => {
-    const mask = maskOf({ faults: undefined, steps: undefined });
+    const mask = createMask({ faults: undefined, steps: undefined });
     expect(mask.keepsFault(7)).toBe(true);
     expect(mask.keepsStep(3, 7)).toBe(true);
     expect(mask.stepsOf(3)).toBe(Number.POSITIVE_INFINITY);

@@ -25,7 +25,7 @@ export interface Kept {
   readonly steps: readonly StepId[] | undefined;
 }
 
-export function maskOf({ faults, steps }: Kept): Mask {
+export function createMask({ faults, steps }: Kept): Mask {
   const faultSet = faults === undefined ? undefined : new Set(faults);
   const stepSets = new Map<number, Set<number>>();
   for (const { process, step } of steps ?? []) {

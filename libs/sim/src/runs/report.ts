@@ -51,7 +51,7 @@ interface RunParts {
   readonly decisions: Decisions;
 }
 
-export function reportOf(
+export function buildReport(
   seed: number,
   { scheduler, coverage, failure, histories, decisions }: RunParts,
 ): RunReport {
@@ -89,16 +89,16 @@ export class BatchReport {
 }
 
 /** The messages of an error and its causes. */
-function causesOf(error: unknown): readonly string[] {
+function listCauses(error: unknown): readonly string[] {
   if (!(error instanceof Error)) return [String(error)];
   const own = error.stack ?? error.message;
-  return error.cause === undefined ? [own] : [own, ...causesOf(error.cause)];
+  return error.cause === undefined ? [own] : [own, ...listCauses(error.cause)];
 }
 
 const LAST_EVENTS = 20;
 
-export function failureOf(error: unknown, events: readonly string[]): RunFailure {
+export function toFailure(error: unknown, events: readonly string[]): RunFailure {
   const lastEvents = events.slice(-LAST_EVENTS);
   if (error instanceof Violation) return { invariant: error.invariant, detail: error.message, lastEvents };
-  return { invariant: 'error', detail: causesOf(error).join('\ncaused by '), lastEvents };
+  return { invariant: 'error', detail: listCauses(error).join('\ncaused by '), lastEvents };
 }

@@ -1,4 +1,4 @@
-import { type Kept, maskOf, type StepId } from './mask.ts';
+import { type Kept, createMask, type StepId } from './mask.ts';
 import { minimize } from './minimize.ts';
 import type { RunOptions, RunReport } from './report.ts';
 
@@ -28,7 +28,7 @@ export async function shrink(
   let kept: Kept = { faults: undefined, steps: undefined };
   const fails = async (candidate: Kept): Promise<boolean> => {
     runs++;
-    const report = await run({ ...options, mask: maskOf(candidate) });
+    const report = await run({ ...options, mask: createMask(candidate) });
     if (report.failure?.invariant !== failure.invariant) return false;
     best = report;
     kept = candidate;
@@ -37,7 +37,7 @@ export async function shrink(
   const faults = Array.from({ length: decisions.faults }, (_, i) => i);
   await minimize(faults, (some) => fails({ ...kept, faults: some }), runsMax);
   // The check for progress needs workers that continue, so a run without them would fail for another reason.
-  const everyStep = decisions.steps.flatMap((count, process) => stepsOf(process, count));
+  const everyStep = decisions.steps.flatMap((count, process) => listSteps(process, count));
   const isLiveness = failure.invariant.startsWith('liveness');
   if (!isLiveness && (await fails({ ...kept, steps: everyStep }))) {
     const workers = decisions.steps.map((_, process) => process);
@@ -49,6 +49,6 @@ export async function shrink(
   return { kept, report: best, runs };
 }
 
-function stepsOf(process: number, count: number): readonly StepId[] {
+function listSteps(process: number, count: number): readonly StepId[] {
   return Array.from({ length: count }, (_, step) => ({ process, step }));
 }

@@ -3,7 +3,7 @@ import { type Random, randomChance, randomInteger, randomPick } from '@holdfast/
 import { type Balances, type Bank, type BankCall, bankProblems, type BankResult } from '../checkers/bank.ts';
 import type { History } from '../checkers/history.ts';
 import { Violation } from '../checkers/violation.ts';
-import { attempt, checkUnchanged, maybeOnce, prefixesOf, readTogether } from './transaction.ts';
+import { attempt, checkUnchanged, maybeOnce, drawPrefixes, readTogether } from './transaction.ts';
 import { RecordedWorkload } from './recorded-workload.ts';
 import { Worker, type WorkerWorld } from './worker.ts';
 import { LAST_LOOK_MS } from './workload.ts';
@@ -24,7 +24,7 @@ export class BankWorkload extends RecordedWorkload<BankCall, BankResult> {
 
   constructor(nowUs: () => number, random: Random) {
     super(nowUs);
-    const prefixes = prefixesOf(random, PREFIXES);
+    const prefixes = drawPrefixes(random, PREFIXES);
     const count = randomInteger(random, 2, 6);
     this.#bank = {
       accounts: Array.from({ length: count }, (_, i) => `${prefixes[i % prefixes.length]}${i}`),
@@ -38,7 +38,7 @@ export class BankWorkload extends RecordedWorkload<BankCall, BankResult> {
 
   async judge(client: Client): Promise<void> {
     const keyspace = client.keyspace('default', json<number>());
-    const final = await balancesOf(keyspace, this.#bank.accounts, LAST_LOOK_MS);
+    const final = await readBalances(keyspace, this.#bank.accounts, LAST_LOOK_MS);
     const [problem] = bankProblems(this.#bank, this.history.operations, final);
     if (problem !== undefined) throw new Violation('bank', problem);
   }
@@ -71,7 +71,7 @@ class BankWorker extends Worker {
       const call = this.#history.invoke(this.process, 'bank', { kind: 'read' });
       await this.record<BankCall, BankResult>(this.#history, call, true, async () => {
         const balances = randomChance(random, 0.5)
-          ? await balancesOf(this.#balances, accounts, this.pace.deadlineMs)
+          ? await readBalances(this.#balances, accounts, this.pace.deadlineMs)
           : await this.#scanned();
         return balances === undefined ? undefined : { kind: 'balances', balances };
       });
@@ -148,7 +148,7 @@ class BankWorker extends Worker {
   }
 }
 
-async function balancesOf(
+async function readBalances(
   keyspace: Keyspace<number>,
   accounts: readonly string[],
   deadlineMs: number,

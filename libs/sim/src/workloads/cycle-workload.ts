@@ -10,7 +10,7 @@ import { type Random, randomChance, randomInteger } from '@holdfast/io';
 import { type CycleCall, cycleProblems, type CycleResult, type Ring } from '../checkers/cycle.ts';
 import type { History } from '../checkers/history.ts';
 import { Violation } from '../checkers/violation.ts';
-import { attempt, checkUnchanged, maybeOnce, prefixesOf, readTogether } from './transaction.ts';
+import { attempt, checkUnchanged, maybeOnce, drawPrefixes, readTogether } from './transaction.ts';
 import { RecordedWorkload } from './recorded-workload.ts';
 import { Worker, type WorkerWorld } from './worker.ts';
 import { LAST_LOOK_MS } from './workload.ts';
@@ -52,7 +52,7 @@ export class CycleWorkload extends RecordedWorkload<CycleCall, CycleResult> {
 
   constructor(nowUs: () => number, random: Random) {
     super(nowUs);
-    this.#keys = new RingKeys(prefixesOf(random, PREFIXES), randomInteger(random, 4, 9));
+    this.#keys = new RingKeys(drawPrefixes(random, PREFIXES), randomInteger(random, 4, 9));
   }
 
   worker(world: WorkerWorld): Worker {

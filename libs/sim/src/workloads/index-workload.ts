@@ -128,7 +128,7 @@ class IndexWorker extends Worker {
   }
 
   async #write(random: Random): Promise<unknown> {
-    const key = keyOf(random);
+    const key = drawKey(random);
     const options = { deadlineMs: this.pace.deadlineMs };
     const documents = this.#documents;
     const n = randomInteger(random, 0, VALUES);
@@ -139,7 +139,7 @@ class IndexWorker extends Worker {
       case 1:
         return documents.deleteRange({ ...options, prefix: `${PREFIX}${randomInteger(random, 0, 6)}` });
       case 2:
-        return documents.atomic().set(key, value).delete(keyOf(random)).commit(options);
+        return documents.atomic().set(key, value).delete(drawKey(random)).commit(options);
       case 4:
       case 5:
         // Another range decides the write of the document.
@@ -164,7 +164,7 @@ class IndexWorker extends Worker {
   }
 }
 
-function keyOf(random: Random): string {
+function drawKey(random: Random): string {
   return `${PREFIX}${randomInteger(random, 0, KEYS)}`;
 }
 

@@ -3,7 +3,7 @@ import { type Random, randomChance, randomInteger, randomPick } from '@holdfast/
 import type { History } from '../checkers/history.ts';
 import { checkListAppend, type ListStep, type ListTransaction } from '../checkers/list-append.ts';
 import { Violation } from '../checkers/violation.ts';
-import { attempt, checkUnchanged, maybeOnce, prefixesOf, readTogether } from './transaction.ts';
+import { attempt, checkUnchanged, maybeOnce, drawPrefixes, readTogether } from './transaction.ts';
 import { RecordedWorkload } from './recorded-workload.ts';
 import { Worker, type WorkerWorld } from './worker.ts';
 import { LAST_LOOK_MS } from './workload.ts';
@@ -85,7 +85,7 @@ export class ListWorkload extends RecordedWorkload<ListCall, ListResult> {
     const near = PREFIXES.slice(0, randomInteger(random, 0, 2)).map(
       (prefix, i) => new ListGroup(`near${i}-`, [prefix], lists),
     );
-    this.#groups = [...near, new ListGroup('far-', prefixesOf(random, PREFIXES), lists + 1)];
+    this.#groups = [...near, new ListGroup('far-', drawPrefixes(random, PREFIXES), lists + 1)];
   }
 
   worker(world: WorkerWorld): Worker {
@@ -150,14 +150,14 @@ class ListWorker extends Worker {
   }
 
   async #read(steps: readonly ListStep[]): Promise<ListResult> {
-    const items = await readTogether(this.#lists, keysOf(steps), this.pace.deadlineMs);
+    const items = await readTogether(this.#lists, listKeys(steps), this.pace.deadlineMs);
     return { steps: steps.map((step) => seen(step, items.get(step.key))) };
   }
 
   async #write(random: Random, steps: readonly ListStep[]): Promise<ListResult | undefined> {
     const { deadlineMs } = this.pace;
     const propose = async (): Promise<AtomicResult> => {
-      const items = await readTogether(this.#lists, keysOf(steps), deadlineMs);
+      const items = await readTogether(this.#lists, listKeys(steps), deadlineMs);
       const transaction = this.#lists.atomic();
       checkUnchanged(transaction, items);
       const lists = new Map([...items].map(([key, item]) => [key, item?.value ?? []]));
@@ -181,7 +181,7 @@ class ListWorker extends Worker {
   }
 }
 
-function keysOf(steps: readonly ListStep[]): readonly string[] {
+function listKeys(steps: readonly ListStep[]): readonly string[] {
   return [...new Set(steps.map(({ key }) => key))];
 }
 

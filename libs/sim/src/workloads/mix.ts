@@ -42,7 +42,7 @@ const OTHERS: readonly Make[] = [
  * The workloads of a run. Half of the runs have only registers, whose checker is the most thorough with few keys. The
  * others rarely have registers, and any of the rest.
  */
-export function mixOf(world: WorldView, random: Random): readonly Workload[] {
+export function drawMix(world: WorldView, random: Random): readonly Workload[] {
   const registers = new RegisterWorkload(world.nowUs, random);
   if (randomChance(random, 0.5)) return [registers];
   const mix = OTHERS.filter(() => randomChance(random, 0.3)).map((make) => make(world, random));
@@ -54,6 +54,6 @@ export function mixOf(world: WorldView, random: Random): readonly Workload[] {
 const UNIQUE_CHANCE = 0.2;
 
 /** Workloads that were added later. Their own stream leaves the other draws of a seed as they are. */
-export function lateMixOf({ nowUs }: WorldView, random: Random): readonly Workload[] {
+export function drawLateMix({ nowUs }: WorldView, random: Random): readonly Workload[] {
   return randomChance(random, UNIQUE_CHANCE) ? [new UniqueWorkload(nowUs)] : [];
 }

@@ -63,7 +63,7 @@ class SetWorker extends Worker {
     const key = `${prefix}${this.process}-${this.steps}`;
     const call = this.#history.invoke(this.process, prefix, { kind: 'add', key });
     await this.record<SetCall, SetResult>(this.#history, call, false, async () => {
-      await this.#keyspace.set(key, contentOf(key), { deadlineMs });
+      await this.#keyspace.set(key, buildContent(key), { deadlineMs });
       this.writes++;
       return { kind: 'added' };
     });
@@ -71,7 +71,7 @@ class SetWorker extends Worker {
 }
 
 /** The value of a key, so that readers can check it. */
-function contentOf(key: string): string {
+function buildContent(key: string): string {
   return `${key};`.repeat(1 + (key.length % 20));
 }
 
@@ -89,7 +89,7 @@ async function list(
     pageSize: 20,
     snapshot: false,
   })) {
-    if (value !== contentOf(key)) throw new Violation('set', `${key} holds ${JSON.stringify(value)}`);
+    if (value !== buildContent(key)) throw new Violation('set', `${key} holds ${JSON.stringify(value)}`);
     keys.push(key);
   }
   return keys;

@@ -7,7 +7,7 @@ export function maybeOnce(random: Random, name: string): { readonly idempotencyK
 }
 
 /** Where the keys of a workload are: in the range of one prefix, or in those of all, so that transactions span ranges. */
-export function prefixesOf(random: Random, prefixes: readonly string[]): readonly string[] {
+export function drawPrefixes(random: Random, prefixes: readonly string[]): readonly string[] {
   return randomChance(random, 0.7) ? prefixes : [randomPick(random, prefixes)];
 }
 

@@ -50,9 +50,9 @@ export class UniqueWorkload extends RecordedWorkload<UniqueCall, true> {
     await persistently(() =>
       client.indexes.create(KEYSPACE, INDEX, ['handle'], { ...options, unique: true }),
     );
-    let state = await persistently(() => stateOf(client, LAST_LOOK_MS));
+    let state = await persistently(() => fetchState(client, LAST_LOOK_MS));
     for (let looks = 0; state === 'building' && looks < LOOKS_MAX; looks++) {
-      state = await persistently(() => stateOf(client, LAST_LOOK_MS));
+      state = await persistently(() => fetchState(client, LAST_LOOK_MS));
     }
     if (state !== 'ready') throw new Violation('unique', `the index is ${state} at the end`);
     await persistently(() => findTwins(client, LAST_LOOK_MS));
@@ -68,7 +68,7 @@ export class UniqueWorkload extends RecordedWorkload<UniqueCall, true> {
   }
 }
 
-async function stateOf(client: Client, deadlineMs: number): Promise<string> {
+async function fetchState(client: Client, deadlineMs: number): Promise<string> {
   const { state, reason = '' } = await client.indexes.describe(KEYSPACE, INDEX, { deadlineMs });
   return reason === '' ? state : `${state}: ${reason}`;
 }
@@ -133,14 +133,14 @@ class UniqueWorker extends Worker {
   async #begin(): Promise<void> {
     const { deadlineMs } = this.pace;
     await this.client.indexes.create(KEYSPACE, INDEX, ['handle'], { deadlineMs, unique: true });
-    if ((await stateOf(this.client, deadlineMs)) === 'ready') this.#workload.isReady = true;
+    if ((await fetchState(this.client, deadlineMs)) === 'ready') this.#workload.isReady = true;
     this.writes++;
   }
 
   #write(random: Random): Promise<unknown> {
     const members = this.#members;
     const options = { deadlineMs: this.pace.deadlineMs };
-    const [key, other] = [keyOf(random), keyOf(random)];
+    const [key, other] = [drawKey(random), drawKey(random)];
     const member = { handle: randomPick(random, HANDLES), seen: randomInteger(random, 0, 9) };
     switch (randomInteger(random, 0, 11)) {
       case 0:
@@ -194,6 +194,6 @@ class UniqueWorker extends Worker {
   }
 }
 
-function keyOf(random: Random): string {
+function drawKey(random: Random): string {
   return `${randomPick(random, PREFIXES)}m${randomInteger(random, 1, KEYS_EACH)}`;
 }

@@ -87,7 +87,7 @@ export class DiskImage {
 
   makeDirectory(path: string): void {
     let at = this.#root;
-    for (const name of partsOf(path)) {
+    for (const name of splitPath(path)) {
       const next = at.seen.get(name) ?? new Directory();
       if (next instanceof Inode) throw new DiskError('EEXIST', 'make-directory', path);
       at.seen.set(name, next);
@@ -238,7 +238,7 @@ export class DiskImage {
     const known = this.#found.get(path);
     if (known !== undefined) return known;
     let at: Node = this.#root;
-    for (const name of partsOf(path)) {
+    for (const name of splitPath(path)) {
       const next: Node | undefined = at.seen.get(name);
       if (!(next instanceof Directory)) return undefined;
       at = next;
@@ -253,7 +253,7 @@ export class DiskImage {
   }
 }
 
-function partsOf(path: string): string[] {
+function splitPath(path: string): string[] {
   return path.split('/').filter((part) => part !== '' && part !== '.');
 }
 

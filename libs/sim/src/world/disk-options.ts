@@ -28,7 +28,7 @@ export interface DiskOperation {
   readonly detail: string;
 }
 
-export function operationOf(
+export function diskOperation(
   kind: DiskOperationKind,
   path: string,
   offset = 0,

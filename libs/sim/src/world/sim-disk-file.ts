@@ -1,7 +1,7 @@
 import { DiskError, type DiskFile, randomInteger, type Random } from '@holdfast/io';
 import { type Inode, SECTOR_BYTES } from './disk-inode.ts';
 import {
-  operationOf,
+  diskOperation,
   PowerLoss,
   type DiskFaultName,
   type DiskFaults,
@@ -31,14 +31,14 @@ export class SimDiskFile implements DiskFile {
 
   read(target: Uint8Array, offset: number): Promise<number> {
     if (this.#closed) return this.#refuse('read');
-    return this.#disk.run(operationOf('read', this.path, offset, target.length), () =>
+    return this.#disk.run(diskOperation('read', this.path, offset, target.length), () =>
       this.#read(target, offset),
     );
   }
 
   readSync(target: Uint8Array, offset: number): number {
     if (this.#closed) throw new DiskError('ECLOSED', 'read', this.path);
-    if (this.#disk.crashed) throw new PowerLoss(operationOf('read', this.path, offset, target.length));
+    if (this.#disk.crashed) throw new PowerLoss(diskOperation('read', this.path, offset, target.length));
     return this.#read(target, offset);
   }
 
@@ -59,7 +59,7 @@ export class SimDiskFile implements DiskFile {
     let bytes = 0;
     for (const chunk of chunks) bytes += chunk.length;
     return this.#disk.run(
-      operationOf('write', this.path, offset, bytes, sync ? 'sync' : ''),
+      diskOperation('write', this.path, offset, bytes, sync ? 'sync' : ''),
       () => {
         this.#write(chunks, offset, bytes);
         if (sync) this.#sync(this.#inode.beginSync());
@@ -71,7 +71,7 @@ export class SimDiskFile implements DiskFile {
   writeSync(bytes: Uint8Array, offset: number): void {
     if (this.#closed) throw new DiskError('ECLOSED', 'write', this.path);
     this.#disk.runNow(
-      operationOf('write', this.path, offset, bytes.length, 'now'),
+      diskOperation('write', this.path, offset, bytes.length, 'now'),
       () => this.#write([bytes], offset, bytes.length),
       () => this.#land([bytes], offset, bytes.length),
     );
@@ -118,7 +118,7 @@ export class SimDiskFile implements DiskFile {
     if (this.#closed) return this.#refuse('sync');
     let stamp: number | undefined;
     return this.#disk.run(
-      operationOf('sync', this.path),
+      diskOperation('sync', this.path),
       () => this.#sync(stamp ?? this.#inode.beginSync()),
       undefined,
       () => (stamp = this.#inode.beginSync()),
@@ -135,13 +135,13 @@ export class SimDiskFile implements DiskFile {
 
   truncate(size: number): Promise<void> {
     if (this.#closed) return this.#refuse('truncate');
-    return this.#disk.run(operationOf('truncate', this.path, size), () => this.#resize(size), 'lands');
+    return this.#disk.run(diskOperation('truncate', this.path, size), () => this.#resize(size), 'lands');
   }
 
   allocate(size: number): Promise<void> {
     if (this.#closed) return this.#refuse('allocate');
     return this.#disk.run(
-      operationOf('allocate', this.path, size),
+      diskOperation('allocate', this.path, size),
       () => {
         if (size > this.#inode.size) this.#resize(size);
       },
@@ -170,7 +170,7 @@ export class SimDiskFile implements DiskFile {
     if (this.#closed) return Promise.resolve();
     this.#closed = true;
     this.#mapping?.fill(POISON);
-    return this.#disk.run(operationOf('close', this.path), () => this.#disk.fileClosed());
+    return this.#disk.run(diskOperation('close', this.path), () => this.#disk.fileClosed());
   }
 
   #refuse(operation: string): Promise<never> {

@@ -17,7 +17,7 @@ import {
   type DiskOperation,
   isMutation,
   noDiskFaults,
-  operationOf,
+  diskOperation,
   PowerLoss,
   type SimDiskOptions,
 } from './disk-options.ts';
@@ -137,7 +137,7 @@ export class SimDisk implements FileHost, Disk {
   }
 
   open(path: string, create: 'never' | 'if-missing' | 'exclusive' | 'read-only'): Promise<DiskFile> {
-    return this.run(operationOf('open', path, 0, 0, create), () => {
+    return this.run(diskOperation('open', path, 0, 0, create), () => {
       let inode = this.#image.find(path);
       if (this.#image.isDirectory(path))
         throw new DiskError('EINVAL', 'open', path, { detail: 'a directory' });
@@ -156,37 +156,37 @@ export class SimDisk implements FileHost, Disk {
   }
 
   list(directory: string): Promise<readonly string[]> {
-    return this.run(operationOf('list', directory), () => this.#image.list(directory));
+    return this.run(diskOperation('list', directory), () => this.#image.list(directory));
   }
 
   size(path: string): Promise<number | undefined> {
-    return this.run(operationOf('size', path), () => this.#image.find(path)?.size);
+    return this.run(diskOperation('size', path), () => this.#image.find(path)?.size);
   }
 
   makeDirectory(path: string): Promise<void> {
-    return this.run(operationOf('make-directory', path), () => this.#image.makeDirectory(path), 'lands');
+    return this.run(diskOperation('make-directory', path), () => this.#image.makeDirectory(path), 'lands');
   }
 
   rename(from: string, to: string): Promise<void> {
-    return this.run(operationOf('rename', from, 0, 0, to), () => this.#image.rename(from, to), 'lands');
+    return this.run(diskOperation('rename', from, 0, 0, to), () => this.#image.rename(from, to), 'lands');
   }
 
   link(existing: string, path: string): Promise<void> {
     return this.run(
-      operationOf('link', existing, 0, 0, path),
+      diskOperation('link', existing, 0, 0, path),
       () => this.#image.link(existing, path),
       'lands',
     );
   }
 
   remove(path: string): Promise<void> {
-    return this.run(operationOf('remove', path), () => this.#image.remove(path), 'lands');
+    return this.run(diskOperation('remove', path), () => this.#image.remove(path), 'lands');
   }
 
   syncDirectory(directory: string): Promise<void> {
     let complete: (() => void) | undefined;
     return this.run(
-      operationOf('sync-directory', directory),
+      diskOperation('sync-directory', directory),
       () => {
         complete ??= this.#image.beginSyncDirectory(directory);
         if (this.fires('sync-error', this.faults.syncErrors, directory)) {
@@ -200,14 +200,14 @@ export class SimDisk implements FileHost, Disk {
   }
 
   space(directory: string): Promise<DiskSpace> {
-    return this.run(operationOf('space', directory), () => {
+    return this.run(diskOperation('space', directory), () => {
       if (!this.#image.isDirectory(directory)) throw new DiskError('ENOENT', 'space', directory);
       return { totalBytes: this.faults.capacityBytes, freeBytes: Math.max(0, this.freeBytes) };
     });
   }
 
   lock(directory: string): Promise<DiskLock> {
-    return this.run(operationOf('lock', directory), () => {
+    return this.run(diskOperation('lock', directory), () => {
       if (this.#image.locks.has(directory)) throw new DiskError('ELOCKED', 'lock', directory);
       this.#image.locks.add(directory);
       const lock: DiskLock = { release: () => this.#unlock(directory, lock) };

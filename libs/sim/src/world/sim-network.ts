@@ -2,7 +2,7 @@ import {
   type Address,
   assert,
   type Connection,
-  hostOf,
+  parseHost,
   type Listener,
   type Network,
   Prng,
@@ -156,7 +156,7 @@ export class SimNetwork implements NetworkContext {
     address: Address,
     accept: (connection: Connection) => void,
   ): Promise<Listener> {
-    const bound = address.endsWith(':0') ? `${hostOf(address)}:${this.#portNext++}` : address;
+    const bound = address.endsWith(':0') ? `${parseHost(address)}:${this.#portNext++}` : address;
     if (this.#listeners.has(bound)) return Promise.reject(networkError('EADDRINUSE', bound));
     const listening = { process, accept };
     this.#listeners.set(bound, listening);
@@ -171,7 +171,7 @@ export class SimNetwork implements NetworkContext {
 
   #connect(process: Incarnation, address: Address): Connection {
     this.counters.connects++;
-    const there = this.link(process.host, hostOf(address));
+    const there = this.link(process.host, parseHost(address));
     const connection = new SimConnection(this, process, there, address);
     this.#connections.add(connection);
     process.plan(0, Phase.input, () => assert(connection.started, 'a connection is started in its turn'));

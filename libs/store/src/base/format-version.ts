@@ -20,7 +20,7 @@ export class NewerFormatError extends Error {
 }
 
 /** @throws NewerFormatError */
-export function commandVersionOf(version: number): CommandVersion {
+export function toCommandVersion(version: number): CommandVersion {
   if (!isCommandVersion(version)) throw new NewerFormatError(`a command of version ${version}`);
   return version;
 }

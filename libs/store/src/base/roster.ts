@@ -37,7 +37,7 @@ const AHEAD_MAX = 16;
  * The members of the cluster, from the record that the local replica of `meta` has applied. Before there is one: the
  * configured members, and nodes that have connected.
  */
-export class Roster {
+export class MemberList {
   readonly #tree: Tree;
   readonly #recovery: AppliedRecovery | undefined;
   readonly #contacts: Map<NodeId, Address>;

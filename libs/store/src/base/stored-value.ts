@@ -69,19 +69,19 @@ export function encodeStoredValue(
 export function readStoredValue(bytes: Uint8Array, start = 0, end: number = bytes.length): StoredValue {
   return {
     contentType: bytes.subarray(start + HEAD_BYTES, start + HEAD_BYTES + bytes[start + 1]),
-    expiresAtMs: expiryOf(bytes, start),
-    value: bytes.subarray(valueStartOf(bytes, start), end),
+    expiresAtMs: readExpiry(bytes, start),
+    value: bytes.subarray(findValueStart(bytes, start), end),
   };
 }
 
 /** Expiry of the stored value at `start`, in milliseconds since 1970; 0: never. Fast for values without one. */
-export function expiryOf(bytes: Uint8Array, start = 0): number {
+export function readExpiry(bytes: Uint8Array, start = 0): number {
   if ((bytes[start] & FLAG_EXPIRY) === 0) return 0;
   return loadMoment(bytes, start + HEAD_BYTES + bytes[start + 1]);
 }
 
 /** Where the user's bytes begin of the stored value at `start`. */
-export function valueStartOf(bytes: Uint8Array, start: number): number {
+export function findValueStart(bytes: Uint8Array, start: number): number {
   const contentTypeEnd = start + HEAD_BYTES + bytes[start + 1];
   return (bytes[start] & FLAG_EXPIRY) === 0 ? contentTypeEnd : contentTypeEnd + 8;
 }

@@ -74,7 +74,7 @@ export function isDataKey(key: Uint8Array): boolean {
 }
 
 /** The keyspace of a data key. */
-export function keyspaceOf(key: Uint8Array): KeyspaceId {
+export function decodeKeyspaceId(key: Uint8Array): KeyspaceId {
   return keyspaceAt(key, 0) as KeyspaceId;
 }
 
@@ -84,7 +84,7 @@ export function keyspaceAt(bytes: Uint8Array, offset: number): number {
 }
 
 /** The user key in a data key: a view. */
-export function userKeyOf(key: Uint8Array): Uint8Array {
+export function decodeUserKey(key: Uint8Array): Uint8Array {
   return key.subarray(DATA_KEY_PREFIX_BYTES);
 }
 
@@ -159,7 +159,7 @@ export const SPANS_MAX = 3;
  * All keys of a range, without overlaps: its data, its local keys and, while a split is prepared, the copies for the
  * right half.
  */
-export function spansOf(range: {
+export function listSpans(range: {
   readonly id: RangeId;
   readonly start: Uint8Array;
   readonly end: Uint8Array;
@@ -176,12 +176,12 @@ export function endOfIdempotencyKeys(range: RangeId): Uint8Array {
 }
 
 /** The tree key of an idempotency record. */
-export function idempotencyKeyOf(range: RangeId, key: Uint8Array): Uint8Array {
+export function encodeRecordKey(range: RangeId, key: Uint8Array): Uint8Array {
   return localKey(range, LocalKind.idempotency, key);
 }
 
 /** The tree key that records the expiry of `key`. Its version has the revision of the expiring value. */
-export function expiryKeyOf(range: RangeId, dueMs: number, key: Uint8Array): Uint8Array {
+export function encodeExpiryKey(range: RangeId, dueMs: number, key: Uint8Array): Uint8Array {
   const bytes = localHead(range, LocalKind.expiry, DUE_BYTES + key.length);
   storeU32Be(bytes, LOCAL_HEAD_BYTES, Math.floor(dueMs / 2 ** 32));
   storeU32Be(bytes, LOCAL_HEAD_BYTES + 4, dueMs);
@@ -194,7 +194,7 @@ export function endOfExpiryKeys(range: RangeId): Uint8Array {
   return localHead(range, LocalKind.expiry + 1, 0);
 }
 
-/** The parts of an expiry key. @param expiryKey from {@link expiryKeyOf} */
+/** The parts of an expiry key. @param expiryKey from {@link encodeExpiryKey} */
 export function readExpiryKey(expiryKey: Uint8Array): { readonly dueMs: number; readonly key: Uint8Array } {
   return {
     dueMs: loadU32Be(expiryKey, LOCAL_HEAD_BYTES) * 2 ** 32 + loadU32Be(expiryKey, LOCAL_HEAD_BYTES + 4),
@@ -203,7 +203,7 @@ export function readExpiryKey(expiryKey: Uint8Array): { readonly dueMs: number; 
 }
 
 /** The tree key of an index entry. */
-export function entryKeyOf(range: RangeId, index: number, entry: Uint8Array): Uint8Array {
+export function encodeEntryKey(range: RangeId, index: number, entry: Uint8Array): Uint8Array {
   const bytes = localHead(range, LocalKind.entry, INDEX_ID_BYTES + entry.length);
   storeU32Be(bytes, LOCAL_HEAD_BYTES, index);
   bytes.set(entry, ENTRY_PREFIX_BYTES);
@@ -217,20 +217,23 @@ export function endOfEntryKeys(range: RangeId): Uint8Array {
 
 /** All entries of an index in a range: `[start, end)`. */
 export function entryKeys(range: RangeId, index: number): KeyInterval {
-  return { start: entryKeyOf(range, index, EMPTY_BYTES), end: entryKeyOf(range, index + 1, EMPTY_BYTES) };
+  return {
+    start: encodeEntryKey(range, index, EMPTY_BYTES),
+    end: encodeEntryKey(range, index + 1, EMPTY_BYTES),
+  };
 }
 
 /** The tree key of the locks of a transaction in a range. */
-export function lockKeyOf(range: RangeId, id: Uint8Array): Uint8Array {
+export function encodeLockKey(range: RangeId, id: Uint8Array): Uint8Array {
   return localKey(range, LocalKind.lock, id);
 }
 
 /** The tree key of a decided transaction. */
-export function decidedKeyOf(range: RangeId, id: Uint8Array): Uint8Array {
+export function encodeDecidedKey(range: RangeId, id: Uint8Array): Uint8Array {
   return localKey(range, LocalKind.decided, id);
 }
 
-/** After all keys of {@link lockKeyOf} and {@link decidedKeyOf}, which are neighbours. */
+/** After all keys of {@link encodeLockKey} and {@link encodeDecidedKey}, which are neighbours. */
 export function endOfTransactionKeys(range: RangeId): Uint8Array {
   return localHead(range, LocalKind.decided + 1, 0);
 }
@@ -241,12 +244,12 @@ export function readTransactionKey(key: Uint8Array): 'lock' | 'decided' {
 }
 
 /** The key of a value that a row has left. @param name claim and row */
-export function leftValueKeyOf(range: RangeId, name: Uint8Array): Uint8Array {
+export function encodeReleasedValueKey(range: RangeId, name: Uint8Array): Uint8Array {
   return localKey(range, LocalKind.leftValue, name);
 }
 
-/** All keys of {@link leftValueKeyOf}: `[start, end)`. */
-export function leftValueKeys(range: RangeId): KeyInterval {
+/** All keys of {@link encodeReleasedValueKey}: `[start, end)`. */
+export function releasedValueKeys(range: RangeId): KeyInterval {
   return {
     start: localHead(range, LocalKind.leftValue, 0),
     end: localHead(range, LocalKind.leftValue + 1, 0),

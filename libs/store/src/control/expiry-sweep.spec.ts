@@ -2,7 +2,7 @@ import { EMPTY_BYTES, rangeId, utf8 } from '@holdfast/io';
 import { Tree, WriteBatch } from '@holdfast/lsm';
 import { SimDisk } from '@holdfast/sim';
 import { describe, expect, it } from 'vitest';
-import { dataKey, entryKeyOf, expiryKeyOf, readExpiryKey } from '../base/tree-keys.ts';
+import { dataKey, encodeEntryKey, encodeExpiryKey, readExpiryKey } from '../base/tree-keys.ts';
 import { ExpiryBound } from '../range/state/expiry-bound.ts';
 import { findDue, SWEEP_KEYS_MAX } from './expiry-sweep.ts';
 
@@ -13,9 +13,9 @@ async function treeWith(entries: readonly (readonly [dueMs: number, name: string
   const tree = await Tree.open({ disk: new SimDisk({ seed: 1 }), directory: '/tree' });
   const batch = new WriteBatch();
   for (const [i, [dueMs, name]] of entries.entries()) {
-    batch.put(expiryKeyOf(RANGE, dueMs, dataKey(1, utf8(name))), 10 + i, EMPTY_BYTES);
+    batch.put(encodeExpiryKey(RANGE, dueMs, dataKey(1, utf8(name))), 10 + i, EMPTY_BYTES);
   }
-  batch.put(expiryKeyOf(OTHER, 1, dataKey(1, utf8('other'))), 9, EMPTY_BYTES);
+  batch.put(encodeExpiryKey(OTHER, 1, dataKey(1, utf8('other'))), 9, EMPTY_BYTES);
   tree.apply(batch);
   return tree;
 }
@@ -43,7 +43,7 @@ describe('findDue', () => {
   it('takes no entry of an index for one', async () => {
     const tree = await treeWith([[7, 'a']]);
     const batch = new WriteBatch();
-    batch.put(entryKeyOf(RANGE, 1, utf8('entry')), 20, utf8(''));
+    batch.put(encodeEntryKey(RANGE, 1, utf8('entry')), 20, utf8(''));
     tree.apply(batch);
     const { due, nextDueMs } = await findDue(tree, RANGE, 0, 2 ** 40);
     expect([due.length, nextDueMs]).toEqual([1, Number.POSITIVE_INFINITY]);

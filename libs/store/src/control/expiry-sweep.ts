@@ -1,10 +1,10 @@
 import { EMPTY_BYTES, equalBytes, type RangeId } from '@holdfast/io';
 import type { Tree } from '@holdfast/lsm';
 import { UNAPPLIED_INDEX_STEPS_MAX } from '../range/index-admission.ts';
-import type { DiskRoom } from './space/disk-room.ts';
+import type { DiskSpaceMonitor } from './space/disk-room.ts';
 import type { NodeContext } from '../base/node-context.ts';
 import type { Service } from '../base/service.ts';
-import { endOfExpiryKeys, expiryKeyOf, readExpiryKey } from '../base/tree-keys.ts';
+import { endOfExpiryKeys, encodeExpiryKey, readExpiryKey } from '../base/tree-keys.ts';
 import type { Ranges } from '../range/ranges.ts';
 import type { Replica } from '../range/replica.ts';
 import type { WriteWaiter } from '../range/proposals.ts';
@@ -27,7 +27,7 @@ export interface DueKeys {
 /** Starts at `fromMs`, to skip the tombstones of entries that earlier sweeps removed. */
 export async function findDue(tree: Tree, range: RangeId, fromMs: number, nowMs: number): Promise<DueKeys> {
   const due: { expiryKey: Uint8Array; revision: number }[] = [];
-  const start = expiryKeyOf(range, fromMs, EMPTY_BYTES);
+  const start = encodeExpiryKey(range, fromMs, EMPTY_BYTES);
   const cursor = tree.iterator({ start, end: endOfExpiryKeys(range) });
   try {
     while (cursor.next() || (await cursor.load())) {
@@ -48,13 +48,13 @@ export async function findDue(tree: Tree, range: RangeId, fromMs: number, nowMs:
 export class ExpirySweeper implements Service {
   readonly #context: Pick<NodeContext, 'tree' | 'time' | 'clock' | 'life'>;
   readonly #ranges: Ranges;
-  readonly #room: Pick<DiskRoom, 'takesDeletions'>;
+  readonly #room: Pick<DiskSpaceMonitor, 'takesDeletions'>;
   readonly #sweeping = new Set<Replica>();
 
   constructor(
     context: Pick<NodeContext, 'tree' | 'time' | 'clock' | 'life'>,
     ranges: Ranges,
-    room: Pick<DiskRoom, 'takesDeletions'>,
+    room: Pick<DiskSpaceMonitor, 'takesDeletions'>,
   ) {
     this.#context = context;
     this.#ranges = ranges;
@@ -142,7 +142,7 @@ export function proposeExpiry(
   { key, dueMs, revision }: { readonly key: Uint8Array; readonly dueMs: number; readonly revision: number },
   waiter: WriteWaiter,
 ): void {
-  const expiryKey = expiryKeyOf(replica.id, dueMs, key);
+  const expiryKey = encodeExpiryKey(replica.id, dueMs, key);
   const start = (): void => {
     if (replica.isLeader) replica.mutation(waiter, 0).expire(expiryKey, revision);
     else waiter.failed(0, 'not-leader', replica.likelyLeader);

@@ -6,7 +6,7 @@ import {
   rangeId,
   type RangeId,
   readU53,
-  viewOf,
+  toDataView,
   writeU53,
 } from '@holdfast/io';
 
@@ -53,7 +53,7 @@ export function encodeHardStates(kernels: Kernels, copy: CopyNumber, content: Ha
   assert(groups.size <= HARD_STATE_GROUPS_MAX, 'more groups than HARD_STATE_GROUPS_MAX');
   const end = HEAD_BYTES + groups.size * GROUP_BYTES;
   const bytes = new Uint8Array(Math.ceil(end / PAGE_BYTES) * PAGE_BYTES);
-  const view = viewOf(bytes);
+  const view = toDataView(bytes);
   view.setUint32(0, MAGIC, true);
   view.setUint32(8, FORMAT, true);
   view.setUint32(12, groups.size, true);
@@ -77,7 +77,7 @@ export function decodeHardStates(
   bytes: Uint8Array,
 ): HardStateCopy | undefined {
   if (bytes.length < HEAD_BYTES) return undefined;
-  const view = viewOf(bytes);
+  const view = toDataView(bytes);
   const count = view.getUint32(12, true);
   const end = HEAD_BYTES + count * GROUP_BYTES;
   if (view.getUint32(0, true) !== MAGIC || end > bytes.length) return undefined;

@@ -7,7 +7,7 @@ import {
   readU53,
   storeU32,
   storeU53,
-  viewOf,
+  toDataView,
 } from '@holdfast/io';
 import type { Entry, EntryKind, HardState } from '@holdfast/raft';
 
@@ -65,7 +65,7 @@ export function readEntriesRecord(bytes: Uint8Array): {
   readonly group: RangeId;
   readonly entries: readonly Entry[];
 } {
-  const view = viewOf(bytes);
+  const view = toDataView(bytes);
   const count = view.getUint32(4, true);
   const firstIndex = readU53(view, 8);
   let data = ENTRIES_HEAD_BYTES + count * ENTRY_HEAD_BYTES;
@@ -98,7 +98,7 @@ export function readHardStateRecord(bytes: Uint8Array): {
   readonly group: RangeId;
   readonly hardState: HardState;
 } {
-  const view = viewOf(bytes);
+  const view = toDataView(bytes);
   const vote: NodeId | 0 = nodeId(view.getUint32(4, true));
   return {
     group: rangeId(view.getUint32(0, true)),
@@ -117,7 +117,7 @@ export function baseRecord(base: BaseRecord): Uint8Array {
 }
 
 export function readBaseRecord(bytes: Uint8Array): BaseRecord {
-  const view = viewOf(bytes);
+  const view = toDataView(bytes);
   const flags = view.getUint32(4, true);
   return {
     group: rangeId(view.getUint32(0, true)),

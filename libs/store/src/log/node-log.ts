@@ -101,7 +101,7 @@ export class NodeLog {
       kernels,
       segmentBytes,
       onRecord: (record) => replay(record, recovered, contents, options),
-      checkpoint: () => checkpointOf(states),
+      checkpoint: () => buildCheckpoint(states),
       onFull: 'wait',
       mayCut: (path, offset) => {
         if (copies.state !== 'unreadable') {
@@ -394,7 +394,7 @@ function restoreFrom(copies: HardStateCopies, groups: Map<RangeId, RecoveredGrou
   return restored;
 }
 
-function checkpointOf(groups: ReadonlyMap<RangeId, GroupState>): readonly PendingRecord[] {
+function buildCheckpoint(groups: ReadonlyMap<RangeId, GroupState>): readonly PendingRecord[] {
   const records: PendingRecord[] = [];
   for (const [group, { hardState, baseIndex, baseTerm, isFirstReplica }] of groups) {
     records.push({

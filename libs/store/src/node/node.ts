@@ -9,31 +9,31 @@ import {
   type RangeId,
 } from '@holdfast/io';
 import type { Tree, TreeEvent } from '@holdfast/lsm';
-import { Turns } from '@holdfast/query';
+import { Pacer } from '@holdfast/query';
 import type { EntryPlace } from '@holdfast/wire';
 import { Activity, type KeyHeat, type NodeActivity } from '../control/activity/activity.ts';
-import { Explanations } from '../control/activity/explanations.ts';
+import { RemoteSpans } from '../control/activity/explanations.ts';
 import { CommandBuilders } from '../log/commands/command-builders.ts';
 import { Leaderless } from '../serve/leaderless/leaderless.ts';
 import { IndexWork } from '../control/indexes/index-work.ts';
 import { LogCompaction } from '../control/space/log-compaction.ts';
-import { Liveness, type Standing } from '../control/liveness/liveness.ts';
+import { Liveness, type MemberHealth } from '../control/liveness/liveness.ts';
 import { measureFacts } from '../control/liveness/node-facts.ts';
 import { META_RANGE } from '../range/bootstrap.ts';
-import { EndedRanges } from '../range/ended-ranges.ts';
+import { SubsumedRanges } from '../range/ended-ranges.ts';
 import { Merges } from '../control/merge/merges.ts';
 import { Catalog } from '../control/membership/catalog.ts';
 import { NodeMembership } from '../control/membership/node-membership.ts';
 import { DiskEpochs } from '../control/membership/disk-epochs.ts';
 import { claimDirectory, ExpelledError, IdentityFile } from '../base/identity.ts';
 import { Retention } from '../control/membership/retention.ts';
-import { Roster } from '../base/roster.ts';
+import { MemberList } from '../base/roster.ts';
 import { handshakeSelf, type NodeSelf } from '../base/peers/handshake-self.ts';
 import { Peers } from '../base/peers/peers.ts';
 import { Sessions } from '../base/peers/sessions.ts';
 import { LeaderBalance } from '../control/placement/leader-balance.ts';
-import { newestOf } from '../control/placement/known-ranges.ts';
-import { Leftovers } from '../control/placement/leftovers.ts';
+import { pickNewest } from '../control/placement/known-ranges.ts';
+import { ReplicaGc } from '../control/placement/leftovers.ts';
 import { MergeDecisions } from '../control/placement/merge-decisions.ts';
 import { Placement } from '../control/placement/placement.ts';
 import { SmallRanges } from '../control/placement/small-ranges.ts';
@@ -42,25 +42,25 @@ import { PlacementRecords } from '../control/placement/placement-records.ts';
 import { ExpirySweeper } from '../control/expiry-sweep.ts';
 import { RaftMessages } from '../range/raft-messages.ts';
 import { ClosedRevisions } from '../range/closed-revisions.ts';
-import { Leaderships } from '../range/leaderships.ts';
+import { BatchedReadIndex } from '../range/leaderships.ts';
 import { RangeLayout } from '../range/range-layout.ts';
 import { Ranges } from '../range/ranges.ts';
 import { Repairs } from '../control/repair/repairs.ts';
 import type { DataCall } from '../base/peers/data-call.ts';
 import { DataExecutor } from '../serve/requests/data-executor.ts';
 import { Snapshots } from '../range/snapshot/snapshots.ts';
-import { Births } from '../range/births.ts';
+import { ReplicaFactory } from '../range/births.ts';
 import { RangeIds } from '../control/split/range-ids.ts';
 import { Splits } from '../control/split/splits.ts';
-import { ClockWatch } from '../control/leadership/clock-watch.ts';
+import { ClockMonitor } from '../control/leadership/clock-watch.ts';
 import { HybridClock } from '../base/time/hybrid-clock.ts';
 import { revisionOfWallMs } from '../base/revision.ts';
 import { NodeTime } from '../base/time/node-time.ts';
 import { Transactions } from '../control/transactions/transactions.ts';
 import { LostNodeRemoval } from '../control/membership/lost-node-removal.ts';
 import { WatchService } from '../serve/watch/watch-service.ts';
-import { DiskRoom } from '../control/space/disk-room.ts';
-import { HandOver } from '../control/leadership/hand-over.ts';
+import { DiskSpaceMonitor } from '../control/space/disk-room.ts';
+import { LeadershipTransfer } from '../control/leadership/hand-over.ts';
 import type { NodeContext } from '../base/node-context.ts';
 import { NodeLife, type NodeState } from '../base/node-life.ts';
 import type { NodeOptions } from '../base/node-options.ts';
@@ -68,7 +68,7 @@ import { openStorage } from './recovery/open-storage.ts';
 import type { RecoveredNode } from './recovery/recovered-node.ts';
 import { keepBases, openReplicas } from './recovery/recovery.ts';
 import type { ReplicaParts } from '../range/open-replica.ts';
-import { Rest } from '../control/space/rest.ts';
+import { IdleReclaimer } from '../control/space/rest.ts';
 import { Services } from '../base/services.ts';
 import { DEFAULT_SETTINGS, TICK_MS } from '../base/settings.ts';
 import { type RangeVoters, type ReplicationHealth, replicationHealth } from './replication-health.ts';
@@ -91,19 +91,19 @@ export class Node {
   readonly leaderless: Leaderless;
   readonly #context: NodeContext;
   readonly #release: () => Promise<void>;
-  readonly #roster: Roster;
+  readonly #roster: MemberList;
   readonly #liveness: Liveness;
   readonly #records: PlacementRecords;
   readonly #peers: Peers;
   readonly #sessions: Sessions;
-  readonly #room: DiskRoom;
+  readonly #room: DiskSpaceMonitor;
   readonly #requests: DataExecutor;
   readonly #watches: WatchService;
   readonly #transactions: Transactions;
   readonly #catalog: Catalog;
   readonly #membership: NodeMembership;
   readonly #activity: Activity;
-  readonly #explanations: Explanations;
+  readonly #explanations: RemoteSpans;
   #tick: Cancel | undefined;
 
   /**
@@ -160,7 +160,7 @@ export class Node {
         ...context,
         builders: new CommandBuilders(),
         layout: new RangeLayout(),
-        pacing: Turns.on(context.clock),
+        pacing: Pacer.on(context.clock),
       };
       const founders = options.join === true ? undefined : options.members;
       const { replicas, unborn } = await openReplicas(replicaParts, log, groups, founders);
@@ -170,7 +170,7 @@ export class Node {
         const revision = Math.max(context.hybridClock.now(), revisionOfWallMs(clock.wallMs()));
         await identity.update({ recovery: { ...recovery, revision } });
       }
-      const roster = new Roster(tree, options.members, identity.content.recovery);
+      const roster = new MemberList(tree, options.members, identity.content.recovery);
       context.hybridClock.observe(roster.recoveredAt);
       await roster.refresh(replicas.get(META_RANGE)?.applied.index ?? 0, () => undefined);
       const { firstAddress } = identity.content;
@@ -191,7 +191,7 @@ export class Node {
     const turn = new Turn(context.clock);
     const peers = new Peers(context, roster, services);
     const ranges = new Ranges(context, turn, peers, roster, replicas, replicaParts.layout);
-    const room = new DiskRoom(context, log, peers, ranges);
+    const room = new DiskSpaceMonitor(context, log, peers, ranges);
     const retention = new Retention(context, { room, roster }, () => {
       const leader = ranges.get(META_RANGE)?.leader ?? 0;
       return leader === context.self.nodeId || (leader !== 0 && peers.connected(leader));
@@ -209,7 +209,7 @@ export class Node {
     const rangeIds = new RangeIds(context, ranges, peers, roster);
     const splits = new Splits(context, ranges, room, rangeIds);
     const merges = new Merges(context, ranges, records, splits);
-    const endedRanges = new EndedRanges(context, ranges, log);
+    const endedRanges = new SubsumedRanges(context, ranges, log);
     const leaderless = new Leaderless(context, {
       peers,
       room,
@@ -218,7 +218,7 @@ export class Node {
       ranges,
       tree: options.tree,
     });
-    const leaderships = new Leaderships(context, ranges, peers);
+    const leaderships = new BatchedReadIndex(context, ranges, peers);
     const parts = {
       ranges,
       room,
@@ -265,8 +265,8 @@ export class Node {
       catalog,
     });
     const watches = new WatchService(context, ranges, retention, catalog);
-    const handOver = new HandOver(context, ranges, peers, room, requests, sessions);
-    const births = new Births(replicaParts, log, ranges, unborn);
+    const handOver = new LeadershipTransfer(context, ranges, peers, room, requests, sessions);
+    const births = new ReplicaFactory(replicaParts, log, ranges, unborn);
     const turnLoop = new TurnLoop(context, turn, {
       log,
       ranges,
@@ -281,8 +281,8 @@ export class Node {
     });
     const activity = new Activity(context, { ranges, requests, turnLoop, room, log });
     const smallRanges = new SmallRanges(context, ranges, activity);
-    const explanations = new Explanations(context, peers, ranges);
-    const rest = new Rest(context);
+    const explanations = new RemoteSpans(context, peers, ranges);
+    const rest = new IdleReclaimer(context);
     services.add(
       { treeEvent: (event) => this.#onTreeEvent(event) },
       ranges,
@@ -294,7 +294,7 @@ export class Node {
       placement,
       membership,
       epochs,
-      new Leftovers(context, { log, ranges, peers, records }),
+      new ReplicaGc(context, { log, ranges, peers, records }),
       new SplitDecisions(context, ranges, activity, splits),
       smallRanges,
       new MergeDecisions(context, ranges, activity, merges),
@@ -317,7 +317,7 @@ export class Node {
       catalog,
       leaderless,
       retention,
-      new ClockWatch(context, ranges, peers),
+      new ClockMonitor(context, ranges, peers),
       turnLoop,
       rest,
       new LogCompaction(context, log, ranges, room, rest),
@@ -410,7 +410,7 @@ export class Node {
   }
 
   /** The other members, as gossip describes them. */
-  peers(): readonly (Standing & { readonly id: NodeId })[] {
+  peers(): readonly (MemberHealth & { readonly id: NodeId })[] {
     const others = this.#roster.members.filter(({ id }) => id !== this.self.nodeId);
     return others.map(({ id }) => ({ id, ...this.#liveness.standingOf(id) }));
   }
@@ -423,7 +423,7 @@ export class Node {
     }));
     const dead = new Set(this.peers().flatMap(({ id, verdict }) => (verdict === 'dead' ? [id] : [])));
     return replicationHealth(
-      newestOf<RangeVoters>(this.#records.ranges.values(), local).values(),
+      pickNewest<RangeVoters>(this.#records.ranges.values(), local).values(),
       dead,
       this.#roster.membership,
     );

@@ -2,7 +2,7 @@ import { asError, type Cancel, Latencies, type NodeId, type RangeId } from '@hol
 import type { Message, Ready } from '@holdfast/raft';
 import { COMPRESSED_LOG_VERSION } from '../log/commands/command.ts';
 import type { NodeLog } from '../log/node-log.ts';
-import type { EndedRanges } from '../range/ended-ranges.ts';
+import type { SubsumedRanges } from '../range/ended-ranges.ts';
 import type { Merges } from '../control/merge/merges.ts';
 import type { Peers } from '../base/peers/peers.ts';
 import type { RangeDescriptor } from '../range/state/descriptor.ts';
@@ -11,9 +11,9 @@ import type { Replica } from '../range/replica.ts';
 import type { TurnOutput } from '../range/turn-output.ts';
 import type { DataExecutor } from '../serve/requests/data-executor.ts';
 import type { Snapshots } from '../range/snapshot/snapshots.ts';
-import type { Births } from '../range/births.ts';
-import type { DiskRoom } from '../control/space/disk-room.ts';
-import type { HandOver } from '../control/leadership/hand-over.ts';
+import type { ReplicaFactory } from '../range/births.ts';
+import type { DiskSpaceMonitor } from '../control/space/disk-room.ts';
+import type { LeadershipTransfer } from '../control/leadership/hand-over.ts';
 import type { NodeContext } from '../base/node-context.ts';
 import type { Service } from '../base/service.ts';
 import type { Turn } from '../range/turn.ts';
@@ -59,11 +59,11 @@ export interface TurnLoopParts {
   readonly peers: Pick<Peers, 'send' | 'flush'>;
   readonly requests: Pick<DataExecutor, 'flush'>;
   readonly snapshots: Pick<Snapshots, 'request'>;
-  readonly room: Pick<DiskRoom, 'hasRoomAt'>;
-  readonly handOver: Pick<HandOver, 'check'>;
-  readonly births: Pick<Births, 'divided'>;
+  readonly room: Pick<DiskSpaceMonitor, 'hasRoomAt'>;
+  readonly handOver: Pick<LeadershipTransfer, 'check'>;
+  readonly births: Pick<ReplicaFactory, 'divided'>;
   readonly merges: Pick<Merges, 'stepped'>;
-  readonly endedRanges: Pick<EndedRanges, 'endOf' | 'ended'>;
+  readonly endedRanges: Pick<SubsumedRanges, 'endOf' | 'ended'>;
 }
 
 /**

@@ -11,9 +11,9 @@ import type { StagedSnapshot } from './state/snapshot-head.ts';
 import type { HybridClock } from '../base/time/hybrid-clock.ts';
 import type { RangeLocks } from './state/transactions/range-locks.ts';
 import { NO_TRANSACTIONS, type TransactionState } from './state/transactions/range-transactions.ts';
-import { type AppliedMark, markAt, timeOf } from './state/applied-mark.ts';
-import type { ChangeTap } from './state/change-tap.ts';
-import { isMemberOf, isVoterOf } from './state/conf-state.ts';
+import { type AppliedMark, markAt, appliedTimeMs } from './state/applied-mark.ts';
+import type { ChangeListener } from './state/change-tap.ts';
+import { hasMember, hasVoter } from './state/conf-state.ts';
 import { readConfRevision } from './state/conf-revision.ts';
 import { createdBy, describedBy, isOutdated } from './state/described-by.ts';
 import type { RangeDescriptor } from './state/descriptor.ts';
@@ -66,7 +66,7 @@ export class Applier {
   /** The last revision of {@link close} whose index is applied, and a later one that waits for its index. */
   #closed = 0;
   #closing = { revision: 0, index: 0 };
-  #tap: ChangeTap | undefined;
+  #tap: ChangeListener | undefined;
   /** Committed entries that are not applied yet, in order. */
   #toApply: Entry[] = [];
   #applying = false;
@@ -95,8 +95,8 @@ export class Applier {
     this.#descriptor = descriptor;
     this.#stateMachine.follow(descriptor);
     this.#proposals.generation = descriptor.generation % 2 ** 32;
-    this.#isMember = isMemberOf(descriptor.conf, parts.raft.id);
-    this.#isVoter = isVoterOf(descriptor.conf, parts.raft.id);
+    this.#isMember = hasMember(descriptor.conf, parts.raft.id);
+    this.#isVoter = hasVoter(descriptor.conf, parts.raft.id);
     this.#applied = applied;
     this.#baseRevision = applied.revision;
     this.#proposals.version = applied.commandVersion ?? 1;
@@ -194,7 +194,7 @@ export class Applier {
   }
 
   /** Reports all further changes to `tap`. Not while a command is partly applied. */
-  tap(tap: ChangeTap | undefined): void {
+  tap(tap: ChangeListener | undefined): void {
     assert(tap === undefined || !this.#applying, 'a tap starts between two commands');
     this.#tap = tap;
     this.#stateMachine.tap = tap;
@@ -318,7 +318,7 @@ export class Applier {
       this.#describe(descriptor);
       this.#confIndex = 0;
       this.#clock.observe(mark.revision);
-      this.#clock.time.observe(timeOf(mark));
+      this.#clock.time.observe(appliedTimeMs(mark));
       this.#proposals.abandonUpTo(mark.index);
       this.#tap?.replaced(mark.revision);
       // It may begin or end a merge.
@@ -424,7 +424,7 @@ export class Applier {
     this.#clock.observe(command.lastRevision);
     this.#proposals.upgrade(command.version);
     const mark = markAt(entry, this.#applied, command);
-    this.#clock.time.observe(timeOf(mark));
+    this.#clock.time.observe(appliedTimeMs(mark));
     const outdated = isOutdated(command, mark, this.#descriptor);
     const descriptor = describedBy(command, this.#descriptor, outdated, this.locks.held.size > 0);
     const created = descriptor === undefined ? undefined : createdBy(command, this.#descriptor);
@@ -482,8 +482,8 @@ export class Applier {
     this.#descriptor = descriptor;
     this.#stateMachine.follow(descriptor);
     this.#proposals.generation = descriptor.generation % 2 ** 32;
-    this.#isMember = isMemberOf(descriptor.conf, this.#raft.id);
-    this.#isVoter = isVoterOf(descriptor.conf, this.#raft.id);
+    this.#isMember = hasMember(descriptor.conf, this.#raft.id);
+    this.#isVoter = hasVoter(descriptor.conf, this.#raft.id);
   }
 
   /** @param descriptor the changed descriptor; undefined: unchanged */

@@ -3,7 +3,7 @@ import { EntryKind, type Message, MessageKind } from '@holdfast/raft';
 import type { NodeLog } from '../log/node-log.ts';
 import type { RecoveredGroup } from '../log/recovered-group.ts';
 import type { NodeObserver } from '../base/observer.ts';
-import { markOf, openBlankReplica, openReplica, type ReplicaParts } from './open-replica.ts';
+import { readAppliedMark, openBlankReplica, openReplica, type ReplicaParts } from './open-replica.ts';
 import type { Service } from '../base/service.ts';
 import type { RangeDescriptor } from './state/descriptor.ts';
 import type { Ranges } from './ranges.ts';
@@ -33,7 +33,7 @@ interface EarlyMessages {
  * snapshot over keys that the left half still has here. So they wait for the split, and its first election takes no
  * longer than the slowest of a majority.
  */
-export class Births implements Service {
+export class ReplicaFactory implements Service {
   readonly #parts: ReplicaParts;
   readonly #log: Pick<NodeLog, 'blankGroup'>;
   readonly #ranges: Ranges;
@@ -69,7 +69,7 @@ export class Births implements Service {
       this.#ranges.add(right);
     } else {
       assert(log === undefined, 'a range with a log waits for its creation');
-      right.begin(descriptor, markOf(this.#parts.tree, id));
+      right.begin(descriptor, readAppliedMark(this.#parts.tree, id));
     }
     right.transactions.begin(given);
     this.#observer.split?.(left.id, id);

@@ -10,7 +10,7 @@ import {
 import type { NodeContext } from '../base/node-context.ts';
 import type { Service } from '../base/service.ts';
 import type { Peers } from '../base/peers/peers.ts';
-import type { Leaderships } from './leaderships.ts';
+import type { BatchedReadIndex } from './leaderships.ts';
 import type { Ranges } from './ranges.ts';
 
 /** Ticks between two rounds of a node without writes: one second. */
@@ -35,7 +35,7 @@ export class ClosedRevisions implements Service {
   readonly #context: Pick<NodeContext, 'kernels' | 'hybridClock' | 'life'>;
   readonly #ranges: Pick<Ranges, 'get' | 'values' | 'due'>;
   readonly #peers: Pick<Peers, 'has' | 'sendFrame'>;
-  readonly #leaderships: Pick<Leaderships, 'confirmComplete'>;
+  readonly #leaderships: Pick<BatchedReadIndex, 'confirmComplete'>;
   /** Since the beginning of the last round. */
   #ticks = IDLE_TICKS;
   #pauseTicks = 0;
@@ -47,7 +47,7 @@ export class ClosedRevisions implements Service {
     context: Pick<NodeContext, 'kernels' | 'hybridClock' | 'life'>,
     ranges: Pick<Ranges, 'get' | 'values' | 'due'>,
     peers: Pick<Peers, 'has' | 'sendFrame'>,
-    leaderships: Pick<Leaderships, 'confirmComplete'>,
+    leaderships: Pick<BatchedReadIndex, 'confirmComplete'>,
   ) {
     this.#context = context;
     this.#ranges = ranges;

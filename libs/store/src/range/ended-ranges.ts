@@ -2,7 +2,7 @@ import type { RangeId } from '@holdfast/io';
 import type { NodeLog } from '../log/node-log.ts';
 import type { NodeContext } from '../base/node-context.ts';
 import type { Service } from '../base/service.ts';
-import { descriptorMarkOf, isAbsorbedMark } from './state/applied-mark.ts';
+import { descriptorMarkId, isAbsorbedMark } from './state/applied-mark.ts';
 import type { Ranges } from './ranges.ts';
 import type { Replica } from './replica.ts';
 
@@ -15,7 +15,7 @@ const FLUSH_TICKS = 40;
  * The replicas of ranges that others take over. Each is first applied to its end. Its log stays until the merge is durable
  * in the tree: after a crash before that, both ranges are still there, and the merge is applied again.
  */
-export class EndedRanges implements Service {
+export class SubsumedRanges implements Service {
   readonly #context: Pick<NodeContext, 'tree' | 'observer' | 'life'>;
   readonly #ranges: Ranges;
   readonly #log: Pick<NodeLog, 'forget' | 'commit'>;
@@ -73,7 +73,7 @@ export class EndedRanges implements Service {
     const { tree } = this.#context;
     let isFlushDue = ++this.#ticks % FLUSH_TICKS === 0;
     for (const replica of this.#ended) {
-      if (isAbsorbedMark(tree.durableMark(descriptorMarkOf(replica.id)))) this.#forget(replica);
+      if (isAbsorbedMark(tree.durableMark(descriptorMarkId(replica.id)))) this.#forget(replica);
       else if (isFlushDue) {
         isFlushDue = false;
         // After a full disk, `FlushRetry` tries again.

@@ -4,10 +4,10 @@ import type { Tree } from '@holdfast/lsm';
 import type { Pacing } from '@holdfast/query';
 import { OpKind, type Transaction, type TransactionStep } from '@holdfast/wire';
 import type { PlannedWrite } from './state/writes/planned-write.ts';
-import { dataKey, isDataKey, keyspaceOf, userKeyOf } from '../base/tree-keys.ts';
+import { dataKey, isDataKey, decodeKeyspaceId, decodeUserKey } from '../base/tree-keys.ts';
 import { ELEMENT_STEPS, entrySteps, finish, rowSteps, type Work } from './state/indexes/paced-work.ts';
 import { isMaintained, type RangeIndex } from './state/indexes/range-index.ts';
-import { documentOf } from './state/indexes/row-entries.ts';
+import { readDocument } from './state/indexes/row-entries.ts';
 
 /** Most steps of work in the indexes of one range for a transaction that writes more than one row: about a second. */
 export const TRANSACTION_INDEX_STEPS_MAX = 2 ** 27;
@@ -62,12 +62,12 @@ export class IndexCosts {
 
   /** As {@link has}, for any tree key. */
   concerns(key: Uint8Array): boolean {
-    return isDataKey(key) && this.has(keyspaceOf(key));
+    return isDataKey(key) && this.has(decodeKeyspaceId(key));
   }
 
   /** The steps to add or to remove the entries of a stored row. The arguments can be views of a cursor. */
   ofStored(key: Uint8Array, stored: Uint8Array): number | Promise<number> {
-    return finish(this.#ofVersion(key.slice(), documentOf(stored).slice()));
+    return finish(this.#ofVersion(key.slice(), readDocument(stored).slice()));
   }
 
   /** The steps for the new versions of rows and for those that they replace. It stops counting above `stepsMax`. */
@@ -77,7 +77,7 @@ export class IndexCosts {
 
   /** As {@link ofWrites}, for writes with stored values. */
   ofPlanned(writes: readonly PlannedWrite[]): number | Promise<number> {
-    return this.ofWrites(writes.map(({ key, value }) => ({ key, value: value && documentOf(value) })));
+    return this.ofWrites(writes.map(({ key, value }) => ({ key, value: value && readDocument(value) })));
   }
 
   /**
@@ -116,7 +116,7 @@ export class IndexCosts {
       let old: Uint8Array | undefined;
       // What the tree returns can be a view that is not valid after a turn.
       const keep = (row: { readonly value: Uint8Array } | undefined): void =>
-        void (old = row && documentOf(row.value).slice());
+        void (old = row && readDocument(row.value).slice());
       const found = this.#tree.get(key);
       if (found instanceof Promise) yield found.then(keep);
       else keep(found);
@@ -128,12 +128,12 @@ export class IndexCosts {
   }
 
   *#ofVersion(key: Uint8Array, document: Uint8Array): Work<number> {
-    const userKey = userKeyOf(key);
+    const userKey = decodeUserKey(key);
     // Without an array, a row has one entry in each index, and nothing has to be parsed.
     const mayHaveArray = document.includes(Char.openArray);
     this.#pacing.charge(rowSteps(EMPTY_BYTES) + (document.length >>> 2));
     let steps = 0;
-    for (const { maker, fields, passes } of this.#indexes.get(keyspaceOf(key)) ?? []) {
+    for (const { maker, fields, passes } of this.#indexes.get(decodeKeyspaceId(key)) ?? []) {
       if (this.#pacing.isOver) yield this.#pacing.wait();
       let own = rowSteps(document);
       if (mayHaveArray) {

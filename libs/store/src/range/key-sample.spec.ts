@@ -1,6 +1,6 @@
 import { utf8 } from '@holdfast/io';
 import { describe, expect, it } from 'vitest';
-import { keyspaceOf, userKeyOf } from '../base/tree-keys.ts';
+import { decodeKeyspaceId, decodeUserKey } from '../base/tree-keys.ts';
 import { KeySample, SAMPLE_KEY_BYTES_MAX } from './key-sample.ts';
 
 const KEYS_MAX = 64;
@@ -9,7 +9,7 @@ function sampled(keys: Iterable<string>, seed = 1): readonly string[] {
   const sample = new KeySample(seed);
   sample.drain(KEYS_MAX);
   for (const key of keys) if (sample.isNext()) sample.take(7, utf8(key));
-  return sample.drain().map((key) => new TextDecoder().decode(userKeyOf(key)));
+  return sample.drain().map((key) => new TextDecoder().decode(decodeUserKey(key)));
 }
 
 describe('a sample of keys', () => {
@@ -17,7 +17,7 @@ describe('a sample of keys', () => {
     expect(sampled(['a', 'b', 'a'])).toEqual(['a', 'b', 'a']);
     const sample = new KeySample(1);
     if (sample.isNext()) sample.take(7, utf8('a'));
-    expect(sample.drain().map((key) => keyspaceOf(key))).toEqual([7]);
+    expect(sample.drain().map((key) => decodeKeyspaceId(key))).toEqual([7]);
     expect(sample.drain()).toEqual([]);
   });
 

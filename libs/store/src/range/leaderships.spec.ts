@@ -1,4 +1,4 @@
-import { confStateOf } from '@holdfast/raft';
+import { createConfState } from '@holdfast/raft';
 import { nodeId, type NodeId, Prng, pureKernels, type RangeId, rangeId } from '@holdfast/io';
 import { FRAME_HEADER_BYTES, FrameType } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
@@ -6,7 +6,7 @@ import { SetClock } from '../../testing/set-clock.ts';
 import { HybridClock } from '../base/time/hybrid-clock.ts';
 import { NodeTime } from '../base/time/node-time.ts';
 import { NodeLife } from '../base/node-life.ts';
-import { type ConfirmedRanges, Leaderships } from './leaderships.ts';
+import { type ConfirmedRanges, BatchedReadIndex } from './leaderships.ts';
 import type { Replica } from './replica.ts';
 
 const VOTERS = [1, 2, 3].map(nodeId);
@@ -18,7 +18,7 @@ class FakeReplica {
   readonly raft: { id: NodeId; term: number; last: number; commit: number };
   readonly applied = { index: 5, term: 3, revision: 9 };
   readonly applier = { isIdle: true };
-  readonly descriptor = { conf: confStateOf(VOTERS) };
+  readonly descriptor = { conf: createConfState(VOTERS) };
   readonly locks = { held: { size: 0 } };
   readonly completeRevision = 9;
   isMerging = false;
@@ -35,7 +35,7 @@ class FakeNode {
   readonly id: NodeId;
   readonly clock = new HybridClock(new NodeTime(new SetClock()));
   readonly replicas: ReadonlyMap<RangeId, FakeReplica>;
-  readonly leaderships: Leaderships;
+  readonly leaderships: BatchedReadIndex;
   isConnected = true;
   /** Frames that this node has received. */
   received = 0;
@@ -52,7 +52,7 @@ class FakeNode {
     };
     const get = (range: RangeId): Replica | undefined => this.replicas.get(range) as unknown as Replica;
     const has = (to: NodeId): boolean => this.isConnected && nodes.get(to)?.isConnected === true;
-    this.leaderships = new Leaderships(
+    this.leaderships = new BatchedReadIndex(
       context,
       { get },
       {
@@ -88,7 +88,7 @@ function cluster(): readonly [FakeNode, FakeNode, FakeNode] {
   return [...nodes.values()] as [FakeNode, FakeNode, FakeNode];
 }
 
-describe('Leaderships', () => {
+describe('BatchedReadIndex', () => {
   it('confirms all ranges that a majority knows no later term of', async () => {
     const [leader, second, third] = cluster();
     expect(await leader.confirmed()).toEqual(IDS);
@@ -110,7 +110,7 @@ describe('Leaderships', () => {
     const [leader, , third] = cluster();
     // Nodes 3 and 4 can have elected another leader, which node 2 has not noticed.
     for (const { descriptor } of leader.replicas.values())
-      descriptor.conf = confStateOf([2, 3, 4].map(nodeId));
+      descriptor.conf = createConfState([2, 3, 4].map(nodeId));
     for (const { raft } of third.replicas.values()) raft.term = 4;
     expect(await leader.confirmed()).toEqual([]);
   });

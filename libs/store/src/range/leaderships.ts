@@ -56,7 +56,7 @@ const NOTHING: ConfirmedRanges = { readable: new Set(), complete: new Set() };
  * A voter confirms a range if it has seen no later term. So no later leader was elected before the round began, and the
  * log of this node has every write that was complete then.
  */
-export class Leaderships implements Service {
+export class BatchedReadIndex implements Service {
   readonly peerFrames = [
     [FrameType.leaderQuestion, (from: NodeId, frame: Frame) => this.#asked(from, frame.payload)],
     [FrameType.leaderAnswer, (from: NodeId, frame: Frame) => this.#answered(from, frame.payload)],

@@ -1,11 +1,11 @@
 import { assert, type RangeId } from '@holdfast/io';
 import { CorruptionError, type Tree } from '@holdfast/lsm';
 import type { Pacing } from '@holdfast/query';
-import { confStateOf, type HardState, Raft } from '@holdfast/raft';
+import { createConfState, type HardState, Raft } from '@holdfast/raft';
 import { wallMsOfRevision } from '../base/revision.ts';
 import { GroupLog } from '../log/group-log.ts';
 import { RecoveredGroup } from '../log/recovered-group.ts';
-import { type AppliedMark, appliedMarkOf, decodeAppliedMark, timeOf } from './state/applied-mark.ts';
+import { type AppliedMark, appliedMarkId, decodeAppliedMark, appliedTimeMs } from './state/applied-mark.ts';
 import { ClosedKeyspaces } from './state/closed-keyspaces.ts';
 import { CommandReader } from '../log/commands/command-reader.ts';
 import type { CommandBuilders } from '../log/commands/command-builders.ts';
@@ -42,7 +42,7 @@ export function openBlankReplica(
     id: range,
     ...bounds,
     generation: 0,
-    conf: confStateOf([]),
+    conf: createConfState([]),
     confRevision: 0,
     closed: ClosedKeyspaces.NONE,
     indexes: [],
@@ -52,8 +52,8 @@ export function openBlankReplica(
 }
 
 /** The applied position of a range that the tree has. */
-export function markOf(tree: Pick<Tree, 'mark'>, range: RangeId): AppliedMark {
-  const bytes = tree.mark(appliedMarkOf(range));
+export function readAppliedMark(tree: Pick<Tree, 'mark'>, range: RangeId): AppliedMark {
+  const bytes = tree.mark(appliedMarkId(range));
   assert(bytes !== undefined, 'a range that the tree knows has a mark');
   return decodeAppliedMark(bytes);
 }
@@ -65,13 +65,13 @@ export function openReplica(
   group: RecoveredGroup = new RecoveredGroup(),
 ): Replica {
   const { tree, hybridClock, time } = parts;
-  const applied = markOf(tree, descriptor.id);
+  const applied = readAppliedMark(tree, descriptor.id);
   if (group.baseIndex > applied.index) {
     const detail = `range ${descriptor.id} is applied up to ${applied.index}, its log begins behind ${group.baseIndex}`;
     throw new CorruptionError('manifest', 'tree', 0, `the tree is older than the log allows: ${detail}`);
   }
   hybridClock.observe(applied.revision);
-  time.observe(timeOf(applied));
+  time.observe(appliedTimeMs(applied));
   alignWithTree(group, applied);
   return makeReplica(parts, descriptor, group, applied);
 }

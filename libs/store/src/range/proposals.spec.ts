@@ -2,7 +2,7 @@ import { APPLIED, type MutationOutcome } from './state/writes/outcome.ts';
 import { decodeUtf8, EMPTY_BYTES, utf8 } from '@holdfast/io';
 import type { Entry } from '@holdfast/raft';
 import { describe, expect, it } from 'vitest';
-import { userKeyOf } from '../base/tree-keys.ts';
+import { decodeUserKey } from '../base/tree-keys.ts';
 import { CommandReader } from '../log/commands/command-reader.ts';
 import { COMMAND_OPS_MAX, ConditionKind } from '../log/commands/command.ts';
 import { CommandBuilders } from '../log/commands/command-builders.ts';
@@ -88,7 +88,7 @@ describe('Proposals', () => {
       () => 100,
       (command) => {
         const reader = new CommandReader(command);
-        while (reader.next()) keys.push(decodeUtf8(userKeyOf(reader.key)) ?? '');
+        while (reader.next()) keys.push(decodeUtf8(decodeUserKey(reader.key)) ?? '');
         return { accepted: true, index: 5, term: 1 };
       },
     );

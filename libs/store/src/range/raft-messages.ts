@@ -5,7 +5,7 @@ import type { NodeLog } from '../log/node-log.ts';
 import type { NodeContext } from '../base/node-context.ts';
 import type { Service } from '../base/service.ts';
 import type { Snapshots } from './snapshot/snapshots.ts';
-import type { Births } from './births.ts';
+import type { ReplicaFactory } from './births.ts';
 import type { Ranges } from './ranges.ts';
 
 /** Receives the Raft messages of other nodes and passes them to their ranges. */
@@ -14,7 +14,7 @@ export class RaftMessages implements Service {
     [FrameType.raftBatch, (from: NodeId, frame: Frame) => this.#receive(from, frame.payload)],
   ] as const;
   readonly #context: Pick<NodeContext, 'life' | 'self'>;
-  readonly #births: Pick<Births, 'early'>;
+  readonly #births: Pick<ReplicaFactory, 'early'>;
   readonly #log: Pick<NodeLog, 'takes'>;
   readonly #ranges: Ranges;
   readonly #snapshots: Snapshots;
@@ -24,7 +24,7 @@ export class RaftMessages implements Service {
     log: Pick<NodeLog, 'takes'>,
     ranges: Ranges,
     snapshots: Snapshots,
-    births: Pick<Births, 'early'>,
+    births: Pick<ReplicaFactory, 'early'>,
   ) {
     this.#context = context;
     this.#births = births;

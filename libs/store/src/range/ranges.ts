@@ -2,17 +2,17 @@ import { equalBytes, type NodeId, type RangeId } from '@holdfast/io';
 import { LostEntriesError, type Message } from '@holdfast/raft';
 import { staleDirectoryError } from '../base/identity.ts';
 import type { CommandVersion } from '../base/format-version.ts';
-import type { Roster } from '../base/roster.ts';
+import type { MemberList } from '../base/roster.ts';
 import type { NodeContext } from '../base/node-context.ts';
 import type { Service } from '../base/service.ts';
 import type { Turn } from './turn.ts';
 import { upgradeCommands, usableVersion } from './upgrade-commands.ts';
 import type { Peers } from '../base/peers/peers.ts';
-import { descriptorMarkOf, isAbsorbedMark } from './state/applied-mark.ts';
+import { descriptorMarkId, isAbsorbedMark } from './state/applied-mark.ts';
 import { haveCommonKeys, isAbsorbedBy, type RangeDescriptor } from './state/descriptor.ts';
 import type { RangeLayout } from './range-layout.ts';
 import type { Replica } from './replica.ts';
-import { Rounds } from './rounds.ts';
+import { RangeScanner } from './rounds.ts';
 import { campaignWherePreferred } from './preferred-leader.ts';
 
 /** What {@link Ranges} needs of its node. */
@@ -23,11 +23,11 @@ export class Ranges implements Service {
   readonly #context: RangesContext;
   readonly #turn: Pick<Turn, 'wake'>;
   readonly #peers: Pick<Peers, 'connected' | 'protocolOf'>;
-  readonly #roster: Pick<Roster, 'membership'>;
+  readonly #roster: Pick<MemberList, 'membership'>;
   readonly #replicas: Map<RangeId, Replica>;
   /** Replicas that need ticks, or that have unfinished work. */
   readonly #awake: Set<Replica>;
-  readonly #rounds: Rounds;
+  readonly #rounds: RangeScanner;
   #due: readonly Replica[] = [];
   /** Ranges whose replica is being deleted. */
   readonly #leaving = new Set<RangeId>();
@@ -41,7 +41,7 @@ export class Ranges implements Service {
     context: RangesContext,
     turn: Pick<Turn, 'wake'>,
     peers: Pick<Peers, 'connected' | 'protocolOf'>,
-    roster: Pick<Roster, 'membership'>,
+    roster: Pick<MemberList, 'membership'>,
     replicas: ReadonlyMap<RangeId, Replica>,
     layout: RangeLayout,
   ) {
@@ -65,15 +65,15 @@ export class Ranges implements Service {
 
   /**
    * The replicas that the checks of this tick visit: those that are awake, and some of the others. Each is among them
-   * every few seconds, see {@link Rounds}.
+   * every few seconds, see {@link RangeScanner}.
    */
   get due(): readonly Replica[] {
     return this.#due;
   }
 
   /** For a check with an interval of its own. @param calls after which every range was visited */
-  rounds(calls?: number): Rounds {
-    return new Rounds(this.#replicas, this.#awake, this.#context.settings.visitsMin, calls);
+  rounds(calls?: number): RangeScanner {
+    return new RangeScanner(this.#replicas, this.#awake, this.#context.settings.visitsMin, calls);
   }
 
   /** Another number after every change of a descriptor or leader, and when replicas come and go. */
@@ -152,7 +152,7 @@ export class Ranges implements Service {
 
   /** Whether a leader can make this node a member of the range. */
   mayJoin(range: RangeId): boolean {
-    return !this.#leaving.has(range) && !isAbsorbedMark(this.#context.tree.mark(descriptorMarkOf(range)));
+    return !this.#leaving.has(range) && !isAbsorbedMark(this.#context.tree.mark(descriptorMarkId(range)));
   }
 
   /** Schedules the replica for the end of this turn. */

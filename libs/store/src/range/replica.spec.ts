@@ -1,7 +1,7 @@
 import { EMPTY_BYTES, nodeId, Prng, rangeId } from '@holdfast/io';
 import { Tree } from '@holdfast/lsm';
 import {
-  confStateOf,
+  createConfState,
   encodeConfChange,
   type Entry,
   EntryKind,
@@ -41,7 +41,7 @@ async function follower(
 ): Promise<Replica> {
   const random = new Prng(1);
   const clock = new HybridClock(new NodeTime(new SetClock()));
-  const conf = confStateOf([nodeId(1), nodeId(2), nodeId(3)]);
+  const conf = createConfState([nodeId(1), nodeId(2), nodeId(3)]);
   const entries = Array.from({ length: last }, (_, i): Entry => ({
     index: i + 1,
     term: 1,

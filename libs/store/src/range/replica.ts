@@ -12,9 +12,9 @@ import type { HybridClock } from '../base/time/hybrid-clock.ts';
 import type { RangeLocks } from './state/transactions/range-locks.ts';
 import type { RangeTransactions } from './state/transactions/range-transactions.ts';
 import { type AdmissionParts, IndexAdmission } from './index-admission.ts';
-import type { LeftValues } from './state/unique/left-values.ts';
+import type { ReleasedValues } from './state/unique/left-values.ts';
 import type { UniqueRows } from './state/unique/unique-rows.ts';
-import { type AppliedMark, timeOf } from './state/applied-mark.ts';
+import { type AppliedMark, appliedTimeMs } from './state/applied-mark.ts';
 import { Applier } from './applier.ts';
 import type { RangeDescriptor } from './state/descriptor.ts';
 import type { ExpiryBound } from './state/expiry-bound.ts';
@@ -146,13 +146,13 @@ export class Replica {
   }
 
   /** Values of unique indexes that rows have left. */
-  get leftValues(): LeftValues {
+  get leftValues(): ReleasedValues {
     return this.#stateMachine.leftValues;
   }
 
   /** The time recorded in the log, in milliseconds since 1970. Every later leader has it too. */
   get timeMs(): number {
-    return timeOf(this.applier.applied);
+    return appliedTimeMs(this.applier.applied);
   }
 
   /** When the next key may expire. */

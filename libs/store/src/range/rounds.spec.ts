@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import type { Replica } from './replica.ts';
-import { Rounds } from './rounds.ts';
+import { RangeScanner } from './rounds.ts';
 
 function replicas(count: number): Map<number, Replica> {
   return new Map(Array.from({ length: count }, (_, id) => [id, { id } as unknown as Replica]));
 }
 
-describe('Rounds', () => {
+describe('RangeScanner', () => {
   it('visits all ranges of a small node every time, in their order', () => {
     const all = replicas(5);
-    const rounds = new Rounds(all, new Set([all.get(3)!]), 5);
+    const rounds = new RangeScanner(all, new Set([all.get(3)!]), 5);
     expect(rounds.next()).toEqual([...all.values()]);
     expect(rounds.next()).toEqual([...all.values()]);
   });
@@ -17,7 +17,7 @@ describe('Rounds', () => {
   it('visits awake ranges every time, and each sleeping one once in a round', () => {
     const all = replicas(10_000);
     const awake = new Set([all.get(7)!, all.get(9_999)!]);
-    const rounds = new Rounds(all, awake, 10);
+    const rounds = new RangeScanner(all, awake, 10);
     const visits = new Map<Replica, number>();
     for (let call = 0; call < 100; call++) {
       const due = rounds.next();
@@ -30,7 +30,7 @@ describe('Rounds', () => {
 
   it('forgets none while ranges come and go', () => {
     const all = replicas(30);
-    const rounds = new Rounds(all, new Set(), 4);
+    const rounds = new RangeScanner(all, new Set(), 4);
     const seen = new Set<Replica>();
     for (let call = 0; call < 20; call++) {
       for (const replica of rounds.next()) seen.add(replica);

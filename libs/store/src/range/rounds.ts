@@ -7,7 +7,7 @@ const ROUND_CALLS = 100;
  * The ranges that a periodic check visits: those that are awake at each call, the sleeping ones in turns. So thousands of
  * sleeping ranges cost little, and a check needs no list of the events that could concern one of them.
  */
-export class Rounds {
+export class RangeScanner {
   readonly #replicas: ReadonlyMap<unknown, Replica>;
   readonly #awake: ReadonlySet<Replica>;
   readonly #visitsMin: number;

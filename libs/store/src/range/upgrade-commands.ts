@@ -1,5 +1,5 @@
-import { COMMAND_VERSION_MAX, type CommandVersion, commandVersionOf } from '../base/format-version.ts';
-import type { Roster } from '../base/roster.ts';
+import { COMMAND_VERSION_MAX, type CommandVersion, toCommandVersion } from '../base/format-version.ts';
+import type { MemberList } from '../base/roster.ts';
 import type { Replica } from './replica.ts';
 import type { Peers } from '../base/peers/peers.ts';
 import type { NodeSettings } from '../base/settings.ts';
@@ -24,7 +24,7 @@ export function upgradeCommands(
       versionMax,
     );
     if (readable <= replica.proposals.version) continue;
-    replica.proposals.upgrade(commandVersionOf(readable));
+    replica.proposals.upgrade(toCommandVersion(readable));
     // An entry in the new format without effect, because the next leader may not be connected to a member that is
     // connected now.
     replica.closeRevision(replica.applied.revision);
@@ -37,8 +37,8 @@ export function upgradeCommands(
  */
 export function usableVersion(
   { finalize }: Pick<NodeSettings, 'finalize'>,
-  { membership }: Pick<Roster, 'membership'>,
+  { membership }: Pick<MemberList, 'membership'>,
 ): CommandVersion {
   if (finalize === 'automatic') return COMMAND_VERSION_MAX;
-  return commandVersionOf(Math.min(Math.max(membership?.formats ?? 1, 1), COMMAND_VERSION_MAX));
+  return toCommandVersion(Math.min(Math.max(membership?.formats ?? 1, 1), COMMAND_VERSION_MAX));
 }

@@ -12,37 +12,37 @@ export class FrameworkLog {
   }
 
   log(message: unknown, ...rest: unknown[]): void {
-    this.#logger.debug(fieldsOf(rest), textOf(message));
+    this.#logger.debug(extractFields(rest), toText(message));
   }
 
   debug(message: unknown, ...rest: unknown[]): void {
-    this.#logger.debug(fieldsOf(rest), textOf(message));
+    this.#logger.debug(extractFields(rest), toText(message));
   }
 
   verbose(message: unknown, ...rest: unknown[]): void {
-    this.#logger.trace(fieldsOf(rest), textOf(message));
+    this.#logger.trace(extractFields(rest), toText(message));
   }
 
   warn(message: unknown, ...rest: unknown[]): void {
-    this.#logger.warn(fieldsOf(rest), textOf(message));
+    this.#logger.warn(extractFields(rest), toText(message));
   }
 
   error(message: unknown, ...rest: unknown[]): void {
-    this.#logger.error(fieldsOf(rest), textOf(message));
+    this.#logger.error(extractFields(rest), toText(message));
   }
 
   fatal(message: unknown, ...rest: unknown[]): void {
-    this.#logger.fatal(fieldsOf(rest), textOf(message));
+    this.#logger.fatal(extractFields(rest), toText(message));
   }
 }
 
 /** The last argument of the framework is the context; the one before can be a stack trace. */
-function fieldsOf(rest: readonly unknown[]): { context?: unknown; stack?: unknown } {
+function extractFields(rest: readonly unknown[]): { context?: unknown; stack?: unknown } {
   if (rest.length === 0) return {};
   const context = rest.at(-1);
   return rest.length === 1 ? { context } : { context, stack: rest[0] };
 }
 
-function textOf(message: unknown): string {
+function toText(message: unknown): string {
   return message instanceof Error ? message.message : String(message);
 }

@@ -100,14 +100,14 @@ export const PROCESS_METRICS: readonly Metric<ProcessWatch>[] = [
     kind: 'histogram',
     name: 'nodejs_eventloop_delay_seconds',
     help: `By how much a timer of ${LOOP_TIMER_MS} ms was late, since the first scrape.`,
-    read: ({ loopDelays }) => durationsOf(loopDelays),
+    read: ({ loopDelays }) => toDurations(loopDelays),
   },
   {
     kind: 'histogram',
     name: 'nodejs_gc_duration_seconds',
     help: 'Pauses for garbage collection, since the first scrape.',
     labels: ['kind'],
-    read: ({ collections }) => Array.from(collections, ([kind, latencies]) => [durationsOf(latencies), kind]),
+    read: ({ collections }) => Array.from(collections, ([kind, latencies]) => [toDurations(latencies), kind]),
   },
 ];
 
@@ -121,7 +121,7 @@ export function scrape(sources: Iterable<MetricSource>): string {
 }
 
 /** The state of a counter, for a metric. */
-export function durationsOf(latencies: Latencies): Durations {
+export function toDurations(latencies: Latencies): Durations {
   return { sumMs: latencies.sumMs, buckets: latencies.buckets() };
 }
 

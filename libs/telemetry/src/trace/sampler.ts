@@ -28,14 +28,14 @@ export class Sampler {
  *
  * @throws Error for an unknown name or an invalid ratio
  */
-export function samplerOf(environment: Environment): Sampler {
+export function createSampler(environment: Environment): Sampler {
   const name = environment['OTEL_TRACES_SAMPLER'] || 'parentbased_traceidratio';
   const [, parentBased, kind] = /^(parentbased_)?(always_on|always_off|traceidratio)$/.exec(name) ?? [];
   if (kind === undefined) throw new Error(`OTEL_TRACES_SAMPLER: ${name} is not supported`);
-  return new Sampler(ratioOf(kind, environment['OTEL_TRACES_SAMPLER_ARG']), parentBased !== undefined);
+  return new Sampler(parseRatio(kind, environment['OTEL_TRACES_SAMPLER_ARG']), parentBased !== undefined);
 }
 
-function ratioOf(kind: string, argument: string | undefined): number {
+function parseRatio(kind: string, argument: string | undefined): number {
   if (kind !== 'traceidratio') return kind === 'always_on' ? 1 : 0;
   if (argument === undefined || argument === '') return RATIO_DEFAULT;
   const ratio = Number(argument);

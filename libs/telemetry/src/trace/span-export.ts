@@ -110,7 +110,7 @@ export class SpanExport implements MetricSource {
 
   #readable(span: SpanRecord): ReadableSpan {
     const { name, kind, startMs, endMs, attributes, links = [], isFailed = false, parentSpanId } = span;
-    const context = contextOf(span);
+    const context = toSpanContext(span);
     const offsetMs = this.#offsetMs();
     return {
       name,
@@ -118,13 +118,13 @@ export class SpanExport implements MetricSource {
       spanContext: () => context,
       ...(parentSpanId === undefined
         ? {}
-        : { parentSpanContext: contextOf({ traceId: span.traceId, spanId: parentSpanId }) }),
+        : { parentSpanContext: toSpanContext({ traceId: span.traceId, spanId: parentSpanId }) }),
       startTime: hrTime(offsetMs + startMs),
       endTime: hrTime(offsetMs + endMs),
       duration: hrTime(endMs - startMs),
       status: { code: isFailed ? SpanStatusCode.ERROR : SpanStatusCode.UNSET },
       attributes,
-      links: links.map((link) => ({ context: contextOf(link) })),
+      links: links.map((link) => ({ context: toSpanContext(link) })),
       events: [],
       ended: true,
       resource: this.#resource,
@@ -146,7 +146,7 @@ export class SpanExport implements MetricSource {
   }
 }
 
-function contextOf({ traceId, spanId }: SpanIds) {
+function toSpanContext({ traceId, spanId }: SpanIds) {
   return { traceId, spanId, traceFlags: TraceFlags.SAMPLED };
 }
 

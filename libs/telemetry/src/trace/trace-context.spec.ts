@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { samplerOf } from './sampler.ts';
+import { createSampler } from './sampler.ts';
 import { decodeContext, encodeContext, newSpanId, newTraceId, parseTraceparent } from './trace-context.ts';
 
 const TRACE = '4bf92f3577b34da6a3ce929d0e0e4736';
@@ -40,13 +40,13 @@ it('a context fits into a frame', () => {
 describe('the sampler', () => {
   const parent = (isSampled: boolean) => ({ traceId: TRACE, spanId: SPAN, isSampled });
   const share = (environment: Record<string, string>): number => {
-    const sampler = samplerOf(environment);
+    const sampler = createSampler(environment);
     return Array.from({ length: 20_000 }, () => sampler.samples(undefined)).filter(Boolean).length / 20_000;
   };
 
   it('takes a hundredth, and what the caller takes', () => {
     expect(share({})).toBeCloseTo(0.01, 1);
-    expect([true, false].map((one) => samplerOf({}).samples(parent(one)))).toEqual([true, false]);
+    expect([true, false].map((one) => createSampler({}).samples(parent(one)))).toEqual([true, false]);
   });
 
   it('is the one of the environment', () => {
@@ -56,14 +56,16 @@ describe('the sampler', () => {
       0.5,
       1,
     );
-    expect(samplerOf({ OTEL_TRACES_SAMPLER: 'always_on' }).samples(parent(false))).toBe(true);
-    expect(samplerOf({ OTEL_TRACES_SAMPLER: 'parentbased_always_on' }).samples(parent(false))).toBe(false);
+    expect(createSampler({ OTEL_TRACES_SAMPLER: 'always_on' }).samples(parent(false))).toBe(true);
+    expect(createSampler({ OTEL_TRACES_SAMPLER: 'parentbased_always_on' }).samples(parent(false))).toBe(
+      false,
+    );
   });
 
   it('names an unknown setting', () => {
-    expect(() => samplerOf({ OTEL_TRACES_SAMPLER: 'jaeger_remote' })).toThrow(
+    expect(() => createSampler({ OTEL_TRACES_SAMPLER: 'jaeger_remote' })).toThrow(
       'jaeger_remote is not supported',
     );
-    expect(() => samplerOf({ OTEL_TRACES_SAMPLER_ARG: '2' })).toThrow('a ratio from 0 to 1');
+    expect(() => createSampler({ OTEL_TRACES_SAMPLER_ARG: '2' })).toThrow('a ratio from 0 to 1');
   });
 });

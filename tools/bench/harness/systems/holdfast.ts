@@ -2,14 +2,14 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import {
-  addressOf,
-  entryOf,
+  formatNodeAddress,
+  findEntryPoint,
   freeClusterPorts,
   freePorts,
   httpUrl,
   nodeName,
   type Ports,
-  processesOf,
+  listProcesses,
   RUNTIME_FLAGS,
 } from '@holdfast/launcher';
 import { ROOT } from '../../../root.ts';
@@ -82,7 +82,7 @@ export const holdfastNest: System = {
   name: 'holdfast-nest',
   about: 'three data node applications (NestJS), each write synced on a majority; @holdfast/client over TCP',
   missing: () =>
-    existsSync(entryOf(ROOT, 'data-node')) ? undefined : 'apps/data-node is not built: npm run build',
+    existsSync(findEntryPoint(ROOT, 'data-node')) ? undefined : 'apps/data-node is not built: npm run build',
   start: async (options) => startNodeApplications(options, await freeClusterPorts()),
 };
 
@@ -97,13 +97,13 @@ export function startApplication(options: StartOptions, ports: Ports, name: stri
     ports,
     logLevel: 'warn',
   };
-  const server = processesOf(layout).find((one) => one.name === name)!;
+  const server = listProcesses(layout).find((one) => one.name === name)!;
   const preload = profiled ? ['--import', PROFILE_PRELOAD] : [];
   return new LoggedChild(directory, { ...server, nodeFlags: [...preload, ...nodeFlags], ipc: profiled });
 }
 
 export function startNodeApplications(options: StartOptions, ports: Ports): Promise<RunningSystem> {
-  return startNodes(options, ports.nodes.map(addressOf), {
+  return startNodes(options, ports.nodes.map(formatNodeAddress), {
     start: (i) => startApplication(options, ports, nodeName(i + 1)),
     async status(i, _, signal) {
       const answer = await fetch(`${httpUrl(ports.nodes[i].http)}/status`, { signal });

@@ -1,6 +1,6 @@
 import { type Caller, CurrentCaller, RequireCluster } from '@holdfast/access';
 import { Endpoint, Resource } from '@holdfast/http';
-import { type Json, problem, ref, REQUEST_ID, schemaOf, success, text } from '@holdfast/http/openapi';
+import { type Json, problem, ref, REQUEST_ID, toJsonSchema, success, text } from '@holdfast/http/openapi';
 import { Body, Controller, Get, Inject, Post, Res } from '@nestjs/common';
 import type { FastifyReply } from 'fastify';
 import { z } from 'zod';
@@ -21,8 +21,8 @@ import {
 } from './backup-schema.ts';
 
 const BACKUP_SCHEMAS: Readonly<Record<string, Json>> = {
-  Backup: schemaOf(backupSchema, 'output'),
-  ProvenBackup: schemaOf(provenSchema, 'output'),
+  Backup: toJsonSchema(backupSchema, 'output'),
+  ProvenBackup: toJsonSchema(provenSchema, 'output'),
 };
 const PROBLEMS: Json = {
   ...ACCESS_PROBLEMS,

@@ -1,6 +1,6 @@
 import { type Caller, CurrentCaller, RequireGrants } from '@holdfast/access';
 import { Endpoint, Resource } from '@holdfast/http';
-import { parameter, problem, ref, REQUEST_ID, schemaOf, success, text } from '@holdfast/http/openapi';
+import { parameter, problem, ref, REQUEST_ID, toJsonSchema, success, text } from '@holdfast/http/openapi';
 import { HoldfastError } from '@holdfast/wire';
 import { Body, Controller, Get, HttpCode, Inject, Param, Post, Query, Res } from '@nestjs/common';
 import type { FastifyReply } from 'fastify';
@@ -30,7 +30,7 @@ const ID = parameter('path', 'id', 'Id of the job.', text);
 
 /** `/v1/jobs`: for callers with the rights that the job needs. */
 @Controller('v1/jobs')
-@Resource({ tag: 'Jobs', schemas: { Job: schemaOf(jobSchema, 'output') } })
+@Resource({ tag: 'Jobs', schemas: { Job: toJsonSchema(jobSchema, 'output') } })
 export class JobController {
   constructor(@Inject(JOBS) private readonly jobs: Jobs) {}
 

@@ -52,8 +52,8 @@ export function jobJson(job: JobRecord): JobJson {
     due_at: iso(job.dueAtMs),
     attempts,
     runner,
-    started_at: isoOf(job.startedAtMs),
-    ended_at: isoOf(job.endedAtMs),
+    started_at: formatIsoTime(job.startedAtMs),
+    ended_at: formatIsoTime(job.endedAtMs),
     progress,
     result,
     error: error && { code: error.code, message: error.message, at: iso(error.atMs) },
@@ -86,7 +86,7 @@ export function scheduleJson(schedule: ScheduleRecord): ScheduleJson {
       : { every_seconds: timing.everyMs / 1000 }),
     created_by: createdBy,
     next_at: iso(nextAtMs),
-    last_at: isoOf(lastAtMs),
+    last_at: formatIsoTime(lastAtMs),
     last_job: lastJob,
   };
 }
@@ -95,6 +95,6 @@ function iso(ms: number): string {
   return new Date(ms).toISOString();
 }
 
-function isoOf(ms: number | undefined): string | undefined {
+function formatIsoTime(ms: number | undefined): string | undefined {
   return ms === undefined ? undefined : iso(ms);
 }

@@ -1,6 +1,6 @@
 import { type Caller, CurrentCaller, RequireGrants } from '@holdfast/access';
 import { Endpoint, Resource } from '@holdfast/http';
-import { parameter, ref, REQUEST_ID, schemaOf, success, text } from '@holdfast/http/openapi';
+import { parameter, ref, REQUEST_ID, toJsonSchema, success, text } from '@holdfast/http/openapi';
 import { Body, Controller, Delete, Get, HttpCode, Inject, Param, Put } from '@nestjs/common';
 import { z } from 'zod';
 import { JOBS } from '../../tokens.ts';
@@ -14,7 +14,7 @@ const NAME = parameter('path', 'name', 'Name of the schedule.', text);
 
 /** `/v1/schedules`: recurring jobs, for callers with the rights that the jobs need. */
 @Controller('v1/schedules')
-@Resource({ tag: 'Jobs', schemas: { Schedule: schemaOf(scheduleSchema, 'output') } })
+@Resource({ tag: 'Jobs', schemas: { Schedule: toJsonSchema(scheduleSchema, 'output') } })
 export class ScheduleController {
   constructor(@Inject(JOBS) private readonly jobs: Jobs) {}
 

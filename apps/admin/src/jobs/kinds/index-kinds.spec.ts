@@ -1,4 +1,4 @@
-import { Caller, grantOf, type SystemRecords } from '@holdfast/access';
+import { Caller, toGrant, type SystemRecords } from '@holdfast/access';
 import type { Client } from '@holdfast/client';
 import { Prng } from '@holdfast/io';
 import { SystemClock } from '@holdfast/io-node';
@@ -11,7 +11,7 @@ import { jobKinds } from './job-kind.ts';
 
 /** An administrator of the keyspace that had the name `orders` and this id. */
 function administratorOf(keyspaceId: number): Caller {
-  const grants = [grantOf({ role: 'admin', keyspace: 'orders', prefix: '', keyspaceId })];
+  const grants = [toGrant({ role: 'admin', keyspace: 'orders', prefix: '', keyspaceId })];
   return new Caller({ id: `key-${keyspaceId}`, tenant: 'acme', grants, limits: {} });
 }
 

@@ -30,7 +30,7 @@ const defined = named.extend({
 });
 
 /** The keyspace by its id, so that a job never reaches a later keyspace of the same name. */
-function placeOf({ keyspace, keyspace_id: id }: Named): string | KeyspaceId {
+function keyspaceReference({ keyspace, keyspace_id: id }: Named): string | KeyspaceId {
   return id === undefined ? keyspace : (id as KeyspaceId);
 }
 
@@ -58,7 +58,7 @@ export function indexKinds({
     parameters: defined,
     async run(context) {
       const { index, fields, unique } = context.parameters;
-      await indexes.create(placeOf(context.parameters), index, fields, { unique });
+      await indexes.create(keyspaceReference(context.parameters), index, fields, { unique });
       return { rows: (await untilReady(indexes, context)).rows };
     },
   };
@@ -69,7 +69,7 @@ export function indexKinds({
     parameters: named,
     async run(context) {
       if (context.checkpoint === undefined) {
-        await indexes.rebuild(placeOf(context.parameters), context.parameters.index);
+        await indexes.rebuild(keyspaceReference(context.parameters), context.parameters.index);
         await context.save({ isBegun: true });
       }
       const { rows, reason } = await untilReady(indexes, context);
@@ -85,7 +85,7 @@ export function indexKinds({
     parameters: named,
     async run({ parameters, signal }) {
       const options = { signal, deadlineMs: VERIFY_MS_MAX };
-      const found = await indexes.verify(placeOf(parameters), parameters.index, options);
+      const found = await indexes.verify(keyspaceReference(parameters), parameters.index, options);
       return { ...found, agrees: found.missing.length + found.foreign.length === 0 };
     },
   };
@@ -98,7 +98,9 @@ async function untilReady(
 ): Promise<Pick<IndexInfo, 'rows' | 'reason'>> {
   const { parameters, signal } = context;
   for (;;) {
-    const { state, rows, reason } = await indexes.describe(placeOf(parameters), parameters.index, { signal });
+    const { state, rows, reason } = await indexes.describe(keyspaceReference(parameters), parameters.index, {
+      signal,
+    });
     context.progress({ done: rows, unit: 'rows' });
     if (state === 'ready') return { rows, reason };
     if (state === 'failed') throw new HoldfastError('HF_INDEX_INVALID', { detail: reason });

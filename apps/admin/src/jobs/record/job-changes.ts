@@ -28,7 +28,7 @@ export function finished(job: JobRecord, result: unknown, nowMs: number): JobRec
 
 /** Schedules another attempt with an increasing delay, unless there were too many or the error is permanent. */
 export function failed(job: JobRecord, thrown: unknown, nowMs: number, random: Random): JobRecord {
-  const error = { ...reasonOf(thrown), atMs: nowMs };
+  const error = { ...describeReason(thrown), atMs: nowMs };
   if (isFinal(thrown) || job.attempts >= ATTEMPTS_MAX) {
     return { ...job, state: 'failed', error, endedAtMs: nowMs };
   }
@@ -72,7 +72,7 @@ function isFinal(thrown: unknown): boolean {
   return thrown.info.status < 500 || FINAL.has(thrown.code);
 }
 
-function reasonOf(thrown: unknown): { readonly code: string; readonly message: string } {
+function describeReason(thrown: unknown): { readonly code: string; readonly message: string } {
   if (thrown instanceof HoldfastError) {
     return { code: thrown.code, message: thrown.detail ?? thrown.info.title };
   }

@@ -33,7 +33,7 @@ export function linesOfNodes(nodes: readonly number[], name: string): readonly C
 }
 
 /** The lines in the legend: all if there are few, otherwise those with the highest values. */
-export function legendOf(
+export function buildLegend(
   lines: readonly ChartLine[],
   valueOf: (line: ChartLine) => number | null,
 ): readonly { readonly line: ChartLine; readonly value: number | null }[] {

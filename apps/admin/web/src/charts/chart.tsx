@@ -6,7 +6,7 @@ import { colour, paint } from '../app/theme.ts';
 import { events, series, state, times } from '../live/live.ts';
 import type { Explained } from '../parts/explanations.ts';
 import { Term } from '../parts/term.tsx';
-import { type ChartLine, legendOf, PENS } from './chart-lines.ts';
+import { type ChartLine, buildLegend, PENS } from './chart-lines.ts';
 
 /** The step under the pointer, shared by all charts; null = the latest one. */
 const pointed = signal<number | null>(null);
@@ -61,7 +61,7 @@ function Legend({ lines, unit }: Pick<ChartProps, 'lines' | 'unit'>) {
   };
   return (
     <ul class="legend">
-      {legendOf(lines, valueOf).map(({ line, value }) => (
+      {buildLegend(lines, valueOf).map(({ line, value }) => (
         <li key={line.series}>
           <svg width="14" height="8" aria-hidden="true">
             <line
@@ -84,10 +84,10 @@ type Drawn = Pick<ChartProps, 'lines' | 'unit' | 'least'>;
 
 function draw(place: HTMLElement, drawn: Drawn): () => void {
   const { lines } = drawn;
-  const plot = new uPlot(optionsOf(place.clientWidth, drawn), dataOf(lines), place);
+  const plot = new uPlot(chartOptions(place.clientWidth, drawn), toChartData(lines), place);
   const sizes = new ResizeObserver(() => plot.setSize({ width: place.clientWidth, height: HEIGHT }));
   sizes.observe(place);
-  const stopData = effect(() => plot.setData(dataOf(lines)));
+  const stopData = effect(() => plot.setData(toChartData(lines)));
   const stopPaint = effect(() => {
     if (paint.value > 0) plot.redraw(false, true);
   });
@@ -99,13 +99,13 @@ function draw(place: HTMLElement, drawn: Drawn): () => void {
   };
 }
 
-function dataOf(lines: readonly ChartLine[]): uPlot.AlignedData {
+function toChartData(lines: readonly ChartLine[]): uPlot.AlignedData {
   const all = series.value?.series ?? {};
   const empty = times.value.map(() => null);
   return [times.value, ...lines.map(({ series: name }) => [...(all[name] ?? empty)])] as uPlot.AlignedData;
 }
 
-function optionsOf(width: number, { lines, unit, least }: Drawn): uPlot.Options {
+function chartOptions(width: number, { lines, unit, least }: Drawn): uPlot.Options {
   const axis: uPlot.Axis = {
     font: FONT,
     stroke: () => colour('--faint'),

@@ -10,7 +10,7 @@ interface Place {
 }
 
 /** Letters, digits and slashes can be used in a path directly. Other keys are sent as base64url. */
-function pathOf({ keyspace, key: { text, base64url } }: Place): string {
+function buildPath({ keyspace, key: { text, base64url } }: Place): string {
   const isPlain = text !== undefined && /^[\w~-][\w.~-]*(\/[\w~-][\w.~-]*)*$/.test(text);
   const name = isPlain ? text : `${base64url}?key_encoding=base64url`;
   return `/v1/keyspaces/${encodeURIComponent(keyspace)}/keys/${name}`;
@@ -23,7 +23,7 @@ function inKeyspace(keyspace: string): readonly string[] {
 export function readLines(place: Place): ShellLines {
   const { gateway, keyspace, key } = place;
   return {
-    curl: curlLine(gateway, { path: pathOf(place) }),
+    curl: curlLine(gateway, { path: buildPath(place) }),
     cli: cliLine('get', key.text ?? key.base64url, ...inKeyspace(keyspace)),
   };
 }
@@ -38,7 +38,7 @@ export function writeLines(place: Place, { text, contentType, ttl, ifRevision }:
   const condition = ['--if-revision', ifRevision, ...(ttl === '' ? [] : ['--ttl', ttl])];
   const words = ['put', key.text ?? '', text, '--content-type', contentType, ...condition];
   return {
-    curl: curlLine(gateway, { method: 'PUT', path: pathOf(place), headers, body: text }),
+    curl: curlLine(gateway, { method: 'PUT', path: buildPath(place), headers, body: text }),
     cli: cliLine(...words, ...inKeyspace(keyspace)),
   };
 }
@@ -48,7 +48,7 @@ export function deleteLines(place: Place, ifRevision: string): ShellLines {
   return {
     curl: curlLine(gateway, {
       method: 'DELETE',
-      path: pathOf(place),
+      path: buildPath(place),
       headers: { 'If-Match': `"${ifRevision}"` },
     }),
     cli: cliLine('del', key.text ?? '', '--if-revision', ifRevision, ...inKeyspace(keyspace)),

@@ -1,6 +1,6 @@
 import { request, RequestError } from '../api/request.ts';
 import { state } from '../live/live.ts';
-import { base64urlOf, type KeyName, keyOfRow, keyPath } from './key-name.ts';
+import { toBase64url, type KeyName, keyOfRow, keyPath } from './key-name.ts';
 
 const PAGE_KEYS = 200;
 
@@ -92,5 +92,5 @@ export async function deleteValue(keyspace: string, key: KeyName, ifRevision: st
 
 /** An idempotency key for a write, so that it can be repeated. */
 export function once(): Readonly<Record<string, string>> {
-  return { 'idempotency-key': base64urlOf(crypto.getRandomValues(new Uint8Array(16))) };
+  return { 'idempotency-key': toBase64url(crypto.getRandomValues(new Uint8Array(16))) };
 }

@@ -6,7 +6,7 @@ export interface KeyName {
 }
 
 export function keyOfText(text: string): KeyName {
-  return { text, base64url: base64urlOf(new TextEncoder().encode(text)) };
+  return { text, base64url: toBase64url(new TextEncoder().encode(text)) };
 }
 
 /** @param row of a listing: `key`, or `key_base64url` */
@@ -14,7 +14,7 @@ export function keyOfRow(row: { readonly key?: string; readonly key_base64url?: 
   return row.key === undefined ? { base64url: row.key_base64url ?? '' } : keyOfText(row.key);
 }
 
-export function base64urlOf(bytes: Uint8Array): string {
+export function toBase64url(bytes: Uint8Array): string {
   const text = Array.from(bytes, (byte) => String.fromCharCode(byte)).join('');
   return btoa(text).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
 }

@@ -6,7 +6,7 @@ import { writeLines } from './data-lines.ts';
 import { gatewayUrl, readValue, type StoredValue, writeValue } from './gateway.ts';
 import { changes } from './key-list.tsx';
 import { type KeyName, keyOfText } from './key-name.ts';
-import { textOf } from './value-forms.ts';
+import { decodeText } from './value-forms.ts';
 
 const TYPES = ['application/json', 'text/plain; charset=utf-8'] as const;
 
@@ -21,7 +21,7 @@ interface ValueEditorProps {
 /** Changes a value if it is still the one that was read. */
 export function ValueEditor({ keyspace, name, stored, onEnd }: ValueEditorProps) {
   const key = useSignal(name?.text ?? '');
-  const text = useSignal(stored === undefined ? '' : (textOf(stored.bytes) ?? ''));
+  const text = useSignal(stored === undefined ? '' : (decodeText(stored.bytes) ?? ''));
   const contentType = useSignal<string>(stored?.contentType ?? TYPES[0]);
   const ttl = useSignal(stored?.expiresAtMs === undefined ? '' : remaining(stored.expiresAtMs));
   const revision = useSignal(stored?.revision ?? '0');
@@ -54,7 +54,7 @@ export function ValueEditor({ keyspace, name, stored, onEnd }: ValueEditorProps)
     const newest = await readValue(keyspace, name ?? keyOfText(key.value));
     revision.value = newest?.revision ?? '0';
     hasChanged.value = false;
-    problem.value = `The value is now: ${newest === undefined ? '(none)' : (textOf(newest.bytes) ?? '(bytes)').slice(0, 500)}`;
+    problem.value = `The value is now: ${newest === undefined ? '(none)' : (decodeText(newest.bytes) ?? '(bytes)').slice(0, 500)}`;
   };
   return (
     <form

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { keyOfRow, keyPath, shownKey } from './key-name.ts';
-import { hexDump, indentedJson, textOf } from './value-forms.ts';
+import { hexDump, indentedJson, decodeText } from './value-forms.ts';
 
 it('indents JSON without touching what is in it', () => {
   const json = '{"n":12345678901234567890,"s":"a, {b}: \\"","e":[],"o":{},"l":[1,{"x":null}]}';
@@ -17,9 +17,9 @@ it('indents JSON without touching what is in it', () => {
 });
 
 it('distinguishes text from other bytes', () => {
-  expect(textOf(new TextEncoder().encode('grüße\n'))).toBe('grüße\n');
-  expect(textOf(Uint8Array.of(0xff, 0xfe))).toBeUndefined();
-  expect(textOf(Uint8Array.of(0x61, 0))).toBeUndefined();
+  expect(decodeText(new TextEncoder().encode('grüße\n'))).toBe('grüße\n');
+  expect(decodeText(Uint8Array.of(0xff, 0xfe))).toBeUndefined();
+  expect(decodeText(Uint8Array.of(0x61, 0))).toBeUndefined();
 });
 
 it('shows bytes with their offset', () => {

@@ -3,7 +3,7 @@ export const HEX_BYTES_MAX = 16 * 1024;
 const HEX_ROW_BYTES = 16;
 
 /** The text of the bytes; undefined when they are not valid UTF-8, or contain control characters. */
-export function textOf(bytes: Uint8Array): string | undefined {
+export function decodeText(bytes: Uint8Array): string | undefined {
   try {
     const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
     // eslint-disable-next-line no-control-regex

@@ -10,7 +10,7 @@ import { deleteValue, gatewayUrl, readValue, type StoredValue } from './gateway.
 import { changes } from './key-list.tsx';
 import { type KeyName, shownKey } from './key-name.ts';
 import { ValueEditor } from './value-editor.tsx';
-import { HEX_BYTES_MAX, hexDump, indentedJson, textOf } from './value-forms.ts';
+import { HEX_BYTES_MAX, hexDump, indentedJson, decodeText } from './value-forms.ts';
 
 interface ValuePanelProps {
   readonly keyspace: string;
@@ -99,7 +99,7 @@ export function ValuePanel({ keyspace, name, isNew }: ValuePanelProps) {
           <Facts {...value} />
           <ValueText {...value} />
           <div class="buttons">
-            {textOf(value.bytes) !== undefined && name.text !== undefined && (
+            {decodeText(value.bytes) !== undefined && name.text !== undefined && (
               <button type="button" onClick={() => (isEdited.value = true)}>
                 Edit
               </button>
@@ -148,7 +148,7 @@ function Facts({ revision, expiresAtMs, contentType, bytes: { length } }: Stored
 type Form = 'JSON' | 'Text' | 'Hex';
 
 function ValueText({ bytes: content, contentType }: StoredValue) {
-  const text = textOf(content);
+  const text = decodeText(content);
   const isJson = text !== undefined && /[/+]json\b/.test(contentType);
   const forms: readonly Form[] = [
     ...(isJson ? (['JSON'] as const) : []),

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { strengthOf } from './heat-strength.ts';
+import { consistencyStrength } from './heat-strength.ts';
 import { namedRows } from './named-rows.ts';
 
 const map = (sums: readonly number[]) => ({
@@ -18,7 +18,9 @@ it('names the busiest rows, and no two that touch', () => {
 });
 
 it('shows quiet keys beside a hot one', () => {
-  expect([strengthOf(0, 100), strengthOf(100, 100), strengthOf(5, 0)]).toEqual([0, 1, 0]);
-  expect(strengthOf(12, 100)).toBeGreaterThan(0.5);
-  expect(strengthOf(1, 100)).toBeGreaterThan(0.05);
+  expect([consistencyStrength(0, 100), consistencyStrength(100, 100), consistencyStrength(5, 0)]).toEqual([
+    0, 1, 0,
+  ]);
+  expect(consistencyStrength(12, 100)).toBeGreaterThan(0.5);
+  expect(consistencyStrength(1, 100)).toBeGreaterThan(0.05);
 });

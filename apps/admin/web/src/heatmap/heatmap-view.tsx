@@ -160,7 +160,7 @@ function HeatTip({ map, pointed }: { readonly map: Heatmap; readonly pointed: Po
     <div class="tip" style={style}>
       <b>{count(value)} per second</b> at {timeOfDay(atMs)}
       <br />
-      <code>{nameOf(row)}</code>
+      <code>{formatName(row)}</code>
     </div>
   );
 }
@@ -190,10 +190,10 @@ function Busiest({ map, kind }: { readonly map: Heatmap; readonly kind: string }
       </thead>
       <tbody>
         {sums.map(({ row, mean, peak }) => (
-          <tr key={nameOf(row)}>
+          <tr key={formatName(row)}>
             <td class="key">
-              <button type="button" class="link" title={nameOf(row)} onClick={() => openRow(row)}>
-                {nameOf(row)}
+              <button type="button" class="link" title={formatName(row)} onClick={() => openRow(row)}>
+                {formatName(row)}
               </button>
             </td>
             <td class="number">{count(mean)}</td>
@@ -205,7 +205,7 @@ function Busiest({ map, kind }: { readonly map: Heatmap; readonly kind: string }
   );
 }
 
-function nameOf({ keyspace, first, last }: HeatRow): string {
+function formatName({ keyspace, first, last }: HeatRow): string {
   const name = `${keyspaceName(keyspace)}/${first}`;
   if (first === last) return name;
   // Both keys are mostly in the same folder, whose name is shown once.

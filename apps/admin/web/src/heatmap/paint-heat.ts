@@ -1,6 +1,6 @@
 import type { Heatmap } from '../../../src/dashboard/messages.ts';
 import { colour } from '../app/theme.ts';
-import { strengthOf } from './heat-strength.ts';
+import { consistencyStrength } from './heat-strength.ts';
 
 /** Paints each cell as a rectangle of whole pixels. */
 export function paintHeat(canvas: HTMLCanvasElement, { rows, columns, cells }: Heatmap): void {
@@ -17,7 +17,7 @@ export function paintHeat(canvas: HTMLCanvasElement, { rows, columns, cells }: H
   const gap = rows.length * 6 * devicePixelRatio < canvas.height ? 1 : 0;
   for (let row = 0; row < rows.length; row++) {
     for (let column = 0; column < columns; column++) {
-      const strength = strengthOf(cells[row * columns + column] ?? 0, peak);
+      const strength = consistencyStrength(cells[row * columns + column] ?? 0, peak);
       if (strength === 0) continue;
       context.globalAlpha = strength;
       context.fillRect(x(column), y(row), x(column + 1) - x(column), y(row + 1) - y(row) - gap);

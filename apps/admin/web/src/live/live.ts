@@ -10,7 +10,7 @@ import { request, RequestError } from '../api/request.ts';
 import { isRefused, key } from '../api/session.ts';
 import { timeQuery } from '../app/address.ts';
 import { EventReader } from './event-reader.ts';
-import { lengthOf, slide } from './slide.ts';
+import { windowLength, slide } from './slide.ts';
 
 const EVENTS_MAX = 500;
 const RETRY_MS = 1000;
@@ -31,7 +31,7 @@ export const times = computed(() => {
   const { value: window } = series;
   if (window === undefined) return [];
   const { fromMs, stepMs } = window;
-  return Array.from({ length: lengthOf(window) }, (_, i) => (fromMs + i * stepMs) / 1000);
+  return Array.from({ length: windowLength(window) }, (_, i) => (fromMs + i * stepMs) / 1000);
 });
 
 const TAKE: { readonly [Name in keyof StreamEvents]: (data: StreamEvents[Name]) => void } = {

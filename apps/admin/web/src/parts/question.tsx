@@ -3,7 +3,7 @@ import { useEffect, useRef } from 'preact/hooks';
 import { Shell } from './shell.tsx';
 import type { ShellLines } from './shell-lines.ts';
 
-interface Question {
+interface QueryRequest {
   readonly title: string;
   readonly text: string;
   /** The label of the button: `Delete`. */
@@ -11,10 +11,10 @@ interface Question {
   readonly lines: ShellLines;
 }
 
-const asked = signal<(Question & { readonly answer: (isYes: boolean) => void }) | undefined>(undefined);
+const asked = signal<(QueryRequest & { readonly answer: (isYes: boolean) => void }) | undefined>(undefined);
 
 /** Asks for confirmation before a destructive action. */
-export function ask(question: Question): Promise<boolean> {
+export function ask(question: QueryRequest): Promise<boolean> {
   return new Promise((resolve) => {
     asked.value = {
       ...question,

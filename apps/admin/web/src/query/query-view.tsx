@@ -30,7 +30,7 @@ interface Result {
 /** Kept while another view is open. */
 const result = signal<Result | undefined>(undefined);
 
-function linesOf(statement: string): ShellLines {
+function toShellLines(statement: string): ShellLines {
   const headers = { 'Content-Type': 'application/json' };
   return {
     curl: curlLine(gatewayUrl(), {
@@ -54,7 +54,7 @@ export function QueryView() {
         title: 'Change these rows?',
         text: 'Each row that meets the condition is changed by itself, and this cannot be undone. “Plan” shows how they are found, and changes nothing.',
         action: 'Run',
-        lines: linesOf(text),
+        lines: toShellLines(text),
       });
       if (!isMeant) return;
     }
@@ -115,7 +115,7 @@ export function QueryView() {
         </p>
       )}
       {result.value !== undefined && <ResultPanel {...result.value} />}
-      <Shell {...linesOf(statement)} />
+      <Shell {...toShellLines(statement)} />
     </section>
   );
 }

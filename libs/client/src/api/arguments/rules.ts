@@ -1,4 +1,4 @@
-import { describe, tagOf, isBytes } from '@holdfast/transport';
+import { describe, builtInClass, isBytes } from '@holdfast/transport';
 import { HoldfastError } from '@holdfast/wire';
 
 /**
@@ -115,7 +115,7 @@ export function object<T>(fields: Fields<T>, ...required: readonly (keyof T & st
   };
   return (value) => {
     const isLiteral = isObject(value) && Object.getPrototypeOf(value) === Object.prototype;
-    if (!isObject(value) || (!isLiteral && tagOf(value) !== 'Object'))
+    if (!isObject(value) || (!isLiteral && builtInClass(value) !== 'Object'))
       return ` must be an object, not ${describe(value)}`;
     for (const name in value) {
       const problem = checkField(name, value[name]);

@@ -85,7 +85,7 @@ export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
     let changes: ChangedRows | undefined;
     for await (const page of this.#pages()) {
       ({ changes } = page);
-      for (const row of page.rows) yield rowOf(row, this.#bigint) as T;
+      for (const row of page.rows) yield parseRow(row, this.#bigint) as T;
     }
     if (changes !== undefined && changes.failed + changes.unknown > 0) throw new StatementError(changes);
   }
@@ -152,7 +152,7 @@ export function queryOver<T>(
   const request = {
     ...rest,
     text,
-    parameters: parameters.map(parameterOf),
+    parameters: parameters.map(encodeParameter),
     consistency: Consistency[consistency],
     rowsMax: pageSize,
     idempotencyKey: idempotencyKeyBytes(idempotencyKey),
@@ -184,7 +184,7 @@ function holds(test: (text: string) => boolean, text: string): boolean | undefin
 }
 
 /** @throws HoldfastError `HF_BAD_REQUEST` when a number would change */
-function rowOf(text: string, bigint: boolean): unknown {
+function parseRow(text: string, bigint: boolean): unknown {
   try {
     return parseExactJson(text, bigint);
   } catch (cause) {
@@ -196,7 +196,7 @@ function rowOf(text: string, bigint: boolean): unknown {
 }
 
 /** @throws HoldfastError `HF_BAD_REQUEST` for a value without a JSON form */
-function parameterOf(value: unknown): string {
+function encodeParameter(value: unknown): string {
   try {
     const text = stringifyExactJson(value, true);
     if (text === undefined) throw new TypeError(`it is ${describe(value)}`);

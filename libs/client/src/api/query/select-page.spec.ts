@@ -1,5 +1,10 @@
 import { EMPTY_BYTES, type RangeId, revision, utf8 } from '@holdfast/io';
-import { decodeQuestion, encodePageAnswer, RangeStatements, encodeStatementCursor } from '@holdfast/query';
+import {
+  decodeQueryRequest,
+  encodePageAnswer,
+  QueryCoordinator,
+  encodeStatementCursor,
+} from '@holdfast/query';
 import type { OpResult, RangePart, Transport } from '@holdfast/transport';
 import { expect, it } from 'vitest';
 import { VirtualClock } from '../../../testing/virtual-clock.ts';
@@ -22,7 +27,7 @@ function rangesWith(keys: readonly string[], rowsOf: () => number): Transport {
     parts: (_keyspace, start, end) =>
       isFirst(start) ? [part(start, bound, 1), part(bound, end, 2)] : [part(start, end, 2)],
     submit({ key, endKey = EMPTY_BYTES, value = EMPTY_BYTES }, sink, tag) {
-      const question = decodeQuestion(value);
+      const question = decodeQueryRequest(value);
       if (question.ask !== 'page') throw new Error(`the question is ${question.ask}`);
       const { resume, rowsMax } = question;
       const isInFirst = isFirst(key);
@@ -48,7 +53,7 @@ function rangesWith(keys: readonly string[], rowsOf: () => number): Transport {
 }
 
 it('rejects a cursor with a time that no date has', async () => {
-  const statements = new RangeStatements(
+  const statements = new QueryCoordinator(
     rangesWith([], () => 1),
     new VirtualClock(),
   );
@@ -66,7 +71,7 @@ it('rejects a cursor with a time that no date has', async () => {
 it('returns each row once, although a busy node reads less when it reads a page again', async () => {
   const keys = ['a0', 'a1', ...Array.from({ length: 20 }, (_, i) => `b${10 + i}`)];
   const pages = [4, 1, 6, 1, 2];
-  const statements = new RangeStatements(
+  const statements = new QueryCoordinator(
     rangesWith(keys, () => pages.shift() ?? 3),
     new VirtualClock(),
   );

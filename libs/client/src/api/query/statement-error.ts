@@ -16,7 +16,7 @@ export class StatementError extends HoldfastError {
     const first = failures.at(0);
     const counts = `${changed} rows were changed, ${failed} failed, and the outcome of ${unknown} is unknown`;
     const reason = cause?.message ?? (first && `${first.code}: ${first.detail}`);
-    super(cause?.code ?? codeOf(first?.code), {
+    super(cause?.code ?? parseErrorCode(first?.code), {
       detail: reason === undefined ? counts : `${counts}; ${reason}`,
       outcome: changed + unknown === 0 && cause?.outcome !== 'unknown' ? 'not_applied' : 'unknown',
       retryable: false,
@@ -27,7 +27,7 @@ export class StatementError extends HoldfastError {
 }
 
 /** Rows without a response have no code, and a newer gateway can have codes that this client does not know. */
-function codeOf(code: string | undefined): ErrorCode {
+function parseErrorCode(code: string | undefined): ErrorCode {
   if (code === undefined) return 'HF_TIMEOUT';
   return Object.hasOwn(ERRORS, code) ? (code as ErrorCode) : 'HF_INTERNAL';
 }

@@ -30,7 +30,7 @@ export class LatencyQuantile {
   }
 
   record(latencyMs: number): void {
-    this.#counts[bucketOf(latencyMs)]++;
+    this.#counts[findBucket(latencyMs)]++;
     this.#total++;
     if (++this.#sinceHalving === HALF_LIFE_SAMPLES) this.#fade();
     if (++this.#sinceLookup === LOOKUP_SAMPLES) this.#lookUp();
@@ -54,7 +54,7 @@ export class LatencyQuantile {
   }
 }
 
-function bucketOf(latencyMs: number): number {
+function findBucket(latencyMs: number): number {
   if (!(latencyMs > LOWEST_MS)) return 0;
   return Math.min(BUCKETS - 1, Math.floor(Math.log2(latencyMs / LOWEST_MS) * BUCKETS_PER_DOUBLING));
 }

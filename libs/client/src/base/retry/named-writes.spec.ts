@@ -2,14 +2,14 @@ import { type KeyspaceId, Prng, utf8 } from '@holdfast/io';
 import type { Operation, Transport } from '@holdfast/transport';
 import { OpKind } from '@holdfast/wire';
 import { expect, it } from 'vitest';
-import { NamedWrites } from './named-writes.ts';
+import { IdempotentWrites } from './named-writes.ts';
 
 const seen: Operation[] = [];
 const transport = {
   deadlineMs: 5000,
   submit: (operation: Operation) => void seen.push(operation),
 } as unknown as Transport;
-const writes = new NamedWrites(transport, new Prng(1));
+const writes = new IdempotentWrites(transport, new Prng(1));
 const submitted = (operation: Partial<Operation>): Operation => {
   const sink = { done: () => undefined, failed: () => undefined };
   writes.submit({ kind: OpKind.put, keyspace: 'users', key: utf8('a'), ...operation }, sink, 0);

@@ -1,7 +1,7 @@
 import { type Cancel, type Clock, type Random, storeU32, utf8, base64Url } from '@holdfast/io';
 import type {
   ReadyCallback,
-  ClusterSight,
+  ClusterTopology,
   Submitter,
   Ticket,
   Transport,
@@ -11,7 +11,7 @@ import type {
   WatchQuery,
   WatchSink,
 } from '@holdfast/transport';
-import { type HoldfastError, isWrite, stepsOf, takesIdempotencyKey } from '@holdfast/wire';
+import { type HoldfastError, isWrite, allSteps, takesIdempotencyKey } from '@holdfast/wire';
 import { BRIEF_CALL_MS_MAX } from '../limits.ts';
 
 /** Size of the random part of the keys, in bytes. */
@@ -21,7 +21,7 @@ const ID_BYTES = 16;
  * Gives every write without an idempotency key a generated one for all its attempts. The write is then applied once and
  * returns its first result, even if this client or a proxy repeats it. The cluster stores such a key for minutes.
  */
-export class NamedWrites implements Transport {
+export class IdempotentWrites implements Transport {
   readonly #transport: Transport;
   /** Different for each client. Keys are short, because every replica stores each of them three times. */
   readonly #prefix: string;
@@ -50,7 +50,7 @@ export class NamedWrites implements Transport {
     return this.#transport.lastTrouble;
   }
 
-  get sight(): ClusterSight | undefined {
+  get sight(): ClusterTopology | undefined {
     return this.#transport.sight;
   }
 
@@ -95,7 +95,7 @@ export class NamedWrites implements Transport {
     if (!takesIdempotencyKey(kind) || (idempotencyKey !== undefined && idempotencyKey.length > 0))
       return false;
     if (transaction === undefined) return true;
-    return stepsOf(transaction).some((step) => isWrite(step.kind));
+    return allSteps(transaction).some((step) => isWrite(step.kind));
   }
 
   #named(operation: Operation): Operation {

@@ -1,6 +1,6 @@
 import { type Key, keyBytes } from '@holdfast/transport';
 import { type Codec, encodeValue } from '../../api/codec.ts';
-import { intervalOf } from '../../api/interval.ts';
+import { toInterval } from '../../api/interval.ts';
 import type { Counted, Item, SwapResult, Written } from '../../api/results.ts';
 import type {
   CompareOptions,
@@ -107,7 +107,7 @@ export class SyncKeyspace<T> {
   scanPage(options: SyncScanCallOptions & { readonly keysOnly?: false }): Row<T>[];
   scanPage(options?: SyncScanCallOptions): Row<T | undefined>[];
   scanPage(options: SyncScanCallOptions = {}): Row<T | undefined>[] {
-    const whole = { ...intervalOf(options), keyspaceId: undefined };
+    const whole = { ...toInterval(options), keyspaceId: undefined };
     return [...this.#page(whole, options, options.limit ?? SCAN_PAGE_ROWS).rows];
   }
 
@@ -125,7 +125,7 @@ export class SyncKeyspace<T> {
     onPage: (revision: number | undefined) => void,
   ): Generator<Row<T | undefined>, void, undefined> {
     const { pageSize = SCAN_PAGE_ROWS } = options;
-    let rest: ScanRest | undefined = { ...intervalOf(options), keyspaceId: undefined };
+    let rest: ScanRest | undefined = { ...toInterval(options), keyspaceId: undefined };
     let read = options;
     for (let left = options.limit ?? Number.POSITIVE_INFINITY; left > 0 && rest !== undefined;) {
       const page = this.#page(rest, read, Math.min(left, pageSize));

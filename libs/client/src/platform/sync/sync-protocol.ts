@@ -119,7 +119,7 @@ export const BELL_NEWS = 0;
 export const BELL_ENDED = 1;
 export const BELL_BYTES = 8;
 
-export function failureOf(error: unknown): SyncFailure {
+export function toFailure(error: unknown): SyncFailure {
   const known =
     error instanceof HoldfastError
       ? error
@@ -128,7 +128,7 @@ export function failureOf(error: unknown): SyncFailure {
   return { code, outcome, detail, retryAfterMs, revision, leaderHint };
 }
 
-export function errorOf(failure: SyncFailure): HoldfastError {
+export function toError(failure: SyncFailure): HoldfastError {
   const { code, outcome, detail, retryAfterMs, revision, leaderHint } = failure;
   return new HoldfastError(code, {
     outcome,

@@ -6,7 +6,7 @@ import {
   BELL_BYTES,
   BELL_ENDED,
   BELL_NEWS,
-  errorOf,
+  toError,
   type SyncCall,
   type SyncConnectOptions,
   type SyncReply,
@@ -111,7 +111,7 @@ export class SyncThread {
       throw new HoldfastError('HF_CANCELLED', { outcome, detail: 'the thread of the client has ended' });
     }
     if (reply === undefined) throw new HoldfastError('HF_TIMEOUT', { outcome, detail: silence });
-    if ('failure' in reply) throw errorOf(reply.failure);
+    if ('failure' in reply) throw toError(reply.failure);
     return reply.result;
   }
 }

@@ -4,13 +4,13 @@ import { isMainThread, type MessagePort, parentPort, workerData } from 'node:wor
 import { assert } from '@holdfast/io';
 import type { Client } from '../../api/client.ts';
 import { bytes } from '../../api/codec.ts';
-import { optionsOfRest, restOf, type Row } from '../../api/scan.ts';
+import { optionsOfRest, getScanRest, type Row } from '../../api/scan.ts';
 import { U32_MAX } from '../../api/arguments/common-rules.ts';
 import { connect } from '../connect.ts';
 import {
   BELL_ENDED,
   BELL_NEWS,
-  failureOf,
+  toFailure,
   type SyncCall,
   type SyncReply,
   type SyncRequest,
@@ -38,7 +38,7 @@ class SyncWorker {
         this.#reply({ id, result: await this.#perform(request.keyspace, request.call) });
       else this.#reply({ id, result: await this.#client.close() });
     } catch (error) {
-      this.#reply({ id, failure: failureOf(error) });
+      this.#reply({ id, failure: toFailure(error) });
     }
   }
 
@@ -69,7 +69,7 @@ class SyncWorker {
     const options = { ...others, ...optionsOfRest({ start, end, keyspaceId }), pageSize };
     const scan = this.#client.keyspace(keyspace, bytes).scan(options);
     for await (const row of scan) rows.push(row);
-    return { rows, revision: scan.revision, rest: restOf(scan) };
+    return { rows, revision: scan.revision, rest: getScanRest(scan) };
   }
 }
 
@@ -95,7 +95,7 @@ async function main(): Promise<void> {
     port.on('message', (request: SyncRequest) => void worker.handle(request));
     reply({ id: 0, result: undefined });
   } catch (error) {
-    reply({ id: 0, failure: failureOf(error) });
+    reply({ id: 0, failure: toFailure(error) });
   }
 }
 

@@ -3,7 +3,7 @@ import type { PendingOp } from './pending-op.ts';
 import { TimerWheel } from './timer-wheel.ts';
 
 /** Wakes each operation at one time: its deadline or its next attempt. One timer serves all of them. */
-export class Alarm {
+export class DeadlineQueue {
   readonly #clock: Clock;
   readonly #onWake: (op: PendingOp, nowMs: number) => void;
   readonly #wheel = new TimerWheel<PendingOp>();

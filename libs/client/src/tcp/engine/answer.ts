@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, readU53, type Revision, viewOf } from '@holdfast/io';
+import { EMPTY_BYTES, readU53, type Revision, toDataView } from '@holdfast/io';
 import type { OpResult, ReplicaRole } from '@holdfast/transport';
 import {
   Consistency,
@@ -13,7 +13,7 @@ import {
 } from '@holdfast/wire';
 
 /** One response in a received frame. Its fields are decoded on access. */
-export class Answer implements OpResult {
+export class OpResponse implements OpResult {
   readonly outcome: Outcome;
   readonly resumeKey: Uint8Array | undefined;
   readonly keyspaceId: number;
@@ -77,7 +77,7 @@ export class Answer implements OpResult {
 
   get count(): number {
     const { value } = this;
-    return value.length === 8 ? readU53(viewOf(value), 0) : 0;
+    return value.length === 8 ? readU53(toDataView(value), 0) : 0;
   }
 
   get succeeded(): boolean {

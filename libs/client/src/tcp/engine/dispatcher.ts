@@ -11,7 +11,7 @@ import type { EngineOptions } from './engine-options.ts';
 import { Leaders, type LeadersHost } from './leaders.ts';
 import type { LinkTable } from './link-table.ts';
 import { asksKnownRange } from './lookup.ts';
-import { MapAge } from './map-age.ts';
+import { RangeMapAge } from './map-age.ts';
 import { MapSource, type MapSourceHost } from './map-source.ts';
 import type { PendingOp } from './pending-op.ts';
 import type { PendingOps } from './pending-ops.ts';
@@ -30,7 +30,7 @@ export class Dispatcher implements LeadersHost, MapSourceHost {
   readonly #links: LinkTable;
   readonly #pending: PendingOps;
   readonly #mapSource: MapSource;
-  readonly #mapAge = new MapAge();
+  readonly #mapAge = new RangeMapAge();
   /** The connection with the current map. Other nodes can have other ranges with the same generation. */
   #mapLink: NodeLink | undefined;
 

@@ -3,7 +3,7 @@ import type {
   Operation,
   OpSink,
   RangeEntry,
-  ClusterSight,
+  ClusterTopology,
   Ticket,
   Transport,
   ReadyCallback,
@@ -23,23 +23,23 @@ import {
   type RangeMap as WireRangeMap,
 } from '@holdfast/wire';
 import { SLOW_ANSWER_MS } from '../../base/limits.ts';
-import { helloOf } from '../link/hello.ts';
+import { parseHello } from '../link/hello.ts';
 import type { LinkOwner } from '../link/link-owner.ts';
 import type { NodeLink } from '../link/node-link.ts';
 import type { ClientObserver } from '../../base/observer.ts';
 import type { Router } from '../routing/router.ts';
 import { Watches, type WatchesHost } from '../watch/watches.ts';
-import { Answer } from './answer.ts';
+import { OpResponse } from './answer.ts';
 import { Dispatcher } from './dispatcher.ts';
 import type { EngineOptions } from './engine-options.ts';
 import type { HedgeTarget } from './hedged-reads.ts';
 import { closedError, FATAL } from '../../base/error-classification.ts';
 import { deadlineError, PendingOps } from './pending-ops.ts';
 import { LinkTable } from './link-table.ts';
-import { EverywhereLookup, type LookupHost } from './lookup.ts';
+import { BroadcastLookup, type LookupHost } from './lookup.ts';
 import type { PendingOp } from './pending-op.ts';
 import { Readiness } from '../../base/readiness.ts';
-import { refusalOf } from '../../base/refusal.ts';
+import { validateOperation } from '../../base/refusal.ts';
 import { Retries } from './retries.ts';
 
 /**
@@ -97,7 +97,7 @@ export class Engine implements HedgeTarget, LinkOwner<NodeLink>, LookupHost, Wat
     return this.#lastTrouble;
   }
 
-  get sight(): ClusterSight {
+  get sight(): ClusterTopology {
     const links = [...this.#links.all()];
     return {
       cluster: Array.from(this.#clusterId, (byte) => byte.toString(16).padStart(2, '0')).join(''),
@@ -122,14 +122,16 @@ export class Engine implements HedgeTarget, LinkOwner<NodeLink>, LookupHost, Wat
 
   submit(operation: Operation, sink: OpSink, tag: number): Ticket | undefined {
     const everywhere = operation.kind === OpKind.lookup && operation.range === undefined;
-    if (!everywhere || this.#closed || refusalOf(operation) !== undefined)
+    if (!everywhere || this.#closed || validateOperation(operation) !== undefined)
       return this.submitTo(operation, sink, tag);
-    return new EverywhereLookup(this, operation, sink, tag, this.#deadlineOf(operation));
+    return new BroadcastLookup(this, operation, sink, tag, this.#deadlineOf(operation));
   }
 
   /** Submits to one range. @param avoid a node that must not answer a weak read; 0 = none */
   submitTo(operation: Operation, sink: OpSink, tag: number, avoid: NodeId | 0 = 0): PendingOp | undefined {
-    const refusal = this.#closed ? closedError() : (refusalOf(operation) ?? this.#pending.refusal(operation));
+    const refusal = this.#closed
+      ? closedError()
+      : (validateOperation(operation) ?? this.#pending.refusal(operation));
     if (refusal !== undefined) {
       this.clock.defer(() => sink.failed(refusal, tag));
       return undefined;
@@ -147,7 +149,7 @@ export class Engine implements HedgeTarget, LinkOwner<NodeLink>, LookupHost, Wat
   }
 
   cancel(ticket: Ticket, serial: number, cause: unknown): void {
-    if (ticket instanceof EverywhereLookup) ticket.cancel(cause);
+    if (ticket instanceof BroadcastLookup) ticket.cancel(cause);
     else this.#cancelOp(ticket as PendingOp, serial, cause);
   }
 
@@ -179,7 +181,7 @@ export class Engine implements HedgeTarget, LinkOwner<NodeLink>, LookupHost, Wat
 
   hello(link: NodeLink): Hello {
     const { token, agent, versions } = this.#options;
-    return helloOf(this.#clusterId, link.expected, token, agent, versions);
+    return parseHello(this.#clusterId, link.expected, token, agent, versions);
   }
 
   linkReady(link: NodeLink, clusterId: Uint8Array): void {
@@ -250,7 +252,7 @@ export class Engine implements HedgeTarget, LinkOwner<NodeLink>, LookupHost, Wat
     const resumeKey = isOfInterval(op.kind) ? this.#router.resumeKey(op, reader.resumeKey(i)) : undefined;
     const { sink, tag, isWrite, keyspace } = op;
     this.#pending.end(op);
-    sink?.done(new Answer(reader, i, isWrite, resumeKey, keyspace), tag);
+    sink?.done(new OpResponse(reader, i, isWrite, resumeKey, keyspace), tag);
   }
 
   refused(op: PendingOp, link: NodeLink, error: HoldfastError): void {

@@ -3,7 +3,7 @@ import type {
   Operation,
   OpResult,
   OpSink,
-  ClusterSight,
+  ClusterTopology,
   Ticket,
   Transport,
   WatchHandle,
@@ -64,7 +64,7 @@ export class HedgedReads implements Transport {
     return this.#engine.lastTrouble;
   }
 
-  get sight(): ClusterSight | undefined {
+  get sight(): ClusterTopology | undefined {
     return this.#engine.sight;
   }
 

@@ -25,7 +25,7 @@ export function asksKnownRange({ kind, limit }: Pick<PendingOp, 'kind' | 'limit'
  * not determine. One record is sufficient. The key is absent only when every range has responded, and each still had the
  * keys that it has in the map: otherwise a range that was split off could have the record, and a caller would write again.
  */
-export class EverywhereLookup implements OpSink, Ticket {
+export class BroadcastLookup implements OpSink, Ticket {
   readonly serial = 0;
   readonly #host: LookupHost;
   readonly #sink: OpSink;

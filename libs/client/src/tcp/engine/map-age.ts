@@ -2,7 +2,7 @@ import type { RangeMap as WireRangeMap } from '@holdfast/wire';
 import { MAP_AGE_MAX_MS, MAP_AGE_WRITES_MS, MAP_DOUBT_MS } from '../../base/limits.ts';
 
 /** How old the range map of a client is. Decides whether a map that a node sends replaces it. */
-export class MapAge {
+export class RangeMapAge {
   #atMs = 0;
   /** When a node last sent a map that was not older than the current one. */
   #confirmedAtMs = 0;

@@ -13,7 +13,7 @@ import {
   mayCreateKey,
   OpKind,
   type ScanOptions,
-  stepsOf,
+  allSteps,
   type Transaction,
   type WriteOptions,
 } from '@holdfast/wire';
@@ -163,7 +163,7 @@ export class PendingOp
     if (this.isLeaderless) return kind !== OpKind.increment;
     if (this.idempotencyKey.length > 0 || REPEATABLE.has(kind)) return true;
     // A transaction without writes can be repeated, too.
-    return transaction !== undefined && !stepsOf(transaction).some(isWriteStep);
+    return transaction !== undefined && !allSteps(transaction).some(isWriteStep);
   }
 
   /** Any replica can execute it. */

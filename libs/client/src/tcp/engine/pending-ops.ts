@@ -3,7 +3,7 @@ import type { Operation, OpSink } from '@holdfast/transport';
 import { HoldfastError } from '@holdfast/wire';
 import { PENDING_BYTES_MAX, PENDING_OPS_MAX, POOLED_OPS_MAX } from '../../base/limits.ts';
 import { TenantLoads } from '../link/tenant-load.ts';
-import { Alarm } from './alarm.ts';
+import { DeadlineQueue } from './alarm.ts';
 import { finalError } from '../../base/error-classification.ts';
 import { PendingOp } from './pending-op.ts';
 import { overload, overloadError } from '../../base/refusal.ts';
@@ -12,7 +12,7 @@ import { overload, overloadError } from '../../base/refusal.ts';
 export class PendingOps {
   readonly #clock: Clock;
   readonly #isProxy: boolean;
-  readonly #alarm: Alarm;
+  readonly #alarm: DeadlineQueue;
   readonly #loads = new TenantLoads();
   /** Unused objects for further operations. */
   readonly #pool: PendingOp[] = [];
@@ -26,7 +26,7 @@ export class PendingOps {
   constructor(clock: Clock, isProxy: boolean, onWake: (op: PendingOp, nowMs: number) => void) {
     this.#clock = clock;
     this.#isProxy = isProxy;
-    this.#alarm = new Alarm(clock, onWake);
+    this.#alarm = new DeadlineQueue(clock, onWake);
   }
 
   get count(): number {

@@ -17,7 +17,7 @@ export interface VersionRange {
 export const SPOKEN_VERSIONS: VersionRange = { min: PROTOCOL_VERSION_MIN, max: PROTOCOL_VERSION_MAX };
 
 /** The handshake of a client. @param expected the node that should be at this address; 0 = any */
-export function helloOf(
+export function parseHello(
   clusterId: Uint8Array,
   expected: NodeId | 0,
   token: string,

@@ -38,7 +38,7 @@ import { ChannelWatchdog, type WatchedLink } from './channel-watchdog.ts';
 import { checkFrameSize, endReason } from './end-reason.ts';
 import { freeReceived } from './free-received.ts';
 import type { LinkOwner } from './link-owner.ts';
-import { Overlap } from './overlap.ts';
+import { FramePipelining } from './overlap.ts';
 import { type Sendable, SendQueue } from './send-queue.ts';
 import type { SentBatch } from './sent-batch.ts';
 
@@ -60,7 +60,7 @@ export class NodeLink implements Initiator, WatchedLink {
   readonly #queue = new SendQueue();
   readonly #sent = new TransientMap<number, SentBatch>();
   readonly #batcher = new Batcher();
-  readonly #overlap = new Overlap();
+  readonly #overlap = new FramePipelining();
   #state: LinkState = 'idle';
   #expected: NodeId | 0;
   #nodeId: NodeId | 0;

@@ -6,7 +6,7 @@ const OPS_MIN = 128;
  * frame per turn, and each side is idle while the other one works on it. When the first half of such a frame leaves before
  * the end of the turn, the two halves alternate between both sides from then on.
  */
-export class Overlap {
+export class FramePipelining {
   /** Most operations in progress since the node had none. */
   #peakOps = 0;
 

@@ -21,7 +21,7 @@ import {
   LEADERLESS_RANGE,
   mayCreateKey,
   OpKind,
-  stepsOf,
+  allSteps,
   type Transaction,
   type TransactionStep,
   writesValue,
@@ -290,7 +290,7 @@ function applySettings(map: RangeMap, entry: KeyspaceEntry, op: PendingOp): Rout
     op.exceedsLimits = true;
     return undefined;
   }
-  const excess = excessOf(entry, op) ?? excessOfSteps(map, entry, op);
+  const excess = findExcess(entry, op) ?? excessOfSteps(map, entry, op);
   op.exceedsLimits = excess !== undefined;
   // An earlier request with this idempotency key may have been applied under other limits. Only its range knows that.
   if (op.exceedsLimits && (op.idempotencyKey.length === 0 || entry.replicas !== undefined)) return excess;
@@ -302,7 +302,7 @@ function applySettings(map: RangeMap, entry: KeyspaceEntry, op: PendingOp): Rout
  * The limits of a keyspace apply to new values: longer keys can be removed, and the size of a counter does not depend
  * on its caller.
  */
-function excessOf(
+function findExcess(
   { keyBytesMax, valueBytesMax }: KeyspaceEntry,
   { kind, key, value }: Pick<Operation | RequestedStep, 'kind' | 'key' | 'value'>,
 ): RoutingMiss | undefined {
@@ -312,16 +312,16 @@ function excessOf(
   return isTooLong ? 'HF_VALUE_TOO_LARGE' : undefined;
 }
 
-/** Like {@link excessOf} for the steps of a transaction, each with the limits of its own keyspace. */
+/** Like {@link findExcess} for the steps of a transaction, each with the limits of its own keyspace. */
 function excessOfSteps(
   map: RangeMap,
   own: KeyspaceEntry,
   { transaction }: PendingOp,
 ): RoutingMiss | undefined {
   if (transaction === undefined) return undefined;
-  for (const step of stepsOf(transaction)) {
+  for (const step of allSteps(transaction)) {
     const entry = step.keyspace === undefined ? own : map.keyspace(step.keyspace);
-    const excess = entry === undefined ? undefined : excessOf(entry, step);
+    const excess = entry === undefined ? undefined : findExcess(entry, step);
     if (excess !== undefined) return excess;
   }
   return undefined;

@@ -63,7 +63,7 @@ export class Watches implements WatchWorld {
     const reader = new WatchEventsReader(payload);
     if (reader.reads > 0) for (const id of reader.watches) parts?.get(id)?.reads(reader.reads);
     // Unknown ids were cancelled here while the frame was in transfer.
-    const records = recordsOf(reader);
+    const records = readRecords(reader);
     for (const id of reader.watches) parts?.get(id)?.events(records, reader.progress);
   }
 
@@ -114,7 +114,7 @@ export class Watches implements WatchWorld {
 }
 
 /** The changes of a frame, decoded once for all its watches. */
-function recordsOf(reader: WatchEventsReader): readonly ChangeRecord[] {
+function readRecords(reader: WatchEventsReader): readonly ChangeRecord[] {
   const records: ChangeRecord[] = [];
   while (reader.next()) {
     const { kind, revision } = reader;

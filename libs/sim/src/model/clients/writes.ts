@@ -12,7 +12,7 @@ import {
   type SwapResult,
   type Written,
 } from '@holdfast/client';
-import { decodeUtf8, utf8, viewOf } from '@holdfast/io';
+import { decodeUtf8, utf8, toDataView } from '@holdfast/io';
 import { canonical, violation } from '../checker/compare.ts';
 import type { WriteOutcome } from '../history.ts';
 import type { KeyCheck, ScanCheck, Step, StepResult, Transaction } from '../reference/transaction.ts';
@@ -164,7 +164,7 @@ export function writeKey(session: Session, request: RequestFor<'put'>): Promise<
       idempotencyKey: key === undefined ? undefined : utf8(key),
     });
     if (write.op === 'increment')
-      return decided({ revision, value: Number(viewOf(value).getBigInt64(0, true)) });
+      return decided({ revision, value: Number(toDataView(value).getBigInt64(0, true)) });
     return decided(returnExisted === true ? { revision, existed: found } : { revision });
   });
 }

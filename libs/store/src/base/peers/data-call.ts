@@ -299,7 +299,7 @@ export class DataCall implements Work, AnsweredCall {
    */
   stillWants(op: number, nowMs: number): boolean {
     if (this.#states[op] === ANSWERED) return false;
-    if (this.port.open && nowMs - this.sinceMs < deadlineOf(this.reader, op)) return true;
+    if (this.port.open && nowMs - this.sinceMs < readDeadline(this.reader, op)) return true;
     this.#giveUp(op);
     return false;
   }
@@ -316,7 +316,7 @@ export class DataCall implements Work, AnsweredCall {
     let next = Number.POSITIVE_INFINITY;
     for (let op = 0; op < reader.count; op++) {
       if (this.#states[op] === ANSWERED) continue;
-      const deadlineMs = deadlineOf(reader, op);
+      const deadlineMs = readDeadline(reader, op);
       if (deadlineMs > elapsedMs) next = Math.min(next, deadlineMs);
       else this.#giveUp(op);
     }
@@ -356,7 +356,7 @@ export class DataCall implements Work, AnsweredCall {
       const { code, detail } = LATE[awaited];
       this.refuse(op, code, { outcome: 'not_applied', detail });
     } else if (isWrite(this.reader.kind(op))) this.refuse(op, 'HF_TIMEOUT', { outcome: 'unknown' });
-    else if (deadlineOf(this.reader, op) >= QUORUM_MS_MIN)
+    else if (readDeadline(this.reader, op) >= QUORUM_MS_MIN)
       this.refuse(op, 'HF_NO_QUORUM', { outcome: 'not_applied' });
     else
       this.refuse(op, 'HF_TIMEOUT', {
@@ -389,7 +389,7 @@ export class DataCall implements Work, AnsweredCall {
 }
 
 /** Milliseconds since the arrival. */
-function deadlineOf(reader: DataRequestReader, op: number): number {
+function readDeadline(reader: DataRequestReader, op: number): number {
   const deadlineMs = reader.opDeadlineMs(op);
   return deadlineMs === 0 ? DEADLINE_MS_DEFAULT : deadlineMs;
 }

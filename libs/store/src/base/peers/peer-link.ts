@@ -16,7 +16,7 @@ import {
   readTimePong,
   TIME_PING_VERSION,
 } from '@holdfast/wire';
-import type { Member, Roster } from '../roster.ts';
+import type { Member, MemberList } from '../roster.ts';
 import type { NodeContext } from '../node-context.ts';
 import type { Services } from '../services.ts';
 
@@ -35,7 +35,7 @@ const LIVENESS: LivenessLimits = { pingEveryMs: 1000, silenceMsMax: 4000 };
 export class PeerLink implements Initiator {
   readonly peer: NodeId;
   readonly #context: NodeContext;
-  readonly #roster: Pick<Roster, 'revision' | 'addressOf' | 'configuredAddress'>;
+  readonly #roster: Pick<MemberList, 'revision' | 'addressOf' | 'configuredAddress'>;
   readonly #services: Services;
   readonly address: string;
   /** The address of the current connection. */
@@ -52,7 +52,7 @@ export class PeerLink implements Initiator {
 
   constructor(
     context: NodeContext,
-    roster: Pick<Roster, 'revision' | 'addressOf' | 'configuredAddress'>,
+    roster: Pick<MemberList, 'revision' | 'addressOf' | 'configuredAddress'>,
     services: Services,
     member: Member,
   ) {

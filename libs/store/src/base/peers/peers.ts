@@ -1,6 +1,6 @@
 import type { NodeId } from '@holdfast/io';
 import type { Message } from '@holdfast/raft';
-import type { Member, Roster } from '../roster.ts';
+import type { Member, MemberList } from '../roster.ts';
 import type { NodeContext } from '../node-context.ts';
 import type { Service } from '../service.ts';
 import type { Services } from '../services.ts';
@@ -9,13 +9,13 @@ import { PeerLink } from './peer-link.ts';
 /** One link to each other node, opened and closed as the members change. */
 export class Peers implements Service {
   readonly #context: NodeContext;
-  readonly #roster: Roster;
+  readonly #roster: MemberList;
   /** Receive events of links and their frames. */
   readonly #services: Services;
   readonly #links = new Map<NodeId, PeerLink>();
   #started = false;
 
-  constructor(context: NodeContext, roster: Roster, services: Services) {
+  constructor(context: NodeContext, roster: MemberList, services: Services) {
     this.#context = context;
     this.#roster = roster;
     this.#services = services;

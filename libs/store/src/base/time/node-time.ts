@@ -1,5 +1,5 @@
 import type { MachineClock, NodeId } from '@holdfast/io';
-import { ClockStanding } from '@holdfast/wire';
+import { ClockHealth } from '@holdfast/wire';
 import { ElapsedTime } from './elapsed-time.ts';
 import { agreement, lowerMedian, PeerTimes, type TimeOpinion } from './peer-times.ts';
 
@@ -100,8 +100,8 @@ export class NodeTime {
   /** The time that this node sends to its peers. */
   opinion(): TimeOpinion {
     const nowMs = this.nowMs();
-    if (!this.#isSettled) return { ms: Math.max(nowMs, this.#wallMs()), standing: ClockStanding.alone };
-    return { ms: nowMs, standing: this.#isAhead ? ClockStanding.ahead : ClockStanding.agreed };
+    if (!this.#isSettled) return { ms: Math.max(nowMs, this.#wallMs()), standing: ClockHealth.alone };
+    return { ms: nowMs, standing: this.#isAhead ? ClockHealth.ahead : ClockHealth.agreed };
   }
 
   /** See {@link PeerTimes.heard}. */
@@ -139,7 +139,7 @@ export class NodeTime {
       return;
     }
     const ownMs = Math.max(this.#offsetMs, this.#wallMs() - elapsedMs);
-    const running = peers.ahead(ownMs, ClockStanding.agreed);
+    const running = peers.ahead(ownMs, ClockHealth.agreed);
     const aheadMs = running.length > 0 ? lowerMedian(running) : this.#agreed(ownMs, others + 1, elapsedMs);
     if (aheadMs === undefined) return;
     this.#isSettled = true;
@@ -153,7 +153,7 @@ export class NodeTime {
    * may connect.
    */
   #agreed(ownMs: number, majority: number, elapsedMs: number): number | undefined {
-    const opinions = [0, ...this.#peers.ahead(ownMs, ClockStanding.alone, ClockStanding.ahead)];
+    const opinions = [0, ...this.#peers.ahead(ownMs, ClockHealth.alone, ClockHealth.ahead)];
     const found = agreement(opinions, Math.max(1, majority - this.#peers.silent), AGREEMENT_MS);
     if (found !== undefined) return found;
     this.#disagreesSinceMs ??= elapsedMs;
@@ -161,7 +161,7 @@ export class NodeTime {
   }
 
   #follow(passedMs: number): void {
-    const { agreed, ahead } = ClockStanding;
+    const { agreed, ahead } = ClockHealth;
     // Nodes that are ahead count too: once they are a majority, their time is valid.
     const aheadMs = lowerMedian([0, ...this.#peers.ahead(this.#offsetMs, agreed, ahead)]);
     this.#isAhead = aheadMs < -AHEAD_MS_MAX;

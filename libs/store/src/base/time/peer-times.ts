@@ -1,18 +1,18 @@
 import type { NodeId } from '@holdfast/io';
-import type { ClockStanding } from '@holdfast/wire';
+import type { ClockHealth } from '@holdfast/wire';
 
 /** The time of a peer. */
 export interface TimeOpinion {
   /** Milliseconds since 1970. */
   readonly ms: number;
-  readonly standing: ClockStanding;
+  readonly standing: ClockHealth;
 }
 
 /** The time of a peer relative to the elapsed time of this node. The exact value is between the two bounds. */
 interface PeerTime {
   readonly earliestMs: number;
   readonly latestMs: number;
-  readonly standing: ClockStanding;
+  readonly standing: ClockHealth;
 }
 
 /**
@@ -58,7 +58,7 @@ export class PeerTimes {
    * How far each peer is ahead of `ownMs` at least; 0 while both can be equal.
    * @param standings of which peers
    */
-  ahead(ownMs: number, ...standings: readonly ClockStanding[]): readonly number[] {
+  ahead(ownMs: number, ...standings: readonly ClockHealth[]): readonly number[] {
     const differences: number[] = [];
     for (const time of this.#peers.values()) {
       if (time === undefined || !standings.includes(time.standing)) continue;

@@ -2,7 +2,7 @@ import { compareBytes, type DiskSpace, type Latencies, type LatencyBucket, type 
 import type { TreeEvent } from '@holdfast/lsm';
 import type { ErrorCode } from '@holdfast/wire';
 import type { NodeLog } from '../../log/node-log.ts';
-import type { DiskRoom } from '../space/disk-room.ts';
+import type { DiskSpaceMonitor } from '../space/disk-room.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { Service } from '../../base/service.ts';
 import type { Ranges } from '../../range/ranges.ts';
@@ -74,7 +74,7 @@ export interface ActivityParts {
   readonly ranges: Pick<Ranges, 'values'>;
   readonly requests: { readonly served: ServedOperations };
   readonly turnLoop: { readonly syncs: Latencies };
-  readonly room: Pick<DiskRoom, 'space'>;
+  readonly room: Pick<DiskSpaceMonitor, 'space'>;
   readonly log: Pick<NodeLog, 'diskBytes' | 'spareBytes'>;
 }
 
@@ -138,10 +138,10 @@ export class Activity implements Service {
     const nowMs = this.#context.clock.monotonicMs();
     this.#estimateSizes(nowMs);
     return {
-      reads: latenciesOf(served.reads),
-      writes: latenciesOf(served.writes),
+      reads: summarizeLatencies(served.reads),
+      writes: summarizeLatencies(served.writes),
       refused: [...served.refused],
-      logSyncs: latenciesOf(turnLoop.syncs),
+      logSyncs: summarizeLatencies(turnLoop.syncs),
       disk: room.space,
       logBytes: log.diskBytes,
       logSpareBytes: log.spareBytes,
@@ -172,6 +172,6 @@ export class Activity implements Service {
   }
 }
 
-function latenciesOf(latencies: Latencies): OperationLatencies {
+function summarizeLatencies(latencies: Latencies): OperationLatencies {
   return { sumMs: latencies.sumMs, buckets: latencies.buckets() };
 }

@@ -15,7 +15,7 @@ import type { Session } from '../../base/peers/session.ts';
 import type { Ranges } from '../../range/ranges.ts';
 
 /** Passes questions about earlier work to the observer, which remembers it, and to the other nodes. */
-export class Explanations implements Service {
+export class RemoteSpans implements Service {
   readonly clientFrames = [
     [FrameType.explain, (session: Session, frame: Frame) => this.#onCall(session, frame)],
   ] as const;

@@ -1,6 +1,6 @@
 import { EMPTY_BYTES, type RangeId } from '@holdfast/io';
 import { MutationKind } from '../../log/commands/command.ts';
-import type { DiskRoom } from '../space/disk-room.ts';
+import type { DiskSpaceMonitor } from '../space/disk-room.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { Service } from '../../base/service.ts';
 import type { WriteWaiter } from '../../range/proposals.ts';
@@ -10,7 +10,7 @@ import type { Transactions } from '../transactions/transactions.ts';
 import { ClaimBuild } from '../unique/claim-build.ts';
 import { encodeIndexChange, type IndexChange } from '../../range/state/indexes/index-change.ts';
 import { nextClear, nextFill } from './step-bounds.ts';
-import { rowBoundsOf } from '../../range/state/indexes/row-bounds.ts';
+import { keyspaceRowBounds } from '../../range/state/indexes/row-bounds.ts';
 import type { RangeIndex } from '../../range/state/indexes/range-index.ts';
 
 /**
@@ -21,14 +21,14 @@ import type { RangeIndex } from '../../range/state/indexes/range-index.ts';
 export class IndexWork implements Service {
   readonly #context: Pick<NodeContext, 'clock' | 'time' | 'tree' | 'settings'>;
   readonly #ranges: Pick<Ranges, 'due' | 'wake'>;
-  readonly #room: Pick<DiskRoom, 'isShort'>;
+  readonly #room: Pick<DiskSpaceMonitor, 'isShort'>;
   readonly #claims: ClaimBuild;
   readonly #busy = new Set<RangeId>();
 
   constructor(
     context: Pick<NodeContext, 'clock' | 'time' | 'tree' | 'settings'>,
     ranges: Pick<Ranges, 'due' | 'wake'>,
-    room: Pick<DiskRoom, 'isShort'>,
+    room: Pick<DiskSpaceMonitor, 'isShort'>,
     transactions: Pick<Transactions, 'begin'>,
   ) {
     this.#claims = new ClaimBuild(context, transactions);
@@ -67,7 +67,7 @@ export class IndexWork implements Service {
     } else if (index.state === 'building') {
       const { end, count } = await nextFill(
         tree,
-        rowBoundsOf(replica.descriptor, keyspace),
+        keyspaceRowBounds(replica.descriptor, keyspace),
         index,
         settings.stepRows,
         replica.admission.costsOf([index]),

@@ -1,6 +1,6 @@
 import { EMPTY_BYTES, type KeyInterval, type RangeId } from '@holdfast/io';
 import type { Tree } from '@holdfast/lsm';
-import { entryKeyOf, entryKeys, userKeyOf } from '../../base/tree-keys.ts';
+import { encodeEntryKey, entryKeys, decodeUserKey } from '../../base/tree-keys.ts';
 import { UNAPPLIED_INDEX_STEPS_MAX } from '../../range/index-admission.ts';
 import type { IndexCosts } from '../../range/index-costs.ts';
 import type { RangeIndex } from '../../range/state/indexes/range-index.ts';
@@ -32,17 +32,17 @@ export async function nextFill(
   costs: Pick<IndexCosts, 'ofStored'>,
 ): Promise<StepBounds> {
   const rows = rowsFrom(bounds, index.keyspace, index.next, EMPTY_BYTES);
-  return stepOf(tree, rows, rowsMax, userKeyOf, costs);
+  return boundStep(tree, rows, rowsMax, decodeUserKey, costs);
 }
 
 /** The end of the next step of a removal. */
 export async function nextClear(tree: Tree, range: RangeId, { id, next }: RangeIndex): Promise<StepBounds> {
   const { start, end } = entryKeys(range, id);
-  const rest = { start: entryKeyOf(range, id, next), end };
-  return stepOf(tree, rest, CLEAR_ENTRIES_MAX, (key) => key.subarray(start.length));
+  const rest = { start: encodeEntryKey(range, id, next), end };
+  return boundStep(tree, rest, CLEAR_ENTRIES_MAX, (key) => key.subarray(start.length));
 }
 
-async function stepOf(
+async function boundStep(
   tree: Tree,
   keys: KeyInterval,
   countMax: number,

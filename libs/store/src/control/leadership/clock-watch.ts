@@ -1,5 +1,5 @@
 import { META_RANGE } from '../../range/bootstrap.ts';
-import { RoomWatch } from './leadership-shedder.ts';
+import { LeadershipShedder } from './leadership-shedder.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { Service } from '../../base/service.ts';
 import type { Peers } from '../../base/peers/peers.ts';
@@ -9,11 +9,11 @@ import type { Ranges } from '../../range/ranges.ts';
 const LOOK_TICKS = 4;
 
 /** Compares the time of a node with the clocks of its machine and its peers. */
-export class ClockWatch implements Service {
+export class ClockMonitor implements Service {
   readonly #context: Pick<NodeContext, 'time' | 'observer' | 'self'>;
   readonly #ranges: Ranges;
   readonly #peers: Pick<Peers, 'links'>;
-  readonly #offers = new RoomWatch();
+  readonly #offers = new LeadershipShedder();
   #ticks = 0;
 
   constructor(

@@ -3,20 +3,20 @@ import type { Peers } from '../../base/peers/peers.ts';
 import type { Sessions } from '../../base/peers/sessions.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
-import type { DiskRoom } from '../space/disk-room.ts';
+import type { DiskSpaceMonitor } from '../space/disk-room.ts';
 import type { NodeContext } from '../../base/node-context.ts';
-import { rankHeirs } from './pick-heir.ts';
+import { rankTransferees } from './pick-heir.ts';
 import type { Service } from '../../base/service.ts';
 
 /** Ticks after which a range is offered to another node, because the first one does not take over: six heartbeats. */
 const NEXT_HEIR_TICKS = 12;
 
 /** Transfers all ranges that this node leads before it stops, and waits for the result. */
-export class HandOver implements Service {
+export class LeadershipTransfer implements Service {
   readonly #clock: Clock;
   readonly #ranges: Ranges;
   readonly #peers: Pick<Peers, 'connected'>;
-  readonly #room: Pick<DiskRoom, 'hasRoomAt'>;
+  readonly #room: Pick<DiskSpaceMonitor, 'hasRoomAt'>;
   readonly #requests: { readonly inFlight: number };
   readonly #sessions: Pick<Sessions, 'hasClients'>;
   /** Ranges with other voters that can be reached. */
@@ -29,7 +29,7 @@ export class HandOver implements Service {
     { clock }: Pick<NodeContext, 'clock'>,
     ranges: Ranges,
     peers: Pick<Peers, 'connected'>,
-    room: Pick<DiskRoom, 'hasRoomAt'>,
+    room: Pick<DiskSpaceMonitor, 'hasRoomAt'>,
     requests: { readonly inFlight: number },
     sessions: Pick<Sessions, 'hasClients'>,
   ) {
@@ -75,7 +75,7 @@ export class HandOver implements Service {
   /** A range that another node was asked to take over before gets the next best one. */
   #giveAway(): readonly Replica[] {
     const led = [...this.#ranges.values()].filter(({ isLeader }) => isLeader);
-    const heirs = rankHeirs(
+    const heirs = rankTransferees(
       led.map(({ raft }) => raft.status()),
       // A node without space is accepted as the last resort: a range without a leader serves no reads either.
       (node) => this.#room.hasRoomAt(node),

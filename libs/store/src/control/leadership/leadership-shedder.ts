@@ -8,7 +8,7 @@ const OFFER_TICKS = 100;
  * While the disk of a node is full, it accepts no writes and regularly offers the ranges that it leads to nodes with
  * space.
  */
-export class RoomWatch {
+export class LeadershipShedder {
   #ticks = 0;
 
   /**

@@ -17,7 +17,7 @@ interface Candidate {
  * complete logs. All ranges have the same order, so that they stay together on one node. A node that has just started is slow,
  * and would delay every write until it has caught up.
  */
-export function rankHeirs(
+export function rankTransferees(
   led: readonly Pick<RaftStatus, 'id' | 'last' | 'peers'>[],
   hasRoom: (node: NodeId) => boolean,
 ): readonly NodeId[] {

@@ -1,7 +1,7 @@
 import { equalBytes, type NodeId, Prng } from '@holdfast/io';
 import { type Envelope, Gossip, type Verdict } from '@holdfast/gossip';
 import { encodeFrame, type Frame, FrameType, PLACEMENT_VERSION, ProtocolError } from '@holdfast/wire';
-import type { Roster } from '../../base/roster.ts';
+import type { MemberList } from '../../base/roster.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { Service } from '../../base/service.ts';
 import type { Peers } from '../../base/peers/peers.ts';
@@ -11,7 +11,7 @@ import { decodeFacts, encodeFacts, type NodeFacts } from './node-facts.ts';
 const FACTS_MS = 10_000;
 
 /** Another node as this one sees it. */
-export interface Standing {
+export interface MemberHealth {
   readonly verdict: Verdict;
   /** For how long, in milliseconds. */
   readonly forMs: number;
@@ -27,7 +27,7 @@ export class Liveness implements Service {
     [FrameType.gossip, (peer: NodeId, frame: Frame) => this.#receive(peer, frame.payload)],
   ] as const;
   readonly #context: Pick<NodeContext, 'clock' | 'kernels' | 'observer' | 'self'>;
-  readonly #roster: Pick<Roster, 'revision' | 'members' | 'knows'>;
+  readonly #roster: Pick<MemberList, 'revision' | 'members' | 'knows'>;
   readonly #peers: Pick<Peers, 'sendFrame' | 'protocolOf' | 'connected'>;
   readonly #gossip: Gossip;
   readonly #measure: () => NodeFacts;
@@ -42,7 +42,7 @@ export class Liveness implements Service {
 
   constructor(
     context: Pick<NodeContext, 'clock' | 'kernels' | 'observer' | 'random' | 'self'>,
-    roster: Pick<Roster, 'revision' | 'members' | 'knows'>,
+    roster: Pick<MemberList, 'revision' | 'members' | 'knows'>,
     peers: Pick<Peers, 'sendFrame' | 'protocolOf' | 'connected'>,
     measure: () => NodeFacts,
   ) {
@@ -57,7 +57,7 @@ export class Liveness implements Service {
     });
   }
 
-  standingOf(node: NodeId): Standing {
+  standingOf(node: NodeId): MemberHealth {
     const nowMs = this.#context.clock.monotonicMs();
     if (node === this.#context.self.nodeId) return { verdict: 'alive', forMs: nowMs, facts: this.#measure() };
     const member = this.#gossip.member(node);

@@ -1,21 +1,21 @@
 import type { NodeId } from '@holdfast/io';
 import type { Hello } from '@holdfast/wire';
 import type { Ranges } from '../../range/ranges.ts';
-import type { Roster } from '../../base/roster.ts';
+import type { MemberList } from '../../base/roster.ts';
 import type { HelloRefusal } from '../../base/peers/session.ts';
 
 /**
  * Decides which nodes this node accepts. A node that was removed from the record is accepted as long as a configuration
  * here contains it: until a quorum knows of the removal, its vote may be needed. A node that is not in the record yet
- * is accepted when it has a later record (`Roster.introduce`).
+ * is accepted when it has a later record (`MemberList.introduce`).
  */
 export class Admission {
-  readonly #roster: Roster;
+  readonly #roster: MemberList;
   readonly #ranges: Pick<Ranges, 'values'>;
   /** The first disk id that each node has presented since this process started. */
   readonly #diskIds = new Map<NodeId, number>();
 
-  constructor(roster: Roster, ranges: Pick<Ranges, 'values'>, self: NodeId, diskId: number) {
+  constructor(roster: MemberList, ranges: Pick<Ranges, 'values'>, self: NodeId, diskId: number) {
     this.#roster = roster;
     this.#ranges = ranges;
     this.#diskIds.set(self, diskId);

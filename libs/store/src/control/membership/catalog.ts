@@ -28,7 +28,7 @@ import {
 import { encodeStoredValue, readStoredValue } from '../../base/stored-value.ts';
 import { dataKey } from '../../base/tree-keys.ts';
 import { ClusterMap } from './cluster-map.ts';
-import type { Roster } from '../../base/roster.ts';
+import type { MemberList } from '../../base/roster.ts';
 import type { PlacementRecords } from '../placement/placement-records.ts';
 import { META_RANGE, SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
 import { mayBreak } from '../../base/buggify.ts';
@@ -78,7 +78,7 @@ export class Catalog implements Service {
   constructor(
     context: CatalogContext,
     ranges: Ranges,
-    roster: Roster,
+    roster: MemberList,
     retention: Pick<Retention, 'learn'>,
     records: Pick<PlacementRecords, 'ranges' | 'rangesRevision'>,
     isDead: (node: NodeId) => boolean,
@@ -170,7 +170,7 @@ export class Catalog implements Service {
       if (session.bytesQueued > MAP_QUEUE_BYTES_MAX) throw new HoldfastError('HF_OVERLOADED');
       answer = encodeRangeMap(kernels, version, requestId, map);
     } catch (error) {
-      answer = encodeError(kernels, version, requestId, failureOf(observer, error));
+      answer = encodeError(kernels, version, requestId, toFailure(observer, error));
     }
     session.reply(answer);
   }
@@ -281,7 +281,7 @@ function replicationInMap(replication: Replication): Pick<Keyspace, 'replication
 }
 
 /** The error for a client when there is no map. */
-function failureOf(observer: NodeObserver, error: unknown): HoldfastError {
+function toFailure(observer: NodeObserver, error: unknown): HoldfastError {
   if (error instanceof HoldfastError) return error;
   if (isStorageError(error)) return new HoldfastError('HF_CORRUPTION', { detail: error.message });
   reportException(observer, 'map', error);

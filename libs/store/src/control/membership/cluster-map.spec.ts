@@ -1,6 +1,6 @@
 import type { RangeRecord } from '@holdfast/catalog';
 import { EMPTY_BYTES, nodeId, type NodeId, type RangeId, rangeId, utf8 } from '@holdfast/io';
-import { confStateOf } from '@holdfast/raft';
+import { createConfState } from '@holdfast/raft';
 import { readRangeMap } from '@holdfast/wire';
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { RangeDescriptor } from '../../range/state/descriptor.ts';
@@ -29,7 +29,7 @@ describe('ClusterMap', () => {
     end: Uint8Array,
     generation = 1,
   ): (typeof replicas)[number] => ({
-    descriptor: { id: rangeId(id), start, end, generation, conf: confStateOf(NODES) },
+    descriptor: { id: rangeId(id), start, end, generation, conf: createConfState(NODES) },
     leader: NODES[0]!,
   });
   const key = (text: string): Uint8Array => dataKey(7, utf8(text));

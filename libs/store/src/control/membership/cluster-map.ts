@@ -7,7 +7,7 @@ import type { PlacementRecords } from '../placement/placement-records.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import { DATA_KEYS_END, dataKey } from '../../base/tree-keys.ts';
 import { SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
-import type { Member, Roster } from '../../base/roster.ts';
+import type { Member, MemberList } from '../../base/roster.ts';
 
 /** Age at which the order of replicas is looked at again, in milliseconds: dead nodes are listed last. */
 const HINTS_MS = 1000;
@@ -32,7 +32,7 @@ interface MapState {
 
 export interface ClusterMapParts {
   readonly ranges: Pick<Ranges, 'values' | 'changes'>;
-  readonly roster: Pick<Roster, 'members' | 'revision'>;
+  readonly roster: Pick<MemberList, 'members' | 'revision'>;
   readonly records: Pick<PlacementRecords, 'ranges' | 'rangesRevision'>;
   readonly isDead: (node: NodeId) => boolean;
 }
@@ -66,7 +66,7 @@ export class ClusterMap {
     const base = before === undefined ? 0 : known;
     let payload = state.payloads.get(base);
     if (payload === undefined) {
-      payload = rangeMapPayload(answerOf(state, before, keyspaces.list));
+      payload = rangeMapPayload(buildRangeMap(state, before, keyspaces.list));
       state.payloads.set(base, payload);
     }
     return payload;
@@ -74,7 +74,7 @@ export class ClusterMap {
 
   /** The whole map with other keyspaces than usual. */
   wholeWith(keyspaces: MapKeyspaces): Uint8Array {
-    return rangeMapPayload(answerOf(this.#current(keyspaces.revision), undefined, keyspaces.list));
+    return rangeMapPayload(buildRangeMap(this.#current(keyspaces.revision), undefined, keyspaces.list));
   }
 
   #current(keyspacesRevision: number): MapState {
@@ -103,7 +103,11 @@ export class ClusterMap {
   }
 }
 
-function answerOf(state: MapState, before: MapState | undefined, keyspaces: readonly Keyspace[]): RangeMap {
+function buildRangeMap(
+  state: MapState,
+  before: MapState | undefined,
+  keyspaces: readonly Keyspace[],
+): RangeMap {
   const { generation } = state;
   // The client has it already.
   if (before === state) return { generation, nodes: [], ranges: [], keyspaces: [] };

@@ -15,7 +15,7 @@ import type { CommandBuilder } from '../../log/commands/command-builder.ts';
 import { ConditionKind } from '../../log/commands/command.ts';
 import { META_RANGE, SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
 import type { AppliedRecovery } from '../../base/identity.ts';
-import { MEMBERSHIP_TYPE, type Roster } from '../../base/roster.ts';
+import { MEMBERSHIP_TYPE, type MemberList } from '../../base/roster.ts';
 import type { Service } from '../../base/service.ts';
 import type { PlacementRecords } from '../placement/placement-records.ts';
 import type { WriteWaiter } from '../../range/proposals.ts';
@@ -26,7 +26,7 @@ import { RANGE_COUNTER_KEY } from '../split/range-ids.ts';
 const SKIPPED_IDS = 1000;
 
 interface Parts {
-  readonly roster: Pick<Roster, 'membership' | 'revision'>;
+  readonly roster: Pick<MemberList, 'membership' | 'revision'>;
   readonly ranges: Pick<Ranges, 'get' | 'wake'>;
   readonly records: Pick<PlacementRecords, 'ranges' | 'isAt'>;
 }

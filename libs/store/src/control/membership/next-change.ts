@@ -20,7 +20,7 @@ export function nextConfChange(
   const members = new Set([...conf.voters, ...conf.learners]);
   const missing = [...wanted, ...listening].filter((node) => !members.has(node));
   if (missing.length > 0) {
-    return changeOf(missing.map((node) => ({ action: 'add-learner' as const, node })));
+    return toConfChange(missing.map((node) => ({ action: 'add-learner' as const, node })));
   }
   const promoted = conf.learners.filter((node) => wanted.includes(node));
   const demoted = conf.voters.filter((node) => listening.includes(node));
@@ -28,7 +28,7 @@ export function nextConfChange(
   if (promoted.length + demoted.length + gone.length === 0) return undefined;
   const alive = wanted.filter(heard).length;
   if (alive * 2 <= wanted.length) return undefined;
-  return changeOf([
+  return toConfChange([
     ...promoted.map((node) => ({ action: 'add-voter' as const, node })),
     ...demoted.map((node) => ({ action: 'add-learner' as const, node })),
     ...gone.map((node) => ({ action: 'remove' as const, node })),
@@ -40,9 +40,9 @@ export function nextConfChange(
  * the revision in its context.
  */
 export function confirmingChange(conf: ConfState): ConfChange {
-  return changeOf([{ action: 'add-voter', node: conf.voters[0] }]);
+  return toConfChange([{ action: 'add-voter', node: conf.voters[0] }]);
 }
 
-function changeOf(steps: ConfChange['steps']): ConfChange {
+function toConfChange(steps: ConfChange['steps']): ConfChange {
   return { steps, transition: 'auto', context: EMPTY_BYTES };
 }

@@ -13,7 +13,7 @@ import { Admission } from './admission.ts';
 import type { Admit, HelloRefusal } from '../../base/peers/session.ts';
 import type { Catalog } from './catalog.ts';
 import { Reconciler } from './reconciler.ts';
-import type { Roster } from '../../base/roster.ts';
+import type { MemberList } from '../../base/roster.ts';
 
 /** Version of commands up to which directories have the first format. */
 const FIRST_FORMAT_MAX = 2;
@@ -24,7 +24,7 @@ const FIRST_FORMAT_MAX = 2;
  */
 export class NodeMembership implements Service {
   readonly #context: NodeContext;
-  readonly #roster: Roster;
+  readonly #roster: MemberList;
   readonly #identity: IdentityFile;
   readonly #epochs: Pick<DiskEpochs, 'check'>;
   readonly #ranges: Ranges;
@@ -42,7 +42,7 @@ export class NodeMembership implements Service {
   constructor(
     context: NodeContext,
     parts: {
-      readonly roster: Roster;
+      readonly roster: MemberList;
       readonly identity: IdentityFile;
       readonly epochs: Pick<DiskEpochs, 'check'>;
       readonly ranges: Ranges;

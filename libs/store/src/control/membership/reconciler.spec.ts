@@ -11,7 +11,7 @@ import {
   changeConfiguration,
   type ConfChange,
   type ConfState,
-  confStateOf,
+  createConfState,
   isJoint,
   LEAVE_JOINT,
 } from '@holdfast/raft';
@@ -21,7 +21,7 @@ import { encodeAppliedMark } from '../../range/state/applied-mark.ts';
 import { readConfRevision } from '../../range/state/conf-revision.ts';
 import type { WriteWaiter } from '../../range/proposals.ts';
 import type { Replica } from '../../range/replica.ts';
-import { Rounds } from '../../range/rounds.ts';
+import { RangeScanner } from '../../range/rounds.ts';
 import { DATA_KEYS_END, dataKey } from '../../base/tree-keys.ts';
 import { Reconciler } from './reconciler.ts';
 
@@ -42,7 +42,7 @@ class Range {
 
   constructor(id: RangeId, ...voters: number[]) {
     this.id = id;
-    this.conf = confStateOf(nodes(...voters));
+    this.conf = createConfState(nodes(...voters));
   }
 
   apply(change: ConfChange): void {
@@ -77,7 +77,7 @@ class Member {
       {
         get: (id) => replicas.get(id),
         values: () => replicas.values(),
-        rounds: () => new Rounds(replicas, new Set(), ranges.length),
+        rounds: () => new RangeScanner(replicas, new Set(), ranges.length),
         wake: ({ id }) => void this.awake.add(id),
       },
       this.roster,
@@ -135,7 +135,7 @@ describe('the reconciler', () => {
   it('moves a range by the record, and writes down in the range which one that was', () => {
     const range = new Range(DATA, 1, 2, 3);
     new Member([range], [range], JOINING, 10).look();
-    expect(range.conf).toEqual(confStateOf(nodes(1, 2, 3, 4)));
+    expect(range.conf).toEqual(createConfState(nodes(1, 2, 3, 4)));
     expect(range.confRevision).toBe(10);
   });
 
@@ -145,13 +145,13 @@ describe('the reconciler', () => {
       const late = new Member([range], [range], JOINING, 10);
       // Another leader knew that the change was taken back, before this one did anything.
       new Member([range], [range], cancelChange(JOINING), 20).look();
-      expect(range.conf).toEqual(confStateOf(nodes(1, 2, 3)));
+      expect(range.conf).toEqual(createConfState(nodes(1, 2, 3)));
       late.look();
-      expect(range.conf).toEqual(confStateOf(nodes(1, 2, 3)));
+      expect(range.conf).toEqual(createConfState(nodes(1, 2, 3)));
       // It acts again when it has read the record.
       Object.assign(late.roster, { membership: JOINING, revision: 30 });
       late.look();
-      expect(range.conf).toEqual(confStateOf(nodes(1, 2, 3, 4)));
+      expect(range.conf).toEqual(createConfState(nodes(1, 2, 3, 4)));
     }
   });
 
@@ -164,7 +164,7 @@ describe('the reconciler', () => {
     expect([...member.awake]).toEqual([DATA]);
     range.silentTicks = 0;
     member.look();
-    expect(range.conf).toEqual(confStateOf(nodes(1, 2, 3)));
+    expect(range.conf).toEqual(createConfState(nodes(1, 2, 3)));
   });
 
   it('closes a change when every range has it from its record, also one that need not move', () => {
@@ -177,7 +177,7 @@ describe('the reconciler', () => {
     expect(data.conf.voters).toContain(nodeId(4));
     expect(ofMeta.look().written).toEqual([]);
     new Member([data], [data], cancelled, 20).look();
-    expect([data.conf, data.confRevision]).toEqual([confStateOf(nodes(1, 2, 3)), 20]);
+    expect([data.conf, data.confRevision]).toEqual([createConfState(nodes(1, 2, 3)), 20]);
     expect(ofMeta.look().written[0]).toEqual(finishChange(cancelled));
     const before = data.changes.length;
     new Member([data], [data], JOINING, 10).look();
@@ -198,6 +198,6 @@ describe('the reconciler', () => {
     meta.confRevision = 20;
     const order = { range: META, voters: nodes(1, 2, 5), reason: 'balance', revision: 10 };
     new Member([meta], [meta], { ...JOINING, replicas: 3 }, 30, order).look();
-    expect(meta.conf).toEqual({ ...confStateOf(nodes(1, 2, 3)), learners: nodes(4) });
+    expect(meta.conf).toEqual({ ...createConfState(nodes(1, 2, 3)), learners: nodes(4) });
   });
 });

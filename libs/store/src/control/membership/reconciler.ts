@@ -23,12 +23,12 @@ import { confChangeContext } from '../../range/state/conf-revision.ts';
 import type { WriteWaiter } from '../../range/proposals.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
-import type { Rounds } from '../../range/rounds.ts';
+import type { RangeScanner } from '../../range/rounds.ts';
 import { DATA_KEYS_END } from '../../base/tree-keys.ts';
 import type { Catalog } from './catalog.ts';
 import { confirmingChange, nextConfChange } from './next-change.ts';
 import { isSettled } from '../../range/state/conf-state.ts';
-import { MEMBERSHIP_TYPE, type Roster } from '../../base/roster.ts';
+import { MEMBERSHIP_TYPE, type MemberList } from '../../base/roster.ts';
 
 /** Ticks between two checks. Changes are rare, and a learner needs longer than this to catch up. */
 const LOOK_TICKS = 4;
@@ -71,8 +71,8 @@ interface ReconcilerContext {
 export class Reconciler {
   readonly #context: ReconcilerContext;
   readonly #ranges: Pick<Ranges, 'get' | 'values' | 'wake'>;
-  readonly #rounds: Rounds;
-  readonly #roster: Pick<Roster, 'membership' | 'revision'>;
+  readonly #rounds: RangeScanner;
+  readonly #roster: Pick<MemberList, 'membership' | 'revision'>;
   readonly #observed: ObservedNodes;
   readonly #placement: Pick<Placement, 'ordered' | 'orderFor' | 'haveFollowed'>;
   readonly #catalog: Pick<Catalog, 'needsNode'>;
@@ -86,7 +86,7 @@ export class Reconciler {
   constructor(
     context: ReconcilerContext,
     ranges: Pick<Ranges, 'get' | 'values' | 'wake' | 'rounds'>,
-    roster: Pick<Roster, 'membership' | 'revision'>,
+    roster: Pick<MemberList, 'membership' | 'revision'>,
     observed: ObservedNodes,
     placement: Pick<Placement, 'ordered' | 'orderFor' | 'haveFollowed'>,
     catalog: Pick<Catalog, 'needsNode'>,

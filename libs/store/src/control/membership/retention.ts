@@ -1,9 +1,9 @@
 import type { KeyspaceId } from '@holdfast/io';
-import type { DiskRoom } from '../space/disk-room.ts';
+import type { DiskSpaceMonitor } from '../space/disk-room.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { Service } from '../../base/service.ts';
 import { revisionOfWallMs } from '../../base/revision.ts';
-import type { Roster } from '../../base/roster.ts';
+import type { MemberList } from '../../base/roster.ts';
 
 /** How long old versions are kept while the disk is nearly full, in milliseconds: enough for running requests. */
 const SHORT_RETENTION_MS = 10_000;
@@ -35,8 +35,8 @@ interface RetentionContext {
 }
 
 interface RetentionParts {
-  readonly room: Pick<DiskRoom, 'isShort'>;
-  readonly roster: Pick<Roster, 'recoveredAt'>;
+  readonly room: Pick<DiskSpaceMonitor, 'isShort'>;
+  readonly roster: Pick<MemberList, 'recoveredAt'>;
 }
 
 /**

@@ -1,5 +1,5 @@
 import { equalBytes, nodeId, type RangeId, rangeId, utf8 } from '@holdfast/io';
-import { confStateOf } from '@holdfast/raft';
+import { createConfState } from '@holdfast/raft';
 import { expect, it } from 'vitest';
 import { ClosedKeyspaces } from '../../range/state/closed-keyspaces.ts';
 import type { RangeDescriptor } from '../../range/state/descriptor.ts';
@@ -43,7 +43,7 @@ class MergingNode {
       start: key(start),
       end: key(end),
       generation: 1,
-      conf: confStateOf([1, 2, 3].map(nodeId)),
+      conf: createConfState([1, 2, 3].map(nodeId)),
       confRevision: 0,
       closed: ClosedKeyspaces.NONE,
       indexes: [],

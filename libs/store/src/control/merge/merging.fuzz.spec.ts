@@ -1,5 +1,5 @@
 import { EMPTY_BYTES, nodeId, Prng, randomChance, randomInteger, rangeId } from '@holdfast/io';
-import { confStateOf } from '@holdfast/raft';
+import { createConfState } from '@holdfast/raft';
 import { expect, it } from 'vitest';
 import { ClosedKeyspaces } from '../../range/state/closed-keyspaces.ts';
 import { encodeDescriptor, type RangeDescriptor } from '../../range/state/descriptor.ts';
@@ -17,7 +17,7 @@ function rangeOf(id: number): RangeDescriptor {
     start: key(id),
     end: key(id + 1),
     generation: 1,
-    conf: confStateOf([1, 2, 3].map(nodeId)),
+    conf: createConfState([1, 2, 3].map(nodeId)),
     confRevision: 0,
     closed: ClosedKeyspaces.NONE,
     indexes: [],

@@ -6,7 +6,7 @@ interface Known {
 }
 
 /** For each range the content with the highest generation. Later sources win a tie. */
-export function newestOf<T extends Known>(...sources: readonly Iterable<T>[]): Map<RangeId, T> {
+export function pickNewest<T extends Known>(...sources: readonly Iterable<T>[]): Map<RangeId, T> {
   const newest = new Map<RangeId, T>();
   for (const source of sources) {
     for (const range of source) {

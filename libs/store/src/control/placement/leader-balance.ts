@@ -1,14 +1,14 @@
 import type { NodeId } from '@holdfast/io';
 import type { Liveness } from '../liveness/liveness.ts';
-import type { Roster } from '../../base/roster.ts';
-import type { DiskRoom } from '../space/disk-room.ts';
+import type { MemberList } from '../../base/roster.ts';
+import type { DiskSpaceMonitor } from '../space/disk-room.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { Service } from '../../base/service.ts';
 import { TICK_MS } from '../../base/settings.ts';
 import type { Peers } from '../../base/peers/peers.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
-import { pickGatherer } from './pick-gatherer.ts';
+import { pickColocationTarget } from './pick-gatherer.ts';
 import { type LeaderCandidate, pickLeaderMove } from './pick-leader-move.ts';
 
 /** Ticks between two looks at a drained node, and between two moves because of load: the next figures must be new. */
@@ -29,11 +29,11 @@ interface Seen {
 }
 
 export interface LeaderBalanceParts {
-  readonly roster: Pick<Roster, 'record'>;
+  readonly roster: Pick<MemberList, 'record'>;
   readonly ranges: Pick<Ranges, 'values' | 'due' | 'wake'>;
   readonly peers: Pick<Peers, 'connected'>;
   readonly liveness: Pick<Liveness, 'standingOf'>;
-  readonly room: Pick<DiskRoom, 'hasRoomAt'>;
+  readonly room: Pick<DiskSpaceMonitor, 'hasRoomAt'>;
 }
 
 /**
@@ -63,7 +63,7 @@ export class LeaderBalance implements Service {
 
   #drain(): void {
     for (const replica of this.#led()) {
-      const heir = followersOf(replica).find((node) => this.#candidate(node).isFit);
+      const heir = listFollowers(replica).find((node) => this.#candidate(node).isFit);
       if (heir !== undefined) this.#handOver(replica, heir);
     }
   }
@@ -74,11 +74,11 @@ export class LeaderBalance implements Service {
     const counted = new Map<Replica, number>();
     const led = this.#led().map((replica) => {
       const { id } = replica;
-      const count = operationsOf(replica);
+      const count = countOperations(replica);
       counted.set(replica, count);
       return {
         id,
-        followers: followersOf(replica),
+        followers: listFollowers(replica),
         operations: count - (this.#counted.get(replica) ?? count),
       };
     });
@@ -101,7 +101,7 @@ export class LeaderBalance implements Service {
       leads.set(leader, (leads.get(leader) ?? 0) + 1);
       const last = before.get(replica);
       const previous = leader === 0 || isLeader ? last?.previous : { leader, tick: this.#ticks };
-      const now = { operations: operationsOf(replica), commit: raft.commit, previous };
+      const now = { operations: countOperations(replica), commit: raft.commit, previous };
       this.#seen.set(replica, now);
       if (!isLeader || last === undefined || last.operations === now.operations) continue;
       operations += now.operations - last.operations;
@@ -117,8 +117,8 @@ export class LeaderBalance implements Service {
       const previous = this.#seen.get(replica)?.previous;
       const avoided =
         previous !== undefined && this.#ticks - previous.tick < RETURN_TICKS ? previous.leader : 0;
-      const followers = followersOf(replica).filter((node) => node !== avoided);
-      const to = pickGatherer(self, followers, (node) => this.#candidate(node, facts.machine), leads);
+      const followers = listFollowers(replica).filter((node) => node !== avoided);
+      const to = pickColocationTarget(self, followers, (node) => this.#candidate(node, facts.machine), leads);
       if (to !== undefined) this.#handOver(replica, to);
     }
   }
@@ -143,10 +143,10 @@ export class LeaderBalance implements Service {
   }
 }
 
-function operationsOf({ load }: Replica): number {
+function countOperations({ load }: Replica): number {
   return load.reads.count + load.writes.count;
 }
 
-function followersOf({ descriptor, raft }: Replica): readonly NodeId[] {
+function listFollowers({ descriptor, raft }: Replica): readonly NodeId[] {
   return descriptor.conf.voters.filter((node) => node !== raft.id);
 }

@@ -15,12 +15,12 @@ import type { NodeLog } from '../../log/node-log.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { Service } from '../../base/service.ts';
 import type { Peers } from '../../base/peers/peers.ts';
-import { appliedMarkOf, descriptorMarkOf, REMOVAL_MARK } from '../../range/state/applied-mark.ts';
+import { appliedMarkId, descriptorMarkId, REMOVAL_MARK } from '../../range/state/applied-mark.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
-import type { Rounds } from '../../range/rounds.ts';
+import type { RangeScanner } from '../../range/rounds.ts';
 import { unclaimed } from '../../base/key-spans.ts';
-import { spansOf } from '../../base/tree-keys.ts';
+import { listSpans } from '../../base/tree-keys.ts';
 import type { PlacementRecords } from './placement-records.ts';
 import { isConfDurable } from './range-report.ts';
 
@@ -48,7 +48,7 @@ export interface LeftoversParts {
  * Afterwards only the term and vote of the replica are left. With its term, it rejects leaders of the time before its
  * removal, and a later replica grants no votes before its first snapshot.
  */
-export class Leftovers implements Service {
+export class ReplicaGc implements Service {
   readonly peerFrames = [
     [FrameType.replicaQuestion, (from: NodeId, frame: Frame) => this.#asked(from, frame.payload)],
     [
@@ -58,7 +58,7 @@ export class Leftovers implements Service {
   ] as const;
   readonly #context: Pick<NodeContext, 'kernels' | 'life' | 'observer' | 'self' | 'settings' | 'tree'>;
   readonly #parts: LeftoversParts;
-  readonly #rounds: Rounds;
+  readonly #rounds: RangeScanner;
   /** Looks for which each replica has had no leader. */
   readonly #silent = new Map<Replica, number>();
   #ticks = 0;
@@ -196,12 +196,12 @@ export class Leftovers implements Service {
       ranges.forgotten(id);
       return;
     }
-    const [, ...locals] = spansOf(descriptor);
+    const [, ...locals] = listSpans(descriptor);
     const others = [...ranges.values()].map((other) => other.descriptor);
     await tree.ingest([], {
       marks: new Map([
-        [appliedMarkOf(id), EMPTY_BYTES],
-        [descriptorMarkOf(id), REMOVAL_MARK],
+        [appliedMarkId(id), EMPTY_BYTES],
+        [descriptorMarkId(id), REMOVAL_MARK],
       ]),
       replace: [...unclaimed([descriptor], others), ...locals],
     });
@@ -210,7 +210,7 @@ export class Leftovers implements Service {
     // A new replica may have its own descriptor by now.
     if (ranges.get(id) !== undefined) return;
     const batch = new WriteBatch();
-    batch.mark(descriptorMarkOf(id), EMPTY_BYTES);
+    batch.mark(descriptorMarkId(id), EMPTY_BYTES);
     tree.apply(batch);
   }
 

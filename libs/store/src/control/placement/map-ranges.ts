@@ -2,7 +2,7 @@ import type { RangeRecord } from '@holdfast/catalog';
 import { compareBytes, type NodeId, type RangeId } from '@holdfast/io';
 import { fromHex } from '../../base/hex.ts';
 import type { Replica } from '../../range/replica.ts';
-import { absorbedAmong, newestOf } from './known-ranges.ts';
+import { absorbedAmong, pickNewest } from './known-ranges.ts';
 
 /** A range for the map that clients get. */
 export interface MapRange {
@@ -46,7 +46,7 @@ export function mapRanges(
     return { id, start, end, generation, absorbed, replicas: listed([...voters], conf.learners), leader };
   });
   // A replica that waits for its first snapshot has no bounds yet.
-  const known = [...newestOf(recorded, local).values()].filter(({ generation }) => generation > 0);
+  const known = [...pickNewest(recorded, local).values()].filter(({ generation }) => generation > 0);
   const absorbed = absorbedAmong(known, compareBytes);
   return absorbed.size === 0 ? known : known.filter(({ id }) => !absorbed.has(id));
 }

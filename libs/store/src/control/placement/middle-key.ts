@@ -27,20 +27,20 @@ export async function middleKey(tree: MeasuredTree, span: KeyInterval): Promise<
   let place: Place = { ...span, bytes, before: bytes / 2 };
   do {
     // The bounds can be far from all keys, and the keys can begin alike.
-    const first = await edgeOf(tree, place, false);
-    const last = await edgeOf(tree, place, true);
+    const first = await findEdge(tree, place, false);
+    const last = await findEdge(tree, place, true);
     if (first === undefined || last === undefined) break;
     place = placeBetween(tree, first, last, place);
   } while (place.bytes > bytes * ALIKE_SHARE);
-  return edgeOf(tree, { start: place.start, end: span.end }, false);
+  return findEdge(tree, { start: place.start, end: span.end }, false);
 }
 
 /** The place of the middle. @param first key of the tree in `within` @param last likewise */
 function placeBetween(tree: MeasuredTree, first: Uint8Array, last: Uint8Array, within: Place): Place {
   let common = 0;
   while (common < first.length && common < last.length && first[common] === last[common]) common++;
-  const lowest = placeOf(first, common);
-  const highest = placeOf(last, common) + 1n;
+  const lowest = keyPosition(first, common);
+  const highest = keyPosition(last, common) + 1n;
   const keyAt = (place: bigint): Uint8Array => {
     if (place <= lowest) return first;
     if (place >= highest) return within.end;
@@ -65,7 +65,7 @@ function placeBetween(tree: MeasuredTree, first: Uint8Array, last: Uint8Array, w
 }
 
 /** The first key of the tree in a span, or the last one. */
-async function edgeOf(
+async function findEdge(
   tree: MeasuredTree,
   { start, end }: KeyInterval,
   reverse: boolean,
@@ -79,7 +79,7 @@ async function edgeOf(
 }
 
 /** The bytes of a key from `from` on as a number with a fixed number of digits. */
-function placeOf(key: Uint8Array, from: number): bigint {
+function keyPosition(key: Uint8Array, from: number): bigint {
   let place = 0n;
   for (let i = 0; i < DEPTH; i++) place = (place << 8n) | BigInt(key[from + i] ?? 0);
   return place;

@@ -5,7 +5,7 @@ import type { NodeView, RangeView } from './cluster-view.ts';
 const REPLICA_BYTES_MIN = 2 ** 20;
 
 /** What a replica of the range counts on a node, in bytes. */
-export function weightOf({ bytes }: Pick<RangeView, 'bytes'>): number {
+export function rangeWeight({ bytes }: Pick<RangeView, 'bytes'>): number {
   return bytes + REPLICA_BYTES_MIN;
 }
 

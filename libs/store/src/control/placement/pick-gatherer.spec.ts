@@ -1,6 +1,6 @@
 import { nodeId } from '@holdfast/io';
 import { expect, it } from 'vitest';
-import { type LeadingNode, pickGatherer } from './pick-gatherer.ts';
+import { type LeadingNode, pickColocationTarget } from './pick-gatherer.ts';
 import type { LeaderCandidate } from './pick-leader-move.ts';
 
 const SELF: LeadingNode = { id: nodeId(2), busy: 0.6, idle: 0.1, perSecond: 5000 };
@@ -16,7 +16,7 @@ function pick(self: Partial<LeadingNode>, one: Other, three: Other = {}): unknow
     [3, three.leads ?? 0],
   ]);
   const candidateOf = (node: number): LeaderCandidate => ({ ...OTHER, ...(node === 1 ? one : three) });
-  return pickGatherer({ ...SELF, ...self }, [nodeId(1), nodeId(3)], candidateOf, leads);
+  return pickColocationTarget({ ...SELF, ...self }, [nodeId(1), nodeId(3)], candidateOf, leads);
 }
 
 it('gives ranges to the node that leads the most, and to the lower id among equals', () => {

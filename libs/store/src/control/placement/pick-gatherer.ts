@@ -19,7 +19,7 @@ export interface LeadingNode extends Pick<LeaderCandidate, 'busy' | 'idle'> {
  *
  * @param leads number of ranges that each node leads
  */
-export function pickGatherer(
+export function pickColocationTarget(
   self: LeadingNode,
   followers: readonly NodeId[],
   candidateOf: (node: NodeId) => LeaderCandidate,

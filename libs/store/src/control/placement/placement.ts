@@ -21,8 +21,8 @@ import {
 import { ConditionKind } from '../../log/commands/command.ts';
 import type { Liveness } from '../liveness/liveness.ts';
 import { META_RANGE, SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
-import type { Roster } from '../../base/roster.ts';
-import type { DiskRoom } from '../space/disk-room.ts';
+import type { MemberList } from '../../base/roster.ts';
+import type { DiskSpaceMonitor } from '../space/disk-room.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { Service } from '../../base/service.ts';
 import type { Peers } from '../../base/peers/peers.ts';
@@ -32,11 +32,11 @@ import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
 import { DATA_KEYS_END, dataKey } from '../../base/tree-keys.ts';
 import type { NodeView, RangeView } from './cluster-view.ts';
-import { absorbedAmong, coverKeys, newestOf } from './known-ranges.ts';
+import { absorbedAmong, coverKeys, pickNewest } from './known-ranges.ts';
 import { type PlacementRecords } from './placement-records.ts';
 import { planJoins } from './plan-joins.ts';
 import { planMoves } from './plan-moves.ts';
-import { reportOf } from './range-report.ts';
+import { buildReport } from './range-report.ts';
 
 /** Ticks between two looks. */
 const LOOK_TICKS = 20;
@@ -49,11 +49,11 @@ const SIZE_STEP_BYTES = 8 * 2 ** 20;
 const JSON_TYPE = utf8('application/json');
 
 export interface PlacementParts {
-  readonly roster: Pick<Roster, 'membership'>;
+  readonly roster: Pick<MemberList, 'membership'>;
   readonly ranges: Pick<Ranges, 'get' | 'values' | 'wake'>;
   readonly peers: Pick<Peers, 'sendFrame' | 'protocolOf'>;
   readonly liveness: Pick<Liveness, 'standingOf'>;
-  readonly room: Pick<DiskRoom, 'hasRoomAt' | 'isShort'>;
+  readonly room: Pick<DiskSpaceMonitor, 'hasRoomAt' | 'isShort'>;
   readonly records: PlacementRecords;
   /** Estimated size of a local range. */
   readonly bytesOf: (range: RangeId) => number;
@@ -145,7 +145,7 @@ export class Placement implements Service {
   }
 
   #report(replica: Replica): RangeReport {
-    return reportOf(
+    return buildReport(
       this.#context.tree,
       replica,
       this.#parts.bytesOf(replica.id),
@@ -191,7 +191,7 @@ export class Placement implements Service {
     const local = [...ranges.values()]
       .filter(({ isMember }) => isMember)
       .map((replica) => this.#report(replica));
-    const known = newestOf(recorded, local, this.#reports.values());
+    const known = pickNewest(recorded, local, this.#reports.values());
     for (const absorbed of absorbedAmong(known.values(), compareHex)) known.delete(absorbed);
     return known;
   }
@@ -228,7 +228,7 @@ export class Placement implements Service {
     });
     const running = new Map(valid.map((order) => [order.range, order]));
     const joins = planJoins(known.values());
-    const ranges = Array.from(known.values(), (report) => viewOf(report, joins.get(report.id)));
+    const ranges = Array.from(known.values(), (report) => toRangeView(report, joins.get(report.id)));
     const moves = planMoves({
       nodes,
       ranges,
@@ -344,7 +344,7 @@ export class Placement implements Service {
   }
 }
 
-function viewOf(
+function toRangeView(
   { id, voters, learners, isJoint, bytes, leader }: RangeReport,
   joins: readonly NodeId[] | undefined,
 ): RangeView {

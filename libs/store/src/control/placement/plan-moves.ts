@@ -1,6 +1,6 @@
 import type { NodeId, RangeId } from '@holdfast/io';
 import type { Move, NodeView, RangeView } from './cluster-view.ts';
-import { NodeLoads, weightOf } from './node-loads.ts';
+import { NodeLoads, rangeWeight } from './node-loads.ts';
 
 /** Copies that a node receives, and that it sends, at the same time. */
 export const COPIES_PER_NODE = 2;
@@ -62,7 +62,7 @@ class Plan {
     this.#targets = acrossZones(input.nodes.filter(({ takes }) => takes));
     this.#copiesLeft = COPIES_PER_NODE * this.#targets.length;
     for (const range of input.ranges) {
-      const weight = weightOf(range);
+      const weight = rangeWeight(range);
       const running = input.running.get(range.id);
       for (const node of running?.voters ?? range.voters) this.#loads.add(node, weight);
       if (running !== undefined) this.#count(range, running.voters);
@@ -108,7 +108,7 @@ class Plan {
         lost.length > 0
           ? `node ${lost[0]} ${this.#nodes.get(lost[0])?.loses ?? 'is no member'}`
           : `${voters.length} of ${replicas} replicas`;
-      const move = moveOf(id, [...wanted, ...spare], reason);
+      const move = createMove(id, [...wanted, ...spare], reason);
       if (!isSame(move.voters, voters)) return move;
     }
     if (voters.length > replicas) {
@@ -117,9 +117,10 @@ class Plan {
         const worst = this.#worst(wanted, range.leader);
         wanted = wanted.filter((node) => node !== worst);
       }
-      return moveOf(id, wanted, `${voters.length} replicas, ${replicas} wanted`);
+      return createMove(id, wanted, `${voters.length} replicas, ${replicas} wanted`);
     }
-    if (learners.length > 0) return moveOf(id, voters, `node ${learners[0]} has a copy of an abandoned move`);
+    if (learners.length > 0)
+      return createMove(id, voters, `node ${learners[0]} has a copy of an abandoned move`);
     return this.#input.isChanging === true ? undefined : this.#spread(range);
   }
 
@@ -136,7 +137,7 @@ class Plan {
     const [most, fewest] = [this.#twins(voters, zone), this.#twins(voters, target.zone)];
     if (most - fewest < 2) return undefined;
     const reason = `${COUNTS[most] ?? most} replicas in zone ${zone}, ${COUNTS[fewest] ?? fewest} in zone ${target.zone}`;
-    return moveOf(id, [...kept, target.id], reason);
+    return createMove(id, [...kept, target.id], reason);
   }
 
   /** Brings small neighbours onto the same nodes, so that they can merge. */
@@ -147,7 +148,7 @@ class Plan {
       if (this.#input.running.has(id) || this.isStuck(range)) continue;
       const canMove = joins.every((node) => voters.includes(node) || this.#nodes.get(node)?.takes === true);
       if (canMove)
-        this.#take(range, moveOf(id, joins, 'it and the range before it are small, and can merge'));
+        this.#take(range, createMove(id, joins, 'it and the range before it are small, and can merge'));
     }
   }
 
@@ -185,7 +186,7 @@ class Plan {
 
   /** Moves the replica of a full node to an emptier one, unless more replicas would then share a zone. */
   #relief(range: RangeView, given: NodeId, average: number): Move | undefined {
-    const weight = weightOf(range);
+    const weight = rangeWeight(range);
     const kept = range.voters.filter((node) => node !== given);
     const target = this.#best(range, kept);
     if (target === undefined || target.id === given) return undefined;
@@ -194,7 +195,7 @@ class Plan {
     const [from, to] = [this.#loads.fullness(given, -weight), this.#loads.fullness(target.id, weight)];
     if (from < to || from - to < BALANCE_SLACK * average - 2 * (this.#loads.fullness(given) - from))
       return undefined;
-    return moveOf(range.id, [...kept, target.id], `node ${given} is fuller than node ${target.id}`);
+    return createMove(range.id, [...kept, target.id], `node ${given} is fuller than node ${target.id}`);
   }
 
   /** Adds the move unless one of its nodes is busy. */
@@ -202,9 +203,9 @@ class Plan {
     const added = move.voters.filter((node) => !range.voters.includes(node));
     const isBusy =
       added.some((node) => (this.#incoming.get(node) ?? 0) >= COPIES_PER_NODE) ||
-      (added.length > 0 && (this.#outgoing.get(senderOf(range)) ?? 0) >= COPIES_PER_NODE);
+      (added.length > 0 && (this.#outgoing.get(pickSender(range)) ?? 0) >= COPIES_PER_NODE);
     if (isBusy) return;
-    const weight = weightOf(range);
+    const weight = rangeWeight(range);
     for (const node of range.voters) this.#loads.add(node, -weight);
     for (const node of move.voters) this.#loads.add(node, weight);
     this.#count(range, move.voters);
@@ -218,7 +219,7 @@ class Plan {
       if (range.voters.includes(node)) continue;
       this.#copiesLeft--;
       add(this.#incoming, node);
-      add(this.#outgoing, senderOf(range));
+      add(this.#outgoing, pickSender(range));
     }
   }
 
@@ -235,7 +236,7 @@ class Plan {
 
   /** The best node for another replica beside those on `others`: in a new zone, then not busy, then the emptiest. */
   #best(range: RangeView, others: readonly NodeId[]): NodeView | undefined {
-    const weight = weightOf(range);
+    const weight = rangeWeight(range);
     let best: NodeView | undefined;
     let bestScore: readonly number[] = [];
     const { length } = this.#targets;
@@ -295,11 +296,11 @@ function acrossZones(nodes: readonly NodeView[]): readonly NodeView[] {
 }
 
 /** The leader sends copies. */
-function senderOf({ leader, voters }: RangeView): NodeId {
+function pickSender({ leader, voters }: RangeView): NodeId {
   return leader === 0 ? voters[0] : leader;
 }
 
-function moveOf(range: RangeId, voters: readonly NodeId[], reason: string): Move {
+function createMove(range: RangeId, voters: readonly NodeId[], reason: string): Move {
   return { range, voters: [...voters].sort((a, b) => a - b), reason };
 }
 

@@ -1,5 +1,5 @@
 import { compareBytes, EMPTY_BYTES, equalBytes } from '@holdfast/io';
-import { dataKey, keyspaceOf } from '../../base/tree-keys.ts';
+import { dataKey, decodeKeyspaceId } from '../../base/tree-keys.ts';
 import type { SplitLimits } from '../../base/settings.ts';
 
 /** Where a range is split, and why. */
@@ -37,7 +37,7 @@ export function planBySize(
   middle: Uint8Array,
   bytes: number,
 ): SplitPlan | undefined {
-  const keyspace = keyspaceOf(middle);
+  const keyspace = decodeKeyspaceId(middle);
   const size = `${Math.round(bytes / 2 ** 20)} MiB`;
   for (const bound of [dataKey(keyspace, EMPTY_BYTES), dataKey(keyspace + 1, EMPTY_BYTES)]) {
     if (isInside(start, end, bound)) {
@@ -78,5 +78,5 @@ function isInside(start: Uint8Array, end: Uint8Array, key: Uint8Array): boolean 
 }
 
 function isShared(start: Uint8Array, end: Uint8Array): boolean {
-  return compareBytes(dataKey(keyspaceOf(start) + 1, EMPTY_BYTES), end) < 0;
+  return compareBytes(dataKey(decodeKeyspaceId(start) + 1, EMPTY_BYTES), end) < 0;
 }

@@ -1,7 +1,7 @@
 import type { Tree } from '@holdfast/lsm';
 import { isJoint } from '@holdfast/raft';
 import type { RangeReport } from '@holdfast/wire';
-import { appliedMarkOf, decodeAppliedMark } from '../../range/state/applied-mark.ts';
+import { appliedMarkId, decodeAppliedMark } from '../../range/state/applied-mark.ts';
 import { toHex } from '../../base/hex.ts';
 import type { Replica } from '../../range/replica.ts';
 
@@ -10,12 +10,12 @@ export function isConfDurable(
   tree: Pick<Tree, 'durableMark'>,
   { id, applier: { confIndex } }: Replica,
 ): boolean {
-  const durable = tree.durableMark(appliedMarkOf(id));
+  const durable = tree.durableMark(appliedMarkId(id));
   return confIndex === 0 || (durable !== undefined && decodeAppliedMark(durable).index >= confIndex);
 }
 
 /** The state of a range according to a local replica, which is valid for all: it contains committed changes only. */
-export function reportOf(
+export function buildReport(
   tree: Pick<Tree, 'durableMark'>,
   replica: Replica,
   bytes: number,

@@ -4,7 +4,7 @@ import type { NodeContext } from '../../base/node-context.ts';
 import type { Service } from '../../base/service.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
-import { spansOf } from '../../base/tree-keys.ts';
+import { listSpans } from '../../base/tree-keys.ts';
 import { nextRepairStep, REPAIR_RETRY_TICKS } from './repair-plan.ts';
 import { touches, unclaimed } from '../../base/key-spans.ts';
 
@@ -106,7 +106,7 @@ export class Repairs implements Service {
   /** Spans of ranges that this node no longer has, or between two ranges. */
   #giveUpUnclaimed(spans: readonly DamagedSpan[]): void {
     if (!this.#mayWork || spans.length === 0) return;
-    const held = [...this.#ranges.values()].flatMap(({ descriptor }) => spansOf(descriptor));
+    const held = [...this.#ranges.values()].flatMap(({ descriptor }) => listSpans(descriptor));
     const replace = unclaimed(spans, held);
     if (replace.length > 0) this.#work(this.#context.tree.ingest([], { replace }));
   }
@@ -137,5 +137,5 @@ export class Repairs implements Service {
 }
 
 function touchesAny(replica: Replica, spans: readonly KeyInterval[]): boolean {
-  return spansOf(replica.descriptor).some((keys) => spans.some((span) => touches(keys, span)));
+  return listSpans(replica.descriptor).some((keys) => spans.some((span) => touches(keys, span)));
 }

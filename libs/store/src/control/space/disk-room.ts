@@ -5,7 +5,7 @@ import type { NodeLog } from '../../log/node-log.ts';
 import type { Replica } from '../../range/replica.ts';
 import { META_RANGE } from '../../range/bootstrap.ts';
 import { FlushRetry } from './flush-retry.ts';
-import { RoomWatch } from '../leadership/leadership-shedder.ts';
+import { LeadershipShedder } from '../leadership/leadership-shedder.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { PeerLink } from '../../base/peers/peer-link.ts';
 import type { Peers } from '../../base/peers/peers.ts';
@@ -32,7 +32,7 @@ const SMALL_FLUSH_BYTES = 64 * 1024;
  * of space* when less is free than these need. It then accepts only deletions and the records of the cluster itself,
  * and offers the ranges that it leads to nodes with space.
  */
-export class DiskRoom implements Service {
+export class DiskSpaceMonitor implements Service {
   readonly peerFrames = [
     [FrameType.nodeState, (peer: NodeId, frame: Frame) => this.#learn(peer, frame.payload)],
   ] as const;
@@ -41,7 +41,7 @@ export class DiskRoom implements Service {
   readonly #peers: Peers;
   readonly #ranges: Ranges;
   readonly #flushRetry: FlushRetry;
-  readonly #offers = new RoomWatch();
+  readonly #offers = new LeadershipShedder();
   readonly #shortPeers = new Set<NodeId>();
   /** Links to peers that do not have the newest state of this node. */
   readonly #outdated = new Set<PeerLink>();

@@ -1,13 +1,13 @@
 import type { TreeEvent } from '@holdfast/lsm';
 import { SHORT_LOG_LIMITS } from '../../base/settings.ts';
-import type { DiskRoom } from './disk-room.ts';
-import type { Rest } from './rest.ts';
+import type { DiskSpaceMonitor } from './disk-room.ts';
+import type { IdleReclaimer } from './rest.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { Service } from '../../base/service.ts';
-import { appliedMarkOf, decodeAppliedMark } from '../../range/state/applied-mark.ts';
+import { appliedMarkId, decodeAppliedMark } from '../../range/state/applied-mark.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
-import type { Rounds } from '../../range/rounds.ts';
+import type { RangeScanner } from '../../range/rounds.ts';
 import type { NodeLog } from '../../log/node-log.ts';
 
 /** Ticks between two compactions of the logs. */
@@ -22,17 +22,17 @@ export class LogCompaction implements Service {
   readonly #context: Pick<NodeContext, 'tree' | 'settings'>;
   readonly #log: NodeLog;
   readonly #ranges: Pick<Ranges, 'values'>;
-  readonly #rounds: Rounds;
-  readonly #room: Pick<DiskRoom, 'isShort'>;
-  readonly #rest: Pick<Rest, 'isResting'>;
+  readonly #rounds: RangeScanner;
+  readonly #room: Pick<DiskSpaceMonitor, 'isShort'>;
+  readonly #rest: Pick<IdleReclaimer, 'isResting'>;
   #ticks = 0;
 
   constructor(
     context: Pick<NodeContext, 'tree' | 'settings'>,
     log: NodeLog,
     ranges: Pick<Ranges, 'values' | 'rounds'>,
-    room: Pick<DiskRoom, 'isShort'>,
-    rest: Pick<Rest, 'isResting'>,
+    room: Pick<DiskSpaceMonitor, 'isShort'>,
+    rest: Pick<IdleReclaimer, 'isResting'>,
   ) {
     this.#context = context;
     this.#log = log;
@@ -62,7 +62,7 @@ export class LogCompaction implements Service {
     const isFull = log.uncompressedBytes > limits.logDiskBytesMax;
     for (const replica of replicas) {
       if (replica.log.firstIndex() > replica.log.lastIndex()) continue;
-      const durable = tree.durableMark(appliedMarkOf(replica.id));
+      const durable = tree.durableMark(appliedMarkId(replica.id));
       if (durable === undefined) continue;
       const before = replica.log.firstIndex();
       replica.compactLog(decodeAppliedMark(durable).index, limits, pinned.get(replica.id) ?? 0, isFull);

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Rest } from './rest.ts';
+import { IdleReclaimer } from './rest.ts';
 
 const MIB = 2 ** 20;
 const LOOK_TICKS = 100;
@@ -13,7 +13,7 @@ it('flushes the memtable of a node with few writes, and stops when there are mor
       tree.unflushedBytes = 0;
     },
   };
-  const rest = new Rest({ tree } as unknown as ConstructorParameters<typeof Rest>[0]);
+  const rest = new IdleReclaimer({ tree } as unknown as ConstructorParameters<typeof IdleReclaimer>[0]);
   const look = (looks: number, writtenBytes: number): void => {
     for (let i = 0; i < looks; i++) {
       tree.unflushedBytes += writtenBytes;

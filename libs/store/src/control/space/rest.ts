@@ -14,7 +14,7 @@ const FLUSH_BYTES_MIN = 1024 * 1024;
  * A node that gets few writes for half a minute gives back memory and disk space: it flushes its memtable, after which
  * the log needs no entries and obsolete versions can be compacted.
  */
-export class Rest implements Service {
+export class IdleReclaimer implements Service {
   readonly #tree: Pick<NodeContext['tree'], 'unflushedBytes' | 'releaseMemory'>;
   #ticks = 0;
   #unflushedBytes = 0;

@@ -8,7 +8,7 @@ import {
   readRangeIdAnswer,
 } from '@holdfast/wire';
 import { META_RANGE, SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
-import type { Roster } from '../../base/roster.ts';
+import type { MemberList } from '../../base/roster.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { Service } from '../../base/service.ts';
 import type { Peers } from '../../base/peers/peers.ts';
@@ -32,7 +32,7 @@ export class RangeIds implements Service {
   readonly #context: Pick<NodeContext, 'kernels'>;
   readonly #ranges: Pick<Ranges, 'get' | 'wake'>;
   readonly #peers: Pick<Peers, 'sendFrame' | 'protocolOf'>;
-  readonly #roster: Pick<Roster, 'membership'>;
+  readonly #roster: Pick<MemberList, 'membership'>;
   /** Splits that wait for an id, the longest waiting first. */
   #waiting: ((id: RangeId) => void)[] = [];
   #ticks = 0;
@@ -41,7 +41,7 @@ export class RangeIds implements Service {
     context: Pick<NodeContext, 'kernels'>,
     ranges: Pick<Ranges, 'get' | 'wake'>,
     peers: Pick<Peers, 'sendFrame' | 'protocolOf'>,
-    roster: Pick<Roster, 'membership'>,
+    roster: Pick<MemberList, 'membership'>,
   ) {
     this.#context = context;
     this.#ranges = ranges;

@@ -1,12 +1,12 @@
 import { compareBytes, EMPTY_BYTES, equalBytes } from '@holdfast/io';
 import { MERGE_VERSION, SPLIT_VERSION, MutationKind } from '../../log/commands/command.ts';
-import type { DiskRoom } from '../space/disk-room.ts';
+import type { DiskSpaceMonitor } from '../space/disk-room.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { Service } from '../../base/service.ts';
 import type { WriteWaiter } from '../../range/proposals.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
-import { keyspaceOf, localKeys, userKeyOf } from '../../base/tree-keys.ts';
+import { decodeKeyspaceId, localKeys, decodeUserKey } from '../../base/tree-keys.ts';
 import { nextStepEnd } from '../../range/state/split/local-steps.ts';
 import type { RangeIds } from './range-ids.ts';
 import { restAfterStep } from './pace.ts';
@@ -29,7 +29,7 @@ interface Wanted {
 export class Splits implements Service {
   readonly #context: Pick<NodeContext, 'clock' | 'tree' | 'life' | 'settings'>;
   readonly #ranges: Ranges;
-  readonly #room: Pick<DiskRoom, 'isShort'>;
+  readonly #room: Pick<DiskSpaceMonitor, 'isShort'>;
   readonly #ids: RangeIds;
   readonly #wanted = new Map<Replica, Wanted>();
   readonly #busy = new Set<Replica>();
@@ -39,7 +39,7 @@ export class Splits implements Service {
   constructor(
     context: Pick<NodeContext, 'clock' | 'tree' | 'life' | 'settings'>,
     ranges: Ranges,
-    room: Pick<DiskRoom, 'isShort'>,
+    room: Pick<DiskSpaceMonitor, 'isShort'>,
     ids: RangeIds,
   ) {
     this.#context = context;
@@ -161,7 +161,7 @@ export class Splits implements Service {
       failed: () => this.#busy.delete(replica),
     };
     const command = replica.mutation(waiter, 0, 1, true);
-    command.write(MutationKind.split, keyspaceOf(key), userKeyOf(key), encodeSplitStep(step));
+    command.write(MutationKind.split, decodeKeyspaceId(key), decodeUserKey(key), encodeSplitStep(step));
     this.#ranges.wake(replica);
   }
 }

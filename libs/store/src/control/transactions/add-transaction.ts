@@ -1,4 +1,4 @@
-import { viewOf } from '@holdfast/io';
+import { toDataView } from '@holdfast/io';
 import { isStepKind, OpKind, type Transaction, type TransactionStep } from '@holdfast/wire';
 import type { CommandBuilder } from '../../log/commands/command-builder.ts';
 import { conditionInLog, stepInLog } from '../../log/commands/protocol-numbers.ts';
@@ -33,7 +33,7 @@ function addStep(
   } else if (isStepKind(kind)) {
     command.write(stepInLog(kind), keyspace, key, encodeStoredValue(contentType, value, expiryOf(ttlMs)));
   } else if (kind === OpKind.increment) {
-    command.increment(keyspace, key, Number(viewOf(value).getBigInt64(0, true)), expiryOf(ttlMs));
+    command.increment(keyspace, key, Number(toDataView(value).getBigInt64(0, true)), expiryOf(ttlMs));
   } else if (kind === OpKind.delete) {
     command.delete(keyspace, key);
   } else {

@@ -4,15 +4,15 @@ import { MutationKind } from '../../log/commands/command.ts';
 import type { WriteWaiter } from '../../range/proposals.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
-import { type RangeCalls, refusal, type Reply } from './range-calls.ts';
+import { type RangeRpc, refusal, type Reply } from './range-calls.ts';
 import type { RangeLocator } from './range-locator.ts';
 import type { DecidedTransaction } from '../../range/state/transactions/records.ts';
-import { REMIND_MS, resolutionOf, resolveMessage } from './resolve-message.ts';
+import { REMIND_MS, toResolution, resolveMessage } from './resolve-message.ts';
 import {
   type AskedTransaction,
   type CoordinatorContext,
   RunningTransaction,
-  type Surroundings,
+  type TransactionContext,
 } from './running-transaction.ts';
 import { encodeTransactionId } from '../../range/state/transactions/transaction-id.ts';
 
@@ -21,8 +21,8 @@ export class Coordinator {
   readonly #context: CoordinatorContext;
   readonly #ranges: Pick<Ranges, 'due' | 'wake' | 'readsCommands'>;
   readonly #locator: RangeLocator;
-  readonly #calls: () => RangeCalls;
-  readonly #surroundings: Surroundings;
+  readonly #calls: () => RangeRpc;
+  readonly #surroundings: TransactionContext;
   #serial = 0;
   /** Ids of attempts without an outcome. */
   readonly #running = new BytesMap<true>();
@@ -34,7 +34,7 @@ export class Coordinator {
     context: CoordinatorContext,
     ranges: Pick<Ranges, 'due' | 'wake' | 'readsCommands'>,
     locator: RangeLocator,
-    calls: () => RangeCalls,
+    calls: () => RangeRpc,
   ) {
     this.#context = context;
     this.#ranges = ranges;
@@ -92,7 +92,7 @@ export class Coordinator {
         // A split can have given the decision to another range meanwhile.
         if (this.#locator.locate(anchor)?.replica !== replica) return reply(refusal('HF_WRONG_RANGE'));
         const decided = replica.transactions.decided.get(name);
-        reply({ refusal: undefined, content: EMPTY_BYTES, ...resolutionOf(decided) });
+        reply({ refusal: undefined, content: EMPTY_BYTES, ...toResolution(decided) });
       },
       failed: () => reply(refusal('HF_NOT_LEADER')),
     });

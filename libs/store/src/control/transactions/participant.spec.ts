@@ -2,7 +2,7 @@ import { rangeId, type RangeId, utf8 } from '@holdfast/io';
 import { EMPTY_TRANSACTION_MESSAGE, encodeTransaction, OpKind, TransactionMessageKind } from '@holdfast/wire';
 import { expect, it } from 'vitest';
 import { CommandBuilder } from '../../log/commands/command-builder.ts';
-import { dataKey, keyspaceOf } from '../../base/tree-keys.ts';
+import { dataKey, decodeKeyspaceId } from '../../base/tree-keys.ts';
 import { Participant } from './participant.ts';
 import { RangeLocks } from '../../range/state/transactions/range-locks.ts';
 
@@ -30,7 +30,7 @@ class LedRange {
 it('ends the lock of a transaction in one range although it still waits for one in another', () => {
   const ranges = new Map([7, 8].map((keyspace) => [keyspace, new LedRange(keyspace)]));
   const locate = (key: Uint8Array): object => {
-    const replica = ranges.get(keyspaceOf(key));
+    const replica = ranges.get(decodeKeyspaceId(key));
     return { id: replica?.id, replica };
   };
   const clock = { monotonicMs: () => 0, schedule: (_: number, run: () => void) => run() };
@@ -46,7 +46,7 @@ it('ends the lock of a transaction in one range although it still waits for one 
   const other = { id: new Uint8Array(16), anchor: there, offer: 1, success: [], failure: [] };
   ranges.get(8)?.locks.held.add({ ...other, reads: [], intervals: [], writes: [there] });
   const message = { ...EMPTY_TRANSACTION_MESSAGE, transaction: ID };
-  const step = { kind: OpKind.delete, keyspace: keyspaceOf(there), key: utf8('k') };
+  const step = { kind: OpKind.delete, keyspace: decodeKeyspaceId(there), key: utf8('k') };
   const content = encodeTransaction({
     checks: [],
     success: [{ ...step, value: utf8(''), contentType: utf8(''), ttlMs: 0 }],

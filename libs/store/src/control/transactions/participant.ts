@@ -1,7 +1,7 @@
 import { briefBytes, concatBytes, EMPTY_BYTES, keyText } from '@holdfast/io';
 import {
   readTransaction,
-  stepsOf,
+  allSteps,
   type Transaction,
   type TransactionMessage,
   TransactionMessageKind,
@@ -9,7 +9,7 @@ import {
 import { MutationKind, Resolution } from '../../log/commands/command.ts';
 import { type MutationOutcome, VERDICT_CODE } from '../../range/state/writes/outcome.ts';
 import { TRANSACTION_INDEX_STEPS_MAX } from '../../range/index-costs.ts';
-import type { DiskRoom } from '../space/disk-room.ts';
+import type { DiskSpaceMonitor } from '../space/disk-room.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import { type WriteWaiter, WRITE_FAILURE } from '../../range/proposals.ts';
 import type { Ranges } from '../../range/ranges.ts';
@@ -17,7 +17,7 @@ import type { Replica } from '../../range/replica.ts';
 import { addTransaction } from './add-transaction.ts';
 import { commandVersionFor } from './transaction-of.ts';
 import { wallMsOfRevision } from '../../base/revision.ts';
-import { keyspaceOf } from '../../base/tree-keys.ts';
+import { decodeKeyspaceId } from '../../base/tree-keys.ts';
 import {
   decodeWantedClaims,
   encodeOwnedClaims,
@@ -25,9 +25,9 @@ import {
   type WantedClaim,
 } from '../unique/claim-messages.ts';
 import type { PlannedWrite } from '../../range/state/writes/planned-write.ts';
-import { lookUpClaims, transactionOf } from '../unique/claimed-values.ts';
-import { hasIntervals, opsOf, partition, usedKeysOf } from './partition.ts';
-import { type RangeAnswer, type RangeCalls, type RangeRequest, refusal, type Reply } from './range-calls.ts';
+import { lookUpClaims, toTransaction } from '../unique/claimed-values.ts';
+import { hasIntervals, countOps, partition, collectUsedKeys } from './partition.ts';
+import { type RangeAnswer, type RangeRpc, type RangeRequest, refusal, type Reply } from './range-calls.ts';
 import type { RangeLocator } from './range-locator.ts';
 import type { PreparedPart } from '../../range/state/transactions/records.ts';
 import { decodeVote } from '../../range/state/transactions/votes.ts';
@@ -53,9 +53,9 @@ interface Watched {
 export class Participant {
   readonly #context: ParticipantContext;
   readonly #ranges: Pick<Ranges, 'due' | 'wake' | 'readsCommands'>;
-  readonly #room: Pick<DiskRoom, 'hasRoomFor'>;
+  readonly #room: Pick<DiskSpaceMonitor, 'hasRoomFor'>;
   readonly #locator: RangeLocator;
-  readonly #calls: () => RangeCalls;
+  readonly #calls: () => RangeRpc;
   /** Requests that wait for a lock, by range and transaction: it can have locked its keys in another range of this node. */
   readonly #waiting = new Set<string>();
   readonly #watched = new WeakMap<PreparedPart, Watched>();
@@ -63,9 +63,9 @@ export class Participant {
   constructor(
     context: ParticipantContext,
     ranges: Pick<Ranges, 'due' | 'wake' | 'readsCommands'>,
-    room: Pick<DiskRoom, 'hasRoomFor'>,
+    room: Pick<DiskSpaceMonitor, 'hasRoomFor'>,
     locator: RangeLocator,
-    calls: () => RangeCalls,
+    calls: () => RangeRpc,
   ) {
     this.#context = context;
     this.#ranges = ranges;
@@ -142,7 +142,7 @@ export class Participant {
   #claim(request: RangeRequest, endsAtMs: number, reply: Reply): void {
     const wanted = decodeWantedClaims(request.content);
     const isClosed = ({ key }: WantedClaim): boolean =>
-      this.#locator.locate(key)?.replica?.descriptor.closed.has(keyspaceOf(key)) === true;
+      this.#locator.locate(key)?.replica?.descriptor.closed.has(decodeKeyspaceId(key)) === true;
     const closed = wanted.filter(isClosed);
     if (closed.length > 0)
       return reply({ ...refusal('HF_KEYSPACE_NOT_FOUND'), content: encodeWantedClaims(closed) });
@@ -150,7 +150,7 @@ export class Participant {
       ({ revisions, owned }) => {
         if (owned.length > 0)
           return reply({ ...refusal('HF_NOT_UNIQUE'), content: encodeOwnedClaims(owned) });
-        this.#lock(request, transactionOf(wanted, revisions), endsAtMs, (answer) => {
+        this.#lock(request, toTransaction(wanted, revisions), endsAtMs, (answer) => {
           const hasChanged =
             answer.refusal === undefined && decodeVote(answer.content).failedCheck !== undefined;
           if (!hasChanged) return reply(answer);
@@ -185,7 +185,7 @@ export class Participant {
     if (!this.#ranges.readsCommands(replica, version < 3 ? 3 : version))
       return reply(refusal('HF_UNSUPPORTED'));
     const { unique } = replica;
-    if (unique !== undefined && stepsOf(transaction).some((step) => unique.forbids(step)))
+    if (unique !== undefined && allSteps(transaction).some((step) => unique.forbids(step)))
       return reply(refusal('HF_UNSUPPORTED'));
     const parts = partition(transaction, (key) => this.#locator.locate(key)?.id);
     if (parts?.length !== 1 || parts[0].range !== replica.id) return reply(refusal('HF_WRONG_RANGE'));
@@ -193,13 +193,13 @@ export class Participant {
     if (!hasIntervals(replica.descriptor, parts[0].intervals))
       return reply(refusal('HF_PRECONDITION_FAILED'));
     const id = request.transaction.slice();
-    const used = usedKeysOf(parts[0]);
+    const used = collectUsedKeys(parts[0]);
     const { reads, intervals, writes } = used;
     const { locks } = replica;
     const blocker = locks.blockerOf(used);
     if (blocker !== undefined) {
       if (!request.waits) return reply(refusal('HF_CONFLICT'));
-      const name = nameOf(replica, id);
+      const name = partName(replica, id);
       this.#waiting.add(name);
       locks.wait(blocker, () => {
         // Otherwise the transaction has ended meanwhile.
@@ -232,7 +232,7 @@ export class Participant {
       // The revision of the transaction will also be above that of every read that has fenced this range meanwhile.
       else reply({ ...answer, revision: this.#context.hybridClock.read() });
     });
-    const command = replica.mutation(proposed, 0, 1 + opsOf(transaction), intervals.length > 0);
+    const command = replica.mutation(proposed, 0, 1 + countOps(transaction), intervals.length > 0);
     command.note(MutationKind.prepare, concatBytes([id, request.anchor]));
     const { time } = this.#context;
     addTransaction(command, transaction, (ttlMs) => time.expiryOf(ttlMs));
@@ -243,7 +243,7 @@ export class Participant {
   resolve({ key, lastKey, transaction, revision, resolution }: TransactionMessage, reply: Reply): void {
     const replica = this.#locator.locate(key)?.replica;
     if (replica?.isLeader !== true) return reply(refusal('HF_NOT_LEADER'));
-    if (this.#waiting.size > 0 && this.#waiting.delete(nameOf(replica, transaction))) return reply(DONE);
+    if (this.#waiting.size > 0 && this.#waiting.delete(partName(replica, transaction))) return reply(DONE);
     const id = transaction.slice();
     const last = lastKey.slice();
     const { locks } = replica;
@@ -289,10 +289,10 @@ export class Participant {
 
 /** Messages between ranges name no tenant, so the parts of each keyspace share a queue. @param row tree key */
 function tenantOfPart(row: Uint8Array): string {
-  return `parts of ${keyspaceOf(row)}`;
+  return `parts of ${decodeKeyspaceId(row)}`;
 }
 
-function nameOf({ id }: Replica, transaction: Uint8Array): string {
+function partName({ id }: Replica, transaction: Uint8Array): string {
   return `${id}/${keyText(transaction)}`;
 }
 

@@ -97,7 +97,7 @@ class Draft {
 }
 
 /** What a part locks. */
-export function usedKeysOf({ keys, intervals }: Pick<TransactionPart, 'keys' | 'intervals'>): UsedKeys {
+export function collectUsedKeys({ keys, intervals }: Pick<TransactionPart, 'keys' | 'intervals'>): UsedKeys {
   const reads: Uint8Array[] = [];
   const writes: Uint8Array[] = [];
   for (const { key, inSuccess, inFailure } of keys) (inSuccess || inFailure ? writes : reads).push(key);
@@ -105,7 +105,7 @@ export function usedKeysOf({ keys, intervals }: Pick<TransactionPart, 'keys' | '
 }
 
 /** The keys and intervals that are read, each as an interval. */
-export function spansOf({ reads, intervals }: UsedKeys): readonly KeyInterval[] {
+export function listSpans({ reads, intervals }: UsedKeys): readonly KeyInterval[] {
   return [...intervals, ...reads.map((key) => ({ start: key, end: concatBytes([key, Uint8Array.of(0)]) }))];
 }
 
@@ -133,6 +133,6 @@ export function withoutIntervals(part: TransactionPart): TransactionPart {
 }
 
 /** The number of ops that the steps of a transaction take in a command, with their head. */
-export function opsOf({ checks, success, failure }: Transaction): number {
+export function countOps({ checks, success, failure }: Transaction): number {
   return 1 + checks.length + success.length + failure.length;
 }

@@ -10,7 +10,7 @@ import {
 } from '@holdfast/wire';
 import { expect, it } from 'vitest';
 import { dataKey } from '../../base/tree-keys.ts';
-import { RangeCalls } from './range-calls.ts';
+import { RangeRpc } from './range-calls.ts';
 
 const LEADER = 2 as NodeId;
 
@@ -18,7 +18,7 @@ const LEADER = 2 as NodeId;
 class Caller {
   readonly sent: Frame[] = [];
   readonly answers: (ErrorCode | 'done')[] = [];
-  readonly calls: RangeCalls;
+  readonly calls: RangeRpc;
 
   constructor(seed: number) {
     const context = { kernels: pureKernels, clock: { monotonicMs: () => 0 }, random: new Prng(seed) };
@@ -33,9 +33,9 @@ class Caller {
     };
     const locator = { locate: () => ({ leader: LEADER }) };
     const parts = [context, peers, locator, () => undefined] as unknown as ConstructorParameters<
-      typeof RangeCalls
+      typeof RangeRpc
     >;
-    this.calls = new RangeCalls(...parts);
+    this.calls = new RangeRpc(...parts);
   }
 
   /** Sends a request. @returns its number */

@@ -46,7 +46,7 @@ export function refusal(code: ErrorCode): RangeAnswer {
  * that of the leader, or a refusal when the connection is lost or no answer arrives in time. Then the request may have
  * had its effect.
  */
-export class RangeCalls implements Service {
+export class RangeRpc implements Service {
   readonly peerFrames = [
     [FrameType.transactionMessage, (from: NodeId, frame: Frame) => this.#received(from, frame)],
   ] as const;

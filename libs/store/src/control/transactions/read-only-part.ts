@@ -11,7 +11,7 @@ import { CommandBuilder } from '../../log/commands/command-builder.ts';
 import { ABSENT, type LiveVersion } from '../../range/state/writes/command-overlay.ts';
 import { CommandReader } from '../../log/commands/command-reader.ts';
 import { withRowsCompared } from '../../range/state/writes/row-checks.ts';
-import { expiryOf } from '../../base/stored-value.ts';
+import { readExpiry } from '../../base/stored-value.ts';
 import { readUnit } from '../../range/state/writes/unit.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { Ranges } from '../../range/ranges.ts';
@@ -19,13 +19,13 @@ import type { Replica } from '../../range/replica.ts';
 import { addTransaction } from './add-transaction.ts';
 import { READ_FAILURE } from '../../range/reads.ts';
 import { wallMsOfRevision } from '../../base/revision.ts';
-import { keyspaceOf } from '../../base/tree-keys.ts';
+import { decodeKeyspaceId } from '../../base/tree-keys.ts';
 import { encodeFields } from '../../range/state/transactions/fields.ts';
 import { isWrittenIn } from '../../range/state/transactions/later-writes.ts';
 import type { UsedKeys } from '../../range/state/transactions/lock-table.ts';
-import { hasIntervals, partition, spansOf, usedKeysOf } from './partition.ts';
+import { hasIntervals, partition, listSpans, collectUsedKeys } from './partition.ts';
 import { prepare } from '../../range/state/transactions/prepare.ts';
-import { type RangeAnswer, type RangeCalls, type RangeRequest, refusal, type Reply } from './range-calls.ts';
+import { type RangeAnswer, type RangeRpc, type RangeRequest, refusal, type Reply } from './range-calls.ts';
 import type { RangeLocator } from './range-locator.ts';
 import type { PreparedPart } from '../../range/state/transactions/records.ts';
 import { encodeTransactionId, isDecidable } from '../../range/state/transactions/transaction-id.ts';
@@ -45,13 +45,13 @@ export class ReadOnlyParts {
   readonly #context: Pick<NodeContext, 'time' | 'tree' | 'hybridClock'>;
   readonly #ranges: Pick<Ranges, 'wake'>;
   readonly #locator: RangeLocator;
-  readonly #calls: () => RangeCalls;
+  readonly #calls: () => RangeRpc;
 
   constructor(
     context: Pick<NodeContext, 'time' | 'tree' | 'hybridClock'>,
     ranges: Pick<Ranges, 'wake'>,
     locator: RangeLocator,
-    calls: () => RangeCalls,
+    calls: () => RangeRpc,
   ) {
     this.#context = context;
     this.#ranges = ranges;
@@ -69,7 +69,7 @@ export class ReadOnlyParts {
     const { hybridClock } = this.#context;
     hybridClock.observe(request.revision);
     const { id, raft } = part.replica;
-    const anchors = writersOf(part).map(({ anchor }) => anchor);
+    const anchors = listWriters(part).map(({ anchor }) => anchor);
     const content = encodeFields([encodeTransactionId(id, raft.term, 0), ...anchors]);
     const answer = (failure: ErrorCode | undefined): void =>
       reply({ refusal: failure, revision: hybridClock.read(), resolution: 0, content });
@@ -106,7 +106,7 @@ export class ReadOnlyParts {
     // Writes that may be complete by now: those that are applied, and those of transactions that are decided elsewhere.
     let completeTo = replica.applied.revision;
     const loggedMs = replica.timeMs;
-    const inquiries = writersOf(part).map((lock) => this.#inquire(lock, deadlineMs));
+    const inquiries = listWriters(part).map((lock) => this.#inquire(lock, deadlineMs));
     const failure = await this.#confirm(replica);
     if (failure !== undefined) return failure;
     const decisions = await Promise.all(inquiries);
@@ -114,7 +114,7 @@ export class ReadOnlyParts {
       return OVERTAKEN;
     // Transactions that lock keys from now on get later revisions, so this ends.
     for (;;) {
-      const lock = writersOf(part).find(({ offer }) => offer <= revision);
+      const lock = listWriters(part).find(({ offer }) => offer <= revision);
       if (lock === undefined) break;
       await new Promise<void>((resolve) => replica.locks.wait(lock, resolve));
       if (!replica.isLeader) return 'HF_NOT_LEADER';
@@ -129,7 +129,7 @@ export class ReadOnlyParts {
 
     const nowMs = Math.min(time.nowMs(), wallMsOfRevision(revision));
     const { vote, expiries } = await voteAt(tree, part.transaction, revision, nowMs);
-    if (completeTo > revision && (await isWrittenIn(tree, spansOf(used), revision, completeTo)))
+    if (completeTo > revision && (await isWrittenIn(tree, listSpans(used), revision, completeTo)))
       return OVERTAKEN;
     const current = this.#partOf(request);
     if (typeof current === 'string') return current;
@@ -182,10 +182,10 @@ export class ReadOnlyParts {
     const { descriptor } = replica;
     // The range was divided after its rows were read.
     if (!hasIntervals(descriptor, parts[0].intervals)) return 'HF_PRECONDITION_FAILED';
-    if (parts[0].keys.some((used) => descriptor.closed.has(keyspaceOf(used.key))))
+    if (parts[0].keys.some((used) => descriptor.closed.has(decodeKeyspaceId(used.key))))
       return 'HF_KEYSPACE_NOT_FOUND';
     if (descriptor.restoring !== undefined) return 'HF_CONFLICT';
-    return { replica, transaction, used: usedKeysOf(parts[0]) };
+    return { replica, transaction, used: collectUsedKeys(parts[0]) };
   }
 }
 
@@ -194,7 +194,7 @@ const NO_KEYS: UsedKeys = { reads: [], intervals: [], writes: [] };
 const NOTHING: RangeAnswer = { refusal: undefined, revision: 0, resolution: 0, content: EMPTY_BYTES };
 
 /** The transactions that have locked keys of a part for writing. */
-function writersOf({ replica, used: { reads, intervals } }: Part): readonly PreparedPart[] {
+function listWriters({ replica, used: { reads, intervals } }: Part): readonly PreparedPart[] {
   const { held } = replica.locks;
   const writers = reads.flatMap((key) => held.writerOf(key) ?? []);
   const isCompared = (key: Uint8Array): boolean => intervals.some((interval) => isWithin(interval, key));
@@ -222,7 +222,7 @@ async function voteAt(
   const expiries: number[] = [];
   const live = (found: Lookup | undefined): LiveVersion => {
     if (found === undefined) return ABSENT;
-    const dueMs = expiryOf(found.value);
+    const dueMs = readExpiry(found.value);
     if (dueMs === 0) return found;
     expiries.push(dueMs);
     return dueMs <= nowMs ? ABSENT : found;

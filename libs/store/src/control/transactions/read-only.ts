@@ -4,26 +4,26 @@ import {
   encodeTransaction,
   type ErrorCode,
   OpKind,
-  stepsOf,
+  allSteps,
   type Transaction,
   TransactionMessageKind,
 } from '@holdfast/wire';
 import type { HybridClock } from '../../base/time/hybrid-clock.ts';
 import { FieldReader } from '../../range/state/transactions/fields.ts';
 import type { TransactionPart } from './partition.ts';
-import type { RangeAnswer, RangeCalls, RangeRequest } from './range-calls.ts';
+import type { RangeAnswer, RangeRpc, RangeRequest } from './range-calls.ts';
 import type { RangeLocator } from './range-locator.ts';
 import { decodeVote, type Vote } from '../../range/state/transactions/votes.ts';
 
 /** Whether neither list of steps writes. */
 export function isReadOnly(transaction: Transaction): boolean {
-  return stepsOf(transaction).every(({ kind }) => kind === OpKind.get);
+  return allSteps(transaction).every(({ kind }) => kind === OpKind.get);
 }
 
 export interface ReadOnlyHost {
   readonly hybridClock: Pick<HybridClock, 'now' | 'observe'>;
   readonly locator: RangeLocator;
-  readonly calls: RangeCalls;
+  readonly calls: RangeRpc;
 }
 
 /** The votes of all parts at one revision. */
@@ -75,7 +75,7 @@ export async function readSnapshot(
   const { fence, read } = TransactionMessageKind;
 
   const fences = await Promise.all(requests.map((request) => ask({ ...request, kind: fence })));
-  const unfenced = refusalOf(fences);
+  const unfenced = findRefusal(fences);
   if (unfenced !== undefined) return unfenced;
   const leaders: Uint8Array[] = [];
   const deciding = new Map<RangeId | undefined, Uint8Array>();
@@ -89,15 +89,15 @@ export async function readSnapshot(
   }
   for (const { range } of parts) deciding.delete(range);
   const others = [...deciding.values()].map((key) => ask({ kind: fence, key, content: EMPTY_BYTES }));
-  const undecided = refusalOf(await Promise.all(others));
+  const undecided = findRefusal(await Promise.all(others));
   if (undecided !== undefined) return undecided;
 
   const answers = await Promise.all(
     requests.map((request, i) => ask({ ...request, kind: read, transaction: leaders[i] })),
   );
-  return refusalOf(answers) ?? { revision, votes: answers.map(({ content }) => decodeVote(content)) };
+  return findRefusal(answers) ?? { revision, votes: answers.map(({ content }) => decodeVote(content)) };
 }
 
-function refusalOf(answers: readonly RangeAnswer[]): ErrorCode | undefined {
+function findRefusal(answers: readonly RangeAnswer[]): ErrorCode | undefined {
   return answers.find(({ refusal }) => refusal !== undefined)?.refusal;
 }

@@ -16,7 +16,7 @@ export function resolveMessage(
   transaction: Uint8Array,
   decided: DecidedTransaction | undefined,
 ): TransactionMessage & { readonly kind: typeof TransactionMessageKind.resolve } {
-  const { resolution, revision } = resolutionOf(decided);
+  const { resolution, revision } = toResolution(decided);
   return {
     kind: TransactionMessageKind.resolve,
     key: keys[0],
@@ -33,7 +33,7 @@ export function resolveMessage(
 }
 
 /** How a transaction ends in other ranges. @param decided undefined: they write nothing */
-export function resolutionOf(
+export function toResolution(
   decided: DecidedTransaction | undefined,
 ): Pick<TransactionMessage, 'resolution' | 'revision'> {
   if (decided === undefined) return { resolution: Resolution.dropped, revision: 0 };

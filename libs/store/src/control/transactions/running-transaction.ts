@@ -9,20 +9,20 @@ import type { WriteFailure, WriteWaiter } from '../../range/proposals.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
 import { addTransaction } from './add-transaction.ts';
-import { keyspaceOf } from '../../base/tree-keys.ts';
+import { decodeKeyspaceId } from '../../base/tree-keys.ts';
 import { type Claim, type GrantedClaims, NO_CLAIMS } from '../../range/state/unique/claim.ts';
 import { ClaimLocks, type UniqueConflict } from '../unique/claim-locks.ts';
 import { foreseeClaims, type ForeseenClaims, isUnchangedSince } from '../unique/foresee-claims.ts';
 import { Coordination, type Errand } from './coordination.ts';
 import {
   hasIntervals,
-  opsOf,
+  countOps,
   partition,
   type TransactionPart,
-  usedKeysOf,
+  collectUsedKeys,
   withoutIntervals,
 } from './partition.ts';
-import type { RangeAnswer, RangeCalls } from './range-calls.ts';
+import type { RangeAnswer, RangeRpc } from './range-calls.ts';
 import type { RangeLocator } from './range-locator.ts';
 import { isReadOnly, readSnapshot } from './read-only.ts';
 import type { DecidedTransaction } from '../../range/state/transactions/records.ts';
@@ -75,11 +75,11 @@ export type CoordinatorContext = Pick<
 >;
 
 /** What a running transaction needs of its node. */
-export interface Surroundings {
+export interface TransactionContext {
   readonly context: CoordinatorContext;
   readonly ranges: Pick<Ranges, 'wake' | 'readsCommands'>;
   readonly locator: RangeLocator;
-  readonly calls: () => RangeCalls;
+  readonly calls: () => RangeRpc;
   nextId(replica: Replica): Uint8Array;
   /** An attempt begins, or has an outcome. */
   running(id: Uint8Array, isRunning: boolean): void;
@@ -105,7 +105,7 @@ const UNCERTAIN: ReadonlySet<ErrorCode> = new Set(['HF_CONNECTION_LOST', 'HF_UNA
 /** One transaction, from the request to its outcome. It can take several attempts. */
 export class RunningTransaction {
   readonly #asked: AskedTransaction;
-  readonly #node: Surroundings;
+  readonly #node: TransactionContext;
   readonly #endsAtMs: number;
   #ended: () => void = () => undefined;
   readonly #coordination = new Coordination();
@@ -136,7 +136,7 @@ export class RunningTransaction {
   #holdsSinceMs = Number.POSITIVE_INFINITY;
   #isOver = false;
 
-  constructor(asked: AskedTransaction, node: Surroundings) {
+  constructor(asked: AskedTransaction, node: TransactionContext) {
     this.#asked = asked;
     this.#node = node;
     this.#endsAtMs = node.context.clock.monotonicMs() + asked.deadlineMs * DECIDE_WITHIN;
@@ -275,7 +275,7 @@ export class RunningTransaction {
     // The client may already have the response that the transaction was not applied.
     if (!this.#asked.wants()) return this.#giveUp(this.#trouble);
     const usesKeys = !isOver && this.#readAt === undefined;
-    const blocker = usesKeys ? replica.locks.blockerOf(usedKeysOf(this.#own)) : undefined;
+    const blocker = usesKeys ? replica.locks.blockerOf(collectUsedKeys(this.#own)) : undefined;
     if (blocker !== undefined) {
       this.#isDeciding = false;
       replica.locks.wait(blocker, () => this.#decide(id));
@@ -296,7 +296,7 @@ export class RunningTransaction {
     };
     const isAlone = this.#own.intervals.length > 0;
     const needsNote = isOver || this.#others.length > 0 || this.#granted !== undefined;
-    const ops = this.#asked.single === undefined ? opsOf(this.#own.transaction) : 1;
+    const ops = this.#asked.single === undefined ? countOps(this.#own.transaction) : 1;
     const command = this.#asked.command(waiter, needsNote ? 1 + ops : ops, isAlone);
     if (needsNote) {
       command.note(MutationKind.decide, encodeVotes(this.#collected(id, isOver, this.#granted)));
@@ -318,7 +318,8 @@ export class RunningTransaction {
     const { unique } = replica;
     return (
       claims !== undefined ||
-      (unique !== undefined && this.#own?.keys.some(({ key }) => unique.has(keyspaceOf(key))) === true) ||
+      (unique !== undefined &&
+        this.#own?.keys.some(({ key }) => unique.has(decodeKeyspaceId(key))) === true) ||
       this.#votes.some((vote) => vote?.success.claims !== undefined)
     );
   }

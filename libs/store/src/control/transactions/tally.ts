@@ -19,12 +19,12 @@ export function tally(
     const place = parts[i].places.checks[failed];
     failedCheck = Math.min(failedCheck ?? place, place);
   }
-  const success = stepsOf('success', parts, votes);
-  return { failedCheck, success, failure: stepsOf('failure', parts, votes), keys };
+  const success = tallySteps('success', parts, votes);
+  return { failedCheck, success, failure: tallySteps('failure', parts, votes), keys };
 }
 
 /** The results of one list of steps, in the order of the list. */
-function stepsOf(
+function tallySteps(
   list: 'success' | 'failure',
   parts: readonly TransactionPart[],
   votes: readonly (Vote | undefined)[],

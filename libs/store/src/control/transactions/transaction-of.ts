@@ -4,7 +4,7 @@ import {
   isStepKind,
   ProtocolError,
   readTransaction,
-  stepsOf,
+  allSteps,
   type Transaction,
   TRANSACTION_STEPS_MAX_V3,
 } from '@holdfast/wire';
@@ -12,7 +12,7 @@ import { STEPS_VERSION } from '../../log/commands/command.ts';
 import type { CommandVersion } from '../../base/format-version.ts';
 
 /** The transaction of an operation; undefined when its bytes are invalid. */
-export function transactionOf(reader: DataRequestReader, op: number): Transaction | undefined {
+export function toTransaction(reader: DataRequestReader, op: number): Transaction | undefined {
   try {
     return readTransaction(reader.value(op));
   } catch (error) {
@@ -25,7 +25,7 @@ export function transactionOf(reader: DataRequestReader, op: number): Transactio
 /** The first version of commands that can contain the transaction. */
 export function commandVersionFor(transaction: Transaction): CommandVersion {
   const { checks } = transaction;
-  const steps = stepsOf(transaction);
+  const steps = allSteps(transaction);
   const isNew = steps.some(({ kind }) => isStepKind(kind));
   if (isNew || checks.length + steps.length > TRANSACTION_STEPS_MAX_V3) return STEPS_VERSION;
   return checks.some(({ condition }) => condition === Condition.sameRows) ? 3 : 1;

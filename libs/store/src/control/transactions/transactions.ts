@@ -1,5 +1,5 @@
 import { TransactionMessageKind } from '@holdfast/wire';
-import type { DiskRoom } from '../space/disk-room.ts';
+import type { DiskSpaceMonitor } from '../space/disk-room.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import { reportException } from '../../base/observer.ts';
 import type { Service } from '../../base/service.ts';
@@ -10,7 +10,7 @@ import { Coordinator } from './coordinator.ts';
 import { ClaimReleases } from '../unique/claim-releases.ts';
 import { UniqueCalls } from '../unique/unique-calls.ts';
 import { Participant } from './participant.ts';
-import { RangeCalls, type RangeRequest, refusal, type Reply } from './range-calls.ts';
+import { RangeRpc, type RangeRequest, refusal, type Reply } from './range-calls.ts';
 import { RangeLocator } from './range-locator.ts';
 import { ReadOnlyParts } from './read-only-part.ts';
 import type { AskedTransaction } from './running-transaction.ts';
@@ -20,25 +20,31 @@ import type { AskedTransaction } from './running-transaction.ts';
  * carries messages and can fail at any time.
  */
 export class Transactions implements Service {
-  readonly peerFrames: RangeCalls['peerFrames'];
+  readonly peerFrames: RangeRpc['peerFrames'];
   readonly #context: NodeContext;
-  readonly #calls: RangeCalls;
+  readonly #calls: RangeRpc;
   readonly #participant: Participant;
   readonly #coordinator: Coordinator;
   readonly #readOnly: ReadOnlyParts;
   readonly #unique: UniqueCalls;
   readonly #releases: ClaimReleases;
 
-  constructor(context: NodeContext, ranges: Ranges, peers: Peers, room: DiskRoom, records: PlacementRecords) {
+  constructor(
+    context: NodeContext,
+    ranges: Ranges,
+    peers: Peers,
+    room: DiskSpaceMonitor,
+    records: PlacementRecords,
+  ) {
     this.#context = context;
     const locator = new RangeLocator(ranges, records);
-    const calls = (): RangeCalls => this.#calls;
+    const calls = (): RangeRpc => this.#calls;
     this.#participant = new Participant(context, ranges, room, locator, calls);
     this.#coordinator = new Coordinator(context, ranges, locator, calls);
     this.#readOnly = new ReadOnlyParts(context, ranges, locator, calls);
     this.#unique = new UniqueCalls(context, ranges, locator);
     this.#releases = new ClaimReleases(context, ranges, locator, calls);
-    this.#calls = new RangeCalls(context, peers, locator, (request, reply) => this.#handle(request, reply));
+    this.#calls = new RangeRpc(context, peers, locator, (request, reply) => this.#handle(request, reply));
     this.peerFrames = this.#calls.peerFrames;
   }
 
@@ -59,7 +65,7 @@ export class Transactions implements Service {
     this.#releases.tick();
   }
 
-  linkLost(peer: Parameters<RangeCalls['linkLost']>[0]): void {
+  linkLost(peer: Parameters<RangeRpc['linkLost']>[0]): void {
     this.#calls.linkLost(peer);
   }
 

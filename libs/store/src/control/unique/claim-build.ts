@@ -1,16 +1,16 @@
 import { compareBytes, decodeUtf8, EMPTY_BYTES, equalBytes, isWithin } from '@holdfast/io';
 import { UNIQUE_COMPOUND_BYTES_MAX, UNIQUE_VALUES_MAX } from '@holdfast/index';
 import { Condition } from '@holdfast/wire';
-import { expiryOf } from '../../base/stored-value.ts';
+import { readExpiry } from '../../base/stored-value.ts';
 import type { IndexChange } from '../../range/state/indexes/index-change.ts';
 import { rowsFrom } from '../../range/state/indexes/index-steps.ts';
 import type { RangeIndex } from '../../range/state/indexes/range-index.ts';
-import { rowBoundsOf } from '../../range/state/indexes/row-bounds.ts';
+import { keyspaceRowBounds } from '../../range/state/indexes/row-bounds.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import { toHex } from '../../base/hex.ts';
 import type { Replica } from '../../range/replica.ts';
 import type { Transactions } from '../transactions/transactions.ts';
-import { dataKey, keyspaceOf, userKeyOf } from '../../base/tree-keys.ts';
+import { dataKey, decodeKeyspaceId, decodeUserKey } from '../../base/tree-keys.ts';
 import { type Claim, UNCLAIMABLE } from '../../range/state/unique/claim.ts';
 import { CLAIMS_MAX, type UniqueConflict } from './claim-locks.ts';
 import { mayHideUniqueValue } from '../../range/state/unique/opaque-rows.ts';
@@ -58,7 +58,7 @@ export class ClaimBuild {
     const { id, keyspace, next } = index;
     // A transaction that has locked its rows before the index existed writes them without claims.
     const isFirst =
-      compareBytes(dataKey(keyspace, next), rowBoundsOf(replica.descriptor, keyspace).start) <= 0;
+      compareBytes(dataKey(keyspace, next), keyspaceRowBounds(replica.descriptor, keyspace).start) <= 0;
     if (isFirst && !(await replica.locks.outlast(keyspace))) return undefined;
     const read = await this.#read(replica, index);
     if ('kind' in read) return read;
@@ -75,7 +75,7 @@ export class ClaimBuild {
     return {
       kind: 'fail',
       id,
-      reason: `rows with equal values: ${result.slice(0, NAMED_MAX).map(pairOf).join('; ')}`,
+      reason: `rows with equal values: ${result.slice(0, NAMED_MAX).map(formatPair).join('; ')}`,
     };
   }
 
@@ -88,7 +88,7 @@ export class ClaimBuild {
     if (!isWithin(descriptor, row) || locks.held.writerOf(row) !== undefined) return false;
     const found = await this.#context.tree.get(row);
     if (found === undefined || found.revision !== revision) return false;
-    const dueMs = expiryOf(found.value);
+    const dueMs = readExpiry(found.value);
     return dueMs === 0 || dueMs > this.#context.time.nowMs();
   }
 
@@ -103,7 +103,9 @@ export class ClaimBuild {
     const claims: Claim[] = [];
     let count = 0;
     let bytes = 0;
-    const cursor = tree.iterator(rowsFrom(rowBoundsOf(descriptor, keyspace), keyspace, next, EMPTY_BYTES));
+    const cursor = tree.iterator(
+      rowsFrom(keyspaceRowBounds(descriptor, keyspace), keyspace, next, EMPTY_BYTES),
+    );
     try {
       while (cursor.next() || (await cursor.load())) {
         if (
@@ -111,17 +113,17 @@ export class ClaimBuild {
           bytes >= STEP_BYTES_MAX ||
           claims.length + UNIQUE_VALUES_MAX > CLAIMS_MAX
         ) {
-          return { rows, claims, end: userKeyOf(cursor.key).slice() };
+          return { rows, claims, end: decodeUserKey(cursor.key).slice() };
         }
         const { key, value, revision } = cursor;
         bytes += value.length;
-        const dueMs = expiryOf(value);
+        const dueMs = readExpiry(value);
         if (dueMs !== 0 && dueMs <= nowMs) continue;
         const claimed = unique?.needed(key, value) ?? [];
         if (claimed.some((claim) => claim.key.length === UNCLAIMABLE.length)) {
           const reason = mayHideUniqueValue(index.fields, value)
-            ? `the row ${nameOf(key)} is a Deno KV value that JSON cannot represent`
-            : `the row ${nameOf(key)} has more than ${UNIQUE_VALUES_MAX} values, or more than ${UNIQUE_COMPOUND_BYTES_MAX} bytes of arrays and objects in the fields`;
+            ? `the row ${formatRowKey(key)} is a Deno KV value that JSON cannot represent`
+            : `the row ${formatRowKey(key)} has more than ${UNIQUE_VALUES_MAX} values, or more than ${UNIQUE_COMPOUND_BYTES_MAX} bytes of arrays and objects in the fields`;
           return { kind: 'fail', id, reason };
         }
         if (claimed.length === 0) continue;
@@ -140,8 +142,8 @@ export class ClaimBuild {
     claims: readonly Claim[],
   ): Promise<'claimed' | 'failed' | readonly UniqueConflict[]> {
     const checks = rows.map(({ key, revision }) => ({
-      keyspace: keyspaceOf(key),
-      key: userKeyOf(key),
+      keyspace: decodeKeyspaceId(key),
+      key: decodeUserKey(key),
       condition: Condition.revisionEquals,
       revision,
       value: EMPTY_BYTES,
@@ -163,12 +165,12 @@ export class ClaimBuild {
   }
 }
 
-function pairOf({ row, owner }: UniqueConflict): string {
-  return `${nameOf(owner)} and ${nameOf(row)}`;
+function formatPair({ row, owner }: UniqueConflict): string {
+  return `${formatRowKey(owner)} and ${formatRowKey(row)}`;
 }
 
-function nameOf(row: Uint8Array): string {
-  const key = userKeyOf(row);
+function formatRowKey(row: Uint8Array): string {
+  const key = decodeUserKey(row);
   const text = decodeUtf8(key);
   const name = text === undefined ? `0x${toHex(key)}` : JSON.stringify(text);
   return name.length > NAMED_CHARS_MAX ? `${name.slice(0, NAMED_CHARS_MAX)}…` : name;

@@ -3,10 +3,10 @@ import type { Tree } from '@holdfast/lsm';
 import { EMPTY_TRANSACTION_MESSAGE, type ErrorCode, TransactionMessageKind } from '@holdfast/wire';
 import { Resolution } from '../../log/commands/command.ts';
 import type { Replica } from '../../range/replica.ts';
-import type { RangeAnswer, RangeCalls, RangeRequest } from '../transactions/range-calls.ts';
+import type { RangeAnswer, RangeRpc, RangeRequest } from '../transactions/range-calls.ts';
 import type { RangeLocator } from '../transactions/range-locator.ts';
 import type { HybridClock } from '../../base/time/hybrid-clock.ts';
-import { keyspaceOf } from '../../base/tree-keys.ts';
+import { decodeKeyspaceId } from '../../base/tree-keys.ts';
 import {
   type Claim,
   type ClaimChanges,
@@ -55,7 +55,7 @@ export interface ClaimHost {
   readonly tree: Pick<Tree, 'multiGet'>;
   readonly hybridClock: Pick<HybridClock, 'observe'>;
   readonly locator: RangeLocator;
-  readonly calls: () => RangeCalls;
+  readonly calls: () => RangeRpc;
 }
 
 /**
@@ -171,7 +171,7 @@ export class ClaimLocks {
 
   async #lookHere(wanted: readonly WantedClaim[]): Promise<ClaimResult | Obstacle> {
     const { locks, descriptor } = this.#replica;
-    const closed = wanted.filter(({ key }) => descriptor.closed.has(keyspaceOf(key)));
+    const closed = wanted.filter(({ key }) => descriptor.closed.has(decodeKeyspaceId(key)));
     if (closed.length > 0) return { closed };
     const writes = wanted.map(({ key }) => key);
     if (locks.blockerOf({ reads: [], intervals: [], writes }) !== undefined) {

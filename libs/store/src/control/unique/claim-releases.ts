@@ -5,10 +5,10 @@ import type { NodeContext } from '../../base/node-context.ts';
 import type { WriteWaiter } from '../../range/proposals.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
-import type { RangeAnswer, RangeCalls, RangeRequest } from '../transactions/range-calls.ts';
+import type { RangeAnswer, RangeRpc, RangeRequest } from '../transactions/range-calls.ts';
 import type { RangeLocator } from '../transactions/range-locator.ts';
 import { decodeOwnedClaims, encodeOwnedClaims, type OwnedClaim } from './claim-messages.ts';
-import { encodeReleased, type LeftValue } from '../../range/state/unique/left-values.ts';
+import { encodeReleased, type ReleasedValue } from '../../range/state/unique/left-values.ts';
 
 /** Most values whose claims one step removes. */
 const STEP_VALUES_MAX = 200;
@@ -28,7 +28,7 @@ export class ClaimReleases {
   readonly #context: Pick<NodeContext, 'tree' | 'settings'>;
   readonly #ranges: Pick<Ranges, 'due' | 'wake'>;
   readonly #locator: RangeLocator;
-  readonly #calls: () => RangeCalls;
+  readonly #calls: () => RangeRpc;
   /** Ranges with a step in progress, and the ticks until the next one after a failure. */
   readonly #busy = new Map<RangeId, number>();
 
@@ -36,7 +36,7 @@ export class ClaimReleases {
     context: Pick<NodeContext, 'tree' | 'settings'>,
     ranges: Pick<Ranges, 'due' | 'wake'>,
     locator: RangeLocator,
-    calls: () => RangeCalls,
+    calls: () => RangeRpc,
   ) {
     this.#context = context;
     this.#ranges = ranges;
@@ -79,7 +79,7 @@ export class ClaimReleases {
   }
 
   /** @param left values whose claims are in one range */
-  async #release(left: readonly LeftValue[]): Promise<void> {
+  async #release(left: readonly ReleasedValue[]): Promise<void> {
     const asked = left.map(({ key, row }) => ({ key, owner: row, revision: 0 }));
     const { refusal, content } = await this.#call(TransactionMessageKind.owners, asked);
     if (refusal !== undefined) throw new Error(refusal);
@@ -106,7 +106,7 @@ export class ClaimReleases {
     return resolution === 0 ? revision : undefined;
   }
 
-  #forget(replica: Replica, left: readonly LeftValue[]): Promise<void> {
+  #forget(replica: Replica, left: readonly ReleasedValue[]): Promise<void> {
     const revision = left.reduce((most, value) => Math.max(most, value.revision), 0);
     return new Promise((resolve, reject) => {
       const waiter: WriteWaiter = {

@@ -1,7 +1,7 @@
 import { EMPTY_BYTES, equalBytes } from '@holdfast/io';
 import type { Tree } from '@holdfast/lsm';
 import { Condition, OpKind, type Transaction } from '@holdfast/wire';
-import { keyspaceOf, userKeyOf } from '../../base/tree-keys.ts';
+import { decodeKeyspaceId, decodeUserKey } from '../../base/tree-keys.ts';
 import { readOwner } from '../../range/state/unique/claim.ts';
 import type { OwnedClaim, WantedClaim } from './claim-messages.ts';
 
@@ -31,7 +31,7 @@ function judge(
     const claim = found[i];
     if (claim === undefined) return 0;
     const { revision } = claim;
-    const owner = readOwner(claim.value, keyspaceOf(row));
+    const owner = readOwner(claim.value, decodeKeyspaceId(row));
     const isFree =
       revision === replaces || equalBytes(owner, row) || (from !== undefined && equalBytes(owner, from));
     if (!isFree) owned.push({ key, owner, revision });
@@ -41,12 +41,12 @@ function judge(
 }
 
 /** Writes claims if they are unchanged. Which list of steps is chosen does not matter: rows of both have asked for them. */
-export function transactionOf(wanted: readonly WantedClaim[], revisions: readonly number[]): Transaction {
+export function toTransaction(wanted: readonly WantedClaim[], revisions: readonly number[]): Transaction {
   const puts = wanted.map(({ key, row }) => ({
     kind: OpKind.put,
-    keyspace: keyspaceOf(key),
-    key: userKeyOf(key),
-    value: userKeyOf(row),
+    keyspace: decodeKeyspaceId(key),
+    key: decodeUserKey(key),
+    value: decodeUserKey(row),
     contentType: EMPTY_BYTES,
     ttlMs: 0,
   }));

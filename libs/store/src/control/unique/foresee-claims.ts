@@ -11,10 +11,10 @@ import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
 import { isWrittenIn } from '../../range/state/transactions/later-writes.ts';
 import type { UsedKeys } from '../../range/state/transactions/lock-table.ts';
-import { hasIntervals, spansOf } from '../transactions/partition.ts';
+import { hasIntervals, listSpans } from '../transactions/partition.ts';
 import { usedKeys } from '../../range/state/transactions/prepare.ts';
 import { type ClaimChanges, NO_CLAIMS } from '../../range/state/unique/claim.ts';
-import { claimsOf, type UniqueRows } from '../../range/state/unique/unique-rows.ts';
+import { computeClaims, type UniqueRows } from '../../range/state/unique/unique-rows.ts';
 
 export interface ForeseenClaims {
   /** The list of steps that will be performed. */
@@ -49,7 +49,7 @@ export async function foreseeClaims(
   const changes =
     unique === undefined || refusal !== undefined
       ? NO_CLAIMS
-      : await claimsOf(unique, writes, (key) => overlay.live(key, nowMs));
+      : await computeClaims(unique, writes, (key) => overlay.live(key, nowMs));
   return {
     succeeded,
     changes,
@@ -71,7 +71,7 @@ export async function isUnchangedSince(
   used: UsedKeys,
   since: number,
 ): Promise<boolean> {
-  const spans = spansOf(used);
+  const spans = listSpans(used);
   if (spans.length === 0) return true;
   const isLeader = await new Promise<boolean>((resolve) => {
     replica.read({ minIndex: 0, readable: () => resolve(true), failed: () => resolve(false) });

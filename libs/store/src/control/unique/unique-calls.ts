@@ -2,7 +2,7 @@ import { asError, EMPTY_BYTES, equalBytes, utf8 } from '@holdfast/io';
 import type { Lookup } from '@holdfast/lsm';
 import type { TransactionMessage } from '@holdfast/wire';
 import { ConditionKind } from '../../log/commands/command.ts';
-import { expiryOf } from '../../base/stored-value.ts';
+import { readExpiry } from '../../base/stored-value.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import { proposeExpiry } from '../expiry-sweep.ts';
 import type { WriteWaiter } from '../../range/proposals.ts';
@@ -11,7 +11,7 @@ import type { Replica } from '../../range/replica.ts';
 import { type RangeAnswer, refusal, type Reply } from '../transactions/range-calls.ts';
 import type { RangeLocator } from '../transactions/range-locator.ts';
 import { revisionOfWallMs } from '../../base/revision.ts';
-import { keyspaceOf, userKeyOf } from '../../base/tree-keys.ts';
+import { decodeKeyspaceId, decodeUserKey } from '../../base/tree-keys.ts';
 import { readOwner } from '../../range/state/unique/claim.ts';
 import { decodeOwnedClaims, encodeOwnedClaims, type OwnedClaim } from './claim-messages.ts';
 
@@ -70,8 +70,8 @@ export class UniqueCalls {
         // Every answer names the index, because the range that asks can be in another keyspace.
         const named = { ...NOTHING, content: utf8(unique?.nameOf({ key: claim, row }) ?? '') };
         const isFreed = { ...named, revision: applied.revision };
-        if (found === undefined || descriptor.closed.has(keyspaceOf(row))) return isFreed;
-        const dueMs = expiryOf(found.value);
+        if (found === undefined || descriptor.closed.has(decodeKeyspaceId(row))) return isFreed;
+        const dueMs = readExpiry(found.value);
         if (dueMs !== 0 && dueMs <= timeMs) {
           return { ...named, revision: Math.max(applied.revision, revisionOfWallMs(dueMs)) };
         }
@@ -95,7 +95,7 @@ export class UniqueCalls {
         settled: () => resolve(),
         failed: (_, failure) => reject(asError(failure)),
       };
-      proposeExpiry(this.#ranges, replica, this, { key: row, dueMs: expiryOf(value), revision }, waiter);
+      proposeExpiry(this.#ranges, replica, this, { key: row, dueMs: readExpiry(value), revision }, waiter);
     });
   }
 
@@ -115,7 +115,8 @@ export class UniqueCalls {
     const found = await this.#context.tree.multiGet(asked.map(({ key }) => key));
     return asked.flatMap(({ key, owner }, i) => {
       const claim = found[i];
-      const isOwned = claim !== undefined && equalBytes(readOwner(claim.value, keyspaceOf(owner)), owner);
+      const isOwned =
+        claim !== undefined && equalBytes(readOwner(claim.value, decodeKeyspaceId(owner)), owner);
       return isOwned ? [{ key, owner, revision: claim.revision }] : [];
     });
   }
@@ -142,8 +143,8 @@ export class UniqueCalls {
     for (const [op, claim] of claims.entries()) {
       const command = replica.mutation(waiter, op);
       command.delete(
-        keyspaceOf(claim.key),
-        userKeyOf(claim.key),
+        decodeKeyspaceId(claim.key),
+        decodeUserKey(claim.key),
         ConditionKind.revisionEquals,
         claim.revision,
       );

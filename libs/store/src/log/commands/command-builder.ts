@@ -1,4 +1,4 @@
-import { assert, EMPTY_BYTES, viewOf, writeU53 } from '@holdfast/io';
+import { assert, EMPTY_BYTES, toDataView, writeU53 } from '@holdfast/io';
 import { DATA_KEY_PREFIX_BYTES, writeDataKey } from '../../base/tree-keys.ts';
 import {
   COMMAND_BYTES_TARGET,
@@ -24,7 +24,7 @@ const COMMAND_BYTES_FIRST = 512;
 /** Builds a command. Every method copies its arguments; the caller can reuse the buffers at once. */
 export class CommandBuilder {
   #bytes: Uint8Array = new Uint8Array(COMMAND_BYTES_FIRST);
-  #view: DataView = viewOf(this.#bytes);
+  #view: DataView = toDataView(this.#bytes);
   #length = HEAD_BYTES[COMMAND_VERSION_MAX];
   #ops = 0;
   #version: CommandVersion = COMMAND_VERSION_MAX;
@@ -296,6 +296,6 @@ export class CommandBuilder {
     const grown = new Uint8Array(Math.max(length, this.#bytes.length * 2));
     grown.set(this.#bytes.subarray(0, this.#length));
     this.#bytes = grown;
-    this.#view = viewOf(grown);
+    this.#view = toDataView(grown);
   }
 }

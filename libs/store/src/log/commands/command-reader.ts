@@ -1,8 +1,8 @@
-import { assert, loadU16, loadU32, loadU53, viewOf } from '@holdfast/io';
+import { assert, loadU16, loadU32, loadU53, toDataView } from '@holdfast/io';
 import { keyspaceAt } from '../../base/tree-keys.ts';
 import {
   type ConditionKind,
-  deleteEndOf,
+  readDeleteEnd,
   DELTA_BYTES,
   GOES_ON_BIT,
   HEAD_BYTES,
@@ -11,7 +11,7 @@ import {
   OP_HEAD_BYTES,
   RETURN_EXISTED_BIT,
 } from './command.ts';
-import { type CommandVersion, commandVersionOf, NewerFormatError } from '../../base/format-version.ts';
+import { type CommandVersion, toCommandVersion, NewerFormatError } from '../../base/format-version.ts';
 
 /** By their numbers. An unknown one would have the effect of another kind. */
 const KNOWN_KINDS = new Uint8Array(RETURN_EXISTED_BIT);
@@ -38,7 +38,7 @@ export class CommandReader {
 
   constructor(bytes: Uint8Array) {
     this.#bytes = bytes;
-    this.version = commandVersionOf(bytes[0]);
+    this.version = toCommandVersion(bytes[0]);
     this.#next = HEAD_BYTES[this.version];
     assert(bytes.length >= this.#next, 'a command has a head');
     this.ops = loadU16(bytes, 2);
@@ -104,7 +104,7 @@ export class CommandReader {
 
   /** Increment: the number to add. */
   get delta(): number {
-    return Number(viewOf(this.#bytes).getBigInt64(this.#start + OP_HEAD_BYTES + this.#keyBytes, true));
+    return Number(toDataView(this.#bytes).getBigInt64(this.#start + OP_HEAD_BYTES + this.#keyBytes, true));
   }
 
   /** Increment: expiry of a counter that it creates, in milliseconds since 1970; 0 = never. */
@@ -148,7 +148,7 @@ export class CommandReader {
 
   /** Deletion of a range: the tree key after the last one. */
   get deleteEnd(): Uint8Array {
-    return deleteEndOf(this.value);
+    return readDeleteEnd(this.value);
   }
 
   /** The keyspace of the current op, whose key is a data key. */

@@ -1,4 +1,4 @@
-import { viewOf, writeU53 } from '@holdfast/io';
+import { toDataView, writeU53 } from '@holdfast/io';
 import type { CommandVersion } from '../../base/format-version.ts';
 
 /**
@@ -30,7 +30,7 @@ import type { CommandVersion } from '../../base/format-version.ts';
  * resolve                            transaction id | u8 `Resolution`; condition revision: that of the transaction;
  *                                    since version 3
  * forget                             transaction id; since version 3
- * released                           keys of `LeftValues`, as fields; condition revision: the highest of their records;
+ * released                           keys of `ReleasedValues`, as fields; condition revision: the highest of their records;
  *                                    since version 4
  * split          first tree key      a `SplitStep`: the key is that of the right half; only op; since version 3
  * merge                              a `MergeStep`; only op; since version 4
@@ -136,12 +136,12 @@ export type ConditionKind = (typeof ConditionKind)[keyof typeof ConditionKind];
 /** A command without ops. It closes `revision`: no later command writes at or below it. It also records the time. */
 export function closeCommand(revision: number, version: CommandVersion, timeMs: number): Uint8Array {
   const command = new Uint8Array(HEAD_BYTES[version]);
-  writeHead(viewOf(command), version, 0, revision + 1, timeMs);
+  writeHead(toDataView(command), version, 0, revision + 1, timeMs);
   return command;
 }
 
 /** The end of a deletion: the tree key after the last one. @param value of its op */
-export function deleteEndOf(value: Uint8Array): Uint8Array {
+export function readDeleteEnd(value: Uint8Array): Uint8Array {
   return value.subarray(LIMIT_BYTES);
 }
 

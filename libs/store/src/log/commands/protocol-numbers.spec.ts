@@ -1,7 +1,7 @@
 import { Condition, OpKind } from '@holdfast/wire';
 import { expect, it } from 'vitest';
 import { ConditionKind, MutationKind } from './command.ts';
-import { conditionInLog, opKindOf } from './protocol-numbers.ts';
+import { conditionInLog, toOpKind } from './protocol-numbers.ts';
 
 it('each condition of the protocol has the number of the same condition in the log', () => {
   const inLog = Object.entries(Condition).map(([name, condition]) => [name, conditionInLog(condition)]);
@@ -11,10 +11,10 @@ it('each condition of the protocol has the number of the same condition in the l
 it.each(['put', 'delete', 'increment', 'transaction', 'deleteRange', 'dropKeyspace'] as const)(
   'a %s in the log answers the operation of that name',
   (name) => {
-    expect(opKindOf(MutationKind[name])).toBe(OpKind[name]);
+    expect(toOpKind(MutationKind[name])).toBe(OpKind[name]);
   },
 );
 
 it('what the node itself proposes answers no request', () => {
-  expect(() => opKindOf(MutationKind.expire)).toThrow(/no request/);
+  expect(() => toOpKind(MutationKind.expire)).toThrow(/no request/);
 });

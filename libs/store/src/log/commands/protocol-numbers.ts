@@ -63,7 +63,7 @@ const OP_KINDS: Readonly<Record<AnsweredKind, OpKind>> = {
 };
 
 /** The protocol number of a mutation with a response. */
-export function opKindOf(kind: MutationKind): OpKind {
+export function toOpKind(kind: MutationKind): OpKind {
   const opKind = (OP_KINDS as Partial<Record<MutationKind, OpKind>>)[kind];
   if (opKind === undefined) throw new Error(`mutation of kind ${kind} answers no request`);
   return opKind;

@@ -7,7 +7,7 @@ import { SetClock } from '../../../testing/set-clock.ts';
 import { HybridClock } from '../../base/time/hybrid-clock.ts';
 import { NodeLog } from '../../log/node-log.ts';
 import { RecoveredGroup } from '../../log/recovered-group.ts';
-import { appliedMarkOf, encodeAppliedMark } from '../../range/state/applied-mark.ts';
+import { appliedMarkId, encodeAppliedMark } from '../../range/state/applied-mark.ts';
 import { CommandBuilders } from '../../log/commands/command-builders.ts';
 import { NodeTime } from '../../base/time/node-time.ts';
 import { UNPACED } from '../../range/state/indexes/paced-work.ts';
@@ -17,7 +17,7 @@ import { handshakeSelf } from '../../base/peers/handshake-self.ts';
 import { DEFAULT_SETTINGS } from '../../base/settings.ts';
 import { keepBases, type OpenedReplicas, openReplicas } from './recovery.ts';
 import { alignWithTree } from '../../range/open-replica.ts';
-import { lockKeyOf } from '../../base/tree-keys.ts';
+import { encodeLockKey } from '../../base/tree-keys.ts';
 
 function groupOf(commit: number, ...terms: readonly number[]): RecoveredGroup {
   const group = new RecoveredGroup();
@@ -122,7 +122,7 @@ it('a node whose tree is ahead of its log starts again and again, whatever is ap
   await persist(first.log, META_RANGE, 1, 1);
   // A quorum of others had entries 2 .. 5; they were applied and flushed, and the power went.
   const batch = new WriteBatch();
-  batch.mark(appliedMarkOf(META_RANGE), encodeAppliedMark({ index: 5, term: 1, revision: 9 }));
+  batch.mark(appliedMarkId(META_RANGE), encodeAppliedMark({ index: 5, term: 1, revision: 9 }));
   first.tree.apply(batch);
   await first.tree.flush();
   await first.tree.close();
@@ -153,7 +153,7 @@ it('a node starts although the locks of a range are damaged, and waits for a cop
   const directory = new Directory(3);
   const first = await directory.start();
   const batch = new WriteBatch();
-  batch.put(lockKeyOf(META_RANGE, new Uint8Array(16)), 9, new Uint8Array(500));
+  batch.put(encodeLockKey(META_RANGE, new Uint8Array(16)), 9, new Uint8Array(500));
   first.tree.apply(batch);
   await first.tree.flush();
   await first.tree.close();

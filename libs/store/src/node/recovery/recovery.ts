@@ -3,8 +3,8 @@ import { CorruptionError, type Tree, WriteBatch } from '@holdfast/lsm';
 import type { NodeLog } from '../../log/node-log.ts';
 import type { RecoveredGroup } from '../../log/recovered-group.ts';
 import {
-  appliedMarkOf,
-  descriptorMarkOf,
+  appliedMarkId,
+  descriptorMarkId,
   encodeAppliedMark,
   isAbsorbedMark,
   isRemovalMark,
@@ -138,7 +138,7 @@ async function writeInitialState(
 ): Promise<void> {
   const batch = new WriteBatch();
   for (const descriptor of ranges) {
-    batch.mark(descriptorMarkOf(descriptor.id), encodeDescriptor(descriptor));
+    batch.mark(descriptorMarkId(descriptor.id), encodeDescriptor(descriptor));
     if (descriptor.id === META_RANGE) {
       batch.put(keyspaceKey(DEFAULT_KEYSPACE.name), INITIAL_REVISION, encodeKeyspace(DEFAULT_KEYSPACE));
       const membership = storedMembership(
@@ -146,7 +146,7 @@ async function writeInitialState(
       );
       batch.put(membershipTreeKey(), INITIAL_REVISION, membership);
     }
-    batch.mark(appliedMarkOf(descriptor.id), encodeAppliedMark({ ...INITIAL_MARK, commandVersion }));
+    batch.mark(appliedMarkId(descriptor.id), encodeAppliedMark({ ...INITIAL_MARK, commandVersion }));
   }
   tree.apply(batch);
   await tree.flush();

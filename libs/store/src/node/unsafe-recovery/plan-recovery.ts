@@ -2,7 +2,7 @@ import { EMPTY_BYTES, type NodeId, type RangeId, rangeId } from '@holdfast/io';
 import { lacksQuorum } from '@holdfast/raft';
 import { META_RANGE, SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
 import type { UnsafeRecovery } from '../../base/identity.ts';
-import { newestOf } from '../../control/placement/known-ranges.ts';
+import { pickNewest } from '../../control/placement/known-ranges.ts';
 import { toHex } from '../../base/hex.ts';
 import { DATA_KEYS_END, dataKey } from '../../base/tree-keys.ts';
 import type { DiskReport, HexSpan, KeyspaceReport, ReplicaReport } from './disk-report.ts';
@@ -58,11 +58,11 @@ export function planRecovery(reports: readonly DiskReport[]): RecoveryPlan {
   const named = [
     ...latest.members,
     ...disks.flatMap(({ lostNodes }) => lostNodes),
-    ...replicas.flatMap(membersOf),
+    ...replicas.flatMap(listMembers),
   ];
   const lostNodes = [...new Set(named)].filter((node) => !survivors.includes(node)).sort((a, b) => a - b);
   // A replica that has been removed from its range takes part in nothing.
-  const members = replicas.filter((replica) => membersOf(replica).includes(replica.node)).sort(byStart);
+  const members = replicas.filter((replica) => listMembers(replica).includes(replica.node)).sort(byStart);
   const generationsMin = fenceOutdated(members, lostNodes);
   const surviving = survivingRanges(members, lostNodes);
   if (!surviving.some(({ range }) => range === META_RANGE))
@@ -116,7 +116,7 @@ function survivingRanges(
   return Array.from(ranges.values(), (all): RangeOutcome => {
     const latest = all.reduce((a, b) => (b.generation > a.generation ? b : a));
     const { range, start, conf } = latest;
-    const copies = all.filter(({ node }) => membersOf(latest).includes(node));
+    const copies = all.filter(({ node }) => listMembers(latest).includes(node));
     return {
       range,
       start,
@@ -140,14 +140,14 @@ function fenceOutdated(
   replicas: readonly Replica[],
   lostNodes: readonly NodeId[],
 ): UnsafeRecovery['generationsMin'] {
-  const latest = newestOf(replicas.map(({ range: id, generation }) => ({ id, generation })));
+  const latest = pickNewest(replicas.map(({ range: id, generation }) => ({ id, generation })));
   const generationsMin: Record<RangeId, number> = {};
   let open: readonly Replica[] = [];
   for (const replica of replicas) {
     open = open.filter(({ end }) => end > replica.start);
     for (const other of open) {
       const [older, newer] = other.generation < replica.generation ? [other, replica] : [replica, other];
-      if (!lacksQuorum(older.conf, lostNodes) || membersOf(older).includes(newer.node)) continue;
+      if (!lacksQuorum(older.conf, lostNodes) || listMembers(older).includes(newer.node)) continue;
       const { generation } = latest.get(older.range) ?? older;
       if (generation === older.generation) {
         throw new RecoveryError(
@@ -173,7 +173,7 @@ function gapsBetween(spans: readonly HexSpan[]): readonly HexSpan[] {
   return gaps;
 }
 
-function membersOf({ conf }: ReplicaReport): readonly NodeId[] {
+function listMembers({ conf }: ReplicaReport): readonly NodeId[] {
   return [...conf.voters, ...conf.votersOutgoing, ...conf.learners];
 }
 

@@ -1,17 +1,17 @@
 import { decodeKeyspaceRecord, KEYSPACE_RECORDS } from '@holdfast/catalog';
 import { pureKernels } from '@holdfast/io';
 import { type Tree, WriteBatch } from '@holdfast/lsm';
-import { confStateOf } from '@holdfast/raft';
+import { createConfState } from '@holdfast/raft';
 import { CommandReader } from '../../log/commands/command-reader.ts';
 import { readStoredValue } from '../../base/stored-value.ts';
 import { META_RANGE, SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
 import { type DirectoryIdentity, readIdentity, writeIdentity } from '../../base/identity.ts';
-import { Roster } from '../../base/roster.ts';
+import { MemberList } from '../../base/roster.ts';
 import type { NodeOptions } from '../../base/node-options.ts';
 import { DEFAULT_SETTINGS } from '../../base/settings.ts';
 import {
-  appliedMarkOf,
-  descriptorMarkOf,
+  appliedMarkId,
+  descriptorMarkId,
   encodeAppliedMark,
   firstMark,
 } from '../../range/state/applied-mark.ts';
@@ -20,7 +20,7 @@ import { encodeDescriptor } from '../../range/state/descriptor.ts';
 import { fromHex, toHex } from '../../base/hex.ts';
 import { openStorage, type Storage } from '../recovery/open-storage.ts';
 import { readDescriptors } from '../recovery/recovery.ts';
-import { markOf } from '../../range/open-replica.ts';
+import { readAppliedMark } from '../../range/open-replica.ts';
 import { hasNext } from '../../base/cursor.ts';
 import { wallMsOfRevision } from '../../base/revision.ts';
 import { dataKey } from '../../base/tree-keys.ts';
@@ -40,7 +40,7 @@ export type StoppedNodeOptions = Pick<
  */
 export function inspectDisk(options: StoppedNodeOptions): Promise<DiskReport> {
   return withStorage(options, async (identity, storage) => {
-    const roster = new Roster(storage.tree, []);
+    const roster = new MemberList(storage.tree, []);
     await roster.refresh(0, () => undefined);
     return {
       clusterId: identity.clusterId,
@@ -78,20 +78,20 @@ export function applyRecovery(options: StoppedNodeOptions, plan: RecoveryPlan): 
     );
     const batch = new WriteBatch();
     for (const { range: id, state, nodes, start, end } of plan.ranges) {
-      if (state !== 'lost' || nodes[0] !== identity.nodeId || tree.mark(descriptorMarkOf(id)) !== undefined)
+      if (state !== 'lost' || nodes[0] !== identity.nodeId || tree.mark(descriptorMarkId(id)) !== undefined)
         continue;
       const bounds = { start: fromHex(start), end: fromHex(end) };
       const descriptor = {
         id,
         ...bounds,
         generation,
-        conf: confStateOf(nodes),
+        conf: createConfState(nodes),
         confRevision: 0,
         closed,
         indexes: [],
       };
-      batch.mark(descriptorMarkOf(id), encodeDescriptor(descriptor));
-      batch.mark(appliedMarkOf(id), encodeAppliedMark(firstMark(markOf(tree, META_RANGE))));
+      batch.mark(descriptorMarkId(id), encodeDescriptor(descriptor));
+      batch.mark(appliedMarkId(id), encodeAppliedMark(firstMark(readAppliedMark(tree, META_RANGE))));
     }
     tree.apply(batch);
     await tree.flush();
@@ -125,7 +125,7 @@ function readReplicas({ tree, groups }: Storage): readonly ReplicaReport[] {
   return readDescriptors(tree).map(({ id, start, end, generation, conf }) => {
     const command = groups.get(id)?.entries.findLast(({ kind, data }) => kind === 0 && data.length > 0);
     const logged = command === undefined ? 0 : new CommandReader(command.data).lastRevision;
-    const revision = Math.max(markOf(tree, id).revision, logged);
+    const revision = Math.max(readAppliedMark(tree, id).revision, logged);
     // A new range has revision 1.
     const lastWriteMs = revision > 1 ? wallMsOfRevision(revision) : 0;
     return { range: id, start: toHex(start), end: toHex(end), generation, conf, lastWriteMs };

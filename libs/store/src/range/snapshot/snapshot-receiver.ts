@@ -7,7 +7,7 @@ import {
   type Kernels,
   type NodeId,
   type RangeId,
-  viewOf,
+  toDataView,
 } from '@holdfast/io';
 import type { ErrorCode, SnapshotAck, SnapshotChunk } from '@holdfast/wire';
 import { ScratchDirectories } from './scratch-directory.ts';
@@ -188,7 +188,7 @@ export class SnapshotReceiver {
   #readHead(staging: Staging): Uint8Array {
     const bytes = staging.headBytes;
     if (bytes.length < HEAD_LENGTH_BYTES) return new Uint8Array(0);
-    const end = HEAD_LENGTH_BYTES + viewOf(bytes).getUint32(0, true);
+    const end = HEAD_LENGTH_BYTES + toDataView(bytes).getUint32(0, true);
     if (end > SNAPSHOT_HEAD_BYTES_MAX + HEAD_LENGTH_BYTES) throw new Error('a snapshot head above its limit');
     if (bytes.length < end) return new Uint8Array(0);
     const head = decodeSnapshotHead(bytes.subarray(HEAD_LENGTH_BYTES, end));

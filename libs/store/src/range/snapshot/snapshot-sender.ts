@@ -14,14 +14,14 @@ import type { SnapshotMeta } from '@holdfast/raft';
 import type { SnapshotAck, SnapshotChunk } from '@holdfast/wire';
 import {
   type AppliedMark,
-  appliedMarkOf,
+  appliedMarkId,
   decodeAppliedMark,
-  descriptorMarkOf,
+  descriptorMarkId,
 } from '../state/applied-mark.ts';
 import { decodeDescriptor, type RangeDescriptor } from '../state/descriptor.ts';
 import type { NodeBuggifyPoint } from '../../base/buggify.ts';
 import type { Replica } from '../replica.ts';
-import { SPANS_MAX, spansOf } from '../../base/tree-keys.ts';
+import { SPANS_MAX, listSpans } from '../../base/tree-keys.ts';
 import { ScratchDirectories } from './scratch-directory.ts';
 import { encodeSnapshotHead } from '../state/snapshot-head.ts';
 
@@ -168,10 +168,10 @@ export class SnapshotSender {
     const { disk, tree } = this.#host;
     const directories = this.#directoriesOf(replica.id);
     for (const directory of directories) await this.#scratch.take(directory);
-    const { mark, descriptor } = stateOf(tree, replica.id);
+    const { mark, descriptor } = readState(tree, replica.id);
     // All start before anything else can be applied, so they have the same state.
     const exports = await allEnded(
-      spansOf(descriptor).map(({ start, end }, i) => tree.exportRange(directories[i], start, end)),
+      listSpans(descriptor).map(({ start, end }, i) => tree.exportRange(directories[i], start, end)),
     );
     const tables = exports.flatMap((part) => part.tables);
     const rangeTombstones = exports.flatMap((part) => part.rangeTombstones);
@@ -280,11 +280,11 @@ function pauseKey(range: RangeId, to: NodeId): string {
  * The current state of the tree. The mark of the replica can be older: it is updated shortly after the tree when an
  * entry had to wait for the disk. A snapshot with the older mark would apply that entry twice.
  */
-function stateOf(
+function readState(
   tree: Tree,
   range: RangeId,
 ): { readonly mark: AppliedMark; readonly descriptor: RangeDescriptor } {
-  const [mark, described] = [tree.mark(appliedMarkOf(range)), tree.mark(descriptorMarkOf(range))];
+  const [mark, described] = [tree.mark(appliedMarkId(range)), tree.mark(descriptorMarkId(range))];
   assert(mark !== undefined && described !== undefined, 'a leader has the state of its range');
   const descriptor = decodeDescriptor(described);
   assert(descriptor !== undefined, 'a stored descriptor is readable');

@@ -18,9 +18,9 @@ import { encodeDescriptor, type RangeDescriptor } from '../state/descriptor.ts';
 import type { Replica } from '../replica.ts';
 import { StateMachine } from '../state/state-machine.ts';
 import {
-  appliedMarkOf,
+  appliedMarkId,
   decodeAppliedMark,
-  descriptorMarkOf,
+  descriptorMarkId,
   encodeAppliedMark,
 } from '../state/applied-mark.ts';
 import { SnapshotReceiver } from './snapshot-receiver.ts';
@@ -47,8 +47,8 @@ async function treeWith(disk: SimDisk, rows: readonly [string, number, string | 
     if (value === undefined) batch.delete(utf8(key), revision);
     else batch.put(utf8(key), revision, utf8(value));
   }
-  batch.mark(appliedMarkOf(RANGE), encodeAppliedMark(MARK));
-  batch.mark(descriptorMarkOf(RANGE), encodeDescriptor(DESCRIPTOR));
+  batch.mark(appliedMarkId(RANGE), encodeAppliedMark(MARK));
+  batch.mark(descriptorMarkId(RANGE), encodeDescriptor(DESCRIPTOR));
   tree.apply(batch);
   return tree;
 }
@@ -165,7 +165,7 @@ describe('snapshot transfer', () => {
       const found = await contents(toTree);
       expect(found.filter(inRange)).toEqual(expected);
       expect(found.filter((row) => !inRange(row))).toEqual(['a-1@5=outside, stays', 'z-1@6=outside, stays']);
-      expect(decodeAppliedMark(toTree.durableMark(appliedMarkOf(RANGE))!)).toEqual(MARK);
+      expect(decodeAppliedMark(toTree.durableMark(appliedMarkId(RANGE))!)).toEqual(MARK);
       await fromTree.close();
       await toTree.close();
     }

@@ -10,7 +10,7 @@ import {
   readSnapshotAck,
   readSnapshotChunk,
 } from '@holdfast/wire';
-import type { EndedRanges } from '../ended-ranges.ts';
+import type { SubsumedRanges } from '../ended-ranges.ts';
 import { haveCommonKeys, type RangeDescriptor } from '../state/descriptor.ts';
 import type { Replica } from '../replica.ts';
 import { SCRATCH_DIRECTORY } from './scratch-directory.ts';
@@ -21,7 +21,7 @@ import type { Service } from '../../base/service.ts';
 import type { Peers } from '../../base/peers/peers.ts';
 import type { Ranges } from '../ranges.ts';
 import { unclaimed } from '../../base/key-spans.ts';
-import { spansOf } from '../../base/tree-keys.ts';
+import { listSpans } from '../../base/tree-keys.ts';
 
 /** Used instead of a transfer id: the copy of the peer is damaged, and it requests a snapshot. */
 const ASKED = 0;
@@ -35,7 +35,7 @@ export class Snapshots implements Service {
   readonly #context: NodeContext;
   readonly #ranges: Ranges;
   readonly #peers: Peers;
-  readonly #ended: Pick<EndedRanges, 'ended'>;
+  readonly #ended: Pick<SubsumedRanges, 'ended'>;
   readonly #sender: SnapshotSender;
   readonly #receiver: SnapshotReceiver;
   /** Ranges with a snapshot installation in progress, as they will be. They receive messages, but apply no entries. */
@@ -43,7 +43,12 @@ export class Snapshots implements Service {
   /** Announcements that arrived while committed entries were being applied. */
   readonly #postponed = new Map<Replica, Message>();
 
-  constructor(context: NodeContext, ranges: Ranges, peers: Peers, endedRanges: Pick<EndedRanges, 'ended'>) {
+  constructor(
+    context: NodeContext,
+    ranges: Ranges,
+    peers: Peers,
+    endedRanges: Pick<SubsumedRanges, 'ended'>,
+  ) {
     this.#context = context;
     this.#ranges = ranges;
     this.#peers = peers;
@@ -185,8 +190,8 @@ export class Snapshots implements Service {
     const others = [...this.#ranges.values()].filter(
       (other) => other !== replica && !absorbed.includes(other),
     );
-    const kept = others.flatMap(({ descriptor }) => spansOf(descriptor));
-    const spans = absorbed.flatMap(({ descriptor }) => spansOf(descriptor));
+    const kept = others.flatMap(({ descriptor }) => listSpans(descriptor));
+    const spans = absorbed.flatMap(({ descriptor }) => listSpans(descriptor));
     try {
       await replica.applier.install(staged, {
         ranges: absorbed.map(({ id }) => id),

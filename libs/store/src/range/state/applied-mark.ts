@@ -1,7 +1,7 @@
 import { assert, equalBytes, loadU53, type RangeId, rangeId, storeU53 } from '@holdfast/io';
 import { wallMsOfRevision } from '../../base/revision.ts';
 import type { CommandReader } from '../../log/commands/command-reader.ts';
-import { type CommandVersion, commandVersionOf } from '../../base/format-version.ts';
+import { type CommandVersion, toCommandVersion } from '../../base/format-version.ts';
 
 /**
  * The position up to which a range is applied. Stored with the memtable and durable with its flush.
@@ -20,7 +20,7 @@ export interface AppliedMark {
   readonly commandVersion?: CommandVersion;
   /**
    * The time of the range, in milliseconds since 1970: it determines what has expired. Since command version 2; before,
-   * the revision determines it ({@link timeOf}).
+   * the revision determines it ({@link appliedTimeMs}).
    */
   readonly timeMs?: number;
 }
@@ -31,7 +31,7 @@ const MARK_BYTES_OF_VERSION_1 = 24;
 const RANGE_ID_LIMIT = 2 ** 31;
 
 /** The time of a range at this mark, in milliseconds since 1970. */
-export function timeOf({ timeMs, revision }: AppliedMark): number {
+export function appliedTimeMs({ timeMs, revision }: AppliedMark): number {
   return timeMs ?? wallMsOfRevision(revision);
 }
 
@@ -50,18 +50,18 @@ export function markAt(
   const { version = 1, lastRevision = 0, timeMs = 0 } = command ?? {};
   const commandVersion = version > versionBefore ? version : versionBefore;
   const mark = { index, term, revision: Math.max(before.revision, lastRevision), commandVersion };
-  return commandVersion === 1 ? mark : { ...mark, timeMs: Math.max(timeOf(before), timeMs) };
+  return commandVersion === 1 ? mark : { ...mark, timeMs: Math.max(appliedTimeMs(before), timeMs) };
 }
 
 /** The mark of the tree with the {@link AppliedMark} of the range. */
-export function appliedMarkOf(range: RangeId): number {
+export function appliedMarkId(range: RangeId): number {
   assert(range < RANGE_ID_LIMIT, 'a range id is below 2^31');
   return range;
 }
 
 /** The mark of the tree with the descriptor of the range. It becomes durable together with the data. */
-export function descriptorMarkOf(range: RangeId): number {
-  return appliedMarkOf(range) + RANGE_ID_LIMIT;
+export function descriptorMarkId(range: RangeId): number {
+  return appliedMarkId(range) + RANGE_ID_LIMIT;
 }
 
 /** In place of the descriptor: the replica was removed, and its log may not be deleted yet. */
@@ -100,5 +100,5 @@ export function decodeAppliedMark(bytes: Uint8Array): AppliedMark {
   const mark = { index: loadU53(bytes, 0), term: loadU53(bytes, 8), revision: loadU53(bytes, 16) };
   if (bytes.length === MARK_BYTES_OF_VERSION_1) return mark;
   assert(bytes.length === MARK_BYTES, 'an applied mark has 24 or 40 bytes');
-  return { ...mark, commandVersion: commandVersionOf(loadU53(bytes, 24)), timeMs: loadU53(bytes, 32) };
+  return { ...mark, commandVersion: toCommandVersion(loadU53(bytes, 24)), timeMs: loadU53(bytes, 32) };
 }

@@ -8,7 +8,7 @@ import type { ChangeKind } from '@holdfast/wire';
  * ranges, that can be below earlier ones. Changes are final after `advanced` with their revision, which follows the write
  * to the tree.
  */
-export interface ChangeTap {
+export interface ChangeListener {
   /**
    * @param key tree key: a view, valid during the call
    * @param stored the new stored value (a view); undefined: deleted

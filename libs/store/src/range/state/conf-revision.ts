@@ -1,4 +1,4 @@
-import { readU53, viewOf, writeU53 } from '@holdfast/io';
+import { readU53, toDataView, writeU53 } from '@holdfast/io';
 
 const CONTEXT_BYTES = 8;
 
@@ -8,11 +8,11 @@ const CONTEXT_BYTES = 8;
  */
 export function confChangeContext(revision: number): Uint8Array {
   const bytes = new Uint8Array(CONTEXT_BYTES);
-  writeU53(viewOf(bytes), 0, revision);
+  writeU53(toDataView(bytes), 0, revision);
   return bytes;
 }
 
 /** 0 for a change without a record, such as the end of a joint configuration. */
 export function readConfRevision(context: Uint8Array): number {
-  return context.length === CONTEXT_BYTES ? readU53(viewOf(context), 0) : 0;
+  return context.length === CONTEXT_BYTES ? readU53(toDataView(context), 0) : 0;
 }

@@ -18,11 +18,11 @@ function isEqual(a: readonly NodeId[], b: readonly NodeId[]): boolean {
 }
 
 /** Whether the node holds the range, as a voter or learner. */
-export function isMemberOf(conf: ConfState, node: NodeId): boolean {
-  return isVoterOf(conf, node) || conf.learners.includes(node);
+export function hasMember(conf: ConfState, node: NodeId): boolean {
+  return hasVoter(conf, node) || conf.learners.includes(node);
 }
 
 /** Whether the node votes in either half of the configuration. */
-export function isVoterOf({ voters, votersOutgoing }: ConfState, node: NodeId): boolean {
+export function hasVoter({ voters, votersOutgoing }: ConfState, node: NodeId): boolean {
   return voters.includes(node) || votersOutgoing.includes(node);
 }

@@ -5,7 +5,7 @@ import { MutationKind, SPLIT_VERSION } from '../../log/commands/command.ts';
 import {
   changeIndexes,
   decodeIndexChange,
-  dropIndexesOf,
+  dropKeyspaceIndexes,
   isRequested,
   withoutClaims,
 } from './indexes/index-change.ts';
@@ -73,7 +73,7 @@ export function describedBy(
     ...descriptor,
     closed: closed.with(dropped),
     fences: undecidedFences(descriptor.fences, closed.with(dropped)),
-    indexes: dropIndexesOf(descriptor.indexes, dropped),
+    indexes: dropKeyspaceIndexes(descriptor.indexes, dropped),
   };
 }
 

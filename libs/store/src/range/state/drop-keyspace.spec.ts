@@ -3,8 +3,8 @@ import { Tree } from '@holdfast/lsm';
 import { SimDisk } from '@holdfast/sim';
 import { beforeEach, expect, it } from 'vitest';
 import { AppliedRange } from '../../../testing/applied-range.ts';
-import { dataKey, idempotencyKeyOf } from '../../base/tree-keys.ts';
-import { descriptorMarkOf } from './applied-mark.ts';
+import { dataKey, encodeRecordKey } from '../../base/tree-keys.ts';
+import { descriptorMarkId } from './applied-mark.ts';
 import type { CommandBuilder } from '../../log/commands/command-builder.ts';
 import { ConditionKind } from '../../log/commands/command.ts';
 import { decodeDescriptor } from './descriptor.ts';
@@ -58,7 +58,7 @@ it('refuses every write to a closed keyspace, and does what stands beside it in 
   expect(await range.keys(CLOSED)).toEqual([]);
   expect(await range.keys(OPEN)).toEqual(['increment', 'put']);
   // The request may come again, for the next keyspace of that name.
-  expect(await range.tree.get(idempotencyKeyOf(RANGE, name))).toBeUndefined();
+  expect(await range.tree.get(encodeRecordKey(RANGE, name))).toBeUndefined();
   const deletion = await range.apply((command) => command.deleteRange(CLOSED, utf8('a'), END, 10));
   expect(deletion.get(0)).toMatchObject({ verdict: 'keyspace-closed' });
 });
@@ -101,7 +101,7 @@ it('returns the next start key when the range ends inside the keyspace', async (
 
 it('writes down with the entry itself that the keyspace is closed', async () => {
   await range.drop(CLOSED);
-  const descriptor = decodeDescriptor(range.tree.mark(descriptorMarkOf(RANGE)) ?? EMPTY_BYTES);
+  const descriptor = decodeDescriptor(range.tree.mark(descriptorMarkId(RANGE)) ?? EMPTY_BYTES);
   expect(descriptor?.closed.has(CLOSED)).toBe(true);
   expect(descriptor?.closed.has(OPEN as KeyspaceId)).toBe(false);
 });

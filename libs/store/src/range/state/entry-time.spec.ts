@@ -3,8 +3,8 @@ import { Tree } from '@holdfast/lsm';
 import { SimDisk } from '@holdfast/sim';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { REVISION_EPOCH_MS, revisionOfWallMs } from '../../base/revision.ts';
-import { dataKey, expiryKeyOf } from '../../base/tree-keys.ts';
-import { type AppliedMark, decodeAppliedMark, encodeAppliedMark, timeOf } from './applied-mark.ts';
+import { dataKey, encodeExpiryKey } from '../../base/tree-keys.ts';
+import { type AppliedMark, decodeAppliedMark, encodeAppliedMark, appliedTimeMs } from './applied-mark.ts';
 import { CommandBuilder } from '../../log/commands/command-builder.ts';
 import { CommandReader } from '../../log/commands/command-reader.ts';
 import { ConditionKind } from '../../log/commands/command.ts';
@@ -72,7 +72,7 @@ describe('what has expired', () => {
 
 describe('a sweep', () => {
   const dueMs = NOW_MS + 2000;
-  const expiryKey = expiryKeyOf(RANGE, dueMs, dataKey(1, KEY));
+  const expiryKey = encodeExpiryKey(RANGE, dueMs, dataKey(1, KEY));
   const live = async (): Promise<boolean> => (await tree.get(dataKey(1, KEY))) !== undefined;
 
   it('removes a counter that was incremented after it had looked: both versions expire together', async () => {
@@ -88,15 +88,15 @@ describe('a sweep', () => {
     await applyAt(NOW_MS, 20, put(dueMs + 1));
     await applyAt(dueMs, 30, (builder) => builder.expire(expiryKey, 10));
     expect(await live()).toBe(true);
-    expect(await tree.get(expiryKeyOf(RANGE, dueMs + 1, dataKey(1, KEY)))).toBeDefined();
+    expect(await tree.get(encodeExpiryKey(RANGE, dueMs + 1, dataKey(1, KEY)))).toBeDefined();
   });
 });
 
 it('the time of a range is kept with its mark, and that of version 1 is the time of its revision', () => {
   const mark = { index: 3, term: 2, revision: revisionOfWallMs(NOW_MS), commandVersion: 1 } as const;
   const kept = decodeAppliedMark(encodeAppliedMark(mark));
-  expect([kept, timeOf(kept)]).toEqual([{ index: 3, term: 2, revision: mark.revision }, NOW_MS]);
+  expect([kept, appliedTimeMs(kept)]).toEqual([{ index: 3, term: 2, revision: mark.revision }, NOW_MS]);
   const later = { ...mark, commandVersion: 2, timeMs: NOW_MS - 5 } as const;
   expect(decodeAppliedMark(encodeAppliedMark(later))).toEqual(later);
-  expect(timeOf(later)).toBe(NOW_MS - 5);
+  expect(appliedTimeMs(later)).toBe(NOW_MS - 5);
 });

@@ -7,7 +7,7 @@ import { type RangeDescriptor, rangeContains } from './descriptor.ts';
  * Whether the range has the keys that an operation needs from it. A scan continues in the next range by its answer. The
  * caller of a reverse scan, of a query or of an export chooses its end by a map, which can be from before a split.
  */
-export function holdsKeysOf(descriptor: RangeDescriptor, reader: DataRequestReader, op: number): boolean {
+export function containsOpKeys(descriptor: RangeDescriptor, reader: DataRequestReader, op: number): boolean {
   const kind = reader.kind(op);
   if (kind === OpKind.lookup) {
     // The caller asks every range that it knows. If the keys of one have changed, it may not know all.

@@ -4,7 +4,7 @@ import type { Pacing } from '@holdfast/query';
 import { UNPACED } from './indexes/paced-work.ts';
 import { wallMsOfRevision } from '../../base/revision.ts';
 import { RangeTransactions, type TransactionState } from './transactions/range-transactions.ts';
-import { type AppliedMark, appliedMarkOf, descriptorMarkOf, encodeAppliedMark } from './applied-mark.ts';
+import { type AppliedMark, appliedMarkId, descriptorMarkId, encodeAppliedMark } from './applied-mark.ts';
 import { encodeDescriptor, type RangeDescriptor } from './descriptor.ts';
 import { RowWriter } from './writes/row-writer.ts';
 import { WriteRules } from './writes/write-rules.ts';
@@ -82,12 +82,12 @@ export class RangeState {
 
   /** The current command changes the descriptor. */
   describe(descriptor: RangeDescriptor): void {
-    this.batch.mark(descriptorMarkOf(this.range), encodeDescriptor(descriptor));
+    this.batch.mark(descriptorMarkId(this.range), encodeDescriptor(descriptor));
   }
 
   /** Writes the batch, together with the position of its command. */
   commit(mark: AppliedMark): void {
-    this.batch.mark(appliedMarkOf(this.range), encodeAppliedMark(mark));
+    this.batch.mark(appliedMarkId(this.range), encodeAppliedMark(mark));
     this.announce(mark);
     this.tree.apply(this.batch);
     this.batch.clear();

@@ -1,4 +1,4 @@
-import { assert, concatBytes, decodeUtf8, utf8, viewOf } from '@holdfast/io';
+import { assert, concatBytes, decodeUtf8, utf8, toDataView } from '@holdfast/io';
 import type { RangeTombstone } from '@holdfast/lsm';
 import type { AppliedMark } from './applied-mark.ts';
 import { COMMAND_VERSION_MAX } from '../../base/format-version.ts';
@@ -52,7 +52,7 @@ export function encodeSnapshotHead(head: SnapshotHead): Uint8Array {
   const text = utf8(JSON.stringify(json));
   assert(text.length <= SNAPSHOT_HEAD_BYTES_MAX, 'snapshot head larger than SNAPSHOT_HEAD_BYTES_MAX');
   const length = new Uint8Array(HEAD_LENGTH_BYTES);
-  viewOf(length).setUint32(0, text.length, true);
+  toDataView(length).setUint32(0, text.length, true);
   return concatBytes([length, text]);
 }
 

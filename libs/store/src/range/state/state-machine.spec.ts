@@ -5,7 +5,7 @@ import { readTransactionAnswer } from '@holdfast/wire';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { REVISION_EPOCH_MS, revisionOfWallMs } from '../../base/revision.ts';
-import { dataKey, expiryKeyOf, userKeyOf } from '../../base/tree-keys.ts';
+import { dataKey, encodeExpiryKey, decodeUserKey } from '../../base/tree-keys.ts';
 import { type AppliedMark, decodeAppliedMark } from './applied-mark.ts';
 import { CommandBuilder } from '../../log/commands/command-builder.ts';
 import { CommandReader } from '../../log/commands/command-reader.ts';
@@ -315,7 +315,7 @@ describe('StateMachine', () => {
     const key = dataKey(1, utf8('a'));
     const expire = (revision: number): Uint8Array => {
       const builder = new CommandBuilder();
-      builder.expire(expiryKeyOf(RANGE, dueMs, key), 10);
+      builder.expire(encodeExpiryKey(RANGE, dueMs, key), 10);
       return builder.finish(revision);
     };
     expect(await settledBy(machine, put(0, due - 1, ConditionKind.absent), 2)).toEqual([
@@ -329,7 +329,7 @@ describe('StateMachine', () => {
     ]);
     await settledBy(machine, expire(due + 1), 5);
     expect(await tree.get(key)).toBeUndefined();
-    expect(await tree.get(expiryKeyOf(RANGE, dueMs, key))).toBeUndefined();
+    expect(await tree.get(encodeExpiryKey(RANGE, dueMs, key))).toBeUndefined();
     // A newer version is kept when an old entry is applied.
     await settledBy(machine, put(0, due + 10, ConditionKind.absent), 6);
     await settledBy(machine, expire(due + 20), 7);
@@ -366,7 +366,7 @@ describe('StateMachine', () => {
       const steps: string[] = [];
       const sink = sinkOf((_op, { counter, payload }) => steps.push(`${counter} ${textOf(payload)}`));
       await machine.apply(new CommandReader(entry), { index: 3, term: 1, revision: 3_000 }, sink);
-      expect(steps).toEqual([`0 ${textOf(userKeyOf(found))}`]);
+      expect(steps).toEqual([`0 ${textOf(decodeUserKey(found))}`]);
       expect(await trees[i]!.get(dataKey(1, keyOf(299)))).toBeDefined();
     }
     await Promise.all(trees.map((tree) => tree.close()));

@@ -13,25 +13,25 @@ import type { StagedSnapshot } from './snapshot-head.ts';
 import { applySplitStep } from './split/apply-step.ts';
 import { PartApplier } from './transactions/part-applier.ts';
 import type { RangeTransactions, TransactionState } from './transactions/range-transactions.ts';
-import { localKeys, spansOf } from '../../base/tree-keys.ts';
-import type { LeftValues } from './unique/left-values.ts';
-import { removeLeftValues } from './unique/remove-left-values.ts';
+import { localKeys, listSpans } from '../../base/tree-keys.ts';
+import type { ReleasedValues } from './unique/left-values.ts';
+import { removeReleasedValues } from './unique/remove-left-values.ts';
 import type { UniqueRows } from './unique/unique-rows.ts';
 import {
   ABSORBED_MARK,
   type AppliedMark,
-  appliedMarkOf,
-  descriptorMarkOf,
+  appliedMarkId,
+  descriptorMarkId,
   encodeAppliedMark,
   firstMark,
 } from './applied-mark.ts';
-import type { ChangeTap } from './change-tap.ts';
+import type { ChangeListener } from './change-tap.ts';
 import { isOutdated } from './described-by.ts';
 import { encodeDescriptor, type RangeDescriptor } from './descriptor.ts';
 import { expireKey } from './writes/expire-key.ts';
 import type { ExpiryBound } from './expiry-bound.ts';
 import { type ApplyOptions, RangeState } from './range-state.ts';
-import { UnitApplier } from './writes/unit-applier.ts';
+import { MutationApplier } from './writes/unit-applier.ts';
 
 /** Ranges that a snapshot includes, because its range has taken them over. */
 export interface AbsorbedRanges {
@@ -49,12 +49,12 @@ export interface AbsorbedRanges {
  */
 export class StateMachine {
   readonly #state: RangeState;
-  readonly #units: UnitApplier;
+  readonly #units: MutationApplier;
   readonly #parts: PartApplier;
 
   constructor(tree: Tree, range: RangeId, options: ApplyOptions = {}) {
     this.#state = new RangeState(tree, range, options);
-    this.#units = new UnitApplier(this.#state);
+    this.#units = new MutationApplier(this.#state);
     this.#parts = new PartApplier(this.#state, this.#units);
   }
 
@@ -73,7 +73,7 @@ export class StateMachine {
   }
 
   /** For the removal of claims. */
-  get leftValues(): LeftValues {
+  get leftValues(): ReleasedValues {
     return this.#state.rows.entries.leftValues;
   }
 
@@ -83,7 +83,7 @@ export class StateMachine {
   }
 
   /** Receives every change while there are watches. */
-  set tap(tap: ChangeTap | undefined) {
+  set tap(tap: ChangeListener | undefined) {
     this.#state.rows.tap = tap;
   }
 
@@ -125,8 +125,8 @@ export class StateMachine {
     state.begin(mark);
     rules.isOutdated = state.descriptor !== undefined && isOutdated(command, mark, state.descriptor);
     if (created !== undefined) {
-      batch.mark(descriptorMarkOf(created.id), encodeDescriptor(created));
-      batch.mark(appliedMarkOf(created.id), encodeAppliedMark(firstMark(mark)));
+      batch.mark(descriptorMarkId(created.id), encodeDescriptor(created));
+      batch.mark(appliedMarkId(created.id), encodeAppliedMark(firstMark(mark)));
     }
     const restoring = command.onlyOp(MutationKind.restoreStep);
     if (restoring !== undefined) return applyRestoreStep(state, restoring, mark, sink, descriptor);
@@ -164,11 +164,11 @@ export class StateMachine {
     const replaced = [...own, ...unclaimed(absorbed.spans, own)];
     await tree.ingest(paths, {
       marks: new Map([
-        [appliedMarkOf(range), encodeAppliedMark(mark)],
-        [descriptorMarkOf(range), encodeDescriptor(descriptor)],
+        [appliedMarkId(range), encodeAppliedMark(mark)],
+        [descriptorMarkId(range), encodeDescriptor(descriptor)],
         ...absorbed.ranges.flatMap((ended) => [
-          [appliedMarkOf(ended), EMPTY_BYTES] as const,
-          [descriptorMarkOf(ended), ABSORBED_MARK] as const,
+          [appliedMarkId(ended), EMPTY_BYTES] as const,
+          [descriptorMarkId(ended), ABSORBED_MARK] as const,
         ]),
       ]),
       rangeTombstones,
@@ -257,7 +257,7 @@ export class StateMachine {
       case MutationKind.merge:
         return applyMergeStep(this.#state, command, sink);
       case MutationKind.released:
-        return removeLeftValues(this.#state, command, sink);
+        return removeReleasedValues(this.#state, command, sink);
       default:
         return this.#units.apply(command, overlay, sink);
     }
@@ -269,7 +269,7 @@ export class StateMachine {
  * other range, if it has a replica here, gets a snapshot too.
  */
 function replacedSpans(before: RangeDescriptor | undefined, after: RangeDescriptor): readonly KeyInterval[] {
-  const [data, ...locals] = spansOf(after);
+  const [data, ...locals] = listSpans(after);
   if (before === undefined || before.generation === 0) return [data, ...locals];
   const end = compareBytes(before.end, data.end) > 0 ? before.end : data.end;
   const given = before.splitting?.right;

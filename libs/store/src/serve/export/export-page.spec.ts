@@ -4,7 +4,7 @@ import { SimDisk } from '@holdfast/sim';
 import { readExportPage, StoredRowsBuilder, StoredRowsReader } from '@holdfast/wire';
 import { expect, it } from 'vitest';
 import { encodeStoredValue } from '../../base/stored-value.ts';
-import { idempotencyKeyOf } from '../../base/tree-keys.ts';
+import { encodeRecordKey } from '../../base/tree-keys.ts';
 import { exportRecords } from './export-page.ts';
 
 const RANGE = rangeId(2);
@@ -15,7 +15,7 @@ it('leaves out records that end soon, of which one page reads a limited number',
   const tree = await Tree.open({ disk: new SimDisk({ seed: 1 }), directory: '/tree' });
   const batch = new WriteBatch();
   const put = (name: string, endsAtMs: number): void =>
-    batch.put(idempotencyKeyOf(RANGE, utf8(name)), 1, encodeStoredValue(EMPTY_BYTES, EMPTY_BYTES, endsAtMs));
+    batch.put(encodeRecordKey(RANGE, utf8(name)), 1, encodeStoredValue(EMPTY_BYTES, EMPTY_BYTES, endsAtMs));
   put('a', VALID);
   for (let i = 0; i < 30_000; i++) put(`call-${i}`, ENDED);
   put('x', UNLIMITED);

@@ -6,12 +6,12 @@ import {
   STORED_ROWS_BYTES_TARGET,
   type StoredRowsBuilder,
 } from '@holdfast/wire';
-import { expiryOf } from '../../base/stored-value.ts';
+import { readExpiry } from '../../base/stored-value.ts';
 import { hasNext } from '../../base/cursor.ts';
 import {
   DATA_KEY_PREFIX_BYTES,
   endOfIdempotencyKeys,
-  idempotencyKeyOf,
+  encodeRecordKey,
   LOCAL_HEAD_BYTES,
 } from '../../base/tree-keys.ts';
 
@@ -34,7 +34,7 @@ export function exportRows(
   { start, end }: KeyInterval,
   exported: Exported,
 ): Promise<Uint8Array> {
-  return pageOf(rows, tree, start, end, exported, DATA_KEY_PREFIX_BYTES);
+  return buildPage(rows, tree, start, end, exported, DATA_KEY_PREFIX_BYTES);
 }
 
 /**
@@ -56,14 +56,14 @@ export function exportRecords(
   const isWanted = ({ kind, value }: Cursor): boolean => {
     // Records are deleted only when they have ended.
     if (kind !== 'put') return false;
-    const endsAtMs = expiryOf(value);
+    const endsAtMs = readExpiry(value);
     return endsAtMs === 0 || endsAtMs > validAtMs;
   };
-  return pageOf(rows, tree, idempotencyKeyOf(range, start), end, exported, LOCAL_HEAD_BYTES, isWanted);
+  return buildPage(rows, tree, encodeRecordKey(range, start), end, exported, LOCAL_HEAD_BYTES, isWanted);
 }
 
 /** @param keySkip length of the key prefix that is not exported */
-async function pageOf(
+async function buildPage(
   rows: StoredRowsBuilder,
   tree: Pick<Tree, 'iterator'>,
   start: Uint8Array,

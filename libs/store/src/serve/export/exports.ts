@@ -1,6 +1,6 @@
 import { EMPTY_BYTES, intersection, Slots } from '@holdfast/io';
 import { IDEMPOTENCY_BRIEF_WINDOW_MS, OpKind, readExportedVersions, StoredRowsBuilder } from '@holdfast/wire';
-import { rowBoundsOf } from '../../range/state/indexes/row-bounds.ts';
+import { keyspaceRowBounds } from '../../range/state/indexes/row-bounds.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
@@ -75,7 +75,7 @@ export class Exports {
     const end = endKey.length === 0 ? dataKey(keyspace + 1, EMPTY_BYTES) : dataKey(keyspace, endKey);
     const bounds = intersection(
       { start: dataKey(keyspace, key), end },
-      rowBoundsOf(replica.descriptor, keyspace),
+      keyspaceRowBounds(replica.descriptor, keyspace),
     );
     const rows = this.#idle.pop() ?? new StoredRowsBuilder();
     const validAtMs = hybridClock.time.nowMs() + IDEMPOTENCY_BRIEF_WINDOW_MS;

@@ -4,7 +4,7 @@ import {
   addToCounter,
   changeSet,
   COUNTER_MAX,
-  counterOf,
+  sumCounter,
   type DottedValues,
   NO_VALUES,
 } from '@holdfast/eventual';
@@ -57,7 +57,7 @@ function increment(state: DottedValues, delta: number, isComplete = true): reado
     replication,
     versions: versions as never,
   });
-  return [counterOf(after), ...refusals];
+  return [sumCounter(after), ...refusals];
 }
 
 it('an increment beyond the range of counters is rejected, and the counter stays', () => {

@@ -1,6 +1,6 @@
 import type { KeyspaceValues } from '@holdfast/catalog';
 import type { Revision } from '@holdfast/io';
-import { replicasOf } from '@holdfast/eventual';
+import { requiredReplicas } from '@holdfast/eventual';
 import {
   AnswerFlag,
   Condition,
@@ -13,8 +13,8 @@ import {
   SCAN_ROWS_MAX,
   ScanRowsBuilder,
 } from '@holdfast/wire';
-import { encodeStoredValue, expiryOf } from '../../base/stored-value.ts';
-import type { DiskRoom } from '../../control/space/disk-room.ts';
+import { encodeStoredValue, readExpiry } from '../../base/stored-value.ts';
+import type { DiskSpaceMonitor } from '../../control/space/disk-room.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import { type DataCall, OpWait } from '../../base/peers/data-call.ts';
 import { refuseFuture } from '../requests/future-revision.ts';
@@ -23,7 +23,7 @@ import { scanRange } from '../requests/scan.ts';
 import { refusesTtl } from '../requests/write-kinds.ts';
 import { RETRY_AFTER_MS } from '../requests/write-waiter.ts';
 import { wallMsOfRevision } from '../../base/revision.ts';
-import { countForRead, countForWrite, type LeaderlessKeyspace, othersOf } from './keyspace-replicas.ts';
+import { countForRead, countForWrite, type LeaderlessKeyspace, otherReplicas } from './keyspace-replicas.ts';
 import type { KeyVersion } from './key-version.ts';
 import { DELETED, deleteInterval } from './interval-deletion.ts';
 import type { LeaderlessTree } from './leaderless-tree.ts';
@@ -32,7 +32,7 @@ import { failRead, readAtLevel, readOwn } from './level-reads.ts';
 import { MergingWrites } from './merging-writes.ts';
 import { ConcurrentRowsBuilder, SHOWN, ShownRowsBuilder, shownValue } from './merged-state.ts';
 import type { ReadRounds } from './read-rounds.ts';
-import type { ReplicaQuestions } from './replica-questions.ts';
+import type { ReplicaMaintenance } from './replica-questions.ts';
 import type { ReplicaRequests } from './replica-requests.ts';
 import type { RevisionStamps } from './revision-stamps.ts';
 import type { WriteGroups } from './write-groups.ts';
@@ -49,13 +49,13 @@ const SETS_PAGE_BYTES = 256 * 1024;
 type OperationContext = Pick<NodeContext, 'clock' | 'time' | 'hybridClock' | 'self'>;
 
 interface Parts {
-  readonly room: Pick<DiskRoom, 'isShort'>;
+  readonly room: Pick<DiskSpaceMonitor, 'isShort'>;
   readonly tree: LeaderlessTree;
   readonly requests: Pick<ReplicaRequests, 'canReach' | 'ask'>;
   readonly stamps: RevisionStamps;
   readonly writes: WriteGroups;
   readonly reads: ReadRounds;
-  readonly questions: ReplicaQuestions;
+  readonly questions: ReplicaMaintenance;
 }
 
 /** Executes operations of clients on leaderless keyspaces, together with the other replicas. */
@@ -292,7 +292,7 @@ export class ClientOperations {
 
   #isLive(stored: Uint8Array): boolean {
     if (stored.length === 0) return false;
-    const dueMs = expiryOf(stored);
+    const dueMs = readExpiry(stored);
     return dueMs === 0 || dueMs > this.#context.time.nowMs();
   }
 
@@ -302,11 +302,14 @@ export class ClientOperations {
     const { factor, read, write } = keyspace.replication;
     const level = reader.level(op);
     const byDefault = isWrite(reader.kind(op)) ? write : read;
-    const needed = level === 0 ? byDefault : replicasOf(LEVELS[level] ?? 'all', factor);
+    const needed = level === 0 ? byDefault : requiredReplicas(LEVELS[level] ?? 'all', factor);
     const isHandover = keyspace.replication.replicas.some(({ role }) => role === 'leaving');
     if (needed === 1 && !isHandover) return 1;
     const self = this.#context.self.nodeId;
-    const nodes = [self, ...othersOf(keyspace, self).filter((node) => this.#parts.requests.canReach(node))];
+    const nodes = [
+      self,
+      ...otherReplicas(keyspace, self).filter((node) => this.#parts.requests.canReach(node)),
+    ];
     const reachable = (isWrite(reader.kind(op)) ? countForWrite : countForRead)(keyspace.replication, nodes);
     if (reachable >= needed) return needed;
     const detail = `${reachable} of ${factor} replicas can be reached, the level needs ${needed}`;

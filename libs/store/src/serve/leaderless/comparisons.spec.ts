@@ -1,8 +1,8 @@
 import { EMPTY_BYTES, type KeyspaceId, nodeId } from '@holdfast/io';
-import { DigestTree, SettlingWatch } from '@holdfast/eventual';
+import { MerkleTree, SettlingWatch } from '@holdfast/eventual';
 import { encodeVerdict, LeaderlessKind } from '@holdfast/wire';
 import { expect, it } from 'vitest';
-import { Comparisons } from './comparisons.ts';
+import { AntiEntropy } from './comparisons.ts';
 
 /** Node 1 compares its versions with those of nodes 2 and 3, which are the same. @returns what it has asked */
 async function compare(whileAsked: (node: number, watch: SettlingWatch) => void): Promise<readonly string[]> {
@@ -37,7 +37,7 @@ async function compare(whileAsked: (node: number, watch: SettlingWatch) => void)
   };
   const versions = {
     watch,
-    digests: new DigestTree(),
+    digests: new MerkleTree(),
     horizon: 0,
     isComplete: true,
     refresh: () => Promise.resolve(),
@@ -46,7 +46,7 @@ async function compare(whileAsked: (node: number, watch: SettlingWatch) => void)
   };
   const replicas = [1, 2, 3].map((id, place) => ({ node: nodeId(id), place }));
   const replication = { mode: 'async', factor: 3, write: 1, read: 1, placesGiven: 3, replicas } as const;
-  const comparisons = new Comparisons(
+  const comparisons = new AntiEntropy(
     context as never,
     requests as never,
     () => true,
@@ -75,7 +75,7 @@ it('a single replica settles its deletions, too, and soon after it has lost its 
     self: { nodeId: nodeId(1) },
     settings: { leaderless: { compareEveryMs: 10_000, settledAfterMs: 0 } },
   };
-  const comparisons = new Comparisons(
+  const comparisons = new AntiEntropy(
     context as never,
     {} as never,
     () => true,

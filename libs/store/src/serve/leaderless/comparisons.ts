@@ -2,7 +2,7 @@ import type { NodeId } from '@holdfast/io';
 import { encodeComparison, LeaderlessKind } from '@holdfast/wire';
 import type { NodeContext } from '../../base/node-context.ts';
 import { revisionOfWallMs } from '../../base/revision.ts';
-import { type LeaderlessKeyspace, othersOf, replicaOf } from './keyspace-replicas.ts';
+import { type LeaderlessKeyspace, otherReplicas, findReplica } from './keyspace-replicas.ts';
 import type { KeyspaceVersions } from './keyspace-versions.ts';
 import { PairComparison } from './pair-comparison.ts';
 import type { ReplicaRequests } from './replica-requests.ts';
@@ -42,7 +42,7 @@ type ComparisonContext = Pick<NodeContext, 'clock' | 'time' | 'hybridClock' | 's
  * - no two replicas differ in a version up to there;
  * - none of them receives such a version before the end ({@link SettlingWatch}).
  */
-export class Comparisons {
+export class AntiEntropy {
   readonly #context: ComparisonContext;
   readonly #requests: ReplicaRequests;
   readonly #isMember: (node: NodeId) => boolean;
@@ -138,7 +138,7 @@ export class Comparisons {
       if (comparison === undefined || comparison.settledDifferences > 0) isSettled = false;
     }
     if (this.#hasComparedAll(keyspace))
-      await versions.complete(replicaOf(keyspace.replication, self.nodeId)?.place);
+      await versions.complete(findReplica(keyspace.replication, self.nodeId)?.place);
     if (isSettled && versions.isComplete) await this.#settle(keyspace, others, upTo);
     return differences;
   }
@@ -237,14 +237,14 @@ export class Comparisons {
   #hasComparedAll(keyspace: LeaderlessKeyspace): boolean {
     return this.#others(keyspace).every(
       (node) =>
-        replicaOf(keyspace.replication, node)?.role === 'standby' ||
+        findReplica(keyspace.replication, node)?.role === 'standby' ||
         this.compared(keyspace, node) !== undefined,
     );
   }
 
   /** Nodes that were removed from the cluster do not come back. */
   #others(keyspace: LeaderlessKeyspace): readonly NodeId[] {
-    return othersOf(keyspace, this.#context.self.nodeId).filter((node) => this.#isMember(node));
+    return otherReplicas(keyspace, this.#context.self.nodeId).filter((node) => this.#isMember(node));
   }
 
   #pairOf(keyspace: LeaderlessKeyspace, node: NodeId): Pair {
@@ -259,6 +259,6 @@ export class Comparisons {
 
   /** With the place of this replica, because comparisons from before a change of place do not count. */
   #nameOf({ id, replication }: LeaderlessKeyspace, node: NodeId): string {
-    return `${id}/${replicaOf(replication, this.#context.self.nodeId)?.place}/${node}`;
+    return `${id}/${findReplica(replication, this.#context.self.nodeId)?.place}/${node}`;
   }
 }

@@ -1,11 +1,11 @@
 import { EMPTY_BYTES } from '@holdfast/io';
-import { latestOf } from '@holdfast/eventual';
+import { latestRevision } from '@holdfast/eventual';
 import { AnswerFlag, OpKind, ScanRowsBuilder } from '@holdfast/wire';
 import { readStoredValue } from '../../base/stored-value.ts';
 import type { DataCall } from '../../base/peers/data-call.ts';
 import type { ReadView } from '../requests/read-view.ts';
 import { contextFor } from './contexts.ts';
-import { liveDots, stateOf } from './merged-state.ts';
+import { liveDots, decodeState } from './merged-state.ts';
 
 /**
  * Answers a read where concurrent values are kept: with the value, if there is one, otherwise with a row for each, or none. The
@@ -17,7 +17,7 @@ export function answerConcurrent(
   stored: Uint8Array,
   { served, stalenessMs, nowMs }: Pick<ReadView, 'served' | 'stalenessMs' | 'nowMs'>,
 ): void {
-  const state = stateOf(stored);
+  const state = decodeState(stored);
   const context = contextFor(call, op, state);
   const isWithValues = call.reader.kind(op) === OpKind.get;
   const shown = liveDots(state, nowMs).map((dot) => {
@@ -33,5 +33,5 @@ export function answerConcurrent(
   for (const { value, revision, contentType, expiresAtMs } of shown)
     rows.add(call.reader.key(op), value, revision, contentType, expiresAtMs);
   const flags = shown.length > 0 ? AnswerFlag.found : 0;
-  call.rows(op, rows, { served, stalenessMs, revision: latestOf(state), flags, resumeKey: context });
+  call.rows(op, rows, { served, stalenessMs, revision: latestRevision(state), flags, resumeKey: context });
 }

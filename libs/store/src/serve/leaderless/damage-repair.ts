@@ -2,8 +2,8 @@ import { EMPTY_BYTES, type KeyInterval, type NodeId } from '@holdfast/io';
 import { HoldfastError, LeaderlessKind } from '@holdfast/wire';
 import type { NodeContext } from '../../base/node-context.ts';
 import { DATA_KEYS_END } from '../../base/tree-keys.ts';
-import type { Comparisons } from './comparisons.ts';
-import { type LeaderlessKeyspace, othersOf } from './keyspace-replicas.ts';
+import type { AntiEntropy } from './comparisons.ts';
+import { type LeaderlessKeyspace, otherReplicas } from './keyspace-replicas.ts';
 import type { LeaderlessTree } from './leaderless-tree.ts';
 import type { OpenKeyspaces } from './open-keyspaces.ts';
 import type { ReplicaRequests } from './replica-requests.ts';
@@ -20,7 +20,7 @@ interface Parts {
   readonly tree: Pick<LeaderlessTree, 'isDamaged' | 'isolateDamaged' | 'removeDamaged' | 'write'>;
   readonly keyspaces: Pick<OpenKeyspaces, 'areAllOpen' | 'values'>;
   readonly requests: Pick<ReplicaRequests, 'canReach' | 'ask'>;
-  readonly comparisons: Pick<Comparisons, 'forget'>;
+  readonly comparisons: Pick<AntiEntropy, 'forget'>;
   readonly stamps: Pick<RevisionStamps, 'renew'>;
   /** False for a node that was removed from the cluster, and has no successor yet. */
   readonly isMember: (node: NodeId) => boolean;
@@ -145,6 +145,6 @@ export class DamageRepair {
   }
 
   #othersOf(keyspace: LeaderlessKeyspace): readonly NodeId[] {
-    return othersOf(keyspace, this.#context.self.nodeId).filter(this.#parts.isMember);
+    return otherReplicas(keyspace, this.#context.self.nodeId).filter(this.#parts.isMember);
   }
 }

@@ -2,15 +2,15 @@ import { type LeaderlessReplication, stayingReplicas } from '@holdfast/catalog';
 import { EMPTY_BYTES, type KeyspaceId, type NodeId } from '@holdfast/io';
 import { LeaderlessKind } from '@holdfast/wire';
 import type { NodeContext } from '../../base/node-context.ts';
-import type { Comparisons } from './comparisons.ts';
-import { type LeaderlessKeyspace, replicaOf } from './keyspace-replicas.ts';
+import type { AntiEntropy } from './comparisons.ts';
+import { type LeaderlessKeyspace, findReplica } from './keyspace-replicas.ts';
 import type { OpenKeyspaces } from './open-keyspaces.ts';
 import type { ReplicaRequests } from './replica-requests.ts';
 
 interface Parts {
   readonly keyspaces: Pick<OpenKeyspaces, 'get'>;
   readonly requests: Pick<ReplicaRequests, 'ask'>;
-  readonly comparisons: Pick<Comparisons, 'repair' | 'compared'>;
+  readonly comparisons: Pick<AntiEntropy, 'repair' | 'compared'>;
 }
 
 /**
@@ -18,7 +18,7 @@ interface Parts {
  * write also needs the replicas that stay. One comparison with each of them therefore gives them everything, including what
  * waits in hints.
  */
-export class Handovers {
+export class ReplicaDecommission {
   readonly #context: Pick<NodeContext, 'clock' | 'self'>;
   readonly #parts: Parts;
   readonly #running = new Set<KeyspaceId>();
@@ -52,7 +52,7 @@ export class Handovers {
     const role = this.#roleIn(keyspace);
     return (
       role === 'standby' ||
-      (role === 'leaving' && this.#done.get(keyspace.id) === versionOf(keyspace.replication))
+      (role === 'leaving' && this.#done.get(keyspace.id) === replicationVersion(keyspace.replication))
     );
   }
 
@@ -75,7 +75,7 @@ export class Handovers {
     await comparisons.repair(keyspace);
     const hasAll = (node: NodeId): boolean =>
       (comparisons.compared(keyspace, node)?.beganMs ?? -1) >= sinceMs;
-    if (staying.every(hasAll)) this.#done.set(keyspace.id, versionOf(keyspace.replication));
+    if (staying.every(hasAll)) this.#done.set(keyspace.id, replicationVersion(keyspace.replication));
   }
 
   #takesOver(node: NodeId, id: KeyspaceId): Promise<boolean> {
@@ -87,10 +87,10 @@ export class Handovers {
   }
 
   #roleIn({ replication }: LeaderlessKeyspace): string | undefined {
-    return replicaOf(replication, this.#context.self.nodeId)?.role;
+    return findReplica(replication, this.#context.self.nodeId)?.role;
   }
 }
 
-function versionOf({ replicas }: LeaderlessReplication): string {
+function replicationVersion({ replicas }: LeaderlessReplication): string {
   return JSON.stringify(replicas);
 }

@@ -5,7 +5,7 @@ import {
   loadU53,
   type NodeId,
   storeU53,
-  viewOf,
+  toDataView,
 } from '@holdfast/io';
 import { type HintLimits, keepsHints } from '@holdfast/eventual';
 import { WriteBatch } from '@holdfast/lsm';
@@ -84,7 +84,7 @@ export class Hints {
     return Array.from(this.#owed, ([node, { sinceMs, isGivenUp }]) => ({
       node,
       ageMs: Math.max(0, nowMs - sinceMs),
-      bytes: this.#tree.tree?.spanBytes([spanOf(node)])[0] ?? 0,
+      bytes: this.#tree.tree?.spanBytes([hintSpan(node)])[0] ?? 0,
       isGivenUp,
     }));
   }
@@ -146,7 +146,7 @@ export class Hints {
     for (const [node, owed] of this.#owed) {
       const isRemoved = this.#wasRemoved(node);
       if (tree === undefined || (owed.isGivenUp && !isRemoved)) continue;
-      const span = spanOf(node);
+      const span = hintSpan(node);
       const [bytes = 0] = tree.spanBytes([span]);
       if (!isRemoved && keepsHints({ sinceMs: owed.sinceMs, bytes }, nowMs, LIMITS)) continue;
       owed.isGivenUp = true;
@@ -191,12 +191,12 @@ export class Hints {
     const rows = new StoredRowsBuilder();
     const batch = new WriteBatch();
     let keyspace: KeyspaceId | undefined;
-    const cursor = tree.iterator(spanOf(node));
+    const cursor = tree.iterator(hintSpan(node));
     try {
       while (batch.count < PAGE_HINTS && rows.byteLength < PAGE_BYTES && (await hasNext(cursor))) {
         const { revision } = cursor;
         const hint = cursor.key.slice();
-        const of = viewOf(hint).getUint32(5) as KeyspaceId;
+        const of = toDataView(hint).getUint32(5) as KeyspaceId;
         if (keyspace !== undefined && of !== keyspace) break;
         keyspace = of;
         const userKey = hint.subarray(HEAD_BYTES);
@@ -231,7 +231,7 @@ interface Page {
 
 function hintKey(node: number, keyspace: number, key: Uint8Array): Uint8Array {
   const bytes = new Uint8Array(HEAD_BYTES + key.length);
-  const view = viewOf(bytes);
+  const view = toDataView(bytes);
   bytes[0] = HINT_FAMILY;
   view.setUint32(1, node);
   view.setUint32(5, keyspace);
@@ -239,7 +239,7 @@ function hintKey(node: number, keyspace: number, key: Uint8Array): Uint8Array {
   return bytes;
 }
 
-function spanOf(node: NodeId): KeyInterval {
+function hintSpan(node: NodeId): KeyInterval {
   return { start: hintKey(node, 0, EMPTY_BYTES), end: hintKey(node + 1, 0, EMPTY_BYTES) };
 }
 
@@ -252,6 +252,6 @@ function putSince(batch: WriteBatch, node: NodeId, { sinceMs }: Owed): void {
 function sinceKey(node: number): Uint8Array {
   const bytes = new Uint8Array(5);
   bytes[0] = SINCE_FAMILY;
-  viewOf(bytes).setUint32(1, node);
+  toDataView(bytes).setUint32(1, node);
   return bytes;
 }

@@ -1,11 +1,11 @@
 import { REPLICA_PLACES } from '@holdfast/catalog';
 import { EMPTY_BYTES, type KeyInterval, type NodeId } from '@holdfast/io';
-import { clearDotted, levelOf } from '@holdfast/eventual';
+import { clearDotted, toLevel } from '@holdfast/eventual';
 import { Consistency, DELETE_RANGE_KEYS_MAX, LeaderlessKind, SCAN_READS_MAX } from '@holdfast/wire';
 import { encodeStoredValue } from '../../base/stored-value.ts';
 import type { DataCall } from '../../base/peers/data-call.ts';
 import { RETRY_AFTER_MS } from '../requests/write-waiter.ts';
-import { countForRead, type LeaderlessKeyspace, othersOf } from './keyspace-replicas.ts';
+import { countForRead, type LeaderlessKeyspace, otherReplicas } from './keyspace-replicas.ts';
 import type { StateChange } from './keyspace-versions.ts';
 import { type Ask, PairComparison } from './pair-comparison.ts';
 import type { ReplicaRequests } from './replica-requests.ts';
@@ -58,7 +58,7 @@ export async function deleteInterval(
   const deleted = { count: keys.length, resumeKey };
   if (keys.length === 0) {
     answerDeleted(call, op, deleted, {
-      served: Consistency[levelOf(needed, replication.factor)],
+      served: Consistency[toLevel(needed, replication.factor)],
       revision: 0,
     });
     return;
@@ -104,7 +104,7 @@ function exchangeAtLevel(
 ): Promise<boolean> {
   const { promise, resolve, reject } = Promise.withResolvers<boolean>();
   const exchanged = [self];
-  const exchanges = othersOf(keyspace, self).map(async (node) => {
+  const exchanges = otherReplicas(keyspace, self).map(async (node) => {
     const ask: Ask = (kind, content) =>
       new Promise((done) => requests.ask(node, kind, keyspace.id, content, done));
     if ((await ask(LeaderlessKind.whole, EMPTY_BYTES)) === undefined) return;

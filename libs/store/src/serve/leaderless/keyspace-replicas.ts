@@ -15,7 +15,7 @@ export interface LeaderlessKeyspace {
 }
 
 /** The other replicas of a keyspace. */
-export function othersOf(
+export function otherReplicas(
   { replication }: Pick<LeaderlessKeyspace, 'replication'>,
   self: NodeId,
 ): readonly NodeId[] {
@@ -25,7 +25,7 @@ export function othersOf(
 type Replicas = Pick<LeaderlessReplication, 'replicas'>;
 
 /** Undefined unless the node is a replica. */
-export function replicaOf({ replicas }: Replicas, node: NodeId): LeaderlessReplica | undefined {
+export function findReplica({ replicas }: Replicas, node: NodeId): LeaderlessReplica | undefined {
   return replicas.find((replica) => replica.node === node);
 }
 

@@ -1,6 +1,6 @@
 import { type KeyspaceValues, REPLICA_PLACES } from '@holdfast/catalog';
 import { EMPTY_BYTES, type KeyspaceId, utf8 } from '@holdfast/io';
-import { addToCounter, counterOf, NO_VALUES } from '@holdfast/eventual';
+import { addToCounter, sumCounter, NO_VALUES } from '@holdfast/eventual';
 import { CorruptionError, Tree, type WriteBatch } from '@holdfast/lsm';
 import { SimDisk } from '@holdfast/sim';
 import { StoredRowsBuilder, StoredRowsReader } from '@holdfast/wire';
@@ -8,7 +8,7 @@ import { expect, it } from 'vitest';
 import { encodeStoredValue } from '../../base/stored-value.ts';
 import { KeyspaceVersions } from './keyspace-versions.ts';
 import type { KeyVersion } from './key-version.ts';
-import { mergeStates, stateOf, versionOfState } from './merged-state.ts';
+import { mergeStates, decodeState, versionOfState } from './merged-state.ts';
 
 const KEY = utf8('k');
 
@@ -63,7 +63,7 @@ it('nothing is settled when an early write arrives together with a later one of 
   versions.watch.begin(upTo + 1);
   await versions.merge(rowsOf(versionOfState(both, 'counter')));
   expect(versions.watch.isCalm(upTo + 1)).toBe(true);
-  expect(counterOf(stateOf((await versions.read(KEY)).stored))).toBe(6);
+  expect(sumCounter(decodeState((await versions.read(KEY)).stored))).toBe(6);
   await tree.close();
 });
 

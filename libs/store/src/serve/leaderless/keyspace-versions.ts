@@ -6,21 +6,21 @@ import {
   keyText,
   type KeyspaceId,
   utf8,
-  viewOf,
+  toDataView,
 } from '@holdfast/io';
 import {
-  DigestTree,
+  MerkleTree,
   type DottedValues,
   hashBytes,
   includes,
-  latestOf,
+  latestRevision,
   LeafScan,
   SettlingWatch,
   withoutReplaced,
 } from '@holdfast/eventual';
 import { CorruptionError, WriteBatch } from '@holdfast/lsm';
 import { StoredRowsBuilder, StoredRowsReader } from '@holdfast/wire';
-import { expiryOf } from '../../base/stored-value.ts';
+import { readExpiry } from '../../base/stored-value.ts';
 import { hasNext } from '../../base/cursor.ts';
 import { revisionOfWallMs } from '../../base/revision.ts';
 import { DATA_KEY_PREFIX_BYTES, dataKey } from '../../base/tree-keys.ts';
@@ -29,7 +29,7 @@ import { partsBetween } from './spans.ts';
 import {
   carryRetries,
   mergeStates,
-  stateOf,
+  decodeState,
   VERSION_RULES,
   type VersionRule,
   versionOfState,
@@ -46,11 +46,11 @@ const VALUES_PER_TURN = 32 * 1024;
 const RESCUED_BYTES = 1024 * 1024;
 /** Leaves that are read at once. */
 const SCANNED_LEAVES = 64;
-/** `05 | keyspace (u32 BE)`: the {@link Standing} of this node. */
+/** `05 | keyspace (u32 BE)`: the {@link ReplicaProgress} of this node. */
 const STANDING_FAMILY = 0x05;
 
 /** The state of a replica of a keyspace, beside its versions. */
-interface Standing {
+interface ReplicaProgress {
   /**
    * Every replica has had all versions up to this revision. Those that were dead by then are removed: they do not count, and
    * do not come back.
@@ -93,12 +93,12 @@ interface ChangedState {
 export class KeyspaceVersions {
   readonly id: KeyspaceId;
   readonly values: KeyspaceValues;
-  readonly digests = new DigestTree();
+  readonly digests = new MerkleTree();
   readonly watch = new SettlingWatch();
   readonly #tree: LeaderlessTree;
   readonly #prefix: Uint8Array;
   readonly #observe: Opening['observe'];
-  #standing: Standing;
+  #standing: ReplicaProgress;
   #refreshing: Promise<void> = Promise.resolve();
   /** Writes that have begun, and are not on disk yet. */
   readonly #landing = new Set<Promise<unknown>>();
@@ -112,7 +112,7 @@ export class KeyspaceVersions {
   private constructor(
     tree: LeaderlessTree,
     id: KeyspaceId,
-    standing: Standing,
+    standing: ReplicaProgress,
     { values, observe }: Opening,
   ) {
     this.values = values;
@@ -148,12 +148,12 @@ export class KeyspaceVersions {
   /** Its bytes are valid until the next read, or until the caller awaits. */
   get(key: Uint8Array): KeyVersion | Promise<KeyVersion> {
     const found = this.#tree.tree?.get(dataKey(this.id, key));
-    return found instanceof Promise ? found.then(versionOf) : versionOf(found);
+    return found instanceof Promise ? found.then(toKeyVersion) : toKeyVersion(found);
   }
 
   /** As {@link get}, with a copy, which stays valid. */
   async read(key: Uint8Array): Promise<KeyVersion> {
-    return versionOf(await this.#tree.read(dataKey(this.id, key)));
+    return toKeyVersion(await this.#tree.read(dataKey(this.id, key)));
   }
 
   /**
@@ -344,7 +344,7 @@ export class KeyspaceVersions {
     const changes: StateChange[] = [];
     const reader = new StoredRowsReader(rows, true);
     while (reader.next()) {
-      const incoming = stateOf(reader.value);
+      const incoming = decodeState(reader.value);
       const apply = (state: DottedValues): DottedValues => {
         const taken = isOld && this.isComplete ? withoutReplaced(incoming, state, this.horizon) : incoming;
         // The revision of the row is that of the latest write only.
@@ -362,7 +362,7 @@ export class KeyspaceVersions {
     let [bytes, values] = [0, 0];
     for (const { key, apply } of changes) {
       const name = keyText(key);
-      const before = states.get(name)?.state ?? stateOf((await this.read(key)).stored);
+      const before = states.get(name)?.state ?? decodeState((await this.read(key)).stored);
       const state = carryRetries(before, apply(before), this.values, this.horizon);
       states.set(name, { key, state });
       bytes += state.dots.reduce((sum, { value }) => sum + value.length, key.length);
@@ -386,7 +386,7 @@ export class KeyspaceVersions {
     const rows = new StoredRowsBuilder(ROWS_BYTES);
     for (const { key, state } of states.values()) {
       // A key for which no write was accepted has no state.
-      if (latestOf(state) === 0) continue;
+      if (latestRevision(state) === 0) continue;
       const { stored, revision } = versionOfState(state, this.values);
       rows.add(key, stored, revision);
     }
@@ -423,7 +423,7 @@ export class KeyspaceVersions {
       : !this.isComplete && deadFrom(value, 0, revision) > this.horizon;
   }
 
-  async #record(standing: Standing): Promise<void> {
+  async #record(standing: ReplicaProgress): Promise<void> {
     this.#standing = standing;
     const batch = new WriteBatch();
     batch.put(standingKey(this.id), 1, utf8(JSON.stringify(standing)));
@@ -431,11 +431,11 @@ export class KeyspaceVersions {
   }
 }
 
-async function standingIn(tree: LeaderlessTree, id: KeyspaceId, isNew: boolean): Promise<Standing> {
+async function standingIn(tree: LeaderlessTree, id: KeyspaceId, isNew: boolean): Promise<ReplicaProgress> {
   try {
     const found = await tree.read(standingKey(id));
     const json = found === undefined ? undefined : decodeUtf8(found.value);
-    return json === undefined ? { horizon: 0, isComplete: isNew } : (JSON.parse(json) as Standing);
+    return json === undefined ? { horizon: 0, isComplete: isNew } : (JSON.parse(json) as ReplicaProgress);
   } catch (error) {
     // It is in a damaged table, and versions may be, too.
     if (error instanceof CorruptionError) return { horizon: 0, isComplete: false };
@@ -445,17 +445,19 @@ async function standingIn(tree: LeaderlessTree, id: KeyspaceId, isNew: boolean):
 
 /** The first revision at which no reader sees the version. */
 function deadFrom(value: Uint8Array, valueStart: number, revision: number): number {
-  const dueMs = expiryOf(value, valueStart);
+  const dueMs = readExpiry(value, valueStart);
   return dueMs === 0 ? Number.POSITIVE_INFINITY : Math.max(revision, revisionOfWallMs(dueMs));
 }
 
-function versionOf(found: { readonly revision: number; readonly value: Uint8Array } | undefined): KeyVersion {
+function toKeyVersion(
+  found: { readonly revision: number; readonly value: Uint8Array } | undefined,
+): KeyVersion {
   return found === undefined ? NO_VERSION : { revision: found.revision, stored: found.value };
 }
 
 function standingKey(keyspace: KeyspaceId): Uint8Array {
   const key = new Uint8Array(5);
   key[0] = STANDING_FAMILY;
-  viewOf(key).setUint32(1, keyspace);
+  toDataView(key).setUint32(1, keyspace);
   return key;
 }

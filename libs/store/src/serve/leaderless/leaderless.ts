@@ -1,8 +1,8 @@
 import type { KeyspaceId, NodeId } from '@holdfast/io';
 import { type Frame, FrameType, isWrite, OpKind } from '@holdfast/wire';
 import type { Catalog } from '../../control/membership/catalog.ts';
-import type { Roster } from '../../base/roster.ts';
-import type { DiskRoom } from '../../control/space/disk-room.ts';
+import type { MemberList } from '../../base/roster.ts';
+import type { DiskSpaceMonitor } from '../../control/space/disk-room.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { NodeOptions } from '../../base/node-options.ts';
 import type { Service } from '../../base/service.ts';
@@ -11,27 +11,27 @@ import type { Ranges } from '../../range/ranges.ts';
 import { type DataCall, OpWait } from '../../base/peers/data-call.ts';
 import { wallMsOfRevision } from '../../base/revision.ts';
 import { ClientOperations } from './client-operations.ts';
-import { Comparisons } from './comparisons.ts';
+import { AntiEntropy } from './comparisons.ts';
 import { DamageRepair } from './damage-repair.ts';
-import { Handovers } from './handovers.ts';
+import { ReplicaDecommission } from './handovers.ts';
 import { Hints, type WaitingHints } from './hints.ts';
-import { type LeaderlessKeyspace, othersOf } from './keyspace-replicas.ts';
+import { type LeaderlessKeyspace, otherReplicas } from './keyspace-replicas.ts';
 import { LeaderlessTree } from './leaderless-tree.ts';
 import { failRead } from './level-reads.ts';
 import { OpenKeyspaces } from './open-keyspaces.ts';
 import { ReadRounds } from './read-rounds.ts';
 import { ReplicaAnswers } from './replica-answers.ts';
 import { ReplicaPlacement } from './replica-placement.ts';
-import { ReplicaQuestions } from './replica-questions.ts';
+import { ReplicaMaintenance } from './replica-questions.ts';
 import { ReplicaRequests } from './replica-requests.ts';
 import { RevisionStamps } from './revision-stamps.ts';
 import { WriteGroups } from './write-groups.ts';
 
 interface Parts {
   readonly peers: Pick<Peers, 'sendFrame' | 'protocolOf'>;
-  readonly room: Pick<DiskRoom, 'isShort'>;
+  readonly room: Pick<DiskSpaceMonitor, 'isShort'>;
   readonly catalog: Pick<Catalog, 'leaderless' | 'current' | 'keyspaceName' | 'isRestoring'>;
-  readonly roster: Pick<Roster, 'knows' | 'membership' | 'wasRemoved'>;
+  readonly roster: Pick<MemberList, 'knows' | 'membership' | 'wasRemoved'>;
   readonly ranges: Pick<Ranges, 'get' | 'wake'>;
   readonly tree: NodeOptions['tree'];
 }
@@ -63,9 +63,9 @@ export class Leaderless implements Service {
   readonly #requests: ReplicaRequests;
   readonly #hints: Hints;
   readonly #operations: ClientOperations;
-  readonly #comparisons: Comparisons;
+  readonly #comparisons: AntiEntropy;
   readonly #placement: ReplicaPlacement;
-  readonly #handovers: Handovers;
+  readonly #handovers: ReplicaDecommission;
   readonly #damage: DamageRepair;
   readonly #answers: ReplicaAnswers;
 
@@ -86,13 +86,17 @@ export class Leaderless implements Service {
     this.#requests = requests;
     this.#hints = hints;
     const isMember = (node: NodeId): boolean => roster.knows(node);
-    this.#comparisons = new Comparisons(context, requests, isMember, (upTo) => stamps.pass(upTo, tree));
+    this.#comparisons = new AntiEntropy(context, requests, isMember, (upTo) => stamps.pass(upTo, tree));
     const damaged = { tree, keyspaces, requests, stamps, isMember, comparisons: this.#comparisons };
     this.#damage = new DamageRepair(context, damaged);
-    const questions = new ReplicaQuestions(context, requests, hints, this.#comparisons);
+    const questions = new ReplicaMaintenance(context, requests, hints, this.#comparisons);
     const parts = { room, tree, requests, stamps, writes, reads, questions };
     this.#operations = new ClientOperations(context, parts);
-    const handovers = new Handovers(context, { keyspaces, requests, comparisons: this.#comparisons });
+    const handovers = new ReplicaDecommission(context, {
+      keyspaces,
+      requests,
+      comparisons: this.#comparisons,
+    });
     this.#handovers = handovers;
     this.#placement = new ReplicaPlacement(context, {
       ranges,
@@ -194,7 +198,7 @@ export class Leaderless implements Service {
   /** Hints of earlier times can be there for any replica. */
   #opened(): void {
     const { nodeId } = this.#context.self;
-    const others = Array.from(this.#keyspaces.values(), (keyspace) => othersOf(keyspace, nodeId)).flat();
+    const others = Array.from(this.#keyspaces.values(), (keyspace) => otherReplicas(keyspace, nodeId)).flat();
     // A disk that cannot be read ends the node elsewhere. The next comparison finds what was missed.
     this.#hints.recover(others).catch(() => undefined);
   }

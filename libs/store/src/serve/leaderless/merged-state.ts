@@ -2,22 +2,22 @@ import { type KeyspaceValues, REPLICA_PLACES } from '@holdfast/catalog';
 import { decodeUtf8, EMPTY_BYTES, equalBytes, utf8 } from '@holdfast/io';
 import {
   type Content,
-  counterOf,
+  sumCounter,
   decodeDotted,
   type DottedValues,
-  elementsOf,
+  listElements,
   encodeDotted,
   includes,
-  latestOf,
+  latestRevision,
   mergeDotted,
   NO_VALUES,
-  retryOf,
+  readRetry,
   withoutRepeated,
   withRetries,
 } from '@holdfast/eventual';
 import { type RowSpan, ScanRowsBuilder } from '@holdfast/wire';
 import { encodeCounter } from '../../range/state/writes/counter.ts';
-import { encodeStoredValue, expiryOf, readStoredValue, type StoredValue } from '../../base/stored-value.ts';
+import { encodeStoredValue, readExpiry, readStoredValue, type StoredValue } from '../../base/stored-value.ts';
 import type { KeyVersion } from './key-version.ts';
 
 /**
@@ -25,15 +25,15 @@ import type { KeyVersion } from './key-version.ts';
  * leaderless keyspace.
  */
 export function versionOfState(state: DottedValues, values: KeyspaceValues): KeyVersion {
-  const expiresAtMs = state.dots.length === 0 ? 1 : values === 'concurrent' ? lastExpiryOf(state) : 0;
+  const expiresAtMs = state.dots.length === 0 ? 1 : values === 'concurrent' ? findLastExpiry(state) : 0;
   return {
-    revision: latestOf(state),
+    revision: latestRevision(state),
     stored: encodeStoredValue(EMPTY_BYTES, encodeDotted(state), expiresAtMs),
   };
 }
 
 /** @param stored empty: there is none. The values are views */
-export function stateOf(stored: Uint8Array): DottedValues {
+export function decodeState(stored: Uint8Array): DottedValues {
   if (stored.length === 0) return NO_VALUES;
   return decodeDotted(readStoredValue(stored).value) ?? NO_VALUES;
 }
@@ -41,7 +41,7 @@ export function stateOf(stored: Uint8Array): DottedValues {
 export function mergeStates(a: DottedValues, b: DottedValues, values: KeyspaceValues): DottedValues {
   const retries = [...(a.retries ?? []), ...(b.retries ?? [])];
   const merged = withRetries(mergeDotted(a, b, REPLICA_PLACES), retries, contentIn(values));
-  return values === 'concurrent' ? withoutRepeated(merged, contentOf) : merged;
+  return values === 'concurrent' ? withoutRepeated(merged, readContent) : merged;
 }
 
 /**
@@ -72,16 +72,16 @@ export function markRetried(
   const written = new Set(revisions);
   const added = state.dots
     .filter(({ revision }) => written.has(revision))
-    .map((dot) => retryOf(dot, contentIn(values)));
+    .map((dot) => readRetry(dot, contentIn(values)));
   return withRetries(state, [...(state.retries ?? []), ...added], contentIn(values));
 }
 
 function contentIn(values: KeyspaceValues): (value: Uint8Array) => Content {
-  return values === 'concurrent' ? contentOf : (bytes) => ({ bytes, endsAtMs: Number.POSITIVE_INFINITY });
+  return values === 'concurrent' ? readContent : (bytes) => ({ bytes, endsAtMs: Number.POSITIVE_INFINITY });
 }
 
 /** Content type and value, apart from the expiry: a repeated write expires later. */
-export function contentOf(stored: Uint8Array): Content {
+export function readContent(stored: Uint8Array): Content {
   const { contentType, value, expiresAtMs } = readStoredValue(stored);
   if (expiresAtMs === 0) return { bytes: stored, endsAtMs: Number.POSITIVE_INFINITY };
   return { bytes: encodeStoredValue(contentType, value, 0), endsAtMs: expiresAtMs };
@@ -108,10 +108,11 @@ function mergingRule(values: KeyspaceValues): VersionRule {
   return {
     join: (a, b) => {
       if (a.revision === 0 || b.revision === 0) return a.revision === 0 ? b : a;
-      return versionOfState(mergeStates(stateOf(a.stored), stateOf(b.stored), values), values);
+      return versionOfState(mergeStates(decodeState(a.stored), decodeState(b.stored), values), values);
     },
     covers: ({ stored }, joined) => equalBytes(stored, joined.stored),
-    includes: ({ stored }, revision) => revision === 0 || includes(stateOf(stored), revision, REPLICA_PLACES),
+    includes: ({ stored }, revision) =>
+      revision === 0 || includes(decodeState(stored), revision, REPLICA_PLACES),
   };
 }
 
@@ -129,9 +130,9 @@ export const SHOWN: Readonly<
   Record<Exclude<KeyspaceValues, 'concurrent'>, (stored: Uint8Array) => Uint8Array>
 > = {
   latest: (stored) => stored,
-  counter: (stored) => encodeCounter(counterOf(stateOf(stored)), 0),
+  counter: (stored) => encodeCounter(sumCounter(decodeState(stored)), 0),
   set: (stored) =>
-    encodeStoredValue(JSON_TYPE, utf8(JSON.stringify(elementsOf(stateOf(stored)).map(decodeUtf8))), 0),
+    encodeStoredValue(JSON_TYPE, utf8(JSON.stringify(listElements(decodeState(stored)).map(decodeUtf8))), 0),
 };
 
 /** What readers see of a stored value. @param isWhole otherwise without its content, which takes no time then */
@@ -202,11 +203,11 @@ export class ConcurrentRowsBuilder extends ScanRowsBuilder {
 
 /** The concurrent values that have not expired. */
 export function liveDots({ dots }: DottedValues, nowMs: number): DottedValues['dots'] {
-  return dots.filter(({ value }) => expiryOf(value) === 0 || expiryOf(value) > nowMs);
+  return dots.filter(({ value }) => readExpiry(value) === 0 || readExpiry(value) > nowMs);
 }
 
 /** When the last value expires; 0: never. */
-function lastExpiryOf({ dots }: DottedValues): number {
-  const expiries = dots.map(({ value }) => expiryOf(value));
+function findLastExpiry({ dots }: DottedValues): number {
+  const expiries = dots.map(({ value }) => readExpiry(value));
   return expiries.includes(0) ? 0 : Math.max(...expiries);
 }

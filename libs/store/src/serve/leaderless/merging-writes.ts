@@ -11,14 +11,14 @@ import {
 import type { NodeContext } from '../../base/node-context.ts';
 import type { DataCall } from '../../base/peers/data-call.ts';
 import { RETRY_AFTER_MS } from '../requests/write-waiter.ts';
-import { contextOf } from './contexts.ts';
+import { readContext } from './contexts.ts';
 import type { LeaderlessKeyspace } from './keyspace-replicas.ts';
 import type { KeyspaceVersions, StateChange } from './keyspace-versions.ts';
 import type { KeyVersion } from './key-version.ts';
 import { failRead, readAtLevel, readOwn } from './level-reads.ts';
 import { markRetried } from './merged-state.ts';
 import type { ReadRounds } from './read-rounds.ts';
-import { clearingOf, elementChangeOf, incrementOf, replacementOf } from './state-changes.ts';
+import { clearValues, changeElements, incrementCounter, replaceValues } from './state-changes.ts';
 import type { AcceptedWrite, WriteGroups } from './write-groups.ts';
 
 /** Bytes of a stored value beside its content type and its bytes. */
@@ -152,7 +152,7 @@ export class MergingWrites {
     const nowMs = this.#context.time.nowMs();
     const plain = { revisions: 1, seen: 0, reads: false };
     // Without the read, a replica that has missed a deletion would continue from its old sum.
-    if (kind === OpKind.increment) return { ...plain, reads: true, changeBy: incrementOf };
+    if (kind === OpKind.increment) return { ...plain, reads: true, changeBy: incrementCounter };
     if (kind === OpKind.changeSet) {
       const change = decodeSetChange(reader.value(op));
       if (change === undefined) {
@@ -168,11 +168,11 @@ export class MergingWrites {
         revisions: Math.max(1, change.added.length),
         seen: 0,
         reads: removes,
-        changeBy: (write, revisions) => elementChangeOf(write, change, revisions),
+        changeBy: (write, revisions) => changeElements(write, change, revisions),
       };
     }
     const given = reader.endKey(op);
-    const context = given.length === 0 ? [] : contextOf(call, op);
+    const context = given.length === 0 ? [] : readContext(call, op);
     if (context === undefined) {
       const detail = 'the context is not one that a response about this key had';
       call.refuse(op, 'HF_BAD_REQUEST', { detail });
@@ -180,7 +180,7 @@ export class MergingWrites {
     }
     const isPut = kind === OpKind.put;
     if (!isPut && given.length === 0)
-      return { ...plain, reads: true, changeBy: (write) => clearingOf(write, values, nowMs) };
+      return { ...plain, reads: true, changeBy: (write) => clearValues(write, values, nowMs) };
     if (isPut && reader.valueLength(op) + reader.contentType(op).length > CONCURRENT_BYTES_MAX - HEAD_BYTES) {
       const detail = `a keyspace with concurrent values has values up to ${CONCURRENT_BYTES_MAX - HEAD_BYTES} bytes`;
       call.refuse(op, 'HF_VALUE_TOO_LARGE', { detail });
@@ -190,7 +190,7 @@ export class MergingWrites {
     return {
       ...plain,
       seen: context.at(-1) ?? 0,
-      changeBy: (write) => replacementOf(write, replacing, nowMs),
+      changeBy: (write) => replaceValues(write, replacing, nowMs),
     };
   }
 }

@@ -2,7 +2,7 @@ import { EMPTY_BYTES, type KeyspaceId } from '@holdfast/io';
 import { CorruptionError, REVISION_MAX } from '@holdfast/lsm';
 import type { Catalog } from '../../control/membership/catalog.ts';
 import type { NodeContext } from '../../base/node-context.ts';
-import { dataKey, keyspaceOf } from '../../base/tree-keys.ts';
+import { dataKey, decodeKeyspaceId } from '../../base/tree-keys.ts';
 import type { LeaderlessKeyspace } from './keyspace-replicas.ts';
 import { KeyspaceVersions } from './keyspace-versions.ts';
 import type { LeaderlessTree } from './leaderless-tree.ts';
@@ -94,7 +94,7 @@ export class OpenKeyspaces {
       const cursor = tree.iterator({ start: from, end: DATA_END });
       let found: KeyspaceId | undefined;
       try {
-        if (cursor.next() || (await cursor.load())) found = keyspaceOf(cursor.key);
+        if (cursor.next() || (await cursor.load())) found = decodeKeyspaceId(cursor.key);
       } finally {
         cursor.close();
       }

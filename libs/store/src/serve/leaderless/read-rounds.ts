@@ -1,9 +1,9 @@
 import { type LeaderlessReplication, REPLICA_PLACES } from '@holdfast/catalog';
 import { copyBytes, EMPTY_BYTES, type KeyspaceId, type NodeId } from '@holdfast/io';
-import { levelOf } from '@holdfast/eventual';
+import { toLevel } from '@holdfast/eventual';
 import { Consistency, LeaderlessKind, StoredRowsBuilder, StoredRowsReader } from '@holdfast/wire';
 import type { NodeContext } from '../../base/node-context.ts';
-import { countForRead, type LeaderlessKeyspace, othersOf } from './keyspace-replicas.ts';
+import { countForRead, type LeaderlessKeyspace, otherReplicas } from './keyspace-replicas.ts';
 import { type KeyVersion, NO_VERSION } from './key-version.ts';
 import type { VersionRule } from './merged-state.ts';
 import type { ReplicaRequests } from './replica-requests.ts';
@@ -119,7 +119,7 @@ class KeyRound {
     const holders = countForRead(replication, [...this.#versions.keys()]);
     if (holders < needed || this.#isDone) return;
     this.#isDone = true;
-    done(best, Consistency[levelOf(holders, replication.factor)]);
+    done(best, Consistency[toLevel(holders, replication.factor)]);
   }
 
   #includesSeen(outstanding: number): boolean {
@@ -164,7 +164,7 @@ export class ReadRounds {
 
   #begin(keyspace: LeaderlessKeyspace, reads: readonly ComparedRead[]): void {
     const { nodeId: self } = this.#context.self;
-    const others = othersOf(keyspace, self);
+    const others = otherReplicas(keyspace, self);
     const { replication } = keyspace;
     const repair: Repair = (...stale) => this.#repair(keyspace, ...stale);
     const rounds = reads.map((read) => new KeyRound(read, self, keyspace.versions.rule, replication, repair));

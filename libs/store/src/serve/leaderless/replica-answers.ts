@@ -14,9 +14,9 @@ import {
 import type { NodeContext } from '../../base/node-context.ts';
 import type { Peers } from '../../base/peers/peers.ts';
 import { compareVersions, exchangeVersions, repairVersions, settleVersions } from './comparison-answers.ts';
-import type { Comparisons } from './comparisons.ts';
-import type { Handovers } from './handovers.ts';
-import { type LeaderlessKeyspace, replicaOf } from './keyspace-replicas.ts';
+import type { AntiEntropy } from './comparisons.ts';
+import type { ReplicaDecommission } from './handovers.ts';
+import { type LeaderlessKeyspace, findReplica } from './keyspace-replicas.ts';
 import type { LeaderlessTree } from './leaderless-tree.ts';
 import type { KeyspaceVersions } from './keyspace-versions.ts';
 import type { OpenKeyspaces } from './open-keyspaces.ts';
@@ -37,9 +37,9 @@ export class ReplicaAnswers {
   readonly #context: Pick<NodeContext, 'kernels' | 'clock'>;
   readonly #peers: Pick<Peers, 'sendFrame'>;
   readonly #keyspaces: Pick<OpenKeyspaces, 'get'>;
-  readonly #comparisons: Pick<Comparisons, 'begin'>;
+  readonly #comparisons: Pick<AntiEntropy, 'begin'>;
   readonly #tree: Pick<LeaderlessTree, 'isDamaged'>;
-  readonly #handovers: Pick<Handovers, 'poll' | 'isRetired'>;
+  readonly #handovers: Pick<ReplicaDecommission, 'poll' | 'isRetired'>;
   /** Requests for keyspaces, or of replicas, that are newer than what this node has applied. Oldest first. */
   #early: { readonly peer: NodeId; readonly request: LeaderlessRequest; readonly sinceMs: number }[] = [];
 
@@ -47,9 +47,9 @@ export class ReplicaAnswers {
     context: Pick<NodeContext, 'kernels' | 'clock'>,
     peers: Pick<Peers, 'sendFrame'>,
     keyspaces: Pick<OpenKeyspaces, 'get'>,
-    comparisons: Pick<Comparisons, 'begin'>,
+    comparisons: Pick<AntiEntropy, 'begin'>,
     tree: Pick<LeaderlessTree, 'isDamaged'>,
-    handovers: Pick<Handovers, 'poll' | 'isRetired'>,
+    handovers: Pick<ReplicaDecommission, 'poll' | 'isRetired'>,
   ) {
     this.#handovers = handovers;
     this.#tree = tree;
@@ -93,7 +93,7 @@ export class ReplicaAnswers {
   #mayAnswer(peer: NodeId, { keyspace, kind }: Pick<LeaderlessRequest, 'keyspace' | 'kind'>): boolean {
     const known = this.#keyspaces.get(keyspace);
     if (known === undefined) return false;
-    if (kind === LeaderlessKind.takeOver) return replicaOf(known.replication, peer)?.role === 'leaving';
+    if (kind === LeaderlessKind.takeOver) return findReplica(known.replication, peer)?.role === 'leaving';
     return !COPIES.has(kind) || known.replication.replicas.some(({ node }) => node === peer);
   }
 
@@ -116,7 +116,7 @@ export class ReplicaAnswers {
     }
     this.#answer(keyspace, kind, content).then(
       (result) => answer(undefined, result),
-      (error: unknown) => answer(refusalOf(error), EMPTY_BYTES),
+      (error: unknown) => answer(toErrorCode(error), EMPTY_BYTES),
     );
   }
 
@@ -173,7 +173,7 @@ function verify(rows: Uint8Array): void {
   while (reader.next()) continue;
 }
 
-function refusalOf(error: unknown): ErrorCode {
+function toErrorCode(error: unknown): ErrorCode {
   if (error instanceof HoldfastError) return error.code;
   return isStorageError(error) ? 'HF_UNAVAILABLE' : 'HF_INTERNAL';
 }

@@ -16,11 +16,11 @@ import { ConditionKind } from '../../log/commands/command.ts';
 import { readStoredValue } from '../../base/stored-value.ts';
 import { META_RANGE, SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
 import { type Catalog, keyspaceKey } from '../../control/membership/catalog.ts';
-import type { Roster } from '../../base/roster.ts';
+import type { MemberList } from '../../base/roster.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { WriteWaiter } from '../../range/proposals.ts';
 import type { Ranges } from '../../range/ranges.ts';
-import type { Handovers } from './handovers.ts';
+import type { ReplicaDecommission } from './handovers.ts';
 import type { OpenKeyspaces } from './open-keyspaces.ts';
 import type { ReplicaRequests } from './replica-requests.ts';
 
@@ -34,11 +34,11 @@ type PlacementContext = Pick<NodeContext, 'clock' | 'tree' | 'self'>;
 
 interface Parts {
   readonly ranges: Pick<Ranges, 'get' | 'wake'>;
-  readonly roster: Pick<Roster, 'membership'>;
+  readonly roster: Pick<MemberList, 'membership'>;
   readonly catalog: Pick<Catalog, 'leaderless' | 'keyspaceName'>;
   readonly requests: Pick<ReplicaRequests, 'ask' | 'canReach'>;
   readonly keyspaces: Pick<OpenKeyspaces, 'get'>;
-  readonly handovers: Pick<Handovers, 'poll'>;
+  readonly handovers: Pick<ReplicaDecommission, 'poll'>;
 }
 
 /**

@@ -1,29 +1,29 @@
 import { EMPTY_BYTES, utf8 } from '@holdfast/io';
-import { decodeQuestion, type Question } from '@holdfast/query';
+import { decodeQueryRequest, type QueryRequest } from '@holdfast/query';
 import { Consistency, encodeReplicaReport } from '@holdfast/wire';
 import type { NodeContext } from '../../base/node-context.ts';
-import { questionRefusal } from '../query/question-executor.ts';
+import { toQueryRefusal } from '../query/question-executor.ts';
 import type { DataCall } from '../../base/peers/data-call.ts';
 import { wallMsOfRevision } from '../../base/revision.ts';
-import type { Comparisons } from './comparisons.ts';
+import type { AntiEntropy } from './comparisons.ts';
 import type { Hints } from './hints.ts';
-import { type LeaderlessKeyspace, othersOf } from './keyspace-replicas.ts';
+import { type LeaderlessKeyspace, otherReplicas } from './keyspace-replicas.ts';
 import type { ReplicaRequests } from './replica-requests.ts';
 
 type QuestionContext = Pick<NodeContext, 'clock' | 'time' | 'self'>;
 
 /** Answers questions of operators about one replica of a leaderless keyspace. */
-export class ReplicaQuestions {
+export class ReplicaMaintenance {
   readonly #context: QuestionContext;
   readonly #requests: Pick<ReplicaRequests, 'canReach'>;
   readonly #hints: Pick<Hints, 'sinceMs'>;
-  readonly #comparisons: Pick<Comparisons, 'compared' | 'repair'>;
+  readonly #comparisons: Pick<AntiEntropy, 'compared' | 'repair'>;
 
   constructor(
     context: QuestionContext,
     requests: Pick<ReplicaRequests, 'canReach'>,
     hints: Pick<Hints, 'sinceMs'>,
-    comparisons: Pick<Comparisons, 'compared' | 'repair'>,
+    comparisons: Pick<AntiEntropy, 'compared' | 'repair'>,
   ) {
     this.#context = context;
     this.#requests = requests;
@@ -34,9 +34,9 @@ export class ReplicaQuestions {
   async answer(call: DataCall, op: number, keyspace: LeaderlessKeyspace): Promise<void> {
     let value: Uint8Array | undefined;
     try {
-      value = await this.#valueFor(decodeQuestion(call.reader.value(op)), keyspace);
+      value = await this.#valueFor(decodeQueryRequest(call.reader.value(op)), keyspace);
     } catch (error) {
-      const refusal = questionRefusal(error);
+      const refusal = toQueryRefusal(error);
       if (refusal === undefined) throw error;
       call.refuse(op, refusal.code, { detail: refusal.detail });
       return;
@@ -47,7 +47,7 @@ export class ReplicaQuestions {
     else call.found(op, keyspace.versions.horizon, answer, Consistency.one, 0, 0);
   }
 
-  async #valueFor({ ask }: Question, keyspace: LeaderlessKeyspace): Promise<Uint8Array | undefined> {
+  async #valueFor({ ask }: QueryRequest, keyspace: LeaderlessKeyspace): Promise<Uint8Array | undefined> {
     if (ask === 'repair') return utf8(String(await this.#comparisons.repair(keyspace)));
     return ask === 'replica' ? this.#report(keyspace) : undefined;
   }
@@ -58,7 +58,7 @@ export class ReplicaQuestions {
     await versions.refresh();
     const nowMs = clock.monotonicMs();
     const wallMs = time.nowMs();
-    const others = othersOf(keyspace, self.nodeId).map((node) => {
+    const others = otherReplicas(keyspace, self.nodeId).map((node) => {
       const compared = this.#comparisons.compared(keyspace, node);
       const sinceMs = this.#hints.sinceMs(node);
       return {

@@ -3,7 +3,7 @@ import { EMPTY_BYTES, type KeyspaceId, utf8 } from '@holdfast/io';
 import { CONCURRENT_VALUES_MAX, type DottedValues } from '@holdfast/eventual';
 import { expect, it } from 'vitest';
 import { encodeStoredValue } from '../../base/stored-value.ts';
-import { clearingOf, replacementOf } from './state-changes.ts';
+import { clearValues, replaceValues } from './state-changes.ts';
 import type { AcceptedWrite } from './write-groups.ts';
 
 const ENDED_MS = 1000;
@@ -31,10 +31,10 @@ function writeWith(refusals: string[], rewrote = (_bytes: number): void => undef
 it('expired values take no place beside a new one', () => {
   const put = { context: [], stored: encodeStoredValue(EMPTY_BYTES, utf8('new'), 0) };
   const refusals: string[] = [];
-  expect(replacementOf(writeWith(refusals), put, ENDED_MS - 1)(full)).toBe(full);
+  expect(replaceValues(writeWith(refusals), put, ENDED_MS - 1)(full)).toBe(full);
   expect(refusals).toEqual(['HF_CONCURRENT_VALUES']);
   const write = writeWith(refusals);
-  const { dots } = replacementOf(write, put, ENDED_MS)(full);
+  const { dots } = replaceValues(write, put, ENDED_MS)(full);
   expect(dots.map(({ revision }) => revision)).toEqual([write.revision]);
   expect(write).toMatchObject({ flags: 0, context: expect.any(Uint8Array) });
   expect(refusals).toHaveLength(1);
@@ -42,7 +42,7 @@ it('expired values take no place beside a new one', () => {
 
 it('a deletion without a context returns one, for a write that follows it', () => {
   const write = writeWith([]);
-  expect(clearingOf(write, 'concurrent', 0)(full).dots).toEqual([]);
+  expect(clearValues(write, 'concurrent', 0)(full).dots).toEqual([]);
   expect(write.context?.length).toBeGreaterThan(0);
 });
 
@@ -54,6 +54,6 @@ it('a small write counts with the state that it rewrites', () => {
   const put = { context: [], stored: encodeStoredValue(EMPTY_BYTES, utf8('new'), 0) };
   let rewritten = 0;
   const write = writeWith([], (bytes) => (rewritten += bytes));
-  replacementOf(write, put, 0)(large);
+  replaceValues(write, put, 0)(large);
   expect(rewritten).toBeGreaterThan(100_000);
 });

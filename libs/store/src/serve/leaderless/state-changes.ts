@@ -7,7 +7,7 @@ import {
   CONCURRENT_BYTES_MAX,
   CONCURRENT_VALUES_MAX,
   COUNTER_MAX,
-  counterOf,
+  sumCounter,
   type DottedValues,
   isSetWithinLimits,
   isWithinLimits,
@@ -20,7 +20,7 @@ import {
 import { AnswerFlag, LEADERLESS_REPLICAS_MAX } from '@holdfast/wire';
 import { contextFor } from './contexts.ts';
 import type { StateChange } from './keyspace-versions.ts';
-import { contentOf, liveDots } from './merged-state.ts';
+import { readContent, liveDots } from './merged-state.ts';
 import type { AcceptedWrite } from './write-groups.ts';
 
 /** A put or a deletion in a keyspace that keeps concurrent values. */
@@ -37,7 +37,7 @@ type Change = StateChange['apply'];
 const VALUE_BYTES = 256;
 
 /** What it takes to rewrite a state, in bytes. */
-function costOf({ dots }: DottedValues): number {
+function estimateCost({ dots }: DottedValues): number {
   return dots.reduce((sum, { value }) => sum + value.length + VALUE_BYTES, 0);
 }
 
@@ -54,7 +54,7 @@ function isRestorable(
 }
 
 /** Adds to a counter. The call is rejected when the counter would leave its range. */
-export function incrementOf(write: AcceptedWrite): Change {
+export function incrementCounter(write: AcceptedWrite): Change {
   const { call, op, revision } = write;
   return (state) => {
     const next = addToCounter(state, revision, call.reader.delta(op), REPLICA_PLACES);
@@ -63,7 +63,7 @@ export function incrementOf(write: AcceptedWrite): Change {
       call.refuse(op, 'HF_VALUE_NOT_INTEGER', { detail });
       return state;
     }
-    write.counter = counterOf(next);
+    write.counter = sumCounter(next);
     return next;
   };
 }
@@ -72,14 +72,14 @@ export function incrementOf(write: AcceptedWrite): Change {
  * Changes the elements of a set. The call is rejected when the set has too many afterwards.
  * @param revisions one for each added element; the last one is that of the write
  */
-export function elementChangeOf(
+export function changeElements(
   { call, op }: AcceptedWrite,
   change: SetChange,
   revisions: readonly number[],
 ): Change {
   return (state) => {
     const next = changeSet(state, change, revisions, REPLICA_PLACES);
-    call.rewrote(costOf(next));
+    call.rewrote(estimateCost(next));
     if (change.added.length === 0 || isSetWithinLimits(next)) return next;
     if (isRestorable({ call, op }, next, SET_ELEMENTS_MAX, SET_BYTES_MAX)) return next;
     const detail = `a set has at most ${SET_ELEMENTS_MAX} elements with ${SET_BYTES_MAX} bytes of JSON`;
@@ -89,7 +89,7 @@ export function elementChangeOf(
 }
 
 /** Deletes what this replica has. What others write at the same time stays. */
-export function clearingOf(write: AcceptedWrite, values: KeyspaceValues, nowMs: number): Change {
+export function clearValues(write: AcceptedWrite, values: KeyspaceValues, nowMs: number): Change {
   const { call, op, revision } = write;
   const isConcurrent = values === 'concurrent';
   return (state) => {
@@ -102,7 +102,7 @@ export function clearingOf(write: AcceptedWrite, values: KeyspaceValues, nowMs: 
 }
 
 /** Replaces what the client has seen. The call is rejected when the key has too many values beside it. */
-export function replacementOf(
+export function replaceValues(
   write: AcceptedWrite,
   { context, stored }: ConcurrentWrite,
   nowMs: number,
@@ -113,7 +113,7 @@ export function replacementOf(
     const had = { ...state, dots: liveDots(state, nowMs) };
     if (call.reader.returnExisted(op) && had.dots.length > 0) write.flags = AnswerFlag.found;
     const written = writeConcurrent(had, context, revision, stored, REPLICA_PLACES);
-    const next = withoutRepeated(written, contentOf);
+    const next = withoutRepeated(written, readContent);
     const fits =
       isWithinLimits(next) || isRestorable(write, next, CONCURRENT_VALUES_MAX, CONCURRENT_BYTES_MAX);
     if (stored !== undefined && !fits) {
@@ -121,7 +121,7 @@ export function replacementOf(
       call.refuse(op, 'HF_CONCURRENT_VALUES', { detail });
       return state;
     }
-    call.rewrote(costOf(next));
+    call.rewrote(estimateCost(next));
     // With other values beside it, the context would cover what the client has not seen.
     const hasOthers = next.dots.length > (stored === undefined ? 0 : 1);
     write.context = hasOthers ? EMPTY_BYTES : contextFor(call, op, next);

@@ -1,11 +1,11 @@
 import { asError, type KeyspaceId, type NodeId } from '@holdfast/io';
 import { isStorageError } from '@holdfast/lsm';
 import { AnswerFlag, Consistency, LeaderlessKind, StoredRowsBuilder } from '@holdfast/wire';
-import { levelOf } from '@holdfast/eventual';
+import { toLevel } from '@holdfast/eventual';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { DataCall } from '../../base/peers/data-call.ts';
 import type { Hints } from './hints.ts';
-import { countForWrite, type LeaderlessKeyspace, othersOf } from './keyspace-replicas.ts';
+import { countForWrite, type LeaderlessKeyspace, otherReplicas } from './keyspace-replicas.ts';
 import type { ChangeListener, StateChange } from './keyspace-versions.ts';
 import type { OpenKeyspaces } from './open-keyspaces.ts';
 import type { RevisionStamps } from './revision-stamps.ts';
@@ -82,7 +82,7 @@ class WriteGroup {
     const { replication } = this.keyspace;
     const before = this.#reached;
     this.#reached = countForWrite(replication, this.#confirmed);
-    const served = Consistency[levelOf(this.#reached, replication.factor)];
+    const served = Consistency[toLevel(this.#reached, replication.factor)];
     for (const { call, op, revision, needed, flags, counter, context, deleted } of this.#writes) {
       if (needed <= before || needed > this.#reached) continue;
       if (deleted !== undefined) {
@@ -287,7 +287,7 @@ export class WriteGroups {
 
   /** Those that cannot be reached get hints. */
   #othersOf({ keyspace }: WriteGroup): Readonly<Record<'reachable' | 'away', readonly NodeId[]>> {
-    const others = othersOf(keyspace, this.#context.self.nodeId);
+    const others = otherReplicas(keyspace, this.#context.self.nodeId);
     const reachable = others.filter((node) => this.#requests.canReach(node));
     const away = reachable.length === others.length ? [] : others.filter((node) => !reachable.includes(node));
     return { reachable, away };

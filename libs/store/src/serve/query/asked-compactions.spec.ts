@@ -2,7 +2,7 @@ import { utf8 } from '@holdfast/io';
 import { Tree, WriteBatch } from '@holdfast/lsm';
 import { SimDisk } from '@holdfast/sim';
 import { expect, it } from 'vitest';
-import { AskedCompactions } from './asked-compactions.ts';
+import { ManualCompactions } from './asked-compactions.ts';
 
 it('drops old versions in all spans, once for each name', async () => {
   const options = { manualCompaction: true };
@@ -20,7 +20,7 @@ it('drops old versions in all spans, once for each name', async () => {
     Promise.all(['a', 'm', 'z'].map(async (key) => (await tree.get(utf8(key), revision)) !== undefined));
   for (const revision of [1, 5]) await write(revision);
   tree.setHorizon(5);
-  const compactions = new AskedCompactions(tree, { schedule: () => () => undefined });
+  const compactions = new ManualCompactions(tree, { schedule: () => () => undefined });
   const spans = ['a', 'z'].map((key) => ({ start: utf8(key), end: utf8(`${key}~`) }));
   expect(await compactions.run('first', spans)).toBe(true);
   expect(await readable(1)).toEqual([false, true, false]);

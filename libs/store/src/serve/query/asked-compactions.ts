@@ -7,7 +7,7 @@ const ANSWER_MS = 1000;
 const REMEMBERED_MAX = 4096;
 
 /** Compactions that clients request by name. A repeated request returns the progress. */
-export class AskedCompactions {
+export class ManualCompactions {
   readonly #tree: Pick<Tree, 'compactRange'>;
   readonly #clock: Pick<Clock, 'schedule'>;
   readonly #asked = new Map<string, Promise<void>>();

@@ -2,7 +2,7 @@ import { compareBytes, type RangeId } from '@holdfast/io';
 import type { Reads } from '@holdfast/lsm';
 import type { AccessPath, IndexPath } from '@holdfast/query';
 import type { RangeIndex } from '../../range/state/indexes/range-index.ts';
-import { entryKeyOf } from '../../base/tree-keys.ts';
+import { encodeEntryKey } from '../../base/tree-keys.ts';
 
 /** A path with more intervals is not tried in advance. */
 const SPANS_MAX = 16;
@@ -39,8 +39,8 @@ export class EntryProbe {
   #isEmptyFrom(space: RangeId, first: number): Promise<boolean> | boolean {
     const { index, spans } = this.#path;
     for (let i = first; i < spans.length; i++) {
-      const start = entryKeyOf(space, index.id, spans[i]!.start);
-      const end = entryKeyOf(space, index.id, spans[i]!.end);
+      const start = encodeEntryKey(space, index.id, spans[i]!.start);
+      const end = encodeEntryKey(space, index.id, spans[i]!.end);
       if (compareBytes(start, end) >= 0) continue;
       const cursor = this.#rows.iterator({ start, end, revision: this.#revision });
       let isLate = false;

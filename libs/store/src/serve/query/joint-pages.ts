@@ -7,12 +7,12 @@ import {
   NO_RESULTS,
   type Pacing,
   type PageAnswer,
-  type Question,
+  type QueryRequest,
   type SelectPlan,
   SelectRunner,
-  type Surroundings,
+  type PlanningContext,
 } from '@holdfast/query';
-import { treeKeysOf } from '../../range/state/indexes/row-bounds.ts';
+import { toTreeInterval } from '../../range/state/indexes/row-bounds.ts';
 import { rangeCovers } from '../../range/state/descriptor.ts';
 import type { ConfirmedRanges } from '../../range/leaderships.ts';
 import type { Replica } from '../../range/replica.ts';
@@ -32,19 +32,19 @@ const FIRST_READS_MAX = 10_000;
 /** Rows and entries that are read before other work gets a turn. */
 const READS_PER_TURN = 512;
 
-type JointQuestion = Question & { readonly ask: 'pages' };
+type MultiRangeRequest = QueryRequest & { readonly ask: 'pages' };
 
 /** What the ranges of this node have in common for a question. */
 export interface JointHost {
   readonly kernels: Kernels;
   readonly pacing: Pacing;
-  surroundings(replica: Replica, keyspace: number, revision: number): Promise<Surroundings>;
+  surroundings(replica: Replica, keyspace: number, revision: number): Promise<PlanningContext>;
   entrySpaceAt(replica: Replica, revision: number, rows: KeyInterval): RangeId | undefined;
 }
 
 /** How the ranges of a question are read. */
 export interface JointReads {
-  /** See `Leaderships.confirm`. */
+  /** See `BatchedReadIndex.confirm`. */
   confirm(replicas: readonly Replica[], revision: number): Promise<ConfirmedRanges>;
   /** A revision at or above all that the cluster has acknowledged before the call; undefined when this node is cut off. */
   latest(): Promise<number | undefined>;
@@ -58,9 +58,9 @@ export interface JointReads {
 }
 
 /** Reads the first pages of a statement in many ranges, which share the compiled statement and its access path. */
-export class JointPages {
+export class MultiRangePages {
   readonly #host: JointHost;
-  readonly #question: JointQuestion;
+  readonly #question: MultiRangeRequest;
   readonly #runner: SelectRunner;
   readonly #keyspace: number;
   readonly #rows: Reads;
@@ -72,7 +72,7 @@ export class JointPages {
 
   constructor(
     host: JointHost,
-    question: JointQuestion,
+    question: MultiRangeRequest,
     plan: SelectPlan,
     keyspace: number,
     /** A snapshot of the tree. */
@@ -87,7 +87,7 @@ export class JointPages {
 
   async read(reads: JointReads, revision: number): Promise<JointAnswer> {
     const { ranges, isFirst } = this.#question;
-    const bounds = ranges.map(({ start, end }) => treeKeysOf(this.#keyspace, start, end));
+    const bounds = ranges.map(({ start, end }) => toTreeInterval(this.#keyspace, start, end));
     const covers = (replica: Replica | undefined, i: number): replica is Replica =>
       replica?.isMember === true && rangeCovers(replica.descriptor, bounds[i]!.start, bounds[i]!.end);
     const replicas = ranges.map(({ range }, i) => {

@@ -10,36 +10,36 @@ import {
 import type { Reads, Tree } from '@holdfast/lsm';
 import {
   AccessGoneError,
-  decodeQuestion,
+  decodeQueryRequest,
   encodeJointAnswer,
   encodePageAnswer,
   explainPlan,
-  givensOf,
+  parseBindings,
   CostError,
   planStatement,
   QueryError,
-  type Question,
-  QuestionError,
+  type QueryRequest,
+  QueryRequestError,
   type SelectPlan,
   SelectRunner,
-  Turns,
+  Pacer,
 } from '@holdfast/query';
 import type { DataRequestReader, ErrorCode } from '@holdfast/wire';
 import { encodeRangeIndex } from '../../range/state/indexes/range-index.ts';
-import { rowBoundsOf, treeKeysOf } from '../../range/state/indexes/row-bounds.ts';
+import { keyspaceRowBounds, toTreeInterval } from '../../range/state/indexes/row-bounds.ts';
 import type { Replica } from '../../range/replica.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import { entrySpaceAt } from '../../range/state/split/entry-space.ts';
 import { localKeys } from '../../base/tree-keys.ts';
 import { readClaims } from './read-claims.ts';
-import { AskedCompactions } from './asked-compactions.ts';
+import { ManualCompactions } from './asked-compactions.ts';
 import { digestRows } from './row-digest.ts';
-import { type JointHost, JointPages, type JointReads } from './joint-pages.ts';
+import { type JointHost, MultiRangePages, type JointReads } from './joint-pages.ts';
 import { QueryStatistics } from './statistics.ts';
 import { SHARED_STEPS_MIN, type SourceView, TreeSource } from './tree-source.ts';
 import { verifyIndex } from './verify-index.ts';
 
-export interface QuestionHost {
+export interface QueryHost {
   readonly clock: Clock;
   readonly tree: Tree;
   readonly kernels: Kernels;
@@ -50,7 +50,7 @@ const PAGE_READS_MAX = 100_000;
 const PAGE_READ_BYTES_MAX = 32 * 1024 * 1024;
 
 /** The error for a request that the range cannot answer. */
-export interface QuestionRefusal {
+export interface QueryRefusal {
   readonly code: ErrorCode;
   readonly detail: string;
 }
@@ -61,12 +61,12 @@ class DividedEntriesError extends Error {
 }
 
 /** Undefined for errors that are not caused by the request. */
-export function questionRefusal(error: unknown): QuestionRefusal | undefined {
+export function toQueryRefusal(error: unknown): QueryRefusal | undefined {
   if (error instanceof DividedEntriesError) {
     return { code: 'HF_UNAVAILABLE', detail: 'the range was merged after this revision' };
   }
   if (error instanceof QueryError) return { code: 'HF_QUERY_INVALID', detail: error.message };
-  if (error instanceof QuestionError) return { code: 'HF_BAD_REQUEST', detail: error.message };
+  if (error instanceof QueryRequestError) return { code: 'HF_BAD_REQUEST', detail: error.message };
   if (error instanceof CostError) return { code: 'HF_QUERY_TOO_LARGE', detail: error.message };
   if (error instanceof AccessGoneError) {
     return { code: 'HF_CONFLICT', detail: 'the index that the previous page used is no longer available' };
@@ -75,34 +75,34 @@ export function questionRefusal(error: unknown): QuestionRefusal | undefined {
 }
 
 /** Executes requests about the rows of a range: pages of statements, plans, and the state of indexes. */
-export class QuestionExecutor {
-  readonly #host: QuestionHost;
+export class QueryExecutor {
+  readonly #host: QueryHost;
   readonly #statistics: QueryStatistics;
   /** Shared by all statements of the node. */
-  readonly #turns: Turns;
-  readonly #compactions: AskedCompactions;
+  readonly #turns: Pacer;
+  readonly #compactions: ManualCompactions;
   /** Usually, all ranges of a node get the same question in one frame. */
-  #last: ReadQuestion | undefined;
+  #last: DecodedRequest | undefined;
 
   readonly #jointHost: JointHost;
 
   readonly #ranges: Pick<Ranges, 'get'>;
 
-  constructor(host: QuestionHost, ranges: Pick<Ranges, 'get'>) {
+  constructor(host: QueryHost, ranges: Pick<Ranges, 'get'>) {
     this.#ranges = ranges;
     this.#host = host;
-    this.#turns = Turns.on(host.clock);
+    this.#turns = Pacer.on(host.clock);
     this.#jointHost = {
       pacing: this.#turns,
       kernels: host.kernels,
       surroundings: (...place) => this.#statistics.surroundings(...place),
       entrySpaceAt: (...place) => this.#entrySpaceAt(...place),
     };
-    this.#compactions = new AskedCompactions(host.tree, host.clock);
+    this.#compactions = new ManualCompactions(host.tree, host.clock);
     this.#statistics = new QueryStatistics(host.tree, host.clock, this.#turns);
   }
 
-  /** @throws errors that {@link questionRefusal} converts, and CorruptionError */
+  /** @throws errors that {@link toQueryRefusal} converts, and CorruptionError */
   async answer(
     replica: Replica,
     reader: DataRequestReader,
@@ -132,11 +132,11 @@ export class QuestionExecutor {
     const keyspace = reader.keyspaceId(op);
     const { descriptor, id } = replica;
     // The range contains all of these keys: see `holdsKeysOf`.
-    const bounds = treeKeysOf(keyspace, reader.key(op), reader.endKey(op));
+    const bounds = toTreeInterval(keyspace, reader.key(op), reader.endKey(op));
     switch (question.ask) {
       case 'replica':
       case 'repair':
-        throw new QuestionError('only leaderless keyspaces answer this');
+        throw new QueryRequestError('only leaderless keyspaces answer this');
       case 'indexes':
         return utf8(
           JSON.stringify(
@@ -145,14 +145,14 @@ export class QuestionExecutor {
         );
       case 'digest': {
         await this.#ownTurn();
-        const { end } = rowBoundsOf(descriptor, keyspace);
+        const { end } = keyspaceRowBounds(descriptor, keyspace);
         const rest = { start: bounds.start, end };
         return utf8(JSON.stringify(await digestRows(rows, rest, view.revision)));
       }
       case 'compact': {
         const name = `${id}/${question.name}`;
         // Deleted rows leave index entries, and writes their idempotency records.
-        const spans = [rowBoundsOf(descriptor, keyspace), localKeys(id)];
+        const spans = [keyspaceRowBounds(descriptor, keyspace), localKeys(id)];
         return utf8(String(await this.#compactions.run(name, spans)));
       }
       case 'claims':
@@ -161,7 +161,7 @@ export class QuestionExecutor {
           (one) => one.id === question.index && one.keyspace === keyspace,
         );
         if (index?.state !== 'ready' || index.completeAt > view.revision) {
-          throw new QuestionError('the index is not complete');
+          throw new QueryRequestError('the index is not complete');
         }
         if (question.ask === 'claims') {
           await this.#ownTurn();
@@ -177,7 +177,7 @@ export class QuestionExecutor {
       case 'pages': {
         const plan = known.plan();
         if (plan.steps >= SHARED_STEPS_MIN) await this.#beginCompiling(plan);
-        const pages = new JointPages(this.#jointHost, question, plan, keyspace, rows);
+        const pages = new MultiRangePages(this.#jointHost, question, plan, keyspace, rows);
         return encodeJointAnswer(await pages.read(joint, view.revision));
       }
       case 'plan':
@@ -198,9 +198,9 @@ export class QuestionExecutor {
     this.#turns.charge(steps);
   }
 
-  #read(bytes: Uint8Array): ReadQuestion {
+  #read(bytes: Uint8Array): DecodedRequest {
     if (this.#last === undefined || !equalBytes(this.#last.bytes, bytes))
-      this.#last = new ReadQuestion(bytes);
+      this.#last = new DecodedRequest(bytes);
     return this.#last;
   }
 
@@ -218,7 +218,7 @@ export class QuestionExecutor {
   }
 
   async #statement(
-    question: Question & { readonly ask: 'plan' | 'page' },
+    question: QueryRequest & { readonly ask: 'plan' | 'page' },
     plan: SelectPlan,
     replica: Replica,
     keyspace: number,
@@ -268,22 +268,22 @@ export class QuestionExecutor {
 }
 
 /** A decoded question, and its plan if it is a statement. */
-class ReadQuestion {
+class DecodedRequest {
   readonly bytes: Uint8Array;
-  readonly question: Question;
+  readonly question: QueryRequest;
   #plan: SelectPlan | undefined;
 
   /** @throws QuestionError */
   constructor(bytes: Uint8Array) {
     this.bytes = bytes.slice();
-    this.question = decodeQuestion(bytes);
+    this.question = decodeQueryRequest(bytes);
   }
 
   /** @throws QueryError */
   plan(): SelectPlan {
     const { question } = this;
     assert('text' in question, 'only statements have a plan');
-    this.#plan ??= planStatement(question.text, givensOf(question)).plan;
+    this.#plan ??= planStatement(question.text, parseBindings(question)).plan;
     return this.#plan;
   }
 }

@@ -1,10 +1,10 @@
 import { intersection, type KeyInterval, keyText } from '@holdfast/io';
 import type { Reads } from '@holdfast/lsm';
 import { TURN_STEPS } from '@holdfast/query';
-import { expiryOf } from '../../base/stored-value.ts';
+import { readExpiry } from '../../base/stored-value.ts';
 import { ENTRY_STEPS, rowSteps } from '../../range/state/indexes/paced-work.ts';
 import type { RangeIndex } from '../../range/state/indexes/range-index.ts';
-import { dataKey, userKeyOf } from '../../base/tree-keys.ts';
+import { dataKey, decodeUserKey } from '../../base/tree-keys.ts';
 import { UniqueRows } from '../../range/state/unique/unique-rows.ts';
 
 /** The claims that rows need, as JSON. Byte strings have one character per byte. */
@@ -29,14 +29,14 @@ export async function readClaims(
   const cursor = tree.iterator({ ...intersection(bounds, { start, end: bounds.end }), revision });
   try {
     for (let steps = 0; cursor.next() || (await cursor.load());) {
-      const row = userKeyOf(cursor.key);
+      const row = decodeUserKey(cursor.key);
       if (steps >= TURN_STEPS) return { claims, next: keyText(row) };
       steps += rowSteps(cursor.value);
-      const dueMs = expiryOf(cursor.value);
+      const dueMs = readExpiry(cursor.value);
       if (dueMs !== 0 && dueMs <= nowMs) continue;
       const claimed = unique?.needed(cursor.key, cursor.value) ?? [];
       steps += ENTRY_STEPS * claimed.length;
-      for (const { key } of claimed) claims.push([keyText(userKeyOf(key)), keyText(row)]);
+      for (const { key } of claimed) claims.push([keyText(decodeUserKey(key)), keyText(row)]);
     }
   } finally {
     cursor.close();

@@ -1,6 +1,6 @@
-import { crc32, type KeyInterval, keyText, viewOf } from '@holdfast/io';
+import { crc32, type KeyInterval, keyText, toDataView } from '@holdfast/io';
 import type { Reads } from '@holdfast/lsm';
-import { userKeyOf } from '../../base/tree-keys.ts';
+import { decodeUserKey } from '../../base/tree-keys.ts';
 
 /** Limits for one digest: rows, and their bytes. The caller continues after them. */
 const DIGEST_ROWS_MAX = 10_000;
@@ -20,14 +20,14 @@ export interface RowDigest {
 
 export async function digestRows(tree: Reads, bounds: KeyInterval, revision: number): Promise<RowDigest> {
   const head = new Uint8Array(HEAD_BYTES);
-  const view = viewOf(head);
+  const view = toDataView(head);
   let [rows, bytes, checksum] = [0, 0, 0];
   const cursor = tree.iterator({ ...bounds, revision });
   try {
     while (cursor.next() || (await cursor.load())) {
       const { key, value } = cursor;
       if (rows === DIGEST_ROWS_MAX || bytes >= DIGEST_BYTES_MAX) {
-        return { rows, bytes, checksum, next: keyText(userKeyOf(key)) };
+        return { rows, bytes, checksum, next: keyText(decodeUserKey(key)) };
       }
       view.setFloat64(0, cursor.revision);
       view.setUint32(8, key.length);

@@ -1,11 +1,11 @@
 import { type Clock, type KeyInterval, prefixEnd, type RangeId } from '@holdfast/io';
 import { type IndexFields, OrderedReader, VALUE_SPACE } from '@holdfast/index';
 import type { OutlinePoint, Tree } from '@holdfast/lsm';
-import type { KeyStatistics, Pacing, Surroundings } from '@holdfast/query';
+import type { KeyStatistics, Pacing, PlanningContext } from '@holdfast/query';
 import type { RangeIndex } from '../../range/state/indexes/range-index.ts';
-import { rowBoundsOf } from '../../range/state/indexes/row-bounds.ts';
+import { keyspaceRowBounds } from '../../range/state/indexes/row-bounds.ts';
 import type { Replica } from '../../range/replica.ts';
-import { ENTRY_PREFIX_BYTES, entryKeyOf, entryKeys, userKeyOf } from '../../base/tree-keys.ts';
+import { ENTRY_PREFIX_BYTES, encodeEntryKey, entryKeys, decodeUserKey } from '../../base/tree-keys.ts';
 
 /** Age at which the statistics of a range with new entries are updated, in milliseconds. Plans need the order of magnitude only. */
 const STATISTICS_MS = 10_000;
@@ -27,7 +27,7 @@ interface Known {
   /** Applied index of the range. */
   readonly at: number;
   readonly indexes: readonly RangeIndex[];
-  readonly surroundings: Promise<Surroundings>;
+  readonly surroundings: Promise<PlanningContext>;
 }
 
 /** Provides the planner with statistics of the keyspaces on this node, computed on demand from the data in memory. */
@@ -44,7 +44,7 @@ export class QueryStatistics {
   }
 
   /** Includes the indexes that are complete at `revision`. @throws CorruptionError, DiskError */
-  async surroundings(replica: Replica, keyspace: number, revision: number): Promise<Surroundings> {
+  async surroundings(replica: Replica, keyspace: number, revision: number): Promise<PlanningContext> {
     const { id, descriptor, applied } = replica;
     const name = `${id}/${keyspace}`;
     const nowMs = this.#clock.monotonicMs();
@@ -54,7 +54,7 @@ export class QueryStatistics {
       known.indexes !== descriptor.indexes ||
       (nowMs - known.sinceMs > STATISTICS_MS && known.at !== applied.index)
     ) {
-      const bounds = rowBoundsOf(descriptor, keyspace);
+      const bounds = keyspaceRowBounds(descriptor, keyspace);
       const own = descriptor.indexes.filter(
         (index) => index.keyspace === keyspace && index.state === 'ready',
       );
@@ -84,15 +84,15 @@ export class QueryStatistics {
     if (this.#known.size > KNOWN_MAX) this.#known.delete(oldest);
   }
 
-  async #take(range: RangeId, bounds: KeyInterval, indexes: readonly RangeIndex[]): Promise<Surroundings> {
-    const rows = await this.#keys(bounds, userKeyOf);
-    const usable: Surroundings['indexes'][number][] = [];
+  async #take(range: RangeId, bounds: KeyInterval, indexes: readonly RangeIndex[]): Promise<PlanningContext> {
+    const rows = await this.#keys(bounds, decodeUserKey);
+    const usable: PlanningContext['indexes'][number][] = [];
     for (const { id, name, fields } of indexes) {
       const all = entryKeys(range, id);
       // The space of whole values has one entry per row.
       const space = {
-        start: entryKeyOf(range, id, Uint8Array.of(VALUE_SPACE)),
-        end: entryKeyOf(range, id, Uint8Array.of(VALUE_SPACE + 1)),
+        start: encodeEntryKey(range, id, Uint8Array.of(VALUE_SPACE)),
+        end: encodeEntryKey(range, id, Uint8Array.of(VALUE_SPACE + 1)),
       };
       const found = await this.#keys(all, (key) => key.subarray(ENTRY_PREFIX_BYTES));
       const perValue = await this.#perValue(range, id, fields, found, space);
@@ -133,7 +133,7 @@ export class QueryStatistics {
     for (const [field] of fields.entries()) {
       let found = 0;
       for (const key of probes) {
-        const prefix = entryKeyOf(range, id, key.subarray(0, lengthOf(key, fields, field + 1)));
+        const prefix = encodeEntryKey(range, id, key.subarray(0, measureLength(key, fields, field + 1)));
         found += await this.#count({ start: prefix, end: prefixEnd(prefix) ?? space.end }, count);
       }
       perValue.push(probes.length === 0 ? 1 : Math.max(1, found / probes.length));
@@ -165,7 +165,7 @@ export class QueryStatistics {
 }
 
 /** Length of an entry's key up to the end of its first `count` fields. */
-function lengthOf(entry: Uint8Array, fields: IndexFields, count: number): number {
+function measureLength(entry: Uint8Array, fields: IndexFields, count: number): number {
   const reader = new OrderedReader();
   reader.begin(entry, 1);
   for (const { descending } of fields.slice(0, count)) reader.skip(descending);

@@ -1,6 +1,6 @@
 import { EMPTY_BYTES, type RangeId, utf8 } from '@holdfast/io';
 import { Tree, WriteBatch } from '@holdfast/lsm';
-import { TURN_STEPS, Turns } from '@holdfast/query';
+import { TURN_STEPS, Pacer } from '@holdfast/query';
 import { SimDisk } from '@holdfast/sim';
 import { expect, it } from 'vitest';
 import { encodeStoredValue } from '../../base/stored-value.ts';
@@ -49,7 +49,7 @@ it('gives other work a turn after each expensive row, however many statements ru
   const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
   const view = { revision: 9, nowMs: 0, hide: () => undefined, turn, monotonicMs: () => 0 };
   const rowsOfTurns = [0];
-  const shared = new Turns(() => turn().then(() => void rowsOfTurns.push(0)));
+  const shared = new Pacer(() => turn().then(() => void rowsOfTurns.push(0)));
   const read = async (): Promise<void> => {
     const source = new TreeSource(tree, 2 as RangeId, 1, bounds, view, [], shared);
     const cursor = source.rows(EMPTY_BYTES, utf8('z'), false);

@@ -21,8 +21,14 @@ import {
 } from '@holdfast/query';
 import { EntryRowKeys } from '../../range/state/indexes/entry-row-key.ts';
 import type { RangeIndex } from '../../range/state/indexes/range-index.ts';
-import { expiryOf, STORED_HEAD_BYTES, valueStartOf } from '../../base/stored-value.ts';
-import { compareDataKey, dataKey, entryKeyOf, ENTRY_PREFIX_BYTES, userKeyOf } from '../../base/tree-keys.ts';
+import { readExpiry, STORED_HEAD_BYTES, findValueStart } from '../../base/stored-value.ts';
+import {
+  compareDataKey,
+  dataKey,
+  encodeEntryKey,
+  ENTRY_PREFIX_BYTES,
+  decodeUserKey,
+} from '../../base/tree-keys.ts';
 
 const JSON_TYPE = utf8('application/json');
 
@@ -187,8 +193,8 @@ export class TreeSource implements Source {
     assert(own !== undefined, 'a path uses indexes of its range');
     const rowKeys = new EntryRowKeys(own.fields);
     const cursor = this.#tree.iterator({
-      start: entryKeyOf(this.#range, index, start),
-      end: entryKeyOf(this.#range, index, end),
+      start: encodeEntryKey(this.#range, index, start),
+      end: encodeEntryKey(this.#range, index, end),
       reverse,
       revision: this.#view.revision,
     });
@@ -216,21 +222,21 @@ export class TreeSource implements Source {
   ): Promise<undefined> | Row | undefined {
     if (found === undefined) return undefined;
     this.#pace.count(found.value.length);
-    const dueMs = expiryOf(found.value);
-    if (dueMs === 0 || dueMs > this.#view.nowMs) return rowOf(userKey, found.revision, found.value.slice());
+    const dueMs = readExpiry(found.value);
+    if (dueMs === 0 || dueMs > this.#view.nowMs) return toRow(userKey, found.revision, found.value.slice());
     return this.#view.hide(key, dueMs, found.revision)?.then(() => undefined);
   }
 }
 
 /** @param stored not a view */
-function rowOf(key: Uint8Array, revision: number, stored: Uint8Array): Row {
+function toRow(key: Uint8Array, revision: number, stored: Uint8Array): Row {
   return {
     key,
     revision,
     contentType: contentTypeAt(stored, 0),
-    expiresAtMs: expiryOf(stored),
+    expiresAtMs: readExpiry(stored),
     bytes: stored,
-    start: valueStartOf(stored, 0),
+    start: findValueStart(stored, 0),
     end: stored.length,
     epoch: 0,
   };
@@ -262,7 +268,7 @@ class CursorRow implements Row {
   }
 
   get key(): Uint8Array {
-    return userKeyOf(this.#cursor.key);
+    return decodeUserKey(this.#cursor.key);
   }
 
   get revision(): number {
@@ -274,10 +280,10 @@ class CursorRow implements Row {
     const { value, valueStart, valueEnd, epoch } = this.#cursor.entry;
     this.bytes = value;
     this.epoch = epoch;
-    this.start = valueStartOf(value, valueStart);
+    this.start = findValueStart(value, valueStart);
     this.end = valueEnd;
     this.contentType = contentTypeAt(value, valueStart);
-    this.expiresAtMs = expiryOf(value, valueStart);
+    this.expiresAtMs = readExpiry(value, valueStart);
   }
 }
 
@@ -381,7 +387,7 @@ class TreeEntries extends Steps implements EntryCursor {
 }
 
 class NoRows implements RowCursor {
-  readonly row: Row = rowOf(EMPTY_BYTES, 0, Uint8Array.of(0, 0));
+  readonly row: Row = toRow(EMPTY_BYTES, 0, Uint8Array.of(0, 0));
 
   next(): boolean {
     return false;

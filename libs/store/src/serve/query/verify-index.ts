@@ -13,7 +13,13 @@ import { EntryRowKeys } from '../../range/state/indexes/entry-row-key.ts';
 import { ENTRY_STEPS, rowSteps } from '../../range/state/indexes/paced-work.ts';
 import type { RangeIndex } from '../../range/state/indexes/range-index.ts';
 import { RowEntries } from '../../range/state/indexes/row-entries.ts';
-import { dataKey, ENTRY_PREFIX_BYTES, entryKeyOf, entryKeys, userKeyOf } from '../../base/tree-keys.ts';
+import {
+  dataKey,
+  ENTRY_PREFIX_BYTES,
+  encodeEntryKey,
+  entryKeys,
+  decodeUserKey,
+} from '../../base/tree-keys.ts';
 
 /** Maximum number of differences in a result. */
 const NAMED_MAX = 20;
@@ -68,14 +74,14 @@ async function missingEntries(
   const cursor = tree.iterator({ ...intersection(bounds, { start, end: bounds.end }), revision });
   try {
     while (cursor.next() || (await cursor.load())) {
-      const userKey = userKeyOf(cursor.key).slice();
+      const userKey = decodeUserKey(cursor.key).slice();
       if (steps >= TURN_STEPS)
         return { rows, entries: 0, missing, foreign: [], next: keyText(withMark(1, userKey)) };
       rows++;
       const owed = maker.of(userKey, cursor.value);
       steps += rowSteps(cursor.value) + maker.elementSteps + lookupSteps(owed);
       const found = await tree.multiGet(
-        owed.map(({ key }) => entryKeyOf(range, index.id, key)),
+        owed.map(({ key }) => encodeEntryKey(range, index.id, key)),
         revision,
       );
       const isWhole = found.every((entry, i) => entry?.value[0] === owed[i].value);
@@ -104,7 +110,7 @@ async function foreignEntries(
   /** Entries of rows that left with a split and are not removed yet. */
   let left = 0;
   const cursor = tree.iterator({
-    start: entryKeyOf(range, id, from),
+    start: encodeEntryKey(range, id, from),
     end: entryKeys(range, id).end,
     revision,
   });

@@ -14,9 +14,9 @@ import {
 } from '@holdfast/wire';
 import type { Catalog } from '../../control/membership/catalog.ts';
 import type { Retention } from '../../control/membership/retention.ts';
-import { holdsKeysOf } from '../../range/state/held-keys.ts';
+import { containsOpKeys } from '../../range/state/held-keys.ts';
 import type { Replica } from '../../range/replica.ts';
-import type { Leaderships } from '../../range/leaderships.ts';
+import type { BatchedReadIndex } from '../../range/leaderships.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import { mayBreak } from '../../base/buggify.ts';
 import type { NodeContext } from '../../base/node-context.ts';
@@ -24,11 +24,11 @@ import type { Service } from '../../base/service.ts';
 import type { Turn } from '../../range/turn.ts';
 import type { Session } from '../../base/peers/session.ts';
 import { type CallHost, DataCall } from '../../base/peers/data-call.ts';
-import type { DiskRoom } from '../../control/space/disk-room.ts';
+import type { DiskSpaceMonitor } from '../../control/space/disk-room.ts';
 import { type AnswerStep, reportException } from '../../base/observer.ts';
 import { ReadExecutor } from './read-executor.ts';
 import { ReadRounds } from './read-rounds.ts';
-import { transactionOf } from '../../control/transactions/transaction-of.ts';
+import { toTransaction } from '../../control/transactions/transaction-of.ts';
 import { WorkShares } from '../../base/peers/work-shares.ts';
 import { WriteExecutor } from './write-executor.ts';
 import type { Merges } from '../../control/merge/merges.ts';
@@ -62,14 +62,14 @@ interface Waiting {
 
 export interface DataExecutorParts {
   readonly ranges: Ranges;
-  readonly room: DiskRoom;
+  readonly room: DiskSpaceMonitor;
   readonly retention: Retention;
   readonly catalog: Catalog;
   readonly transactions: Transactions;
   readonly splits: Splits;
   readonly merges: Merges;
   readonly leaderless: Leaderless;
-  readonly leaderships: Leaderships;
+  readonly leaderships: BatchedReadIndex;
 }
 
 /**
@@ -285,7 +285,7 @@ export class DataExecutor implements CallHost, Service {
     }
     const replica = this.#ranges.get(reader.rangeId(op));
     if (replica?.isMember === true && !this.#context.buggify('wrong-range')) {
-      if (holdsKeysOf(replica.descriptor, reader, op)) return replica;
+      if (containsOpKeys(replica.descriptor, reader, op)) return replica;
     }
     call.refuse(op, 'HF_WRONG_RANGE');
     return undefined;
@@ -297,7 +297,7 @@ function namesLeaderless(reader: DataRequestReader, op: number, leaderless: Cata
   const kind = reader.kind(op);
   if (leaderless.size === 0 || kind === OpKind.dropKeyspace) return false;
   if (kind !== OpKind.transaction) return leaderless.has(reader.keyspaceId(op));
-  const { checks = [], success = [], failure = [] } = transactionOf(reader, op) ?? {};
+  const { checks = [], success = [], failure = [] } = toTransaction(reader, op) ?? {};
   return [...checks, ...success, ...failure].some(({ keyspace }) => leaderless.has(keyspace));
 }
 

@@ -1,5 +1,5 @@
 import { Consistency } from '@holdfast/wire';
-import type { DiskRoom } from '../../control/space/disk-room.ts';
+import type { DiskSpaceMonitor } from '../../control/space/disk-room.ts';
 import { type WriteWaiter, WRITE_FAILURE } from '../../range/proposals.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
@@ -18,9 +18,9 @@ export interface DueVersion {
 /** Hides expired values from reads, so that none is visible again under a later leader. */
 export class ExpiredValues {
   readonly #ranges: Pick<Ranges, 'wake'>;
-  readonly #room: Pick<DiskRoom, 'takesDeletions'>;
+  readonly #room: Pick<DiskSpaceMonitor, 'takesDeletions'>;
 
-  constructor(ranges: Pick<Ranges, 'wake'>, room: Pick<DiskRoom, 'takesDeletions'>) {
+  constructor(ranges: Pick<Ranges, 'wake'>, room: Pick<DiskSpaceMonitor, 'takesDeletions'>) {
     this.#ranges = ranges;
     this.#room = room;
   }

@@ -5,10 +5,10 @@ import {
   mayCreateKey,
   OpKind,
   type StepKind,
-  stepsOf,
+  allSteps,
   writesValue,
 } from '@holdfast/wire';
-import { transactionOf } from '../../control/transactions/transaction-of.ts';
+import { toTransaction } from '../../control/transactions/transaction-of.ts';
 
 /** A write that exceeds a limit of its keyspace. */
 export interface Excess {
@@ -32,16 +32,16 @@ interface Written {
  *
  * @param limitsOf returns the limits of a keyspace; undefined = none
  */
-export function excessOf(
+export function findExcess(
   reader: DataRequestReader,
   op: number,
   limitsOf: (keyspace: number) => Limits | undefined,
 ): Excess | undefined {
   const kind = reader.kind(op);
   if (kind === OpKind.transaction) {
-    const transaction = transactionOf(reader, op);
+    const transaction = toTransaction(reader, op);
     if (transaction === undefined) return undefined;
-    for (const step of stepsOf(transaction)) {
+    for (const step of allSteps(transaction)) {
       const excess = excessOfStep(step, limitsOf);
       if (excess !== undefined) return excess;
     }

@@ -3,9 +3,9 @@ import { type DataRequestReader, OpKind } from '@holdfast/wire';
 import { rangeContains } from '../../range/state/descriptor.ts';
 import type { Replica } from '../../range/replica.ts';
 import type { Lock } from '../../range/state/transactions/lock-table.ts';
-import { partition, usedKeysOf } from '../../control/transactions/partition.ts';
+import { partition, collectUsedKeys } from '../../control/transactions/partition.ts';
 import { dataKey } from '../../base/tree-keys.ts';
-import { transactionOf } from '../../control/transactions/transaction-of.ts';
+import { toTransaction } from '../../control/transactions/transaction-of.ts';
 
 /** A transaction over several ranges that a write has to wait for. Other writes of these keys would fail in the log. */
 export function blockerOfWrite(reader: DataRequestReader, op: number, replica: Replica): Lock | undefined {
@@ -14,16 +14,16 @@ export function blockerOfWrite(reader: DataRequestReader, op: number, replica: R
   const keyspace = reader.keyspaceId(op);
   switch (reader.kind(op)) {
     case OpKind.transaction: {
-      const transaction = transactionOf(reader, op);
+      const transaction = toTransaction(reader, op);
       const steps = transaction && [...transaction.checks, ...transaction.success, ...transaction.failure];
       // The range that decides a transaction waits last.
       if (steps?.every((step) => rangeContains(descriptor, step.keyspace, step.key)) !== true)
         return undefined;
       const [part] = (transaction && partition(transaction, () => replica.id)) ?? [];
-      return part === undefined ? undefined : locks.blockerOf(usedKeysOf(part));
+      return part === undefined ? undefined : locks.blockerOf(collectUsedKeys(part));
     }
     case OpKind.deleteRange:
-      return locks.holderIn(intervalOf(reader, op));
+      return locks.holderIn(toInterval(reader, op));
     case OpKind.restoreRows:
       return locks.holderIn({
         start: dataKey(keyspace, EMPTY_BYTES),
@@ -62,14 +62,14 @@ export function blockerOfRead(
     case OpKind.scan:
     case OpKind.query:
     case OpKind.exportRows:
-      return held.writerIn(intervalOf(reader, op), revision);
+      return held.writerIn(toInterval(reader, op), revision);
     default:
       return undefined;
   }
 }
 
 /** The interval of tree keys that an operation names. */
-function intervalOf(reader: DataRequestReader, op: number): KeyInterval {
+function toInterval(reader: DataRequestReader, op: number): KeyInterval {
   const keyspace = reader.keyspaceId(op);
   const start = dataKey(keyspace, reader.key(op));
   const endKey = reader.endKey(op);

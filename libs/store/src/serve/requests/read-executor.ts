@@ -1,6 +1,6 @@
 import { asError, EMPTY_BYTES, type RangeId, Slots } from '@holdfast/io';
 import { READS_MIN, type Tree, type ValueView } from '@holdfast/lsm';
-import { isJointQuestion } from '@holdfast/query';
+import { isMultiRangeRequest } from '@holdfast/query';
 import {
   AnswerFlag,
   Consistency,
@@ -18,19 +18,19 @@ import { SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
 import type { Catalog } from '../../control/membership/catalog.ts';
 import type { Retention } from '../../control/membership/retention.ts';
 import type { NodeContext } from '../../base/node-context.ts';
-import type { Leaderships } from '../../range/leaderships.ts';
+import type { BatchedReadIndex } from '../../range/leaderships.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import { wallMsOfRevision } from '../../base/revision.ts';
 import type { JointReads } from '../query/joint-pages.ts';
-import { QuestionExecutor, questionRefusal } from '../query/question-executor.ts';
+import { QueryExecutor, toQueryRefusal } from '../query/question-executor.ts';
 import type { SourceView } from '../query/tree-source.ts';
 import { recordsIn } from '../../range/state/writes/idempotency-record.ts';
 import type { Replica } from '../../range/replica.ts';
-import { expiryOf, readStoredValue, type StoredValue } from '../../base/stored-value.ts';
-import { dataKey, idempotencyKeyOf } from '../../base/tree-keys.ts';
+import { readExpiry, readStoredValue, type StoredValue } from '../../base/stored-value.ts';
+import { dataKey, encodeRecordKey } from '../../base/tree-keys.ts';
 import { mayBreak } from '../../base/buggify.ts';
 import { type DataCall, OpWait } from '../../base/peers/data-call.ts';
-import type { DiskRoom } from '../../control/space/disk-room.ts';
+import type { DiskSpaceMonitor } from '../../control/space/disk-room.ts';
 import { type DueVersion, ExpiredValues } from './expired-values.ts';
 import { refuseWhatFails } from './failed-read.ts';
 import { LARGE_VALUE_BYTES, LargeReads } from './large-reads.ts';
@@ -41,7 +41,7 @@ import { ReadRounds } from './read-rounds.ts';
 import { refusesMoved } from './refuses-moved.ts';
 import { scanRange } from './scan.ts';
 import { showsOtherRanges } from './shows-other-ranges.ts';
-import { hasVersionsAt, weakSnapshotOf } from './weak-snapshot.ts';
+import { hasVersionsAt, chooseWeakSnapshot } from './weak-snapshot.ts';
 import type { ReadView, ReadServer } from './read-view.ts';
 
 /** The staleness of a response if it was not measured: the greatest value of the protocol, in milliseconds. */
@@ -65,10 +65,10 @@ export class ReadExecutor implements ReadServer {
   readonly #ranges: Pick<Ranges, 'get' | 'wake' | 'values'>;
   readonly #expired: ExpiredValues;
   readonly #retention: Pick<Retention, 'horizon'>;
-  readonly #leaderships: Pick<Leaderships, 'confirm' | 'observeClocks'>;
+  readonly #leaderships: Pick<BatchedReadIndex, 'confirm' | 'observeClocks'>;
   readonly #catalog: Pick<Catalog, 'nameFreedAt' | 'refresh'>;
   readonly #quorums: ReadQuorums;
-  readonly #questions: QuestionExecutor;
+  readonly #questions: QueryExecutor;
   /** Reused, because they have grown to the size of scan results. */
   readonly #idleRows: ScanRowsBuilder[] = [];
   readonly #scans = new Slots(SCANS_MAX);
@@ -79,9 +79,9 @@ export class ReadExecutor implements ReadServer {
   constructor(
     context: ReadContext,
     ranges: Pick<Ranges, 'get' | 'wake' | 'keepAwake' | 'values'>,
-    room: Pick<DiskRoom, 'takesDeletions'>,
+    room: Pick<DiskSpaceMonitor, 'takesDeletions'>,
     retention: Pick<Retention, 'horizon'>,
-    leaderships: Pick<Leaderships, 'confirm' | 'confirmComplete' | 'observeClocks'>,
+    leaderships: Pick<BatchedReadIndex, 'confirm' | 'confirmComplete' | 'observeClocks'>,
     catalog: Pick<Catalog, 'nameFreedAt' | 'refresh'>,
   ) {
     this.#catalog = catalog;
@@ -91,7 +91,7 @@ export class ReadExecutor implements ReadServer {
     this.#retention = retention;
     this.#leaderships = leaderships;
     this.#quorums = new ReadQuorums(context, ranges, leaderships);
-    this.#questions = new QuestionExecutor(context, ranges);
+    this.#questions = new QueryExecutor(context, ranges);
     this.#exports = new Exports(context, ranges);
     this.#large = new LargeReads(context.clock);
   }
@@ -174,7 +174,7 @@ export class ReadExecutor implements ReadServer {
   /** A question to several ranges needs no ReadIndex round: the node confirms all of them with one of its own. */
   #servesJointly(call: DataCall, op: number, replica: Replica): boolean {
     const { reader } = call;
-    if (reader.kind(op) !== OpKind.query || !isJointQuestion(reader.value(op))) return false;
+    if (reader.kind(op) !== OpKind.query || !isMultiRangeRequest(reader.value(op))) return false;
     const now = this.#context.hybridClock.now();
     const revision = reader.revision(op) === 0 ? now : reader.revision(op);
     if (revision > now) return false;
@@ -204,7 +204,7 @@ export class ReadExecutor implements ReadServer {
     const revision = reader.revision(op);
     if (revision === 0 && reader.pinned(op)) {
       const { time, tree } = this.#context;
-      return weakSnapshotOf(reader, op, replica, this.#ranges, {
+      return chooseWeakSnapshot(reader, op, replica, this.#ranges, {
         nowMs: time.nowMs(),
         horizon: tree.horizon,
         retained: this.#retention.horizon(reader.keyspaceId(op)),
@@ -294,7 +294,7 @@ export class ReadExecutor implements ReadServer {
     }
     const key =
       kind === OpKind.lookup
-        ? idempotencyKeyOf(replica.id, reader.key(op))
+        ? encodeRecordKey(replica.id, reader.key(op))
         : dataKey(reader.keyspaceId(op), reader.key(op));
     const at = view.revision === 0 ? undefined : view.revision;
     // A client that has seen a record of the cluster at this node can rely on the node acting on it.
@@ -338,10 +338,10 @@ export class ReadExecutor implements ReadServer {
       return undefined;
     }
     const { revision } = version;
-    const dueMs = expiryOf(version.value, version.valueStart);
+    const dueMs = readExpiry(version.value, version.valueStart);
     if (dueMs !== 0 && dueMs <= nowMs)
       return this.#returnExpired(call, op, replica, view, { key, dueMs, revision });
-    const part = partOf(call, call.reader.kind(op), version);
+    const part = selectPart(call, call.reader.kind(op), version);
     const { length } = part.value;
     if (length >= LARGE_VALUE_BYTES && !this.#hasTurn(call, op, replica, view, length)) return undefined;
     call.found(op, revision, part, served, stalenessMs, flags);
@@ -430,7 +430,7 @@ export class ReadExecutor implements ReadServer {
       call.found(op, revision, answer, served, stalenessMs, flags);
     } catch (error) {
       if (isRefused) return;
-      const refusal = questionRefusal(error);
+      const refusal = toQueryRefusal(error);
       if (refusal === undefined) throw error;
       call.refuse(op, refusal.code, { detail: refusal.detail });
     }
@@ -484,7 +484,7 @@ export class ReadExecutor implements ReadServer {
 }
 
 /** The part of a stored value that this kind of read returns, as a view. */
-function partOf(call: DataCall, kind: OpKind, { value, valueStart, valueEnd }: ValueView): StoredValue {
+function selectPart(call: DataCall, kind: OpKind, { value, valueStart, valueEnd }: ValueView): StoredValue {
   const whole = readStoredValue(value, valueStart, valueEnd);
   if (kind === OpKind.lookup) {
     const record = recordFor(call, value.subarray(valueStart, valueEnd));

@@ -1,6 +1,6 @@
 import { asError } from '@holdfast/io';
 import type { NodeContext } from '../../base/node-context.ts';
-import { isComplete, type Leaderships } from '../../range/leaderships.ts';
+import { isComplete, type BatchedReadIndex } from '../../range/leaderships.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import type { RangeRead } from './read-rounds.ts';
 
@@ -9,17 +9,17 @@ const JOINT_RANGES_MIN = 8;
 
 /**
  * Gets the confirmation of a majority for strong reads. Usually each range has its ReadIndex round. Reads of many ranges share
- * one round of {@link Leaderships}, which needs no Raft messages and lets the ranges sleep.
+ * one round of {@link BatchedReadIndex}, which needs no Raft messages and lets the ranges sleep.
  */
 export class ReadQuorums {
   readonly #context: Pick<NodeContext, 'buggify' | 'life'>;
   readonly #ranges: Pick<Ranges, 'get' | 'wake' | 'keepAwake'>;
-  readonly #leaderships: Pick<Leaderships, 'confirmComplete'>;
+  readonly #leaderships: Pick<BatchedReadIndex, 'confirmComplete'>;
 
   constructor(
     context: Pick<NodeContext, 'buggify' | 'life'>,
     ranges: Pick<Ranges, 'get' | 'wake' | 'keepAwake'>,
-    leaderships: Pick<Leaderships, 'confirmComplete'>,
+    leaderships: Pick<BatchedReadIndex, 'confirmComplete'>,
   ) {
     this.#context = context;
     this.#ranges = ranges;

@@ -1,4 +1,4 @@
-import { holdsKeysOf } from '../../range/state/held-keys.ts';
+import { containsOpKeys } from '../../range/state/held-keys.ts';
 import type { Replica } from '../../range/replica.ts';
 import type { DataCall } from '../../base/peers/data-call.ts';
 
@@ -8,7 +8,7 @@ export function refusesMoved(
   op: number,
   { descriptor }: Pick<Replica, 'descriptor'>,
 ): boolean {
-  if (holdsKeysOf(descriptor, call.reader, op)) return false;
+  if (containsOpKeys(descriptor, call.reader, op)) return false;
   call.refuse(op, 'HF_WRONG_RANGE');
   return true;
 }

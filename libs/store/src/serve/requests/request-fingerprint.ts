@@ -50,7 +50,7 @@ export class RequestFingerprints {
 }
 
 /** The fingerprint that nodes of the first build compute. */
-export function firstFingerprintOf(reader: DataRequestReader, op: number): Uint8Array {
+export function computeFirstFingerprint(reader: DataRequestReader, op: number): Uint8Array {
   return new FirstFingerprint()
     .number(reader.kind(op))
     .number(reader.keyspaceId(op))

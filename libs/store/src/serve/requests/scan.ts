@@ -2,8 +2,8 @@ import { compareBytes, type KeyInterval } from '@holdfast/io';
 import type { Tree } from '@holdfast/lsm';
 import { AnswerFlag, COUNT_ROWS_MAX, type ScanRowsBuilder } from '@holdfast/wire';
 import type { RangeDescriptor } from '../../range/state/descriptor.ts';
-import { expiryOf, readStoredValue, STORED_HEAD_BYTES } from '../../base/stored-value.ts';
-import { DATA_KEY_PREFIX_BYTES, dataKey, userKeyOf } from '../../base/tree-keys.ts';
+import { readExpiry, readStoredValue, STORED_HEAD_BYTES } from '../../base/stored-value.ts';
+import { DATA_KEY_PREFIX_BYTES, dataKey, decodeUserKey } from '../../base/tree-keys.ts';
 import { hasNext } from '../../base/cursor.ts';
 import type { DataCall } from '../../base/peers/data-call.ts';
 import type { DueVersion } from './expired-values.ts';
@@ -53,8 +53,8 @@ export async function scanRange(
   };
   const start = later(wanted.start, range.start);
   const end = earlier(wanted.end, range.end);
-  const rowsMax = limitOf(reader.limit(op), limits.rows);
-  const bytesMax = limitOf(reader.limitBytes(op), limits.bytes);
+  const rowsMax = toLimit(reader.limit(op), limits.rows);
+  const bytesMax = toLimit(reader.limitBytes(op), limits.bytes);
   const keysOnly = reader.keysOnly(op);
   const { revision, nowMs } = view;
   const countOnly = reader.countOnly(op);
@@ -69,7 +69,7 @@ export async function scanRange(
     end,
     reverse,
     readsMax: limits.reads,
-    expiry: { now: hiding.hiddenMs, endOf: expiryOf },
+    expiry: { now: hiding.hiddenMs, endOf: readExpiry },
     ...(revision === 0 ? {} : { revision }),
   });
   try {
@@ -78,7 +78,7 @@ export async function scanRange(
       // An unnecessary await would cost a turn of the microtask queue per row.
       if (!(typeof more === 'boolean' ? more : await more)) break;
       const { entry } = cursor;
-      const expiresAtMs = expiryOf(entry.value, entry.valueStart);
+      const expiresAtMs = readExpiry(entry.value, entry.valueStart);
       if (expiresAtMs !== 0 && expiresAtMs <= nowMs) {
         if (isSettled) continue;
         const due = { key: cursor.key, dueMs: expiresAtMs, revision: cursor.revision };
@@ -100,7 +100,13 @@ export async function scanRange(
       } else {
         const { value, contentType } = readStoredValue(cursor.value);
         const shownMs = call.version === 1 ? 0 : expiresAtMs;
-        rows.add(userKeyOf(cursor.key), keysOnly ? NO_BYTES : value, cursor.revision, contentType, shownMs);
+        rows.add(
+          decodeUserKey(cursor.key),
+          keysOnly ? NO_BYTES : value,
+          cursor.revision,
+          contentType,
+          shownMs,
+        );
       }
     }
     if (cursor.stoppedAt !== undefined) {
@@ -130,13 +136,13 @@ function behindRange(
   reverse: boolean,
 ): Uint8Array | undefined {
   if (reverse)
-    return compareBytes(wanted.start, range.start) < 0 ? userKeyOf(range.start).slice() : undefined;
-  return compareBytes(range.end, wanted.end) < 0 ? userKeyOf(range.end).slice() : undefined;
+    return compareBytes(wanted.start, range.start) < 0 ? decodeUserKey(range.start).slice() : undefined;
+  return compareBytes(range.end, wanted.end) < 0 ? decodeUserKey(range.end).slice() : undefined;
 }
 
 /** @param key tree key of the next row */
 function keyToGoOn(key: Uint8Array, reverse: boolean): Uint8Array {
-  const userKey = userKeyOf(key);
+  const userKey = decodeUserKey(key);
   return reverse ? successor(userKey) : userKey.slice();
 }
 
@@ -155,6 +161,6 @@ function earlier(a: Uint8Array, b: Uint8Array): Uint8Array {
   return compareBytes(a, b) <= 0 ? a : b;
 }
 
-function limitOf(asked: number, most: number): number {
+function toLimit(asked: number, most: number): number {
   return asked === 0 ? most : Math.min(asked, most);
 }

@@ -1,6 +1,6 @@
 import { compareBytes, EMPTY_BYTES } from '@holdfast/io';
 import type { DataRequestReader } from '@holdfast/wire';
-import { treeKeysOf } from '../../range/state/indexes/row-bounds.ts';
+import { toTreeInterval } from '../../range/state/indexes/row-bounds.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
 import { revisionOfWallMs } from '../../base/revision.ts';
@@ -18,7 +18,7 @@ const LAG_MS_MAX = 10_000;
  * @param retained the oldest revision in the retention window of the keyspace
  * @returns undefined when the leader has to choose it
  */
-export function weakSnapshotOf(
+export function chooseWeakSnapshot(
   reader: DataRequestReader,
   op: number,
   replica: Replica,
@@ -38,8 +38,8 @@ export function weakSnapshotOf(
   if (reachesNextRange(reader, op, replica)) {
     // The request ends with this range, so the end of the whole read is unknown.
     const { start, end } = reader.reverse(op)
-      ? treeKeysOf(reader.keyspaceId(op), EMPTY_BYTES, reader.endKey(op))
-      : treeKeysOf(reader.keyspaceId(op), reader.key(op), EMPTY_BYTES);
+      ? toTreeInterval(reader.keyspaceId(op), EMPTY_BYTES, reader.endKey(op))
+      : toTreeInterval(reader.keyspaceId(op), reader.key(op), EMPTY_BYTES);
     for (const other of ranges.values()) {
       const { descriptor } = other;
       const follows = compareBytes(descriptor.start, end) < 0 && compareBytes(start, descriptor.end) < 0;

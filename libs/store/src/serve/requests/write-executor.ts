@@ -7,7 +7,7 @@ import {
   IDEMPOTENCY_BRIEF_WINDOW_MS,
   IDEMPOTENCY_WINDOW_MS,
   OpKind,
-  stepsOf,
+  allSteps,
   type Transaction,
   type UniqueValueConflict,
 } from '@holdfast/wire';
@@ -18,7 +18,7 @@ import { isValidRecord, replay } from '../../range/state/writes/idempotency-reco
 import { type IndexedWrite, UNAPPLIED_INDEX_STEPS_MAX } from '../../range/index-admission.ts';
 import { toRowWrite, TRANSACTION_INDEX_RULE, TRANSACTION_INDEX_STEPS_MAX } from '../../range/index-costs.ts';
 import type { Catalog } from '../../control/membership/catalog.ts';
-import type { DiskRoom } from '../../control/space/disk-room.ts';
+import type { DiskSpaceMonitor } from '../../control/space/disk-room.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import { rangeContains } from '../../range/state/descriptor.ts';
 import type { WriteWaiter } from '../../range/proposals.ts';
@@ -27,16 +27,16 @@ import type { Replica } from '../../range/replica.ts';
 import type { Transactions } from '../../control/transactions/transactions.ts';
 import type { Merges } from '../../control/merge/merges.ts';
 import type { Splits } from '../../control/split/splits.ts';
-import { dataKey, idempotencyKeyOf, keyspaceOf, userKeyOf } from '../../base/tree-keys.ts';
+import { dataKey, encodeRecordKey, decodeKeyspaceId, decodeUserKey } from '../../base/tree-keys.ts';
 import { CLAIMS_MAX, type UniqueConflict } from '../../control/unique/claim-locks.ts';
 import { type DataCall, OpWait } from '../../base/peers/data-call.ts';
 import { refuseWhatFails } from './failed-read.ts';
-import { excessOf } from './keyspace-limits.ts';
+import { findExcess } from './keyspace-limits.ts';
 import { blockerOfWrite } from './lock-wait.ts';
 import { READ_FAILURE } from '../../range/reads.ts';
-import { firstFingerprintOf, RequestFingerprints } from './request-fingerprint.ts';
-import { transactionOf } from '../../control/transactions/transaction-of.ts';
-import { addPut, refusesTtl, writeKindOf } from './write-kinds.ts';
+import { computeFirstFingerprint, RequestFingerprints } from './request-fingerprint.ts';
+import { toTransaction } from '../../control/transactions/transaction-of.ts';
+import { addPut, refusesTtl, findWriteKind } from './write-kinds.ts';
 import { RETRY_AFTER_MS } from './write-waiter.ts';
 import type { WriteProposer, Deletion } from './write-proposer.ts';
 
@@ -46,7 +46,7 @@ const INDEX_RULES = `in unique indexes, a write adds at most ${CLAIMS_MAX} value
 export class WriteExecutor implements WriteProposer {
   readonly #context: Pick<NodeContext, 'kernels' | 'clock' | 'time' | 'tree' | 'hybridClock' | 'buggify'>;
   readonly #ranges: Pick<Ranges, 'wake' | 'readsCommands'>;
-  readonly #room: Pick<DiskRoom, 'hasRoomFor'>;
+  readonly #room: Pick<DiskSpaceMonitor, 'hasRoomFor'>;
   readonly #keyspaces: Pick<Catalog, 'hasLimits' | 'limitsOf' | 'current' | 'keyspaceName'>;
   readonly #transactions: Pick<Transactions, 'begin'>;
   readonly splits: Pick<Splits, 'request'>;
@@ -57,7 +57,7 @@ export class WriteExecutor implements WriteProposer {
   constructor(
     context: Pick<NodeContext, 'kernels' | 'clock' | 'time' | 'tree' | 'hybridClock' | 'buggify'>,
     ranges: Pick<Ranges, 'wake' | 'readsCommands'>,
-    room: Pick<DiskRoom, 'hasRoomFor'>,
+    room: Pick<DiskSpaceMonitor, 'hasRoomFor'>,
     keyspaces: Pick<Catalog, 'hasLimits' | 'limitsOf' | 'current' | 'keyspaceName'>,
     transactions: Pick<Transactions, 'begin'>,
     { splits, merges }: Pick<WriteExecutor, 'splits' | 'merges'>,
@@ -79,7 +79,7 @@ export class WriteExecutor implements WriteProposer {
     const { reader } = call;
     if (refusesTtl(call, op, reader.ttlMs(op))) return;
     const keyspaces = this.#keyspaces;
-    const exceeds = keyspaces.hasLimits && excessOf(reader, op, keyspaces.limitsOf) !== undefined;
+    const exceeds = keyspaces.hasLimits && findExcess(reader, op, keyspaces.limitsOf) !== undefined;
     if (exceeds || reader.exceedsLimits(op)) {
       this.#refuseExcess(call, op, replica, waiter);
       return;
@@ -94,7 +94,7 @@ export class WriteExecutor implements WriteProposer {
   }
 
   #propose(call: DataCall, op: number, replica: Replica, waiter: WriteWaiter): void {
-    const estimate = estimateOf(call.reader, op, replica);
+    const estimate = createEstimate(call.reader, op, replica);
     if (estimate === undefined) {
       this.#proposeNow(call, op, replica, waiter);
       return;
@@ -138,7 +138,7 @@ export class WriteExecutor implements WriteProposer {
     const isUnique =
       unique !== undefined && reader.kind(op) === OpKind.put && unique.has(reader.keyspaceId(op));
     if (isUnique) this.#putUnique(call, op, replica, waiter);
-    else writeKindOf(reader, op).propose(this, call, op, replica, waiter);
+    else findWriteKind(reader, op).propose(this, call, op, replica, waiter);
   }
 
   /** Writes a row that may get a value of a unique index: then, other ranges can be involved. */
@@ -232,8 +232,8 @@ export class WriteExecutor implements WriteProposer {
   }
 
   #conflictOf({ index, owner }: UniqueConflict): UniqueValueConflict {
-    const keyspace = this.#keyspaces.keyspaceName(keyspaceOf(owner)) ?? '';
-    return { index, keyspace, key: userKeyOf(owner) };
+    const keyspace = this.#keyspaces.keyspaceName(decodeKeyspaceId(owner)) ?? '';
+    return { index, keyspace, key: decodeUserKey(owner) };
   }
 
   /**
@@ -243,7 +243,7 @@ export class WriteExecutor implements WriteProposer {
   #refuseExcess(call: DataCall, op: number, replica: Replica, waiter: WriteWaiter): void {
     const { reader } = call;
     this.proposeAfter(this.#keyspaces.current(), call, op, replica, waiter, (isCurrent) => {
-      const excess = excessOf(reader, op, this.#keyspaces.limitsOf);
+      const excess = findExcess(reader, op, this.#keyspaces.limitsOf);
       if (!isCurrent) call.refuse(op, 'HF_UNAVAILABLE', { retryAfterMs: RETRY_AFTER_MS });
       else if (excess === undefined) this.#propose(call, op, replica, waiter);
       else this.refuseByLimit(call, op, replica, waiter, excess);
@@ -263,7 +263,7 @@ export class WriteExecutor implements WriteProposer {
     const { end } = replica.descriptor;
     const answer = async (): Promise<void> => {
       if (!call.waitsFor(op)) return;
-      const found = await this.#context.tree.get(idempotencyKeyOf(replica.id, reader.idempotencyKey(op)));
+      const found = await this.#context.tree.get(encodeRecordKey(replica.id, reader.idempotencyKey(op)));
       if (!call.waitsFor(op)) return;
       // A split may have given the record to another range.
       if (replica.descriptor.end !== end) return call.refuse(op, 'HF_WRONG_RANGE');
@@ -324,7 +324,7 @@ export class WriteExecutor implements WriteProposer {
     const room = this.#room;
     if (
       !room.hasRoomFor(replica, false) &&
-      !(writeKindOf(reader, op).frees(reader, op) && room.hasRoomFor(replica, true))
+      !(findWriteKind(reader, op).frees(reader, op) && room.hasRoomFor(replica, true))
     ) {
       call.refuse(op, 'HF_DISK_FULL', { retryAfterMs: RETRY_AFTER_MS });
       return false;
@@ -347,7 +347,7 @@ export class WriteExecutor implements WriteProposer {
     const windowMs = reader.briefRecord(op) ? IDEMPOTENCY_BRIEF_WINDOW_MS : IDEMPOTENCY_WINDOW_MS;
     const expiresAtMs = this.#context.time.expiryOf(windowMs);
     const fingerprint =
-      command.version === 1 ? firstFingerprintOf(reader, op) : this.#fingerprints.of(reader, op);
+      command.version === 1 ? computeFirstFingerprint(reader, op) : this.#fingerprints.of(reader, op);
     command.once(reader.idempotencyKey(op), fingerprint, expiresAtMs);
     return command;
   }
@@ -425,7 +425,7 @@ export class WriteExecutor implements WriteProposer {
 }
 
 /** How to estimate the index work of a write of single keys; undefined: it has none. */
-function estimateOf(
+function createEstimate(
   reader: DataRequestReader,
   op: number,
   replica: Replica,
@@ -434,11 +434,11 @@ function estimateOf(
   if (known.isEmpty) return undefined;
   const kind = reader.kind(op);
   if (kind === OpKind.transaction) {
-    const transaction = transactionOf(reader, op);
+    const transaction = toTransaction(reader, op);
     const isOwn = ({ keyspace, key }: { readonly keyspace: number; readonly key: Uint8Array }): boolean =>
       rangeContains(replica.descriptor, keyspace, key);
     if (transaction === undefined) return undefined;
-    const isIndexed = stepsOf(transaction).some(
+    const isIndexed = allSteps(transaction).some(
       (step) => step.kind !== OpKind.get && known.has(step.keyspace),
     );
     return isIndexed ? (costs) => costs.ofTransaction(transaction, isOwn) : undefined;

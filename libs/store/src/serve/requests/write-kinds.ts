@@ -5,7 +5,7 @@ import {
   type DataRequestReader,
   DELETE_RANGE_KEYS_MAX,
   OpKind,
-  stepsOf,
+  allSteps,
   TTL_MS_MAX,
 } from '@holdfast/wire';
 import type { CommandBuilder } from '../../log/commands/command-builder.ts';
@@ -24,7 +24,7 @@ import { requestSplit } from './request-split.ts';
 import { dataKey } from '../../base/tree-keys.ts';
 import { addTransaction } from '../../control/transactions/add-transaction.ts';
 import type { DataCall } from '../../base/peers/data-call.ts';
-import { commandVersionFor, transactionOf } from '../../control/transactions/transaction-of.ts';
+import { commandVersionFor, toTransaction } from '../../control/transactions/transaction-of.ts';
 import type { WriteProposer } from './write-proposer.ts';
 
 /** The implementation of one kind of write. */
@@ -86,8 +86,8 @@ const KINDS: Readonly<Partial<Record<number, WriteKind>>> = {
   },
   [OpKind.transaction]: {
     frees(reader, op) {
-      const transaction = transactionOf(reader, op);
-      return transaction === undefined || stepsOf(transaction).every(({ kind }) => kind === OpKind.delete);
+      const transaction = toTransaction(reader, op);
+      return transaction === undefined || allSteps(transaction).every(({ kind }) => kind === OpKind.delete);
     },
     propose: proposeTransaction,
     answer: (call, op, { revision, payload }, flags) => call.transacted(op, revision, payload, flags),
@@ -121,14 +121,14 @@ export function addPut(
   );
 }
 
-export function writeKindOf(reader: DataRequestReader, op: number): WriteKind {
+export function findWriteKind(reader: DataRequestReader, op: number): WriteKind {
   const kind = KINDS[reader.kind(op)];
   if (kind === undefined) throw new Error(`operation of kind ${reader.kind(op)} is no write`);
   return kind;
 }
 
 /** {@link AnswerFlag}s. */
-export function flagsOf({ existed, replayed, succeeded }: MutationOutcome): number {
+export function toAnswerFlags({ existed, replayed, succeeded }: MutationOutcome): number {
   return (
     (existed ? AnswerFlag.found : 0) |
     (replayed ? AnswerFlag.replayed : 0) |
@@ -164,13 +164,13 @@ function proposeTransaction(
   waiter: WriteWaiter,
 ): void {
   const { reader } = call;
-  const transaction = transactionOf(reader, op);
+  const transaction = toTransaction(reader, op);
   if (transaction === undefined) {
     call.refuse(op, 'HF_BAD_REQUEST', { detail: 'not a transaction' });
     return;
   }
   const { checks } = transaction;
-  const steps = stepsOf(transaction);
+  const steps = allSteps(transaction);
   if (steps.some(({ ttlMs }) => refusesTtl(call, op, ttlMs))) return;
   const version = commandVersionFor(transaction);
   if (version > 1 && writes.refusesOldRange(call, op, replica, version)) return;

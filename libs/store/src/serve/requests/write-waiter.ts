@@ -4,7 +4,7 @@ import { type MutationOutcome, VERDICT_CODE } from '../../range/state/writes/out
 import { mayBreak, type NodeBuggifyPoint } from '../../base/buggify.ts';
 import { type WriteFailure, type WriteWaiter, WRITE_FAILURE } from '../../range/proposals.ts';
 import type { DataCall } from '../../base/peers/data-call.ts';
-import { flagsOf, writeKindOf } from './write-kinds.ts';
+import { toAnswerFlags, findWriteKind } from './write-kinds.ts';
 /** Suggested delay with `HF_OVERLOADED`: the duration of one or two group commits. */
 export const RETRY_AFTER_MS = 50;
 
@@ -67,7 +67,7 @@ export class CallWriteWaiter implements WriteWaiter {
   #answer(op: number, outcome: MutationOutcome): void {
     const call = this.#call;
     const { verdict, revision } = outcome;
-    const flags = flagsOf(outcome);
+    const flags = toAnswerFlags(outcome);
     if (verdict === 'answer-not-kept') {
       const branch = outcome.succeeded
         ? 'all checks of the transaction held, and its steps were applied'
@@ -75,7 +75,7 @@ export class CallWriteWaiter implements WriteWaiter {
       const detail = `${branch}; the response had more than ${RECORD_PAYLOAD_BYTES_MAX} bytes and was not stored`;
       call.refuse(op, VERDICT_CODE[verdict], { revision, flags, outcome: 'applied', detail });
     } else if (verdict === 'applied') {
-      writeKindOf(call.reader, op).answer(call, op, outcome, flags);
+      findWriteKind(call.reader, op).answer(call, op, outcome, flags);
     } else {
       const detail = verdict === 'restoring' ? { detail: 'a backup is being restored into this range' } : {};
       call.refuse(op, VERDICT_CODE[verdict], { revision, flags, ...detail });

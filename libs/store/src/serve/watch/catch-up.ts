@@ -3,7 +3,7 @@ import type { Cursor, CursorOptions } from '@holdfast/lsm';
 import { ChangeKind, encodeChange } from '@holdfast/wire';
 import { hasNext } from '../../base/cursor.ts';
 import { readStoredValue } from '../../base/stored-value.ts';
-import { userKeyOf } from '../../base/tree-keys.ts';
+import { decodeUserKey } from '../../base/tree-keys.ts';
 import type { Change } from './change-ring.ts';
 
 /** Versions that are read before other work can run. */
@@ -62,11 +62,15 @@ function changeAt(cursor: Cursor): Change {
     return {
       revision,
       key,
-      bytes: encodeChange(ChangeKind.delete, revision, userKeyOf(key), EMPTY_BYTES, EMPTY_BYTES),
+      bytes: encodeChange(ChangeKind.delete, revision, decodeUserKey(key), EMPTY_BYTES, EMPTY_BYTES),
     };
   }
   const { contentType, value } = readStoredValue(cursor.value);
-  return { revision, key, bytes: encodeChange(ChangeKind.put, revision, userKeyOf(key), contentType, value) };
+  return {
+    revision,
+    key,
+    bytes: encodeChange(ChangeKind.put, revision, decodeUserKey(key), contentType, value),
+  };
 }
 
 /** Keeps the changes with the lowest revisions that fit. They are added in any order. */

@@ -1,5 +1,5 @@
 /** Distributes changes, in the order of `revisions`, over frames. Changes of one revision stay together. */
-export function* framesOf(
+export function* cutFrames(
   changes: readonly Uint8Array[],
   revisions: readonly number[],
   upTo: number,

@@ -1,16 +1,16 @@
 import type { KeyInterval, KeyspaceId } from '@holdfast/io';
 import type { ChangeKind } from '@holdfast/wire';
-import type { ChangeTap } from '../../range/state/change-tap.ts';
+import type { ChangeListener } from '../../range/state/change-tap.ts';
 
 /**
  * Passes on the changes of a range, and catches exceptions of the receiver so that they never reach the state machine.
  */
-export class GuardedTap implements ChangeTap {
-  readonly #tap: ChangeTap;
+export class GuardedListener implements ChangeListener {
+  readonly #tap: ChangeListener;
   readonly #broke: (thrown: unknown) => void;
 
   /** @param broke removes the tap */
-  constructor(tap: ChangeTap, broke: (thrown: unknown) => void) {
+  constructor(tap: ChangeListener, broke: (thrown: unknown) => void) {
     this.#tap = tap;
     this.#broke = broke;
   }

@@ -15,15 +15,15 @@ import {
   WATCHES_PER_FRAME_MAX,
   REVISIONS_PER_MS,
 } from '@holdfast/wire';
-import type { ChangeTap } from '../../range/state/change-tap.ts';
+import type { ChangeListener } from '../../range/state/change-tap.ts';
 import { readStoredValue } from '../../base/stored-value.ts';
-import { keyspaceOf, userKeyOf } from '../../base/tree-keys.ts';
+import { decodeKeyspaceId, decodeUserKey } from '../../base/tree-keys.ts';
 import { ChangeRing } from './change-ring.ts';
 import type { Piece } from './catch-up.ts';
-import { framesOf } from './cut-frames.ts';
+import { cutFrames } from './cut-frames.ts';
 import { OpenChanges } from './open-changes.ts';
 import type { FeedHost } from './feed-host.ts';
-import type { EndReason, Shape, Watcher, WatchPort, WatchQuery } from './watcher.ts';
+import type { EndReason, WatcherGroup, Watcher, WatchPort, WatchQuery } from './watcher.ts';
 import { Watchers } from './watchers.ts';
 
 /** Time for a client to start a watch again after its changes were compacted, in milliseconds. */
@@ -43,7 +43,7 @@ const READS_TOLD = 4096;
  * The head is the closed revision of the range at the last delivery. There will be no further changes at or below it, so
  * every frame contains it as progress.
  */
-export class RangeFeed implements ChangeTap {
+export class RangeFeed implements ChangeListener {
   readonly #host: FeedHost;
   readonly #watchers = new Watchers();
   readonly #behind = new Set<Watcher>();
@@ -106,7 +106,7 @@ export class RangeFeed implements ChangeTap {
   changed(kind: ChangeKind, key: Uint8Array, revision: number, stored: Uint8Array | undefined): void {
     const treeKey = key.slice();
     const { contentType, value } = stored === undefined ? NOTHING : readStoredValue(stored);
-    const bytes = encodeChange(kind, revision, userKeyOf(treeKey), contentType, value);
+    const bytes = encodeChange(kind, revision, decodeUserKey(treeKey), contentType, value);
     this.#open.add({ revision, key: treeKey, bytes });
     if (this.#open.isFull) this.widened(this.#open.revisionMax);
   }
@@ -151,7 +151,7 @@ export class RangeFeed implements ChangeTap {
   /** They have received all earlier changes that they could accept. */
   #endAllOf(keyspace: KeyspaceId): void {
     for (const { start, watchers } of this.#watchers.shapes()) {
-      if (keyspaceOf(start) !== keyspace) continue;
+      if (decodeKeyspaceId(start) !== keyspace) continue;
       for (const watcher of watchers) this.#end(watcher, { reason: 'HF_KEYSPACE_NOT_FOUND' });
     }
   }
@@ -245,7 +245,7 @@ export class RangeFeed implements ChangeTap {
   /** Sends the changes since the last delivery to the live watchers of their intervals. */
   #sendLive(before: number): void {
     const ring = this.#ring;
-    const touched = new Set<Shape>();
+    const touched = new Set<WatcherGroup>();
     for (; this.#sent < ring.next; this.#sent++) {
       const { key, bytes, revision } = ring.at(this.#sent);
       // Part of a command that is still being applied.
@@ -258,7 +258,7 @@ export class RangeFeed implements ChangeTap {
     }
     for (const shape of touched) {
       const groups = this.#liveByPort(shape, before);
-      for (const { changes, upTo } of framesOf(
+      for (const { changes, upTo } of cutFrames(
         shape.fresh,
         shape.freshRevisions,
         this.#head,
@@ -272,7 +272,7 @@ export class RangeFeed implements ChangeTap {
   }
 
   /** Live watchers that can accept changes now, by connection; the others fall behind. */
-  #liveByPort(shape: Shape, before: number): readonly (readonly Watcher[])[] {
+  #liveByPort(shape: WatcherGroup, before: number): readonly (readonly Watcher[])[] {
     const groups = new Map<WatchPort, Watcher[]>();
     for (const watcher of shape.watchers) {
       if (!watcher.live) continue;
@@ -327,7 +327,7 @@ export class RangeFeed implements ChangeTap {
    * the client returns. The head does not count: in an idle range it can be below the horizon, where other ranges
    * refuse.
    */
-  #nextStart(shape: Shape): number {
+  #nextStart(shape: WatcherGroup): number {
     return Math.min(this.#host.present(), this.#host.horizon(shape) + RETURN_MS * REVISIONS_PER_MS);
   }
 
@@ -403,7 +403,7 @@ export class RangeFeed implements ChangeTap {
    * Clients pay for what is read for them, while it is read. Watches that share a pass pay equal parts of it.
    * @returns false when no watch waits for it any more
    */
-  #tellReads(shape: Shape, versions: number): boolean {
+  #tellReads(shape: WatcherGroup, versions: number): boolean {
     const behind = [...shape.watchers].filter(({ live }) => !live);
     shape.untoldReads += versions;
     if (behind.length === 0 || shape.untoldReads < READS_TOLD) return behind.length > 0;
@@ -422,7 +422,7 @@ export class RangeFeed implements ChangeTap {
    * One connection per turn, because a piece is large and there may be many connections.
    * @param piece undefined: no watch was left, but there may be new ones
    */
-  #sendPieces(shape: Shape, from: number, piece: Piece | undefined): void {
+  #sendPieces(shape: WatcherGroup, from: number, piece: Piece | undefined): void {
     // Later watchers lag further; those that have advanced were companions.
     const waits = (watcher: Watcher, upTo: number): boolean =>
       watcher.position >= from && watcher.position < upTo && this.#needsTree(watcher);
@@ -440,7 +440,7 @@ export class RangeFeed implements ChangeTap {
     const wanted = changes.filter(({ revision }) => revision > watcher.position);
     const bytes = wanted.map((change) => change.bytes);
     const revisions = wanted.map(({ revision }) => revision);
-    for (const frame of framesOf(bytes, revisions, upTo, this.#host.limits.frameBytesMax)) {
+    for (const frame of cutFrames(bytes, revisions, upTo, this.#host.limits.frameBytesMax)) {
       if (!this.#takes(watcher)) break;
       this.#send(this.#companions(watcher), frame.changes, frame.upTo);
     }

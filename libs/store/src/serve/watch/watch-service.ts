@@ -17,9 +17,9 @@ import type { Service } from '../../base/service.ts';
 import type { Session } from '../../base/peers/session.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
-import { dataKey, keyspaceOf } from '../../base/tree-keys.ts';
+import { dataKey, decodeKeyspaceId } from '../../base/tree-keys.ts';
 import { type Piece, readPiece } from './catch-up.ts';
-import { GuardedTap } from './guarded-tap.ts';
+import { GuardedListener } from './guarded-tap.ts';
 import type { FeedHost, HistoryPass } from './feed-host.ts';
 import type { WatchLimits } from '../../base/watch-limits.ts';
 import { HistoryReads } from './history-reads.ts';
@@ -188,7 +188,7 @@ export class WatchService implements Service {
   }
 
   #start(port: WatchPort, id: number, asked: WatchStart): void {
-    const interval = intervalOf(asked);
+    const interval = toInterval(asked);
     const refusal = this.#refusal(asked.range, interval) ?? this.#refusalOfRevision(asked);
     const watched = refusal === undefined ? this.#watchedRange(asked.range) : undefined;
     if (watched === undefined) {
@@ -218,12 +218,13 @@ export class WatchService implements Service {
       return { reason: 'HF_BAD_REQUEST', detail: 'the interval is empty' };
     }
     const { leaderless } = this.#catalog;
-    if (leaderless.size > 0 && leaderless.has(keyspaceOf(interval.start)))
+    if (leaderless.size > 0 && leaderless.has(decodeKeyspaceId(interval.start)))
       return { reason: 'HF_UNSUPPORTED', detail: 'a leaderless keyspace has no watches' };
     const { start, end } = replica.descriptor;
     const inside = compareBytes(interval.start, start) >= 0 && compareBytes(interval.end, end) <= 0;
     if (!inside) return { reason: 'HF_WRONG_RANGE' };
-    if (replica.descriptor.closed.has(keyspaceOf(interval.start))) return { reason: 'HF_KEYSPACE_NOT_FOUND' };
+    if (replica.descriptor.closed.has(decodeKeyspaceId(interval.start)))
+      return { reason: 'HF_KEYSPACE_NOT_FOUND' };
     if (this.watches >= this.#limits.watchesMax || this.#boundBytes >= this.#limits.boundBytesMax) {
       return { reason: 'HF_OVERLOADED', retryAfterMs: PROGRESS_MS.default, detail: 'too many watches' };
     }
@@ -261,7 +262,7 @@ export class WatchService implements Service {
     const replica = this.#ranges.get(range);
     if (replica === undefined || replica.applier.applying) return undefined;
     const feed = new RangeFeed(this.#feedHost(range), replica.completeRevision, replica.applied.revision);
-    replica.applier.tap(new GuardedTap(feed, (thrown) => this.#broke(range, thrown)));
+    replica.applier.tap(new GuardedListener(feed, (thrown) => this.#broke(range, thrown)));
     const watched: Watched = { replica, feed, closing: 0, emptySinceMs: undefined };
     this.#watched.set(range, watched);
     return watched;
@@ -324,7 +325,7 @@ export class WatchService implements Service {
       limits: this.#limits,
       nowMs: () => clock.monotonicMs(),
       present: () => this.#context.hybridClock.now(),
-      horizon: ({ start }) => this.#retention.horizon(keyspaceOf(start)),
+      horizon: ({ start }) => this.#retention.horizon(decodeKeyspaceId(start)),
       read: (interval, pass) => this.#read(interval, pass),
       later: (delayMs, task) => {
         const guarded = (): void => this.#guarded(range, task);
@@ -351,7 +352,7 @@ export class WatchService implements Service {
   }
 }
 
-function intervalOf({ keyspace, start, end }: WatchStart): KeyInterval {
+function toInterval({ keyspace, start, end }: WatchStart): KeyInterval {
   return {
     start: dataKey(keyspace, start),
     end: end.length === 0 ? dataKey(keyspace + 1, EMPTY_BYTES) : dataKey(keyspace, end),

@@ -21,7 +21,7 @@ export interface WatchQuery extends KeyInterval {
 }
 
 /** All watches of one interval: a change is matched once for all of them, and encoded once per connection. */
-export interface Shape extends KeyInterval {
+export interface WatcherGroup extends KeyInterval {
   readonly name: string;
   readonly watchers: Set<Watcher>;
   /** Encoded changes of this turn, in order. */
@@ -38,7 +38,7 @@ export interface Watcher {
   readonly port: WatchPort;
   /** Request id of its start, which identifies it on the connection. */
   readonly id: number;
-  readonly shape: Shape;
+  readonly shape: WatcherGroup;
   readonly tenant: unknown;
   readonly progressMs: number;
   /**

@@ -1,11 +1,11 @@
 import { type KeyInterval, keyText } from '@holdfast/io';
 import { IntervalIndex } from './interval-index.ts';
-import type { Shape, Watcher, WatchPort } from './watcher.ts';
+import type { WatcherGroup, Watcher, WatchPort } from './watcher.ts';
 
-/** The watches of one range, by connection and by interval. Watches of the same interval share a {@link Shape}. */
+/** The watches of one range, by connection and by interval. Watches of the same interval share a {@link WatcherGroup}. */
 export class Watchers {
-  readonly #shapes = new Map<string, Shape>();
-  readonly #index = new IntervalIndex<Shape>();
+  readonly #shapes = new Map<string, WatcherGroup>();
+  readonly #index = new IntervalIndex<WatcherGroup>();
   readonly #byPort = new Map<WatchPort, Map<number, Watcher>>();
   #count = 0;
   #boundBytes = 0;
@@ -24,7 +24,7 @@ export class Watchers {
     return this.#boundBytes;
   }
 
-  shapes(): Iterable<Shape> {
+  shapes(): Iterable<WatcherGroup> {
     return this.#shapes.values();
   }
 
@@ -42,16 +42,16 @@ export class Watchers {
   }
 
   /** Calls `visit` with every watched interval that contains the key. */
-  stab(key: Uint8Array, visit: (shape: Shape) => void): void {
+  stab(key: Uint8Array, visit: (shape: WatcherGroup) => void): void {
     this.#index.stab(key, visit);
   }
 
   /** The shape of an interval. It must get a watcher in the same turn. */
-  shapeOf({ start, end }: KeyInterval): Shape {
+  shapeOf({ start, end }: KeyInterval): WatcherGroup {
     const name = `${start.length}:${keyText(start)}${keyText(end)}`;
     const known = this.#shapes.get(name);
     if (known !== undefined) return known;
-    const shape: Shape = {
+    const shape: WatcherGroup = {
       name,
       start,
       end,

@@ -6,7 +6,7 @@ import { keyBehind } from '../writes/deletions.ts';
 import type { RangeState } from '../range-state.ts';
 import { decodeIndexChange, isRequested } from './index-change.ts';
 import { clearEntries, fillEntries } from './index-steps.ts';
-import { rowBoundsOf } from './row-bounds.ts';
+import { keyspaceRowBounds } from './row-bounds.ts';
 
 /** Changes an index of the range. The descriptor has the new state of the index: see `describedBy`. */
 export async function applyIndexChange(
@@ -24,7 +24,7 @@ export async function applyIndexChange(
   }
   const index = descriptor.indexes.find(({ id }) => id === change.id);
   if (change.kind === 'fill' && index?.state === 'building') {
-    const bounds = rowBoundsOf(descriptor, keyspace);
+    const bounds = keyspaceRowBounds(descriptor, keyspace);
     // A transaction can still write a row at a revision below that of this op.
     const fixed = command.version < 3 ? revision : undefined;
     await fillEntries(tree, range, bounds, index, change.end, fixed, rows.entries.batch, rows.right);

@@ -1,12 +1,12 @@
 import { compareBytes, keyText, type RangeId } from '@holdfast/io';
-import { changesOf, type IndexEntry } from '@holdfast/index';
+import { diffEntries, type IndexEntry } from '@holdfast/index';
 import type { Tree, WriteBatch } from '@holdfast/lsm';
 import type { Pacing } from '@holdfast/query';
-import { entryKeyOf, isDataKey, keyspaceOf, userKeyOf } from '../../../base/tree-keys.ts';
+import { encodeEntryKey, isDataKey, decodeKeyspaceId, decodeUserKey } from '../../../base/tree-keys.ts';
 import { hasRow } from '../split/entry-space.ts';
 import type { Origin } from '../descriptor.ts';
-import type { RightLocals } from '../split/right-locals.ts';
-import { LeftValues } from '../unique/left-values.ts';
+import type { LocalKeyCopier } from '../split/right-locals.ts';
+import { ReleasedValues } from '../unique/left-values.ts';
 import type { UniqueRows } from '../unique/unique-rows.ts';
 import { EntryBatch } from './entry-batch.ts';
 import { finish, rowSteps, type Work } from './paced-work.ts';
@@ -34,10 +34,10 @@ export class EntryWriter {
   readonly #range: RangeId;
   readonly batch: EntryBatch;
   /** Set while a split is prepared. */
-  right: RightLocals | undefined;
+  right: LocalKeyCopier | undefined;
   /** Undefined when no index of the range is unique. */
   unique: UniqueRows | undefined;
-  readonly leftValues: LeftValues;
+  readonly leftValues: ReleasedValues;
   #origins: readonly Origin[] = [];
   #maintained: ReadonlyMap<number, readonly RowEntries[]> = new Map();
   #changes: RowChange[] = [];
@@ -46,7 +46,7 @@ export class EntryWriter {
     this.batch = new EntryBatch(tree, pacing);
     this.#tree = tree;
     this.#range = range;
-    this.leftValues = new LeftValues(range);
+    this.leftValues = new ReleasedValues(range);
   }
 
   /**
@@ -69,7 +69,8 @@ export class EntryWriter {
 
   /** A key of the tree gets a new version. The bytes stay as they are until {@link settle}. */
   changed(key: Uint8Array, value: Uint8Array | undefined, revision: number): void {
-    if (this.#maintained.size === 0 || !isDataKey(key) || !this.#maintained.has(keyspaceOf(key))) return;
+    if (this.#maintained.size === 0 || !isDataKey(key) || !this.#maintained.has(decodeKeyspaceId(key)))
+      return;
     this.#changes.push({ key, value, revision });
   }
 
@@ -120,8 +121,8 @@ export class EntryWriter {
         written?.set(text, value);
         if (this.unique !== undefined && old !== undefined)
           this.leftValues.add(batch, (yield* this.unique.changes(key, old, value)).left, revision);
-        const userKey = userKeyOf(key);
-        for (const entries of this.#maintained.get(keyspaceOf(key)) ?? []) {
+        const userKey = decodeUserKey(key);
+        for (const entries of this.#maintained.get(decodeKeyspaceId(key)) ?? []) {
           if (this.#isAhead(entries, userKey)) continue;
           const versions: (readonly IndexEntry[])[] = [];
           for (const stored of [old, value]) {
@@ -144,20 +145,20 @@ export class EntryWriter {
     after: readonly IndexEntry[],
   ): void {
     const batch = this.batch.piece;
-    const { removed, added } = changesOf(before, after);
+    const { removed, added } = diffEntries(before, after);
     for (const entry of removed) {
-      batch.delete(entryKeyOf(this.#range, id, entry), revision);
+      batch.delete(encodeEntryKey(this.#range, id, entry), revision);
       this.right?.entryChanged(key, id, entry, undefined, revision, batch);
       for (const { range } of this.#originsOf(key, revision))
-        batch.delete(entryKeyOf(range, id, entry), revision);
+        batch.delete(encodeEntryKey(range, id, entry), revision);
     }
     for (const entry of added) {
       const content = Uint8Array.of(entry.value);
-      batch.put(entryKeyOf(this.#range, id, entry.key), revision, content);
+      batch.put(encodeEntryKey(this.#range, id, entry.key), revision, content);
       this.right?.entryChanged(key, id, entry.key, content, revision, batch);
       for (const { range, until } of this.#originsOf(key, revision)) {
-        batch.put(entryKeyOf(range, id, entry.key), revision, content);
-        batch.delete(entryKeyOf(range, id, entry.key), until);
+        batch.put(encodeEntryKey(range, id, entry.key), revision, content);
+        batch.delete(encodeEntryKey(range, id, entry.key), until);
       }
     }
   }

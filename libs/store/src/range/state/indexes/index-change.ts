@@ -61,10 +61,10 @@ export function encodeIndexChange(change: IndexChange): Uint8Array {
   head[0] = KINDS.indexOf(change.kind);
   storeU32(head, 1, change.id);
   if (change.kind === 'fill') storeU32(head, 5, change.rows);
-  return concatBytes([head, bodyOf(change)]);
+  return concatBytes([head, encodeBody(change)]);
 }
 
-function bodyOf(change: IndexChange): Uint8Array {
+function encodeBody(change: IndexChange): Uint8Array {
   switch (change.kind) {
     case 'define': {
       const { name, fields, claims } = change;
@@ -180,7 +180,7 @@ export function withoutClaims(indexes: readonly RangeIndex[]): readonly RangeInd
 }
 
 /** The indexes of a range after a keyspace was closed. */
-export function dropIndexesOf(indexes: readonly RangeIndex[], keyspace: number): readonly RangeIndex[] {
+export function dropKeyspaceIndexes(indexes: readonly RangeIndex[], keyspace: number): readonly RangeIndex[] {
   if (!indexes.some((index) => index.keyspace === keyspace && index.state !== 'dropping')) return indexes;
   return indexes.map((index) =>
     index.keyspace === keyspace && index.state !== 'dropping'

@@ -5,13 +5,13 @@ import { describe, expect, it } from 'vitest';
 import { AppliedRange } from '../../../../testing/applied-range.ts';
 import type { CommandBuilder } from '../../../log/commands/command-builder.ts';
 import { ConditionKind, MutationKind } from '../../../log/commands/command.ts';
-import { expiryOf } from '../../../base/stored-value.ts';
+import { readExpiry } from '../../../base/stored-value.ts';
 import { verifyIndex, type VerifiedPart } from '../../../serve/query/verify-index.ts';
-import { dataKey, entryKeys, expiryKeyOf } from '../../../base/tree-keys.ts';
+import { dataKey, entryKeys, encodeExpiryKey } from '../../../base/tree-keys.ts';
 import { encodeIndexChange, type IndexChange } from './index-change.ts';
 import { nextClear, nextFill } from '../../../control/indexes/step-bounds.ts';
 import { decodeFields } from './range-index.ts';
-import { rowBoundsOf } from './row-bounds.ts';
+import { keyspaceRowBounds } from './row-bounds.ts';
 
 const KEYSPACE = 7;
 const JSON_TYPE = utf8('application/json');
@@ -35,7 +35,7 @@ async function step(range: AppliedRange): Promise<boolean> {
   if (index === undefined || index.state === 'ready') return false;
   const { tree, descriptor } = range;
   if (index.state === 'building') {
-    const { end, count } = await nextFill(tree, rowBoundsOf(descriptor, KEYSPACE), index, 1000, {
+    const { end, count } = await nextFill(tree, keyspaceRowBounds(descriptor, KEYSPACE), index, 1000, {
       ofStored: () => 0,
     });
     await change(range, { kind: 'fill', id: INDEX, end, rows: count });
@@ -49,7 +49,7 @@ async function step(range: AppliedRange): Promise<boolean> {
 async function verify(range: AppliedRange): Promise<Omit<VerifiedPart, 'next'>> {
   const index = indexOf(range);
   if (index === undefined) throw new Error('no index');
-  const bounds = rowBoundsOf(range.descriptor, KEYSPACE);
+  const bounds = keyspaceRowBounds(range.descriptor, KEYSPACE);
   const sum = { rows: 0, entries: 0, missing: [] as string[], foreign: [] as string[] };
   for (let from: string | undefined = ''; from !== undefined;) {
     const bytes = Uint8Array.from(from, (char) => char.charCodeAt(0));
@@ -116,14 +116,16 @@ async function anything(range: AppliedRange, random: Prng): Promise<void> {
       break;
     case 2: {
       const found = [];
-      for await (const row of range.tree.scan(rowBoundsOf(range.descriptor, KEYSPACE))) {
-        const dueMs = expiryOf(row.value);
+      for await (const row of range.tree.scan(keyspaceRowBounds(range.descriptor, KEYSPACE))) {
+        const dueMs = readExpiry(row.value);
         if (dueMs !== 0) found.push({ ...row, dueMs });
       }
       const due = found.at(0);
       if (due === undefined) break;
       const { key: treeKey, revision, dueMs } = due;
-      await range.apply((command) => command.expire(expiryKeyOf(AppliedRange.id, dueMs, treeKey), revision));
+      await range.apply((command) =>
+        command.expire(encodeExpiryKey(AppliedRange.id, dueMs, treeKey), revision),
+      );
       break;
     }
     default:

@@ -1,7 +1,7 @@
 import { intersection, type KeyInterval, type RangeId } from '@holdfast/io';
 import type { Tree, WriteBatch } from '@holdfast/lsm';
-import { dataKey, entryKeyOf, entryKeys, userKeyOf } from '../../../base/tree-keys.ts';
-import type { RightLocals } from '../split/right-locals.ts';
+import { dataKey, encodeEntryKey, entryKeys, decodeUserKey } from '../../../base/tree-keys.ts';
+import type { LocalKeyCopier } from '../split/right-locals.ts';
 import type { EntryBatch } from './entry-batch.ts';
 import { rowSteps } from './paced-work.ts';
 import type { RangeIndex } from './range-index.ts';
@@ -33,7 +33,7 @@ export async function fillEntries(
   end: Uint8Array,
   revision: number | undefined,
   output: EntryBatch,
-  right?: RightLocals,
+  right?: LocalKeyCopier,
 ): Promise<void> {
   const batch = output.piece;
   const entries = new RowEntries(index);
@@ -42,9 +42,9 @@ export async function fillEntries(
     while (cursor.next() || (await cursor.load())) {
       const row = cursor.key;
       const at = revision ?? cursor.revision;
-      for (const { key, value } of entries.of(userKeyOf(row), cursor.value)) {
+      for (const { key, value } of entries.of(decodeUserKey(row), cursor.value)) {
         const content = Uint8Array.of(value);
-        batch.put(entryKeyOf(range, index.id, key), at, content);
+        batch.put(encodeEntryKey(range, index.id, key), at, content);
         right?.entryChanged(row, index.id, key, content, at, batch);
       }
       // Afterwards, because the row is a view that is not valid after a turn.
@@ -67,8 +67,8 @@ export async function clearEntries(
 ): Promise<void> {
   const all = entryKeys(range, id);
   const cursor = tree.iterator({
-    start: entryKeyOf(range, id, next),
-    end: end.length === 0 ? all.end : entryKeyOf(range, id, end),
+    start: encodeEntryKey(range, id, next),
+    end: end.length === 0 ? all.end : encodeEntryKey(range, id, end),
   });
   try {
     while (cursor.next() || (await cursor.load())) batch.delete(cursor.key, revision);

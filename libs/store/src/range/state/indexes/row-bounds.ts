@@ -3,7 +3,7 @@ import type { RangeDescriptor } from '../descriptor.ts';
 import { dataKey } from '../../../base/tree-keys.ts';
 
 /** The tree keys of an interval of user keys. An empty end is that of the keyspace. */
-export function treeKeysOf(keyspace: number, start: Uint8Array, end: Uint8Array): KeyInterval {
+export function toTreeInterval(keyspace: number, start: Uint8Array, end: Uint8Array): KeyInterval {
   return {
     start: dataKey(keyspace, start),
     end: end.length === 0 ? dataKey(keyspace + 1, EMPTY_BYTES) : dataKey(keyspace, end),
@@ -11,7 +11,7 @@ export function treeKeysOf(keyspace: number, start: Uint8Array, end: Uint8Array)
 }
 
 /** The rows of a keyspace in a range. */
-export function rowBoundsOf(
+export function keyspaceRowBounds(
   { start, end }: Pick<RangeDescriptor, 'start' | 'end'>,
   keyspace: number,
 ): KeyInterval {

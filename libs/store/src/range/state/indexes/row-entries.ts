@@ -1,7 +1,7 @@
 import { EMPTY_BYTES, equalBytes, utf8 } from '@holdfast/io';
 import { EntryMaker, type IndexEntry } from '@holdfast/index';
 import { isJsonType } from '@holdfast/query';
-import { expiryOf, readStoredValue } from '../../../base/stored-value.ts';
+import { readExpiry, readStoredValue } from '../../../base/stored-value.ts';
 import { ELEMENT_STEPS } from './paced-work.ts';
 import type { RangeIndex } from './range-index.ts';
 
@@ -24,14 +24,14 @@ export class RowEntries {
   of(userKey: Uint8Array, stored: Uint8Array | undefined): readonly IndexEntry[] {
     this.elementSteps = 0;
     if (stored === undefined) return NO_ENTRIES;
-    const entries = this.#maker.entriesOf(userKey, documentOf(stored), expiryOf(stored) !== 0);
+    const entries = this.#maker.entriesOf(userKey, readDocument(stored), readExpiry(stored) !== 0);
     this.elementSteps = ELEMENT_STEPS * this.#maker.elementsEncoded;
     return entries;
   }
 }
 
 /** The value of a row if it was written as JSON, else empty. */
-export function documentOf(stored: Uint8Array): Uint8Array {
+export function readDocument(stored: Uint8Array): Uint8Array {
   const { contentType, value } = readStoredValue(stored);
   const isJson = equalBytes(contentType, JSON_TYPE) || isJsonType(String.fromCharCode(...contentType));
   return isJson ? value : EMPTY_BYTES;

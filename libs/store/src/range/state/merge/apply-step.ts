@@ -3,17 +3,17 @@ import type { CommandReader } from '../../../log/commands/command-reader.ts';
 import { joinRecords } from '../writes/idempotency-record.ts';
 import type { MutationSink } from '../writes/mutation-sink.ts';
 import { APPLIED } from '../writes/outcome.ts';
-import { expiryOf } from '../../../base/stored-value.ts';
-import { ABSORBED_MARK, descriptorMarkOf } from '../applied-mark.ts';
+import { readExpiry } from '../../../base/stored-value.ts';
+import { ABSORBED_MARK, descriptorMarkId } from '../applied-mark.ts';
 import type { ClosedKeyspaces } from '../closed-keyspaces.ts';
 import { decodeDescriptor } from '../descriptor.ts';
 import type { RangeState } from '../range-state.ts';
 import { RangeTransactions } from '../transactions/range-transactions.ts';
 import {
   ENTRY_PREFIX_BYTES,
-  entryKeyOf,
-  expiryKeyOf,
-  idempotencyKeyOf,
+  encodeEntryKey,
+  encodeExpiryKey,
+  encodeRecordKey,
   indexOfEntryKey,
   isDataKey,
   isEntryKey,
@@ -66,11 +66,11 @@ async function takeOver(
       const { key } = cursor;
       if (isEntryKey(key)) {
         const entry = key.subarray(ENTRY_PREFIX_BYTES);
-        batch.put(entryKeyOf(range, indexOfEntryKey(key), entry), revision, cursor.value);
+        batch.put(encodeEntryKey(range, indexOfEntryKey(key), entry), revision, cursor.value);
       } else if (isExpiryKey(key)) {
         const { dueMs, key: expiring } = readExpiryKey(key);
         // Those of idempotency records follow with the records.
-        if (isDataKey(expiring)) batch.put(expiryKeyOf(range, dueMs, expiring), revision, EMPTY_BYTES);
+        if (isDataKey(expiring)) batch.put(encodeExpiryKey(range, dueMs, expiring), revision, EMPTY_BYTES);
       } else if (isIdempotencyKey(key)) {
         const name = key.slice(LOCAL_HEAD_BYTES);
         const { revision: recordedAt } = cursor;
@@ -86,7 +86,7 @@ async function takeOver(
   await given.load(tree);
   transactions.absorb(given, batch, revision);
   batch.deleteRange(start, end, revision);
-  batch.mark(descriptorMarkOf(rangeId(right)), ABSORBED_MARK);
+  batch.mark(descriptorMarkId(rangeId(right)), ABSORBED_MARK);
   rows.expiry.lower(0);
 }
 
@@ -100,7 +100,7 @@ async function takeRecord(
   revision: number,
 ): Promise<void> {
   const { tree, range, batch } = state;
-  const key = idempotencyKeyOf(range, name);
+  const key = encodeRecordKey(range, name);
   const own = await tree.get(key);
   const joined = joinRecords(
     own === undefined ? [record] : [own.value, record],
@@ -110,6 +110,6 @@ async function takeRecord(
   if (joined === undefined || (own !== undefined && equalBytes(joined, own.value))) return;
   batch.put(key, recordedAt, record);
   batch.put(key, revision, joined);
-  const dueMs = expiryOf(joined);
-  if (dueMs !== 0) batch.put(expiryKeyOf(range, dueMs, key), revision, EMPTY_BYTES);
+  const dueMs = readExpiry(joined);
+  if (dueMs !== 0) batch.put(encodeExpiryKey(range, dueMs, key), revision, EMPTY_BYTES);
 }

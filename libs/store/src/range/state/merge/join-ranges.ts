@@ -1,6 +1,6 @@
 import { compareBytes } from '@holdfast/io';
 import type { RangeIndex } from '../indexes/range-index.ts';
-import { rowBoundsOf } from '../indexes/row-bounds.ts';
+import { keyspaceRowBounds } from '../indexes/row-bounds.ts';
 import type { RangeDescriptor } from '../descriptor.ts';
 import { joinFences } from '../write-fence.ts';
 import { originsAfterMerge } from '../split/entry-space.ts';
@@ -48,6 +48,6 @@ function joinIndexes(left: RangeDescriptor, right: RangeDescriptor): readonly Ra
 }
 
 function hasRows(range: RangeDescriptor, keyspace: number): boolean {
-  const { start, end } = rowBoundsOf(range, keyspace);
+  const { start, end } = keyspaceRowBounds(range, keyspace);
   return compareBytes(start, end) < 0;
 }

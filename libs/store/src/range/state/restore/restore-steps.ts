@@ -10,8 +10,8 @@ import type { CommandOverlay } from '../writes/command-overlay.ts';
 import type { CommandReader } from '../../../log/commands/command-reader.ts';
 import type { MutationSink } from '../writes/mutation-sink.ts';
 import { APPLIED, type MutationOutcome, refused } from '../writes/outcome.ts';
-import type { Unit } from '../writes/unit.ts';
-import { type AppliedMark, appliedMarkOf, descriptorMarkOf, encodeAppliedMark } from '../applied-mark.ts';
+import type { AtomicMutation } from '../writes/unit.ts';
+import { type AppliedMark, appliedMarkId, descriptorMarkId, encodeAppliedMark } from '../applied-mark.ts';
 import { encodeDescriptor, type RangeDescriptor } from '../descriptor.ts';
 import { keyBehind } from '../writes/deletions.ts';
 import type { RangeState } from '../range-state.ts';
@@ -38,8 +38,8 @@ export async function applyRestoreStep(
     state.announce(mark);
     await tree.ingest([], {
       marks: new Map([
-        [appliedMarkOf(range), encodeAppliedMark(mark)],
-        [descriptorMarkOf(range), encodeDescriptor(descriptor)],
+        [appliedMarkId(range), encodeAppliedMark(mark)],
+        [descriptorMarkId(range), encodeDescriptor(descriptor)],
       ]),
       replace: [data, localKeys(range)],
     });
@@ -67,7 +67,7 @@ export async function applyRestoreStep(
 export async function restoreRows(
   state: RangeState,
   restored: RestoredRows,
-  { revision, success: [{ key: first, value }] }: Unit,
+  { revision, success: [{ key: first, value }] }: AtomicMutation,
   overlay: CommandOverlay,
 ): Promise<MutationOutcome> {
   const flags = value[0];

@@ -1,10 +1,10 @@
 import { concatBytes, EMPTY_BYTES, isDiskFull, type RangeId } from '@holdfast/io';
 import type { StagedTable, TableEntry, Tree, WriteBatch } from '@holdfast/lsm';
 import { RestoreFlag, StoredRowsReader } from '@holdfast/wire';
-import { expiryOf } from '../../../base/stored-value.ts';
+import { readExpiry } from '../../../base/stored-value.ts';
 import type { EntryWriter } from '../indexes/entry-writer.ts';
 import type { ExpiryBound } from '../expiry-bound.ts';
-import { expiryKeyOf, idempotencyKeyOf, keyspaceOf } from '../../../base/tree-keys.ts';
+import { encodeExpiryKey, encodeRecordKey, decodeKeyspaceId } from '../../../base/tree-keys.ts';
 
 /** The table of a later command, on its way to the disk. */
 interface Expected {
@@ -43,11 +43,11 @@ export class RestoredRows {
     const flags = value[0];
     const content = value.subarray(1);
     const areRecords = (flags & RestoreFlag.records) !== 0;
-    const isIndexed = !areRecords && this.#entries.isIndexed(keyspaceOf(first));
+    const isIndexed = !areRecords && this.#entries.isIndexed(decodeKeyspaceId(first));
     if ((flags & RestoreFlag.table) !== 0) {
       return this.#load(batch, content, isIndexed, (flags & RestoreFlag.expiring) !== 0);
     }
-    const prefix = areRecords ? idempotencyKeyOf(this.#range, EMPTY_BYTES) : first;
+    const prefix = areRecords ? encodeRecordKey(this.#range, EMPTY_BYTES) : first;
     let count = 0;
     for (const rows = new StoredRowsReader(content, true); rows.next(); count++) {
       batch.putRow(prefix, rows.content, rows.keyBytes, rows.revision);
@@ -81,7 +81,7 @@ export class RestoredRows {
     const tree = this.#tree;
     if (isIndexed || expires) {
       await tree.loader.visit(table, (entry) => {
-        this.#addEntries(batch, keyOf(entry), valueOf(entry), entry.revision, isIndexed);
+        this.#addEntries(batch, readKey(entry), readValue(entry), entry.revision, isIndexed);
       });
     }
     try {
@@ -92,7 +92,7 @@ export class RestoredRows {
     // Memtables wait for space, and the writers with them.
     let count = 0;
     await tree.loader.visit(table, (entry) => {
-      batch.put(keyOf(entry), entry.revision, valueOf(entry));
+      batch.put(readKey(entry), entry.revision, readValue(entry));
       count++;
     });
     return count;
@@ -106,9 +106,9 @@ export class RestoredRows {
     isIndexed: boolean,
   ): void {
     if (isIndexed) this.#entries.restored(key, value, revision);
-    const dueMs = expiryOf(value);
+    const dueMs = readExpiry(value);
     if (dueMs === 0) return;
-    batch.put(expiryKeyOf(this.#range, dueMs, key), revision, EMPTY_BYTES);
+    batch.put(encodeExpiryKey(this.#range, dueMs, key), revision, EMPTY_BYTES);
     this.#expiry.lower(dueMs);
   }
 }
@@ -118,10 +118,10 @@ function isSame(a: Uint8Array, b: Uint8Array): boolean {
   return a.buffer === b.buffer && a.byteOffset === b.byteOffset;
 }
 
-function keyOf({ key, keyStart, keyEnd }: TableEntry): Uint8Array {
+function readKey({ key, keyStart, keyEnd }: TableEntry): Uint8Array {
   return key.subarray(keyStart, keyEnd);
 }
 
-function valueOf({ value, valueStart, valueEnd }: TableEntry): Uint8Array {
+function readValue({ value, valueStart, valueEnd }: TableEntry): Uint8Array {
   return value.subarray(valueStart, valueEnd);
 }

@@ -1,8 +1,14 @@
 import { compareBytes, EMPTY_BYTES, equalBytes, type KeyInterval, type RangeId } from '@holdfast/io';
 import type { RangeIndex } from '../indexes/range-index.ts';
-import { rowBoundsOf } from '../indexes/row-bounds.ts';
+import { keyspaceRowBounds } from '../indexes/row-bounds.ts';
 import type { RangeDescriptor } from '../descriptor.ts';
-import { endOfExpiryKeys, isDataKey, keyspaceOf, localKeys, userKeyOf } from '../../../base/tree-keys.ts';
+import {
+  endOfExpiryKeys,
+  isDataKey,
+  decodeKeyspaceId,
+  localKeys,
+  decodeUserKey,
+} from '../../../base/tree-keys.ts';
 import { originsAfter } from './entry-space.ts';
 import type { SplitStep } from '../../../log/commands/splitting.ts';
 
@@ -81,14 +87,14 @@ export function rightHalf(
 function indexesWithin(indexes: readonly RangeIndex[], bounds: KeyInterval): readonly RangeIndex[] {
   return indexes.flatMap((index) => {
     const { keyspace, state, next } = index;
-    const { start, end } = rowBoundsOf(bounds, keyspace);
+    const { start, end } = keyspaceRowBounds(bounds, keyspace);
     if (compareBytes(start, end) >= 0) return [];
     if (state !== 'building' && state !== 'claiming') return [index];
-    const first = userKeyOf(start);
-    const isLast = isDataKey(end) && keyspaceOf(end) === keyspace;
+    const first = decodeUserKey(start);
+    const isLast = isDataKey(end) && decodeKeyspaceId(end) === keyspace;
     if (compareBytes(next, first) < 0) return [{ ...index, next: first.slice() }];
-    return isLast && compareBytes(next, userKeyOf(end)) > 0
-      ? [{ ...index, next: userKeyOf(end).slice() }]
+    return isLast && compareBytes(next, decodeUserKey(end)) > 0
+      ? [{ ...index, next: decodeUserKey(end).slice() }]
       : [index];
   });
 }

@@ -1,13 +1,13 @@
 import { EMPTY_BYTES, isWithin, type RangeId } from '@holdfast/io';
 import type { Tree, WriteBatch } from '@holdfast/lsm';
 import { writtenKeysIn } from '../writes/idempotency-record.ts';
-import { expiryOf } from '../../../base/stored-value.ts';
+import { readExpiry } from '../../../base/stored-value.ts';
 import { EntryRowKeys } from '../indexes/entry-row-key.ts';
 import type { RangeDescriptor } from '../descriptor.ts';
 import {
   dataKey,
   ENTRY_PREFIX_BYTES,
-  expiryKeyOf,
+  encodeExpiryKey,
   indexOfEntryKey,
   isDataKey,
   isEntryKey,
@@ -17,8 +17,8 @@ import {
   localKeys,
   readExpiryKey,
 } from '../../../base/tree-keys.ts';
-import { isRecordOf } from './row-owner.ts';
-import { RightLocals } from './right-locals.ts';
+import { isRecordWithin } from './row-owner.ts';
+import { LocalKeyCopier } from './right-locals.ts';
 import type { Splitting } from '../../../log/commands/splitting.ts';
 
 /** Most bytes of values and index entries that one step reads. */
@@ -66,7 +66,7 @@ export async function copyLocalKeys(
   end: Uint8Array,
   batch: WriteBatch,
 ): Promise<void> {
-  const right = new RightLocals(left, splitting);
+  const right = new LocalKeyCopier(left, splitting);
   const cursor = tree.iterator({ start: splitting.copied, end });
   try {
     while (cursor.next() || (await cursor.load())) {
@@ -106,10 +106,10 @@ export async function trimLocalKeys(
         if (isDataKey(expiring) && !isWithin(range, expiring)) batch.delete(key, revision);
       } else if (isIdempotencyKey(key)) {
         const { value } = cursor;
-        if (writtenKeysIn(value).some((keys) => isRecordOf(range, keys))) continue;
+        if (writtenKeysIn(value).some((keys) => isRecordWithin(range, keys))) continue;
         batch.delete(key, revision);
-        const dueMs = expiryOf(value);
-        if (dueMs !== 0) batch.delete(expiryKeyOf(range.id, dueMs, key), revision);
+        const dueMs = readExpiry(value);
+        if (dueMs !== 0) batch.delete(encodeExpiryKey(range.id, dueMs, key), revision);
       }
     }
   } finally {

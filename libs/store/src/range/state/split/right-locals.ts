@@ -2,15 +2,15 @@ import { compareBytes, EMPTY_BYTES, isWithin, type KeyInterval, type RangeId } f
 import type { WriteBatch } from '@holdfast/lsm';
 import type { TouchedKey } from '@holdfast/wire';
 import { writtenKeysIn } from '../writes/idempotency-record.ts';
-import { expiryOf } from '../../../base/stored-value.ts';
+import { readExpiry } from '../../../base/stored-value.ts';
 import { EntryRowKeys } from '../indexes/entry-row-key.ts';
 import type { RangeDescriptor } from '../descriptor.ts';
 import {
   dataKey,
   ENTRY_PREFIX_BYTES,
-  entryKeyOf,
-  expiryKeyOf,
-  idempotencyKeyOf,
+  encodeEntryKey,
+  encodeExpiryKey,
+  encodeRecordKey,
   indexOfEntryKey,
   isEntryKey,
   isExpiryKey,
@@ -19,7 +19,7 @@ import {
   LOCAL_HEAD_BYTES,
   readExpiryKey,
 } from '../../../base/tree-keys.ts';
-import { isRecordOf } from './row-owner.ts';
+import { isRecordWithin } from './row-owner.ts';
 import type { Splitting } from '../../../log/commands/splitting.ts';
 
 interface IndexOfRows {
@@ -33,7 +33,7 @@ interface IndexOfRows {
  *
  * Copies keep their revisions. An idempotency record with keys in both halves belongs to both.
  */
-export class RightLocals {
+export class LocalKeyCopier {
   readonly splitting: Splitting;
   readonly #left: RangeId;
   /** Of the right half. */
@@ -60,14 +60,14 @@ export class RightLocals {
       const index = this.#indexes.get(id);
       const entry = key.subarray(ENTRY_PREFIX_BYTES);
       if (index === undefined || !this.#has(dataKey(index.keyspace, index.rowKeys.of(entry)))) return;
-      batch.put(entryKeyOf(right, id, entry), revision, value);
+      batch.put(encodeEntryKey(right, id, entry), revision, value);
     } else if (isExpiryKey(key)) {
       // That of a record is written with its copy.
       if (isExpiryOfRecord(key)) return;
       const { dueMs, key: row } = readExpiryKey(key);
-      if (this.#has(row)) batch.put(expiryKeyOf(right, dueMs, row), revision, EMPTY_BYTES);
+      if (this.#has(row)) batch.put(encodeExpiryKey(right, dueMs, row), revision, EMPTY_BYTES);
     } else if (isIdempotencyKey(key)) {
-      const isNeeded = writtenKeysIn(value).some((keys) => isRecordOf(this.#rows, keys));
+      const isNeeded = writtenKeysIn(value).some((keys) => isRecordWithin(this.#rows, keys));
       if (isNeeded) this.#putRecord(key.subarray(LOCAL_HEAD_BYTES), value, revision, batch);
     }
   }
@@ -83,16 +83,16 @@ export class RightLocals {
     revision: number,
     batch: WriteBatch,
   ): void {
-    if (!this.#has(row) || !this.#isCopied(entryKeyOf(this.#left, index, entry))) return;
-    const key = entryKeyOf(this.splitting.right, index, entry);
+    if (!this.#has(row) || !this.#isCopied(encodeEntryKey(this.#left, index, entry))) return;
+    const key = encodeEntryKey(this.splitting.right, index, entry);
     if (value === undefined) batch.delete(key, revision);
     else batch.put(key, revision, value);
   }
 
   /** A row expires. */
   rowExpires(row: Uint8Array, dueMs: number, revision: number, batch: WriteBatch): void {
-    if (!this.#has(row) || !this.#isCopied(expiryKeyOf(this.#left, dueMs, row))) return;
-    batch.put(expiryKeyOf(this.splitting.right, dueMs, row), revision, EMPTY_BYTES);
+    if (!this.#has(row) || !this.#isCopied(encodeExpiryKey(this.#left, dueMs, row))) return;
+    batch.put(encodeExpiryKey(this.splitting.right, dueMs, row), revision, EMPTY_BYTES);
   }
 
   /** The outcome of a write was recorded. */
@@ -103,15 +103,15 @@ export class RightLocals {
     revision: number,
     batch: WriteBatch,
   ): void {
-    if (!isRecordOf(this.#rows, keys) || !this.#isCopied(idempotencyKeyOf(this.#left, name))) return;
+    if (!isRecordWithin(this.#rows, keys) || !this.#isCopied(encodeRecordKey(this.#left, name))) return;
     this.#putRecord(name, record, revision, batch);
   }
 
   #putRecord(name: Uint8Array, record: Uint8Array, revision: number, batch: WriteBatch): void {
-    const key = idempotencyKeyOf(this.splitting.right, name);
+    const key = encodeRecordKey(this.splitting.right, name);
     batch.put(key, revision, record);
-    const dueMs = expiryOf(record);
-    if (dueMs !== 0) batch.put(expiryKeyOf(this.splitting.right, dueMs, key), revision, EMPTY_BYTES);
+    const dueMs = readExpiry(record);
+    if (dueMs !== 0) batch.put(encodeExpiryKey(this.splitting.right, dueMs, key), revision, EMPTY_BYTES);
   }
 
   #has(row: Uint8Array): boolean {

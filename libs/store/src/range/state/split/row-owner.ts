@@ -3,7 +3,7 @@ import type { TouchedKey } from '@holdfast/wire';
 import { dataKey } from '../../../base/tree-keys.ts';
 
 /** Whether the record of a write with these keys belongs to a range. Records of the first build name no keys. */
-export function isRecordOf(range: KeyInterval, keys: readonly TouchedKey[]): boolean {
+export function isRecordWithin(range: KeyInterval, keys: readonly TouchedKey[]): boolean {
   return (
     keys.length === 0 ||
     keys.some(({ keyspace, key, endKey }) => {

@@ -5,19 +5,19 @@ import { Resolution } from '../../../log/commands/command.ts';
 import type { MutationSink } from '../writes/mutation-sink.ts';
 import { APPLIED, refused } from '../writes/outcome.ts';
 import { atRevision } from '../writes/planned-write.ts';
-import { readUnit, type Unit } from '../writes/unit.ts';
+import { readUnit, type AtomicMutation } from '../writes/unit.ts';
 import type { RangeState } from '../range-state.ts';
-import type { UnitApplier } from '../writes/unit-applier.ts';
-import { keyspaceOf } from '../../../base/tree-keys.ts';
+import type { MutationApplier } from '../writes/unit-applier.ts';
+import { decodeKeyspaceId } from '../../../base/tree-keys.ts';
 import { prepare, type Prepared } from './prepare.ts';
 import { TRANSACTION_ID_BYTES } from './transaction-id.ts';
 
 /** Applies the part of a range in transactions that another range decides. */
 export class PartApplier {
   readonly #state: RangeState;
-  readonly #units: Pick<UnitApplier, 'withRowsCompared'>;
+  readonly #units: Pick<MutationApplier, 'withRowsCompared'>;
 
-  constructor(state: RangeState, units: Pick<UnitApplier, 'withRowsCompared'>) {
+  constructor(state: RangeState, units: Pick<MutationApplier, 'withRowsCompared'>) {
     this.#state = state;
     this.#units = units;
   }
@@ -39,7 +39,7 @@ export class PartApplier {
   }
 
   #prepare(
-    unit: Unit,
+    unit: AtomicMutation,
     id: Uint8Array,
     anchor: Uint8Array,
     overlay: CommandOverlay,
@@ -80,7 +80,7 @@ export class PartApplier {
             : part.failure;
       for (const write of writes) {
         // A keyspace can be deleted while its keys are locked.
-        if (rules.closed.has(keyspaceOf(write.key))) continue;
+        if (rules.closed.has(decodeKeyspaceId(write.key))) continue;
         const { key, value: stored } = atRevision(write, conditionRevision);
         rows.write(key, stored, conditionRevision, overlay);
       }

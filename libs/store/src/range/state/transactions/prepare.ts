@@ -1,12 +1,12 @@
 import { BytesMap, EMPTY_BYTES, type KeyInterval } from '@holdfast/io';
-import { readTransactionAnswer, stepsOf } from '@holdfast/wire';
+import { readTransactionAnswer, allSteps } from '@holdfast/wire';
 import { MutationKind } from '../../../log/commands/command.ts';
-import { DecidingTransaction } from '../writes/decide-transaction.ts';
+import { TransactionEvaluator } from '../writes/decide-transaction.ts';
 import type { Decision, LiveOf } from '../writes/decision.ts';
 import { APPLIED } from '../writes/outcome.ts';
-import type { Step, Unit } from '../writes/unit.ts';
+import type { Step, AtomicMutation } from '../writes/unit.ts';
 import type { ClaimChanges } from '../unique/claim.ts';
-import { claimsOf, type UniqueRows } from '../unique/unique-rows.ts';
+import { computeClaims, type UniqueRows } from '../unique/unique-rows.ts';
 import type { UsedKeys } from './lock-table.ts';
 import type { PreparedPart } from './records.ts';
 import { encodeVote, OPEN_REVISION, type StepProblem, type VotedSteps } from './votes.ts';
@@ -28,7 +28,7 @@ const NOTHING: Decision = { outcome: APPLIED, writes: [] };
  * @param unique the unique indexes of the range
  */
 export function prepare(
-  unit: Unit,
+  unit: AtomicMutation,
   id: Uint8Array,
   anchor: Uint8Array,
   liveOf: LiveOf,
@@ -38,9 +38,9 @@ export function prepare(
   const perform = (steps: readonly Step[]): Decision | Promise<Decision> => {
     if (steps.length === 0) return NOTHING;
     const alone = { ...unit, revision: OPEN_REVISION, checks: [], success: steps, failure: [] };
-    return new DecidingTransaction(alone, liveOf, isAnswered).decide();
+    return new TransactionEvaluator(alone, liveOf, isAnswered).decide();
   };
-  return after(failedCheckOf(unit, liveOf), (failedCheck) =>
+  return after(findFailedCheck(unit, liveOf), (failedCheck) =>
     // After a failed check, the other list is certain.
     after(failedCheck === undefined ? perform(unit.success) : NOTHING, (success) =>
       after(perform(unit.failure), (failure) => {
@@ -65,17 +65,20 @@ export function prepare(
           }),
         });
         if (unique === undefined) return prepared();
-        return after(claimsOf(unique, success.writes, liveOf), (first) =>
-          after(claimsOf(unique, failure.writes, liveOf), (second) => prepared(first, second)),
+        return after(computeClaims(unique, success.writes, liveOf), (first) =>
+          after(computeClaims(unique, failure.writes, liveOf), (second) => prepared(first, second)),
         );
       }),
     ),
   );
 }
 
-function failedCheckOf(unit: Unit, liveOf: LiveOf): number | undefined | Promise<number | undefined> {
+function findFailedCheck(
+  unit: AtomicMutation,
+  liveOf: LiveOf,
+): number | undefined | Promise<number | undefined> {
   if (unit.checks.length === 0) return undefined;
-  const checked = new DecidingTransaction({ ...unit, success: [], failure: [] }, liveOf, true).decide();
+  const checked = new TransactionEvaluator({ ...unit, success: [], failure: [] }, liveOf, true).decide();
   return after(checked, ({ outcome }) => readTransactionAnswer(outcome.payload).failedCheck);
 }
 
@@ -84,7 +87,7 @@ function failedCheckOf(unit: Unit, liveOf: LiveOf): number | undefined | Promise
  * write of it is planned, and for reading otherwise: a list that is not performed here, after a failed check or a step that is
  * not possible, plans no writes, but the vote still depends on its keys.
  */
-function lockedKeys(unit: Unit, planned: Decision['writes']): UsedKeys {
+function lockedKeys(unit: AtomicMutation, planned: Decision['writes']): UsedKeys {
   const { reads, intervals, writes } = usedKeys(unit);
   const written = new BytesMap<Uint8Array>();
   for (const { key } of planned) written.set(key, key);
@@ -96,8 +99,8 @@ function lockedKeys(unit: Unit, planned: Decision['writes']): UsedKeys {
 }
 
 /** The keys that a unit reads and writes, each once, and the intervals that it has compared. */
-export function usedKeys(unit: Pick<Unit, 'checks' | 'success' | 'failure'>): UsedKeys {
-  const steps = stepsOf(unit);
+export function usedKeys(unit: Pick<AtomicMutation, 'checks' | 'success' | 'failure'>): UsedKeys {
+  const steps = allSteps(unit);
   const written = new BytesMap<Uint8Array>();
   const read = new BytesMap<Uint8Array>();
   const intervals: KeyInterval[] = [];

@@ -1,5 +1,5 @@
 import { BytesMap, type Clock, type KeyInterval } from '@holdfast/io';
-import { keyspaceOf } from '../../../base/tree-keys.ts';
+import { decodeKeyspaceId } from '../../../base/tree-keys.ts';
 import { type Lock, LockTable, type UsedKeys } from './lock-table.ts';
 import type { PreparedPart } from './records.ts';
 
@@ -47,7 +47,7 @@ export class RangeLocks {
   async outlast(keyspace: number): Promise<boolean> {
     const earlier = this.held
       .values()
-      .filter(({ writes }) => writes.some((key) => keyspaceOf(key) === keyspace));
+      .filter(({ writes }) => writes.some((key) => decodeKeyspaceId(key) === keyspace));
     await Promise.all(earlier.map((lock) => new Promise<void>((resolve) => this.wait(lock, resolve))));
     return earlier.every(({ id }) => this.held.get(id) === undefined);
   }

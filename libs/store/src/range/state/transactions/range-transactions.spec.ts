@@ -8,7 +8,7 @@ import type { CommandBuilder } from '../../../log/commands/command-builder.ts';
 import { ConditionKind, MutationKind, Resolution } from '../../../log/commands/command.ts';
 import type { MutationOutcome } from '../writes/outcome.ts';
 import { readStoredValue } from '../../../base/stored-value.ts';
-import { dataKey, userKeyOf } from '../../../base/tree-keys.ts';
+import { dataKey, decodeUserKey } from '../../../base/tree-keys.ts';
 import { RangeTransactions } from './range-transactions.ts';
 import { encodeTransactionId } from './transaction-id.ts';
 import { decodeVote, encodeVotes, NO_STEPS, OPEN_REVISION, type Votes } from './votes.ts';
@@ -249,7 +249,7 @@ describe('a split and a merge', () => {
     await right.load(tree);
     const keysOf = ({ locks }: RangeTransactions): readonly (readonly string[])[] =>
       [...locks.held.values()].map(({ writes }) =>
-        writes.map((one) => new TextDecoder().decode(userKeyOf(one))),
+        writes.map((one) => new TextDecoder().decode(decodeUserKey(one))),
       );
     expect([keysOf(transactions), keysOf(right)]).toEqual([[['a']], [['n']]]);
     expect([transactions.decided.size, right.decided.size]).toEqual([0, 1]);

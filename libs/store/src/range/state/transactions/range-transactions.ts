@@ -1,9 +1,9 @@
 import { BytesMap, compareBytes, EMPTY_BYTES, type RangeId } from '@holdfast/io';
 import type { Tree, WriteBatch } from '@holdfast/lsm';
 import {
-  decidedKeyOf,
+  encodeDecidedKey,
   endOfTransactionKeys,
-  lockKeyOf,
+  encodeLockKey,
   readTransactionKey,
 } from '../../../base/tree-keys.ts';
 import { RangeLocks } from './range-locks.ts';
@@ -56,7 +56,7 @@ export class RangeTransactions {
     const earlier = this.partOf(part.id);
     const whole = earlier === undefined ? part : { ...joined(earlier, part), offer: part.offer };
     const record = encodePreparedPart(whole);
-    batch.put(lockKeyOf(this.#range, part.id), part.offer, record);
+    batch.put(encodeLockKey(this.#range, part.id), part.offer, record);
     // The record outlives the command, whose bytes the part may refer to.
     this.locks.held.add(decodePreparedPart(record));
   }
@@ -73,19 +73,19 @@ export class RangeTransactions {
 
   /** Ends the locks of a transaction with the current command. Keeps `id` until that is applied. */
   release(id: Uint8Array, revision: number, batch: WriteBatch): void {
-    batch.delete(lockKeyOf(this.#range, id), revision);
+    batch.delete(encodeLockKey(this.#range, id), revision);
     this.#released.set(id, id);
   }
 
   /** @param revision of the current op */
   remember(decided: DecidedTransaction, revision: number, batch: WriteBatch): void {
     const record = encodeDecidedTransaction(decided);
-    batch.put(decidedKeyOf(this.#range, decided.id), revision, record);
+    batch.put(encodeDecidedKey(this.#range, decided.id), revision, record);
     this.#remembered(decodeDecidedTransaction(record));
   }
 
   forget(id: Uint8Array, revision: number, batch: WriteBatch): void {
-    batch.delete(decidedKeyOf(this.#range, id), revision);
+    batch.delete(encodeDecidedKey(this.#range, id), revision);
     this.#decided.delete(id);
   }
 
@@ -101,7 +101,7 @@ export class RangeTransactions {
     for (const part of byId(this.locks.held)) {
       const theirs = restricted(part, isRight, { start: splitKey, end: undefined });
       if (theirs === undefined) continue;
-      batch.put(lockKeyOf(right, part.id), revision, encodePreparedPart(theirs));
+      batch.put(encodeLockKey(right, part.id), revision, encodePreparedPart(theirs));
       given.parts.push(theirs);
       const ours = restricted(part, isLeft, { start: undefined, end: splitKey });
       if (ours === undefined) this.release(part.id, revision, batch);
@@ -109,7 +109,7 @@ export class RangeTransactions {
     }
     for (const decided of byId(this.#decided)) {
       if (isLeft(decided.anchor)) continue;
-      batch.put(decidedKeyOf(right, decided.id), revision, encodeDecidedTransaction(decided));
+      batch.put(encodeDecidedKey(right, decided.id), revision, encodeDecidedTransaction(decided));
       this.forget(decided.id, revision, batch);
       given.decided.push(decided);
     }
@@ -127,18 +127,18 @@ export class RangeTransactions {
     for (const part of byId(right.locks.held)) {
       const ours = this.locks.held.get(part.id);
       this.#replace(ours === undefined ? part : joined(ours, part), revision, batch);
-      batch.delete(lockKeyOf(right.#range, part.id), revision);
+      batch.delete(encodeLockKey(right.#range, part.id), revision);
     }
     for (const decided of byId(right.decided)) {
       this.remember(decided, revision, batch);
-      batch.delete(decidedKeyOf(right.#range, decided.id), revision);
+      batch.delete(encodeDecidedKey(right.#range, decided.id), revision);
     }
   }
 
   /** The record gets the revision of the command, because an older one may exist. */
   #replace(part: PreparedPart, revision: number, batch: WriteBatch): void {
     const record = encodePreparedPart(part);
-    batch.put(lockKeyOf(this.#range, part.id), revision, record);
+    batch.put(encodeLockKey(this.#range, part.id), revision, record);
     this.#replaced.push(decodePreparedPart(record));
   }
 
@@ -160,7 +160,7 @@ export class RangeTransactions {
     this.#replaced.length = 0;
     this.#decided.clear();
     this.locks.held.clear();
-    const start = lockKeyOf(this.#range, EMPTY_BYTES);
+    const start = encodeLockKey(this.#range, EMPTY_BYTES);
     const cursor = tree.iterator({ start, end: endOfTransactionKeys(this.#range) });
     try {
       while (cursor.next() || (await cursor.load())) {

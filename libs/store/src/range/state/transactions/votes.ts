@@ -46,7 +46,7 @@ export function encodeVote({ failedCheck, success, failure }: Vote): Uint8Array 
   storeU16(head, 0, failedCheck ?? NO_CHECK);
   head[2] = PROBLEMS.indexOf(success.problem);
   head[3] = PROBLEMS.indexOf(failure.problem);
-  const fields = [head, answerOf(success), answerOf(failure)];
+  const fields = [head, encodeAnswer(success), encodeAnswer(failure)];
   if (changesClaims(success) || changesClaims(failure)) {
     for (const { claims: { claimed, left } = NO_CLAIMS } of [success, failure]) {
       fields.push(encodeClaims(claimed), encodeClaims(left));
@@ -141,9 +141,9 @@ export function encodeVotes(votes: Votes): Uint8Array {
     id,
     places(ownChecks),
     places(success.places),
-    answerOf(success),
+    encodeAnswer(success),
     places(failure.places),
-    answerOf(failure),
+    encodeAnswer(failure),
     uses,
   ];
   for (let i = 0; i < keys.length; i++) {
@@ -216,7 +216,7 @@ export function mergeResults(
   return merged;
 }
 
-function answerOf({ results }: VotedSteps): Uint8Array {
+function encodeAnswer({ results }: VotedSteps): Uint8Array {
   return results.length === 0 ? NO_RESULTS : encodeTransactionAnswer({ failedCheck: undefined, results });
 }
 

@@ -1,7 +1,7 @@
 import { EMPTY_BYTES, loadU53, storeU53 } from '@holdfast/io';
 import { encodeStoredValue, readStoredValue } from '../../../base/stored-value.ts';
 import { encodeFields, type FieldReader } from '../transactions/fields.ts';
-import { dataKey, userKeyOf } from '../../../base/tree-keys.ts';
+import { dataKey, decodeUserKey } from '../../../base/tree-keys.ts';
 
 /**
  * The right of one row to a value of a unique index. Claims are rows themselves, in a keyspace that only the index uses:
@@ -35,7 +35,7 @@ export const NO_CLAIMS: ClaimChanges = { claimed: [], left: [] };
 
 /** The content of a claim: a stored value. */
 export function encodeOwner({ row }: Pick<Claim, 'row'>): Uint8Array {
-  return encodeStoredValue(EMPTY_BYTES, userKeyOf(row), 0);
+  return encodeStoredValue(EMPTY_BYTES, decodeUserKey(row), 0);
 }
 
 /** The tree key of the row that has a claim. @param keyspace of the index */

@@ -1,10 +1,10 @@
 import { keyText } from '@holdfast/io';
 import type { CommandOverlay } from '../writes/command-overlay.ts';
 import type { Decision } from '../writes/decision.ts';
-import { hasSucceeded, type Unit } from '../writes/unit.ts';
+import { hasSucceeded, type AtomicMutation } from '../writes/unit.ts';
 import type { RangeState } from '../range-state.ts';
 import { type Claim, encodeOwner, type GrantedClaim } from './claim.ts';
-import { claimsOf } from './unique-rows.ts';
+import { computeClaims } from './unique-rows.ts';
 
 /**
  * Whether a unit comes with exactly the claims that its writes need. The leader has determined them with an older state,
@@ -12,7 +12,7 @@ import { claimsOf } from './unique-rows.ts';
  */
 export function hasItsClaims(
   state: RangeState,
-  unit: Unit,
+  unit: AtomicMutation,
   { outcome, writes }: Decision,
   overlay: CommandOverlay,
 ): boolean | Promise<boolean> {
@@ -23,9 +23,9 @@ export function hasItsClaims(
   const claims = granted?.claims ?? [];
   const rows = new Set(writes.map(({ key }) => keyText(key)));
   // The other claims belong to rows that this entry only checks, or to rows of other ranges.
-  const brought = claims.filter(({ row }) => rows.has(keyText(row))).map(nameOf);
+  const brought = claims.filter(({ row }) => rows.has(keyText(row))).map(claimName);
   const compare = (needed: readonly Claim[]): boolean | Promise<boolean> => {
-    const names = new Set(needed.map(nameOf));
+    const names = new Set(needed.map(claimName));
     const isSame = names.size === brought.length && brought.every((name) => names.has(name));
     const { held } = state.transactions.locks;
     // Since they were granted, a split can have given them to another range, and a transaction can have locked them.
@@ -36,20 +36,24 @@ export function hasItsClaims(
   };
   if (unique === undefined) return compare([]);
   const nowMs = state.timeAt(unit.revision);
-  const needed = claimsOf(unique, writes, (key) => overlay.live(key, nowMs));
+  const needed = computeClaims(unique, writes, (key) => overlay.live(key, nowMs));
   if (needed instanceof Promise) return needed.then(({ claimed }) => compare(claimed));
   return compare(needed.claimed);
 }
 
 /** Writes the claims that are in this range. */
-export function writeClaims(state: RangeState, { votes, revision }: Unit, overlay: CommandOverlay): void {
+export function writeClaims(
+  state: RangeState,
+  { votes, revision }: AtomicMutation,
+  overlay: CommandOverlay,
+): void {
   for (const claim of votes?.granted?.claims ?? []) {
     if (typeof claim.granted !== 'number') continue;
     state.rows.write(claim.key, encodeOwner(claim), revision, overlay);
   }
 }
 
-function nameOf({ key, row }: Claim): string {
+function claimName({ key, row }: Claim): string {
   return `${keyText(key)}${keyText(row)}`;
 }
 

@@ -1,11 +1,11 @@
 import { EMPTY_BYTES, type RangeId } from '@holdfast/io';
 import type { Tree, WriteBatch } from '@holdfast/lsm';
 import { encodeFields, FieldReader } from '../transactions/fields.ts';
-import { LOCAL_HEAD_BYTES, leftValueKeyOf, leftValueKeys } from '../../../base/tree-keys.ts';
+import { LOCAL_HEAD_BYTES, encodeReleasedValueKey, releasedValueKeys } from '../../../base/tree-keys.ts';
 import type { Claim } from './claim.ts';
 
 /** A value that a row has left, and the revision at which it did. */
-export interface LeftValue extends Claim {
+export interface ReleasedValue extends Claim {
   readonly revision: number;
 }
 
@@ -15,7 +15,7 @@ export interface LeftValue extends Claim {
  *
  * A record names everything that is needed, so it stays where it is when the range is split.
  */
-export class LeftValues {
+export class ReleasedValues {
   readonly #range: RangeId;
   /** False: there is no record. Maintained by all replicas, used by the leader. */
   mayExist = true;
@@ -30,14 +30,14 @@ export class LeftValues {
 
   /** Adds a record by its name, which another range had. */
   take(batch: WriteBatch, name: Uint8Array, revision: number): void {
-    batch.put(leftValueKeyOf(this.#range, name), revision, EMPTY_BYTES);
+    batch.put(encodeReleasedValueKey(this.#range, name), revision, EMPTY_BYTES);
     this.mayExist = true;
   }
 
   /** The first `countMax` records. */
-  async read(tree: Pick<Tree, 'iterator'>, countMax: number): Promise<readonly LeftValue[]> {
-    const found: LeftValue[] = [];
-    const cursor = tree.iterator(leftValueKeys(this.#range));
+  async read(tree: Pick<Tree, 'iterator'>, countMax: number): Promise<readonly ReleasedValue[]> {
+    const found: ReleasedValue[] = [];
+    const cursor = tree.iterator(releasedValueKeys(this.#range));
     try {
       while (found.length < countMax && (cursor.next() || (await cursor.load()))) {
         const fields = new FieldReader(cursor.key.slice(LOCAL_HEAD_BYTES));

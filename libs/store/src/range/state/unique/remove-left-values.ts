@@ -3,16 +3,16 @@ import type { MutationSink } from '../writes/mutation-sink.ts';
 import { APPLIED } from '../writes/outcome.ts';
 import type { RangeState } from '../range-state.ts';
 import { FieldReader } from '../transactions/fields.ts';
-import { leftValueKeyOf } from '../../../base/tree-keys.ts';
+import { encodeReleasedValueKey } from '../../../base/tree-keys.ts';
 
 /** Removes the records of an op, except those that were written again since the leader has read them. */
-export async function removeLeftValues(
+export async function removeReleasedValues(
   { tree, range, batch }: RangeState,
   { value, index: op, revision, conditionRevision }: CommandReader,
   sink: MutationSink | undefined,
 ): Promise<void> {
   for (const fields = new FieldReader(value); !fields.isAtEnd;) {
-    const key = leftValueKeyOf(range, fields.next());
+    const key = encodeReleasedValueKey(range, fields.next());
     const record = await tree.get(key);
     if (record !== undefined && record.revision <= conditionRevision) batch.delete(key, revision);
   }

@@ -11,8 +11,8 @@ import type { LiveVersion } from '../writes/command-overlay.ts';
 import type { Decision, LiveOf } from '../writes/decision.ts';
 import { ENTRY_STEPS, finish, rowSteps, UNPACED, type Work } from '../indexes/paced-work.ts';
 import type { RangeIndex } from '../indexes/range-index.ts';
-import { documentOf } from '../indexes/row-entries.ts';
-import { dataKey, keyspaceOf } from '../../../base/tree-keys.ts';
+import { readDocument } from '../indexes/row-entries.ts';
+import { dataKey, decodeKeyspaceId } from '../../../base/tree-keys.ts';
 import { type Claim, type ClaimChanges, UNCLAIMABLE } from './claim.ts';
 import { mayHideUniqueValue } from './opaque-rows.ts';
 
@@ -82,7 +82,7 @@ export class UniqueRows {
     const claimed: Claim[] = [];
     const left: Claim[] = [];
     const row = key.slice();
-    for (const index of this.#indexes.get(keyspaceOf(key)) ?? []) {
+    for (const index of this.#indexes.get(decodeKeyspaceId(key)) ?? []) {
       const { claims, values } = index;
       const old = (yield* this.#pacedValues(values, before)) ?? NO_VALUES;
       const now = yield* this.#pacedValues(values, after);
@@ -99,7 +99,7 @@ export class UniqueRows {
   ): Work<readonly Uint8Array[] | undefined> {
     if (stored === undefined) return NO_VALUES;
     if (this.#pacing.isOver) yield this.#pacing.wait();
-    const found = valuesOf(values, stored);
+    const found = uniqueValues(values, stored);
     const compoundSteps = COMPOUND_STEPS * Math.min(stored.length, UNIQUE_COMPOUND_BYTES_MAX);
     this.#pacing.charge(
       rowSteps(stored) + compoundSteps + ENTRY_STEPS * (found?.length ?? UNIQUE_VALUES_MAX),
@@ -109,8 +109,8 @@ export class UniqueRows {
 
   /** The claims that a row needs, without a pause. The caller limits its rows and indexes. */
   needed(key: Uint8Array, stored: Uint8Array): readonly Claim[] {
-    return (this.#indexes.get(keyspaceOf(key)) ?? []).flatMap((index) =>
-      claimsFor(index, key.slice(), stored, valuesOf(index.values, stored), NO_VALUES),
+    return (this.#indexes.get(decodeKeyspaceId(key)) ?? []).flatMap((index) =>
+      claimsFor(index, key.slice(), stored, uniqueValues(index.values, stored), NO_VALUES),
     );
   }
 
@@ -118,12 +118,12 @@ export class UniqueRows {
   holds({ key, row }: Claim, stored: Uint8Array): boolean {
     const index = this.#indexOf(key, row);
     if (index === undefined) return false;
-    const values = valuesOf(index.values, stored) ?? NO_VALUES;
+    const values = uniqueValues(index.values, stored) ?? NO_VALUES;
     return values.some((value) => equalBytes(claimKey(index.claims, value), key));
   }
 
   #indexOf(claim: Uint8Array, row: Uint8Array): UniqueIndex | undefined {
-    return this.#indexes.get(keyspaceOf(row))?.find(({ claims }) => claims === keyspaceOf(claim));
+    return this.#indexes.get(decodeKeyspaceId(row))?.find(({ claims }) => claims === decodeKeyspaceId(claim));
   }
 }
 
@@ -131,14 +131,14 @@ export class UniqueRows {
  * What the writes of a decision change.
  * @param liveOf the state before
  */
-export function claimsOf(
+export function computeClaims(
   unique: UniqueRows,
   writes: Decision['writes'],
   liveOf: LiveOf,
 ): ClaimChanges | Promise<ClaimChanges> {
   // The last write of a key counts.
   const rows = [...new Map(writes.map((write) => [keyText(write.key), write])).values()].filter(({ key }) =>
-    unique.has(keyspaceOf(key)),
+    unique.has(decodeKeyspaceId(key)),
   );
   function* collect(): Work<ClaimChanges> {
     const claimed: Claim[] = [];
@@ -172,8 +172,8 @@ function claimsFor(
 }
 
 /** Undefined: the row is beyond the limits of the index. */
-function valuesOf(values: UniqueValues, stored: Uint8Array): readonly Uint8Array[] | undefined {
-  return values.of(documentOf(stored));
+function uniqueValues(values: UniqueValues, stored: Uint8Array): readonly Uint8Array[] | undefined {
+  return values.of(readDocument(stored));
 }
 
 function includes(values: readonly Uint8Array[], sought: Uint8Array): boolean {

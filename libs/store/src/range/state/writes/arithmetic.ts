@@ -19,7 +19,7 @@ export function combined({ kind, value }: Step, live: LiveVersion): Uint8Array |
   const current = readStoredValue(live.value);
   const operand = readNumber(given.contentType, given.value);
   const before = readNumber(current.contentType, current.value);
-  const result = operand && before && resultOf(kind, before, operand);
+  const result = operand && before && computeResult(kind, before, operand);
   if (result === undefined) return undefined;
   const stored = writeNumber(result);
   return encodeStoredValue(
@@ -29,7 +29,11 @@ export function combined({ kind, value }: Step, live: LiveVersion): Uint8Array |
   );
 }
 
-function resultOf(kind: MutationKind, before: StoredNumber, operand: StoredNumber): StoredNumber | undefined {
+function computeResult(
+  kind: MutationKind,
+  before: StoredNumber,
+  operand: StoredNumber,
+): StoredNumber | undefined {
   if (before.type === 'double' || operand.type === 'double') {
     if (before.type !== 'double' || operand.type !== 'double') return undefined;
     const value = pick(kind, before.value, operand.value) ?? before.value + operand.value;

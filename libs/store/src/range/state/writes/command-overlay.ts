@@ -1,6 +1,6 @@
 import { assert, BytesMap, equalBytes, hashBytes } from '@holdfast/io';
 import type { Lookup, Tree } from '@holdfast/lsm';
-import { expiryOf } from '../../../base/stored-value.ts';
+import { readExpiry } from '../../../base/stored-value.ts';
 
 /** The newest version of a key, for conditions. `revision` 0: absent, deleted or expired. */
 export interface LiveVersion {
@@ -48,8 +48,8 @@ export class CommandOverlay {
     const written = this.#writtenVersion(key);
     if (written !== undefined) return unexpired(written, nowMs);
     const found = this.#tree.get(key);
-    if (found instanceof Promise) return found.then((late) => unexpired(versionOf(late), nowMs));
-    return unexpired(versionOf(found), nowMs);
+    if (found instanceof Promise) return found.then((late) => unexpired(toLiveVersion(late), nowMs));
+    return unexpired(toLiveVersion(found), nowMs);
   }
 
   #writtenVersion(key: Uint8Array): LiveVersion | undefined {
@@ -69,7 +69,7 @@ function filterBit(key: Uint8Array): number {
   return hashBytes(key) & (FILTER_WORDS * 32 - 1);
 }
 
-function versionOf(found: Lookup | undefined): LiveVersion {
+function toLiveVersion(found: Lookup | undefined): LiveVersion {
   if (found === undefined) return ABSENT;
   assert(found.revision > 0, 'revisions start at 1');
   return found;
@@ -77,6 +77,6 @@ function versionOf(found: Lookup | undefined): LiveVersion {
 
 function unexpired(version: LiveVersion, nowMs: number): LiveVersion {
   if (version.value === undefined) return version;
-  const expiresAtMs = expiryOf(version.value);
+  const expiresAtMs = readExpiry(version.value);
   return expiresAtMs !== 0 && expiresAtMs <= nowMs ? ABSENT : version;
 }

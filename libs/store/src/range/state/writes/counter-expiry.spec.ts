@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, rangeId, utf8, viewOf } from '@holdfast/io';
+import { EMPTY_BYTES, rangeId, utf8, toDataView } from '@holdfast/io';
 import { Tree } from '@holdfast/lsm';
 import { SimDisk } from '@holdfast/sim';
 import { expect, it } from 'vitest';
@@ -38,7 +38,7 @@ it('a value whose moment is no date lives for ever', () => {
     writeStoredValue(bytes, 0, EMPTY_BYTES, utf8('x'), expiresAtMs);
     expect(readStoredValue(bytes)).toMatchObject({ expiresAtMs: 0, value: utf8('x') });
     // As the first build could write it: beyond 2^53.
-    viewOf(bytes).setBigUint64(2, 2n ** 60n, true);
+    toDataView(bytes).setBigUint64(2, 2n ** 60n, true);
     expect(readStoredValue(bytes).expiresAtMs).toBe(0);
   }
 });

@@ -9,11 +9,11 @@ import { encodeCounter } from './counter.ts';
 import { decide } from './decide.ts';
 import type { Decision } from './decision.ts';
 import { encodeStoredValue } from '../../../base/stored-value.ts';
-import type { Step, Unit } from './unit.ts';
+import type { Step, AtomicMutation } from './unit.ts';
 
 const REVISION = 100;
 
-function unitOf(success: readonly Step[], checks: readonly Step[] = []): Unit {
+function unitOf(success: readonly Step[], checks: readonly Step[] = []): AtomicMutation {
   const kind = MutationKind.transaction;
   return { op: 0, kind, revision: REVISION, once: undefined, checks, success, failure: [] };
 }
@@ -27,7 +27,7 @@ class State {
     this.#versions = new Map(Object.entries(versions).map(([key, value]) => [key, { revision: 7, value }]));
   }
 
-  decide(unit: Unit, isAnswered: boolean): Decision {
+  decide(unit: AtomicMutation, isAnswered: boolean): Decision {
     this.looked = 0;
     const decision = decide(unit, (key) => this.#live(key), isAnswered);
     if (decision instanceof Promise) throw new Error('nothing comes from a disk here');

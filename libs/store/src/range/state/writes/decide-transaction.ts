@@ -1,4 +1,4 @@
-import { BytesMap, EMPTY_BYTES, viewOf } from '@holdfast/io';
+import { BytesMap, EMPTY_BYTES, toDataView } from '@holdfast/io';
 import {
   encodeTransactionAnswer,
   STEP_RESULT_HEAD_BYTES,
@@ -15,7 +15,7 @@ import { APPLIED, type MutationOutcome, refused } from './outcome.ts';
 import { type PlannedWrite, putAtRevision } from './planned-write.ts';
 import { holds, incremented } from './step-effects.ts';
 import { readStoredValue } from '../../../base/stored-value.ts';
-import type { Step, Unit } from './unit.ts';
+import type { Step, AtomicMutation } from './unit.ts';
 
 /** How many of the following steps are read in advance when one must be read from disk. */
 const AHEAD_MAX = 8;
@@ -25,8 +25,8 @@ const AHEAD_MAX = 8;
  * the response is known before it is built, because a small request can name a large value many times. At most
  * TRANSACTION_BYTES_MAX and one value are copied; replicas without a waiting client copy nothing.
  */
-export class DecidingTransaction {
-  readonly #unit: Unit;
+export class TransactionEvaluator {
+  readonly #unit: AtomicMutation;
   readonly #liveOf: LiveOf;
   readonly #isAnswered: boolean;
   /** Versions written or read (as copies) by earlier steps. */
@@ -39,7 +39,7 @@ export class DecidingTransaction {
   /** Equal on all replicas, whether or not they build the response. */
   #answerBytes: number = TRANSACTION_ANSWER_HEAD_BYTES;
 
-  constructor(unit: Unit, liveOf: LiveOf, isAnswered: boolean) {
+  constructor(unit: AtomicMutation, liveOf: LiveOf, isAnswered: boolean) {
     this.#unit = unit;
     this.#liveOf = liveOf;
     this.#isAnswered = isAnswered;
@@ -63,7 +63,7 @@ export class DecidingTransaction {
     if (votes !== undefined) {
       const { problem, results } = failedCheck === undefined ? votes.success : votes.failure;
       if (problem !== undefined) return { outcome: refused(problem, 0), writes: [] };
-      for (const result of results) this.#answerBytes += bytesOf(result);
+      for (const result of results) this.#answerBytes += resultBytes(result);
     } else if (!this.#isAnswered && steps.every(({ kind }) => kind === MutationKind.get)) {
       // Without a waiting client, a transaction that only reads has no effect.
       return { outcome: APPLIED, writes: [] };
@@ -188,7 +188,7 @@ export class DecidingTransaction {
   }
 
   #answer(result: StepResult): void {
-    this.#answerBytes += bytesOf(result);
+    this.#answerBytes += resultBytes(result);
     if (this.#isTooLarge) this.#results = [];
     else if (this.#isAnswered) this.#results.push(result);
   }
@@ -201,18 +201,21 @@ export function outcomeOfRead(
 ): MutationOutcome {
   const { problem, results } = failedCheck === undefined ? success : failure;
   if (problem !== undefined) return refused(problem, 0);
-  const bytes = results.reduce((sum: number, result) => sum + bytesOf(result), TRANSACTION_ANSWER_HEAD_BYTES);
+  const bytes = results.reduce(
+    (sum: number, result) => sum + resultBytes(result),
+    TRANSACTION_ANSWER_HEAD_BYTES,
+  );
   if (bytes > TRANSACTION_BYTES_MAX) return refused('answer-too-large', 0);
   const payload = encodeTransactionAnswer({ failedCheck, results });
   return { ...APPLIED, revision, succeeded: failedCheck === undefined, payload };
 }
 
-function bytesOf({ contentType, value }: StepResult): number {
+function resultBytes({ contentType, value }: StepResult): number {
   return STEP_RESULT_HEAD_BYTES + contentType.length + value.length;
 }
 
 function counterBytes(counter: number): Uint8Array {
   const bytes = new Uint8Array(8);
-  viewOf(bytes).setBigInt64(0, BigInt(counter), true);
+  toDataView(bytes).setBigInt64(0, BigInt(counter), true);
   return bytes;
 }

@@ -1,9 +1,9 @@
 import { ABSENT, type LiveVersion } from './command-overlay.ts';
 import { MutationKind } from '../../../log/commands/command.ts';
-import { DecidingTransaction } from './decide-transaction.ts';
+import { TransactionEvaluator } from './decide-transaction.ts';
 import { APPLIED, refused } from './outcome.ts';
 import { holds, incremented } from './step-effects.ts';
-import type { Unit } from './unit.ts';
+import type { AtomicMutation } from './unit.ts';
 import type { Decision, LiveOf } from './decision.ts';
 
 /**
@@ -13,9 +13,13 @@ import type { Decision, LiveOf } from './decision.ts';
  * @param isAnswered a client waits for the outcome, or the outcome is stored. Otherwise nothing is read only for the
  * response
  */
-export function decide(unit: Unit, liveOf: LiveOf, isAnswered: boolean): Decision | Promise<Decision> {
+export function decide(
+  unit: AtomicMutation,
+  liveOf: LiveOf,
+  isAnswered: boolean,
+): Decision | Promise<Decision> {
   if (unit.kind === MutationKind.transaction) {
-    return new DecidingTransaction(unit, liveOf, isAnswered).decide();
+    return new TransactionEvaluator(unit, liveOf, isAnswered).decide();
   }
   const [step] = unit.success;
   const isSeen = unit.checks.length > 0 || step.returnsExisted || step.kind !== MutationKind.put;
@@ -23,7 +27,7 @@ export function decide(unit: Unit, liveOf: LiveOf, isAnswered: boolean): Decisio
   return live instanceof Promise ? live.then((late) => decideOne(unit, late)) : decideOne(unit, live);
 }
 
-function decideOne({ revision, checks, success: [step] }: Unit, live: LiveVersion): Decision {
+function decideOne({ revision, checks, success: [step] }: AtomicMutation, live: LiveVersion): Decision {
   const { key, value, kind } = step;
   if (!checks.every((check) => holds(check, live))) {
     return { outcome: refused('condition-failed', live.revision), writes: [] };

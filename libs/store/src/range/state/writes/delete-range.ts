@@ -1,7 +1,7 @@
 import type { Tree } from '@holdfast/lsm';
 import { EMPTY_BYTES } from '@holdfast/io';
-import { userKeyOf } from '../../../base/tree-keys.ts';
-import { expiryOf } from '../../../base/stored-value.ts';
+import { decodeUserKey } from '../../../base/tree-keys.ts';
+import { readExpiry } from '../../../base/stored-value.ts';
 
 /** The keys that a deletion of a range removes. */
 export interface FoundKeys {
@@ -57,9 +57,9 @@ export async function findInRange(
   const cursor = tree.iterator({ start, end });
   try {
     while (cursor.next() || (await cursor.load())) {
-      if (keys.length === limit) return { keys, live, resumeKey: userKeyOf(cursor.key).slice() };
+      if (keys.length === limit) return { keys, live, resumeKey: decodeUserKey(cursor.key).slice() };
       keys.push(cursor.key.slice());
-      const expiresAtMs = expiryOf(cursor.value);
+      const expiresAtMs = readExpiry(cursor.value);
       if (expiresAtMs === 0 || expiresAtMs > nowMs) live++;
     }
   } finally {

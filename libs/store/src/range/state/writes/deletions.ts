@@ -4,8 +4,8 @@ import type { CommandReader } from '../../../log/commands/command-reader.ts';
 import { findInRange } from './delete-range.ts';
 import type { MutationSink } from './mutation-sink.ts';
 import { APPLIED, type MutationOutcome } from './outcome.ts';
-import type { Unit } from './unit.ts';
-import { compareDataKey, keyspaceOf, userKeyOf } from '../../../base/tree-keys.ts';
+import type { AtomicMutation } from './unit.ts';
+import { compareDataKey, decodeKeyspaceId, decodeUserKey } from '../../../base/tree-keys.ts';
 import type { RangeState } from '../range-state.ts';
 
 /** The interval of a deletion: `end` is after the last tree key. */
@@ -22,7 +22,7 @@ export function readDeletion(command: CommandReader): Deletion {
 /** Deletes an interval. The only op of its command, so the tree has everything before it. */
 export async function deleteInterval(
   state: RangeState,
-  { revision, success: [{ key: start }] }: Unit,
+  { revision, success: [{ key: start }] }: AtomicMutation,
   { end, limit, goesOn }: Deletion,
   overlay: CommandOverlay,
 ): Promise<MutationOutcome> {
@@ -31,7 +31,7 @@ export async function deleteInterval(
   const { live: counter, resumeKey } = found;
   const isWhole = resumeKey.length === 0;
   if (isWhole) state.emptied = { start, end, revision, keys: found.keys.length };
-  const payload = isWhole && goesOn ? userKeyOf(end).slice() : resumeKey;
+  const payload = isWhole && goesOn ? decodeUserKey(end).slice() : resumeKey;
   return { ...APPLIED, revision, counter, payload };
 }
 
@@ -41,11 +41,11 @@ export async function deleteInterval(
  */
 export function dropKeyspace(
   state: RangeState,
-  { op, revision, success: [{ key: start }] }: Unit,
+  { op, revision, success: [{ key: start }] }: AtomicMutation,
   { end, limit, goesOn }: Deletion,
   sink: MutationSink | undefined,
 ): Promise<void> | undefined {
-  const keyspace = keyspaceOf(start);
+  const keyspace = decodeKeyspaceId(start);
   state.rows.tap?.closed(keyspace);
   const nextRange = keyBehind(keyspace, end);
   const settle = (counter: number, resumeKey: Uint8Array): void =>
@@ -56,12 +56,12 @@ export function dropKeyspace(
   }
   return findInRange(state.tree, start, end, limit, state.timeAt(revision)).then((found) => {
     for (const key of found.keys) state.batch.delete(key, revision);
-    const next = goesOn ? userKeyOf(end).slice() : nextRange;
+    const next = goesOn ? decodeUserKey(end).slice() : nextRange;
     settle(found.live, found.resumeKey.length === 0 ? next : found.resumeKey);
   });
 }
 
 /** The user key at which a keyspace continues after `end`; empty: it ends before. */
 export function keyBehind(keyspace: number, end: Uint8Array): Uint8Array {
-  return compareDataKey(keyspace + 1, EMPTY_BYTES, end) > 0 ? userKeyOf(end) : EMPTY_BYTES;
+  return compareDataKey(keyspace + 1, EMPTY_BYTES, end) > 0 ? decodeUserKey(end) : EMPTY_BYTES;
 }

@@ -1,7 +1,7 @@
 import { ChangeKind } from '@holdfast/wire';
 import type { CommandOverlay, LiveVersion } from './command-overlay.ts';
 import type { CommandReader } from '../../../log/commands/command-reader.ts';
-import { expiryOf } from '../../../base/stored-value.ts';
+import { readExpiry } from '../../../base/stored-value.ts';
 import { isDataKey, readExpiryKey } from '../../../base/tree-keys.ts';
 import type { RangeState } from '../range-state.ts';
 
@@ -31,7 +31,7 @@ export function expireKey(
     const isDue =
       version === 1
         ? live.revision === conditionRevision
-        : live.value !== undefined && expiryOf(live.value) === dueMs;
+        : live.value !== undefined && readExpiry(live.value) === dueMs;
     if (isDue) rows.write(key, undefined, revision, overlay, ChangeKind.expire);
   };
   const live = overlay.live(key, 0);

@@ -4,7 +4,7 @@ import { SimDisk } from '@holdfast/sim';
 import { OpKind, readOperationRecord } from '@holdfast/wire';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { REVISION_EPOCH_MS } from '../../../base/revision.ts';
-import { dataKey, idempotencyKeyOf } from '../../../base/tree-keys.ts';
+import { dataKey, encodeRecordKey } from '../../../base/tree-keys.ts';
 import { CommandBuilder } from '../../../log/commands/command-builder.ts';
 import { CommandReader } from '../../../log/commands/command-reader.ts';
 import type { CommandVersion } from '../../../base/format-version.ts';
@@ -48,7 +48,7 @@ describe('the record of a write that happens once', () => {
   }
   const increment = (builder: CommandBuilder): void => builder.increment(1, utf8('n'), 5);
   const recorded = async (name = NAME) => {
-    const found = await tree.get(idempotencyKeyOf(RANGE, utf8(name)));
+    const found = await tree.get(encodeRecordKey(RANGE, utf8(name)));
     return readOperationRecord(recordsIn(found!.value)[0]);
   };
   const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
@@ -84,7 +84,7 @@ describe('the record of a write that happens once', () => {
 
   it('has the bytes of the first build when the command is of that build', async () => {
     await once(1, 1, increment);
-    const found = await tree.get(idempotencyKeyOf(RANGE, utf8(NAME)));
+    const found = await tree.get(encodeRecordKey(RANGE, utf8(NAME)));
     expect(text(found!.value.subarray(0, 2))).toBe('\u0001\u0000');
     // Flags, length of the content type, expiry, fingerprint, OperationRecord.
     expect(found!.value.length).toBe(2 + 8 + 8 + 32);

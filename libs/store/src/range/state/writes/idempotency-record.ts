@@ -15,18 +15,18 @@ import {
 import type { ClosedKeyspaces } from '../closed-keyspaces.ts';
 import { FIRST_FINGERPRINT_BYTES } from './first-fingerprint.ts';
 import { type MutationOutcome, type MutationVerdict, VERDICT_CODE } from './outcome.ts';
-import { opKindOf } from '../../../log/commands/protocol-numbers.ts';
+import { toOpKind } from '../../../log/commands/protocol-numbers.ts';
 import {
   encodeStoredValue,
-  expiryOf,
+  readExpiry,
   readStoredValue,
   STORED_HEAD_BYTES,
   storedValueBytes,
-  valueStartOf,
+  findValueStart,
   writeStoredValue,
 } from '../../../base/stored-value.ts';
 import { touchedKeys } from './touched-keys.ts';
-import type { Once, Unit } from './unit.ts';
+import type { IdempotencyKey, AtomicMutation } from './unit.ts';
 
 /** Larger responses to transactions are not stored for repetitions, only that the transaction was applied. Bytes. */
 export const RECORD_PAYLOAD_BYTES_MAX = 64 * 1024;
@@ -53,14 +53,14 @@ const FORMAT = Uint8Array.of(2);
  * of the range to which the record belongs, and which callers may read it.
  */
 export function encodeIdempotencyRecord(
-  unit: Unit,
-  once: Once,
+  unit: AtomicMutation,
+  once: IdempotencyKey,
   outcome: MutationOutcome,
   slab: Slab,
 ): Uint8Array {
   const isFirst = once.fingerprint.length === FIRST_FINGERPRINT_BYTES;
   const record: OperationRecord = {
-    kind: opKindOf(unit.kind),
+    kind: toOpKind(unit.kind),
     refusal: outcome.verdict === 'applied' ? undefined : VERDICT_CODE[outcome.verdict],
     revision: outcome.revision,
     counter: outcome.counter,
@@ -87,7 +87,7 @@ function isKept({ payload }: MutationOutcome): boolean {
  * Whether a unit is refused because its response is too large to be stored. Only in version 1, where replays must
  * agree.
  */
-export function isRefusedForSize({ fingerprint }: Once, outcome: MutationOutcome): boolean {
+export function isRefusedForSize({ fingerprint }: IdempotencyKey, outcome: MutationOutcome): boolean {
   return fingerprint.length === FIRST_FINGERPRINT_BYTES && !isKept(outcome);
 }
 
@@ -103,21 +103,21 @@ function split(stored: Uint8Array): StoredRecord {
 }
 
 /** The records under one idempotency key, each as it was stored first: views. */
-function eachOf(stored: Uint8Array): readonly Uint8Array[] {
+function splitValues(stored: Uint8Array): readonly Uint8Array[] {
   const { contentType, value } = readStoredValue(stored);
   return equalBytes(contentType, JOINED_RECORDS_TYPE) ? readJoinedRecords(value) : [stored];
 }
 
 /** The {@link OperationRecord}s of a stored record: views. Usually one; see {@link joinRecords}. */
 export function recordsIn(stored: Uint8Array): readonly Uint8Array[] {
-  return eachOf(stored).map((one) => split(one).record);
+  return splitValues(stored).map((one) => split(one).record);
 }
 
 /** The keys of each write whose outcome a stored record has. */
 export function writtenKeysIn(stored: Uint8Array): readonly (readonly TouchedKey[])[] {
   const isCurrent = stored[1] === FORMAT.length && stored[STORED_HEAD_BYTES] === FORMAT[0];
   // Splits and merges read every record of a range.
-  if (isCurrent) return [readTouchedKeys(stored.subarray(valueStartOf(stored, 0) + FINGERPRINT_BYTES))];
+  if (isCurrent) return [readTouchedKeys(stored.subarray(findValueStart(stored, 0) + FINGERPRINT_BYTES))];
   return recordsIn(stored).map(readTouchedKeys);
 }
 
@@ -135,7 +135,7 @@ function isVoid(stored: Uint8Array, closed: ClosedKeyspaces): boolean {
 
 /** Whether a record answers repetitions of its request at this time, in milliseconds since 1970. */
 export function isValidRecord(stored: Uint8Array, nowMs: number, closed: ClosedKeyspaces): boolean {
-  const dueMs = expiryOf(stored);
+  const dueMs = readExpiry(stored);
   return (dueMs === 0 || dueMs > nowMs) && !isVoid(stored, closed);
 }
 
@@ -152,14 +152,14 @@ export function joinRecords(
   closed: ClosedKeyspaces,
 ): Uint8Array | undefined {
   const records = new Map<string, Uint8Array>();
-  for (const one of stored.flatMap(eachOf)) {
+  for (const one of stored.flatMap(splitValues)) {
     const name = keyText(split(one).fingerprint);
     if (isValidRecord(one, nowMs, closed) && !records.has(name) && records.size < JOINED_RECORDS_MAX)
       records.set(name, one);
   }
   const all = [...records.values()];
   if (all.length <= 1) return all.at(0);
-  const ends = all.map((one) => expiryOf(one));
+  const ends = all.map((one) => readExpiry(one));
   return encodeStoredValue(
     JOINED_RECORDS_TYPE,
     encodeJoinedRecords(all),
@@ -173,7 +173,7 @@ export function replay(
   kind: OpKind,
   fingerprint: Uint8Array,
 ): MutationOutcome | undefined {
-  for (const one of eachOf(stored)) {
+  for (const one of splitValues(stored)) {
     const outcome = replayOne(one, kind, fingerprint);
     if (outcome !== undefined) return outcome;
   }
@@ -190,7 +190,7 @@ function replayOne(stored: Uint8Array, kind: OpKind, repeated: Uint8Array): Muta
   if (!isSame) return undefined;
   const lacksAnswer = record.kind === OpKind.transaction && record.payload.length === 0;
   return {
-    verdict: lacksAnswer && record.refusal === undefined ? 'answer-not-kept' : verdictOf(record),
+    verdict: lacksAnswer && record.refusal === undefined ? 'answer-not-kept' : toVerdict(record),
     revision: record.revision,
     counter: record.counter,
     existed: record.existed,
@@ -210,7 +210,7 @@ function endOfDeletion({ payload, keys: [deleted] }: OperationRecord): Uint8Arra
   return deleted.endKey.length > 0 ? deleted.endKey : LAST_KEY;
 }
 
-function verdictOf({ refusal }: OperationRecord): MutationVerdict {
+function toVerdict({ refusal }: OperationRecord): MutationVerdict {
   switch (refusal) {
     case undefined:
       return 'applied';

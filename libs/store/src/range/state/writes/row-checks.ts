@@ -1,21 +1,21 @@
 import { EMPTY_BYTES, equalBytes, type KeyInterval } from '@holdfast/io';
 import type { Tree } from '@holdfast/lsm';
 import { readSeenRows, SeenRowsBuilder } from '@holdfast/wire';
-import { dataKey, keyspaceOf, userKeyOf } from '../../../base/tree-keys.ts';
+import { dataKey, decodeKeyspaceId, decodeUserKey } from '../../../base/tree-keys.ts';
 import { ConditionKind } from '../../../log/commands/command.ts';
-import { expiryOf } from '../../../base/stored-value.ts';
-import type { Step, Unit } from './unit.ts';
+import { readExpiry } from '../../../base/stored-value.ts';
+import type { Step, AtomicMutation } from './unit.ts';
 
 /** The interval that a check compares; undefined for a check of one key. */
 export function checkedInterval({ condition, key, value }: Step): KeyInterval | undefined {
   if (condition !== ConditionKind.sameRows) return undefined;
   const { endKey } = readSeenRows(value);
-  const keyspace = keyspaceOf(key);
+  const keyspace = decodeKeyspaceId(key);
   const end = endKey.length === 0 ? dataKey(keyspace + 1, EMPTY_BYTES) : dataKey(keyspace, endKey);
   return { start: key, end };
 }
 
-export function comparesRows({ checks }: Unit): boolean {
+export function comparesRows({ checks }: AtomicMutation): boolean {
   return checks.some(({ condition }) => condition === ConditionKind.sameRows);
 }
 
@@ -28,10 +28,10 @@ async function hasSameRows(tree: Pick<Tree, 'iterator'>, check: Step, nowMs: num
   const cursor = tree.iterator(interval);
   try {
     while (cursor.next() || (await cursor.load())) {
-      const expiresAtMs = expiryOf(cursor.value);
+      const expiresAtMs = readExpiry(cursor.value);
       if (expiresAtMs !== 0 && expiresAtMs <= nowMs) continue;
       if (seen.count === count) return false;
-      seen.add(userKeyOf(cursor.key), cursor.revision);
+      seen.add(decodeUserKey(cursor.key), cursor.revision);
     }
   } finally {
     cursor.close();
@@ -45,9 +45,9 @@ async function hasSameRows(tree: Pick<Tree, 'iterator'>, check: Step, nowMs: num
  */
 export async function withRowsCompared(
   tree: Pick<Tree, 'iterator'>,
-  unit: Unit,
+  unit: AtomicMutation,
   nowMs: number,
-): Promise<Unit> {
+): Promise<AtomicMutation> {
   const checks: Step[] = [];
   for (const check of unit.checks) {
     if (check.condition !== ConditionKind.sameRows) {

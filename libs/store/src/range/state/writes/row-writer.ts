@@ -5,14 +5,14 @@ import { ChangeKind } from '@holdfast/wire';
 import type { CommandOverlay } from './command-overlay.ts';
 import { encodeIdempotencyRecord } from './idempotency-record.ts';
 import type { MutationOutcome } from './outcome.ts';
-import { expiryOf } from '../../../base/stored-value.ts';
+import { readExpiry } from '../../../base/stored-value.ts';
 import { touchedKeys } from './touched-keys.ts';
-import type { Once, Unit } from './unit.ts';
+import type { IdempotencyKey, AtomicMutation } from './unit.ts';
 import { EntryWriter } from '../indexes/entry-writer.ts';
-import { RightLocals } from '../split/right-locals.ts';
-import { expiryKeyOf, idempotencyKeyOf, isDataKey } from '../../../base/tree-keys.ts';
+import { LocalKeyCopier } from '../split/right-locals.ts';
+import { encodeExpiryKey, encodeRecordKey, isDataKey } from '../../../base/tree-keys.ts';
 import { UniqueRows } from '../unique/unique-rows.ts';
-import type { ChangeTap } from '../change-tap.ts';
+import type { ChangeListener } from '../change-tap.ts';
 import type { RangeDescriptor } from '../descriptor.ts';
 import { ExpiryBound } from '../expiry-bound.ts';
 
@@ -26,13 +26,13 @@ export class RowWriter {
   /** For the expiry sweep. */
   readonly expiry = new ExpiryBound();
   /** Receives every change while there are watches. */
-  tap: ChangeTap | undefined;
+  tap: ChangeListener | undefined;
   readonly #range: RangeId;
   readonly #pacing: Pacing;
   /** Memory for idempotency records until the command is applied. */
   readonly #records = new Slab();
   /** Set while a split is prepared. */
-  #right: RightLocals | undefined;
+  #right: LocalKeyCopier | undefined;
   #unique: UniqueRows | undefined;
 
   constructor(tree: Tree, range: RangeId, batch: WriteBatch, pacing: Pacing) {
@@ -42,7 +42,7 @@ export class RowWriter {
     this.entries = new EntryWriter(tree, range, pacing);
   }
 
-  get right(): RightLocals | undefined {
+  get right(): LocalKeyCopier | undefined {
     return this.#right;
   }
 
@@ -55,7 +55,7 @@ export class RowWriter {
   follow(descriptor: RangeDescriptor, before: RangeDescriptor['indexes'] | undefined): void {
     const { splitting, indexes, origins } = descriptor;
     if (splitting !== this.#right?.splitting || indexes !== before) {
-      this.#right = splitting === undefined ? undefined : new RightLocals(descriptor, splitting);
+      this.#right = splitting === undefined ? undefined : new LocalKeyCopier(descriptor, splitting);
       this.entries.right = this.#right;
     }
     if (indexes === before) return;
@@ -83,17 +83,22 @@ export class RowWriter {
   }
 
   /** Records the outcome of a unit for repetitions of its request. */
-  record(unit: Unit, once: Once, outcome: MutationOutcome, overlay: CommandOverlay): void {
+  record(
+    unit: AtomicMutation,
+    once: IdempotencyKey,
+    outcome: MutationOutcome,
+    overlay: CommandOverlay,
+  ): void {
     const record = encodeIdempotencyRecord(unit, once, outcome, this.#records);
-    this.write(idempotencyKeyOf(this.#range, once.key), record, unit.revision, overlay);
+    this.write(encodeRecordKey(this.#range, once.key), record, unit.revision, overlay);
     this.#right?.recorded(once.key, touchedKeys(unit), record, unit.revision, this.batch);
   }
 
   #put(key: Uint8Array, value: Uint8Array, revision: number): void {
     this.batch.put(key, revision, value);
-    const dueMs = expiryOf(value);
+    const dueMs = readExpiry(value);
     if (dueMs === 0) return;
-    this.batch.put(expiryKeyOf(this.#range, dueMs, key), revision, EMPTY_BYTES);
+    this.batch.put(encodeExpiryKey(this.#range, dueMs, key), revision, EMPTY_BYTES);
     this.expiry.lower(dueMs);
     if (this.#right !== undefined && isDataKey(key)) {
       this.#right.rowExpires(key, dueMs, revision, this.batch);

@@ -3,7 +3,7 @@ import { U64_TYPE } from '@holdfast/wire';
 import type { LiveVersion } from './command-overlay.ts';
 import { ConditionKind } from '../../../log/commands/command.ts';
 import { encodeCounter, readCounter } from './counter.ts';
-import { expiryOf, readStoredValue } from '../../../base/stored-value.ts';
+import { readExpiry, readStoredValue } from '../../../base/stored-value.ts';
 import type { Step } from './unit.ts';
 
 /** Whether the condition of a step holds for the current version of its key. */
@@ -39,7 +39,7 @@ export function incremented(
   const counter = start === undefined ? Number.NaN : start + delta;
   if (!Number.isSafeInteger(counter)) return undefined;
   // The first increment sets the expiry of a counter; later ones keep it.
-  const expiresAtMs = value === undefined ? counterExpiresAtMs : expiryOf(value);
+  const expiresAtMs = value === undefined ? counterExpiresAtMs : readExpiry(value);
   if (keepsType && value !== undefined && equalBytes(readStoredValue(value).contentType, U64_TYPE)) {
     return counter < 0 ? undefined : { counter, stored: encodeCounter(counter, expiresAtMs, U64_TYPE) };
   }

@@ -1,19 +1,25 @@
 import { BytesMap, EMPTY_BYTES, equalBytes } from '@holdfast/io';
 import type { TouchedKey } from '@holdfast/wire';
-import { DATA_KEY_PREFIX_BYTES, keyspaceOf, userKeyOf } from '../../../base/tree-keys.ts';
-import { deleteEndOf, MutationKind } from '../../../log/commands/command.ts';
-import type { Unit } from './unit.ts';
+import { DATA_KEY_PREFIX_BYTES, decodeKeyspaceId, decodeUserKey } from '../../../base/tree-keys.ts';
+import { readDeleteEnd, MutationKind } from '../../../log/commands/command.ts';
+import type { AtomicMutation } from './unit.ts';
 
 /**
  * All keys of a unit without duplicates, beginning with the one that determined its range. For a deletion: its
  * interval.
  */
-export function touchedKeys({ kind, votes, checks, success, failure }: Unit): readonly TouchedKey[] {
+export function touchedKeys({
+  kind,
+  votes,
+  checks,
+  success,
+  failure,
+}: AtomicMutation): readonly TouchedKey[] {
   if (kind === MutationKind.deleteRange) {
     const [{ key, value }] = success;
-    const end = deleteEndOf(value);
+    const end = readDeleteEnd(value);
     const prefix = (treeKey: Uint8Array): Uint8Array => treeKey.subarray(0, DATA_KEY_PREFIX_BYTES);
-    const endKey = equalBytes(prefix(end), prefix(key)) ? userKeyOf(end) : EMPTY_BYTES;
+    const endKey = equalBytes(prefix(end), prefix(key)) ? decodeUserKey(end) : EMPTY_BYTES;
     return [{ ...touched(key), endKey }];
   }
   if (kind !== MutationKind.transaction) return [touched(success[0].key)];
@@ -25,5 +31,5 @@ export function touchedKeys({ kind, votes, checks, success, failure }: Unit): re
 }
 
 function touched(key: Uint8Array): TouchedKey {
-  return { keyspace: keyspaceOf(key), key: userKeyOf(key), endKey: EMPTY_BYTES };
+  return { keyspace: decodeKeyspaceId(key), key: decodeUserKey(key), endKey: EMPTY_BYTES };
 }

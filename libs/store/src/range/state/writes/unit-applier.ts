@@ -9,20 +9,20 @@ import { isRefusedForSize, isValidRecord, replay } from './idempotency-record.ts
 import type { MutationSink } from './mutation-sink.ts';
 import { type MutationOutcome, refused } from './outcome.ts';
 import { atRevision } from './planned-write.ts';
-import { opKindOf } from '../../../log/commands/protocol-numbers.ts';
+import { toOpKind } from '../../../log/commands/protocol-numbers.ts';
 import { checkedInterval, comparesRows, withRowsCompared } from './row-checks.ts';
-import { hasSucceeded, readUnit, type Unit } from './unit.ts';
+import { hasSucceeded, readUnit, type AtomicMutation } from './unit.ts';
 import { restoreRows } from '../restore/restore-steps.ts';
 import { RestoredRows } from '../restore/restored-rows.ts';
 import { isDecidable } from '../transactions/transaction-id.ts';
 import type { Votes } from '../transactions/votes.ts';
-import { idempotencyKeyOf, keyspaceOf } from '../../../base/tree-keys.ts';
+import { encodeRecordKey, decodeKeyspaceId } from '../../../base/tree-keys.ts';
 import { hasItsClaims, writeClaims } from '../unique/grant-check.ts';
 import { type Deletion, deleteInterval, dropKeyspace, readDeletion } from './deletions.ts';
 import type { RangeState } from '../range-state.ts';
 
 /** Applies units: writes whose effect depends on earlier values, or on an earlier request. */
-export class UnitApplier {
+export class MutationApplier {
   readonly #state: RangeState;
   readonly #restored: RestoredRows;
 
@@ -60,9 +60,9 @@ export class UnitApplier {
 
   /** Continues with a unit whose checks are about single keys. */
   withRowsCompared(
-    unit: Unit,
+    unit: AtomicMutation,
     sink: MutationSink | undefined,
-    next: (unit: Unit) => Promise<void> | undefined,
+    next: (unit: AtomicMutation) => Promise<void> | undefined,
   ): Promise<void> | undefined {
     if (!comparesRows(unit)) return next(unit);
     const { tree, rules } = this.#state;
@@ -79,7 +79,7 @@ export class UnitApplier {
   }
 
   #apply(
-    unit: Unit,
+    unit: AtomicMutation,
     deletion: Deletion | undefined,
     overlay: CommandOverlay,
     sink: MutationSink | undefined,
@@ -98,7 +98,7 @@ export class UnitApplier {
       if (once !== undefined && record !== undefined && isValidRecord(record, nowMs, rules.closed)) {
         sink?.settled(
           unit.op,
-          replay(record, opKindOf(unit.kind), once.fingerprint) ?? refused('key-reused', 0),
+          replay(record, toOpKind(unit.kind), once.fingerprint) ?? refused('key-reused', 0),
         );
         return undefined;
       }
@@ -109,12 +109,12 @@ export class UnitApplier {
       return this.#perform(unit, deletion, overlay, sink);
     };
     if (once === undefined) return settle(undefined);
-    const recorded = overlay.live(idempotencyKeyOf(range, once.key), nowMs);
+    const recorded = overlay.live(encodeRecordKey(range, once.key), nowMs);
     return recorded instanceof Promise ? recorded.then(settle) : settle(recorded);
   }
 
   #perform(
-    unit: Unit,
+    unit: AtomicMutation,
     deletion: Deletion | undefined,
     overlay: CommandOverlay,
     sink: MutationSink | undefined,
@@ -135,7 +135,7 @@ export class UnitApplier {
   }
 
   #checkClaims(
-    unit: Unit,
+    unit: AtomicMutation,
     decision: Decision,
     overlay: CommandOverlay,
     sink: MutationSink | undefined,
@@ -152,13 +152,22 @@ export class UnitApplier {
     return undefined;
   }
 
-  #decide(unit: Unit, overlay: CommandOverlay, sink: MutationSink | undefined): Decision | Promise<Decision> {
+  #decide(
+    unit: AtomicMutation,
+    overlay: CommandOverlay,
+    sink: MutationSink | undefined,
+  ): Decision | Promise<Decision> {
     const nowMs = this.#state.timeAt(unit.revision);
     const isAnswered = sink !== undefined || unit.once !== undefined;
     return decide(unit, (key) => overlay.live(key, nowMs), isAnswered);
   }
 
-  #conclude(unit: Unit, decision: Decision, overlay: CommandOverlay, sink: MutationSink | undefined): void {
+  #conclude(
+    unit: AtomicMutation,
+    decision: Decision,
+    overlay: CommandOverlay,
+    sink: MutationSink | undefined,
+  ): void {
     let { outcome, writes } = decision;
     if (unit.once !== undefined && isRefusedForSize(unit.once, outcome)) {
       outcome = refused('answer-too-large', 0);
@@ -176,7 +185,7 @@ export class UnitApplier {
   }
 
   #settle(
-    unit: Unit,
+    unit: AtomicMutation,
     outcome: MutationOutcome,
     overlay: CommandOverlay,
     sink: MutationSink | undefined,
@@ -191,7 +200,7 @@ export class UnitApplier {
   }
 
   /** Other ranges find the decision here until all have carried it out. Without writes there, they need none. */
-  #remember(unit: Unit, votes: Votes, outcome: MutationOutcome): void {
+  #remember(unit: AtomicMutation, votes: Votes, outcome: MutationOutcome): void {
     const { revision } = unit;
     const succeeded = hasSucceeded(unit, outcome);
     const keys: Uint8Array[] = [];
@@ -199,17 +208,20 @@ export class UnitApplier {
       if (succeeded ? inSuccess : inFailure) keys.push(key);
     for (const { key, granted } of votes.granted?.claims ?? []) if (granted === 'locked') keys.push(key);
     if (keys.length === 0) return;
-    const decided = { id: votes.id, anchor: leastKeyOf(unit), revision, succeeded, keys };
+    const decided = { id: votes.id, anchor: findLeastKey(unit), revision, succeeded, keys };
     this.#state.transactions.remember(decided, revision, this.#state.batch);
   }
 }
 
-function leastKeyOf({ checks, success, failure }: Unit): Uint8Array {
+function findLeastKey({ checks, success, failure }: AtomicMutation): Uint8Array {
   const first = checks.concat(success, failure).reduce((a, b) => (compareBytes(a.key, b.key) <= 0 ? a : b));
   return first.key;
 }
 
 /** Whether restored rows belong to a unique index. Such rows are written one by one, except into an empty range. */
-function needsClaims({ rows: { unique } }: RangeState, { success: [{ key, value }] }: Unit): boolean {
-  return unique?.has(keyspaceOf(key)) === true && (value[0] & RestoreFlag.keepRevisions) === 0;
+function needsClaims(
+  { rows: { unique } }: RangeState,
+  { success: [{ key, value }] }: AtomicMutation,
+): boolean {
+  return unique?.has(decodeKeyspaceId(key)) === true && (value[0] & RestoreFlag.keepRevisions) === 0;
 }

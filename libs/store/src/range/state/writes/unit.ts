@@ -25,19 +25,19 @@ export interface Step {
 }
 
 /** Makes a unit idempotent. */
-export interface Once {
+export interface IdempotencyKey {
   readonly key: Uint8Array;
   readonly fingerprint: Uint8Array;
   readonly recordExpiresAtMs: number;
 }
 
 /** An atomic part of a command: all of it is applied at one revision, or nothing. */
-export interface Unit {
+export interface AtomicMutation {
   /** Position in the command of the op that gets the response. */
   readonly op: number;
   readonly kind: MutationKind;
   readonly revision: number;
-  readonly once: Once | undefined;
+  readonly once: IdempotencyKey | undefined;
   /** With a write that this range decides for others, too. */
   readonly votes?: Votes | undefined;
   readonly checks: readonly Step[];
@@ -46,12 +46,15 @@ export interface Unit {
 }
 
 /** Which of its lists of steps an applied unit has performed. */
-export function hasSucceeded({ kind }: Pick<Unit, 'kind'>, { succeeded }: MutationOutcome): boolean {
+export function hasSucceeded(
+  { kind }: Pick<AtomicMutation, 'kind'>,
+  { succeeded }: MutationOutcome,
+): boolean {
   return kind !== MutationKind.transaction || succeeded;
 }
 
 /** Reads the unit at the position of the reader, which is at its last op afterwards. */
-export function readUnit(command: CommandReader): Unit {
+export function readUnit(command: CommandReader): AtomicMutation {
   const once = readOnce(command);
   const votes = readVotes(command);
   const { index: op, kind, revision } = command;
@@ -73,7 +76,7 @@ export function readUnit(command: CommandReader): Unit {
   return { op, kind, revision, once, votes, checks, success: [step], failure: [] };
 }
 
-function readOnce(command: CommandReader): Once | undefined {
+function readOnce(command: CommandReader): IdempotencyKey | undefined {
   if (command.kind !== MutationKind.once) return undefined;
   const { key, fingerprint, recordExpiresAtMs } = command;
   const more = command.next();

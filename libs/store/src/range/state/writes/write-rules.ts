@@ -1,12 +1,12 @@
 import { compareBytes, EMPTY_BYTES, type KeyInterval } from '@holdfast/io';
 import { RestoreFlag } from '@holdfast/wire';
 import type { CommandReader } from '../../../log/commands/command-reader.ts';
-import { deleteEndOf, MutationKind } from '../../../log/commands/command.ts';
+import { readDeleteEnd, MutationKind } from '../../../log/commands/command.ts';
 import { keyAtRevision } from './planned-write.ts';
-import type { Unit } from './unit.ts';
+import type { AtomicMutation } from './unit.ts';
 import { usedKeys } from '../transactions/prepare.ts';
 import type { RangeLocks } from '../transactions/range-locks.ts';
-import { dataKey, keyspaceOf } from '../../../base/tree-keys.ts';
+import { dataKey, decodeKeyspaceId } from '../../../base/tree-keys.ts';
 import { ClosedKeyspaces } from '../closed-keyspaces.ts';
 import { rangeCovers, type RangeDescriptor } from '../descriptor.ts';
 import { isFenced } from '../write-fence.ts';
@@ -47,7 +47,7 @@ export class WriteRules {
   }
 
   /** The reason why a unit is refused. */
-  refusalOfUnit(unit: Unit): Refusal | undefined {
+  refusalOfUnit(unit: AtomicMutation): Refusal | undefined {
     const refusal =
       unit.kind === MutationKind.restoreRows ? this.#refusalOfRows(unit) : this.#refusalOfSteps(unit);
     if (refusal !== undefined) return refusal;
@@ -79,12 +79,12 @@ export class WriteRules {
     return this.closed.has(keyspace) ? 'keyspace-closed' : undefined;
   }
 
-  #refusalOfSteps({ revision, checks, success, failure }: Unit): Refusal | undefined {
+  #refusalOfSteps({ revision, checks, success, failure }: AtomicMutation): Refusal | undefined {
     if (this.restoring !== undefined) return 'restoring';
     if (this.closed.runs === 0 && (this.#descriptor?.generation ?? 0) === 0) return undefined;
     for (const steps of [checks, success, failure]) {
       for (const { kind, key } of steps) {
-        const refusal = this.#refusal(keyspaceOf(key), key);
+        const refusal = this.#refusal(decodeKeyspaceId(key), key);
         if (refusal !== undefined) return refusal;
         // A range that begins at a later revision has `key`, but not the key that is written.
         if (kind === MutationKind.putAtRevision && this.isMoved(keyAtRevision(key, revision))) return 'moved';
@@ -97,34 +97,34 @@ export class WriteRules {
    * During a restore, rows keep their revisions and other writes are refused. In normal operation, restored rows get
    * new ones.
    */
-  #refusalOfRows(unit: Unit): Refusal | undefined {
+  #refusalOfRows(unit: AtomicMutation): Refusal | undefined {
     const [{ key, value }] = unit.success;
     if ((value[0] & RestoreFlag.keepRevisions) !== 0) {
       return this.restoring === 'cleared' ? undefined : 'restoring';
     }
     if (this.restoring !== undefined) return 'restoring';
     // The key of the step is the first one of the keyspace, not one of the rows.
-    return this.isOutdated ? 'moved' : this.#refusalOfKeyspace(keyspaceOf(key));
+    return this.isOutdated ? 'moved' : this.#refusalOfKeyspace(decodeKeyspaceId(key));
   }
 
   /** Checks and reads pass a fence, because the build of a unique index consists of them. */
-  #isFenced({ success, failure }: Unit): boolean {
+  #isFenced({ success, failure }: AtomicMutation): boolean {
     const fences = this.#descriptor?.fences;
     if (fences === undefined) return false;
     return [...success, ...failure].some(
-      ({ kind, key }) => kind !== MutationKind.get && isFenced(fences, keyspaceOf(key)),
+      ({ kind, key }) => kind !== MutationKind.get && isFenced(fences, decodeKeyspaceId(key)),
     );
   }
 
-  #isLocked(unit: Unit): boolean {
+  #isLocked(unit: AtomicMutation): boolean {
     const { held } = this.#locks;
     if (held.size === 0 || unit.votes?.isOver === true || unit.votes?.readAt !== undefined) return false;
     const [step] = unit.success;
     switch (unit.kind) {
       case MutationKind.deleteRange:
-        return held.holderIn({ start: step.key, end: deleteEndOf(step.value) }) !== undefined;
+        return held.holderIn({ start: step.key, end: readDeleteEnd(step.value) }) !== undefined;
       case MutationKind.restoreRows:
-        return held.holderIn(allOf(keyspaceOf(step.key))) !== undefined;
+        return held.holderIn(keyspaceInterval(decodeKeyspaceId(step.key))) !== undefined;
       default:
         return held.blockerOf(usedKeys(unit)) !== undefined;
     }
@@ -132,6 +132,6 @@ export class WriteRules {
 }
 
 /** The data keys of a keyspace. */
-function allOf(keyspace: number): KeyInterval {
+function keyspaceInterval(keyspace: number): KeyInterval {
   return { start: dataKey(keyspace, EMPTY_BYTES), end: dataKey(keyspace + 1, EMPTY_BYTES) };
 }

@@ -12,7 +12,7 @@ const never = ['**/node_modules/**', '**/dist/**'];
 
 /** A limit for what hangs: far above what anything takes, so that a slow or busy machine fails no test. */
 const HANGS_MS = 180_000;
-const patient = { testTimeout: HANGS_MS, hookTimeout: HANGS_MS, expect: { poll: { timeout: HANGS_MS / 2 } } };
+const timeouts = { testTimeout: HANGS_MS, hookTimeout: HANGS_MS, expect: { poll: { timeout: HANGS_MS / 2 } } };
 
 /** Files of tests share the modules of their worker: loading them anew took more time than most tests. */
 const shared = { isolate: false };
@@ -22,7 +22,7 @@ const oneByOne = { fileParallelism: false };
 
 const project = (name: string, include: string[], exclude: string[] = [], options = {}) => ({
   extends: true as const,
-  test: { name, include, exclude: [...never, ...exclude], ...shared, ...patient, ...options },
+  test: { name, include, exclude: [...never, ...exclude], ...shared, ...timeouts, ...options },
 });
 
 /** Packages export their TypeScript under the `source` condition, so no test needs a build. */

@@ -1,7 +1,7 @@
 import io.holdfast.sdk.ApiClient;
 import io.holdfast.sdk.ApiException;
 import io.holdfast.sdk.api.KeysApi;
-import io.holdfast.sdk.api.RangesApi;
+import io.holdfast.sdk.api.ScansApi;
 import io.holdfast.sdk.model.IncrementKeyRequest;
 import java.io.File;
 import java.nio.file.Files;
@@ -34,8 +34,8 @@ final class Smoke {
     var tag = "";
     for (var name : names) tag = put(keys, name, null, file.toFile());
     var list =
-        RangesApi.APIListKeysRequest.newBuilder().keyspace("default").prefix("java/").keysOnly(true).build();
-    var page = new RangesApi(client).listKeys(list);
+        ScansApi.APIListKeysRequest.newBuilder().keyspace("default").prefix("java/").keysOnly(true).build();
+    var page = new ScansApi(client).listKeys(list);
     check(page.getRows().stream().map(row -> row.getKey()).toList().equals(names), page);
 
     var increment =

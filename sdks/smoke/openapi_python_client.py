@@ -6,7 +6,7 @@ from io import BytesIO
 
 from holdfast_client import AuthenticatedClient
 from holdfast_client.api.keys import get_key, put_key
-from holdfast_client.api.ranges import list_keys
+from holdfast_client.api.scans import list_keys
 from holdfast_client.models import PutKeyKeyEncoding
 from holdfast_client.types import File
 

@@ -45,7 +45,7 @@ func main() {
 	counted, _, err := client.KeysAPI.IncrementKey(ctx, "default", "go/z").IncrementKeyRequest(request).Execute()
 	check(err == nil && counted.Value == delta, counted, err)
 
-	page, _, err := client.RangesAPI.ListKeys(ctx, "default").Prefix("go/").KeysOnly(true).Execute()
+	page, _, err := client.ScansAPI.ListKeys(ctx, "default").Prefix("go/").KeysOnly(true).Execute()
 	check(err == nil && page.Count == 6, page, err)
 	for i, key := range append(keys[:4:4], "go/z", keys[4]) {
 		check(*page.Rows[i].Key == key, *page.Rows[i].Key, key)

@@ -27,7 +27,7 @@ foreach ($keys as $key) {
 $dots = rtrim(strtr(base64_encode('php/..'), '+/', '-_'), '=');
 $api->putKey('default', $dots, key_encoding: 'base64url', body: '0');
 // Sent as keys_only=1.
-$page = (new Holdfast\Api\RangesApi(null, $configuration))->listKeys('default', prefix: 'php/', keys_only: true);
+$page = (new Holdfast\Api\ScansApi(null, $configuration))->listKeys('default', prefix: 'php/', keys_only: true);
 check(array_map(fn($row) => $row->getKey(), $page->getRows()) === ['php/..', ...$keys], $page);
 $api->putKey('default', 'php/ü?#', if_match: $tag, body: '1');
 try {

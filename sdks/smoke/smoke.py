@@ -21,7 +21,7 @@ with holdfast_sdk.ApiClient(configuration) as client:
     api.put_key("default", dots, key_encoding="base64url", body=b"")
     counted = api.increment_key("default", "python/hits", increment_key_request=IncrementKeyRequest(delta=2**40))
     assert counted.value == 2**40, counted
-    page = holdfast_sdk.RangesApi(client).list_keys("default", prefix="python/", keys_only=True)
+    page = holdfast_sdk.ScansApi(client).list_keys("default", prefix="python/", keys_only=True)
     assert [row.key for row in page.rows] == sorted([*keys, "python/..", "python/hits"]), page
     tag = api.get_key_with_http_info("default", keys[0]).headers["ETag"]
     api.put_key("default", keys[0], if_match=tag, body=b"1")

@@ -26,7 +26,7 @@ keys.each do |key|
   check(written.revision > 2**31, written)
   tag = headers['ETag']
 end
-page = HoldfastSdk::RangesApi.new.list_keys('default', prefix: 'ruby/', keys_only: true)
+page = HoldfastSdk::ScansApi.new.list_keys('default', prefix: 'ruby/', keys_only: true)
 check(page.rows.map(&:key) == keys, page)
 api.put_key('default', keys.last, form.merge(body: '1', if_match: tag))
 begin

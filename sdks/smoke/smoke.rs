@@ -1,5 +1,5 @@
 //! Tries a client of OpenAPI Generator: smoke <url of a gateway> <token>.
-use holdfast::apis::{configuration::Configuration, keys_api, ranges_api, Error};
+use holdfast::apis::{configuration::Configuration, keys_api, scans_api, Error};
 
 /// The generated client writes a space in a path as `+`.
 const FORM: Option<&str> = Some("form");
@@ -30,7 +30,7 @@ async fn main() {
         let read = keys_api::get_key(&configuration, "default", key, FORM, None, None, None, None, None, None, None).await;
         assert_eq!(read.unwrap().bytes().await.unwrap().as_ref(), [0, 255]);
     }
-    let page = ranges_api::list_keys(
+    let page = scans_api::list_keys(
         &configuration, "default", Some("rust/"), None, None, None, None, None, None, None, None, Some(true), None, None,
         None, None, None,
     )

@@ -24,7 +24,7 @@ const CORES = [
   'raft',
   'lsm',
   'gossip',
-  'eventual',
+  'leaderless',
   'index',
   'query',
   'wire',
@@ -57,7 +57,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   'libs/raft': { core: true, imports: libs('io') },
   'libs/lsm': { core: true, imports: libs('io') },
   'libs/gossip': { core: true, imports: libs('io') },
-  'libs/eventual': { core: true, imports: libs('io') },
+  'libs/leaderless': { core: true, imports: libs('io') },
   'libs/index': { core: true, imports: libs('io') },
   'libs/query': { core: true, imports: libs('io', 'index', 'wire', 'transport') },
   'libs/wire': { core: true, imports: [...libs('io'), 'flatbuffers'], typeImports: libs('raft', 'gossip') },
@@ -66,7 +66,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   'libs/control': { core: true, imports: libs('io', 'wire', 'catalog', 'index', 'query', 'transport') },
   'libs/store': {
     core: true,
-    imports: libs('io', 'raft', 'lsm', 'gossip', 'eventual', 'index', 'query', 'wire', 'catalog'),
+    imports: libs('io', 'raft', 'lsm', 'gossip', 'leaderless', 'index', 'query', 'wire', 'catalog'),
   },
   // Its `src/platform/` joins the client to Node.
   'libs/client': {

@@ -123,7 +123,7 @@ function leaderless(genes: Genes): readonly Request[] {
     return post(`${KEYSPACE_PATH}/keys/k:change`, `{"add":[${elements.join()}]}`);
   };
   return [
-    createKeyspace({ replication: { mode: 'async', values } }),
+    createKeyspace({ replication: { mode: 'leaderless', values } }),
     ...Array.from({ length: genes.size('writes', 6) }, (_, n) => write(n)),
     { method: 'GET', path: `${KEYSPACE_PATH}/keys/k` },
     batch(drawRows(genes, 8 * MIB - 1024).puts()),

@@ -97,7 +97,7 @@ export class ProbedCluster implements AsyncDisposable {
   async #read(): Promise<Reading & { readonly process: string }> {
     const readings = await Promise.all(
       this.#names.map(async (name) => {
-        const path = join(this.#cluster.dataDirectory, `${this.#cluster.pidOf(name)}.sock`);
+        const path = join(this.#cluster.dataDirectory, `${this.#cluster.getPid(name)}.sock`);
         const socket = connect({ path, signal: AbortSignal.timeout(HANG_MS) });
         return { process: name, ...((await json(socket).catch(() => DEAD)) as Reading) };
       }),

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { answersOk, freePorts, httpUrl, until } from '@holdfast/launcher';
 import { onTestFinished } from 'vitest';
-import { PATIENCE_MS, ROOT } from './cluster.ts';
+import { WAIT_MS_MAX, ROOT } from './cluster.ts';
 
 export const hasBalancer: boolean = spawnSync('haproxy', ['-v']).status === 0;
 
@@ -32,7 +32,7 @@ export class Balancer {
       rmSync(directory, { recursive: true });
     });
     const url = httpUrl(port);
-    await until('the balancer serves', PATIENCE_MS, () => answersOk(`${url}/readyz`));
+    await until('the balancer serves', WAIT_MS_MAX, () => answersOk(`${url}/readyz`));
     return new Balancer(url);
   }
 
@@ -42,7 +42,7 @@ export class Balancer {
 
   /** Resolves when it sends requests to both gateways. */
   async hasBoth(): Promise<void> {
-    await until('the balancer has both gateways', PATIENCE_MS, async () => {
+    await until('the balancer has both gateways', WAIT_MS_MAX, async () => {
       const stats = await (await fetch(`${this.url}/balancer;csv`)).text();
       return (stats.match(/^gateways,gateway-\d,.*?,UP,/gm) ?? []).length === 2;
     });

@@ -15,9 +15,9 @@ import { Http } from './http.ts';
 
 export const ROOT = dirname(dirname(import.meta.dirname));
 /** Far above what anything here needs on a machine with other work. */
-export const PATIENCE_MS = 60_000;
+export const WAIT_MS_MAX = 60_000;
 /** Likewise for the start of a process. It needs a second of processor time, which can take 20 s on a crowded machine. */
-export const START_MS = 4 * PATIENCE_MS;
+export const START_MS = 4 * WAIT_MS_MAX;
 
 /** A real cluster of real processes on free ports and in a directory of its own, both gone at the end. */
 export class TestCluster implements AsyncDisposable {
@@ -108,12 +108,12 @@ export class TestCluster implements AsyncDisposable {
 
   /** The node that leads most ranges, as soon as there is one. */
   leader(): Promise<string> {
-    return until('a range has a leader', PATIENCE_MS, () => this.#cluster.leader());
+    return until('a range has a leader', WAIT_MS_MAX, () => this.#cluster.leader());
   }
 
   /** The node that leads a range. */
-  leaderOf(range: number): Promise<string> {
-    return until(`range ${range} has a leader`, PATIENCE_MS, async () => {
+  findLeader(range: number): Promise<string> {
+    return until(`range ${range} has a leader`, WAIT_MS_MAX, async () => {
       const { ranges } = await this.#cluster.view();
       const leader = ranges.find(({ id }) => id === range)?.leader ?? 0;
       return leader !== 0 && nodeName(leader);
@@ -153,9 +153,9 @@ export class TestCluster implements AsyncDisposable {
 
   /** Deletes keyspaces, indexes and keys, and starts what a failed test has left dead. Keys for the API and jobs stay. */
   async clear(): Promise<void> {
-    const dead = this.#cluster.names.filter((name) => this.#cluster.pidOf(name) === undefined);
+    const dead = this.#cluster.names.filter((name) => this.#cluster.getPid(name) === undefined);
     await this.restart(...dead);
-    await using db = await connect(this.nodesUrl, { deadlineMs: PATIENCE_MS });
+    await using db = await connect(this.nodesUrl, { deadlineMs: WAIT_MS_MAX });
     for (const { name, state } of await db.keyspaces.list()) {
       if (name !== 'default' && state === 'active') await db.keyspaces.delete(name);
     }

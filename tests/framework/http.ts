@@ -1,6 +1,6 @@
 import type { Problem } from '@holdfast/http';
 import { Pool } from 'undici';
-import { PATIENT_DEADLINE_MS } from './patient-client.ts';
+import { LONG_DEADLINE_MS } from './patient-client.ts';
 
 export interface Answer {
   readonly status: number;
@@ -39,7 +39,7 @@ export class Http {
       method,
       path,
       ...(body === undefined ? {} : { body }),
-      headers: { 'holdfast-deadline-ms': String(PATIENT_DEADLINE_MS), ...this.#authorization, ...headers },
+      headers: { 'holdfast-deadline-ms': String(LONG_DEADLINE_MS), ...this.#authorization, ...headers },
     });
     const bytes = Buffer.from(await response.body.arrayBuffer());
     return {

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { describeEnding, type Ending, freeClusterPorts, freePorts, until } from '@holdfast/launcher';
 import { type ClusterView, viewCluster } from '@holdfast/service';
-import { PATIENCE_MS, ROOT } from './cluster.ts';
+import { WAIT_MS_MAX, ROOT } from './cluster.ts';
 
 export const CLUSTER = 'libs/launcher/src/bin/cluster.ts';
 export const START = '.holdfast/servers/dist/start.js';
@@ -34,7 +34,7 @@ export class Script {
   }
 
   says(text: string): Promise<true> {
-    return until(`"${text}" in the output`, PATIENCE_MS, () => this.output.includes(text)).catch(
+    return until(`"${text}" in the output`, WAIT_MS_MAX, () => this.output.includes(text)).catch(
       (error: unknown) => {
         throw new Error(this.output, { cause: error });
       },
@@ -113,7 +113,7 @@ export class NpmStart implements AsyncDisposable {
     const port = (id: number): string | undefined => this.environment[`HOLDFAST_NODE_${id}_HTTP_PORT`];
     return viewCluster(
       [1, 2, 3].map((id) => ({ id, url: `http://127.0.0.1:${port(id)}` })),
-      PATIENCE_MS,
+      WAIT_MS_MAX,
     );
   }
 

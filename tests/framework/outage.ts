@@ -1,7 +1,7 @@
 import { freePorts, httpUrl, until } from '@holdfast/launcher';
 import { expect, onTestFinished } from 'vitest';
 import { Balancer, hasBalancer } from './balancer.ts';
-import { PATIENCE_MS, type TestCluster } from './cluster.ts';
+import { WAIT_MS_MAX, type TestCluster } from './cluster.ts';
 import { startGateway } from './further-gateway.ts';
 import { Http, jsonOf } from './http.ts';
 import { SteadyClients } from './steady-clients.ts';
@@ -42,7 +42,7 @@ export async function outage(
   const backMs = performance.now();
   await works(clients);
   await clients.stop();
-  await until('all replicas are equal', PATIENCE_MS, async () => {
+  await until('all replicas are equal', WAIT_MS_MAX, async () => {
     const repair = await cluster.http.request('POST', `/v1/keyspaces/${keyspace}/repair`);
     const { differences, unreachable } = jsonOf(repair) as Readonly<Record<string, unknown>>;
     return differences === 0 && Array.isArray(unreachable) && unreachable.length === 0;
@@ -64,5 +64,5 @@ export async function outage(
 /** Resolves when every client has had some answers. */
 async function works(clients: SteadyClients): Promise<void> {
   const before = clients.done;
-  await until('the clients work', PATIENCE_MS, () => clients.done > before + 20 * CLIENTS);
+  await until('the clients work', WAIT_MS_MAX, () => clients.done > before + 20 * CLIENTS);
 }

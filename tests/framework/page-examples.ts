@@ -23,6 +23,6 @@ export function examplesOf(page: string, language: 'bash' | 'ts'): readonly Page
 }
 
 /** The number of blocks in this language, with and without an output. */
-export function blocksOf(page: string, language: 'bash' | 'ts'): number {
+export function iterateBlocks(page: string, language: 'bash' | 'ts'): number {
   return page.match(new RegExp(`^\`\`\`${language}$`, 'gm'))?.length ?? 0;
 }

@@ -2,9 +2,9 @@ import type { Client } from '@holdfast/client';
 import { connect as connectClient, type ConnectOptions } from '@holdfast/client/node';
 
 /** The deadline of requests whose test is not about deadlines. The default of five seconds is too short on a saturated machine. */
-export const PATIENT_DEADLINE_MS = 30_000;
+export const LONG_DEADLINE_MS = 30_000;
 
-/** `connect` of the client library, with {@link PATIENT_DEADLINE_MS} as the default deadline. */
+/** `connect` of the client library, with {@link LONG_DEADLINE_MS} as the default deadline. */
 export function connect(target: string, options: ConnectOptions = {}): Promise<Client> {
-  return connectClient(target, { deadlineMs: PATIENT_DEADLINE_MS, ...options });
+  return connectClient(target, { deadlineMs: LONG_DEADLINE_MS, ...options });
 }

@@ -123,12 +123,12 @@ export class StoreNodes {
    * itself the leader for as long as the test takes.
    */
   async isolateLeader(range: RangeId): Promise<string> {
-    const leaderOf = (node: Node) => {
+    const findLeader = (node: Node) => {
       const replica = node.ranges.get(range);
       return replica?.isLeader === true ? replica : undefined;
     };
-    const leader = await until('the range has a leader', 90_000, () => this.nodes.find(leaderOf));
-    leaderOf(leader)!.raft.tick = () => undefined;
+    const leader = await until('the range has a leader', 90_000, () => this.nodes.find(findLeader));
+    findLeader(leader)!.raft.tick = () => undefined;
     await Promise.all(this.nodes.filter((node) => node !== leader).map((other) => other.stop(0)));
     return this.addresses[this.nodes.indexOf(leader)];
   }

@@ -62,6 +62,6 @@ async function measureDenokv(program: string): Promise<void> {
 console.log(describeMachine());
 if (values.denokv !== undefined) await measureDenokv(values.denokv);
 await withCluster((cluster) => {
-  const pids = cluster.names.filter((name) => name !== 'admin').map((name) => cluster.pidOf(name) ?? 0);
+  const pids = cluster.names.filter((name) => name !== 'admin').map((name) => cluster.getPid(name) ?? 0);
   return measure('Holdfast', `${cluster.gatewayUrl}/kv/default`, cluster.rootKey, pids);
 });

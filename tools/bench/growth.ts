@@ -5,7 +5,7 @@
 import { parseArgs } from 'node:util';
 import { median } from './harness/statistics.ts';
 import { holdfast } from './harness/systems/holdfast.ts';
-import { inLoops, keyOf, LoadedCluster, patiently, randomValue } from './harness/loaded-cluster.ts';
+import { inLoops, keyOf, LoadedCluster, withRetries, randomValue } from './harness/loaded-cluster.ts';
 
 const FEW_KEYS = 50_000;
 /** Ten million values of this size fit into four ranges. */
@@ -22,7 +22,7 @@ const manyKeys = Number(values.keys);
 
 const OPERATION = {
   put: (cluster: LoadedCluster, key: string) =>
-    patiently(() => cluster.rows.set(key, randomValue(VALUE_BYTES))),
+    withRetries(() => cluster.rows.set(key, randomValue(VALUE_BYTES))),
   async get(cluster: LoadedCluster, key: string): Promise<void> {
     if ((await cluster.rows.get(key))?.value.length !== VALUE_BYTES) throw new Error(`${key} is missing`);
   },

@@ -17,7 +17,7 @@ import { etcd } from './harness/systems/etcd.ts';
 import { holdfastNest } from './harness/systems/holdfast.ts';
 import type { System } from './harness/systems/system.ts';
 import { VALUE_BYTES } from './harness/workloads.ts';
-import { inLoops, keyOf, LoadedCluster, patiently, randomValue } from './harness/loaded-cluster.ts';
+import { inLoops, keyOf, LoadedCluster, withRetries, randomValue } from './harness/loaded-cluster.ts';
 
 const VALUES = 1_000_000;
 const OVERWRITES = { keys: 1000, bytes: 1024, count: 400_000, clients: 256 };
@@ -68,7 +68,7 @@ async function measureOverwrites(name: string, system: System): Promise<void> {
   await using cluster = await LoadedCluster.start(system);
   const { keys, bytes, count, clients } = OVERWRITES;
   await inLoops(clients, count, (i) =>
-    patiently(() => cluster.rows.set(keyOf(i % keys), randomValue(bytes))),
+    withRetries(() => cluster.rows.set(keyOf(i % keys), randomValue(bytes))),
   );
   const print = (when: string): void => {
     const disk = directoryBytes(join(cluster.directory, 'node-1'));

@@ -23,8 +23,8 @@ interface Usage {
   readonly cpuSeconds: number;
 }
 
-function usageOf(cluster: LocalCluster, name: string): Usage {
-  const pid = cluster.pidOf(name) ?? 0;
+function getUsage(cluster: LocalCluster, name: string): Usage {
+  const pid = cluster.getPid(name) ?? 0;
   const peakKiB = Number(/^VmHWM:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]);
   const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]?.split(' ') ?? [];
   // `utime` and `stime`, in hundredths of a second.
@@ -46,7 +46,7 @@ await withCluster(async (cluster) => {
   const nodes = cluster.ports.nodes.map(({ id }) => nodeName(id));
   let written = 0;
   for (const count of counts.length > 0 ? counts : [100_000, 500_000, 1_000_000]) {
-    const cpuSeconds = (): number => nodes.reduce((sum, name) => sum + usageOf(cluster, name).cpuSeconds, 0);
+    const cpuSeconds = (): number => nodes.reduce((sum, name) => sum + getUsage(cluster, name).cpuSeconds, 0);
     const [before, from] = [cpuSeconds(), written];
     while (written < count) {
       const rows = Array.from({ length: BATCH }, (_, i) => {
@@ -63,7 +63,7 @@ await withCluster(async (cluster) => {
     for (let i = 0; i < READS; i += BATCH) {
       await keyspace.getMany(Array.from({ length: BATCH }, () => randomBytes(8).toString('hex')));
     }
-    const memory = Math.max(...nodes.map((name) => usageOf(cluster, name).peakMiB));
+    const memory = Math.max(...nodes.map((name) => getUsage(cluster, name).peakMiB));
     const disk = Math.max(...nodes.map((name) => megabytesOf(join(cluster.dataDirectory, name))));
     const data = Math.round((written * 272) / 1e6);
     console.log(

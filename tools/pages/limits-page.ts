@@ -15,7 +15,7 @@ const SECTIONS: readonly (readonly [title: string, files: RegExp])[] = [
   ['Keys, values, batches and transactions', /^libs\/(wire\/src\/(limits|seen-rows|number-types)|json\/)/],
   ['Queries', /^(libs\/(query|client\/src\/query)|apps\/gateway\/src\/statements)\//],
   ['Keyspaces and indexes', /^libs\/(catalog|index|store\/src\/(indexes|unique))\//],
-  ['Leaderless keyspaces', /^libs\/(eventual|store\/src\/eventual)\//],
+  ['Leaderless keyspaces', /^libs\/(leaderless|store\/src\/serve\/leaderless)\//],
   ['HTTP', /^(apps\/gateway|libs\/(http|service))\//],
   ['Tokens', /^libs\/access\//],
   ['Jobs and backups', /^(apps\/admin|libs\/backup)\//],

@@ -43,7 +43,7 @@ export function settingsPage(): string {
 function section(title: string, { shape }: z.ZodObject, ...introduction: readonly string[]): string[] {
   const rows = Object.entries(shape).map(
     ([key, field]) =>
-      `| \`${variableName(key)}\` | ${defaultOf(field as z.ZodType)} | ${(field as z.ZodType).description ?? ''} |`,
+      `| \`${variableName(key)}\` | ${defaultTtl(field as z.ZodType)} | ${(field as z.ZodType).description ?? ''} |`,
   );
   return [
     `## ${title}`,
@@ -56,7 +56,7 @@ function section(title: string, { shape }: z.ZodObject, ...introduction: readonl
   ];
 }
 
-function defaultOf(field: z.ZodType): string {
+function defaultTtl(field: z.ZodType): string {
   const { success, data } = field.safeParse(undefined);
   if (!success) return 'required';
   if (data === undefined) return 'none';

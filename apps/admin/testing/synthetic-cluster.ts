@@ -43,7 +43,7 @@ export class SyntheticCluster implements ClusterSource {
     return { id, atMs, report: this.#report(id), activity: this.#activity(id) };
   }
 
-  #leaderOf(range: number): number {
+  #findLeader(range: number): number {
     for (let i = 0; i < this.#nodes; i++) {
       const node = 1 + ((range + i) % this.#nodes);
       if (!this.away.has(node)) return node;
@@ -53,7 +53,7 @@ export class SyntheticCluster implements ClusterSource {
 
   #report(id: number): NodeReport {
     const ranges = Array.from({ length: this.#ranges }, (_, i) => {
-      const leader = this.#leaderOf(i + 1);
+      const leader = this.#findLeader(i + 1);
       const applied = this.#seconds * 10;
       const role = leader === id ? 'leader' : 'follower';
       return { id: i + 1, role, leader, term: 1 + this.away.size, commit: applied, applied, last: applied };
@@ -75,7 +75,7 @@ export class SyntheticCluster implements ClusterSource {
 
   #activity(id: number): NodeActivity {
     const seconds = this.#seconds;
-    const busy = (range: number): number => (this.#leaderOf(range) === id ? seconds * (range % 50) : 0);
+    const busy = (range: number): number => (this.#findLeader(range) === id ? seconds * (range % 50) : 0);
     const operations = {
       sumMs: seconds,
       buckets: [

@@ -31,11 +31,11 @@ export class HttpConnection implements AsyncDisposable {
   /** @throws UsageError for several addresses. */
   constructor({ url, token, deadlineMs }: Target) {
     if (url.includes(',')) throw new UsageError(`${url}: this command takes one address`);
-    const patienceMs = deadlineMs + GRACE_MS;
+    const timeoutMs = deadlineMs + GRACE_MS;
     this.#pool = new Pool(new URL(url).origin, {
-      headersTimeout: patienceMs,
-      bodyTimeout: patienceMs,
-      connect: { timeout: patienceMs },
+      headersTimeout: timeoutMs,
+      bodyTimeout: timeoutMs,
+      connect: { timeout: timeoutMs },
     });
     this.#headers = {
       'holdfast-deadline-ms': String(deadlineMs),

@@ -8,7 +8,7 @@ export interface RangeAdmin extends AsyncDisposable {
   /** In the order of their keys. */
   list(): Promise<readonly ClusterRange[]>;
   /** Why the range was last moved; undefined if it never was. */
-  reasonOf(range: RangeId): Promise<string | undefined>;
+  fetchReason(range: RangeId): Promise<string | undefined>;
   split(keyspace: string, key: string): Promise<void>;
   merge(keyspace: string, key: string): Promise<void>;
   move(range: RangeId, nodes: readonly NodeId[]): Promise<void>;
@@ -35,7 +35,7 @@ export async function openRangeAdmin(target: Target, { cluster }: Client): Promi
     return overGateway(new (await import('./http-connection.ts')).HttpConnection(target));
   return {
     list: () => Promise.resolve(cluster.ranges()),
-    reasonOf: async (range) => (await cluster.placementOf(range))?.decision?.reason,
+    fetchReason: async (range) => (await cluster.getPlacement(range))?.decision?.reason,
     split: (keyspace, key) => cluster.split(keyspace, key),
     merge: (keyspace, key) => cluster.merge(keyspace, key),
     move: (range, nodes) => cluster.move(range, nodes),
@@ -59,7 +59,7 @@ function overGateway(http: HttpConnection): RangeAdmin {
         query = `?after=${next}`;
       }
     },
-    async reasonOf(range) {
+    async fetchReason(range) {
       const explained = await http.json({ method: 'GET', path: `${PATH}/${range}` });
       return (explained as { readonly decision?: { readonly reason: string } }).decision?.reason;
     },

@@ -59,7 +59,7 @@ export function logNode(
     diskFull(ranges) {
       log.warn({ ranges }, 'the disk is full: ranges led here are offered to others');
     },
-    noRoomForSnapshot(range) {
+    noSpaceForSnapshot(range) {
       log.error(
         { range },
         'the disk is full: no room for a snapshot of a range, tried again in a few seconds',

@@ -226,20 +226,20 @@ describe('PUT', () => {
   });
 });
 
-describe('Holdfast-Tell-Existed', () => {
+describe('Holdfast-Return-Existed', () => {
   it('returns whether the key existed', async () => {
     const quiet = await http.put(`${KEYS}/k`).expect(200);
     expect(quiet.headers).not.toHaveProperty('holdfast-existed');
     expect(client.last.returnExisted).toBe(false);
     for (const found of [true, false]) {
       client.answer = { found };
-      const put = await http.put(`${KEYS}/k`).set('holdfast-tell-existed', 'true').expect(200);
-      const gone = await http.delete(`${KEYS}/k`).set('holdfast-tell-existed', 'true').expect(200);
+      const put = await http.put(`${KEYS}/k`).set('holdfast-return-existed', 'true').expect(200);
+      const gone = await http.delete(`${KEYS}/k`).set('holdfast-return-existed', 'true').expect(200);
       expect(put.headers['holdfast-existed']).toBe(String(found));
       expect(gone.headers['holdfast-existed']).toBe(String(found));
       expect(client.last.returnExisted).toBe(true);
     }
-    const odd = await http.put(`${KEYS}/k`).set('holdfast-tell-existed', 'yes');
+    const odd = await http.put(`${KEYS}/k`).set('holdfast-return-existed', 'yes');
     expect(odd.body).toMatchObject({ status: 400, code: 'HF_BAD_REQUEST' });
   });
 });
@@ -285,7 +285,7 @@ describe('GET', () => {
       'content-type': 'image/png',
       etag: '"7"',
       'holdfast-revision': '7',
-      'holdfast-consistency': 'asked=strong, served=strong, staleness-ms=0, role=leader',
+      'holdfast-consistency': 'requested=strong, served=strong, staleness-ms=0, role=leader',
     });
     expect([...(response.body as Buffer)]).toEqual([1, 0, 2]);
     // A browser must not execute a stored value.
@@ -301,7 +301,7 @@ describe('GET', () => {
     expect(client.last.consistency).toBe(Consistency.eventual);
     expect(response.headers).toMatchObject({
       'content-type': 'application/octet-stream',
-      'holdfast-consistency': 'asked=eventual, served=eventual, staleness-ms=unknown, role=follower',
+      'holdfast-consistency': 'requested=eventual, served=eventual, staleness-ms=unknown, role=follower',
     });
   });
 
@@ -362,7 +362,7 @@ describe('GET', () => {
     const response = await http.get(`${KEYS}/k?consistency=eventual`);
     expect(response.body).toMatchObject({ status: 404, code: 'HF_KEY_NOT_FOUND' });
     expect(response.headers['holdfast-consistency']).toBe(
-      'asked=eventual, served=eventual, staleness-ms=5, role=leader',
+      'requested=eventual, served=eventual, staleness-ms=5, role=leader',
     );
   });
 

@@ -2,7 +2,7 @@ import { Caller } from '@holdfast/access';
 import { expect, it } from 'vitest';
 import { idempotencyKeyText, isBrief, scopedKey } from './idempotency.ts';
 
-const callerOf = (tenant: string): Caller => new Caller({ id: 'x', tenant, grants: [], limits: {} });
+const findCaller = (tenant: string): Caller => new Caller({ id: 'x', tenant, grants: [], limits: {} });
 
 it('takes keys of 1 to 255 bytes', () => {
   expect(idempotencyKeyText(undefined)).toBeUndefined();
@@ -14,10 +14,10 @@ it('takes keys of 1 to 255 bytes', () => {
 });
 
 it('keeps tenants apart, and a tenant together', () => {
-  expect(scopedKey(callerOf('a'), undefined)).toBeUndefined();
-  expect(scopedKey(callerOf('a'), 'order')).toEqual(scopedKey(callerOf('a'), 'order'));
-  expect(scopedKey(callerOf('a'), 'order')).not.toEqual(scopedKey(callerOf('b'), 'order'));
-  expect(scopedKey(callerOf('a'), 'order')).not.toEqual(scopedKey(callerOf('a'), 'orders'));
+  expect(scopedKey(findCaller('a'), undefined)).toBeUndefined();
+  expect(scopedKey(findCaller('a'), 'order')).toEqual(scopedKey(findCaller('a'), 'order'));
+  expect(scopedKey(findCaller('a'), 'order')).not.toEqual(scopedKey(findCaller('b'), 'order'));
+  expect(scopedKey(findCaller('a'), 'order')).not.toEqual(scopedKey(findCaller('a'), 'orders'));
 });
 
 it('has a key remembered for a day, unless minutes are enough', () => {

@@ -28,7 +28,7 @@ it('survives the change of a leader, but not the loss of the quorum', async () =
 it('says what to check when no node is connected', async () => {
   const execute = (): Promise<unknown> => Promise.reject(new HoldfastError('HF_CONNECTION_LOST'));
   const reasonWith = async (connected: readonly string[]): Promise<string | undefined> => {
-    const client = { execute, sight: { connected, leaderless: [] } } as unknown as StoreClient;
+    const client = { execute, topology: { connected, leaderless: [] } } as unknown as StoreClient;
     return (await new Readiness(client).verdict()).reason;
   };
   expect(await reasonWith([])).toMatch(

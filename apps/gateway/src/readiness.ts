@@ -35,7 +35,7 @@ export class Readiness {
   readonly #now: () => number;
   #draining = false;
   #verdict: Promise<Verdict> | undefined;
-  #askedAtMs = Number.NEGATIVE_INFINITY;
+  #requestedAtMs = Number.NEGATIVE_INFINITY;
   #servedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(client: ProbedClient, now: () => number = () => performance.now()) {
@@ -56,11 +56,11 @@ export class Readiness {
   verdict(isStrong = false): Promise<Verdict> {
     if (this.#draining) return Promise.resolve({ ready: false, reason: 'draining' });
     const nowMs = this.#now();
-    if (this.#verdict === undefined || nowMs - this.#askedAtMs > AGE_MS_MAX) {
-      this.#askedAtMs = nowMs;
+    if (this.#verdict === undefined || nowMs - this.#requestedAtMs > AGE_MS_MAX) {
+      this.#requestedAtMs = nowMs;
       this.#verdict = this.#probe();
     }
-    if (!isStrong && (this.#client.sight?.leaderless.length ?? 0) > 0) {
+    if (!isStrong && (this.#client.topology?.leaderless.length ?? 0) > 0) {
       if (nowMs - this.#servedAtMs < TRUST_MS) return Promise.resolve({ ready: true });
       return Promise.resolve({ ready: true, reason: 'only leaderless keyspaces are known to work' });
     }
@@ -79,7 +79,7 @@ export class Readiness {
       return { ready: true };
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
-      if (this.#client.sight?.connected.length !== 0) return { ready: false, reason };
+      if (this.#client.topology?.connected.length !== 0) return { ready: false, reason };
       return {
         ready: false,
         reason: `no data node is connected: check HOLDFAST_SEEDS and the nodes; ${reason}`,

@@ -190,9 +190,9 @@ export function ttlMs(query: Multiple, header: Multiple): Ttl | undefined {
   return text === 'never' ? text : durationMs(text, 'ttl', TTL_MS_MAX);
 }
 
-/** `Holdfast-Tell-Existed`: `true`, or absent. @throws HoldfastError HF_BAD_REQUEST. */
+/** `Holdfast-Return-Existed`: `true`, or absent. @throws HoldfastError HF_BAD_REQUEST. */
 export function returnsExisted(header: Multiple): boolean {
-  return isTrue(header, 'Holdfast-Tell-Existed');
+  return isTrue(header, 'Holdfast-Return-Existed');
 }
 
 /** `Holdfast-Repeated`: `true`, or absent. @throws HoldfastError HF_BAD_REQUEST. */

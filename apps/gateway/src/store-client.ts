@@ -3,11 +3,11 @@ import type { Client } from '@holdfast/client';
 /** The part of the client that the gateway uses. */
 export type StoreClient = Pick<Client, 'submit' | 'inOrder' | 'execute' | 'pendingOps'> & {
   /** For the number of ranges. */
-  readonly sight?: Client['sight'];
+  readonly topology?: Client['topology'];
 };
 
 /** The part of the client that shows whether requests make sense. */
-export type ProbedClient = Pick<Client, 'execute'> & Partial<Pick<Client, 'sight'>>;
+export type ProbedClient = Pick<Client, 'execute'> & Partial<Pick<Client, 'topology'>>;
 
 /** The part of the client that watches use. */
 export type WatchClient = Pick<Client, 'watch'>;

@@ -1,7 +1,7 @@
 import type { Writable } from 'node:stream';
 import { headerName } from '@holdfast/http';
 import type { FastifyReply } from 'fastify';
-import type { RequestContext } from './exchange/exchange.ts';
+import type { RequestContext } from './exchange/request-context.ts';
 
 /** Shorter bodies are copied and written together with the head; length in bytes. */
 export const JOINED_BYTES_MAX = 16 * 1024;

@@ -78,12 +78,12 @@ function parseCount(text: string): number {
 }
 
 /** Locks the tree meanwhile; a tree that is in use is rejected. */
-async function locked<T>({ disk }: InspectWorld, directory: string, look: () => Promise<T>): Promise<T> {
+async function locked<T>({ disk }: InspectWorld, directory: string, poll: () => Promise<T>): Promise<T> {
   // A directory that is not there is an error of its own, and not made.
   await disk.list(directory);
   const lock = await disk.lock(directory);
   try {
-    return await look();
+    return await poll();
   } finally {
     await lock.release();
   }

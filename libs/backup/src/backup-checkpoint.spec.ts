@@ -17,7 +17,7 @@ const BACKUP = {
 
 it('a task of another cluster is not continued: its checkpoint leaves out what that one has', async () => {
   const place = new Place();
-  const world = { ...place.world, client: { sight: { cluster: OURS } } as unknown as Client };
+  const world = { ...place.world, client: { topology: { cluster: OURS } } as unknown as Client };
   const refusal = { code: 'HF_BAD_REQUEST', detail: expect.stringContaining('another cluster') as string };
   const making = createBackup(world, { checkpoint: encodeCheckpoint({ backup: BACKUP, sections: [] }) });
   await expect(making).rejects.toMatchObject(refusal);

@@ -3,7 +3,7 @@ import { compareBytes, EMPTY_BYTES, equalBytes, type KeyspaceId } from '@holdfas
 import { HoldfastError, readJoinedRecords } from '@holdfast/wire';
 import { rowsIn } from './cluster/changed-rows.ts';
 import { exported } from './cluster/exported.ts';
-import { RetentionHold } from './cluster/hold.ts';
+import { RetentionHold } from './cluster/retention-hold.ts';
 import { CONCURRENT_VALUES_TYPE, mergeReplicas } from './cluster/leaderless-rows.ts';
 import { uniqueName } from './cluster/restored-rows.ts';
 import { type Manifest, manifestName } from './format/manifest.ts';

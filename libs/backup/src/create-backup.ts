@@ -5,10 +5,10 @@ import { each } from './ahead.ts';
 import { exported, type RecordSection, type Section, type Versions } from './cluster/exported.ts';
 import type { Position, ExportedBlock, RowSection } from './cluster/exported-block.ts';
 import { changedRows } from './cluster/changed-rows.ts';
-import { RetentionHold } from './cluster/hold.ts';
+import { RetentionHold } from './cluster/retention-hold.ts';
 import { ensureIdentity, readIdentity } from './cluster/identity.ts';
 import { mergeReplicas, whileExisting } from './cluster/leaderless-rows.ts';
-import { isGone } from './cluster/patience.ts';
+import { isGone } from './cluster/retry.ts';
 import { checkNotRestoring } from './cluster/restore-record.ts';
 import { listRecordSections, listSections } from './cluster/sections.ts';
 import { newBackupId, partsPrefix, randomHex } from './format/backup-id.ts';
@@ -120,7 +120,7 @@ async function begin(
   { incremental, signal, onWarning }: CreateBackupOptions,
 ): Promise<Begun> {
   const { client, random } = world;
-  const cluster = client.sight?.cluster;
+  const cluster = client.topology?.cluster;
   if (cluster === undefined) {
     const detail = 'a backup needs the nodes themselves: holdfast://host:port';
     throw new HoldfastError('HF_UNSUPPORTED', { detail });
@@ -175,7 +175,7 @@ async function begin(
 async function resume(world: BackupWorld, state: BackupCheckpoint, options: TaskOptions): Promise<Begun> {
   const { signal } = options;
   const { id, after, base, revision, cluster, identity } = state.backup;
-  if (cluster !== world.client.sight?.cluster) {
+  if (cluster !== world.client.topology?.cluster) {
     const detail = 'the interrupted backup is of another cluster: begin without its checkpoint';
     throw new HoldfastError('HF_BAD_REQUEST', { detail });
   }

@@ -6,8 +6,8 @@ import { fromHex, toHex } from './backup-checkpoint.ts';
 import type { BackupInfo } from './backup-info.ts';
 import { withClusterTime } from './cluster/cluster-time.ts';
 import { mergeReplicas } from './cluster/leaderless-rows.ts';
-import { isEmpty, ClusterRestore } from './cluster/new-cluster.ts';
-import { throwIfAborted } from './cluster/patience.ts';
+import { isEmpty, ClusterRestore } from './cluster/cluster-restore.ts';
+import { throwIfAborted } from './cluster/retry.ts';
 import { RestoredRecords } from './cluster/restored-records.ts';
 import { uniqueName } from './cluster/restored-rows.ts';
 import type { Manifest } from './format/manifest.ts';
@@ -17,7 +17,7 @@ import { findLastBackup } from './format/segment-id.ts';
 import { type SystemRows, systemRowsAt } from './format/system-rows.ts';
 import { type BackupChoice, useBackup } from './repository/use-backup.ts';
 import { type BackedUpRows, hasExpired, type SelectedBlock, selectedRows } from './restore/backed-up-rows.ts';
-import { KeyspaceReplacement, type RestoreMode } from './restore/kept-rows.ts';
+import { KeyspaceReplacement, type RestoreMode } from './restore/keyspace-replacement.ts';
 import { backedUpIndexes, buildIndexes, currentIndexes } from './restore/restored-indexes.ts';
 import { createStaging, removeStaging, copySettings, stagingName } from './restore/staging.ts';
 import { valueKind, writeAtOnce, writeRows } from './restore/write-rows.ts';
@@ -147,7 +147,7 @@ function continued(
   given: RestoreBackupOptions,
   { cluster, asked }: RestoreCheckpoint,
 ): RestoreBackupOptions {
-  if (cluster !== client.sight?.cluster) {
+  if (cluster !== client.topology?.cluster) {
     const detail = 'the interrupted restore was into another cluster: begin without its checkpoint';
     throw new HoldfastError('HF_BAD_REQUEST', { detail });
   }
@@ -391,7 +391,7 @@ class RestoreRun {
   }
 
   /** The keyspace whose rows are restored. The log has no rows of leaderless keyspaces, so they get those of the last backup. */
-  async #sourceOf(keyspace: KeyspaceRecord): Promise<KeyspaceRecord> {
+  async #resolveSource(keyspace: KeyspaceRecord): Promise<KeyspaceRecord> {
     const { name, replication, replacedAt = 0 } = keyspace;
     const { id, revision } = findLastBackup(this.#chain);
     if (replication === 'raft' || revision >= this.#revision) return keyspace;
@@ -415,7 +415,7 @@ class RestoreRun {
     return {
       chain: this.#chain,
       revision: this.#revision,
-      keyspace: await this.#sourceOf(keyspace),
+      keyspace: await this.#resolveSource(keyspace),
       prefix,
       nowMs: this.#world.clock.wallMs(),
     };
@@ -447,7 +447,7 @@ class RestoreRun {
     const { part, overwrite, rollback, apiKeys } = this.#options;
     const checkpoint: RestoreCheckpoint = {
       id: this.#id,
-      cluster: this.#world.client.sight?.cluster ?? '',
+      cluster: this.#world.client.topology?.cluster ?? '',
       revision: this.#revision,
       backup: findLastBackup(this.#chain).id,
       keyspace,

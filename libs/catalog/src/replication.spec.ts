@@ -4,7 +4,7 @@ import { placeKeyspace, REPLICA_PLACES, replaceReplicas } from './replication.ts
 
 it('no two replicas ever have the same place, however often others are replaced', () => {
   const founders = [1, 2, 3].map((id) => nodeId(id));
-  let replication = placeKeyspace({ mode: 'async', factor: 3, write: 1, read: 1 }, 0, founders);
+  let replication = placeKeyspace({ mode: 'leaderless', factor: 3, write: 1, read: 1 }, 0, founders);
   const [oldest] = replication.replicas;
   for (let next = 4; next < 4 + 3 * REPLICA_PLACES; next++) {
     const lost = replication.replicas[1].node;

@@ -15,7 +15,7 @@ export type KeyspaceValues = 'latest' | 'counter' | 'set' | 'concurrent';
 
 /** What a caller chooses for a leaderless keyspace. */
 export interface LeaderlessSettings {
-  readonly mode: 'async';
+  readonly mode: 'leaderless';
   /** Copies of each value: 1 .. LEADERLESS_REPLICAS_MAX. */
   readonly factor: number;
   /** Replicas that have a write on disk before it is acknowledged, unless the request names a level: 1 .. factor. */
@@ -105,10 +105,10 @@ export function replaceReplicas(
     if (role === 'joining') return isHandover && !isLeaving(node) ? replica : withRole(replica, 'standby');
     return role === 'standby' ? replica : withRole(replica, isLeaving(node) ? 'leaving' : undefined);
   });
-  const roleOf = new Map(replicas.map(({ node, role }) => [node, role]));
+  const roleByNode = new Map(replicas.map(({ node, role }) => [node, role]));
   const free = [
-    ...spare.filter((node) => roleOf.get(node) === 'standby'),
-    ...spare.filter((node) => !roleOf.has(node)),
+    ...spare.filter((node) => roleByNode.get(node) === 'standby'),
+    ...spare.filter((node) => !roleByNode.has(node)),
   ];
   let { placesGiven } = replication;
   for (const node of free.slice(0, replication.factor - stayingReplicas({ replicas }).length)) {
@@ -150,7 +150,7 @@ function withRole(replica: LeaderlessReplica, role: LeaderlessReplica['role']): 
 /** The recorded replication. Undefined: written by a later release. */
 export function readReplication(json: unknown): Replication | undefined {
   if (json === undefined || json === 'raft') return 'raft';
-  if (typeof json !== 'object' || json === null || (json as { mode?: unknown }).mode !== 'async')
+  if (typeof json !== 'object' || json === null || (json as { mode?: unknown }).mode !== 'leaderless')
     return undefined;
   return json as LeaderlessReplication;
 }

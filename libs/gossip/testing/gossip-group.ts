@@ -50,10 +50,10 @@ export class GossipGroup {
   }
 
   /** Lets time pass until the condition holds, which is checked every 50 ms. @returns milliseconds; infinite: never */
-  until(condition: () => boolean, patienceMs = 120_000): number {
+  until(condition: () => boolean, timeoutMs = 120_000): number {
     const startMs = this.nowMs;
     while (!condition()) {
-      if (this.nowMs - startMs > patienceMs) return Number.POSITIVE_INFINITY;
+      if (this.nowMs - startMs > timeoutMs) return Number.POSITIVE_INFINITY;
       this.pass(TICK_MS);
     }
     return this.nowMs - startMs;

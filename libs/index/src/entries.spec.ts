@@ -28,7 +28,7 @@ function shown(fields: IndexFields, key: Uint8Array): string {
 
 function entries(fields: IndexFields, document: string, expires = false): readonly string[] {
   return new EntryMaker(fields)
-    .entriesOf(utf8('row'), utf8(document), expires)
+    .buildEntries(utf8('row'), utf8(document), expires)
     .map(({ key, value }) => `${shown(fields, key)}${value === EntryValue.seeRow ? ' +' : ''}`);
 }
 
@@ -68,7 +68,7 @@ describe('the entries of a document', () => {
 
   it('are limited: an array with more elements is marked', () => {
     const list = Array.from({ length: ELEMENTS_MAX + 5 }, (_, i) => i);
-    const made = new EntryMaker(fieldsOf('a')).entriesOf(
+    const made = new EntryMaker(fieldsOf('a')).buildEntries(
       utf8('row'),
       utf8(JSON.stringify({ a: list })),
       false,
@@ -94,7 +94,7 @@ describe('the entries of a document', () => {
     ['another array', 'k', { city: tags, tags }],
   ])('do not repeat %s for each element', (_, key, row) => {
     const document = utf8(JSON.stringify(row));
-    const made = new EntryMaker(fieldsOf('city', 'tags')).entriesOf(utf8(key), document, false);
+    const made = new EntryMaker(fieldsOf('city', 'tags')).buildEntries(utf8(key), document, false);
     const bytes = made.reduce((sum, entry) => sum + entry.key.length, 0);
     expect(bytes).toBeLessThan(ELEMENT_GROWTH_MAX * (key.length + document.length));
     expect(made.filter((entry) => entry.key[0] === elementSpace(1))).toHaveLength(1);
@@ -115,14 +115,14 @@ it('puts rows in the order of their values, and then of their keys', () => {
   fc.assert(
     fc.property(row, row, (one, other) => {
       const [x, y] = [one, other].map(
-        ({ key, a, b }) => maker.entriesOf(utf8(key), utf8(JSON.stringify({ a, b })), false)[0].key,
+        ({ key, a, b }) => maker.buildEntries(utf8(key), utf8(JSON.stringify({ a, b })), false)[0].key,
       );
       const expected =
         compare(other.a, one.a) || compare(one.b, other.b) || compareBytes(utf8(one.key), utf8(other.key));
       expect(Math.sign(compareBytes(x, y))).toBe(Math.sign(expected));
       expect(x[0]).toBe(VALUE_SPACE);
       const [v, w] = [one, other].map(
-        ({ key, a, b }) => reversing.entriesOf(utf8(key), utf8(JSON.stringify({ a, b })), false)[0].key,
+        ({ key, a, b }) => reversing.buildEntries(utf8(key), utf8(JSON.stringify({ a, b })), false)[0].key,
       );
       const backwards =
         compare(one.b, other.b) || compare(other.a, one.a) || compareBytes(utf8(other.key), utf8(one.key));
@@ -138,7 +138,7 @@ it('reads numbers and strings out of the index as JavaScript writes them', () =>
   fc.assert(
     fc.property(fc.oneof(fc.double({ noNaN: true, noDefaultInfinity: true }), fc.string()), (a) => {
       const json = JSON.stringify({ a });
-      const [{ key, value }] = maker.entriesOf(utf8('k'), utf8(json), false);
+      const [{ key, value }] = maker.buildEntries(utf8('k'), utf8(json), false);
       reader.begin(key, 1);
       const read = reader.value(false);
       if (value === EntryValue.complete) expect(`{"a":${read}}`).toBe(json);
@@ -152,8 +152,8 @@ it('reads numbers and strings out of the index as JavaScript writes them', () =>
 it('changes only what is not the same any more', () => {
   const fields = fieldsOf('tags');
   const maker = new EntryMaker(fields);
-  const made = (document: string, expires = false): ReturnType<EntryMaker['entriesOf']> =>
-    maker.entriesOf(utf8('row'), utf8(document), expires);
+  const made = (document: string, expires = false): ReturnType<EntryMaker['buildEntries']> =>
+    maker.buildEntries(utf8('row'), utf8(document), expires);
   const change = (before: string, after: string): readonly string[] => {
     const { removed, added } = diffEntries(made(before), made(after));
     return [

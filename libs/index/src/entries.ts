@@ -76,7 +76,7 @@ export class EntryMaker {
    * @param document the value of the row if it was written as JSON, else empty
    * @param expires whether the row has a time to live
    */
-  entriesOf(userKey: Uint8Array, document: Uint8Array, expires: boolean): readonly IndexEntry[] {
+  buildEntries(userKey: Uint8Array, document: Uint8Array, expires: boolean): readonly IndexEntry[] {
     const reader = this.#reader;
     reader.read(document);
     this.elementsEncoded = 0;
@@ -88,7 +88,7 @@ export class EntryMaker {
       if (start === -1 || document[start] !== Char.openArray) continue;
       const before = whole.key.subarray(0, this.#offsets[field]);
       const after = whole.key.subarray(this.#offsets[field + 1]);
-      const elements = this.#elementsOf(document, start, descending);
+      const elements = this.#listElements(document, start, descending);
       const bytes = elements?.reduce((sum, { length }) => sum + before.length + length + after.length, 0);
       const fits = elements !== undefined && bytes !== undefined && bytes <= bytesLeft;
       if (fits) bytesLeft -= bytes;
@@ -124,7 +124,7 @@ export class EntryMaker {
   }
 
   /** The distinct elements of an array in ordered form; undefined when it has too many. */
-  #elementsOf(json: Uint8Array, at: number, descending: boolean): readonly Uint8Array[] | undefined {
+  #listElements(json: Uint8Array, at: number, descending: boolean): readonly Uint8Array[] | undefined {
     const elements = new Map<string, Uint8Array>();
     const writer = this.#writer;
     let next = skipSpace(json, at + 1, json.length);

@@ -109,12 +109,12 @@ export function entriesWithPrefix(prefix: Uint8Array): KeyInterval {
  */
 export function keysIn(prefix: Uint8Array, span: KeyInterval, descending: boolean): KeyInterval {
   if (!descending) return { start: concatBytes([prefix, span.start]), end: concatBytes([prefix, span.end]) };
-  const entriesOf = (value: Uint8Array): KeyInterval =>
+  const toEntries = (value: Uint8Array): KeyInterval =>
     entriesWithPrefix(concatBytes([prefix, value.map((byte) => 0xff - byte)]));
-  const behind = (value: Uint8Array): Uint8Array => entriesOf(value).end;
+  const behind = (value: Uint8Array): Uint8Array => toEntries(value).end;
   // Callers append to the start of one value, so it must be complete. The end of its span lacks trailing FF bytes.
   if (span.start.length > 0 && equalBytes(prefixEnd(span.start) ?? LAST, span.end))
-    return entriesOf(span.start);
+    return toEntries(span.start);
   // LAST is after all values, so its complement is before all.
   const start = equalBytes(span.end, LAST) ? prefix : behind(span.end);
   return { start, end: behind(span.start) };

@@ -69,7 +69,7 @@ export class TcpNetwork implements Network {
       if (target === undefined) return reject(invalid(address));
       const server = this.#createServer((socket) => {
         this.#track(socket);
-        accept(new TcpConnection(socket, remoteOf(socket), undefined, this.#limits));
+        accept(new TcpConnection(socket, formatRemote(socket), undefined, this.#limits));
       });
       server.once('error', reject);
       const host = this.#listenHost ?? target.host;
@@ -132,7 +132,7 @@ export class TcpNetwork implements Network {
         handshakeTimeout: this.#limits.connectMs,
       },
       (socket) => {
-        this.#shaking.delete(remoteOf(socket));
+        this.#shaking.delete(formatRemote(socket));
         // Not earlier: a peer that ends during the handshake is gone.
         socket.allowHalfOpen = true;
         accept(socket);
@@ -146,12 +146,12 @@ export class TcpNetwork implements Network {
         this.#shaking.delete(oldestRemote);
         oldest.destroy();
       }
-      const remote = remoteOf(socket);
+      const remote = formatRemote(socket);
       this.#shaking.set(remote, socket);
       socket.once('close', () => this.#shaking.delete(remote));
     });
     server.on('tlsClientError', (reason, socket) => {
-      this.#onTlsRefused?.(remoteOf(socket), reason);
+      this.#onTlsRefused?.(formatRemote(socket), reason);
       socket.destroy();
     });
     return server;
@@ -163,7 +163,7 @@ export class TcpNetwork implements Network {
   }
 }
 
-function remoteOf({ remoteAddress = '?', remotePort = 0 }: Socket): Address {
+function formatRemote({ remoteAddress = '?', remotePort = 0 }: Socket): Address {
   return formatAddress(remoteAddress, remotePort);
 }
 

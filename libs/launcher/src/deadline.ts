@@ -6,7 +6,7 @@ export class DeadlineError extends Error {
 }
 
 /** It will never happen: there is no point in waiting for it. */
-export class HopelessError extends Error {
+export class UnrecoverableError extends Error {
   override readonly name = 'HopelessError';
 }
 
@@ -21,17 +21,17 @@ export async function until<T>(
   ask: () => Promise<T | undefined | false> | T | undefined | false,
 ): Promise<T> {
   const endMs = performance.now() + ms;
-  let trouble = '';
+  let lastFailure = '';
   for (;;) {
     try {
       const answer = await ask();
       if (answer !== undefined && answer !== false) return answer;
-      trouble = '';
+      lastFailure = '';
     } catch (error) {
-      if (error instanceof HopelessError) throw error;
-      trouble = `; last: ${error instanceof Error ? error.message : String(error)}`;
+      if (error instanceof UnrecoverableError) throw error;
+      lastFailure = `; last: ${error instanceof Error ? error.message : String(error)}`;
     }
-    if (performance.now() > endMs) throw new DeadlineError(`not within ${ms} ms: ${what}${trouble}`);
+    if (performance.now() > endMs) throw new DeadlineError(`not within ${ms} ms: ${what}${lastFailure}`);
     await pause(POLL_MS);
   }
 }

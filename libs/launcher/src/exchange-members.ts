@@ -11,12 +11,12 @@ import { formatNodeAddress, type NodePorts, nodesUrl } from './layout.ts';
 export async function exchangeMembers(
   nodes: readonly NodePorts[],
   clusterId: string,
-  patienceMs: number,
+  timeoutMs: number,
 ): Promise<void> {
   await using client = await connect(nodesUrl(nodes), { clusterId });
   const { cluster } = client;
   // One that was begun before ends first: two at once are refused.
-  await cluster.settled(patienceMs);
+  await cluster.settled(timeoutMs);
   const members = await cluster.members();
   const add = nodes
     .filter(({ id }) => !members.some((member) => member.id === id))
@@ -24,5 +24,5 @@ export async function exchangeMembers(
   const remove = members.map(({ id }) => id).filter((id) => !nodes.some((node) => node.id === id));
   if (add.length + remove.length === 0) return;
   await cluster.change({ add, remove });
-  await cluster.settled(patienceMs);
+  await cluster.settled(timeoutMs);
 }

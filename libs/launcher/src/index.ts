@@ -1,5 +1,5 @@
 export { Child, type Command, describeEnding, type Ending, type Server } from './child.ts';
-export { answersOk, DeadlineError, HopelessError, pause, until } from './deadline.ts';
+export { answersOk, DeadlineError, UnrecoverableError, pause, until } from './deadline.ts';
 export { freeClusterPorts, freePorts } from './free-ports.ts';
 export { findEntryPoint } from './installation.ts';
 export {

@@ -85,13 +85,13 @@ export class LocalCluster {
     return this.#specs.map(({ name }) => name);
   }
 
-  pidOf(name: string): number | undefined {
+  getPid(name: string): number | undefined {
     const child = this.#children.get(name);
     return child?.running === true ? child.pid : undefined;
   }
 
   get anyRunning(): boolean {
-    return this.names.some((name) => this.pidOf(name) !== undefined);
+    return this.names.some((name) => this.getPid(name) !== undefined);
   }
 
   /** Starts every process and waits until each says that it is ready. @throws Error when one ends before, or in time. */
@@ -115,8 +115,8 @@ export class LocalCluster {
         await this.#readyAsMember(name, readyMs);
       } catch (error) {
         missing.push({ name, reason: error instanceof Error ? error.message : String(error) });
-        const trouble = missingTooMuch(missing, this.ports.nodes.length);
-        if (trouble !== undefined) hopeless.reject(new Error(trouble));
+        const lastFailure = missingTooMuch(missing, this.ports.nodes.length);
+        if (lastFailure !== undefined) hopeless.reject(new Error(lastFailure));
       }
     });
     await Promise.race([Promise.all(outcomes), hopeless.promise]);
@@ -124,7 +124,7 @@ export class LocalCluster {
   }
 
   /** What a process said last about why it could not go on. */
-  lastWordsOf(name: string): LastWords | undefined {
+  getLastOutput(name: string): LastWords | undefined {
     return this.#children.get(name)?.lastWords;
   }
 
@@ -133,15 +133,15 @@ export class LocalCluster {
    * @param settings that only this build has
    */
   replace(name: string, root: string, settings: Readonly<Record<string, string>>): void {
-    const spec = this.#specOf(name);
+    const spec = this.#buildSpec(name);
     const entry = findEntryPoint(root, findApp(name));
     this.#replaced.set(name, { ...spec, entry, settings: { ...spec.settings, ...settings } });
   }
 
   /** Starts one process that does not run. */
   spawn(name: string): Child {
-    const spec = this.#replaced.get(name) ?? this.#specOf(name);
-    if (this.pidOf(name) !== undefined) throw new Error(`${name} runs already`);
+    const spec = this.#replaced.get(name) ?? this.#buildSpec(name);
+    if (this.getPid(name) !== undefined) throw new Error(`${name} runs already`);
     const child = new Child(spec, (line) => this.#options.onLine(name, line));
     this.#children.set(name, child);
     this.#writeRunFile();
@@ -153,7 +153,7 @@ export class LocalCluster {
     return child;
   }
 
-  #specOf(name: string): ProcessSpec {
+  #buildSpec(name: string): ProcessSpec {
     const spec = this.#specs.find((candidate) => candidate.name === name);
     if (spec === undefined) throw new Error(`there is no ${name}; there are ${this.names.join(', ')}`);
     return spec;
@@ -240,7 +240,7 @@ export class LocalCluster {
     writeRunFile(this.#options.dataDirectory, {
       supervisor: process.pid,
       processes: this.#specs.map(({ name, url }) => {
-        const pid = this.pidOf(name);
+        const pid = this.getPid(name);
         return { name, url, ...(pid === undefined ? {} : { pid }) };
       }),
     });

@@ -16,13 +16,13 @@ const tree = {
 };
 
 const levelOn = (disk: SimDisk): HoldfastLevel => new HoldfastLevel('/level', { disk, tree });
-const keyOf = (n: number): string => `key${String(n).padStart(5, '0')}`;
+const encodeKey = (n: number): string => `key${String(n).padStart(5, '0')}`;
 
 async function fill(db: HoldfastLevel, count: number): Promise<void> {
   for (let from = 0; from < count; from += 100) {
     const batch = Array.from(
       { length: 100 },
-      (_, i) => ({ type: 'put', key: keyOf(from + i), value: `v${from + i}` }) as const,
+      (_, i) => ({ type: 'put', key: encodeKey(from + i), value: `v${from + i}` }) as const,
     );
     await db.batch(batch);
   }
@@ -33,11 +33,11 @@ describe('HoldfastLevel', () => {
     const disk = new SimDisk({ seed: 1 });
     const db = levelOn(disk);
     await fill(db, 2_000);
-    await db.del(keyOf(7));
+    await db.del(encodeKey(7));
     await db.close();
     await db.open();
-    expect(await db.get(keyOf(6))).toBe('v6');
-    expect(await db.get(keyOf(7))).toBeUndefined();
+    expect(await db.get(encodeKey(6))).toBe('v6');
+    expect(await db.get(encodeKey(7))).toBeUndefined();
     expect(await db.keys().all()).toHaveLength(1_999);
     await db.close();
     expect(disk.openFiles).toBe(0);
@@ -48,11 +48,12 @@ describe('HoldfastLevel', () => {
       const disk = new SimDisk({ seed });
       const db = levelOn(disk);
       await db.open();
-      for (let i = 0; i < 300; i++) await db.put(keyOf(i), 'x', i === 199 ? ({ sync: true } as object) : {});
+      for (let i = 0; i < 300; i++)
+        await db.put(encodeKey(i), 'x', i === 199 ? ({ sync: true } as object) : {});
       const back = levelOn(disk.crash({ seed }));
       const keys = await back.keys().all();
       expect(keys.length).toBeGreaterThanOrEqual(200);
-      expect(keys).toEqual(Array.from(keys, (_, i) => keyOf(i)));
+      expect(keys).toEqual(Array.from(keys, (_, i) => encodeKey(i)));
       await back.close();
     }
   });
@@ -62,18 +63,20 @@ describe('HoldfastLevel', () => {
     const db = levelOn(disk);
     await fill(db, 5_000);
     const before = db.snapshot();
-    await db.clear({ gte: keyOf(1_000), lt: keyOf(4_000) });
+    await db.clear({ gte: encodeKey(1_000), lt: encodeKey(4_000) });
     expect(db.stats().rangeTombstones).toBe(1);
-    await db.put(keyOf(2_000), 'again');
+    await db.put(encodeKey(2_000), 'again');
     const expectCleared = async (): Promise<void> => {
       expect(await db.keys().all()).toHaveLength(2_001);
-      expect(await db.getMany([keyOf(999), keyOf(1_000), keyOf(2_000), keyOf(3_999), keyOf(4_000)])).toEqual([
-        'v999',
-        undefined,
-        'again',
-        undefined,
-        'v4000',
-      ]);
+      expect(
+        await db.getMany([
+          encodeKey(999),
+          encodeKey(1_000),
+          encodeKey(2_000),
+          encodeKey(3_999),
+          encodeKey(4_000),
+        ]),
+      ).toEqual(['v999', undefined, 'again', undefined, 'v4000']);
     };
     await expectCleared();
     expect(await db.keys({ snapshot: before }).all()).toHaveLength(5_000);
@@ -109,7 +112,7 @@ describe('HoldfastLevel', () => {
   it('clears small ranges key by key', async () => {
     const db = levelOn(new SimDisk({ seed: 4 }));
     await fill(db, 500);
-    await db.clear({ gte: keyOf(100), lt: keyOf(200) });
+    await db.clear({ gte: encodeKey(100), lt: encodeKey(200) });
     expect(db.stats().rangeTombstones).toBe(0);
     expect(await db.keys().all()).toHaveLength(400);
     await db.close();
@@ -138,8 +141,8 @@ describe('HoldfastLevel', () => {
     await fill(db, 3_000);
     await db.compactRange();
     // The first read of a table opens it.
-    for (let i = 0; i < 3_000; i += 10) await db.get(keyOf(i));
-    for (let i = 0; i < 3_000; i++) expect(db.getSync(keyOf(i))).toBe(`v${i}`);
+    for (let i = 0; i < 3_000; i += 10) await db.get(encodeKey(i));
+    for (let i = 0; i < 3_000; i++) expect(db.getSync(encodeKey(i))).toBe(`v${i}`);
     await db.close();
   });
 
@@ -208,7 +211,7 @@ describe('HoldfastLevel', () => {
     let entries = db.iterator();
     // abstract-level answers calls after the end without the database.
     const next = async () => (await entries.next()) ?? (entries = db.iterator());
-    const calls = [() => db.get(keyOf(1)), () => db.put('a', 'b'), next, () => db.has('a')];
+    const calls = [() => db.get(encodeKey(1)), () => db.put('a', 'b'), next, () => db.has('a')];
     for (const call of calls) {
       let hasTurned = false;
       setImmediate(() => (hasTurned = true));
@@ -220,7 +223,7 @@ describe('HoldfastLevel', () => {
 
   it('limits the bytes that nextv returns', async () => {
     const db = levelOn(new SimDisk({ seed: 13 }));
-    for (let i = 0; i < 10; i++) await db.put(keyOf(i), 'x'.repeat(1_000));
+    for (let i = 0; i < 10; i++) await db.put(encodeKey(i), 'x'.repeat(1_000));
     const entries = db.iterator({ highWaterMarkBytes: 2_500 } as object);
     const counts: number[] = [];
     for (let some = await entries.nextv(100); some.length > 0; some = await entries.nextv(100)) {

@@ -30,7 +30,7 @@ import { Scratch } from './scratch.ts';
 import type { Place } from './range-cursor.ts';
 import { storedKey } from './stored-key.ts';
 import { TreeWriter } from './tree-writer.ts';
-import { Pacer } from './turns.ts';
+import { Pacer } from './pacer.ts';
 
 const MANIFEST = {
   encodings: { buffer: true, utf8: true, view: true },
@@ -166,7 +166,7 @@ export class HoldfastLevel<K = string, V = string> extends AbstractLevel<string 
   protected _get(key: Encoded, options: ReadOptions): Promise<Encoded | undefined> {
     const { snapshot, valueEncoding } = options;
     try {
-      const found = this.#reads(snapshot).get(this.#keys.keyOf(key));
+      const found = this.#reads(snapshot).get(this.#keys.encodeKey(key));
       if (!(found instanceof Promise)) {
         const value = this.#valueOf(found, options);
         const turn = this.#turns.due(value?.length);
@@ -184,7 +184,7 @@ export class HoldfastLevel<K = string, V = string> extends AbstractLevel<string 
   protected _getSync(key: Encoded, options: ReadOptions): Encoded | undefined {
     let found: ReturnType<Reads['get']>;
     try {
-      found = this.#reads(options.snapshot).get(this.#keys.keyOf(key));
+      found = this.#reads(options.snapshot).get(this.#keys.encodeKey(key));
     } catch (error) {
       throw levelError(error);
     }
@@ -202,7 +202,7 @@ export class HoldfastLevel<K = string, V = string> extends AbstractLevel<string 
   }
 
   protected async _has(key: Encoded, { snapshot }: ReadOptions): Promise<boolean> {
-    const latest = await this.#run(() => this.#reads(snapshot).latest(this.#keys.keyOf(key)));
+    const latest = await this.#run(() => this.#reads(snapshot).latest(this.#keys.encodeKey(key)));
     return latest?.kind === 'put';
   }
 

@@ -6,7 +6,7 @@ import { isInRange, type KeyRange, keyRange } from './key-range.ts';
 import { LevelError, levelError } from './level-error.ts';
 import type { IteratorOptions } from './level-options.ts';
 import { storedKey, storedKeyEnd } from './stored-key.ts';
-import type { Pacer } from './turns.ts';
+import type { Pacer } from './pacer.ts';
 
 /** Default size of the result of `nextv`, in bytes. */
 const NEXTV_BYTES = 64 * 1024;
@@ -47,7 +47,7 @@ export class RangeCursor<T> {
   readonly #limit: number;
   readonly #signal: AbortSignal | null | undefined;
   readonly #entries: EntryReader;
-  readonly #itemOf: (entry: EntryView, entries: EntryReader) => T;
+  readonly #readItem: (entry: EntryView, entries: EntryReader) => T;
   #cursor: Cursor | undefined;
   /** Start of the next step, while the cursor is not open. */
   #target: Uint8Array | undefined;
@@ -62,7 +62,7 @@ export class RangeCursor<T> {
   constructor(
     { reads, turns }: Place,
     options: IteratorOptions,
-    itemOf: (entry: EntryView, entries: EntryReader) => T,
+    readItem: (entry: EntryView, entries: EntryReader) => T,
   ) {
     this.#reads = reads;
     this.#turns = turns;
@@ -72,7 +72,7 @@ export class RangeCursor<T> {
     this.#limit = options.limit < 0 ? Number.POSITIVE_INFINITY : options.limit;
     this.#signal = options.signal;
     this.#entries = new EntryReader(options.keyEncoding, options.valueEncoding);
-    this.#itemOf = itemOf;
+    this.#readItem = readItem;
     // The state of the database changes, so it is captured now. A snapshot does not, and may already be closed.
     if (!options.snapshot) this.#cursor = this.#open();
   }
@@ -96,7 +96,7 @@ export class RangeCursor<T> {
       if (!cursor.next() && !(await this.#load(cursor))) return undefined;
       this.#given++;
       this.#lastBytes = entryBytes(cursor.entry);
-      return this.#itemOf(cursor.entry, this.#entries);
+      return this.#readItem(cursor.entry, this.#entries);
     } catch (error) {
       throw levelError(error);
     }
@@ -115,7 +115,7 @@ export class RangeCursor<T> {
         if (!cursor.next() && !(await this.#load(cursor))) break;
         const { entry } = cursor;
         bytes += entryBytes(entry);
-        items.push(this.#itemOf(entry, this.#entries));
+        items.push(this.#readItem(entry, this.#entries));
         const turn = this.#turns.due(entryBytes(entry));
         if (turn !== undefined) await this.#give(turn);
       }

@@ -22,7 +22,7 @@ export class Scratch {
   }
 
   /** The stored key (see `stored-key.ts`): a view, valid until the next call. */
-  keyOf(key: Encoded): Uint8Array {
+  encodeKey(key: Encoded): Uint8Array {
     let length = this.#fill(key);
     if ((length === 0 || this.#bytes[0] === 0) && isAllZero(this.#bytes, 0, length))
       this.#bytes[length++] = 0;
@@ -31,7 +31,7 @@ export class Scratch {
 
   #fill(data: Encoded): number {
     if (typeof data !== 'string') {
-      // Space for the byte that `keyOf` can add.
+      // Space for the byte that `encodeKey` can add.
       if (data.length >= this.#bytes.length) this.#resize(data.length + 1);
       copyInto(this.#bytes, 0, data, 0, data.length);
       return data.length;

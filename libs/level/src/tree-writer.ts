@@ -41,7 +41,7 @@ export class TreeWriter {
 
   delete(key: Encoded, sync: boolean): Promise<void> {
     const batch = this.#emptyBatch();
-    batch.delete(this.#keyOf(key), this.#epoch);
+    batch.delete(this.#encodeKey(key), this.#epoch);
     return this.#tree.write(batch, { sync });
   }
 
@@ -49,7 +49,7 @@ export class TreeWriter {
     const batch = this.#emptyBatch();
     for (const { type, key, value } of operations) {
       if (type === 'put') this.#put(batch, key, value ?? '');
-      else batch.delete(this.#keyOf(key), this.#epoch);
+      else batch.delete(this.#encodeKey(key), this.#epoch);
     }
     return this.#tree.write(batch, { sync });
   }
@@ -73,7 +73,7 @@ export class TreeWriter {
   }
 
   #put(batch: WriteBatch, key: Encoded, value: Encoded): void {
-    const storedKey = this.#keyOf(key);
+    const storedKey = this.#encodeKey(key);
     const bytes = this.#values.of(value);
     if (bytes.length > VALUE_BYTES_MAX) {
       throw new LevelError('LEVEL_INVALID_VALUE', `Value has more than ${VALUE_BYTES_MAX} bytes`);
@@ -81,8 +81,8 @@ export class TreeWriter {
     batch.put(storedKey, this.#epoch, bytes);
   }
 
-  #keyOf(key: Encoded): Uint8Array {
-    const stored = this.#keys.keyOf(key);
+  #encodeKey(key: Encoded): Uint8Array {
+    const stored = this.#keys.encodeKey(key);
     if (stored.length > KEY_BYTES_MAX) {
       throw new LevelError('LEVEL_INVALID_KEY', `Key has more than ${KEY_BYTES_MAX} bytes`);
     }

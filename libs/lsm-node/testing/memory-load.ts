@@ -40,7 +40,7 @@ try {
   const before = residentBytes();
   let residentMax = before;
   let accountedMax = 0;
-  const look = (): void => {
+  const poll = (): void => {
     residentMax = Math.max(residentMax, residentBytes());
     accountedMax = Math.max(accountedMax, tree.stats().memoryBytes);
   };
@@ -53,7 +53,7 @@ try {
     tree.apply(batch);
     if (i % (20 * BATCH) === 0) {
       await new Promise((resolve) => void setImmediate(resolve));
-      look();
+      poll();
     }
   }
   await tree.flush();
@@ -61,10 +61,10 @@ try {
   let found = 0;
   for (let i = 0; i < READS; i++) {
     if ((await tree.get(keyOf(randomInteger(random, 0, keys - 1)))) !== undefined) found++;
-    if (i % 500 === 0) look();
+    if (i % 500 === 0) poll();
   }
   await tree.compactionIdle();
-  look();
+  poll();
   const { levels, writeAmplification, spaceAmplification } = tree.stats();
   const { user, system } = process.cpuUsage();
   console.log(

@@ -101,7 +101,7 @@ export class CursorWalks {
         ...(end === undefined ? {} : { end }),
         // The newest state, or a given revision: several pages have the same state only with a revision.
         ...(revision === this.#revision && readsMax === undefined ? {} : { revision }),
-        ...(now === 0 ? {} : { expiry: { now, endOf: (value, valueStart) => value[valueStart]! } }),
+        ...(now === 0 ? {} : { expiry: { now, findEnd: (value, valueStart) => value[valueStart]! } }),
         ...(readsMax === undefined ? {} : { readsMax }),
         reverse,
       };

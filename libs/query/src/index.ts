@@ -18,7 +18,7 @@ export {
 export { RESULT_CHARS_ENOUGH } from './execute/result-size.ts';
 export type { EntryCursor, RowCursor, Source } from './execute/source.ts';
 export { type ResultRow, sizeOfRow } from './execute/top-rows.ts';
-export { type Pacing, TURN_STEPS, Pacer } from './execute/turns.ts';
+export { type Pacing, TURN_STEPS, Pacer } from './execute/pacer.ts';
 export type {
   DeleteStatement,
   Expression,
@@ -38,10 +38,15 @@ export {
   encodeJointAnswer,
   type JointAnswer,
   NO_RESULTS,
-} from './message/joint-answer.ts';
-export { decodePageAnswer, encodePageAnswer, type PageAnswer, type PageCost } from './message/page-answer.ts';
+} from './message/multi-range-response.ts';
 export {
-  type AskedRange,
+  decodePageAnswer,
+  encodePageAnswer,
+  type PageAnswer,
+  type PageCost,
+} from './message/page-response.ts';
+export {
+  type RequestedRange,
   parseBytes,
   decodeQueryRequest,
   encodeQueryRequest,
@@ -53,14 +58,14 @@ export {
   type QueryRequest,
   QueryRequestError,
   type SentStatement,
-} from './message/question.ts';
+} from './message/query-request.ts';
 export { type PlannedStatement, planStatement, type StatementKind } from './plan/plan-statement.ts';
 export { deriveRowKeys } from './plan/row-keys.ts';
 export { planSelect, type SelectPlan } from './plan/select-plan.ts';
 export type { KeyStatistics } from './plan/statistics.ts';
 export { type Value, valueOfJson } from './value/value.ts';
 export { STEPS_MAX, WorkBudget } from './value/work-budget.ts';
-export { QueryCoordinator } from './coordinator/range-statements.ts';
+export { QueryCoordinator } from './coordinator/query-coordinator.ts';
 export { encodeStatementCursor } from './coordinator/statement-cursor.ts';
 export { findOperation } from './coordinator/statement-record.ts';
 export {

@@ -11,7 +11,7 @@ interface Item {
 
 /** Rows and indexes in sorted arrays. */
 export class MemorySource implements Source {
-  readonly surroundings: PlanningContext;
+  readonly environment: PlanningContext;
   readonly #rows: readonly Row[];
   readonly #entries = new Map<number, readonly { readonly key: Uint8Array; readonly value: Uint8Array }[]>();
 
@@ -22,14 +22,14 @@ export class MemorySource implements Source {
       const entries = sorted(
         rows.flatMap((row) =>
           maker
-            .entriesOf(row.key, row.bytes, row.expiresAtMs !== 0)
+            .buildEntries(row.key, row.bytes, row.expiresAtMs !== 0)
             .map(({ key, value }) => ({ key, value: Uint8Array.of(value) })),
         ),
       );
       this.#entries.set(id, entries);
       return { id, name: `index-${id}`, fields, statistics: statisticsOf(entries) };
     });
-    this.surroundings = { rows: statisticsOf(this.#rows), indexes: usable };
+    this.environment = { rows: statisticsOf(this.#rows), indexes: usable };
   }
 
   rows(start: Uint8Array, end: Uint8Array, reverse: boolean): RowCursor {

@@ -67,7 +67,7 @@ export async function runQuery(
     const runner = new SelectRunner(plan, keys);
     return {
       page: (request) =>
-        runner.run(source, source.surroundings, { ...request, readsMax, readBytesMax: 1_000_000 }),
+        runner.run(source, source.environment, { ...request, readsMax, readBytesMax: 1_000_000 }),
     };
   });
   const rows: string[] = [];

@@ -32,12 +32,12 @@ function startPreVote(core: RaftCore): void {
   core.leader = 0;
   core.stickyUntil = 0;
   for (const peer of core.membership.peers) {
-    if (!peer.learner && peer.id !== core.settings.id) askPreVote(core, peer.id);
+    if (!peer.learner && peer.id !== core.settings.id) requestPreVote(core, peer.id);
   }
   recordVote(core, core.settings.id, true);
 }
 
-function askPreVote(core: RaftCore, to: NodeId): void {
+function requestPreVote(core: RaftCore, to: NodeId): void {
   const { log, term } = core;
   const kind = MessageKind.preVoteRequest;
   core.messages.push(core.message(kind, to, term + 1, log.last, log.lastTerm, false, log.commitTerm, 0));
@@ -168,7 +168,7 @@ export function handlePreVoteRequest(core: RaftCore, message: Message): void {
   if (core.role === 'pre-candidate' && message.term === core.term + 1) {
     if (granted) granted = givesWay(core, message);
     if (granted) becomeFollower(core, core.term, 0);
-    else askPreVote(core, message.from);
+    else requestPreVote(core, message.from);
   }
   const kind = MessageKind.preVoteResponse;
   const term = granted ? message.term : core.term;

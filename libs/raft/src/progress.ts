@@ -29,7 +29,7 @@ export class Progress implements Tracked {
   commit = 0;
   heardAt: number;
   /** When the leader last sent such an append because of a heartbeat response. */
-  askedAt: number;
+  requestedAt: number;
   readRound = 0;
   readonly inflights = new Window();
 
@@ -38,7 +38,7 @@ export class Progress implements Tracked {
     this.learner = learner;
     this.next = next;
     this.heardAt = heardAt;
-    this.askedAt = heardAt;
+    this.requestedAt = heardAt;
   }
 
   /** A new term of leadership begins. Nothing is known, and the peer counts as reachable. */
@@ -48,7 +48,7 @@ export class Progress implements Tracked {
     this.commit = 0;
     this.readRound = 0;
     this.heardAt = heardAt;
-    this.askedAt = heardAt;
+    this.requestedAt = heardAt;
     this.state = 'probe';
     this.next = next;
     this.paused = false;

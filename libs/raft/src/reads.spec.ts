@@ -221,10 +221,10 @@ describe('lease reads', () => {
     expect(solo.raft.campaign()).toBe(false);
     solo.tick(1);
     expect(solo.raft.campaign() || solo.raft.role === 'pre-candidate').toBe(true);
-    const heir = new Solo([1, 2, 3], { readMode: 'lease', lease });
-    heir.receive('heartbeatRequest', 2, { term: 1 });
-    heir.receive('timeoutNow', 2, { term: 1 });
-    expect(heir.raft.role).toBe('candidate');
+    const transferee = new Solo([1, 2, 3], { readMode: 'lease', lease });
+    transferee.receive('heartbeatRequest', 2, { term: 1 });
+    transferee.receive('timeoutNow', 2, { term: 1 });
+    expect(transferee.raft.role).toBe('candidate');
   });
 
   test('are not answered after a pause in which no tick passed', () => {

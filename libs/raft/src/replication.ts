@@ -171,9 +171,9 @@ export function handleHeartbeatResponse(core: RaftCore, message: Message): void 
   if (core.role !== 'leader') return;
   // Appends may have been lost, which an append at the end of the sent entries shows. While reads cause heartbeats,
   // entries are always in flight when a response arrives, and a slow disk delays a probe, so the interval is limited.
-  const isDue = core.now - peer.askedAt >= core.settings.heartbeatTicks;
+  const isDue = core.now - peer.requestedAt >= core.settings.heartbeatTicks;
   if (isDue && (peer.match < core.log.last || peer.state === 'probe')) {
-    peer.askedAt = core.now;
+    peer.requestedAt = core.now;
     peer.paused = false;
     peer.appendDue = true;
     core.appendsDue = true;

@@ -24,39 +24,39 @@ export function transferLeadership(
   if (to === core.settings.id) return { ok: false, reason: 'already-leader' };
   const { transferee } = core;
   if (transferee !== 0 && (to === undefined || to === transferee)) return { ok: true, to: transferee };
-  const heir = to === undefined ? bestHeir(core, suits) : core.membership.get(to);
-  if (heir === undefined) return { ok: false, reason: to === undefined ? 'no-candidate' : 'not-a-voter' };
-  if (heir.learner) return { ok: false, reason: 'not-a-voter' };
-  core.transferee = heir.id;
+  const target = to === undefined ? bestTransferee(core, suits) : core.membership.get(to);
+  if (target === undefined) return { ok: false, reason: to === undefined ? 'no-candidate' : 'not-a-voter' };
+  if (target.learner) return { ok: false, reason: 'not-a-voter' };
+  core.transferee = target.id;
   core.transferDeadline = core.now + core.settings.electionTicks;
   wake(core);
-  heir.appendDue = true;
+  target.appendDue = true;
   core.appendsDue = true;
-  continueTransfer(core, heir);
-  return { ok: true, to: heir.id };
+  continueTransfer(core, target);
+  return { ok: true, to: target.id };
 }
 
 /** The target may be up to date now. */
-export function continueTransfer(core: RaftCore, heir: Progress): void {
-  if (core.transferee !== heir.id || heir.match < core.log.last) return;
-  orderCampaign(core, heir);
+export function continueTransfer(core: RaftCore, transferee: Progress): void {
+  if (core.transferee !== transferee.id || transferee.match < core.log.last) return;
+  orderCampaign(core, transferee);
 }
 
 /** The request can arrive at any later time, so no lease is valid from here on. */
-function orderCampaign(core: RaftCore, heir: Progress): void {
+function orderCampaign(core: RaftCore, transferee: Progress): void {
   core.leaseBroken = true;
-  core.messages.push(core.message(MessageKind.timeoutNow, heir.id, core.term, 0, 0, false, 0, 0));
+  core.messages.push(core.message(MessageKind.timeoutNow, transferee.id, core.term, 0, 0, false, 0, 0));
 }
 
 /** This leader does not vote any more, and a quorum knows it: the most advanced voter takes over at once. */
 export function resign(core: RaftCore): void {
-  const heir = bestHeir(core);
-  if (heir !== undefined) orderCampaign(core, heir);
+  const transferee = bestTransferee(core);
+  if (transferee !== undefined) orderCampaign(core, transferee);
   becomeFollower(core, core.term, 0);
 }
 
 /** The most advanced voter of the incoming half that is reachable and suitable. */
-function bestHeir(core: RaftCore, suits?: (node: NodeId) => boolean): Progress | undefined {
+function bestTransferee(core: RaftCore, suits?: (node: NodeId) => boolean): Progress | undefined {
   let best: Progress | undefined;
   for (const peer of core.membership.voters) {
     if (peer.id === core.settings.id || peer.learner) continue;

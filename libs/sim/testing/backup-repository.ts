@@ -8,7 +8,7 @@ import { uncompressedCodec } from '../src/world/backup-codec.ts';
 import { BackupProcess, type Bucket } from './backup-processes.ts';
 import { CalmCluster } from './calm-cluster.ts';
 
-const PATIENCE_MS = 1_000_000;
+const WAIT_MS_MAX = 1_000_000;
 
 export interface StoredManifest {
   readonly id: string;
@@ -43,7 +43,7 @@ export class RepositoryCluster extends CalmCluster {
   }
 
   run<T>(work: Promise<T>): Promise<T> {
-    return this.within(work, PATIENCE_MS);
+    return this.within(work, WAIT_MS_MAX);
   }
 
   /** Without a value, deletes the key. @returns the revision */

@@ -14,7 +14,7 @@ const CALM: StoreClusterOptions = {
   skewMsMax: 0,
   settings: {},
 };
-const PATIENCE_MS = 30_000;
+const WAIT_MS_MAX = 30_000;
 
 /** Real nodes on simulated machines, without faults except those of the test. */
 export class CalmCluster {
@@ -43,7 +43,7 @@ export class CalmCluster {
   }
 
   /** Lets time pass until the work has settled. @throws Violation when it does not */
-  within<T>(work: Promise<T>, patienceMs: number = PATIENCE_MS): Promise<T> {
-    return settled(this.scheduler, work, 'what the test waits for', patienceMs);
+  within<T>(work: Promise<T>, timeoutMs: number = WAIT_MS_MAX): Promise<T> {
+    return settled(this.scheduler, work, 'what the test waits for', timeoutMs);
   }
 }

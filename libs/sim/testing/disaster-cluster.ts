@@ -44,10 +44,10 @@ export class DisasterCluster extends CalmCluster {
           directory: DIRECTORY,
           clusterId: CLUSTER_ID,
           nodeId: nodeId(id),
-          address: addressOf(id, port),
+          address: getAddress(id, port),
           members: this.#founders.map((other): Member => ({
             id: nodeId(other),
-            address: addressOf(other, membersPort),
+            address: getAddress(other, membersPort),
           })),
           join: !this.#founders.includes(id),
           observer: { fatal },
@@ -129,6 +129,6 @@ export class DisasterCluster extends CalmCluster {
   }
 }
 
-export function addressOf(id: number, port = 7711): string {
+export function getAddress(id: number, port = 7711): string {
   return `10.0.2.${id}:${port}`;
 }

@@ -34,7 +34,7 @@ export async function generateKeyspaces(
       ? { retentionMs: randomPick(random, [0, HOUR_MS]) }
       : {
           replication: {
-            mode: 'async',
+            mode: 'leaderless',
             values: kind,
             factor,
             write: factor,

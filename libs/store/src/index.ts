@@ -5,7 +5,7 @@ export { decodeHardStates } from './log/hard-state-format.ts';
 export { LogRecordType, readEntriesRecord } from './log/log-records.ts';
 export { expandRecord } from './log/record-compression.ts';
 export type { KeyHeat, NodeActivity } from './control/activity/activity.ts';
-export type { Member } from './base/roster.ts';
+export type { Member } from './base/member-list.ts';
 export type { DataCall } from './base/peers/data-call.ts';
 export { type DirectoryIdentity, ExpelledError, IdentityError, readIdentity } from './base/identity.ts';
 export { Node } from './node/node.ts';

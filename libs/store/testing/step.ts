@@ -1,6 +1,6 @@
 import { EMPTY_BYTES, utf8 } from '@holdfast/io';
 import { ConditionKind, type MutationKind } from '../src/log/commands/command.ts';
-import type { Step } from '../src/range/state/writes/unit.ts';
+import type { Step } from '../src/range/state/writes/atomic-mutation.ts';
 
 /** A step of a transaction without a condition. */
 export function step(kind: MutationKind, key: string, more: Partial<Step> = {}): Step {

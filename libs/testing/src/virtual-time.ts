@@ -3,7 +3,7 @@ import type { Scheduler } from '@holdfast/sim';
 /** Virtual time that passes after the last operation, in milliseconds, so that watches get their changes. */
 const CALM_MS = 200;
 /** A wait without any operation in progress ends after this virtual time, in milliseconds. */
-const PATIENCE_MS = 60_000;
+const WAIT_MS_MAX = 60_000;
 
 /**
  * Lets the time of the simulation pass while there is work, and stand still otherwise. So tests do not depend on the speed of
@@ -32,8 +32,8 @@ export class VirtualTime {
   async until(isDone: () => boolean): Promise<void> {
     await this.calm();
     const scheduler = this.#scheduler;
-    await scheduler.runUntil(scheduler.nowUs + PATIENCE_MS * 1000, isDone);
-    if (!isDone()) throw new Error(`nothing has happened in ${PATIENCE_MS} ms of the cluster`);
+    await scheduler.runUntil(scheduler.nowUs + WAIT_MS_MAX * 1000, isDone);
+    if (!isDone()) throw new Error(`nothing has happened in ${WAIT_MS_MAX} ms of the cluster`);
   }
 
   /** Lets everything that is planned in the next time happen. */

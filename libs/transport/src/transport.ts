@@ -51,9 +51,9 @@ export interface Transport {
   /** Number of unsettled operations. */
   readonly pendingOps: number;
   /** Why the last connection failed, while none has worked yet. */
-  readonly lastTrouble: HoldfastError | undefined;
+  readonly lastError: HoldfastError | undefined;
   /** Undefined when a gateway stands between. */
-  readonly sight: ClusterTopology | undefined;
+  readonly topology: ClusterTopology | undefined;
 
   /**
    * Calls back once operations have somewhere to go (with nothing), or when that is hopeless (with the reason).

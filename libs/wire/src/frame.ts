@@ -58,7 +58,7 @@ export const FrameType = {
   /** State of a node, sent to its peers at each change; since version 2. */
   nodeState: 68,
   /** A node asks whether it is still a member of a range; since version 3. */
-  replicaQuestion: 69,
+  replicaStateRequest: 69,
   /** The leader of the range: it is not. */
   replicaDismissal: 70,
   /** Ranges that a node leads, for the leader of `meta`; since version 3. */
@@ -68,8 +68,8 @@ export const FrameType = {
   /** A node needs the id of a new range, from the leader of `meta`. Payload empty; since version 3. */
   rangeIdRequest: 74,
   rangeId: 75,
-  /** Does the sender still lead these ranges? For nodes with {@link Feature.leaderQuestions}. */
-  leaderQuestion: 76,
+  /** Does the sender still lead these ranges? For nodes with {@link Feature.leaderRequests}. */
+  leaderRequest: 76,
   leaderAnswer: 77,
   /** Ranges of the sender have closed a revision. For nodes with {@link Feature.closedRevisions}. */
   closedRevision: 78,

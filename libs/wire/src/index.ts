@@ -106,12 +106,12 @@ export {
 export {
   encodeRangeReports,
   encodeReplicaDismissal,
-  encodeReplicaQuestion,
+  encodeReplicaStateRequest,
   PLACEMENT_VERSION,
   type RangeReport,
   readRangeReports,
   readReplicaDismissal,
-  readReplicaQuestion,
+  readReplicaStateRequest,
   type ReplicaDismissal,
 } from './placement-messages.ts';
 export { encodeNodeState, NODE_STATE_VERSION, type NodeState, readNodeState } from './node-state.ts';
@@ -234,11 +234,11 @@ export {
   type ClosedRange,
   encodeClosedRevision,
   encodeLeaderAnswer,
-  encodeLeaderQuestion,
+  encodeLeaderRequest,
   type LedRange,
   readClosedRevision,
   readLeaderAnswer,
-  readLeaderQuestion,
+  readLeaderRequest,
 } from './leader-messages.ts';
 export {
   ALL_FEATURES,

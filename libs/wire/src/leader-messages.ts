@@ -6,7 +6,7 @@ import { ProtocolError } from './holdfast-error.ts';
  * A node asks another one whether it still leads ranges, see `BatchedReadIndex` of the store:
  * `u32 round | f64 clock | for each range: u32 range, f64 term`. Little-endian.
  */
-export interface LeaderQuestion {
+export interface LeaderRequest {
   /** Identifies the answer. */
   readonly round: number;
   /** High-water mark of the sender's revisions. */
@@ -45,10 +45,10 @@ const HEAD_BYTES = 12;
 const LED_RANGE_BYTES = 12;
 const RANGE_BYTES = 4;
 
-export function encodeLeaderQuestion(
+export function encodeLeaderRequest(
   kernels: Kernels,
   version: number,
-  { round, clock, ranges }: LeaderQuestion,
+  { round, clock, ranges }: LeaderRequest,
 ): Uint8Array {
   const payload = briefBytes(HEAD_BYTES + ranges.length * LED_RANGE_BYTES);
   const view = readHead(payload, round, clock);
@@ -58,7 +58,7 @@ export function encodeLeaderQuestion(
     view.setUint32(at, range, true);
     view.setFloat64(at + RANGE_BYTES, term, true);
   }
-  return encodeFrame(kernels, { type: FrameType.leaderQuestion, requestId: 0, version }, payload);
+  return encodeFrame(kernels, { type: FrameType.leaderRequest, requestId: 0, version }, payload);
 }
 
 export function encodeLeaderAnswer(
@@ -98,7 +98,7 @@ export function readClosedRevision(payload: Uint8Array): ClosedRevision {
 }
 
 /** @throws ProtocolError */
-export function readLeaderQuestion(payload: Uint8Array): LeaderQuestion {
+export function readLeaderRequest(payload: Uint8Array): LeaderRequest {
   const { view, round, clock } = open(payload, LED_RANGE_BYTES);
   const ranges: LedRange[] = [];
   for (let at = HEAD_BYTES; at < payload.length; at += LED_RANGE_BYTES) {

@@ -6,7 +6,7 @@ import { ProtocolError } from './holdfast-error.ts';
 export const PLACEMENT_VERSION = 3;
 
 /** A node has received nothing from a range for some time, or its configuration there does not contain it. */
-export interface ReplicaQuestion {
+export interface ReplicaStateRequest {
   readonly range: RangeId;
 }
 
@@ -48,18 +48,18 @@ export interface RangeReport {
 }
 
 /** These messages are rare and small, so they are JSON. */
-type Content = ReplicaQuestion | ReplicaDismissal | readonly RangeReport[];
+type Content = ReplicaStateRequest | ReplicaDismissal | readonly RangeReport[];
 
 function encode(kernels: Kernels, version: number, type: FrameType, content: Content): Uint8Array {
   return encodeFrame(kernels, { type, requestId: 0, version }, utf8(JSON.stringify(content)));
 }
 
-export function encodeReplicaQuestion(
+export function encodeReplicaStateRequest(
   kernels: Kernels,
   version: number,
-  question: ReplicaQuestion,
+  question: ReplicaStateRequest,
 ): Uint8Array {
-  return encode(kernels, version, FrameType.replicaQuestion, question);
+  return encode(kernels, version, FrameType.replicaStateRequest, question);
 }
 
 export function encodeReplicaDismissal(
@@ -79,8 +79,8 @@ export function encodeRangeReports(
 }
 
 /** @throws ProtocolError */
-export function readReplicaQuestion(payload: Uint8Array): ReplicaQuestion {
-  const question = parse(payload) as ReplicaQuestion;
+export function readReplicaStateRequest(payload: Uint8Array): ReplicaStateRequest {
+  const question = parse(payload) as ReplicaStateRequest;
   check(isCount(question.range));
   return question;
 }

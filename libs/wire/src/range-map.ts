@@ -48,7 +48,7 @@ export interface RangeDescriptor {
 export interface Keyspace {
   readonly keyspaceId: KeyspaceId;
   readonly name: string;
-  readonly replication: 'raft' | 'async';
+  readonly replication: 'raft' | 'leaderless';
   /** Copies of an async keyspace; 0 for raft. */
   readonly factor: number;
   /** The nodes that hold an async keyspace; absent for raft. */
@@ -189,7 +189,7 @@ export function readRangeMap(payload: Uint8Array): RangeMap {
     return {
       keyspaceId: keyspace.keyspaceId() as KeyspaceId,
       name: toText(keyspace.name(Encoding.UTF8_BYTES), KEYSPACE_NAME_BYTES_MAX, 'keyspace name'),
-      replication: keyspace.replication() === 0 ? 'raft' : 'async',
+      replication: keyspace.replication() === 0 ? 'raft' : 'leaderless',
       factor: keyspace.factor(),
       ...(replicas > 0 && {
         replicas: Array.from({ length: replicas }, (_r, at) => (keyspace.replicas(at) ?? 0) as NodeId),

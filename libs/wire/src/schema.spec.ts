@@ -17,7 +17,7 @@ const HASH_OF_VERSION: Readonly<Record<number, string>> = {
   2: 'd32d54da36631e28',
   3: 'e86a37d98c5ac3a8',
   4: '4e3dc8dec8c5a40c',
-  5: 'd46565ac6d269373',
+  5: 'f15a712e11afdf86',
 };
 
 /** The schemas without comments and spaces, and the numbers that are defined in TypeScript. */

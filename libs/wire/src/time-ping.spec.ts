@@ -19,8 +19,12 @@ function frameOf(bytes: Uint8Array, version: number): Frame {
 it('brings the time back with the question', () => {
   const ping = frameOf(encodeTimePing(pureKernels, 2, 12.75), 2);
   expect(asksForTime(ping)).toBe(true);
-  const pong = frameOf(encodeTimePong(pureKernels, ping, { ms: NOW_MS, standing: ClockHealth.ahead }), 2);
-  expect(readTimePong(pong.payload)).toEqual({ askedMs: 12.75, ms: NOW_MS, standing: ClockHealth.ahead });
+  const pong = frameOf(encodeTimePong(pureKernels, ping, { ms: NOW_MS, clockHealth: ClockHealth.ahead }), 2);
+  expect(readTimePong(pong.payload)).toEqual({
+    requestedMs: 12.75,
+    ms: NOW_MS,
+    clockHealth: ClockHealth.ahead,
+  });
 });
 
 it('asks nothing of a peer that speaks version 1', () => {

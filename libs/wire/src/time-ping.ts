@@ -30,15 +30,15 @@ export type ClockHealth = (typeof ClockHealth)[keyof typeof ClockHealth];
 
 export interface TimePong {
   /** Copied from the ping. */
-  readonly askedMs: number;
+  readonly requestedMs: number;
   readonly ms: number;
-  readonly standing: ClockHealth;
+  readonly clockHealth: ClockHealth;
 }
 
 /** @param askedMs by any clock of the sender */
-export function encodeTimePing(kernels: Kernels, version: number, askedMs: number): Uint8Array {
+export function encodeTimePing(kernels: Kernels, version: number, requestedMs: number): Uint8Array {
   const payload = new Uint8Array(version < TIME_PING_VERSION ? 0 : PING_BYTES);
-  if (payload.length > 0) toDataView(payload).setFloat64(0, askedMs, true);
+  if (payload.length > 0) toDataView(payload).setFloat64(0, requestedMs, true);
   return encodeFrame(kernels, { type: FrameType.ping, requestId: 0, version }, payload);
 }
 
@@ -51,24 +51,25 @@ export function asksForTime({ version, payload }: Frame): boolean {
 export function encodeTimePong(
   kernels: Kernels,
   { requestId, version, payload: asked }: Frame,
-  { ms, standing }: Omit<TimePong, 'askedMs'>,
+  { ms, clockHealth }: Omit<TimePong, 'requestedMs'>,
 ): Uint8Array {
   const payload = new Uint8Array(PONG_BYTES);
   payload.set(asked);
   storeU53(payload, PING_BYTES, ms);
-  payload[PONG_BYTES - 1] = standing;
+  payload[PONG_BYTES - 1] = clockHealth;
   return encodeFrame(kernels, { type: FrameType.pong, requestId, version }, payload);
 }
 
 /** @throws ProtocolError when it has no time. */
 export function readTimePong(payload: Uint8Array): TimePong {
   if (payload.length !== PONG_BYTES) throw new ProtocolError('malformed', 'a pong without the time');
-  const askedMs = toDataView(payload).getFloat64(0, true);
+  const requestedMs = toDataView(payload).getFloat64(0, true);
   const ms = loadU53(payload, PING_BYTES);
-  if (!Number.isFinite(askedMs) || Number.isNaN(ms)) throw new ProtocolError('malformed', 'time of a pong');
-  const standing = payload[PONG_BYTES - 1];
-  if (!isStanding(standing)) throw new ProtocolError('malformed', 'standing of a clock');
-  return { askedMs, ms, standing };
+  if (!Number.isFinite(requestedMs) || Number.isNaN(ms))
+    throw new ProtocolError('malformed', 'time of a pong');
+  const clockHealth = payload[PONG_BYTES - 1];
+  if (!isStanding(clockHealth)) throw new ProtocolError('malformed', 'standing of a clock');
+  return { requestedMs, ms, clockHealth };
 }
 
 function isStanding(byte: number): byte is ClockHealth {

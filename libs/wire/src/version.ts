@@ -10,8 +10,8 @@ export const LEADERLESS_VERSION = 4;
 
 /** What a connection can do besides its version, as bits of the handshake: both sides use what both have. */
 export const Feature = {
-  /** Between nodes: `leaderQuestion` frames. */
-  leaderQuestions: 1,
+  /** Between nodes: `leaderRequest` frames. */
+  leaderRequests: 1,
   /** Between nodes: `closedRevision` frames. */
   closedRevisions: 2,
 } as const;

@@ -112,7 +112,7 @@ function describeRequest(batch: DataRequestReader): unknown {
     keysOnly: batch.keysOnly(i),
     countOnly: batch.countOnly(i),
     pinned: batch.pinned(i),
-    tellExisted: batch.returnExisted(i),
+    returnExisted: batch.returnExisted(i),
     // Fields of later versions are omitted when they have their default, so that the meaning of old frames is
     // unchanged.
     ...(batch.briefRecord(i) && { briefRecord: true }),

@@ -196,7 +196,7 @@ const rangeMap = {
   ],
   keyspaces: [
     { keyspaceId: keyspace, name: 'default', replication: 'raft' as const, factor: 0, defaultTtlMs: 0, keyBytesMax: 0, valueBytesMax: 0 },
-    { keyspaceId: 9 as KeyspaceId, name: 'метрики', replication: 'async' as const, factor: 3, replicas: [node(2), node(5), node(6)], defaultTtlMs: 86_400_000, keyBytesMax: 64, valueBytesMax: 65_536 },
+    { keyspaceId: 9 as KeyspaceId, name: 'метрики', replication: 'leaderless' as const, factor: 3, replicas: [node(2), node(5), node(6)], defaultTtlMs: 86_400_000, keyBytesMax: 64, valueBytesMax: 65_536 },
   ],
 };
 

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Prng } from '@holdfast/io';
-import { type Ending, findEntryPoint, freePorts, HopelessError, until } from '@holdfast/launcher';
+import { type Ending, findEntryPoint, freePorts, UnrecoverableError, until } from '@holdfast/launcher';
 import type { NodeSettings } from '@holdfast/store';
 import { Links, NODE_HOSTS, type NodeHost } from '../proxy/links.ts';
 import { NodeProxy } from '../proxy/node-proxy.ts';
@@ -174,5 +174,6 @@ export class ChaosCluster {
 }
 
 function demandRunning(process: Supervised): void {
-  if (!process.running) throw new HopelessError(`${process.program.name} does not run: ${process.logTail()}`);
+  if (!process.running)
+    throw new UnrecoverableError(`${process.program.name} does not run: ${process.logTail()}`);
 }

@@ -19,7 +19,7 @@ export interface DamageWorld {
   readonly cluster: ChaosCluster;
   readonly workload: Workload;
   note(what: string): void;
-  report(trouble: Error): void;
+  report(lastFailure: Error): void;
 }
 
 /**

@@ -12,7 +12,7 @@ export type EndFault = () => Promise<void>;
 export interface FaultWorld {
   readonly cluster: ChaosCluster;
   /** Something that no fault explains. */
-  report(trouble: Error): void;
+  report(lastFailure: Error): void;
 }
 
 /** Time for a node to stop after SIGTERM. */

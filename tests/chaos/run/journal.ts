@@ -30,8 +30,8 @@ export class Journal {
   };
 
   /** Something that must not be: the run has failed, and goes on to see what else there is. */
-  readonly report = (trouble: Error | string): void => {
-    const text = trouble instanceof Error ? trouble.message : trouble;
+  readonly report = (lastFailure: Error | string): void => {
+    const text = lastFailure instanceof Error ? lastFailure.message : lastFailure;
     if (this.#problems.includes(text)) return;
     if (this.#problems.length < PROBLEMS_MAX) {
       this.#problems.push(text);

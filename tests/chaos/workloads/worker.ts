@@ -8,7 +8,7 @@ export interface WorkerWorld {
   /** Milliseconds since the run began. */
   nowMs(): number;
   /** Something that no fault explains. */
-  report(trouble: Error): void;
+  report(lastFailure: Error): void;
   /** Pause between two operations of a worker, at most. */
   readonly thinkMs: number;
   /** The keys change this often, so that no key's history grows too long to be judged. */

@@ -34,7 +34,7 @@ export interface WorkloadOptions {
   /** A planted bug: reads through the library may be of any age. */
   readonly staleReads: boolean;
   /** Told of what no fault explains. */
-  readonly report: (trouble: Error) => void;
+  readonly report: (lastFailure: Error) => void;
 }
 
 /** All workers of a run: registers, counters and sets, through the library and through HTTP. */

@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { SystemRecords } from '@holdfast/access';
 import { until } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { PATIENCE_MS, ROOT, TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, ROOT, TestCluster } from '../../framework/cluster.ts';
 import { mayMount, mountSmallDisks } from '../../framework/small-disks.ts';
 import { AdminProcesses } from '../../framework/admin-processes.ts';
 import { S3Server } from '../../framework/s3-server.ts';
@@ -32,14 +32,14 @@ beforeAll(async () => {
     .keyspace('default')
     .setMany(Array.from({ length: ROWS }, (_, i) => [`order/${i}`, { item: `tea ${i}` }] as const));
   await db.close();
-}, 2 * PATIENCE_MS);
+}, 2 * WAIT_MS_MAX);
 afterAll(async () => {
   admins[Symbol.dispose]();
   await cluster[Symbol.asyncDispose]();
 });
 
 function ended(url: string, { id }: Job): Promise<Job> {
-  return until(`the job ${id} ends`, PATIENCE_MS, async () => {
+  return until(`the job ${id} ends`, WAIT_MS_MAX, async () => {
     const job = await admins.call<Job>(url, 'GET', `/v1/jobs/${id}`);
     return !['waiting', 'running'].includes(job.state) && job;
   });
@@ -74,7 +74,7 @@ describe('backups as jobs', () => {
       await admins.call<Job>(adminUrl, 'POST', '/v1/jobs', { kind: 'restore', parameters }),
     );
     expect(restore).toMatchObject({ state: 'done', result: { rows: 1111 } });
-    const metrics = await until('a scrape that knows the proof', PATIENCE_MS, async () => {
+    const metrics = await until('a scrape that knows the proof', WAIT_MS_MAX, async () => {
       const text = await (await fetch(`${adminUrl}/metrics`)).text();
       return /^holdfast_backup_proven_age_seconds \d/m.test(text) && text;
     });
@@ -97,7 +97,7 @@ describe('backups as jobs', () => {
       const rows = db.keyspace('default');
       const records = new SystemRecords(db);
       const shippedAfter = (ms: number): Promise<unknown> =>
-        until('the log has caught up', PATIENCE_MS, async () => {
+        until('the log has caught up', WAIT_MS_MAX, async () => {
           const shipped = (await records.get('backup-state/log-shipped'))?.json as
             | { shippedMs: number }
             | undefined;
@@ -134,7 +134,7 @@ describe('backups as jobs', () => {
       }).toThrow('ENOSPC');
       const { url } = await admins.start({ HOLDFAST_BACKUP_TO: place });
       const job = await admins.call<Job>(url, 'POST', '/v1/backups', {});
-      const waiting = await until('the job has found no space', PATIENCE_MS, async () => {
+      const waiting = await until('the job has found no space', WAIT_MS_MAX, async () => {
         const found = await admins.call<Job>(url, 'GET', `/v1/jobs/${job.id}`);
         return found.error !== undefined && found;
       });

@@ -8,7 +8,7 @@ import type { BackupInfo } from '@holdfast/backup';
 import type { Client } from '@holdfast/client';
 import { until } from '@holdfast/launcher';
 import { afterAll, expect, it } from 'vitest';
-import { PATIENCE_MS, ROOT, TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, ROOT, TestCluster } from '../../framework/cluster.ts';
 import { connect } from '../../framework/patient-client.ts';
 
 const run = promisify(execFile);
@@ -25,7 +25,7 @@ function holdfast(cluster: TestCluster, ...args: readonly string[]): ChildProces
 
 async function json(cluster: TestCluster, ...args: readonly string[]): Promise<unknown> {
   const command = [...COMMAND, ...args, '--url', cluster.nodesUrl, '--json'];
-  const { stdout } = await run(process.execPath, command, { timeout: 2 * PATIENCE_MS });
+  const { stdout } = await run(process.execPath, command, { timeout: 2 * WAIT_MS_MAX });
   return JSON.parse(stdout);
 }
 
@@ -40,7 +40,7 @@ it(
   'a backup survives its own death and that of a node, and comes back in a new cluster',
   async () => {
     await using source = await TestCluster.start();
-    await using db = await connect(source.nodesUrl, { deadlineMs: PATIENCE_MS, exactlyOnce: true });
+    await using db = await connect(source.nodesUrl, { deadlineMs: WAIT_MS_MAX, exactlyOnce: true });
     const rows = db.keyspace('default');
     await rows.setMany(Array.from({ length: ROWS }, (_, i) => [`${'aeiou'[i % 5]}${i}`, { i }] as const));
     let isOver = false;
@@ -48,7 +48,7 @@ it(
       for (let i = 0; !isOver; i++) await rows.set(`moving-${i % 100}`, i);
     })();
 
-    const unfinished = join(directory, 'checkpoints', `backup-${db.sight?.cluster ?? ''}`);
+    const unfinished = join(directory, 'checkpoints', `backup-${db.topology?.cluster ?? ''}`);
     const complete = (): number => {
       const manifests = join(directory, 'manifests');
       return existsSync(manifests) ? readdirSync(manifests).length : 0;
@@ -60,7 +60,7 @@ it(
       const ended = once(killed, 'exit');
       await until(
         'the backup has begun',
-        PATIENCE_MS,
+        WAIT_MS_MAX,
         () => existsSync(unfinished) || killed.exitCode !== null,
       );
       killed.kill('SIGKILL');
@@ -83,5 +83,5 @@ it(
     expect(await rowsAt(copy)).toEqual(expected);
     expect((await copy.keyspace('default').set('a0', 'new')).revision).toBeGreaterThan(backup.revision);
   },
-  6 * PATIENCE_MS,
+  6 * WAIT_MS_MAX,
 );

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { Client } from '@holdfast/client';
 import { until } from '@holdfast/launcher';
 import { expect, it } from 'vitest';
-import { PATIENCE_MS, TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, TestCluster } from '../../framework/cluster.ts';
 import { AdminProcesses } from '../../framework/admin-processes.ts';
 import { connect } from '../../framework/patient-client.ts';
 
@@ -37,7 +37,7 @@ it(
       { id }: Job,
       states: readonly string[],
     ): Promise<Job> =>
-      until(`the job is ${states.join(' or ')}`, 4 * PATIENCE_MS, async () => {
+      until(`the job is ${states.join(' or ')}`, 4 * WAIT_MS_MAX, async () => {
         const job = await admins.call<Job>(url, 'GET', `/v1/jobs/${id}`);
         return states.includes(job.state) && job;
       });
@@ -67,12 +67,12 @@ it(
       const second = await admins.start(place);
       await target.end(await target.leader(), 'SIGKILL');
       expect(await watch(admins, second.url, job, ends)).toMatchObject({ state: 'done' });
-      await using db = await connect(target.nodesUrl, { deadlineMs: PATIENCE_MS });
+      await using db = await connect(target.nodesUrl, { deadlineMs: WAIT_MS_MAX });
       expect(await rowsOf(db)).toEqual(expected);
       await db.keyspace('default').set('row-0', 'writes go on');
     } finally {
       rmSync(directory, { recursive: true, force: true });
     }
   },
-  10 * PATIENCE_MS,
+  10 * WAIT_MS_MAX,
 );

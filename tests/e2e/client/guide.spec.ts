@@ -3,7 +3,7 @@ import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { blocksOf, examplesOf } from '../../framework/page-examples.ts';
+import { iterateBlocks, examplesOf } from '../../framework/page-examples.ts';
 import { LocalGateway } from '../../framework/local-gateway.ts';
 import { StoreNodes } from '../../framework/store-nodes.ts';
 
@@ -38,7 +38,7 @@ function atThisRun(code: string, url: string): string {
 }
 
 it('the pages have examples, and each states its output', () => {
-  const blocks = pages.map((page) => blocksOf(page, 'ts'));
+  const blocks = pages.map((page) => iterateBlocks(page, 'ts'));
   expect(pages.map((page) => examplesOf(page, 'ts').length)).toEqual(blocks);
   expect(blocks[0]).toBeGreaterThanOrEqual(9);
 });

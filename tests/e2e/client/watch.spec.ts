@@ -7,7 +7,7 @@ import { LocalGateway, WAYS } from '../../framework/local-gateway.ts';
 import { connect } from '../../framework/patient-client.ts';
 
 /** Far above what anything here needs on a machine with other work. */
-const PATIENCE_MS = 30_000;
+const WAIT_MS_MAX = 30_000;
 
 let cluster: StoreNodes;
 let gateway: LocalGateway;
@@ -43,7 +43,7 @@ class Follower {
 
   /** Waits until it holds; looked at whenever something has come. */
   async until(what: string, holds: () => boolean): Promise<void> {
-    const deadline = AbortSignal.timeout(PATIENCE_MS);
+    const deadline = AbortSignal.timeout(WAIT_MS_MAX);
     while (!holds()) {
       if (deadline.aborted) throw new Error(`not in time: ${what}; ${this.events.length} changes came`);
       await Promise.race([new Promise<void>((resolve) => (this.#changed = resolve)), delay(200)]);

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { freeClusterPorts, freePorts, until } from '@holdfast/launcher';
 import { afterAll, expect, it } from 'vitest';
 import { TestAuthority } from '../../../libs/io-node/testing/certificates.ts';
-import { PATIENCE_MS, ROOT } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, ROOT } from '../../framework/cluster.ts';
 import { MemberProcesses } from '../../framework/member-processes.ts';
 import { connect } from '../../framework/patient-client.ts';
 
@@ -64,7 +64,7 @@ it('lists everything that is wrong with its configuration', async () => {
 
 it('rejects a directory that is in use, and one of another node', async () => {
   const owner = start(settings(0));
-  await until('the owner serves', PATIENCE_MS, () => owner.said.includes('serving'));
+  await until('the owner serves', WAIT_MS_MAX, () => owner.said.includes('serving'));
 
   const second = start(settings(0, { HOLDFAST_HTTP_PORT: String(ports.nodes[1]?.http) }));
   expect(await second.ended).toBe(1);
@@ -87,7 +87,7 @@ it('joins a cluster by the DNS name of a member, although another seed is gone',
   const [gone] = await freePorts(1);
   const seeds = `127.0.0.1:${gone},${founder.address.replace('127.0.0.1', 'localhost')}`;
   await processes.start(2, { HOLDFAST_SEEDS: seeds });
-  await until('node 2 joins', PATIENCE_MS, () =>
+  await until('node 2 joins', WAIT_MS_MAX, () =>
     processes.log.some((line) => line.includes('joins the cluster')),
   );
   await using db = await connect(`holdfast://${founder.address}`);
@@ -121,7 +121,7 @@ it('requires TLS and a token when configured, and accepts a gateway that has bot
 
   const secure = { ...half, HOLDFAST_TLS_KEY_FILE: HOLDFAST_TLS_KEY_FILE! };
   const node = start(settings(0, { ...secure, HOLDFAST_DATA_DIRECTORY: join(directory, 'secure') }));
-  await until('the node serves', PATIENCE_MS, () => node.said.includes('serving'));
+  await until('the node serves', WAIT_MS_MAX, () => node.said.includes('serving'));
   const seeds = `127.0.0.1:${ports.nodes[0]?.tcp}`;
   const edge = {
     HOLDFAST_SEEDS: seeds,
@@ -136,7 +136,7 @@ it('requires TLS and a token when configured, and accepts a gateway that has bot
     [secretsOf('gateway'), true],
   ] as const) {
     const gateway = start({ ...edge, ...secrets }, 'gateway');
-    await until('the gateway listens', PATIENCE_MS, () => gateway.said.includes('serving'));
+    await until('the gateway listens', WAIT_MS_MAX, () => gateway.said.includes('serving'));
     const url = `http://127.0.0.1:${ports.gateway}/v1/keyspaces/default/keys/k`;
     // Who has nobody to speak to says so at the deadline; who has gets the time of a first handshake.
     const headers = { 'holdfast-deadline-ms': gotThrough ? '20000' : '1000' };
@@ -159,7 +159,7 @@ it('creates private files, and warns about a directory that others can read', as
     rmSync(data, { recursive: true, force: true });
     if (isOpen) mkdirSync(data, 0o755);
     const node = start(settings(0, { HOLDFAST_DATA_DIRECTORY: data }));
-    await until('the node serves', PATIENCE_MS, () => node.said.includes('serving'));
+    await until('the node serves', WAIT_MS_MAX, () => node.said.includes('serving'));
     const names = readdirSync(data, { recursive: true, encoding: 'utf8' });
     expect(names).toContain(join('tree', 'MANIFEST'));
     const open = names.filter((name) => (statSync(join(data, name)).mode & 0o077) !== 0);
@@ -172,7 +172,7 @@ it('creates private files, and warns about a directory that others can read', as
 
 it('names the address that is in use', async () => {
   const owner = start(settings(0));
-  await until('the owner serves', PATIENCE_MS, () => owner.said.includes('serving'));
+  await until('the owner serves', WAIT_MS_MAX, () => owner.said.includes('serving'));
   const late = start(settings(0, { HOLDFAST_DATA_DIRECTORY: join(directory, 'other') }));
   expect(await late.ended).toBe(1);
   expect(late.said.at(-1)).toContain('EADDRINUSE');

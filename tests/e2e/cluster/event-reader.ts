@@ -48,10 +48,10 @@ export class EventReader {
   }
 
   /** Resolves when `holds` does; looked at whenever something has come. */
-  async until(holds: () => boolean, what: string, patienceMs = 30_000): Promise<void> {
-    const deadline = Date.now() + patienceMs;
+  async until(holds: () => boolean, what: string, timeoutMs = 30_000): Promise<void> {
+    const deadline = Date.now() + timeoutMs;
     while (!holds()) {
-      if (Date.now() > deadline) throw new Error(`${what}: not within ${patienceMs} ms`);
+      if (Date.now() > deadline) throw new Error(`${what}: not within ${timeoutMs} ms`);
       await new Promise<void>((resolve) => {
         const wake = (): void => {
           clearTimeout(timer);

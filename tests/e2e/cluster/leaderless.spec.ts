@@ -1,7 +1,7 @@
 import { REPLICA_PLACES } from '@holdfast/catalog';
 import { until } from '@holdfast/launcher';
 import { beforeAll, expect, it, onTestFailed } from 'vitest';
-import { PATIENCE_MS, sharedCluster, TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, sharedCluster, TestCluster } from '../../framework/cluster.ts';
 import { command } from '../../framework/command.ts';
 import { type Answer, jsonOf } from '../../framework/http.ts';
 import { outage } from '../../framework/outage.ts';
@@ -10,7 +10,7 @@ import { connect } from '../../framework/patient-client.ts';
 let cluster: TestCluster;
 beforeAll(async () => {
   cluster = await sharedCluster();
-}, 2 * PATIENCE_MS);
+}, 2 * WAIT_MS_MAX);
 
 const JSON_TYPE = { 'content-type': 'application/json' };
 const KEYS = '/v1/keyspaces/carts/keys';
@@ -18,7 +18,7 @@ const LEVEL = 'holdfast-consistency';
 
 it('every kind of write has a level and a window of revisions', async () => {
   const { http } = cluster;
-  const replication = { mode: 'async', values: 'counter' };
+  const replication = { mode: 'leaderless', values: 'counter' };
   const body = JSON.stringify({ name: 'hits', replication });
   expect((await http.request('POST', '/v1/keyspaces', { body, headers: JSON_TYPE })).status).toBe(201);
   const writes = [
@@ -36,7 +36,7 @@ it('every kind of write has a level and a window of revisions', async () => {
       revision: expect.any(Number),
     });
     expect((await http.request(method, `${target}consistency=all`)).headers[LEVEL]).toBe(
-      'asked=all, served=all',
+      'requested=all, served=all',
     );
   }
   expect((await http.request('DELETE', '/v1/keyspaces/hits?confirm=hits')).status).toBeLessThan(300);
@@ -47,7 +47,7 @@ it('a leaderless keyspace serves its clients while two of three nodes are dead',
   const { http } = cluster;
   const create = (body: object): Promise<Answer> =>
     http.request('POST', '/v1/keyspaces', { body: JSON.stringify(body), headers: JSON_TYPE });
-  const replication = { mode: 'async', factor: 3, write: 1, read: 1 };
+  const replication = { mode: 'leaderless', factor: 3, write: 1, read: 1 };
   const made = await create({ name: 'carts', replication });
   expect([made.status, jsonOf(made)]).toMatchObject([201, { replication }]);
   const key = await http.request('POST', '/v1/api-keys', {
@@ -58,15 +58,15 @@ it('a leaderless keyspace serves its clients while two of three nodes are dead',
   const token = (jsonOf(key) as { readonly key: string }).key;
   const before = await http.request('PUT', `${KEYS}/before?consistency=all`, { body: 'a' });
   expect([before.headers[LEVEL], before.body.toString()]).toEqual([
-    'asked=all, served=all',
+    'requested=all, served=all',
     expect.any(String),
   ]);
 
   const figures = await outage(cluster, 'carts', token, async (shop) => {
     const written = await shop.request('PUT', `${KEYS}/42`, { body: '["pen"]', headers: JSON_TYPE });
-    expect([written.status, written.headers[LEVEL]]).toEqual([200, 'asked=one, served=one']);
+    expect([written.status, written.headers[LEVEL]]).toEqual([200, 'requested=one, served=one']);
     const read = await shop.request('GET', `${KEYS}/42`);
-    expect([read.body.toString(), read.headers[LEVEL]]).toEqual(['["pen"]', 'asked=one, served=one']);
+    expect([read.body.toString(), read.headers[LEVEL]]).toEqual(['["pen"]', 'requested=one, served=one']);
     expect((await shop.request('DELETE', `${KEYS}/before`)).status).toBe(200);
     expect((await shop.request('GET', `${KEYS}/before`)).status).toBe(404);
     expect((await shop.request('PUT', `${KEYS}/42?consistency=quorum`, { body: 'x' })).problem).toMatchObject(
@@ -76,7 +76,7 @@ it('a leaderless keyspace serves its clients while two of three nodes are dead',
       },
     );
     expect((await http.request('GET', '/readyz')).status).toBe(200);
-    await until('a load balancer can see that strong keyspaces do not work', PATIENCE_MS, async () => {
+    await until('a load balancer can see that strong keyspaces do not work', WAIT_MS_MAX, async () => {
       return (await http.request('GET', '/readyz?strong')).status === 503;
     });
   });
@@ -89,7 +89,7 @@ it('a leaderless keyspace serves its clients while two of three nodes are dead',
   const listed = await http.request('GET', `${KEYS}?prefix=4`);
   expect([jsonOf(listed), listed.headers[LEVEL]]).toMatchObject([
     { rows: [{ key: '42' }] },
-    'asked=one, served=one',
+    'requested=one, served=one',
   ]);
 
   const refused = [
@@ -123,11 +123,11 @@ it.each(['gatewayUrl', 'nodesUrl'] as const)(
   'a paused replica does not bring back a deleted value: %s',
   async (url) => {
     await using db = await connect(cluster[url], {
-      deadlineMs: PATIENCE_MS,
+      deadlineMs: WAIT_MS_MAX,
       ...(url === 'gatewayUrl' && { token: cluster.rootKey }),
     });
     const name = url.toLowerCase();
-    await db.keyspaces.create(name, { replication: { mode: 'async', write: 2, read: 2 } });
+    await db.keyspaces.create(name, { replication: { mode: 'leaderless', write: 2, read: 2 } });
     const rows = db.keyspace<string>(name);
     const replicas = await db.keyspaces.replicas(name);
     // A revision names the place of the replica that has assigned it.
@@ -147,8 +147,8 @@ it.each(['gatewayUrl', 'nodesUrl'] as const)(
 
 it('`cluster remove` keeps the only copy of a keyspace, and refuses while that is unreachable', async () => {
   await using own = await TestCluster.start();
-  await using db = await connect(own.gatewayUrl, { token: own.rootKey, deadlineMs: PATIENCE_MS });
-  await db.keyspaces.create('single', { replication: { mode: 'async', factor: 1 } });
+  await using db = await connect(own.gatewayUrl, { token: own.rootKey, deadlineMs: WAIT_MS_MAX });
+  await db.keyspaces.create('single', { replication: { mode: 'leaderless', factor: 1 } });
   const rows = db.keyspace<number>('single');
   await rows.setMany(Array.from({ length: 2000 }, (_, i) => [`row-${i}`, i] as const));
   const [{ node }] = await db.keyspaces.replicas('single');

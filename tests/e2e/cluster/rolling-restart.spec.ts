@@ -2,7 +2,7 @@ import { type Child, freePorts, until } from '@holdfast/launcher';
 import { expect, it, onTestFinished } from 'vitest';
 import { Pool } from 'undici';
 import { Balancer, hasBalancer } from '../../framework/balancer.ts';
-import { PATIENCE_MS, sharedCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, sharedCluster } from '../../framework/cluster.ts';
 import { startGateway } from '../../framework/further-gateway.ts';
 
 const CALLERS = 8;
@@ -14,7 +14,7 @@ const ROUNDS = Number(process.env['ROUNDS'] ?? 1);
 
 it.skipIf(!hasBalancer)(
   'two gateways behind a balancer and three data nodes are restarted in turn, and no request fails',
-  { timeout: ROUNDS * 8 * PATIENCE_MS },
+  { timeout: ROUNDS * 8 * WAIT_MS_MAX },
   async () => {
     const cluster = await sharedCluster();
     const [first = 0, second = 0] = await freePorts(2);
@@ -63,7 +63,7 @@ it.skipIf(!hasBalancer)(
         expect(await gateways[i].ended).toEqual({ code: 0, signal: null });
         gateways[i] = await start(port);
         const before = done;
-        await until('requests go on', PATIENCE_MS, () => done > before + 100);
+        await until('requests go on', WAIT_MS_MAX, () => done > before + 100);
         await balancer.hasBoth();
       }
       for (const node of cluster.nodes) {

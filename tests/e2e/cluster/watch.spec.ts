@@ -1,14 +1,14 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { beforeAll, describe, expect, it, onTestFailed } from 'vitest';
-import { PATIENCE_MS, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
 import { EventReader } from './event-reader.ts';
 import { jsonOf } from '../../framework/http.ts';
 
 let cluster: TestCluster;
 beforeAll(async () => {
   cluster = await sharedCluster();
-}, 2 * PATIENCE_MS);
+}, 2 * WAIT_MS_MAX);
 
 const WATCH = '/v1/keyspaces/default/watch';
 
@@ -81,7 +81,7 @@ describe('changes over HTTP', () => {
     };
     await write(100);
     // The default keyspace begins with range 2, which holds these keys.
-    const leader = await cluster.leaderOf(2);
+    const leader = await cluster.findLeader(2);
     const [ending] = await Promise.all([cluster.end(leader, 'SIGKILL'), write(200)]);
     expect(ending?.signal).toBe('SIGKILL');
     await http.put('b-kill-last', '-1');

@@ -25,7 +25,7 @@ interface Described {
 
 const RUNS = 80;
 /** A deadline that is always met here, in milliseconds. */
-const PATIENT_MS = 2000;
+const LONG_DEADLINE_MS = 2000;
 const document = apiDocument('0.0.0');
 const described = Object.entries(document.paths).flatMap(([path, item]) =>
   Object.entries(item).map(([method, operation]): Described => {
@@ -119,7 +119,7 @@ describe.each(described)('$method $path', (operation) => {
         const text = endless ? '' : await answer.body.text();
         const context = `${method} ${target} ${JSON.stringify(headers)} ${body} -> ${status} ${text.slice(0, 300)}`;
         // A deadline of a few milliseconds can pass, and HEAD has no body with the reason.
-        const hasty = Number(headers['Holdfast-Deadline-Ms'] ?? PATIENT_MS) < PATIENT_MS;
+        const hasty = Number(headers['Holdfast-Deadline-Ms'] ?? LONG_DEADLINE_MS) < LONG_DEADLINE_MS;
         const late =
           hasty && status === 503 && (method === 'HEAD' || /HF_(TIMEOUT|DEADLINE_EXCEEDED)/.test(text));
         expect(status < 500 || status === 501 || late, context).toBe(true);

@@ -2,7 +2,7 @@ import { until } from '@holdfast/launcher';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CHROMIUM, openBrowser } from '../../../tools/dashboard/open-browser.ts';
-import { PATIENCE_MS, TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, TestCluster } from '../../framework/cluster.ts';
 
 const VALUE = '<img src=x onerror="document.title = 1">';
 
@@ -17,12 +17,12 @@ describe.skipIf(CHROMIUM === undefined)('the dashboard, in a browser', () => {
     cluster = await TestCluster.start();
     browser = await openBrowser();
     page = await browser.newPage();
-    page.setDefaultTimeout(PATIENCE_MS);
+    page.setDefaultTimeout(WAIT_MS_MAX);
     page.on('pageerror', ({ message }) => complaints.push(message));
     page.on('console', (message) => {
       if (/policy|trusted/i.test(message.text())) complaints.push(message.text());
     });
-  }, 2 * PATIENCE_MS);
+  }, 2 * WAIT_MS_MAX);
 
   afterAll(async () => {
     await browser?.close();
@@ -115,7 +115,7 @@ describe.skipIf(CHROMIUM === undefined)('the dashboard, in a browser', () => {
 
   it('shows which keys are busy', async () => {
     await open('?view=heatmap&last=5m');
-    await until('a hot key has a row', PATIENCE_MS, async () => {
+    await until('a hot key has a row', WAIT_MS_MAX, async () => {
       await Promise.all(Array.from({ length: 50 }, () => cluster.http.get('hot')));
       return page.getByRole('button', { name: 'default/hot' }).isVisible();
     });

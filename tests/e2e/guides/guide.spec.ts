@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { blocksOf, examplesOf } from '../../framework/page-examples.ts';
-import { PATIENCE_MS, ROOT, TestCluster } from '../../framework/cluster.ts';
+import { iterateBlocks, examplesOf } from '../../framework/page-examples.ts';
+import { WAIT_MS_MAX, ROOT, TestCluster } from '../../framework/cluster.ts';
 
 /** Pages whose examples need tokens: they are run as they stand, in their order, and print what the page says. */
 const PAGES = ['auth.md', 'browsers.md', 'cli.md', 'queries.md', 'jobs.md', 'backups.md'];
@@ -24,7 +24,7 @@ beforeAll(async () => {
     `#!/bin/sh\nexec '${process.execPath}' '${join(ROOT, 'apps/cli/bin/holdfast.js')}' "$@"\n`,
   );
   chmodSync(command, 0o755);
-}, 2 * PATIENCE_MS);
+}, 2 * WAIT_MS_MAX);
 afterAll(async () => {
   await cluster[Symbol.asyncDispose]();
   rmSync(directory, { recursive: true, force: true });
@@ -35,13 +35,13 @@ describe.each(PAGES)('%s', (name) => {
   const examples = examplesOf(page, 'bash');
 
   it('states the output of every example', () => {
-    expect(examples.length).toBe(blocksOf(page, 'bash'));
+    expect(examples.length).toBe(iterateBlocks(page, 'bash'));
   });
 
   it.each(examples)('$title', async ({ code, output }) => {
     const { stdout } = await run('bash', ['-uo', 'pipefail', '-c', code], {
       cwd: directory,
-      timeout: PATIENCE_MS,
+      timeout: WAIT_MS_MAX,
       env: {
         PATH: `${directory}:${process.env['PATH']}`,
         HOME: directory,
@@ -74,7 +74,7 @@ it('README: what a reader tries first works as it stands', async () => {
     .split('\n');
   const known = lines.findIndex((line) => line.includes('<revision>'));
   const play = async (script: readonly string[]): Promise<string> => {
-    const options = { cwd: directory, timeout: PATIENCE_MS };
+    const options = { cwd: directory, timeout: WAIT_MS_MAX };
     const { stdout } = await run('bash', ['-uo', 'pipefail', '-c', script.join('\n')], options);
     return stdout;
   };

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePorts, until } from '@holdfast/launcher';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { PATIENCE_MS, ROOT, TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, ROOT, TestCluster } from '../../framework/cluster.ts';
 
 const CHROMIUM = ['chromium', 'chromium-browser', 'google-chrome'].find(
   (name) => spawnSync(name, ['--version']).status === 0,
@@ -56,7 +56,7 @@ beforeAll(async () => {
   });
   listener.listen(0, '127.0.0.1');
   await once(listener, 'listening');
-}, 2 * PATIENCE_MS);
+}, 2 * WAIT_MS_MAX);
 
 afterAll(async () => {
   for (const child of processes) {
@@ -86,7 +86,7 @@ it.skipIf(CHROMIUM === undefined)('a page of another origin lists and follows ke
   const address = `http://127.0.0.1:${pagePort}/`;
   await until(
     'the page is served',
-    PATIENCE_MS,
+    WAIT_MS_MAX,
     async () => (await fetch(address).catch(() => undefined))?.ok,
   );
   start(
@@ -107,10 +107,10 @@ it.skipIf(CHROMIUM === undefined)('a page of another origin lists and follows ke
     ],
     {},
   );
-  await until('the page has listed', PATIENCE_MS, () => shown === 'orders/1: tea');
+  await until('the page has listed', WAIT_MS_MAX, () => shown === 'orders/1: tea');
   await put('2', 'rice');
-  await until('the page has followed', PATIENCE_MS, () => shown === 'orders/1: tea\norders/2: rice');
+  await until('the page has followed', WAIT_MS_MAX, () => shown === 'orders/1: tea\norders/2: rice');
   await cluster.http.request('DELETE', '/v1/keyspaces/default/keys/orders/1');
-  await until('the page has followed', PATIENCE_MS, () => shown === 'orders/2: rice');
+  await until('the page has followed', WAIT_MS_MAX, () => shown === 'orders/2: rice');
   expect(cluster.log).not.toContain('hft_');
 });

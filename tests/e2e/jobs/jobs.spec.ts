@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { until } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { PATIENCE_MS, ROOT, TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, ROOT, TestCluster } from '../../framework/cluster.ts';
 import { AdminProcesses } from '../../framework/admin-processes.ts';
 import { connect } from '../../framework/patient-client.ts';
 
@@ -21,7 +21,7 @@ let admins: AdminProcesses;
 beforeAll(async () => {
   cluster = await TestCluster.start();
   admins = new AdminProcesses(cluster);
-}, 2 * PATIENCE_MS);
+}, 2 * WAIT_MS_MAX);
 afterAll(async () => {
   admins[Symbol.dispose]();
   await cluster[Symbol.asyncDispose]();
@@ -59,13 +59,13 @@ describe('jobs of real processes', () => {
       kind: 'index-rebuild',
       parameters,
     });
-    const running = await until('the job runs', PATIENCE_MS, async () => {
+    const running = await until('the job runs', WAIT_MS_MAX, async () => {
       const job = await admins.call<Job>(first.url, 'GET', `/v1/jobs/${id}`);
       return job.runner !== undefined && job;
     });
     first.process.signal('SIGKILL');
     const second = await admins.start();
-    const done = await until('the job is done', PATIENCE_MS, async () => {
+    const done = await until('the job is done', WAIT_MS_MAX, async () => {
       const job = await admins.call<Job>(second.url, 'GET', `/v1/jobs/${id}`);
       return job.state === 'done' && job;
     });

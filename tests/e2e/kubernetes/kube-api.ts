@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { freePorts, HopelessError, until } from '@holdfast/launcher';
+import { freePorts, UnrecoverableError, until } from '@holdfast/launcher';
 
 const START_MS_MAX = 60_000;
 const TOKEN = 'administrator-of-this-test';
@@ -80,7 +80,7 @@ export class KubeApi implements AsyncDisposable {
     try {
       await until('the Kubernetes API is ready', START_MS_MAX, async () => {
         const ended = programs.find(({ output }) => output.hasEnded);
-        if (ended !== undefined) throw new HopelessError(ended.output.text);
+        if (ended !== undefined) throw new UnrecoverableError(ended.output.text);
         return (await api.kubectl('get', '--raw=/readyz')) === 'ok';
       });
     } catch (error) {

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect } from 'vitest';
-import { blocksOf, examplesOf } from '../../framework/page-examples.ts';
+import { iterateBlocks, examplesOf } from '../../framework/page-examples.ts';
 import { ROOT } from '../../framework/cluster.ts';
 
 const PACKAGE = join(ROOT, 'packages', 'server');
@@ -38,7 +38,7 @@ export class PageSession {
   /** Runs all blocks, and compares what they print with the page. */
   async check(): Promise<void> {
     const examples = examplesOf(this.page, 'bash');
-    expect(examples.length).toBe(blocksOf(this.page, 'bash'));
+    expect(examples.length).toBe(iterateBlocks(this.page, 'bash'));
     const script = examples.map(({ code }) => `${code}\necho '${END}'`).join('\n');
     // A group of its own: it ends with everything that it has started.
     // Without `--norc`, bash takes the socket at its input for a remote shell, and reads the settings of the machine.

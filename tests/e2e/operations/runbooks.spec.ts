@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { until } from '@holdfast/launcher';
 import { expect, it } from 'vitest';
-import { PATIENCE_MS, ROOT, START_MS, TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, ROOT, START_MS, TestCluster } from '../../framework/cluster.ts';
 import { command, type Ended } from '../../framework/command.ts';
 import { run } from './page-session.ts';
 
@@ -70,7 +70,7 @@ it('the commands show and do what the pages say', { timeout: START_MS }, async (
 
   // observe.md: `kill -USR2`, and from the id in a response to its line in the log.
   const logged = (part: string): Promise<unknown> =>
-    until(`the log has ${part}`, PATIENCE_MS, () => Promise.resolve(cluster.log.includes(part)));
+    until(`the log has ${part}`, WAIT_MS_MAX, () => Promise.resolve(cluster.log.includes(part)));
   cluster.signal('gateway', 'SIGUSR2');
   await logged('"now":"debug"');
   const { headers } = await cluster.http.put('hello', 'world');
@@ -80,7 +80,7 @@ it('the commands show and do what the pages say', { timeout: START_MS }, async (
 
   // node-not-ready.md and range-without-leader.md: what a node without a majority reports.
   await Promise.all(['node-2', 'node-3'].map((name) => cluster.end(name, 'SIGKILL')));
-  const report = await until('the node is not ready', PATIENCE_MS, async () => {
+  const report = await until('the node is not ready', WAIT_MS_MAX, async () => {
     const response = await fetch(`http://${cluster.metricsTargets.node[0]}/readyz`);
     const body = (await response.json()) as { readonly leaderless?: readonly number[] };
     return body.leaderless?.includes(1) === true && body;

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { answersOk, freePorts, until } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { PATIENCE_MS, ROOT, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, ROOT, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
 
 interface Proxy {
   readonly name: string;
@@ -83,7 +83,7 @@ let running: ChildProcess | undefined;
 beforeAll(async () => {
   cluster = await sharedCluster();
   directory = mkdtempSync(join(tmpdir(), 'holdfast-proxies-'));
-}, 2 * PATIENCE_MS);
+}, 2 * WAIT_MS_MAX);
 afterAll(async () => {
   rmSync(directory, { recursive: true, force: true });
 });
@@ -112,7 +112,7 @@ async function start({ name, files, program, args, frame = (text) => text }: Pro
   }
   running = spawn(program, args, { cwd: folder, stdio: 'inherit' });
   const url = `http://127.0.0.1:${port}`;
-  await until(`${name} serves`, PATIENCE_MS, () => answersOk(`${url}/readyz`));
+  await until(`${name} serves`, WAIT_MS_MAX, () => answersOk(`${url}/readyz`));
   return url;
 }
 
@@ -133,7 +133,7 @@ it('finds nothing without a proxy', async () => {
 describe.each(PROXIES)('$name', (proxy) => {
   it.skipIf(!isInstalled(proxy.program))(
     'changes nothing with the configuration of the guide',
-    { timeout: 3 * PATIENCE_MS },
+    { timeout: 3 * WAIT_MS_MAX },
     async () => {
       try {
         expect(await doctor(await start(proxy), '--hold', proxy.hold ?? '0s')).toEqual([]);

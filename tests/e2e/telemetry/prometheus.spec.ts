@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { answersOk, freePorts, until } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { DASHBOARDS } from '../../../infra/grafana/source/dashboards.ts';
-import { PATIENCE_MS, TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, TestCluster } from '../../framework/cluster.ts';
 
 const PROMETHEUS = join(dirname(dirname(dirname(import.meta.dirname))), 'infra', 'prometheus');
 const hasPrometheus = spawnSync('prometheus', ['--version']).status === 0;
@@ -66,7 +66,7 @@ describe.skipIf(!hasPrometheus)('a real Prometheus that scrapes a live cluster',
       ],
       { stdio: 'ignore' },
     );
-    await until('Prometheus is ready', PATIENCE_MS, () => answersOk(`${url}/-/ready`));
+    await until('Prometheus is ready', WAIT_MS_MAX, () => answersOk(`${url}/-/ready`));
     // Rates need two scrapes with every kind of work before them.
     const work = async (): Promise<boolean> => {
       await cluster.http.put('key', 'value');
@@ -76,8 +76,8 @@ describe.skipIf(!hasPrometheus)('a real Prometheus that scrapes a live cluster',
       const [scraped] = await query('min(count_over_time(up[1m])) > 4 and count(up == 1) == 5');
       return scraped !== undefined;
     };
-    await until('every process was scraped several times', PATIENCE_MS, work);
-  }, 4 * PATIENCE_MS);
+    await until('every process was scraped several times', WAIT_MS_MAX, work);
+  }, 4 * WAIT_MS_MAX);
 
   afterAll(async () => {
     prometheus?.kill();

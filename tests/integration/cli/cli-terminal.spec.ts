@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { PATIENCE_MS, ROOT, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, ROOT, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
 import { command } from '../../framework/command.ts';
 
 const hasScript = spawnSync('script', ['--version']).stdout?.toString().includes('util-linux') ?? false;
@@ -62,7 +62,7 @@ describe.skipIf(!hasScript)('in a terminal (skipped without `script` of util-lin
       join(folder, 'in.ndjson'),
       '{"key":"a","value":1}\n{"key":"b","value":1,"content_type":"\u00e4"}\n',
     );
-  }, 2 * PATIENCE_MS);
+  }, 2 * WAIT_MS_MAX);
 
   it.each([
     ['import in.ndjson -k terminal', [/^line 2: /, /^1 rows/]],

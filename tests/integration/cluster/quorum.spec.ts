@@ -1,11 +1,11 @@
 import { until } from '@holdfast/launcher';
 import { beforeAll, expect, it, onTestFailed } from 'vitest';
-import { PATIENCE_MS, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
 
 let cluster: TestCluster;
 beforeAll(async () => {
   cluster = await sharedCluster();
-}, 2 * PATIENCE_MS);
+}, 2 * WAIT_MS_MAX);
 
 /** The range of the keys that begin with `a`. */
 const RANGE = 2;
@@ -14,7 +14,7 @@ const DEADLINE_MS = 1000;
 it('without a quorum: 503 with an honest outcome, eventual reads go on, and all is well afterwards', async () => {
   onTestFailed(() => console.log(cluster.log));
   const { http } = cluster;
-  const survivor = await cluster.leaderOf(RANGE);
+  const survivor = await cluster.findLeader(RANGE);
   await http.put('a/stays', 'before');
   const others = cluster.nodes.filter((name) => name !== survivor);
   await Promise.all(others.map((name) => cluster.end(name, 'SIGKILL')));
@@ -39,9 +39,9 @@ it('without a quorum: 503 with an honest outcome, eventual reads go on, and all 
   expect(eventual.status).toBe(200);
   expect(eventual.body.toString()).toBe('before');
   expect(eventual.headers['holdfast-consistency']).toMatch(
-    /^asked=eventual, served=eventual, staleness-ms=unknown, role=follower$/,
+    /^requested=eventual, served=eventual, staleness-ms=unknown, role=follower$/,
   );
-  await until('the gateway is not ready', PATIENCE_MS, async () => {
+  await until('the gateway is not ready', WAIT_MS_MAX, async () => {
     return (await http.request('GET', '/readyz')).status === 503;
   });
   expect((await http.request('GET', '/healthz')).status).toBe(200);

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { blocksOf, examplesOf } from '../../framework/page-examples.ts';
+import { iterateBlocks, examplesOf } from '../../framework/page-examples.ts';
 import { GatewayUnderTest } from '../../framework/gateway-under-test.ts';
 
 /** The examples of the guide are run as they stand, in the order in which they stand, and print what the page says. */
@@ -38,7 +38,7 @@ describe.each(PAGES)('%s', async (name) => {
   }));
 
   it('states the output of every example', () => {
-    expect(examples.length).toBe(blocksOf(page, 'bash'));
+    expect(examples.length).toBe(iterateBlocks(page, 'bash'));
   });
 
   it.each(examples)('$title', async ({ code, output }) => {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, expect, it } from 'vitest';
 import { examplesOf } from '../../framework/page-examples.ts';
-import { PATIENCE_MS, ROOT, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, ROOT, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
 
 const run = promisify(execFile);
 const page = await readFile(join(ROOT, 'docs', 'guide', 'watch.md'), 'utf8');
@@ -13,7 +13,7 @@ const examples = examplesOf(page, 'bash');
 let cluster: TestCluster;
 beforeAll(async () => {
   cluster = await sharedCluster();
-}, 2 * PATIENCE_MS);
+}, 2 * WAIT_MS_MAX);
 
 it('has examples', () => {
   expect(examples).toHaveLength(2);

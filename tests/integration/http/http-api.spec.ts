@@ -1,12 +1,12 @@
 import { connect } from 'node:net';
 import { beforeAll, describe, expect, it, onTestFailed } from 'vitest';
-import { PATIENCE_MS, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
 import { keyPath } from '../../framework/http.ts';
 
 let cluster: TestCluster;
 beforeAll(async () => {
   cluster = await sharedCluster();
-}, 2 * PATIENCE_MS);
+}, 2 * WAIT_MS_MAX);
 
 const KEYS = '/v1/keyspaces/default/keys';
 const VALUE_BYTES_MAX = 1024 * 1024;
@@ -24,7 +24,7 @@ describe('a value', () => {
     expect(get.headers['etag']).toBe(put.headers['etag']);
     expect(get.headers['etag']).toBe(`"${String(get.headers['holdfast-revision'])}"`);
     expect(get.headers['holdfast-consistency']).toBe(
-      'asked=strong, served=strong, staleness-ms=0, role=leader',
+      'requested=strong, served=strong, staleness-ms=0, role=leader',
     );
     const head = await http.request('HEAD', keyPath('binary'));
     expect(head.headers).toMatchObject({ 'content-length': '1000', etag: get.headers['etag'] });

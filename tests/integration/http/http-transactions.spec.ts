@@ -1,12 +1,12 @@
 import { TRANSACTION_STEPS_MAX } from '@holdfast/wire';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { PATIENCE_MS, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
 import { keyPath } from '../../framework/http.ts';
 
 let cluster: TestCluster;
 beforeAll(async () => {
   cluster = await sharedCluster();
-}, 2 * PATIENCE_MS);
+}, 2 * WAIT_MS_MAX);
 
 type Fields = Readonly<Record<string, string>>;
 async function post(path: string, body: unknown, headers: Fields = {}) {

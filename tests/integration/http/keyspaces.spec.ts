@@ -1,13 +1,13 @@
 import { until } from '@holdfast/launcher';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { PATIENCE_MS, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
 import { type Answer, Http, jsonOf } from '../../framework/http.ts';
 import { connect } from '../../framework/patient-client.ts';
 
 let cluster: TestCluster;
 beforeAll(async () => {
   cluster = await sharedCluster();
-}, 2 * PATIENCE_MS);
+}, 2 * WAIT_MS_MAX);
 
 const PATH = '/v1/keyspaces';
 const JSON_HEADERS = { 'content-type': 'application/json' };
@@ -79,7 +79,7 @@ describe('keyspaces over HTTP', () => {
     const elsewhere = await write('default', 'first');
     await write('default', 'second');
     // Each node learns of it within a tick of the change.
-    await expect.poll(async () => (await read('brief', then)).status, { timeout: PATIENCE_MS }).toBe(410);
+    await expect.poll(async () => (await read('brief', then)).status, { timeout: WAIT_MS_MAX }).toBe(410);
     expect((await read('brief', then)).problem.code).toBe('HF_COMPACTED');
     expect((await read('default', elsewhere)).body.toString()).toBe('first');
     expect((await cluster.http.request('GET', `${PATH}/brief/keys/k`)).body.toString()).toBe('second');
@@ -88,7 +88,7 @@ describe('keyspaces over HTTP', () => {
     const longer = await send('PATCH', `${PATH}/brief`, { retention_ms: 86_400_000 });
     expect(jsonOf(longer)).toMatchObject({ retention_ms: 86_400_000 });
     await expect
-      .poll(async () => (await read('brief', then)).body.toString(), { timeout: PATIENCE_MS })
+      .poll(async () => (await read('brief', then)).body.toString(), { timeout: WAIT_MS_MAX })
       .toBe('first');
     expect((await send('POST', PATH, { name: 'no', retention_ms: -1 })).status).toBe(400);
   });
@@ -145,7 +145,7 @@ describe('keyspaces over HTTP', () => {
     await using db = await connect(cluster.nodesUrl);
     await until(
       'its values to be gone',
-      PATIENCE_MS,
+      WAIT_MS_MAX,
       async () => (await db.keyspaces.deleted()).length === 0,
     );
   });
@@ -155,7 +155,7 @@ describe('keyspaces over HTTP', () => {
     ['no name', 'POST', PATH, {}, 400, 'HF_BAD_REQUEST'],
     ['a setting that there is not', 'POST', PATH, { name: 'x', colour: 1 }, 400, 'HF_BAD_REQUEST'],
     ['a negative limit', 'POST', PATH, { name: 'x', key_bytes_max: -1 }, 400, 'HF_BAD_REQUEST'],
-    ['an unsupported kind', 'POST', PATH, { name: 'x', replication: 'async' }, 400, 'HF_BAD_REQUEST'],
+    ['an unsupported kind', 'POST', PATH, { name: 'x', replication: 'leaderless' }, 400, 'HF_BAD_REQUEST'],
     ['a keyspace that there is not', 'PATCH', `${PATH}/nobody`, {}, 404, 'HF_KEYSPACE_NOT_FOUND'],
     ['what is no name', 'PATCH', `${PATH}/%00`, {}, 404, 'HF_KEYSPACE_NOT_FOUND'],
   ])('are refused for %s', async (_, method, path, body, status, code) => {

@@ -1,6 +1,6 @@
 import { until } from '@holdfast/launcher';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { PATIENCE_MS, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
 import { Http, jsonOf } from '../../framework/http.ts';
 
 const HEADERS = { 'content-type': 'application/json' };
@@ -19,7 +19,7 @@ beforeAll(async () => {
   const body = JSON.stringify({ name: 'query', tenant: 'acme', grants });
   const made = await cluster.http.request('POST', '/v1/api-keys', { headers: HEADERS, body });
   acme = new Http(cluster.gatewayUrl, (jsonOf(made) as { readonly key: string }).key);
-}, 2 * PATIENCE_MS);
+}, 2 * WAIT_MS_MAX);
 afterAll(async () => {
   await acme.close();
 });
@@ -41,7 +41,7 @@ async function writeRows(prefix: string, count: number): Promise<void> {
 async function createIndex(name: string, fields: readonly string[]): Promise<void> {
   const path = `/v1/keyspaces/default/indexes/${name}`;
   await cluster.http.request('PUT', path, { headers: HEADERS, body: JSON.stringify({ fields }) });
-  await until(`the index ${name}`, PATIENCE_MS, async () => {
+  await until(`the index ${name}`, WAIT_MS_MAX, async () => {
     const index = jsonOf(await cluster.http.request('GET', `${path}?settings`));
     return (index as { readonly state: string }).state === 'ready';
   });

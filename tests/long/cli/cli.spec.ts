@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { until } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { PATIENCE_MS, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
 import { command, type Ended, type Running, startCommand } from '../../framework/command.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-cli-'));
@@ -11,7 +11,7 @@ const file = (name: string): string => join(folder, name);
 let cluster: TestCluster;
 beforeAll(async () => {
   cluster = await sharedCluster();
-}, 2 * PATIENCE_MS);
+}, 2 * WAIT_MS_MAX);
 afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
@@ -329,7 +329,7 @@ describe('an import', () => {
     );
     writeFileSync(file('resume.ndjson'), lines.join(''));
     const first = start(['import', 'resume.ndjson', '--rate', '1000'], overHttp());
-    await until('a checkpoint', PATIENCE_MS, () => statSync(file('resume.ndjson.import')).size > 0);
+    await until('a checkpoint', WAIT_MS_MAX, () => statSync(file('resume.ndjson.import')).size > 0);
     first.process.kill('SIGINT');
     const interrupted = await first.ended;
     expect(interrupted.code).toBe(2);

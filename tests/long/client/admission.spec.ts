@@ -68,13 +68,13 @@ describe('answers that are larger than their questions', () => {
     const beforeBytes = process.memoryUsage().arrayBuffers;
     peer.send(batch.toFrame(pureKernels, 1, PROTOCOL_VERSION_MAX, EVENTUAL));
     let largestBytes = 0;
-    const look = async (): Promise<void> => {
+    const poll = async (): Promise<void> => {
       await turn();
       largestBytes = Math.max(largestBytes, process.memoryUsage().arrayBuffers - beforeBytes);
     };
     // The request has arrived: its first values wait for the peer.
-    while (largestBytes < MIB / 2) await look();
-    for (let turns = 0; turns < 200; turns++) await look();
+    while (largestBytes < MIB / 2) await poll();
+    for (let turns = 0; turns < 200; turns++) await poll();
     expect(largestBytes).toBeLessThan(32 * MIB);
     peer.socket.resume();
     const answers = await answersOf(peer, 1, BATCH_OPS_MAX);

@@ -351,7 +351,7 @@ const SURFACES: Readonly<Record<string, Surface>> = {
       record: [],
       status: [],
       ranges: [],
-      placementOf: [count],
+      getPlacement: [count],
       split: [nameOrId, key, call()],
       merge: [nameOrId, key, call()],
       move: [count, list([1], ['1'])],

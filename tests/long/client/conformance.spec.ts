@@ -15,7 +15,7 @@ import { LocalGateway, WAYS } from '../../framework/local-gateway.ts';
 import { connect } from '../../framework/patient-client.ts';
 
 /** The default deadline is too short for thousands of writes on a machine with other work. */
-const PATIENCE_MS = 30_000;
+const WAIT_MS_MAX = 30_000;
 
 let cluster: StoreNodes;
 let gateway: LocalGateway;
@@ -35,7 +35,7 @@ describe.each(WAYS)('over %s', (way) => {
   let target: string;
   beforeAll(async () => {
     target = way === 'http://' ? gateway.url : cluster.target;
-    db = await connect(target, { deadlineMs: PATIENCE_MS });
+    db = await connect(target, { deadlineMs: WAIT_MS_MAX });
     await db.keyspace('default').deleteRange({ prefix: '' });
   });
   afterAll(() => db.close());
@@ -543,7 +543,7 @@ describe.each(WAYS)('over %s', (way) => {
         await expect(db.keyspaces.create(name)).rejects.toMatchObject({ code: 'HF_KEYSPACE_INVALID' });
       }
       await expect(
-        db.keyspaces.create('later', { replication: { mode: 'async', factor: 3, write: 4 } }),
+        db.keyspaces.create('later', { replication: { mode: 'leaderless', factor: 3, write: 4 } }),
       ).rejects.toMatchObject({
         code: 'HF_KEYSPACE_INVALID',
       });
@@ -559,8 +559,8 @@ describe.each(WAYS)('over %s', (way) => {
     it('without a leader have replicas, which are repaired, and concurrent values', async () => {
       await using direct = await connect(cluster.target);
       const name = `carts-${way.slice(0, 4)}`;
-      const replication = { mode: 'async', factor: 3, write: 3, read: 1, values: 'concurrent' } as const;
-      const made = await db.keyspaces.create(name, { replication });
+      const replication = { mode: 'leaderless', factor: 3, write: 3, read: 1, values: 'concurrent' } as const;
+      const made = await db.keyspaces.create(name, { replication: { ...replication, mode: 'async' } });
       expect(made.replication).toMatchObject({ ...replication, replicas: [{}, {}, {}] });
       // It has no snapshots, so even a transaction that only reads is refused.
       const unordered = db.keyspace(name);
@@ -629,7 +629,7 @@ describe('requests that are repeated over HTTP', () => {
     });
 
   it('do not apply a transaction again after one of its keyspaces was recreated', async () => {
-    await using db = await connect(cluster.target, { deadlineMs: PATIENCE_MS });
+    await using db = await connect(cluster.target, { deadlineMs: WAIT_MS_MAX });
     for (const name of ['accounts', 'receipts', 'later']) await db.keyspaces.create(name);
     // Newer keyspaces are in another range, which has no record of the transaction.
     await db.cluster.split('later', 'a');
@@ -669,7 +669,7 @@ describe('requests that are repeated over HTTP', () => {
   });
 
   it('have the outcome unknown until the deletion of a range has reached its end', async () => {
-    await using db = await connect(cluster.target, { deadlineMs: PATIENCE_MS });
+    await using db = await connect(cluster.target, { deadlineMs: WAIT_MS_MAX });
     await db.keyspace('default').setMany(['a', 'b', 'c'].map((key) => [`partial/${key}`, 1]));
     const outcomeWith = async (limit: number): Promise<unknown> => {
       const key = `delete-${limit}`;

@@ -1,12 +1,12 @@
 import { until } from '@holdfast/launcher';
 import { beforeAll, describe, expect, it, onTestFailed } from 'vitest';
-import { PATIENCE_MS, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
 import { Workload } from '../../framework/workload.ts';
 
 let cluster: TestCluster;
 beforeAll(async () => {
   cluster = await sharedCluster();
-}, 2 * PATIENCE_MS);
+}, 2 * WAIT_MS_MAX);
 
 /** Enough writes that a fault falls among many in flight, and that service is seen to be back. */
 const WRITES = 200;
@@ -19,7 +19,7 @@ function running(name: string): Workload {
 
 function writes(workload: Workload, count: number): Promise<true> {
   const goal = workload.acknowledged + count;
-  return until(`${goal} acknowledged writes`, PATIENCE_MS, () => workload.acknowledged >= goal);
+  return until(`${goal} acknowledged writes`, WAIT_MS_MAX, () => workload.acknowledged >= goal);
 }
 
 async function settle(workload: Workload): Promise<void> {
@@ -70,7 +70,7 @@ describe('a cluster under a running write loop', () => {
     const asleepMs = performance.now();
     // The others take over while it sleeps; it wakes after three seconds.
     await writes(workload, WRITES);
-    await until('three seconds have passed', PATIENCE_MS, () => performance.now() - asleepMs > 3000);
+    await until('three seconds have passed', WAIT_MS_MAX, () => performance.now() - asleepMs > 3000);
     cluster.signal(sleeper, 'SIGCONT');
     await writes(workload, WRITES);
     await settle(workload);

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { until } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { PATIENCE_MS, TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, TestCluster } from '../../framework/cluster.ts';
 import { Http, jsonOf, keyPath } from '../../framework/http.ts';
 import { connect } from '../../framework/patient-client.ts';
 
@@ -19,7 +19,7 @@ beforeAll(async () => {
     HOLDFAST_JWT_KEYS: keys,
     HOLDFAST_JWT_AUDIENCE: 'holdfast',
   });
-}, 2 * PATIENCE_MS);
+}, 2 * WAIT_MS_MAX);
 afterAll(async () => {
   await cluster[Symbol.asyncDispose]();
   rmSync(folder, { recursive: true });
@@ -185,7 +185,7 @@ describe('an API key', () => {
     const { key, id } = await newKey({ tenant: 'acme', grants, expiresInSeconds: 5 });
     await withKey(key, async (http) => {
       expect((await http.put('acme/3', 'x')).status).toBe(200);
-      await until('the key has ended', PATIENCE_MS, async () => (await http.get('acme/3')).status === 401);
+      await until('the key has ended', WAIT_MS_MAX, async () => (await http.get('acme/3')).status === 401);
     });
     expect(jsonOf(await cluster.http.request('GET', `/v1/api-keys/${id}`))).toMatchObject({
       state: 'expired',
@@ -223,9 +223,9 @@ describe('an API key', () => {
     const { key } = await newKey({ tenant: 'acme', grants });
     await withKey(key, async (http) => {
       expect((await http.put('acme/4', 'x')).status).toBe(200);
-      const leader = await cluster.leaderOf(1);
+      const leader = await cluster.findLeader(1);
       await cluster.end(leader, 'SIGKILL');
-      await until('the key works', PATIENCE_MS, async () => (await http.put('acme/4', 'y')).status === 200);
+      await until('the key works', WAIT_MS_MAX, async () => (await http.put('acme/4', 'y')).status === 200);
       await cluster.restart(leader);
     });
   });
@@ -250,7 +250,7 @@ describe('a JWT', () => {
     expect(await read(first)).toBe('of the first owner');
     const last = newJwt({ scope });
     await cluster.http.request('DELETE', `${path}?confirm=ward`);
-    await until('the name is free', PATIENCE_MS, async () => {
+    await until('the name is free', WAIT_MS_MAX, async () => {
       return (await cluster.http.request('GET', path)).status === 404;
     });
     await renew('of the new owner');
@@ -319,7 +319,7 @@ describe('limits', () => {
         'retry-after': '1',
         'ratelimit-policy': '"requests";q=2;w=1',
       });
-      await until('it is let in', PATIENCE_MS, async () => (await http.put('limited', 'x')).status === 200);
+      await until('it is let in', WAIT_MS_MAX, async () => (await http.put('limited', 'x')).status === 200);
     });
   });
 });

@@ -1,11 +1,11 @@
 import { beforeAll, describe, expect, it, onTestFailed } from 'vitest';
-import { PATIENCE_MS, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
 import { type Answer, Http, jsonOf, keyPath } from '../../framework/http.ts';
 
 let cluster: TestCluster;
 beforeAll(async () => {
   cluster = await sharedCluster();
-}, 2 * PATIENCE_MS);
+}, 2 * WAIT_MS_MAX);
 
 /** Range 2 is the first one of the default keyspace, and holds these keys. */
 const RANGE = 2;
@@ -16,7 +16,7 @@ const counted = (http: Http, name: string): Promise<Answer> =>
 async function answered(name: string): Promise<Answer> {
   let answer: Answer | undefined;
   await expect
-    .poll(async () => (answer = await counted(cluster.http, name)).status, { timeout: PATIENCE_MS })
+    .poll(async () => (answer = await counted(cluster.http, name)).status, { timeout: WAIT_MS_MAX })
     .toBe(200);
   return answer!;
 }
@@ -31,7 +31,7 @@ describe('a write with an Idempotency-Key', () => {
 
   it(
     'gets its first answer after a change of leaders, and after a restart of every process',
-    { timeout: 4 * PATIENCE_MS },
+    { timeout: 4 * WAIT_MS_MAX },
     async () => {
       onTestFailed(() => console.log(cluster.log));
       const first = await counted(cluster.http, 'kept');
@@ -44,7 +44,7 @@ describe('a write with an Idempotency-Key', () => {
         expect(jsonOf(known)).toMatchObject({ operation: 'increment', outcome: 'applied', value });
       };
 
-      const leader = await cluster.leaderOf(RANGE);
+      const leader = await cluster.findLeader(RANGE);
       await cluster.end(leader, 'SIGKILL');
       await again();
       await cluster.restart(leader);

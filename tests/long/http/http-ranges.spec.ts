@@ -1,13 +1,13 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { PATIENCE_MS, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
 import { keyPath } from '../../framework/http.ts';
 
 let cluster: TestCluster;
 beforeAll(async () => {
   cluster = await sharedCluster();
-}, 2 * PATIENCE_MS);
+}, 2 * WAIT_MS_MAX);
 
 const KEYS = '/v1/keyspaces/default/keys';
 
@@ -275,16 +275,16 @@ describe('read levels', () => {
     const revision = String(put.headers['holdfast-revision']);
     const strong = await http.get('level');
     expect(strong.headers['holdfast-consistency']).toBe(
-      'asked=strong, served=strong, staleness-ms=0, role=leader',
+      'requested=strong, served=strong, staleness-ms=0, role=leader',
     );
     const floor = await http.request('GET', `${keyPath('level')}?consistency=eventual`, {
       headers: { 'holdfast-min-revision': revision },
     });
     expect(floor.headers['holdfast-revision']).toBe(revision);
-    expect(floor.headers['holdfast-consistency']).toMatch(/^asked=eventual, served=/);
+    expect(floor.headers['holdfast-consistency']).toMatch(/^requested=eventual, served=/);
     const bounded = await http.get('level', '?consistency=bounded&max_staleness=10s');
     expect(bounded.status).toBe(200);
-    expect(bounded.headers['holdfast-consistency']).toMatch(/^asked=bounded, served=(strong|bounded), /);
+    expect(bounded.headers['holdfast-consistency']).toMatch(/^requested=bounded, served=(strong|bounded), /);
     expect((await http.get('level', '?consistency=linear')).problem.code).toBe('HF_BAD_REQUEST');
     const above = await http.request('GET', `${keyPath('level')}?consistency=eventual`, {
       headers: { 'holdfast-min-revision': String(Number.MAX_SAFE_INTEGER) },
@@ -297,8 +297,9 @@ describe('read levels', () => {
 
   it('return level, staleness and role of the replica', async () => {
     const { http } = cluster;
-    const strong = 'asked=strong, served=strong, staleness-ms=0, role=leader';
-    const eventual = /^asked=eventual, served=eventual, staleness-ms=(\d+|unknown), role=(leader|follower)$/;
+    const strong = 'requested=strong, served=strong, staleness-ms=0, role=leader';
+    const eventual =
+      /^requested=eventual, served=eventual, staleness-ms=(\d+|unknown), role=(leader|follower)$/;
     const json = { 'content-type': 'application/json' };
     const put = await http.put('level/a', '1', json);
     const answers = [

@@ -14,7 +14,7 @@ import type { JobRecord } from '../../../apps/admin/src/jobs/record/job-record.t
 import { StoreNodes } from '../../framework/store-nodes.ts';
 import { connect } from '../../framework/patient-client.ts';
 
-const PATIENCE_MS = 30_000;
+const WAIT_MS_MAX = 30_000;
 const LEASE_MS = 4000;
 const caller: Caller = new OpenAccess().authenticate();
 const log = createLogger({ app: 'admin', level: 'silent' });
@@ -91,7 +91,7 @@ export function jobConformance(title: string, openQueue: () => Promise<JobQueue>
     }
 
     const reached = (jobs: Jobs, id: string, state: JobRecord['state']): Promise<JobRecord> =>
-      until(`job ${id} is ${state}`, PATIENCE_MS, async () => {
+      until(`job ${id} is ${state}`, WAIT_MS_MAX, async () => {
         const job = await jobs.find(caller, id);
         return job.state === state && job;
       });
@@ -159,7 +159,7 @@ export function jobConformance(title: string, openQueue: () => Promise<JobQueue>
         throw new Error('the disk is full');
       });
       const { id } = await jobs.start(caller, 'test', { name: 'a' });
-      const waiting = await until('the first attempt has failed', PATIENCE_MS, async () => {
+      const waiting = await until('the first attempt has failed', WAIT_MS_MAX, async () => {
         const job = await jobs.find(caller, id);
         return job.error !== undefined && job;
       });
@@ -202,7 +202,7 @@ export function jobConformance(title: string, openQueue: () => Promise<JobQueue>
       const { id } = await first.jobs.start(caller, 'test', { name: 'a' });
       await until(
         'a checkpoint',
-        PATIENCE_MS,
+        WAIT_MS_MAX,
         async () => (await first.jobs.find(caller, id)).checkpoint !== undefined,
       );
       const second = await start(async ({ checkpoint, fence }) => ({ checkpoint, fence }));
@@ -258,7 +258,7 @@ export function jobConformance(title: string, openQueue: () => Promise<JobQueue>
       aheadMs = schedule.nextAtMs - Date.now() + 1000;
       // Both look, as they do by themselves within a minute.
       await Promise.all([one, two].map(({ jobs }) => jobs.start(caller, 'test', { name: 'b' })));
-      const made = await until('the schedule has made a job', PATIENCE_MS, async () => {
+      const made = await until('the schedule has made a job', WAIT_MS_MAX, async () => {
         const [{ lastJob }] = await two.jobs.schedules(caller);
         return lastJob;
       });

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { PATIENCE_MS, sharedCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, sharedCluster } from '../../framework/cluster.ts';
 import { API_SURFACE, RecordingProxy } from '../../model/api-surface.ts';
 import { runRealModelTest } from '../../model/real-model-test.ts';
 
@@ -50,7 +50,7 @@ it(
   async () => {
     const cluster = await sharedCluster();
     await using proxy = await RecordingProxy.start(cluster.gatewayUrl);
-    const options = { seed: 1, gatewayUrl: proxy.url, thinkMs: 10, deadlineMs: PATIENCE_MS, isMixEven: true };
+    const options = { seed: 1, gatewayUrl: proxy.url, thinkMs: 10, deadlineMs: WAIT_MS_MAX, isMixEven: true };
     const missing = (): readonly string[] =>
       API_SURFACE.filter((name) => isGenerated(name) && !proxy.used.has(name));
     const { violations } = await runRealModelTest(cluster, options, () =>
@@ -58,5 +58,5 @@ it(
     );
     expect(violations).toEqual([]);
   },
-  RUN_MS_MAX + 4 * PATIENCE_MS,
+  RUN_MS_MAX + 4 * WAIT_MS_MAX,
 );

@@ -4,13 +4,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { isAlive, readRunFile, until } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { PATIENCE_MS, ROOT } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, ROOT } from '../../framework/cluster.ts';
 import { CLUSTER, NpmStart, START } from '../../framework/npm-start.ts';
 
 let npm: NpmStart;
 beforeAll(async () => {
   npm = await NpmStart.ready();
-}, 2 * PATIENCE_MS);
+}, 2 * WAIT_MS_MAX);
 afterAll(() => npm[Symbol.asyncDispose]());
 
 describe('npm start', () => {
@@ -94,7 +94,7 @@ describe('npm start', () => {
     expect(kill.output).toContain(`(pid ${before.nodes.find((node) => node.id === id)?.pid})`);
     await npm.script.says(`node-${id} ended: signal SIGKILL`);
 
-    await until('the others lead every range', PATIENCE_MS, async () => {
+    await until('the others lead every range', WAIT_MS_MAX, async () => {
       const { ranges } = await npm.view();
       return ranges.length > 0 && ranges.every(({ leader }) => leader !== 0 && leader !== id);
     });
@@ -126,7 +126,7 @@ describe('npm start', () => {
     const clusterId = readFileSync(join(npm.directory, 'cluster-id'), 'utf8');
     expect(pids).toHaveLength(5);
     npm.script.process.kill('SIGKILL');
-    await until('every process is gone', PATIENCE_MS, () => pids.every((pid) => !isAlive(pid)));
+    await until('every process is gone', WAIT_MS_MAX, () => pids.every((pid) => !isAlive(pid)));
 
     await npm.start().says('Holdfast is ready');
     expect(readFileSync(join(npm.directory, 'cluster-id'), 'utf8')).toBe(clusterId);

@@ -44,8 +44,8 @@ export class OtlpReceiver implements AsyncDisposable {
   }
 
   /** The spans of a trace as soon as they have all these names. */
-  trace(traceId: string, names: readonly string[], patienceMs: number): Promise<readonly ReceivedSpan[]> {
-    return until(`spans ${names.join(', ')}`, patienceMs, async () => {
+  trace(traceId: string, names: readonly string[], timeoutMs: number): Promise<readonly ReceivedSpan[]> {
+    return until(`spans ${names.join(', ')}`, timeoutMs, async () => {
       const spans = this.spans.filter((span) => span.traceId === traceId);
       return names.every((name) => spans.some((span) => span.name === name)) && spans;
     });

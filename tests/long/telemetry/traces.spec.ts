@@ -1,6 +1,6 @@
 import { until } from '@holdfast/launcher';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { PATIENCE_MS, TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, TestCluster } from '../../framework/cluster.ts';
 import { OtlpReceiver, type ReceivedSpan } from './otlp-receiver.ts';
 import { connect } from '../../framework/patient-client.ts';
 
@@ -19,7 +19,7 @@ beforeAll(async () => {
     OTEL_TRACES_SAMPLER: 'parentbased_always_off',
   });
   cluster = await TestCluster.start(undefined, { HOLDFAST_SLOW_REQUEST_MS: String(SLOW_MS) });
-}, 2 * PATIENCE_MS);
+}, 2 * WAIT_MS_MAX);
 afterAll(async () => {
   for (const name of Object.keys(process.env)) if (name.startsWith('OTEL_')) delete process.env[name];
   await cluster?.[Symbol.asyncDispose]();
@@ -50,7 +50,7 @@ it('a traced write shows every step, from the request to the logs of the followe
   await cluster.http.put('first', 'value');
   const { traceId, header } = traceparent();
   await cluster.http.put('traced', 'value', { traceparent: header, 'x-request-id': 'order-7' });
-  const spans = await receiver.trace(traceId, [PUT, ...WRITE], PATIENCE_MS);
+  const spans = await receiver.trace(traceId, [PUT, ...WRITE], WAIT_MS_MAX);
   const frame = `${PUT} > send frame`;
   const entry = `${frame} > execute frame > propose entry`;
   expect(paths(spans)).toEqual(
@@ -73,7 +73,7 @@ it('a traced write shows every step, from the request to the logs of the followe
   expect(spans.every(({ startNs, endNs }) => startNs <= endNs)).toBe(true);
   // The followers are asked by the leader.
   const below = 'wait for a majority > write log';
-  await until('the followers have reported', PATIENCE_MS, () =>
+  await until('the followers have reported', WAIT_MS_MAX, () =>
     Promise.resolve(
       paths(receiver.spans.filter((span) => span.traceId === traceId)).some((path) => path.endsWith(below)),
     ),
@@ -88,7 +88,7 @@ it('requests of one frame have links to each other', async () => {
     requests.map(({ key, header }) => cluster.http.put(key, 'value', { traceparent: header })),
   );
   const traced = await Promise.all(
-    requests.map(({ traceId }) => receiver.trace(traceId, [PUT, 'send frame'], PATIENCE_MS)),
+    requests.map(({ traceId }) => receiver.trace(traceId, [PUT, 'send frame'], WAIT_MS_MAX)),
   );
   const frames = traced.flat().filter(({ name }) => name === 'send frame');
   const roots = new Set(traced.flat().flatMap(({ name, spanId }) => (name === PUT ? [spanId] : [])));
@@ -104,7 +104,7 @@ it('a request with several operations has them all', async () => {
   await cluster.http.request('GET', '/v1/keyspaces/default/keys?prefix=shared', {
     headers: { traceparent: header },
   });
-  const spans = await receiver.trace(traceId, ['send frame', 'execute frame'], PATIENCE_MS);
+  const spans = await receiver.trace(traceId, ['send frame', 'execute frame'], WAIT_MS_MAX);
   expect(paths(spans)[0]).toMatch(/^GET \/v1\/keyspaces\/:keyspace\/keys/);
 });
 
@@ -116,14 +116,14 @@ it('an application continues its trace with the client library, over a gateway a
     const { traceId, header } = traceparent();
     await using db = await connect(target, { token: cluster.rootKey, traceparent: () => header });
     await db.keyspace('default').set('of-client', 1);
-    const spans = await receiver.trace(traceId, [first, 'propose entry'], PATIENCE_MS);
+    const spans = await receiver.trace(traceId, [first, 'propose entry'], WAIT_MS_MAX);
     expect(spans.find(({ name }) => name === first)).toMatchObject({ parentSpanId: PARENT });
   }
 });
 
 it('a slow request is traced although nothing has sampled it, and an ordinary one is not', async () => {
   // On a busy machine, any request can be slow.
-  const fast = await until('a request is fast', PATIENCE_MS, async () => {
+  const fast = await until('a request is fast', WAIT_MS_MAX, async () => {
     const [parent, sentMs] = [traceparent(false), performance.now()];
     await cluster.http.put('fast', 'value', { traceparent: parent.header });
     return performance.now() - sentMs < SLOW_MS / 2 && parent;
@@ -134,14 +134,14 @@ it('a slow request is traced although nothing has sampled it, and an ordinary on
   for (const name of others) cluster.signal(name, 'SIGSTOP');
   const written = cluster.http.put('slow', 'value', {
     traceparent: slow.header,
-    'holdfast-deadline-ms': String(PATIENCE_MS),
+    'holdfast-deadline-ms': String(WAIT_MS_MAX),
   });
   // The end of a request that came later and has this deadline shows that the first one has exceeded the limit.
   const late = await cluster.http.put('late', 'value', { 'holdfast-deadline-ms': String(SLOW_MS + 100) });
   expect(late.status).toBe(503);
   for (const name of others) cluster.signal(name, 'SIGCONT');
   expect((await written).status).toBe(200);
-  const spans = await receiver.trace(slow.traceId, [PUT, 'send frame', 'execute frame'], PATIENCE_MS);
+  const spans = await receiver.trace(slow.traceId, [PUT, 'send frame', 'execute frame'], WAIT_MS_MAX);
   const [request] = spans.filter(({ name }) => name === PUT);
   expect(request?.attributes).toMatchObject({ 'holdfast.trace.reason': 'slow' });
   expect(cluster.log).toMatch(new RegExp(`"trace":"${slow.traceId}".*"msg":"slow request"`));
@@ -155,14 +155,14 @@ it('a signal turns on debug lines, which have ids but no key, value or secret', 
     processes.every((name) =>
       new RegExp(`^${name} .*"now":"debug","msg":"log level changed"`, 'm').test(cluster.log),
     );
-  await until('every process has changed its level', PATIENCE_MS, () => Promise.resolve(changed()));
+  await until('every process has changed its level', WAIT_MS_MAX, () => Promise.resolve(changed()));
   const id = 'request-of-debug';
   await cluster.http.put('secret-key', 'secret-value', { 'x-request-id': id });
   await cluster.http.get('secret-key');
   await cluster.http.request('GET', '/v1/keyspaces/default/keys/x', {
     headers: { authorization: 'Bearer secret-token' },
   });
-  await until('the request is logged', PATIENCE_MS, () => Promise.resolve(cluster.log.includes(id)));
+  await until('the request is logged', WAIT_MS_MAX, () => Promise.resolve(cluster.log.includes(id)));
   const line = cluster.log.split('\n').find((one) => one.includes(id)) ?? '';
   expect(JSON.parse(line.slice(line.indexOf('{')))).toMatchObject({
     level: 'debug',

@@ -1,6 +1,6 @@
 import { pause } from '@holdfast/launcher';
 import { expect, it, onTestFailed } from 'vitest';
-import { PATIENCE_MS, sharedCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, sharedCluster } from '../../framework/cluster.ts';
 import { outage } from '../../framework/outage.ts';
 
 /** How long two of three nodes are dead. */
@@ -10,12 +10,12 @@ const LOG_CHARACTERS_SHOWN = 20_000;
 
 it(
   `clients of a leaderless keyspace work for ${MINUTES} minutes with two of three nodes dead`,
-  { timeout: MINUTES * 60_000 + 8 * PATIENCE_MS },
+  { timeout: MINUTES * 60_000 + 8 * WAIT_MS_MAX },
   async () => {
     const cluster = await sharedCluster();
     onTestFailed(() => console.log(cluster.log.slice(-LOG_CHARACTERS_SHOWN)));
     const created = await cluster.http.request('POST', '/v1/keyspaces', {
-      body: JSON.stringify({ name: 'carts', replication: { mode: 'async' } }),
+      body: JSON.stringify({ name: 'carts', replication: { mode: 'leaderless' } }),
       headers: { 'content-type': 'application/json' },
     });
     expect(created.status).toBe(201);

@@ -2,7 +2,7 @@ import { connect } from '@holdfast/client/node';
 import { answersOk, until } from '@holdfast/launcher';
 import { expect, it } from 'vitest';
 import { AcknowledgedWrites } from '../../framework/acknowledged-writes.ts';
-import { PATIENCE_MS } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX } from '../../framework/cluster.ts';
 import { CLUSTER_ID, clusterCommand as cluster, MemberProcesses } from '../../framework/member-processes.ts';
 
 it(
@@ -11,7 +11,7 @@ it(
   async () => {
     await using processes = new MemberProcesses();
     const first = await processes.start(1);
-    await until('the first node is ready', PATIENCE_MS, () => answersOk(`${first.http}/readyz`));
+    await until('the first node is ready', WAIT_MS_MAX, () => answersOk(`${first.http}/readyz`));
     const seed = `holdfast://${first.address}`;
     await using db = await connect(seed, { clusterId: CLUSTER_ID });
     const load = new AcknowledgedWrites(db);
@@ -29,9 +29,9 @@ it(
     await cluster(others, 'remove', '1');
     const members = await cluster(others, 'remove', '4');
     expect(members.map(({ id, state }) => `${id} ${state}`)).toEqual(['2 voter', '3 voter', '5 voter']);
-    await until('the removed node has ended', PATIENCE_MS, () => !first.child.running);
+    await until('the removed node has ended', WAIT_MS_MAX, () => !first.child.running);
     const before = load.acknowledged.length;
-    await until('writes go on', PATIENCE_MS, () => load.acknowledged.length > before + 100);
+    await until('writes go on', WAIT_MS_MAX, () => load.acknowledged.length > before + 100);
     await load.stop();
     expect(await load.lost()).toEqual([]);
     expect(load.acknowledged.length).toBeGreaterThan(200);

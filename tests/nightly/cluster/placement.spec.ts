@@ -2,7 +2,7 @@ import { connect } from '@holdfast/client/node';
 import { answersOk, freePorts, httpUrl, until } from '@holdfast/launcher';
 import { expect, it, onTestFinished } from 'vitest';
 import { AcknowledgedWrites } from '../../framework/acknowledged-writes.ts';
-import { PATIENCE_MS } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX } from '../../framework/cluster.ts';
 import { startGateway } from '../../framework/further-gateway.ts';
 import { Http } from '../../framework/http.ts';
 import {
@@ -23,7 +23,7 @@ interface Status {
 }
 
 /** The nodes with a replica of each range, and how many ranges each node leads. */
-async function look(
+async function poll(
   nodes: readonly RunningNode[],
 ): Promise<{ holders: number[]; leads: Map<number, number> }> {
   const holders = RANGES.map(() => 0);
@@ -42,13 +42,13 @@ it(
   async () => {
     await using processes = new MemberProcesses();
     const first = await processes.start(1);
-    await until('the first node is ready', PATIENCE_MS, () => answersOk(`${first.http}/readyz`));
+    await until('the first node is ready', WAIT_MS_MAX, () => answersOk(`${first.http}/readyz`));
     // One address is enough, and each node adds itself.
     const joins = { ...SETTINGS, HOLDFAST_SEEDS: first.address };
     const nodes = [first];
     for (const id of [2, 3, 4, 5]) {
       const node = await processes.start(id, joins);
-      await until(`node ${id} is ready`, 2 * PATIENCE_MS, () => answersOk(`${node.http}/readyz`));
+      await until(`node ${id} is ready`, 2 * WAIT_MS_MAX, () => answersOk(`${node.http}/readyz`));
       nodes.push(node);
     }
     const url = `holdfast://${nodes.map(({ address }) => address).join(',')}`;
@@ -60,17 +60,17 @@ it(
     const http = new SteadyClients(new Http(httpUrl(port), ROOT_KEY), 'default', 4);
     onTestFinished(() => http.stop());
     const isPlaced = async (among: readonly RunningNode[]): Promise<boolean> =>
-      (await look(among)).holders.every((count) => count === 3);
-    await until('each range has three replicas', 2 * PATIENCE_MS, () => isPlaced(nodes));
+      (await poll(among)).holders.every((count) => count === 3);
+    await until('each range has three replicas', 2 * WAIT_MS_MAX, () => isPlaced(nodes));
 
-    const { leads } = await look(nodes);
+    const { leads } = await poll(nodes);
     const [[busiest]] = [...leads].sort(([, a], [, b]) => b - a);
     await cluster(url, 'drain', String(busiest));
     // A range that is being moved can choose it once more, for a second.
-    let looks = 0;
-    await until('a drained node leads nothing', PATIENCE_MS, async () => {
-      looks = (await look(nodes)).leads.get(busiest) === 0 ? looks + 1 : 0;
-      return looks >= 5;
+    let polls = 0;
+    await until('a drained node leads nothing', WAIT_MS_MAX, async () => {
+      polls = (await poll(nodes)).leads.get(busiest) === 0 ? polls + 1 : 0;
+      return polls >= 5;
     });
     expect(load.failures).toEqual([]);
 
@@ -78,19 +78,19 @@ it(
     const victim = nodes.find(({ id }) => id === busiest)!;
     victim.child.signal('SIGKILL');
     const rest = nodes.filter((node) => node !== victim);
-    await until('its replicas are replaced', 3 * PATIENCE_MS, () => isPlaced(rest));
+    await until('its replicas are replaced', 3 * WAIT_MS_MAX, () => isPlaced(rest));
     await cluster(url, 'decommission', String(busiest));
     expect(load.failures).toEqual([]);
 
     // The death of a leader comes without a warning, and a new node takes its place.
-    const [[leader]] = [...(await look(rest)).leads].sort(([, a], [, b]) => b - a);
+    const [[leader]] = [...(await poll(rest)).leads].sort(([, a], [, b]) => b - a);
     rest.find(({ id }) => id === leader)!.child.signal('SIGKILL');
     const left = rest.filter(({ id }) => id !== leader);
     const added = await processes.start(6, { ...SETTINGS, HOLDFAST_SEEDS: left[0]!.address });
-    await until('the new node is ready', 2 * PATIENCE_MS, () => answersOk(`${added.http}/readyz`));
-    await until('its replicas are replaced, too', 3 * PATIENCE_MS, () => isPlaced([...left, added]));
+    await until('the new node is ready', 2 * WAIT_MS_MAX, () => answersOk(`${added.http}/readyz`));
+    await until('its replicas are replaced, too', 3 * WAIT_MS_MAX, () => isPlaced([...left, added]));
     const before = load.acknowledged.length;
-    await until('writes go on', PATIENCE_MS, () => load.acknowledged.length > before + 100);
+    await until('writes go on', WAIT_MS_MAX, () => load.acknowledged.length > before + 100);
     await Promise.all([load.stop(), http.stop()]);
     const failed = http.failures.length;
     console.log(

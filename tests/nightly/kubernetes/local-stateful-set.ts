@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { answersOk, Child, type Ending, until } from '@holdfast/launcher';
 import { nodeReportSchema, type NodeReport } from '@holdfast/service';
-import { PATIENCE_MS, ROOT } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, ROOT } from '../../framework/cluster.ts';
 
 const CLUSTER_ID = '5ca1ab1e5ca1ab1e5ca1ab1e5ca1ab1e';
 const PORT = 7711;
@@ -52,7 +52,7 @@ export class LocalStatefulSet implements AsyncDisposable {
 
   /** For clients: the first pods. */
   get target(): string {
-    return `holdfast://${[0, 1, 2].map((ordinal) => this.#addressOf(ordinal)).join(',')}`;
+    return `holdfast://${[0, 1, 2].map((ordinal) => this.#getAddress(ordinal)).join(',')}`;
   }
 
   /** `kubectl scale`: starts and stops pods, and waits until all wanted ones are ready and the others have ended. */
@@ -68,7 +68,7 @@ export class LocalStatefulSet implements AsyncDisposable {
     const ordinals = Array.from({ length: this.#replicas }, (_, ordinal) => ordinal);
     await Promise.all(
       ordinals.map((ordinal) =>
-        until(`pod ${ordinal} is ready`, 2 * PATIENCE_MS, () => answersOk(`${this.#urlOf(ordinal)}/readyz`)),
+        until(`pod ${ordinal} is ready`, 2 * WAIT_MS_MAX, () => answersOk(`${this.#urlOf(ordinal)}/readyz`)),
       ),
     );
   }
@@ -150,7 +150,7 @@ export class LocalStatefulSet implements AsyncDisposable {
     return `${this.#network}.${ordinal}`;
   }
 
-  #addressOf(ordinal: number): string {
+  #getAddress(ordinal: number): string {
     return `${this.#hostOf(ordinal)}:${PORT}`;
   }
 

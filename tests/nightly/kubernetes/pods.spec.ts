@@ -2,7 +2,7 @@ import { connect } from '@holdfast/client/node';
 import { until } from '@holdfast/launcher';
 import { expect, it } from 'vitest';
 import { AcknowledgedWrites } from '../../framework/acknowledged-writes.ts';
-import { PATIENCE_MS } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX } from '../../framework/cluster.ts';
 import { LocalStatefulSet } from './local-stateful-set.ts';
 
 it(
@@ -41,10 +41,10 @@ it(
       expect(await set.nodeIds()).toEqual([6, ...before.slice(1, 3), 7]);
       await set.lose(3);
       await set.scale(3);
-      await until('the lost node is removed', 2 * PATIENCE_MS, async () => (await members()).length === 3);
+      await until('the lost node is removed', 2 * WAIT_MS_MAX, async () => (await members()).length === 3);
 
       const written = load.acknowledged.length;
-      await until('writes go on', PATIENCE_MS, () => load.acknowledged.length > written + 100);
+      await until('writes go on', WAIT_MS_MAX, () => load.acknowledged.length > written + 100);
       await load.stop();
       expect(await load.lost()).toEqual([]);
       expect(load.acknowledged.length).toBeGreaterThan(1000);

@@ -2,16 +2,16 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { until } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { PATIENCE_MS } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX } from '../../framework/cluster.ts';
 import { CLUSTER, NpmStart, START } from '../../framework/npm-start.ts';
 
 /** Several starts of a cluster of five processes. */
-const SLOWLY = { timeout: 6 * PATIENCE_MS };
+const SLOWLY = { timeout: 6 * WAIT_MS_MAX };
 
 let npm: NpmStart;
 beforeAll(async () => {
   npm = await NpmStart.ready();
-}, 2 * PATIENCE_MS);
+}, 2 * WAIT_MS_MAX);
 afterAll(() => npm[Symbol.asyncDispose]());
 
 describe('npm start after the loss of disks', () => {
@@ -46,7 +46,7 @@ describe('npm start after the loss of disks', () => {
       await npm.script.says('node-1 ended: signal SIGKILL');
       await until(
         'a write is acknowledged',
-        PATIENCE_MS,
+        WAIT_MS_MAX,
         async () => (await fetch(url, { method: 'PUT', body: 'again', headers })).ok,
       );
     },

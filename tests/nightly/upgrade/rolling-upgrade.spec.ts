@@ -7,7 +7,7 @@ import { type Child, freePorts, httpUrl, until } from '@holdfast/launcher';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { buildOf, obstacleTo } from '../../../tools/release/build-of.ts';
 import { command } from '../../framework/command.ts';
-import { PATIENCE_MS, ROOT, START_MS, TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, ROOT, START_MS, TestCluster } from '../../framework/cluster.ts';
 import { startGateway } from '../../framework/further-gateway.ts';
 import { Http, keyPath } from '../../framework/http.ts';
 import { type KeyHttp, Workload } from '../../framework/workload.ts';
@@ -80,7 +80,7 @@ describe.skipIf(obstacle !== undefined)(
 
     const goOn = async (): Promise<void> => {
       const [acknowledged, done] = [requests.acknowledged, writes.done];
-      await until('requests go on', PATIENCE_MS, () => {
+      await until('requests go on', WAIT_MS_MAX, () => {
         return requests.acknowledged > acknowledged + 200 && writes.done > done + 40;
       });
       const failures = { http: requests.failures.splice(0), client: writes.failures.splice(0) };
@@ -147,7 +147,7 @@ describe.skipIf(obstacle !== undefined)(
       const environment = { HOLDFAST_URL: cluster.gatewayUrl, HOLDFAST_TOKEN: cluster.rootKey };
       expect((await command(['cluster', 'members'], environment)).err).toContain('not finalized');
       expect(await command(['cluster', 'finalize'], environment)).toMatchObject({ code: 0, err: '' });
-      await until('all ranges use the new formats', PATIENCE_MS, async () => (await overRanges()).committed);
+      await until('all ranges use the new formats', WAIT_MS_MAX, async () => (await overRanges()).committed);
       await goOn();
       await expectEqualReplicas(db);
     });
@@ -172,7 +172,7 @@ describe.skipIf(obstacle !== undefined)(
 async function expectEqualReplicas(db: Client): Promise<void> {
   const nodes = NODES.map((_, i) => nodeId(i + 1));
   for (let from: Uint8Array | undefined = new Uint8Array(0); from !== undefined;) {
-    const compared = await db.replicas.compare(DEFAULT_KEYSPACE, from, nodes, { deadlineMs: PATIENCE_MS });
+    const compared = await db.replicas.compare(DEFAULT_KEYSPACE, from, nodes, { deadlineMs: WAIT_MS_MAX });
     expect(compared).toMatchObject({ agree: true, digests: nodes.map(() => ({ failure: undefined })) });
     from = compared.next;
   }

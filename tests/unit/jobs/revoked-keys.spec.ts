@@ -19,7 +19,8 @@ import { Jobs } from '../../../apps/admin/src/jobs/jobs.ts';
 import { type JobKind, jobKinds } from '../../../apps/admin/src/jobs/kinds/job-kind.ts';
 import { LocalQueue } from '../../../apps/admin/src/jobs/queue/local-queue.ts';
 
-const callerOf = (id: string): Caller => new Caller({ id, tenant: 'acme', grants: [FULL_GRANT], limits: {} });
+const findCaller = (id: string): Caller =>
+  new Caller({ id, tenant: 'acme', grants: [FULL_GRANT], limits: {} });
 
 /** A job that runs until it is stopped. */
 const ENDLESS: JobKind = {
@@ -58,7 +59,7 @@ it('cancels the jobs and deletes the schedules of a revoked key, and of no other
     log: createLogger({ app: 'admin', level: 'silent' }),
   });
   onTestFinished(() => jobs.close());
-  const [ada, root] = [callerOf(id), callerOf('root')];
+  const [ada, root] = [findCaller(id), findCaller('root')];
   const stateOf = (job: { readonly id: string }) =>
     expect.poll(async () => (await jobs.find(root, job.id)).state, { timeout: 10_000 });
   const hourly = { kind: 'endless', parameters: {}, time_zone: 'UTC', every_seconds: 3600 };

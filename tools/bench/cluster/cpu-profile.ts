@@ -21,7 +21,7 @@ export interface Cost {
 }
 
 /** Self time by part of the code and by function, largest first; waiting is left out. */
-export function costsOf(profile: CpuProfile): {
+export function getCosts(profile: CpuProfile): {
   readonly parts: readonly Cost[];
   readonly functions: readonly Cost[];
 } {

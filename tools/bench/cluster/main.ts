@@ -92,10 +92,10 @@ async function measureSystem(
 
 function progress(measurement: Measurement, round: number): string {
   const { system, workload, clients, opsPerSecond, p50Ms, p99Ms, errors, error } = measurement;
-  const trouble = errors === 0 ? '' : `, ${errors} errors, the first: ${error}`;
+  const lastFailure = errors === 0 ? '' : `, ${errors} errors, the first: ${error}`;
   return (
     `round ${round + 1} ${system} ${workload} at ${clients}: ${Math.round(opsPerSecond)} ops/s, ` +
-    `p50 ${p50Ms.toFixed(2)} ms, p99 ${p99Ms.toFixed(2)} ms, load average ${measurement.loadAverage}${trouble}`
+    `p50 ${p50Ms.toFixed(2)} ms, p99 ${p99Ms.toFixed(2)} ms, load average ${measurement.loadAverage}${lastFailure}`
   );
 }
 

@@ -4,7 +4,7 @@
  */
 import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { costsOf, type CpuProfile } from './cpu-profile.ts';
+import { getCosts, type CpuProfile } from './cpu-profile.ts';
 import { Bench, type Times } from '../harness/measure.ts';
 import type { ProfileRequest } from '../harness/profiling.ts';
 import type { LoggedChild } from '../harness/systems/child.ts';
@@ -43,7 +43,7 @@ export async function profilePoint(system: System, point: Point, options: Profil
   }
   for (const file of readdirSync(profileDirectory).sort()) {
     const profile = JSON.parse(readFileSync(join(profileDirectory, file), 'utf8')) as CpuProfile;
-    const { parts, functions } = costsOf(profile);
+    const { parts, functions } = getCosts(profile);
     console.log(`\n${file}: microseconds of self time per operation`);
     for (const { name, us } of parts) console.log(`  ${(us / ops).toFixed(2).padStart(7)}  ${name}`);
     console.log('  functions:');

@@ -59,7 +59,7 @@ export class Bench {
     }
   }
 
-  entriesOf(workload: Workload): number {
+  buildEntries(workload: Workload): number {
     return Math.round(this.#args.entries * workload.entries);
   }
 
@@ -70,7 +70,7 @@ export class Bench {
   #has(workload: Workload, peer: PeerName): boolean {
     if (this.#args.without.includes(peer)) return false;
     if (!isProgram(peer)) return true;
-    const benchmark = benchmarkOf(peer, workload, this.entriesOf(workload), this.#operationsOf(workload));
+    const benchmark = benchmarkOf(peer, workload, this.buildEntries(workload), this.#operationsOf(workload));
     return this.#programs.has(peer) && benchmark !== undefined;
   }
 
@@ -78,7 +78,7 @@ export class Bench {
   async #figureOf(workload: Workload, peer: Exclude<PeerName, EngineName>): Promise<number | undefined> {
     if (peer === BAR) return BAR_FIGURES[workload.name] ?? 0;
     const program = this.#programs.get(peer);
-    const benchmark = benchmarkOf(peer, workload, this.entriesOf(workload), this.#operationsOf(workload));
+    const benchmark = benchmarkOf(peer, workload, this.buildEntries(workload), this.#operationsOf(workload));
     if (program === undefined || benchmark === undefined) throw new Error(`${peer} has no ${workload.name}`);
     const isFilled = workload.start === 'filled';
     const directory = isFilled ? await this.#filledByProgram(workload, peer, program) : this.#newDirectory();
@@ -93,7 +93,7 @@ export class Bench {
   }
 
   #filledByProgram(workload: Workload, peer: ProgramName, program: string): Promise<string> {
-    const entries = this.entriesOf(workload);
+    const entries = this.buildEntries(workload);
     return this.#fillOnce(`${peer} ${workload.valueBytes} ${entries}`, (directory) =>
       fillByProgram(peer, program, workload, entries, directory),
     );
@@ -106,7 +106,7 @@ export class Bench {
       start: workload.start,
       settles: workload.fills,
       fills: false,
-      entries: this.entriesOf(workload),
+      entries: this.buildEntries(workload),
       operations: this.#operationsOf(workload),
       valueBytes: workload.valueBytes,
       cacheBytes: workload.cacheBytes,

@@ -56,8 +56,9 @@ async function main(args: Arguments): Promise<void> {
       const written = found[0]?.writeAmplification;
       if (workload.start !== 'filled' && written !== undefined)
         console.log(`${' '.repeat(50)}write amplification of ours ${written.toFixed(2)}`);
-      const entries = bench.entriesOf(workload);
-      if (!workloads.slice(i + 1).some((later) => bench.entriesOf(later) === entries)) bench.forget(entries);
+      const entries = bench.buildEntries(workload);
+      if (!workloads.slice(i + 1).some((later) => bench.buildEntries(later) === entries))
+        bench.forget(entries);
     }
   } finally {
     rmSync(directory, { recursive: true, force: true });

@@ -54,7 +54,7 @@ export class LoadedCluster {
       const first = batch * BATCH;
       const length = Math.min(BATCH, count - first);
       const entries = Array.from({ length }, (_, i) => [keyOf(first + i), randomValue(valueBytes)] as const);
-      return patiently(() => this.rows.setMany(entries));
+      return withRetries(() => this.rows.setMany(entries));
     });
   }
 
@@ -87,7 +87,7 @@ export async function inLoops(
 }
 
 /** Writes once more, as long as the nodes have more to store than they can. */
-export async function patiently(write: () => Promise<unknown>): Promise<void> {
+export async function withRetries(write: () => Promise<unknown>): Promise<void> {
   for (;;) {
     try {
       await write();

@@ -22,7 +22,7 @@ export class CallerLimits {
   /** @throws HoldfastError HF_QUOTA_EXCEEDED beyond the limits of the caller. */
   readonly admit = ({ principal }: Caller, request: FastifyRequest, reply: FastifyReply): void => {
     const { accounts, clock } = this.#access.management;
-    const budget = accounts.budgetOf(principal);
+    const budget = accounts.getBudget(principal);
     try {
       budget?.admit(clock.monotonicMs());
     } finally {

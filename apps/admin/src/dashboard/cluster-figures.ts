@@ -160,7 +160,7 @@ function rangeRows(
   starts: Starts,
 ): readonly RangeRow[] {
   const sums = new Map<number, RangeSum>();
-  const sumOf = (id: number): RangeSum => {
+  const sumRange = (id: number): RangeSum => {
     let sum = sums.get(id);
     if (sum === undefined) {
       sum = { leader: 0, term: -1, replicas: 0, reads: 0, writes: 0, bytes: 0, behind: 0 };
@@ -169,13 +169,13 @@ function rangeRows(
     return sum;
   };
   for (const { id: node, report } of nodes) {
-    for (const range of report?.ranges ?? []) addReplica(sumOf(range.id), node, range, committed);
+    for (const range of report?.ranges ?? []) addReplica(sumRange(range.id), node, range, committed);
   }
   for (const span of spans) {
     if (span === undefined) continue;
     const before = new Map(span.before.ranges.map((range) => [range.id, range]));
     for (const { id, reads, writes, bytes } of span.now.ranges) {
-      const sum = sumOf(id);
+      const sum = sumRange(id);
       sum.reads += (reads - (before.get(id)?.reads ?? 0)) / span.seconds;
       sum.writes += (writes - (before.get(id)?.writes ?? 0)) / span.seconds;
       sum.bytes = Math.max(sum.bytes, bytes);

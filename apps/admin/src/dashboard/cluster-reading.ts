@@ -85,7 +85,7 @@ export class HttpClusterSource implements ClusterSource {
   async keyHeat(node: number): Promise<KeyHeat | undefined> {
     const { nodes, token } = this.#options;
     const url = nodes.list.find(({ id }) => id === node)?.url;
-    const answer = await this.#ask(`${url}/key-heat`, (response) => response.json());
+    const answer = await this.#sendRequest(`${url}/key-heat`, (response) => response.json());
     if (answer === undefined) return undefined;
     const { sealed } = answer as { readonly sealed?: unknown };
     if (typeof sealed !== 'string') return keyHeatSchema.safeParse(answer).data;
@@ -94,12 +94,12 @@ export class HttpClusterSource implements ClusterSource {
   }
 
   async #activity(url: string): Promise<Pick<NodeReading, 'atMs' | 'activity'>> {
-    const answer = await this.#ask(`${url}/activity`, (response) => response.json());
+    const answer = await this.#sendRequest(`${url}/activity`, (response) => response.json());
     return { atMs: performance.now(), activity: nodeActivitySchema.safeParse(answer).data };
   }
 
   async #gateway(url: string): Promise<GatewayReading> {
-    const text = await this.#ask(`${url}/metrics`, (response) => response.text());
+    const text = await this.#sendRequest(`${url}/metrics`, (response) => response.text());
     const atMs = performance.now();
     if (text === undefined) return { url, atMs };
     const metrics = readMetrics(text);
@@ -120,7 +120,7 @@ export class HttpClusterSource implements ClusterSource {
     };
   }
 
-  async #ask<T>(url: string, read: (response: Response) => Promise<T>): Promise<T | undefined> {
+  async #sendRequest<T>(url: string, read: (response: Response) => Promise<T>): Promise<T | undefined> {
     try {
       const response = await fetch(url, { signal: AbortSignal.timeout(REPORT_MS_MAX) });
       if (response.ok) return await read(response);

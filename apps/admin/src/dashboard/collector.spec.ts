@@ -1,6 +1,6 @@
 import { beforeEach, expect, it } from 'vitest';
 import { SyntheticCluster } from '../../testing/synthetic-cluster.ts';
-import { Collector, type Look } from './collector.ts';
+import { Collector, type PollResult } from './collector.ts';
 
 const START = 1_000_000_000;
 let nowMs: number;
@@ -13,15 +13,15 @@ beforeEach(() => {
   collector = new Collector(cluster, () => nowMs);
 });
 
-async function look(times = 1): Promise<void> {
+async function poll(times = 1): Promise<void> {
   for (let i = 0; i < times; i++) {
-    await collector.look();
+    await collector.poll();
     nowMs += 1000;
   }
 }
 
 it('makes rates of counts, and keeps them', async () => {
-  await look(4);
+  await poll(4);
   const { state, ranges } = collector.latest!;
   expect(state.verdict.health).toBe('healthy');
   expect(state.nodes[0]).toMatchObject({ id: 1, state: 'serving', leads: 2, replicas: 6, entriesBehind: 0 });
@@ -35,27 +35,27 @@ it('makes rates of counts, and keeps them', async () => {
 });
 
 it('sends the loss and the return of a node to subscribers', async () => {
-  const looks: Look[] = [];
-  const stop = collector.listen((one) => looks.push(one));
-  await look(2);
+  const polls: PollResult[] = [];
+  const stop = collector.listen((one) => polls.push(one));
+  await poll(2);
   cluster.away.add(2);
-  await look();
-  expect(looks.at(-1)?.state.verdict.health).toBe('degraded');
-  expect(looks.at(-1)?.events.map(({ text }) => text)).toEqual([
+  await poll();
+  expect(polls.at(-1)?.state.verdict.health).toBe('degraded');
+  expect(polls.at(-1)?.events.map(({ text }) => text)).toEqual([
     'node 2 does not respond',
     'node 3 leads 2 ranges, before node 2',
   ]);
   expect(collector.history.read(START, nowMs, 1000).series['node/2/cpu']?.at(-1)).toBeNull();
   cluster.away.clear();
-  await look();
+  await poll();
   expect(collector.events.at(-1)?.text).toBe('node 2 leads 2 ranges, before node 3');
   stop();
-  await look();
-  expect(looks).toHaveLength(4);
+  await poll();
+  expect(polls).toHaveLength(4);
 });
 
 it('learns where ranges begin, and which keys are busy', async () => {
-  await look(6);
+  await poll(6);
   expect(collector.heat.columns.length).toBeGreaterThan(0);
   const [first] = collector.latest!.ranges;
   expect(first?.slice(7)).toEqual([1, '']);

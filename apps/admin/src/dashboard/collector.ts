@@ -8,14 +8,14 @@ import { parseTreeKey } from './heatmap.ts';
 import { History, rounded } from './history.ts';
 import type { ClusterEvent, ClusterState, RangeRow } from './messages.ts';
 
-const LOOK_MS = 1000;
+const POLL_INTERVAL_MS = 1000;
 /** Number of readings between requests for sampled keys: two requests per window of a node. */
-const HEAT_LOOKS = 5;
+const HEAT_POLLS = 5;
 const EVENTS_MAX = 500;
 const MINUTE_MS = 60_000;
 
 /** The result of one reading. */
-export interface Look {
+export interface PollResult {
   readonly state: ClusterState;
   readonly ranges: readonly RangeRow[];
   readonly events: readonly ClusterEvent[];
@@ -28,7 +28,7 @@ export class Collector {
   readonly heat = new HeatHistory();
   readonly #source: ClusterSource;
   readonly #now: () => number;
-  readonly #listeners = new Set<(look: Look) => void>();
+  readonly #listeners = new Set<(poll: PollResult) => void>();
   readonly #starts = new Map<number, { readonly keyspace: number; readonly key: string }>();
   /** For each node, the latest window of sampled keys that is in the history. */
   readonly #windows = new Map<number, number>();
@@ -36,8 +36,8 @@ export class Collector {
   #eventId = 0;
   #reading: ClusterReading | undefined;
   #view: EventView | undefined;
-  #latest: Look | undefined;
-  #looks = 0;
+  #latest: PollResult | undefined;
+  #polls = 0;
   #timer: NodeJS.Timeout | undefined;
   #isClosed = false;
 
@@ -47,7 +47,7 @@ export class Collector {
   }
 
   /** Undefined before the first reading. */
-  get latest(): Look | undefined {
+  get latest(): PollResult | undefined {
     return this.#latest;
   }
 
@@ -59,8 +59,8 @@ export class Collector {
   start(): void {
     if (this.#isClosed) return;
     this.#timer = setTimeout(
-      () => void this.look().finally(() => this.start()),
-      LOOK_MS - (this.#now() % LOOK_MS),
+      () => void this.poll().finally(() => this.start()),
+      POLL_INTERVAL_MS - (this.#now() % POLL_INTERVAL_MS),
     );
   }
 
@@ -71,15 +71,15 @@ export class Collector {
   }
 
   /** Calls the listener after each reading until the returned function is called. */
-  listen(listener: (look: Look) => void): () => void {
+  listen(listener: (poll: PollResult) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
   /** Reads the cluster once. */
-  async look(): Promise<void> {
+  async poll(): Promise<void> {
     const reading = await this.#source.read();
-    const hasNewHeat = this.#looks++ % HEAT_LOOKS === 0 && (await this.#readHeat(reading));
+    const hasNewHeat = this.#polls++ % HEAT_POLLS === 0 && (await this.#readHeat(reading));
     const atMs = this.#now();
     const { nodes, gateways, ranges, series } = figuresBetween(this.#reading, reading, this.#starts);
     this.history.record(atMs, series);

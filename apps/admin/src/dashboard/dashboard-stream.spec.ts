@@ -31,25 +31,25 @@ beforeEach(() => {
   new DashboardStreams(collector).open(() => page, { lastMs: 60_000 });
 });
 
-async function look(times: number): Promise<void> {
+async function poll(times: number): Promise<void> {
   for (let i = 0; i < times; i++) {
     nowMs += 1000;
-    await collector.look();
+    await collector.poll();
   }
 }
 
 it('drops a page that does not read to the end', async () => {
-  await look(60);
+  await poll(60);
   expect([page.writableEnded, page.destroyed]).toEqual([true, false]);
-  await look(11);
+  await poll(11);
   expect([page.destroyed, page.errors]).toEqual([true, []]);
 });
 
 it('starts again when the clock has jumped', async () => {
-  await look(2);
+  await poll(2);
   nowMs += 86_400_000;
   page.events.length = 0;
-  await look(1);
+  await poll(1);
   const [history = ''] = page.events.filter((event) => event.startsWith('event: history'));
   expect(history).not.toBe('');
   expect(page.events.join('').length).toBeLessThan(100_000);

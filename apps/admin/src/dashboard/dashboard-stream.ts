@@ -1,6 +1,6 @@
 import type { ServerResponse } from 'node:http';
 import { HoldfastError } from '@holdfast/wire';
-import type { Collector, Look } from './collector.ts';
+import type { Collector, PollResult } from './collector.ts';
 import type { StreamEvents } from './messages.ts';
 import { stepFor } from './series.ts';
 
@@ -11,11 +11,11 @@ const WAITING_BYTES_MAX = 4 * 1024 * 1024;
 /** Maximum number of points of a chart. */
 const POINTS_MAX = 360;
 /** The list of ranges is sent with every third reading. */
-const RANGES_LOOKS = 3;
+const RANGES_POLLS = 3;
 /** A stream ends after this number of readings, a minute. The page reconnects at once. */
-const LOOKS_MAX = 60;
+const POLLS_MAX = 60;
 /** After the end of a stream, the page has this many readings to receive the rest. */
-const REST_LOOKS_MAX = 10;
+const IDLE_POLLS_MAX = 10;
 
 /** The time window of a page: the last milliseconds, or a part of the past. */
 export type TimeWindow = { readonly lastMs: number } | { readonly fromMs: number; readonly toMs: number };
@@ -51,7 +51,7 @@ export class DashboardStreams {
       'x-accel-buffering': 'no',
     });
     const stream = new DashboardStream(response, this.#collector, window);
-    const stop = this.#collector.listen((look) => stream.look(look));
+    const stop = this.#collector.listen((poll) => stream.poll(poll));
     response.once('close', () => {
       stop();
       this.#open.delete(response);
@@ -72,7 +72,7 @@ class DashboardStream {
   readonly #spanMs: number;
   /** All steps before this time were sent. */
   #sentMs: number;
-  #looks = 0;
+  #polls = 0;
 
   constructor(response: ServerResponse, collector: Collector, window: TimeWindow) {
     this.#response = response;
@@ -92,10 +92,10 @@ class DashboardStream {
     this.#send('ranges', latest.ranges);
   }
 
-  look({ state, ranges, events, hasNewHeat }: Look): void {
+  poll({ state, ranges, events, hasNewHeat }: PollResult): void {
     const { writableEnded, writableLength } = this.#response;
-    if (writableEnded) this.#looks++;
-    if (writableLength > WAITING_BYTES_MAX || this.#looks > LOOKS_MAX + REST_LOOKS_MAX) {
+    if (writableEnded) this.#polls++;
+    if (writableLength > WAITING_BYTES_MAX || this.#polls > POLLS_MAX + IDLE_POLLS_MAX) {
       this.#response.destroy();
       return;
     }
@@ -110,10 +110,10 @@ class DashboardStream {
       this.#sentMs = Math.floor(state.atMs / this.#stepMs) * this.#stepMs;
       this.#send(isBehind ? 'history' : 'more', more);
     }
-    if (++this.#looks % RANGES_LOOKS === 0) this.#send('ranges', ranges);
+    if (++this.#polls % RANGES_POLLS === 0) this.#send('ranges', ranges);
     if (events.length > 0) this.#send('events', events);
     if (hasNewHeat) this.#send('heat', { atMs: state.atMs });
-    if (this.#looks === LOOKS_MAX) this.#response.end();
+    if (this.#polls === POLLS_MAX) this.#response.end();
   }
 
   #send<Name extends keyof StreamEvents>(name: Name, data: StreamEvents[Name]): void {

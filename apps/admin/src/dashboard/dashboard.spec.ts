@@ -64,7 +64,7 @@ beforeAll(async () => {
   });
   await app.listen(0, '127.0.0.1');
   url = await app.getUrl();
-  await collector.look();
+  await collector.poll();
 });
 
 afterAll(async () => {
@@ -106,7 +106,7 @@ describe('what it shows', () => {
     for await (const chunk of answer.body!) {
       const text = decoder.decode(chunk as Uint8Array, { stream: true });
       names.push(...Array.from(text.matchAll(/^event: (\w+)$/gm), ([, name = '']) => name));
-      if (names.length === 4) void collector.look();
+      if (names.length === 4) void collector.poll();
       if (names.length > 4) break;
     }
     expect(names.slice(0, 5)).toEqual(['history', 'events', 'state', 'ranges', 'state']);
@@ -116,7 +116,7 @@ describe('what it shows', () => {
   it('ends after a minute, so that the key is checked again', async () => {
     const answer = await fetch(`${url}/v1/dashboard/stream?last=60000`, { headers });
     const text = answer.text();
-    for (let second = 0; second < 60; second++) await collector.look();
+    for (let second = 0; second < 60; second++) await collector.poll();
     expect((await text).match(/^event: state$/gm)).toHaveLength(61);
   });
 

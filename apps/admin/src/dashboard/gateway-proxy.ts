@@ -73,7 +73,7 @@ async function forwardRequest(request: FastifyRequest, gateways: readonly string
   }
   const isSafe = request.method === 'GET' || request.method === 'HEAD';
   const body = isSafe || request.body === undefined ? undefined : new Uint8Array(request.body as Buffer);
-  let trouble: unknown;
+  let lastFailure: unknown;
   for (const gateway of gateways) {
     try {
       return await fetch(`${gateway}/v1${path}`, {
@@ -84,15 +84,15 @@ async function forwardRequest(request: FastifyRequest, gateways: readonly string
         ...(body === undefined ? {} : { body }),
       });
     } catch (error) {
-      trouble = error;
+      lastFailure = error;
       // A write can have been applied, so it is only sent to another gateway if the connection was refused.
       if (!isSafe && !isRefused(error)) break;
     }
   }
   throw new HoldfastError('HF_UNAVAILABLE', {
     detail: 'no gateway responds',
-    outcome: isSafe || isRefused(trouble) ? 'not_applied' : 'unknown',
-    cause: trouble,
+    outcome: isSafe || isRefused(lastFailure) ? 'not_applied' : 'unknown',
+    cause: lastFailure,
   });
 }
 

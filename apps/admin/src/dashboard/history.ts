@@ -39,7 +39,7 @@ class Tier {
     this.#combined++;
     for (const [name, value] of Object.entries(values)) {
       if (value === null) continue;
-      const ring = this.#ringOf(name);
+      const ring = this.#getRing(name);
       if (ring === undefined) continue;
       const at = step % this.#steps;
       ring[at] = combined(parseCombine(name), ring[at] ?? Number.NaN, value, this.#combined);
@@ -81,7 +81,7 @@ class Tier {
     this.#combined = 0;
   }
 
-  #ringOf(name: string): Float32Array | undefined {
+  #getRing(name: string): Float32Array | undefined {
     let ring = this.#series.get(name);
     if (ring === undefined && this.#series.size < SERIES_MAX) {
       ring = new Float32Array(this.#steps).fill(Number.NaN);

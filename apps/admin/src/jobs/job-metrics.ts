@@ -9,15 +9,15 @@ export class JobMetrics implements MetricSource {
   /** @param kinds of jobs. Their failures are counted from 0, because a counter that begins with 1 has no increase. */
   constructor(kinds: Iterable<string>, runningCount: () => number) {
     this.#runningCount = runningCount;
-    for (const kind of kinds) this.#countOf(kind, 'failed');
+    for (const kind of kinds) this.#getCount(kind, 'failed');
   }
 
   /** Counts a completed attempt. */
   ended({ kind, state }: Pick<JobRecord, 'kind' | 'state'>): void {
-    this.#countOf(kind, state).value += 1;
+    this.#getCount(kind, state).value += 1;
   }
 
-  #countOf(kind: string, state: string): { value: number } {
+  #getCount(kind: string, state: string): { value: number } {
     const name = `${kind} ${state}`;
     let count = this.#ended.get(name);
     if (count === undefined) this.#ended.set(name, (count = { kind, state, value: 0 }));

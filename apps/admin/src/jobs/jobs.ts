@@ -5,7 +5,7 @@ import type { Logger } from '@holdfast/telemetry';
 import { HoldfastError } from '@holdfast/wire';
 import type { JobKind, JobKinds } from './kinds/job-kind.ts';
 import type { JobQueue } from './queue/job-queue.ts';
-import { cancelAsked, newJob, retryAsked } from './record/job-changes.ts';
+import { cancelRequested, newJob, retryRequested } from './record/job-changes.ts';
 import { type JobRecord, newJobId } from './record/job-record.ts';
 import { JobStore } from './record/job-store.ts';
 import { JobFeeder } from './run/job-feeder.ts';
@@ -33,7 +33,7 @@ export interface JobsParts {
 }
 
 /** A kind and valid parameters for it. */
-interface AskedWork {
+interface JobRequest {
   readonly kind: JobKind;
   readonly parameters: JobRecord['parameters'];
 }
@@ -96,7 +96,7 @@ export class Jobs {
 
   /** Cancels a waiting or running job. A completed one stays unchanged. @throws HoldfastError */
   cancel(caller: Caller, id: string): Promise<JobRecord> {
-    return this.#change(caller, id, (job) => cancelAsked(job, this.#parts.clock.wallMs()));
+    return this.#change(caller, id, (job) => cancelRequested(job, this.#parts.clock.wallMs()));
   }
 
   /**
@@ -107,7 +107,7 @@ export class Jobs {
    */
   retry(caller: Caller, id: string): Promise<JobRecord> {
     return this.#change(caller, id, (job) => ({
-      ...retryAsked(job, this.#parts.clock.wallMs()),
+      ...retryRequested(job, this.#parts.clock.wallMs()),
       createdBy: caller.principal.id,
     }));
   }
@@ -166,13 +166,13 @@ export class Jobs {
   }
 
   /** For a new job. */
-  async #completed(caller: Caller, name: string, given: unknown): Promise<AskedWork> {
+  async #completed(caller: Caller, name: string, given: unknown): Promise<JobRequest> {
     const { kind, parameters } = this.#permitted(caller, name, given);
     if (kind.complete === undefined) return { kind, parameters };
     return this.#permitted(caller, name, await kind.complete(parameters));
   }
 
-  #permitted(caller: Caller, name: string, given: unknown): AskedWork {
+  #permitted(caller: Caller, name: string, given: unknown): JobRequest {
     const kind = this.kinds.get(name);
     if (kind === undefined) {
       const known = [...this.kinds.keys()].join(', ');

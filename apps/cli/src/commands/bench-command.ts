@@ -42,7 +42,7 @@ async function bench(options: BenchOptions, output: Output): Promise<void> {
   await using store = await ClientStore.open(options);
   const value = Buffer.alloc(valueBytes, 'v');
   const contentType = 'application/octet-stream';
-  const keyOf = (i: number): Buffer => Buffer.from(`${PREFIX}${String(i % keys).padStart(8, '0')}`);
+  const encodeKey = (i: number): Buffer => Buffer.from(`${PREFIX}${String(i % keys).padStart(8, '0')}`);
   const latenciesMs: number[] = [];
   const failures = new Map<string, number>();
   const startMs = performance.now();
@@ -55,9 +55,9 @@ async function bench(options: BenchOptions, output: Output): Promise<void> {
       const i = next++;
       try {
         if (workload === 'put' || (workload === 'mixed' && i % 2 === 0)) {
-          await store.put(keyspace, keyOf(i), value, { contentType });
+          await store.put(keyspace, encodeKey(i), value, { contentType });
         } else {
-          await store.get(keyspace, keyOf(i), { consistency: 'strong' });
+          await store.get(keyspace, encodeKey(i), { consistency: 'strong' });
         }
         const nowMs = performance.now();
         if (fromMs >= countFromMs) latenciesMs.push(nowMs - fromMs);

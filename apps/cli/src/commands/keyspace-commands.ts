@@ -57,7 +57,7 @@ export function addKeyspaceCommands(program: Command, output: Output): void {
       if (leaderless !== true && (factor ?? write ?? read ?? values) !== undefined)
         throw new UsageError('--factor, --write, --read and --values belong to --leaderless');
       const replication =
-        leaderless === true ? ({ mode: 'async', factor, write, read, values } as const) : undefined;
+        leaderless === true ? ({ mode: 'leaderless', factor, write, read, values } as const) : undefined;
       await using client = await openClient(options);
       show(options, await client.keyspaces.create(name, { replication, ...toSettings(options) }));
     });

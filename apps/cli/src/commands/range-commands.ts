@@ -71,7 +71,7 @@ export function addRangeCommands(program: Command, output: Output): void {
       withRanges(options, async (admin, client) => {
         const range = await findRange(admin, client, keyspace, key);
         const [row] = await fetchRows(client, [range]);
-        const reason = await admin.reasonOf(range.id);
+        const reason = await admin.fetchReason(range.id);
         if (options.json === true) output.json({ ...row, reason });
         else output.line(`${formatTable([row])}\n${reason ?? 'It was never moved.'}`);
       }),

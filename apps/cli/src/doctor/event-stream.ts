@@ -1,4 +1,4 @@
-import { linesOf } from '../rows/lines-of.ts';
+import { splitLines } from '../rows/split-lines.ts';
 
 /** One event of a stream (HTML, section 9.2). */
 export interface ServerEvent {
@@ -10,7 +10,7 @@ export interface ServerEvent {
 export async function* readEvents(input: AsyncIterable<Uint8Array>): AsyncGenerator<ServerEvent> {
   let type = 'message';
   let data: string[] = [];
-  for await (const line of linesOf(input)) {
+  for await (const line of splitLines(input)) {
     if (line === '') {
       if (data.length > 0) yield { type, data: data.join('\n') };
       type = 'message';

@@ -3,7 +3,7 @@ import { parse } from 'csv-parse';
 import { stringify } from 'csv-stringify/sync';
 import type { Entry, Row } from '../store/store.ts';
 import { UsageError } from '../usage-error.ts';
-import { linesOf } from './lines-of.ts';
+import { splitLines } from './split-lines.ts';
 import { parseExactJson } from './exact-json.ts';
 import { toEntry, type JsonRow, jsonRow, keyMember, decodeText } from './json-row.ts';
 
@@ -94,7 +94,7 @@ function checkNames(names: readonly string[], known: readonly string[], place: s
 
 async function* readLines(input: AsyncIterable<Uint8Array>) {
   let line = 0;
-  for await (const text of linesOf(input)) {
+  for await (const text of splitLines(input)) {
     line += 1;
     if (text.trim() === '') continue;
     let row: unknown;

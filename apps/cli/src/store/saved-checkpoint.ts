@@ -18,7 +18,7 @@ export class SavedCheckpoint {
   constructor(world: BackupWorld, what: 'backup' | 'restore') {
     this.#world = world;
     this.#what = what;
-    this.#name = `checkpoints/${what}-${world.client.sight?.cluster ?? ''}`;
+    this.#name = `checkpoints/${what}-${world.client.topology?.cluster ?? ''}`;
   }
 
   /** @throws UsageError when there is none, or when it was written with another key */

@@ -22,7 +22,7 @@ export class KeyspaceBytes {
     for (const [prefix, bytes] of largestFirst) {
       const id = keyspaceOfPrefix(prefix);
       const name = id === undefined ? undefined : this.#node.keyspaceName(id);
-      const label = name === undefined ? OTHER_NAMES : this.#names.labelOf(name);
+      const label = name === undefined ? OTHER_NAMES : this.#names.getLabel(name);
       totals.set(label, (totals.get(label) ?? 0) + bytes);
     }
     return Array.from(totals, ([label, bytes]) => [bytes, label]);

@@ -6,13 +6,13 @@ import { type Address, nodeId, type NodeId } from '@holdfast/io';
 import { FileDisk } from '@holdfast/io-node';
 import { type DirectoryIdentity, readIdentity } from '@holdfast/store';
 import type { Logger } from '@holdfast/telemetry';
-import { openLobby, waitsEmpty } from './lobby.ts';
+import { openProbeServer, waitsEmpty } from './startup-probe-server.ts';
 import type { Membership } from './membership.ts';
 import { type ArrivalStep, type ArrivalView, nextArrivalStep } from './next-arrival-step.ts';
 import type { PodPlaces } from './pod-places.ts';
 import type { WantedReplicas } from './wanted-replicas.ts';
 
-const LOOK_MS = 500;
+const POLL_INTERVAL_MS = 500;
 const IDENTITY_FILE = 'identity.json';
 
 export interface ArrivalParts {
@@ -49,32 +49,35 @@ class Arrival {
 
   constructor(parts: ArrivalParts, identity: DirectoryIdentity | undefined) {
     this.#parts = parts;
-    this.#address = parts.places.addressOf(parts.ordinal);
+    this.#address = parts.places.getAddress(parts.ordinal);
     this.#directory = identity === undefined ? 'empty' : 'removed';
   }
 
   async run(signal: AbortSignal): Promise<NodeId | undefined> {
     const { httpHost, httpPort } = this.#parts;
-    const lobby = await openLobby(httpHost, httpPort, { address: this.#address, directory: this.#directory });
+    const probeServer = await openProbeServer(httpHost, httpPort, {
+      address: this.#address,
+      directory: this.#directory,
+    });
     try {
       while (!signal.aborted) {
-        const node = await this.#take(nextArrivalStep(await this.#look()));
+        const node = await this.#take(nextArrivalStep(await this.#poll()));
         if (node !== undefined) return node;
-        await sleep(LOOK_MS, undefined, { signal }).catch(() => undefined);
+        await sleep(POLL_INTERVAL_MS, undefined, { signal }).catch(() => undefined);
       }
       return undefined;
     } finally {
       await this.#membership?.close();
-      await lobby.close();
+      await probeServer.close();
     }
   }
 
-  async #look(): Promise<ArrivalView> {
+  async #poll(): Promise<ArrivalView> {
     const { ordinal, replicas, places, httpPort } = this.#parts;
     const wanted = await replicas.read().catch((error: unknown) => this.#reportWait(String(error)));
     const others = Array.from({ length: wanted ?? 0 }, (_, other) => other)
       .filter((other) => other !== ordinal)
-      .map((other) => places.addressOf(other));
+      .map((other) => places.getAddress(other));
     const cluster = await this.#record(others);
     const isFounder = ordinal === 0 && cluster === undefined && wanted !== undefined;
     const empty = isFounder ? await Promise.all(others.map((other) => waitsEmpty(other, httpPort))) : [false];

@@ -3,10 +3,10 @@ import { nodeId } from '@holdfast/io';
 import { describe, expect, it } from 'vitest';
 import { type ArrivalView, nextArrivalStep } from './next-arrival-step.ts';
 
-const addressOf = (ordinal: number): string => `pod-${ordinal}:7711`;
+const getAddress = (ordinal: number): string => `pod-${ordinal}:7711`;
 const member = (id: number, ordinal: number, state: ClusterMember['state'] = 'voter'): ClusterMember => ({
   id: nodeId(id),
-  address: addressOf(ordinal),
+  address: getAddress(ordinal),
   state,
 });
 const clusterOf = (members: readonly ClusterMember[], removed: readonly number[] = []): ClusterRecord => ({
@@ -16,7 +16,7 @@ const clusterOf = (members: readonly ClusterMember[], removed: readonly number[]
 });
 const view = (ordinal: number, others: Partial<ArrivalView> = {}): ArrivalView => ({
   ordinal,
-  address: addressOf(ordinal),
+  address: getAddress(ordinal),
   directory: 'empty',
   wanted: 3,
   cluster: undefined,

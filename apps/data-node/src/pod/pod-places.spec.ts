@@ -4,8 +4,8 @@ import { isAddressPattern, ordinalOfPod, PodPlaces } from './pod-places.ts';
 const places = new PodPlaces('holdfast-{ordinal}.holdfast-nodes.default.svc:7711');
 
 it('gives each ordinal its address, and finds the ordinal of an address', () => {
-  expect(places.addressOf(12)).toBe('holdfast-12.holdfast-nodes.default.svc:7711');
-  expect([0, 1, 12].map((ordinal) => places.ordinalOf(places.addressOf(ordinal)))).toEqual([0, 1, 12]);
+  expect(places.getAddress(12)).toBe('holdfast-12.holdfast-nodes.default.svc:7711');
+  expect([0, 1, 12].map((ordinal) => places.parseOrdinal(places.getAddress(ordinal)))).toEqual([0, 1, 12]);
 });
 
 it.each([
@@ -15,7 +15,7 @@ it.each([
   'holdfast-1.holdfast-nodes.other.svc:7711',
   '10.0.0.1:7711',
 ])('does not take %s for a pod of the set', (address) => {
-  expect(places.ordinalOf(address)).toBeUndefined();
+  expect(places.parseOrdinal(address)).toBeUndefined();
 });
 
 it('reads the ordinal of a name', () => {

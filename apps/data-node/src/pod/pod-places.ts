@@ -19,12 +19,12 @@ export class PodPlaces {
     this.#after = after;
   }
 
-  addressOf(ordinal: number): Address {
+  getAddress(ordinal: number): Address {
     return `${this.#before}${ordinal}${this.#after}`;
   }
 
   /** Undefined for nodes that are not pods of this set. */
-  ordinalOf(address: Address): number | undefined {
+  parseOrdinal(address: Address): number | undefined {
     if (!address.startsWith(this.#before) || !address.endsWith(this.#after)) return undefined;
     const text = address.slice(this.#before.length, address.length - this.#after.length);
     return /^(0|[1-9]\d{0,2})$/.test(text) ? Number(text) : undefined;

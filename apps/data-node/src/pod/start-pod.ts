@@ -8,7 +8,7 @@ import { arrive } from './arrival.ts';
 import { connectMembership, type Membership } from './membership.ts';
 import { ordinalOfPod, PodPlaces } from './pod-places.ts';
 import type { PodSettings } from './pod-settings.ts';
-import { ScaleDownReconciler } from './upkeep.ts';
+import { ScaleDownReconciler } from './scale-down-reconciler.ts';
 import { WantedReplicas } from './wanted-replicas.ts';
 
 const FOUNDER = nodeId(1);
@@ -27,7 +27,7 @@ export function startPod(settings: PodSettings, log: Logger, fatal: Fatal): Prom
 interface Member {
   readonly running: RunningDataNode;
   readonly membership: Membership;
-  readonly upkeep: ScaleDownReconciler;
+  readonly scaleDown: ScaleDownReconciler;
 }
 
 class Pod {
@@ -57,7 +57,7 @@ class Pod {
     this.#stopping.abort();
     const member = await this.#started;
     if (member === undefined) return;
-    const hasLeft = await member.upkeep.leave(this.#settings.leaveMs, this.#removed.signal);
+    const hasLeft = await member.scaleDown.leave(this.#settings.leaveMs, this.#removed.signal);
     if (hasLeft) await member.running.node.recordRemoval();
     await member.membership.close();
     await member.running.stop();
@@ -70,10 +70,10 @@ class Pod {
     const { signal } = this.#stopping;
     const node = await arrive({ ...settings, ordinal, places, replicas, connect, log }, signal);
     if (node === undefined) return undefined;
-    const address = places.addressOf(ordinal);
+    const address = places.getAddress(ordinal);
     const running = await startDataNode(this.#nodeSettings(node, address), log, this.#ended);
-    const membership = connect([address, ...SEED_ORDINALS.map((other) => places.addressOf(other))]);
-    const upkeep = new ScaleDownReconciler({
+    const membership = connect([address, ...SEED_ORDINALS.map((other) => places.getAddress(other))]);
+    const scaleDown = new ScaleDownReconciler({
       ordinal,
       places,
       node: running.node,
@@ -81,8 +81,8 @@ class Pod {
       membership,
       log,
     });
-    void upkeep.run(signal).then((isRemoved) => (isRemoved ? this.#beginAnew(running) : undefined));
-    return { running, membership, upkeep };
+    void scaleDown.run(signal).then((isRemoved) => (isRemoved ? this.#beginAnew(running) : undefined));
+    return { running, membership, scaleDown };
   }
 
   /** This pod is still wanted: it comes back as a new node. */

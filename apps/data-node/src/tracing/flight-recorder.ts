@@ -6,9 +6,9 @@ import { EntryHistory } from './entry-times.ts';
 import { callSpans, followerSpan } from './node-spans.ts';
 
 /** Most questions about batches that are still in progress. */
-const QUESTIONS_MAX = 256;
+const REQUESTS_MAX = 256;
 /** A question about an unknown batch is dropped after this time, in milliseconds. */
-const QUESTION_MS_MAX = 30_000;
+const REQUEST_MS_MAX = 30_000;
 
 interface SpanRequest {
   readonly port: object;
@@ -62,7 +62,7 @@ export class FlightRecorder {
       const parent = decodeContext(context);
       const call = this.#calls.find(port, requestId);
       if (call !== undefined) this.#explain(call, parent);
-      else this.#ask({ port, requestId, parent, untilMs: performance.now() + QUESTION_MS_MAX });
+      else this.#sendRequest({ port, requestId, parent, untilMs: performance.now() + REQUEST_MS_MAX });
     },
     explainEntry: ({ range, index }, context) => {
       const entry = this.#entries.find(range, index);
@@ -71,8 +71,8 @@ export class FlightRecorder {
     },
   };
 
-  #ask(question: SpanRequest): void {
-    if (this.#questions.length < QUESTIONS_MAX) this.#questions.push(question);
+  #sendRequest(question: SpanRequest): void {
+    if (this.#questions.length < REQUESTS_MAX) this.#questions.push(question);
   }
 
   #answered(call: AnsweredCall): void {
@@ -88,9 +88,9 @@ export class FlightRecorder {
   #explainLate({ port, requestId }: AnsweredCall, endMs: number): void {
     const asked: SpanRequest[] = [];
     this.#questions = this.#questions.filter((question) => {
-      const isAsked = question.port === port && question.requestId === requestId;
-      if (isAsked) asked.push(question);
-      return !isAsked && endMs < question.untilMs;
+      const isRequested = question.port === port && question.requestId === requestId;
+      if (isRequested) asked.push(question);
+      return !isRequested && endMs < question.untilMs;
     });
     const call = asked.length === 0 ? undefined : this.#calls.find(port, requestId);
     if (call === undefined) return;

@@ -262,7 +262,7 @@ describe('limits', () => {
   });
 
   it('are separate from usage, which counts every response', () => {
-    const counts = accounts.usageOf('limited').counts();
+    const counts = accounts.getUsage('limited').counts();
     expect(counts).toMatchObject({ requests: 7, puts: 3, gets: 2 });
     // Rejected bodies were not read.
     expect(counts.bytes_in).toBe(3002);

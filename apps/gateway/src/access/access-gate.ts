@@ -8,7 +8,7 @@ import {
 } from '@holdfast/access';
 import type { Cancel, Clock } from '@holdfast/io';
 import type { FastifyInstance } from 'fastify';
-import { FrameworkConversation } from '../exchange/conversation.ts';
+import { FastifyResponseWriter } from '../exchange/response-writer.ts';
 import { EXCHANGES_TICK_MS, Exchanges } from '../exchange/exchanges.ts';
 import { LongWork } from '../exchange/long-work.ts';
 
@@ -40,7 +40,7 @@ export function addAccessGate(
   addTokenGate(fastify, {
     authenticator,
     admit(caller, request, reply) {
-      request.exchange = exchanges.begin(caller, new FrameworkConversation(request, reply));
+      request.exchange = exchanges.begin(caller, new FastifyResponseWriter(request, reply));
       exchanges.admit(request.exchange);
     },
   });

@@ -6,7 +6,7 @@ import { HoldfastError, isLeaderlessLevel, isWrite } from '@holdfast/wire';
 import { Controller, HttpCode, Inject, Post, Req, Res } from '@nestjs/common';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { z } from 'zod';
-import { getRequestContext } from '../exchange/exchange.ts';
+import { getRequestContext } from '../exchange/request-context.ts';
 import { idempotencyKeyText, isBrief, scopedKey } from '../idempotency.ts';
 import { JsonBody, readMember } from '../json-body.ts';
 import {
@@ -23,7 +23,7 @@ import { CLIENT } from '../tokens.ts';
 import { RAW_MEMBERS } from '../values/json-value.ts';
 import { BatchReply } from './batch-reply.ts';
 import { toOperation, operationSchema } from './operation-schema.ts';
-import { BatchWindow } from './waves.ts';
+import { BatchWindow } from './batch-window.ts';
 
 /** Maximum number of operations in one batch. */
 const BATCH_OPERATIONS_MAX = 1000;
@@ -151,17 +151,17 @@ function* executeInSteps(
     yield;
   }
   const sink = new BatchReply(reply, parts, consistency, details);
-  const waves = new BatchWindow(client.inOrder(), sink);
-  const leave = (): void => void longWork.run(waves.leave()).catch(() => undefined);
+  const batchWindow = new BatchWindow(client.inOrder(), sink);
+  const leave = (): void => void longWork.run(batchWindow.leave()).catch(() => undefined);
   if (reply.raw.destroyed) leave();
   else reply.raw.once('close', () => sink.isOver || leave());
   for (const [i, operation] of parts.entries()) {
     const refusal = catchRefusal(() => caller.permit(operation));
-    if (refusal === undefined) waves.add(operation, i);
+    if (refusal === undefined) batchWindow.add(operation, i);
     else sink.failed(refusal, i);
     yield;
   }
-  yield* waves.begin();
+  yield* batchWindow.begin();
 }
 
 /** An error of authorization ends one operation, not the batch. */

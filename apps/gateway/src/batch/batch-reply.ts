@@ -68,7 +68,7 @@ export class BatchReply extends ReplySink implements BatchSink {
   }
 
   get refusal(): HoldfastError | undefined {
-    if (this.#refusal === undefined && this.reply.request.exchange?.conversation.isOver === true) {
+    if (this.#refusal === undefined && this.reply.request.exchange?.responseWriter.isOver === true) {
       this.#refusal = new HoldfastError('HF_CANCELLED', { outcome: 'not_applied' });
     }
     return this.#refusal;

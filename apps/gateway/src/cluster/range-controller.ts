@@ -90,7 +90,7 @@ export class RangeController {
   async explain(@Param({ schema: idSchema }) { id }: RangePath): Promise<object> {
     const range = this.cluster.ranges().find((one) => one.id === id);
     if (range === undefined) throw new HoldfastError('HF_NOT_FOUND', { detail: `there is no range ${id}` });
-    const decision = (await this.cluster.placementOf(range.id))?.decision;
+    const decision = (await this.cluster.getPlacement(range.id))?.decision;
     return {
       ...rangeJson(range),
       ...(decision !== undefined && { decision: { reason: decision.reason, at: decision.at.toISOString() } }),

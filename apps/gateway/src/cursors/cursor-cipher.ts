@@ -37,7 +37,7 @@ export class CursorCipher {
       .update(content)
       .digest()
       .subarray(0, SALT_BYTES);
-    const cipher = createCipheriv(ALGORITHM, this.#keyOf(salt), NONCE).setAAD(scope);
+    const cipher = createCipheriv(ALGORITHM, this.#deriveKey(salt), NONCE).setAAD(scope);
     const ciphertext = Buffer.concat([cipher.update(content), cipher.final()]);
     return Buffer.concat([salt, cipher.getAuthTag(), ciphertext]).toString('base64url');
   }
@@ -46,7 +46,7 @@ export class CursorCipher {
   open(scope: Uint8Array, cursor: string): Buffer {
     const bytes = Buffer.from(cursor, 'base64url');
     if (bytes.length < SALT_BYTES + TAG_BYTES || bytes.toString('base64url') !== cursor) throw invalid();
-    const decipher = createDecipheriv(ALGORITHM, this.#keyOf(bytes.subarray(0, SALT_BYTES)), NONCE);
+    const decipher = createDecipheriv(ALGORITHM, this.#deriveKey(bytes.subarray(0, SALT_BYTES)), NONCE);
     decipher.setAAD(scope).setAuthTag(bytes.subarray(SALT_BYTES, SALT_BYTES + TAG_BYTES));
     try {
       return Buffer.concat([decipher.update(bytes.subarray(SALT_BYTES + TAG_BYTES)), decipher.final()]);
@@ -55,7 +55,7 @@ export class CursorCipher {
     }
   }
 
-  #keyOf(salt: Uint8Array): Buffer {
+  #deriveKey(salt: Uint8Array): Buffer {
     return this.#hmac('key ').update(salt).digest();
   }
 

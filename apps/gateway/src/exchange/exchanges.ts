@@ -2,8 +2,8 @@ import type { Accounts, Authenticator, Caller } from '@holdfast/access';
 import { TransientSet } from '@holdfast/io';
 import { toHoldfastError } from '@holdfast/http';
 import type { HoldfastError } from '@holdfast/wire';
-import type { ResponseWriter } from './conversation.ts';
-import { RequestContext } from './exchange.ts';
+import type { ResponseWriter } from './response-writer.ts';
+import { RequestContext } from './request-context.ts';
 import { HeldBytes } from './held-bytes.ts';
 import type { LongWork } from './long-work.ts';
 
@@ -35,9 +35,9 @@ export class Exchanges {
   }
 
   /** Begins the exchange of an authenticated request. It lasts until {@link end}. */
-  begin(caller: Caller, conversation: ResponseWriter): RequestContext {
+  begin(caller: Caller, responseWriter: ResponseWriter): RequestContext {
     this.#longWork.arrived(caller.tenant);
-    const exchange = new RequestContext(conversation, {
+    const exchange = new RequestContext(responseWriter, {
       caller,
       accounts: this.#accounts,
       memory: this.#memory,
@@ -52,7 +52,7 @@ export class Exchanges {
    *
    * @throws HoldfastError HF_QUOTA_EXCEEDED beyond the limits of the caller.
    */
-  admit({ caller, conversation }: RequestContext): void {
+  admit({ caller, responseWriter }: RequestContext): void {
     if (this.#accounts === undefined) return;
     caller.countIn(this.#accounts);
     const { budget, usage } = caller;
@@ -64,7 +64,7 @@ export class Exchanges {
       if (usage !== undefined) usage.limited++;
       throw error;
     } finally {
-      if (budget.policy !== '') conversation.showLimits(budget.policy, budget.state(nowMs));
+      if (budget.policy !== '') responseWriter.showLimits(budget.policy, budget.state(nowMs));
     }
   }
 
@@ -76,7 +76,7 @@ export class Exchanges {
   tick(): void {
     const refusals = new Map<string | undefined, Promise<HoldfastError | undefined>>();
     for (const exchange of this.#open) {
-      const { isOver, authorization } = exchange.conversation;
+      const { isOver, authorization } = exchange.responseWriter;
       if (isOver) {
         // The connection has ended, for which there is no other event.
         this.end(exchange);
@@ -84,14 +84,14 @@ export class Exchanges {
       }
       if (!exchange.tick()) continue;
       let refusal = refusals.get(authorization);
-      if (refusal === undefined) refusals.set(authorization, (refusal = this.#refusalOf(authorization)));
+      if (refusal === undefined) refusals.set(authorization, (refusal = this.#findRefusal(authorization)));
       void refusal.then((error) => {
         if (error !== undefined) exchange.end(error);
       });
     }
   }
 
-  async #refusalOf(authorization: string | undefined): Promise<HoldfastError | undefined> {
+  async #findRefusal(authorization: string | undefined): Promise<HoldfastError | undefined> {
     try {
       await this.#authenticator.authenticate(authorization);
     } catch (thrown) {

@@ -1,7 +1,7 @@
 import { OpenAccess } from '@holdfast/access';
 import { expect, it } from 'vitest';
-import type { ResponseWriter } from './conversation.ts';
-import { RequestContext } from './exchange.ts';
+import type { ResponseWriter } from './response-writer.ts';
+import { RequestContext } from './request-context.ts';
 import { HeldBytes, OVERDRAFT_REQUESTS_MAX } from './held-bytes.ts';
 
 /** Reserves one byte at a time until there is no memory left. */

@@ -11,8 +11,8 @@ import {
   retryAfterSeconds,
 } from '@holdfast/http';
 import { HoldfastError, OpKind, type Outcome } from '@holdfast/wire';
-import type { ResponseWriter } from '../exchange/conversation.ts';
-import type { RequestContext } from '../exchange/exchange.ts';
+import type { ResponseWriter } from '../exchange/response-writer.ts';
+import type { RequestContext } from '../exchange/request-context.ts';
 import type { Exchanges } from '../exchange/exchanges.ts';
 import type { Faults } from '../faults.ts';
 import type { KeyOperation } from '../keys/key-operations.ts';
@@ -29,7 +29,7 @@ export interface FastPathContext {
   readonly client: StoreClient;
   readonly exchanges: Exchanges;
   readonly faults: Faults;
-  idOf(request: PlainRequest): string;
+  assignId(request: PlainRequest): string;
   /** The header fields that `node:http` and the framework add to a response. */
   commonFields(): string;
   /** Called once for each exchange. */
@@ -78,7 +78,7 @@ export class FastExchange extends ResultSink implements AnsweredRequest, Respons
     this.#request = request;
     this.#operation = operation;
     this.trace = trace;
-    this.id = path.idOf(request);
+    this.id = path.assignId(request);
     this.#exchange = path.exchanges.begin(caller, this);
   }
 

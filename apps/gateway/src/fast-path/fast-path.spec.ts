@@ -216,7 +216,7 @@ const SERVED: readonly (readonly [string, Parts?])[] = [
   [`PUT ${KEYS}/k`, { body: 'value', fields: [TYPE] }],
   [`PUT ${KEYS}/k`],
   [`PUT ${KEYS}/k?ttl=90s`, { body: '{"a":1}', fields: ['Content-Type: application/json'] }],
-  [`PUT ${KEYS}/replayed`, { body: 'x', fields: ['Idempotency-Key: a', 'Holdfast-Tell-Existed: true'] }],
+  [`PUT ${KEYS}/replayed`, { body: 'x', fields: ['Idempotency-Key: a', 'Holdfast-Return-Existed: true'] }],
   [`DELETE ${KEYS}/k`, { fields: ['If-Match: "7"'] }],
 ];
 const PASSED_ON: readonly (readonly [string, Parts?])[] = [
@@ -290,7 +290,7 @@ describe('a request behind another one on its connection', () => {
   });
 
   it('counts as usage, and takes from the budget, like any other', async () => {
-    const usage = (): unknown => accounts.usageOf('limited').counts();
+    const usage = (): unknown => accounts.getUsage('limited').counts();
     const text = request(`PUT ${KEYS}/mine/a`, { token: 'limited', body: 'value' });
     const connection = new Connection();
     const first = await connection.ask(text);

@@ -2,7 +2,7 @@ import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Authenticator, Caller } from '@holdfast/access';
 import { type ConnectionLimits, type HttpRequests, requestIds, type RouteInput } from '@holdfast/http';
-import type { RequestContext } from '../exchange/exchange.ts';
+import type { RequestContext } from '../exchange/request-context.ts';
 import type { Exchanges } from '../exchange/exchanges.ts';
 import { SMALL_BODY_BYTES } from '../exchange/held-bytes.ts';
 import type { Faults } from '../faults.ts';
@@ -24,13 +24,13 @@ import { FastExchange, type FastPathContext, type ResponseConnection } from './f
 import type { PlainRequest } from './plain-request.ts';
 
 interface Method {
-  readonly operationOf: (request: KeyRequest) => KeyOperation;
+  readonly toOperation: (request: KeyRequest) => KeyOperation;
   readonly input: RouteInput | undefined;
 }
 const METHODS: Readonly<Partial<Record<string, Method>>> = {
-  GET: { operationOf: readOperation, input: ROUTE_INPUTS.of('GET', KEY_ROUTE) },
-  PUT: { operationOf: putOperation, input: ROUTE_INPUTS.of('PUT', KEY_ROUTE) },
-  DELETE: { operationOf: deleteOperation, input: ROUTE_INPUTS.of('DELETE', KEY_ROUTE) },
+  GET: { toOperation: readOperation, input: ROUTE_INPUTS.of('GET', KEY_ROUTE) },
+  PUT: { toOperation: putOperation, input: ROUTE_INPUTS.of('PUT', KEY_ROUTE) },
+  DELETE: { toOperation: deleteOperation, input: ROUTE_INPUTS.of('DELETE', KEY_ROUTE) },
 };
 const KEY_PATH = /^\/v1\/keyspaces\/[\w.~-]+\/keys\/[^?]/;
 /** Parameters without any encoding. */
@@ -59,7 +59,7 @@ export class FastPath implements FastRequestHandler, FastPathContext {
   readonly client: StoreClient;
   readonly exchanges: Exchanges;
   readonly faults: Faults;
-  readonly idOf = requestIds();
+  readonly assignId = requestIds();
   /** Set when CORS is enabled. Caches must not give the response to a request without `Origin` to one with it. */
   variesByOrigin = false;
   readonly #parts: FastPathParts;
@@ -123,7 +123,7 @@ export class FastPath implements FastRequestHandler, FastPathContext {
     if (query === undefined || !this.#isOpen) return undefined;
     let caller: Caller | Promise<Caller>;
     let operation: KeyOperation;
-    const trace = traces?.traceOf(headers);
+    const trace = traces?.startTrace(headers);
     try {
       caller = authenticator.authenticate(headers.authorization, connection.socket);
       if (caller instanceof Promise) {
@@ -131,7 +131,7 @@ export class FastPath implements FastRequestHandler, FastPathContext {
         return undefined;
       }
       this.#parts.connections.authenticated(connection.socket, caller.principal.id);
-      operation = method.operationOf({ url, headers, query, body, caller, trace });
+      operation = method.toOperation({ url, headers, query, body, caller, trace });
     } catch {
       return undefined;
     }

@@ -34,7 +34,7 @@ import {
   NOT_MODIFIED,
   REPEATED,
   SEVERAL_VALUES,
-  TELL_EXISTED,
+  RETURN_EXISTED,
   TIME_TO_LIVE,
   WRITTEN,
 } from './key-docs.ts';
@@ -125,7 +125,7 @@ export class KeyController {
       ...ADDRESS,
       ...CONDITIONS,
       ...TIME_TO_LIVE,
-      TELL_EXISTED,
+      RETURN_EXISTED,
       ...WRITE_LEVEL,
       CONTEXT,
       ...IDEMPOTENCY,
@@ -144,7 +144,7 @@ export class KeyController {
   @Endpoint({
     operationId: 'deleteKey',
     summary: 'Remove a key',
-    parameters: [...ADDRESS, ...CONDITIONS, TELL_EXISTED, ...WRITE_LEVEL, CONTEXT, ...IDEMPOTENCY],
+    parameters: [...ADDRESS, ...CONDITIONS, RETURN_EXISTED, ...WRITE_LEVEL, CONTEXT, ...IDEMPOTENCY],
     responses: WRITTEN,
   })
   delete(@Req() request: KeyHttpRequest, @Res() reply: FastifyReply): void {

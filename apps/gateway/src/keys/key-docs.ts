@@ -100,9 +100,9 @@ export const SEVERAL_VALUES = {
     { 'Holdfast-Revision': REVISION_HEADERS['Holdfast-Revision'], ...LEVEL_HEADER, ...CONTEXT_HEADER },
   ),
 };
-export const TELL_EXISTED = parameter(
+export const RETURN_EXISTED = parameter(
   'header',
-  'Holdfast-Tell-Existed',
+  'Holdfast-Return-Existed',
   'Return in `Holdfast-Existed` whether the key had a value before. Costs a read.',
   oneOf('true'),
 );

@@ -72,7 +72,7 @@ export function putOperation(request: KeyRequest): KeyOperation {
   refuseTransformed(headers);
   const { keyspace, key } = parseTarget(request);
   const { condition, revision } = writeCondition(headers['if-match'], headers['if-none-match']);
-  const returnExisted = returnsExisted(headers['holdfast-tell-existed']);
+  const returnExisted = returnsExisted(headers['holdfast-return-existed']);
   const { idempotencyKey, briefRecord, repeatedSince } = once(request);
   const { consistency, minRevision, beforeRevision, afterRevision } = writeLevel(request.query, headers);
   return {
@@ -103,7 +103,7 @@ export function deleteOperation(request: KeyRequest): KeyOperation {
   const { headers } = request;
   const { keyspace, key } = parseTarget(request);
   const { condition, revision } = writeCondition(headers['if-match'], headers['if-none-match']);
-  const returnExisted = returnsExisted(headers['holdfast-tell-existed']);
+  const returnExisted = returnsExisted(headers['holdfast-return-existed']);
   const { idempotencyKey, briefRecord, repeatedSince } = once(request);
   const { consistency, minRevision, beforeRevision, afterRevision } = writeLevel(request.query, headers);
   return {

@@ -112,7 +112,7 @@ function parseMediaType(contentType: Uint8Array): string {
 }
 
 /** The level of every write to a range: the logs of the leader and of a majority contain it. */
-export const WRITTEN_TEXT = 'asked=strong, served=strong, staleness-ms=0, role=leader';
+export const WRITTEN_TEXT = 'requested=strong, served=strong, staleness-ms=0, role=leader';
 
 /**
  * The requested level, the served level, the greatest age of the response, and the role of the replica. Leaderless keyspaces
@@ -124,11 +124,12 @@ export function servedText(
   { servedLevel, stalenessMs, role }: ServedAs,
 ): string {
   if (isLeaderlessLevel(servedLevel))
-    return `asked=${CONSISTENCY_NAMES[asked ?? servedLevel]}, served=${CONSISTENCY_NAMES[servedLevel]}`;
+    return `requested=${CONSISTENCY_NAMES[asked ?? servedLevel]}, served=${CONSISTENCY_NAMES[servedLevel]}`;
   const name = CONSISTENCY_NAMES[asked ?? Consistency.strong];
-  if (servedLevel === Consistency.strong) return `asked=${name}, served=strong, staleness-ms=0, role=${role}`;
+  if (servedLevel === Consistency.strong)
+    return `requested=${name}, served=strong, staleness-ms=0, role=${role}`;
   const staleness = stalenessMs === STALENESS_UNKNOWN_MS ? 'unknown' : String(stalenessMs);
-  return `asked=${name}, served=${CONSISTENCY_NAMES[servedLevel]}, staleness-ms=${staleness}, role=${role}`;
+  return `requested=${name}, served=${CONSISTENCY_NAMES[servedLevel]}, staleness-ms=${staleness}, role=${role}`;
 }
 
 /** Responds through the framework. */

@@ -17,7 +17,9 @@ const copies = (description: string) =>
 
 const leaderlessSchema = z
   .strictObject({
-    mode: z.literal('async'),
+    mode: z
+      .enum(['leaderless', 'async'])
+      .describe('`async` is a synonym. Responses always say `leaderless`.'),
     factor: copies('Copies of each value. Default 3.'),
     write: copies('Replicas that have a write on disk before it is acknowledged. Default 1.'),
     read: copies('Replicas that a read compares. Default 1.'),
@@ -36,7 +38,7 @@ export const keyspaceSettingsSchema = z.strictObject({
     .union([z.literal('raft'), leaderlessSchema])
     .optional()
     .describe(
-      '`raft`, the default: strong. With mode `async`, a leaderless keyspace: any replica accepts reads and writes. A keyspace keeps its kind.',
+      '`raft`, the default: strong. In mode `leaderless`, any replica accepts reads and writes. A keyspace keeps its kind.',
     ),
   replication_factor: z
     .int()
@@ -92,7 +94,7 @@ export const keyspaceSchema = z.object({
   replication: z.union([
     z.literal('raft'),
     z.object({
-      mode: z.literal('async'),
+      mode: z.literal('leaderless'),
       factor: z.int(),
       write: z.int(),
       read: z.int(),

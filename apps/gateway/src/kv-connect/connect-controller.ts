@@ -15,7 +15,7 @@ import {
   UseFilters,
 } from '@nestjs/common';
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { getRequestContext } from '../exchange/exchange.ts';
+import { getRequestContext } from '../exchange/request-context.ts';
 import type { StoreClient, WatchClient } from '../store-client.ts';
 import { CLIENT } from '../tokens.ts';
 import { replyWhole } from '../whole-reply.ts';
@@ -23,7 +23,7 @@ import { type ConnectCall, ConnectOperations, DEADLINE_MS } from './connect-oper
 import { MESSAGE_TYPE, replyConnectError, translateProblem } from './connect-problem.ts';
 import { checkWatch, READ_BODY_BYTES_MAX, WATCHES_MAX, WRITE_BODY_BYTES_MAX } from './limits.ts';
 import { type EndpointLevel, metadataFor } from './metadata.ts';
-import { ANY_KEY } from './transaction-of.ts';
+import { ANY_KEY } from './to-transaction.ts';
 import { WatchFrames } from './watch-frames.ts';
 
 /** The existence of a keyspace is checked for this long, in milliseconds. */
@@ -64,7 +64,7 @@ export class ConnectController implements BeforeApplicationShutdown {
   @RouteOptions({ ...ERROR_HOOKS, bodyLimit: READ_BODY_BYTES_MAX, allowTrailingSlash: true })
   async exchange(@Req() request: ConnectRequest, @Res() reply: FastifyReply): Promise<void> {
     const { keyspace } = request.params;
-    const granted = getCaller(request).rowsOf('read', keyspace);
+    const granted = getCaller(request).grantedRows('read', keyspace);
     const metadata = metadataFor(request, keyspace, randomBytes(9).toString('base64url'), Date.now());
     await this.#findKeyspace(granted.keyspace);
     // Without a charset, which `@deno/kv` does not accept.

@@ -10,14 +10,14 @@ import {
 } from '@holdfast/deno-kv';
 import { toHoldfastError } from '@holdfast/http';
 import { Consistency, HoldfastError, OpKind } from '@holdfast/wire';
-import type { RequestContext } from '../exchange/exchange.ts';
+import type { RequestContext } from '../exchange/request-context.ts';
 import type { LongWork } from '../exchange/long-work.ts';
 import type { StoreClient } from '../store-client.ts';
 import { checkRanges } from './limits.ts';
 import { LostAnswers } from './lost-answers.ts';
 import type { EndpointLevel } from './metadata.ts';
 import { findOnlyKey, readKey, readSnapshot } from './snapshot-read.ts';
-import { toTransaction } from './transaction-of.ts';
+import { toTransaction } from './to-transaction.ts';
 
 /**
  * Deadline of reads and writes, in milliseconds. Clients have none, and a new leader is there much earlier. Most proxies

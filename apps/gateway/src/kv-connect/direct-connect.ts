@@ -13,8 +13,8 @@ import {
   retryAfterSeconds,
 } from '@holdfast/http';
 import type { HoldfastError } from '@holdfast/wire';
-import type { ResponseWriter } from '../exchange/conversation.ts';
-import type { RequestContext } from '../exchange/exchange.ts';
+import type { ResponseWriter } from '../exchange/response-writer.ts';
+import type { RequestContext } from '../exchange/request-context.ts';
 import type { Exchanges } from '../exchange/exchanges.ts';
 import { SMALL_BODY_BYTES } from '../exchange/held-bytes.ts';
 import type { Faults } from '../faults.ts';
@@ -42,7 +42,7 @@ export interface DirectConnectParts {
  */
 export class DirectConnect implements DirectService {
   readonly parts: DirectConnectParts;
-  readonly idOf = requestIds();
+  readonly assignId = requestIds();
 
   constructor(parts: DirectConnectParts) {
     this.parts = parts;
@@ -125,8 +125,8 @@ class DirectExchange implements ResponseWriter, AnsweredRequest {
     this.#service = service;
     this.#response = response;
     this.#isWrite = isWrite;
-    this.#trace = service.parts.traces?.traceOf(headers);
-    this.id = service.idOf({ headers });
+    this.#trace = service.parts.traces?.startTrace(headers);
+    this.id = service.assignId({ headers });
     this.authorization = headers.authorization;
   }
 

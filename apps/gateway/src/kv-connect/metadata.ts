@@ -35,14 +35,14 @@ export function metadataFor(
   const last = path.endsWith('/') ? '' : `${path.slice(path.lastIndexOf('/') + 1)}/`;
   // Clients of version 1 do not resolve relative URLs.
   const base = version === 1 ? `${protocol}://${host}${path.slice(0, path.lastIndexOf('/') + 1)}` : './';
-  const endpointOf = (level: EndpointLevel) => ({
+  const buildEndpoint = (level: EndpointLevel) => ({
     url: `${base}${last}${level}/${client}`,
     consistency: level,
   });
   return JSON.stringify({
     version,
     databaseId: deriveDatabaseId(keyspace),
-    endpoints: [endpointOf('strong'), endpointOf('eventual')],
+    endpoints: [buildEndpoint('strong'), buildEndpoint('eventual')],
     // The same token: it must outlive these metadata, because clients use an old one after long pauses.
     token: /^Bearer +(\S+)$/i.exec(headers.authorization ?? '')?.[1] ?? 'none',
     expiresAt: new Date(nowMs + VALID_MS).toISOString(),

@@ -3,7 +3,7 @@ import { type GrantedRows, type KeySpan, type OpResult, readInterval } from '@ho
 import { forNode, type KvEntry, toKvValue, type ReadRange, encodeVersionstamp } from '@holdfast/deno-kv';
 import { compareBytes, equalBytes } from '@holdfast/io';
 import { Consistency, HoldfastError, OpKind } from '@holdfast/wire';
-import type { RequestContext } from '../exchange/exchange.ts';
+import type { RequestContext } from '../exchange/request-context.ts';
 import { SMALL_BODY_BYTES } from '../exchange/held-bytes.ts';
 import type { LongWork } from '../exchange/long-work.ts';
 import { PER_OPERATION } from '../exchange/per-operation.ts';
@@ -67,7 +67,7 @@ async function readRanges(
   options: SnapshotOptions,
 ): Promise<Snapshot> {
   const { caller, keyspace, consistency } = options;
-  const granted = caller.rowsOf('read', keyspace);
+  const granted = caller.grantedRows('read', keyspace);
   for (const range of ranges) {
     if (range.limit > 1 && !isCovered(range, granted.keys))
       throw new HoldfastError('HF_FORBIDDEN', { detail: 'the token does not grant all keys of the list' });

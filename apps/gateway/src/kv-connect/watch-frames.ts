@@ -4,7 +4,7 @@ import { equalBytes, storeU32 } from '@holdfast/io';
 import { replyProblem } from '@holdfast/http';
 import { Consistency, HoldfastError } from '@holdfast/wire';
 import type { FastifyReply } from 'fastify';
-import type { RequestContext } from '../exchange/exchange.ts';
+import type { RequestContext } from '../exchange/request-context.ts';
 import type { WatchClient } from '../store-client.ts';
 import { rangeOfKey, readSnapshot, type Snapshot, type SnapshotOptions } from './snapshot-read.ts';
 

@@ -1,7 +1,7 @@
 import type { ServerResponse } from 'node:http';
 import { HoldfastError } from '@holdfast/wire';
 import type { FastifyReply } from 'fastify';
-import { type RequestContext, getRequestContext } from '../exchange/exchange.ts';
+import { type RequestContext, getRequestContext } from '../exchange/request-context.ts';
 import { onOneLine } from '../values/one-line.ts';
 
 /** A reader that accepts nothing for this long is disconnected, in milliseconds. */

@@ -14,7 +14,7 @@ import {
 import { Controller, Delete, Get, Inject, Req, Res } from '@nestjs/common';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { CursorSecret } from '../cursors/cursor-secret.ts';
-import { getRequestContext } from '../exchange/exchange.ts';
+import { getRequestContext } from '../exchange/request-context.ts';
 import { MemoryRefusal } from '../exchange/held-bytes.ts';
 import { PER_OPERATION } from '../exchange/per-operation.ts';
 import { idempotencyKeyText, isBrief, scopedKey } from '../idempotency.ts';
@@ -40,7 +40,7 @@ import type { StoreClient } from '../store-client.ts';
 import { CLIENT, CURSOR_SECRET } from '../tokens.ts';
 import { replyWhole } from '../whole-reply.ts';
 import { LineStream } from './line-stream.ts';
-import { CURSOR, KEYSPACE_ID, RANGE_SCHEMAS, SPAN } from './listing-docs.ts';
+import { CURSOR, KEYSPACE_ID, SCAN_SCHEMAS, SPAN } from './listing-docs.ts';
 import { Listing } from './listing.ts';
 import { prefersLines } from './prefers-lines.ts';
 import {
@@ -64,7 +64,7 @@ const STREAM_PAGE = { bytes: 128 * 1024, rows: 1000 };
 
 /** Lists, counts and deletes the keys between two bounds. */
 @Controller('v1/keyspaces/:keyspace/keys')
-@Resource({ tag: 'Ranges', schemas: RANGE_SCHEMAS })
+@Resource({ tag: 'Scans', schemas: SCAN_SCHEMAS })
 export class ListingController {
   constructor(
     @Inject(CLIENT) private readonly client: StoreClient,

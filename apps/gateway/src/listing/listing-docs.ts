@@ -30,7 +30,7 @@ export const CURSOR: Json = {
     'page can have fewer rows than `limit`, or none, where many keys were deleted.',
 };
 
-export const RANGE_SCHEMAS: Readonly<Record<string, Json>> = {
+export const SCAN_SCHEMAS: Readonly<Record<string, Json>> = {
   Position: {
     type: 'object',
     description: 'Where the rest begins, for a client that continues with new bounds instead of the cursor.',

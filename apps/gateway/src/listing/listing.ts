@@ -1,7 +1,7 @@
 import { compareBytes, copyBytes } from '@holdfast/io';
 import type { Operation, OpResult, ReplicaRole } from '@holdfast/client';
 import { Consistency, type ErrorCode, HoldfastError, OpKind } from '@holdfast/wire';
-import type { RequestContext } from '../exchange/exchange.ts';
+import type { RequestContext } from '../exchange/request-context.ts';
 import type { StoreClient } from '../store-client.ts';
 import { weakerConsistency } from '../request-options.ts';
 import type { ListRequest } from './range-request.ts';

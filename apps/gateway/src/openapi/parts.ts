@@ -122,7 +122,7 @@ export const READ_LEVEL: readonly Json[] = [
 
 export const LEVEL_HEADER: Json = {
   'Holdfast-Consistency': header(
-    'Level asked for, level served, how old the answer may be (ms), and what the replica that answered is in its range: `asked=eventual, served=eventual, staleness-ms=unknown, role=follower`. In a leaderless keyspace: `asked=one, served=one`.',
+    'Level asked for, level served, how old the answer may be (ms), and what the replica that answered is in its range: `requested=eventual, served=eventual, staleness-ms=unknown, role=follower`. In a leaderless keyspace: `requested=one, served=one`.',
   ),
 };
 export const REVISION_HEADERS: Json = {

@@ -1,7 +1,7 @@
 import { keyspaceId } from '@holdfast/io';
 import { type OperationRecord, OpKind } from '@holdfast/wire';
 import type { FastifyRequest } from 'fastify';
-import { getRequestContext } from '../exchange/exchange.ts';
+import { getRequestContext } from '../exchange/request-context.ts';
 import type { StoreClient } from '../store-client.ts';
 
 /**
@@ -16,7 +16,7 @@ export async function findRecord(
   key: Uint8Array,
   endsAtMs: number,
 ): Promise<OperationRecord | undefined> {
-  getRequestContext(request).spendOperations((client.sight?.leaders.length ?? 1) - 1);
+  getRequestContext(request).spendOperations((client.topology?.leaders.length ?? 1) - 1);
   const result = await client.execute({
     kind: OpKind.lookup,
     keyspace: keyspaceId(0),

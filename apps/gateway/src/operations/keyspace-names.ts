@@ -12,7 +12,7 @@ export class KeyspaceNames {
   }
 
   /** Undefined when the keyspace was deleted with its data. */
-  async nameOf(id: KeyspaceId): Promise<string | undefined> {
+  async resolveName(id: KeyspaceId): Promise<string | undefined> {
     if (!this.#names.has(id)) this.#names = new Map((await this.#list()).map((info) => [info.id, info.name]));
     return this.#names.get(id);
   }

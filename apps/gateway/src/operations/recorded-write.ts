@@ -50,7 +50,7 @@ export async function mayKnow(
     });
   }
   for (const { keyspace, key, endKey } of keys) {
-    const name = await names.nameOf(keyspace);
+    const name = await names.resolveName(keyspace);
     const span: Span = kind === OpKind.deleteRange ? { start: key, end: endKey } : { key };
     if (name === undefined) return false;
     // The record of a statement says nothing about any row.

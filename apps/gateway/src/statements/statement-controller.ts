@@ -14,7 +14,7 @@ import { Controller, HttpCode, Inject, Post, Req, Res } from '@nestjs/common';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { z } from 'zod';
 import type { CursorSecret } from '../cursors/cursor-secret.ts';
-import { type RequestContext, getRequestContext } from '../exchange/exchange.ts';
+import { type RequestContext, getRequestContext } from '../exchange/request-context.ts';
 import { PER_OPERATION } from '../exchange/per-operation.ts';
 import { idempotencyKeyText, isBrief, scopedKey } from '../idempotency.ts';
 import { JsonBody } from '../json-body.ts';
@@ -99,11 +99,15 @@ function toRequest(body: StatementBody, request: FastifyRequest): StatementReque
     repeatedSince: repeatedSince(headers),
     tenant: caller.tenant,
     permit: (keyspace, kind) => {
-      const rows = caller.rowsOf(kind === 'select' ? 'read' : 'write', keyspace);
+      const rows = caller.grantedRows(kind === 'select' ? 'read' : 'write', keyspace);
       caller.usage?.operation(OpKind.query);
       if (kind === 'select' || rows.keys === undefined) return rows;
       // A change selects the rows that a SELECT would show, so that it skips none of them silently.
-      return { keyspace: rows.keyspace, keys: caller.rowsOf('read', keyspace).keys, writable: rows.keys };
+      return {
+        keyspace: rows.keyspace,
+        keys: caller.grantedRows('read', keyspace).keys,
+        writable: rows.keys,
+      };
     },
   };
 }

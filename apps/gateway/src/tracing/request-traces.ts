@@ -67,7 +67,7 @@ export class RequestTraces {
   }
 
   /** The trace of a request, from its header fields; undefined without a collector. */
-  traceOf({ traceparent }: FastifyRequest['headers']): RequestTrace | undefined {
+  startTrace({ traceparent }: FastifyRequest['headers']): RequestTrace | undefined {
     if (this.#options.spans === undefined) return undefined;
     const parent = typeof traceparent === 'string' ? parseTraceparent(traceparent) : undefined;
     return new RequestTrace(parent, this.#options.sampler.samples(parent));
@@ -105,7 +105,7 @@ export class RequestTraces {
   }
 
   readonly #begin = (request: FastifyRequest, _reply: FastifyReply, done: () => void): void => {
-    request.trace = this.traceOf(request.headers);
+    request.trace = this.startTrace(request.headers);
     done();
   };
 

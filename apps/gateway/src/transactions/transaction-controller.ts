@@ -5,7 +5,7 @@ import { OpKind, TRANSACTION_BYTES_MAX } from '@holdfast/wire';
 import { Controller, HttpCode, Inject, Post, Req, Res } from '@nestjs/common';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { z } from 'zod';
-import { getRequestContext } from '../exchange/exchange.ts';
+import { getRequestContext } from '../exchange/request-context.ts';
 import { once } from '../idempotency.ts';
 import { JsonBody } from '../json-body.ts';
 import {

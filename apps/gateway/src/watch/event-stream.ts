@@ -3,7 +3,7 @@ import type { Change, ChangeRecord, WatchHandle, WatchSink } from '@holdfast/cli
 import { replyProblem } from '@holdfast/http';
 import { HoldfastError } from '@holdfast/wire';
 import type { FastifyReply } from 'fastify';
-import { type RequestContext, getRequestContext } from '../exchange/exchange.ts';
+import { type RequestContext, getRequestContext } from '../exchange/request-context.ts';
 import { SMALL_BODY_BYTES } from '../exchange/held-bytes.ts';
 import { compactedText, endText, HEARTBEAT_TEXT, idText, progressText, RETRY_TEXT } from './event-text.ts';
 
@@ -23,7 +23,7 @@ export class EventStream implements WatchSink {
   readonly #reply: FastifyReply;
   readonly #response: ServerResponse;
   readonly #exchange: RequestContext;
-  readonly #textOf: (record: ChangeRecord) => string;
+  readonly #formatText: (record: ChangeRecord) => string;
   readonly #onClosed: (stream: EventStream) => void;
   readonly #waiting: Change[] = [];
   readonly #openedMs: number;
@@ -46,14 +46,14 @@ export class EventStream implements WatchSink {
   constructor(
     reply: FastifyReply,
     standMs: number,
-    textOf: (record: ChangeRecord) => string,
+    formatText: (record: ChangeRecord) => string,
     onClosed: (stream: EventStream) => void,
   ) {
     this.#reply = reply;
     this.#response = reply.raw;
     this.#exchange = getRequestContext(reply.request);
     this.#exchange.onEnd((error) => this.end(error));
-    this.#textOf = textOf;
+    this.#formatText = formatText;
     this.#onClosed = onClosed;
     this.#standMs = standMs;
     this.#openedMs = performance.now();
@@ -102,10 +102,10 @@ export class EventStream implements WatchSink {
 
   /** Does the work that depends on the time. */
   tick(nowMs: number): void {
-    this.#guarded(() => this.#look(nowMs));
+    this.#guarded(() => this.#poll(nowMs));
   }
 
-  #look(nowMs: number): void {
+  #poll(nowMs: number): void {
     if (!this.#stands) {
       if (nowMs - this.#openedMs > this.#standMs) {
         this.end(new HoldfastError('HF_NO_QUORUM', { detail: 'the watch was not established in time' }));
@@ -191,7 +191,7 @@ export class EventStream implements WatchSink {
   #tell(change: Change): void {
     const bytes = eventBytes(change);
     if (!this.#holdUnsent(bytes > SMALL_BODY_BYTES ? bytes : 0)) return;
-    const text = this.#textOf(change.record);
+    const text = this.#formatText(change.record);
     if (!this.#holdUnsent(text.length - bytes > SMALL_BODY_BYTES ? text.length - bytes : 0)) return;
     this.#write(`${text}${idText(change.resume)}`);
     if (this.#fullMs === undefined) this.#releaseUnsent();

@@ -40,8 +40,8 @@ export class EventStreams implements BeforeApplicationShutdown {
     if (this.#open.size >= WATCHES_MAX) {
       throw new HoldfastError('HF_OVERLOADED', { retryAfterMs: TICK_MS, detail: 'too many watches' });
     }
-    const textOf = (record: ChangeRecord): string => this.#textOf(record, encodings);
-    const stream = new EventStream(reply, standMs, textOf, (closed) => this.#closed(closed));
+    const formatText = (record: ChangeRecord): string => this.#formatText(record, encodings);
+    const stream = new EventStream(reply, standMs, formatText, (closed) => this.#closed(closed));
     this.#open.add(stream);
     this.#timer ??= setInterval(() => this.#tick(), TICK_MS);
     stream.follow(this.client.watch({ keyspace, start, end, after, tenant: caller.tenant }, stream));
@@ -54,7 +54,7 @@ export class EventStreams implements BeforeApplicationShutdown {
   }
 
   /** All watches get the same object for a change, so it is encoded once. */
-  #textOf(record: ChangeRecord, encodings: Encodings): string {
+  #formatText(record: ChangeRecord, encodings: Encodings): string {
     const texts = this.#texts[(encodings.keysAsBase64 ? 1 : 0) + (encodings.valuesAsBase64 ? 2 : 0)];
     const known = texts.get(record);
     if (known !== undefined) return known;

@@ -48,15 +48,15 @@ export class ApiKeyRing implements TokenSource {
   find(token: string, digest: TokenDigest): Caller | undefined | Promise<Caller | undefined> {
     const id = apiKeyId(token);
     if (id === undefined) return undefined;
-    const entry = this.#entryOf(id);
+    const entry = this.#loadEntry(id);
     return entry instanceof Promise
       ? entry.then((found) => this.#admit(found, digest))
       : this.#admit(entry, digest);
   }
 
   /** The caller of a key by its public id; undefined when the key does not exist or has ended. */
-  callerOf(id: string): Caller | undefined | Promise<Caller | undefined> {
-    const entry = this.#entryOf(id);
+  findCaller(id: string): Caller | undefined | Promise<Caller | undefined> {
+    const entry = this.#loadEntry(id);
     return entry instanceof Promise ? entry.then((found) => this.#usable(found)) : this.#usable(entry);
   }
 
@@ -65,10 +65,10 @@ export class ApiKeyRing implements TokenSource {
    * @throws HoldfastError when the key cannot be read at the moment.
    */
   async isRevoked(principal: string): Promise<boolean> {
-    return isApiKeyId(principal) && (await this.callerOf(principal)) === undefined;
+    return isApiKeyId(principal) && (await this.findCaller(principal)) === undefined;
   }
 
-  #entryOf(id: string): Entry | undefined | Promise<Entry | undefined> {
+  #loadEntry(id: string): Entry | undefined | Promise<Entry | undefined> {
     const nowMs = this.#clock.monotonicMs();
     const entry = this.#known.get(id);
     if (entry === undefined) {
@@ -119,11 +119,13 @@ export class ApiKeyRing implements TokenSource {
 
   /** @param current returns false when the key was changed during the lookup, which may have read the old record */
   async #read(id: string, current: () => boolean): Promise<Entry | undefined> {
-    const askedAtMs = this.#clock.monotonicMs();
+    const requestedAtMs = this.#clock.monotonicMs();
     try {
       const record = await this.#store.find(id, LOOKUP_MS_MAX);
-      if (!current()) return record === undefined ? undefined : newEntry(record, askedAtMs);
-      return record === undefined ? this.#rememberUnknown(id, askedAtMs) : this.#remember(record, askedAtMs);
+      if (!current()) return record === undefined ? undefined : newEntry(record, requestedAtMs);
+      return record === undefined
+        ? this.#rememberUnknown(id, requestedAtMs)
+        : this.#remember(record, requestedAtMs);
     } catch (cause) {
       const entry = this.#known.get(id);
       if (entry !== undefined) entry.retryAtMs = this.#clock.monotonicMs() + RETRY_AFTER_MS;

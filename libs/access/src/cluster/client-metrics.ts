@@ -18,23 +18,23 @@ export class ClientCounts {
   }
 }
 
-interface ClientReading extends Pick<Client, 'pendingOps' | 'sight'> {
+interface ClientReading extends Pick<Client, 'pendingOps' | 'topology'> {
   readonly counts: ClientCounts;
 }
 
 /** The client library of a process: its way to the data nodes. */
 export class ClientMetrics implements MetricSource {
-  readonly #client: Pick<Client, 'pendingOps' | 'sight'>;
+  readonly #client: Pick<Client, 'pendingOps' | 'topology'>;
   readonly #counts: ClientCounts;
 
-  constructor(client: Pick<Client, 'pendingOps' | 'sight'>, counts: ClientCounts) {
+  constructor(client: Pick<Client, 'pendingOps' | 'topology'>, counts: ClientCounts) {
     this.#client = client;
     this.#counts = counts;
   }
 
   addTo(metrics: MetricsText): void {
-    const { pendingOps, sight } = this.#client;
-    metrics.add(CLIENT_METRICS, { pendingOps, sight, counts: this.#counts });
+    const { pendingOps, topology } = this.#client;
+    metrics.add(CLIENT_METRICS, { pendingOps, topology, counts: this.#counts });
   }
 }
 
@@ -49,25 +49,25 @@ export const CLIENT_METRICS: readonly Metric<ClientReading>[] = [
     kind: 'gauge',
     name: 'holdfast_client_nodes_connected',
     help: 'Data nodes with an open connection.',
-    read: ({ sight }) => sight?.connected.length,
+    read: ({ topology }) => topology?.connected.length,
   },
   {
     kind: 'gauge',
     name: 'holdfast_client_nodes_suspended',
     help: 'Data nodes that get no requests after repeated failures (open circuit breaker).',
-    read: ({ sight }) => sight?.suspended.length,
+    read: ({ topology }) => topology?.suspended.length,
   },
   {
     kind: 'gauge',
     name: 'holdfast_client_ranges_without_leader',
     help: 'Ranges without a known leader.',
-    read: ({ sight }) => sight?.leaders.filter(({ leader }) => leader === 0).length,
+    read: ({ topology }) => topology?.leaders.filter(({ leader }) => leader === 0).length,
   },
   {
     kind: 'gauge',
     name: 'holdfast_client_retry_budget',
     help: 'Repetitions that are still allowed at once, of 256. At 0, failures reach the caller.',
-    read: ({ sight }) => sight?.retriesLeft,
+    read: ({ topology }) => topology?.retriesLeft,
   },
   {
     kind: 'counter',

@@ -53,5 +53,5 @@ it('a watch is counted when it is granted, and as nothing else', () => {
   const [start, end] = ['acme/', 'acme0'].map(utf8);
   caller.permitWatch('users', start, end);
   expect(() => caller.permitWatch('users', start, foreign)).toThrow('HF_FORBIDDEN');
-  expect(accounts.usageOf('t').counts()).toMatchObject({ watches: 1, scans: 0 });
+  expect(accounts.getUsage('t').counts()).toMatchObject({ watches: 1, scans: 0 });
 });

@@ -16,7 +16,7 @@ import { CLUSTER, type Grant, type Principal, type Role } from './principal.ts';
 import type { Usage } from '../usage/usage.ts';
 
 /** The parts of an operation that determine whether it is allowed. */
-export interface AskedOperation {
+export interface RequestedOperation {
   readonly kind: OpKind;
   /** Its name; replaced by the id of the grant when it is permitted. */
   keyspace: string | KeyspaceId;
@@ -60,14 +60,16 @@ export class Caller {
 
   /** Call this for each request before anything is counted. */
   countIn(accounts: Accounts): void {
-    this.#usage = accounts.usageOf(this.principal.tenant);
+    this.#usage = accounts.getUsage(this.principal.tenant);
     if (this.#budgeted) return;
-    this.#budget = accounts.budgetOf(this.principal);
+    this.#budget = accounts.getBudget(this.principal);
     this.#budgeted = true;
   }
 
   /** Returns the operation as it must be sent if it is allowed. @throws HoldfastError. */
-  permit<T extends AskedOperation>(operation: T): Omit<T, 'keyspace'> & Pick<AskedOperation, 'keyspace'> {
+  permit<T extends RequestedOperation>(
+    operation: T,
+  ): Omit<T, 'keyspace'> & Pick<RequestedOperation, 'keyspace'> {
     const { kind, key, endKey, transaction } = operation;
     const keyspace = nameIn(operation.keyspace);
     operation.tenant = this.tenant;
@@ -145,7 +147,7 @@ export class Caller {
    *
    * @throws HoldfastError
    */
-  rowsOf(role: Role, name: string): GrantedRows {
+  grantedRows(role: Role, name: string): GrantedRows {
     const decision = authorize(this.principal, role, { name }, WHOLE_KEYSPACE);
     const keyspace = grantedKeyspace(this.principal, role, name, WHOLE_KEYSPACE);
     if (decision === 'allowed') return { keyspace, keys: undefined };

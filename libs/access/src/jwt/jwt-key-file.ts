@@ -6,7 +6,7 @@ import { createLocalJWKSet, errors, type JSONWebKeySet, type JWTVerifyGetKey } f
 import { z } from 'zod';
 
 /** How often the file is looked at while tokens come in, in milliseconds. */
-const LOOK_MS = 2000;
+const POLL_INTERVAL_MS = 2000;
 /** A token with an unknown key makes the file be read at once, but not more often than this, in milliseconds. */
 const COOLDOWN_MS = 500;
 
@@ -23,9 +23,9 @@ export class JwtKeyFile {
   #text: string;
   #keys: JWTVerifyGetKey;
   #changes = 0;
-  #lookedAtMs: number;
-  #look: Promise<void> | undefined;
-  #troubled = false;
+  #polledAtMs: number;
+  #poll: Promise<void> | undefined;
+  #isFailing = false;
 
   /**
    * @param failed called with the reason when the file cannot be used any more: once, until it can.
@@ -37,12 +37,12 @@ export class JwtKeyFile {
     this.#failed = failed;
     this.#text = readFileSync(path, 'utf8');
     this.#keys = keysIn(this.#text);
-    this.#lookedAtMs = clock.monotonicMs();
+    this.#polledAtMs = clock.monotonicMs();
   }
 
   /** How often the keys have changed: a token that was verified before the last change has to be verified again. */
   get changes(): number {
-    if (this.#ageMs() >= LOOK_MS) void this.#again();
+    if (this.#ageMs() >= POLL_INTERVAL_MS) void this.#again();
     return this.#changes;
   }
 
@@ -57,18 +57,18 @@ export class JwtKeyFile {
   };
 
   #ageMs(): number {
-    return this.#clock.monotonicMs() - this.#lookedAtMs;
+    return this.#clock.monotonicMs() - this.#polledAtMs;
   }
 
   #again(): Promise<void> {
-    this.#look ??= this.#read().finally(() => {
-      this.#look = undefined;
+    this.#poll ??= this.#read().finally(() => {
+      this.#poll = undefined;
     });
-    return this.#look;
+    return this.#poll;
   }
 
   async #read(): Promise<void> {
-    this.#lookedAtMs = this.#clock.monotonicMs();
+    this.#polledAtMs = this.#clock.monotonicMs();
     try {
       const text = await readFile(this.#path, 'utf8');
       if (text !== this.#text) {
@@ -76,10 +76,10 @@ export class JwtKeyFile {
         this.#text = text;
         this.#changes++;
       }
-      this.#troubled = false;
+      this.#isFailing = false;
     } catch (error) {
-      if (!this.#troubled) this.#failed(asError(error));
-      this.#troubled = true;
+      if (!this.#isFailing) this.#failed(asError(error));
+      this.#isFailing = true;
     }
   }
 }

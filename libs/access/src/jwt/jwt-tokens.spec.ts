@@ -262,8 +262,8 @@ describe('keys', () => {
     const file = opened(path, problems);
     const token = await sign(CLAIMS);
     writeFileSync(path, '{"keys":[');
-    for (let look = 1; look <= 3; look++) {
-      passedMs = look * 3000;
+    for (let poll = 1; poll <= 3; poll++) {
+      passedMs = poll * 3000;
       expect(await find(token)).toBeDefined();
       await expect.poll(() => problems).toHaveLength(1);
     }

@@ -37,7 +37,7 @@ const caller = (parts: Partial<Principal> = {}): Caller =>
     limits: { watchers: 3 },
     ...parts,
   });
-const keys = { callerOf: (id: string) => (keyHolds && id === KEY_ID ? caller() : undefined) };
+const keys = { findCaller: (id: string) => (keyHolds && id === KEY_ID ? caller() : undefined) };
 const gateway = (rootKey: string | undefined = ROOT_KEY) =>
   new TemporaryTokens({ records, keys, rootKey, clock });
 let tokens: TemporaryTokens;

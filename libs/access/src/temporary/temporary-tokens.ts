@@ -41,7 +41,7 @@ interface Entry {
 
 export interface TemporaryTokensParts {
   readonly records: Pick<SystemRecords, 'get' | 'put'>;
-  readonly keys: Pick<ApiKeyRing, 'callerOf'>;
+  readonly keys: Pick<ApiKeyRing, 'findCaller'>;
   /** Undefined: there is none. */
   readonly rootKey: string | undefined;
   readonly clock: Pick<Clock, 'wallMs'>;
@@ -141,7 +141,7 @@ export class TemporaryTokens implements TokenSource {
     if (parent === 'root') return rootKey !== undefined && proof === rootProof(rootKey, id);
     // A JWT cannot be revoked, and the token does not outlive it.
     if (parent.startsWith('jwt:')) return true;
-    const key = keys.callerOf(parent);
+    const key = keys.findCaller(parent);
     return key instanceof Promise ? key.then((found) => found !== undefined) : key !== undefined;
   }
 

@@ -37,7 +37,7 @@ export class Accounts {
   }
 
   /** Call this for each request, because an earlier result may belong to the previous day. */
-  usageOf(tenant: string): Usage {
+  getUsage(tenant: string): Usage {
     const wallMs = this.#clock.wallMs();
     if (wallMs >= this.#dayEndsAtMs) this.#turnDay(wallMs);
     let usage = this.#usage.get(tenant);
@@ -46,7 +46,7 @@ export class Accounts {
   }
 
   /** A principal has one budget for all its tokens. The root key has none. */
-  budgetOf({ id, limits }: Principal): Budget | undefined {
+  getBudget({ id, limits }: Principal): Budget | undefined {
     const effective = id === 'root' ? limits : { ...this.#defaults, ...limits };
     const text = JSON.stringify(effective);
     const known = this.#budgets.get(id);

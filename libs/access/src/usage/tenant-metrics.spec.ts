@@ -8,7 +8,7 @@ it('counts the busiest tenants alone and the others together, over the end of a 
   const accounts = new Accounts({ wallMs: () => wallMs, monotonicMs: () => wallMs });
   const source = new TenantMetrics(accounts, 2);
   const requests = (tenant: string, count: number): void => {
-    for (let i = 0; i < count; i++) accounts.usageOf(tenant).request();
+    for (let i = 0; i < count; i++) accounts.getUsage(tenant).request();
   };
   const counted = (): unknown => {
     const metrics = new MetricsText();

@@ -40,7 +40,7 @@ export class TenantMetrics implements MetricSource {
     // The busiest first, as long as there are series.
     const tenants = [...this.#today].toSorted(([, a], [, b]) => b.changes - a.changes);
     for (const [tenant, usage] of tenants) {
-      const label = this.#names.labelOf(tenant);
+      const label = this.#names.getLabel(tenant);
       const earlier = totals.get(label);
       totals.set(label, {
         usage: sumOfUsage([earlier?.usage ?? {}, usage.counts()]),

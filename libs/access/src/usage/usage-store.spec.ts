@@ -57,8 +57,8 @@ describe('usage', () => {
     ] as const) {
       const { accounts, usage } = gateway(name);
       for (let i = 0; i < requests; i++) {
-        accounts.usageOf('acme').request();
-        accounts.usageOf('acme').bytes(10, 20);
+        accounts.getUsage('acme').request();
+        accounts.getUsage('acme').bytes(10, 20);
       }
       await usage.write();
     }
@@ -68,11 +68,11 @@ describe('usage', () => {
 
   it('counts what is not written yet, and nothing twice', async () => {
     const { accounts, usage } = gateway('a');
-    accounts.usageOf('acme').request();
+    accounts.getUsage('acme').request();
     expect(await requestsOf(usage)).toEqual([['2026-11-23', 1]]);
     await usage.write();
     expect(await requestsOf(usage)).toEqual([['2026-11-23', 1]]);
-    accounts.usageOf('acme').operation(OpKind.put);
+    accounts.getUsage('acme').operation(OpKind.put);
     await usage.write();
     await usage.write();
     expect(records.writes).toBe(2);
@@ -84,10 +84,10 @@ describe('usage', () => {
 
   it('survives that it cannot be written', async () => {
     const { accounts, usage } = gateway('a');
-    accounts.usageOf('acme').request();
+    accounts.getUsage('acme').request();
     records.broken = true;
     await usage.write();
-    accounts.usageOf('acme').request();
+    accounts.getUsage('acme').request();
     records.broken = false;
     await usage.write();
     expect(await requestsOf(gateway('b').usage)).toEqual([['2026-11-23', 2]]);
@@ -95,10 +95,10 @@ describe('usage', () => {
 
   it('is kept day by day, across midnight', async () => {
     const { accounts, usage } = gateway('a');
-    accounts.usageOf('acme').request();
+    accounts.getUsage('acme').request();
     nowMs += DAY_MS;
-    accounts.usageOf('acme').request();
-    accounts.usageOf('acme').request();
+    accounts.getUsage('acme').request();
+    accounts.getUsage('acme').request();
     const both = [
       ['2026-11-23', 1],
       ['2026-11-24', 2],
@@ -114,7 +114,7 @@ describe('usage', () => {
 
   it('of a tenant excludes tenants whose names begin alike', async () => {
     const { accounts, usage } = gateway('a');
-    accounts.usageOf('acme2').request();
+    accounts.getUsage('acme2').request();
     await usage.write();
     expect(await requestsOf(gateway('b').usage)).toEqual([]);
   });

@@ -41,7 +41,7 @@ export class UsageStore {
   /** For each record: `changes` at the last write. */
   readonly #written = new Map<string, number>();
   #writing: Promise<void> | undefined;
-  #troubled = false;
+  #isFailing = false;
 
   /** @param process unique among all processes of all gateways at any time */
   constructor(
@@ -122,10 +122,10 @@ export class UsageStore {
     await Promise.all(Array.from({ length: WRITES_MAX }, write));
     if (failure === undefined) {
       for (const { day } of days.slice(0, -1)) this.#forget(day);
-    } else if (!this.#troubled) {
+    } else if (!this.#isFailing) {
       this.#log.warn({ reason: asError(failure).message }, 'usage cannot be written now; it is tried again');
     }
-    this.#troubled = failure !== undefined;
+    this.#isFailing = failure !== undefined;
   }
 
   #forget(day: string): void {

@@ -42,7 +42,7 @@ export function holdfastDriver(options: HoldfastDriverOptions = {}): Driver<Hold
   const items = client.keyspace(keyspace, text);
   const raw = items.with(bytes);
   const watches = new Set<AbortController>();
-  const keyOf = (key: string): string => root + key;
+  const encodeKey = (key: string): string => root + key;
   const writing = (call: ItemOptions | undefined, contentType?: string) => {
     const seconds = call?.ttl ?? ttl;
     return { ttlMs: toTtl(seconds === undefined ? undefined : seconds * 1000), contentType };
@@ -53,20 +53,20 @@ export function holdfastDriver(options: HoldfastDriverOptions = {}): Driver<Hold
     flags: { ttl: true },
     options,
     getInstance: () => client,
-    hasItem: async (key) => (await raw.get(keyOf(key))) !== undefined,
-    getItem: async (key) => (await items.get(keyOf(key)))?.value ?? null,
+    hasItem: async (key) => (await raw.get(encodeKey(key))) !== undefined,
+    getItem: async (key) => (await items.get(encodeKey(key)))?.value ?? null,
     getItems: async (wanted) => {
-      const found = await items.getMany(wanted.map(({ key }) => keyOf(key)));
+      const found = await items.getMany(wanted.map(({ key }) => encodeKey(key)));
       return wanted.map(({ key }, i) => ({ key, value: found[i]?.value ?? null }));
     },
-    getItemRaw: async (key) => toRawValue(await raw.get(keyOf(key))),
+    getItemRaw: async (key) => toRawValue(await raw.get(encodeKey(key))),
     setItem: async (key, value, call: ItemOptions) => {
-      await items.set(keyOf(key), value, writing(call, textType(value)));
+      await items.set(encodeKey(key), value, writing(call, textType(value)));
     },
     setItems: async (written, common?: ItemOptions) => {
       const set = ({ key, value, options: own }: (typeof written)[number]): Promise<unknown> =>
         items.set(
-          keyOf(key),
+          encodeKey(key),
           value,
           writing({ ttl: (own as ItemOptions | undefined)?.ttl ?? common?.ttl }, textType(value)),
         );
@@ -74,23 +74,23 @@ export function holdfastDriver(options: HoldfastDriverOptions = {}): Driver<Hold
     },
     setItemRaw: async (key, value: unknown, call: ItemOptions) => {
       const binary = toBytes(value);
-      if (binary !== undefined) await raw.set(keyOf(key), binary, writing(call));
-      else if (typeof value === 'string') await items.set(keyOf(key), value, writing(call, STRING_TYPE));
-      else await items.with(json()).set(keyOf(key), value, writing(call, OBJECT_TYPE));
+      if (binary !== undefined) await raw.set(encodeKey(key), binary, writing(call));
+      else if (typeof value === 'string') await items.set(encodeKey(key), value, writing(call, STRING_TYPE));
+      else await items.with(json()).set(encodeKey(key), value, writing(call, OBJECT_TYPE));
     },
     removeItem: async (key) => {
-      await items.delete(keyOf(key));
+      await items.delete(encodeKey(key));
     },
-    getMeta: async (key) => toMeta(await raw.get(keyOf(key))),
+    getMeta: async (key) => toMeta(await raw.get(encodeKey(key))),
     // Without a base, unstorage passes undefined, contrary to its types.
     getKeys: async (base: string | undefined) => {
       const keys: string[] = [];
-      for await (const { key } of items.scan({ prefix: keyOf(base ?? ''), keysOnly: true }))
+      for await (const { key } of items.scan({ prefix: encodeKey(base ?? ''), keysOnly: true }))
         if (key !== undefined) keys.push(key.slice(prefix.length));
       return keys;
     },
     clear: async (base: string | undefined) => {
-      await items.deleteRange({ prefix: keyOf(base ?? '') });
+      await items.deleteRange({ prefix: encodeKey(base ?? '') });
     },
     dispose: async () => {
       for (const ended of watches) ended.abort();

@@ -3,7 +3,7 @@ import type { AbortSignalLike } from '@holdfast/client';
 import { type Clock, EMPTY_BYTES, type KeyspaceId, utf8 } from '@holdfast/io';
 import { OpKind } from '@holdfast/wire';
 import type { BackupWorld } from '../task.ts';
-import { execute } from './patience.ts';
+import { execute } from './retry.ts';
 
 const RECORD = { keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId, key: utf8('time') };
 /** Longer than the read of the record can take, in milliseconds. */

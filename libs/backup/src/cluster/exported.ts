@@ -10,7 +10,7 @@ import {
 import type { BackupWorld } from '../task.ts';
 import { listed } from './leaderless-rows.ts';
 import { recordsUpTo } from './merged-records.ts';
-import { execute, kept } from './patience.ts';
+import { execute, kept } from './retry.ts';
 import type { ExportedBlock, RowSection, Position } from './exported-block.ts';
 
 /** The records of idempotency keys of a range. */

@@ -11,7 +11,7 @@ import { decodeUtf8, type KeyspaceId, utf8 } from '@holdfast/io';
 import { Condition, HoldfastError, OpKind } from '@holdfast/wire';
 import { randomHex } from '../format/backup-id.ts';
 import type { BackupWorld } from '../task.ts';
-import { execute } from './patience.ts';
+import { execute } from './retry.ts';
 
 const RECORD = { keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId, key: CLUSTER_IDENTITY_KEY };
 const DIGITS = 16;

@@ -11,7 +11,7 @@ import {
 import { encodeStoredValue } from '../format/stored-value.ts';
 import type { BackupWorld } from '../task.ts';
 import type { ExportedBlock, RowSection } from './exported-block.ts';
-import { execute, kept, pause } from './patience.ts';
+import { execute, kept, pause } from './retry.ts';
 
 /** The content type of a row with several concurrent values: each is a stored value after its length, as in joined records. */
 export const CONCURRENT_VALUES_TYPE: Uint8Array = Uint8Array.of(4);

@@ -12,8 +12,8 @@ import {
 import { readStoredValue } from '../format/stored-value.ts';
 import type { BackupWorld } from '../task.ts';
 import { CONCURRENT_VALUES_TYPE } from './leaderless-rows.ts';
-import { execute } from './patience.ts';
-import { InFlightWrites } from './writes-under-way.ts';
+import { execute } from './retry.ts';
+import { InFlightWrites } from './in-flight-writes.ts';
 
 /** An increment without a known outcome is taken back, and sent again. */
 const ATTEMPTS_MAX = 5;
@@ -66,7 +66,7 @@ export class LeaderlessWrites {
       // Values that merge would do so with what is there.
       let revision = this.#values === 'latest' ? 0 : await this.#execute({ kind: OpKind.delete }, key, 0);
       try {
-        for (const step of this.#stepsOf(stored)) revision = await this.#execute(step, key, revision);
+        for (const step of this.#toSteps(stored)) revision = await this.#execute(step, key, revision);
         return revision;
       } catch (error) {
         const isUnknown = error instanceof HoldfastError && error.outcome === 'unknown' && error.retryable;
@@ -92,15 +92,15 @@ export class LeaderlessWrites {
     return revision;
   }
 
-  #stepsOf(stored: Uint8Array): readonly Step[] {
+  #toSteps(stored: Uint8Array): readonly Step[] {
     const { contentType, value } = readStoredValue(stored);
     if (this.#values === 'counter') return [{ kind: OpKind.increment, value: encodeOperand(value) }];
     if (this.#values === 'set') return toSetChanges(value);
     const isJoined = equalBytes(contentType, CONCURRENT_VALUES_TYPE);
-    return (isJoined ? readJoinedRecords(value) : [stored]).flatMap((each) => this.#putOf(each));
+    return (isJoined ? readJoinedRecords(value) : [stored]).flatMap((each) => this.#toPut(each));
   }
 
-  #putOf(stored: Uint8Array): readonly Step[] {
+  #toPut(stored: Uint8Array): readonly Step[] {
     const { contentType, value, expiresAtMs } = readStoredValue(stored);
     const leftMs = expiresAtMs - this.#world.clock.wallMs();
     if (expiresAtMs !== 0 && leftMs <= 0) return [];

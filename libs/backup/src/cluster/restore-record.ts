@@ -8,7 +8,7 @@ import type { AbortSignalLike } from '@holdfast/client';
 import type { KeyspaceId } from '@holdfast/io';
 import { HoldfastError, OpKind } from '@holdfast/wire';
 import type { BackupWorld } from '../task.ts';
-import { execute } from './patience.ts';
+import { execute } from './retry.ts';
 
 export const RESTORE_RECORD = { keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId, key: CLUSTER_RESTORE_KEY };
 

@@ -14,7 +14,7 @@ import type { StreamedRow } from '../format/row-stream.ts';
 import { readStoredValue } from '../format/stored-value.ts';
 import type { BackupWorld } from '../task.ts';
 import { FINGERPRINT_BYTES } from './merged-records.ts';
-import { execute } from './patience.ts';
+import { execute } from './retry.ts';
 
 const FLAGS = Uint8Array.of(RestoreFlag.keepRevisions | RestoreFlag.records);
 

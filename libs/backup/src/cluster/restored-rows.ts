@@ -9,7 +9,7 @@ import {
   StoredRowsReader,
 } from '@holdfast/wire';
 import type { BackupWorld } from '../task.ts';
-import { execute } from './patience.ts';
+import { execute } from './retry.ts';
 
 /**
  * How rows are sent: bytes of a block, and concurrent blocks. Some are written to the log while others are sent and
@@ -79,9 +79,9 @@ export class RestoredRows {
 
   /** Adds rows as they are, each with a value. False when they belong to several ranges. */
   addBlock(rows: Uint8Array, first: Uint8Array, last: Uint8Array): Promise<void> | undefined | false {
-    const rangeOf = (key: Uint8Array): number =>
+    const findRange = (key: Uint8Array): number =>
       this.#borders.findLastIndex((border) => compareBytes(border, key) <= 0);
-    if (rangeOf(first) !== rangeOf(last)) return false;
+    if (findRange(first) !== findRange(last)) return false;
     return this.#keepsRevisions ? this.#addPiece(rows, first) : this.#addInPieces(rows);
   }
 

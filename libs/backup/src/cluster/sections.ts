@@ -7,7 +7,7 @@ import type { BackupWorld } from '../task.ts';
 import { exported, type RecordSection, type Section, type Versions } from './exported.ts';
 import type { RowSection } from './exported-block.ts';
 import { middleKey } from './middle-key.ts';
-import { execute } from './patience.ts';
+import { execute } from './retry.ts';
 
 const DEFAULT_KEYSPACE_ID = 1;
 /** With more ranges than this, sections are read concurrently anyway. */
@@ -90,5 +90,5 @@ async function splitInHalves(
 
 /** The records of idempotency keys of each range in the map of the client. */
 export function listRecordSections({ client }: Pick<BackupWorld, 'client'>): readonly RecordSection[] {
-  return client.sight?.ranges.map(({ rangeId: range, generation }) => ({ range, generation })) ?? [];
+  return client.topology?.ranges.map(({ rangeId: range, generation }) => ({ range, generation })) ?? [];
 }

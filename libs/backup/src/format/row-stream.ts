@@ -109,7 +109,7 @@ export async function rowsAt(
   }
   // Sections with records of different ranges overlap, and a record is never changed.
   for (const manifest of chain.toReversed().filter(({ after }) => after < revision)) {
-    for await (const block of blocksOf(source, manifest, undefined, signal)) {
+    for await (const block of iterateBlocks(source, manifest, undefined, signal)) {
       for (const rows = new StoredRowsReader(block); rows.next();) {
         if (rows.isValue && rows.revision <= revision) await use(rows);
       }
@@ -127,12 +127,12 @@ export async function* blocksAt(
 ): AsyncGenerator<Uint8Array> {
   const [whole, ...increments] = chain.filter(({ after }) => after < revision);
   if (!increments.some(({ parts }) => parts.some((part) => part.keyspace === keyspace))) {
-    yield* blocksOf(source, whole, keyspace, signal);
+    yield* iterateBlocks(source, whole, keyspace, signal);
     return;
   }
   const sources = [whole, ...increments]
     .toReversed()
-    .map((manifest) => blocksOf(source, manifest, keyspace, signal));
+    .map((manifest) => iterateBlocks(source, manifest, keyspace, signal));
   let last: Uint8Array | undefined;
   yield* mergeVersions(sources, (row) => {
     const isNewKey = last === undefined || compareBytes(row.key, last) !== 0;
@@ -175,7 +175,7 @@ export async function* mergeVersions(
 }
 
 /** The blocks of stored rows in one backup. */
-export async function* blocksOf(
+export async function* iterateBlocks(
   source: PartSource,
   { parts }: Manifest,
   keyspace: number | undefined,

@@ -10,7 +10,7 @@ import {
 } from '../format/manifest.ts';
 import type { RowBlock } from '../format/part.ts';
 import { readManifest } from '../format/read-manifests.ts';
-import { blocksOf, mergeVersions } from '../format/row-stream.ts';
+import { iterateBlocks, mergeVersions } from '../format/row-stream.ts';
 import { newSegment, type Segment } from '../format/segment-id.ts';
 import { PART_ROW_BYTES, writePart } from '../format/write-part.ts';
 import { writeObject } from '../objects/whole-objects.ts';
@@ -31,7 +31,9 @@ export async function mergeSegments(
   const parts: PartRecord[] = [];
   const keyspaces = new Set(manifests.flatMap((manifest) => manifest.parts.map(({ keyspace }) => keyspace)));
   for (const keyspace of keyspaces) {
-    const sources = manifests.toReversed().map((manifest) => blocksOf(world, manifest, keyspace, signal));
+    const sources = manifests
+      .toReversed()
+      .map((manifest) => iterateBlocks(world, manifest, keyspace, signal));
     const blocks = keyspace === undefined ? concatenated(sources) : mergeVersions(sources);
     try {
       for (let first = await blocks.next(); first.done !== true; first = await blocks.next()) {

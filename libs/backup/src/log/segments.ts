@@ -52,18 +52,18 @@ export function reach(segments: readonly Segment[], from: number): number {
 export function pickMerge(segments: readonly Segment[]): readonly Segment[] | undefined {
   const needed = withoutCovered(segments);
   for (const windowMs of WINDOWS_MS) {
-    const windowOf = ({ revision }: Segment): number => Math.floor(revisionToMs(revision) / windowMs);
+    const findWindow = ({ revision }: Segment): number => Math.floor(revisionToMs(revision) / windowMs);
     const runs: Segment[][] = [];
     for (const segment of needed) {
       const run = runs.at(-1) ?? [];
       const last = run.at(-1);
-      const isNext = last?.revision === segment.after && windowOf(last) === windowOf(segment);
+      const isNext = last?.revision === segment.after && findWindow(last) === findWindow(segment);
       if (isNext && run.length < MERGED_MAX) run.push(segment);
       else runs.push([segment]);
     }
     // The newest first, so that a damaged segment does not hold up the later ones.
     const due = runs.findLast(
-      (run) => run.length > 1 && windowOf(run[0]) < windowOf(needed[needed.length - 1]),
+      (run) => run.length > 1 && findWindow(run[0]) < findWindow(needed[needed.length - 1]),
     );
     if (due !== undefined) return due;
   }

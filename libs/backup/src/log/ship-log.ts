@@ -1,6 +1,6 @@
 import type { AbortSignalLike } from '@holdfast/client';
 import type { Clock } from '@holdfast/io';
-import { RetentionHold } from '../cluster/hold.ts';
+import { RetentionHold } from '../cluster/retention-hold.ts';
 import { ensureIdentity, readIdentity } from '../cluster/identity.ts';
 import { copyChanges, createBackup, keepsSince } from '../create-backup.ts';
 import { randomHex } from '../format/backup-id.ts';
@@ -63,7 +63,7 @@ class LogRun {
     const world = this.#world;
     const { signal, onShipped } = this.#options;
     const identity = await ensureIdentity(world, signal);
-    const cluster = world.client.sight?.cluster ?? '';
+    const cluster = world.client.topology?.cluster ?? '';
     const starts = await this.#starts(identity);
     const { hold, now } = await RetentionHold.take(world, HOLD_NAME, starts[0] ?? 0, signal, OUTAGE_MS_MAX);
     try {

@@ -33,7 +33,7 @@ export class DirectoryStore implements ObjectStore {
 
   /** @throws HoldfastError `HF_DISK_FULL` */
   async put(name: string, content: AsyncIterable<Uint8Array>, signal?: AbortSignalLike): Promise<void> {
-    const path = this.#pathOf(name);
+    const path = this.#resolvePath(name);
     const folder = parentDirectory(path);
     const temporary = joinPath(folder, `${UNFINISHED}${path.slice(folder.length + 1)}`);
     await this.#disk.makeDirectory(folder);
@@ -82,13 +82,13 @@ export class DirectoryStore implements ObjectStore {
       const name = `${folder}/${file}`;
       if (!file.startsWith(beginning) || !isObjectName(name)) continue;
       throwIfAborted(signal);
-      const bytes = await this.#disk.size(this.#pathOf(name));
+      const bytes = await this.#disk.size(this.#resolvePath(name));
       if (bytes !== undefined) yield { name, bytes };
     }
   }
 
   async delete(name: string): Promise<void> {
-    const path = this.#pathOf(name);
+    const path = this.#resolvePath(name);
     if (await this.#remove(path)) await this.#disk.syncDirectory(parentDirectory(path));
   }
 
@@ -112,14 +112,14 @@ export class DirectoryStore implements ObjectStore {
     }
   }
 
-  #pathOf(name: string): string {
+  #resolvePath(name: string): string {
     assert(isObjectName(name), 'an object has a name of two parts');
     return joinPath(this.#directory, name);
   }
 
   async #open(name: string): Promise<DiskFile> {
     try {
-      return await this.#disk.open(this.#pathOf(name), 'read-only');
+      return await this.#disk.open(this.#resolvePath(name), 'read-only');
     } catch (error) {
       throw isMissing(error) ? new MissingObjectError(name, { cause: error }) : error;
     }

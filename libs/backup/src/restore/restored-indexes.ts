@@ -2,7 +2,7 @@ import type { IndexRecord } from '@holdfast/catalog';
 import type { AbortSignalLike, IndexInfo } from '@holdfast/client';
 import type { KeyspaceId } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
-import { pause, throwIfAborted } from '../cluster/patience.ts';
+import { pause, throwIfAborted } from '../cluster/retry.ts';
 import type { BackupWorld } from '../task.ts';
 
 const POLL_MS = { first: 20, longest: 1000 } as const;

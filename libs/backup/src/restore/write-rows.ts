@@ -3,7 +3,7 @@ import type { AbortSignalLike, KeyspaceInfo } from '@holdfast/client';
 import { concatBytes, type KeyspaceId, utf8 } from '@holdfast/io';
 import { HoldfastError, OpKind, RestoreFlag, StoredRowsReader } from '@holdfast/wire';
 import { LeaderlessWrites } from '../cluster/leaderless-writes.ts';
-import { execute } from '../cluster/patience.ts';
+import { execute } from '../cluster/retry.ts';
 import { BLOCK_BYTES, RestoredRows } from '../cluster/restored-rows.ts';
 import type { BackupWorld } from '../task.ts';
 import { type BackedUpRows, type SelectedBlock, selectedBlocks } from './backed-up-rows.ts';

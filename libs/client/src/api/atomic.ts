@@ -124,13 +124,13 @@ export class Atomic<T> {
     this.#draft.checkOpen();
     this.#draft.checks.push({
       keyspace: this.#requests.keyspace,
-      ...this.#conditionOf(wanted),
+      ...this.#toCondition(wanted),
       key: keyBytes(key),
     });
     return this;
   }
 
-  #conditionOf(wanted: Check<T>): Pick<RequestedCheck, 'condition' | 'revision' | 'value'> {
+  #toCondition(wanted: Check<T>): Pick<RequestedCheck, 'condition' | 'revision' | 'value'> {
     const { value, exists, revision } = wanted as { value?: T; exists?: boolean; revision?: number };
     if (value !== undefined)
       return { condition: Condition.valueEquals, value: this.#requests.encoded(value) };

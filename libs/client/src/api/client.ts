@@ -58,7 +58,7 @@ import type { ClientObserver } from '../base/observer.ts';
 import { type Query, queryOver } from './query/query.ts';
 import type { QueryOptions } from './options.ts';
 import type { Statement } from './query/sql-template.ts';
-import { IdempotentWrites } from '../base/retry/named-writes.ts';
+import { IdempotentWrites } from '../base/retry/idempotent-writes.ts';
 import { Access } from './access.ts';
 import { Batch } from './batch.ts';
 import { type Codec, json } from './codec.ts';
@@ -200,8 +200,8 @@ export class Client {
   }
 
   /** The state of the cluster as seen over the connections to its nodes; undefined over a gateway. */
-  get sight(): ClusterTopology | undefined {
-    return this.#transport.sight;
+  get topology(): ClusterTopology | undefined {
+    return this.#transport.topology;
   }
 
   /** The parts of a keyspace by range, in order; undefined while they are unknown, and over a gateway. */
@@ -224,7 +224,7 @@ export class Client {
     return new Promise((resolve, reject) => {
       const cancel = this.#clock.schedule(Math.min(deadlineMs, DEADLINE_MS_MAX), () => {
         forget();
-        const cause = this.#transport.lastTrouble;
+        const cause = this.#transport.lastError;
         const detail = `no seed responded within ${deadlineMs} ms${cause === undefined ? '' : `; last: ${cause.message}`}`;
         reject(new HoldfastError('HF_UNAVAILABLE', { detail, cause }));
       });

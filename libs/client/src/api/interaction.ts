@@ -161,14 +161,14 @@ export class TransactionKeys<T> {
   async get(key: Key): Promise<StoredItem<T> | undefined> {
     const attempt = this.#open();
     const bytes = keyBytes(key);
-    const written = attempt.writes.get(this.#nameOf(bytes));
-    if (written !== undefined) return this.#itemOf(written);
+    const written = attempt.writes.get(this.#formatName(bytes));
+    if (written !== undefined) return this.#toItem(written);
     const { keyspace } = this.#requests;
     const revision = await attempt.snapshot(keyspace, bytes);
     const read = { ...this.#requests.get(bytes, {}, revision), deadlineMs: attempt.deadlineMs };
     // Before the value is decoded: a function that catches that error has also read the key.
     const record: KeyRequests<T>['item'] = (result, operation) => {
-      attempt.reads.set(this.#nameOf(bytes), {
+      attempt.reads.set(this.#formatName(bytes), {
         keyspace,
         key: bytes,
         revision: result.found ? result.revision : 0,
@@ -214,11 +214,17 @@ export class TransactionKeys<T> {
       });
     }
     const read = { ...this.#requests.get(start, {}, revision), deadlineMs: attempt.deadlineMs };
-    const rowOf = this.#requests.rowMaker(false);
+    const decodeRow = this.#requests.rowMaker(false);
     const { limit, pageSize } = options;
     const interval: ReadInterval = { keyspace, start, end: start, rows: [] };
     const { rows } = interval;
-    const pages = scanPages(attempt.transport, read, end, { limit, pageSize, signal: attempt.signal }, rowOf);
+    const pages = scanPages(
+      attempt.transport,
+      read,
+      end,
+      { limit, pageSize, signal: attempt.signal },
+      decodeRow,
+    );
     // Each row is recorded before the caller gets it, because the caller may never resume or close this generator.
     try {
       for await (const row of pages) {
@@ -236,7 +242,7 @@ export class TransactionKeys<T> {
   }
 
   #write(step: RequestedStep): void {
-    this.#open().writes.set(this.#nameOf(step.key), { keyspace: this.#requests.keyspace, ...step });
+    this.#open().writes.set(this.#formatName(step.key), { keyspace: this.#requests.keyspace, ...step });
   }
 
   #open(): Attempt {
@@ -244,11 +250,11 @@ export class TransactionKeys<T> {
     return this.#attempt;
   }
 
-  #nameOf(key: Uint8Array): string {
+  #formatName(key: Uint8Array): string {
     return readName(this.#requests.keyspace, key);
   }
 
-  #itemOf({
+  #toItem({
     kind,
     key,
     value = EMPTY_BYTES,
@@ -415,14 +421,14 @@ async function commit(attempt: Attempt, checked: Attempt | undefined): Promise<C
     transaction: { checks, success, failure: [] },
     deadlineMs: attempt.deadlineMs,
   };
-  const conflictOf = (result: OpResult): Conflict | undefined => {
+  const toConflict = (result: OpResult): Conflict | undefined => {
     if (result.succeeded) return undefined;
     const { revision } = result;
     if (isReadOnly && revision > 0) return { current: { attempt, revision } };
     const { keyspace, key } = checks[result.transaction().failedCheck ?? 0];
     return { key: readName(keyspace, key) };
   };
-  return execute(transport, operation, conflictOf, signal);
+  return execute(transport, operation, toConflict, signal);
 }
 
 function toCheck({ keyspace, key, revision = 0 }: Read): RequestedCheck {

@@ -183,8 +183,8 @@ export class Keyspace<T> {
   scan(options: ScanCallOptions = NO_OPTIONS): Scan<T | undefined> {
     const { start, end } = toInterval(options);
     const read = this.#requests.get(start, options, options.revision);
-    const rowOf = this.#requests.rowMaker(options.keysOnly === true);
-    return scanPages(this.#transport, read, end, options, rowOf);
+    const decodeRow = this.#requests.rowMaker(options.keysOnly === true);
+    return scanPages(this.#transport, read, end, options, decodeRow);
   }
 
   /** Number of keys with a value, in the interval and at the revision of `options`. Reads every key. */

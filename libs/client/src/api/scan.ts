@@ -78,16 +78,16 @@ export function scanPages<T>(
   read: Operation,
   end: Uint8Array,
   options: ScanCallOptions,
-  rowOf: (rows: ScanRowsReader) => Row<T>,
+  decodeRow: (rows: ScanRowsReader) => Row<T>,
 ): Scan<T> {
-  return new PagedScan(new ScanPages(transport, read, end, options, rowOf));
+  return new PagedScan(new ScanPages(transport, read, end, options, decodeRow));
 }
 
 class ScanPages<T> implements RowSource<Row<T>> {
   readonly #transport: Transport;
   readonly #read: Operation;
   readonly #options: ScanCallOptions;
-  readonly #rowOf: (rows: ScanRowsReader) => Row<T>;
+  readonly #decodeRow: (rows: ScanRowsReader) => Row<T>;
   #from: Uint8Array;
   #to: Uint8Array;
   #left: number;
@@ -104,13 +104,13 @@ class ScanPages<T> implements RowSource<Row<T>> {
     read: Operation,
     end: Uint8Array,
     options: ScanCallOptions & { readonly [KEYSPACE_ID]?: number | undefined },
-    rowOf: (rows: ScanRowsReader) => Row<T>,
+    decodeRow: (rows: ScanRowsReader) => Row<T>,
   ) {
     const { limit = Number.POSITIVE_INFINITY } = options;
     this.#transport = transport;
     this.#read = read;
     this.#options = options;
-    this.#rowOf = rowOf;
+    this.#decodeRow = decodeRow;
     this.#keyspaceId = options[KEYSPACE_ID];
     this.#from = read.key;
     this.#to = end;
@@ -128,7 +128,7 @@ class ScanPages<T> implements RowSource<Row<T>> {
 
   take(): Row<T> | undefined {
     const rows = this.#rows;
-    if (rows?.next() === true) return this.#rowOf(rows);
+    if (rows?.next() === true) return this.#decodeRow(rows);
     this.#rows = undefined;
     return undefined;
   }
@@ -137,7 +137,7 @@ class ScanPages<T> implements RowSource<Row<T>> {
     // Nothing is requested before the first row is.
     if (!this.#begun) {
       this.#begun = true;
-      if (this.#left > 0) this.#ask();
+      if (this.#left > 0) this.#sendRequest();
     }
     if (this.#next === undefined) return false;
     const page = await this.#next;
@@ -151,13 +151,13 @@ class ScanPages<T> implements RowSource<Row<T>> {
     if (resumeKey !== undefined) {
       if (reverse) this.#to = copyBytes(resumeKey);
       else this.#from = copyBytes(resumeKey);
-      if (this.#left > 0) this.#ask();
+      if (this.#left > 0) this.#sendRequest();
     }
     this.#rows = page.rows();
     return true;
   }
 
-  #ask(): void {
+  #sendRequest(): void {
     const { reverse, keysOnly, snapshot, signal, pageSize = SCAN_PAGE_ROWS } = this.#options;
     const operation: Operation = {
       ...this.#read,

@@ -15,9 +15,9 @@ export const FATAL: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'HF_VERSION_MISMATCH',
 ]);
 /** Errors that are caused by the node, not by the operation. */
-export const NODE_TROUBLE: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['HF_UNAVAILABLE']);
+export const NODE_ERRORS: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['HF_UNAVAILABLE']);
 /** Responses of a node that is currently not able to lead. */
-export const LEADER_TROUBLE: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['HF_UNAVAILABLE', 'HF_NO_QUORUM']);
+export const LEADER_ERRORS: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['HF_UNAVAILABLE', 'HF_NO_QUORUM']);
 
 /**
  * Results of a write that the log has decided, and that are stored under its idempotency key. A mismatch is not one of them:

@@ -51,7 +51,7 @@ export const SEARCH_FIRST_MS = { min: 10, max: 20 } as const;
 /** Delay between rounds of a search; half of it is jitter. */
 export const SEARCH_ROUND_MS = { base: 16, cap: 100 } as const;
 /** Silence of a node after which the next one is also asked. */
-export const SEARCH_PATIENCE_MS = 100;
+export const LEADER_SEARCH_TIMEOUT_MS = 100;
 
 /**
  * Longest deadline of a call whose idempotency key may be forgotten after five minutes: the remaining time is for
@@ -85,7 +85,7 @@ export const MAP_AGE_WRITES_MS = 2 * MAP_AGE_MAX_MS;
 /** A map that no node has confirmed for this time is replaced by an older one. */
 export const MAP_DOUBT_MS = 2 * MAP_AGE_MAX_MS;
 /** Silence of a node after which another one is asked for the map. */
-export const MAP_PATIENCE_MS = 300;
+export const MAP_TIMEOUT_MS = 300;
 /** Delay between failed requests for the map (full jitter). */
 export const MAP_RETRY_MS = { base: 10, cap: 500 } as const;
 /** Connections that are opened in advance when the nodes are known. */

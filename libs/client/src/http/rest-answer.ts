@@ -175,7 +175,7 @@ function readRevision(answer: HttpAnswer): number {
   return Number.isSafeInteger(revision) && revision > 0 ? revision : 0;
 }
 
-/** `asked=eventual, served=eventual, staleness-ms=12, role=follower`. Missing parts default to the weakest value. */
+/** `requested=eventual, served=eventual, staleness-ms=12, role=follower`. Missing parts default to the weakest value. */
 function servedAt(header: string): {
   readonly level: Consistency;
   readonly stalenessMs: number;

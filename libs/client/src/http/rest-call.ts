@@ -30,7 +30,7 @@ export class RestCall implements Ticket, WindowedWrite {
   afterRevision = 0;
   attemptAtMs = 0;
   expirations = 0;
-  lastTrouble = '';
+  lastError = '';
   /** Leaves the current request, which is cancelled when no other operation shares it. */
   underWay: Cancel | undefined = undefined;
   /** Cancels the current request for all its operations if none of it has been sent, and clears their `underWay`. */

@@ -17,7 +17,7 @@ const STEPS = 3;
 /** The members of the cluster through a gateway, which does not expose ranges. */
 export class RestCluster implements Cluster {
   readonly record = unsupported('the ids of former members');
-  readonly placementOf = unsupported('ranges');
+  readonly getPlacement = unsupported('ranges');
   readonly split = unsupported('ranges');
   readonly merge = unsupported('ranges');
   readonly move = unsupported('ranges');

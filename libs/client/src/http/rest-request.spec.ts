@@ -82,8 +82,8 @@ describe('the request of an operation', () => {
     expect(restRequest(bounded, 9, '').target).toMatch(/\?consistency=bounded&max_staleness=20ms$/);
     expect(restRequest(get('k', { revision: 4 }), 9, '').target).toMatch(/\?revision=4$/);
     expect(restRequest(put({ ttlMs: 5 }), 9, '').headers['holdfast-ttl']).toBe('5ms');
-    expect(restRequest(put({ returnExisted: true }), 9, '').headers['holdfast-tell-existed']).toBe('true');
-    expect(restRequest(put({}), 9, '').headers).not.toHaveProperty('holdfast-tell-existed');
+    expect(restRequest(put({ returnExisted: true }), 9, '').headers['holdfast-return-existed']).toBe('true');
+    expect(restRequest(put({}), 9, '').headers).not.toHaveProperty('holdfast-return-existed');
     const once = restRequest(put({ idempotencyKey: utf8('once') }), 9, '');
     expect(once.headers['idempotency-key']).toBe('once');
     expect(restRequest({ ...get(''), key: Uint8Array.of(0xff) }, 9, '').target).toMatch(

@@ -45,16 +45,16 @@ const METHODS: { readonly [K in OpKind]?: HttpRequest['method'] } = {
 const ACTIONS: {
   readonly [K in OpKind]?: {
     readonly name: string;
-    readonly bodyOf: (value: Uint8Array | undefined) => Uint8Array;
+    readonly encodeBody: (value: Uint8Array | undefined) => Uint8Array;
   };
 } = {
   [OpKind.increment]: {
     name: ':increment',
-    bodyOf: (value) => utf8(JSON.stringify({ delta: readDelta(value) })),
+    encodeBody: (value) => utf8(JSON.stringify({ delta: readDelta(value) })),
   },
   [OpKind.changeSet]: {
     name: ':change',
-    bodyOf(value = EMPTY_BYTES) {
+    encodeBody(value = EMPTY_BYTES) {
       const { removed = [], added = [] } = decodeSetChange(value) ?? {};
       return utf8(JSON.stringify({ remove: removed.map(decodeUtf8), add: added.map(decodeUtf8) }));
     },
@@ -83,7 +83,8 @@ const MISSING: readonly (readonly [string, (operation: Operation) => boolean])[]
  * them.
  */
 export function unsupportedOverRest(operation: Operation): HoldfastError | undefined {
-  const missing = MISSING.find(([, isAsked]) => isAsked(operation))?.[0] ?? missingInTransaction(operation);
+  const missing =
+    MISSING.find(([, isRequested]) => isRequested(operation))?.[0] ?? missingInTransaction(operation);
   return missing === undefined ? undefined : notOverHttp(missing);
 }
 
@@ -172,7 +173,7 @@ export function restRequest(
     method: METHODS[kind] ?? 'GET',
     target: query.length === 0 ? path : `${path}?${query.join('&')}`,
     headers,
-    body: action?.bodyOf(value) ?? (put ? (value ?? new Uint8Array(0)) : undefined),
+    body: action?.encodeBody(value) ?? (put ? (value ?? new Uint8Array(0)) : undefined),
   };
 }
 
@@ -219,7 +220,7 @@ export function addLevel(query: string[], headers: Record<string, string>, opera
 function addCondition(headers: Record<string, string>, operation: Operation): void {
   const { kind, condition, revision, returnExisted } = operation;
   if (!isWrite(kind)) return;
-  if (returnExisted === true && kind !== OpKind.increment) headers['holdfast-tell-existed'] = 'true';
+  if (returnExisted === true && kind !== OpKind.increment) headers['holdfast-return-existed'] = 'true';
   if (condition === Condition.absent) headers['if-none-match'] = '*';
   else if (condition === Condition.exists) headers['if-match'] = '*';
   else if (condition === Condition.revisionEquals) headers['if-match'] = `"${revision ?? 0}"`;

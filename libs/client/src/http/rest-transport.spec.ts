@@ -103,7 +103,7 @@ describe('answers of a gateway', () => {
         {
           'holdfast-revision': '12',
           'content-type': 'application/json',
-          'holdfast-consistency': 'asked=eventual, served=eventual, staleness-ms=40',
+          'holdfast-consistency': 'requested=eventual, served=eventual, staleness-ms=40',
         },
         '{"name":"Ada"}',
       ),
@@ -129,7 +129,7 @@ describe('answers of a gateway', () => {
     http.answers = [
       answer(
         404,
-        { 'holdfast-consistency': 'asked=strong, served=strong, staleness-ms=0' },
+        { 'holdfast-consistency': 'requested=strong, served=strong, staleness-ms=0' },
         '{"code":"HF_KEY_NOT_FOUND"}',
       ),
     ];
@@ -368,7 +368,7 @@ describe('a lookup', () => {
   const told = (more: object): HttpAnswer =>
     answer(
       200,
-      { 'holdfast-consistency': 'asked=strong, served=strong, staleness-ms=0, role=leader' },
+      { 'holdfast-consistency': 'requested=strong, served=strong, staleness-ms=0, role=leader' },
       JSON.stringify({
         operation: 'increment',
         revision: 7,

@@ -67,7 +67,7 @@ const READY_PROBE: Operation = { kind: OpKind.get, keyspace: 'readyz', key: utf8
  * would wait for the slowest range, and share one trace.
  */
 export class RestTransport implements Transport {
-  readonly sight = undefined;
+  readonly topology = undefined;
   readonly #options: RestTransportOptions;
   readonly #authorization: string;
   readonly #budget = new RetryBudget(RETRY_BUDGET);
@@ -79,7 +79,7 @@ export class RestTransport implements Transport {
   #probing: Cancel | undefined;
   #probes = 0;
   #closed = false;
-  #lastTrouble: HoldfastError | undefined;
+  #lastError: HoldfastError | undefined;
 
   constructor(options: RestTransportOptions) {
     this.#options = options;
@@ -98,8 +98,8 @@ export class RestTransport implements Transport {
     return this.#calls.size;
   }
 
-  get lastTrouble(): HoldfastError | undefined {
-    return this.#lastTrouble;
+  get lastError(): HoldfastError | undefined {
+    return this.#lastError;
   }
 
   whenReady(callback: ReadyCallback): Cancel {
@@ -212,7 +212,7 @@ export class RestTransport implements Transport {
     const request =
       calls.length === 1
         ? restRequest(first.operation, leftMs, this.#authorization, first.maybeApplied)
-        : batchRequest(calls.map(operationOf), leftMs, this.#authorization);
+        : batchRequest(calls.map(toOperation), leftMs, this.#authorization);
     const headers = { ...request.headers, ...(first.hasWindow && this.#openWindow(calls)) };
     if (calls.some((call) => call.maybeApplied))
       headers['holdfast-repeated-since'] = String(Math.min(...calls.map((call) => call.sinceRevision)));
@@ -309,7 +309,7 @@ export class RestTransport implements Transport {
         ended.push({ call, error });
         continue;
       }
-      call.lastTrouble = error.message;
+      call.lastError = error.message;
       observer.retried?.(error.code, choice.delayMs);
       delayMs = Math.max(delayMs, choice.delayMs);
       again.push(call);
@@ -325,7 +325,7 @@ export class RestTransport implements Transport {
   }
 
   #expire(call: RestCall): void {
-    const before = call.lastTrouble === '' ? '' : `; before: ${call.lastTrouble}`;
+    const before = call.lastError === '' ? '' : `; before: ${call.lastError}`;
     call.withdraw?.();
     if (call.underWay === undefined && !call.maybeApplied) {
       const options = { detail: `the request was not sent in time${before}` };
@@ -367,7 +367,7 @@ export class RestTransport implements Transport {
     const { http, clock, random } = this.#options;
     const headers: Record<string, string> = {};
     if (this.#authorization !== '') headers['authorization'] = this.#authorization;
-    this.#lastTrouble ??= new GatewayError('HF_UNAVAILABLE', NO_RESPONSE, {
+    this.#lastError ??= new GatewayError('HF_UNAVAILABLE', NO_RESPONSE, {
       detail: 'no gateway has responded',
     });
     const request: HttpRequest = { method: 'GET', target: '/readyz', headers, body: undefined };
@@ -377,16 +377,16 @@ export class RestTransport implements Transport {
       this.#probing = undefined;
       if (outcome.kind === 'answer' && outcome.status === 200) {
         this.#probes = 0;
-        this.#lastTrouble = undefined;
+        this.#lastError = undefined;
         this.#readiness.settle(undefined);
         return;
       }
-      const trouble =
+      const lastFailure =
         outcome.kind === 'answer'
           ? (readRestAnswer(READY_PROBE, outcome) as HoldfastError)
           : errorOfFailure({ ...outcome, sent: false }, false);
-      this.#lastTrouble = trouble;
-      if (FATAL.has(trouble.code)) this.#readiness.settle(trouble);
+      this.#lastError = lastFailure;
+      if (FATAL.has(lastFailure.code)) this.#readiness.settle(lastFailure);
       else
         this.#probing = clock.schedule(equalJitterMs(MAP_RETRY_MS, this.#probes++, random), () =>
           this.#probe(),
@@ -401,7 +401,7 @@ export class RestTransport implements Transport {
   }
 }
 
-const operationOf = ({ operation }: RestCall): Operation => operation;
+const toOperation = ({ operation }: RestCall): Operation => operation;
 
 /** Whether the write only needs a new window. Like a redirect, that takes no delay and nothing from the retry budget. */
 function isRenewable({ idempotent, expirations }: RestCall, { code, outcome }: HoldfastError): boolean {
@@ -416,7 +416,7 @@ function parseResults(calls: readonly RestCall[], outcome: HttpAnswer | HttpFail
     return new Array<BatchResult>(calls.length).fill(errorOfFailure(outcome, isWrite));
   return calls.length === 1
     ? [readRestAnswer(operation, outcome)]
-    : readBatchAnswer(calls.map(operationOf), outcome);
+    : readBatchAnswer(calls.map(toOperation), outcome);
 }
 
 /** Cancels when each of `count` operations has called the result, once. */

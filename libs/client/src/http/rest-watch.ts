@@ -186,7 +186,7 @@ export class RestWatch implements WatchHandle, HttpStreamReader {
     if (kind !== undefined) this.#change(kind, data, revisionIn(id));
     else if (type === 'progress') this.#progress(revisionIn(id));
     else if (type === 'compacted') this.#oldest = Number(jsonIn(data)?.['oldest']);
-    else if (type === 'end') this.#reason = this.#reasonOf(data);
+    else if (type === 'end') this.#reason = this.#fetchReason(data);
   }
 
   #change(kind: ChangeKind, data: string, resume: number): void {
@@ -230,7 +230,7 @@ export class RestWatch implements WatchHandle, HttpStreamReader {
     }
   }
 
-  #reasonOf(data: string): HoldfastError {
+  #fetchReason(data: string): HoldfastError {
     const error = errorOfProblem(jsonIn(data), 0) ?? misunderstood();
     if (error.code !== 'HF_COMPACTED' || this.#oldest === undefined) return error;
     return new HoldfastError('HF_COMPACTED', {

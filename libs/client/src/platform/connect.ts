@@ -12,7 +12,7 @@ import { RestIndexes } from '../http/rest-indexes.ts';
 import { RestKeyspaces } from '../http/rest-keyspaces.ts';
 import { RestStatements } from '../http/rest-statements.ts';
 import { RestTransport } from '../http/rest-transport.ts';
-import { IdempotentWrites } from '../base/retry/named-writes.ts';
+import { IdempotentWrites } from '../base/retry/idempotent-writes.ts';
 import { targetOfEnvironment } from './environment.ts';
 import { NodeHttpExchange } from './node-http-exchange.ts';
 import { CONNECT } from './platform-signatures.ts';

@@ -73,10 +73,10 @@ export class ClusterAdmin implements Cluster {
     // An operation on every range finds all leaders. It fails when a range has none, which is part of the result.
     const question = { kind: OpKind.lookup, keyspace: KEYSPACE, key: utf8('status'), deadlineMs: STATUS_MS };
     await this.#execute(question).catch(() => undefined);
-    const { sight } = this.#transport;
-    if (sight === undefined)
+    const { topology } = this.#transport;
+    if (topology === undefined)
       throw new HoldfastError('HF_UNSUPPORTED', { detail: 'not available through a gateway' });
-    const { connected, leaders } = sight;
+    const { connected, leaders } = topology;
     return {
       members: members.map((member) => ({ ...member, connected: connected.includes(member.id) })),
       ranges: leaders.map(({ range: id, leader }) => ({ id, leader })).sort((a, b) => a.id - b.id),
@@ -86,11 +86,11 @@ export class ClusterAdmin implements Cluster {
   }
 
   ranges(): readonly ClusterRange[] {
-    const { sight } = this.#transport;
-    if (sight === undefined)
+    const { topology } = this.#transport;
+    if (topology === undefined)
       throw new HoldfastError('HF_UNSUPPORTED', { detail: 'not available through a gateway' });
-    const leaders = new Map(sight.leaders.map(({ range, leader }) => [range, leader]));
-    return sight.ranges.map(({ rangeId: id, start, end, replicas, leaderHint }) => ({
+    const leaders = new Map(topology.leaders.map(({ range, leader }) => [range, leader]));
+    return topology.ranges.map(({ rangeId: id, start, end, replicas, leaderHint }) => ({
       id,
       start: readRangeKey(start),
       end: end.length === 0 ? undefined : readRangeKey(end),
@@ -99,7 +99,7 @@ export class ClusterAdmin implements Cluster {
     }));
   }
 
-  async placementOf(range: RangeId): Promise<RangePlacement | undefined> {
+  async getPlacement(range: RangeId): Promise<RangePlacement | undefined> {
     const { found, value } = await this.#execute({
       kind: OpKind.get,
       keyspace: KEYSPACE,

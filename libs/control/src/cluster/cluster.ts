@@ -88,7 +88,7 @@ export interface Cluster {
   /** All ranges in the order of their keys, by the current map of this client: a recent split may be missing. */
   ranges(): readonly ClusterRange[];
   /** Where a range lives, and why. Undefined: on every node. */
-  placementOf(range: RangeId): Promise<RangePlacement | undefined>;
+  getPlacement(range: RangeId): Promise<RangePlacement | undefined>;
   /**
    * Divides the range of a key, so that a range begins at it. Succeeds at once if one does.
    *

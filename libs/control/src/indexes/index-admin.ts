@@ -166,14 +166,14 @@ export class IndexAdmin implements Indexes {
   /** Asks every range about its part of an index, page by page. */
   async #eachPart<P extends { readonly next?: string }>(
     { id, keyspace }: IndexRecord,
-    ask: 'verify' | 'claims',
+    kind: 'verify' | 'claims',
     options: CallOptions,
     take: (part: P, revision: Revision) => void | Promise<void>,
   ): Promise<void> {
     const todo = [{ start: EMPTY_BYTES, end: EMPTY_BYTES, from: EMPTY_BYTES }];
     for (let step = todo.pop(); step !== undefined; step = todo.pop()) {
       const { start, end, from } = step;
-      const answer = await this.#question(keyspace as KeyspaceId, step, { ask, index: id, from }, options);
+      const answer = await this.#question(keyspace as KeyspaceId, step, { kind, index: id, from }, options);
       const next = answer.resumeKey === undefined ? undefined : copyBytes(answer.resumeKey);
       const part = JSON.parse(decodeUtf8(answer.value) ?? '{}') as P;
       await take(part, answer.revision);
@@ -235,7 +235,7 @@ export class IndexAdmin implements Indexes {
     const revision = before?.revision ?? (0 as Revision);
     const defined = await this.#change({ record, revision }, record, options, endOfClaims(givenUp));
     await this.#define(defined, options);
-    if (givenUp !== undefined) await this.#ask(record, { do: 'drop', id: givenUp.id }, options);
+    if (givenUp !== undefined) await this.#sendRequest(record, { do: 'drop', id: givenUp.id }, options);
   }
 
   /**
@@ -247,7 +247,7 @@ export class IndexAdmin implements Indexes {
     if (concluded === undefined) return;
     const { record } = concluded;
     await this.#dropReplaced(record, options);
-    if (record.state === 'failed') await this.#ask(record, { do: 'drop', id: record.id }, options);
+    if (record.state === 'failed') await this.#sendRequest(record, { do: 'drop', id: record.id }, options);
     if (record.replaces === undefined) return;
     const steps = endOfClaims(record.replaces);
     await this.#change(concluded, { ...record, replaces: undefined }, options, steps);
@@ -290,14 +290,18 @@ export class IndexAdmin implements Indexes {
 
   async #dropReplaced(record: IndexRecord, options: CallOptions): Promise<void> {
     if (record.replaces !== undefined)
-      await this.#ask(record, { do: 'drop', id: record.replaces.id }, options);
+      await this.#sendRequest(record, { do: 'drop', id: record.replaces.id }, options);
   }
 
   async #define(stored: Stored, options: CallOptions): Promise<void> {
     const { record } = stored;
     const { id, name, fields, claims } = record;
     try {
-      await this.#ask(record, { do: 'define', id, name, fields: documentFields(fields), claims }, options);
+      await this.#sendRequest(
+        record,
+        { do: 'define', id, name, fields: documentFields(fields), claims },
+        options,
+      );
     } catch (error) {
       if (!(error instanceof HoldfastError) || error.code !== 'HF_INDEX_INVALID') throw error;
       await this.#fail(stored, error.detail, options);
@@ -312,7 +316,7 @@ export class IndexAdmin implements Indexes {
 
   async #drop(stored: Stored, options: CallOptions): Promise<void> {
     await this.#dropReplaced(stored.record, options);
-    await this.#ask(stored.record, { do: 'drop', id: stored.record.id }, options);
+    await this.#sendRequest(stored.record, { do: 'drop', id: stored.record.id }, options);
     await this.#forget(stored, options);
   }
 
@@ -341,13 +345,13 @@ export class IndexAdmin implements Indexes {
   }
 
   /** Sends a request to each range of the keyspace, one after the other. The requests are idempotent. */
-  async #ask({ keyspace }: IndexRecord, request: IndexRequest, options: CallOptions): Promise<void> {
+  async #sendRequest({ keyspace }: IndexRecord, request: IndexRequest, options: CallOptions): Promise<void> {
     const value = encodeIndexRequest(request);
     await this.#eachRange({ kind: OpKind.index, keyspace: keyspace as KeyspaceId, value }, options);
   }
 
   async #ranges(keyspace: KeyspaceId, options: CallOptions): Promise<readonly (readonly RangePart[])[]> {
-    const value = encodeQueryRequest({ ask: 'indexes' });
+    const value = encodeQueryRequest({ kind: 'indexes' });
     const answers = await this.#eachRange({ kind: OpKind.query, keyspace, value }, options);
     return answers.map((answer) => JSON.parse(decodeUtf8(answer) ?? '[]') as readonly RangePart[]);
   }

@@ -1,7 +1,7 @@
 import { type Cancel, type Clock, Prng } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import { expect, it } from 'vitest';
-import { KeyspacePurger, PURGE_LOOK_MS } from './keyspace-purger.ts';
+import { KeyspacePurger, PURGE_INTERVAL_MS } from './keyspace-purger.ts';
 import type { KeyspaceInfo } from './keyspaces.ts';
 
 /** Keyspaces by their state, and the one wait of the purger. */
@@ -58,7 +58,7 @@ it('removes what others have left, and looks again within a minute', async () =>
   expect(await world.elapse()).toBeLessThanOrEqual(1000);
   expect(world.calls).toEqual(['doomed']);
   expect([...world.states.keys()]).toEqual(['kept']);
-  expect(await world.elapse()).toBeLessThanOrEqual(PURGE_LOOK_MS);
+  expect(await world.elapse()).toBeLessThanOrEqual(PURGE_INTERVAL_MS);
   expect(world.calls).toEqual(['doomed']);
 });
 
@@ -86,8 +86,8 @@ it('tries again after a failure, later each time', async () => {
   const waits: number[] = [];
   for (let i = 0; i < 12; i++) waits.push(await world.elapse());
   expect(seen).toEqual(Array.from({ length: 12 }, () => 'HF_UNAVAILABLE'));
-  expect(waits.at(-1)).toBeGreaterThan(PURGE_LOOK_MS / 3);
-  expect(Math.max(...waits)).toBeLessThanOrEqual(PURGE_LOOK_MS);
+  expect(waits.at(-1)).toBeGreaterThan(PURGE_INTERVAL_MS / 3);
+  expect(Math.max(...waits)).toBeLessThanOrEqual(PURGE_INTERVAL_MS);
   world.failure = undefined;
   await world.elapse();
   expect(world.states.size).toBe(0);

@@ -4,9 +4,9 @@ import type { Indexes } from '../indexes/indexes.ts';
 import type { KeyspaceAdmin } from './keyspace-admin.ts';
 
 /** Longest interval between checks for deleted keyspaces, in milliseconds. A check wakes a sleeping range. */
-export const PURGE_LOOK_MS = 60_000;
+export const PURGE_INTERVAL_MS = 60_000;
 /** Delay after a failed attempt, in milliseconds. */
-const FAILED_MS = { base: 1000, cap: PURGE_LOOK_MS };
+const FAILED_MS = { base: 1000, cap: PURGE_INTERVAL_MS };
 
 export interface PurgerOptions {
   readonly keyspaces: Pick<KeyspaceAdmin, 'abortStalledRestores' | 'deleted' | 'purge'>;
@@ -28,21 +28,21 @@ export class KeyspacePurger {
   readonly #options: PurgerOptions;
   #timer: Cancel | undefined;
   #isWorking = false;
-  #isAsked = false;
+  #isRequested = false;
   #isClosed = false;
   #failures = 0;
 
   /** Starts soon with the work that others have left. */
   constructor(options: PurgerOptions) {
     this.#options = options;
-    this.#lookIn(equalJitterMs(FAILED_MS, 0, options.random));
+    this.#schedulePoll(equalJitterMs(FAILED_MS, 0, options.random));
   }
 
   /** A keyspace was deleted: check at once. */
   wake(): void {
     if (this.#isClosed) return;
-    this.#isAsked = true;
-    if (!this.#isWorking) this.#lookIn(0);
+    this.#isRequested = true;
+    if (!this.#isWorking) this.#schedulePoll(0);
   }
 
   /** Starts no further steps. A running step ends, or fails when its client closes. */
@@ -51,7 +51,7 @@ export class KeyspacePurger {
     this.#timer?.();
   }
 
-  #lookIn(delayMs: number): void {
+  #schedulePoll(delayMs: number): void {
     this.#timer?.();
     this.#timer = this.#options.clock.schedule(delayMs, () => void this.#work());
   }
@@ -59,7 +59,7 @@ export class KeyspacePurger {
   async #work(): Promise<void> {
     const { random, failed } = this.#options;
     this.#isWorking = true;
-    this.#isAsked = false;
+    this.#isRequested = false;
     try {
       await this.#purgeAll();
       this.#failures = 0;
@@ -73,9 +73,11 @@ export class KeyspacePurger {
       this.#isWorking = false;
     }
     if (this.#isClosed) return;
-    if (this.#failures > 0) this.#lookIn(equalJitterMs(FAILED_MS, this.#failures - 1, random));
+    if (this.#failures > 0) this.#schedulePoll(equalJitterMs(FAILED_MS, this.#failures - 1, random));
     else
-      this.#lookIn(this.#isAsked ? 0 : equalJitterMs({ base: PURGE_LOOK_MS, cap: PURGE_LOOK_MS }, 0, random));
+      this.#schedulePoll(
+        this.#isRequested ? 0 : equalJitterMs({ base: PURGE_INTERVAL_MS, cap: PURGE_INTERVAL_MS }, 0, random),
+      );
   }
 
   async #purgeAll(): Promise<void> {

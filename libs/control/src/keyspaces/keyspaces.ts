@@ -20,7 +20,8 @@ import type { KeyspaceRepair, ReplicaState } from './leaderless-replicas.ts';
 
 /** A leaderless keyspace: any replica accepts reads and writes, and the latest revision of a key counts. */
 interface LeaderlessOptions {
-  readonly mode: 'async';
+  /** `async`, for asynchronous replication, is a synonym. Results always say `leaderless`. */
+  readonly mode: 'leaderless' | 'async';
   /** Copies of each value, each on another node: 1 to LEADERLESS_REPLICAS_MAX. Default 3. */
   readonly factor?: number | undefined;
   /** Replicas that have a write on disk before it is acknowledged, unless the call names a level: 1 to `factor`. Default 1. */
@@ -120,12 +121,13 @@ export function checkedSettings(settings: KeyspaceSettings): Chosen {
 
 function checkedReplication(replication: KeyspaceSettings['replication'] = 'raft'): Chosen['replication'] {
   if (replication === 'raft') return replication;
-  const { mode, factor = 3, write = 1, read = 1, values = 'latest' } = replication;
+  const mode = replication.mode === 'async' ? 'leaderless' : replication.mode;
+  const { factor = 3, write = 1, read = 1, values = 'latest' } = replication;
   const isCount = (value: number, max: number): boolean =>
     Number.isInteger(value) && value >= 1 && value <= max;
-  if (mode !== 'async' || !isCount(factor, LEADERLESS_REPLICAS_MAX)) {
+  if (mode !== 'leaderless' || !isCount(factor, LEADERLESS_REPLICAS_MAX)) {
     throw new HoldfastError('HF_KEYSPACE_INVALID', {
-      detail: `replication is "raft", or has mode "async" and a factor from 1 to ${LEADERLESS_REPLICAS_MAX}`,
+      detail: `replication is "raft", or has mode "leaderless" and a factor from 1 to ${LEADERLESS_REPLICAS_MAX}`,
     });
   }
   if (!isCount(write, factor) || !isCount(read, factor)) {

@@ -39,7 +39,7 @@ export class LeaderlessReplicas {
     const deadlineMs = Math.min(REPORT_MS, options.deadlineMs ?? REPORT_MS);
     return Promise.all(
       this.#nodes.map(async (node) => {
-        const bytes = await this.#ask(node, { ask: 'replica' }, { ...options, deadlineMs });
+        const bytes = await this.#sendRequest(node, { kind: 'replica' }, { ...options, deadlineMs });
         if (bytes instanceof HoldfastError) return { node, report: undefined, failure: bytes };
         return { node, report: decodeReplicaReport(bytes), failure: undefined };
       }),
@@ -51,14 +51,14 @@ export class LeaderlessReplicas {
     let differences = 0;
     const unreachable: NodeId[] = [];
     for (const { node, report } of await this.states(options)) {
-      const bytes = report && (await this.#ask(node, { ask: 'repair' }, options));
+      const bytes = report && (await this.#sendRequest(node, { kind: 'repair' }, options));
       if (bytes === undefined || bytes instanceof HoldfastError) unreachable.push(node);
       else differences += Number(decodeUtf8(bytes));
     }
     return { differences, unreachable };
   }
 
-  async #ask(
+  async #sendRequest(
     node: NodeId,
     question: QueryRequest,
     { deadlineMs, signal }: CallOptions,

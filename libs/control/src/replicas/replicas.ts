@@ -75,7 +75,7 @@ export class Replicas {
 
   async #compare(place: Place, nodes: readonly NodeId[], options: CallOptions): Promise<ComparedRows> {
     // What the leader has applied: the others have it now, or soon.
-    const { revision } = await this.#ask(place, { ask: 'indexes' }, options);
+    const { revision } = await this.#sendRequest(place, { kind: 'indexes' }, options);
     const asked = nodes.map(async (node) => {
       try {
         const result = await this.#digest({ ...place, node }, revision, options);
@@ -101,14 +101,14 @@ export class Replicas {
   }
 
   async #digest(place: Place, revision: Revision, options: CallOptions): Promise<OpResult> {
-    const question = { ask: 'digest' } as const;
+    const question = { kind: 'digest' } as const;
     const weak = { ...place, consistency: Consistency.eventual };
     try {
-      return await this.#ask({ ...weak, revision }, question, options);
+      return await this.#sendRequest({ ...weak, revision }, question, options);
     } catch (error) {
       if (!(error instanceof HoldfastError) || error.code !== 'HF_COMPACTED') throw error;
       // The last write was long ago: then the latest state is that of the revision.
-      const latest = await this.#ask({ ...weak, minRevision: revision }, question, options);
+      const latest = await this.#sendRequest({ ...weak, minRevision: revision }, question, options);
       if (latest.revision !== revision) throw error;
       return latest;
     }
@@ -129,14 +129,18 @@ export class Replicas {
   ): Promise<boolean> {
     for (let key: Uint8Array | undefined = EMPTY_BYTES; key !== undefined;) {
       const place = { keyspace, key, consistency: Consistency.eventual, node };
-      const { value, resumeKey }: OpResult = await this.#ask(place, { ask: 'compact', name }, options);
+      const { value, resumeKey }: OpResult = await this.#sendRequest(
+        place,
+        { kind: 'compact', name },
+        options,
+      );
       if (decodeUtf8(value) !== 'true') return false;
       key = resumeKey === undefined ? undefined : copyBytes(resumeKey);
     }
     return true;
   }
 
-  #ask(
+  #sendRequest(
     place: Omit<Operation, 'kind' | 'value'>,
     question: QueryRequest,
     { deadlineMs, signal }: CallOptions,

@@ -68,13 +68,13 @@ export function addHttp2(fastify: FastifyInstance, idleMs: number, service: Dire
     const timer = setTimeout(drop, FIRST_BYTES_MS_MAX);
     socket.once('error', drop).once('close', () => clearTimeout(timer));
     let first = Buffer.alloc(0);
-    const look = (): void => {
+    const poll = (): void => {
       const bytes = socket.read() as Buffer | null;
       if (bytes !== null) first = Buffer.concat([first, bytes]);
       const { length } = first;
       if (bytes !== null && length < PREFACE.length && PREFACE.subarray(0, length).equals(first)) {
         // With these bytes the socket would be readable again at once, and the process would do nothing else.
-        socket.once('readable', look);
+        socket.once('readable', poll);
         return;
       }
       clearTimeout(timer);
@@ -84,7 +84,7 @@ export function addHttp2(fastify: FastifyInstance, idleMs: number, service: Dire
       if (first.subarray(0, PREFACE.length).equals(PREFACE)) http2.serve(socket);
       else for (const listener of listeners) listener.call(http1, socket);
     };
-    socket.once('readable', look);
+    socket.once('readable', poll);
   });
   fastify.addHook('preClose', (done) => {
     http2.close();

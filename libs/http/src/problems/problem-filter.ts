@@ -11,25 +11,25 @@ import { replyProblem } from './problem-reply.ts';
  */
 export class ProblemFilter implements ExceptionFilter {
   readonly #log: Logger;
-  readonly #errorOf: (thrown: unknown, request: FastifyRequest, reply: FastifyReply) => HoldfastError;
+  readonly #toError: (thrown: unknown, request: FastifyRequest, reply: FastifyReply) => HoldfastError;
 
   /** @param errorOf converts errors of the app, such as for a missing route */
   constructor(
     log: Logger,
-    errorOf: (
+    toError: (
       thrown: unknown,
       request: FastifyRequest,
       reply: FastifyReply,
     ) => HoldfastError = toHoldfastError,
   ) {
     this.#log = log;
-    this.#errorOf = errorOf;
+    this.#toError = toError;
   }
 
   catch(thrown: unknown, host: ArgumentsHost): void {
     const http = host.switchToHttp();
     const reply = http.getResponse<FastifyReply>();
-    const error = this.#errorOf(thrown, http.getRequest<FastifyRequest>(), reply);
+    const error = this.#toError(thrown, http.getRequest<FastifyRequest>(), reply);
     if (error.code === 'HF_INTERNAL')
       this.#log.error({ err: thrown, request: reply.request.id }, 'a request failed');
     replyProblem(reply, error);

@@ -169,10 +169,11 @@ ${losses.join('')}`;
 /** How a process that ended, or never got ready, comes back. */
 function wayBack(name: string): string {
   const id = /^node-(\d+)$/.exec(name)?.[1];
-  if (id !== undefined && cluster.lastWordsOf(name)?.code?.startsWith('HF_NODE_DISK_') === true)
+  if (id !== undefined && cluster.getLastOutput(name)?.code?.startsWith('HF_NODE_DISK_') === true)
     return `Its data is gone, and the others do not let an empty or outdated disk vote under its id. Put a new node in its place: Ctrl-C, then ${START_WITH} --replace ${id}`;
   if (packaged) return `Bring it back: Ctrl-C, then ${START}`;
-  if (cluster.pidOf(name) !== undefined) return 'It runs, and may still get ready: npm run cluster -- status';
+  if (cluster.getPid(name) !== undefined)
+    return 'It runs, and may still get ready: npm run cluster -- status';
   return `Bring it back: npm run cluster -- start ${id ?? name}`;
 }
 

@@ -69,7 +69,7 @@ export class CompactionDriver {
   constructor(world: DriverWorld) {
     this.#world = world;
     const { options } = world;
-    const compressionOf = (level: number): string => {
+    const chooseCompression = (level: number): string => {
       const { compression } = options;
       return compression[Math.min(level, compression.length - 1)] ?? 'none';
     };
@@ -77,7 +77,7 @@ export class CompactionDriver {
       level0CompactionTables: options.level0CompactionTables,
       levelBaseBytes: options.levelBaseBytes,
       levelRatio: options.levelRatio,
-      canMove: (level, outputLevel) => compressionOf(level) === compressionOf(outputLevel),
+      canMove: (level, outputLevel) => chooseCompression(level) === chooseCompression(outputLevel),
     };
   }
 
@@ -283,7 +283,7 @@ export class CompactionDriver {
       compression: compression[Math.min(choice.outputLevel, compression.length - 1)] ?? 'none',
       numberFirst: versions.nextNumber(numberCount),
       numberCount,
-      bindingBase: versions.bindingOf(0),
+      bindingBase: versions.getBinding(0),
       bytesPerSecond: isPressing(current.levels[0]!, options) ? 0 : options.compactionBytesPerSecond,
     };
   }

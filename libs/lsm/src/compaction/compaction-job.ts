@@ -143,7 +143,7 @@ export async function runCompaction(job: CompactionJob, world: CompactionWorld):
         assert(number < job.numberFirst + job.numberCount, 'a job has numbers enough for its tables');
         return number++;
       },
-      bindingOf: (fileNumber) => job.bindingBase + fileNumber,
+      getBinding: (fileNumber) => job.bindingBase + fileNumber,
       cutsBefore: overlapCutter(job.deeper[0] ?? []),
       pace: (bytes) => {
         checkCancelled();

@@ -21,7 +21,7 @@ export function runFlush(job: FlushJob, world: CompactionWorld): Promise<Compact
       assert(number < job.numberFirst + job.numberCount, 'a job has numbers enough for its tables');
       return number++;
     },
-    bindingOf: (fileNumber) => job.bindingBase + fileNumber,
+    getBinding: (fileNumber) => job.bindingBase + fileNumber,
     pace: (bytes) => {
       onWritten?.(bytes);
       if (job.bytesPerSecond > 0) rateLimit?.spend((bytes * 1_000) / job.bytesPerSecond);

@@ -18,7 +18,7 @@ export interface RunTarget {
   /** Returns the next file number. */
   readonly nextNumber: () => number;
   /** The binding of the table with this number. */
-  readonly bindingOf: (number: number) => number;
+  readonly getBinding: (number: number) => number;
   /** Whether a new table must start at this key. */
   readonly cutsBefore?: (key: Uint8Array, keyStart: number, keyEnd: number) => boolean;
   /** Called between chunks and tables with the bytes written since the last call. A returned promise is awaited. */
@@ -123,7 +123,7 @@ async function beginTable(target: RunTarget, buffers: ChunkBuffers | undefined):
   return {
     number,
     file,
-    writer: new TableWriter(file, target.bindingOf(number), target.table, target.kernels, buffers),
+    writer: new TableWriter(file, target.getBinding(number), target.table, target.kernels, buffers),
   };
 }
 

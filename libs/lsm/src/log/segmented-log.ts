@@ -297,7 +297,7 @@ export class SegmentedLog {
     let at = 0;
     for (let i = from; i < to; i++) at = this.#encode(records[i]!, at, i === to - 1);
     const bytes = this.#buffer.subarray(0, length);
-    await this.#withRoom(() => this.#file.write([bytes], this.#offset, true));
+    await this.#withSpace(() => this.#file.write([bytes], this.#offset, true));
     this.#offset += length;
     if (this.#buffer.length > GROUP_BUFFER_KEEP_BYTES) {
       this.#buffer = new Uint8Array(64 * 1024);
@@ -333,7 +333,7 @@ export class SegmentedLog {
     const checkpoint = this.#checkpoint();
     const needed = this.#bytesNeeded(nextPayloadBytes, checkpoint);
     const segmentBytes = Math.max(this.#segmentBytes, needed);
-    const file = await this.#withRoom(() => this.#files.begin(this.#segment + 1, segmentBytes));
+    const file = await this.#withSpace(() => this.#files.begin(this.#segment + 1, segmentBytes));
     await this.#file.close();
     this.#file = file;
     this.#segment++;
@@ -344,7 +344,7 @@ export class SegmentedLog {
   }
 
   /** Runs a write that needs space. With `wait`, repeats it whenever there may be some. */
-  async #withRoom<T>(write: () => Promise<T>): Promise<T> {
+  async #withSpace<T>(write: () => Promise<T>): Promise<T> {
     for (;;) {
       try {
         return await write();

@@ -221,7 +221,7 @@ export class WriteThroughLog {
     const isNewPage = pageEnd > Math.ceil(offset / PAGE_BYTES) * PAGE_BYTES;
     const zerosEnd = Math.max(end, this.#remainsEnd, isNewPage ? Math.min(pageEnd, this.#file.size) : 0);
     const total = zerosEnd - offset;
-    const buffer = this.#bufferOf(total);
+    const buffer = this.#reserveBuffer(total);
     buffer.set(payload, RECORD_HEAD_BYTES);
     buffer.fill(0, RECORD_HEAD_BYTES + payload.length, total);
     const head = { type, group: this.#durable, flags: FLAG_UNSYNCED, payloadBytes: payload.length };
@@ -229,7 +229,7 @@ export class WriteThroughLog {
     return buffer.subarray(0, total);
   }
 
-  #bufferOf(bytes: number): Uint8Array {
+  #reserveBuffer(bytes: number): Uint8Array {
     const isTooLarge = this.#buffer.length > BUFFER_KEEP_BYTES && bytes <= BUFFER_KEEP_BYTES;
     if (bytes > this.#buffer.length || isTooLarge) {
       this.#buffer = new Uint8Array(Math.max(bytes, 64 * 1024));

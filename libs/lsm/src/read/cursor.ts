@@ -9,7 +9,7 @@ import { type EmptySpans, keySuccessor } from './empty-spans.ts';
 import { EntryCopy, type EntryView } from './entry-view.ts';
 import type { Merge } from './merge.ts';
 import { BLOCKED, END, ENTRY, type Source, type Status } from './source.ts';
-import type { Pacer } from './turns.ts';
+import type { Pacer } from './pacer.ts';
 import type { View } from './view.ts';
 
 export interface CursorOptions {
@@ -48,7 +48,7 @@ export interface CursorOptions {
 export interface EntryExpiry {
   readonly now: number;
   /** The expiry of the value that begins at `value[valueStart]`; 0: none. */
-  endOf(value: Uint8Array, valueStart: number): number;
+  findEnd(value: Uint8Array, valueStart: number): number;
 }
 
 /** What a cursor shares with others of its tree. */
@@ -325,7 +325,7 @@ export class Cursor {
     }
     const expiry = this.#expiry;
     if (expiry === undefined) return false;
-    const endsAt = expiry.endOf(entry.value, entry.valueStart);
+    const endsAt = expiry.findEnd(entry.value, entry.valueStart);
     if (endsAt === 0 || endsAt > expiry.now) return false;
     this.#run?.pass(revision, endsAt);
     return true;

@@ -52,12 +52,14 @@ function written({
 
 describe('a block', () => {
   it('is searched as its sorted entries are', () => {
-    const isAsked = fc.tuple(aBlock, fc.boolean(), aVersion).map(([block, hasPrefix, { key, revision }]) => ({
-      block,
-      wanted: { key: hasPrefix ? prefixed(block.prefix, key) : key, revision },
-    }));
+    const isRequested = fc
+      .tuple(aBlock, fc.boolean(), aVersion)
+      .map(([block, hasPrefix, { key, revision }]) => ({
+        block,
+        wanted: { key: hasPrefix ? prefixed(block.prefix, key) : key, revision },
+      }));
     fc.assert(
-      fc.property(isAsked, ({ block, wanted }) => {
+      fc.property(isRequested, ({ block, wanted }) => {
         const { sorted, data, start, end } = written(block);
         const behind = sorted.findIndex((version) => order(version, wanted) >= 0);
 

@@ -70,7 +70,7 @@ export async function verifyTable(
         if (!reader.mayHold(hashKey(key, keyStart, keyEnd)))
           throw damage(block, 'a key is not in the filter');
       }
-      if (entries === 0 && compareBytesOf(source, info.smallestKey) !== 0)
+      if (entries === 0 && compareSourceKey(source, info.smallestKey) !== 0)
         throw damage(block, 'smallest key');
       if (revision < info.revisionMin || revision > info.revisionMax)
         throw damage(block, 'revision out of bounds');
@@ -89,6 +89,6 @@ export async function verifyTable(
   }
 }
 
-function compareBytesOf(source: Source, key: Uint8Array): number {
+function compareSourceKey(source: Source, key: Uint8Array): number {
   return compareRanges(source.key, source.keyStart, source.keyEnd, key, 0, key.length);
 }

@@ -90,7 +90,7 @@ async function writeElsewhere(
     compression: codecOfLevel(options, 0)?.name ?? 'none',
     numberFirst,
     numberCount: ELSEWHERE_TABLES_MAX,
-    bindingBase: versions.bindingOf(0),
+    bindingBase: versions.getBinding(0),
     bytesPerSecond: options.compactionBytesPerSecond,
   };
   try {
@@ -125,7 +125,7 @@ async function writeHere(
       numbers.push(number);
       return number;
     },
-    bindingOf: (number) => versions.bindingOf(number),
+    getBinding: (number) => versions.getBinding(number),
   });
   try {
     return (await run).tables;

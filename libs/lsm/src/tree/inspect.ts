@@ -51,7 +51,7 @@ export async function verifyDirectory(world: InspectWorld, directory: string): P
       faults.push({ path: joinPath(directory, MANIFEST_NAME), detail });
     }
   } catch (error) {
-    faults.push(faultOf(error));
+    faults.push(describeFault(error));
   }
   const live = new Set<string>();
   for (const meta of levels?.flat() ?? []) {
@@ -72,7 +72,7 @@ export async function verifyDirectory(world: InspectWorld, directory: string): P
         if (differs !== undefined) faults.push({ path, detail: `${differs} differs from the manifest` });
       });
     } catch (error) {
-      faults.push(faultOf(error));
+      faults.push(describeFault(error));
     }
   }
   // Without a manifest it is unknown which tables are orphans, so none is reported as one.
@@ -142,7 +142,7 @@ function differingField(a: TableInfo, b: TableInfo): string | undefined {
   return fields.find((field) => a[field] !== b[field]);
 }
 
-function faultOf(error: unknown): Fault {
+function describeFault(error: unknown): Fault {
   if (!(error instanceof CorruptionError)) throw error;
   return { path: error.path, detail: `byte ${error.offset}: ${error.detail}` };
 }

@@ -3,7 +3,7 @@ import { BlockCache } from '../cache/block-cache.ts';
 import { TableCache } from '../cache/table-cache.ts';
 import { InlineCompactor } from '../compaction/compaction-job.ts';
 import type { CorruptionError } from '../errors.ts';
-import { Pacer } from '../read/turns.ts';
+import { Pacer } from '../read/pacer.ts';
 import { VersionSet } from '../version/version-set.ts';
 import type { TreeOpenOptions } from './open-options.ts';
 import { resolveOptions } from './options.ts';

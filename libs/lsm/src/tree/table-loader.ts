@@ -1,6 +1,6 @@
 import type { CompactionDriver } from '../compaction/compaction-driver.ts';
 import type { TableEntry } from '../read/source.ts';
-import type { Pacer } from '../read/turns.ts';
+import type { Pacer } from '../read/pacer.ts';
 import {
   loadTable,
   packTable,
@@ -45,7 +45,7 @@ export class TableLoader {
   pack(puts: SortedPuts): Promise<Uint8Array> {
     const { world, turns, checkOpen } = this.#parts;
     checkOpen();
-    const binding = world.versions.bindingOf(world.versions.nextNumber());
+    const binding = world.versions.getBinding(world.versions.nextNumber());
     return packTable(world, binding, puts, () => turns?.next() ?? Promise.resolve());
   }
 

@@ -84,7 +84,7 @@ export async function exportRange(
       table: { ...options, codec: codecOfLevel(options, LEVEL_COUNT - 1) },
       fileBytesTarget: options.tableBytes,
       nextNumber: () => number++,
-      bindingOf: (fileNumber) => options.treeId * 2 ** 32 + fileNumber,
+      getBinding: (fileNumber) => options.treeId * 2 ** 32 + fileNumber,
       start,
       end,
     });
@@ -286,7 +286,7 @@ async function writeWithout(
     table: { ...options, codec: codecOfLevel(options, level) },
     fileBytesTarget: meta.fileBytes * 2,
     nextNumber,
-    bindingOf: (number) => versions.bindingOf(number),
+    getBinding: (number) => versions.getBinding(number),
     cutsBefore: cutterAt(intervals, meta.smallestKey),
   };
   try {

@@ -86,7 +86,7 @@ export class VersionSet {
     return number;
   }
 
-  bindingOf(number: number): number {
+  getBinding(number: number): number {
     return this.#treeId * 2 ** 32 + (number % 2 ** 32);
   }
 

@@ -1,6 +1,6 @@
 import { decodeUtf8, EMPTY_BYTES, utf8 } from '@holdfast/io';
 import { FieldReader, formatPath, type JsonPath } from '@holdfast/index';
-import { parseBytes } from '../message/question.ts';
+import { parseBytes } from '../message/query-request.ts';
 import type { WorkBudget } from '../value/work-budget.ts';
 import { changedDocument } from './change-plan.ts';
 import { FieldError } from './set-field.ts';
@@ -41,7 +41,7 @@ export function readFoundRow(text: string, assignments: number): FoundRow {
   const head = new FieldReader(HEAD.map((name) => [name]));
   head.read(bytes, 0, bytes.length, ENVELOPE_LEVELS);
   const member = (i: number): unknown =>
-    head.start(i) < 0 ? undefined : JSON.parse(textOf(bytes.subarray(head.start(i), head.end(i))));
+    head.start(i) < 0 ? undefined : JSON.parse(decodeText(bytes.subarray(head.start(i), head.end(i))));
   const expiresAt = member(3);
   return {
     key: parseBytes(member(0)),
@@ -49,11 +49,11 @@ export function readFoundRow(text: string, assignments: number): FoundRow {
     contentType: (member(2) as string | undefined) ?? '',
     expiresAtMs: typeof expiresAt === 'string' ? Date.parse(expiresAt) : 0,
     document,
-    values: values.map((value) => textOf(value ?? EMPTY_BYTES)),
+    values: values.map((value) => decodeText(value ?? EMPTY_BYTES)),
   };
 }
 
-const textOf = (bytes: Uint8Array): string => decodeUtf8(bytes) ?? 'null';
+const decodeText = (bytes: Uint8Array): string => decodeUtf8(bytes) ?? 'null';
 
 /** @throws FieldError, CostError */
 export function buildNewDocument(

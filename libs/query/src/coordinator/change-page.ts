@@ -13,7 +13,7 @@ import { Condition, HoldfastError, OpKind } from '@holdfast/wire';
 import { CostError } from '../value/cost-error.ts';
 import { FieldError } from '../change/set-field.ts';
 import { type FoundRow, buildNewDocument, readFoundRow } from '../change/row-change.ts';
-import type { Pacing } from '../execute/turns.ts';
+import type { Pacing } from '../execute/pacer.ts';
 import type { PlannedStatement } from '../plan/plan-statement.ts';
 import { WorkBudget } from '../value/work-budget.ts';
 import { type ChangedRows, FAILED_ROWS_MAX, type StatementRequest } from './statement.ts';

@@ -8,20 +8,20 @@ import {
 } from '@holdfast/io';
 import { execute, type RangePart } from '@holdfast/transport';
 import { HoldfastError, KEY_BYTES_MAX, OpKind } from '@holdfast/wire';
-import { encodeQueryRequest } from '../message/question.ts';
+import { encodeQueryRequest } from '../message/query-request.ts';
 import { gather, type PlaceRequest } from '../execute/gather.ts';
 import { isInKeyOrder } from '../execute/page.ts';
-import { NO_RESULTS } from '../message/joint-answer.ts';
+import { NO_RESULTS } from '../message/multi-range-response.ts';
 import type { GroupMemory } from '../execute/group-memory.ts';
-import type { Pacing } from '../execute/turns.ts';
-import type { PageAnswer } from '../message/page-answer.ts';
+import type { Pacing } from '../execute/pacer.ts';
+import type { PageAnswer } from '../message/page-response.ts';
 import type { PlanStep } from '../plan/explain.ts';
 import { RESULT_CHARS_ENOUGH } from '../execute/result-size.ts';
 import { deriveRowKeys } from '../plan/row-keys.ts';
 import type { SelectPlan } from '../plan/select-plan.ts';
 import { sizeOfRow } from '../execute/top-rows.ts';
-import { MultiRangePages } from './joint-pages.ts';
-import { type Asking, askForPage, type PlaceAnswer, type PlaceLog, RangeSource } from './range-place.ts';
+import { MultiRangePages } from './multi-range-pages.ts';
+import { type Asking, requestPage, type PlaceAnswer, type PlaceLog, RangeSource } from './range-source.ts';
 import type { StatementCursor } from './statement-cursor.ts';
 
 /** Returns the options for a read at a revision; 0 = the latest one, which the response contains. */
@@ -34,7 +34,7 @@ const FIRST_ROWS_MAX = 100;
 const TRIES_MAX = 32;
 
 /** A question to a range costs as much as reading so many rows. */
-const QUESTION_READS = 100;
+const REQUEST_READS = 100;
 /** Rows of short statements that a range reads per millisecond. Those of long ones cost more. */
 const READS_PER_MS = 500;
 
@@ -134,7 +134,7 @@ export class SelectRun {
     let last = after;
     let isOver = true;
     try {
-      for await (const row of gather(plan, all, after, this.#pacingOf(log), this.#memory)) {
+      for await (const row of gather(plan, all, after, this.#createPacing(log), this.#memory)) {
         rows.push(row.text);
         chars += sizeOfRow(row);
         if (plan.kind === 'rows') last = row.order;
@@ -161,7 +161,7 @@ export class SelectRun {
   }
 
   /** Adds the work of this client to the cost of the page, and ends it at the deadline. */
-  #pacingOf(log: PageLog): Pacing {
+  #createPacing(log: PageLog): Pacing {
     const pacing = this.#pacing;
     return {
       charge(steps) {
@@ -192,7 +192,7 @@ export class SelectRun {
     const request = { after, resume: undefined, rowsMax };
     const begun = await this.#everywhere(whole, request, log);
     if (begun !== undefined) return begun;
-    const { next, ...first } = await askForPage(this.#at(0), whole, request);
+    const { next, ...first } = await requestPage(this.#at(0), whole, request);
     const span = { start: whole.start, end: next ?? whole.end };
     const place = new RangeSource(this.#at(first.revision), span, log, {
       first: { ...first, next: undefined },
@@ -224,7 +224,7 @@ export class SelectRun {
     if (first === undefined) return undefined;
     const { revision } = first;
     const asking = this.#at(revision);
-    const placeOf = jointPlaces(asking, log);
+    const createPlace = jointPlaces(asking, log);
     const all: RangeSource[] = [];
     for (let i = 0; i < parts.length;) {
       const { start } = parts[i]!;
@@ -234,7 +234,7 @@ export class SelectRun {
       const { end } = parts[last]!;
       all.push(
         page === undefined
-          ? placeOf(parts[i]!)
+          ? createPlace(parts[i]!)
           : new RangeSource(asking, { start, end }, log, { first: { ...page, revision, next: undefined } }),
       );
       i = last + 1;
@@ -252,7 +252,7 @@ export class SelectRun {
     const known = transport.parts(keyspace, start, end);
     if (known !== undefined) return known;
     // A new client gets the ranges of a keyspace with its first operation there.
-    const value = encodeQueryRequest({ ask: 'indexes' });
+    const value = encodeQueryRequest({ kind: 'indexes' });
     const { consistency, deadlineMs, tenant } = this.#readAt(0);
     const question = { kind: OpKind.query, keyspace, key: start, value, consistency, deadlineMs, tenant };
     await execute(transport, question, () => undefined, undefined);
@@ -266,8 +266,9 @@ export class SelectRun {
 function jointPlaces(asking: Asking, log: PlaceLog): (part: RangePart) => RangeSource {
   const joint = new MultiRangePages(asking);
   return (part) => {
-    const askJointly = (request: PlaceRequest): Promise<PlaceAnswer | undefined> => joint.ask(part, request);
-    return new RangeSource(asking, part, log, { askJointly });
+    const sendCombined = (request: PlaceRequest): Promise<PlaceAnswer | undefined> =>
+      joint.ask(part, request);
+    return new RangeSource(asking, part, log, { sendCombined });
   };
 }
 
@@ -301,7 +302,7 @@ class PageLog implements PlaceLog {
   }
 
   answered(place: RangeSource, { cost, rows, groups, plan }: PageAnswer): void {
-    this.reads += QUESTION_READS + Math.max(cost.entries + cost.rows, READS_PER_MS * cost.ms);
+    this.reads += REQUEST_READS + Math.max(cost.entries + cost.rows, READS_PER_MS * cost.ms);
     if (plan === undefined) return;
     const { actual, from = [plan] } = this.#steps.get(place) ?? {};
     const sum = {

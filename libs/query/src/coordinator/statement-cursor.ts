@@ -1,6 +1,6 @@
 import { crc32, decodeUtf8, keyText, utf8, base64Url, fromBase64 } from '@holdfast/io';
 import { Consistency, HoldfastError } from '@holdfast/wire';
-import { parseBytes, parseObject, QueryRequestError } from '../message/question.ts';
+import { parseBytes, parseObject, QueryRequestError } from '../message/query-request.ts';
 import type { StatementRequest } from './statement.ts';
 
 /**

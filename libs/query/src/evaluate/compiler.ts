@@ -64,7 +64,7 @@ export class Compiler {
         return (view) => view.slots[slot];
       }
       case 'path': {
-        const field = this.#fields.numberOf(expression.path);
+        const field = this.#fields.readNumber(expression.path);
         return (view) => {
           const start = view.start(field);
           if (start === -1) return undefined;
@@ -138,7 +138,7 @@ export class Compiler {
       case 'isNull': {
         const { missing } = expression;
         if (expression.operand.kind === 'path') {
-          return fieldIsNull(this.#fields.numberOf(expression.operand.path), missing);
+          return fieldIsNull(this.#fields.readNumber(expression.operand.path), missing);
         }
         const operand = this.value(expression.operand);
         return (view) => {
@@ -175,7 +175,7 @@ export class Compiler {
         return toJsonText(value);
       };
     }
-    const field = this.#fields.numberOf(expression.path);
+    const field = this.#fields.readNumber(expression.path);
     return (view) => {
       const start = view.start(field);
       if (start === -1) return undefined;
@@ -189,7 +189,7 @@ export class Compiler {
       const evaluate = this.operand(expression);
       return (view, writer) => writeOrdered(writer, evaluate(view));
     }
-    const field = this.#fields.numberOf(expression.path);
+    const field = this.#fields.readNumber(expression.path);
     return (view, writer) => {
       const start = view.start(field);
       if (start === -1) {
@@ -217,10 +217,10 @@ export class Compiler {
 
   #comparison(operator: ComparisonOperator, left: Expression, right: Expression): Test {
     if (right.kind === 'literal' && left.kind === 'path') {
-      return fieldAgainstConstant(this.#fields.numberOf(left.path), operator, right.value);
+      return fieldAgainstConstant(this.#fields.readNumber(left.path), operator, right.value);
     }
     if (left.kind === 'literal' && right.kind === 'path') {
-      return fieldAgainstConstant(this.#fields.numberOf(right.path), MIRRORED[operator], left.value);
+      return fieldAgainstConstant(this.#fields.readNumber(right.path), MIRRORED[operator], left.value);
     }
     const [valueLeft, valueRight] = [this.operand(left), this.operand(right)];
     return (view) => compareValues(operator, valueLeft(view), valueRight(view));
@@ -273,9 +273,9 @@ export class Compiler {
       const like = new LikePattern(pattern.value, escape);
       return (view) => matches(view, like);
     }
-    const patternOf = this.value(pattern);
+    const evaluatePattern = this.value(pattern);
     return (view) => {
-      const written = patternOf(view);
+      const written = evaluatePattern(view);
       if (typeof written !== 'string') return this.#noResult('LIKE', [written]);
       view.budget.charge(PART_STEPS * written.length);
       return matches(view, new LikePattern(written, escape));

@@ -27,7 +27,7 @@ export class FieldList {
   expressions = 0;
   readonly #numbers = new Map<string, number>();
 
-  numberOf(path: JsonPath): number {
+  readNumber(path: JsonPath): number {
     const name = JSON.stringify(path);
     const number = this.#numbers.get(name) ?? this.paths.push(path) - 1;
     this.#numbers.set(name, number);

@@ -20,7 +20,7 @@ async function run(text: string): Promise<{ readonly all: readonly number[]; rea
     return {
       async page(request) {
         const limits = { ...request, readsMax: 1000, readBytesMax: 1e9 };
-        const page: Page = await runner.run(source, source.surroundings, limits);
+        const page: Page = await runner.run(source, source.environment, limits);
         largest = Math.max(largest, JSON.stringify([page.rows.map((row) => row.text), page.groups]).length);
         return page;
       },
@@ -57,7 +57,7 @@ it.each(['SELECT n, text FROM k ORDER BY n', 'SELECT n, text, COUNT(*) AS c FROM
 it('rows that come as they are found end an answer as well', async () => {
   const { plan } = planStatement('SELECT n, text FROM k', { parameters: [], nowMs: NOW_MS });
   const request = { after: undefined, resume: undefined, rowsMax: 1000, readsMax: 1000, readBytesMax: 1e9 };
-  const page = await new SelectRunner(plan).run(sources[0], sources[0].surroundings, request);
+  const page = await new SelectRunner(plan).run(sources[0], sources[0].environment, request);
   expect(page.rows).toHaveLength(Math.ceil(RESULT_CHARS_ENOUGH / TEXT.length));
   expect(page.resume).toBeDefined();
 });

@@ -4,7 +4,7 @@ import { GroupResults } from './group-results.ts';
 import { compareOrders } from './order-keys.ts';
 import type { Page, PageRequest, ResumePoint } from './page.ts';
 import { type ResultRow, TopRows } from './top-rows.ts';
-import { type Pacing, Pacer } from './turns.ts';
+import { type Pacing, Pacer } from './pacer.ts';
 
 /** A part of the keyspace with its own results, such as a range. A page continues at the `resume` of the previous one. */
 export interface Place {

@@ -7,7 +7,7 @@ import { type Group, Groups, type PartialGroup } from './groups.ts';
 import { OrderKeys } from './order-keys.ts';
 import { compileColumns, objectText } from './page.ts';
 import type { ResultRow } from './top-rows.ts';
-import type { Pacing } from './turns.ts';
+import type { Pacing } from './pacer.ts';
 
 interface SortedGroup {
   readonly order: Uint8Array;
@@ -98,7 +98,7 @@ export class GroupResults {
     if (isSorted || this.#having !== undefined) this.#load(group);
     if (this.#having !== undefined && this.#having(view) !== true) return;
     // The order of groups is in no cursor, so its length needs no limit.
-    const order = isSorted ? this.#order.itemsOf(view).slice() : EMPTY_BYTES;
+    const order = isSorted ? this.#order.encodeItems(view).slice() : EMPTY_BYTES;
     this.#groups.grow(order.length);
     this.#heap.push({ order, group });
   }

@@ -45,12 +45,12 @@ export class Groups {
 
   /** Creates a group without rows, because COUNT over no rows is 0. */
   ensure(key: string, values: readonly (string | null)[]): void {
-    this.#groupOf(key, () => values);
+    this.#getGroup(key, () => values);
   }
 
   /** @throws CostError */
-  add(key: string, valuesOf: () => readonly (string | null)[], operands: readonly Value[]): void {
-    const { accumulators } = this.#groupOf(key, valuesOf);
+  add(key: string, readValues: () => readonly (string | null)[], operands: readonly Value[]): void {
+    const { accumulators } = this.#getGroup(key, readValues);
     for (const [i, accumulator] of accumulators.entries()) {
       const before = accumulator.bytes;
       accumulator.add(operands[i]);
@@ -61,7 +61,7 @@ export class Groups {
   /** Merges a partial group. Yields after each piece of work, because it can have any number of distinct values. @throws CostError */
   *merge({ key, values, parts }: PartialGroup): Generator<void, void, undefined> {
     this.#budget.charge(ITEM_STEPS + (key.length >>> 2));
-    const { accumulators } = this.#groupOf(key, () => values);
+    const { accumulators } = this.#getGroup(key, () => values);
     yield;
     for (const [i, accumulator] of accumulators.entries()) {
       for (const part of this.#aggregates[i].distinct ? parts[i].map((value) => [value]) : [parts[i]]) {
@@ -87,11 +87,11 @@ export class Groups {
     return this.#groups.values();
   }
 
-  #groupOf(key: string, valuesOf: () => readonly (string | null)[]): Group {
+  #getGroup(key: string, readValues: () => readonly (string | null)[]): Group {
     const known = this.#groups.get(key);
     if (known !== undefined) return known;
     const accumulators = this.#aggregates.map((aggregate) => newAccumulator(aggregate, this.#budget));
-    const group = { key, values: valuesOf(), accumulators };
+    const group = { key, values: readValues(), accumulators };
     this.#groups.set(key, group);
     const chars = group.values.reduce((sum, json) => sum + (json?.length ?? 0), key.length);
     this.grow(chars + 128 + accumulators.reduce((sum, { bytes }) => sum + bytes, 0));

@@ -66,7 +66,7 @@ export class OrderKeys {
   }
 
   /** The items alone, whatever their length. A view that is valid until the next call. */
-  itemsOf(view: RowView): Uint8Array {
+  encodeItems(view: RowView): Uint8Array {
     this.#writeItems(view);
     return this.#writer.view();
   }

@@ -20,7 +20,7 @@ async function pageOf(text: string, source: MemorySource, from: Partial<PageRequ
     readBytesMax: 1e6,
     ...from,
   };
-  const page = await new SelectRunner(plan).run(source, source.surroundings, request);
+  const page = await new SelectRunner(plan).run(source, source.environment, request);
   return { ...page, keys: page.rows.map((row) => row.text.slice(8, 11)) };
 }
 

@@ -104,15 +104,15 @@ export class SelectRunner {
   }
 
   /** The access path that the statement would use. */
-  access(surroundings: PlanningContext): AccessPath {
-    const path = chooseAccess(toWanted(this.#plan, this.#keys), surroundings);
+  access(environment: PlanningContext): AccessPath {
+    const path = chooseAccess(toWanted(this.#plan, this.#keys), environment);
     if (path === undefined) throw new AccessGoneError();
     return path;
   }
 
   /** @throws CostError, AccessGoneError, and errors of the source */
-  run(source: Source, surroundings: PlanningContext, request: PageRequest): Promise<Page> {
-    const access = chooseAccess(toWanted(this.#plan, this.#keys), surroundings, request.resume?.access);
+  run(source: Source, environment: PlanningContext, request: PageRequest): Promise<Page> {
+    const access = chooseAccess(toWanted(this.#plan, this.#keys), environment, request.resume?.access);
     if (access === undefined) throw new AccessGoneError();
     return this.runBy(access, source, request);
   }

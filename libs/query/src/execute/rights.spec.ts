@@ -42,11 +42,11 @@ async function seen(text: string, source: MemorySource, keys: readonly KeyInterv
   if (statement.kind !== 'select') throw new Error('a SELECT');
   const plan = planSelect(text, statement);
   const runner = new SelectRunner(plan, keys);
-  const pages: unknown[] = [explainPlan(plan, runner.access(source.surroundings), false)];
+  const pages: unknown[] = [explainPlan(plan, runner.access(source.environment), false)];
   let resume: Awaited<ReturnType<SelectRunner['run']>>['resume'];
   do {
     const request = { after: undefined, resume, rowsMax: 10, readsMax: 5, readBytesMax: 1_000_000 };
-    const { work, ...page } = await runner.run(source, source.surroundings, request);
+    const { work, ...page } = await runner.run(source, source.environment, request);
     pages.push(page, work.entries, work.rows, work.bytes);
     ({ resume } = page);
   } while (resume !== undefined);
@@ -80,7 +80,7 @@ it('a forged cursor leads to no other rows', async () => {
   const source = new MemorySource(rows);
   const resume = { access: 'keys', position: { branch: 0, key: utf8('k1') } };
   const request = { after: undefined, resume, rowsMax: 10, readsMax: 100, readBytesMax: 1_000_000 };
-  const page = await runner.run(source, source.surroundings, request);
+  const page = await runner.run(source, source.environment, request);
   expect(page.rows.map(({ text }) => text)).toEqual(['{"a":5}']);
   expect(page.work.rows).toBe(1);
 });

@@ -70,7 +70,7 @@ export class RowReader {
   readonly #fields: FieldList;
   readonly #view: RowView;
   readonly #budget: ReadBudget;
-  readonly #testOf: (branch: number) => Test;
+  readonly #getTest: (branch: number) => Test;
   readonly #rawFilter: RawFilter | undefined;
   #branch = 0;
 
@@ -80,14 +80,14 @@ export class RowReader {
     fields: FieldList,
     view: RowView,
     budget: ReadBudget,
-    testOf: (branch: number) => Test,
+    getTest: (branch: number) => Test,
     rawFilter?: RawFilter,
   ) {
     this.#source = source;
     this.#fields = fields;
     this.#view = view;
     this.#budget = budget;
-    this.#testOf = testOf;
+    this.#getTest = getTest;
     this.#rawFilter = rawFilter;
   }
 
@@ -231,7 +231,7 @@ export class RowReader {
     let hasEnded = false;
     for (let branch = from?.branch ?? 0; branch < branches.length; branch++) {
       this.#branch = branch;
-      const tests = branches.slice(0, branch + 1).map((_, i) => this.#testOf(i));
+      const tests = branches.slice(0, branch + 1).map((_, i) => this.#getTest(i));
       const visitOnce: Visit = () => {
         // A row belongs to the first branch whose condition it satisfies. Other branches can read it too.
         if (tests.findIndex((test) => test(this.#view) === true) !== branch) return 'next';
@@ -311,7 +311,7 @@ export class RowReader {
 
   #takes(row: Row, reader: EntryReader, entryKey: Uint8Array): boolean {
     this.#budget.countRow(row);
-    return reader.isFirstOf(row, entryKey);
+    return reader.isFirstEntry(row, entryKey);
   }
 
   /** Undefined when there are too many keys for memory. Then only the other index is used. */
@@ -398,11 +398,11 @@ class EntryReader {
   }
 
   /** A row with several entries in the spans is processed at its first one only. */
-  isFirstOf(row: Row, entryKey: Uint8Array): boolean {
+  isFirstEntry(row: Row, entryKey: Uint8Array): boolean {
     const { repeats, spans } = this.#path;
     if (!repeats) return true;
     return !this.#maker
-      .entriesOf(row.key, row.bytes.subarray(row.start, row.end), false)
+      .buildEntries(row.key, row.bytes.subarray(row.start, row.end), false)
       .some(
         ({ key }) =>
           compareBytes(key, entryKey) < 0 &&

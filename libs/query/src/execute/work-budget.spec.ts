@@ -6,7 +6,7 @@ import { planStatement } from '../plan/plan-statement.ts';
 import { STEPS_MAX } from '../value/work-budget.ts';
 import { gather, type Place } from './gather.ts';
 import { SelectRunner } from './page.ts';
-import { type Pacing, TURN_STEPS, Pacer } from './turns.ts';
+import { type Pacing, TURN_STEPS, Pacer } from './pacer.ts';
 
 const LIMIT = `needs more than the limit of ${STEPS_MAX} steps of work`;
 const times = (count: number, text: string, separator: string): string =>
@@ -81,7 +81,7 @@ describe('groups', () => {
     const { plan } = planStatement(text, { parameters: ['x'.repeat(20_000)], nowMs: NOW_MS });
     const limits = { readsMax: 1000, readBytesMax: 1e6 };
     const place: Place = {
-      page: (request) => new SelectRunner(plan).run(source, source.surroundings, { ...request, ...limits }),
+      page: (request) => new SelectRunner(plan).run(source, source.environment, { ...request, ...limits }),
     };
     const stepsOfTurns = [0];
     const turns = new Pacer(async () => void stepsOfTurns.push(0));

@@ -24,7 +24,7 @@ function accessOf(condition: string, keys?: readonly KeyInterval[]): string {
   const { statement } = parseQuery(text, { parameters: [], nowMs: 0 });
   if (statement.kind !== 'select') throw new Error('a SELECT');
   const plan = planSelect(text, statement);
-  let step: PlanStep = explainPlan(plan, new SelectRunner(plan, keys).access(source.surroundings), true);
+  let step: PlanStep = explainPlan(plan, new SelectRunner(plan, keys).access(source.environment), true);
   while (step.from !== undefined) [step] = step.from;
   return `${step.step} ${step.detail ?? ''}`.trim();
 }
@@ -65,7 +65,7 @@ it('an index that narrows nothing is no way around a scan, however few entries i
   const { statement } = parseQuery(text, { parameters: [], nowMs: 0 });
   if (statement.kind !== 'select') throw new Error('a SELECT');
   const plan = planSelect(text, statement);
-  const { rows, indexes } = source.surroundings;
+  const { rows, indexes } = source.environment;
   const understated = indexes.map((index) => ({ ...index, statistics: { ...index.statistics, count: 10 } }));
   expect(new SelectRunner(plan).access({ rows, indexes: understated }).kind).toBe('keys');
 });

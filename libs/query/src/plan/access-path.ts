@@ -26,10 +26,10 @@ const UNION_BRANCHES_MAX = 128;
  */
 export function chooseAccess(
   wanted: Wanted,
-  surroundings: PlanningContext,
+  environment: PlanningContext,
   name?: string,
 ): AccessPath | undefined {
-  const known = wanted.keys === undefined ? surroundings : withoutStatistics(surroundings);
+  const known = wanted.keys === undefined ? environment : withoutStatistics(environment);
   const single = singlePaths(wanted, deriveConstraints(wanted.where), known);
   const candidates: readonly AccessPath[] = [
     ...single,
@@ -80,7 +80,7 @@ function intersections(
   return [{ kind: 'intersection', parts: [first, second], rows: found, cost }];
 }
 
-function unions(wanted: Wanted, surroundings: PlanningContext): readonly UnionPath[] {
+function unions(wanted: Wanted, environment: PlanningContext): readonly UnionPath[] {
   const { where } = wanted;
   if (where?.kind !== 'or' || where.operands.length > UNION_BRANCHES_MAX || wanted.orderBy.length > 0)
     return [];
@@ -90,7 +90,7 @@ function unions(wanted: Wanted, surroundings: PlanningContext): readonly UnionPa
     const paths = singlePaths(
       { ...wanted, ...whole, where: condition },
       deriveConstraints(condition),
-      surroundings,
+      environment,
     );
     return { condition, path: paths.reduce((best, path) => (path.cost < best.cost ? path : best)) };
   });

@@ -152,8 +152,8 @@ export function divide(a: Numeric, b: Numeric): Numeric | undefined {
   if (b === 0) return undefined;
   if (typeof a === 'number' && typeof b === 'number' && a % b === 0) return a / b === 0 ? 0 : a / b;
   const [x, y] = aligned(toDecimal(a), toDecimal(b)) ?? [toDecimal(a), toDecimal(b)];
-  const lengthOf = (value: bigint): number => magnitude(value).toString().length;
-  const shift = Math.max(0, QUOTIENT_DIGITS + lengthOf(y.coefficient) - lengthOf(x.coefficient));
+  const digitLength = (value: bigint): number => magnitude(value).toString().length;
+  const shift = Math.max(0, QUOTIENT_DIGITS + digitLength(y.coefficient) - digitLength(x.coefficient));
   const dividend = x.coefficient * 10n ** BigInt(shift);
   const quotient = dividend / y.coefficient;
   // One more digit stands for the remainder, so that an inexact quotient looks neither like an integer nor like a tie.

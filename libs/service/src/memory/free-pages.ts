@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module';
 
 /** Interval between two looks at the resident memory, in milliseconds. */
-const LOOK_MS = 500;
+const POLL_INTERVAL_MS = 500;
 
 let trim: (() => void) | undefined;
 
@@ -24,7 +24,7 @@ export function returnFreePages(): void {
 export function returnFreePagesAbove(bytes: number): () => void {
   const timer = setInterval(() => {
     if (process.memoryUsage.rss() > bytes) returnFreePages();
-  }, LOOK_MS).unref();
+  }, POLL_INTERVAL_MS).unref();
   return () => clearInterval(timer);
 }
 

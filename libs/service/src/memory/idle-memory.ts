@@ -3,13 +3,13 @@ import { runInNewContext } from 'node:vm';
 import { returnFreePages } from './free-pages.ts';
 
 /** Interval between two looks at the processor time, in milliseconds. */
-const LOOK_MS = 10_000;
+const POLL_INTERVAL_MS = 10_000;
 /** A process is idle below this share of a processor. */
 const IDLE_SHARE = 0.1;
 /** Looks without work after which memory is released: when a data node has flushed its memtable, and when its threads have ended. */
-const IDLE_LOOKS: readonly number[] = [4, 9];
+const IDLE_POLLS: readonly number[] = [4, 9];
 /** Looks until an idle process releases memory again: ten minutes. */
-const AGAIN_LOOKS = 60;
+const REPEAT_POLLS = 60;
 /**
  * Largest heap, in bytes, that is collected several times over, which also shrinks the young generation: 13 MB after a
  * start. That takes about two milliseconds per megabyte.
@@ -23,16 +23,16 @@ const REPEATED_BYTES_MAX = 48 * 1024 * 1024;
 export function releaseMemoryWhenIdle(): void {
   let before = process.cpuUsage();
   let beforeMs = performance.now();
-  let idleLooks = 0;
+  let idlePolls = 0;
   setInterval(() => {
     const { user, system } = process.cpuUsage(before);
     const nowMs = performance.now();
     const share = (user + system) / 1000 / (nowMs - beforeMs);
-    idleLooks = share < IDLE_SHARE ? idleLooks + 1 : 0;
-    if (IDLE_LOOKS.includes(idleLooks % AGAIN_LOOKS)) releaseMemory();
+    idlePolls = share < IDLE_SHARE ? idlePolls + 1 : 0;
+    if (IDLE_POLLS.includes(idlePolls % REPEAT_POLLS)) releaseMemory();
     before = process.cpuUsage();
     beforeMs = performance.now();
-  }, LOOK_MS).unref();
+  }, POLL_INTERVAL_MS).unref();
 }
 
 /** Collects all garbage, and returns free memory to the system. Takes some ten milliseconds, and at most about a hundred. */

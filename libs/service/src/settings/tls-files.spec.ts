@@ -35,22 +35,22 @@ afterEach(() => {
 });
 
 it('uses what is new in the files, once', async () => {
-  await files.look();
+  await files.poll();
   expect(used).toEqual([]);
   write('cert', 'cert 2');
   write('key', 'key 2');
-  await files.look();
-  await files.look();
+  await files.poll();
+  await files.poll();
   expect(used).toEqual([{ cert: 'cert 2', key: 'key 2', ca: 'ca 1' }]);
 });
 
 it('waits until certificate and key fit together, and reports that once', async () => {
   write('cert', 'cert 2');
-  await files.look();
-  await files.look();
+  await files.poll();
+  await files.poll();
   expect([used.length, failures.length]).toEqual([0, 1]);
   write('key', 'key 2');
-  await files.look();
+  await files.poll();
   expect(used).toHaveLength(1);
 });
 
@@ -74,7 +74,7 @@ it('warns once of the end of a certificate, and once when it has come', async ()
   write('cert', `${CERTIFICATE}\n1`);
   for (const daysLeft of [30, 5, 4, -1, -2]) {
     vi.setSystemTime(endMs - daysLeft * day);
-    await files.look();
+    await files.poll();
     expect(files.hasExpired).toBe(daysLeft < 0);
   }
   expect(failures).toEqual([

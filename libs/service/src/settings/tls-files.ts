@@ -5,7 +5,7 @@ import { variableName } from './settings.ts';
 import type { TlsSettings } from './transport-settings.ts';
 
 /** Interval at which the files are read, in milliseconds. */
-const LOOK_MS = 10_000;
+const POLL_INTERVAL_MS = 10_000;
 /** How long before its end the log warns of a certificate, as the alert does, in milliseconds. */
 const WARN_MS = 14 * 86_400_000;
 
@@ -40,11 +40,11 @@ export class TlsFiles implements MetricSource {
     this.#used = [tlsCert, tlsKey, tlsCa].join('\n');
     this.#expiresAtMs = readExpiry(tlsCert);
     this.#warnOfExpiry();
-    this.#timer = setInterval(() => void this.look(), LOOK_MS).unref();
+    this.#timer = setInterval(() => void this.poll(), POLL_INTERVAL_MS).unref();
   }
 
   /** Reads the files now. */
-  async look(): Promise<void> {
+  async poll(): Promise<void> {
     const { settings, renew, log } = this.#options;
     if (settings.tlsCert === undefined) return;
     try {

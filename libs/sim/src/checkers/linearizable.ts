@@ -112,7 +112,7 @@ export function checkObject<Call, Result>(
   /** The furthest definite operation that was ever added. */
   let horizon = 0;
 
-  const candidatesOf = (prefix: number): number[] => {
+  const listCandidates = (prefix: number): number[] => {
     const deadline = definite[prefix].completed;
     const candidates: number[] = [];
     for (let i = prefix; i < definite.length && invokedFrom[i] < deadline; i++) {
@@ -154,7 +154,7 @@ export function checkObject<Call, Result>(
       state: model.initial,
       placedPrefix: 0,
       usedUnknown: 0n,
-      candidates: candidatesOf(0),
+      candidates: listCandidates(0),
       next: 0,
       placed: -1,
     },
@@ -191,7 +191,7 @@ export function checkObject<Call, Result>(
       state,
       placedPrefix: prefix,
       usedUnknown,
-      candidates: candidatesOf(prefix),
+      candidates: listCandidates(prefix),
       next: 0,
       placed: index,
     });

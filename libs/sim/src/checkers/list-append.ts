@@ -66,7 +66,7 @@ export function checkListAppend(transactions: readonly ListTransaction[]): reado
 
 type Reporter = (name: AnomalyName, detail: string) => void;
 
-const nameOf = (key: string, value: number): string => `${key}:${value}`;
+const formatName = (key: string, value: number): string => `${key}:${value}`;
 
 function indexWriters(
   transactions: readonly ListTransaction[],
@@ -76,7 +76,7 @@ function indexWriters(
   for (const [index, { steps }] of transactions.entries()) {
     for (const [at, step] of steps.entries()) {
       if (step.kind !== 'append') continue;
-      const name = nameOf(step.key, step.value);
+      const name = formatName(step.key, step.value);
       if (writers.has(name)) report('duplicate-append', `${name} is appended twice: the history is no good`);
       const isLast = !steps.slice(at + 1).some((later) => later.kind === 'append' && later.key === step.key);
       writers.set(name, { transaction: index, isLast });
@@ -124,18 +124,18 @@ function checkReads(
 ): void {
   for (const { index, key, values } of listReads(transactions)) {
     for (const value of values) {
-      const writer = writers.get(nameOf(key, value));
+      const writer = writers.get(formatName(key, value));
       if (writer === undefined)
-        report('G1a', `transaction ${index} reads ${nameOf(key, value)}, which was never appended`);
+        report('G1a', `transaction ${index} reads ${formatName(key, value)}, which was never appended`);
       else if (transactions[writer.transaction].outcome === 'fail') {
         report(
           'G1a',
-          `transaction ${index} reads ${nameOf(key, value)} of transaction ${writer.transaction}, which failed`,
+          `transaction ${index} reads ${formatName(key, value)} of transaction ${writer.transaction}, which failed`,
         );
       }
     }
     const newest = values.at(-1);
-    const writer = newest === undefined ? undefined : writers.get(nameOf(key, newest));
+    const writer = newest === undefined ? undefined : writers.get(formatName(key, newest));
     if (writer !== undefined && !writer.isLast && writer.transaction !== index) {
       report('G1b', `transaction ${index} sees transaction ${writer.transaction} half done at ${key}`);
     }
@@ -183,7 +183,7 @@ function checkLost(
       if (orders.get(step.key)?.includes(step.value) === true) continue;
       report(
         'lost-append',
-        `${nameOf(step.key, step.value)} of transaction ${index} is missing from a later read`,
+        `${formatName(step.key, step.value)} of transaction ${index} is missing from a later read`,
       );
     }
   }
@@ -198,14 +198,15 @@ function dependencies(
   const edge = (from: number | undefined, to: number | undefined, kind: EdgeKind): void => {
     if (from !== undefined && to !== undefined && from !== to) graph[from].push({ to, kind });
   };
-  const writerOf = (key: string, value: number | undefined): number | undefined =>
-    value === undefined ? undefined : writers.get(nameOf(key, value))?.transaction;
+  const findWriter = (key: string, value: number | undefined): number | undefined =>
+    value === undefined ? undefined : writers.get(formatName(key, value))?.transaction;
   for (const [key, order] of orders) {
-    for (let i = 1; i < order.length; i++) edge(writerOf(key, order[i - 1]), writerOf(key, order[i]), 'ww');
+    for (let i = 1; i < order.length; i++)
+      edge(findWriter(key, order[i - 1]), findWriter(key, order[i]), 'ww');
   }
   for (const { index, key, values } of listReads(transactions)) {
-    edge(writerOf(key, values.at(-1)), index, 'wr');
-    edge(index, writerOf(key, orders.get(key)?.[values.length]), 'rw');
+    edge(findWriter(key, values.at(-1)), index, 'wr');
+    edge(index, findWriter(key, orders.get(key)?.[values.length]), 'rw');
   }
   realTime(transactions, edge);
   return graph;

@@ -52,11 +52,11 @@ export function membershipProblems(
     }
     return problems;
   };
-  const looks = operations.flatMap(({ result, invoked, completed }) =>
+  const polls = operations.flatMap(({ result, invoked, completed }) =>
     result?.kind === 'members' ? problemsAt(result.ids, invoked, completed) : [],
   );
   const end = Number.POSITIVE_INFINITY;
-  return [...looks, ...problemsAt(final, end, end).map((problem) => `in the end ${problem}`)];
+  return [...polls, ...problemsAt(final, end, end).map((problem) => `in the end ${problem}`)];
 }
 
 interface Change {

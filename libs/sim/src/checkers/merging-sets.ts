@@ -16,7 +16,7 @@ type Recorded = Operation<SetCall, SetResult>;
 type Change = Recorded & { readonly call: { readonly kind: 'add' | 'remove'; readonly element: string } };
 
 /** What was seen of a key, by a client or at the end. */
-interface Sight {
+interface Observation {
   readonly key: string;
   readonly elements: readonly string[];
   readonly level: CalledLevel;
@@ -39,7 +39,7 @@ export function setProblems(
   isDiskLost: boolean,
 ): readonly string[] {
   const end = { level: 'all', invoked: Infinity, completed: Infinity } as const;
-  const sights: readonly Sight[] = [
+  const observations: readonly Observation[] = [
     ...operations.flatMap(({ key, call, outcome, result, invoked, completed }) =>
       call.kind === 'get' && call.level !== 'one' && outcome === 'ok'
         ? [{ key, elements: result?.elements ?? [], level: call.level, invoked, completed }]
@@ -47,18 +47,20 @@ export function setProblems(
     ),
     ...Array.from(last, ([key, elements]) => ({ ...end, key, elements })),
   ];
-  return sights.flatMap((sight) => {
+  return observations.flatMap((observation) => {
     const isBefore = (change: Recorded): change is Change =>
-      change.key === sight.key &&
+      change.key === observation.key &&
       change.call.kind !== 'get' &&
       change.outcome !== 'fail' &&
-      change.invoked < sight.completed;
+      change.invoked < observation.completed;
     const changes = operations.filter(isBefore);
     const elements = new Set(changes.map(({ call }) => call.element));
     return [...elements].flatMap((element) => {
       const own = changes.filter(({ call }) => call.element === element);
-      const problem = findProblem(own, sight, sight.elements.includes(element), isDiskLost);
-      return problem === undefined ? [] : [`${element} of ${sight.key} ${problem}: ${JSON.stringify(sight)}`];
+      const problem = findProblem(own, observation, observation.elements.includes(element), isDiskLost);
+      return problem === undefined
+        ? []
+        : [`${element} of ${observation.key} ${problem}: ${JSON.stringify(observation)}`];
     });
   });
 }
@@ -66,27 +68,27 @@ export function setProblems(
 /** @param changes of one element that can have taken effect */
 function findProblem(
   changes: readonly Change[],
-  sight: Sight,
+  observation: Observation,
   isThere: boolean,
   isDiskLost: boolean,
 ): string | undefined {
   const additions = changes.filter(({ call }) => call.kind === 'add');
   const removals = changes.filter(({ call }) => call.kind === 'remove');
-  const sees = ({ level, invoked }: Pick<Sight, 'level' | 'invoked'>, change: Change): boolean =>
+  const sees = ({ level, invoked }: Pick<Observation, 'level' | 'invoked'>, change: Change): boolean =>
     change.outcome === 'ok' &&
     change.completed < invoked &&
     (change.call.level !== 'one' || (level === 'all' && !isDiskLost));
   if (!isThere) {
     const lost = additions.find(
       (addition) =>
-        sees(sight, addition) &&
+        sees(observation, addition) &&
         removals.every((removal) => isOver(removal) && removal.completed < addition.invoked),
     );
     return lost && `is lost after ${JSON.stringify(lost)}`;
   }
   const ignored = removals.find(
     (removal) =>
-      sees(sight, removal) &&
+      sees(observation, removal) &&
       additions.every(
         (addition) =>
           isOver(addition) && sees({ level: removal.call.level, invoked: removal.invoked }, addition),

@@ -8,7 +8,7 @@ const begin = (log: Log, call: QueueCall) => log.invoke(1, 'q', call);
 const done = (log: Log, call: QueueCall): void => log.ok(begin(log, call), { kind: 'done' });
 const add = (log: Log, ...jobs: readonly string[]): void => done(log, { kind: 'add', jobs });
 const take = (log: Log, job: string): void => done(log, { kind: 'take', job });
-const look = (log: Log, job: string | undefined, last = false): void =>
+const poll = (log: Log, job: string | undefined, last = false): void =>
   log.ok(begin(log, { kind: 'look', last }), { kind: 'seen', job });
 
 function problems(fill: (log: Log) => void, final: readonly string[]): string {
@@ -20,15 +20,15 @@ function problems(fill: (log: Log) => void, final: readonly string[]): string {
 describe('accepts', () => {
   it('jobs that are found from both ends, taken and cleared', () => {
     const log = newLog();
-    look(log, undefined);
+    poll(log, undefined);
     add(log, 'a', 'b', 'c', 'd');
-    look(log, 'a');
-    look(log, 'd', true);
+    poll(log, 'a');
+    poll(log, 'd', true);
     take(log, 'a');
     take(log, 'd');
-    look(log, 'b');
+    poll(log, 'b');
     done(log, { kind: 'clear', before: 'c' });
-    look(log, 'c');
+    poll(log, 'c');
     expect(queueProblems(log.operations, ['c'])).toEqual([]);
   });
 
@@ -41,7 +41,7 @@ describe('accepts', () => {
     const clear = begin(log, { kind: 'clear', before: 'z' });
     add(log, 'c');
     log.info(clear);
-    for (const job of ['a', 'b', 'c', undefined]) look(log, job);
+    for (const job of ['a', 'b', 'c', undefined]) poll(log, job);
     for (const final of [[], ['a'], ['b', 'c']]) expect(queueProblems(log.operations, final)).toEqual([]);
   });
 });
@@ -80,11 +80,11 @@ describe('finds', () => {
   it('a look that passes over a job, from either end, or sees one that is gone', () => {
     const over = (log: Log): void => {
       add(log, 'a', 'b', 'c');
-      look(log, 'b');
-      look(log, 'b', true);
-      look(log, undefined);
+      poll(log, 'b');
+      poll(log, 'b', true);
+      poll(log, undefined);
       take(log, 'b');
-      look(log, 'b');
+      poll(log, 'b');
     };
     const found = problems(over, ['a', 'c']);
     for (const text of [

@@ -31,7 +31,7 @@ export function nameProblems(operations: readonly Recorded[], final: readonly st
   const deletions = collectDeletions(operations);
   const adds = new Map<string, Recorded>();
   for (const add of operations) if (add.call.kind === 'add') adds.set(add.call.key, add);
-  const looks = operations.flatMap(({ result, invoked, completed }) =>
+  const polls = operations.flatMap(({ result, invoked, completed }) =>
     result?.kind === 'keys' ? [{ keys: new Set(result.keys), invoked, completed }] : [],
   );
   const last = {
@@ -39,7 +39,7 @@ export function nameProblems(operations: readonly Recorded[], final: readonly st
     invoked: Number.POSITIVE_INFINITY,
     completed: Number.POSITIVE_INFINITY,
   };
-  for (const { keys, invoked, completed } of [...looks, last]) {
+  for (const { keys, invoked, completed } of [...polls, last]) {
     for (const [key, add] of adds) {
       if (keys.has(key)) {
         if (add.outcome === 'fail') problems.push(`${key} is there, its addition had failed for certain`);

@@ -8,7 +8,7 @@ import { Violation } from './violation.ts';
  * @throws Violation
  */
 export function checkRevisions(operations: readonly Operation[]): void {
-  const revisionOf = new Map<string, number>();
+  const revisionByValue = new Map<string, number>();
   const newest = new Map<string, { readonly revision: number; readonly by: Operation }>();
   const done = operations.filter(
     ({ outcome, result }) => outcome === 'ok' && revisionIn(result) !== undefined,
@@ -19,11 +19,11 @@ export function checkRevisions(operations: readonly Operation[]): void {
       call.kind === 'get' ? (result?.kind === 'value' ? result.value : undefined) : writtenValue(call);
     if (value === undefined) continue;
     const revision = revisionIn(result) ?? 0;
-    const known = revisionOf.get(`${key}=${value}`);
+    const known = revisionByValue.get(`${key}=${value}`);
     if (known !== undefined && known !== revision) {
       throw new Violation('revision-of-value', `${key}=${value} has revisions ${known} and ${revision}`);
     }
-    revisionOf.set(`${key}=${value}`, revision);
+    revisionByValue.set(`${key}=${value}`, revision);
   }
   // Completions in order. At each invocation, the completions before it count.
   const byEnd = [...done].sort((a, b) => a.completed - b.completed);

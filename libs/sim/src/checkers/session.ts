@@ -25,8 +25,8 @@ export function sessionProblems(operations: readonly Recorded[]): readonly strin
   for (const operation of operations)
     if (operation.call.kind === 'write') writes.set(toName(operation.key, operation.call.number), operation);
   /** The revision of each write, and the write of each revision. */
-  const revisionOf = new Map<string, number>();
-  const writeOf = new Map<number, string>();
+  const revisionByValue = new Map<string, number>();
+  const writeByRevision = new Map<number, string>();
   const met = new Map<string, SessionResult>();
   // The operations of a session are sequential, so the order of invocations is the order of the session.
   for (const operation of operations) {
@@ -39,14 +39,14 @@ export function sessionProblems(operations: readonly Recorded[]): readonly strin
       if (write === undefined || write.invoked > completed)
         problems.push(`${text} shows a value that was never written`);
       else if (write.outcome === 'fail') problems.push(`${text} shows a write that failed`);
-      const known = revisionOf.get(name);
+      const known = revisionByValue.get(name);
       if (known !== undefined && known !== result.revision)
         problems.push(`${text}: ${name} has revision ${known} too`);
-      revisionOf.set(name, result.revision);
-      const other = writeOf.get(result.revision);
+      revisionByValue.set(name, result.revision);
+      const other = writeByRevision.get(result.revision);
       if (other !== undefined && other !== name && other.startsWith(`${key}#`))
         problems.push(`${text}: ${other} has this revision too`);
-      writeOf.set(result.revision, name);
+      writeByRevision.set(result.revision, name);
     }
     const session = `${process}/${key}`;
     const before = met.get(session);

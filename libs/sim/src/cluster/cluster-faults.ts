@@ -214,23 +214,23 @@ function swizzleClog(cluster: StoreCluster): Fault {
       const hosts = cluster.serverHosts;
       const chosen = hosts.filter(() => randomChance(random, 0.6));
       if (chosen.length === 0) return undefined;
-      const linksOf = (host: string): readonly Link[] =>
+      const listLinks = (host: string): readonly Link[] =>
         hosts.flatMap((other) =>
           other === host ? [] : [network.link(host, other), network.link(other, host)],
         );
       const stepUs = randomInteger(random, 10_000, 400_000);
       const cancels = [
         ...shuffled(random, chosen).map(
-          (host, i) => [i * stepUs, () => linksOf(host).forEach((link) => link.sever())] as const,
+          (host, i) => [i * stepUs, () => listLinks(host).forEach((link) => link.sever())] as const,
         ),
         ...shuffled(random, chosen).map(
           (host, i) =>
-            [(chosen.length + i) * stepUs, () => linksOf(host).forEach((link) => link.heal())] as const,
+            [(chosen.length + i) * stepUs, () => listLinks(host).forEach((link) => link.heal())] as const,
         ),
       ].map(([delayUs, task]) => scheduler.schedule(delayUs, Phase.input, undefined, task));
       return () => {
         cancels.forEach((cancel) => cancel());
-        chosen.flatMap(linksOf).forEach((link) => link.heal());
+        chosen.flatMap(listLinks).forEach((link) => link.heal());
       };
     },
   };

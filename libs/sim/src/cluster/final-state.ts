@@ -18,7 +18,7 @@ const PLACED_MS = 120_000;
 const REQUESTS_MS = 6_000;
 /** Longest time for the repair of damaged data, and the interval of checks. */
 const REPAIR_MS = 30_000;
-const REPAIR_LOOK_MS = 500;
+const REPAIR_POLL_INTERVAL_MS = 500;
 /** Longest time for which a node may keep an abandoned transfer. */
 const SCRATCH_MS = 30_000;
 /** First byte of user keys in a tree. */
@@ -26,7 +26,7 @@ const DATA_KEYS = 2;
 /** Longest time between the end of a replica and that of its keys in the tree, on a healed node. */
 const REMOVAL_MS = 1000;
 /** Most comparisons of all replicas, because changes can happen during each. */
-const LOOKS_MAX = 20;
+const POLLS_MAX = 20;
 
 /**
  * Checks a healed cluster without writes: every replica reaches the same index, has the same newest version of every
@@ -81,7 +81,7 @@ export async function checkFinalState(cluster: StoreCluster): Promise<void> {
 /** Expired values are removed whenever they are due, so replicas are compared while nothing is applied. */
 async function checkEqual(cluster: StoreCluster): Promise<void> {
   const { scheduler } = cluster;
-  for (let look = 1; ; look++) {
+  for (let poll = 1; ; poll++) {
     const before = describePositions(cluster);
     const differences: string[] = [];
     let hasStrayKeys = false;
@@ -103,7 +103,7 @@ async function checkEqual(cluster: StoreCluster): Promise<void> {
     }
     if (differences.length === 0) return;
     const isStill = !hasStrayKeys && before === describePositions(cluster) && unevenIn(cluster).length === 0;
-    if (isStill || look === LOOKS_MAX) throw new Violation('equal-replicas', differences.join('; '));
+    if (isStill || poll === POLLS_MAX) throw new Violation('equal-replicas', differences.join('; '));
     // A replica leaves the list of ranges before its keys leave the tree.
     if (hasStrayKeys) await scheduler.runUntil(scheduler.nowUs + REMOVAL_MS * 1000);
     await scheduler.runUntil(scheduler.nowUs + CONVERGE_MS * 1000, () => unevenIn(cluster).length === 0);
@@ -155,7 +155,7 @@ async function repaired(scheduler: Scheduler, { id, node, rottenTables }: Server
     } catch (error) {
       if (!(error instanceof CorruptionError) || rottenTables.size === 0) throw error;
     }
-    await scheduler.runUntil(scheduler.nowUs + REPAIR_LOOK_MS * 1000);
+    await scheduler.runUntil(scheduler.nowUs + REPAIR_POLL_INTERVAL_MS * 1000);
   }
   throw new Violation('liveness-repair', `node ${id} has damaged tables ${REPAIR_MS} ms after all is well`);
 }
@@ -207,14 +207,14 @@ export async function settled<T>(
   scheduler: Scheduler,
   work: Promise<T>,
   what: string,
-  patienceMs: number = CONVERGE_MS,
+  timeoutMs: number = CONVERGE_MS,
 ): Promise<T> {
   let done = false;
   const mark = (): void => {
     done = true;
   };
   work.then(mark, mark);
-  await scheduler.runUntil(scheduler.nowUs + patienceMs * 1000, () => done);
+  await scheduler.runUntil(scheduler.nowUs + timeoutMs * 1000, () => done);
   if (!done) throw new Violation('liveness-converge', `${what} does not end`);
   return work;
 }

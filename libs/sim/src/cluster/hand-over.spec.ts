@@ -49,15 +49,15 @@ class World {
   }
 
   /** Another node. */
-  get heir(): Server {
+  get transferee(): Server {
     const { server: leader } = this.leader;
     return this.calm.cluster.servers.find((server) => server !== leader)!;
   }
 
   /** The leader transfers the range: its writes wait from now on. */
-  give(heir: NodeId): void {
+  give(transferee: NodeId): void {
     const { server, replica } = this.leader;
-    expect(replica.raft.transferLeadership(heir).ok).toBe(true);
+    expect(replica.raft.transferLeadership(transferee).ok).toBe(true);
     server.node?.ranges.wake(replica);
   }
 }
@@ -69,13 +69,13 @@ describe('a write while the leadership is handed over', () => {
     const usualMs = await world.write(1);
     await world.write(2);
     const { server } = world.leader;
-    const { heir } = world;
+    const { transferee } = world;
     world.heard.length = 0;
-    world.give(heir.id);
+    world.give(transferee.id);
     // The time of an election and one more request, but no back-off of the client, which starts at 10 ms.
     expect(await world.write(3)).toBeLessThan(usualMs + 10);
-    expect(world.leader.server).toBe(heir);
-    expect(world.heard).toEqual([`lost ${server.id}`, `found ${heir.id}`]);
+    expect(world.leader.server).toBe(transferee);
+    expect(world.heard).toEqual([`lost ${server.id}`, `found ${transferee.id}`]);
     expect(await world.read()).toBe(3);
   });
 
@@ -84,11 +84,11 @@ describe('a write while the leadership is handed over', () => {
     await world.calm.pass(3_000);
     await world.write(1);
     const { server } = world.leader;
-    const { heir } = world;
+    const { transferee } = world;
     const { network } = world.calm.cluster;
-    network.link(server.machine.host, heir.machine.host).sever();
+    network.link(server.machine.host, transferee.machine.host).sever();
     world.heard.length = 0;
-    world.give(heir.id);
+    world.give(transferee.id);
     const tookMs = await world.write(2);
     // An election timeout.
     expect(tookMs).toBeGreaterThan(500);

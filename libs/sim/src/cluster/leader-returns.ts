@@ -17,7 +17,7 @@ const WATCH_MS = 200;
 const DEADLINE_MS = 10_000;
 /** Writes that may fail in a row, while the others elect a leader. */
 const FAILED_MAX = 5;
-const PATIENCE_MS = 5_000;
+const RETRY_TIMEOUT_MS = 5_000;
 /** A sweep follows at once. The rest is for differences between clocks. */
 const SWEPT_MS = 10_000;
 
@@ -36,7 +36,7 @@ export async function leaderReturns(
   const { scheduler } = cluster;
   const range = rangeId(randomInteger(random, 2, 5));
   const prefix = RANGE_PREFIXES.get(range)!;
-  const away = cluster.leaderOf(range);
+  const away = cluster.findLeader(range);
   if (away === undefined || !canSpareNode(cluster)) return;
   const held = new Set<string>();
   const watching = new AbortController();
@@ -69,18 +69,18 @@ export async function leaderReturns(
   disconnect(cluster, host, others);
   heal();
   const until = (isSo: () => boolean): Promise<void> =>
-    scheduler.runUntil(scheduler.nowUs + PATIENCE_MS * 1000, isSo);
+    scheduler.runUntil(scheduler.nowUs + RETRY_TIMEOUT_MS * 1000, isSo);
   const applied = ({ node }: Server): number => node?.ranges.get(range)?.applied.index ?? 0;
   await until(() => cluster.members.every((server) => applied(server) === applied(away)));
-  const heir = cluster.leaderOf(range);
-  const replica = heir?.node?.ranges.get(range);
-  if (heir === undefined || replica === undefined) return;
-  if (heir !== away) {
+  const transferee = cluster.findLeader(range);
+  const replica = transferee?.node?.ranges.get(range);
+  if (transferee === undefined || replica === undefined) return;
+  if (transferee !== away) {
     replica.raft.transferLeadership(away.id);
-    heir.node?.ranges.wake(replica);
-    await until(() => cluster.leaderOf(range) === away);
+    transferee.node?.ranges.wake(replica);
+    await until(() => cluster.findLeader(range) === away);
   }
-  if (cluster.leaderOf(range) === away) coverage.hit('leader returned');
+  if (cluster.findLeader(range) === away) coverage.hit('leader returned');
   await scheduler.runUntil(scheduler.nowUs + (TTL_MS + SWEPT_MS) * 1000, () => held.size === 0);
   const [left] = held;
   if (left !== undefined)

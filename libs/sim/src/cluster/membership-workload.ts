@@ -15,7 +15,7 @@ const MEMBERS_MAX = 5;
 /** Machines of a run, including removed ones. */
 const SERVERS_MAX = 9;
 /** Longest wait for a change during faults, and after the last heal; there shorter for one that needs a lost node. */
-const PATIENCE_MS = 8_000;
+const RETRY_TIMEOUT_MS = 8_000;
 const SETTLED_MS = 50_000;
 const SETTLED_WITH_LOST_MS = 10_000;
 
@@ -98,7 +98,7 @@ class MembershipWorker extends Worker {
   }
 
   protected async step(random: Random): Promise<void> {
-    const members = await this.#look();
+    const members = await this.#poll();
     if (members === undefined) return;
     const { cluster } = this.client;
     if (randomChance(random, 0.1)) {
@@ -135,7 +135,7 @@ class MembershipWorker extends Worker {
   /** A requested change continues, even when its progress cannot be read. */
   async #settled(): Promise<MembershipResult> {
     try {
-      await this.client.cluster.settled(PATIENCE_MS);
+      await this.client.cluster.settled(RETRY_TIMEOUT_MS);
       return { kind: 'done' };
     } catch (error) {
       if (!(error instanceof HoldfastError)) throw error;
@@ -160,7 +160,7 @@ class MembershipWorker extends Worker {
   }
 
   /** Members that stay: those that leave may be gone before the next change begins. */
-  async #look(): Promise<readonly NodeId[] | undefined> {
+  async #poll(): Promise<readonly NodeId[] | undefined> {
     const call = this.#history.invoke(this.process, '', { kind: 'look' });
     let staying: readonly NodeId[] | undefined;
     await this.record<MembershipCall, MembershipResult>(this.#history, call, true, async () => {

@@ -16,13 +16,13 @@ export async function digestNode(node: Node): Promise<NodeDigest> {
   const descriptors = Array.from(node.ranges.values(), ({ descriptor }) => descriptor);
   for (const { id } of descriptors) found.set(id, { keys: 0, digest: 0 });
   const strayKeys: string[] = [];
-  const ownerOf = (key: Uint8Array): RangeId | undefined => {
+  const findOwner = (key: Uint8Array): RangeId | undefined => {
     if (key[0] !== DATA_KEYS) return rangeId(toDataView(key).getUint32(1));
     return descriptors.find(({ start, end }) => compareBytes(start, key) <= 0 && compareBytes(key, end) < 0)
       ?.id;
   };
   for await (const { key, value, revision } of node.tree.scan()) {
-    const owner = ownerOf(key);
+    const owner = findOwner(key);
     const range = owner === undefined ? undefined : found.get(owner);
     if (range === undefined) {
       strayKeys.push(keyText(key));

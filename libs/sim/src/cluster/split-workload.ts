@@ -47,7 +47,7 @@ const KEY_PREFIX = Uint8Array.of(2, 0, 0, 0, 1);
 
 /** Longest time until all members have applied all splits, and the interval of checks. */
 const CAUGHT_UP_MS = 30_000;
-const LOOK_US = 200_000;
+const POLL_INTERVAL_US = 200_000;
 
 /** Share of the steps that merge two ranges. */
 const MERGE_CHANCE = 0.5;
@@ -80,7 +80,7 @@ export class SplitWorkload extends RecordedWorkload<SplitCall, 'done' | 'refused
     for (let missing = this.#missing(); missing !== undefined; missing = this.#missing()) {
       if (scheduler.nowMs > deadlineMs) throw new Violation('split-stays', missing);
       await new Promise<void>((resolve) => {
-        scheduler.schedule(LOOK_US, Phase.input, undefined, resolve);
+        scheduler.schedule(POLL_INTERVAL_US, Phase.input, undefined, resolve);
       });
     }
   }

@@ -37,7 +37,7 @@ export async function staleLeader(cluster: StoreCluster, random: Random, coverag
   };
   // Both clients connect. A write without a response could still be applied after the last one.
   if (!(await write(writer, 'first')) || !(await write(reader, 'replaced'))) return;
-  const old = cluster.leaderOf(rangeId(range));
+  const old = cluster.findLeader(rangeId(range));
   if (old === undefined) return;
   const { host } = old.machine;
   const others = [...cluster.serverHosts.filter((other) => other !== host), writerHost];

@@ -61,7 +61,7 @@ export interface StoreClusterOptions {
   /** The fewest voters that a range may ever have. Default 1. */
   readonly votersMin?: number;
   /** What a node measures of its machine. Default: nothing. */
-  readonly loadOf?: (server: Server) => MachineLoad;
+  readonly getLoad?: (server: Server) => MachineLoad;
 }
 
 /** Every third node is in the same zone. */
@@ -214,7 +214,7 @@ export class StoreCluster implements DamagedCluster {
   }
 
   /** The member that leads the range in its highest term so far. */
-  leaderOf(range: RangeId): Server | undefined {
+  findLeader(range: RangeId): Server | undefined {
     const id = this.invariants.leader(range);
     return this.members.find((server) => server.id === id);
   }
@@ -260,7 +260,7 @@ export class StoreCluster implements DamagedCluster {
     const environment = server.machine.start();
     const { process } = environment;
     server.diskFaults = 0;
-    const { loadOf, settings, tree = {} } = this.options;
+    const { getLoad, settings, tree = {} } = this.options;
     const opening = Node.open({
       ...environment,
       directory: DATA_DIRECTORY,
@@ -270,7 +270,7 @@ export class StoreCluster implements DamagedCluster {
       members: this.#members,
       zone: findZone(server.id),
       join: server.joins,
-      ...(loadOf !== undefined && { load: () => loadOf(server) }),
+      ...(getLoad !== undefined && { load: () => getLoad(server) }),
       observer: this.#observer(server, process),
       tree: { options: { codecs: [runLengthCodec], ...LEVEL0, ...tree } },
       settings: { ...settings },
@@ -376,7 +376,7 @@ export class StoreCluster implements DamagedCluster {
         if (ranges > 0) this.#coverage.hit('ranges offered because of a slow disk', ranges);
       },
       diskFull: (ranges) => this.#coverage.hit('ranges offered because of a full disk', ranges),
-      noRoomForSnapshot: () => this.#coverage.hit('snapshot without room'),
+      noSpaceForSnapshot: () => this.#coverage.hit('snapshot without room'),
       logCut: () => this.#coverage.hit('tail of a log cut'),
       answerFailed: (step, error) => {
         if (error instanceof PlantedError) this.#coverage.hit(`exception ended a request: ${step}`);

@@ -19,13 +19,13 @@ const NOTHING: Seen = { context: undefined, values: [] };
 export class ConcurrentWorkload extends RecordedWorkload<ConcurrentCall, ConcurrentResult> {
   readonly name = 'concurrent';
   readonly #keyspace: string;
-  readonly #repeatsOf: (process: number) => number;
+  readonly #countRepeats: (process: number) => number;
 
   /** @param repeatsOf how often the client of a worker has sent an operation again */
-  constructor(nowUs: () => number, keyspace: string, repeatsOf: (process: number) => number) {
+  constructor(nowUs: () => number, keyspace: string, countRepeats: (process: number) => number) {
     super(nowUs);
     this.#keyspace = keyspace;
-    this.#repeatsOf = repeatsOf;
+    this.#countRepeats = countRepeats;
   }
 
   get operations(): History<ConcurrentCall, ConcurrentResult>['operations'] {
@@ -33,7 +33,7 @@ export class ConcurrentWorkload extends RecordedWorkload<ConcurrentCall, Concurr
   }
 
   worker(world: WorkerWorld): Worker {
-    const repeats = (): number => this.#repeatsOf(world.process);
+    const repeats = (): number => this.#countRepeats(world.process);
     return new ConcurrentWorker(world, this.history, this.#keyspace, repeats);
   }
 

@@ -10,7 +10,7 @@ const AWAY_MS = 5_000;
 /** Hints are delivered within this time after the last connection. Replicas begin to compare later. */
 const DELIVERY_MS = 1_500;
 const BACK_MS = 20_000;
-const LOOK_MS = 20;
+const POLL_INTERVAL_MS = 20;
 const KEYS = ['hinted-1', 'hinted-2', 'hinted-3'];
 
 /**
@@ -48,6 +48,6 @@ export async function checkHints(
     if (missing.length === 0) return;
     if (scheduler.nowUs > deadlineUs)
       throw new Violation('leaderless-hints', `node ${away.id} lacks ${missing.join(', ')}`);
-    await scheduler.runUntil(scheduler.nowUs + LOOK_MS * 1000);
+    await scheduler.runUntil(scheduler.nowUs + POLL_INTERVAL_MS * 1000);
   }
 }

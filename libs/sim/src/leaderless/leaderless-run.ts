@@ -81,11 +81,11 @@ export async function runLeaderlessSeed(seed: number, options: RunOptions = {}):
   const values = randomPick(random, ['latest', 'latest', 'concurrent', 'set'] as const);
   coverage.hit(`values: ${values}`);
   const nowUs = (): number => scheduler.nowUs;
-  const repeatsOf = (process: number): number => repeats[process] ?? 0;
+  const countRepeats = (process: number): number => repeats[process] ?? 0;
   const workload = {
     latest: () => new LeaderlessWorkload(nowUs, KEYSPACE),
-    concurrent: () => new ConcurrentWorkload(nowUs, KEYSPACE, repeatsOf),
-    set: () => new SetWorkload(nowUs, KEYSPACE, repeatsOf),
+    concurrent: () => new ConcurrentWorkload(nowUs, KEYSPACE, countRepeats),
+    set: () => new SetWorkload(nowUs, KEYSPACE, countRepeats),
   }[values]();
   const pace = {
     thinkMs: randomPick(random, [20, 100]),
@@ -97,7 +97,7 @@ export async function runLeaderlessSeed(seed: number, options: RunOptions = {}):
   let failure: RunFailure | undefined;
   try {
     for (const server of cluster.servers) cluster.start(server);
-    const replication = { mode: 'async', factor: 3, values } as const;
+    const replication = { mode: 'leaderless', factor: 3, values } as const;
     const client = connect(workers.length);
     const created = client.keyspaces.create(KEYSPACE, { replication }, { deadlineMs: 20_000 });
     const { id } = await settled(scheduler, created, 'the keyspace');
@@ -117,14 +117,14 @@ export async function runLeaderlessSeed(seed: number, options: RunOptions = {}):
     );
     if (horizons.some((horizon = 0) => horizon > 0)) coverage.hit('deletions removed');
     const isDiskLost = cluster.servers.some(({ out, wiped }) => out || wiped);
-    const problemsOf = async (): Promise<readonly string[]> => {
+    const findProblems = async (): Promise<readonly string[]> => {
       if (workload instanceof LeaderlessWorkload)
         return leaderlessProblems(workload.operations, last, isDiskLost);
       if (workload instanceof SetWorkload)
         return setProblems(workload.operations, await remainingElements(scheduler, client), isDiskLost);
       return concurrentProblems(workload.operations, await remainingValues(scheduler, client), isDiskLost);
     };
-    const [problem] = await problemsOf();
+    const [problem] = await findProblems();
     if (problem !== undefined) throw new Violation('leaderless', problem);
     if (options.mask === undefined && workload.count('ok') < OPERATIONS_MIN)
       throw new Violation('too-little-work', `${workload.count('ok')} operations completed`);

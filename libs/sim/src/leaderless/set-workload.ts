@@ -14,13 +14,13 @@ const ELEMENTS: readonly string[] = ['red', 'green', 'blue'];
 export class SetWorkload extends RecordedWorkload<SetCall, SetResult> {
   readonly name = 'sets';
   readonly #keyspace: string;
-  readonly #repeatsOf: (process: number) => number;
+  readonly #countRepeats: (process: number) => number;
 
   /** @param repeatsOf how often the client of a worker has sent an operation again */
-  constructor(nowUs: () => number, keyspace: string, repeatsOf: (process: number) => number) {
+  constructor(nowUs: () => number, keyspace: string, countRepeats: (process: number) => number) {
     super(nowUs);
     this.#keyspace = keyspace;
-    this.#repeatsOf = repeatsOf;
+    this.#countRepeats = countRepeats;
   }
 
   get operations(): History<SetCall, SetResult>['operations'] {
@@ -28,7 +28,7 @@ export class SetWorkload extends RecordedWorkload<SetCall, SetResult> {
   }
 
   worker(world: WorkerWorld): Worker {
-    return new SetWorker(world, this.history, this.#keyspace, () => this.#repeatsOf(world.process));
+    return new SetWorker(world, this.history, this.#keyspace, () => this.#countRepeats(world.process));
   }
 
   /** The run compares the replicas, and checks the history with what they have. */

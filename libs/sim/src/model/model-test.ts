@@ -297,7 +297,7 @@ export class ModelTest {
     const process = this.steps.push(0) - 1;
     const step = prepare(new Session(process, client, this.#context));
     const run = async (): Promise<void> => {
-      while (this.steps[process] < mask.stepsOf(process)) {
+      while (this.steps[process] < mask.stepLimit(process)) {
         // Each step has its own random stream, so that omitting one does not change the others.
         const own = random.fork();
         await clock.sleep(drawPause(own, clock.nowMs(), pauseMsMax));

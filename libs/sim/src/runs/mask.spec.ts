@@ -33,14 +33,14 @@ describe('createMask', () => {
     expect([1, 2, 3].map((index) => mask.keepsFault(index))).toEqual([false, true, false]);
     expect(mask.keepsStep(1, 5)).toBe(true);
     expect(mask.keepsStep(1, 4)).toBe(false);
-    expect(mask.stepsOf(1)).toBe(6);
-    expect(mask.stepsOf(0)).toBe(0);
+    expect(mask.stepLimit(1)).toBe(6);
+    expect(mask.stepLimit(0)).toBe(0);
   });
 
   it('keeps everything by default', () => {
     const mask = createMask({ faults: undefined, steps: undefined });
     expect(mask.keepsFault(7)).toBe(true);
     expect(mask.keepsStep(3, 7)).toBe(true);
-    expect(mask.stepsOf(3)).toBe(Number.POSITIVE_INFINITY);
+    expect(mask.stepLimit(3)).toBe(Number.POSITIVE_INFINITY);
   });
 });

@@ -3,14 +3,14 @@ export interface Mask {
   keepsFault(index: number): boolean;
   keepsStep(process: number, step: number): boolean;
   /** Number after the last step of a worker that is kept; infinite when nothing is omitted. */
-  stepsOf(process: number): number;
+  stepLimit(process: number): number;
 }
 
 /** The complete run of a seed. */
 export const KEEP_ALL: Mask = {
   keepsFault: () => true,
   keepsStep: () => true,
-  stepsOf: () => Number.POSITIVE_INFINITY,
+  stepLimit: () => Number.POSITIVE_INFINITY,
 };
 
 /** A step of a worker. */
@@ -36,7 +36,7 @@ export function createMask({ faults, steps }: Kept): Mask {
   return {
     keepsFault: (index) => faultSet?.has(index) ?? true,
     keepsStep: (process, step) => steps === undefined || stepSets.get(process)?.has(step) === true,
-    stepsOf: (process) => {
+    stepLimit: (process) => {
       if (steps === undefined) return Number.POSITIVE_INFINITY;
       let end = 0;
       for (const step of stepSets.get(process) ?? []) end = Math.max(end, step + 1);

@@ -6,7 +6,7 @@ import { Violation } from '../checkers/violation.ts';
 import { attempt, checkUnchanged, maybeOnce, drawPrefixes, readTogether } from './transaction.ts';
 import { RecordedWorkload } from './recorded-workload.ts';
 import { Worker, type WorkerWorld } from './worker.ts';
-import { LAST_LOOK_MS } from './workload.ts';
+import { FINAL_READ_MS } from './workload.ts';
 
 type BankHistory = History<BankCall, BankResult>;
 
@@ -38,7 +38,7 @@ export class BankWorkload extends RecordedWorkload<BankCall, BankResult> {
 
   async judge(client: Client): Promise<void> {
     const keyspace = client.keyspace('default', json<number>());
-    const final = await readBalances(keyspace, this.#bank.accounts, LAST_LOOK_MS);
+    const final = await readBalances(keyspace, this.#bank.accounts, FINAL_READ_MS);
     const [problem] = bankProblems(this.#bank, this.history.operations, final);
     if (problem !== undefined) throw new Violation('bank', problem);
   }

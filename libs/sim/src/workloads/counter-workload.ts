@@ -5,7 +5,7 @@ import type { History } from '../checkers/history.ts';
 import { Violation } from '../checkers/violation.ts';
 import { RecordedWorkload } from './recorded-workload.ts';
 import { Worker, type WorkerWorld } from './worker.ts';
-import { LAST_LOOK_MS } from './workload.ts';
+import { FINAL_READ_MS } from './workload.ts';
 
 type CounterHistory = History<CounterCall, CounterResult>;
 
@@ -28,7 +28,7 @@ export class CounterWorkload extends RecordedWorkload<CounterCall, CounterResult
   async judge(client: Client): Promise<void> {
     const keyspace = client.keyspace('default', json<number>());
     for (const key of this.#keys) {
-      const final = await keyspace.get(key, { deadlineMs: LAST_LOOK_MS });
+      const final = await keyspace.get(key, { deadlineMs: FINAL_READ_MS });
       const own = this.history.operations.filter((operation) => operation.key === key);
       const [problem] = counterProblems(own, final?.value ?? 0);
       if (problem !== undefined) throw new Violation('counter', `${key}: ${problem}`);

@@ -13,7 +13,7 @@ import { Violation } from '../checkers/violation.ts';
 import { attempt, checkUnchanged, maybeOnce, drawPrefixes, readTogether } from './transaction.ts';
 import { RecordedWorkload } from './recorded-workload.ts';
 import { Worker, type WorkerWorld } from './worker.ts';
-import { LAST_LOOK_MS } from './workload.ts';
+import { FINAL_READ_MS } from './workload.ts';
 
 type CycleHistory = History<CycleCall, CycleResult>;
 type Node = StoredItem<number>;
@@ -60,7 +60,7 @@ export class CycleWorkload extends RecordedWorkload<CycleCall, CycleResult> {
   }
 
   async judge(client: Client): Promise<void> {
-    const final = await this.#keys.read(client.keyspace('default', json<number>()), LAST_LOOK_MS);
+    const final = await this.#keys.read(client.keyspace('default', json<number>()), FINAL_READ_MS);
     const [problem] = cycleProblems(this.history.operations, final);
     if (problem !== undefined) throw new Violation('cycle', problem);
   }

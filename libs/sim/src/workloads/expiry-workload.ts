@@ -6,7 +6,7 @@ import { Violation } from '../checkers/violation.ts';
 import { Phase, type Scheduler } from '../world/scheduler.ts';
 import { RecordedWorkload } from './recorded-workload.ts';
 import { Worker, type WorkerWorld } from './worker.ts';
-import { LAST_LOOK_MS } from './workload.ts';
+import { FINAL_READ_MS } from './workload.ts';
 
 type ExpiryHistory = History<ExpiryCall, ExpiryResult>;
 
@@ -44,7 +44,7 @@ export class ExpiryWorkload extends RecordedWorkload<ExpiryCall, ExpiryResult> {
     });
     const keyspace = client.keyspace('default', text);
     for (const key of keys.keys()) {
-      const item = await keyspace.get(key, { deadlineMs: LAST_LOOK_MS });
+      const item = await keyspace.get(key, { deadlineMs: FINAL_READ_MS });
       if (item !== undefined) throw new Violation('expiry', `${key} is there for ever`);
       if (this.#watcher?.holds(key) === true)
         throw new Violation('expiry-watched', `no watch has reported that ${key} has expired`);

@@ -4,7 +4,7 @@ import { HoldfastError } from '@holdfast/wire';
 import { Violation } from '../checkers/violation.ts';
 import { RecordedWorkload } from './recorded-workload.ts';
 import { Worker } from './worker.ts';
-import { LAST_LOOK_MS } from './workload.ts';
+import { FINAL_READ_MS } from './workload.ts';
 
 interface IndexCall {
   readonly kind: 'write' | 'compare' | 'define';
@@ -31,7 +31,7 @@ const EXPECTED: ReadonlySet<string> = new Set([
   'HF_COMPACTED',
 ]);
 /** Most checks of an index that is being built, at the end. */
-const LOOKS_MAX = 3000;
+const POLLS_MAX = 3000;
 const TRIES_MAX = 20;
 const REPEATED: ReadonlySet<string> = new Set(['HF_CONNECTION_LOST', 'HF_CONFLICT', 'HF_COMPACTED']);
 
@@ -48,7 +48,7 @@ export class IndexWorkload extends RecordedWorkload<IndexCall, true> {
   }
 
   async judge(client: Client): Promise<void> {
-    const options = { deadlineMs: LAST_LOOK_MS };
+    const options = { deadlineMs: FINAL_READ_MS };
     for (const name of NAMES) {
       await persistently(() => client.indexes.create(KEYSPACE, name, INDEXES[name], options));
       const info = await persistently(() => built(client, name));
@@ -60,15 +60,15 @@ export class IndexWorkload extends RecordedWorkload<IndexCall, true> {
         throw new Violation('index', `${name} disagrees with its ${rows} rows: ${detail}`);
       }
     }
-    for (let n = 0; n <= VALUES; n++) await persistently(() => compare(client, n, LAST_LOOK_MS));
+    for (let n = 0; n <= VALUES; n++) await persistently(() => compare(client, n, FINAL_READ_MS));
   }
 }
 
 async function built(client: Client, name: IndexName): Promise<IndexInfo> {
-  const look = (): Promise<IndexInfo> =>
-    client.indexes.describe(KEYSPACE, name, { deadlineMs: LAST_LOOK_MS });
-  let info = await look();
-  for (let looks = 0; info.state === 'building' && looks < LOOKS_MAX; looks++) info = await look();
+  const poll = (): Promise<IndexInfo> =>
+    client.indexes.describe(KEYSPACE, name, { deadlineMs: FINAL_READ_MS });
+  let info = await poll();
+  for (let polls = 0; info.state === 'building' && polls < POLLS_MAX; polls++) info = await poll();
   return info;
 }
 
@@ -170,17 +170,17 @@ function drawKey(random: Random): string {
 
 /** Compares the rows found with and without an index. @throws Violation */
 async function compare(client: Client, n: number, deadlineMs: number): Promise<void> {
-  const rowsOf = (text: string, revision?: number) =>
+  const queryRows = (text: string, revision?: number) =>
     client.statements.page({ text, parameters: [String(n)], revision, deadlineMs });
-  const { revision } = await rowsOf(`SELECT COUNT(*) AS n FROM ${KEYSPACE} WHERE key = 'x' AND n = $1`);
+  const { revision } = await queryRows(`SELECT COUNT(*) AS n FROM ${KEYSPACE} WHERE key = 'x' AND n = $1`);
   for (const [served, looked] of [
     ['n = $1', 'n + 0 = $1'],
     ['$1 IN tags', "$1 IN tags AND (key || '') <> ''"],
   ]) {
     const select = `SELECT key, revision FROM ${KEYSPACE} WHERE`;
     const [byIndex, byRows] = [
-      await rowsOf(`${select} ${served} ORDER BY key`, revision),
-      await rowsOf(`${select} ${looked} ORDER BY key`, revision),
+      await queryRows(`${select} ${served} ORDER BY key`, revision),
+      await queryRows(`${select} ${looked} ORDER BY key`, revision),
     ].map(({ rows }) => rows.join());
     if (byIndex !== byRows) {
       throw new Violation(

@@ -6,7 +6,7 @@ import { type NameCall, nameProblems, type NameResult } from '../checkers/reused
 import { Violation } from '../checkers/violation.ts';
 import { RecordedWorkload } from './recorded-workload.ts';
 import { Worker, type WorkerWorld } from './worker.ts';
-import { LAST_LOOK_MS } from './workload.ts';
+import { FINAL_READ_MS } from './workload.ts';
 
 type NameHistory = History<NameCall, NameResult>;
 
@@ -27,7 +27,7 @@ export class KeyspaceWorkload extends RecordedWorkload<NameCall, NameResult> {
   }
 
   async judge(client: Client): Promise<void> {
-    const final = await list(client.keyspace(NAME, text), LAST_LOOK_MS);
+    const final = await list(client.keyspace(NAME, text), FINAL_READ_MS);
     const [problem] = nameProblems(this.history.operations, final ?? []);
     if (problem !== undefined) throw new Violation('keyspace', problem);
   }

@@ -6,7 +6,7 @@ import { Violation } from '../checkers/violation.ts';
 import { attempt, checkUnchanged, maybeOnce, drawPrefixes, readTogether } from './transaction.ts';
 import { RecordedWorkload } from './recorded-workload.ts';
 import { Worker, type WorkerWorld } from './worker.ts';
-import { LAST_LOOK_MS } from './workload.ts';
+import { FINAL_READ_MS } from './workload.ts';
 
 interface ListCall {
   /** Reads have no values yet. */
@@ -44,7 +44,7 @@ class ListGroup {
 
   /** All lists so far. */
   get all(): readonly string[] {
-    return Array.from({ length: this.#serial }, (_, i) => this.#nameOf(i + 1));
+    return Array.from({ length: this.#serial }, (_, i) => this.#formatName(i + 1));
   }
 
   pick(random: Random): string {
@@ -63,10 +63,10 @@ class ListGroup {
   }
 
   #newName(): string {
-    return this.#nameOf(++this.#serial);
+    return this.#formatName(++this.#serial);
   }
 
-  #nameOf(serial: number): string {
+  #formatName(serial: number): string {
     return `${this.#prefixes[serial % this.#prefixes.length]}${this.name}${serial}`;
   }
 }
@@ -99,7 +99,7 @@ export class ListWorkload extends RecordedWorkload<ListCall, ListResult> {
         const call = this.history.invoke(-1, group.name, {
           steps: [{ kind: 'read', key, values: undefined }],
         });
-        const values = (await lists.get(key, { deadlineMs: LAST_LOOK_MS }))?.value ?? [];
+        const values = (await lists.get(key, { deadlineMs: FINAL_READ_MS }))?.value ?? [];
         this.history.ok(call, { steps: [{ kind: 'read', key, values }] });
       }
     }

@@ -4,7 +4,7 @@ import type { History } from '../checkers/history.ts';
 import { Violation } from '../checkers/violation.ts';
 import { RecordedWorkload } from './recorded-workload.ts';
 import { Worker, type WorkerWorld } from './worker.ts';
-import { LAST_LOOK_MS } from './workload.ts';
+import { FINAL_READ_MS } from './workload.ts';
 
 interface OnceCall {
   readonly amount: number;
@@ -37,7 +37,7 @@ export class OnceWorkload extends RecordedWorkload<OnceCall, OnceResult> {
     const sums = new Map<string, number>();
     const { operations } = this.history;
     const records = await Promise.all(
-      operations.map(({ call }) => client.operation(call.name, { deadlineMs: LAST_LOOK_MS })),
+      operations.map(({ call }) => client.operation(call.name, { deadlineMs: FINAL_READ_MS })),
     );
     for (const [i, { key, call, outcome }] of operations.entries()) {
       const record = records[i];
@@ -52,7 +52,7 @@ export class OnceWorkload extends RecordedWorkload<OnceCall, OnceResult> {
     }
     const counters = client.keyspace('default', json<number>());
     for (const key of KEYS) {
-      const final = (await counters.get(key, { deadlineMs: LAST_LOOK_MS }))?.value ?? 0;
+      const final = (await counters.get(key, { deadlineMs: FINAL_READ_MS }))?.value ?? 0;
       const sum = sums.get(key) ?? 0;
       if (final !== sum)
         throw new Violation('once', `${key} is ${final}, acknowledged and resolved are ${sum}`);

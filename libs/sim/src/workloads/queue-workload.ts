@@ -6,7 +6,7 @@ import { Violation } from '../checkers/violation.ts';
 import { RecordedWorkload } from './recorded-workload.ts';
 import { maybeOnce } from './transaction.ts';
 import { Worker, type WorkerWorld } from './worker.ts';
-import { LAST_LOOK_MS } from './workload.ts';
+import { FINAL_READ_MS } from './workload.ts';
 
 type QueueHistory = History<QueueCall, QueueResult>;
 
@@ -40,7 +40,7 @@ export class QueueWorkload extends RecordedWorkload<QueueCall, QueueResult> {
         prefix,
         keysOnly: true,
         snapshot: false,
-        deadlineMs: LAST_LOOK_MS,
+        deadlineMs: FINAL_READ_MS,
       }))
         left.push(key);
       const own = this.history.operations.filter(({ key }) => key === prefix);

@@ -5,7 +5,7 @@ import { type SetCall, setProblems, type SetResult } from '../checkers/set.ts';
 import { Violation } from '../checkers/violation.ts';
 import { RecordedWorkload } from './recorded-workload.ts';
 import { Worker, type WorkerWorld } from './worker.ts';
-import { LAST_LOOK_MS } from './workload.ts';
+import { FINAL_READ_MS } from './workload.ts';
 
 type SetHistory = History<SetCall, SetResult>;
 
@@ -29,7 +29,7 @@ export class SetWorkload extends RecordedWorkload<SetCall, SetResult> {
   async judge(client: Client): Promise<void> {
     const keyspace = client.keyspace('default', text);
     for (const prefix of this.#prefixes) {
-      const final = await list(keyspace, prefix, LAST_LOOK_MS);
+      const final = await list(keyspace, prefix, FINAL_READ_MS);
       const own = this.history.operations.filter(({ key }) => key === prefix);
       const [problem] = setProblems(own, final);
       if (problem !== undefined) throw new Violation('set', `${prefix} ${problem}`);

@@ -5,7 +5,7 @@ import { Violation } from '../checkers/violation.ts';
 import { persistently } from './index-workload.ts';
 import { RecordedWorkload } from './recorded-workload.ts';
 import { Worker, type WorkerWorld } from './worker.ts';
-import { LAST_LOOK_MS } from './workload.ts';
+import { FINAL_READ_MS } from './workload.ts';
 
 interface UniqueCall {
   readonly kind: 'write' | 'look' | 'define';
@@ -23,7 +23,7 @@ const PREFIXES = ['apple-', 'flour-', 'lemon-', 'yeast-'];
 const KEYS_EACH = 3;
 const HANDLES = ['ada', 'bob', 'cyd', 'dan', 'eve'];
 /** Most looks at the build of the index, at the end. */
-const LOOKS_MAX = 3000;
+const POLLS_MAX = 3000;
 /** Expected errors when several clients change the index, or when a read of an old revision takes too long. */
 const EXPECTED: ReadonlySet<string> = new Set([
   'HF_NOT_UNIQUE',
@@ -46,16 +46,16 @@ export class UniqueWorkload extends RecordedWorkload<UniqueCall, true> {
   }
 
   async judge(client: Client): Promise<void> {
-    const options = { deadlineMs: LAST_LOOK_MS };
+    const options = { deadlineMs: FINAL_READ_MS };
     await persistently(() =>
       client.indexes.create(KEYSPACE, INDEX, ['handle'], { ...options, unique: true }),
     );
-    let state = await persistently(() => fetchState(client, LAST_LOOK_MS));
-    for (let looks = 0; state === 'building' && looks < LOOKS_MAX; looks++) {
-      state = await persistently(() => fetchState(client, LAST_LOOK_MS));
+    let state = await persistently(() => fetchState(client, FINAL_READ_MS));
+    for (let polls = 0; state === 'building' && polls < POLLS_MAX; polls++) {
+      state = await persistently(() => fetchState(client, FINAL_READ_MS));
     }
     if (state !== 'ready') throw new Violation('unique', `the index is ${state} at the end`);
-    await persistently(() => findTwins(client, LAST_LOOK_MS));
+    await persistently(() => findTwins(client, FINAL_READ_MS));
     const verified = await persistently(() => client.indexes.verify(KEYSPACE, INDEX, options));
     const { missing = [], foreign = [] } = verified ?? {};
     if (missing.length + foreign.length > 0) {
@@ -82,7 +82,7 @@ async function findTwins(client: Client, deadlineMs: number): Promise<void> {
 
 /** A new row gets a value exactly if no row has it. */
 async function tryHandle(client: Client, handle: string): Promise<void> {
-  const options = { deadlineMs: LAST_LOOK_MS };
+  const options = { deadlineMs: FINAL_READ_MS };
   const members = client.keyspace(KEYSPACE, json<Member>());
   const text = `SELECT key FROM ${KEYSPACE} WHERE handle = $1 AND key <> 'newcomer'`;
   const found = await client.statements.page({ text, parameters: [JSON.stringify(handle)], ...options });

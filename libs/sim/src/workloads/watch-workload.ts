@@ -28,7 +28,7 @@ import {
 } from '../checkers/watch.ts';
 import { RecordedWorkload } from './recorded-workload.ts';
 import { Worker, type WorkerWorld } from './worker.ts';
-import { LAST_LOOK_MS } from './workload.ts';
+import { FINAL_READ_MS } from './workload.ts';
 
 type WatchHistory = History<WatchedCall, WatchedResult>;
 
@@ -57,7 +57,7 @@ export class WatchWorkload extends RecordedWorkload<WatchedCall, WatchedResult> 
     const keyspace = client.keyspace('default', text);
     let last = 0;
     for (const prefix of PREFIXES) {
-      const { revision } = await keyspace.set(`${prefix}end`, 'end', { deadlineMs: LAST_LOOK_MS });
+      const { revision } = await keyspace.set(`${prefix}end`, 'end', { deadlineMs: FINAL_READ_MS });
       last = Math.max(last, revision);
     }
     await Promise.all(this.#followers.map((follower) => follower.reaches(last)));
@@ -149,7 +149,7 @@ class Follower implements WatchSink {
       this.#goal = { revision, reached };
       if (this.#handle === undefined) this.#begin();
       this.#take();
-      this.#look();
+      this.#poll();
     });
   }
 
@@ -177,7 +177,7 @@ class Follower implements WatchSink {
     known.upTo = Math.max(known.upTo, resume);
     if (this.#isBusy) this.#untaken.push(change);
     else this.#handle?.taken(change);
-    this.#look();
+    this.#poll();
   }
 
   progress(revision: number): void {
@@ -186,7 +186,7 @@ class Follower implements WatchSink {
       this.#histories.push(this.#known);
     }
     this.#known.upTo = Math.max(this.#known.upTo, revision);
-    this.#look();
+    this.#poll();
   }
 
   ended(error: HoldfastError): void {
@@ -218,7 +218,7 @@ class Follower implements WatchSink {
     for (const change of this.#untaken.splice(0)) this.#handle?.taken(change);
   }
 
-  #look(): void {
+  #poll(): void {
     if (this.#goal !== undefined && (this.#known?.upTo ?? 0) >= this.#goal.revision) this.#goal.reached();
   }
 }

@@ -55,7 +55,7 @@ export abstract class Worker {
 
   /** No more steps will follow. */
   get ended(): boolean {
-    return this.#stopped || this.steps >= this.#mask.stepsOf(this.process);
+    return this.#stopped || this.steps >= this.#mask.stepLimit(this.process);
   }
 
   start(): void {

@@ -22,4 +22,4 @@ export interface Workload {
 }
 
 /** Deadline of each final read in milliseconds. Damaged data must be repaired within it. */
-export const LAST_LOOK_MS = 30_000;
+export const FINAL_READ_MS = 30_000;

@@ -2,7 +2,7 @@ import { rangeId } from '@holdfast/io';
 import { type Message, MessageKind } from '@holdfast/raft';
 import { expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
-import { leaderOf } from '../../testing/range-leader.ts';
+import { findLeader } from '../../testing/range-leader.ts';
 
 it('an abandoned merge ends although its right range has just left the node that leads the left one', async () => {
   const calm = new CalmCluster({ nodes: 4 }).start();
@@ -10,16 +10,16 @@ it('an abandoned merge ends although its right range has just left the node that
   await calm.within(client.cluster.split('default', 'mango'));
   // Each range gives up one of its four replicas.
   await calm.pass(10_000);
-  const { server, replica: left } = leaderOf(calm.cluster, 'man');
+  const { server, replica: left } = findLeader(calm.cluster, 'man');
   const others = calm.cluster.servers.filter((other) => other !== server).map(({ id }) => id);
-  await calm.within(client.cluster.move(leaderOf(calm.cluster, 'mango').replica.id, others));
+  await calm.within(client.cluster.move(findLeader(calm.cluster, 'mango').replica.id, others));
   const hasLeft = (): boolean =>
-    server.node!.ranges.get(leaderOf(calm.cluster, 'mango').replica.id) === undefined;
+    server.node!.ranges.get(findLeader(calm.cluster, 'mango').replica.id) === undefined;
   await calm.pass(8_000);
   expect([hasLeft(), left.isLeader]).toEqual([true, true]);
 
   // As if the leader had requested the merge just before the last change of the members of the right range.
-  const { id: right, descriptor } = leaderOf(calm.cluster, 'mango').replica;
+  const { id: right, descriptor } = findLeader(calm.cluster, 'mango').replica;
   left.proposeStep({ kind: 'begin', right, generation: descriptor.generation - 1 });
   server.node!.ranges.wake(left);
   await calm.pass(100);
@@ -33,11 +33,11 @@ it('an abandoned merge ends although the leader of its right range does not have
   const client = calm.connect(0);
   await calm.within(client.cluster.split('default', 'mango'));
   await calm.pass(10_000);
-  const { server, replica: left } = leaderOf(calm.cluster, 'man');
+  const { server, replica: left } = findLeader(calm.cluster, 'man');
   const { voters } = left.descriptor.conf;
   const stranger = calm.cluster.servers.find(({ id }) => !voters.includes(id))!;
   const nodes = [server.id, stranger.id, voters.find((id) => id !== server.id)!];
-  await calm.within(client.cluster.move(leaderOf(calm.cluster, 'mango').replica.id, nodes));
+  await calm.within(client.cluster.move(findLeader(calm.cluster, 'mango').replica.id, nodes));
   const hasMoved = (): boolean => {
     const conf = stranger.node!.ranges.at(left.descriptor.end)?.descriptor.conf;
     return (
@@ -46,12 +46,12 @@ it('an abandoned merge ends although the leader of its right range does not have
   };
   await calm.scheduler.runUntil(calm.scheduler.nowUs + 60_000_000, hasMoved);
   await calm.pass(100);
-  const { server: before, replica: right } = leaderOf(calm.cluster, 'mango');
+  const { server: before, replica: right } = findLeader(calm.cluster, 'mango');
   expect(right.descriptor.conf.voters).toContain(stranger.id);
   right.raft.transferLeadership(stranger.id);
   before.node!.ranges.wake(right);
   await calm.pass(300);
-  expect([leaderOf(calm.cluster, 'mango').server.id, left.isLeader]).toEqual([stranger.id, true]);
+  expect([findLeader(calm.cluster, 'mango').server.id, left.isLeader]).toEqual([stranger.id, true]);
 
   // As if the leader had requested the merge just before the last change of the members of the left range.
   left.proposeStep({ kind: 'begin', right: right.id, generation: right.descriptor.generation });

@@ -120,7 +120,7 @@ it('restores no moment after a lost segment, and repairs the log with a full bac
 it('gives a leaderless keyspace that was rolled back since the last backup the rows of that backup', async () => {
   const cluster = forgetful();
   const { client, world } = cluster;
-  await cluster.run(client.keyspaces.create('carts', { replication: { mode: 'async', factor: 1 } }));
+  await cluster.run(client.keyspaces.create('carts', { replication: { mode: 'leaderless', factor: 1 } }));
   await cluster.run(client.keyspace('carts').set('1', 'tea'));
   const log = startLog(cluster);
   await log.caughtUp();

@@ -18,7 +18,7 @@ import { SimDisk } from '../../src/world/sim-disk.ts';
 import { checkFinalState } from '../../src/cluster/final-state.ts';
 
 const ROWS = 400;
-const PATIENCE_MS = 200_000;
+const WAIT_MS_MAX = 200_000;
 
 /** A simulated cluster in which a node loses its power while a task runs, and comes back. */
 class World extends BackupCluster {
@@ -31,7 +31,7 @@ class World extends BackupCluster {
     this.cluster.kill(victim, 'power');
     await this.pass(700);
     this.cluster.start(victim);
-    return this.within(work, PATIENCE_MS);
+    return this.within(work, WAIT_MS_MAX);
   }
 
   async rows(keyspace: string, revision?: number): Promise<readonly unknown[]> {
@@ -42,7 +42,7 @@ class World extends BackupCluster {
         rows.push([row.key, row.value, row.revision]);
       }
     };
-    await this.within(read(), PATIENCE_MS);
+    await this.within(read(), WAIT_MS_MAX);
     return rows;
   }
 }
@@ -82,7 +82,7 @@ describe('a backup', () => {
         Array.from({ length: ROWS }, (_, i) => things.set(`moving-${i % 20}`, i, { deadlineMs: 20_000 })),
       );
       const backup = await source.withPowerLoss(createBackup(source.backups), seed);
-      await source.within(writing, PATIENCE_MS);
+      await source.within(writing, WAIT_MS_MAX);
       await source.within(Promise.all([things.delete('a-0'), users.set('user-1', 'changed')]));
       const increment = await source.withPowerLoss(
         createBackup(source.backups, { incremental: true }),
@@ -93,7 +93,7 @@ describe('a backup', () => {
 
       const target = new World(seed + 100, objects);
       // Not before there are leaders: the clusters are different ones, and so are their clocks.
-      await target.within(target.client.ready(PATIENCE_MS));
+      await target.within(target.client.ready(WAIT_MS_MAX));
       await target.withPowerLoss(restoreBackup(target.backups, { fromCluster: backup.identity }), 5 * seed);
       for (const keyspace of ['default', 'users']) {
         const expected = await source.rows(keyspace, increment.revision);
@@ -123,7 +123,7 @@ describe('a backup', () => {
     const { time } = leader.node;
     time.observe(time.nowMs() + 200);
     const { revision } = await world.within(rows.set('s', 1));
-    const backup = await world.within(createBackup(world.backups), PATIENCE_MS);
+    const backup = await world.within(createBackup(world.backups), WAIT_MS_MAX);
     expect(backup.revision).toBeGreaterThanOrEqual(revision);
   });
 
@@ -145,7 +145,7 @@ describe('a backup', () => {
     await world.pass(3000);
     expect(isWaiting).toBe(true);
     for (const value of ['new', 'newer', 'newest']) await fill(value);
-    const backup = await world.within(making, PATIENCE_MS);
+    const backup = await world.within(making, WAIT_MS_MAX);
     await world.pass(10_000);
     await fill('last');
     expect(await world.within(createBackup(world.backups, { incremental: true }))).toMatchObject({
@@ -153,8 +153,8 @@ describe('a backup', () => {
     });
 
     const target = new World(2, objects);
-    await target.within(target.client.ready(PATIENCE_MS));
-    await target.within(restoreBackup(target.backups, { backup: backup.id }), PATIENCE_MS);
+    await target.within(target.client.ready(WAIT_MS_MAX));
+    await target.within(restoreBackup(target.backups, { backup: backup.id }), WAIT_MS_MAX);
     const values = (await target.rows('default')).map((row) => (row as readonly unknown[])[1]);
     expect(new Set(values)).toEqual(new Set(['old'.repeat(40)]));
   }, 60_000);
@@ -174,7 +174,7 @@ describe('a backup', () => {
     await expect(world.within(interrupted)).rejects.toThrow('killed');
     await world.pass(10_000);
     await world.within(rows.set('k', 'new'));
-    const backup = await world.within(createBackup(world.backups, { checkpoint }), PATIENCE_MS);
+    const backup = await world.within(createBackup(world.backups, { checkpoint }), WAIT_MS_MAX);
     const begun = checkpoint as unknown as { readonly backup: { readonly id: string } };
     expect(backup.id).not.toBe(begun.backup.id);
     expect((await world.within(verifyBackup(world.backups))).backup.id).toBe(backup.id);
@@ -238,9 +238,9 @@ describe('a backup', () => {
     earlier.catch(() => undefined);
     await world.within(writing.promise);
     const backups = { ...world.backups, cipher };
-    await world.within(createBackup(backups, { checkpoint: checkpoints[0] }), PATIENCE_MS);
+    await world.within(createBackup(backups, { checkpoint: checkpoints[0] }), WAIT_MS_MAX);
     late.resolve();
-    await expect(world.within(earlier, PATIENCE_MS)).rejects.toThrow('another process');
+    await expect(world.within(earlier, WAIT_MS_MAX)).rejects.toThrow('another process');
     expect((await world.within(verifyBackup(backups))).problems).toEqual([]);
   }, 60_000);
 
@@ -265,8 +265,8 @@ describe('a backup', () => {
         },
       },
     );
-    await expect(world.within(interrupted, PATIENCE_MS)).rejects.toThrow('interrupted');
-    await world.within(createBackup(world.backups, { checkpoint }), PATIENCE_MS);
+    await expect(world.within(interrupted, WAIT_MS_MAX)).rejects.toThrow('interrupted');
+    await world.within(createBackup(world.backups, { checkpoint }), WAIT_MS_MAX);
     expect((await world.within(verifyBackup(world.backups))).problems).toEqual([]);
   }, 60_000);
 
@@ -274,12 +274,12 @@ describe('a backup', () => {
     const objects = new DirectoryStore(new SimDisk({ seed: 1 }), '/backups');
     const source = new World(1, objects);
     await source.within(source.client.keyspace('default').set('k', 'v'));
-    const { id: backup } = await source.within(createBackup(source.backups), PATIENCE_MS);
+    const { id: backup } = await source.within(createBackup(source.backups), WAIT_MS_MAX);
     await source.within(source.client.keyspaces.create('later'));
-    const later = await source.within(createBackup(source.backups), PATIENCE_MS);
+    const later = await source.within(createBackup(source.backups), WAIT_MS_MAX);
 
     const target = new World(2, objects);
-    await target.within(target.client.ready(PATIENCE_MS));
+    await target.within(target.client.ready(WAIT_MS_MAX));
     let parts = 0;
     const failing: ObjectStore = {
       put: (...asked) => objects.put(...asked),
@@ -291,11 +291,11 @@ describe('a backup', () => {
       delete: (name) => objects.delete(name),
     };
     const interrupted = restoreBackup({ ...target.backups, objects: failing }, { backup: later.id });
-    await expect(target.within(interrupted, PATIENCE_MS)).rejects.toThrow('out of reach');
+    await expect(target.within(interrupted, WAIT_MS_MAX)).rejects.toThrow('out of reach');
     const names = async (): Promise<readonly string[]> =>
       (await target.within(target.client.keyspaces.list())).map(({ name }) => name);
     expect(await names()).toEqual(['default', 'later']);
-    await target.within(restoreBackup(target.backups, { backup }), PATIENCE_MS);
+    await target.within(restoreBackup(target.backups, { backup }), WAIT_MS_MAX);
     expect(await names()).toEqual(['default']);
   }, 60_000);
 
@@ -306,7 +306,7 @@ describe('a backup', () => {
     // One in each range, and each more than one request.
     const keys = ['a', 'd', 'l', 't'];
     for (const key of keys) await world.within(rows.set(key, key.repeat(150_000)));
-    await world.within(createBackup(world.backups), PATIENCE_MS);
+    await world.within(createBackup(world.backups), WAIT_MS_MAX);
     let parts = 0;
     const failing: ObjectStore = {
       put: (...asked) => objects.put(...asked),
@@ -324,7 +324,7 @@ describe('a backup', () => {
       onCheckpoint: (reached: Json): void => void (checkpoint = reached),
     };
     const interrupted = restoreBackup({ ...world.backups, objects: failing }, options);
-    await expect(world.within(interrupted, PATIENCE_MS)).rejects.toThrow('out of reach');
+    await expect(world.within(interrupted, WAIT_MS_MAX)).rejects.toThrow('out of reach');
     await world.pass(2000);
     expect((await world.rows('copy')).length).toBeGreaterThan(0);
     const other = { part: { keyspace: 'default', to: 'other' }, checkpoint };
@@ -332,7 +332,7 @@ describe('a backup', () => {
       'the interrupted restore was of default to copy',
     );
     // The checkpoint has the other options.
-    await world.within(restoreBackup(world.backups, { checkpoint }), PATIENCE_MS);
+    await world.within(restoreBackup(world.backups, { checkpoint }), WAIT_MS_MAX);
     expect((await world.rows('copy')).map((row) => (row as readonly unknown[])[0])).toEqual(keys);
   }, 60_000);
 
@@ -344,13 +344,13 @@ describe('a backup', () => {
     const users = source.client.keyspace('users', json<User>());
     const keys = ['ann', 'kim', 'zoe'];
     for (const key of keys) await source.within(users.set(key, { mail: `${key}@x` }));
-    const { id: backup } = await source.within(createBackup(source.backups), PATIENCE_MS);
+    const { id: backup } = await source.within(createBackup(source.backups), WAIT_MS_MAX);
 
     const target = new World(2, objects);
-    await target.within(target.client.ready(PATIENCE_MS));
-    await target.within(restoreBackup(target.backups, { backup }), PATIENCE_MS);
+    await target.within(target.client.ready(WAIT_MS_MAX));
+    await target.within(restoreBackup(target.backups, { backup }), WAIT_MS_MAX);
     const copy = { part: { keyspace: 'users', to: 'copy' } };
-    await source.within(restoreBackup(source.backups, copy), PATIENCE_MS);
+    await source.within(restoreBackup(source.backups, copy), WAIT_MS_MAX);
     for (const [world, keyspace] of [
       [target, 'users'],
       [source, 'copy'],
@@ -369,11 +369,11 @@ describe('a backup', () => {
 
     const again = { part: { keyspace: 'users' }, overwrite: true };
     await source.within(users.set('ann', { mail: 'new@x' }));
-    await source.within(restoreBackup(source.backups, again), PATIENCE_MS);
+    await source.within(restoreBackup(source.backups, again), WAIT_MS_MAX);
     expect((await source.within(users.get('ann')))?.value).toEqual({ mail: 'ann@x' });
     await source.within(users.set('ann', { mail: 'new@x' }));
     await source.within(users.set('bob', { mail: 'ann@x' }));
-    await expect(source.within(restoreBackup(source.backups, again), PATIENCE_MS)).rejects.toThrow(
+    await expect(source.within(restoreBackup(source.backups, again), WAIT_MS_MAX)).rejects.toThrow(
       'HF_NOT_UNIQUE: index by-mail',
     );
   }, 60_000);
@@ -386,8 +386,8 @@ describe('a backup', () => {
     const { id: backup } = await source.within(createBackup(source.backups));
     for (const apiKeys of [false, true]) {
       const target = new World(2, objects);
-      await target.within(target.client.ready(PATIENCE_MS));
-      await target.within(restoreBackup(target.backups, { backup, apiKeys }), PATIENCE_MS);
+      await target.within(target.client.ready(WAIT_MS_MAX));
+      await target.within(restoreBackup(target.backups, { backup, apiKeys }), WAIT_MS_MAX);
       const { found } = await target.within(target.client.execute({ kind: OpKind.get, ...record }));
       expect(found).toBe(apiKeys);
     }

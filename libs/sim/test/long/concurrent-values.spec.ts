@@ -2,7 +2,7 @@ import type { Keyspace } from '@holdfast/client';
 import { expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
 
-const CONCURRENT = { mode: 'async', factor: 3, values: 'concurrent' } as const;
+const CONCURRENT = { mode: 'leaderless', factor: 3, values: 'concurrent' } as const;
 
 async function valuesOf(calm: CalmCluster, carts: Keyspace<string>, key: string): Promise<readonly string[]> {
   const { values } = await calm.within(carts.getConcurrent(key));
@@ -77,7 +77,7 @@ it('values from both sides of a partition stand side by side afterwards', async 
 it('contexts are for keyspaces that keep concurrent values', async () => {
   const calm = new CalmCluster().start();
   const client = calm.connect(0);
-  await calm.within(client.keyspaces.create('latest', { replication: { mode: 'async' } }));
+  await calm.within(client.keyspaces.create('latest', { replication: { mode: 'leaderless' } }));
   await calm.within(client.keyspaces.create('carts', { replication: CONCURRENT }));
   const { context } = await calm.within(client.keyspace<string>('carts').set('k', 'pen'));
   for (const name of ['latest', 'default'])

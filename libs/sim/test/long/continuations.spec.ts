@@ -8,7 +8,7 @@ const calm = new CalmCluster().start();
 const client = calm.connect(0);
 const GONE = { code: 'HF_KEYSPACE_NOT_FOUND' };
 const FUTURE = { code: 'HF_BAD_REQUEST', message: expect.stringContaining('in the future') as string };
-const LEADERLESS: KeyspaceSettings = { replication: { mode: 'async' } };
+const LEADERLESS: KeyspaceSettings = { replication: { mode: 'leaderless' } };
 let count = 0;
 
 type Rows = Keyspace<{ readonly i: number; readonly odd?: number }>;
@@ -52,7 +52,11 @@ describe('after a keyspace was deleted and created again', () => {
   it.each<[string, KeyspaceSettings, (rows: Rows) => AsyncIterable<unknown>]>([
     ['a scan', {}, (rows) => rows.scan({ pageSize: 1 })],
     ['a scan without a snapshot', {}, (rows) => rows.scan({ pageSize: 1, snapshot: false })],
-    ['a leaderless scan', { replication: { mode: 'async', write: 3 } }, (rows) => rows.scan({ pageSize: 1 })],
+    [
+      'a leaderless scan',
+      { replication: { mode: 'leaderless', write: 3 } },
+      (rows) => rows.scan({ pageSize: 1 }),
+    ],
     ['a query', {}, ({ name }) => client.query(`SELECT i FROM ${name}`, [], { pageSize: 1 })],
   ])('%s in progress fails', async (_, settings, begin) => {
     const { rows } = await filled(KEYS, settings);

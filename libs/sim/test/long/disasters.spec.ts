@@ -2,7 +2,7 @@ import type { Client } from '@holdfast/client';
 import { nodeId, utf8 } from '@holdfast/io';
 import { dataKey, DEFAULT_KEYSPACE } from '@holdfast/store';
 import { describe, expect, it } from 'vitest';
-import { addressOf, DisasterCluster } from '../../testing/disaster-cluster.ts';
+import { getAddress, DisasterCluster } from '../../testing/disaster-cluster.ts';
 import { collect } from '../../testing/ranges-cluster.ts';
 
 /** One in each range of the default keyspace. */
@@ -37,7 +37,7 @@ describe('a recovery from the loss of a majority', () => {
   it('keeps what the survivor has in its log, rejects the old members, and lets the cluster grow again', async () => {
     const world = await startWithRows(3);
     const before = world.client();
-    await world.within(before.keyspaces.create('carts', { replication: { mode: 'async', factor: 3 } }));
+    await world.within(before.keyspaces.create('carts', { replication: { mode: 'leaderless', factor: 3 } }));
     await world.within(before.keyspace('carts').set('ada', 1, { consistency: 'all' }));
     world.powerOff(1, 2, 3);
     // A restart without a majority applies nothing.
@@ -59,7 +59,7 @@ describe('a recovery from the loss of a majority', () => {
 
     await world.startNodes([4, 5]);
     await world.within(
-      client.cluster.change({ add: [4, 5].map((id) => ({ id: nodeId(id), address: addressOf(id) })) }),
+      client.cluster.change({ add: [4, 5].map((id) => ({ id: nodeId(id), address: getAddress(id) })) }),
     );
     expect(await memberIds(world, client)).toEqual([3, 4, 5]);
     await world.within(client.cluster.split('default', 'm'));
@@ -94,7 +94,7 @@ describe('a recovery from the loss of a majority', () => {
 
   it('rejects an old member that the survivor has never known, even if it is added', async () => {
     const world = await startWithRows(3);
-    const add = { add: [{ id: nodeId(4), address: addressOf(4) }] };
+    const add = { add: [{ id: nodeId(4), address: getAddress(4) }] };
     world.powerOff(3);
     await world.startNodes([4]);
     await world.within(world.client().cluster.change(add));
@@ -191,7 +191,7 @@ describe('new addresses', () => {
       world.powerOff(2);
       await world.startNodes([2], port, 7711);
       await world.pass(5_000);
-      expect(await addresses(world)).toEqual([addressOf(1), addressOf(2, port), addressOf(3)]);
+      expect(await addresses(world)).toEqual([getAddress(1), getAddress(2, port), getAddress(3)]);
       expect(world.nodes.get(2)?.isReady).toBe(true);
     }
   });
@@ -202,7 +202,7 @@ describe('new addresses', () => {
     world.powerOff(...ids);
     await world.startNodes(ids, 7712);
     expect(await values(world, world.client())).toEqual([1, 1, 1, 1]);
-    expect(await addresses(world)).toEqual(ids.map((id) => addressOf(id, 7712)));
+    expect(await addresses(world)).toEqual(ids.map((id) => getAddress(id, 7712)));
   });
 });
 
@@ -231,7 +231,7 @@ describe('a disk that is reverted to a snapshot', () => {
     const world = await startWithRows(3);
     const client = world.client();
     await world.within(
-      client.keyspaces.create('hits', { replication: { mode: 'async', values: 'counter', write: 3 } }),
+      client.keyspaces.create('hits', { replication: { mode: 'leaderless', values: 'counter', write: 3 } }),
     );
     await world.pass(30_000);
     const before = await world.epochOf(2);

@@ -1,5 +1,5 @@
 import { Client } from '@holdfast/client';
-import { KeyspacePurger, PURGE_LOOK_MS } from '@holdfast/control';
+import { KeyspacePurger, PURGE_INTERVAL_MS } from '@holdfast/control';
 import { Prng, randomPick } from '@holdfast/io';
 import { describe, expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
@@ -7,7 +7,7 @@ import { CLUSTER_ID } from '../../src/cluster/store-cluster.ts';
 
 const DOOMED_KEYS = 3000;
 const KEPT_KEYS = 300;
-const PATIENCE_MS = 5 * PURGE_LOOK_MS;
+const WAIT_MS_MAX = 5 * PURGE_INTERVAL_MS;
 
 class World extends CalmCluster {
   client(index: number): { readonly client: Client; readonly purger: (purged: string[]) => KeyspacePurger } {
@@ -24,10 +24,10 @@ class World extends CalmCluster {
     return { client, purger };
   }
 
-  readonly settled = <T>(promise: Promise<T>): Promise<T> => this.within(promise, PATIENCE_MS);
+  readonly settled = <T>(promise: Promise<T>): Promise<T> => this.within(promise, WAIT_MS_MAX);
 
   async until(holds: () => boolean): Promise<void> {
-    for (let waitedMs = 0; !holds() && waitedMs < PATIENCE_MS; waitedMs += 20) await this.pass(20);
+    for (let waitedMs = 0; !holds() && waitedMs < WAIT_MS_MAX; waitedMs += 20) await this.pass(20);
     expect(holds()).toBe(true);
   }
 }

@@ -191,7 +191,7 @@ it('a read at a revision of the earlier keyspace with the same name fails', asyn
 it('no replica of a deleted leaderless keyspace acknowledges a write that is meant for the new one', async () => {
   const calm = new CalmCluster().start();
   const [admin, late] = [calm.connect(0), calm.connect(1)];
-  const settings = { replication: { mode: 'async' } } as const;
+  const settings = { replication: { mode: 'leaderless' } } as const;
   for (const name of ['first', 'second', 'third']) {
     await calm.within(admin.keyspaces.create(name, settings));
     await calm.within(late.keyspace(name).set('old', 1));

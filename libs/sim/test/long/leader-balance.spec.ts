@@ -7,7 +7,7 @@ import type { Server } from '../../src/cluster/server.ts';
 const KEYS = ['ant', 'fox', 'owl', 'yak'];
 const RANGES = new Set([2, 3, 4, 5]);
 /** Three looks of a node at its load. */
-const LOOKS_SECONDS = 62;
+const POLLING_SECONDS = 62;
 
 const leadsOf = ({ node }: Server): number =>
   [...(node?.ranges.values() ?? [])].filter(({ id, isLeader }) => isLeader && RANGES.has(id)).length;
@@ -18,7 +18,7 @@ it.each([
   ['leave a busy node until it is busy no more', 0.25, 0.8, [0, 2, 2]],
 ])('leaders %s', async (_, busyPerRange, idle, expected) => {
   const calm = new CalmCluster({
-    loadOf: (server) => ({ busy: busyPerRange * leadsOf(server), idle }),
+    getLoad: (server) => ({ busy: busyPerRange * leadsOf(server), idle }),
   }).start();
   const leads = (): readonly number[] => calm.cluster.servers.map(leadsOf).toSorted((a, b) => a - b);
   const numbers = calm.connect(0).keyspace<number>('default');
@@ -26,7 +26,7 @@ it.each([
     calm.within(Promise.all(KEYS.map((key) => numbers.set(key, value))));
   await write(0);
   expect(leads()).toEqual([0, 0, 4]);
-  for (let second = 0; second < LOOKS_SECONDS; second += 5) {
+  for (let second = 0; second < POLLING_SECONDS; second += 5) {
     await calm.pass(5_000);
     await write(second);
   }
@@ -42,7 +42,7 @@ it.each([
   ['of different machines keep their leaders', ({ address }: Server) => address, [0, 2, 2]],
 ])('nodes %s', async (_, machineOf, expected) => {
   const calm = new CalmCluster({
-    loadOf: (server) => ({ machine: machineOf(server), busy: 0.5, idle: 0.1 }),
+    getLoad: (server) => ({ machine: machineOf(server), busy: 0.5, idle: 0.1 }),
   }).start();
   const { servers } = calm.cluster;
   const leads = (): readonly number[] => servers.map(leadsOf).toSorted((a, b) => a - b);

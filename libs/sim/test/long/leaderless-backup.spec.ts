@@ -4,14 +4,14 @@ import { expect, it } from 'vitest';
 import { BackupCluster } from '../../testing/backup-cluster.ts';
 import { SimDisk } from '../../src/world/sim-disk.ts';
 
-const PATIENCE_MS = 200_000;
+const WAIT_MS_MAX = 200_000;
 
 it('a backup has what any replica of a leaderless keyspace had, and restores it over later values', async () => {
   const objects = new DirectoryStore(new SimDisk({ seed: 1 }), '/backups');
   const source = new BackupCluster(1, objects);
   const { client, backups, cluster } = source;
   const create = (name: string, values: 'latest' | 'counter' | 'set' | 'concurrent'): Promise<unknown> =>
-    source.within(client.keyspaces.create(name, { replication: { mode: 'async', values } }));
+    source.within(client.keyspaces.create(name, { replication: { mode: 'leaderless', values } }));
   await create('carts', 'latest');
   await create('hits', 'counter');
   await create('tags', 'set');
@@ -34,7 +34,7 @@ it('a backup has what any replica of a leaderless keyspace had, and restores it 
   await source.within(tags.change('42', { add: ['pen', 'ink'] }));
   for (const item of ['x', 'y']) await source.within(lists.set('42', item));
   for (const server of others) cluster.start(server);
-  await source.within(client.ready(PATIENCE_MS));
+  await source.within(client.ready(WAIT_MS_MAX));
   const seen = async (from = client): Promise<unknown> => {
     const all = [];
     for (const name of ['carts', 'hits', 'tags', 'lists']) {
@@ -56,8 +56,8 @@ it('a backup has what any replica of a leaderless keyspace had, and restores it 
       ['42', 'y'],
     ],
   ];
-  await source.within(createBackup(backups), PATIENCE_MS);
-  const verified = await source.within(verifyBackup(backups, { depth: 'restored' }), PATIENCE_MS);
+  await source.within(createBackup(backups), WAIT_MS_MAX);
+  const verified = await source.within(verifyBackup(backups, { depth: 'restored' }), WAIT_MS_MAX);
   expect(verified.problems).toEqual([]);
 
   await source.within(carts.set('a', 'later'));
@@ -67,17 +67,17 @@ it('a backup has what any replica of a leaderless keyspace had, and restores it 
   await source.within(lists.set('42', 'z'));
   for (const keyspace of ['carts', 'hits', 'tags', 'lists']) {
     const over = restoreBackup(backups, { part: { keyspace }, overwrite: true });
-    await source.within(over, PATIENCE_MS);
+    await source.within(over, WAIT_MS_MAX);
   }
   await source.pass(1000);
   expect(await source.within(seen())).toEqual(expected);
 
   // An increment has no deleted key of its base.
   await source.within(carts.delete('c', { consistency: 'all' }));
-  const { id: backup } = await source.within(createBackup(backups, { incremental: true }), PATIENCE_MS);
+  const { id: backup } = await source.within(createBackup(backups, { incremental: true }), WAIT_MS_MAX);
   const target = new BackupCluster(2, objects);
-  await target.within(target.client.ready(PATIENCE_MS));
-  await target.within(restoreBackup(target.backups, { backup }), PATIENCE_MS);
+  await target.within(target.client.ready(WAIT_MS_MAX));
+  await target.within(restoreBackup(target.backups, { backup }), WAIT_MS_MAX);
   await target.pass(1000);
   const [, ...merging] = expected;
   expect(await target.within(seen(target.client))).toEqual([[['a', 'new']], ...merging]);
@@ -86,11 +86,11 @@ it('a backup has what any replica of a leaderless keyspace had, and restores it 
 it('a leaderless keyspace rejects writes until a complete restore has ended', async () => {
   const objects = new DirectoryStore(new SimDisk({ seed: 1 }), '/backups');
   const source = new BackupCluster(1, objects);
-  await source.within(source.client.keyspaces.create('carts', { replication: { mode: 'async' } }));
+  await source.within(source.client.keyspaces.create('carts', { replication: { mode: 'leaderless' } }));
   await source.within(source.client.keyspace<string>('carts').set('a', 'old', { consistency: 'all' }));
-  const { id: backup } = await source.within(createBackup(source.backups), PATIENCE_MS);
+  const { id: backup } = await source.within(createBackup(source.backups), WAIT_MS_MAX);
   const target = new BackupCluster(2, objects);
-  await target.within(target.client.ready(PATIENCE_MS));
+  await target.within(target.client.ready(WAIT_MS_MAX));
   const carts = target.client.keyspace<string>('carts');
   const answers: unknown[] = [];
   const onCheckpoint = async (): Promise<void> => {
@@ -99,7 +99,7 @@ it('a leaderless keyspace rejects writes until a complete restore has ended', as
     ))
       answers.push(await write);
   };
-  await target.within(restoreBackup(target.backups, { backup, onCheckpoint }), PATIENCE_MS);
+  await target.within(restoreBackup(target.backups, { backup, onCheckpoint }), WAIT_MS_MAX);
   const rejected = { code: 'HF_CONFLICT', outcome: 'not_applied' };
   expect(answers).toMatchObject([rejected, rejected]);
   await target.within(carts.set('a', 'after', { consistency: 'all' }));
@@ -109,7 +109,7 @@ it('a leaderless keyspace rejects writes until a complete restore has ended', as
 it('a backup does not wait for a replica that dies while it compares', async () => {
   const source = new BackupCluster(1, new DirectoryStore(new SimDisk({ seed: 1 }), '/backups'));
   const { client, cluster, scheduler } = source;
-  await source.within(client.keyspaces.create('carts', { replication: { mode: 'async' } }));
+  await source.within(client.keyspaces.create('carts', { replication: { mode: 'leaderless' } }));
   const rows = Array.from({ length: 3000 }, (_, i) => [`k${i}`, 'x'.repeat(50)] as const);
   // All at once would be more than the small memtables of the simulator accept.
   for (let i = 0; i < rows.length; i += 200) {
@@ -122,6 +122,6 @@ it('a backup does not wait for a replica that dies while it compares', async () 
   const [, victim] = cluster.servers;
   victim!.wanted = false;
   cluster.kill(victim!, 'power');
-  expect((await source.within(making, PATIENCE_MS)).rows).toBeGreaterThanOrEqual(rows.length);
+  expect((await source.within(making, WAIT_MS_MAX)).rows).toBeGreaterThanOrEqual(rows.length);
   expect(scheduler.nowUs - sinceUs).toBeLessThan(60_000_000);
 }, 60_000);

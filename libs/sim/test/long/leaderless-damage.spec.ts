@@ -10,7 +10,7 @@ it('a replica with a damaged table gets the values in it from the others, and no
   const { cluster } = calm;
   const client = calm.connect(0);
   const { id } = await calm.within(
-    client.keyspaces.create('carts', { replication: { mode: 'async', factor: 3 } }),
+    client.keyspaces.create('carts', { replication: { mode: 'leaderless', factor: 3 } }),
   );
   const carts = client.keyspace<string>('carts');
   const keys = Array.from({ length: 2000 }, (_, i) => `key-${i}`);

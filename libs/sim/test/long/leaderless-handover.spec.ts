@@ -10,7 +10,7 @@ const ROWS = Array.from({ length: 200 }, (_, i) => [`row-${i}`, i] as const);
 async function start(replication: Replication, options: ConstructorParameters<typeof CalmCluster>[0] = {}) {
   const calm = new CalmCluster(options).start();
   const client = calm.connect(0);
-  await calm.within(client.keyspaces.create('data', { replication: { mode: 'async', ...replication } }));
+  await calm.within(client.keyspaces.create('data', { replication: { mode: 'leaderless', ...replication } }));
   const nodes = async (): Promise<readonly number[]> =>
     (await calm.within(client.keyspaces.replicas('data'))).map(({ node }) => node);
   const [first] = await nodes();

@@ -9,7 +9,7 @@ const ALL = { consistency: 'all' } as const;
 async function start(values: KeyspaceValues) {
   const calm = new CalmCluster({ skewMsMax: 10_000 }).start();
   const client = calm.connect(0);
-  const replication = { mode: 'async', factor: 3, write: 2, read: 2, values } as const;
+  const replication = { mode: 'leaderless', factor: 3, write: 2, read: 2, values } as const;
   const created = await calm.within(client.keyspaces.create('data', { replication }));
   const data = client.keyspace<unknown>('data');
   await calm.pass(1000);
@@ -110,7 +110,7 @@ describe('a replica that has missed writes', () => {
   async function afterAbsence(values: Case['values'], before: Case['next'], missed: Case['next']) {
     const calm = new CalmCluster({ settings: { hintedHandoff: false } }).start();
     const client = calm.connect(0);
-    const replication = { mode: 'async', factor: 3, values } as const;
+    const replication = { mode: 'leaderless', factor: 3, values } as const;
     await calm.within(client.keyspaces.create('data', { replication }));
     const data = client.keyspace<unknown>('data');
     await calm.within(before(data));

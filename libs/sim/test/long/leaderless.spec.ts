@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
 import { replicaContents } from '../../src/leaderless/replica-contents.ts';
 
-const ASYNC = { mode: 'async', factor: 3, write: 1, read: 1 } as const;
+const LEADERLESS = { mode: 'leaderless', factor: 3, write: 1, read: 1 } as const;
 
 async function expectSameRows(
   calm: CalmCluster,
@@ -22,8 +22,11 @@ it('a leaderless keyspace takes writes with two of three nodes dead, and all rep
   const calm = new CalmCluster().start();
   const { cluster } = calm;
   const client = calm.connect(0);
-  const info = await calm.within(client.keyspaces.create('carts', { replication: ASYNC }));
-  expect(info.replication).toMatchObject({ ...ASYNC, replicas: [{ place: 0 }, { place: 1 }, { place: 2 }] });
+  const info = await calm.within(client.keyspaces.create('carts', { replication: LEADERLESS }));
+  expect(info.replication).toMatchObject({
+    ...LEADERLESS,
+    replicas: [{ place: 0 }, { place: 1 }, { place: 2 }],
+  });
   const carts = client.keyspace<string>('carts');
   await calm.within(carts.set('before', 'a'));
   const [survivor, ...others] = cluster.servers;
@@ -66,7 +69,7 @@ it('a write that names a new keyspace by its id, as tokens do, reaches no range'
   const gateway = calm.connect(1);
   // It has a map from before.
   await calm.within(gateway.keyspace('default').get('k'));
-  const { id } = await calm.within(calm.connect(0).keyspaces.create('carts', { replication: ASYNC }));
+  const { id } = await calm.within(calm.connect(0).keyspaces.create('carts', { replication: LEADERLESS }));
   const put = { kind: OpKind.put, keyspace: id as KeyspaceId, key: utf8('k'), value: utf8('1') };
   const { servedLevel } = await calm.within(gateway.execute(put));
   expect(servedLevel).toBe(Consistency.one);
@@ -77,7 +80,7 @@ it('replicas become equal by comparing, and then deletions are removed everywher
   const calm = new CalmCluster({ settings: { leaderless } }).start();
   const { cluster } = calm;
   const client = calm.connect(0);
-  const { id } = await calm.within(client.keyspaces.create('carts', { replication: ASYNC }));
+  const { id } = await calm.within(client.keyspaces.create('carts', { replication: LEADERLESS }));
   const carts = client.keyspace<number>('carts');
   const keys = Array.from({ length: 3000 }, (_, i) => `key-${i}`);
   await calm.within(carts.setMany(keys.map((key, i) => [key, i])));
@@ -98,7 +101,7 @@ it('a node that is removed holds nothing back, and the node that takes its place
   const calm = new CalmCluster({ settings: { leaderless } }).start();
   const { cluster } = calm;
   const client = calm.connect(0);
-  const { id } = await calm.within(client.keyspaces.create('carts', { replication: ASYNC }));
+  const { id } = await calm.within(client.keyspaces.create('carts', { replication: LEADERLESS }));
   const carts = client.keyspace<number>('carts');
   for (let i = 0; i < 30; i++) await calm.within(carts.set(`key-${i}`, i));
   const [first, second, lost] = cluster.servers;
@@ -123,7 +126,7 @@ it('increments on both sides of a partition add up', async () => {
   const calm = new CalmCluster({ settings: { leaderless } }).start();
   const { cluster } = calm;
   const client = calm.connect(0);
-  const replication = { ...ASYNC, values: 'counter' } as const;
+  const replication = { ...LEADERLESS, values: 'counter' } as const;
   const { id } = await calm.within(client.keyspaces.create('hits', { replication }));
   const hits = client.keyspace<number>('hits');
   expect(await calm.within(hits.increment('page', 5))).toMatchObject({ value: 5 });
@@ -158,8 +161,8 @@ it('the keys of an interval can be deleted, of counters too', async () => {
   const calm = new CalmCluster().start();
   const { cluster } = calm;
   const client = calm.connect(0);
-  await calm.within(client.keyspaces.create('hits', { replication: { ...ASYNC, values: 'counter' } }));
-  const { id } = await calm.within(client.keyspaces.create('carts', { replication: ASYNC }));
+  await calm.within(client.keyspaces.create('hits', { replication: { ...LEADERLESS, values: 'counter' } }));
+  const { id } = await calm.within(client.keyspaces.create('carts', { replication: LEADERLESS }));
   const carts = client.keyspace<number>('carts');
   await calm.within(carts.setMany(Array.from({ length: 2500 }, (_, i) => [`a-${i}`, i] as const)));
   await calm.within(carts.set('b', 1));
@@ -181,13 +184,13 @@ it('the keys of an interval can be deleted, of counters too', async () => {
 it('a deleted leaderless keyspace is gone, and one with its name begins empty', async () => {
   const calm = new CalmCluster().start();
   const client = calm.connect(0);
-  const { id } = await calm.within(client.keyspaces.create('carts', { replication: ASYNC }));
+  const { id } = await calm.within(client.keyspaces.create('carts', { replication: LEADERLESS }));
   const carts = client.keyspace<string>('carts');
   await calm.within(carts.set('k', 'old', { consistency: 'all' }));
   const [{ node } = { node: undefined }] = calm.cluster.servers;
   const versions = node?.leaderless.keyspace(id as KeyspaceId)?.versions;
   await calm.within(client.keyspaces.delete('carts'));
-  await calm.within(client.keyspaces.create('carts', { replication: ASYNC }));
+  await calm.within(client.keyspaces.create('carts', { replication: LEADERLESS }));
   await calm.pass(1000);
   expect(await calm.within(carts.get('k'))).toBeUndefined();
   expect(node?.leaderless.keyspace(id as KeyspaceId)).toBeUndefined();

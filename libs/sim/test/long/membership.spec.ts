@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { LoadedCluster } from '../../testing/loaded-cluster.ts';
 import type { Server } from '../../src/cluster/server.ts';
 
-const PATIENCE_MS = 60_000;
+const WAIT_MS_MAX = 60_000;
 const META = 1;
 const DATA = 2;
 
@@ -20,7 +20,7 @@ class World extends LoadedCluster {
   }
 
   until<T>(what: Promise<T>): Promise<T> {
-    return this.within(what, PATIENCE_MS);
+    return this.within(what, WAIT_MS_MAX);
   }
 
   /** Begins the change and waits for its end. */

@@ -77,7 +77,7 @@ it('an index is complete at once, and pages of a query continue where they were'
   const found = [await calm.within(pages.next()), await calm.within(pages.next())];
   const { revision } = await calm.within(rows.set(keys[0], { n: 0 }));
   await calm.within(client.cluster.merge('default', keys[22]));
-  const question = encodeQueryRequest({ ask: 'verify', index: 1, from: EMPTY_BYTES });
+  const question = encodeQueryRequest({ kind: 'verify', index: 1, from: EMPTY_BYTES });
   const verify = { kind: OpKind.query, keyspace: 'default', key: utf8(keys[0]), value: question, revision };
   // The entries of the right range are still in its own space at this revision.
   // Once the map has the merge, a new client asks for both halves at once.

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
 import { replicaContents } from '../../src/leaderless/replica-contents.ts';
 
-const SETS = { mode: 'async', factor: 3, values: 'set' } as const;
+const SETS = { mode: 'leaderless', factor: 3, values: 'set' } as const;
 
 it('sets that clients change on both sides of a partition merge, and a removal removes what its level has', async () => {
   const calm = new CalmCluster().start();

@@ -19,8 +19,8 @@ class World extends LoadedCluster {
     );
   }
 
-  async until(condition: () => boolean, patienceMs = 60_000): Promise<void> {
-    await this.scheduler.runUntil(this.scheduler.nowUs + patienceMs * 1000, condition);
+  async until(condition: () => boolean, timeoutMs = 60_000): Promise<void> {
+    await this.scheduler.runUntil(this.scheduler.nowUs + timeoutMs * 1000, condition);
     expect(condition()).toBe(true);
   }
 
@@ -44,11 +44,11 @@ describe('ranges on some of the nodes', () => {
     await world.placed();
     expect(world.holdersOf(1)).toHaveLength(5);
     // Nodes 1 and 4 share a zone, as do 2 and 5. Node 3 is alone in its zone, and has every range.
-    const loadOf = (node: number): number =>
+    const getLoad = (node: number): number =>
       DATA_RANGES.filter((range) => world.holdersOf(range).includes(node)).length;
-    await world.until(() => Math.abs(loadOf(1) - loadOf(4)) <= 1 && Math.abs(loadOf(2) - loadOf(5)) <= 1);
+    await world.until(() => Math.abs(getLoad(1) - getLoad(4)) <= 1 && Math.abs(getLoad(2) - getLoad(5)) <= 1);
     await world.placed();
-    expect(loadOf(3)).toBe(DATA_RANGES.length);
+    expect(getLoad(3)).toBe(DATA_RANGES.length);
     await world.judge();
   }, 60_000);
 
@@ -67,7 +67,7 @@ describe('ranges on some of the nodes', () => {
     await world.until(() => moved().length > 0);
     await world.pass(5_000);
     for (const range of moved()) {
-      expect(await world.within(client.cluster.placementOf(rangeId(range)))).toMatchObject({
+      expect(await world.within(client.cluster.getPlacement(rangeId(range)))).toMatchObject({
         voters: [1, 2, 3],
       });
     }

@@ -145,7 +145,7 @@ describe('a write that is acknowledged by a leader with a later clock', () => {
     separate(cluster, server, next);
     onTestFinished(() => cluster.network.healAll());
     await write(calm.connect(1), 9_000);
-    expect(client.sight?.leaders).toContainEqual({ range, leader: server.id });
+    expect(client.topology?.leaders).toContainEqual({ range, leader: server.id });
     expect(await select('WHERE n = 9000')).toEqual([{ n: 9_000 }]);
   });
 });

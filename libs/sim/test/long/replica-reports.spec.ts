@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
 
-const LEADERLESS = { replication: { mode: 'async', factor: 3 } } as const;
+const LEADERLESS = { replication: { mode: 'leaderless', factor: 3 } } as const;
 
 it('replicas report on a keyspace that is newer than the map of the client, also under a used name', async () => {
   const calm = new CalmCluster().start();

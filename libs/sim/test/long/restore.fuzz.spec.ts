@@ -27,7 +27,7 @@ import {
 import { SimDisk } from '../../src/world/sim-disk.ts';
 
 const SEEDS = Number(process.env['HOLDFAST_TEST_RESTORE_SEEDS'] ?? 2);
-const PATIENCE_MS = 600_000;
+const WAIT_MS_MAX = 600_000;
 
 /** A keyspace at one moment. */
 interface State {
@@ -88,7 +88,7 @@ it.each(Array.from({ length: SEEDS }, (_, i) => i + 1))(
           for (let i = 0; i < count; i++) await writeRandomly(client, random, keyspace);
         }),
       );
-    const keyspaces = await source.within(generateKeyspaces(client, random), PATIENCE_MS);
+    const keyspaces = await source.within(generateKeyspaces(client, random), WAIT_MS_MAX);
     const strong = keyspaces.filter(({ isStrong }) => isStrong);
     const statesAt = async (revision: number): Promise<ReadonlyMap<string, State>> => {
       const states = new Map<string, State>();
@@ -128,12 +128,12 @@ it.each(Array.from({ length: SEEDS }, (_, i) => i + 1))(
         { choice: { backup: increment.id }, states: increment.states },
       ];
     };
-    const points = await source.within(prepare(), PATIENCE_MS);
+    const points = await source.within(prepare(), WAIT_MS_MAX);
 
     const target = new BackupCluster(seed + 1000, objects);
     const intoNewCluster = async (): Promise<void> => {
       const { choice, states } = points[seed % points.length];
-      await target.client.ready(PATIENCE_MS);
+      await target.client.ready(WAIT_MS_MAX);
       await restoreBackup(target.backups, choice);
       for (const { name, isStrong } of keyspaces) {
         // A restored row is on a majority of the replicas, and a listing reads one.
@@ -143,7 +143,7 @@ it.each(Array.from({ length: SEEDS }, (_, i) => i + 1))(
           expect((await stateOf(target.client, name)).revisions).toEqual(states.get(name)!.revisions);
       }
     };
-    await target.within(intoNewCluster(), PATIENCE_MS);
+    await target.within(intoNewCluster(), WAIT_MS_MAX);
 
     const intoClusterInUse = async (keyspace: GeneratedKeyspace): Promise<void> => {
       const { name, kind, isStrong } = keyspace;
@@ -182,7 +182,7 @@ it.each(Array.from({ length: SEEDS }, (_, i) => i + 1))(
         });
       }
     };
-    for (const keyspace of keyspaces) await source.within(intoClusterInUse(keyspace), PATIENCE_MS);
+    for (const keyspace of keyspaces) await source.within(intoClusterInUse(keyspace), WAIT_MS_MAX);
 
     // A backup of the replaced keyspaces is as good as one of the originals.
     const again = async (): Promise<void> => {
@@ -197,7 +197,7 @@ it.each(Array.from({ length: SEEDS }, (_, i) => i + 1))(
         await expectState(client, `${name}-copy`, states.get(name)!);
       }
     };
-    await source.within(again(), PATIENCE_MS);
+    await source.within(again(), WAIT_MS_MAX);
   },
   120_000,
 );

@@ -15,7 +15,7 @@ import { BackupCluster } from '../../testing/backup-cluster.ts';
 import { readRows } from '../../testing/generated-keyspaces.ts';
 import { SimDisk } from '../../src/world/sim-disk.ts';
 
-const PATIENCE_MS = 600_000;
+const WAIT_MS_MAX = 600_000;
 
 /** A cluster whose whole test is one task in simulated time. */
 class World extends BackupCluster {
@@ -27,7 +27,7 @@ class World extends BackupCluster {
   readonly objects: DirectoryStore;
 
   run<T>(work: () => Promise<T>): Promise<T> {
-    return this.within(this.client.ready(PATIENCE_MS).then(work), PATIENCE_MS);
+    return this.within(this.client.ready(WAIT_MS_MAX).then(work), WAIT_MS_MAX);
   }
 
   sleep(ms: number): Promise<void> {
@@ -97,7 +97,7 @@ describe('a restore into a new cluster', () => {
 });
 
 describe('a complete restore with a leaderless keyspace', () => {
-  const LEADERLESS = { replication: { mode: 'async', write: 2, read: 2 } } as const;
+  const LEADERLESS = { replication: { mode: 'leaderless', write: 2, read: 2 } } as const;
 
   async function createTarget(): Promise<{ readonly target: World; readonly backup: string }> {
     const source = new World();
@@ -355,7 +355,7 @@ it('restores a key whose replicas have merged more concurrent values than a clie
   const world = new World();
   await world.run(async () => {
     const { client, cluster, backups } = world;
-    await client.keyspaces.create('lists', { replication: { mode: 'async', values: 'concurrent' } });
+    await client.keyspaces.create('lists', { replication: { mode: 'leaderless', values: 'concurrent' } });
     await client.keyspace('lists').set('k', 0, { consistency: 'all' });
     // Each client reaches one replica, and the replicas do not reach each other.
     cluster.network.partition(...cluster.serverHosts.map((host, i) => [host, `10.0.1.${2 + i}`]));
@@ -430,7 +430,7 @@ describe('a backup', () => {
     const world = new World();
     await world.run(async () => {
       const { client, backups } = world;
-      await client.keyspaces.create('carts', { replication: { mode: 'async' } });
+      await client.keyspaces.create('carts', { replication: { mode: 'leaderless' } });
       await client.keyspace('carts').set('k', 'v');
       let deleting: Promise<unknown> | undefined;
       await createBackup(backups, {
@@ -446,7 +446,7 @@ describe('a backup', () => {
     const world = new World();
     await world.run(async () => {
       const { client, backups } = world;
-      await client.keyspaces.create('carts', { replication: { mode: 'async', write: 3 } });
+      await client.keyspaces.create('carts', { replication: { mode: 'leaderless', write: 3 } });
       const rows = Array.from({ length: 40 }, (_, i) => [`k${i}`, 'x'.repeat(1000)] as const);
       for (const name of ['default', 'carts']) await client.keyspace(name).setMany(rows);
       await client.keyspace('carts').set('brief', 'v', { ttlMs: 3000 });

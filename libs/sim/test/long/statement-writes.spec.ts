@@ -328,7 +328,7 @@ it('rejects a keyspace of another client, and an option that is not enumerable',
 
 it('a transaction reads a strong keyspace that has replaced a leaderless one', async () => {
   const other = calm.connect(1);
-  await within(other.keyspaces.create('kinds', { replication: { mode: 'async' } }));
+  await within(other.keyspaces.create('kinds', { replication: { mode: 'leaderless' } }));
   const keyspace = client.keyspace('kinds');
   const read = () => client.transaction(async (tx) => (await tx.in(keyspace).get('a'))?.value);
   expect(await failure(read())).toMatchObject({ code: 'HF_UNSUPPORTED' });

@@ -8,7 +8,7 @@ import {
 } from '@holdfast/client';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
-import { leaderOf, separate } from '../../testing/range-leader.ts';
+import { findLeader, separate } from '../../testing/range-leader.ts';
 
 let calm: CalmCluster;
 let client: Client;
@@ -20,8 +20,8 @@ beforeEach(async () => {
   // Keys in four ranges of the default keyspace.
   await calm.within(numbers.setMany(['ant', 'fox', 'owl', 'yak'].map((key) => [key, 0] as const)));
   // The first and the last of them get different leaders.
-  const { server, replica } = leaderOf(calm.cluster, 'yak');
-  const { id } = calm.cluster.servers.find((other) => other !== leaderOf(calm.cluster, 'ant').server)!;
+  const { server, replica } = findLeader(calm.cluster, 'yak');
+  const { id } = calm.cluster.servers.find((other) => other !== findLeader(calm.cluster, 'ant').server)!;
   replica.raft.transferLeadership(id);
   server.node!.ranges.wake(replica);
   await calm.pass(100);
@@ -37,8 +37,8 @@ const until = (condition: () => boolean): Promise<unknown> =>
  */
 async function commitUnresolved<T>(commit: () => Promise<T>): Promise<T> {
   const { cluster } = calm;
-  const participant = leaderOf(cluster, 'ant');
-  const { server, replica } = leaderOf(cluster, 'yak');
+  const participant = findLeader(cluster, 'ant');
+  const { server, replica } = findLeader(cluster, 'yak');
   const { last } = replica.raft;
   const committed = commit();
   await until(() => replica.raft.last > last);
@@ -76,7 +76,7 @@ describe('a read-only transaction over several ranges', () => {
   const valuesOf = ({ results }: AtomicResult): readonly (number | undefined)[] =>
     results.map((item) => (item as StoredItem<number> | undefined)?.value);
   const lastIndexes = (): readonly number[] =>
-    ['ant', 'fox', 'owl', 'yak'].map((key) => leaderOf(calm.cluster, key).replica.raft.last);
+    ['ant', 'fox', 'owl', 'yak'].map((key) => findLeader(calm.cluster, key).replica.raft.last);
 
   it('writes no log entry, whichever branch it takes', async () => {
     const { revision } = await calm.within(numbers.set('yak', 7));
@@ -103,7 +103,7 @@ describe('a read-only transaction over several ranges', () => {
 
   it('does not delay writers while a range does not answer, and then reads at a later revision', async () => {
     const { cluster } = calm;
-    separate(cluster, leaderOf(cluster, 'ant').server, leaderOf(cluster, 'yak').server);
+    separate(cluster, findLeader(cluster, 'ant').server, findLeader(cluster, 'yak').server);
     let isRead = false;
     const reading = numbers.atomic().get('ant').get('yak').commit();
     void reading.then(() => (isRead = true));
@@ -152,7 +152,7 @@ describe('a read-only transaction over several ranges', () => {
     });
     const hasReadLocks = (): boolean =>
       keys.some((key) =>
-        leaderOf(calm.cluster, key)
+        findLeader(calm.cluster, key)
           .replica.locks.held.values()
           .some(({ reads }) => reads.length > 0),
       );

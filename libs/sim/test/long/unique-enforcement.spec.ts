@@ -4,7 +4,7 @@ import { EMPTY_BYTES, type KeyspaceId, utf8 } from '@holdfast/io';
 import { type HoldfastError, OpKind, V8_TYPE } from '@holdfast/wire';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
-import { leaderOf } from '../../testing/range-leader.ts';
+import { findLeader } from '../../testing/range-leader.ts';
 
 interface User {
   readonly mail?: string;
@@ -37,7 +37,7 @@ async function built(name: string): Promise<IndexInfo> {
 
 /** The keyspace with the claims of an index. */
 function claimsOf(index: string): KeyspaceId {
-  const { indexes } = leaderOf(calm.cluster, 'ann').replica.descriptor;
+  const { indexes } = findLeader(calm.cluster, 'ann').replica.descriptor;
   return indexes.find(({ name }) => name === index)!.claims as KeyspaceId;
 }
 

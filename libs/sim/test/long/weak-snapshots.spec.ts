@@ -1,7 +1,7 @@
 import type { Keyspace } from '@holdfast/client';
 import { expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
-import { leaderOf, separate } from '../../testing/range-leader.ts';
+import { findLeader, separate } from '../../testing/range-leader.ts';
 import { collect } from '../../testing/ranges-cluster.ts';
 
 const EVENTUAL = { consistency: 'eventual', deadlineMs: 2_000 } as const;
@@ -40,7 +40,7 @@ class Bank extends CalmCluster {
 
   /** Ends all nodes but one that does not lead the range of the first account. */
   loseMajority(): void {
-    const { server: leader } = leaderOf(this.cluster, 'a');
+    const { server: leader } = findLeader(this.cluster, 'a');
     const survivor = this.cluster.servers.find((server) => server !== leader);
     for (const server of this.cluster.servers) if (server !== survivor) this.cluster.kill(server, 'power');
   }
@@ -92,9 +92,9 @@ it('an eventual scan honours the minimal revision', async () => {
 it('the revision of a scan is not below a minimal revision from a leader with a later clock', async () => {
   const bank = await new Bank({ settings: { leaders: 'spread' } }).open();
   await bank.pass(3_000);
-  const { server: first } = leaderOf(bank.cluster, 'a');
-  const key = ['m', 'z'].find((one) => leaderOf(bank.cluster, one).server !== first)!;
-  const { server: ahead } = leaderOf(bank.cluster, key);
+  const { server: first } = findLeader(bank.cluster, 'a');
+  const key = ['m', 'z'].find((one) => findLeader(bank.cluster, one).server !== first)!;
+  const { server: ahead } = findLeader(bank.cluster, key);
   separate(bank.cluster, first, ahead);
   for (let i = 0; i < 5; i++) {
     const { time } = ahead.node!;
@@ -133,7 +133,7 @@ it('eventual reads work without a majority, although one range has had no writes
 
 it('a replica does not answer at a revision that it has not closed', async () => {
   const bank = await new Bank().open();
-  const { server: leader } = leaderOf(bank.cluster, 'a');
+  const { server: leader } = findLeader(bank.cluster, 'a');
   const { servers, network } = bank.cluster;
   const behind = servers.find((server) => server !== leader)!;
   for (const { machine } of servers) network.link(machine.host, behind.machine.host).sever();

@@ -9,7 +9,7 @@ import type {
   Random,
 } from '@holdfast/io';
 import type { TreeOpenOptions } from '@holdfast/lsm';
-import type { Member } from './roster.ts';
+import type { Member } from './member-list.ts';
 import type { DataCall } from './peers/data-call.ts';
 import type { NodeObserver } from './observer.ts';
 import type { NodeSettings } from './settings.ts';

@@ -110,7 +110,7 @@ export interface NodeObserver {
   /** The disk has no space for writes. This many ranges were offered to other nodes. */
   diskFull?(ranges: number): void;
   /** The disk has no space to create, receive or install a snapshot of the range. Repeated after a few seconds. */
-  noRoomForSnapshot?(range: RangeId): void;
+  noSpaceForSnapshot?(range: RangeId): void;
   /** The wall clock has jumped by this many milliseconds. The time of the node does not follow it. */
   clockJumped?(jumpMs: number): void;
   /** The node cannot continue because of a disk failure or a violated invariant (D8). It serves nothing after this. */

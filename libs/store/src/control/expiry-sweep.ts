@@ -1,7 +1,7 @@
 import { EMPTY_BYTES, equalBytes, type RangeId } from '@holdfast/io';
 import type { Tree } from '@holdfast/lsm';
 import { UNAPPLIED_INDEX_STEPS_MAX } from '../range/index-admission.ts';
-import type { DiskSpaceMonitor } from './space/disk-room.ts';
+import type { DiskSpaceMonitor } from './space/disk-space-monitor.ts';
 import type { NodeContext } from '../base/node-context.ts';
 import type { Service } from '../base/service.ts';
 import { endOfExpiryKeys, encodeExpiryKey, readExpiryKey } from '../base/tree-keys.ts';
@@ -62,11 +62,11 @@ export class ExpirySweeper implements Service {
   }
 
   tick(): void {
-    for (const replica of this.#ranges.due) this.#look(replica);
+    for (const replica of this.#ranges.due) this.#poll(replica);
   }
 
   /** @param before the first key of the sweep that this one follows at once */
-  #look(replica: Replica, before?: Uint8Array): void {
+  #poll(replica: Replica, before?: Uint8Array): void {
     const { tree, time, life } = this.#context;
     if (!replica.isLeader || replica.expiry.earliestMs === Number.POSITIVE_INFINITY) return;
     if (life.isOver || this.#sweeping.has(replica) || !this.#room.takesDeletions) return;
@@ -98,7 +98,7 @@ export class ExpirySweeper implements Service {
       const first = due[0].expiryKey;
       if (before !== undefined && equalBytes(before, first)) return;
       // Not at once: the entry is still being applied.
-      this.#context.clock.defer(() => this.#look(replica, first));
+      this.#context.clock.defer(() => this.#poll(replica, first));
     };
     if (due.length === 0) {
       done(true);

@@ -154,7 +154,7 @@ export class HardStateCopies {
         const served = this.#waiting;
         this.#waiting = [];
         try {
-          if (this.#dirty) await this.#write((file, bytes) => this.#writeWithRoom(file, bytes));
+          if (this.#dirty) await this.#write((file, bytes) => this.#writeWithSpace(file, bytes));
         } catch (error) {
           this.#waiting.unshift(...served);
           throw error;
@@ -178,7 +178,7 @@ export class HardStateCopies {
     }
   }
 
-  async #writeWithRoom(file: DiskFile, bytes: Uint8Array): Promise<void> {
+  async #writeWithSpace(file: DiskFile, bytes: Uint8Array): Promise<void> {
     for (;;) {
       try {
         await file.write([bytes], 0, true);

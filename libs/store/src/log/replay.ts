@@ -15,7 +15,7 @@ export function replay(
   contents: SegmentContents,
   { codec }: { readonly codec?: BlockCodec | undefined },
 ): void {
-  const groupOf = (id: RangeId): RecoveredGroup => {
+  const getGroup = (id: RangeId): RecoveredGroup => {
     let group = groups.get(id);
     if (group === undefined) {
       group = new RecoveredGroup();
@@ -29,22 +29,22 @@ export function replay(
     switch (type) {
       case LogRecordType.entries: {
         const { group, entries } = readEntriesRecord(payload);
-        groupOf(group).append(entries);
+        getGroup(group).append(entries);
         contents.addEntry(record.segment, group, entries.at(-1)!.index);
         break;
       }
       case LogRecordType.hardState: {
         const { group, hardState } = readHardStateRecord(payload);
-        groupOf(group).hardState = hardState;
+        getGroup(group).hardState = hardState;
         break;
       }
       case LogRecordType.base: {
         const { group, index, term, isNew, isFirstReplica } = readBaseRecord(payload);
         if (isNew === true) {
-          groupOf(group).clear();
+          getGroup(group).clear();
           contents.forgetGroup(group);
-        } else groupOf(group).rebase(index, term);
-        groupOf(group).isFirstReplica = isFirstReplica === true;
+        } else getGroup(group).rebase(index, term);
+        getGroup(group).isFirstReplica = isFirstReplica === true;
         break;
       }
       default:

@@ -12,7 +12,7 @@ import type { Tree, TreeEvent } from '@holdfast/lsm';
 import { Pacer } from '@holdfast/query';
 import type { EntryPlace } from '@holdfast/wire';
 import { Activity, type KeyHeat, type NodeActivity } from '../control/activity/activity.ts';
-import { RemoteSpans } from '../control/activity/explanations.ts';
+import { RemoteSpans } from '../control/activity/remote-spans.ts';
 import { CommandBuilders } from '../log/commands/command-builders.ts';
 import { Leaderless } from '../serve/leaderless/leaderless.ts';
 import { IndexWork } from '../control/indexes/index-work.ts';
@@ -20,20 +20,20 @@ import { LogCompaction } from '../control/space/log-compaction.ts';
 import { Liveness, type MemberHealth } from '../control/liveness/liveness.ts';
 import { measureFacts } from '../control/liveness/node-facts.ts';
 import { META_RANGE } from '../range/bootstrap.ts';
-import { SubsumedRanges } from '../range/ended-ranges.ts';
+import { SubsumedRanges } from '../range/subsumed-ranges.ts';
 import { Merges } from '../control/merge/merges.ts';
 import { Catalog } from '../control/membership/catalog.ts';
 import { NodeMembership } from '../control/membership/node-membership.ts';
 import { DiskEpochs } from '../control/membership/disk-epochs.ts';
 import { claimDirectory, ExpelledError, IdentityFile } from '../base/identity.ts';
 import { Retention } from '../control/membership/retention.ts';
-import { MemberList } from '../base/roster.ts';
+import { MemberList } from '../base/member-list.ts';
 import { handshakeSelf, type NodeSelf } from '../base/peers/handshake-self.ts';
 import { Peers } from '../base/peers/peers.ts';
 import { Sessions } from '../base/peers/sessions.ts';
 import { LeaderBalance } from '../control/placement/leader-balance.ts';
 import { pickNewest } from '../control/placement/known-ranges.ts';
-import { ReplicaGc } from '../control/placement/leftovers.ts';
+import { ReplicaGc } from '../control/placement/replica-gc.ts';
 import { MergeDecisions } from '../control/placement/merge-decisions.ts';
 import { Placement } from '../control/placement/placement.ts';
 import { SmallRanges } from '../control/placement/small-ranges.ts';
@@ -42,25 +42,25 @@ import { PlacementRecords } from '../control/placement/placement-records.ts';
 import { ExpirySweeper } from '../control/expiry-sweep.ts';
 import { RaftMessages } from '../range/raft-messages.ts';
 import { ClosedRevisions } from '../range/closed-revisions.ts';
-import { BatchedReadIndex } from '../range/leaderships.ts';
+import { BatchedReadIndex } from '../range/batched-read-index.ts';
 import { RangeLayout } from '../range/range-layout.ts';
 import { Ranges } from '../range/ranges.ts';
 import { Repairs } from '../control/repair/repairs.ts';
 import type { DataCall } from '../base/peers/data-call.ts';
 import { DataExecutor } from '../serve/requests/data-executor.ts';
 import { Snapshots } from '../range/snapshot/snapshots.ts';
-import { ReplicaFactory } from '../range/births.ts';
+import { ReplicaFactory } from '../range/replica-factory.ts';
 import { RangeIds } from '../control/split/range-ids.ts';
 import { Splits } from '../control/split/splits.ts';
-import { ClockMonitor } from '../control/leadership/clock-watch.ts';
+import { ClockMonitor } from '../control/leadership/clock-monitor.ts';
 import { HybridClock } from '../base/time/hybrid-clock.ts';
 import { revisionOfWallMs } from '../base/revision.ts';
 import { NodeTime } from '../base/time/node-time.ts';
 import { Transactions } from '../control/transactions/transactions.ts';
 import { LostNodeRemoval } from '../control/membership/lost-node-removal.ts';
 import { WatchService } from '../serve/watch/watch-service.ts';
-import { DiskSpaceMonitor } from '../control/space/disk-room.ts';
-import { LeadershipTransfer } from '../control/leadership/hand-over.ts';
+import { DiskSpaceMonitor } from '../control/space/disk-space-monitor.ts';
+import { LeadershipTransfer } from '../control/leadership/leadership-transfer.ts';
 import type { NodeContext } from '../base/node-context.ts';
 import { NodeLife, type NodeState } from '../base/node-life.ts';
 import type { NodeOptions } from '../base/node-options.ts';
@@ -68,7 +68,7 @@ import { openStorage } from './recovery/open-storage.ts';
 import type { RecoveredNode } from './recovery/recovered-node.ts';
 import { keepBases, openReplicas } from './recovery/recovery.ts';
 import type { ReplicaParts } from '../range/open-replica.ts';
-import { IdleReclaimer } from '../control/space/rest.ts';
+import { IdleReclaimer } from '../control/space/idle-reclaimer.ts';
 import { Services } from '../base/services.ts';
 import { DEFAULT_SETTINGS, TICK_MS } from '../base/settings.ts';
 import { type RangeVoters, type ReplicationHealth, replicationHealth } from './replication-health.ts';
@@ -91,7 +91,7 @@ export class Node {
   readonly leaderless: Leaderless;
   readonly #context: NodeContext;
   readonly #release: () => Promise<void>;
-  readonly #roster: MemberList;
+  readonly #memberList: MemberList;
   readonly #liveness: Liveness;
   readonly #records: PlacementRecords;
   readonly #peers: Peers;
@@ -170,16 +170,16 @@ export class Node {
         const revision = Math.max(context.hybridClock.now(), revisionOfWallMs(clock.wallMs()));
         await identity.update({ recovery: { ...recovery, revision } });
       }
-      const roster = new MemberList(tree, options.members, identity.content.recovery);
-      context.hybridClock.observe(roster.recoveredAt);
-      await roster.refresh(replicas.get(META_RANGE)?.applied.index ?? 0, () => undefined);
+      const memberList = new MemberList(tree, options.members, identity.content.recovery);
+      context.hybridClock.observe(memberList.recoveredAt);
+      await memberList.refresh(replicas.get(META_RANGE)?.applied.index ?? 0, () => undefined);
       const { firstAddress } = identity.content;
-      if (firstAddress !== options.address) roster.moveSelf(options.nodeId, options.address);
+      if (firstAddress !== options.address) memberList.moveSelf(options.nodeId, options.address);
       if (firstAddress !== options.address && firstAddress !== undefined)
         await identity.update({ firstAddress: undefined });
       const release = (): Promise<void> => lock.release();
       const recovered = { options, context, services, identity, log, replicaParts, replicas, unborn };
-      return new Node({ ...recovered, roster, release });
+      return new Node({ ...recovered, memberList, release });
     } catch (error) {
       await lock.release();
       throw error;
@@ -187,12 +187,13 @@ export class Node {
   }
 
   private constructor(recovered: RecoveredNode) {
-    const { options, context, services, identity, log, replicaParts, replicas, unborn, roster } = recovered;
+    const { options, context, services, identity, log, replicaParts, replicas, unborn, memberList } =
+      recovered;
     const turn = new Turn(context.clock);
-    const peers = new Peers(context, roster, services);
-    const ranges = new Ranges(context, turn, peers, roster, replicas, replicaParts.layout);
+    const peers = new Peers(context, memberList, services);
+    const ranges = new Ranges(context, turn, peers, memberList, replicas, replicaParts.layout);
     const room = new DiskSpaceMonitor(context, log, peers, ranges);
-    const retention = new Retention(context, { room, roster }, () => {
+    const retention = new Retention(context, { room, memberList }, () => {
       const leader = ranges.get(META_RANGE)?.leader ?? 0;
       return leader === context.self.nodeId || (leader !== 0 && peers.connected(leader));
     });
@@ -200,13 +201,13 @@ export class Node {
     const catalog = new Catalog(
       context,
       ranges,
-      roster,
+      memberList,
       retention,
       records,
-      (node) => liveness.standingOf(node).verdict === 'dead',
+      (node) => liveness.getHealth(node).verdict === 'dead',
     );
     const transactions = new Transactions(context, ranges, peers, room, records);
-    const rangeIds = new RangeIds(context, ranges, peers, roster);
+    const rangeIds = new RangeIds(context, ranges, peers, memberList);
     const splits = new Splits(context, ranges, room, rangeIds);
     const merges = new Merges(context, ranges, records, splits);
     const endedRanges = new SubsumedRanges(context, ranges, log);
@@ -214,7 +215,7 @@ export class Node {
       peers,
       room,
       catalog,
-      roster,
+      memberList,
       ranges,
       tree: options.tree,
     });
@@ -233,19 +234,19 @@ export class Node {
     const requests = new DataExecutor(context, turn, parts, options.onData);
     const snapshots = new Snapshots(context, ranges, peers, endedRanges);
     const sessions = new Sessions(context, services, (...hello) => membership.helloRefusal(...hello));
-    const liveness = new Liveness(context, roster, peers, () =>
+    const liveness = new Liveness(context, memberList, peers, () =>
       measureFacts(options, context.self.diskEpoch, room.space, ranges.values()),
     );
-    const bytesOf = (range: RangeId): number => activity.bytesOf(range);
+    const rangeBytes = (range: RangeId): number => activity.rangeBytes(range);
     const isSmall = (range: RangeId): boolean => smallRanges.has(range);
     const placement = new Placement(context, {
-      roster,
+      memberList,
       ranges,
       peers,
       liveness,
       room,
       records,
-      bytesOf,
+      rangeBytes,
       isSmall,
     });
     const epochs = new DiskEpochs(context, {
@@ -255,7 +256,7 @@ export class Node {
       syncs: () => turnLoop.syncs.count + leaderless.writes,
     });
     const membership = new NodeMembership(context, {
-      roster,
+      memberList,
       identity,
       epochs,
       ranges,
@@ -266,7 +267,7 @@ export class Node {
     });
     const watches = new WatchService(context, ranges, retention, catalog);
     const handOver = new LeadershipTransfer(context, ranges, peers, room, requests, sessions);
-    const births = new ReplicaFactory(replicaParts, log, ranges, unborn);
+    const replicaFactory = new ReplicaFactory(replicaParts, log, ranges, unborn);
     const turnLoop = new TurnLoop(context, turn, {
       log,
       ranges,
@@ -275,7 +276,7 @@ export class Node {
       snapshots,
       room,
       handOver,
-      births,
+      replicaFactory,
       merges,
       endedRanges,
     });
@@ -290,7 +291,7 @@ export class Node {
       transactions,
       peers,
       liveness,
-      new LostNodeRemoval(identity.content.recovery, { roster, ranges, records }),
+      new LostNodeRemoval(identity.content.recovery, { memberList, ranges, records }),
       placement,
       membership,
       epochs,
@@ -298,12 +299,12 @@ export class Node {
       new SplitDecisions(context, ranges, activity, splits),
       smallRanges,
       new MergeDecisions(context, ranges, activity, merges),
-      new LeaderBalance(context, { roster, ranges, peers, liveness, room }),
+      new LeaderBalance(context, { memberList, ranges, peers, liveness, room }),
       snapshots,
-      new RaftMessages(context, log, ranges, snapshots, births),
+      new RaftMessages(context, log, ranges, snapshots, replicaFactory),
       leaderships,
       new ClosedRevisions(context, ranges, peers, leaderships),
-      births,
+      replicaFactory,
       rangeIds,
       splits,
       merges,
@@ -330,7 +331,7 @@ export class Node {
     this.services = services;
     this.ranges = ranges;
     this.leaderless = leaderless;
-    this.#roster = roster;
+    this.#memberList = memberList;
     this.#liveness = liveness;
     this.#records = records;
     this.#peers = peers;
@@ -385,7 +386,7 @@ export class Node {
     const links = [...this.#peers.links.values()];
     return nodeStatus([...this.ranges.values()], {
       isMember: this.#isMember,
-      recordedAddress: this.#roster.record(this.self.nodeId)?.address,
+      recordedAddress: this.#memberList.record(this.self.nodeId)?.address,
       id: this.self.nodeId,
       address: this.address,
       state: life.state,
@@ -405,14 +406,14 @@ export class Node {
   }
 
   get #isMember(): boolean {
-    const record = this.#roster.record(this.self.nodeId);
+    const record = this.#memberList.record(this.self.nodeId);
     return record !== undefined && record.state !== 'joining';
   }
 
   /** The other members, as gossip describes them. */
   peers(): readonly (MemberHealth & { readonly id: NodeId })[] {
-    const others = this.#roster.members.filter(({ id }) => id !== this.self.nodeId);
-    return others.map(({ id }) => ({ id, ...this.#liveness.standingOf(id) }));
+    const others = this.#memberList.members.filter(({ id }) => id !== this.self.nodeId);
+    return others.map(({ id }) => ({ id, ...this.#liveness.getHealth(id) }));
   }
 
   /** How many ranges of the whole cluster lack replicas, as far as this node knows. */
@@ -425,7 +426,7 @@ export class Node {
     return replicationHealth(
       pickNewest<RangeVoters>(this.#records.ranges.values(), local).values(),
       dead,
-      this.#roster.membership,
+      this.#memberList.membership,
     );
   }
 

@@ -77,10 +77,10 @@ class World {
       ranges: { values: () => [].values(), wake: (replica) => this.#turn.wake(replica) },
       requests: { flush: () => undefined },
       snapshots: { request: () => undefined },
-      room: { hasRoomAt: () => true },
-      births: { divided: () => undefined },
+      room: { hasSpaceAt: () => true },
+      replicaFactory: { divided: () => undefined },
       merges: { stepped: () => undefined },
-      endedRanges: { endOf: () => 'unreachable', ended: () => undefined },
+      endedRanges: { findEnd: () => 'unreachable', ended: () => undefined },
       handOver: { check: () => undefined },
     });
   }

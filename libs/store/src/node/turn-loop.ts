@@ -2,7 +2,7 @@ import { asError, type Cancel, Latencies, type NodeId, type RangeId } from '@hol
 import type { Message, Ready } from '@holdfast/raft';
 import { COMPRESSED_LOG_VERSION } from '../log/commands/command.ts';
 import type { NodeLog } from '../log/node-log.ts';
-import type { SubsumedRanges } from '../range/ended-ranges.ts';
+import type { SubsumedRanges } from '../range/subsumed-ranges.ts';
 import type { Merges } from '../control/merge/merges.ts';
 import type { Peers } from '../base/peers/peers.ts';
 import type { RangeDescriptor } from '../range/state/descriptor.ts';
@@ -11,9 +11,9 @@ import type { Replica } from '../range/replica.ts';
 import type { TurnOutput } from '../range/turn-output.ts';
 import type { DataExecutor } from '../serve/requests/data-executor.ts';
 import type { Snapshots } from '../range/snapshot/snapshots.ts';
-import type { ReplicaFactory } from '../range/births.ts';
-import type { DiskSpaceMonitor } from '../control/space/disk-room.ts';
-import type { LeadershipTransfer } from '../control/leadership/hand-over.ts';
+import type { ReplicaFactory } from '../range/replica-factory.ts';
+import type { DiskSpaceMonitor } from '../control/space/disk-space-monitor.ts';
+import type { LeadershipTransfer } from '../control/leadership/leadership-transfer.ts';
 import type { NodeContext } from '../base/node-context.ts';
 import type { Service } from '../base/service.ts';
 import type { Turn } from '../range/turn.ts';
@@ -59,11 +59,11 @@ export interface TurnLoopParts {
   readonly peers: Pick<Peers, 'send' | 'flush'>;
   readonly requests: Pick<DataExecutor, 'flush'>;
   readonly snapshots: Pick<Snapshots, 'request'>;
-  readonly room: Pick<DiskSpaceMonitor, 'hasRoomAt'>;
+  readonly room: Pick<DiskSpaceMonitor, 'hasSpaceAt'>;
   readonly handOver: Pick<LeadershipTransfer, 'check'>;
-  readonly births: Pick<ReplicaFactory, 'divided'>;
+  readonly replicaFactory: Pick<ReplicaFactory, 'divided'>;
   readonly merges: Pick<Merges, 'stepped'>;
-  readonly endedRanges: Pick<SubsumedRanges, 'endOf' | 'ended'>;
+  readonly endedRanges: Pick<SubsumedRanges, 'findEnd' | 'ended'>;
 }
 
 /**
@@ -123,15 +123,15 @@ export class TurnLoop implements TurnOutput<Replica>, Service {
   }
 
   divided(left: Replica, right: RangeDescriptor, given: TransactionState): void {
-    this.#parts.births.divided(left, right, given);
+    this.#parts.replicaFactory.divided(left, right, given);
   }
 
   merging(replica: Replica): void {
     this.#parts.merges.stepped(replica);
   }
 
-  endOf(...end: Parameters<TurnOutput<Replica>['endOf']>): ReturnType<TurnOutput<Replica>['endOf']> {
-    return this.#parts.endedRanges.endOf(...end);
+  findEnd(...end: Parameters<TurnOutput<Replica>['findEnd']>): ReturnType<TurnOutput<Replica>['findEnd']> {
+    return this.#parts.endedRanges.findEnd(...end);
   }
 
   absorbed(left: Replica, right: RangeId): void {
@@ -171,7 +171,7 @@ export class TurnLoop implements TurnOutput<Replica>, Service {
       this.#slow = { group: oldest, offered: new Set() };
     }
     const { offered } = this.#slow;
-    const hasRoom = (node: NodeId): boolean => this.#parts.room.hasRoomAt(node);
+    const hasRoom = (node: NodeId): boolean => this.#parts.room.hasSpaceAt(node);
     let ranges = 0;
     for (const replica of [...oldest.items.map((item) => item.replica), ...this.#held]) {
       const { raft, proposals } = replica;

@@ -12,7 +12,7 @@ import type { HybridClock } from '../base/time/hybrid-clock.ts';
 import type { RangeLocks } from './state/transactions/range-locks.ts';
 import { NO_TRANSACTIONS, type TransactionState } from './state/transactions/range-transactions.ts';
 import { type AppliedMark, markAt, appliedTimeMs } from './state/applied-mark.ts';
-import type { ChangeListener } from './state/change-tap.ts';
+import type { ChangeListener } from './state/change-listener.ts';
 import { hasMember, hasVoter } from './state/conf-state.ts';
 import { readConfRevision } from './state/conf-revision.ts';
 import { createdBy, describedBy, isOutdated } from './state/described-by.ts';
@@ -370,7 +370,7 @@ export class Applier {
     // Without an effect, the neighbour goes on.
     const isEffective = step?.kind === 'absorb' && mergedBy(this.#descriptor, step, 0, false) !== undefined;
     if (!isEffective) return false;
-    const end = out.endOf(left, merging.right, step.index, step.term);
+    const end = out.findEnd(left, merging.right, step.index, step.term);
     // A snapshot of this range will include the other one.
     if (end === 'unreachable') this.#stuck = true;
     return end !== 'reached';

@@ -5,7 +5,7 @@ import {
   SYSTEM_KEYSPACE_ID,
 } from '@holdfast/catalog';
 import { assert, compareBytes, type KeyspaceId, keyspaceId, rangeId, utf8 } from '@holdfast/io';
-import type { Member } from '../base/roster.ts';
+import type { Member } from '../base/member-list.ts';
 import { COMMAND_VERSION_MAX } from '../base/format-version.ts';
 import { ClosedKeyspaces } from './state/closed-keyspaces.ts';
 import type { RangeDescriptor } from './state/descriptor.ts';

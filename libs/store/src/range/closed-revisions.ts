@@ -10,7 +10,7 @@ import {
 import type { NodeContext } from '../base/node-context.ts';
 import type { Service } from '../base/service.ts';
 import type { Peers } from '../base/peers/peers.ts';
-import type { BatchedReadIndex } from './leaderships.ts';
+import type { BatchedReadIndex } from './batched-read-index.ts';
 import type { Ranges } from './ranges.ts';
 
 /** Ticks between two rounds of a node without writes: one second. */

@@ -91,12 +91,12 @@ export class IndexAdmission {
   /** For the current indexes of the range. */
   get costs(): IndexCosts {
     const { indexes } = this.#range.descriptor;
-    if (this.#known?.indexes !== indexes) this.#known = { indexes, costs: this.costsOf(indexes) };
+    if (this.#known?.indexes !== indexes) this.#known = { indexes, costs: this.getCosts(indexes) };
     return this.#known.costs;
   }
 
   /** For some of them. */
-  costsOf(indexes: readonly RangeIndex[]): IndexCosts {
+  getCosts(indexes: readonly RangeIndex[]): IndexCosts {
     return new IndexCosts(this.#parts.tree, this.#parts.pacing, indexes);
   }
 

@@ -137,7 +137,7 @@ export class IndexCosts {
       if (this.#pacing.isOver) yield this.#pacing.wait();
       let own = rowSteps(document);
       if (mayHaveArray) {
-        for (const entry of maker.entriesOf(userKey, document, false)) own += entrySteps(entry.key.length);
+        for (const entry of maker.buildEntries(userKey, document, false)) own += entrySteps(entry.key.length);
         this.#pacing.charge(own + ELEMENT_STEPS * maker.elementsEncoded);
       } else {
         own += entrySteps(userKey.length + Math.min(document.length, fields * ORDERED_BYTES_MAX));

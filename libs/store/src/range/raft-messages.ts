@@ -5,7 +5,7 @@ import type { NodeLog } from '../log/node-log.ts';
 import type { NodeContext } from '../base/node-context.ts';
 import type { Service } from '../base/service.ts';
 import type { Snapshots } from './snapshot/snapshots.ts';
-import type { ReplicaFactory } from './births.ts';
+import type { ReplicaFactory } from './replica-factory.ts';
 import type { Ranges } from './ranges.ts';
 
 /** Receives the Raft messages of other nodes and passes them to their ranges. */
@@ -14,7 +14,7 @@ export class RaftMessages implements Service {
     [FrameType.raftBatch, (from: NodeId, frame: Frame) => this.#receive(from, frame.payload)],
   ] as const;
   readonly #context: Pick<NodeContext, 'life' | 'self'>;
-  readonly #births: Pick<ReplicaFactory, 'early'>;
+  readonly #replicaFactory: Pick<ReplicaFactory, 'early'>;
   readonly #log: Pick<NodeLog, 'takes'>;
   readonly #ranges: Ranges;
   readonly #snapshots: Snapshots;
@@ -24,10 +24,10 @@ export class RaftMessages implements Service {
     log: Pick<NodeLog, 'takes'>,
     ranges: Ranges,
     snapshots: Snapshots,
-    births: Pick<ReplicaFactory, 'early'>,
+    replicaFactory: Pick<ReplicaFactory, 'early'>,
   ) {
     this.#context = context;
-    this.#births = births;
+    this.#replicaFactory = replicaFactory;
     this.#log = log;
     this.#ranges = ranges;
     this.#snapshots = snapshots;
@@ -38,7 +38,7 @@ export class RaftMessages implements Service {
       if (this.#context.life.isOver) return;
       const replica = this.#ranges.get(message.group);
       if (replica === undefined) {
-        this.#births.early(message);
+        this.#replicaFactory.early(message);
         continue;
       }
       // Messages for which the log has no room are dropped like lost ones.

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { RangeLayout } from './range-layout.ts';
 import type { Replica } from './replica.ts';
 
-function replicaOf(id: number, start: string, end: string, isMember = true): Replica {
+function getReplica(id: number, start: string, end: string, isMember = true): Replica {
   const descriptor = {
     id: rangeId(id),
     start: utf8(start),
@@ -21,11 +21,11 @@ it('finds the range of a key, also after a split', () => {
     layout.changed(true);
   };
   const find = (key: string): number | undefined => layout.find(replicas, utf8(key))?.id;
-  put(replicaOf(3, 'm', 'z'), replicaOf(1, 'a', 'm'), replicaOf(9, '', ''));
+  put(getReplica(3, 'm', 'z'), getReplica(1, 'a', 'm'), getReplica(9, '', ''));
   expect(['0', 'a', 'l', 'm', 'zz'].map(find)).toEqual([undefined, 1, 1, 3, undefined]);
-  put(replicaOf(3, 'm', 'p'), replicaOf(4, 'p', 'z'));
+  put(getReplica(3, 'm', 'p'), getReplica(4, 'p', 'z'));
   expect(['o', 'p'].map(find)).toEqual([3, 4]);
   // A replica that is about to leave has the keys of another one.
-  put(replicaOf(5, 'b', 'c', false));
+  put(getReplica(5, 'b', 'c', false));
   expect(find('b')).toBe(1);
 });

@@ -2,7 +2,7 @@ import { equalBytes, type NodeId, type RangeId } from '@holdfast/io';
 import { LostEntriesError, type Message } from '@holdfast/raft';
 import { staleDirectoryError } from '../base/identity.ts';
 import type { CommandVersion } from '../base/format-version.ts';
-import type { MemberList } from '../base/roster.ts';
+import type { MemberList } from '../base/member-list.ts';
 import type { NodeContext } from '../base/node-context.ts';
 import type { Service } from '../base/service.ts';
 import type { Turn } from './turn.ts';
@@ -12,7 +12,7 @@ import { descriptorMarkId, isAbsorbedMark } from './state/applied-mark.ts';
 import { haveCommonKeys, isAbsorbedBy, type RangeDescriptor } from './state/descriptor.ts';
 import type { RangeLayout } from './range-layout.ts';
 import type { Replica } from './replica.ts';
-import { RangeScanner } from './rounds.ts';
+import { RangeScanner } from './range-scanner.ts';
 import { campaignWherePreferred } from './preferred-leader.ts';
 
 /** What {@link Ranges} needs of its node. */
@@ -22,8 +22,8 @@ type RangesContext = Pick<NodeContext, 'life' | 'self' | 'settings' | 'tree'>;
 export class Ranges implements Service {
   readonly #context: RangesContext;
   readonly #turn: Pick<Turn, 'wake'>;
-  readonly #peers: Pick<Peers, 'connected' | 'protocolOf'>;
-  readonly #roster: Pick<MemberList, 'membership'>;
+  readonly #peers: Pick<Peers, 'connected' | 'getProtocol'>;
+  readonly #memberList: Pick<MemberList, 'membership'>;
   readonly #replicas: Map<RangeId, Replica>;
   /** Replicas that need ticks, or that have unfinished work. */
   readonly #awake: Set<Replica>;
@@ -40,15 +40,15 @@ export class Ranges implements Service {
   constructor(
     context: RangesContext,
     turn: Pick<Turn, 'wake'>,
-    peers: Pick<Peers, 'connected' | 'protocolOf'>,
-    roster: Pick<MemberList, 'membership'>,
+    peers: Pick<Peers, 'connected' | 'getProtocol'>,
+    memberList: Pick<MemberList, 'membership'>,
     replicas: ReadonlyMap<RangeId, Replica>,
     layout: RangeLayout,
   ) {
     this.#context = context;
     this.#turn = turn;
     this.#peers = peers;
-    this.#roster = roster;
+    this.#memberList = memberList;
     this.#replicas = new Map(replicas);
     this.#awake = new Set(this.#replicas.values());
     this.#rounds = this.rounds();
@@ -87,7 +87,7 @@ export class Ranges implements Service {
   }
 
   /** The range before this one in the order of keys, if this node has it. */
-  leftOf({ descriptor: { start } }: Replica): Replica | undefined {
+  findLeftNeighbor({ descriptor: { start } }: Replica): Replica | undefined {
     for (const replica of this.values()) if (equalBytes(replica.descriptor.end, start)) return replica;
     return undefined;
   }
@@ -237,6 +237,6 @@ export class Ranges implements Service {
   }
 
   #upgrade(replicas: Iterable<Replica>): void {
-    upgradeCommands(replicas, this.#peers, usableVersion(this.#context.settings, this.#roster));
+    upgradeCommands(replicas, this.#peers, usableVersion(this.#context.settings, this.#memberList));
   }
 }

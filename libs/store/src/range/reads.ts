@@ -36,7 +36,7 @@ export class Reads {
   #nextToken = 1;
   readonly #asked = new TransientMap<number, readonly RangeReadWaiter[]>();
   /** Number of reads in `#asked`. */
-  #askedReads = 0;
+  #requestedReads = 0;
   /** In order of confirmation. */
   #confirmed: ConfirmedRound[] = [];
 
@@ -46,7 +46,7 @@ export class Reads {
 
   /** Whether {@link submit} would request a token. */
   get isDue(): boolean {
-    return this.hasCollected && this.#collected.length >= this.#askedReads * COLLECTED_SHARE;
+    return this.hasCollected && this.#collected.length >= this.#requestedReads * COLLECTED_SHARE;
   }
 
   add(waiter: RangeReadWaiter): void {
@@ -58,7 +58,7 @@ export class Reads {
     if (!this.isDue) return;
     const token = this.#nextToken++;
     this.#asked.set(token, this.#collected);
-    this.#askedReads += this.#collected.length;
+    this.#requestedReads += this.#collected.length;
     this.#collected = [];
     readIndex(token);
   }
@@ -81,7 +81,7 @@ export class Reads {
   #take(token: number): readonly RangeReadWaiter[] {
     const waiters = this.#asked.get(token) ?? [];
     this.#asked.delete(token);
-    this.#askedReads -= waiters.length;
+    this.#requestedReads -= waiters.length;
     return waiters;
   }
 
@@ -104,7 +104,7 @@ export class Reads {
     ];
     this.#collected = [];
     this.#asked.clear();
-    this.#askedReads = 0;
+    this.#requestedReads = 0;
     this.#confirmed = [];
     for (const waiter of waiters) waiter.failed(failure);
   }

@@ -12,7 +12,7 @@ import type { HybridClock } from '../base/time/hybrid-clock.ts';
 import type { RangeLocks } from './state/transactions/range-locks.ts';
 import type { RangeTransactions } from './state/transactions/range-transactions.ts';
 import { type AdmissionParts, IndexAdmission } from './index-admission.ts';
-import type { ReleasedValues } from './state/unique/left-values.ts';
+import type { ReleasedValues } from './state/unique/released-values.ts';
 import type { UniqueRows } from './state/unique/unique-rows.ts';
 import { type AppliedMark, appliedTimeMs } from './state/applied-mark.ts';
 import { Applier } from './applier.ts';
@@ -59,7 +59,7 @@ export class Replica {
   /** Last entry on disk at the last tick. */
   #stable = 0;
   /** The node to which this leader transfers the range, or did when it led last; otherwise 0. */
-  #heir: NodeId | 0 = 0;
+  #transferee: NodeId | 0 = 0;
 
   constructor(parts: {
     readonly raft: Raft;
@@ -194,7 +194,7 @@ export class Replica {
 
   /** The leader or, right after a transfer, the intended one. 0 when unknown. */
   get likelyLeader(): NodeId | 0 {
-    return this.raft.leader === 0 ? this.#heir : this.raft.leader;
+    return this.raft.leader === 0 ? this.#transferee : this.raft.leader;
   }
 
   /** The builder to which the caller adds `ops` ops. They are proposed at the end of the turn. */
@@ -279,7 +279,7 @@ export class Replica {
    */
   turn(out: TurnOutput<Replica>, logIsIdle: boolean): void {
     const { proposals, raft } = this;
-    if (raft.isLeader) this.#heir = raft.transferee;
+    if (raft.isLeader) this.#transferee = raft.transferee;
     // Nothing is proposed during a transfer. Clients are not rejected meanwhile, because this node is the first to know
     // its result.
     const isGivenAway = raft.transferee !== 0;

@@ -21,7 +21,7 @@ export interface TurnOutput<Replica> {
   /** A step of a merge was applied. */
   merging(replica: Replica): void;
   /** Whether `left` can take over the range, whose log must be applied here up to this position. */
-  endOf(left: Replica, right: RangeId, index: number, term: number): 'reached' | 'ahead' | 'unreachable';
+  findEnd(left: Replica, right: RangeId, index: number, term: number): 'reached' | 'ahead' | 'unreachable';
   /** `left` has taken over the range. */
   absorbed(left: Replica, right: RangeId): void;
   /** The peer needs a snapshot of the range; `raft.reportSnapshot` must be called. */

@@ -1,5 +1,5 @@
 import { COMMAND_VERSION_MAX, type CommandVersion, toCommandVersion } from '../base/format-version.ts';
-import type { MemberList } from '../base/roster.ts';
+import type { MemberList } from '../base/member-list.ts';
 import type { Replica } from './replica.ts';
 import type { Peers } from '../base/peers/peers.ts';
 import type { NodeSettings } from '../base/settings.ts';
@@ -12,7 +12,7 @@ import type { NodeSettings } from '../base/settings.ts';
  */
 export function upgradeCommands(
   replicas: Iterable<Replica>,
-  peers: Pick<Peers, 'protocolOf'>,
+  peers: Pick<Peers, 'getProtocol'>,
   versionMax: CommandVersion,
 ): void {
   for (const replica of replicas) {
@@ -20,7 +20,7 @@ export function upgradeCommands(
     const { voters, votersOutgoing, learners, learnersNext } = replica.descriptor.conf;
     const members = [...voters, ...votersOutgoing, ...learners, ...learnersNext];
     const readable = members.reduce<number>(
-      (least, node) => (node === replica.raft.id ? least : Math.min(least, peers.protocolOf(node))),
+      (least, node) => (node === replica.raft.id ? least : Math.min(least, peers.getProtocol(node))),
       versionMax,
     );
     if (readable <= replica.proposals.version) continue;

@@ -15,7 +15,7 @@ export class BoundedNames {
   }
 
   /** The value of the label for this name. Call it for the most important names first. */
-  labelOf(name: string): string {
+  getLabel(name: string): string {
     if (this.#names.has(name)) return name;
     if (this.#names.size >= this.#max) return OTHER_NAMES;
     this.#names.add(name);

@@ -44,7 +44,7 @@ export class SpanExport implements MetricSource {
   readonly #resource: Resource;
   readonly #log: Logger;
   #queued = 0;
-  #isTroubled = false;
+  #isFailing = false;
   /** Wall clock minus `performance.now()`. */
   #wallOffsetMs = performance.timeOrigin;
 
@@ -101,11 +101,11 @@ export class SpanExport implements MetricSource {
 
   /** One line when the collector does not respond, and one when it does again. */
   #tell(error: Error | undefined): void {
-    if (error !== undefined && !this.#isTroubled) {
+    if (error !== undefined && !this.#isFailing) {
       this.#log.warn({ reason: error.message }, 'traces cannot be sent to the collector');
-    } else if (error === undefined && this.#isTroubled)
+    } else if (error === undefined && this.#isFailing)
       this.#log.info('traces are sent to the collector again');
-    this.#isTroubled = error !== undefined;
+    this.#isFailing = error !== undefined;
   }
 
   #readable(span: SpanRecord): ReadableSpan {

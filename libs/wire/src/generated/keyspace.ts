@@ -35,7 +35,7 @@ name(optionalEncoding?:any):string|Uint8Array {
 }
 
 /**
- * 0 raft, 1 async.
+ * 0 raft, 1 leaderless.
  */
 replication():number {
   const offset = this.bb!.__offset(this.bb_pos, 8);

@@ -45,7 +45,7 @@ export function parseExactJson(text: string, bigint = false): unknown {
 
 /** Whether `JSON.parse` would change a number of this valid document. */
 export function losesDigits(text: string): boolean {
-  return LONG_NUMBER.test(text) && !numbersOf(text).every(([source]) => isExact(source));
+  return LONG_NUMBER.test(text) && !findNumbers(text).every(([source]) => isExact(source));
 }
 
 const CHANGED = 'a number in it has more digits than a JavaScript number can hold';
@@ -80,7 +80,7 @@ function withRawNumbers(_name: string, part: unknown): unknown {
 function withExponents(text: string): string {
   let result = '';
   let copied = 0;
-  for (const { 0: source, index } of numbersOf(text)) {
+  for (const { 0: source, index } of findNumbers(text)) {
     const value = Number(source);
     if (!isLargeDouble(value) || String(value) !== source) continue;
     result += text.slice(copied, index) + value.toExponential();
@@ -135,7 +135,7 @@ function rawJson(text: string): unknown {
   return json.rawJSON(text);
 }
 
-function numbersOf(text: string): RegExpExecArray[] {
+function findNumbers(text: string): RegExpExecArray[] {
   const numbers: RegExpExecArray[] = [];
   STRING_OR_NUMBER.lastIndex = 0;
   for (let found = STRING_OR_NUMBER.exec(text); found !== null; found = STRING_OR_NUMBER.exec(text)) {
@@ -161,20 +161,20 @@ function stringEnd(text: string, start: number): number {
  * `0.10000000000000001`.
  */
 function isExact(source: string): boolean {
-  const digits = digitsOf(source);
+  const digits = significantDigits(source);
   if (digits === '') return true;
   const value = Number(source);
   if (!Number.isFinite(value)) return false;
-  if (digitsOf(String(value)) === digits) return true;
+  if (significantDigits(String(value)) === digits) return true;
   return (
     !INTEGER.test(source) &&
     digits.length <= DIGITS_MAX &&
-    digitsOf(value.toPrecision(digits.length)) === digits
+    significantDigits(value.toPrecision(digits.length)) === digits
   );
 }
 
 /** The significant digits of a number. */
-function digitsOf(number: string): string {
+function significantDigits(number: string): string {
   const digits = number.replace(/e.*$/i, '').replaceAll(/[-.]/g, '');
   let start = 0;
   let end = digits.length;

@@ -221,7 +221,7 @@ export type Keyspace = {
      */
     state: 'active' | 'deleting';
     replication: 'raft' | {
-        mode: 'async';
+        mode: 'leaderless';
         factor: number;
         write: number;
         read: number;
@@ -452,7 +452,7 @@ export type DeleteKeyData = {
         /**
          * Return in `Holdfast-Existed` whether the key had a value before. Costs a read.
          */
-        'Holdfast-Tell-Existed'?: 'true';
+        'Holdfast-Return-Existed'?: 'true';
         /**
          * In a leaderless keyspace: a revision that the writer has seen. The new one is above it, so that own writes keep their order at any replica.
          */
@@ -819,7 +819,7 @@ export type PutKeyData = {
         /**
          * Return in `Holdfast-Existed` whether the key had a value before. Costs a read.
          */
-        'Holdfast-Tell-Existed'?: 'true';
+        'Holdfast-Return-Existed'?: 'true';
         /**
          * In a leaderless keyspace: a revision that the writer has seen. The new one is above it, so that own writes keep their order at any replica.
          */
@@ -2525,10 +2525,13 @@ export type ListKeyspacesResponse = ListKeyspacesResponses[keyof ListKeyspacesRe
 export type CreateKeyspaceData = {
     body: {
         /**
-         * `raft`, the default: strong. With mode `async`, a leaderless keyspace: any replica accepts reads and writes. A keyspace keeps its kind.
+         * `raft`, the default: strong. In mode `leaderless`, any replica accepts reads and writes. A keyspace keeps its kind.
          */
         replication?: 'raft' | {
-            mode: 'async';
+            /**
+             * `async` is a synonym. Responses always say `leaderless`.
+             */
+            mode: 'leaderless' | 'async';
             /**
              * Copies of each value. Default 3.
              */
@@ -3009,10 +3012,13 @@ export type GetKeyspaceResponse = GetKeyspaceResponses[keyof GetKeyspaceResponse
 export type UpdateKeyspaceData = {
     body: {
         /**
-         * `raft`, the default: strong. With mode `async`, a leaderless keyspace: any replica accepts reads and writes. A keyspace keeps its kind.
+         * `raft`, the default: strong. In mode `leaderless`, any replica accepts reads and writes. A keyspace keeps its kind.
          */
         replication?: 'raft' | {
-            mode: 'async';
+            /**
+             * `async` is a synonym. Responses always say `leaderless`.
+             */
+            mode: 'leaderless' | 'async';
             /**
              * Copies of each value. Default 3.
              */

@@ -41,7 +41,7 @@ export class HoldfastDriver implements Driver {
   async #createKeyspace(): Promise<void> {
     for (let tries = 1; ; tries++) {
       try {
-        await this.#client.keyspaces.create(LEADERLESS, { replication: { mode: 'async' } });
+        await this.#client.keyspaces.create(LEADERLESS, { replication: { mode: 'leaderless' } });
         return;
       } catch (error) {
         // A new cluster enables its newest formats in the first seconds.

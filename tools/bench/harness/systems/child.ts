@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Child, type Command, HopelessError, type Server, until } from '@holdfast/launcher';
+import { Child, type Command, UnrecoverableError, type Server, until } from '@holdfast/launcher';
 
 /** A server that does not come up within this time is given up. */
 const START_MS_MAX = 60_000;
@@ -34,7 +34,7 @@ export async function waitUntil(
   try {
     await until(`${what} is ready`, START_MS_MAX, () => {
       const ended = children.find(({ running }) => !running);
-      if (ended !== undefined) throw new HopelessError(`${ended.name} has ended`);
+      if (ended !== undefined) throw new UnrecoverableError(`${ended.name} has ended`);
       return check();
     });
   } catch (error) {

@@ -8,7 +8,7 @@ import { z } from 'zod';
 import { JOBS } from '../../tokens.ts';
 import type { Jobs } from '../jobs.ts';
 import { JOB_ID, JOB_STATES, type JobRecord } from '../record/job-record.ts';
-import { CHANGE_PROBLEMS, listOf, MISSING, PROBLEMS } from './job-docs.ts';
+import { CHANGE_PROBLEMS, listSchema, MISSING, PROBLEMS } from './job-docs.ts';
 import { jobJson, type JobJson, jobSchema, newJobSchema } from './job-schema.ts';
 
 const PAGE_MAX = 200;
@@ -67,7 +67,7 @@ export class JobController {
     responses: {
       ...PROBLEMS,
       400: problem('The request is malformed.'),
-      200: success('The jobs.', listOf('jobs', ref('Job'), { next: text })),
+      200: success('The jobs.', listSchema('jobs', ref('Job'), { next: text })),
     },
   })
   async list(

@@ -12,7 +12,7 @@ export const CHANGE_PROBLEMS: Json = {
 };
 export const MISSING: Json = { 404: problem('There is none, or the caller may not see it.') };
 
-export const listOf = (name: string, items: Json, more: Json = {}): Json => ({
+export const listSchema = (name: string, items: Json, more: Json = {}): Json => ({
   type: 'object',
   required: [name],
   properties: { [name]: { type: 'array', items }, ...more },

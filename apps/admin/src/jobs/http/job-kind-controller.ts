@@ -5,7 +5,7 @@ import { Controller, Get, Inject } from '@nestjs/common';
 import { z } from 'zod';
 import { JOBS } from '../../tokens.ts';
 import type { Jobs } from '../jobs.ts';
-import { listOf, PROBLEMS } from './job-docs.ts';
+import { listSchema, PROBLEMS } from './job-docs.ts';
 
 interface KindJson {
   readonly name: string;
@@ -30,7 +30,7 @@ export class JobKindController {
       ...PROBLEMS,
       200: success(
         'The kinds; `parameters` is the JSON Schema of what a kind takes.',
-        listOf('kinds', {
+        listSchema('kinds', {
           type: 'object',
           required: ['name', 'description', 'parameters'],
           properties: { name: text, description: text, parameters: { type: 'object' } },

@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { JOBS } from '../../tokens.ts';
 import type { Jobs } from '../jobs.ts';
 import { newScheduleSchema, scheduleNameSchema } from '../schedule/schedule-record.ts';
-import { CHANGE_PROBLEMS, listOf, MISSING, PROBLEMS } from './job-docs.ts';
+import { CHANGE_PROBLEMS, listSchema, MISSING, PROBLEMS } from './job-docs.ts';
 import { scheduleJson, type ScheduleJson, scheduleSchema } from './job-schema.ts';
 
 const named = z.object({ name: scheduleNameSchema });
@@ -24,7 +24,7 @@ export class ScheduleController {
     operationId: 'listSchedules',
     summary: 'List schedules',
     parameters: [REQUEST_ID],
-    responses: { ...PROBLEMS, 200: success('By name.', listOf('schedules', ref('Schedule'))) },
+    responses: { ...PROBLEMS, 200: success('By name.', listSchema('schedules', ref('Schedule'))) },
   })
   async list(@CurrentCaller() caller: Caller): Promise<{ readonly schedules: readonly ScheduleJson[] }> {
     return { schedules: (await this.jobs.schedules(caller)).map(scheduleJson) };

@@ -99,7 +99,7 @@ it('leaves out leaderless keyspaces, and one that is deleted meanwhile', async (
           id,
           name: `k${id}`,
           state: 'active',
-          replication: id === 8 ? { mode: 'async' } : 'raft',
+          replication: id === 8 ? { mode: 'leaderless' } : 'raft',
         })),
     },
   } as unknown as Client;

@@ -60,17 +60,17 @@ export class BullmqQueue implements JobQueue {
     connectMs = CONNECT_MS_MAX,
   ): Promise<BullmqQueue> {
     const client = /^postgres(ql)?:/.test(url) ? onPostgres(url, name) : onRedis(url, name);
-    let trouble = 'no answer';
+    let lastFailure = 'no answer';
     client.queue.on('error', (error) => {
-      trouble = error.message;
-      log.warn({ reason: trouble }, 'the queue has a problem');
+      lastFailure = error.message;
+      log.warn({ reason: lastFailure }, 'the queue has a problem');
     });
     const ready = client.queue.waitUntilReady().then(() => true);
     const isReady = await Promise.race([ready, sleep(connectMs, false, { ref: false })]);
     if (isReady) return new BullmqQueue(client, log);
     ready.catch(() => undefined);
     client.queue.close().catch(() => undefined);
-    throw new Error(`HOLDFAST_QUEUE_URL: the server is not reached within ${connectMs} ms: ${trouble}`);
+    throw new Error(`HOLDFAST_QUEUE_URL: the server is not reached within ${connectMs} ms: ${lastFailure}`);
   }
 
   private constructor(client: Client, log: Logger) {

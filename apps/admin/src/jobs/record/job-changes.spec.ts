@@ -3,13 +3,13 @@ import { HoldfastError } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
 import {
   ATTEMPTS_MAX,
-  cancelAsked,
+  cancelRequested,
   claimed,
   failed,
   finished,
   givenBack,
   newJob,
-  retryAsked,
+  retryRequested,
 } from './job-changes.ts';
 import { JOB_ID, newJobId } from './job-record.ts';
 
@@ -57,22 +57,22 @@ describe('a job', () => {
   });
 
   it('is cancelled at once while it waits, and by its process while it runs', () => {
-    expect(cancelAsked(waiting, 5)).toMatchObject({ state: 'cancelled', endedAtMs: 5 });
+    expect(cancelRequested(waiting, 5)).toMatchObject({ state: 'cancelled', endedAtMs: 5 });
     const running = claimed(waiting, 'a', 0);
-    expect(cancelAsked(running, 5)).toMatchObject({ state: 'running', isCancelled: true });
+    expect(cancelRequested(running, 5)).toMatchObject({ state: 'running', isCancelled: true });
     const done = finished(running, 1, 6);
-    expect(cancelAsked(done, 7)).toBe(done);
+    expect(cancelRequested(done, 7)).toBe(done);
   });
 
   it('runs again from its checkpoint when that is asked for', () => {
     const running = { ...claimed(waiting, 'a', 0), checkpoint: { at: 3 } };
     const over = failed(running, new HoldfastError('HF_BAD_REQUEST'), 0, random);
-    expect(retryAsked(over, 9)).toMatchObject({
+    expect(retryRequested(over, 9)).toMatchObject({
       state: 'waiting',
       dueAtMs: 9,
       attempts: 0,
       checkpoint: { at: 3 },
     });
-    expect(() => retryAsked(running, 9)).toThrow(/running/);
+    expect(() => retryRequested(running, 9)).toThrow(/running/);
   });
 });

@@ -45,13 +45,13 @@ export function cancelled(job: JobRecord, nowMs: number): JobRecord {
 }
 
 /** Ends a waiting job immediately. A running one ends when its process reads the change. Completed jobs stay unchanged. */
-export function cancelAsked(job: JobRecord, nowMs: number): JobRecord {
+export function cancelRequested(job: JobRecord, nowMs: number): JobRecord {
   if (!isOpen(job)) return job;
   return job.state === 'waiting' ? cancelled(job, nowMs) : { ...job, isCancelled: true };
 }
 
 /** Schedules a failed job again from its checkpoint. @throws HoldfastError HF_CONFLICT when it has not failed. */
-export function retryAsked(job: JobRecord, nowMs: number): JobRecord {
+export function retryRequested(job: JobRecord, nowMs: number): JobRecord {
   const { endedAtMs: _, isCancelled: _cancelled, ...rest } = job;
   if (job.state === 'waiting') return { ...job, dueAtMs: nowMs };
   if (job.state === 'failed' || job.state === 'cancelled') {

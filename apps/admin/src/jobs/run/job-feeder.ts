@@ -2,18 +2,18 @@ import { asError, type Cancel, type Clock } from '@holdfast/io';
 import type { Logger } from '@holdfast/telemetry';
 import type { JobKinds } from '../kinds/job-kind.ts';
 import type { JobQueue } from '../queue/job-queue.ts';
-import { cancelAsked } from '../record/job-changes.ts';
+import { cancelRequested } from '../record/job-changes.ts';
 import { isOpen } from '../record/job-record.ts';
 import type { JobStore, OpenJob } from '../record/job-store.ts';
 import type { ScheduleStore } from '../schedule/schedule-store.ts';
 import type { JobRunner } from './job-runner.ts';
 
 /** Longest interval between two checks, in milliseconds. Not shorter, because each check wakes an idle range. */
-const LOOK_MS_MAX = 60_000;
+const POLL_INTERVAL_MS_MAX = 60_000;
 /** Longest interval while jobs are due or running, in milliseconds, so that those of a revoked key end soon. */
-const BUSY_LOOK_MS_MAX = 5000;
+const BUSY_POLL_INTERVAL_MS_MAX = 5000;
 /** Delay after a failed check. */
-const FAILED_LOOK_MS = 1000;
+const RETRY_DELAY_MS = 1000;
 
 export interface JobFeederParts {
   readonly store: JobStore;
@@ -35,8 +35,8 @@ export interface JobFeederParts {
 export class JobFeeder {
   readonly #parts: JobFeederParts;
   #timer: Cancel | undefined;
-  #isLooking = false;
-  #isAsked = false;
+  #isPolling = false;
+  #isRequested = false;
   #isClosed = false;
   /** Reason of the last failed attempt, which is logged once; empty after a success. */
   #failure = '';
@@ -47,8 +47,8 @@ export class JobFeeder {
 
   /** Checks immediately, after a change. */
   wake(): void {
-    this.#isAsked = true;
-    if (!this.#isLooking) this.#lookIn(0);
+    this.#isRequested = true;
+    if (!this.#isPolling) this.#schedulePoll(0);
   }
 
   close(): void {
@@ -56,15 +56,15 @@ export class JobFeeder {
     this.#timer?.();
   }
 
-  #lookIn(delayMs: number): void {
+  #schedulePoll(delayMs: number): void {
     this.#timer?.();
-    if (!this.#isClosed) this.#timer = this.#parts.clock.schedule(delayMs, () => void this.#look());
+    if (!this.#isClosed) this.#timer = this.#parts.clock.schedule(delayMs, () => void this.#poll());
   }
 
-  async #look(): Promise<void> {
-    this.#isLooking = true;
-    this.#isAsked = false;
-    let nextMs = FAILED_LOOK_MS;
+  async #poll(): Promise<void> {
+    this.#isPolling = true;
+    this.#isRequested = false;
+    let nextMs = RETRY_DELAY_MS;
     try {
       nextMs = await this.#feed();
       this.#failure = '';
@@ -74,9 +74,9 @@ export class JobFeeder {
         this.#parts.log.warn({ reason }, 'jobs cannot be read now');
       this.#failure = reason;
     } finally {
-      this.#isLooking = false;
+      this.#isPolling = false;
     }
-    this.#lookIn(this.#isAsked ? 0 : nextMs);
+    this.#schedulePoll(this.#isRequested ? 0 : nextMs);
   }
 
   /** @returns milliseconds until the next check */
@@ -96,8 +96,8 @@ export class JobFeeder {
     const later = [nextAtMs, ...open.map(({ dueAtMs }) => dueAtMs)].filter((atMs) => atMs > nowMs);
     const waits = later.map((atMs) => atMs - nowMs);
     // Check again after the lease: it can expire, and the queue can lose jobs.
-    if (open.some(({ dueAtMs }) => dueAtMs <= nowMs)) waits.push(leaseMs, BUSY_LOOK_MS_MAX);
-    return Math.min(LOOK_MS_MAX, ...waits);
+    if (open.some(({ dueAtMs }) => dueAtMs <= nowMs)) waits.push(leaseMs, BUSY_POLL_INTERVAL_MS_MAX);
+    return Math.min(POLL_INTERVAL_MS_MAX, ...waits);
   }
 
   /** Cancels the jobs of revoked keys. Returns the jobs that are still open. */
@@ -109,7 +109,7 @@ export class JobFeeder {
       if (createdBy !== undefined && (await isRevoked(createdBy))) {
         // Another caller may have retried the job in the meantime.
         const job = await store.change(id, (now) =>
-          now.createdBy === createdBy ? cancelAsked(now, clock.wallMs()) : now,
+          now.createdBy === createdBy ? cancelRequested(now, clock.wallMs()) : now,
         );
         log.warn({ job: id, key: createdBy }, 'a job is cancelled because its API key is no longer valid');
         runner.poke(id);

@@ -117,12 +117,12 @@ export class RunningJob implements JobContext {
 
   async #update(rule: (job: JobRecord) => JobRecord): Promise<void> {
     const { claim, clock, leaseMs, log } = this.#parts;
-    const askedAtMs = clock.monotonicMs();
+    const requestedAtMs = clock.monotonicMs();
     const hasProgress = this.#isChanged;
     this.#isChanged = false;
     try {
       const job = await claim.update((before) => rule(hasProgress ? this.latest(before) : before));
-      this.#renewedAtMs = askedAtMs;
+      this.#renewedAtMs = requestedAtMs;
       if (job.isCancelled === true) this.stop('cancelled');
     } catch (error) {
       // The lease began after the last renewal was sent, so no other process can have claimed the job before this time.

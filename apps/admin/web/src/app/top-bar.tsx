@@ -1,5 +1,5 @@
 import { key, signOut } from '../api/session.ts';
-import { connection, state, trouble } from '../live/live.ts';
+import { connection, state, lastFailure } from '../live/live.ts';
 import { timeOfDay } from '../parts/format.ts';
 import { Icon } from '../parts/icon.tsx';
 import { go, past, show, span, SPANS, type View, view, VIEWS } from './address.ts';
@@ -118,7 +118,7 @@ function Connection() {
     <span
       class={`connection ${isLost ? 'lost' : ''}`}
       role="status"
-      title={isLost ? `${trouble.value}. Trying again.` : ''}
+      title={isLost ? `${lastFailure.value}. Trying again.` : ''}
     >
       {text}
     </span>

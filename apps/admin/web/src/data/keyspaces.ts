@@ -8,10 +8,10 @@ export interface KeyspaceInfo {
 }
 
 export const keyspaces = signal<readonly KeyspaceInfo[]>([]);
-let isAsked = false;
+let isRequested = false;
 
 export async function loadKeyspaces(): Promise<void> {
-  isAsked = true;
+  isRequested = true;
   const answer = (await (await request('v1/gateway/keyspaces')).json()) as {
     readonly keyspaces: readonly KeyspaceInfo[];
   };
@@ -22,6 +22,6 @@ export async function loadKeyspaces(): Promise<void> {
 export function keyspaceName(id: number): string {
   if (id === 0) return '(system)';
   const known = keyspaces.value.find((one) => one.id === id)?.name;
-  if (known === undefined && !isAsked) loadKeyspaces().catch(() => undefined);
+  if (known === undefined && !isRequested) loadKeyspaces().catch(() => undefined);
   return known ?? `#${id}`;
 }

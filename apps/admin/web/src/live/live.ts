@@ -17,7 +17,7 @@ const RETRY_MS = 1000;
 
 export const connection = signal<'connecting' | 'live' | 'lost'>('connecting');
 /** The reason for a missing connection. */
-export const trouble = signal('');
+export const lastFailure = signal('');
 export const state = signal<ClusterState | undefined>(undefined);
 export const ranges = signal<readonly RangeRow[]>([]);
 /** The newest first. */
@@ -86,7 +86,7 @@ async function follow(query: string, signal: AbortSignal): Promise<void> {
       continue;
     } catch (error) {
       if (signal.aborted) return;
-      trouble.value = error instanceof Error ? error.message : String(error);
+      lastFailure.value = error instanceof Error ? error.message : String(error);
       if (error instanceof RequestError && (error.status === 401 || error.status === 403)) {
         isRefused.value = true;
         return;

@@ -32,14 +32,14 @@ export function RangesView() {
   const rows = orderedRanges(ranges.value, sort, find);
   const box = useRef<HTMLDivElement>(null);
   const seen = useSignal({ top: 0, height: 800 });
-  const look = (): void => {
+  const poll = (): void => {
     const { scrollTop = 0, clientHeight = 800 } = box.current ?? {};
     seen.value = { top: scrollTop, height: clientHeight };
   };
   useEffect(() => {
-    look();
-    addEventListener('resize', look);
-    return () => removeEventListener('resize', look);
+    poll();
+    addEventListener('resize', poll);
+    return () => removeEventListener('resize', poll);
   }, []);
   const first = Math.max(0, Math.floor(seen.value.top / ROW_HEIGHT) - SPARE_ROWS);
   const last = Math.ceil((seen.value.top + seen.value.height) / ROW_HEIGHT) + SPARE_ROWS;
@@ -73,7 +73,7 @@ export function RangesView() {
           </span>
         ))}
       </div>
-      <div ref={box} class="scroll tall" onScroll={look} tabIndex={0}>
+      <div ref={box} class="scroll tall" onScroll={poll} tabIndex={0}>
         <table class="fixed" aria-rowcount={rows.length}>
           <thead>
             <tr>

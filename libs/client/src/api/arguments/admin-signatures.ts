@@ -89,7 +89,7 @@ export const CLUSTER: Signatures<Cluster> = {
   record: rejects(),
   status: rejects(),
   ranges: throws(),
-  placementOf: rejects({ range: id }),
+  getPlacement: rejects({ range: id }),
   split: rejects({ keyspace: nameOrId, key: rangeBound, options: callOptions }),
   merge: rejects({ keyspace: nameOrId, key: rangeBound, options: callOptions }),
   move: rejects({ range: id, nodes: ids }),

@@ -28,7 +28,7 @@ function rangesWith(keys: readonly string[], rowsOf: () => number): Transport {
       isFirst(start) ? [part(start, bound, 1), part(bound, end, 2)] : [part(start, end, 2)],
     submit({ key, endKey = EMPTY_BYTES, value = EMPTY_BYTES }, sink, tag) {
       const question = decodeQueryRequest(value);
-      if (question.ask !== 'page') throw new Error(`the question is ${question.ask}`);
+      if (question.kind !== 'page') throw new Error(`the question is ${question.kind}`);
       const { resume, rowsMax } = question;
       const isInFirst = isFirst(key);
       const after = String.fromCharCode(...(resume?.position.key ?? question.after ?? []));

@@ -1,9 +1,9 @@
 import { ERROR_CODES, ERRORS, type Outcome } from '@holdfast/wire';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { chooseRetry, isSafeToResend, type RetryQuestion } from './retry-policy.ts';
+import { chooseRetry, isSafeToResend, type RetryInput } from './retry-policy.ts';
 
-const question = (more: Partial<RetryQuestion>): RetryQuestion => ({
+const question = (more: Partial<RetryInput>): RetryInput => ({
   code: 'HF_OVERLOADED',
   outcome: 'not_applied',
   write: true,
@@ -17,7 +17,7 @@ const question = (more: Partial<RetryQuestion>): RetryQuestion => ({
 });
 
 describe('chooseRetry', () => {
-  it.each<[string, Partial<RetryQuestion>, unknown]>([
+  it.each<[string, Partial<RetryInput>, unknown]>([
     ['a write that was not applied', {}, { kind: 'retry', delayMs: 10 }],
     ['the wait that the node asks for', { retryAfterMs: 50 }, { kind: 'retry', delayMs: 60 }],
     [

@@ -1,7 +1,7 @@
 import { ERRORS, type ErrorCode, type Outcome } from '@holdfast/wire';
 
 /** The state after a failed attempt. */
-export interface RetryQuestion {
+export interface RetryInput {
   readonly code: ErrorCode;
   /** The outcome of this attempt. */
   readonly outcome: Outcome;
@@ -42,7 +42,7 @@ export function isSafeToResend(write: boolean, outcome: Outcome, idempotent: boo
  * Decides between a retry and failure, by safety, usefulness and time. A wait that exceeds the deadline is not started,
  * so that the caller gets the actual reason early.
  */
-export function chooseRetry(question: RetryQuestion): RetryChoice {
+export function chooseRetry(question: RetryInput): RetryChoice {
   if (!ERRORS[question.code].retryable) return NOT_RETRYABLE;
   if (!isSafeToResend(question.write, question.outcome, question.idempotent)) return UNSAFE;
   // An overload ends by itself, and the operation has not begun: only the deadline and the retry budget count.

@@ -45,7 +45,11 @@ export class SyncThread {
     this.#port.unref();
     this.#worker.postMessage(port2, [port2]);
     try {
-      this.#resultOf(this.#wait(0, START_MS_MAX + deadlineMs), 'not_applied', 'no client within its time');
+      this.#unwrapResult(
+        this.#wait(0, START_MS_MAX + deadlineMs),
+        'not_applied',
+        'no client within its time',
+      );
     } catch (error) {
       this.close();
       throw error;
@@ -64,7 +68,7 @@ export class SyncThread {
     this.#send({ id, keyspace, call });
     const reply = this.#wait(id, deadlineMs + GRACE_MS);
     const outcome = call.name === 'get' || call.name === 'scan' ? 'not_applied' : 'unknown';
-    return this.#resultOf(
+    return this.#unwrapResult(
       reply,
       outcome,
       'the thread of the client does not answer',
@@ -106,7 +110,7 @@ export class SyncThread {
     }
   }
 
-  #resultOf(reply: SyncReply | 'ended' | undefined, outcome: Outcome, silence: string): unknown {
+  #unwrapResult(reply: SyncReply | 'ended' | undefined, outcome: Outcome, silence: string): unknown {
     if (reply === 'ended') {
       throw new HoldfastError('HF_CANCELLED', { outcome, detail: 'the thread of the client has ended' });
     }

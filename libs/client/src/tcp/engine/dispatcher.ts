@@ -10,7 +10,7 @@ import { anyReplica, sameFollower } from './any-replica.ts';
 import type { EngineOptions } from './engine-options.ts';
 import { Leaders, type LeadersHost } from './leaders.ts';
 import type { LinkTable } from './link-table.ts';
-import { asksKnownRange } from './lookup.ts';
+import { asksKnownRange } from './broadcast-lookup.ts';
 import { RangeMapAge } from './map-age.ts';
 import { MapSource, type MapSourceHost } from './map-source.ts';
 import type { PendingOp } from './pending-op.ts';
@@ -59,18 +59,18 @@ export class Dispatcher implements LeadersHost, MapSourceHost {
   dispatch(op: PendingOp): void {
     const { map } = this.router;
     if (map === undefined) {
-      op.mapAsks++;
+      op.mapRequests++;
       this.#mapSource.wait(op);
       return;
     }
     const miss = this.router.resolve(op);
     // No node sees a refused operation, so none would report that the name now belongs to another kind of keyspace.
-    if (miss === 'HF_UNSUPPORTED' && op.mapAsks === 0 && op.findKeyspaceAnew()) {
+    if (miss === 'HF_UNSUPPORTED' && op.mapRequests === 0 && op.findKeyspaceAnew()) {
       this.wantMap(op, 'the keyspace may have been replaced');
       return;
     }
     const refusal =
-      miss === 'range-id' && asksKnownRange(op) ? 'HF_WRONG_RANGE' : routingRefusal(miss, op.mapAsks);
+      miss === 'range-id' && asksKnownRange(op) ? 'HF_WRONG_RANGE' : routingRefusal(miss, op.mapRequests);
     if (refusal !== undefined) {
       const detail = miss === 'HF_UNSUPPORTED' ? { detail: NOT_LEADERLESS } : {};
       this.#pending.fail(op, new HoldfastError(refusal, detail));
@@ -142,21 +142,21 @@ export class Dispatcher implements LeadersHost, MapSourceHost {
   }
 
   /** Dispatches the operation again after a short delay. */
-  dispatchLater(op: PendingOp, trouble: string): void {
-    op.lastTrouble = trouble;
+  dispatchLater(op: PendingOp, lastFailure: string): void {
+    op.lastError = lastFailure;
     this.#pending.wakeIn(op, fullJitterMs(RETRY_MS, Math.min(op.attempts + 1, 3), this.random));
   }
 
   /** The operation needs another map than the current one. */
-  wantMap(op: PendingOp, trouble: string): void {
-    op.lastTrouble = trouble;
-    op.mapAsks++;
-    if (op.mapAsks === 1) {
+  wantMap(op: PendingOp, lastFailure: string): void {
+    op.lastError = lastFailure;
+    op.mapRequests++;
+    if (op.mapRequests === 1) {
       this.#mapSource.wait(op);
       return;
     }
     op.wantsMap = true;
-    this.#pending.wakeIn(op, fullJitterMs(RETRY_MS, op.mapAsks - 2, this.random));
+    this.#pending.wakeIn(op, fullJitterMs(RETRY_MS, op.mapRequests - 2, this.random));
   }
 
   /** The delay before the next attempt of an operation has passed. */
@@ -230,7 +230,7 @@ export class Dispatcher implements LeadersHost, MapSourceHost {
 
   // For leaders and the source of the map.
 
-  linkOf(node: NodeId): NodeLink | undefined {
+  getLink(node: NodeId): NodeLink | undefined {
     return this.#links.of(node);
   }
 

@@ -29,14 +29,14 @@ import type { NodeLink } from '../link/node-link.ts';
 import type { ClientObserver } from '../../base/observer.ts';
 import type { Router } from '../routing/router.ts';
 import { Watches, type WatchesHost } from '../watch/watches.ts';
-import { OpResponse } from './answer.ts';
+import { OpResponse } from './op-response.ts';
 import { Dispatcher } from './dispatcher.ts';
 import type { EngineOptions } from './engine-options.ts';
 import type { HedgeTarget } from './hedged-reads.ts';
 import { closedError, FATAL } from '../../base/error-classification.ts';
 import { deadlineError, PendingOps } from './pending-ops.ts';
 import { LinkTable } from './link-table.ts';
-import { BroadcastLookup, type LookupHost } from './lookup.ts';
+import { BroadcastLookup, type LookupHost } from './broadcast-lookup.ts';
 import type { PendingOp } from './pending-op.ts';
 import { Readiness } from '../../base/readiness.ts';
 import { validateOperation } from '../../base/refusal.ts';
@@ -68,7 +68,7 @@ export class Engine implements HedgeTarget, LinkOwner<NodeLink>, LookupHost, Wat
   #flushPlanned = false;
   #clusterId: Uint8Array;
   #closed = false;
-  #lastTrouble: HoldfastError | undefined;
+  #lastError: HoldfastError | undefined;
   /** Called when the first map has arrived, or the client has failed. */
   readonly #readiness = new Readiness();
 
@@ -93,11 +93,11 @@ export class Engine implements HedgeTarget, LinkOwner<NodeLink>, LookupHost, Wat
     return this.#pending.count;
   }
 
-  get lastTrouble(): HoldfastError | undefined {
-    return this.#lastTrouble;
+  get lastError(): HoldfastError | undefined {
+    return this.#lastError;
   }
 
-  get sight(): ClusterTopology {
+  get topology(): ClusterTopology {
     const links = [...this.#links.all()];
     return {
       cluster: Array.from(this.#clusterId, (byte) => byte.toString(16).padStart(2, '0')).join(''),
@@ -124,7 +124,7 @@ export class Engine implements HedgeTarget, LinkOwner<NodeLink>, LookupHost, Wat
     const everywhere = operation.kind === OpKind.lookup && operation.range === undefined;
     if (!everywhere || this.#closed || validateOperation(operation) !== undefined)
       return this.submitTo(operation, sink, tag);
-    return new BroadcastLookup(this, operation, sink, tag, this.#deadlineOf(operation));
+    return new BroadcastLookup(this, operation, sink, tag, this.#resolveDeadline(operation));
   }
 
   /** Submits to one range. @param avoid a node that must not answer a weak read; 0 = none */
@@ -137,7 +137,7 @@ export class Engine implements HedgeTarget, LinkOwner<NodeLink>, LookupHost, Wat
       return undefined;
     }
     const nowMs = this.clock.monotonicMs();
-    const op = this.#pending.begin(operation, sink, tag, nowMs, this.#deadlineOf(operation), avoid);
+    const op = this.#pending.begin(operation, sink, tag, nowMs, this.#resolveDeadline(operation), avoid);
     op.trace ??= this.#options.trace?.();
     this.#dispatcher.begin(op, nowMs);
     return op;
@@ -195,7 +195,7 @@ export class Engine implements HedgeTarget, LinkOwner<NodeLink>, LookupHost, Wat
     this.#watches.linkDown(link);
     this.#dispatcher.linkDown(link);
     if (this.#closed) return;
-    this.#lastTrouble = reason;
+    this.#lastError = reason;
     if (reason.code === 'HF_WRONG_NODE') this.#dispatcher.refreshMap();
     if (this.#router.map === undefined && FATAL.has(reason.code)) {
       this.#readiness.settle(reason);
@@ -217,7 +217,7 @@ export class Engine implements HedgeTarget, LinkOwner<NodeLink>, LookupHost, Wat
     this.clock.defer(this.#flush);
   }
 
-  linkOf(node: NodeId): NodeLink | undefined {
+  getLink(node: NodeId): NodeLink | undefined {
     return this.#links.of(node);
   }
 
@@ -225,7 +225,7 @@ export class Engine implements HedgeTarget, LinkOwner<NodeLink>, LookupHost, Wat
 
   mapArrived(link: NodeLink, content: WireRangeMap): void {
     if (this.#dispatcher.install(link, content)) {
-      this.#lastTrouble = undefined;
+      this.#lastError = undefined;
       this.#readiness.settle(undefined);
     }
     if (this.#router.map === undefined) this.#dispatcher.mapFailed(link);
@@ -285,8 +285,8 @@ export class Engine implements HedgeTarget, LinkOwner<NodeLink>, LookupHost, Wat
     if (batch !== undefined && nowMs - batch.sentAtMs >= SLOW_ANSWER_MS) {
       if (!batch.link.hasAnsweredSince(batch.sentAtMs)) batch.link.breaker.failed(nowMs, false);
     }
-    const noMap = op.lastTrouble === '' && this.#router.map === undefined;
-    this.#pending.fail(op, deadlineError(op, noMap ? (this.#lastTrouble?.message ?? '') : op.lastTrouble));
+    const noMap = op.lastError === '' && this.#router.map === undefined;
+    this.#pending.fail(op, deadlineError(op, noMap ? (this.#lastError?.message ?? '') : op.lastError));
   }
 
   /** Called at the end of a turn: all links with queued operations send them. */
@@ -300,7 +300,7 @@ export class Engine implements HedgeTarget, LinkOwner<NodeLink>, LookupHost, Wat
     this.#dispatcher.refreshOldMap(nowMs);
   };
 
-  #deadlineOf({ deadlineMs = this.#options.deadlineMs }: Operation): number {
+  #resolveDeadline({ deadlineMs = this.#options.deadlineMs }: Operation): number {
     return Math.min(Math.max(0, deadlineMs), DEADLINE_MS_MAX);
   }
 }

@@ -60,12 +60,12 @@ export class HedgedReads implements Transport {
     return this.#engine.pendingOps;
   }
 
-  get lastTrouble(): HoldfastError | undefined {
-    return this.#engine.lastTrouble;
+  get lastError(): HoldfastError | undefined {
+    return this.#engine.lastError;
   }
 
-  get sight(): ClusterTopology | undefined {
-    return this.#engine.sight;
+  get topology(): ClusterTopology | undefined {
+    return this.#engine.topology;
   }
 
   whenReady(callback: (failure: HoldfastError | undefined) => void): Cancel {
@@ -150,7 +150,7 @@ export class HedgedReads implements Transport {
 
   #hedge(read: HedgedRead, nowMs: number): void {
     // A second attempt does not help a read that waits for a map, a connection or a queue.
-    const node = read.askedNode;
+    const node = read.requestedNode;
     if (node === 0) return;
     const { operation } = read;
     const leftMs = read.startedMs + (operation.deadlineMs ?? this.deadlineMs) - nowMs;
@@ -186,7 +186,7 @@ class HedgedRead implements OpSink, Ticket {
   }
 
   /** The node of the first attempt while it has not responded; 0 = none. */
-  get askedNode(): NodeId | 0 {
+  get requestedNode(): NodeId | 0 {
     const first = this.#tries[FIRST];
     if (first === undefined || first.op.serial !== first.serial) return 0;
     return first.op.batch?.link.nodeId ?? 0;

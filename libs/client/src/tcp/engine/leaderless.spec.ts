@@ -7,7 +7,7 @@ import { get } from '../../../testing/ops.ts';
 it('a client stays with one replica of a leaderless keyspace, and leaves it when it is behind', async () => {
   const cluster = await FakeCluster.start(3);
   const replicas = [1, 2, 3] as NodeId[];
-  cluster.keyspaces = [{ ...cluster.keyspaces[0], replication: 'async', factor: 3, replicas }];
+  cluster.keyspaces = [{ ...cluster.keyspaces[0], replication: 'leaderless', factor: 3, replicas }];
   const asked: number[] = [];
   let behind = 0;
   for (const node of cluster.nodes.values()) {
@@ -37,7 +37,7 @@ it('a client stays with one replica of a leaderless keyspace, and leaves it when
 it('an increment that may have been counted before is not counted again', async () => {
   const cluster = await FakeCluster.start(3);
   const replicas = [1, 2, 3] as NodeId[];
-  cluster.keyspaces = [{ ...cluster.keyspaces[0], replication: 'async', factor: 3, replicas }];
+  cluster.keyspaces = [{ ...cluster.keyspaces[0], replication: 'leaderless', factor: 3, replicas }];
   let asked = 0;
   for (const node of cluster.nodes.values()) node.script = () => ++asked > 0;
   const client = await cluster.readyClient();
@@ -51,7 +51,7 @@ it('an increment that may have been counted before is not counted again', async 
 it('a watch is refused at once, whatever the nodes do', async () => {
   const cluster = await FakeCluster.start(3);
   const replicas = [1, 2, 3] as NodeId[];
-  cluster.keyspaces = [{ ...cluster.keyspaces[0], replication: 'async', factor: 3, replicas }];
+  cluster.keyspaces = [{ ...cluster.keyspaces[0], replication: 'leaderless', factor: 3, replicas }];
   const client = await cluster.readyClient();
   const events = client.keyspace(cluster.keyspaces[0].name).watch()[Symbol.asyncIterator]();
   await expect(cluster.clock.settle(events.next())).rejects.toMatchObject({ code: 'HF_UNSUPPORTED' });

@@ -1,5 +1,5 @@
 import { assert, type Clock, type NodeId, type Random, randomFraction } from '@holdfast/io';
-import { SEARCH_FIRST_MS, SEARCH_PATIENCE_MS, SEARCH_ROUND_MS } from '../../base/limits.ts';
+import { SEARCH_FIRST_MS, LEADER_SEARCH_TIMEOUT_MS, SEARCH_ROUND_MS } from '../../base/limits.ts';
 import type { NodeLink } from '../link/node-link.ts';
 import type { ClientObserver } from '../../base/observer.ts';
 import { LeaderSearch } from '../routing/leader-search.ts';
@@ -10,7 +10,7 @@ export interface LeadersHost {
   readonly clock: Clock;
   readonly random: Random;
   readonly observer: ClientObserver;
-  linkOf(node: NodeId): NodeLink | undefined;
+  getLink(node: NodeId): NodeLink | undefined;
   /** The map seems to be outdated: request a new one. */
   refreshMap(): void;
   routes(): Iterable<Route<PendingOp>>;
@@ -102,7 +102,7 @@ export class Leaders {
 
   #begin(route: Route<PendingOp>, hint: NodeId | 0): void {
     const { range, lostLeader } = route;
-    const options = { roundMs: SEARCH_ROUND_MS, patienceMs: SEARCH_PATIENCE_MS };
+    const options = { roundMs: SEARCH_ROUND_MS, timeoutMs: LEADER_SEARCH_TIMEOUT_MS };
     route.search = new LeaderSearch(range.replicas, lostLeader, hint, options);
     if (hint !== 0) this.#hinted(hint);
     if (hint === 0 && lostLeader !== 0) {
@@ -116,7 +116,7 @@ export class Leaders {
 
   /** A response names `node` as leader. A node that is missing in the map has joined since. */
   #hinted(node: NodeId): void {
-    const link = this.#host.linkOf(node);
+    const link = this.#host.getLink(node);
     if (link === undefined) this.#host.refreshMap();
     else link.breaker.hinted(this.#host.clock.monotonicMs());
   }
@@ -127,8 +127,8 @@ export class Leaders {
     if (search === undefined || route.parked.first === undefined) return;
     const { clock, random } = this.#host;
     const nowMs = clock.monotonicMs();
-    const node = search.next(nowMs, (candidate) => this.#host.linkOf(candidate)?.usable(nowMs) === true);
-    const link = node === 0 ? undefined : this.#host.linkOf(node);
+    const node = search.next(nowMs, (candidate) => this.#host.getLink(candidate)?.usable(nowMs) === true);
+    const link = node === 0 ? undefined : this.#host.getLink(node);
     if (link === undefined || !link.admit(nowMs)) {
       this.#pause(route, search.pauseMs(random), true);
       return;
@@ -140,7 +140,7 @@ export class Leaders {
     // Does not wait long for a silent node: the next operation tries the next candidate, and so does this one while it
     // waits for a connection.
     const { serial } = op;
-    route.cancelTimer = clock.schedule(SEARCH_PATIENCE_MS, () => {
+    route.cancelTimer = clock.schedule(LEADER_SEARCH_TIMEOUT_MS, () => {
       route.cancelTimer = undefined;
       if (op.serial === serial && link.takeBack(op)) route.parked.unshift(op);
       this.#drive(route);

@@ -1,5 +1,5 @@
 import { type Cancel, type Clock, type Random, fullJitterMs } from '@holdfast/io';
-import { MAP_PATIENCE_MS, MAP_RETRY_MS } from '../../base/limits.ts';
+import { MAP_TIMEOUT_MS, MAP_RETRY_MS } from '../../base/limits.ts';
 import type { NodeLink } from '../link/node-link.ts';
 import { OpList } from './op-list.ts';
 import type { PendingOp } from './pending-op.ts';
@@ -39,7 +39,7 @@ export class MapSource {
   refresh(): void {
     if (this.#wanted || this.#closed) return;
     this.#wanted = true;
-    this.#ask();
+    this.#sendRequest();
   }
 
   /** Keeps the operation until a map arrives that was requested after this call. */
@@ -50,7 +50,7 @@ export class MapSource {
 
   /** A link has become ready. */
   linkReady(): void {
-    if (this.#wanted && this.#link === undefined) this.#ask();
+    if (this.#wanted && this.#link === undefined) this.#sendRequest();
   }
 
   arrived(link: NodeLink): void {
@@ -73,7 +73,7 @@ export class MapSource {
     // Operations that arrived during the last request get the result of the next one.
     this.#late.moveTo(this.#waiting);
     this.#stopTimer();
-    this.#ask();
+    this.#sendRequest();
   }
 
   /** Removes all waiting operations and calls `each` for them. */
@@ -90,23 +90,23 @@ export class MapSource {
     this.#stopTimer();
   }
 
-  #ask(): void {
+  #sendRequest(): void {
     if (this.#closed) return;
     const { clock } = this.#host;
     const nowMs = clock.monotonicMs();
     for (const link of this.#host.linksToAsk(this.#waiting.length > 0)) {
       if (this.#asked.has(link)) continue;
       if (link.ready) {
-        if (!link.askMap(this.#host.mapKnownTo(link))) continue;
+        if (!link.requestMap(this.#host.mapKnownTo(link))) continue;
         this.#asked.add(link);
         this.#link = link;
         this.#stopTimer();
-        this.#cancelTimer = clock.schedule(MAP_PATIENCE_MS, () => {
-          link.forgetMapQuestion();
+        this.#cancelTimer = clock.schedule(MAP_TIMEOUT_MS, () => {
+          link.cancelMapRequest();
           this.#cancelTimer = undefined;
           this.#link = undefined;
           this.#late.moveTo(this.#waiting);
-          this.#ask();
+          this.#sendRequest();
         });
         return;
       }
@@ -118,7 +118,7 @@ export class MapSource {
     this.#cancelTimer = clock.schedule(delayMs, () => {
       this.#cancelTimer = undefined;
       this.#asked.clear();
-      this.#ask();
+      this.#sendRequest();
     });
   }
 

@@ -125,7 +125,7 @@ export class PendingOp
   attemptAtMs = 0;
   expirations = 0;
   /** Requests for the range map that it has caused. */
-  mapAsks = 0;
+  mapRequests = 0;
   /** When it wakes, it needs a new range map first. */
   wantsMap = false;
   /** A weak read that any replica can serve. */
@@ -135,7 +135,7 @@ export class PendingOp
   /** A weak read that this node alone may answer; 0 = any may. */
   node: NodeId | 0 = 0;
   /** Why it is still in progress, for the error at its deadline. */
-  lastTrouble = '';
+  lastError = '';
   route: Route<PendingOp> | undefined = undefined;
   /** Scan: the part in the current range, and the start of the next part. */
   clipStart: Uint8Array = EMPTY_BYTES;
@@ -238,9 +238,9 @@ export class PendingOp
     this.beforeRevision = 0;
     this.afterRevision = operation.afterRevision ?? 0;
     this.expirations = 0;
-    this.mapAsks = 0;
+    this.mapRequests = 0;
     this.wantsMap = false;
-    this.lastTrouble = '';
+    this.lastError = '';
   }
 
   /**

@@ -3,7 +3,7 @@ import type { Operation, OpSink } from '@holdfast/transport';
 import { HoldfastError } from '@holdfast/wire';
 import { PENDING_BYTES_MAX, PENDING_OPS_MAX, POOLED_OPS_MAX } from '../../base/limits.ts';
 import { TenantLoads } from '../link/tenant-load.ts';
-import { DeadlineQueue } from './alarm.ts';
+import { DeadlineQueue } from './deadline-queue.ts';
 import { finalError } from '../../base/error-classification.ts';
 import { PendingOp } from './pending-op.ts';
 import { overload, overloadError } from '../../base/refusal.ts';

@@ -8,8 +8,8 @@ import { chooseRetry, isSafeToResend } from '../../base/retry/retry-policy.ts';
 import { supersedeAttempt } from '../../base/retry/write-windows.ts';
 import type { Dispatcher } from './dispatcher.ts';
 import type { EngineOptions } from './engine-options.ts';
-import { FATAL, LEADER_TROUBLE, NODE_TROUBLE } from '../../base/error-classification.ts';
-import { asksKnownRange } from './lookup.ts';
+import { FATAL, LEADER_ERRORS, NODE_ERRORS } from '../../base/error-classification.ts';
+import { asksKnownRange } from './broadcast-lookup.ts';
 import type { PendingOp } from './pending-op.ts';
 import type { PendingOps } from './pending-ops.ts';
 
@@ -47,7 +47,7 @@ export class Retries {
   /** The connection has ended after the operation was sent: its outcome is unknown. */
   lost(op: PendingOp, reason: HoldfastError): void {
     const detail = reason.detail ?? reason.message;
-    op.lastTrouble = detail;
+    op.lastError = detail;
     if (op.isWrite) markUnknown(op);
     const again =
       isSafeToResend(op.isWrite, 'unknown', op.idempotent) && ++op.connectionsLost < CONNECTIONS_LOST_MAX;
@@ -62,7 +62,7 @@ export class Retries {
 
   /** The operation was queued but not sent. */
   unsent(op: PendingOp, reason: HoldfastError): void {
-    op.lastTrouble = reason.message;
+    op.lastError = reason.message;
     if (FATAL.has(reason.code)) this.#pending.fail(op, reason);
     else this.#dispatcher.dispatch(op);
   }
@@ -72,8 +72,8 @@ export class Retries {
     const { code } = error;
     const outcome = op.isWrite ? error.outcome : 'not_applied';
     if (outcome !== 'not_applied') markUnknown(op);
-    op.lastTrouble = error.message;
-    if (NODE_TROUBLE.has(code)) link.breaker.failed(this.#clock.monotonicMs(), false);
+    op.lastError = error.message;
+    if (NODE_ERRORS.has(code)) link.breaker.failed(this.#clock.monotonicMs(), false);
     else link.breaker.succeeded();
 
     if (code === 'HF_WRONG_RANGE' && asksKnownRange(op)) {
@@ -141,7 +141,7 @@ export class Retries {
       this.#dispatcher.dispatch(op);
       return true;
     }
-    if (LEADER_TROUBLE.has(code) && route !== undefined && nodeId !== 0 && !op.needsNoLeader) {
+    if (LEADER_ERRORS.has(code) && route !== undefined && nodeId !== 0 && !op.needsNoLeader) {
       // A new leader is expected soon. The search for it determines the delay.
       this.#dispatcher.leaders.lost(route, nodeId);
       this.#dispatcher.dispatch(op);

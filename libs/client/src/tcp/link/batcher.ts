@@ -61,7 +61,7 @@ export class Batcher {
         if (++skips > BATCH_SKIPS_MAX) break;
         continue;
       }
-      bytes += lane === undefined ? op.bytes : lane.load.costOf(op);
+      bytes += lane === undefined ? op.bytes : lane.load.estimateCost(op);
       if (batch.count > 0 && (bytes > bytesMax || batch.count === BATCH_OPS_MAX)) break;
       if (!op.isWrite && level === undefined) {
         level = op;

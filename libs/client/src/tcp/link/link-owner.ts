@@ -34,7 +34,7 @@ export interface LinkOwner<Link> {
   /** The operation was queued but not sent. */
   unsent(op: PendingOp, link: Link, reason: HoldfastError): void;
 
-  /** The response to `NodeLink.askMap`; an empty map of the same generation means "unchanged". */
+  /** The response to `NodeLink.requestMap`; an empty map of the same generation means "unchanged". */
   mapArrived(link: Link, map: RangeMap): void;
   /** This link cannot answer the request for the map. */
   mapFailed(link: Link): void;

@@ -38,7 +38,7 @@ import { ChannelWatchdog, type WatchedLink } from './channel-watchdog.ts';
 import { checkFrameSize, endReason } from './end-reason.ts';
 import { freeReceived } from './free-received.ts';
 import type { LinkOwner } from './link-owner.ts';
-import { FramePipelining } from './overlap.ts';
+import { FramePipelining } from './frame-pipelining.ts';
 import { type Sendable, SendQueue } from './send-queue.ts';
 import type { SentBatch } from './sent-batch.ts';
 
@@ -184,7 +184,7 @@ export class NodeLink implements Initiator, WatchedLink {
   }
 
   /** Requests the range map; false when this is not possible now. The result is passed to `mapArrived` or `mapFailed`. */
-  askMap(generation: number): boolean {
+  requestMap(generation: number): boolean {
     if (this.#state !== 'ready' || this.#mapRequestId !== 0) return false;
     this.#mapRequestId = this.nextRequestId();
     const { kernels } = this.#owner;
@@ -193,7 +193,7 @@ export class NodeLink implements Initiator, WatchedLink {
   }
 
   /** Cancels the map request. Its response is ignored. */
-  forgetMapQuestion(): void {
+  cancelMapRequest(): void {
     this.#mapRequestId = 0;
   }
 
@@ -430,14 +430,14 @@ export class NodeLink implements Initiator, WatchedLink {
     const owner = this.#owner;
     this.#reset()?.destroy(reason);
     this.breaker.failed(owner.clock.monotonicMs(), true);
-    const askedForMap = this.#mapRequestId !== 0;
+    const hasRequestedMap = this.#mapRequestId !== 0;
     this.#mapRequestId = 0;
     // No operations are added from here on, because the circuit is open. Sinks that are called below can remove some.
     const batches = this.#sent.values();
     this.#sent.clear();
     this.#inFlightOps = 0;
     owner.linkDown(this, reason);
-    if (askedForMap) owner.mapFailed(this);
+    if (hasRequestedMap) owner.mapFailed(this);
     for (const batch of batches) {
       for (let i = 0; i < batch.count; i++) {
         const op = batch.take(i);

@@ -63,7 +63,7 @@ export class TenantLoad {
   }
 
   /** Estimated bytes of the operation and its response. */
-  costOf({ bytes, isWrite }: SizedOp): number {
+  estimateCost({ bytes, isWrite }: SizedOp): number {
     return OPERATION_BYTES + (isWrite ? bytes : bytes + this.#answerBytes);
   }
 }

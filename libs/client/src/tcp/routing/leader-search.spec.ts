@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { LeaderSearch } from './leader-search.ts';
 
 const nodes = (...ids: number[]): NodeId[] => ids as NodeId[];
-const options = { roundMs: { base: 16, cap: 100 }, patienceMs: 50 };
+const options = { roundMs: { base: 16, cap: 100 }, timeoutMs: 50 };
 const everybody = (): boolean => true;
 const search = (lost: number, hint: number): LeaderSearch =>
   new LeaderSearch(nodes(1, 2, 3), lost as NodeId | 0, hint as NodeId | 0, options);

@@ -3,7 +3,7 @@ import { type NodeId, type Random, type BackoffRange, equalJitterMs } from '@hol
 export interface LeaderSearchOptions {
   readonly roundMs: BackoffRange;
   /** After this silence, a node can be asked again. */
-  readonly patienceMs: number;
+  readonly timeoutMs: number;
 }
 
 /** Hints followed without a pause, so that two nodes with hints to each other do not cause a flood of requests. */
@@ -18,7 +18,7 @@ export class LeaderSearch {
   readonly #replicas: readonly NodeId[];
   readonly #triedInRound = new Set<NodeId>();
   /** When nodes without a response were asked, in milliseconds. */
-  readonly #askedAtMs = new Map<NodeId, number>();
+  readonly #requestedAtMs = new Map<NodeId, number>();
   #hint: NodeId | 0;
   #hintsInRound = 0;
   #round = 0;
@@ -37,7 +37,7 @@ export class LeaderSearch {
 
   /** A response names `node` as leader. True when it should be tried before the pause ends. */
   hinted(node: NodeId): boolean {
-    if (this.#hintsInRound >= HINTS_PER_ROUND_MAX || this.#askedAtMs.has(node)) return false;
+    if (this.#hintsInRound >= HINTS_PER_ROUND_MAX || this.#requestedAtMs.has(node)) return false;
     this.#hint = node;
     return true;
   }
@@ -45,20 +45,20 @@ export class LeaderSearch {
   /** `node` does not lead, or is not reachable. True when it had been asked. */
   refused(node: NodeId): boolean {
     if (this.#hint === node) this.#hint = 0;
-    return this.#askedAtMs.delete(node);
+    return this.#requestedAtMs.delete(node);
   }
 
   /** The next node to ask; 0 = none: pause for {@link pauseMs}, then call {@link beginRound}. */
   next(nowMs: number, usable: (node: NodeId) => boolean): NodeId | 0 {
     const hint = this.#hint;
     this.#hint = 0;
-    if (hint !== 0 && !this.#isAsked(hint, nowMs) && usable(hint)) {
+    if (hint !== 0 && !this.#isRequested(hint, nowMs) && usable(hint)) {
       this.#hintsInRound++;
-      return this.#ask(hint, nowMs);
+      return this.#sendRequest(hint, nowMs);
     }
     for (const node of this.#replicas) {
-      if (!this.#triedInRound.has(node) && !this.#isAsked(node, nowMs) && usable(node))
-        return this.#ask(node, nowMs);
+      if (!this.#triedInRound.has(node) && !this.#isRequested(node, nowMs) && usable(node))
+        return this.#sendRequest(node, nowMs);
     }
     return 0;
   }
@@ -74,14 +74,14 @@ export class LeaderSearch {
     this.#triedInRound.clear();
   }
 
-  #ask(node: NodeId, nowMs: number): NodeId {
+  #sendRequest(node: NodeId, nowMs: number): NodeId {
     this.#triedInRound.add(node);
-    this.#askedAtMs.set(node, nowMs);
+    this.#requestedAtMs.set(node, nowMs);
     return node;
   }
 
-  #isAsked(node: NodeId, nowMs: number): boolean {
-    const atMs = this.#askedAtMs.get(node);
-    return atMs !== undefined && nowMs - atMs < this.#options.patienceMs;
+  #isRequested(node: NodeId, nowMs: number): boolean {
+    const atMs = this.#requestedAtMs.get(node);
+    return atMs !== undefined && nowMs - atMs < this.#options.timeoutMs;
   }
 }

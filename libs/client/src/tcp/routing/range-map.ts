@@ -92,7 +92,7 @@ export class RangeMap {
     );
   }
 
-  addressOf(node: NodeId): Address | undefined {
+  getAddress(node: NodeId): Address | undefined {
     return this.#addresses.get(node);
   }
 

@@ -47,10 +47,10 @@ export const NOT_LEADERLESS =
 const MAPS_WITHOUT_ENTRY_MIN = 3;
 
 /** The final error of an operation without a route; undefined while a newer map may have one. */
-export function routingRefusal(miss: RoutingMiss | undefined, mapAsks: number): ErrorCode | undefined {
+export function routingRefusal(miss: RoutingMiss | undefined, mapRequests: number): ErrorCode | undefined {
   if (miss === undefined || miss === 'range') return undefined;
   if (miss !== 'keyspace' && miss !== 'range-id') return miss;
-  if (mapAsks < MAPS_WITHOUT_ENTRY_MIN) return undefined;
+  if (mapRequests < MAPS_WITHOUT_ENTRY_MIN) return undefined;
   return miss === 'keyspace' ? 'HF_KEYSPACE_NOT_FOUND' : 'HF_WRONG_RANGE';
 }
 
@@ -141,7 +141,7 @@ export class Router {
       if (!accepts(map, op, op.keyspace)) return 'keyspace';
       // Maps contain only keyspaces with a name.
       const entry = map.keyspace(op.keyspace);
-      if (isOfData(op.kind) && isNewer(map, op.keyspace, op.mapAsks)) return 'range';
+      if (isOfData(op.kind) && isNewer(map, op.keyspace, op.mapRequests)) return 'range';
       const excess = entry === undefined ? undefined : applySettings(map, entry, op);
       if (excess !== undefined) return excess;
     }
@@ -182,7 +182,7 @@ export class Router {
     let last = -1;
     for (const step of [...checks, ...success, ...failure]) {
       if (this.#leaderless.has(step.keyspace)) return 'HF_UNSUPPORTED';
-      if (isNewer(map, step.keyspace, op.mapAsks)) return 'range';
+      if (isNewer(map, step.keyspace, op.mapRequests)) return 'range';
       if (isReplacement(map, op, step.keyspace)) return 'keyspace';
       const index = map.find(step.keyspace, step.key);
       if (index < 0) return 'range';
@@ -262,9 +262,9 @@ function isReplacement(map: RangeMap, { repeatedSince }: PendingOp, keyspace: Ke
  *
  * @param mapAsks how often the operation has asked for a map. Each can be from a node that lags behind
  */
-function isNewer(map: RangeMap, keyspace: KeyspaceId, mapAsks: number): boolean {
+function isNewer(map: RangeMap, keyspace: KeyspaceId, mapRequests: number): boolean {
   const isUnknown = keyspace !== SYSTEM_KEYSPACE_ID && map.keyspace(keyspace) === undefined;
-  return isUnknown && mapAsks < MAPS_WITHOUT_ENTRY_MIN;
+  return isUnknown && mapRequests < MAPS_WITHOUT_ENTRY_MIN;
 }
 
 /** Any replica executes an operation of a leaderless keyspace, with the level that the caller has named. */
@@ -334,29 +334,29 @@ function resolveTransaction(
   keyspace: KeyspaceId,
 ): Transaction | undefined {
   let known = true;
-  const idOf = (name: string | KeyspaceId | undefined): KeyspaceId => {
+  const resolveId = (name: string | KeyspaceId | undefined): KeyspaceId => {
     if (name === undefined) return keyspace;
     const id = typeof name === 'string' ? map.keyspace(name)?.keyspaceId : name;
     if (id === undefined) known = false;
     return id ?? keyspace;
   };
-  const defaultOf = (name: string | KeyspaceId | undefined): number =>
+  const defaultTtl = (name: string | KeyspaceId | undefined): number =>
     map.keyspace(name ?? keyspace)?.defaultTtlMs ?? 0;
   const step = ({ kind, keyspace: name, key, value, contentType, ttlMs }: RequestedStep): TransactionStep => {
     const mayExpire = mayCreateKey(kind);
     return {
       kind,
-      keyspace: idOf(name),
+      keyspace: resolveId(name),
       key,
       value: value ?? EMPTY_BYTES,
       contentType: contentType ?? EMPTY_BYTES,
-      ttlMs: mayExpire && ttlMs !== 'never' ? (ttlMs ?? defaultOf(name)) : 0,
+      ttlMs: mayExpire && ttlMs !== 'never' ? (ttlMs ?? defaultTtl(name)) : 0,
       ttlByDefault: mayExpire && ttlMs === undefined,
     };
   };
   const transaction: Transaction = {
     checks: checks.map(({ keyspace: name, key, condition, revision, value }) => ({
-      keyspace: idOf(name),
+      keyspace: resolveId(name),
       key,
       condition,
       revision: revision ?? 0,

@@ -20,7 +20,7 @@ export interface WatchesHost {
   readonly random: Random;
   readonly kernels: Kernels;
   submit(operation: Operation, sink: OpSink, tag: number): unknown;
-  linkOf(node: NodeId): NodeLink | undefined;
+  getLink(node: NodeId): NodeLink | undefined;
   refreshMap(): void;
 }
 
@@ -85,7 +85,7 @@ export class Watches implements WatchWorld {
 
   place(keyspace: string | KeyspaceId, start: Uint8Array, end: Uint8Array): Place | undefined {
     const found = this.#router.place(keyspace, start, end);
-    const link = found === undefined ? undefined : this.#host.linkOf(found.leader);
+    const link = found === undefined ? undefined : this.#host.getLink(found.leader);
     return found === undefined || link === undefined ? undefined : { ...found, link };
   }
 

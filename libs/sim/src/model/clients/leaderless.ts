@@ -5,12 +5,12 @@ import { violation } from '../checker/compare.ts';
 import { Register } from '../reference/register.ts';
 import type { Session } from './session.ts';
 
-const QUORUMS = { mode: 'async', factor: 3, write: 2, read: 2 } as const;
+const QUORUMS = { mode: 'leaderless', factor: 3, write: 2, read: 2 } as const;
 
 /** In each of them, a read at the keyspace's level overlaps every acknowledged write. */
 export const LEADERLESS_KEYSPACES = {
   latest: { replication: QUORUMS },
-  single: { replication: { mode: 'async', factor: 1 } },
+  single: { replication: { mode: 'leaderless', factor: 1 } },
   counters: { replication: { ...QUORUMS, values: 'counter' } },
   sets: { replication: { ...QUORUMS, values: 'set' } },
   siblings: { replication: { ...QUORUMS, values: 'concurrent' } },

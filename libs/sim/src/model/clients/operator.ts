@@ -39,7 +39,7 @@ export async function changeRange(session: Session, random: Random, focus: reado
     if (!(result instanceof HoldfastError) && result !== false)
       session.recorder.happened(event, { startMs, endMs: clock.nowMs() });
   };
-  const nodes = client.sight?.connected ?? [];
+  const nodes = client.topology?.connected ?? [];
   if (ranges.length > 0 && nodes.length > ranges[0].nodes.length && randomChance(random, 0.1)) {
     const { id, nodes: before } = randomPick(random, ranges);
     const added = nodes.find((node) => !before.includes(node)) ?? nodes[0];
@@ -47,7 +47,7 @@ export async function changeRange(session: Session, random: Random, focus: reado
       await client.cluster.move(id, before.with(randomInteger(random, 0, before.length - 1), added));
       return follow(
         session,
-        async () => (await client.cluster.placementOf(id))?.voters.includes(added) === true,
+        async () => (await client.cluster.getPlacement(id))?.voters.includes(added) === true,
       );
     };
     return change('move', move(), 'HF_BAD_REQUEST');
@@ -108,7 +108,7 @@ export async function changeIndex(session: Session, random: Random): Promise<voi
       throw violation('index-lost', `The index ${name} of ${keyspace} is no longer in force.`, { info });
     }
     // A gateway does this regularly.
-    if (client.sight !== undefined) await client.indexes.settle(call);
+    if (client.topology !== undefined) await client.indexes.settle(call);
     if (info?.state === 'dropping') return;
     if (info?.state === 'ready' && randomChance(random, 0.4)) {
       const verified = await client.indexes.verify(keyspace, name, call);

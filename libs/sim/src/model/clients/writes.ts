@@ -290,7 +290,7 @@ export async function interactiveTransaction(
 ): Promise<void> {
   const startMs = session.clock.nowMs();
   // Through a gateway, a function can read only single keys.
-  const scan = session.client.sight === undefined ? undefined : request.scan;
+  const scan = session.client.topology === undefined ? undefined : request.scan;
   let last: Transaction | undefined;
   const outcome = await session.client
     .transaction(async (tx) => {

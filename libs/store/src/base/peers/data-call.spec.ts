@@ -15,7 +15,7 @@ import { Share, WorkShares } from './work-shares.ts';
 const kernels = pureKernels;
 const [range, keyspace] = [2 as RangeId, 1 as KeyspaceId];
 const HEAD = { deadlineMs: 5000, consistency: Consistency.strong, maxStalenessMs: 0, minRevision: 0 };
-const [READ, WRITE, PATIENT] = [0, 1, 2];
+const [READ, WRITE, LONG_DEADLINE] = [0, 1, 2];
 
 function framesOf(bytes: Uint8Array): readonly Frame[] {
   const frames: Frame[] = [];
@@ -100,7 +100,7 @@ describe('a batch whose operations have deadlines of their own', () => {
   it('names what an operation has waited for, and that it had no effect', () => {
     call.awaits(READ, OpWait.client);
     call.awaits(WRITE, OpWait.transaction);
-    call.awaits(PATIENT, OpWait.node);
+    call.awaits(LONG_DEADLINE, OpWait.node);
     call.expire(5000);
     call.flush();
     expect(answers).toEqual([
@@ -123,7 +123,7 @@ describe('a batch whose operations have deadlines of their own', () => {
   it('does no work for those that are late, though no tick has looked at them', () => {
     expect(call.stillWants(READ, 1039)).toBe(true);
     expect(call.stillWants(READ, 1040)).toBe(false);
-    expect(call.stillWants(PATIENT, 1040)).toBe(true);
+    expect(call.stillWants(LONG_DEADLINE, 1040)).toBe(true);
     call.flush();
     expect(answers).toEqual([TOO_SHORT]);
     // The operation has a response, so it gets no second one.
@@ -134,7 +134,7 @@ describe('a batch whose operations have deadlines of their own', () => {
 
   it('does no work for a closed connection, and ends', () => {
     open = false;
-    for (const op of [READ, PATIENT]) expect(call.stillWants(op, 1001)).toBe(false);
+    for (const op of [READ, LONG_DEADLINE]) expect(call.stillWants(op, 1001)).toBe(false);
     expect(call.waitsFor(WRITE)).toBe(false);
     call.expire(50);
     call.flush();

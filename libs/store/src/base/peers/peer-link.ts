@@ -16,7 +16,7 @@ import {
   readTimePong,
   TIME_PING_VERSION,
 } from '@holdfast/wire';
-import type { Member, MemberList } from '../roster.ts';
+import type { Member, MemberList } from '../member-list.ts';
 import type { NodeContext } from '../node-context.ts';
 import type { Services } from '../services.ts';
 
@@ -35,7 +35,7 @@ const LIVENESS: LivenessLimits = { pingEveryMs: 1000, silenceMsMax: 4000 };
 export class PeerLink implements Initiator {
   readonly peer: NodeId;
   readonly #context: NodeContext;
-  readonly #roster: Pick<MemberList, 'revision' | 'addressOf' | 'configuredAddress'>;
+  readonly #memberList: Pick<MemberList, 'revision' | 'getAddress' | 'configuredAddress'>;
   readonly #services: Services;
   readonly address: string;
   /** The address of the current connection. */
@@ -52,12 +52,12 @@ export class PeerLink implements Initiator {
 
   constructor(
     context: NodeContext,
-    roster: Pick<MemberList, 'revision' | 'addressOf' | 'configuredAddress'>,
+    memberList: Pick<MemberList, 'revision' | 'getAddress' | 'configuredAddress'>,
     services: Services,
     member: Member,
   ) {
     this.#context = context;
-    this.#roster = roster;
+    this.#memberList = memberList;
     this.#services = services;
     this.peer = member.id;
     this.address = member.address;
@@ -139,11 +139,11 @@ export class PeerLink implements Initiator {
       features: self.features,
       frameBytesMax: self.frameBytesMax,
       token: self.tokens.own,
-      address: this.#roster.addressOf(self.nodeId) ?? self.address,
+      address: this.#memberList.getAddress(self.nodeId) ?? self.address,
       agent: self.agent,
       diskId: self.diskId,
       diskEpoch: self.diskEpoch,
-      membership: this.#roster.revision,
+      membership: this.#memberList.revision,
     };
   }
 
@@ -179,8 +179,8 @@ export class PeerLink implements Initiator {
   frame(frame: Frame): void {
     if (frame.type === FrameType.pong) {
       if (this.version < TIME_PING_VERSION) return;
-      const { askedMs, ...opinion } = readTimePong(frame.payload);
-      this.#context.time.heard(this.peer, opinion, askedMs);
+      const { requestedMs, ...opinion } = readTimePong(frame.payload);
+      this.#context.time.heard(this.peer, opinion, requestedMs);
     } else if (frame.type !== FrameType.goAway) {
       this.#services.peerFrame(this.peer, frame);
     }
@@ -210,7 +210,7 @@ export class PeerLink implements Initiator {
   #connect(): void {
     if (this.#stopped) return;
     // When both nodes have moved, only the settings have the new address.
-    const configured = this.#failures % 2 === 1 ? this.#roster.configuredAddress(this.peer) : undefined;
+    const configured = this.#failures % 2 === 1 ? this.#memberList.configuredAddress(this.peer) : undefined;
     this.#dialed = configured ?? this.address;
     this.#channel = new FramedChannel(this.#context, this.#context.network.connect(this.#dialed), this);
     this.#channel.start();

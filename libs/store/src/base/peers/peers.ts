@@ -1,6 +1,6 @@
 import type { NodeId } from '@holdfast/io';
 import type { Message } from '@holdfast/raft';
-import type { Member, MemberList } from '../roster.ts';
+import type { Member, MemberList } from '../member-list.ts';
 import type { NodeContext } from '../node-context.ts';
 import type { Service } from '../service.ts';
 import type { Services } from '../services.ts';
@@ -9,17 +9,17 @@ import { PeerLink } from './peer-link.ts';
 /** One link to each other node, opened and closed as the members change. */
 export class Peers implements Service {
   readonly #context: NodeContext;
-  readonly #roster: MemberList;
+  readonly #memberList: MemberList;
   /** Receive events of links and their frames. */
   readonly #services: Services;
   readonly #links = new Map<NodeId, PeerLink>();
   #started = false;
 
-  constructor(context: NodeContext, roster: MemberList, services: Services) {
+  constructor(context: NodeContext, memberList: MemberList, services: Services) {
     this.#context = context;
-    this.#roster = roster;
+    this.#memberList = memberList;
     this.#services = services;
-    this.follow(roster.members, () => true);
+    this.follow(memberList.members, () => true);
   }
 
   get links(): ReadonlyMap<NodeId, PeerLink> {
@@ -31,7 +31,7 @@ export class Peers implements Service {
   }
 
   /** The protocol version negotiated with the node; 0 while not connected. */
-  protocolOf(node: NodeId): number {
+  getProtocol(node: NodeId): number {
     return this.#links.get(node)?.version ?? 0;
   }
 
@@ -76,7 +76,7 @@ export class Peers implements Service {
     const { nodeId, lostNodes } = this.#context.self;
     for (const member of members) {
       if (member.id === nodeId || lostNodes.includes(member.id) || this.#links.has(member.id)) continue;
-      const link = new PeerLink(this.#context, this.#roster, this.#services, member);
+      const link = new PeerLink(this.#context, this.#memberList, this.#services, member);
       this.#links.set(member.id, link);
       if (this.#started) link.start();
     }

@@ -21,22 +21,22 @@ export class ElapsedTime {
   readonly #distanceMs: number;
   /** Time that the monotonic clock has missed. */
   #lostMs = 0;
-  #lookedMs: number;
+  #polledMs: number;
   /** Wall clock minus monotonic time at the last look. */
   #wallMs: number;
 
   constructor(clock: Clocks) {
     this.#clock = clock;
-    this.#lookedMs = clock.monotonicMs();
-    this.#wallMs = clock.wallMs() - this.#lookedMs;
+    this.#polledMs = clock.monotonicMs();
+    this.#wallMs = clock.wallMs() - this.#polledMs;
     this.#distanceMs = this.#difference().ms;
   }
 
   /** Since an arbitrary start. Fractions allowed. */
   nowMs(): number {
     const monotonicMs = this.#clock.monotonicMs();
-    const silenceMs = monotonicMs - this.#lookedMs;
-    if (silenceMs > SILENCE_MS || silenceMs < 0) this.look();
+    const silenceMs = monotonicMs - this.#polledMs;
+    if (silenceMs > SILENCE_MS || silenceMs < 0) this.poll();
     return monotonicMs + this.#lostMs;
   }
 
@@ -44,9 +44,9 @@ export class ElapsedTime {
    * Compares the monotonic clock with the uptime. Called regularly, because a machine does not report that it has
    * slept.
    */
-  look(): void {
-    this.#lookedMs = this.#clock.monotonicMs();
-    this.#wallMs = this.#clock.wallMs() - this.#lookedMs;
+  poll(): void {
+    this.#polledMs = this.#clock.monotonicMs();
+    this.#wallMs = this.#clock.wallMs() - this.#polledMs;
     const { ms, errorMs } = this.#difference();
     const lostMs = ms - this.#distanceMs;
     if (Math.abs(lostMs - this.#lostMs) > RESOLUTION_MS + errorMs) this.#lostMs = lostMs;
@@ -56,9 +56,9 @@ export class ElapsedTime {
    * Like {@link look}, if the wall clock has moved against the monotonic clock, as it does when the machine sleeps. On Linux,
    * reading the uptime takes 60 µs, since libuv reads a file for it.
    */
-  lookAfterSleep(): void {
+  checkAfterSleep(): void {
     const wallMs = this.#clock.wallMs() - this.#clock.monotonicMs();
-    if (Math.abs(wallMs - this.#wallMs) > RESOLUTION_MS) this.look();
+    if (Math.abs(wallMs - this.#wallMs) > RESOLUTION_MS) this.poll();
   }
 
   /** Uptime minus monotonic time. The process can be interrupted between the two readings, so the fastest pair counts. */

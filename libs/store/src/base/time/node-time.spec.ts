@@ -112,10 +112,10 @@ describe('a node alone', () => {
     const [[clock], [time]] = [nodes.clocks, nodes.times];
     clock.slept += HOUR_MS;
     clock.wall += HOUR_MS;
-    const expiresAtMs = time.expiryOf(1000);
+    const expiresAtMs = time.computeExpiry(1000);
     nodes.pass(TICK_MS);
     expect(expiresAtMs - time.nowMs()).toBe(1000 - TICK_MS);
-    expect(time.expiryOf(0)).toBe(0);
+    expect(time.computeExpiry(0)).toBe(0);
   });
 
   it('never goes back', () => {

@@ -71,15 +71,15 @@ export class NodeTime {
    * When a value written now expires. Notices a sleep of the machine that has only just ended, which would shorten the time to
    * live. @param ttlMs 0 = never, and so is the result
    */
-  expiryOf(ttlMs: number): number {
+  computeExpiry(ttlMs: number): number {
     if (ttlMs === 0) return 0;
-    this.#elapsed.lookAfterSleep();
+    this.#elapsed.checkAfterSleep();
     return this.nowMs() + ttlMs;
   }
 
   /** Elapsed time of this node, to measure the response time of a peer. */
   elapsedMs(): number {
-    this.#elapsed.look();
+    this.#elapsed.poll();
     return this.#elapsed.nowMs();
   }
 
@@ -88,7 +88,7 @@ export class NodeTime {
     if (ms <= this.nowMs()) return;
     // After a sleep of the machine, the uptime contains its duration, which must not be added twice: also not in small
     // steps, as the entries of a log bring it.
-    this.#elapsed.look();
+    this.#elapsed.poll();
     if (ms > this.nowMs()) this.#offsetMs = ms - this.#elapsed.nowMs();
   }
 
@@ -100,13 +100,13 @@ export class NodeTime {
   /** The time that this node sends to its peers. */
   opinion(): TimeOpinion {
     const nowMs = this.nowMs();
-    if (!this.#isSettled) return { ms: Math.max(nowMs, this.#wallMs()), standing: ClockHealth.alone };
-    return { ms: nowMs, standing: this.#isAhead ? ClockHealth.ahead : ClockHealth.agreed };
+    if (!this.#isSettled) return { ms: Math.max(nowMs, this.#wallMs()), clockHealth: ClockHealth.alone };
+    return { ms: nowMs, clockHealth: this.#isAhead ? ClockHealth.ahead : ClockHealth.agreed };
   }
 
   /** See {@link PeerTimes.heard}. */
-  heard(peer: NodeId, opinion: TimeOpinion | undefined, askedMs: number): void {
-    this.#peers.heard(peer, opinion, askedMs, this.elapsedMs());
+  heard(peer: NodeId, opinion: TimeOpinion | undefined, requestedMs: number): void {
+    this.#peers.heard(peer, opinion, requestedMs, this.elapsedMs());
   }
 
   lost(peer: NodeId): void {
@@ -119,13 +119,13 @@ export class NodeTime {
    * @returns the jump of the wall clock since the last call, in milliseconds; usually 0
    */
   tick(others: number): number {
-    this.#elapsed.look();
+    this.#elapsed.poll();
     const elapsedMs = this.#elapsed.nowMs();
     const passedMs = elapsedMs - this.#tickedMs;
     this.#tickedMs = elapsedMs;
     if (this.#isSettled) this.#follow(passedMs);
     else this.#settle(others, elapsedMs);
-    return this.#isSettled ? this.#lookAtWall() : 0;
+    return this.#isSettled ? this.#checkWallClock() : 0;
   }
 
   status(): ClockStatus {
@@ -179,7 +179,7 @@ export class NodeTime {
     return this.#clock.wallMs() + 1;
   }
 
-  #lookAtWall(): number {
+  #checkWallClock(): number {
     const offsetMs = this.#clock.wallMs() - this.nowMs();
     const jumpMs = offsetMs - this.#wallOffsetMs;
     this.#wallOffsetMs = offsetMs;

@@ -5,14 +5,14 @@ import type { ClockHealth } from '@holdfast/wire';
 export interface TimeOpinion {
   /** Milliseconds since 1970. */
   readonly ms: number;
-  readonly standing: ClockHealth;
+  readonly clockHealth: ClockHealth;
 }
 
 /** The time of a peer relative to the elapsed time of this node. The exact value is between the two bounds. */
 interface PeerTime {
   readonly earliestMs: number;
   readonly latestMs: number;
-  readonly standing: ClockHealth;
+  readonly clockHealth: ClockHealth;
 }
 
 /**
@@ -40,13 +40,13 @@ export class PeerTimes {
    * @param opinion undefined for a peer of an older release
    * @param askedMs elapsed time of the request @param heardMs elapsed time of the response
    */
-  heard(peer: NodeId, opinion: TimeOpinion | undefined, askedMs: number, heardMs: number): void {
+  heard(peer: NodeId, opinion: TimeOpinion | undefined, requestedMs: number, heardMs: number): void {
     if (opinion === undefined) {
       this.#peers.set(peer, undefined);
       return;
     }
-    const { ms, standing } = opinion;
-    this.#peers.set(peer, { earliestMs: ms - heardMs, latestMs: ms - askedMs, standing });
+    const { ms, clockHealth } = opinion;
+    this.#peers.set(peer, { earliestMs: ms - heardMs, latestMs: ms - requestedMs, clockHealth });
   }
 
   /** The peer is disconnected. */
@@ -58,10 +58,10 @@ export class PeerTimes {
    * How far each peer is ahead of `ownMs` at least; 0 while both can be equal.
    * @param standings of which peers
    */
-  ahead(ownMs: number, ...standings: readonly ClockHealth[]): readonly number[] {
+  ahead(ownMs: number, ...clockHealths: readonly ClockHealth[]): readonly number[] {
     const differences: number[] = [];
     for (const time of this.#peers.values()) {
-      if (time === undefined || !standings.includes(time.standing)) continue;
+      if (time === undefined || !clockHealths.includes(time.clockHealth)) continue;
       differences.push(Math.max(0, time.earliestMs - ownMs) + Math.min(0, time.latestMs - ownMs));
     }
     return differences;

@@ -2,7 +2,7 @@ import { compareBytes, type DiskSpace, type Latencies, type LatencyBucket, type 
 import type { TreeEvent } from '@holdfast/lsm';
 import type { ErrorCode } from '@holdfast/wire';
 import type { NodeLog } from '../../log/node-log.ts';
-import type { DiskSpaceMonitor } from '../space/disk-room.ts';
+import type { DiskSpaceMonitor } from '../space/disk-space-monitor.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { Service } from '../../base/service.ts';
 import type { Ranges } from '../../range/ranges.ts';
@@ -102,7 +102,7 @@ export class Activity implements Service {
   }
 
   /** Estimate of what the range takes on this node, old versions and indexes included. */
-  bytesOf(range: RangeId): number {
+  rangeBytes(range: RangeId): number {
     this.#estimateSizes(this.#context.clock.monotonicMs());
     return this.#sizes.get(range) ?? 0;
   }

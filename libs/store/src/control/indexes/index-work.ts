@@ -1,6 +1,6 @@
 import { EMPTY_BYTES, type RangeId } from '@holdfast/io';
 import { MutationKind } from '../../log/commands/command.ts';
-import type { DiskSpaceMonitor } from '../space/disk-room.ts';
+import type { DiskSpaceMonitor } from '../space/disk-space-monitor.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { Service } from '../../base/service.ts';
 import type { WriteWaiter } from '../../range/proposals.ts';
@@ -70,7 +70,7 @@ export class IndexWork implements Service {
         keyspaceRowBounds(replica.descriptor, keyspace),
         index,
         settings.stepRows,
-        replica.admission.costsOf([index]),
+        replica.admission.getCosts([index]),
       );
       change = { kind: 'fill', id, end, rows: count };
     } else {

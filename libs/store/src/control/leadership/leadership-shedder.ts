@@ -16,11 +16,11 @@ export class LeadershipShedder {
    * @returns the offered ranges; they have messages to send
    */
   tick(
-    hasNoRoom: boolean,
+    isDiskFull: boolean,
     replicas: Iterable<Replica>,
     hasRoom?: (node: NodeId) => boolean,
   ): readonly Replica[] {
-    if (!hasNoRoom) {
+    if (!isDiskFull) {
       this.#ticks = 0;
       return [];
     }

@@ -1,7 +1,7 @@
 import { equalBytes, type NodeId, Prng } from '@holdfast/io';
 import { type Envelope, Gossip, type Verdict } from '@holdfast/gossip';
 import { encodeFrame, type Frame, FrameType, PLACEMENT_VERSION, ProtocolError } from '@holdfast/wire';
-import type { MemberList } from '../../base/roster.ts';
+import type { MemberList } from '../../base/member-list.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { Service } from '../../base/service.ts';
 import type { Peers } from '../../base/peers/peers.ts';
@@ -27,8 +27,8 @@ export class Liveness implements Service {
     [FrameType.gossip, (peer: NodeId, frame: Frame) => this.#receive(peer, frame.payload)],
   ] as const;
   readonly #context: Pick<NodeContext, 'clock' | 'kernels' | 'observer' | 'self'>;
-  readonly #roster: Pick<MemberList, 'revision' | 'members' | 'knows'>;
-  readonly #peers: Pick<Peers, 'sendFrame' | 'protocolOf' | 'connected'>;
+  readonly #memberList: Pick<MemberList, 'revision' | 'members' | 'knows'>;
+  readonly #peers: Pick<Peers, 'sendFrame' | 'getProtocol' | 'connected'>;
   readonly #gossip: Gossip;
   readonly #measure: () => NodeFacts;
   #facts: Uint8Array | undefined;
@@ -42,22 +42,22 @@ export class Liveness implements Service {
 
   constructor(
     context: Pick<NodeContext, 'clock' | 'kernels' | 'observer' | 'random' | 'self'>,
-    roster: Pick<MemberList, 'revision' | 'members' | 'knows'>,
-    peers: Pick<Peers, 'sendFrame' | 'protocolOf' | 'connected'>,
+    memberList: Pick<MemberList, 'revision' | 'members' | 'knows'>,
+    peers: Pick<Peers, 'sendFrame' | 'getProtocol' | 'connected'>,
     measure: () => NodeFacts,
   ) {
     this.#context = context;
-    this.#roster = roster;
+    this.#memberList = memberList;
     this.#peers = peers;
     this.#measure = measure;
     this.#gossip = new Gossip({
       self: context.self.nodeId,
       random: new Prng(context.random.nextU32()),
-      isMember: (node) => roster.knows(node),
+      isMember: (node) => memberList.knows(node),
     });
   }
 
-  standingOf(node: NodeId): MemberHealth {
+  getHealth(node: NodeId): MemberHealth {
     const nowMs = this.#context.clock.monotonicMs();
     if (node === this.#context.self.nodeId) return { verdict: 'alive', forMs: nowMs, facts: this.#measure() };
     const member = this.#gossip.member(node);
@@ -71,8 +71,8 @@ export class Liveness implements Service {
 
   tick(): void {
     const nowMs = this.#context.clock.monotonicMs();
-    if (this.#roster.revision !== this.#revision) this.#follow(nowMs);
-    if (nowMs >= this.#factsDueMs) this.#lookAtFacts(nowMs);
+    if (this.#memberList.revision !== this.#revision) this.#follow(nowMs);
+    if (nowMs >= this.#factsDueMs) this.#checkFacts(nowMs);
     this.#send(this.#gossip.tick(nowMs));
     if (this.#gossip.changes !== this.#changes) this.#report();
   }
@@ -83,12 +83,12 @@ export class Liveness implements Service {
   }
 
   linkOpened(peer: NodeId): void {
-    if (this.#peers.protocolOf(peer) >= PLACEMENT_VERSION) this.#gossip.meet(peer);
+    if (this.#peers.getProtocol(peer) >= PLACEMENT_VERSION) this.#gossip.meet(peer);
   }
 
   #follow(nowMs: number): void {
-    this.#revision = this.#roster.revision;
-    const members = new Set(this.#roster.members.map(({ id }) => id));
+    this.#revision = this.#memberList.revision;
+    const members = new Set(this.#memberList.members.map(({ id }) => id));
     for (const id of members) if (!this.#sinceMs.has(id)) this.#sinceMs.set(id, nowMs);
     for (const id of this.#sinceMs.keys()) {
       if (members.has(id)) continue;
@@ -98,7 +98,7 @@ export class Liveness implements Service {
     }
   }
 
-  #lookAtFacts(nowMs: number): void {
+  #checkFacts(nowMs: number): void {
     this.#factsDueMs = nowMs + FACTS_MS;
     const facts = encodeFacts(this.#measure());
     if (this.#facts !== undefined && equalBytes(facts, this.#facts)) return;
@@ -116,7 +116,7 @@ export class Liveness implements Service {
   #send(envelopes: readonly Envelope[]): void {
     const { kernels } = this.#context;
     for (const { to, payload } of envelopes) {
-      if (this.#peers.protocolOf(to) < PLACEMENT_VERSION) continue;
+      if (this.#peers.getProtocol(to) < PLACEMENT_VERSION) continue;
       this.#peers.sendFrame(to, (version) =>
         encodeFrame(kernels, { type: FrameType.gossip, requestId: 0, version }, payload),
       );

@@ -28,7 +28,7 @@ import {
 import { encodeStoredValue, readStoredValue } from '../../base/stored-value.ts';
 import { dataKey } from '../../base/tree-keys.ts';
 import { ClusterMap } from './cluster-map.ts';
-import type { MemberList } from '../../base/roster.ts';
+import type { MemberList } from '../../base/member-list.ts';
 import type { PlacementRecords } from '../placement/placement-records.ts';
 import { META_RANGE, SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
 import { mayBreak } from '../../base/buggify.ts';
@@ -78,7 +78,7 @@ export class Catalog implements Service {
   constructor(
     context: CatalogContext,
     ranges: Ranges,
-    roster: MemberList,
+    memberList: MemberList,
     retention: Pick<Retention, 'learn'>,
     records: Pick<PlacementRecords, 'ranges' | 'rangesRevision'>,
     isDead: (node: NodeId) => boolean,
@@ -86,7 +86,7 @@ export class Catalog implements Service {
     this.#context = context;
     this.#ranges = ranges;
     this.#retention = retention;
-    this.#clusterMap = new ClusterMap(context.clock, { ranges, roster, records, isDead });
+    this.#clusterMap = new ClusterMap(context.clock, { ranges, memberList, records, isDead });
   }
 
   /** Undefined: the keyspace does not exist, or this node has not read it yet. */
@@ -126,7 +126,7 @@ export class Catalog implements Service {
   }
 
   /** The limits of a keyspace according to this node; undefined: it has none. */
-  readonly limitsOf = (keyspace: number): Keyspace | undefined => this.#limited.get(keyspace);
+  readonly getLimits = (keyspace: number): Keyspace | undefined => this.#limited.get(keyspace);
 
   /** Resolves with true when every change that was complete before is known here; with false when `meta` has no leader. */
   current(): Promise<boolean> {
@@ -277,7 +277,7 @@ export class Catalog implements Service {
 function replicationInMap(replication: Replication): Pick<Keyspace, 'replication' | 'factor' | 'replicas'> {
   if (replication === 'raft') return { replication, factor: 0 };
   const replicas = servingReplicas(replication).map(({ node }) => node);
-  return { replication: 'async', factor: replication.factor, replicas };
+  return { replication: 'leaderless', factor: replication.factor, replicas };
 }
 
 /** The error for a client when there is no map. */

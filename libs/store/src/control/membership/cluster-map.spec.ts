@@ -53,7 +53,7 @@ describe('ClusterMap', () => {
       { monotonicMs: () => nowMs },
       {
         ranges,
-        roster: { members, revision: 10 },
+        memberList: { members, revision: 10 },
         records: { ranges: recorded, rangesRevision: 0 },
         isDead: (node) => dead.includes(node),
       },

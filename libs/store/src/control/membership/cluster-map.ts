@@ -7,7 +7,7 @@ import type { PlacementRecords } from '../placement/placement-records.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import { DATA_KEYS_END, dataKey } from '../../base/tree-keys.ts';
 import { SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
-import type { Member, MemberList } from '../../base/roster.ts';
+import type { Member, MemberList } from '../../base/member-list.ts';
 
 /** Age at which the order of replicas is looked at again, in milliseconds: dead nodes are listed last. */
 const HINTS_MS = 1000;
@@ -32,7 +32,7 @@ interface MapState {
 
 export interface ClusterMapParts {
   readonly ranges: Pick<Ranges, 'values' | 'changes'>;
-  readonly roster: Pick<MemberList, 'members' | 'revision'>;
+  readonly memberList: Pick<MemberList, 'members' | 'revision'>;
   readonly records: Pick<PlacementRecords, 'ranges' | 'rangesRevision'>;
   readonly isDead: (node: NodeId) => boolean;
 }
@@ -47,7 +47,7 @@ export class ClusterMap {
   /** The latest first. */
   #states: readonly MapState[] = [];
   #stamp = '';
-  #lookedMs = 0;
+  #polledMs = 0;
 
   constructor(clock: Pick<NodeContext['clock'], 'monotonicMs'>, parts: ClusterMapParts) {
     this.#clock = clock;
@@ -78,11 +78,11 @@ export class ClusterMap {
   }
 
   #current(keyspacesRevision: number): MapState {
-    const { ranges, roster, records, isDead } = this.#parts;
+    const { ranges, memberList, records, isDead } = this.#parts;
     const [last] = this.#states;
     const nowMs = this.#clock.monotonicMs();
-    const stamp = [ranges.changes, roster.revision, records.rangesRevision, keyspacesRevision].join();
-    if (last !== undefined && stamp === this.#stamp && nowMs - this.#lookedMs < HINTS_MS) return last;
+    const stamp = [ranges.changes, memberList.revision, records.rangesRevision, keyspacesRevision].join();
+    if (last !== undefined && stamp === this.#stamp && nowMs - this.#polledMs < HINTS_MS) return last;
     const all = mapRanges(ranges.values(), records.ranges.values(), isDead);
     // A joining node knows some of the ranges only, and its map would have gaps. A removed node still answers, so that
     // clients find the others.
@@ -90,13 +90,13 @@ export class ClusterMap {
       throw new HoldfastError('HF_UNAVAILABLE', { detail: 'this node is still joining', retryAfterMs: 100 });
     }
     this.#stamp = stamp;
-    this.#lookedMs = nowMs;
+    this.#polledMs = nowMs;
     // The sum only grows: with a change of a range or a merge by one, with a changed record by a step of the clock.
     const generation = all.reduce(
       (sum, range) => sum + range.generation + range.absorbed,
-      roster.revision + keyspacesRevision + records.rangesRevision,
+      memberList.revision + keyspacesRevision + records.rangesRevision,
     );
-    const state = { generation, members: roster.members, ranges: all, payloads: new Map() };
+    const state = { generation, members: memberList.members, ranges: all, payloads: new Map() };
     if (last !== undefined && isSame(last, state)) return last;
     this.#states = [state, ...this.#states.slice(0, EARLIER_MAX)];
     return state;

@@ -13,7 +13,7 @@ const EPOCH_MS_MIN = 5000;
 export interface DiskEpochsParts {
   readonly identity: IdentityFile;
   readonly peers: Pick<Peers, 'links'>;
-  readonly liveness: Pick<Liveness, 'standingOf' | 'publishFacts'>;
+  readonly liveness: Pick<Liveness, 'getHealth' | 'publishFacts'>;
   /** How often the Raft log and the log of the leaderless keyspaces have been synced since the start. */
   readonly syncs: () => number;
 }
@@ -61,7 +61,7 @@ export class DiskEpochs implements Service {
     let isAccepted = false;
     for (const [node, link] of peers.links) {
       isAccepted ||= link.connected;
-      const epoch = liveness.standingOf(node).facts?.diskEpoch ?? 0;
+      const epoch = liveness.getHealth(node).facts?.diskEpoch ?? 0;
       if (epoch > (this.#peerEpochs[node] ?? 0)) this.#record(node, epoch);
     }
     const nowMs = this.#context.clock.monotonicMs();

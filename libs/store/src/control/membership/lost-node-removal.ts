@@ -15,7 +15,7 @@ import type { CommandBuilder } from '../../log/commands/command-builder.ts';
 import { ConditionKind } from '../../log/commands/command.ts';
 import { META_RANGE, SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
 import type { AppliedRecovery } from '../../base/identity.ts';
-import { MEMBERSHIP_TYPE, type MemberList } from '../../base/roster.ts';
+import { MEMBERSHIP_TYPE, type MemberList } from '../../base/member-list.ts';
 import type { Service } from '../../base/service.ts';
 import type { PlacementRecords } from '../placement/placement-records.ts';
 import type { WriteWaiter } from '../../range/proposals.ts';
@@ -26,7 +26,7 @@ import { RANGE_COUNTER_KEY } from '../split/range-ids.ts';
 const SKIPPED_IDS = 1000;
 
 interface Parts {
-  readonly roster: Pick<MemberList, 'membership' | 'revision'>;
+  readonly memberList: Pick<MemberList, 'membership' | 'revision'>;
   readonly ranges: Pick<Ranges, 'get' | 'wake'>;
   readonly records: Pick<PlacementRecords, 'ranges' | 'isAt'>;
 }
@@ -49,8 +49,8 @@ export class LostNodeRemoval implements Service {
   tick(): void {
     if (this.#recovery === undefined) return;
     const { lostNodes, rangeIdMax, revision: recoveredAt } = this.#recovery;
-    const { roster, ranges, records } = this.#parts;
-    const { membership, revision } = roster;
+    const { memberList, ranges, records } = this.#parts;
+    const { membership, revision } = memberList;
     const meta = ranges.get(META_RANGE);
     if (meta?.isLeader !== true || membership === undefined || revision === this.#replaced) return;
     if (!membership.nodes.some(({ id, state }) => lostNodes.includes(id) && state !== 'leaving')) return;

@@ -13,7 +13,7 @@ import { Admission } from './admission.ts';
 import type { Admit, HelloRefusal } from '../../base/peers/session.ts';
 import type { Catalog } from './catalog.ts';
 import { Reconciler } from './reconciler.ts';
-import type { MemberList } from '../../base/roster.ts';
+import type { MemberList } from '../../base/member-list.ts';
 
 /** Version of commands up to which directories have the first format. */
 const FIRST_FORMAT_MAX = 2;
@@ -24,7 +24,7 @@ const FIRST_FORMAT_MAX = 2;
  */
 export class NodeMembership implements Service {
   readonly #context: NodeContext;
-  readonly #roster: MemberList;
+  readonly #memberList: MemberList;
   readonly #identity: IdentityFile;
   readonly #epochs: Pick<DiskEpochs, 'check'>;
   readonly #ranges: Ranges;
@@ -42,7 +42,7 @@ export class NodeMembership implements Service {
   constructor(
     context: NodeContext,
     parts: {
-      readonly roster: MemberList;
+      readonly memberList: MemberList;
       readonly identity: IdentityFile;
       readonly epochs: Pick<DiskEpochs, 'check'>;
       readonly ranges: Ranges;
@@ -52,20 +52,23 @@ export class NodeMembership implements Service {
       readonly catalog: Pick<Catalog, 'needsNode'>;
     },
   ) {
-    const { roster, identity, ranges } = parts;
+    const { memberList, identity, ranges } = parts;
     this.#context = context;
-    this.#roster = roster;
+    this.#memberList = memberList;
     this.#identity = identity;
     this.#epochs = parts.epochs;
     this.#ranges = ranges;
     this.#peers = parts.peers;
     this.#sessions = parts.sessions;
-    this.#admission = new Admission(roster, ranges, context.self.nodeId, context.self.diskId);
+    this.#admission = new Admission(memberList, ranges, context.self.nodeId, context.self.diskId);
     this.#reconciler = new Reconciler(
       context,
       ranges,
-      roster,
-      { diskIdOf: (node) => this.#admission.diskIdOf(node), addressOf: (node) => this.#provenAddress(node) },
+      memberList,
+      {
+        getDiskId: (node) => this.#admission.getDiskId(node),
+        getAddress: (node) => this.#provenAddress(node),
+      },
       parts.placement,
       parts.catalog,
     );
@@ -74,7 +77,7 @@ export class NodeMembership implements Service {
   tick(): void {
     const meta = this.#ranges.get(META_RANGE);
     if (meta !== undefined) {
-      this.#roster
+      this.#memberList
         .refresh(meta.applied.index, () => this.#changed())
         .catch((error: unknown) => {
           this.#context.life.fail(asError(error));
@@ -101,12 +104,12 @@ export class NodeMembership implements Service {
     const { nodeId } = hello;
     if (
       this.#context.self.lostNodes.includes(nodeId) ||
-      this.#roster.predatesRecovery(nodeId, hello.membership ?? 0)
+      this.#memberList.predatesRecovery(nodeId, hello.membership ?? 0)
     )
       return { code: 'HF_NODE_REMOVED', detail: `the cluster was recovered without node ${nodeId}` };
-    const known = this.#roster.addressOf(nodeId) ?? hello.address;
+    const known = this.#memberList.getAddress(nodeId) ?? hello.address;
     // Only the recorded disk of a member can announce a new address.
-    const isOwnDisk = hello.diskId !== 0 && hello.diskId === this.#roster.record(nodeId)?.diskId;
+    const isOwnDisk = hello.diskId !== 0 && hello.diskId === this.#memberList.record(nodeId)?.diskId;
     const address = isOwnDisk && hello.address !== '' ? hello.address : known;
     if (connection.speaksFor?.(address) === false) {
       const detail = `the certificate does not name ${address}, the address of node ${nodeId}`;
@@ -117,8 +120,8 @@ export class NodeMembership implements Service {
       const detail = `node ${nodeId} is running at ${running}, so this process has a copy of its data directory`;
       return { code: 'HF_WRONG_NODE', detail };
     }
-    if (this.#roster.introduce(hello.nodeId, hello.address, hello.membership ?? 0)) this.#follow();
-    const refusal = this.#admission.refusalOf(hello);
+    if (this.#memberList.introduce(hello.nodeId, hello.address, hello.membership ?? 0)) this.#follow();
+    const refusal = this.#admission.findRefusal(hello);
     if (refusal !== undefined) return refusal;
     const later = this.#epochs.check(nodeId, hello.diskEpoch);
     if (later !== undefined)
@@ -127,7 +130,7 @@ export class NodeMembership implements Service {
         detail: `it is at epoch ${hello.diskEpoch}, and has been at ${later}`,
       };
     if (address === known) return undefined;
-    this.#roster.move(nodeId, address);
+    this.#memberList.move(nodeId, address);
     this.#follow();
     return undefined;
   }
@@ -135,7 +138,7 @@ export class NodeMembership implements Service {
   /** Where a node is running, as far as this one has proof of it. */
   #provenAddress(node: NodeId): Address | undefined {
     return node === this.#context.self.nodeId
-      ? this.#roster.addressOf(node)
+      ? this.#memberList.getAddress(node)
       : this.#peers.links.get(node)?.connectedAddress;
   }
 
@@ -156,8 +159,8 @@ export class NodeMembership implements Service {
     if (code !== 'HF_NODE_REMOVED') return;
     this.#expelledBy.add(peer);
     this.#stopServing();
-    const others = this.#roster.members.filter(
-      ({ id }) => id !== this.#context.self.nodeId && this.#roster.record(id)?.state !== 'leaving',
+    const others = this.#memberList.members.filter(
+      ({ id }) => id !== this.#context.self.nodeId && this.#memberList.record(id)?.state !== 'leaving',
     );
     const agreeing = others.filter(({ id }) => this.#expelledBy.has(id)).length;
     if (agreeing * 2 <= others.length) return;
@@ -189,7 +192,7 @@ export class NodeMembership implements Service {
   }
 
   #changed(): void {
-    const { membership, revision } = this.#roster;
+    const { membership, revision } = this.#memberList;
     if (membership !== undefined) this.#context.observer.membership?.(membership, revision);
     // The record must be durable in the tree, not only in the log: a restarted node knows what the tree has, and
     // applies the log only after an election. In that election it could otherwise accept the vote of a node whose disk
@@ -205,7 +208,7 @@ export class NodeMembership implements Service {
 
   #follow(): void {
     const admits = (node: NodeId): boolean => this.#admission.admits(node);
-    this.#peers.follow(this.#roster.members, admits);
+    this.#peers.follow(this.#memberList.members, admits);
     this.#sessions.dropPeers(admits);
   }
 }

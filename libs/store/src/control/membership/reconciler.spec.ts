@@ -21,7 +21,7 @@ import { encodeAppliedMark } from '../../range/state/applied-mark.ts';
 import { readConfRevision } from '../../range/state/conf-revision.ts';
 import type { WriteWaiter } from '../../range/proposals.ts';
 import type { Replica } from '../../range/replica.ts';
-import { RangeScanner } from '../../range/rounds.ts';
+import { RangeScanner } from '../../range/range-scanner.ts';
 import { DATA_KEYS_END, dataKey } from '../../base/tree-keys.ts';
 import { Reconciler } from './reconciler.ts';
 
@@ -59,7 +59,7 @@ class Member {
   /** Ranges that get ticks, although they slept. */
   readonly awake = new Set<RangeId>();
   readonly #reconciler: Reconciler;
-  readonly roster: { membership: Membership; revision: number };
+  readonly memberList: { membership: Membership; revision: number };
 
   constructor(
     ranges: readonly Range[],
@@ -68,7 +68,7 @@ class Member {
     revision: number,
     order?: PlacementOrder,
   ) {
-    this.roster = { membership, revision };
+    this.memberList = { membership, revision };
     const replicas = new Map(
       ranges.map((range) => [range.id, this.#replica(range, leads.includes(range))] as const),
     );
@@ -80,14 +80,14 @@ class Member {
         rounds: () => new RangeScanner(replicas, new Set(), ranges.length),
         wake: ({ id }) => void this.awake.add(id),
       },
-      this.roster,
-      { diskIdOf: () => 0, addressOf: () => undefined },
+      this.memberList,
+      { getDiskId: () => 0, getAddress: () => undefined },
       { ordered: [], orderFor: () => order, haveFollowed: () => false },
       { needsNode: () => false },
     );
   }
 
-  look(): this {
+  poll(): this {
     for (let tick = 0; tick < 40; tick++) this.#reconciler.tick();
     return this;
   }
@@ -134,7 +134,7 @@ const JOINING = membershipOf({ 1: 'voter', 2: 'voter', 3: 'voter', 4: 'joining' 
 describe('the reconciler', () => {
   it('moves a range by the record, and writes down in the range which one that was', () => {
     const range = new Range(DATA, 1, 2, 3);
-    new Member([range], [range], JOINING, 10).look();
+    new Member([range], [range], JOINING, 10).poll();
     expect(range.conf).toEqual(createConfState(nodes(1, 2, 3, 4)));
     expect(range.confRevision).toBe(10);
   });
@@ -144,13 +144,13 @@ describe('the reconciler', () => {
       const range = new Range(id, 1, 2, 3);
       const late = new Member([range], [range], JOINING, 10);
       // Another leader knew that the change was taken back, before this one did anything.
-      new Member([range], [range], cancelChange(JOINING), 20).look();
+      new Member([range], [range], cancelChange(JOINING), 20).poll();
       expect(range.conf).toEqual(createConfState(nodes(1, 2, 3)));
-      late.look();
+      late.poll();
       expect(range.conf).toEqual(createConfState(nodes(1, 2, 3)));
       // It acts again when it has read the record.
-      Object.assign(late.roster, { membership: JOINING, revision: 30 });
-      late.look();
+      Object.assign(late.memberList, { membership: JOINING, revision: 30 });
+      late.poll();
       expect(range.conf).toEqual(createConfState(nodes(1, 2, 3, 4)));
     }
   });
@@ -159,37 +159,37 @@ describe('the reconciler', () => {
     const range = new Range(DATA, 1, 2, 3, 4);
     range.silentTicks = 100;
     const leaving = membershipOf({ 1: 'voter', 2: 'voter', 3: 'voter', 4: 'leaving' });
-    const member = new Member([range], [range], leaving, 10).look();
+    const member = new Member([range], [range], leaving, 10).poll();
     expect(range.changes).toEqual([]);
     expect([...member.awake]).toEqual([DATA]);
     range.silentTicks = 0;
-    member.look();
+    member.poll();
     expect(range.conf).toEqual(createConfState(nodes(1, 2, 3)));
   });
 
   it('closes a change when every range has it from its record, also one that need not move', () => {
     const [meta, data] = [new Range(META, 1, 2, 3), new Range(DATA, 1, 2, 3)];
     const cancelled = cancelChange(JOINING);
-    const ofMeta = new Member([meta, data], [meta], cancelled, 20).look();
+    const ofMeta = new Member([meta, data], [meta], cancelled, 20).poll();
     // The leader of the other range may still go by the record before, and take 4 in.
     expect(ofMeta.written).toEqual([]);
-    new Member([data], [data], JOINING, 10).look();
+    new Member([data], [data], JOINING, 10).poll();
     expect(data.conf.voters).toContain(nodeId(4));
-    expect(ofMeta.look().written).toEqual([]);
-    new Member([data], [data], cancelled, 20).look();
+    expect(ofMeta.poll().written).toEqual([]);
+    new Member([data], [data], cancelled, 20).poll();
     expect([data.conf, data.confRevision]).toEqual([createConfState(nodes(1, 2, 3)), 20]);
-    expect(ofMeta.look().written[0]).toEqual(finishChange(cancelled));
+    expect(ofMeta.poll().written[0]).toEqual(finishChange(cancelled));
     const before = data.changes.length;
-    new Member([data], [data], JOINING, 10).look();
+    new Member([data], [data], JOINING, 10).poll();
     expect(data.changes).toHaveLength(before);
   });
 
   it('confirms a range once, by a change that changes nothing, and only while a change is under way', () => {
     const range = new Range(DATA, 1, 2, 3);
-    const member = new Member([range], [range], cancelChange(JOINING), 20).look().look();
+    const member = new Member([range], [range], cancelChange(JOINING), 20).poll().poll();
     expect(range.changes.map(({ steps }) => steps)).toEqual([[{ action: 'add-voter', node: 1 }]]);
-    Object.assign(member.roster, { membership: finishChange(cancelChange(JOINING)), revision: 30 });
-    member.look();
+    Object.assign(member.memberList, { membership: finishChange(cancelChange(JOINING)), revision: 30 });
+    member.poll();
     expect(range.changes).toHaveLength(1);
   });
 
@@ -197,7 +197,7 @@ describe('the reconciler', () => {
     const meta = new Range(META, 1, 2, 3);
     meta.confRevision = 20;
     const order = { range: META, voters: nodes(1, 2, 5), reason: 'balance', revision: 10 };
-    new Member([meta], [meta], { ...JOINING, replicas: 3 }, 30, order).look();
+    new Member([meta], [meta], { ...JOINING, replicas: 3 }, 30, order).poll();
     expect(meta.conf).toEqual({ ...createConfState(nodes(1, 2, 3)), learners: nodes(4) });
   });
 });

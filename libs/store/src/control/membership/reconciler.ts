@@ -23,15 +23,15 @@ import { confChangeContext } from '../../range/state/conf-revision.ts';
 import type { WriteWaiter } from '../../range/proposals.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
-import type { RangeScanner } from '../../range/rounds.ts';
+import type { RangeScanner } from '../../range/range-scanner.ts';
 import { DATA_KEYS_END } from '../../base/tree-keys.ts';
 import type { Catalog } from './catalog.ts';
 import { confirmingChange, nextConfChange } from './next-change.ts';
 import { isSettled } from '../../range/state/conf-state.ts';
-import { MEMBERSHIP_TYPE, type MemberList } from '../../base/roster.ts';
+import { MEMBERSHIP_TYPE, type MemberList } from '../../base/member-list.ts';
 
 /** Ticks between two checks. Changes are rare, and a learner needs longer than this to catch up. */
-const LOOK_TICKS = 4;
+const POLL_TICKS = 4;
 
 /** Where a range should be. */
 interface Target {
@@ -48,9 +48,9 @@ interface Target {
 /** What this node has learned about the members from their connections. */
 export interface ObservedNodes {
   /** 0 if the node has not connected yet. */
-  diskIdOf(node: NodeId): number;
+  getDiskId(node: NodeId): number;
   /** Undefined while the node is not connected. */
-  addressOf(node: NodeId): Address | undefined;
+  getAddress(node: NodeId): Address | undefined;
 }
 
 interface ReconcilerContext {
@@ -72,7 +72,7 @@ export class Reconciler {
   readonly #context: ReconcilerContext;
   readonly #ranges: Pick<Ranges, 'get' | 'values' | 'wake'>;
   readonly #rounds: RangeScanner;
-  readonly #roster: Pick<MemberList, 'membership' | 'revision'>;
+  readonly #memberList: Pick<MemberList, 'membership' | 'revision'>;
   readonly #observed: ObservedNodes;
   readonly #placement: Pick<Placement, 'ordered' | 'orderFor' | 'haveFollowed'>;
   readonly #catalog: Pick<Catalog, 'needsNode'>;
@@ -86,7 +86,7 @@ export class Reconciler {
   constructor(
     context: ReconcilerContext,
     ranges: Pick<Ranges, 'get' | 'values' | 'wake' | 'rounds'>,
-    roster: Pick<MemberList, 'membership' | 'revision'>,
+    memberList: Pick<MemberList, 'membership' | 'revision'>,
     observed: ObservedNodes,
     placement: Pick<Placement, 'ordered' | 'orderFor' | 'haveFollowed'>,
     catalog: Pick<Catalog, 'needsNode'>,
@@ -95,21 +95,21 @@ export class Reconciler {
     this.#context = context;
     this.#ranges = ranges;
     this.#rounds = ranges.rounds();
-    this.#roster = roster;
+    this.#memberList = memberList;
     this.#observed = observed;
     this.#placement = placement;
   }
 
   tick(): void {
-    const roster = this.#roster;
-    this.#age = roster.revision === this.#revision ? this.#age + 1 : 0;
-    this.#revision = roster.revision;
-    if (++this.#ticks < LOOK_TICKS) return;
+    const memberList = this.#memberList;
+    this.#age = memberList.revision === this.#revision ? this.#age + 1 : 0;
+    this.#revision = memberList.revision;
+    if (++this.#ticks < POLL_TICKS) return;
     this.#ticks = 0;
-    const { membership } = roster;
+    const { membership } = memberList;
     if (membership === undefined) return;
     for (const replica of this.#candidates(membership)) {
-      const target = replica.isLeader ? this.#targetOf(replica, membership) : undefined;
+      const target = replica.isLeader ? this.#findTarget(replica, membership) : undefined;
       if (target === undefined || replica.descriptor.confRevision > target.revision) continue;
       // Both ranges of a merge keep their members until it is over.
       if (!replica.isMerging && !isAt(replica, target)) this.#move(replica, target);
@@ -132,8 +132,8 @@ export class Reconciler {
   }
 
   /** Undefined: the range stays as it is. */
-  #targetOf({ id, descriptor }: Replica, membership: Membership): Target | undefined {
-    const { revision } = this.#roster;
+  #findTarget({ id, descriptor }: Replica, membership: Membership): Target | undefined {
+    const { revision } = this.#memberList;
     if (!isPlaced(membership)) {
       const voters = wantedVoters(membership);
       const listening = id === META_RANGE ? this.#listening(membership, voters) : [];
@@ -175,7 +175,7 @@ export class Reconciler {
     const heard = (node: NodeId): boolean =>
       node === raft.id ||
       (replica.leadTicks > electionTicks &&
-        this.#age > electionTicks + LOOK_TICKS &&
+        this.#age > electionTicks + POLL_TICKS &&
         peers.some(({ id, silentTicks }) => id === node && silentTicks < electionTicks));
     const { conf } = replica.descriptor;
     const change = isSettled(conf, wanted, learners)
@@ -228,7 +228,7 @@ export class Reconciler {
    */
   #hasFollowed({ descriptor }: Replica, membership: Membership, wanted: readonly NodeId[]): boolean {
     if (!isSettled(descriptor.conf, wanted)) return false;
-    return !isChanging(membership) || descriptor.confRevision >= this.#roster.revision;
+    return !isChanging(membership) || descriptor.confRevision >= this.#memberList.revision;
   }
 
   /**
@@ -255,7 +255,7 @@ export class Reconciler {
         encodeMembership(membership),
         0,
         ConditionKind.revisionEquals,
-        this.#roster.revision,
+        this.#memberList.revision,
       );
     this.#ranges.wake(meta);
   }
@@ -284,8 +284,8 @@ function withFormats(membership: Membership, version: CommandVersion): Membershi
 /** The record with the disk ids that it lacks, and with the new addresses of nodes that have moved. */
 function withObservations(membership: Membership, observed: ObservedNodes): Membership {
   const nodes = membership.nodes.map((node): MemberRecord => {
-    const diskId = node.diskId === 0 ? observed.diskIdOf(node.id) : node.diskId;
-    const address = observed.addressOf(node.id) ?? node.address;
+    const diskId = node.diskId === 0 ? observed.getDiskId(node.id) : node.diskId;
+    const address = observed.getAddress(node.id) ?? node.address;
     return diskId === node.diskId && address === node.address ? node : { ...node, diskId, address };
   });
   return nodes.every((node, i) => node === membership.nodes[i]) ? membership : { ...membership, nodes };

@@ -28,7 +28,7 @@ function retentionOf(retentionMs: number): Retention {
   };
   return new Retention(
     { time: { nowMs: () => nowMs }, tree, settings: { retentionMs } },
-    { room, roster: { recoveredAt: 0 } },
+    { room, memberList: { recoveredAt: 0 } },
     () => isCurrent,
   );
 }

@@ -1,9 +1,9 @@
 import type { KeyspaceId } from '@holdfast/io';
-import type { DiskSpaceMonitor } from '../space/disk-room.ts';
+import type { DiskSpaceMonitor } from '../space/disk-space-monitor.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { Service } from '../../base/service.ts';
 import { revisionOfWallMs } from '../../base/revision.ts';
-import type { MemberList } from '../../base/roster.ts';
+import type { MemberList } from '../../base/member-list.ts';
 
 /** How long old versions are kept while the disk is nearly full, in milliseconds: enough for running requests. */
 const SHORT_RETENTION_MS = 10_000;
@@ -36,7 +36,7 @@ interface RetentionContext {
 
 interface RetentionParts {
   readonly room: Pick<DiskSpaceMonitor, 'isShort'>;
-  readonly roster: Pick<MemberList, 'recoveredAt'>;
+  readonly memberList: Pick<MemberList, 'recoveredAt'>;
 }
 
 /**
@@ -83,7 +83,7 @@ export class Retention implements Service {
 
   /** The history before this revision can differ from what clients have seen, because a recovery may have lost writes. */
   get recoveredAt(): number {
-    return this.#parts.roster.recoveredAt;
+    return this.#parts.memberList.recoveredAt;
   }
 
   /** Versions at or below this revision may be missing, so reads below it are rejected. */

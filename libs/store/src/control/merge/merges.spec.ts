@@ -28,7 +28,7 @@ class MergingNode {
       values: () => replicas.values(),
       get: (id: RangeId) => replicas.get(id),
       at: (start: Uint8Array) => find((one) => equalBytes(one.start, start)),
-      leftOf: ({ descriptor: { start } }: Replica) => find(({ end }) => equalBytes(end, start)),
+      findLeftNeighbor: ({ descriptor: { start } }: Replica) => find(({ end }) => equalBytes(end, start)),
       readsCommands: () => true,
       wake: () => undefined,
     };

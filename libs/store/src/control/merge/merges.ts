@@ -18,9 +18,9 @@ import type { Merging } from '../../log/commands/merging.ts';
 import { isFree, mustThaw, nextStep } from './next-step.ts';
 
 /** Ticks after which a merge is given up. From `freeze` on, the right range accepts no writes. */
-const PATIENCE_TICKS = 20;
+const RETRY_TICKS = 20;
 /** Interval of looks while the right range is frozen, in milliseconds. */
-const FROZEN_LOOK_MS = 2;
+const FROZEN_POLL_INTERVAL_MS = 2;
 /** Attempts for one request: transactions may have locked keys. */
 const TRIES_MAX = 3;
 /**
@@ -72,7 +72,7 @@ export class Merges implements Service {
   /** Requests by the right range. */
   readonly #wanted = new Map<RangeId, Wanted>();
   /** Ranges with a planned look. */
-  readonly #looking = new Set<Replica>();
+  readonly #polling = new Set<Replica>();
 
   constructor(
     context: Pick<NodeContext, 'clock' | 'life' | 'settings' | 'tree'>,
@@ -92,7 +92,7 @@ export class Merges implements Service {
    * @param done called once
    */
   request(right: Replica, done: (result: MergeResult) => void): void {
-    const left = this.#ranges.leftOf(right);
+    const left = this.#ranges.findLeftNeighbor(right);
     const known = this.#wanted.get(right.id);
     if (known !== undefined) {
       known.done.push(done);
@@ -139,7 +139,7 @@ export class Merges implements Service {
     for (const [left, active] of this.#active) {
       active.ticks++;
       this.#goOn(left);
-      if (active.ticks % PATIENCE_TICKS === 0) this.#followRight(left);
+      if (active.ticks % RETRY_TICKS === 0) this.#followRight(left);
     }
   }
 
@@ -154,7 +154,7 @@ export class Merges implements Service {
     const { voters = [] } = this.#records.ranges.get(merging.right) ?? {};
     const candidates = voters.filter((node) => node !== left.raft.id && conf.voters.includes(node));
     // Another one each time, because some may be down.
-    const turn = (this.#active.get(left)?.ticks ?? 0) / PATIENCE_TICKS;
+    const turn = (this.#active.get(left)?.ticks ?? 0) / RETRY_TICKS;
     const transferee = candidates.at(turn % candidates.length);
     if (transferee !== undefined && left.raft.transferLeadership(transferee).ok) this.#ranges.wake(left);
   }
@@ -255,12 +255,12 @@ export class Merges implements Service {
       left: left.descriptor,
       right: right?.descriptor,
       leadsRight: right?.isLeader === true,
-      isFree: isFree(left.descriptor, right?.descriptor ?? this.#recordOf(merging)),
+      isFree: isFree(left.descriptor, right?.descriptor ?? this.#findRecord(merging)),
       isEverywhere: {
         left: this.#isEverywhere(left, index),
         right: right !== undefined && this.#isEverywhere(right, right.applied.index),
       },
-      isLate: ticks > PATIENCE_TICKS,
+      isLate: ticks > RETRY_TICKS,
     });
     if (step === 'freeze' && right !== undefined) {
       const nodes = left.descriptor.conf.voters;
@@ -275,7 +275,7 @@ export class Merges implements Service {
       left.proposeStep({ kind: step, attempt: merging.attempt });
     }
     this.#ranges.wake(left);
-    if (step === undefined || step === 'freeze') this.#lookSoon(left);
+    if (step === undefined || step === 'freeze') this.#pollSoon(left);
   }
 
   /** On the leader: every member has the log up to this entry. */
@@ -284,16 +284,16 @@ export class Merges implements Service {
   }
 
   /** A range that has moved to other nodes meanwhile. With this generation, it was never frozen for the merge. */
-  #recordOf({ right, generation }: Merging): { readonly generation: number } | undefined {
+  #findRecord({ right, generation }: Merging): { readonly generation: number } | undefined {
     const record = this.#records.ranges.get(right);
     return record !== undefined && record.generation > generation + 1 ? record : undefined;
   }
 
-  #lookSoon(left: Replica): void {
-    if (this.#looking.has(left)) return;
-    this.#looking.add(left);
-    this.#context.clock.schedule(FROZEN_LOOK_MS, () => {
-      this.#looking.delete(left);
+  #pollSoon(left: Replica): void {
+    if (this.#polling.has(left)) return;
+    this.#polling.add(left);
+    this.#context.clock.schedule(FROZEN_POLL_INTERVAL_MS, () => {
+      this.#polling.delete(left);
       this.#goOn(left);
     });
   }

@@ -1,14 +1,14 @@
 import type { NodeId } from '@holdfast/io';
 import type { Liveness } from '../liveness/liveness.ts';
-import type { MemberList } from '../../base/roster.ts';
-import type { DiskSpaceMonitor } from '../space/disk-room.ts';
+import type { MemberList } from '../../base/member-list.ts';
+import type { DiskSpaceMonitor } from '../space/disk-space-monitor.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { Service } from '../../base/service.ts';
 import { TICK_MS } from '../../base/settings.ts';
 import type { Peers } from '../../base/peers/peers.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
-import { pickColocationTarget } from './pick-gatherer.ts';
+import { pickColocationTarget } from './pick-colocation-target.ts';
 import { type LeaderCandidate, pickLeaderMove } from './pick-leader-move.ts';
 
 /** Ticks between two looks at a drained node, and between two moves because of load: the next figures must be new. */
@@ -29,11 +29,11 @@ interface Seen {
 }
 
 export interface LeaderBalanceParts {
-  readonly roster: Pick<MemberList, 'record'>;
+  readonly memberList: Pick<MemberList, 'record'>;
   readonly ranges: Pick<Ranges, 'values' | 'due' | 'wake'>;
   readonly peers: Pick<Peers, 'connected'>;
-  readonly liveness: Pick<Liveness, 'standingOf'>;
-  readonly room: Pick<DiskSpaceMonitor, 'hasRoomAt'>;
+  readonly liveness: Pick<Liveness, 'getHealth'>;
+  readonly room: Pick<DiskSpaceMonitor, 'hasSpaceAt'>;
 }
 
 /**
@@ -56,21 +56,22 @@ export class LeaderBalance implements Service {
   tick(): void {
     this.#ticks++;
     const { nodeId } = this.#context.self;
-    if (this.#ticks % DRAIN_TICKS === 0 && this.#parts.roster.record(nodeId)?.drained === true) this.#drain();
+    if (this.#ticks % DRAIN_TICKS === 0 && this.#parts.memberList.record(nodeId)?.drained === true)
+      this.#drain();
     if (this.#ticks % LOAD_TICKS === 0) this.#balance();
     if (this.#ticks % GATHER_TICKS === 0 && this.#context.settings.leaders === 'together') this.#gather();
   }
 
   #drain(): void {
     for (const replica of this.#led()) {
-      const heir = listFollowers(replica).find((node) => this.#candidate(node).isFit);
-      if (heir !== undefined) this.#handOver(replica, heir);
+      const transferee = listFollowers(replica).find((node) => this.#candidate(node).isFit);
+      if (transferee !== undefined) this.#handOver(replica, transferee);
     }
   }
 
   #balance(): void {
     const { nodeId } = this.#context.self;
-    const { busy = 0, machine } = this.#parts.liveness.standingOf(nodeId).facts ?? {};
+    const { busy = 0, machine } = this.#parts.liveness.getHealth(nodeId).facts ?? {};
     const counted = new Map<Replica, number>();
     const led = this.#led().map((replica) => {
       const { id } = replica;
@@ -110,7 +111,7 @@ export class LeaderBalance implements Service {
     }
     if (movable.length === 0) return;
     const { nodeId } = this.#context.self;
-    const { facts } = this.#parts.liveness.standingOf(nodeId);
+    const { facts } = this.#parts.liveness.getHealth(nodeId);
     if (facts === undefined) return;
     const self = { ...facts, id: nodeId, perSecond: (1000 * operations) / (GATHER_TICKS * TICK_MS) };
     for (const replica of movable.slice(0, GATHERED_MAX)) {
@@ -133,11 +134,11 @@ export class LeaderBalance implements Service {
 
   /** @param machine that of this node */
   #candidate(node: NodeId, machine?: string): LeaderCandidate {
-    const { roster, liveness, peers, room } = this.#parts;
-    const { verdict, facts } = liveness.standingOf(node);
-    const record = roster.record(node);
+    const { memberList, liveness, peers, room } = this.#parts;
+    const { verdict, facts } = liveness.getHealth(node);
+    const record = memberList.record(node);
     const stays = record?.state === 'voter' && record.drained !== true;
-    const isFit = stays && verdict === 'alive' && peers.connected(node) && room.hasRoomAt(node);
+    const isFit = stays && verdict === 'alive' && peers.connected(node) && room.hasSpaceAt(node);
     const { busy = 0, idle = 0 } = facts ?? {};
     return { isFit, isOnSameMachine: machine !== undefined && machine === facts?.machine, busy, idle };
   }

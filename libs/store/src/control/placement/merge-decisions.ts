@@ -18,7 +18,7 @@ const MERGES_PER_WINDOW = 8;
 export class MergeDecisions implements Service {
   readonly #context: Pick<NodeContext, 'settings' | 'observer'>;
   readonly #ranges: Pick<Ranges, 'values'>;
-  readonly #activity: Pick<Activity, 'heat' | 'bytesOf'>;
+  readonly #activity: Pick<Activity, 'heat' | 'rangeBytes'>;
   readonly #merges: Pick<Merges, 'request'>;
   #window = 0;
   /** Windows in a row in which a range could have been merged. */
@@ -27,7 +27,7 @@ export class MergeDecisions implements Service {
   constructor(
     context: Pick<NodeContext, 'settings' | 'observer'>,
     ranges: Pick<Ranges, 'values'>,
-    activity: Pick<Activity, 'heat' | 'bytesOf'>,
+    activity: Pick<Activity, 'heat' | 'rangeBytes'>,
     merges: Pick<Merges, 'request'>,
   ) {
     this.#context = context;
@@ -63,7 +63,7 @@ export class MergeDecisions implements Service {
     const loads = new Map(heat.ranges.map(({ id, reads, writes }) => [id, reads.count + writes.count]));
     const figures = ({ id, descriptor: { start, end } }: Replica): RangeFigures => {
       const perSecond = ((loads.get(id) ?? 0) * 1000) / HEAT_WINDOW_MS;
-      return { start, end, bytes: this.#activity.bytesOf(id), perSecond };
+      return { start, end, bytes: this.#activity.rangeBytes(id), perSecond };
     };
     for (let i = 1; i < sorted.length; i++) {
       const [left, right] = [sorted[i - 1]!, sorted[i]!];

@@ -37,14 +37,14 @@ const SAME_MACHINE_IDLE_MIN = 0.5;
 export function pickLeaderMove(
   busy: number,
   led: readonly LedRange[],
-  candidateOf: (node: NodeId) => LeaderCandidate,
+  getCandidate: (node: NodeId) => LeaderCandidate,
 ): { readonly range: RangeId; readonly to: NodeId } | undefined {
   const operations = led.reduce((sum, range) => sum + range.operations, 0);
   if (busy < BUSY_MIN || led.length < 2 || operations === 0) return undefined;
   let best: { readonly range: RangeId; readonly to: NodeId; readonly miss: number } | undefined;
   for (const { id, followers, operations: own } of led) {
     for (const node of followers) {
-      const { isFit, isOnSameMachine, busy: theirs, idle } = candidateOf(node);
+      const { isFit, isOnSameMachine, busy: theirs, idle } = getCandidate(node);
       const difference = busy - theirs;
       if (
         !isFit ||

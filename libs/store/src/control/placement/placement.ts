@@ -21,8 +21,8 @@ import {
 import { ConditionKind } from '../../log/commands/command.ts';
 import type { Liveness } from '../liveness/liveness.ts';
 import { META_RANGE, SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
-import type { MemberList } from '../../base/roster.ts';
-import type { DiskSpaceMonitor } from '../space/disk-room.ts';
+import type { MemberList } from '../../base/member-list.ts';
+import type { DiskSpaceMonitor } from '../space/disk-space-monitor.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { Service } from '../../base/service.ts';
 import type { Peers } from '../../base/peers/peers.ts';
@@ -39,9 +39,9 @@ import { planMoves } from './plan-moves.ts';
 import { buildReport } from './range-report.ts';
 
 /** Ticks between two looks. */
-const LOOK_TICKS = 20;
+const POLL_TICKS = 20;
 /** Looks after which a node reports its ranges again, although nothing has changed. */
-const REPORT_LOOKS = 30;
+const REPORT_POLLS = 30;
 /** Reports in one frame, and range records in one command. */
 const REPORTS_MAX = 500;
 /** Smaller changes of a range's size are not reported. */
@@ -49,14 +49,14 @@ const SIZE_STEP_BYTES = 8 * 2 ** 20;
 const JSON_TYPE = utf8('application/json');
 
 export interface PlacementParts {
-  readonly roster: Pick<MemberList, 'membership'>;
+  readonly memberList: Pick<MemberList, 'membership'>;
   readonly ranges: Pick<Ranges, 'get' | 'values' | 'wake'>;
-  readonly peers: Pick<Peers, 'sendFrame' | 'protocolOf'>;
-  readonly liveness: Pick<Liveness, 'standingOf'>;
-  readonly room: Pick<DiskSpaceMonitor, 'hasRoomAt' | 'isShort'>;
+  readonly peers: Pick<Peers, 'sendFrame' | 'getProtocol'>;
+  readonly liveness: Pick<Liveness, 'getHealth'>;
+  readonly room: Pick<DiskSpaceMonitor, 'hasSpaceAt' | 'isShort'>;
   readonly records: PlacementRecords;
   /** Estimated size of a local range. */
-  readonly bytesOf: (range: RangeId) => number;
+  readonly rangeBytes: (range: RangeId) => number;
   /** Whether a range that this node leads has been small and quiet for some time. */
   readonly isSmall: (range: RangeId) => boolean;
 }
@@ -83,7 +83,7 @@ export class Placement implements Service {
   /** The reports that the leader of `meta` has got from this node, and which leader and term that was. */
   readonly #sent = new Map<RangeId, RangeReport>();
   #sentTo = '';
-  #looks = 0;
+  #polls = 0;
   #ticks = 0;
   #proposing = false;
 
@@ -118,16 +118,16 @@ export class Placement implements Service {
   }
 
   tick(): void {
-    const { ranges, roster, records } = this.#parts;
+    const { ranges, memberList, records } = this.#parts;
     const meta = ranges.get(META_RANGE);
-    const { membership } = roster;
+    const { membership } = memberList;
     if (meta === undefined || membership === undefined) return;
     // Also when they are not used any more: the generation of the map contains their revision, and has to be the same on
     // every node. Damage is repaired, and the records are then read again.
     records.refresh(meta.applied.index).catch(() => undefined);
     // While members change, ranges have left some nodes already, which may still need to know where.
     const isUsed = isPlaced(membership) || isChanging(membership);
-    if (++this.#ticks % LOOK_TICKS !== 0 || !isUsed) return;
+    if (++this.#ticks % POLL_TICKS !== 0 || !isUsed) return;
     const own = [...ranges.values()]
       .filter((replica) => replica.isLeader)
       .map((replica) => this.#report(replica));
@@ -148,7 +148,7 @@ export class Placement implements Service {
     return buildReport(
       this.#context.tree,
       replica,
-      this.#parts.bytesOf(replica.id),
+      this.#parts.rangeBytes(replica.id),
       this.#parts.isSmall(replica.id),
     );
   }
@@ -164,16 +164,16 @@ export class Placement implements Service {
   #send(leader: NodeId, term: number, reports: readonly RangeReport[]): void {
     const { peers } = this.#parts;
     const to = `${leader}/${term}`;
-    if (to !== this.#sentTo || ++this.#looks >= REPORT_LOOKS) {
+    if (to !== this.#sentTo || ++this.#polls >= REPORT_POLLS) {
       this.#sentTo = to;
-      this.#looks = 0;
+      this.#polls = 0;
       this.#sent.clear();
     }
     const news = reports.filter((report) => isNews(this.#sent.get(report.id), report));
     for (let i = 0; i < news.length; i += REPORTS_MAX) {
       const part = news.slice(i, i + REPORTS_MAX);
       const isSent =
-        peers.protocolOf(leader) >= PLACEMENT_VERSION &&
+        peers.getProtocol(leader) >= PLACEMENT_VERSION &&
         peers.sendFrame(leader, (version) => encodeRangeReports(this.#context.kernels, version, part));
       if (isSent) for (const report of part) this.#sent.set(report.id, report);
     }
@@ -327,9 +327,9 @@ export class Placement implements Service {
     const { liveness, room } = this.#parts;
     const { self, settings } = this.#context;
     return nodes.map(({ id, state, drained }) => {
-      const { verdict, forMs, facts } = liveness.standingOf(id);
+      const { verdict, forMs, facts } = liveness.getHealth(id);
       const isGone = verdict === 'dead' && forMs >= settings.replaceAfterMs;
-      const hasRoom = id === self.nodeId ? !room.isShort : room.hasRoomAt(id);
+      const hasRoom = id === self.nodeId ? !room.isShort : room.hasSpaceAt(id);
       return {
         id,
         zone: facts?.zone ?? '',

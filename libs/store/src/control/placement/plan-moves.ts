@@ -39,7 +39,7 @@ export function planMoves(input: PlanInput): readonly Move[] {
 export function explainRange(input: PlanInput, range: RangeView): string {
   const plan = new Plan(input);
   if (plan.isStuck(range)) return 'waits for a majority of its replicas';
-  const repair = plan.repairOf(range);
+  const repair = plan.planRepair(range);
   return repair === undefined ? 'stays: its replicas are in good places' : repair.reason;
 }
 
@@ -74,7 +74,7 @@ class Plan {
     for (const range of this.#input.ranges) {
       if (this.#copiesLeft <= 0) return this.#moves;
       if (this.#input.running.has(range.id) || this.isStuck(range)) continue;
-      const repair = this.repairOf(range);
+      const repair = this.planRepair(range);
       if (repair === undefined) continue;
       isWhole = false;
       this.#take(range, repair);
@@ -93,7 +93,7 @@ class Plan {
     return isJoint || (up < needed.length && up * 2 <= voters.length);
   }
 
-  repairOf(range: RangeView): Move | undefined {
+  planRepair(range: RangeView): Move | undefined {
     const { id, voters, learners } = range;
     const { replicas } = this.#input;
     const lost = voters.filter(

@@ -9,7 +9,7 @@ import { isSmall } from './plan-merge.ts';
 export class SmallRanges implements Service {
   readonly #context: Pick<NodeContext, 'settings'>;
   readonly #ranges: Pick<Ranges, 'get'>;
-  readonly #activity: Pick<Activity, 'heat' | 'bytesOf'>;
+  readonly #activity: Pick<Activity, 'heat' | 'rangeBytes'>;
   #window = 0;
   /** Windows in a row. */
   #quiet: ReadonlyMap<RangeId, number> = new Map();
@@ -17,7 +17,7 @@ export class SmallRanges implements Service {
   constructor(
     context: Pick<NodeContext, 'settings'>,
     ranges: Pick<Ranges, 'get'>,
-    activity: Pick<Activity, 'heat' | 'bytesOf'>,
+    activity: Pick<Activity, 'heat' | 'rangeBytes'>,
   ) {
     this.#context = context;
     this.#ranges = ranges;
@@ -39,7 +39,7 @@ export class SmallRanges implements Service {
       if (replica?.isLeader !== true) continue;
       const { start, end } = replica.descriptor;
       const perSecond = ((reads.count + writes.count) * 1000) / HEAT_WINDOW_MS;
-      const figures = { start, end, bytes: this.#activity.bytesOf(id), perSecond };
+      const figures = { start, end, bytes: this.#activity.rangeBytes(id), perSecond };
       if (isSmall(figures, this.#context.settings.splitAt)) quiet.set(id, (this.#quiet.get(id) ?? 0) + 1);
     }
     this.#quiet = quiet;

@@ -15,17 +15,17 @@ const WINDOWS_MIN = 2;
 export class SplitDecisions implements Service {
   readonly #context: Pick<NodeContext, 'tree' | 'settings' | 'observer'>;
   readonly #ranges: Pick<Ranges, 'get'>;
-  readonly #activity: Pick<Activity, 'heat' | 'bytesOf'>;
+  readonly #activity: Pick<Activity, 'heat' | 'rangeBytes'>;
   readonly #splits: Pick<Splits, 'request'>;
   #window = 0;
-  #isLooking = false;
+  #isPolling = false;
   /** Windows in a row in which the range had too much load. */
   readonly #busy = new WeakMap<Replica, number>();
 
   constructor(
     context: Pick<NodeContext, 'tree' | 'settings' | 'observer'>,
     ranges: Pick<Ranges, 'get'>,
-    activity: Pick<Activity, 'heat' | 'bytesOf'>,
+    activity: Pick<Activity, 'heat' | 'rangeBytes'>,
     splits: Pick<Splits, 'request'>,
   ) {
     this.#context = context;
@@ -36,17 +36,17 @@ export class SplitDecisions implements Service {
 
   tick(): void {
     const { heat } = this.#activity;
-    if (heat.window === this.#window || this.#isLooking) return;
+    if (heat.window === this.#window || this.#isPolling) return;
     this.#window = heat.window;
-    this.#isLooking = true;
+    this.#isPolling = true;
     const ended = (): void => {
-      this.#isLooking = false;
+      this.#isPolling = false;
     };
     // A damaged block or a closing tree: the next window tries again.
-    this.#look(heat).then(ended, ended);
+    this.#poll(heat).then(ended, ended);
   }
 
-  async #look({ ranges }: KeyHeat): Promise<void> {
+  async #poll({ ranges }: KeyHeat): Promise<void> {
     for (const heat of ranges) {
       const replica = this.#ranges.get(heat.id);
       if (replica?.isLeader !== true || replica.id === META_RANGE) continue;
@@ -64,7 +64,7 @@ export class SplitDecisions implements Service {
     const { start, end } = replica.descriptor;
     const { tree, settings } = this.#context;
     const limit = sizeLimit(start, end, settings.splitAt);
-    if (this.#activity.bytesOf(replica.id) <= limit) return undefined;
+    if (this.#activity.rangeBytes(replica.id) <= limit) return undefined;
     // The estimate can be from before the last split.
     const [bytes] = tree.spanBytes([{ start, end }]);
     if (bytes === undefined || bytes <= limit) return undefined;

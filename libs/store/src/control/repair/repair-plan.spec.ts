@@ -14,7 +14,7 @@ describe('the next step of a repair', () => {
       { isLeader: true, leader: nodeId(1), ticksWaited: DUE },
       'hand-over',
     ],
-    ['a follower asks the leader', { isLeader: false, leader: LEADER, ticksWaited: DUE }, 'ask'],
+    ['a follower asks the leader', { isLeader: false, leader: LEADER, ticksWaited: DUE }, 'request'],
     [
       'no peer can be asked while no leader is known',
       { isLeader: false, leader: 0, ticksWaited: DUE },

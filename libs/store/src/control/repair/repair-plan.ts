@@ -13,7 +13,7 @@ export type RepairStep =
   | { readonly kind: 'wait' }
   /** Only the leader sends snapshots, and its own copy is damaged. */
   | { readonly kind: 'hand-over' }
-  | { readonly kind: 'ask'; readonly leader: NodeId };
+  | { readonly kind: 'request'; readonly leader: NodeId };
 
 /** Ticks after which an unsuccessful step is repeated. A transfer in progress is not restarted. */
 export const REPAIR_RETRY_TICKS = 40;
@@ -24,5 +24,5 @@ const WAIT: RepairStep = { kind: 'wait' };
 export function nextRepairStep({ isLeader, leader, ticksWaited }: DamagedReplica): RepairStep {
   if (ticksWaited < REPAIR_RETRY_TICKS) return WAIT;
   if (isLeader) return { kind: 'hand-over' };
-  return leader === 0 ? WAIT : { kind: 'ask', leader };
+  return leader === 0 ? WAIT : { kind: 'request', leader };
 }

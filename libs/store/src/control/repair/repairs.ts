@@ -85,7 +85,7 @@ export class Repairs implements Service {
     // A leader must apply entries: clients wait for it, and possibly no other node can lead.
     if (isLeader) replica.applier.hold(false);
     if (step.kind === 'hand-over') replica.raft.transferLeadership();
-    if (step.kind === 'ask') {
+    if (step.kind === 'request') {
       replica.applier.hold(true);
       this.#copies.ask(replica.id, step.leader);
     }

@@ -27,7 +27,7 @@ export class FlushRetry {
   heard(event: TreeEvent): void {
     if (event.type === 'disk-full') this.#isDiskFull = true;
     if (event.type === 'flush-end') this.#isDiskFull = false;
-    if (event.type === 'disk-full' || isCompactionWithoutRoom(event))
+    if (event.type === 'disk-full' || isCompactionOutOfSpace(event))
       this.#dueMs = this.#clock.monotonicMs() + RETRY_MS;
   }
 
@@ -39,7 +39,7 @@ export class FlushRetry {
   }
 }
 
-function isCompactionWithoutRoom(event: TreeEvent): boolean {
+function isCompactionOutOfSpace(event: TreeEvent): boolean {
   if (event.type !== 'compaction-failed') return false;
   return isDiskFull(event.error);
 }

@@ -1,17 +1,17 @@
 import type { TreeEvent } from '@holdfast/lsm';
 import { SHORT_LOG_LIMITS } from '../../base/settings.ts';
-import type { DiskSpaceMonitor } from './disk-room.ts';
-import type { IdleReclaimer } from './rest.ts';
+import type { DiskSpaceMonitor } from './disk-space-monitor.ts';
+import type { IdleReclaimer } from './idle-reclaimer.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { Service } from '../../base/service.ts';
 import { appliedMarkId, decodeAppliedMark } from '../../range/state/applied-mark.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
-import type { RangeScanner } from '../../range/rounds.ts';
+import type { RangeScanner } from '../../range/range-scanner.ts';
 import type { NodeLog } from '../../log/node-log.ts';
 
 /** Ticks between two compactions of the logs. */
-const LOOK_TICKS = 4;
+const POLL_TICKS = 4;
 
 /**
  * Drops log entries that are in SSTables, and segments that no range needs. A range with few writes could keep its
@@ -45,7 +45,7 @@ export class LogCompaction implements Service {
   tick(): void {
     const log = this.#log;
     if (log.isShort) log.makeRoom();
-    if (++this.#ticks % LOOK_TICKS === 0) this.#compact(this.#rounds.next());
+    if (++this.#ticks % POLL_TICKS === 0) this.#compact(this.#rounds.next());
   }
 
   treeEvent({ type }: TreeEvent): void {

@@ -8,7 +8,7 @@ import {
   readRangeIdAnswer,
 } from '@holdfast/wire';
 import { META_RANGE, SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
-import type { MemberList } from '../../base/roster.ts';
+import type { MemberList } from '../../base/member-list.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { Service } from '../../base/service.ts';
 import type { Peers } from '../../base/peers/peers.ts';
@@ -31,8 +31,8 @@ export class RangeIds implements Service {
   ] as const;
   readonly #context: Pick<NodeContext, 'kernels'>;
   readonly #ranges: Pick<Ranges, 'get' | 'wake'>;
-  readonly #peers: Pick<Peers, 'sendFrame' | 'protocolOf'>;
-  readonly #roster: Pick<MemberList, 'membership'>;
+  readonly #peers: Pick<Peers, 'sendFrame' | 'getProtocol'>;
+  readonly #memberList: Pick<MemberList, 'membership'>;
   /** Splits that wait for an id, the longest waiting first. */
   #waiting: ((id: RangeId) => void)[] = [];
   #ticks = 0;
@@ -40,42 +40,42 @@ export class RangeIds implements Service {
   constructor(
     context: Pick<NodeContext, 'kernels'>,
     ranges: Pick<Ranges, 'get' | 'wake'>,
-    peers: Pick<Peers, 'sendFrame' | 'protocolOf'>,
-    roster: Pick<MemberList, 'membership'>,
+    peers: Pick<Peers, 'sendFrame' | 'getProtocol'>,
+    memberList: Pick<MemberList, 'membership'>,
   ) {
     this.#context = context;
     this.#ranges = ranges;
     this.#peers = peers;
-    this.#roster = roster;
+    this.#memberList = memberList;
   }
 
   /** Resolves with an id that no range has had, when the leader of `meta` is reachable. */
   next(): Promise<RangeId> {
     return new Promise((resolve) => {
       this.#waiting.push(resolve);
-      this.#ask();
+      this.#sendRequest();
     });
   }
 
   tick(): void {
-    if (this.#waiting.length > 0 && ++this.#ticks >= RETRY_TICKS) this.#ask();
+    if (this.#waiting.length > 0 && ++this.#ticks >= RETRY_TICKS) this.#sendRequest();
   }
 
-  #ask(): void {
+  #sendRequest(): void {
     this.#ticks = 0;
     const meta = this.#ranges.get(META_RANGE);
     if (meta?.isLeader === true) {
       this.#count((id) => this.#arrived(id));
     } else if (meta !== undefined && meta.leader !== 0) {
       const { kernels } = this.#context;
-      const isNew = this.#peers.protocolOf(meta.leader) >= RANGE_IDS_VERSION;
+      const isNew = this.#peers.getProtocol(meta.leader) >= RANGE_IDS_VERSION;
       if (isNew) this.#peers.sendFrame(meta.leader, (version) => encodeRangeIdRequest(kernels, version));
     }
   }
 
   #arrived(id: RangeId): void {
     this.#waiting.shift()?.(id);
-    if (this.#waiting.length > 0) this.#ask();
+    if (this.#waiting.length > 0) this.#sendRequest();
   }
 
   #send(to: NodeId, id: RangeId): void {
@@ -85,7 +85,7 @@ export class RangeIds implements Service {
   /** Only the leader of `meta` can: the other side repeats its request. */
   #count(done: (id: RangeId) => void): void {
     const meta = this.#ranges.get(META_RANGE);
-    const first = this.#roster.membership?.ranges.reduce((most, id) => Math.max(most, id), 0);
+    const first = this.#memberList.membership?.ranges.reduce((most, id) => Math.max(most, id), 0);
     if (meta?.isLeader !== true || first === undefined) return;
     const waiter: WriteWaiter = {
       applied: () => undefined,

@@ -1,6 +1,6 @@
 import { compareBytes, EMPTY_BYTES, equalBytes } from '@holdfast/io';
 import { MERGE_VERSION, SPLIT_VERSION, MutationKind } from '../../log/commands/command.ts';
-import type { DiskSpaceMonitor } from '../space/disk-room.ts';
+import type { DiskSpaceMonitor } from '../space/disk-space-monitor.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { Service } from '../../base/service.ts';
 import type { WriteWaiter } from '../../range/proposals.ts';

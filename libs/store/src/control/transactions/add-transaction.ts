@@ -11,7 +11,7 @@ const PART_BYTES = 64;
 export function addTransaction(
   command: CommandBuilder,
   { checks, success, failure }: Transaction,
-  expiryOf: (ttlMs: number) => number,
+  computeExpiry: (ttlMs: number) => number,
 ): void {
   const parts = [...checks, ...success, ...failure];
   command.expect(parts.reduce((sum, { key, value }) => sum + PART_BYTES + key.length + value.length, 0));
@@ -19,21 +19,26 @@ export function addTransaction(
   for (const { keyspace, key, condition, revision, value } of checks) {
     command.check(keyspace, key, conditionInLog(condition), revision, value);
   }
-  for (const step of success) addStep(command, step, expiryOf);
-  for (const step of failure) addStep(command, step, expiryOf);
+  for (const step of success) addStep(command, step, computeExpiry);
+  for (const step of failure) addStep(command, step, computeExpiry);
 }
 
 function addStep(
   command: CommandBuilder,
   { kind, keyspace, key, value, contentType, ttlMs }: TransactionStep,
-  expiryOf: (ttlMs: number) => number,
+  computeExpiry: (ttlMs: number) => number,
 ): void {
   if (kind === OpKind.put) {
-    command.put(keyspace, key, contentType, value, expiryOf(ttlMs));
+    command.put(keyspace, key, contentType, value, computeExpiry(ttlMs));
   } else if (isStepKind(kind)) {
-    command.write(stepInLog(kind), keyspace, key, encodeStoredValue(contentType, value, expiryOf(ttlMs)));
+    command.write(
+      stepInLog(kind),
+      keyspace,
+      key,
+      encodeStoredValue(contentType, value, computeExpiry(ttlMs)),
+    );
   } else if (kind === OpKind.increment) {
-    command.increment(keyspace, key, Number(toDataView(value).getBigInt64(0, true)), expiryOf(ttlMs));
+    command.increment(keyspace, key, Number(toDataView(value).getBigInt64(0, true)), computeExpiry(ttlMs));
   } else if (kind === OpKind.delete) {
     command.delete(keyspace, key);
   } else {

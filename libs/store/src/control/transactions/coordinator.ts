@@ -4,12 +4,12 @@ import { MutationKind } from '../../log/commands/command.ts';
 import type { WriteWaiter } from '../../range/proposals.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
-import { type RangeRpc, refusal, type Reply } from './range-calls.ts';
+import { type RangeRpc, refusal, type Reply } from './range-rpc.ts';
 import type { RangeLocator } from './range-locator.ts';
 import type { DecidedTransaction } from '../../range/state/transactions/records.ts';
 import { REMIND_MS, toResolution, resolveMessage } from './resolve-message.ts';
 import {
-  type AskedTransaction,
+  type TransactionRequest,
   type CoordinatorContext,
   RunningTransaction,
   type TransactionContext,
@@ -22,7 +22,7 @@ export class Coordinator {
   readonly #ranges: Pick<Ranges, 'due' | 'wake' | 'readsCommands'>;
   readonly #locator: RangeLocator;
   readonly #calls: () => RangeRpc;
-  readonly #surroundings: TransactionContext;
+  readonly #environment: TransactionContext;
   #serial = 0;
   /** Ids of attempts without an outcome. */
   readonly #running = new BytesMap<true>();
@@ -40,7 +40,7 @@ export class Coordinator {
     this.#ranges = ranges;
     this.#locator = locator;
     this.#calls = calls;
-    this.#surroundings = {
+    this.#environment = {
       context,
       ranges,
       locator,
@@ -55,8 +55,8 @@ export class Coordinator {
   }
 
   /** Executes a transaction. The caller gets an outcome in any case. */
-  begin(asked: AskedTransaction): void {
-    const transaction = new RunningTransaction(asked, this.#surroundings);
+  begin(asked: TransactionRequest): void {
+    const transaction = new RunningTransaction(asked, this.#environment);
     this.#transactions.add(transaction);
     transaction.begin(() => this.#transactions.delete(transaction));
   }

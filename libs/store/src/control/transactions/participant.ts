@@ -9,13 +9,13 @@ import {
 import { MutationKind, Resolution } from '../../log/commands/command.ts';
 import { type MutationOutcome, VERDICT_CODE } from '../../range/state/writes/outcome.ts';
 import { TRANSACTION_INDEX_STEPS_MAX } from '../../range/index-costs.ts';
-import type { DiskSpaceMonitor } from '../space/disk-room.ts';
+import type { DiskSpaceMonitor } from '../space/disk-space-monitor.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import { type WriteWaiter, WRITE_FAILURE } from '../../range/proposals.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
 import { addTransaction } from './add-transaction.ts';
-import { commandVersionFor } from './transaction-of.ts';
+import { commandVersionFor } from './to-transaction.ts';
 import { wallMsOfRevision } from '../../base/revision.ts';
 import { decodeKeyspaceId } from '../../base/tree-keys.ts';
 import {
@@ -27,7 +27,7 @@ import {
 import type { PlannedWrite } from '../../range/state/writes/planned-write.ts';
 import { lookUpClaims, toTransaction } from '../unique/claimed-values.ts';
 import { hasIntervals, countOps, partition, collectUsedKeys } from './partition.ts';
-import { type RangeAnswer, type RangeRpc, type RangeRequest, refusal, type Reply } from './range-calls.ts';
+import { type RangeAnswer, type RangeRpc, type RangeRequest, refusal, type Reply } from './range-rpc.ts';
 import type { RangeLocator } from './range-locator.ts';
 import type { PreparedPart } from '../../range/state/transactions/records.ts';
 import { decodeVote } from '../../range/state/transactions/votes.ts';
@@ -46,14 +46,14 @@ type ParticipantContext = Pick<NodeContext, 'clock' | 'time' | 'tree' | 'hybridC
 interface Watched {
   /** When this node has first seen the lock, monotonic milliseconds. */
   readonly sinceMs: number;
-  askedMs: number;
+  requestedMs: number;
 }
 
 /** The part of this node's ranges in transactions that other ranges decide. */
 export class Participant {
   readonly #context: ParticipantContext;
   readonly #ranges: Pick<Ranges, 'due' | 'wake' | 'readsCommands'>;
-  readonly #room: Pick<DiskSpaceMonitor, 'hasRoomFor'>;
+  readonly #room: Pick<DiskSpaceMonitor, 'hasSpaceFor'>;
   readonly #locator: RangeLocator;
   readonly #calls: () => RangeRpc;
   /** Requests that wait for a lock, by range and transaction: it can have locked its keys in another range of this node. */
@@ -63,7 +63,7 @@ export class Participant {
   constructor(
     context: ParticipantContext,
     ranges: Pick<Ranges, 'due' | 'wake' | 'readsCommands'>,
-    room: Pick<DiskSpaceMonitor, 'hasRoomFor'>,
+    room: Pick<DiskSpaceMonitor, 'hasSpaceFor'>,
     locator: RangeLocator,
     calls: () => RangeRpc,
   ) {
@@ -97,15 +97,15 @@ export class Participant {
     const nowMs = this.#context.clock.monotonicMs();
     for (const replica of this.#ranges.due) {
       if (!replica.isLeader || replica.locks.held.size === 0) continue;
-      for (const part of replica.locks.held.values()) this.#look(replica, part, nowMs);
+      for (const part of replica.locks.held.values()) this.#poll(replica, part, nowMs);
     }
   }
 
-  #look(replica: Replica, part: PreparedPart, nowMs: number): void {
+  #poll(replica: Replica, part: PreparedPart, nowMs: number): void {
     let watched = this.#watched.get(part);
-    if (watched === undefined) this.#watched.set(part, (watched = { sinceMs: nowMs, askedMs: nowMs }));
-    if (nowMs - watched.askedMs < INQUIRE_MS) return;
-    watched.askedMs = nowMs;
+    if (watched === undefined) this.#watched.set(part, (watched = { sinceMs: nowMs, requestedMs: nowMs }));
+    if (nowMs - watched.requestedMs < INQUIRE_MS) return;
+    watched.requestedMs = nowMs;
     const question: RangeRequest = {
       kind: TransactionMessageKind.inquire,
       key: part.anchor,
@@ -179,7 +179,7 @@ export class Participant {
     };
     const replica = this.#locator.locate(request.key)?.replica;
     if (replica?.isLeader !== true) return reply(refusal('HF_NOT_LEADER'));
-    if (!this.#room.hasRoomFor(replica, false)) return reply(refusal('HF_DISK_FULL'));
+    if (!this.#room.hasSpaceFor(replica, false)) return reply(refusal('HF_DISK_FULL'));
     if (this.#context.tree.writable() !== undefined) return reply(refusal('HF_OVERLOADED'));
     const version = commandVersionFor(transaction);
     if (!this.#ranges.readsCommands(replica, version < 3 ? 3 : version))
@@ -196,7 +196,7 @@ export class Participant {
     const used = collectUsedKeys(parts[0]);
     const { reads, intervals, writes } = used;
     const { locks } = replica;
-    const blocker = locks.blockerOf(used);
+    const blocker = locks.findBlocker(used);
     if (blocker !== undefined) {
       if (!request.waits) return reply(refusal('HF_CONFLICT'));
       const name = partName(replica, id);
@@ -235,7 +235,7 @@ export class Participant {
     const command = replica.mutation(proposed, 0, 1 + countOps(transaction), intervals.length > 0);
     command.note(MutationKind.prepare, concatBytes([id, request.anchor]));
     const { time } = this.#context;
-    addTransaction(command, transaction, (ttlMs) => time.expiryOf(ttlMs));
+    addTransaction(command, transaction, (ttlMs) => time.computeExpiry(ttlMs));
     this.#ranges.wake(replica);
   }
 
@@ -270,7 +270,7 @@ export class Participant {
       this.#ranges.wake(replica);
     };
     const writes = (): readonly PlannedWrite[] => {
-      const part = resolution === Resolution.dropped ? undefined : replica.transactions.partOf(id);
+      const part = resolution === Resolution.dropped ? undefined : replica.transactions.getPart(id);
       return part?.[resolution === Resolution.success ? 'success' : 'failure'] ?? [];
     };
     const indexed = writes().find(({ key }) => replica.admission.costs.concerns(key));

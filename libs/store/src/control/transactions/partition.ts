@@ -32,7 +32,7 @@ export interface TransactionPart {
  */
 export function partition(
   transaction: Transaction,
-  rangeOf: (treeKey: Uint8Array) => RangeId | undefined,
+  findRange: (treeKey: Uint8Array) => RangeId | undefined,
 ): readonly TransactionPart[] | undefined {
   const parts = new Map<RangeId, Draft>();
   for (const list of LISTS) {
@@ -40,7 +40,7 @@ export function partition(
     for (let place = 0; place < steps.length; place++) {
       const step = steps[place];
       const key = dataKey(step.keyspace, step.key);
-      const range = rangeOf(key);
+      const range = findRange(key);
       if (range === undefined) return undefined;
       let part = parts.get(range);
       if (part === undefined) parts.set(range, (part = new Draft(range)));

@@ -12,7 +12,7 @@ import { ABSENT, type LiveVersion } from '../../range/state/writes/command-overl
 import { CommandReader } from '../../log/commands/command-reader.ts';
 import { withRowsCompared } from '../../range/state/writes/row-checks.ts';
 import { readExpiry } from '../../base/stored-value.ts';
-import { readUnit } from '../../range/state/writes/unit.ts';
+import { readUnit } from '../../range/state/writes/atomic-mutation.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
@@ -25,7 +25,7 @@ import { isWrittenIn } from '../../range/state/transactions/later-writes.ts';
 import type { UsedKeys } from '../../range/state/transactions/lock-table.ts';
 import { hasIntervals, partition, listSpans, collectUsedKeys } from './partition.ts';
 import { prepare } from '../../range/state/transactions/prepare.ts';
-import { type RangeAnswer, type RangeRpc, type RangeRequest, refusal, type Reply } from './range-calls.ts';
+import { type RangeAnswer, type RangeRpc, type RangeRequest, refusal, type Reply } from './range-rpc.ts';
 import type { RangeLocator } from './range-locator.ts';
 import type { PreparedPart } from '../../range/state/transactions/records.ts';
 import { encodeTransactionId, isDecidable } from '../../range/state/transactions/transaction-id.ts';
@@ -64,7 +64,7 @@ export class ReadOnlyParts {
    * range and term, then the anchors of the transactions that have locked keys of the part for writing.
    */
   fence(request: RangeRequest, reply: Reply): void {
-    const part = this.#partOf(request);
+    const part = this.#getPart(request);
     if (typeof part === 'string') return reply(refusal(part));
     const { hybridClock } = this.#context;
     hybridClock.observe(request.revision);
@@ -83,7 +83,7 @@ export class ReadOnlyParts {
   read(request: RangeRequest, reply: Reply): void {
     // The bytes of a request are valid only during this call.
     const kept = { ...request, key: request.key.slice(), content: request.content.slice() };
-    const part = this.#partOf(kept);
+    const part = this.#getPart(kept);
     if (typeof part === 'string') return reply(refusal(part));
     const { id, raft, applied } = part.replica;
     // Another leader was not fenced, and a new one may not have applied all acknowledged writes yet.
@@ -131,7 +131,7 @@ export class ReadOnlyParts {
     const { vote, expiries } = await voteAt(tree, part.transaction, revision, nowMs);
     if (completeTo > revision && (await isWrittenIn(tree, listSpans(used), revision, completeTo)))
       return OVERTAKEN;
-    const current = this.#partOf(request);
+    const current = this.#getPart(request);
     if (typeof current === 'string') return current;
     if (current.replica !== replica || revision < tree.horizon) return OVERTAKEN;
     // An earlier read may have hidden this value already.
@@ -172,7 +172,7 @@ export class ReadOnlyParts {
   }
 
   /** A request without content is for the range of its key, and has no keys. */
-  #partOf({ key, content }: RangeRequest): Part | ErrorCode {
+  #getPart({ key, content }: RangeRequest): Part | ErrorCode {
     const replica = this.#locator.locate(key)?.replica;
     if (replica?.isLeader !== true) return 'HF_NOT_LEADER';
     if (content.length === 0) return { replica, transaction: NO_STEPS, used: NO_KEYS };
@@ -196,7 +196,7 @@ const NOTHING: RangeAnswer = { refusal: undefined, revision: 0, resolution: 0, c
 /** The transactions that have locked keys of a part for writing. */
 function listWriters({ replica, used: { reads, intervals } }: Part): readonly PreparedPart[] {
   const { held } = replica.locks;
-  const writers = reads.flatMap((key) => held.writerOf(key) ?? []);
+  const writers = reads.flatMap((key) => held.findWriter(key) ?? []);
   const isCompared = (key: Uint8Array): boolean => intervals.some((interval) => isWithin(interval, key));
   if (intervals.length > 0) writers.push(...held.values().filter(({ writes }) => writes.some(isCompared)));
   return [...new Set(writers)];
@@ -227,10 +227,10 @@ async function voteAt(
     expiries.push(dueMs);
     return dueMs <= nowMs ? ABSENT : found;
   };
-  const liveOf = (key: Uint8Array): LiveVersion | Promise<LiveVersion> => {
+  const readLive = (key: Uint8Array): LiveVersion | Promise<LiveVersion> => {
     const found = tree.get(key, revision);
     return found instanceof Promise ? found.then(live) : live(found);
   };
-  const { vote } = await prepare(unit, EMPTY_BYTES, EMPTY_BYTES, liveOf, true);
+  const { vote } = await prepare(unit, EMPTY_BYTES, EMPTY_BYTES, readLive, true);
   return { vote, expiries };
 }

@@ -11,7 +11,7 @@ import {
 import type { HybridClock } from '../../base/time/hybrid-clock.ts';
 import { FieldReader } from '../../range/state/transactions/fields.ts';
 import type { TransactionPart } from './partition.ts';
-import type { RangeAnswer, RangeRpc, RangeRequest } from './range-calls.ts';
+import type { RangeAnswer, RangeRpc, RangeRequest } from './range-rpc.ts';
 import type { RangeLocator } from './range-locator.ts';
 import { decodeVote, type Vote } from '../../range/state/transactions/votes.ts';
 

@@ -22,7 +22,7 @@ import {
   collectUsedKeys,
   withoutIntervals,
 } from './partition.ts';
-import type { RangeAnswer, RangeRpc } from './range-calls.ts';
+import type { RangeAnswer, RangeRpc } from './range-rpc.ts';
 import type { RangeLocator } from './range-locator.ts';
 import { isReadOnly, readSnapshot } from './read-only.ts';
 import type { DecidedTransaction } from '../../range/state/transactions/records.ts';
@@ -47,7 +47,7 @@ const READ_MS_MAX = 1000;
 /** Most revisions of a read-only transaction that writes may overtake. It then takes locks, so that it ends in any case. */
 const OVERTAKEN_MAX = 16;
 /** A client's write that involves several ranges, or rows of unique indexes. */
-export interface AskedTransaction {
+export interface TransactionRequest {
   /** Leads the range with the greatest key. */
   readonly replica: Replica;
   readonly transaction: Transaction;
@@ -104,7 +104,7 @@ const UNCERTAIN: ReadonlySet<ErrorCode> = new Set(['HF_CONNECTION_LOST', 'HF_UNA
 
 /** One transaction, from the request to its outcome. It can take several attempts. */
 export class RunningTransaction {
-  readonly #asked: AskedTransaction;
+  readonly #asked: TransactionRequest;
   readonly #node: TransactionContext;
   readonly #endsAtMs: number;
   #ended: () => void = () => undefined;
@@ -129,14 +129,14 @@ export class RunningTransaction {
   #overtaken = 0;
   /** The decision is in the log. */
   #isDeciding = false;
-  #trouble: ErrorCode = 'HF_UNAVAILABLE';
+  #lastFailure: ErrorCode = 'HF_UNAVAILABLE';
   /** When the next attempt begins, monotonic milliseconds; infinite: one is running. */
   #retryAtMs = Number.POSITIVE_INFINITY;
   /** When the first range has locked its keys, monotonic milliseconds; infinite: none has. */
   #holdsSinceMs = Number.POSITIVE_INFINITY;
   #isOver = false;
 
-  constructor(asked: AskedTransaction, node: TransactionContext) {
+  constructor(asked: TransactionRequest, node: TransactionContext) {
     this.#asked = asked;
     this.#node = node;
     this.#endsAtMs = node.context.clock.monotonicMs() + asked.deadlineMs * DECIDE_WITHIN;
@@ -151,7 +151,7 @@ export class RunningTransaction {
   tick(nowMs: number): void {
     if (this.#isOver || this.#isDeciding) return;
     if (!this.#asked.replica.isLeader) this.#fail('not-leader');
-    else if (nowMs >= this.#endsAtMs || !this.#asked.wants()) this.#giveUp(this.#trouble);
+    else if (nowMs >= this.#endsAtMs || !this.#asked.wants()) this.#giveUp(this.#lastFailure);
     else if (nowMs >= this.#retryAtMs) this.#attempt();
     else if (nowMs - this.#holdsSinceMs > HOLD_MS_MAX) this.#again(RETRY_MS);
   }
@@ -193,7 +193,7 @@ export class RunningTransaction {
     const leftMs = Math.ceil(this.#endsAtMs - context.clock.monotonicMs());
     const host = { hybridClock: context.hybridClock, locator, calls: calls() };
     // The reason, if the deadline passes before all ranges have answered.
-    this.#trouble = 'HF_TIMEOUT';
+    this.#lastFailure = 'HF_TIMEOUT';
     const snapshot = await readSnapshot(host, parts, Math.max(1, Math.min(READ_MS_MAX, leftMs)));
     if (this.#isOver || id !== this.#id) return;
     if (snapshot === 'HF_CONFLICT') {
@@ -252,7 +252,7 @@ export class RunningTransaction {
 
   #answered(part: number, { refusal: failure, revision, content }: RangeAnswer): void {
     if (failure !== undefined) {
-      this.#trouble = failure;
+      this.#lastFailure = failure;
       if (!UNCERTAIN.has(failure)) this.#asking = this.#asking.filter((other) => other !== part);
       if (failure === 'HF_CONFLICT') this.#coordination.conflicted();
       if (PASSING.has(failure)) this.#again(failure === 'HF_CONFLICT' ? 0 : RETRY_MS);
@@ -273,9 +273,9 @@ export class RunningTransaction {
     if (!replica.isLeader) return this.#fail('not-leader');
     if (replica.raft.term !== this.#term) return this.#again(0);
     // The client may already have the response that the transaction was not applied.
-    if (!this.#asked.wants()) return this.#giveUp(this.#trouble);
+    if (!this.#asked.wants()) return this.#giveUp(this.#lastFailure);
     const usesKeys = !isOver && this.#readAt === undefined;
-    const blocker = usesKeys ? replica.locks.blockerOf(collectUsedKeys(this.#own)) : undefined;
+    const blocker = usesKeys ? replica.locks.findBlocker(collectUsedKeys(this.#own)) : undefined;
     if (blocker !== undefined) {
       this.#isDeciding = false;
       replica.locks.wait(blocker, () => this.#decide(id));
@@ -310,7 +310,7 @@ export class RunningTransaction {
     const { time } = this.#node.context;
     if (this.#asked.single !== undefined) this.#asked.single(command);
     else if (this.#own !== undefined)
-      addTransaction(command, this.#own.transaction, (ttlMs) => time.expiryOf(ttlMs));
+      addTransaction(command, this.#own.transaction, (ttlMs) => time.computeExpiry(ttlMs));
   }
 
   get #concernsUniqueRows(): boolean {
@@ -340,8 +340,8 @@ export class RunningTransaction {
     const changes = [foreseen.changes, ...votes.map((claims) => claims ?? NO_CLAIMS)];
     const checked = succeeded ? (this.#asked.claims ?? []) : [];
     const claimed = [...checked, ...changes.flatMap((change) => change.claimed)];
-    const isAsked = claimed.length > 0;
-    if (isAsked) {
+    const isRequested = claimed.length > 0;
+    if (isRequested) {
       if (!this.#node.ranges.readsCommands(replica, 4)) return this.#giveUp('HF_UNSUPPORTED');
       this.#holdsSinceMs = Math.min(this.#holdsSinceMs, clock.monotonicMs());
       const host = { clock, tree, hybridClock, locator, calls };
@@ -387,7 +387,7 @@ export class RunningTransaction {
   /** The delay is random, because two transactions that need the claims of each other must not try again at the same time. */
   #attemptFailed(id: Uint8Array, code: ErrorCode): void {
     if (this.#isOver || id !== this.#id) return;
-    this.#trouble = code;
+    this.#lastFailure = code;
     if (PASSING.has(code)) this.#again(randomInteger(this.#node.context.random, 1, RETRY_MS));
     else this.#giveUp(code);
   }
@@ -402,7 +402,7 @@ export class RunningTransaction {
     if (verdict === 'undecidable' || verdict === 'moved' || verdict === 'unclaimed') {
       this.#isDeciding = false;
       // Another range has the record of an earlier request.
-      if (isOver) this.#refuse(verdict === 'moved' ? 'HF_WRONG_RANGE' : this.#trouble);
+      if (isOver) this.#refuse(verdict === 'moved' ? 'HF_WRONG_RANGE' : this.#lastFailure);
       else this.#again(0);
       return;
     }
@@ -432,7 +432,7 @@ export class RunningTransaction {
 
   /** Ends without a decision. An earlier request with the same idempotency key may have been applied. */
   #giveUp(code: ErrorCode): void {
-    this.#trouble = code;
+    this.#lastFailure = code;
     const { replica, isNamed } = this.#asked;
     const canAsk = isNamed && this.#own !== undefined && replica.isLeader && this.#asked.wants();
     this.#drop();

@@ -1,5 +1,5 @@
 import { TransactionMessageKind } from '@holdfast/wire';
-import type { DiskSpaceMonitor } from '../space/disk-room.ts';
+import type { DiskSpaceMonitor } from '../space/disk-space-monitor.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import { reportException } from '../../base/observer.ts';
 import type { Service } from '../../base/service.ts';
@@ -10,10 +10,10 @@ import { Coordinator } from './coordinator.ts';
 import { ClaimReleases } from '../unique/claim-releases.ts';
 import { UniqueCalls } from '../unique/unique-calls.ts';
 import { Participant } from './participant.ts';
-import { RangeRpc, type RangeRequest, refusal, type Reply } from './range-calls.ts';
+import { RangeRpc, type RangeRequest, refusal, type Reply } from './range-rpc.ts';
 import { RangeLocator } from './range-locator.ts';
 import { ReadOnlyParts } from './read-only-part.ts';
-import type { AskedTransaction } from './running-transaction.ts';
+import type { TransactionRequest } from './running-transaction.ts';
 
 /**
  * Transactions over several ranges: two-phase commit between ranges, whose logs have all locks and decisions. A node only
@@ -54,7 +54,7 @@ export class Transactions implements Service {
   }
 
   /** Executes a transaction over several ranges. */
-  begin(asked: AskedTransaction): void {
+  begin(asked: TransactionRequest): void {
     this.#coordinator.begin(asked);
   }
 

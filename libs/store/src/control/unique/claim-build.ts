@@ -85,7 +85,7 @@ export class ClaimBuild {
     row: Uint8Array,
     revision: number | undefined,
   ): Promise<boolean> {
-    if (!isWithin(descriptor, row) || locks.held.writerOf(row) !== undefined) return false;
+    if (!isWithin(descriptor, row) || locks.held.findWriter(row) !== undefined) return false;
     const found = await this.#context.tree.get(row);
     if (found === undefined || found.revision !== revision) return false;
     const dueMs = readExpiry(found.value);

@@ -3,7 +3,7 @@ import type { Tree } from '@holdfast/lsm';
 import { EMPTY_TRANSACTION_MESSAGE, type ErrorCode, TransactionMessageKind } from '@holdfast/wire';
 import { Resolution } from '../../log/commands/command.ts';
 import type { Replica } from '../../range/replica.ts';
-import type { RangeAnswer, RangeRpc, RangeRequest } from '../transactions/range-calls.ts';
+import type { RangeAnswer, RangeRpc, RangeRequest } from '../transactions/range-rpc.ts';
 import type { RangeLocator } from '../transactions/range-locator.ts';
 import type { HybridClock } from '../../base/time/hybrid-clock.ts';
 import { decodeKeyspaceId } from '../../base/tree-keys.ts';
@@ -137,7 +137,7 @@ export class ClaimLocks {
     const voided: GrantedClaim[] = [];
     for (let tries = 0; tries < OWNERS_MAX; tries++) {
       const result = await (range === this.#replica.id
-        ? this.#lookHere(wanted)
+        ? this.#lookUpLocally(wanted)
         : this.#lockThere(range, wanted, waits));
       if ('kind' in result) {
         return result.kind === 'granted' ? { ...result, claims: [...result.claims, ...voided] } : result;
@@ -152,7 +152,7 @@ export class ClaimLocks {
       }
       const conflicts: UniqueConflict[] = [];
       for (const claim of result.owned) {
-        const holder = await this.#holderOf(claim);
+        const holder = await this.#findHolder(claim);
         if (typeof holder === 'object') return holder;
         if (holder === undefined) continue;
         const asking = wanted.find(({ key }) => equalBytes(key, claim.key));
@@ -169,12 +169,12 @@ export class ClaimLocks {
     return { kind: 'failed', code: 'HF_CONFLICT' };
   }
 
-  async #lookHere(wanted: readonly WantedClaim[]): Promise<ClaimResult | Obstacle> {
+  async #lookUpLocally(wanted: readonly WantedClaim[]): Promise<ClaimResult | Obstacle> {
     const { locks, descriptor } = this.#replica;
     const closed = wanted.filter(({ key }) => descriptor.closed.has(decodeKeyspaceId(key)));
     if (closed.length > 0) return { closed };
     const writes = wanted.map(({ key }) => key);
-    if (locks.blockerOf({ reads: [], intervals: [], writes }) !== undefined) {
+    if (locks.findBlocker({ reads: [], intervals: [], writes }) !== undefined) {
       return { kind: 'failed', code: 'HF_CONFLICT' };
     }
     const { revisions, owned } = await lookUpClaims(this.#host.tree, wanted);
@@ -205,7 +205,7 @@ export class ClaimLocks {
   }
 
   /** The name of the index by which the owner of a claim has its value; undefined: the claim is void. */
-  async #holderOf({
+  async #findHolder({
     key,
     owner,
   }: OwnedClaim): Promise<string | undefined | (ClaimResult & { kind: 'failed' })> {
@@ -224,7 +224,7 @@ export class ClaimLocks {
   /** The range that decides knows only the indexes of its own keyspaces. The range of the row knows the name otherwise. */
   async #refuseTwice(twice: readonly RivalClaim[]): Promise<ClaimResult> {
     const conflicts = twice.map(({ key, row, owner }) => ({
-      index: this.#replica.unique?.nameOf({ key, row }) ?? '',
+      index: this.#replica.unique?.resolveName({ key, row }) ?? '',
       row,
       owner,
     }));

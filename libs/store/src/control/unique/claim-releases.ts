@@ -5,10 +5,10 @@ import type { NodeContext } from '../../base/node-context.ts';
 import type { WriteWaiter } from '../../range/proposals.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
-import type { RangeAnswer, RangeRpc, RangeRequest } from '../transactions/range-calls.ts';
+import type { RangeAnswer, RangeRpc, RangeRequest } from '../transactions/range-rpc.ts';
 import type { RangeLocator } from '../transactions/range-locator.ts';
 import { decodeOwnedClaims, encodeOwnedClaims, type OwnedClaim } from './claim-messages.ts';
-import { encodeReleased, type ReleasedValue } from '../../range/state/unique/left-values.ts';
+import { encodeReleased, type ReleasedValue } from '../../range/state/unique/released-values.ts';
 
 /** Most values whose claims one step removes. */
 const STEP_VALUES_MAX = 200;

@@ -6,7 +6,7 @@ import { CommandReader } from '../../log/commands/command-reader.ts';
 import { decide } from '../../range/state/writes/decide.ts';
 import { VERDICT_CODE } from '../../range/state/writes/outcome.ts';
 import { comparesRows, withRowsCompared } from '../../range/state/writes/row-checks.ts';
-import { hasSucceeded, readUnit } from '../../range/state/writes/unit.ts';
+import { hasSucceeded, readUnit } from '../../range/state/writes/atomic-mutation.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
 import { isWrittenIn } from '../../range/state/transactions/later-writes.ts';
@@ -78,6 +78,6 @@ export async function isUnchangedSince(
     ranges.wake(replica);
   });
   if (!isLeader || !hasIntervals(replica.descriptor, spans)) return false;
-  if (replica.locks.held.blockerOf(used) !== undefined) return false;
+  if (replica.locks.held.findBlocker(used) !== undefined) return false;
   return !(await isWrittenIn(tree, spans, since, replica.applied.revision));
 }

@@ -8,7 +8,7 @@ import { proposeExpiry } from '../expiry-sweep.ts';
 import type { WriteWaiter } from '../../range/proposals.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
-import { type RangeAnswer, refusal, type Reply } from '../transactions/range-calls.ts';
+import { type RangeAnswer, refusal, type Reply } from '../transactions/range-rpc.ts';
 import type { RangeLocator } from '../transactions/range-locator.ts';
 import { revisionOfWallMs } from '../../base/revision.ts';
 import { decodeKeyspaceId, decodeUserKey } from '../../base/tree-keys.ts';
@@ -43,7 +43,7 @@ export class UniqueCalls {
    * the one that asks.
    */
   holds({ key, content, transaction }: TransactionMessage, reply: Reply): void {
-    const replica = this.#leaderOf(key);
+    const replica = this.#findLeader(key);
     if (replica === undefined) return reply(refusal('HF_NOT_LEADER'));
     const [row, claim, id] = [key.slice(), content.slice(), transaction.slice()];
     replica.read({
@@ -59,8 +59,8 @@ export class UniqueCalls {
   async #judge(replica: Replica, row: Uint8Array, claim: Uint8Array, id: Uint8Array): Promise<RangeAnswer> {
     for (let tries = 0; tries < JUDGED_MAX; tries++) {
       // A split can have moved the row meanwhile.
-      if (this.#leaderOf(row) !== replica) return refusal('HF_NOT_LEADER');
-      const writer = replica.locks.held.writerOf(row);
+      if (this.#findLeader(row) !== replica) return refusal('HF_NOT_LEADER');
+      const writer = replica.locks.held.findWriter(row);
       if (writer !== undefined && !equalBytes(writer.id, id)) return refusal('HF_CONFLICT');
       const { unique, descriptor, applied, timeMs } = replica;
       // Of the same moment as the locks.
@@ -68,7 +68,7 @@ export class UniqueCalls {
       try {
         const found = await rows.get(row);
         // Every answer names the index, because the range that asks can be in another keyspace.
-        const named = { ...NOTHING, content: utf8(unique?.nameOf({ key: claim, row }) ?? '') };
+        const named = { ...NOTHING, content: utf8(unique?.resolveName({ key: claim, row }) ?? '') };
         const isFreed = { ...named, revision: applied.revision };
         if (found === undefined || descriptor.closed.has(decodeKeyspaceId(row))) return isFreed;
         const dueMs = readExpiry(found.value);
@@ -101,7 +101,7 @@ export class UniqueCalls {
 
   /** The owners of claims, and their revisions. */
   owners({ key, content }: TransactionMessage, reply: Reply): void {
-    const replica = this.#leaderOf(key);
+    const replica = this.#findLeader(key);
     if (replica === undefined) return reply(refusal('HF_NOT_LEADER'));
     const asked = decodeOwnedClaims(content.slice());
     this.#owners(asked).then(
@@ -123,7 +123,7 @@ export class UniqueCalls {
 
   /** Deletes claims that still have the given revisions. @param revision at which their rows had other values */
   release({ key, revision, content }: TransactionMessage, reply: Reply): void {
-    const replica = this.#leaderOf(key);
+    const replica = this.#findLeader(key);
     if (replica === undefined) return reply(refusal('HF_NOT_LEADER'));
     this.#context.hybridClock.observe(revision);
     const claims = decodeOwnedClaims(content);
@@ -152,7 +152,7 @@ export class UniqueCalls {
     this.#ranges.wake(replica);
   }
 
-  #leaderOf(key: Uint8Array): Replica | undefined {
+  #findLeader(key: Uint8Array): Replica | undefined {
     const replica = this.#locator.locate(key)?.replica;
     return replica?.isLeader === true ? replica : undefined;
   }

@@ -2,7 +2,7 @@ import type { RangeId } from '@holdfast/io';
 import type { NodeLog } from '../../log/node-log.ts';
 import type { RecoveredGroup } from '../../log/recovered-group.ts';
 import type { IdentityFile } from '../../base/identity.ts';
-import type { MemberList } from '../../base/roster.ts';
+import type { MemberList } from '../../base/member-list.ts';
 import type { Replica } from '../../range/replica.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { NodeOptions } from '../../base/node-options.ts';
@@ -21,7 +21,7 @@ export interface RecoveredNode {
   readonly replicas: ReadonlyMap<RangeId, Replica>;
   /** See `OpenedReplicas`. */
   readonly unborn: ReadonlyMap<RangeId, RecoveredGroup>;
-  readonly roster: MemberList;
+  readonly memberList: MemberList;
   /** Releases the lock on the directory. */
   readonly release: () => Promise<void>;
 }

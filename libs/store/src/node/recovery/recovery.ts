@@ -14,7 +14,7 @@ import { COMMAND_VERSION_MAX, type CommandVersion } from '../../base/format-vers
 import { decodeDescriptor, encodeDescriptor, type RangeDescriptor } from '../../range/state/descriptor.ts';
 import { createsRange } from '../../log/commands/splitting.ts';
 import type { Replica } from '../../range/replica.ts';
-import { membershipTreeKey, type Member, storedMembership } from '../../base/roster.ts';
+import { membershipTreeKey, type Member, storedMembership } from '../../base/member-list.ts';
 import { bootstrapMembership, bootstrapRanges, DEFAULT_KEYSPACE, META_RANGE } from '../../range/bootstrap.ts';
 import { encodeKeyspace, keyspaceKey } from '../../control/membership/catalog.ts';
 import { INITIAL_MARK, type ReplicaParts, openReplica } from '../../range/open-replica.ts';

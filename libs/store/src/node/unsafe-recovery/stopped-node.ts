@@ -6,7 +6,7 @@ import { CommandReader } from '../../log/commands/command-reader.ts';
 import { readStoredValue } from '../../base/stored-value.ts';
 import { META_RANGE, SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
 import { type DirectoryIdentity, readIdentity, writeIdentity } from '../../base/identity.ts';
-import { MemberList } from '../../base/roster.ts';
+import { MemberList } from '../../base/member-list.ts';
 import type { NodeOptions } from '../../base/node-options.ts';
 import { DEFAULT_SETTINGS } from '../../base/settings.ts';
 import {
@@ -40,14 +40,14 @@ export type StoppedNodeOptions = Pick<
  */
 export function inspectDisk(options: StoppedNodeOptions): Promise<DiskReport> {
   return withStorage(options, async (identity, storage) => {
-    const roster = new MemberList(storage.tree, []);
-    await roster.refresh(0, () => undefined);
+    const memberList = new MemberList(storage.tree, []);
+    await memberList.refresh(0, () => undefined);
     return {
       clusterId: identity.clusterId,
       node: identity.nodeId,
       isStale: identity.isStale,
-      members: roster.members.map(({ id }) => id),
-      membersRevision: roster.revision,
+      members: memberList.members.map(({ id }) => id),
+      membersRevision: memberList.revision,
       lostNodes: identity.recovery?.lostNodes ?? [],
       keyspaces: await readKeyspaces(storage.tree),
       replicas: readReplicas(storage),

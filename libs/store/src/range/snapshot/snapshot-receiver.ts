@@ -25,7 +25,7 @@ export interface SnapshotReceiverHost {
   readonly self: { readonly nodeId: NodeId };
   acknowledge(to: NodeId, ack: SnapshotAck): void;
   /** There is no disk space for a snapshot of the range. */
-  noRoom(range: RangeId): void;
+  noSpace(range: RangeId): void;
 }
 
 /** A snapshot with its origin. Its files belong to the receiver, so `release` must be called. */
@@ -106,7 +106,7 @@ export class SnapshotReceiver {
         return;
       }
       void staging?.file?.close().catch(() => undefined);
-      staging = new Staging(chunk, this.#directoryOf(chunk.group));
+      staging = new Staging(chunk, this.#rangeDirectory(chunk.group));
       this.#stagings.set(chunk.group, staging);
       this.#complete.delete(chunk.group);
     }
@@ -130,7 +130,7 @@ export class SnapshotReceiver {
         this.#acknowledge(chunk, staging.offset);
       },
       (error: unknown) => {
-        if (isDiskFull(error)) this.#host.noRoom(chunk.group);
+        if (isDiskFull(error)) this.#host.noSpace(chunk.group);
         this.#giveUp(staging, chunk, isDiskFull(error) ? 'HF_DISK_FULL' : 'HF_CORRUPTION');
       },
     );
@@ -148,12 +148,12 @@ export class SnapshotReceiver {
 
   /** Releases a snapshot, whether or not it was installed. The tree has its own links to the files. */
   release({ range }: TakenSnapshot): Promise<void> {
-    return this.#scratch.discard(this.#directoryOf(range));
+    return this.#scratch.discard(this.#rangeDirectory(range));
   }
 
   /** There was no space to install the snapshot. Its sender waits before it sends another one. */
-  noRoomFor(snapshot: TakenSnapshot): void {
-    this.#host.noRoom(snapshot.range);
+  noSpaceFor(snapshot: TakenSnapshot): void {
+    this.#host.noSpace(snapshot.range);
     this.refuse(snapshot);
   }
 
@@ -180,7 +180,7 @@ export class SnapshotReceiver {
     this.#complete.set(chunk.group, { head, paths, range: chunk.group, from, id });
   }
 
-  #directoryOf(range: RangeId): string {
+  #rangeDirectory(range: RangeId): string {
     return joinPath(this.#directory, `in-${range}`);
   }
 

@@ -33,7 +33,7 @@ const RESEND_TICKS = 20;
 /** Attempts per chunk before the transfer is abandoned. */
 const SENDS_MAX = 10;
 /** Ticks before the next export for a receiver without space, or while this node has none. */
-const NO_ROOM_TICKS = 100;
+const NO_SPACE_TICKS = 100;
 
 export interface SnapshotSenderHost {
   readonly disk: Disk;
@@ -46,7 +46,7 @@ export interface SnapshotSenderHost {
   /** The transfer has ended. With `meta`: the peer has the whole snapshot. */
   snapshotSent(range: RangeId, to: NodeId, meta: SnapshotMeta | undefined): void;
   /** There is no disk space to export the range. */
-  noRoom(range: RangeId): void;
+  noSpace(range: RangeId): void;
 }
 
 interface Transfer {
@@ -110,7 +110,7 @@ export class SnapshotSender {
         void this.#discard(replica.id);
         if (isDiskFull(error)) {
           this.#pause(replica.id, to);
-          this.#host.noRoom(replica.id);
+          this.#host.noSpace(replica.id);
         }
         this.#host.snapshotSent(replica.id, to, undefined);
       },
@@ -166,7 +166,7 @@ export class SnapshotSender {
   /** The export has the state that is applied at the time of this call: the tree pins it at once. */
   async #prepare(replica: Replica, to: NodeId): Promise<Transfer> {
     const { disk, tree } = this.#host;
-    const directories = this.#directoriesOf(replica.id);
+    const directories = this.#listDirectories(replica.id);
     for (const directory of directories) await this.#scratch.take(directory);
     const { mark, descriptor } = readState(tree, replica.id);
     // All start before anything else can be applied, so they have the same state.
@@ -259,15 +259,15 @@ export class SnapshotSender {
 
   /** Removes an export to free its space. Its files may still be open. */
   async #discard(range: RangeId): Promise<void> {
-    await Promise.all(this.#directoriesOf(range).map((directory) => this.#scratch.discard(directory)));
+    await Promise.all(this.#listDirectories(range).map((directory) => this.#scratch.discard(directory)));
   }
 
   #pause(range: RangeId, to: NodeId): void {
-    this.#pauses.set(pauseKey(range, to), NO_ROOM_TICKS);
+    this.#pauses.set(pauseKey(range, to), NO_SPACE_TICKS);
   }
 
   /** One for each span of the range. */
-  #directoriesOf(range: RangeId): readonly string[] {
+  #listDirectories(range: RangeId): readonly string[] {
     return Array.from({ length: SPANS_MAX }, (_, i) => joinPath(this.#directory, `out-${range}-${i}`));
   }
 }

@@ -87,7 +87,7 @@ class Wire {
           return true;
         },
         snapshotSent: (_range, _to, meta) => (this.result = meta ?? 'failed'),
-        noRoom: () => this.withoutRoom++,
+        noSpace: () => this.withoutRoom++,
       },
       '/node/snapshots',
       1,
@@ -102,7 +102,7 @@ class Wire {
         kernels: pureKernels,
         self: { nodeId: FOLLOWER },
         acknowledge: (_to, ack: SnapshotAck) => this.#send(() => this.sender.acknowledged(ack)),
-        noRoom: () => this.withoutRoom++,
+        noSpace: () => this.withoutRoom++,
       },
       '/node/snapshots',
     );
@@ -123,13 +123,13 @@ class Wire {
   }
 }
 
-function replicaOf(applied = MARK, descriptor = DESCRIPTOR): Replica {
+function getReplica(applied = MARK, descriptor = DESCRIPTOR): Replica {
   return { id: RANGE, descriptor, applied } as unknown as Replica;
 }
 
 /** One that has not yet heard of its last entry and the configuration in it, which the tree has. */
 function replicaThatLags(): Replica {
-  return replicaOf({ ...MARK, index: MARK.index - 1 }, { ...DESCRIPTOR, generation: 2 });
+  return getReplica({ ...MARK, index: MARK.index - 1 }, { ...DESCRIPTOR, generation: 2 });
 }
 
 describe('snapshot transfer', () => {
@@ -150,7 +150,7 @@ describe('snapshot transfer', () => {
         ['z-1', 6, 'outside, stays'],
       ]);
       const wire = new Wire(seed, 0.15, { disk: from, tree: fromTree }, { disk: to });
-      wire.sender.request(replicaOf(), FOLLOWER);
+      wire.sender.request(getReplica(), FOLLOWER);
       for (let i = 0; i < 4000 && wire.result === 'pending'; i++) {
         if (i === 8) wire.receiver = wire.newReceiver(to);
         await wire.step();
@@ -182,7 +182,7 @@ describe('snapshot transfer', () => {
     fromTree.setHorizon(8);
     await fromTree.flush();
     const wire = new Wire(1, 0, { disk: from, tree: fromTree }, { disk: to });
-    wire.sender.request(replicaOf(), FOLLOWER);
+    wire.sender.request(getReplica(), FOLLOWER);
     for (let i = 0; i < 400 && wire.result === 'pending'; i++) await wire.step();
     await new StateMachine(toTree, RANGE).install(wire.receiver.take(RANGE, 40, 3)!);
     expect(await toTree.get(utf8('c'), 5)).toBeUndefined();
@@ -222,11 +222,11 @@ describe('snapshot transfer', () => {
     } as unknown as Tree;
     const to = new SimDisk({ seed: 2 });
     const wire = new Wire(1, 0, { disk, tree: damaged }, { disk: to });
-    wire.sender.request(replicaOf(), FOLLOWER);
+    wire.sender.request(getReplica(), FOLLOWER);
     for (let i = 0; i < 400 && wire.result === 'pending'; i++) await wire.step();
     expect(wire.result).toBe('failed');
     wire.result = 'pending';
-    wire.sender.request(replicaOf(), FOLLOWER);
+    wire.sender.request(getReplica(), FOLLOWER);
     for (let i = 0; i < 400 && wire.result === 'pending'; i++) await wire.step();
     expect(wire.result).toMatchObject({ index: MARK.index });
     const toTree = await treeWith(to, []);
@@ -244,7 +244,7 @@ describe('snapshot transfer', () => {
     const scratch = (disk: SimDisk): number => disk.files('/node/snapshots').length;
     const transfer = async (): Promise<void> => {
       wire.result = 'pending';
-      wire.sender.request(replicaOf(), FOLLOWER);
+      wire.sender.request(getReplica(), FOLLOWER);
       for (let i = 0; i < 50 && wire.result === 'pending'; i++) await wire.step();
       await wire.step();
     };
@@ -274,7 +274,7 @@ describe('snapshot transfer', () => {
     const disk = new SimDisk({ seed: 1 });
     const tree = await treeWith(disk, [['c', 1, 'x']]);
     const wire = new Wire(1, 1, { disk, tree }, { disk: new SimDisk({ seed: 2 }) });
-    wire.sender.request(replicaOf(), FOLLOWER);
+    wire.sender.request(getReplica(), FOLLOWER);
     for (let i = 0; i < 400 && wire.result === 'pending'; i++) await wire.step();
     expect(wire.result).toBe('failed');
     await tree.close();
@@ -289,7 +289,7 @@ describe('snapshot transfer', () => {
         kernels: pureKernels,
         self: { nodeId: FOLLOWER },
         acknowledge: (_to, ack) => acks.push(ack),
-        noRoom: () => undefined,
+        noSpace: () => undefined,
       },
       '/node/snapshots',
     );

@@ -10,7 +10,7 @@ import {
   readSnapshotAck,
   readSnapshotChunk,
 } from '@holdfast/wire';
-import type { SubsumedRanges } from '../ended-ranges.ts';
+import type { SubsumedRanges } from '../subsumed-ranges.ts';
 import { haveCommonKeys, type RangeDescriptor } from '../state/descriptor.ts';
 import type { Replica } from '../replica.ts';
 import { SCRATCH_DIRECTORY } from './scratch-directory.ts';
@@ -55,7 +55,7 @@ export class Snapshots implements Service {
     this.#ended = endedRanges;
     const { kernels, random, directory } = context;
     const scratch = joinPath(directory, SCRATCH_DIRECTORY);
-    const noRoom = (range: RangeId): void => context.observer.noRoomForSnapshot?.(range);
+    const noSpace = (range: RangeId): void => context.observer.noSpaceForSnapshot?.(range);
     // Random, so that ids from before a restart are not repeated.
     const firstId = random.nextU32() * 2 ** 20 + 1;
     this.#sender = new SnapshotSender(
@@ -64,7 +64,7 @@ export class Snapshots implements Service {
         sendChunk: (to, chunk) =>
           peers.sendFrame(to, (version) => encodeSnapshotChunk(kernels, version, chunk)),
         snapshotSent: (range, to, meta) => this.#sent(range, to, meta),
-        noRoom,
+        noSpace,
       },
       scratch,
       firstId,
@@ -75,7 +75,7 @@ export class Snapshots implements Service {
         acknowledge: (to, ack) => {
           peers.sendFrame(to, (version) => encodeSnapshotAck(kernels, version, ack));
         },
-        noRoom,
+        noSpace,
       },
       scratch,
     );
@@ -199,7 +199,7 @@ export class Snapshots implements Service {
       });
       return true;
     } catch (error) {
-      if (isDiskFull(error)) this.#receiver.noRoomFor(staged);
+      if (isDiskFull(error)) this.#receiver.noSpaceFor(staged);
       else if (!(error instanceof CorruptionError)) throw error;
       // The leader notices that nothing has changed, and sends another snapshot.
       this.#ranges.wake(replica);

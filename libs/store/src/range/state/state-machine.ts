@@ -14,8 +14,8 @@ import { applySplitStep } from './split/apply-step.ts';
 import { PartApplier } from './transactions/part-applier.ts';
 import type { RangeTransactions, TransactionState } from './transactions/range-transactions.ts';
 import { localKeys, listSpans } from '../../base/tree-keys.ts';
-import type { ReleasedValues } from './unique/left-values.ts';
-import { removeReleasedValues } from './unique/remove-left-values.ts';
+import type { ReleasedValues } from './unique/released-values.ts';
+import { removeReleasedValues } from './unique/remove-released-values.ts';
 import type { UniqueRows } from './unique/unique-rows.ts';
 import {
   ABSORBED_MARK,
@@ -25,13 +25,13 @@ import {
   encodeAppliedMark,
   firstMark,
 } from './applied-mark.ts';
-import type { ChangeListener } from './change-tap.ts';
+import type { ChangeListener } from './change-listener.ts';
 import { isOutdated } from './described-by.ts';
 import { encodeDescriptor, type RangeDescriptor } from './descriptor.ts';
 import { expireKey } from './writes/expire-key.ts';
 import type { ExpiryBound } from './expiry-bound.ts';
 import { type ApplyOptions, RangeState } from './range-state.ts';
-import { MutationApplier } from './writes/unit-applier.ts';
+import { MutationApplier } from './writes/mutation-applier.ts';
 
 /** Ranges that a snapshot includes, because its range has taken them over. */
 export interface AbsorbedRanges {

@@ -12,7 +12,7 @@ export class ExportPace {
   readonly #clock: Pick<Clock, 'monotonicMs' | 'schedule'>;
   readonly #entriesApplied: () => number;
   #entries = 0;
-  #lookedMs = Number.NEGATIVE_INFINITY;
+  #polledMs = Number.NEGATIVE_INFINITY;
   #restUntilMs = Number.NEGATIVE_INFINITY;
 
   /** @param entriesApplied by this node, over all ranges; only grows */
@@ -39,9 +39,9 @@ export class ExportPace {
   /** Since the last page. */
   #isBusy(nowMs: number): boolean {
     const entries = this.#entriesApplied();
-    const perSecond = ((entries - this.#entries) * 1000) / Math.max(1, nowMs - this.#lookedMs);
+    const perSecond = ((entries - this.#entries) * 1000) / Math.max(1, nowMs - this.#polledMs);
     this.#entries = entries;
-    this.#lookedMs = nowMs;
+    this.#polledMs = nowMs;
     return perSecond > BUSY_ENTRIES_PER_S;
   }
 }

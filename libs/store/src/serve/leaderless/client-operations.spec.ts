@@ -7,7 +7,7 @@ import {
   sumCounter,
   type DottedValues,
   NO_VALUES,
-} from '@holdfast/eventual';
+} from '@holdfast/leaderless';
 import { Tree, WriteBatch } from '@holdfast/lsm';
 import { SimDisk } from '@holdfast/sim';
 import { Condition, OpKind, type ScanRowsBuilder } from '@holdfast/wire';
@@ -41,7 +41,7 @@ function increment(state: DottedValues, delta: number, isComplete = true): reado
   const context = {
     self: { nodeId: nodeId(1) },
     settings: {},
-    time: { nowMs: () => 1, expiryOf: (ttlMs: number) => ttlMs && 1 + ttlMs },
+    time: { nowMs: () => 1, computeExpiry: (ttlMs: number) => ttlMs && 1 + ttlMs },
   };
   const parts = {
     room: { isShort: false },
@@ -50,7 +50,7 @@ function increment(state: DottedValues, delta: number, isComplete = true): reado
     writes: { change: (_keyspace: unknown, { apply }: StateChange) => (after = apply(state)) },
   };
   const replicas = [{ node: nodeId(1), place: 0 }];
-  const replication = { mode: 'async', factor: 1, write: 1, read: 1, placesGiven: 1, replicas } as const;
+  const replication = { mode: 'leaderless', factor: 1, write: 1, read: 1, placesGiven: 1, replicas } as const;
   const versions = { values: 'counter', merges: true, isComplete, horizon: 0 };
   new ClientOperations(context as never, parts as never).execute(call as unknown as DataCall, 0, {
     id: 2 as KeyspaceId,
@@ -85,7 +85,7 @@ it('a read after a deletion asks no other replica when all have had the deletion
   const context = {
     self: { nodeId: nodeId(1) },
     settings: {},
-    time: { nowMs: () => 1, expiryOf: (ttlMs: number) => ttlMs && 1 + ttlMs },
+    time: { nowMs: () => 1, computeExpiry: (ttlMs: number) => ttlMs && 1 + ttlMs },
   };
   const operations = new ClientOperations(
     context as never,

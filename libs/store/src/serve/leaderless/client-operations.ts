@@ -1,6 +1,6 @@
 import type { KeyspaceValues } from '@holdfast/catalog';
 import type { Revision } from '@holdfast/io';
-import { requiredReplicas } from '@holdfast/eventual';
+import { requiredReplicas } from '@holdfast/leaderless';
 import {
   AnswerFlag,
   Condition,
@@ -14,7 +14,7 @@ import {
   ScanRowsBuilder,
 } from '@holdfast/wire';
 import { encodeStoredValue, readExpiry } from '../../base/stored-value.ts';
-import type { DiskSpaceMonitor } from '../../control/space/disk-room.ts';
+import type { DiskSpaceMonitor } from '../../control/space/disk-space-monitor.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import { type DataCall, OpWait } from '../../base/peers/data-call.ts';
 import { refuseFuture } from '../requests/future-revision.ts';
@@ -32,7 +32,7 @@ import { failRead, readAtLevel, readOwn } from './level-reads.ts';
 import { MergingWrites } from './merging-writes.ts';
 import { ConcurrentRowsBuilder, SHOWN, ShownRowsBuilder, shownValue } from './merged-state.ts';
 import type { ReadRounds } from './read-rounds.ts';
-import type { ReplicaMaintenance } from './replica-questions.ts';
+import type { ReplicaMaintenance } from './replica-maintenance.ts';
 import type { ReplicaRequests } from './replica-requests.ts';
 import type { RevisionStamps } from './revision-stamps.ts';
 import type { WriteGroups } from './write-groups.ts';
@@ -51,7 +51,7 @@ type OperationContext = Pick<NodeContext, 'clock' | 'time' | 'hybridClock' | 'se
 interface Parts {
   readonly room: Pick<DiskSpaceMonitor, 'isShort'>;
   readonly tree: LeaderlessTree;
-  readonly requests: Pick<ReplicaRequests, 'canReach' | 'ask'>;
+  readonly requests: Pick<ReplicaRequests, 'canReach' | 'send'>;
   readonly stamps: RevisionStamps;
   readonly writes: WriteGroups;
   readonly reads: ReadRounds;
@@ -206,7 +206,7 @@ export class ClientOperations {
 
   /** The value of a put, in the format of the tree. */
   #stored({ reader }: DataCall, op: number): Uint8Array {
-    const expiresAtMs = reader.expiresAtMs(op) ?? this.#context.time.expiryOf(reader.ttlMs(op));
+    const expiresAtMs = reader.expiresAtMs(op) ?? this.#context.time.computeExpiry(reader.ttlMs(op));
     return encodeStoredValue(reader.contentType(op), reader.value(op), expiresAtMs);
   }
 

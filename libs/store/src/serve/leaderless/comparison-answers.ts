@@ -30,7 +30,7 @@ export async function compareVersions(
   await versions.raiseHorizon(horizon);
   await versions.refresh();
   const differing = intervals.flatMap((interval, i) =>
-    versions.digests.sumOf(interval)?.equals(interval.sum) === true ? [] : [i],
+    versions.digests.sumInterval(interval)?.equals(interval.sum) === true ? [] : [i],
   );
   return encodeVerdict({ horizon: versions.horizon, differing });
 }

@@ -1,5 +1,5 @@
 import { EMPTY_BYTES } from '@holdfast/io';
-import { latestRevision } from '@holdfast/eventual';
+import { latestRevision } from '@holdfast/leaderless';
 import { AnswerFlag, OpKind, ScanRowsBuilder } from '@holdfast/wire';
 import { readStoredValue } from '../../base/stored-value.ts';
 import type { DataCall } from '../../base/peers/data-call.ts';

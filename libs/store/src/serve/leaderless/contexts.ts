@@ -1,5 +1,5 @@
 import { concatBytes, loadU53, storeU53 } from '@holdfast/io';
-import { decodeContext, type DottedValues, encodeContext, hashBytes } from '@holdfast/eventual';
+import { decodeContext, type DottedValues, encodeContext, hashBytes } from '@holdfast/leaderless';
 import type { DataCall } from '../../base/peers/data-call.ts';
 import { dataKey } from '../../base/tree-keys.ts';
 

@@ -50,7 +50,7 @@ async function repairWith(
   };
   const requests = {
     canReach: (node: number) => node !== 4,
-    ask: (...[node, kind, , , done]: Parameters<ReplicaRequests['ask']>) => {
+    send: (...[node, kind, , , done]: Parameters<ReplicaRequests['send']>) => {
       if (kind === LeaderlessKind.write) steps.push(`rescue to ${node}`);
       done(whole.includes(node) ? EMPTY_BYTES : undefined);
     },

@@ -2,7 +2,7 @@ import { EMPTY_BYTES, type KeyInterval, type NodeId } from '@holdfast/io';
 import { HoldfastError, LeaderlessKind } from '@holdfast/wire';
 import type { NodeContext } from '../../base/node-context.ts';
 import { DATA_KEYS_END } from '../../base/tree-keys.ts';
-import type { AntiEntropy } from './comparisons.ts';
+import type { AntiEntropy } from './anti-entropy.ts';
 import { type LeaderlessKeyspace, otherReplicas } from './keyspace-replicas.ts';
 import type { LeaderlessTree } from './leaderless-tree.ts';
 import type { OpenKeyspaces } from './open-keyspaces.ts';
@@ -19,7 +19,7 @@ const EVERYTHING: KeyInterval = { start: DATA.start, end: RECORDS.end };
 interface Parts {
   readonly tree: Pick<LeaderlessTree, 'isDamaged' | 'isolateDamaged' | 'removeDamaged' | 'write'>;
   readonly keyspaces: Pick<OpenKeyspaces, 'areAllOpen' | 'values'>;
-  readonly requests: Pick<ReplicaRequests, 'canReach' | 'ask'>;
+  readonly requests: Pick<ReplicaRequests, 'canReach' | 'send'>;
   readonly comparisons: Pick<AntiEntropy, 'forget'>;
   readonly stamps: Pick<RevisionStamps, 'renew'>;
   /** False for a node that was removed from the cluster, and has no successor yet. */
@@ -64,7 +64,7 @@ export class DamageRepair {
     // One that is opened later could take the removed keys for deleted ones.
     if (!isOpen) return false;
     return this.#affected().every((keyspace) => {
-      const others = this.#othersOf(keyspace);
+      const others = this.#otherReplicas(keyspace);
       const isLastCopy = others.length === 0 && tree.isDamaged(keyspace.versions.span);
       return !isLastCopy && others.every((node) => requests.canReach(node));
     });
@@ -80,7 +80,7 @@ export class DamageRepair {
   async #repair(): Promise<void> {
     const { tree, comparisons, stamps } = this.#parts;
     const affected = this.#affected();
-    const copied = affected.filter((keyspace) => this.#othersOf(keyspace).length > 0);
+    const copied = affected.filter((keyspace) => this.#otherReplicas(keyspace).length > 0);
     for (const keyspace of copied) await this.#wholeReplica(keyspace);
     await tree.isolateDamaged();
     // Another table was damaged, or a keyspace was opened: nothing of it is removed yet.
@@ -107,7 +107,8 @@ export class DamageRepair {
   async #rescue(keyspaces: readonly LeaderlessKeyspace[], spans: readonly KeyInterval[]): Promise<void> {
     for (const keyspace of keyspaces) {
       const node = await this.#wholeReplica(keyspace);
-      const send = (rows: Uint8Array): Promise<void> => this.#ask(keyspace, node, LeaderlessKind.write, rows);
+      const send = (rows: Uint8Array): Promise<void> =>
+        this.#sendRequest(keyspace, node, LeaderlessKind.write, rows);
       await keyspace.versions.rescue(spans, send);
     }
   }
@@ -123,9 +124,9 @@ export class DamageRepair {
 
   /** @throws HoldfastError when every other replica is damaged, or lacks something: the keys here can be the last copy */
   async #wholeReplica(keyspace: LeaderlessKeyspace): Promise<NodeId> {
-    for (const node of this.#othersOf(keyspace)) {
+    for (const node of this.#otherReplicas(keyspace)) {
       try {
-        await this.#ask(keyspace, node, LeaderlessKind.whole, EMPTY_BYTES);
+        await this.#sendRequest(keyspace, node, LeaderlessKind.whole, EMPTY_BYTES);
         return node;
       } catch {
         // The next one can be.
@@ -135,16 +136,21 @@ export class DamageRepair {
   }
 
   /** @throws HoldfastError when the replica has not done it */
-  #ask({ id }: LeaderlessKeyspace, node: NodeId, kind: LeaderlessKind, content: Uint8Array): Promise<void> {
+  #sendRequest(
+    { id }: LeaderlessKeyspace,
+    node: NodeId,
+    kind: LeaderlessKind,
+    content: Uint8Array,
+  ): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.#parts.requests.ask(node, kind, id, content, (answer) => {
+      this.#parts.requests.send(node, kind, id, content, (answer) => {
         if (answer === undefined) reject(new HoldfastError('HF_REPLICA_BEHIND'));
         else resolve();
       });
     });
   }
 
-  #othersOf(keyspace: LeaderlessKeyspace): readonly NodeId[] {
+  #otherReplicas(keyspace: LeaderlessKeyspace): readonly NodeId[] {
     return otherReplicas(keyspace, this.#context.self.nodeId).filter(this.#parts.isMember);
   }
 }

@@ -29,7 +29,7 @@ async function hintsOf(written: readonly KeyspaceId[], wasRemoved = (): boolean 
     { tree, write, read: (key: Uint8Array) => Promise.resolve(tree.get(key)) } as never,
     {
       canReach: () => !wasRemoved(),
-      ask: (_node, _kind, keyspace, content, done) => {
+      send: (_node, _kind, keyspace, content, done) => {
         const reader = new StoredRowsReader(content);
         while (reader.next()) received.push(`${keyspace} ${reader.revision}`);
         done(keyspace === DELETED ? undefined : EMPTY_BYTES);

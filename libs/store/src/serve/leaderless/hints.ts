@@ -7,7 +7,7 @@ import {
   storeU53,
   toDataView,
 } from '@holdfast/io';
-import { type HintLimits, keepsHints } from '@holdfast/eventual';
+import { type HintLimits, keepsHints } from '@holdfast/leaderless';
 import { WriteBatch } from '@holdfast/lsm';
 import { LeaderlessKind, StoredRowsBuilder, StoredRowsReader } from '@holdfast/wire';
 import type { NodeContext } from '../../base/node-context.ts';
@@ -20,7 +20,7 @@ import type { ReplicaRequests } from './replica-requests.ts';
 const PAGE_HINTS = 500;
 const PAGE_BYTES = 512 * 1024;
 /** Between two looks at the limits, in milliseconds. */
-const LOOK_MS = 1_000;
+const POLL_INTERVAL_MS = 1_000;
 const LIMITS: HintLimits = { windowMs: 3 * 60 * 60 * 1000, bytesMax: 64 * 1024 * 1024 };
 
 /**
@@ -52,17 +52,17 @@ interface Owed {
 export class Hints {
   readonly #context: HintContext;
   readonly #tree: LeaderlessTree;
-  readonly #requests: Pick<ReplicaRequests, 'canReach' | 'ask'>;
+  readonly #requests: Pick<ReplicaRequests, 'canReach' | 'send'>;
   readonly #hasKeyspace: (keyspace: KeyspaceId) => boolean;
   readonly #wasRemoved: (node: NodeId) => boolean;
   readonly #owed = new Map<NodeId, Owed>();
-  #lookMs = 0;
+  #pollMs = 0;
 
   /** @param wasRemoved the node has left the cluster, and does not come back */
   constructor(
     context: HintContext,
     tree: LeaderlessTree,
-    requests: Pick<ReplicaRequests, 'canReach' | 'ask'>,
+    requests: Pick<ReplicaRequests, 'canReach' | 'send'>,
     hasKeyspace: (keyspace: KeyspaceId) => boolean,
     wasRemoved: (node: NodeId) => boolean,
   ) {
@@ -125,8 +125,8 @@ export class Hints {
   /** Delivers hints to every node that can be reached, and gives up those that are too many or too old. */
   tick(): void {
     const nowMs = this.#context.time.nowMs();
-    if (nowMs - this.#lookMs >= LOOK_MS) {
-      this.#lookMs = nowMs;
+    if (nowMs - this.#pollMs >= POLL_INTERVAL_MS) {
+      this.#pollMs = nowMs;
       this.#limit(nowMs);
     }
     for (const [node, owed] of this.#owed) {
@@ -180,7 +180,7 @@ export class Hints {
   #send(node: NodeId, { keyspace, rows }: Page): Promise<boolean> {
     return new Promise((resolve) => {
       const done = (answer: Uint8Array | undefined): void => resolve(answer !== undefined);
-      this.#requests.ask(node, LeaderlessKind.write, keyspace, rows, done);
+      this.#requests.send(node, LeaderlessKind.write, keyspace, rows, done);
     });
   }
 

@@ -1,13 +1,13 @@
 import { REPLICA_PLACES } from '@holdfast/catalog';
 import { EMPTY_BYTES, type KeyInterval, type NodeId } from '@holdfast/io';
-import { clearDotted, toLevel } from '@holdfast/eventual';
+import { clearDotted, toLevel } from '@holdfast/leaderless';
 import { Consistency, DELETE_RANGE_KEYS_MAX, LeaderlessKind, SCAN_READS_MAX } from '@holdfast/wire';
 import { encodeStoredValue } from '../../base/stored-value.ts';
 import type { DataCall } from '../../base/peers/data-call.ts';
 import { RETRY_AFTER_MS } from '../requests/write-waiter.ts';
 import { countForRead, type LeaderlessKeyspace, otherReplicas } from './keyspace-replicas.ts';
 import type { StateChange } from './keyspace-versions.ts';
-import { type Ask, PairComparison } from './pair-comparison.ts';
+import { type SendRequest, PairComparison } from './pair-comparison.ts';
 import type { ReplicaRequests } from './replica-requests.ts';
 import { answerDeleted, type WriteGroups } from './write-groups.ts';
 
@@ -16,7 +16,7 @@ export const DELETED: Uint8Array = encodeStoredValue(EMPTY_BYTES, EMPTY_BYTES, 1
 
 interface Deletion {
   readonly writes: Pick<WriteGroups, 'add' | 'addBefore' | 'change'>;
-  readonly requests: Pick<ReplicaRequests, 'ask'>;
+  readonly requests: Pick<ReplicaRequests, 'send'>;
   readonly self: NodeId;
   /** Replicas whose keys it deletes, and that must have it on disk. */
   readonly needed: number;
@@ -105,10 +105,10 @@ function exchangeAtLevel(
   const { promise, resolve, reject } = Promise.withResolvers<boolean>();
   const exchanged = [self];
   const exchanges = otherReplicas(keyspace, self).map(async (node) => {
-    const ask: Ask = (kind, content) =>
-      new Promise((done) => requests.ask(node, kind, keyspace.id, content, done));
-    if ((await ask(LeaderlessKind.whole, EMPTY_BYTES)) === undefined) return;
-    if (!(await new PairComparison(keyspace, 0, ask).exchange(interval))) return;
+    const send: SendRequest = (kind, content) =>
+      new Promise((done) => requests.send(node, kind, keyspace.id, content, done));
+    if ((await send(LeaderlessKind.whole, EMPTY_BYTES)) === undefined) return;
+    if (!(await new PairComparison(keyspace, 0, send).exchange(interval))) return;
     exchanged.push(node);
     if (countForRead(keyspace.replication, exchanged) >= needed) resolve(true);
   });

@@ -1,6 +1,6 @@
 import { type KeyspaceValues, REPLICA_PLACES } from '@holdfast/catalog';
 import { EMPTY_BYTES, type KeyspaceId, utf8 } from '@holdfast/io';
-import { addToCounter, sumCounter, NO_VALUES } from '@holdfast/eventual';
+import { addToCounter, sumCounter, NO_VALUES } from '@holdfast/leaderless';
 import { CorruptionError, Tree, type WriteBatch } from '@holdfast/lsm';
 import { SimDisk } from '@holdfast/sim';
 import { StoredRowsBuilder, StoredRowsReader } from '@holdfast/wire';
@@ -13,7 +13,7 @@ import { mergeStates, decodeState, versionOfState } from './merged-state.ts';
 const KEY = utf8('k');
 
 /** A replica that has everything. @param observed gets the revisions that raise its clock */
-async function replicaOf(values: KeyspaceValues, observed: number[] = []) {
+async function getReplica(values: KeyspaceValues, observed: number[] = []) {
   const disk = new SimDisk({ seed: 1 });
   const tree = await Tree.open({ disk, directory: 'tree', wal: true });
   const opening = { isNew: true, values, observe: (revision: number) => observed.push(revision) };
@@ -39,7 +39,7 @@ const rowsAt = (revision: number): Uint8Array =>
 
 it('versions from other replicas raise the clock, whichever way they come', async () => {
   const observed: number[] = [];
-  const { tree, versions } = await replicaOf('latest', observed);
+  const { tree, versions } = await getReplica('latest', observed);
   await versions.write(rowsAt(5));
   await versions.merge(rowsAt(7));
   await versions.repair(rowsAt(9), 0);
@@ -49,7 +49,7 @@ it('versions from other replicas raise the clock, whichever way they come', asyn
 });
 
 it('nothing is settled when an early write arrives together with a later one of the same key', async () => {
-  const { tree, versions } = await replicaOf('counter');
+  const { tree, versions } = await getReplica('counter');
   const early = addToCounter(NO_VALUES, 10 * REPLICA_PLACES, 5, REPLICA_PLACES)!;
   const late = addToCounter(NO_VALUES, 100 * REPLICA_PLACES + 1, 1, REPLICA_PLACES)!;
   const both = mergeStates(early, late, 'counter');
@@ -68,7 +68,7 @@ it('nothing is settled when an early write arrives together with a later one of 
 });
 
 it('changes of many large states are written one batch after the other', async () => {
-  const { tree, versions } = await replicaOf('concurrent');
+  const { tree, versions } = await getReplica('concurrent');
   const value = new Uint8Array(2 ** 20);
   const changes = Array.from({ length: 6 }, (_, i) => {
     const revision = (i + 1) * REPLICA_PLACES;
@@ -85,7 +85,7 @@ it('changes of many large states are written one batch after the other', async (
 });
 
 it('other work gets turns while a large set is changed many times, which is written once', async () => {
-  const { tree, versions, steps } = await replicaOf('set');
+  const { tree, versions, steps } = await getReplica('set');
   const dots = Array.from({ length: 4096 }, (_, i) => ({ revision: (i + 1) * REPLICA_PLACES, value: KEY }));
   const seen = [dots.at(-1)!.revision];
   const changes = Array.from({ length: 20 }, () => ({ key: KEY, apply: () => ({ dots, seen }) }));
@@ -98,7 +98,7 @@ it('other work gets turns while a large set is changed many times, which is writ
 });
 
 it('what is left in a damaged part can be rescued, unless every replica has it', async () => {
-  const { disk, tree, versions } = await replicaOf('latest');
+  const { disk, tree, versions } = await getReplica('latest');
   await versions.write(rowsAt(5));
   await tree.flush();
   const table = disk.files().find(({ path }) => path.endsWith('.sst'))!;

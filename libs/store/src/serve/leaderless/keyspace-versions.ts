@@ -17,7 +17,7 @@ import {
   LeafScan,
   SettlingWatch,
   withoutReplaced,
-} from '@holdfast/eventual';
+} from '@holdfast/leaderless';
 import { CorruptionError, WriteBatch } from '@holdfast/lsm';
 import { StoredRowsBuilder, StoredRowsReader } from '@holdfast/wire';
 import { readExpiry } from '../../base/stored-value.ts';
@@ -47,7 +47,7 @@ const RESCUED_BYTES = 1024 * 1024;
 /** Leaves that are read at once. */
 const SCANNED_LEAVES = 64;
 /** `05 | keyspace (u32 BE)`: the {@link ReplicaProgress} of this node. */
-const STANDING_FAMILY = 0x05;
+const PROGRESS_FAMILY = 0x05;
 
 /** The state of a replica of a keyspace, beside its versions. */
 interface ReplicaProgress {
@@ -98,7 +98,7 @@ export class KeyspaceVersions {
   readonly #tree: LeaderlessTree;
   readonly #prefix: Uint8Array;
   readonly #observe: Opening['observe'];
-  #standing: ReplicaProgress;
+  #progress: ReplicaProgress;
   #refreshing: Promise<void> = Promise.resolve();
   /** Writes that have begun, and are not on disk yet. */
   readonly #landing = new Set<Promise<unknown>>();
@@ -106,20 +106,20 @@ export class KeyspaceVersions {
   #changing: Promise<unknown> = Promise.resolve();
 
   static async open(tree: LeaderlessTree, id: KeyspaceId, opening: Opening): Promise<KeyspaceVersions> {
-    return new KeyspaceVersions(tree, id, await standingIn(tree, id, opening.isNew), opening);
+    return new KeyspaceVersions(tree, id, await progressIn(tree, id, opening.isNew), opening);
   }
 
   private constructor(
     tree: LeaderlessTree,
     id: KeyspaceId,
-    standing: ReplicaProgress,
+    progress: ReplicaProgress,
     { values, observe }: Opening,
   ) {
     this.values = values;
     this.#observe = observe;
     this.#tree = tree;
     this.id = id;
-    this.#standing = standing;
+    this.#progress = progress;
     this.#prefix = dataKey(id, EMPTY_BYTES);
   }
 
@@ -133,11 +133,11 @@ export class KeyspaceVersions {
   }
 
   get horizon(): number {
-    return this.#standing.horizon;
+    return this.#progress.horizon;
   }
 
   get isComplete(): boolean {
-    return this.#standing.isComplete;
+    return this.#progress.isComplete;
   }
 
   /** All its keys in the tree. */
@@ -208,25 +208,25 @@ export class KeyspaceVersions {
 
   /** Everything up to this revision is at every replica. */
   async raiseHorizon(horizon: number): Promise<void> {
-    if (horizon > this.horizon) await this.#record({ ...this.#standing, horizon });
+    if (horizon > this.horizon) await this.#record({ ...this.#progress, horizon });
   }
 
   /** Records the place of this replica. After it has had another one, it counts as a new replica. */
   async takePlace(place: number): Promise<void> {
-    const before = this.#standing.place;
+    const before = this.#progress.place;
     if (before !== place)
-      await this.#record({ ...this.#standing, place, isComplete: this.isComplete && before === undefined });
+      await this.#record({ ...this.#progress, place, isComplete: this.isComplete && before === undefined });
   }
 
   /** @param place that this replica had when its comparisons began; those from before a change of place do not count */
   async complete(place?: number): Promise<void> {
-    if (!this.isComplete && place === this.#standing.place)
-      await this.#record({ ...this.#standing, isComplete: true });
+    if (!this.isComplete && place === this.#progress.place)
+      await this.#record({ ...this.#progress, isComplete: true });
   }
 
   /** Some versions are lost here. Until it has had everything that the others have, it counts as a new replica. */
   async lose(): Promise<void> {
-    await this.#record({ ...this.#standing, isComplete: false });
+    await this.#record({ ...this.#progress, isComplete: false });
     this.digests.forget();
   }
 
@@ -423,17 +423,17 @@ export class KeyspaceVersions {
       : !this.isComplete && deadFrom(value, 0, revision) > this.horizon;
   }
 
-  async #record(standing: ReplicaProgress): Promise<void> {
-    this.#standing = standing;
+  async #record(progress: ReplicaProgress): Promise<void> {
+    this.#progress = progress;
     const batch = new WriteBatch();
-    batch.put(standingKey(this.id), 1, utf8(JSON.stringify(standing)));
+    batch.put(progressKey(this.id), 1, utf8(JSON.stringify(progress)));
     await this.#tree.write(batch);
   }
 }
 
-async function standingIn(tree: LeaderlessTree, id: KeyspaceId, isNew: boolean): Promise<ReplicaProgress> {
+async function progressIn(tree: LeaderlessTree, id: KeyspaceId, isNew: boolean): Promise<ReplicaProgress> {
   try {
-    const found = await tree.read(standingKey(id));
+    const found = await tree.read(progressKey(id));
     const json = found === undefined ? undefined : decodeUtf8(found.value);
     return json === undefined ? { horizon: 0, isComplete: isNew } : (JSON.parse(json) as ReplicaProgress);
   } catch (error) {
@@ -455,9 +455,9 @@ function toKeyVersion(
   return found === undefined ? NO_VERSION : { revision: found.revision, stored: found.value };
 }
 
-function standingKey(keyspace: KeyspaceId): Uint8Array {
+function progressKey(keyspace: KeyspaceId): Uint8Array {
   const key = new Uint8Array(5);
-  key[0] = STANDING_FAMILY;
+  key[0] = PROGRESS_FAMILY;
   toDataView(key).setUint32(1, keyspace);
   return key;
 }

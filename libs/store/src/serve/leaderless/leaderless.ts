@@ -1,8 +1,8 @@
 import type { KeyspaceId, NodeId } from '@holdfast/io';
 import { type Frame, FrameType, isWrite, OpKind } from '@holdfast/wire';
 import type { Catalog } from '../../control/membership/catalog.ts';
-import type { MemberList } from '../../base/roster.ts';
-import type { DiskSpaceMonitor } from '../../control/space/disk-room.ts';
+import type { MemberList } from '../../base/member-list.ts';
+import type { DiskSpaceMonitor } from '../../control/space/disk-space-monitor.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { NodeOptions } from '../../base/node-options.ts';
 import type { Service } from '../../base/service.ts';
@@ -11,9 +11,9 @@ import type { Ranges } from '../../range/ranges.ts';
 import { type DataCall, OpWait } from '../../base/peers/data-call.ts';
 import { wallMsOfRevision } from '../../base/revision.ts';
 import { ClientOperations } from './client-operations.ts';
-import { AntiEntropy } from './comparisons.ts';
+import { AntiEntropy } from './anti-entropy.ts';
 import { DamageRepair } from './damage-repair.ts';
-import { ReplicaDecommission } from './handovers.ts';
+import { ReplicaDecommission } from './replica-decommission.ts';
 import { Hints, type WaitingHints } from './hints.ts';
 import { type LeaderlessKeyspace, otherReplicas } from './keyspace-replicas.ts';
 import { LeaderlessTree } from './leaderless-tree.ts';
@@ -22,16 +22,16 @@ import { OpenKeyspaces } from './open-keyspaces.ts';
 import { ReadRounds } from './read-rounds.ts';
 import { ReplicaAnswers } from './replica-answers.ts';
 import { ReplicaPlacement } from './replica-placement.ts';
-import { ReplicaMaintenance } from './replica-questions.ts';
+import { ReplicaMaintenance } from './replica-maintenance.ts';
 import { ReplicaRequests } from './replica-requests.ts';
 import { RevisionStamps } from './revision-stamps.ts';
 import { WriteGroups } from './write-groups.ts';
 
 interface Parts {
-  readonly peers: Pick<Peers, 'sendFrame' | 'protocolOf'>;
+  readonly peers: Pick<Peers, 'sendFrame' | 'getProtocol'>;
   readonly room: Pick<DiskSpaceMonitor, 'isShort'>;
   readonly catalog: Pick<Catalog, 'leaderless' | 'current' | 'keyspaceName' | 'isRestoring'>;
-  readonly roster: Pick<MemberList, 'knows' | 'membership' | 'wasRemoved'>;
+  readonly memberList: Pick<MemberList, 'knows' | 'membership' | 'wasRemoved'>;
   readonly ranges: Pick<Ranges, 'get' | 'wake'>;
   readonly tree: NodeOptions['tree'];
 }
@@ -69,13 +69,13 @@ export class Leaderless implements Service {
   readonly #damage: DamageRepair;
   readonly #answers: ReplicaAnswers;
 
-  constructor(context: NodeContext, { peers, room, catalog, roster, ranges, tree: options }: Parts) {
+  constructor(context: NodeContext, { peers, room, catalog, memberList, ranges, tree: options }: Parts) {
     const stamps = new RevisionStamps(context);
     const tree = new LeaderlessTree(context, options, () => stamps.recover(tree));
     const requests = new ReplicaRequests(context, peers);
     const keyspaces = new OpenKeyspaces(context, catalog, tree);
     const hasKeyspace = (id: KeyspaceId): boolean => keyspaces.get(id) !== undefined;
-    const wasRemoved = (node: NodeId): boolean => roster.wasRemoved(node);
+    const wasRemoved = (node: NodeId): boolean => memberList.wasRemoved(node);
     const hints = new Hints(context, tree, requests, hasKeyspace, wasRemoved);
     const writes = new WriteGroups(context, requests, hints, stamps, keyspaces);
     const reads = new ReadRounds(context, requests);
@@ -85,7 +85,7 @@ export class Leaderless implements Service {
     this.#keyspaces = keyspaces;
     this.#requests = requests;
     this.#hints = hints;
-    const isMember = (node: NodeId): boolean => roster.knows(node);
+    const isMember = (node: NodeId): boolean => memberList.knows(node);
     this.#comparisons = new AntiEntropy(context, requests, isMember, (upTo) => stamps.pass(upTo, tree));
     const damaged = { tree, keyspaces, requests, stamps, isMember, comparisons: this.#comparisons };
     this.#damage = new DamageRepair(context, damaged);
@@ -100,7 +100,7 @@ export class Leaderless implements Service {
     this.#handovers = handovers;
     this.#placement = new ReplicaPlacement(context, {
       ranges,
-      roster,
+      memberList,
       catalog,
       requests,
       keyspaces,

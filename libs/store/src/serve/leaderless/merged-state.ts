@@ -14,7 +14,7 @@ import {
   readRetry,
   withoutRepeated,
   withRetries,
-} from '@holdfast/eventual';
+} from '@holdfast/leaderless';
 import { type RowSpan, ScanRowsBuilder } from '@holdfast/wire';
 import { encodeCounter } from '../../range/state/writes/counter.ts';
 import { encodeStoredValue, readExpiry, readStoredValue, type StoredValue } from '../../base/stored-value.ts';

@@ -1,6 +1,6 @@
 import { REPLICA_PLACES } from '@holdfast/catalog';
 import { copyBytes } from '@holdfast/io';
-import { CONCURRENT_BYTES_MAX } from '@holdfast/eventual';
+import { CONCURRENT_BYTES_MAX } from '@holdfast/leaderless';
 import {
   decodeSetChange,
   ELEMENT_CHANGE_RULE,
@@ -73,7 +73,7 @@ export class MergingWrites {
       call.refuse(op, 'HF_REPLICA_BEHIND', { retryAfterMs: RETRY_AFTER_MS });
       return;
     }
-    const plan = this.#planOf(call, op, versions, accepting);
+    const plan = this.#buildPlan(call, op, versions, accepting);
     if (plan === undefined) return;
     const { needed } = accepting;
     const minRevision = call.reader.revision(op);
@@ -141,7 +141,7 @@ export class MergingWrites {
   }
 
   /** Undefined: the call was rejected. */
-  #planOf(
+  #buildPlan(
     call: DataCall,
     op: number,
     { values }: Pick<KeyspaceVersions, 'values'>,

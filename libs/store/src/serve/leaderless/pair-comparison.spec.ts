@@ -8,7 +8,7 @@ import { compareVersions, exchangeVersions, repairVersions } from './comparison-
 import type { LeaderlessKeyspace } from './keyspace-replicas.ts';
 import { KeyspaceVersions } from './keyspace-versions.ts';
 import { versionOfState } from './merged-state.ts';
-import { type Ask, EXCHANGED_BYTES, PairComparison } from './pair-comparison.ts';
+import { type SendRequest, EXCHANGED_BYTES, PairComparison } from './pair-comparison.ts';
 
 const KEYS = 8;
 const STATE_BYTES = 300_000;
@@ -42,18 +42,18 @@ it('replicas compare large states in several messages', async () => {
     }
   }
   let largest = 0;
-  const ask: Ask = async (kind, content) => {
+  const send: SendRequest = async (kind, content) => {
     largest = Math.max(largest, content.length);
     if (kind === LeaderlessKind.compare) return compareVersions(b, content, () => Promise.resolve());
     if (kind === LeaderlessKind.exchange) return exchangeVersions(b.versions, content);
     await repairVersions(b.versions, content);
     return EMPTY_BYTES;
   };
-  const comparison = new PairComparison(a, 0, ask);
+  const comparison = new PairComparison(a, 0, send);
   expect(await comparison.run()).toBe(true);
   expect(comparison.differences).toBe(KEYS);
   expect(largest).toBeLessThan(EXCHANGED_BYTES + 2 * STATE_BYTES);
-  const again = new PairComparison(a, 0, ask);
+  const again = new PairComparison(a, 0, send);
   expect(await again.run()).toBe(true);
   expect(again.differences).toBe(0);
 });

@@ -21,7 +21,7 @@ export const EXCHANGED_BYTES: number = 1024 * 1024;
 const EVERYTHING: KeyInterval = { start: EMPTY_BYTES, end: EMPTY_BYTES };
 
 /** Sends a request to the other replica. Undefined: it has not done what it was asked. */
-export type Ask = (kind: LeaderlessKind, content: Uint8Array) => Promise<Uint8Array | undefined>;
+export type SendRequest = (kind: LeaderlessKind, content: Uint8Array) => Promise<Uint8Array | undefined>;
 
 /**
  * Compares the versions of a keyspace with those of one other replica: the sum of everything, then of parts that differ,
@@ -31,7 +31,7 @@ export class PairComparison {
   readonly #versions: KeyspaceVersions;
   readonly #upTo: number;
   readonly #places: number;
-  readonly #ask: Ask;
+  readonly #sendRequest: SendRequest;
   /** Keys that differed. */
   differences = 0;
   /** Of these, those whose latest version is not above `upTo`. */
@@ -41,12 +41,12 @@ export class PairComparison {
   constructor(
     { versions, replication }: Pick<LeaderlessKeyspace, 'versions' | 'replication'>,
     upTo: number,
-    ask: Ask,
+    send: SendRequest,
   ) {
     this.#versions = versions;
     this.#places = replication.placesGiven;
     this.#upTo = upTo;
-    this.#ask = ask;
+    this.#sendRequest = send;
   }
 
   /** False when the other replica did not answer, or has removed other versions in the meantime. */
@@ -57,7 +57,7 @@ export class PairComparison {
     while (waiting.length > 0) {
       const next = waiting.slice(0, FAN_OUT);
       const sums = next.flatMap((interval) => {
-        const sum = versions.digests.sumOf(interval);
+        const sum = versions.digests.sumInterval(interval);
         return sum === undefined ? [] : [{ ...interval, sum }];
       });
       // Keys were removed meanwhile, and the intervals do not end at leaves any more.
@@ -66,7 +66,7 @@ export class PairComparison {
       const { horizon } = versions;
       const [upTo, places] = [this.#upTo, this.#places];
       const comparison = encodeComparison({ horizon, upTo, places, intervals: sums });
-      const answer = await this.#ask(LeaderlessKind.compare, comparison);
+      const answer = await this.#sendRequest(LeaderlessKind.compare, comparison);
       if (answer === undefined) return false;
       const verdict = decodeVerdict(answer);
       if (verdict.horizon > horizon) {
@@ -99,7 +99,7 @@ export class PairComparison {
         return to === end;
       });
       const asked = encodeExchange({ horizon, start: from, end: to, rows: known.bytes });
-      const answer = await this.#ask(LeaderlessKind.exchange, asked);
+      const answer = await this.#sendRequest(LeaderlessKind.exchange, asked);
       if (answer === undefined) return false;
       const { end: reached, rows } = decodeExchange(answer);
       if (!(await this.#settleRows(rows, horizon))) return false;
@@ -132,6 +132,6 @@ export class PairComparison {
   async #send(wanted: StoredRowsBuilder, horizon: number): Promise<boolean> {
     const content = encodeExchange({ horizon, start: EMPTY_BYTES, end: EMPTY_BYTES, rows: wanted.bytes });
     wanted.reset();
-    return (await this.#ask(LeaderlessKind.repair, content)) !== undefined;
+    return (await this.#sendRequest(LeaderlessKind.repair, content)) !== undefined;
   }
 }

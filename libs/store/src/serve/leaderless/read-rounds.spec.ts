@@ -30,12 +30,12 @@ function round(
   const observed: number[] = [];
   const hybridClock = { observe: (revision: number) => observed.push(revision) };
   const reads = new ReadRounds({ clock, hybridClock, self: { nodeId: nodeId(1) } } as never, {
-    ask: (node, kind, _keyspace, content, done) =>
+    send: (node, kind, _keyspace, content, done) =>
       void asked.push({ node, kind, keys: keysOf(content), done }),
   });
   const replicas = nodes.map((id, place) => ({ node: nodeId(id), place }));
   const replication = {
-    mode: 'async',
+    mode: 'leaderless',
     factor: nodes.length,
     write: 1,
     read: 1,

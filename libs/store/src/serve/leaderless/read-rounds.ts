@@ -1,6 +1,6 @@
 import { type LeaderlessReplication, REPLICA_PLACES } from '@holdfast/catalog';
 import { copyBytes, EMPTY_BYTES, type KeyspaceId, type NodeId } from '@holdfast/io';
-import { toLevel } from '@holdfast/eventual';
+import { toLevel } from '@holdfast/leaderless';
 import { Consistency, LeaderlessKind, StoredRowsBuilder, StoredRowsReader } from '@holdfast/wire';
 import type { NodeContext } from '../../base/node-context.ts';
 import { countForRead, type LeaderlessKeyspace, otherReplicas } from './keyspace-replicas.ts';
@@ -77,25 +77,25 @@ class KeyRound {
     if (node === this.#assigner) this.#hasAssigner = true;
     this.#versions.set(node, version);
     this.#best = this.#rule.join(this.#best, version);
-    this.#look();
+    this.#poll();
   }
 
   failed(node: NodeId): void {
     this.#candidates = this.#candidates.filter((candidate) => candidate !== node);
     this.#failed++;
-    this.#look();
+    this.#poll();
   }
 
   /** No answers follow, since there is no other replica. */
   endAlone(): void {
-    this.#look();
+    this.#poll();
   }
 
   /**
    * The result must be on as many replicas as the level requires before it is returned: otherwise a later read could miss it.
    * Replicas behind it are repaired, and the answer waits for as many of them as are needed.
    */
-  #look(): void {
+  #poll(): void {
     const { needed, key, done } = this.read;
     const replication = this.#replication;
     const outstanding = this.#candidates.length - this.#versions.size;
@@ -132,12 +132,12 @@ class KeyRound {
 /** Reads that compare replicas. Those of one turn and keyspace are one message per replica. */
 export class ReadRounds {
   readonly #context: Pick<NodeContext, 'clock' | 'self' | 'hybridClock'>;
-  readonly #requests: Pick<ReplicaRequests, 'ask'>;
+  readonly #requests: Pick<ReplicaRequests, 'send'>;
   #open = new Map<KeyspaceId, { readonly keyspace: LeaderlessKeyspace; readonly reads: ComparedRead[] }>();
 
   constructor(
     context: Pick<NodeContext, 'clock' | 'self' | 'hybridClock'>,
-    requests: Pick<ReplicaRequests, 'ask'>,
+    requests: Pick<ReplicaRequests, 'send'>,
   ) {
     this.#context = context;
     this.#requests = requests;
@@ -169,7 +169,7 @@ export class ReadRounds {
     const repair: Repair = (...stale) => this.#repair(keyspace, ...stale);
     const rounds = reads.map((read) => new KeyRound(read, self, keyspace.versions.rule, replication, repair));
     const content = this.#questions(keyspace, rounds);
-    for (const node of others) this.#ask(keyspace, node, rounds, content);
+    for (const node of others) this.#sendRequest(keyspace, node, rounds, content);
     if (others.length === 0) for (const round of rounds) round.endAlone();
   }
 
@@ -182,8 +182,13 @@ export class ReadRounds {
     return rows.bytes;
   }
 
-  #ask(keyspace: LeaderlessKeyspace, node: NodeId, rounds: readonly KeyRound[], content: Uint8Array): void {
-    this.#requests.ask(node, LeaderlessKind.read, keyspace.id, content, (answer) => {
+  #sendRequest(
+    keyspace: LeaderlessKeyspace,
+    node: NodeId,
+    rounds: readonly KeyRound[],
+    content: Uint8Array,
+  ): void {
+    this.#requests.send(node, LeaderlessKind.read, keyspace.id, content, (answer) => {
       const reader = new StoredRowsReader(answer ?? EMPTY_BYTES, false, false);
       let answered = 0;
       while (answered < rounds.length && reader.next()) {
@@ -195,7 +200,7 @@ export class ReadRounds {
       }
       const others = rounds.slice(answered);
       if (answered > 0 && others.length > 0)
-        this.#ask(keyspace, node, others, this.#questions(keyspace, others));
+        this.#sendRequest(keyspace, node, others, this.#questions(keyspace, others));
       else for (const round of others) round.failed(node);
     });
   }
@@ -216,6 +221,6 @@ export class ReadRounds {
       );
       return;
     }
-    this.#requests.ask(node, LeaderlessKind.write, id, rows.bytes, (answer) => done(answer !== undefined));
+    this.#requests.send(node, LeaderlessKind.write, id, rows.bytes, (answer) => done(answer !== undefined));
   }
 }

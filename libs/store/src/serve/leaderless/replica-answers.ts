@@ -14,8 +14,8 @@ import {
 import type { NodeContext } from '../../base/node-context.ts';
 import type { Peers } from '../../base/peers/peers.ts';
 import { compareVersions, exchangeVersions, repairVersions, settleVersions } from './comparison-answers.ts';
-import type { AntiEntropy } from './comparisons.ts';
-import type { ReplicaDecommission } from './handovers.ts';
+import type { AntiEntropy } from './anti-entropy.ts';
+import type { ReplicaDecommission } from './replica-decommission.ts';
 import { type LeaderlessKeyspace, findReplica } from './keyspace-replicas.ts';
 import type { LeaderlessTree } from './leaderless-tree.ts';
 import type { KeyspaceVersions } from './keyspace-versions.ts';

@@ -16,16 +16,16 @@ import { ConditionKind } from '../../log/commands/command.ts';
 import { readStoredValue } from '../../base/stored-value.ts';
 import { META_RANGE, SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
 import { type Catalog, keyspaceKey } from '../../control/membership/catalog.ts';
-import type { MemberList } from '../../base/roster.ts';
+import type { MemberList } from '../../base/member-list.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { WriteWaiter } from '../../range/proposals.ts';
 import type { Ranges } from '../../range/ranges.ts';
-import type { ReplicaDecommission } from './handovers.ts';
+import type { ReplicaDecommission } from './replica-decommission.ts';
 import type { OpenKeyspaces } from './open-keyspaces.ts';
 import type { ReplicaRequests } from './replica-requests.ts';
 
 /** How often the members are checked, in milliseconds. */
-const LOOK_MS = 250;
+const POLL_INTERVAL_MS = 250;
 /** A leaving node that has not answered for this long is removed without a handover. Milliseconds. */
 const GIVE_UP_MS = 15_000;
 const JSON_TYPE = utf8('application/json');
@@ -34,9 +34,9 @@ type PlacementContext = Pick<NodeContext, 'clock' | 'tree' | 'self'>;
 
 interface Parts {
   readonly ranges: Pick<Ranges, 'get' | 'wake'>;
-  readonly roster: Pick<MemberList, 'membership'>;
+  readonly memberList: Pick<MemberList, 'membership'>;
   readonly catalog: Pick<Catalog, 'leaderless' | 'keyspaceName'>;
-  readonly requests: Pick<ReplicaRequests, 'ask' | 'canReach'>;
+  readonly requests: Pick<ReplicaRequests, 'send' | 'canReach'>;
   readonly keyspaces: Pick<OpenKeyspaces, 'get'>;
   readonly handovers: Pick<ReplicaDecommission, 'poll'>;
 }
@@ -51,7 +51,7 @@ export class ReplicaPlacement {
   readonly #parts: Parts;
   /** Since when each leaving node has not answered this leader, in monotonic milliseconds. */
   readonly #silentSinceMs = new Map<NodeId, number>();
-  #lookMs = 0;
+  #pollMs = 0;
   #isBusy = false;
 
   constructor(context: PlacementContext, parts: Parts) {
@@ -60,11 +60,11 @@ export class ReplicaPlacement {
   }
 
   tick(): void {
-    const { roster, ranges, catalog } = this.#parts;
+    const { memberList, ranges, catalog } = this.#parts;
     const nowMs = this.#context.clock.monotonicMs();
-    const { membership } = roster;
-    if (this.#isBusy || nowMs - this.#lookMs < LOOK_MS || membership === undefined) return;
-    this.#lookMs = nowMs;
+    const { membership } = memberList;
+    if (this.#isBusy || nowMs - this.#pollMs < POLL_INTERVAL_MS || membership === undefined) return;
+    this.#pollMs = nowMs;
     const isLeader = ranges.get(META_RANGE)?.isLeader === true;
     if (!isLeader || !membership.nodes.some(({ state }) => state === 'leaving')) this.#silentSinceMs.clear();
     if (!isLeader || catalog.leaderless.size === 0) return;
@@ -125,7 +125,7 @@ export class ReplicaPlacement {
     if (node === this.#context.self.nodeId)
       return Promise.resolve(keyspaces.get(id)?.versions.isComplete === true);
     return new Promise((resolve) => {
-      requests.ask(node, LeaderlessKind.whole, id, EMPTY_BYTES, (answer) => resolve(answer !== undefined));
+      requests.send(node, LeaderlessKind.whole, id, EMPTY_BYTES, (answer) => resolve(answer !== undefined));
     });
   }
 
@@ -134,7 +134,7 @@ export class ReplicaPlacement {
     const { handovers, requests } = this.#parts;
     if (node === self.nodeId) return handovers.poll(id) ? 'done' : 'pending';
     const isDone = await new Promise<boolean | undefined>((resolve) => {
-      requests.ask(node, LeaderlessKind.handOver, id, EMPTY_BYTES, (answer) =>
+      requests.send(node, LeaderlessKind.handOver, id, EMPTY_BYTES, (answer) =>
         resolve(answer && answer[0] === 1),
       );
     });

@@ -24,25 +24,25 @@ interface Unanswered {
 /** Requests of this node to the other replicas of leaderless keyspaces. */
 export class ReplicaRequests {
   readonly #context: Pick<NodeContext, 'clock' | 'kernels'>;
-  readonly #peers: Pick<Peers, 'sendFrame' | 'protocolOf'>;
+  readonly #peers: Pick<Peers, 'sendFrame' | 'getProtocol'>;
   /** Oldest first. */
   readonly #unanswered = new TransientMap<number, Unanswered>();
   #id = 0;
 
   constructor(
     context: Pick<NodeContext, 'clock' | 'kernels'>,
-    peers: Pick<Peers, 'sendFrame' | 'protocolOf'>,
+    peers: Pick<Peers, 'sendFrame' | 'getProtocol'>,
   ) {
     this.#context = context;
     this.#peers = peers;
   }
 
   canReach(node: NodeId): boolean {
-    return this.#peers.protocolOf(node) >= LEADERLESS_VERSION;
+    return this.#peers.getProtocol(node) >= LEADERLESS_VERSION;
   }
 
   /** Calls `done` exactly once, later or at once. */
-  ask(node: NodeId, kind: LeaderlessKind, keyspace: KeyspaceId, content: Uint8Array, done: Done): void {
+  send(node: NodeId, kind: LeaderlessKind, keyspace: KeyspaceId, content: Uint8Array, done: Done): void {
     const id = (this.#id = (this.#id % 0xffff_ffff) + 1);
     const { clock, kernels } = this.#context;
     this.#unanswered.set(id, { node, sinceMs: clock.monotonicMs(), done });

@@ -1,6 +1,6 @@
 import { REPLICA_PLACES } from '@holdfast/catalog';
 import { loadU53, storeU53 } from '@holdfast/io';
-import { stampAfter } from '@holdfast/eventual';
+import { stampAfter } from '@holdfast/leaderless';
 import { CorruptionError, WriteBatch } from '@holdfast/lsm';
 import { REVISIONS_PER_MS } from '@holdfast/wire';
 import type { NodeContext } from '../../base/node-context.ts';

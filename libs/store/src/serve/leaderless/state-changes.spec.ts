@@ -1,6 +1,6 @@
 import { REPLICA_PLACES } from '@holdfast/catalog';
 import { EMPTY_BYTES, type KeyspaceId, utf8 } from '@holdfast/io';
-import { CONCURRENT_VALUES_MAX, type DottedValues } from '@holdfast/eventual';
+import { CONCURRENT_VALUES_MAX, type DottedValues } from '@holdfast/leaderless';
 import { expect, it } from 'vitest';
 import { encodeStoredValue } from '../../base/stored-value.ts';
 import { clearValues, replaceValues } from './state-changes.ts';

@@ -16,7 +16,7 @@ import {
   type SetChange,
   withoutRepeated,
   writeConcurrent,
-} from '@holdfast/eventual';
+} from '@holdfast/leaderless';
 import { AnswerFlag, LEADERLESS_REPLICAS_MAX } from '@holdfast/wire';
 import { contextFor } from './contexts.ts';
 import type { StateChange } from './keyspace-versions.ts';

@@ -13,7 +13,7 @@ it('large writes of one turn are several messages', async () => {
   const sent: { readonly bytes: number; readonly done: (answer: Uint8Array) => void }[] = [];
   const requests = {
     canReach: () => true,
-    ask: (_node: number, kind: LeaderlessKind, _id: number, { length }: Uint8Array, done: () => void) => {
+    send: (_node: number, kind: LeaderlessKind, _id: number, { length }: Uint8Array, done: () => void) => {
       expect(kind).toBe(LeaderlessKind.write);
       sent.push({ bytes: length, done });
     },

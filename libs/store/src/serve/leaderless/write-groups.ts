@@ -1,7 +1,7 @@
 import { asError, type KeyspaceId, type NodeId } from '@holdfast/io';
 import { isStorageError } from '@holdfast/lsm';
 import { AnswerFlag, Consistency, LeaderlessKind, StoredRowsBuilder } from '@holdfast/wire';
-import { toLevel } from '@holdfast/eventual';
+import { toLevel } from '@holdfast/leaderless';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { DataCall } from '../../base/peers/data-call.ts';
 import type { Hints } from './hints.ts';
@@ -184,7 +184,7 @@ export class WriteGroups {
 
   /** @param stored in the format of the tree */
   add(keyspace: LeaderlessKeyspace, key: Uint8Array, stored: Uint8Array, write: AcceptedWrite): void {
-    const group = this.#groupOf(keyspace);
+    const group = this.#getGroup(keyspace);
     group.rows.add(key, stored, write.revision);
     group.add(write);
     if (group.rows.byteLength < GROUP_BYTES_MAX) return;
@@ -194,17 +194,17 @@ export class WriteGroups {
 
   /** Adds to the group of a write that follows in this turn, with a later revision. */
   addBefore(keyspace: LeaderlessKeyspace, key: Uint8Array, stored: Uint8Array, revision: number): void {
-    this.#groupOf(keyspace).rows.add(key, stored, revision);
+    this.#getGroup(keyspace).rows.add(key, stored, revision);
   }
 
   /** Changes a key whose values merge. @param write undefined: one with a later revision follows in this turn */
   change(keyspace: LeaderlessKeyspace, change: StateChange, write?: AcceptedWrite): void {
-    const group = this.#groupOf(keyspace);
+    const group = this.#getGroup(keyspace);
     group.changes.push(change);
     if (write !== undefined) group.add(write);
   }
 
-  #groupOf(keyspace: LeaderlessKeyspace): WriteGroup {
+  #getGroup(keyspace: LeaderlessKeyspace): WriteGroup {
     let group = this.#open.get(keyspace.id);
     if (group === undefined) {
       if (this.#open.size === 0 && this.#full.length === 0) this.#context.clock.defer(() => this.#flush());
@@ -232,7 +232,7 @@ export class WriteGroups {
    */
   #change(group: WriteGroup): void {
     const { id, versions } = group.keyspace;
-    const { reachable, away } = this.#othersOf(group);
+    const { reachable, away } = this.#otherReplicas(group);
     const deliveries = reachable.map((node) => new Delivery(node, (hasAll) => group.answered(node, hasAll)));
     for (const node of away) group.miss(node);
     let reserved: (() => void) | undefined;
@@ -261,7 +261,7 @@ export class WriteGroups {
   #write(group: WriteGroup): void {
     const { id, versions } = group.keyspace;
     const rows = group.rows.bytes;
-    const { reachable, away } = this.#othersOf(group);
+    const { reachable, away } = this.#otherReplicas(group);
     const send = (): void => {
       for (const node of reachable) this.#send(node, id, rows, (isDone) => group.answered(node, isDone));
     };
@@ -286,7 +286,7 @@ export class WriteGroups {
   }
 
   /** Those that cannot be reached get hints. */
-  #othersOf({ keyspace }: WriteGroup): Readonly<Record<'reachable' | 'away', readonly NodeId[]>> {
+  #otherReplicas({ keyspace }: WriteGroup): Readonly<Record<'reachable' | 'away', readonly NodeId[]>> {
     const others = otherReplicas(keyspace, this.#context.self.nodeId);
     const reachable = others.filter((node) => this.#requests.canReach(node));
     const away = reachable.length === others.length ? [] : others.filter((node) => !reachable.includes(node));
@@ -295,7 +295,7 @@ export class WriteGroups {
 
   /** @param answered called with whether the replica has the rows on its disk */
   #send(node: NodeId, keyspace: KeyspaceId, rows: Uint8Array, answered: (isDone: boolean) => void): void {
-    this.#requests.ask(node, LeaderlessKind.write, keyspace, rows, (answer) => {
+    this.#requests.send(node, LeaderlessKind.write, keyspace, rows, (answer) => {
       answered(answer !== undefined);
       // What cannot be kept as a hint is found by the next comparison of the replicas.
       if (answer === undefined) this.#hints.keep(node, keyspace, rows).catch(() => undefined);

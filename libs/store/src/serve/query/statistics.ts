@@ -27,7 +27,7 @@ interface Known {
   /** Applied index of the range. */
   readonly at: number;
   readonly indexes: readonly RangeIndex[];
-  readonly surroundings: Promise<PlanningContext>;
+  readonly environment: Promise<PlanningContext>;
 }
 
 /** Provides the planner with statistics of the keyspaces on this node, computed on demand from the data in memory. */
@@ -44,7 +44,7 @@ export class QueryStatistics {
   }
 
   /** Includes the indexes that are complete at `revision`. @throws CorruptionError, DiskError */
-  async surroundings(replica: Replica, keyspace: number, revision: number): Promise<PlanningContext> {
+  async environment(replica: Replica, keyspace: number, revision: number): Promise<PlanningContext> {
     const { id, descriptor, applied } = replica;
     const name = `${id}/${keyspace}`;
     const nowMs = this.#clock.monotonicMs();
@@ -62,13 +62,13 @@ export class QueryStatistics {
         sinceMs: nowMs,
         at: applied.index,
         indexes: descriptor.indexes,
-        surroundings: this.#take(id, bounds, own),
+        environment: this.#take(id, bounds, own),
       };
       this.#keep(name, known);
     }
-    const surroundings = await known.surroundings;
-    if (descriptor.indexes.every((index) => index.completeAt <= revision)) return surroundings;
-    const { rows, indexes } = surroundings;
+    const environment = await known.environment;
+    if (descriptor.indexes.every((index) => index.completeAt <= revision)) return environment;
+    const { rows, indexes } = environment;
     const completeAt = new Map(descriptor.indexes.map((index) => [index.id, index.completeAt]));
     return {
       rows,
@@ -79,7 +79,7 @@ export class QueryStatistics {
   #keep(name: string, known: Known): void {
     this.#known.delete(name);
     this.#known.set(name, known);
-    known.surroundings.catch(() => this.#known.delete(name));
+    known.environment.catch(() => this.#known.delete(name));
     const [oldest] = this.#known.keys();
     if (this.#known.size > KNOWN_MAX) this.#known.delete(oldest);
   }
@@ -101,7 +101,7 @@ export class QueryStatistics {
     return { rows, indexes: usable };
   }
 
-  async #keys(bounds: KeyInterval, nameOf: (key: Uint8Array) => Uint8Array): Promise<KeyStatistics> {
+  async #keys(bounds: KeyInterval, formatName: (key: Uint8Array) => Uint8Array): Promise<KeyStatistics> {
     if (this.#pacing.isOver) await this.#pacing.wait();
     const counted: OutlinePoint[] = [];
     const cursor = this.#tree.iterator(bounds);
@@ -115,7 +115,7 @@ export class QueryStatistics {
     const isAll = counted.length <= COUNTED_MAX;
     const points = isAll ? counted : this.#tree.outline(bounds.start, bounds.end);
     this.#pacing.charge(CURSOR_STEPS + KEY_STEPS * (cursor.reads + points.length));
-    return { ...histogram(points, nameOf), perValue: [] };
+    return { ...histogram(points, formatName), perValue: [] };
   }
 
   /** Estimates how many entries are equal in the first field, in the first two, and so on, by counting a few values. */
@@ -175,7 +175,7 @@ function measureLength(entry: Uint8Array, fields: IndexFields, count: number): n
 /** Keys that divide the set into parts of about the same size. */
 function histogram(
   points: readonly OutlinePoint[],
-  nameOf: (key: Uint8Array) => Uint8Array,
+  formatName: (key: Uint8Array) => Uint8Array,
 ): Pick<KeyStatistics, 'count' | 'sample'> {
   const count = points.reduce((sum, { entries }) => sum + entries, 0);
   const height = count / (Math.min(SAMPLE_KEYS, points.length) + 1);
@@ -184,7 +184,7 @@ function histogram(
   for (const { key, entries } of points) {
     passed += entries;
     if (passed < height * (sample.length + 1)) continue;
-    sample.push(nameOf(key));
+    sample.push(formatName(key));
   }
   return { count: Math.round(count), sample };
 }

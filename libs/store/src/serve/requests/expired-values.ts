@@ -1,5 +1,5 @@
 import { Consistency } from '@holdfast/wire';
-import type { DiskSpaceMonitor } from '../../control/space/disk-room.ts';
+import type { DiskSpaceMonitor } from '../../control/space/disk-space-monitor.ts';
 import { type WriteWaiter, WRITE_FAILURE } from '../../range/proposals.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';

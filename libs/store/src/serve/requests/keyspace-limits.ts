@@ -8,7 +8,7 @@ import {
   allSteps,
   writesValue,
 } from '@holdfast/wire';
-import { toTransaction } from '../../control/transactions/transaction-of.ts';
+import { toTransaction } from '../../control/transactions/to-transaction.ts';
 
 /** A write that exceeds a limit of its keyspace. */
 export interface Excess {
@@ -35,28 +35,28 @@ interface Written {
 export function findExcess(
   reader: DataRequestReader,
   op: number,
-  limitsOf: (keyspace: number) => Limits | undefined,
+  getLimits: (keyspace: number) => Limits | undefined,
 ): Excess | undefined {
   const kind = reader.kind(op);
   if (kind === OpKind.transaction) {
     const transaction = toTransaction(reader, op);
     if (transaction === undefined) return undefined;
     for (const step of allSteps(transaction)) {
-      const excess = excessOfStep(step, limitsOf);
+      const excess = excessOfStep(step, getLimits);
       if (excess !== undefined) return excess;
     }
     return undefined;
   }
   const [key, value] = [reader.key(op), reader.value(op)];
-  return excessOfStep({ kind, keyspace: reader.keyspaceId(op), key, value }, limitsOf);
+  return excessOfStep({ kind, keyspace: reader.keyspaceId(op), key, value }, getLimits);
 }
 
 function excessOfStep(
   { kind, keyspace, key, value }: Written,
-  limitsOf: (keyspace: number) => Limits | undefined,
+  getLimits: (keyspace: number) => Limits | undefined,
 ): Excess | undefined {
   if (!mayCreateKey(kind)) return undefined;
-  const { keyBytesMax = 0, valueBytesMax = 0 } = limitsOf(keyspace) ?? {};
+  const { keyBytesMax = 0, valueBytesMax = 0 } = getLimits(keyspace) ?? {};
   if (keyBytesMax > 0 && key.length > keyBytesMax)
     return { code: 'HF_KEY_TOO_LARGE', detail: tooLong('key', key, keyBytesMax) };
   if (writesValue(kind) && valueBytesMax > 0 && value.length > valueBytesMax)

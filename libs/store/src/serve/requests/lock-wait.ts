@@ -5,7 +5,7 @@ import type { Replica } from '../../range/replica.ts';
 import type { Lock } from '../../range/state/transactions/lock-table.ts';
 import { partition, collectUsedKeys } from '../../control/transactions/partition.ts';
 import { dataKey } from '../../base/tree-keys.ts';
-import { toTransaction } from '../../control/transactions/transaction-of.ts';
+import { toTransaction } from '../../control/transactions/to-transaction.ts';
 
 /** A transaction over several ranges that a write has to wait for. Other writes of these keys would fail in the log. */
 export function blockerOfWrite(reader: DataRequestReader, op: number, replica: Replica): Lock | undefined {
@@ -20,7 +20,7 @@ export function blockerOfWrite(reader: DataRequestReader, op: number, replica: R
       if (steps?.every((step) => rangeContains(descriptor, step.keyspace, step.key)) !== true)
         return undefined;
       const [part] = (transaction && partition(transaction, () => replica.id)) ?? [];
-      return part === undefined ? undefined : locks.blockerOf(collectUsedKeys(part));
+      return part === undefined ? undefined : locks.findBlocker(collectUsedKeys(part));
     }
     case OpKind.deleteRange:
       return locks.holderIn(toInterval(reader, op));
@@ -37,7 +37,7 @@ export function blockerOfWrite(reader: DataRequestReader, op: number, replica: R
     case OpKind.mergeRange:
       return undefined;
     default:
-      return locks.blockerOf({ reads: [], intervals: [], writes: [dataKey(keyspace, reader.key(op))] });
+      return locks.findBlocker({ reads: [], intervals: [], writes: [dataKey(keyspace, reader.key(op))] });
   }
 }
 
@@ -56,7 +56,7 @@ export function blockerOfRead(
   switch (reader.kind(op)) {
     case OpKind.get:
     case OpKind.getRevision: {
-      const writer = held.writerOf(dataKey(reader.keyspaceId(op), reader.key(op)));
+      const writer = held.findWriter(dataKey(reader.keyspaceId(op), reader.key(op)));
       return writer !== undefined && writer.offer <= revision ? writer : undefined;
     }
     case OpKind.scan:

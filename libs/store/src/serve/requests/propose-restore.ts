@@ -44,7 +44,7 @@ export function proposeRestoreStep(
     call.refuse(op, 'HF_BAD_REQUEST', { detail: 'records of the cluster itself cannot be restored' });
   } else if (writes.refusesOldRange(call, op, replica)) {
     return;
-  } else if (request.revision > revisionOfWallMs(writes.expiryOf(AHEAD_MS_MAX))) {
+  } else if (request.revision > revisionOfWallMs(writes.computeExpiry(AHEAD_MS_MAX))) {
     call.refuse(op, 'HF_BAD_REQUEST', { detail: 'the revisions of the backup are more than a year ahead' });
   } else {
     writes.observe(request.revision);

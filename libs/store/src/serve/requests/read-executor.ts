@@ -18,11 +18,11 @@ import { SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
 import type { Catalog } from '../../control/membership/catalog.ts';
 import type { Retention } from '../../control/membership/retention.ts';
 import type { NodeContext } from '../../base/node-context.ts';
-import type { BatchedReadIndex } from '../../range/leaderships.ts';
+import type { BatchedReadIndex } from '../../range/batched-read-index.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import { wallMsOfRevision } from '../../base/revision.ts';
-import type { JointReads } from '../query/joint-pages.ts';
-import { QueryExecutor, toQueryRefusal } from '../query/question-executor.ts';
+import type { JointReads } from '../query/multi-range-pages.ts';
+import { QueryExecutor, toQueryRefusal } from '../query/query-executor.ts';
 import type { SourceView } from '../query/tree-source.ts';
 import { recordsIn } from '../../range/state/writes/idempotency-record.ts';
 import type { Replica } from '../../range/replica.ts';
@@ -30,7 +30,7 @@ import { readExpiry, readStoredValue, type StoredValue } from '../../base/stored
 import { dataKey, encodeRecordKey } from '../../base/tree-keys.ts';
 import { mayBreak } from '../../base/buggify.ts';
 import { type DataCall, OpWait } from '../../base/peers/data-call.ts';
-import type { DiskSpaceMonitor } from '../../control/space/disk-room.ts';
+import type { DiskSpaceMonitor } from '../../control/space/disk-space-monitor.ts';
 import { type DueVersion, ExpiredValues } from './expired-values.ts';
 import { refuseWhatFails } from './failed-read.ts';
 import { LARGE_VALUE_BYTES, LargeReads } from './large-reads.ts';
@@ -52,7 +52,7 @@ const IDLE_ROWS_MAX = 16;
 /** Maximum number of concurrent scans. Each has a page in memory, and a single request can contain thousands. */
 const SCANS_MAX = 32;
 /** Maximum number of concurrent pages of statements. Each can need some megabytes. */
-const QUESTIONS_MAX = 32;
+const REQUESTS_MAX = 32;
 
 type ReadContext = Pick<
   NodeContext,
@@ -73,7 +73,7 @@ export class ReadExecutor implements ReadServer {
   readonly #idleRows: ScanRowsBuilder[] = [];
   readonly #scans = new Slots(SCANS_MAX);
   readonly #exports: Exports;
-  readonly #pages = new Slots(QUESTIONS_MAX);
+  readonly #pages = new Slots(REQUESTS_MAX);
   readonly #large: LargeReads;
 
   constructor(
@@ -108,7 +108,7 @@ export class ReadExecutor implements ReadServer {
     if (revision !== 0 && this.#refusesCompacted(call, op, replica, revision)) return;
     const local = this.#localRevision(call, op, replica);
     if (local !== undefined) {
-      const nowMs = this.momentOf(local);
+      const nowMs = this.revisionTimeMs(local);
       const served = Consistency.eventual;
       const flags = replica.isLeader ? AnswerFlag.leader : 0;
       this.serve(call, op, replica, {
@@ -178,7 +178,12 @@ export class ReadExecutor implements ReadServer {
     const now = this.#context.hybridClock.now();
     const revision = reader.revision(op) === 0 ? now : reader.revision(op);
     if (revision > now) return false;
-    const view = { served: Consistency.strong, stalenessMs: 0, nowMs: this.momentOf(revision), revision };
+    const view = {
+      served: Consistency.strong,
+      stalenessMs: 0,
+      nowMs: this.revisionTimeMs(revision),
+      revision,
+    };
     this.serve(call, op, replica, { ...view, flags: AnswerFlag.leader });
     return true;
   }
@@ -190,7 +195,7 @@ export class ReadExecutor implements ReadServer {
     else refuseFuture(call, op, revision, this.#context.time.nowMs());
   }
 
-  momentOf(revision: number): number {
+  revisionTimeMs(revision: number): number {
     const nowMs = this.#context.time.nowMs();
     return revision === 0 ? nowMs : Math.min(nowMs, wallMsOfRevision(revision));
   }
@@ -442,11 +447,11 @@ export class ReadExecutor implements ReadServer {
       confirm: (replicas, revision) => this.#leaderships.confirm(replicas, revision),
       latest: async () =>
         (await this.#leaderships.observeClocks()) ? this.#context.hybridClock.read() : undefined,
-      replicaOf: (range) => this.#ranges.get(range as RangeId),
-      viewOf: (replica, since) => ({
+      getReplica: (range) => this.#ranges.get(range as RangeId),
+      createView: (replica, since) => ({
         ...common,
         hide: (_key, dueMs) => {
-          const wasHidden = dueMs <= this.momentOf(since);
+          const wasHidden = dueMs <= this.revisionTimeMs(since);
           if (wasHidden && this.#expired.isHidden(replica, view.served, dueMs)) return undefined;
           throw new Error('an expired row is hidden by a question to its range alone');
         },

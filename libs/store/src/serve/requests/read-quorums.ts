@@ -1,6 +1,6 @@
 import { asError } from '@holdfast/io';
 import type { NodeContext } from '../../base/node-context.ts';
-import { isComplete, type BatchedReadIndex } from '../../range/leaderships.ts';
+import { isComplete, type BatchedReadIndex } from '../../range/batched-read-index.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import type { RangeRead } from './read-rounds.ts';
 
@@ -34,13 +34,13 @@ export class ReadQuorums {
     for (const read of reads) {
       // A read at a revision also waits for entries that are not committed yet.
       if (areMany && read.minIndex === 0 && isComplete(read.replica)) joint.push(read);
-      else this.#askAlone(read);
+      else this.#sendAlone(read);
     }
     if (joint.length > 0)
-      this.#askJointly(joint).catch((error: unknown) => this.#context.life.fail(asError(error)));
+      this.#sendCombined(joint).catch((error: unknown) => this.#context.life.fail(asError(error)));
   }
 
-  async #askJointly(reads: readonly RangeRead[]): Promise<void> {
+  async #sendCombined(reads: readonly RangeRead[]): Promise<void> {
     const complete = await this.#leaderships.confirmComplete(reads.map(({ replica }) => replica));
     for (const read of reads) {
       const { replica } = read;
@@ -50,11 +50,11 @@ export class ReadQuorums {
       else if (this.#ranges.get(replica.id) !== replica) read.failed('moved');
       // Reads of a frozen range wait for the end of its merge.
       else if (complete.has(replica) && !replica.isMerging) read.readable();
-      else this.#askAlone(read);
+      else this.#sendAlone(read);
     }
   }
 
-  #askAlone(read: RangeRead): void {
+  #sendAlone(read: RangeRead): void {
     read.replica.read(read);
     this.#ranges.wake(read.replica);
   }

@@ -62,7 +62,7 @@ export class RangeRead implements RangeReadWaiter {
     const latest = {
       served: Consistency.strong,
       stalenessMs: 0,
-      nowMs: this.#executor.momentOf(0),
+      nowMs: this.#executor.revisionTimeMs(0),
       revision: 0,
       flags: AnswerFlag.leader,
     };
@@ -81,7 +81,7 @@ export class RangeRead implements RangeReadWaiter {
       }
       const revision = asked === 0 && reader.pinned(op) ? this.#pinned : asked;
       const view =
-        revision === 0 ? latest : { ...latest, nowMs: this.#executor.momentOf(revision), revision };
+        revision === 0 ? latest : { ...latest, nowMs: this.#executor.revisionTimeMs(revision), revision };
       this.#executor.serve(this.#call, op, this.replica, view);
     }
   }

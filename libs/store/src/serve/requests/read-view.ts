@@ -27,7 +27,7 @@ export interface ReadServer {
    */
   readAgain(call: DataCall, op: number, replica: Replica): void;
   /** The time for the expiry of values in a read at this revision; 0 = the latest state. Milliseconds since 1970. */
-  momentOf(revision: number): number;
+  revisionTimeMs(revision: number): number;
   /** Never throws: an exception ends the read. */
   serve(call: DataCall, op: number, replica: Replica, view: ReadView): void;
   monotonicMs(): number;

@@ -69,7 +69,7 @@ export async function scanRange(
     end,
     reverse,
     readsMax: limits.reads,
-    expiry: { now: hiding.hiddenMs, endOf: readExpiry },
+    expiry: { now: hiding.hiddenMs, findEnd: readExpiry },
     ...(revision === 0 ? {} : { revision }),
   });
   try {

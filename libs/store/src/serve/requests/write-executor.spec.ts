@@ -28,7 +28,7 @@ const [key, value, contentType] = [utf8('k'), utf8('1'), utf8('')];
 
 const NO_LIMITS = {
   hasLimits: false,
-  limitsOf: () => undefined,
+  getLimits: () => undefined,
   current: () => Promise.resolve(true),
   keyspaceName: () => undefined,
 };
@@ -98,7 +98,7 @@ function begin(
   const ranges = { wake: none, readsCommands: () => readsCommands };
   const transactions = { begin: none };
   const requests = { splits: { request: none }, merges: { request: none } };
-  const room = { hasRoomFor: () => true };
+  const room = { hasSpaceFor: () => true };
   const writes = new WriteExecutor(context, ranges, room, keyspaces, transactions, requests);
   writes.execute(call, 0, replica, new CallWriteWaiter(call, neverBuggify, none));
   return () => {

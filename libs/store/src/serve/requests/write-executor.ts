@@ -18,7 +18,7 @@ import { isValidRecord, replay } from '../../range/state/writes/idempotency-reco
 import { type IndexedWrite, UNAPPLIED_INDEX_STEPS_MAX } from '../../range/index-admission.ts';
 import { toRowWrite, TRANSACTION_INDEX_RULE, TRANSACTION_INDEX_STEPS_MAX } from '../../range/index-costs.ts';
 import type { Catalog } from '../../control/membership/catalog.ts';
-import type { DiskSpaceMonitor } from '../../control/space/disk-room.ts';
+import type { DiskSpaceMonitor } from '../../control/space/disk-space-monitor.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import { rangeContains } from '../../range/state/descriptor.ts';
 import type { WriteWaiter } from '../../range/proposals.ts';
@@ -35,7 +35,7 @@ import { findExcess } from './keyspace-limits.ts';
 import { blockerOfWrite } from './lock-wait.ts';
 import { READ_FAILURE } from '../../range/reads.ts';
 import { computeFirstFingerprint, RequestFingerprints } from './request-fingerprint.ts';
-import { toTransaction } from '../../control/transactions/transaction-of.ts';
+import { toTransaction } from '../../control/transactions/to-transaction.ts';
 import { addPut, refusesTtl, findWriteKind } from './write-kinds.ts';
 import { RETRY_AFTER_MS } from './write-waiter.ts';
 import type { WriteProposer, Deletion } from './write-proposer.ts';
@@ -46,8 +46,8 @@ const INDEX_RULES = `in unique indexes, a write adds at most ${CLAIMS_MAX} value
 export class WriteExecutor implements WriteProposer {
   readonly #context: Pick<NodeContext, 'kernels' | 'clock' | 'time' | 'tree' | 'hybridClock' | 'buggify'>;
   readonly #ranges: Pick<Ranges, 'wake' | 'readsCommands'>;
-  readonly #room: Pick<DiskSpaceMonitor, 'hasRoomFor'>;
-  readonly #keyspaces: Pick<Catalog, 'hasLimits' | 'limitsOf' | 'current' | 'keyspaceName'>;
+  readonly #room: Pick<DiskSpaceMonitor, 'hasSpaceFor'>;
+  readonly #keyspaces: Pick<Catalog, 'hasLimits' | 'getLimits' | 'current' | 'keyspaceName'>;
   readonly #transactions: Pick<Transactions, 'begin'>;
   readonly splits: Pick<Splits, 'request'>;
   readonly merges: Pick<Merges, 'request'>;
@@ -57,8 +57,8 @@ export class WriteExecutor implements WriteProposer {
   constructor(
     context: Pick<NodeContext, 'kernels' | 'clock' | 'time' | 'tree' | 'hybridClock' | 'buggify'>,
     ranges: Pick<Ranges, 'wake' | 'readsCommands'>,
-    room: Pick<DiskSpaceMonitor, 'hasRoomFor'>,
-    keyspaces: Pick<Catalog, 'hasLimits' | 'limitsOf' | 'current' | 'keyspaceName'>,
+    room: Pick<DiskSpaceMonitor, 'hasSpaceFor'>,
+    keyspaces: Pick<Catalog, 'hasLimits' | 'getLimits' | 'current' | 'keyspaceName'>,
     transactions: Pick<Transactions, 'begin'>,
     { splits, merges }: Pick<WriteExecutor, 'splits' | 'merges'>,
   ) {
@@ -79,7 +79,7 @@ export class WriteExecutor implements WriteProposer {
     const { reader } = call;
     if (refusesTtl(call, op, reader.ttlMs(op))) return;
     const keyspaces = this.#keyspaces;
-    const exceeds = keyspaces.hasLimits && findExcess(reader, op, keyspaces.limitsOf) !== undefined;
+    const exceeds = keyspaces.hasLimits && findExcess(reader, op, keyspaces.getLimits) !== undefined;
     if (exceeds || reader.exceedsLimits(op)) {
       this.#refuseExcess(call, op, replica, waiter);
       return;
@@ -224,14 +224,14 @@ export class WriteExecutor implements WriteProposer {
           retryAfterMs: RETRY_AFTER_MS,
           ...(conflict !== undefined && {
             detail: `index ${conflict.index}`,
-            conflict: this.#conflictOf(conflict),
+            conflict: this.#toConflict(conflict),
           }),
         });
       },
     });
   }
 
-  #conflictOf({ index, owner }: UniqueConflict): UniqueValueConflict {
+  #toConflict({ index, owner }: UniqueConflict): UniqueValueConflict {
     const keyspace = this.#keyspaces.keyspaceName(decodeKeyspaceId(owner)) ?? '';
     return { index, keyspace, key: decodeUserKey(owner) };
   }
@@ -243,7 +243,7 @@ export class WriteExecutor implements WriteProposer {
   #refuseExcess(call: DataCall, op: number, replica: Replica, waiter: WriteWaiter): void {
     const { reader } = call;
     this.proposeAfter(this.#keyspaces.current(), call, op, replica, waiter, (isCurrent) => {
-      const excess = findExcess(reader, op, this.#keyspaces.limitsOf);
+      const excess = findExcess(reader, op, this.#keyspaces.getLimits);
       if (!isCurrent) call.refuse(op, 'HF_UNAVAILABLE', { retryAfterMs: RETRY_AFTER_MS });
       else if (excess === undefined) this.#propose(call, op, replica, waiter);
       else this.refuseByLimit(call, op, replica, waiter, excess);
@@ -294,12 +294,12 @@ export class WriteExecutor implements WriteProposer {
     return true;
   }
 
-  expiryOf(ttlMs: number): number {
-    return this.#context.time.expiryOf(ttlMs);
+  computeExpiry(ttlMs: number): number {
+    return this.#context.time.computeExpiry(ttlMs);
   }
 
   expiryOfPut(reader: DataRequestReader, op: number): number {
-    return reader.expiresAtMs(op) ?? this.expiryOf(reader.ttlMs(op));
+    return reader.expiresAtMs(op) ?? this.computeExpiry(reader.ttlMs(op));
   }
 
   clockMark(): number {
@@ -323,8 +323,8 @@ export class WriteExecutor implements WriteProposer {
     const { reader } = call;
     const room = this.#room;
     if (
-      !room.hasRoomFor(replica, false) &&
-      !(findWriteKind(reader, op).frees(reader, op) && room.hasRoomFor(replica, true))
+      !room.hasSpaceFor(replica, false) &&
+      !(findWriteKind(reader, op).frees(reader, op) && room.hasSpaceFor(replica, true))
     ) {
       call.refuse(op, 'HF_DISK_FULL', { retryAfterMs: RETRY_AFTER_MS });
       return false;
@@ -345,7 +345,7 @@ export class WriteExecutor implements WriteProposer {
     if (reader.idempotencyLength(op) === 0) return replica.mutation(waiter, op, ops, alone);
     const command = replica.mutation(waiter, op, ops + 1, alone);
     const windowMs = reader.briefRecord(op) ? IDEMPOTENCY_BRIEF_WINDOW_MS : IDEMPOTENCY_WINDOW_MS;
-    const expiresAtMs = this.#context.time.expiryOf(windowMs);
+    const expiresAtMs = this.#context.time.computeExpiry(windowMs);
     const fingerprint =
       command.version === 1 ? computeFirstFingerprint(reader, op) : this.#fingerprints.of(reader, op);
     command.once(reader.idempotencyKey(op), fingerprint, expiresAtMs);

@@ -24,7 +24,7 @@ import { requestSplit } from './request-split.ts';
 import { dataKey } from '../../base/tree-keys.ts';
 import { addTransaction } from '../../control/transactions/add-transaction.ts';
 import type { DataCall } from '../../base/peers/data-call.ts';
-import { commandVersionFor, toTransaction } from '../../control/transactions/transaction-of.ts';
+import { commandVersionFor, toTransaction } from '../../control/transactions/to-transaction.ts';
 import type { WriteProposer } from './write-proposer.ts';
 
 /** The implementation of one kind of write. */
@@ -68,7 +68,7 @@ const KINDS: Readonly<Partial<Record<number, WriteKind>>> = {
   [OpKind.increment]: {
     frees: never,
     propose(writes, { reader }, op, replica, waiter) {
-      const expiresAtMs = writes.expiryOf(reader.ttlMs(op));
+      const expiresAtMs = writes.computeExpiry(reader.ttlMs(op));
       writes
         .command(reader, op, replica, waiter, 1)
         .increment(
@@ -201,7 +201,7 @@ function proposeTransaction(
   // Rows are compared with the tree, so it must have all writes before.
   const isAlone = intervals.length > 0;
   const command = writes.command(reader, op, replica, waiter, 1 + checks.length + steps.length, isAlone);
-  addTransaction(command, transaction, (ttlMs) => writes.expiryOf(ttlMs));
+  addTransaction(command, transaction, (ttlMs) => writes.computeExpiry(ttlMs));
   writes.wake(replica);
 }
 

@@ -53,8 +53,8 @@ export interface WriteProposer {
    */
   refusesOldRange(call: DataCall, op: number, replica: Replica, since?: CommandVersion): boolean;
   /** The time of expiry; 0 = never. At or after the requested one, because the log entry has this time or a later one. */
-  expiryOf(ttlMs: number): number;
-  /** As {@link expiryOf}, unless the put names its time of expiry. */
+  computeExpiry(ttlMs: number): number;
+  /** As {@link computeExpiry}, unless the put names its time of expiry. */
   expiryOfPut(reader: DataRequestReader, op: number): number;
   /** At or above every revision that this node has assigned or received. */
   clockMark(): number;

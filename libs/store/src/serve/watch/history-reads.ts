@@ -43,7 +43,7 @@ export class HistoryReads {
     tenant: unknown,
     read: (pause: (versions: number) => Promise<void>) => Promise<T>,
   ): Promise<T> {
-    const reader = this.#readerOf(tenant);
+    const reader = this.#getReader(tenant);
     if (this.#mayBegin(reader)) {
       this.#begin(reader);
     } else {
@@ -57,7 +57,7 @@ export class HistoryReads {
     }
   }
 
-  #readerOf(tenant: unknown): Reader {
+  #getReader(tenant: unknown): Reader {
     let reader = this.#readers.get(tenant);
     if (reader === undefined) {
       reader = { tenant, open: 0, waiting: 0, had: this.#level };

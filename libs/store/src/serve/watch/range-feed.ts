@@ -15,7 +15,7 @@ import {
   WATCHES_PER_FRAME_MAX,
   REVISIONS_PER_MS,
 } from '@holdfast/wire';
-import type { ChangeListener } from '../../range/state/change-tap.ts';
+import type { ChangeListener } from '../../range/state/change-listener.ts';
 import { readStoredValue } from '../../base/stored-value.ts';
 import { decodeKeyspaceId, decodeUserKey } from '../../base/tree-keys.ts';
 import { ChangeRing } from './change-ring.ts';
@@ -144,12 +144,12 @@ export class RangeFeed implements ChangeListener {
       this.#sent = this.#ring.first;
     }
     this.#sendLive(before);
-    for (const keyspace of this.#closed.splice(0)) this.#endAllOf(keyspace);
+    for (const keyspace of this.#closed.splice(0)) this.#endKeyspaceWatches(keyspace);
     this.#pump();
   }
 
   /** They have received all earlier changes that they could accept. */
-  #endAllOf(keyspace: KeyspaceId): void {
+  #endKeyspaceWatches(keyspace: KeyspaceId): void {
     for (const { start, watchers } of this.#watchers.shapes()) {
       if (decodeKeyspaceId(start) !== keyspace) continue;
       for (const watcher of watchers) this.#end(watcher, { reason: 'HF_KEYSPACE_NOT_FOUND' });
@@ -171,7 +171,7 @@ export class RangeFeed implements ChangeListener {
 
   start(port: WatchPort, id: number, query: WatchQuery): void {
     assert(this.find(port, id) === undefined, 'a watch has a name of its own');
-    const shape = this.#watchers.shapeOf(query);
+    const shape = this.#watchers.getGroup(query);
     const watcher: Watcher = {
       port,
       id,

@@ -19,7 +19,7 @@ import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
 import { dataKey, decodeKeyspaceId } from '../../base/tree-keys.ts';
 import { type Piece, readPiece } from './catch-up.ts';
-import { GuardedListener } from './guarded-tap.ts';
+import { GuardedListener } from './guarded-listener.ts';
 import type { FeedHost, HistoryPass } from './feed-host.ts';
 import type { WatchLimits } from '../../base/watch-limits.ts';
 import { HistoryReads } from './history-reads.ts';
@@ -141,11 +141,11 @@ export class WatchService implements Service {
   }
 
   tick(): void {
-    for (const [range, watched] of this.#watched) this.#guarded(range, () => this.#look(range, watched));
+    for (const [range, watched] of this.#watched) this.#guarded(range, () => this.#poll(range, watched));
   }
 
   /** Regular work for a watched range. */
-  #look(range: RangeId, watched: Watched): void {
+  #poll(range: RangeId, watched: Watched): void {
     const nowMs = this.#context.clock.monotonicMs();
     const { feed, replica } = watched;
     if (!replica.isLeader || this.#ranges.get(range) !== replica) {

@@ -47,7 +47,7 @@ export class Watchers {
   }
 
   /** The shape of an interval. It must get a watcher in the same turn. */
-  shapeOf({ start, end }: KeyInterval): WatcherGroup {
+  getGroup({ start, end }: KeyInterval): WatcherGroup {
     const name = `${start.length}:${keyText(start)}${keyText(end)}`;
     const known = this.#shapes.get(name);
     if (known !== undefined) return known;

@@ -5,8 +5,8 @@ import type { Pacing } from '@holdfast/query';
 import { encodeEntryKey, isDataKey, decodeKeyspaceId, decodeUserKey } from '../../../base/tree-keys.ts';
 import { hasRow } from '../split/entry-space.ts';
 import type { Origin } from '../descriptor.ts';
-import type { LocalKeyCopier } from '../split/right-locals.ts';
-import { ReleasedValues } from '../unique/left-values.ts';
+import type { LocalKeyCopier } from '../split/local-key-copier.ts';
+import { ReleasedValues } from '../unique/released-values.ts';
 import type { UniqueRows } from '../unique/unique-rows.ts';
 import { EntryBatch } from './entry-batch.ts';
 import { finish, rowSteps, type Work } from './paced-work.ts';
@@ -149,14 +149,14 @@ export class EntryWriter {
     for (const entry of removed) {
       batch.delete(encodeEntryKey(this.#range, id, entry), revision);
       this.right?.entryChanged(key, id, entry, undefined, revision, batch);
-      for (const { range } of this.#originsOf(key, revision))
+      for (const { range } of this.#listOrigins(key, revision))
         batch.delete(encodeEntryKey(range, id, entry), revision);
     }
     for (const entry of added) {
       const content = Uint8Array.of(entry.value);
       batch.put(encodeEntryKey(this.#range, id, entry.key), revision, content);
       this.right?.entryChanged(key, id, entry.key, content, revision, batch);
-      for (const { range, until } of this.#originsOf(key, revision)) {
+      for (const { range, until } of this.#listOrigins(key, revision)) {
         batch.put(encodeEntryKey(range, id, entry.key), revision, content);
         batch.delete(encodeEntryKey(range, id, entry.key), until);
       }
@@ -164,7 +164,7 @@ export class EntryWriter {
   }
 
   /** A transaction from before a split can write afterwards. Reads below the revision of the split use the old space. */
-  #originsOf(row: Uint8Array, revision: number): readonly Origin[] {
+  #listOrigins(row: Uint8Array, revision: number): readonly Origin[] {
     return this.#origins.length === 0
       ? this.#origins
       : this.#origins.filter((origin) => revision < origin.until && hasRow(origin, row));

@@ -1,7 +1,7 @@
 import { intersection, type KeyInterval, type RangeId } from '@holdfast/io';
 import type { Tree, WriteBatch } from '@holdfast/lsm';
 import { dataKey, encodeEntryKey, entryKeys, decodeUserKey } from '../../../base/tree-keys.ts';
-import type { LocalKeyCopier } from '../split/right-locals.ts';
+import type { LocalKeyCopier } from '../split/local-key-copier.ts';
 import type { EntryBatch } from './entry-batch.ts';
 import { rowSteps } from './paced-work.ts';
 import type { RangeIndex } from './range-index.ts';

@@ -24,7 +24,7 @@ export class RowEntries {
   of(userKey: Uint8Array, stored: Uint8Array | undefined): readonly IndexEntry[] {
     this.elementSteps = 0;
     if (stored === undefined) return NO_ENTRIES;
-    const entries = this.#maker.entriesOf(userKey, readDocument(stored), readExpiry(stored) !== 0);
+    const entries = this.#maker.buildEntries(userKey, readDocument(stored), readExpiry(stored) !== 0);
     this.elementSteps = ELEMENT_STEPS * this.#maker.elementsEncoded;
     return entries;
   }

@@ -10,7 +10,7 @@ import type { CommandOverlay } from '../writes/command-overlay.ts';
 import type { CommandReader } from '../../../log/commands/command-reader.ts';
 import type { MutationSink } from '../writes/mutation-sink.ts';
 import { APPLIED, type MutationOutcome, refused } from '../writes/outcome.ts';
-import type { AtomicMutation } from '../writes/unit.ts';
+import type { AtomicMutation } from '../writes/atomic-mutation.ts';
 import { type AppliedMark, appliedMarkId, descriptorMarkId, encodeAppliedMark } from '../applied-mark.ts';
 import { encodeDescriptor, type RangeDescriptor } from '../descriptor.ts';
 import { keyBehind } from '../writes/deletions.ts';

@@ -72,7 +72,7 @@ export class RestoredRows {
     this.#expected.push({ table, staged });
   }
 
-  #stagedOf(table: Uint8Array): Promise<StagedTable> | Uint8Array {
+  #getStaged(table: Uint8Array): Promise<StagedTable> | Uint8Array {
     const at = this.#expected.findIndex((one) => isSame(one.table, table));
     return at < 0 ? table : this.#expected.splice(0, at + 1)[at].staged;
   }
@@ -85,7 +85,7 @@ export class RestoredRows {
       });
     }
     try {
-      return await tree.loader.load(await this.#stagedOf(table));
+      return await tree.loader.load(await this.#getStaged(table));
     } catch (error) {
       if (!isDiskFull(error)) throw error;
     }

@@ -18,7 +18,7 @@ import {
   readExpiryKey,
 } from '../../../base/tree-keys.ts';
 import { isRecordWithin } from './row-owner.ts';
-import { LocalKeyCopier } from './right-locals.ts';
+import { LocalKeyCopier } from './local-key-copier.ts';
 import type { Splitting } from '../../../log/commands/splitting.ts';
 
 /** Most bytes of values and index entries that one step reads. */

@@ -15,6 +15,6 @@ it('has one lock for each transaction, also if it was added twice', () => {
   table.add(lockOf('first', 'k'));
   table.add(lockOf('second', 'other'));
   table.delete(utf8('first'));
-  expect(table.holderOf(utf8('k'))).toBeUndefined();
-  expect(table.holderOf(utf8('a'))?.id).toEqual(utf8('second'));
+  expect(table.findHolder(utf8('k'))).toBeUndefined();
+  expect(table.findHolder(utf8('a'))?.id).toEqual(utf8('second'));
 });

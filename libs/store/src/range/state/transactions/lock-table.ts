@@ -70,12 +70,12 @@ export class LockTable<L extends Lock = Lock> {
   }
 
   /** The transaction that writes the key. */
-  writerOf(key: Uint8Array): L | undefined {
+  findWriter(key: Uint8Array): L | undefined {
     return this.#writers.size === 0 ? undefined : this.#writers.get(key);
   }
 
   /** A transaction that a write of the key has to wait for. */
-  holderOf(key: Uint8Array): L | undefined {
+  findHolder(key: Uint8Array): L | undefined {
     if (this.#locks.size === 0) return undefined;
     return (
       this.#writers.get(key) ??
@@ -103,14 +103,14 @@ export class LockTable<L extends Lock = Lock> {
   }
 
   /** A transaction that another one with these keys has to wait for. */
-  blockerOf({ reads, intervals, writes }: UsedKeys): L | undefined {
+  findBlocker({ reads, intervals, writes }: UsedKeys): L | undefined {
     if (this.#locks.size === 0) return undefined;
     for (const key of writes) {
-      const holder = this.holderOf(key);
+      const holder = this.findHolder(key);
       if (holder !== undefined) return holder;
     }
     for (const key of reads) {
-      const writer = this.writerOf(key);
+      const writer = this.findWriter(key);
       if (writer !== undefined) return writer;
     }
     for (const interval of intervals) {

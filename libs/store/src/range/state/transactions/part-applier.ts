@@ -5,9 +5,9 @@ import { Resolution } from '../../../log/commands/command.ts';
 import type { MutationSink } from '../writes/mutation-sink.ts';
 import { APPLIED, refused } from '../writes/outcome.ts';
 import { atRevision } from '../writes/planned-write.ts';
-import { readUnit, type AtomicMutation } from '../writes/unit.ts';
+import { readUnit, type AtomicMutation } from '../writes/atomic-mutation.ts';
 import type { RangeState } from '../range-state.ts';
-import type { MutationApplier } from '../writes/unit-applier.ts';
+import type { MutationApplier } from '../writes/mutation-applier.ts';
 import { decodeKeyspaceId } from '../../../base/tree-keys.ts';
 import { prepare, type Prepared } from './prepare.ts';
 import { TRANSACTION_ID_BYTES } from './transaction-id.ts';
@@ -57,8 +57,8 @@ export class PartApplier {
       transactions.hold(part, batch);
       sink?.settled(unit.op, { ...APPLIED, revision: unit.revision, payload: vote });
     };
-    const liveOf = (key: Uint8Array): ReturnType<CommandOverlay['live']> => overlay.live(key, nowMs);
-    const prepared = prepare(unit, id, anchor, liveOf, sink !== undefined, rows.unique);
+    const readLive = (key: Uint8Array): ReturnType<CommandOverlay['live']> => overlay.live(key, nowMs);
+    const prepared = prepare(unit, id, anchor, readLive, sink !== undefined, rows.unique);
     if (prepared instanceof Promise) return prepared.then(hold);
     hold(prepared);
     return undefined;
@@ -70,7 +70,7 @@ export class PartApplier {
     const { value, index: op, revision, conditionRevision } = command;
     const id = value.subarray(0, TRANSACTION_ID_BYTES);
     const resolution = value[TRANSACTION_ID_BYTES] as Resolution;
-    const part = transactions.partOf(id);
+    const part = transactions.getPart(id);
     if (part !== undefined) {
       const writes =
         resolution === Resolution.dropped

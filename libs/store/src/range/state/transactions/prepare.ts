@@ -2,9 +2,9 @@ import { BytesMap, EMPTY_BYTES, type KeyInterval } from '@holdfast/io';
 import { readTransactionAnswer, allSteps } from '@holdfast/wire';
 import { MutationKind } from '../../../log/commands/command.ts';
 import { TransactionEvaluator } from '../writes/decide-transaction.ts';
-import type { Decision, LiveOf } from '../writes/decision.ts';
+import type { Decision, ReadLive } from '../writes/decision.ts';
 import { APPLIED } from '../writes/outcome.ts';
-import type { Step, AtomicMutation } from '../writes/unit.ts';
+import type { Step, AtomicMutation } from '../writes/atomic-mutation.ts';
 import type { ClaimChanges } from '../unique/claim.ts';
 import { computeClaims, type UniqueRows } from '../unique/unique-rows.ts';
 import type { UsedKeys } from './lock-table.ts';
@@ -31,16 +31,16 @@ export function prepare(
   unit: AtomicMutation,
   id: Uint8Array,
   anchor: Uint8Array,
-  liveOf: LiveOf,
+  readLive: ReadLive,
   isAnswered: boolean,
   unique?: UniqueRows,
 ): Prepared | Promise<Prepared> {
   const perform = (steps: readonly Step[]): Decision | Promise<Decision> => {
     if (steps.length === 0) return NOTHING;
     const alone = { ...unit, revision: OPEN_REVISION, checks: [], success: steps, failure: [] };
-    return new TransactionEvaluator(alone, liveOf, isAnswered).decide();
+    return new TransactionEvaluator(alone, readLive, isAnswered).decide();
   };
-  return after(findFailedCheck(unit, liveOf), (failedCheck) =>
+  return after(findFailedCheck(unit, readLive), (failedCheck) =>
     // After a failed check, the other list is certain.
     after(failedCheck === undefined ? perform(unit.success) : NOTHING, (success) =>
       after(perform(unit.failure), (failure) => {
@@ -65,8 +65,8 @@ export function prepare(
           }),
         });
         if (unique === undefined) return prepared();
-        return after(computeClaims(unique, success.writes, liveOf), (first) =>
-          after(computeClaims(unique, failure.writes, liveOf), (second) => prepared(first, second)),
+        return after(computeClaims(unique, success.writes, readLive), (first) =>
+          after(computeClaims(unique, failure.writes, readLive), (second) => prepared(first, second)),
         );
       }),
     ),
@@ -75,10 +75,10 @@ export function prepare(
 
 function findFailedCheck(
   unit: AtomicMutation,
-  liveOf: LiveOf,
+  readLive: ReadLive,
 ): number | undefined | Promise<number | undefined> {
   if (unit.checks.length === 0) return undefined;
-  const checked = new TransactionEvaluator({ ...unit, success: [], failure: [] }, liveOf, true).decide();
+  const checked = new TransactionEvaluator({ ...unit, success: [], failure: [] }, readLive, true).decide();
   return after(checked, ({ outcome }) => readTransactionAnswer(outcome.payload).failedCheck);
 }
 

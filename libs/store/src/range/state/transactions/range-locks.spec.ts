@@ -6,7 +6,7 @@ import type { PreparedPart } from './records.ts';
 
 const KEYSPACE = 7;
 
-function partOf(id: string, keyspace: number): PreparedPart {
+function getPart(id: string, keyspace: number): PreparedPart {
   const writes = [dataKey(keyspace, utf8(id))];
   const nothing = { reads: [], intervals: [], success: [], failure: [] };
   return { id: utf8(id), anchor: writes[0]!, offer: 1, writes, ...nothing };
@@ -14,7 +14,7 @@ function partOf(id: string, keyspace: number): PreparedPart {
 
 it('waits for the transactions that write in a keyspace now, and not for later ones', async () => {
   const locks = new RangeLocks();
-  const [own, other, later] = [partOf('own', KEYSPACE), partOf('other', 8), partOf('later', KEYSPACE)];
+  const [own, other, later] = [getPart('own', KEYSPACE), getPart('other', 8), getPart('later', KEYSPACE)];
   locks.held.add(own);
   locks.held.add(other);
   const outlasted = locks.outlast(KEYSPACE);

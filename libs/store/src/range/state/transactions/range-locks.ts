@@ -23,8 +23,8 @@ export class RangeLocks {
   }
 
   /** A transaction that a request which reads and writes these keys has to wait for. */
-  blockerOf(keys: UsedKeys): Lock | undefined {
-    return this.held.blockerOf(keys) ?? this.proposed.blockerOf(keys);
+  findBlocker(keys: UsedKeys): Lock | undefined {
+    return this.held.findBlocker(keys) ?? this.proposed.findBlocker(keys);
   }
 
   /** A transaction that a write of any key in the interval has to wait for. */

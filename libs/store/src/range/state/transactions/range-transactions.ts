@@ -53,7 +53,7 @@ export class RangeTransactions {
    * has the claims of its rows here. Its revision is above both offers, so the later one counts: a closed revision never goes back.
    */
   hold(part: PreparedPart, batch: WriteBatch): void {
-    const earlier = this.partOf(part.id);
+    const earlier = this.getPart(part.id);
     const whole = earlier === undefined ? part : { ...joined(earlier, part), offer: part.offer };
     const record = encodePreparedPart(whole);
     batch.put(encodeLockKey(this.#range, part.id), part.offer, record);
@@ -62,7 +62,7 @@ export class RangeTransactions {
   }
 
   /** The part that a transaction has locked, unless the current command has ended it already. */
-  partOf(id: Uint8Array): PreparedPart | undefined {
+  getPart(id: Uint8Array): PreparedPart | undefined {
     return this.#released.has(id) ? undefined : this.locks.held.get(id);
   }
 

@@ -1,7 +1,7 @@
 import { keyText } from '@holdfast/io';
 import type { CommandOverlay } from '../writes/command-overlay.ts';
 import type { Decision } from '../writes/decision.ts';
-import { hasSucceeded, type AtomicMutation } from '../writes/unit.ts';
+import { hasSucceeded, type AtomicMutation } from '../writes/atomic-mutation.ts';
 import type { RangeState } from '../range-state.ts';
 import { type Claim, encodeOwner, type GrantedClaim } from './claim.ts';
 import { computeClaims } from './unique-rows.ts';
@@ -30,7 +30,7 @@ export function hasItsClaims(
     const { held } = state.transactions.locks;
     // Since they were granted, a split can have given them to another range, and a transaction can have locked them.
     const isHere = (key: Uint8Array): boolean =>
-      !state.rules.isMoved(key) && held.holderOf(key) === undefined;
+      !state.rules.isMoved(key) && held.findHolder(key) === undefined;
     const isFree = claims.every(({ key, granted: how }) => typeof how !== 'number' || isHere(key));
     return isSame && isFree && areUnchanged(claims, overlay);
   };

@@ -8,7 +8,7 @@ import {
 import type { Pacing } from '@holdfast/query';
 import { StepKind, type TransactionStep } from '@holdfast/wire';
 import type { LiveVersion } from '../writes/command-overlay.ts';
-import type { Decision, LiveOf } from '../writes/decision.ts';
+import type { Decision, ReadLive } from '../writes/decision.ts';
 import { ENTRY_STEPS, finish, rowSteps, UNPACED, type Work } from '../indexes/paced-work.ts';
 import type { RangeIndex } from '../indexes/range-index.ts';
 import { readDocument } from '../indexes/row-entries.ts';
@@ -65,7 +65,7 @@ export class UniqueRows {
   }
 
   /** The name of the index with a claim; undefined when it is not known here. */
-  nameOf({ key, row }: Claim): string | undefined {
+  resolveName({ key, row }: Claim): string | undefined {
     return this.#indexOf(key, row)?.name;
   }
 
@@ -134,7 +134,7 @@ export class UniqueRows {
 export function computeClaims(
   unique: UniqueRows,
   writes: Decision['writes'],
-  liveOf: LiveOf,
+  readLive: ReadLive,
 ): ClaimChanges | Promise<ClaimChanges> {
   // The last write of a key counts.
   const rows = [...new Map(writes.map((write) => [keyText(write.key), write])).values()].filter(({ key }) =>
@@ -147,7 +147,7 @@ export function computeClaims(
       let before: Uint8Array | undefined;
       // What the tree returns can be a view that is not valid after a turn.
       const keep = (version: LiveVersion): void => void (before = version.value?.slice());
-      const live = liveOf(key);
+      const live = readLive(key);
       if (live instanceof Promise) yield live.then(keep);
       else keep(live);
       const changes = yield* unique.changes(key, before, value);

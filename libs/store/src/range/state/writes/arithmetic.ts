@@ -2,7 +2,7 @@ import { INTEGER_DIGITS_MAX, readNumber, type StoredNumber, U64_MAX, writeNumber
 import type { LiveVersion } from './command-overlay.ts';
 import { MutationKind } from '../../../log/commands/command.ts';
 import { encodeStoredValue, readStoredValue } from '../../../base/stored-value.ts';
-import type { Step } from './unit.ts';
+import type { Step } from './atomic-mutation.ts';
 
 /** Steps that combine the value of their key with an operand. */
 export function isArithmetic(kind: MutationKind): boolean {

@@ -9,7 +9,7 @@ import { encodeCounter } from './counter.ts';
 import { decide } from './decide.ts';
 import type { Decision } from './decision.ts';
 import { encodeStoredValue } from '../../../base/stored-value.ts';
-import type { Step, AtomicMutation } from './unit.ts';
+import type { Step, AtomicMutation } from './atomic-mutation.ts';
 
 const REVISION = 100;
 

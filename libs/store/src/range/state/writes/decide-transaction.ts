@@ -10,12 +10,12 @@ import { firstFailedCheck, mergeResults, type Votes } from '../transactions/vote
 import { combined, isArithmetic } from './arithmetic.ts';
 import { ABSENT, type LiveVersion } from './command-overlay.ts';
 import { MutationKind } from '../../../log/commands/command.ts';
-import type { Decision, LiveOf } from './decision.ts';
+import type { Decision, ReadLive } from './decision.ts';
 import { APPLIED, type MutationOutcome, refused } from './outcome.ts';
 import { type PlannedWrite, putAtRevision } from './planned-write.ts';
 import { holds, incremented } from './step-effects.ts';
 import { readStoredValue } from '../../../base/stored-value.ts';
-import type { Step, AtomicMutation } from './unit.ts';
+import type { Step, AtomicMutation } from './atomic-mutation.ts';
 
 /** How many of the following steps are read in advance when one must be read from disk. */
 const AHEAD_MAX = 8;
@@ -27,7 +27,7 @@ const AHEAD_MAX = 8;
  */
 export class TransactionEvaluator {
   readonly #unit: AtomicMutation;
-  readonly #liveOf: LiveOf;
+  readonly #readLive: ReadLive;
   readonly #isAnswered: boolean;
   /** Versions written or read (as copies) by earlier steps. */
   readonly #known = new BytesMap<LiveVersion>();
@@ -39,9 +39,9 @@ export class TransactionEvaluator {
   /** Equal on all replicas, whether or not they build the response. */
   #answerBytes: number = TRANSACTION_ANSWER_HEAD_BYTES;
 
-  constructor(unit: AtomicMutation, liveOf: LiveOf, isAnswered: boolean) {
+  constructor(unit: AtomicMutation, readLive: ReadLive, isAnswered: boolean) {
     this.#unit = unit;
-    this.#liveOf = liveOf;
+    this.#readLive = readLive;
     this.#isAnswered = isAnswered;
   }
 
@@ -117,7 +117,7 @@ export class TransactionEvaluator {
     const isBlind = kind === MutationKind.put || kind === MutationKind.putAtRevision;
     if (isBlind && !this.#isAnswered && !this.#deleted.has(key)) return ABSENT;
     if (kind === MutationKind.get && this.#isTooLarge) return ABSENT;
-    return this.#liveOf(key);
+    return this.#readLive(key);
   }
 
   /** Reads the blocks of the following steps in parallel. */

@@ -3,8 +3,8 @@ import { MutationKind } from '../../../log/commands/command.ts';
 import { TransactionEvaluator } from './decide-transaction.ts';
 import { APPLIED, refused } from './outcome.ts';
 import { holds, incremented } from './step-effects.ts';
-import type { AtomicMutation } from './unit.ts';
-import type { Decision, LiveOf } from './decision.ts';
+import type { AtomicMutation } from './atomic-mutation.ts';
+import type { Decision, ReadLive } from './decision.ts';
 
 /**
  * Decides a unit: all checks are evaluated against the state before it. Then one list of steps is applied in order, and
@@ -15,15 +15,15 @@ import type { Decision, LiveOf } from './decision.ts';
  */
 export function decide(
   unit: AtomicMutation,
-  liveOf: LiveOf,
+  readLive: ReadLive,
   isAnswered: boolean,
 ): Decision | Promise<Decision> {
   if (unit.kind === MutationKind.transaction) {
-    return new TransactionEvaluator(unit, liveOf, isAnswered).decide();
+    return new TransactionEvaluator(unit, readLive, isAnswered).decide();
   }
   const [step] = unit.success;
   const isSeen = unit.checks.length > 0 || step.returnsExisted || step.kind !== MutationKind.put;
-  const live = isSeen ? liveOf(step.key) : ABSENT;
+  const live = isSeen ? readLive(step.key) : ABSENT;
   return live instanceof Promise ? live.then((late) => decideOne(unit, late)) : decideOne(unit, live);
 }
 

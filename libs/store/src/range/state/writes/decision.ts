@@ -10,4 +10,4 @@ export interface Decision {
 }
 
 /** Reads the state before a unit. A version that was not returned as a promise is valid until the next call. */
-export type LiveOf = (key: Uint8Array) => LiveVersion | Promise<LiveVersion>;
+export type ReadLive = (key: Uint8Array) => LiveVersion | Promise<LiveVersion>;

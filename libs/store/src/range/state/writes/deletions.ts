@@ -4,7 +4,7 @@ import type { CommandReader } from '../../../log/commands/command-reader.ts';
 import { findInRange } from './delete-range.ts';
 import type { MutationSink } from './mutation-sink.ts';
 import { APPLIED, type MutationOutcome } from './outcome.ts';
-import type { AtomicMutation } from './unit.ts';
+import type { AtomicMutation } from './atomic-mutation.ts';
 import { compareDataKey, decodeKeyspaceId, decodeUserKey } from '../../../base/tree-keys.ts';
 import type { RangeState } from '../range-state.ts';
 

@@ -19,7 +19,7 @@ export function expireKey(
   const { dueMs, key } = readExpiryKey(expiryKey);
   // No deletions during a restore: a row that arrives twice would reappear.
   if (dueMs > state.timeAt(revision) || rules.restoring !== undefined) return undefined;
-  if (transactions.locks.held.holderOf(key) !== undefined) {
+  if (transactions.locks.held.findHolder(key) !== undefined) {
     // The transaction has seen the value. A later sweep removes it, unless it is replaced.
     rows.expiry.lower(dueMs);
     return undefined;

@@ -26,7 +26,7 @@ import {
   writeStoredValue,
 } from '../../../base/stored-value.ts';
 import { touchedKeys } from './touched-keys.ts';
-import type { IdempotencyKey, AtomicMutation } from './unit.ts';
+import type { IdempotencyKey, AtomicMutation } from './atomic-mutation.ts';
 
 /** Larger responses to transactions are not stored for repetitions, only that the transaction was applied. Bytes. */
 export const RECORD_PAYLOAD_BYTES_MAX = 64 * 1024;

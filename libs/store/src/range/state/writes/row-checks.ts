@@ -4,7 +4,7 @@ import { readSeenRows, SeenRowsBuilder } from '@holdfast/wire';
 import { dataKey, decodeKeyspaceId, decodeUserKey } from '../../../base/tree-keys.ts';
 import { ConditionKind } from '../../../log/commands/command.ts';
 import { readExpiry } from '../../../base/stored-value.ts';
-import type { Step, AtomicMutation } from './unit.ts';
+import type { Step, AtomicMutation } from './atomic-mutation.ts';
 
 /** The interval that a check compares; undefined for a check of one key. */
 export function checkedInterval({ condition, key, value }: Step): KeyInterval | undefined {

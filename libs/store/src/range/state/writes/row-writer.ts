@@ -7,12 +7,12 @@ import { encodeIdempotencyRecord } from './idempotency-record.ts';
 import type { MutationOutcome } from './outcome.ts';
 import { readExpiry } from '../../../base/stored-value.ts';
 import { touchedKeys } from './touched-keys.ts';
-import type { IdempotencyKey, AtomicMutation } from './unit.ts';
+import type { IdempotencyKey, AtomicMutation } from './atomic-mutation.ts';
 import { EntryWriter } from '../indexes/entry-writer.ts';
-import { LocalKeyCopier } from '../split/right-locals.ts';
+import { LocalKeyCopier } from '../split/local-key-copier.ts';
 import { encodeExpiryKey, encodeRecordKey, isDataKey } from '../../../base/tree-keys.ts';
 import { UniqueRows } from '../unique/unique-rows.ts';
-import type { ChangeListener } from '../change-tap.ts';
+import type { ChangeListener } from '../change-listener.ts';
 import type { RangeDescriptor } from '../descriptor.ts';
 import { ExpiryBound } from '../expiry-bound.ts';
 

@@ -4,7 +4,7 @@ import type { LiveVersion } from './command-overlay.ts';
 import { ConditionKind } from '../../../log/commands/command.ts';
 import { encodeCounter, readCounter } from './counter.ts';
 import { readExpiry, readStoredValue } from '../../../base/stored-value.ts';
-import type { Step } from './unit.ts';
+import type { Step } from './atomic-mutation.ts';
 
 /** Whether the condition of a step holds for the current version of its key. */
 export function holds(check: Step, live: LiveVersion): boolean {

@@ -2,7 +2,7 @@ import { BytesMap, EMPTY_BYTES, equalBytes } from '@holdfast/io';
 import type { TouchedKey } from '@holdfast/wire';
 import { DATA_KEY_PREFIX_BYTES, decodeKeyspaceId, decodeUserKey } from '../../../base/tree-keys.ts';
 import { readDeleteEnd, MutationKind } from '../../../log/commands/command.ts';
-import type { AtomicMutation } from './unit.ts';
+import type { AtomicMutation } from './atomic-mutation.ts';
 
 /**
  * All keys of a unit without duplicates, beginning with the one that determined its range. For a deletion: its

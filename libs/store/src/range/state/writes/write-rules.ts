@@ -3,7 +3,7 @@ import { RestoreFlag } from '@holdfast/wire';
 import type { CommandReader } from '../../../log/commands/command-reader.ts';
 import { readDeleteEnd, MutationKind } from '../../../log/commands/command.ts';
 import { keyAtRevision } from './planned-write.ts';
-import type { AtomicMutation } from './unit.ts';
+import type { AtomicMutation } from './atomic-mutation.ts';
 import { usedKeys } from '../transactions/prepare.ts';
 import type { RangeLocks } from '../transactions/range-locks.ts';
 import { dataKey, decodeKeyspaceId } from '../../../base/tree-keys.ts';
@@ -43,7 +43,7 @@ export class WriteRules {
     const fences = this.#descriptor?.fences;
     if (fences !== undefined && isFenced(fences, keyspace)) return 'restoring';
     const { held } = this.#locks;
-    return held.size > 0 && held.holderOf(key) !== undefined ? 'locked' : undefined;
+    return held.size > 0 && held.findHolder(key) !== undefined ? 'locked' : undefined;
   }
 
   /** The reason why a unit is refused. */
@@ -126,7 +126,7 @@ export class WriteRules {
       case MutationKind.restoreRows:
         return held.holderIn(keyspaceInterval(decodeKeyspaceId(step.key))) !== undefined;
       default:
-        return held.blockerOf(usedKeys(unit)) !== undefined;
+        return held.findBlocker(usedKeys(unit)) !== undefined;
     }
   }
 }

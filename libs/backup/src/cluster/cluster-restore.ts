@@ -1,0 +1,336 @@
+import {
+  decodeKeyspaceRecord,
+  encodeIndexRecord,
+  encodeKeyspaceRecord,
+  encodeRestoreRecord,
+  indexRecordKey,
+  KEYSPACE_CHANGES_KEY,
+  KEYSPACE_COUNTER_KEY,
+  keyspaceRecordKey,
+  type RestoreRecord,
+  SYSTEM_KEYSPACE_ID,
+} from '@holdfast/catalog';
+import { type AbortSignalLike, keepExpiry } from '@holdfast/client';
+import { decodeUtf8, EMPTY_BYTES, equalBytes, type KeyspaceId, type RangeId, utf8 } from '@holdfast/io';
+import {
+  Condition,
+  encodeRestoreRequest,
+  HoldfastError,
+  OpKind,
+  RESTORE_STATES,
+  type RestoreState,
+  type RestoreStep,
+} from '@holdfast/wire';
+import type { SystemRow, SystemRows } from '../format/system-rows.ts';
+import { awaitIndexes, backedUpIndexes } from '../restore/restored-indexes.ts';
+import { checkReplicas } from '../restore/staging.ts';
+import type { BackupWorld } from '../task.ts';
+import { dropIdentity } from './identity.ts';
+import { execute, RETRY_TIMEOUT_MS, pause } from './retry.ts';
+import { readRestoreRecord, RESTORE_RECORD } from './restore-record.ts';
+
+/** Contains the metadata of the cluster, which is not restored. */
+const META_RANGE = 1;
+const DEFAULT_KEYSPACE = 'default';
+const JSON_TYPE = utf8('application/json');
+/** Most conditional writes to open one leaderless keyspace. */
+const OPEN_ATTEMPTS_MAX = 100;
+const CHECK_INTERVAL_MS = 100;
+const TAKEOVER_MS = 2000;
+const SYSTEM = SYSTEM_KEYSPACE_ID as KeyspaceId;
+
+type Cluster = Pick<BackupWorld, 'client' | 'clock'>;
+
+/** A new cluster that takes over a complete backup with its revisions. It rejects other writes from `open` to `close`. */
+export class ClusterRestore {
+  readonly #cluster: Cluster;
+  readonly #signal: AbortSignalLike | undefined;
+  readonly #restore: Omit<RestoreRecord, 'isDone'>;
+  #checkedAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(cluster: Cluster, restore: Omit<RestoreRecord, 'isDone'>, signal: AbortSignalLike | undefined) {
+    this.#restore = restore;
+    this.#cluster = cluster;
+    this.#signal = signal;
+  }
+
+  /**
+   * @param revision the highest one of the backup
+   * @throws HoldfastError `HF_CONFLICT` when the cluster has data that were not left by an interrupted restore
+   */
+  async open(revision: number, { keyspaces }: SystemRows): Promise<void> {
+    for (const keyspace of keyspaces) await checkReplicas(this.#cluster, keyspace);
+    // Ends an interrupted restore that had not removed anything yet; otherwise without effect. A cluster in use must
+    // not reject writes.
+    const states = await this.#step('abandon', 0);
+    // `cleared`: the cluster was empty when that restore began, and has accepted no other writes since.
+    const isOurs = states.includes('cleared');
+    if (!isOurs) await this.#checkEmpty();
+    const latest = await readRestoreRecord(this.#cluster, this.#signal);
+    const earlier = latest?.isDone === false ? latest : undefined;
+    // Rows from an interrupted restore of the same backup are simply written again.
+    if (earlier?.backup !== this.#restore.backup) await this.#checkUnusedIds(keyspaces);
+    const { client } = this.#cluster;
+    if (!isOurs) await this.#purgeDeleted();
+    const ranges = (): string => client.topology?.leaders.map(({ range }) => range).join() ?? '';
+    // Ranges that have begun are neither split nor merged, but one can have been split just before.
+    for (let before = ''; before !== ranges();) {
+      before = ranges();
+      await this.#step('begin', revision);
+      try {
+        // The second check is conclusive, because other writes are rejected now.
+        if (!isOurs) await this.#checkEmpty();
+      } catch (error) {
+        await new ClusterRestore(this.#cluster, this.#restore, undefined).#step('abandon', 0);
+        throw error;
+      }
+    }
+    await this.#put({
+      key: RESTORE_RECORD.key,
+      value: encodeRestoreRecord({ ...this.#restore, isDone: false }),
+    });
+    // A restore that still runs notices the new record within one interval, and its last blocks must not outlive the clearing.
+    if (earlier !== undefined) await pause(this.#cluster.clock, TAKEOVER_MS);
+    await this.#step('clear', 0);
+  }
+
+  /**
+   * Call this before each step that follows a wait for the backup, which can take any time.
+   *
+   * @throws HoldfastError `HF_CONFLICT` when another restore has begun since {@link open}
+   */
+  async checkCurrent(): Promise<void> {
+    const record = await readRestoreRecord(this.#cluster, this.#signal);
+    if (record?.id === this.#restore.id) return;
+    const detail = 'another restore into this cluster has begun, so this one was abandoned';
+    throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
+  }
+
+  /** As {@link checkCurrent}, for blocks of rows, which are too many for a read each. */
+  async checkRecently(): Promise<void> {
+    const nowMs = this.#cluster.clock.monotonicMs();
+    if (nowMs - this.#checkedAtMs < CHECK_INTERVAL_MS) return;
+    await this.checkCurrent();
+    this.#checkedAtMs = nowMs;
+  }
+
+  /**
+   * Leaderless replicas cannot be cleared at one revision: they would keep rows of an earlier keyspace with the same id, or hide the
+   * restored ones behind its deletion.
+   */
+  async #checkUnusedIds(keyspaces: SystemRows['keyspaces']): Promise<void> {
+    const lastId = (await this.#keyspaceCount()) + 1;
+    const reused = keyspaces.find(({ id, replication }) => replication !== 'raft' && id <= lastId);
+    if (reused === undefined) return;
+    const detail = `the leaderless keyspace ${reused.name} needs an id that this cluster has used before: restore into a cluster with empty data directories`;
+    throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
+  }
+
+  /** The number of keyspaces that were ever created, besides the default one. */
+  async #keyspaceCount(): Promise<number> {
+    const get = { kind: OpKind.get, keyspace: SYSTEM, key: KEYSPACE_COUNTER_KEY };
+    const { found, value } = await execute(this.#cluster, get, this.#signal);
+    return found ? Number(decodeUtf8(value)) : 0;
+  }
+
+  /** A later purge would remove the restored keyspaces that have the same ids. */
+  async #purgeDeleted(): Promise<void> {
+    const { keyspaces, indexes } = this.#cluster.client;
+    await indexes.settle();
+    for (const { name } of await keyspaces.deleted()) await keyspaces.purge(name);
+  }
+
+  /** Writes the keyspaces with their ids, and the indexes. The rows will fill the indexes. */
+  async describe({ keyspaces, indexes, counters }: SystemRows): Promise<void> {
+    const count = await this.#keyspaceCount();
+    for (const row of counters) {
+      // Ids that this cluster has used stay used.
+      const isBehind = equalBytes(row.key, KEYSPACE_COUNTER_KEY) && Number(decodeUtf8(row.value)) < count;
+      if (!isBehind) await this.#put(row);
+    }
+    for (const record of keyspaces) {
+      const replication = await this.#cluster.client.keyspaceAdmin.place(record.replication, record.id);
+      const isRestoring = replication === 'raft' ? undefined : true;
+      const value = encodeKeyspaceRecord({ ...record, replication, isRestoring });
+      await this.#put({ key: keyspaceRecordKey(record.name), value });
+    }
+    await this.#removeOthers(new Set(keyspaces.map(({ name }) => name)));
+    await this.#announceChanges();
+    for (const record of indexes) {
+      // A unique index is complete when the restored rows have their claims, which are not part of the backup.
+      const value = encodeIndexRecord({
+        ...record,
+        state: record.state === 'failed' ? 'failed' : 'defining',
+        isBuilt: undefined,
+        replaces: undefined,
+      });
+      await this.#put({ key: indexRecordKey(record), value });
+    }
+    if (indexes.length > 0) await this.#cluster.client.indexes.settle();
+  }
+
+  /** Removes keyspaces that an interrupted restore of another backup has left. They have no rows. */
+  async #removeOthers(names: ReadonlySet<string>): Promise<void> {
+    for (const { name } of await this.#cluster.client.keyspaces.list()) {
+      if (names.has(name)) continue;
+      const record = { kind: OpKind.delete, keyspace: SYSTEM, key: keyspaceRecordKey(name) };
+      await execute(this.#cluster, record, this.#signal);
+    }
+  }
+
+  /** After {@link close}, so that no key is valid for a cluster that is only partly restored. */
+  async addApiKeys({ apiKeys }: SystemRows): Promise<void> {
+    for (const row of apiKeys) await this.#put(row);
+  }
+
+  /** After {@link close}, so that no job runs on a partly restored cluster. A schedule that this cluster has itself stays. */
+  async addSchedules({ schedules }: SystemRows): Promise<void> {
+    for (const { key, value, contentType } of schedules) {
+      const put = {
+        kind: OpKind.put,
+        keyspace: SYSTEM,
+        key,
+        value,
+        contentType,
+        condition: Condition.absent,
+      };
+      await execute(this.#cluster, put, this.#signal).catch(unlessPreconditionFailed);
+    }
+  }
+
+  /**
+   * Opens the cluster for writes, and waits until all indexes are complete. A keyspace with a unique index stays fenced until all
+   * its rows have their claims, because the index would accept a duplicate of a row without them. Can be repeated.
+   *
+   * @returns the revision from which on all data are readable
+   */
+  async close({ keyspaces, indexes }: SystemRows): Promise<number> {
+    await this.checkCurrent();
+    const [cluster, signal] = [this.#cluster, this.#signal];
+    const all = keyspaces.map(({ id }) => ({ id: id as KeyspaceId, own: backedUpIndexes(indexes, id) }));
+    const fenced = all.filter(({ own }) => own.some(({ unique }) => unique));
+    const { fences } = cluster.client.keyspaceAdmin;
+    const options = { signal, deadlineMs: RETRY_TIMEOUT_MS };
+    for (const { id } of fenced) await fences.change('fence', id, 0, options);
+    await dropIdentity(cluster, signal);
+    let last = 0;
+    await this.#step('end', 0, (revision) => (last = Math.max(last, revision)));
+    for (const { name, replication } of keyspaces)
+      if (replication !== 'raft') await this.#openLeaderless(name);
+    await this.checkCurrent();
+    await this.#put({
+      key: RESTORE_RECORD.key,
+      value: encodeRestoreRecord({ ...this.#restore, isDone: true }),
+    });
+    for (const keyspace of all) {
+      await awaitIndexes(cluster, keyspace.id, keyspace.own, signal);
+      if (fenced.includes(keyspace)) await fences.change('unfence', keyspace.id, 0, options);
+    }
+    if (fenced.length > 0) await cluster.client.indexes.settle();
+    return last;
+  }
+
+  /** The write is conditional, because the nodes change the record too when they move replicas. */
+  async #openLeaderless(name: string): Promise<void> {
+    const place = { keyspace: SYSTEM, key: keyspaceRecordKey(name) };
+    for (let attempt = 0; attempt < OPEN_ATTEMPTS_MAX; attempt++) {
+      const found = await execute(this.#cluster, { kind: OpKind.get, ...place }, this.#signal);
+      const record = found.value === undefined ? undefined : decodeKeyspaceRecord(found.value);
+      if (record?.isRestoring !== true) return this.#announceChanges();
+      const value = encodeKeyspaceRecord({ ...record, isRestoring: undefined });
+      const put = {
+        kind: OpKind.put,
+        ...place,
+        value,
+        contentType: JSON_TYPE,
+        condition: Condition.revisionEquals,
+        revision: found.revision,
+      };
+      await execute(this.#cluster, put, this.#signal).catch(unlessPreconditionFailed);
+    }
+    throw new HoldfastError('HF_CONFLICT', {
+      detail: `the record of the keyspace ${name} keeps changing; repeat the restore`,
+    });
+  }
+
+  #announceChanges(): Promise<void> {
+    return this.#put({ key: KEYSPACE_CHANGES_KEY, value: EMPTY_BYTES, contentType: EMPTY_BYTES });
+  }
+
+  /** Sends the step to every range. Returns the previous state of each. */
+  async #step(
+    step: RestoreStep,
+    revision: number,
+    onDone?: (revision: number) => void,
+  ): Promise<readonly RestoreState[]> {
+    const { client } = this.#cluster;
+    const value = encodeRestoreRequest({ step, revision });
+    const states: RestoreState[] = [];
+    for (const { range } of client.topology?.leaders ?? []) {
+      if (range === META_RANGE) continue;
+      states.push(await this.#sendRequest(range, value, onDone));
+    }
+    return states;
+  }
+
+  async #sendRequest(
+    range: RangeId,
+    value: Uint8Array,
+    onDone?: (revision: number) => void,
+  ): Promise<RestoreState> {
+    const operation = { kind: OpKind.restoreStep, keyspace: SYSTEM, key: EMPTY_BYTES, range, value };
+    const result = await execute(this.#cluster, operation, this.#signal);
+    onDone?.(result.revision);
+    return RESTORE_STATES[result.count];
+  }
+
+  async #checkEmpty(): Promise<void> {
+    const { client } = this.#cluster;
+    const others = (await client.keyspaces.list()).filter(({ name }) => name !== DEFAULT_KEYSPACE);
+    const hasNothing =
+      others.length === 0 &&
+      (await client.indexes.list(DEFAULT_KEYSPACE)).length === 0 &&
+      (await isEmpty(this.#cluster, DEFAULT_KEYSPACE, EMPTY_BYTES, this.#signal));
+    if (hasNothing) return;
+    const detail =
+      'the cluster is not empty, it has keyspaces, indexes or rows: restore everything into a new one, or one keyspace into this one';
+    throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
+  }
+
+  async #put({ key, value, contentType = JSON_TYPE, expiresAtMs = 0 }: Partial<SystemRow>): Promise<void> {
+    if (key === undefined || value === undefined) return;
+    if (expiresAtMs !== 0 && expiresAtMs <= this.#cluster.clock.wallMs()) return;
+    const ttlMs = keepExpiry(expiresAtMs);
+    const put = { kind: OpKind.put, keyspace: SYSTEM, key, value, contentType, ttlMs };
+    await execute(this.#cluster, put, this.#signal);
+  }
+}
+
+function unlessPreconditionFailed(error: unknown): void {
+  if (!(error instanceof HoldfastError) || error.code !== 'HF_PRECONDITION_FAILED') throw error;
+}
+
+/** Whether a keyspace has no key that begins with `prefix`. */
+export async function isEmpty(
+  cluster: Cluster,
+  keyspace: string,
+  prefix: Uint8Array,
+  signal: AbortSignalLike | undefined,
+): Promise<boolean> {
+  const end = prefix.length === 0 ? EMPTY_BYTES : endOfPrefix(prefix);
+  for (let key: Uint8Array | undefined = prefix; key !== undefined;) {
+    const scan = { kind: OpKind.scan, keyspace, key, endKey: end, limit: 1, keysOnly: true };
+    const page = await execute(cluster, scan, signal);
+    if (page.rowCount > 0) return false;
+    key = page.resumeKey?.slice();
+  }
+  return true;
+}
+
+function endOfPrefix(prefix: Uint8Array): Uint8Array {
+  let length = prefix.length;
+  while (length > 0 && prefix[length - 1] === 0xff) length--;
+  const end = prefix.slice(0, length);
+  if (length > 0) end[length - 1]++;
+  return end;
+}

@@ -1,0 +1,67 @@
+import type { AbortSignalLike } from '@holdfast/client';
+import { type Clock, copyBytes, type NodeId } from '@holdfast/io';
+import type { Client, Operation, OpResult } from '@holdfast/client';
+import { HoldfastError } from '@holdfast/wire';
+
+/** Timeout of one attempt, in milliseconds. */
+const TRY_MS = 30_000;
+/** How long a task tolerates a cluster that is overloaded or has no leader, in milliseconds. */
+export const RETRY_TIMEOUT_MS = 120_000;
+const PAUSE_MS = { first: 50, longest: 2000 } as const;
+
+interface RetryContext {
+  readonly client: Client;
+  readonly clock: Clock;
+}
+
+/**
+ * Runs one operation of a long task and repeats it after temporary errors. Only for idempotent operations.
+ *
+ * @param nodes the only ones that may run it. The first one does; after an error it becomes the last. Empty: any node
+ * @throws HoldfastError the last failure; `HF_CANCELLED` when `signal` is aborted
+ */
+export async function execute(
+  { client, clock }: RetryContext,
+  operation: Operation,
+  signal: AbortSignalLike | undefined,
+  nodes: NodeId[] = [],
+): Promise<OpResult> {
+  const sinceMs = clock.monotonicMs();
+  for (let pauseMs: number = PAUSE_MS.first; ; pauseMs = Math.min(PAUSE_MS.longest, 2 * pauseMs)) {
+    throwIfAborted(signal);
+    try {
+      return await client.execute({ deadlineMs: TRY_MS, node: nodes[0], ...operation }, signal);
+    } catch (error) {
+      if (isGone(client, operation.range)) {
+        throw new HoldfastError('HF_COMPACTED', {
+          detail: `range ${operation.range} was merged with another`,
+        });
+      }
+      const isOver = clock.monotonicMs() - sinceMs > RETRY_TIMEOUT_MS;
+      // HF_CONFLICT: a range that is being restored, which takes longer.
+      const isHopeless =
+        !(error instanceof HoldfastError) || !error.retryable || error.code === 'HF_CONFLICT';
+      if (isHopeless || isOver) throw error;
+      nodes.push(...nodes.splice(0, 1));
+      await pause(clock, Math.max(pauseMs, error.retryAfterMs ?? 0));
+    }
+  }
+}
+
+/** Whether the range was merged into another one. */
+export function isGone({ topology }: Client, range: Operation['range']): boolean {
+  return range !== undefined && topology?.leaders.every((known) => known.range !== range) === true;
+}
+
+export function pause(clock: Clock, ms: number): Promise<void> {
+  return new Promise((resolve) => void clock.schedule(ms, resolve));
+}
+
+export function throwIfAborted(signal: AbortSignalLike | undefined): void {
+  if (signal?.aborted === true) throw new HoldfastError('HF_CANCELLED', { cause: signal.reason });
+}
+
+/** Copies bytes out of a received frame, which is much larger. */
+export function kept(bytes: Uint8Array | undefined): Uint8Array | undefined {
+  return bytes === undefined ? undefined : copyBytes(bytes);
+}

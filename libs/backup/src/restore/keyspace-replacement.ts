@@ -1,0 +1,178 @@
+import type { AbortSignalLike, KeyspaceInfo } from '@holdfast/client';
+import { type Cancel, EMPTY_BYTES, equalBytes, type KeyspaceId } from '@holdfast/io';
+import { HoldfastError, OpKind, StoredRowsReader } from '@holdfast/wire';
+import { exported } from '../cluster/exported.ts';
+import { RetentionHold } from '../cluster/retention-hold.ts';
+import { execute, RETRY_TIMEOUT_MS } from '../cluster/retry.ts';
+import { RestoredRows, uniqueName } from '../cluster/restored-rows.ts';
+import { InFlightWrites } from '../cluster/in-flight-writes.ts';
+import { VersionStream } from '../format/row-stream.ts';
+import type { BackupWorld } from '../task.ts';
+import { type BackedUpRows, selectedRows, startsWith } from './backed-up-rows.ts';
+import { buildIndexes, currentIndexes } from './restored-indexes.ts';
+import { copySettings } from './staging.ts';
+
+/** Interval between renewals of the lease of the restore, in milliseconds. */
+const RENEW_MS = 5000;
+/** Passes over the changes behind the fence. Normally the second one finds none. */
+const PASSES_MAX = 10;
+
+/**
+ * What a restore does with rows that the keyspace has under the prefix. `add`: there must be none. `overwrite`: those with keys of
+ * the backup are replaced. `rollback`: all are replaced or removed.
+ */
+export type RestoreMode = 'add' | 'overwrite' | 'rollback';
+
+/**
+ * Replaces a strong keyspace by a staging keyspace that has the rows of the backup, and keeps its other rows, its settings and its
+ * indexes. No acknowledged write is lost, and an error before the switch leaves the keyspace unchanged.
+ *
+ * The other rows are copied while writes continue. Then a fence refuses writes, the copy catches up, and the unique indexes are
+ * built, which cannot take blocks of rows. The fence holds until the staging keyspace has got the name or is deleted, so the caller
+ * must delete it after an error.
+ */
+export class KeyspaceReplacement {
+  readonly #world: BackupWorld;
+  readonly #selection: BackedUpRows;
+  readonly #mode: RestoreMode;
+  readonly #target: KeyspaceInfo;
+  readonly #staging: KeyspaceInfo;
+  readonly #signal: AbortSignalLike | undefined;
+  /** The staging keyspace has the kept rows as of this revision. */
+  #copiedAt = 0;
+  #cancelRenewal: Cancel | undefined;
+
+  constructor(
+    world: BackupWorld,
+    selection: BackedUpRows,
+    mode: RestoreMode,
+    { target, staging }: Readonly<Record<'target' | 'staging', KeyspaceInfo>>,
+    signal: AbortSignalLike | undefined,
+  ) {
+    this.#world = world;
+    this.#selection = selection;
+    this.#mode = mode;
+    this.#target = target;
+    this.#staging = staging;
+    this.#signal = signal;
+  }
+
+  /** @throws HoldfastError `HF_NOT_UNIQUE` when a restored row and a kept one have the same value; `HF_CONFLICT` */
+  async copyAndSwitch(): Promise<void> {
+    const [world, signal] = [this.#world, this.#signal];
+    const { name, id } = this.#target;
+    const staging = this.#staging.id as KeyspaceId;
+    const { hold } = await RetentionHold.take(world, uniqueName(world), 0, signal);
+    try {
+      await this.#copy(hold, true);
+      const indexes = await currentIndexes(world, id as KeyspaceId, signal);
+      await buildIndexes(
+        world,
+        staging,
+        indexes.filter(({ unique }) => !unique),
+        signal,
+      );
+      await this.#copy(hold, true);
+      this.#renewLater();
+      await world.client.keyspaceAdmin.fence(this.#staging, id, { signal, deadlineMs: RETRY_TIMEOUT_MS });
+      await this.#catchUp(hold, true);
+      await buildIndexes(
+        world,
+        staging,
+        indexes.filter(({ unique }) => unique),
+        signal,
+      );
+      await this.#checkDefinition(JSON.stringify(indexes));
+      await this.#catchUp(hold, !indexes.some(({ unique }) => unique));
+      await world.client.keyspaceAdmin.publish(this.#staging, name, id);
+    } finally {
+      this.#cancelRenewal?.();
+      await hold.release();
+    }
+  }
+
+  /** A pass waits for transactions that had locked rows before the fence, and the next one sees their writes. */
+  async #catchUp(hold: RetentionHold, takesRows: boolean): Promise<void> {
+    for (let pass = 1; pass <= PASSES_MAX; pass++) {
+      const written = await this.#copy(hold, takesRows);
+      if (written === 0 && pass > 1) return;
+    }
+    throw this.#changed();
+  }
+
+  /** If renewals fail for long, another process deletes the staging keyspace, and the switch fails. */
+  #renewLater(): void {
+    const { clock, client } = this.#world;
+    this.#cancelRenewal = clock.schedule(RENEW_MS, () => {
+      this.#renewLater();
+      client.keyspaceAdmin.fences.renewLease(this.#staging.id).catch(() => undefined);
+    });
+  }
+
+  /**
+   * Copies what has changed since the last pass.
+   *
+   * @param takesRows false: only deletions can be copied. Rows also expire behind a fence
+   * @returns the number of written rows, without deletions
+   */
+  async #copy(hold: RetentionHold, takesRows: boolean): Promise<number> {
+    const [world, signal] = [this.#world, this.#signal];
+    const versions = { after: this.#copiedAt, revision: await hold.latest(signal) };
+    const section = { keyspace: this.#target.id as KeyspaceId, start: EMPTY_BYTES, end: EMPTY_BYTES };
+    const keyspace = this.#staging.id as KeyspaceId;
+    const rows = new RestoredRows(world, keyspace, 0, signal);
+    const deletions = new InFlightWrites();
+    let restored: VersionStream | undefined;
+    const isRestored = async (key: Uint8Array, isValue: boolean): Promise<boolean> => {
+      if (this.#mode === 'add' && isValue) throw this.#changed();
+      if (this.#mode !== 'overwrite') return true;
+      if (restored === undefined) {
+        restored = new VersionStream(selectedRows(world, this.#selection, signal));
+        await restored.next();
+      }
+      return (await restored.seek(key)) !== undefined;
+    };
+    let last: Uint8Array | undefined;
+    let written = 0;
+    try {
+      for await (const block of exported(world, section, versions, undefined, signal)) {
+        for (const row = new StoredRowsReader(block.rows); row.next();) {
+          const { key, isValue } = row;
+          // The latest version of a key is the first.
+          if (last !== undefined && equalBytes(key, last)) continue;
+          last = key;
+          if (startsWith(key, this.#selection.prefix) && (await isRestored(key, isValue))) continue;
+          if (isValue && !takesRows) throw this.#changed();
+          if (isValue) written++;
+          const sent = isValue
+            ? rows.add(key, row.value, row.revision)
+            : deletions.add(execute(world, { kind: OpKind.delete, keyspace, key }, signal).then(() => 0));
+          if (sent !== undefined) await sent;
+        }
+      }
+      await rows.finish();
+      await deletions.finish();
+    } finally {
+      restored?.close();
+    }
+    this.#copiedAt = versions.revision;
+    await hold.moveTo(versions.revision, signal);
+    return written;
+  }
+
+  /** The staging keyspace has the settings and the indexes from the beginning, and must not undo a change of them. */
+  async #checkDefinition(indexes: string): Promise<void> {
+    const { name, id } = this.#target;
+    const now = await this.#world.client.keyspaces.describe(name, { signal: this.#signal });
+    const isSame =
+      now?.id === id &&
+      JSON.stringify(copySettings(now)) === JSON.stringify(copySettings(this.#staging)) &&
+      JSON.stringify(await currentIndexes(this.#world, id as KeyspaceId, this.#signal)) === indexes;
+    if (!isSame) throw this.#changed();
+  }
+
+  #changed(): HoldfastError {
+    const detail = `the keyspace ${this.#target.name} was changed during the restore, so nothing was restored: try again`;
+    return new HoldfastError('HF_CONFLICT', { detail });
+  }
+}

@@ -1,0 +1,304 @@
+import { type Clock, copyBytes, decodeUtf8, type KeyInterval, type Revision } from '@holdfast/io';
+import { asIs, execute, capture, type OpResult, revisionRefusal, type Transport } from '@holdfast/transport';
+import { Consistency, HoldfastError, OpKind } from '@holdfast/wire';
+import {
+  encodeQueryRequest,
+  parseBindings,
+  PARAMETERS_MAX,
+  QueryRequestError,
+} from '../message/query-request.ts';
+import { CostError } from '../value/cost-error.ts';
+import { GroupMemory } from '../execute/group-memory.ts';
+import { type Pacing, Pacer } from '../execute/pacer.ts';
+import { type PlannedStatement, planStatement } from '../plan/plan-statement.ts';
+import type { PlanStep } from '../plan/explain.ts';
+import { QUERY_CHARS_MAX } from '../language/token-stream.ts';
+import { QueryError } from '../language/query-error.ts';
+import { STEPS_MAX } from '../value/work-budget.ts';
+import { changePage, spanOfKey } from './change-page.ts';
+import { type ReadAt, type SelectPage, SelectRun, spanOfResult } from './select-page.ts';
+import {
+  type GrantedRows,
+  STATEMENT_ROWS_MAX,
+  type StatementPage,
+  type StatementRequest,
+  type StatementRunner,
+  STREAMED_ROWS_MAX,
+} from './statement.ts';
+import { decodeStatementCursor, encodeStatementCursor, type StatementCursor } from './statement-cursor.ts';
+import { StatementRecord } from './statement-record.ts';
+
+/** Steps to parse one character of a statement. */
+const TEXT_STEPS = 64;
+
+/** Executes statements on the nodes: each range processes its own rows, and the results are merged here. */
+export class QueryCoordinator implements StatementRunner {
+  readonly #transport: Transport;
+  readonly #clock: Clock;
+  /** Shared by all statements of the client. */
+  readonly #turns: Pacer;
+  /** Parsing and planning cannot pause, so concurrent statements take turns. They do not wait for running ones. */
+  readonly #planning: Pacer;
+  readonly #memory = new GroupMemory();
+
+  constructor(transport: Transport, clock: Clock) {
+    this.#transport = transport;
+    this.#clock = clock;
+    this.#turns = Pacer.on(clock);
+    this.#planning = Pacer.on(clock);
+  }
+
+  async page(given: StatementRequest): Promise<StatementPage> {
+    const request = capture(given);
+    const cursor = decodeStatementCursor(request);
+    const nowMs = cursor?.nowMs ?? this.#clock.wallMs();
+    try {
+      // The caller has just parsed the parameters, so long ones are planned in a turn of their own.
+      this.#planning.charge(
+        request.parameters.reduce((sum, { length }) => sum + PARAMETER_STEPS * length, 0),
+      );
+      if (this.#planning.isOver) await this.#planning.wait();
+      const planned = planRequest(request, nowMs, this.#planning);
+      const { keyspace } = planned.plan;
+      const rows = request.permit?.(keyspace, planned.kind) ?? { keyspace, keys: undefined };
+      return await new StatementRun(
+        this.#transport,
+        this.#clock,
+        this.#turns,
+        this.#memory,
+        request,
+        planned,
+        nowMs,
+        rows,
+      ).page(cursor);
+    } catch (error) {
+      throw toApiError(error);
+    }
+  }
+}
+
+/** Steps to parse one character of a parameter. */
+const PARAMETER_STEPS = 2;
+
+/** @throws HoldfastError `HF_BAD_REQUEST` when a change would select its rows from an old state, and so miss some. */
+function checkReadsLatest({ consistency = Consistency.strong, revision = 0 }: StatementRequest): void {
+  if (consistency === Consistency.strong && revision === 0) return;
+  const detail =
+    'UPDATE and DELETE work on the latest state: they take no revision, and no consistency but strong';
+  throw new HoldfastError('HF_BAD_REQUEST', { detail });
+}
+
+/** Converts errors of the query library to those of the API. */
+function toApiError(error: unknown): unknown {
+  if (error instanceof QueryError) return new HoldfastError('HF_QUERY_INVALID', { detail: error.message });
+  if (error instanceof QueryRequestError)
+    return new HoldfastError('HF_BAD_REQUEST', { detail: error.message });
+  if (error instanceof CostError) return new HoldfastError('HF_QUERY_TOO_LARGE', { detail: error.message });
+  if (!(error instanceof HoldfastError) || error.code !== 'HF_KEYSPACE_NOT_FOUND') return error;
+  return new HoldfastError(error.code, {
+    detail: 'the keyspace that the statement names does not exist',
+    cause: error,
+  });
+}
+
+/** One page of one statement. */
+class StatementRun {
+  readonly #transport: Transport;
+  readonly #clock: Clock;
+  readonly #turns: Pacer;
+  readonly #memory: GroupMemory;
+  readonly #request: StatementRequest;
+  readonly #planned: PlannedStatement;
+  readonly #nowMs: number;
+  readonly #rows: GrantedRows;
+  readonly #endsAtMs: number;
+  /** The id of the keyspace that the statement reads; 0 until the first response. */
+  #keyspaceId = 0;
+
+  constructor(
+    transport: Transport,
+    clock: Clock,
+    turns: Pacer,
+    memory: GroupMemory,
+    request: StatementRequest,
+    planned: PlannedStatement,
+    nowMs: number,
+    rows: GrantedRows,
+  ) {
+    this.#transport = transport;
+    this.#clock = clock;
+    this.#turns = turns;
+    this.#memory = memory;
+    this.#request = request;
+    this.#planned = planned;
+    this.#nowMs = nowMs;
+    this.#rows = rows;
+    this.#endsAtMs = clock.monotonicMs() + (request.deadlineMs ?? transport.deadlineMs);
+  }
+
+  async page(cursor: StatementCursor | undefined): Promise<StatementPage> {
+    const { explain, kind } = this.#planned;
+    if (explain === 'plan') return this.#explain();
+    if (explain === 'analyze' && kind !== 'select') {
+      const detail = 'EXPLAIN ANALYZE runs a SELECT only; EXPLAIN shows the plan of a change';
+      throw new HoldfastError('HF_QUERY_INVALID', { detail });
+    }
+    if (kind !== 'select') checkReadsLatest(this.#request);
+    const { rowsMax, isStreamed = false } = this.#request;
+    const pageRows =
+      rowsMax === undefined && isStreamed && kind === 'select'
+        ? STREAMED_ROWS_MAX
+        : Math.min(rowsMax ?? STATEMENT_ROWS_MAX, STATEMENT_ROWS_MAX);
+    this.#keyspaceId = cursor?.keyspaceId ?? 0;
+    const found = await this.#find(cursor, pageRows);
+    const { position, ...page } = found;
+    const next =
+      position === undefined
+        ? {}
+        : {
+            cursor: encodeStatementCursor(this.#request, {
+              ...position,
+              nowMs: this.#nowMs,
+              keyspaceId: this.#keyspaceId,
+            }),
+          };
+    if (kind === 'select') return { ...page, ...next };
+    const record = this.#record();
+    const completed = await record?.begin(this.#keyspaceId);
+    if (completed !== undefined) return { ...completed, rows: [], reads: page.reads };
+    const { changes, isComplete } = await changePage(
+      {
+        transport: this.#transport,
+        clock: this.#clock,
+        pacing: this.#turns,
+        request: this.#request,
+        record,
+        planned: this.#planned,
+        keyspace: this.#rows.keyspace,
+        keyspaceId: this.#keyspaceId,
+        writable: this.#rows.writable,
+        endsAtMs: this.#endsAtMs,
+        // A weak read could return the version that has just failed the condition of the write.
+        again: async (key) =>
+          (await this.#select([spanOfKey(key)], Consistency.strong).page(undefined, 1, 0)).rows[0],
+      },
+      page.rows,
+    );
+    const result = { revision: page.revision, changes, ...next };
+    if (isComplete) await record?.complete(this.#keyspaceId, result);
+    return { ...result, rows: [], reads: page.reads };
+  }
+
+  #record(): StatementRecord | undefined {
+    const { idempotencyKey } = this.#request;
+    const leftMs = (): number => Math.max(1, this.#endsAtMs - this.#clock.monotonicMs());
+    return (
+      idempotencyKey &&
+      new StatementRecord(this.#transport, this.#request, idempotencyKey, this.#rows, leftMs)
+    );
+  }
+
+  async #find(cursor: StatementCursor | undefined, pageRows: number): Promise<SelectPage> {
+    const refusal = revisionRefusal(this.#request);
+    if (refusal !== undefined) throw refusal;
+    const { revision = 0, consistency } = this.#request;
+    // A change must not take a weak default from its keyspace.
+    const level = this.#planned.kind === 'select' ? consistency : Consistency.strong;
+    const run = this.#select(this.#rows.keys, level);
+    try {
+      return await run.page(cursor, pageRows, revision);
+    } catch (error) {
+      const isCompacted = error instanceof HoldfastError && error.code === 'HF_COMPACTED';
+      if (!isCompacted || cursor === undefined || revision !== 0 || this.#planned.kind === 'select')
+        throw error;
+      // A change proceeds in key order, so it has not touched the rows after its cursor. It can finish at a later revision.
+      return run.page({ ...cursor, revision: 0 }, pageRows, 0);
+    }
+  }
+
+  #select(keys: readonly KeyInterval[] | undefined, consistency: Consistency | undefined): SelectRun {
+    const { plan, explain } = this.#planned;
+    const { text, parameters } = this.#request;
+    const asking = {
+      transport: this.#transport,
+      statement: { text, parameters, nowMs: this.#nowMs, keys },
+      keyspace: this.#rows.keyspace,
+      explain: explain === 'analyze',
+      firstPages: new Map<number, Uint8Array>(),
+      answered: ({ keyspaceId = 0 }: OpResult): void => {
+        this.#keyspaceId ||= keyspaceId;
+        if (keyspaceId !== this.#keyspaceId) throw new HoldfastError('HF_KEYSPACE_NOT_FOUND');
+      },
+    };
+    return new SelectRun(
+      asking,
+      (revision) => ({ ...this.#readAt(revision), consistency }),
+      plan,
+      this.#turns,
+      this.#memory,
+    );
+  }
+
+  /** The plan of each range that can have matching rows. */
+  async #explain(): Promise<StatementPage> {
+    const { text, parameters } = this.#request;
+    const { keyspace } = this.#rows;
+    const value = encodeQueryRequest({
+      kind: 'plan',
+      text,
+      parameters,
+      nowMs: this.#nowMs,
+      keys: this.#rows.keys,
+    });
+    const from: PlanStep[] = [];
+    let revision = (this.#request.revision ?? 0) as Revision;
+    const { start, end: endKey } = spanOfResult(this.#planned.plan, this.#rows.keys);
+    for (let key: Uint8Array | undefined = start; key !== undefined;) {
+      const question = { kind: OpKind.query, keyspace, key, endKey, value, ...this.#readAt(revision) };
+      const result: OpResult = await execute(this.#transport, question, asIs, undefined);
+      ({ revision } = result);
+      const plan = JSON.parse(decodeUtf8(result.value) ?? '{}') as PlanStep;
+      from.push({ step: `range ${from.length + 1}`, from: [plan] });
+      key = result.resumeKey === undefined ? undefined : copyBytes(result.resumeKey);
+    }
+    return { rows: [], revision, plan: { step: 'merge', from } };
+  }
+
+  readonly #readAt: ReadAt = (revision) => {
+    const { consistency, maxStalenessMs, minRevision, tenant, repeatedSince } = this.#request;
+    return {
+      repeatedSince,
+      keyspaceId: this.#keyspaceId,
+      consistency,
+      ...(revision === 0 ? { maxStalenessMs, minRevision, pinned: true } : { revision }),
+      deadlineMs: Math.max(1, this.#endsAtMs - this.#clock.monotonicMs()),
+      tenant,
+    };
+  };
+}
+
+/** @throws HoldfastError HF_QUERY_INVALID, QueryError, CostError */
+function planRequest(
+  { text, parameters }: StatementRequest,
+  nowMs: number,
+  pacing: Pacing,
+): PlannedStatement {
+  if (text.length > QUERY_CHARS_MAX || parameters.length > PARAMETERS_MAX) {
+    const detail = `a statement has at most ${QUERY_CHARS_MAX} characters and ${PARAMETERS_MAX} parameters`;
+    throw new HoldfastError('HF_QUERY_INVALID', { detail });
+  }
+  pacing.charge(parameters.reduce((sum, { length }) => sum + length, TEXT_STEPS * text.length));
+  try {
+    const planned = planStatement(text, parseBindings({ parameters, nowMs }));
+    pacing.charge(planned.plan.steps);
+    const { unusedParameter: unused } = planned;
+    if (unused !== undefined) {
+      const detail = `the statement does not use the parameter $${unused}; inside quotes or a comment, $${unused} is only text`;
+      throw new HoldfastError('HF_QUERY_INVALID', { detail });
+    }
+    return planned;
+  } catch (error) {
+    if (error instanceof CostError) pacing.charge(STEPS_MAX);
+    throw error;
+  }
+}

@@ -1,0 +1,134 @@
+import { copyBytes, type KeyInterval } from '@holdfast/io';
+import { asIs, execute, type Operation, type OpResult, type Transport } from '@holdfast/transport';
+import { HoldfastError, OpKind } from '@holdfast/wire';
+import { decodePageAnswer, type PageAnswer } from '../message/page-response.ts';
+import { encodeQueryRequest, QueryRequestError, type SentStatement } from '../message/query-request.ts';
+import type { Place, PlacePage, PlaceRequest } from '../execute/gather.ts';
+
+/** Common parameters of all requests of one statement. */
+export interface Asking {
+  readonly transport: Transport;
+  readonly statement: SentStatement;
+  readonly explain: boolean;
+  readonly keyspace: Operation['keyspace'];
+  /** Encoded requests for first pages, by their number of rows: all ranges get the same. */
+  readonly firstPages: Map<number, Uint8Array>;
+  /** Read options with the remaining time as the deadline. */
+  options(): Pick<
+    Operation,
+    | 'keyspaceId'
+    | 'consistency'
+    | 'maxStalenessMs'
+    | 'minRevision'
+    | 'revision'
+    | 'pinned'
+    | 'deadlineMs'
+    | 'tenant'
+  >;
+  /** Receives every response. @throws HoldfastError when it is from another keyspace than the earlier ones */
+  answered(result: OpResult): void;
+}
+
+export interface PlaceAnswer extends PageAnswer {
+  readonly revision: OpResult['revision'];
+  /** Start of the next range; undefined: this range contains the rest of the interval. */
+  readonly next: Uint8Array | undefined;
+}
+
+/** Requests a page from the range in which `[start, end)` begins. */
+export async function requestPage(
+  asking: Asking,
+  { start, end }: KeyInterval,
+  request: PlaceRequest,
+): Promise<PlaceAnswer> {
+  const { transport, keyspace } = asking;
+  const value = encodePageRequest(asking, request);
+  const operation = { kind: OpKind.query, keyspace, key: start, endKey: end, value, ...asking.options() };
+  const result = await execute(transport, operation, asIs, undefined);
+  asking.answered(result);
+  const { revision, resumeKey } = result;
+  try {
+    const next = resumeKey === undefined ? undefined : copyBytes(resumeKey);
+    return { ...decodePageAnswer(result.value), revision, next };
+  } catch (error) {
+    if (!(error instanceof QueryRequestError)) throw error;
+    throw new HoldfastError('HF_INTERNAL', { detail: `response of a range: ${error.message}`, cause: error });
+  }
+}
+
+function encodePageRequest({ statement, explain, firstPages }: Asking, request: PlaceRequest): Uint8Array {
+  const isFirst = request.after === undefined && request.resume === undefined;
+  const known = isFirst ? firstPages.get(request.rowsMax) : undefined;
+  if (known !== undefined) return known;
+  const value = encodeQueryRequest({ kind: 'page', ...statement, ...request, explain });
+  if (isFirst) firstPages.set(request.rowsMax, value);
+  return value;
+}
+
+/** Resolves with undefined when the range has to be asked by itself. */
+type SendCombined = (request: PlaceRequest) => Promise<PlaceAnswer | undefined>;
+
+/** Observes the places of one page of a statement. */
+export interface PlaceLog {
+  /** The rows of a place are due from this request on. */
+  asks(request: PlaceRequest): void;
+  answered(place: RangeSource, answer: PageAnswer): void;
+}
+
+/**
+ * The rows of a statement in an interval of keys. Every request names the interval, and the range answers for no other keys. If
+ * it ends inside the interval, this place shrinks to the part that was answered, and returns the remainder as another place. So
+ * each key belongs to exactly one place, however the ranges change.
+ */
+export class RangeSource implements Place {
+  readonly #asking: Asking;
+  readonly #log: PlaceLog;
+  #span: KeyInterval;
+  #first: PlaceAnswer | Promise<PlaceAnswer> | undefined;
+  #sendCombined: SendCombined | undefined;
+
+  /**
+   * @param first the first page, if it was loaded already
+   * @param askJointly asks for the first page together with other ranges
+   */
+  constructor(
+    asking: Asking,
+    span: KeyInterval,
+    log: PlaceLog,
+    { first, sendCombined }: { readonly first?: PlaceAnswer; readonly sendCombined?: SendCombined } = {},
+  ) {
+    this.#asking = asking;
+    this.#span = span;
+    this.#log = log;
+    this.#first = first;
+    this.#sendCombined = sendCombined;
+  }
+
+  get start(): Uint8Array {
+    return this.#span.start;
+  }
+
+  prepare(request: PlaceRequest): void {
+    if (this.#first !== undefined) return;
+    this.#first = this.#ask(request);
+    // Handled when the page is due, if it ever is.
+    this.#first.catch(() => undefined);
+  }
+
+  async page(request: PlaceRequest): Promise<PlacePage> {
+    this.#log.asks(request);
+    const answer = await (this.#first ?? this.#ask(request));
+    this.#first = undefined;
+    this.#sendCombined = undefined;
+    this.#log.answered(this, answer);
+    const { next } = answer;
+    if (next === undefined) return answer;
+    const { start, end } = this.#span;
+    this.#span = { start, end: next };
+    return { ...answer, remainder: new RangeSource(this.#asking, { start: next, end }, this.#log) };
+  }
+
+  async #ask(request: PlaceRequest): Promise<PlaceAnswer> {
+    return (await this.#sendCombined?.(request)) ?? requestPage(this.#asking, this.#span, request);
+  }
+}

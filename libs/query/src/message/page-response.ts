@@ -1,0 +1,72 @@
+import { concatBytes, decodeUtf8, loadU32, storeU32, utf8 } from '@holdfast/io';
+import type { PartialGroup } from '../execute/groups.ts';
+import type { Page, ResumePoint } from '../execute/page.ts';
+import type { ResultRow } from '../execute/top-rows.ts';
+import type { PlanStep } from '../plan/explain.ts';
+import { jsonOfResume, parseObject, QueryRequestError, parseResume } from './query-request.ts';
+
+/** The cost of a page. */
+export interface PageCost {
+  readonly entries: number;
+  readonly rows: number;
+  readonly bytes: number;
+  /** Duration of the request on the node, in milliseconds. */
+  readonly ms: number;
+}
+
+/** A page in its transport form. */
+export interface PageAnswer extends Omit<Page, 'work'> {
+  readonly cost: PageCost;
+  /** Only if requested. */
+  readonly plan: PlanStep | undefined;
+}
+
+const NUMBER_BYTES = 4;
+
+/**
+ * ```
+ * u32 head bytes | head: JSON | for each row: u32 order bytes | u32 text bytes | order | text
+ * ```
+ */
+export function encodePageAnswer({ rows, resume, ...head }: PageAnswer): Uint8Array {
+  const text = utf8(JSON.stringify({ ...head, resume: jsonOfResume(resume) }));
+  const parts: Uint8Array[] = [numbers(text.length), text];
+  for (const row of rows) {
+    const json = utf8(row.text);
+    parts.push(numbers(row.order.length, json.length), row.order, json);
+  }
+  return concatBytes(parts);
+}
+
+function numbers(...values: readonly number[]): Uint8Array {
+  const bytes = new Uint8Array(values.length * NUMBER_BYTES);
+  for (const [i, value] of values.entries()) storeU32(bytes, i * NUMBER_BYTES, value);
+  return bytes;
+}
+
+interface HeadJson {
+  readonly groups: readonly PartialGroup[];
+  readonly resume?: unknown;
+  readonly isSorted: boolean;
+  readonly cost: PageCost;
+  readonly plan?: PlanStep;
+}
+
+/** @throws QuestionError for invalid bytes */
+export function decodePageAnswer(bytes: Uint8Array): PageAnswer {
+  if (bytes.length < NUMBER_BYTES) throw new QueryRequestError('a page has a head');
+  let at = NUMBER_BYTES + loadU32(bytes, 0);
+  const head = parseObject(decodeUtf8(bytes.subarray(NUMBER_BYTES, at))) as unknown as HeadJson;
+  const rows: ResultRow[] = [];
+  while (at < bytes.length) {
+    const orderAt = at + 2 * NUMBER_BYTES;
+    const textAt = orderAt + loadU32(bytes, at);
+    const end = textAt + loadU32(bytes, at + NUMBER_BYTES);
+    if (end > bytes.length) throw new QueryRequestError('a row is cut off');
+    rows.push({ order: bytes.slice(orderAt, textAt), text: decodeUtf8(bytes.subarray(textAt, end)) ?? '{}' });
+    at = end;
+  }
+  const { groups, isSorted, cost, plan } = head;
+  const resume: ResumePoint | undefined = head.resume === undefined ? undefined : parseResume(head.resume);
+  return { rows, groups, isSorted, resume, cost, plan };
+}

@@ -1,0 +1,254 @@
+import { QUERY_CHARS_MAX } from '../language/token-stream.ts';
+import { findJsonProblem } from '@holdfast/index';
+import { decodeUtf8, encodeUtf8, type KeyInterval, keyText, utf8 } from '@holdfast/io';
+import type { ResumePoint } from '../execute/page.ts';
+import { valueOfJson } from '../value/value.ts';
+import type { Bindings } from '../language/expression-parser.ts';
+
+/** A statement as it is sent to the ranges. */
+export interface SentStatement {
+  readonly text: string;
+  /** JSON texts. */
+  readonly parameters: readonly string[];
+  /** The time for all time functions, equal for all ranges: milliseconds since 1970. */
+  readonly nowMs: number;
+  /** Only rows with these keys exist for the statement; undefined = all. */
+  readonly keys: readonly KeyInterval[] | undefined;
+}
+
+/** A range, and the keys that it has to answer for. An empty end is that of the keyspace. */
+export interface RequestedRange extends KeyInterval {
+  readonly range: number;
+}
+
+/** Most ranges of one question. */
+export const JOINT_RANGES_MAX = 1024;
+
+/** A request about the rows of a keyspace. JSON on the wire; byte strings have one character per byte. */
+export type QueryRequest =
+  | (SentStatement & {
+      readonly kind: 'page';
+      /** See `PageRequest`. */
+      readonly after: Uint8Array | undefined;
+      readonly resume: ResumePoint | undefined;
+      readonly rowsMax: number;
+      /** Include the plan in the response. */
+      readonly explain: boolean;
+    })
+  /** Returns the first pages of several ranges with the same leader: see `encodeJointAnswer`. */
+  | (SentStatement & {
+      readonly kind: 'pages';
+      readonly after: Uint8Array | undefined;
+      readonly rowsMax: number;
+      readonly ranges: readonly RequestedRange[];
+      /** The node chooses the revision, and reads only ranges that can be read by an index: see `JointAnswer`. */
+      readonly isFirst: boolean;
+    })
+  /** Returns the access path of a statement. */
+  | (SentStatement & { readonly kind: 'plan' })
+  /** Returns the indexes and their progress. */
+  | { readonly kind: 'indexes' }
+  /** Compares an index with the rows from this key on. */
+  | { readonly kind: 'verify'; readonly index: number; readonly from: Uint8Array }
+  /** Returns the values that rows have in a unique index, from this key on. */
+  | { readonly kind: 'claims'; readonly index: number; readonly from: Uint8Array }
+  /** Returns a checksum of the rows from the key of the request on, for comparison with other replicas. */
+  | { readonly kind: 'digest' }
+  /** Compacts the files with the rows, unless a compaction with this name has begun. Returns whether it has ended. */
+  | { readonly kind: 'compact'; readonly name: string }
+  /** For replicas of leaderless keyspaces: returns a `ReplicaReport`. */
+  | { readonly kind: 'replica' }
+  /** Likewise: compares all versions with the other replicas. Returns how many some replica lacked. */
+  | { readonly kind: 'repair' };
+
+/** Maximum number of parameters of a statement. */
+export const PARAMETERS_MAX = 1024;
+const SPANS_MAX = 4096;
+/** Longest name of a compaction. */
+const NAME_CHARS_MAX = 128;
+
+/** Bytes that are not a valid question. */
+export class QueryRequestError extends Error {
+  override readonly name = 'QuestionError';
+}
+
+export function encodeQueryRequest(question: QueryRequest): Uint8Array {
+  return utf8(JSON.stringify(requestToJson(question)));
+}
+
+const JOINT_HEAD = utf8('{"kind":"pages"');
+
+/** Whether an encoded question is for several ranges. */
+export function isMultiRangeRequest(bytes: Uint8Array): boolean {
+  return JOINT_HEAD.every((byte, i) => bytes[i] === byte);
+}
+
+/** Converts byte strings to text. Hand-written, because a callback for each member costs more than all the rest. */
+function requestToJson(question: QueryRequest): object {
+  switch (question.kind) {
+    case 'verify':
+    case 'claims':
+      return { ...question, from: keyText(question.from) };
+    case 'plan':
+      return { ...question, keys: question.keys?.map(jsonOfSpan) };
+    case 'pages': {
+      const { keys, after, rowsMax, ranges } = question;
+      return {
+        ...question,
+        keys: keys?.map(jsonOfSpan),
+        after: after === undefined ? undefined : keyText(after),
+        rowsMax: rowsMax === Number.POSITIVE_INFINITY ? undefined : rowsMax,
+        ranges: ranges.map(({ range, start, end }) => [range, keyText(start), keyText(end)]),
+      };
+    }
+    case 'page': {
+      const { keys, after, resume, rowsMax } = question;
+      return {
+        ...question,
+        keys: keys?.map(jsonOfSpan),
+        after: after === undefined ? undefined : keyText(after),
+        resume: jsonOfResume(resume),
+        rowsMax: rowsMax === Number.POSITIVE_INFINITY ? undefined : rowsMax,
+      };
+    }
+    default:
+      return question;
+  }
+}
+
+function jsonOfSpan({ start, end }: KeyInterval): object {
+  return { start: keyText(start), end: keyText(end) };
+}
+
+export function jsonOfResume(resume: ResumePoint | undefined): object | undefined {
+  if (resume === undefined) return undefined;
+  const { access, position } = resume;
+  return { access, position: { ...position, key: keyText(position.key) } };
+}
+
+/** @throws QuestionError for invalid bytes; nothing from a connection is trusted */
+export function decodeQueryRequest(bytes: Uint8Array): QueryRequest {
+  const json = parseObject(decodeUtf8(bytes));
+  switch (json['kind']) {
+    case 'indexes':
+      return { kind: 'indexes' };
+    case 'digest':
+      return { kind: 'digest' };
+    case 'replica':
+      return { kind: 'replica' };
+    case 'repair':
+      return { kind: 'repair' };
+    case 'compact':
+      return { kind: 'compact', name: parseText(json['name']).slice(0, NAME_CHARS_MAX) };
+    case 'verify':
+      return { kind: 'verify', index: parseNumber(json['index']), from: parseBytes(json['from']) };
+    case 'claims':
+      return { kind: 'claims', index: parseNumber(json['index']), from: parseBytes(json['from']) };
+    case 'plan':
+      return { kind: 'plan', ...parseStatement(json) };
+    case 'pages':
+      return {
+        kind: 'pages',
+        ...parseStatement(json),
+        after: json['after'] === undefined ? undefined : parseBytes(json['after']),
+        rowsMax: json['rowsMax'] === undefined ? Number.POSITIVE_INFINITY : parseNumber(json['rowsMax']),
+        ranges: parseList(json['ranges'], JOINT_RANGES_MAX).map((range): RequestedRange => {
+          const [id, start, end] = parseList(range, 3);
+          return { range: parseNumber(id), start: parseBytes(start), end: parseBytes(end) };
+        }),
+        isFirst: json['isFirst'] === true,
+      };
+    case 'page':
+      return {
+        kind: 'page',
+        ...parseStatement(json),
+        after: json['after'] === undefined ? undefined : parseBytes(json['after']),
+        resume: json['resume'] === undefined ? undefined : parseResume(json['resume']),
+        rowsMax: json['rowsMax'] === undefined ? Number.POSITIVE_INFINITY : parseNumber(json['rowsMax']),
+        explain: json['explain'] === true,
+      };
+    default:
+      throw new QueryRequestError('a question of an unknown kind');
+  }
+}
+
+/** The values that the parser needs besides the text. @throws QuestionError for a parameter that could not be stored */
+export function parseBindings({ parameters, nowMs }: Pick<SentStatement, 'parameters' | 'nowMs'>): Bindings {
+  const values = parameters.map((json, i) => {
+    const bytes = encodeUtf8(json);
+    const problem = bytes === undefined ? 'it is not UTF-8' : findJsonProblem(bytes);
+    if (problem !== undefined)
+      throw new QueryRequestError(`the parameter $${i + 1} is not valid JSON: ${problem}`);
+    return valueOfJson(json);
+  });
+  return { parameters: values, nowMs };
+}
+
+type Json = Readonly<Record<string, unknown>>;
+
+function parseStatement({ text, parameters, nowMs, keys }: Json): SentStatement {
+  if (typeof text !== 'string' || text.length > QUERY_CHARS_MAX)
+    throw new QueryRequestError('the statement is too long');
+  return {
+    text,
+    parameters: parseList(parameters, PARAMETERS_MAX).map(parseText),
+    nowMs: parseNumber(nowMs),
+    keys: keys === undefined ? undefined : parseList(keys, SPANS_MAX).map(parseSpan),
+  };
+}
+
+function parseSpan(json: unknown): KeyInterval {
+  const { start, end } = expectObject(json);
+  return { start: parseBytes(start), end: parseBytes(end) };
+}
+
+export function parseResume(json: unknown): ResumePoint {
+  const { access, position } = expectObject(json);
+  const { branch, key } = expectObject(position);
+  return {
+    access: access === undefined ? undefined : parseText(access),
+    position: { branch: parseNumber(branch), key: parseBytes(key) },
+  };
+}
+
+/** @throws QuestionError */
+export function parseObject(text: string | undefined): Json {
+  try {
+    return expectObject(JSON.parse(text ?? ''));
+  } catch {
+    throw new QueryRequestError('not a JSON object');
+  }
+}
+
+function expectObject(value: unknown): Json {
+  if (typeof value !== 'object' || value === null) throw new QueryRequestError('an object was expected');
+  return value as Json;
+}
+
+function parseList(value: unknown, itemsMax: number): readonly unknown[] {
+  if (!Array.isArray(value) || value.length > itemsMax) throw new QueryRequestError('a list was expected');
+  return value;
+}
+
+function parseNumber(value: unknown): number {
+  if (!Number.isSafeInteger(value) || (value as number) < 0)
+    throw new QueryRequestError('a number was expected');
+  return value as number;
+}
+
+function parseText(value: unknown): string {
+  if (typeof value !== 'string') throw new QueryRequestError('a text was expected');
+  return value;
+}
+
+/** The bytes of `keyText`. */
+export function parseBytes(value: unknown): Uint8Array {
+  const text = parseText(value);
+  const bytes = new Uint8Array(text.length);
+  for (let i = 0; i < text.length; i++) {
+    const byte = text.charCodeAt(i);
+    if (byte > 0xff) throw new QueryRequestError('bytes were expected');
+    bytes[i] = byte;
+  }
+  return bytes;
+}

@@ -1,0 +1,133 @@
+import { type NodeId, TransientMap } from '@holdfast/io';
+import {
+  EMPTY_TRANSACTION_MESSAGE,
+  encodeTransactionMessage,
+  type ErrorCode,
+  type Frame,
+  FrameType,
+  readTransactionMessage,
+  TRANSACTION_MESSAGE_VERSION,
+  type TransactionMessage,
+  TransactionMessageKind,
+} from '@holdfast/wire';
+import type { NodeContext } from '../../base/node-context.ts';
+import type { Service } from '../../base/service.ts';
+import type { Peers } from '../../base/peers/peers.ts';
+import type { RangeLocator } from './range-locator.ts';
+
+/** What the leader of a range is asked for. */
+export type RangeRequest = TransactionMessage & {
+  readonly kind: Exclude<TransactionMessageKind, typeof TransactionMessageKind.answer>;
+};
+
+export type RangeAnswer = Pick<TransactionMessage, 'refusal' | 'revision' | 'resolution' | 'content'>;
+
+export type Reply = (answer: RangeAnswer) => void;
+
+/** Executes requests for ranges that this node may lead. */
+export type RangeHandler = (request: RangeRequest, reply: Reply) => void;
+
+/** An answer can take this much longer than the request may, in milliseconds. */
+const GRACE_MS = 200;
+
+interface PendingCall {
+  readonly peer: NodeId;
+  readonly endsAtMs: number;
+  readonly reply: Reply;
+}
+
+/** An answer without content. */
+export function refusal(code: ErrorCode): RangeAnswer {
+  return { ...EMPTY_TRANSACTION_MESSAGE, refusal: code };
+}
+
+/**
+ * Requests to the leaders of other ranges, on this node or another one. Each is sent once and gets exactly one answer:
+ * that of the leader, or a refusal when the connection is lost or no answer arrives in time. Then the request may have
+ * had its effect.
+ */
+export class RangeRpc implements Service {
+  readonly peerFrames = [
+    [FrameType.transactionMessage, (from: NodeId, frame: Frame) => this.#received(from, frame)],
+  ] as const;
+  readonly #context: Pick<NodeContext, 'kernels' | 'clock' | 'random'>;
+  readonly #peers: Pick<Peers, 'sendFrame' | 'getProtocol'>;
+  readonly #locator: RangeLocator;
+  readonly #handler: RangeHandler;
+  readonly #pending = new TransientMap<number, PendingCall>();
+  #lastId: number;
+
+  constructor(
+    context: Pick<NodeContext, 'kernels' | 'clock' | 'random'>,
+    peers: Pick<Peers, 'sendFrame' | 'getProtocol'>,
+    locator: RangeLocator,
+    handler: RangeHandler,
+  ) {
+    this.#context = context;
+    this.#peers = peers;
+    this.#locator = locator;
+    this.#handler = handler;
+    // Random, because answers to requests from before a restart can still arrive.
+    this.#lastId = context.random.nextU32();
+  }
+
+  /** @param reply may be called before this returns */
+  call(request: RangeRequest, reply: Reply): void {
+    const range = this.#locator.locate(request.key);
+    if (range?.replica?.isLeader === true) {
+      this.#handler(request, reply);
+      return;
+    }
+    const leader = range?.leader ?? 0;
+    if (leader === 0 || this.#peers.getProtocol(leader) < TRANSACTION_MESSAGE_VERSION) {
+      reply(refusal('HF_NOT_LEADER'));
+      return;
+    }
+    this.#lastId = (this.#lastId + 1) % 2 ** 32;
+    const id = this.#lastId;
+    const endsAtMs = this.#context.clock.monotonicMs() + request.deadlineMs + GRACE_MS;
+    this.#pending.set(id, { peer: leader, endsAtMs, reply });
+    if (!this.#send(leader, id, request)) this.#end(id, refusal('HF_NOT_LEADER'));
+  }
+
+  tick(): void {
+    const nowMs = this.#context.clock.monotonicMs();
+    for (const [id, { endsAtMs }] of this.#pending) {
+      if (endsAtMs <= nowMs) this.#end(id, refusal('HF_TIMEOUT'));
+    }
+  }
+
+  linkLost(peer: NodeId): void {
+    for (const [id, call] of this.#pending) {
+      if (call.peer === peer) this.#end(id, refusal('HF_CONNECTION_LOST'));
+    }
+  }
+
+  #received(from: NodeId, { requestId, payload }: Frame): void {
+    const message = readTransactionMessage(payload);
+    if (message.kind === TransactionMessageKind.answer) {
+      if (this.#pending.get(requestId)?.peer === from) this.#end(requestId, message);
+      return;
+    }
+    this.#handler(message as RangeRequest, (answer) => {
+      // A lost answer is noticed by the other node.
+      this.#send(from, requestId, {
+        ...EMPTY_TRANSACTION_MESSAGE,
+        ...answer,
+        kind: TransactionMessageKind.answer,
+      });
+    });
+  }
+
+  #send(to: NodeId, id: number, message: TransactionMessage): boolean {
+    const { kernels } = this.#context;
+    return this.#peers.sendFrame(to, (version) => encodeTransactionMessage(kernels, version, id, message));
+  }
+
+  #end(id: number, answer: RangeAnswer): void {
+    const call = this.#pending.get(id);
+    if (call === undefined) return;
+    this.#pending.delete(id);
+    call.reply(answer);
+  }
+}

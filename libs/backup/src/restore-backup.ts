@@ -190,15 +190,18 @@ class RestoreRun {
     const { signal, apiKeys = false } = this.#options;
     const cluster = new ClusterRestore(
       this.#world,
-      { id: this.#id, backup: findLastBackup(this.#chain).id },
+      { id: this.#id, backup: findLastBackup(this.#chain).id, revision: this.#revision },
       signal,
     );
     const system = await this.#system();
-    if (this.#from === undefined) {
+    const isWritten = (await cluster.adoptWritten()) || this.#from?.isWritten === true;
+    if (isWritten && this.#from === undefined)
+      this.#options.onWarning?.('An interrupted restore has written all rows already. It is completed.');
+    if (!isWritten && this.#from === undefined) {
       await cluster.open(this.#chain[this.#chain.length - 1].revision, system);
       await cluster.describe(system);
     }
-    if (this.#from?.isWritten !== true) {
+    if (!isWritten) {
       const records = system.keyspaces.toSorted((a, b) => a.id - b.id);
       for (const record of records) {
         if (record.id < (this.#from?.keyspace ?? 0)) continue;

@@ -9,8 +9,14 @@ export interface RestoreRecord {
   readonly id: string;
   /** The id of the backup. */
   readonly backup: string;
-  /** Whether all rows are written. Until then, keyspaces and indexes cannot be changed, and no backup is made. */
-  readonly isDone: boolean;
+  /** The revision of the restored state. */
+  readonly revision: number;
+  /**
+   * `writing`: another restore can take over, and then clears the cluster. `opening`: all rows are written and some ranges may have
+   * accepted writes of clients, so the restore can only be completed. Until `done`, keyspaces and indexes cannot be changed, and no
+   * backup is made.
+   */
+  readonly state: 'writing' | 'opening' | 'done';
 }
 
 export function encodeRestoreRecord(record: RestoreRecord): Uint8Array {

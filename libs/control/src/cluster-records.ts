@@ -119,10 +119,10 @@ export class ClusterRecords<R> {
 /**
  * A complete restore assigns the ids of keyspaces and indexes, and writes their records again when it is repeated.
  *
- * @throws HoldfastError `HF_CONFLICT` until it has written all rows
+ * @throws HoldfastError `HF_CONFLICT` until it is complete
  */
 export async function checkNotRestoring(transport: Transport, options: CallOptions): Promise<void> {
   const stored = await new ClusterRecords(transport, decodeRestoreRecord).read(CLUSTER_RESTORE_KEY, options);
-  if (stored?.record.isDone === false)
+  if (stored !== undefined && stored.record.state !== 'done')
     throw new HoldfastError('HF_CONFLICT', { detail: 'a backup is being restored into this cluster' });
 }

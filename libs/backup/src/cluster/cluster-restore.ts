@@ -2,7 +2,7 @@ import {
   decodeKeyspaceRecord,
   encodeIndexRecord,
   encodeKeyspaceRecord,
-  encodeRestoreRecord,
+  INDEX_RECORDS,
   indexRecordKey,
   KEYSPACE_CHANGES_KEY,
   KEYSPACE_COUNTER_KEY,
@@ -11,7 +11,15 @@ import {
   SYSTEM_KEYSPACE_ID,
 } from '@holdfast/catalog';
 import { type AbortSignalLike, keepExpiry } from '@holdfast/client';
-import { decodeUtf8, EMPTY_BYTES, equalBytes, type KeyspaceId, type RangeId, utf8 } from '@holdfast/io';
+import {
+  decodeUtf8,
+  EMPTY_BYTES,
+  equalBytes,
+  type KeyInterval,
+  type KeyspaceId,
+  type RangeId,
+  utf8,
+} from '@holdfast/io';
 import {
   Condition,
   encodeRestoreRequest,
@@ -21,13 +29,19 @@ import {
   type RestoreState,
   type RestoreStep,
 } from '@holdfast/wire';
+import { formatMoment } from '../format/moment.ts';
 import type { SystemRow, SystemRows } from '../format/system-rows.ts';
 import { awaitIndexes, backedUpIndexes } from '../restore/restored-indexes.ts';
 import { checkReplicas } from '../restore/staging.ts';
 import type { BackupWorld } from '../task.ts';
 import { dropIdentity } from './identity.ts';
 import { execute, RETRY_TIMEOUT_MS, pause } from './retry.ts';
-import { readRestoreRecord, RESTORE_RECORD } from './restore-record.ts';
+import {
+  readRestoreRecord,
+  replaceRestoreRecord,
+  type StoredRestoreRecord,
+  unlessPreconditionFailed,
+} from './restore-record.ts';
 
 /** Contains the metadata of the cluster, which is not restored. */
 const META_RANGE = 1;
@@ -45,13 +59,31 @@ type Cluster = Pick<BackupWorld, 'client' | 'clock'>;
 export class ClusterRestore {
   readonly #cluster: Cluster;
   readonly #signal: AbortSignalLike | undefined;
-  readonly #restore: Omit<RestoreRecord, 'isDone'>;
+  #restore: Omit<RestoreRecord, 'state'>;
   #checkedAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(cluster: Cluster, restore: Omit<RestoreRecord, 'isDone'>, signal: AbortSignalLike | undefined) {
+  constructor(cluster: Cluster, restore: Omit<RestoreRecord, 'state'>, signal: AbortSignalLike | undefined) {
     this.#restore = restore;
     this.#cluster = cluster;
     this.#signal = signal;
+  }
+
+  /**
+   * Whether an interrupted restore of the same state has written all rows. This one then takes its place, and continues with
+   * {@link close}.
+   *
+   * @throws HoldfastError `HF_CONFLICT` when the rows are those of another backup or moment
+   */
+  async adoptWritten(): Promise<boolean> {
+    const record = await readRestoreRecord(this.#cluster, this.#signal);
+    if (record?.state !== 'opening') return false;
+    const { id, backup, revision } = record;
+    if (backup !== this.#restore.backup || revision !== this.#restore.revision) {
+      const detail = `the restore of ${backup} at ${formatMoment(revision)} has written all rows, and the cluster may have accepted writes since: repeat that restore to complete it, or use a cluster with empty data directories`;
+      throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
+    }
+    this.#restore = { id, backup, revision };
+    return true;
   }
 
   /**
@@ -60,38 +92,46 @@ export class ClusterRestore {
    */
   async open(revision: number, { keyspaces }: SystemRows): Promise<void> {
     for (const keyspace of keyspaces) await checkReplicas(this.#cluster, keyspace);
+    const latest = await readRestoreRecord(this.#cluster, this.#signal);
+    if (latest?.state === 'opening') throw superseded();
+    const earlier = latest?.state === 'writing' ? latest : undefined;
     // Ends an interrupted restore that had not removed anything yet; otherwise without effect. A cluster in use must
     // not reject writes.
     const states = await this.#step('abandon', 0);
     // `cleared`: the cluster was empty when that restore began, and has accepted no other writes since.
     const isOurs = states.includes('cleared');
     if (!isOurs) await this.#checkEmpty();
-    const latest = await readRestoreRecord(this.#cluster, this.#signal);
-    const earlier = latest?.isDone === false ? latest : undefined;
     // Rows from an interrupted restore of the same backup are simply written again.
     if (earlier?.backup !== this.#restore.backup) await this.#checkUnusedIds(keyspaces);
     const { client } = this.#cluster;
     if (!isOurs) await this.#purgeDeleted();
     const ranges = (): string => client.topology?.leaders.map(({ range }) => range).join() ?? '';
-    // Ranges that have begun are neither split nor merged, but one can have been split just before.
-    for (let before = ''; before !== ranges();) {
-      before = ranges();
-      await this.#step('begin', revision);
-      try {
+    try {
+      // Ranges that have begun are neither split nor merged, but one can have been split just before.
+      for (let before = ''; before !== ranges();) {
+        before = ranges();
+        await this.#step('begin', revision);
         // The second check is conclusive, because other writes are rejected now.
         if (!isOurs) await this.#checkEmpty();
-      } catch (error) {
-        await new ClusterRestore(this.#cluster, this.#restore, undefined).#step('abandon', 0);
-        throw error;
       }
+      const record = { ...this.#restore, state: 'writing' } as const;
+      if (!(await replaceRestoreRecord(this.#cluster, latest, record, this.#signal))) throw superseded();
+    } catch (error) {
+      await new ClusterRestore(this.#cluster, this.#restore, undefined).#step('abandon', 0);
+      throw error;
     }
-    await this.#put({
-      key: RESTORE_RECORD.key,
-      value: encodeRestoreRecord({ ...this.#restore, isDone: false }),
-    });
-    // A restore that still runs notices the new record within one interval, and its last blocks must not outlive the clearing.
-    if (earlier !== undefined) await pause(this.#cluster.clock, TAKEOVER_MS);
+    if (earlier !== undefined) {
+      // A restore that still runs notices the new record within one interval, and its last blocks must not outlive the clearing.
+      await pause(this.#cluster.clock, TAKEOVER_MS);
+      // The clearing removes the indexes from the ranges. Another backup can use their ids for other indexes.
+      await this.#deleteRecords(INDEX_RECORDS);
+    }
     await this.#step('clear', 0);
+  }
+
+  async #deleteRecords({ start, end }: KeyInterval): Promise<void> {
+    const deletion = { kind: OpKind.deleteRange, keyspace: SYSTEM, key: start, endKey: end };
+    await execute(this.#cluster, deletion, this.#signal);
   }
 
   /**
@@ -101,9 +141,7 @@ export class ClusterRestore {
    */
   async checkCurrent(): Promise<void> {
     const record = await readRestoreRecord(this.#cluster, this.#signal);
-    if (record?.id === this.#restore.id) return;
-    const detail = 'another restore into this cluster has begun, so this one was abandoned';
-    throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
+    if (record?.id !== this.#restore.id) throw superseded();
   }
 
   /** As {@link checkCurrent}, for blocks of rows, which are too many for a read each. */
@@ -205,8 +243,9 @@ export class ClusterRestore {
    * @returns the revision from which on all data are readable
    */
   async close({ keyspaces, indexes }: SystemRows): Promise<number> {
-    await this.checkCurrent();
     const [cluster, signal] = [this.#cluster, this.#signal];
+    const record = await this.#advance('opening');
+    if (record.state === 'done') return record.writtenAt;
     const all = keyspaces.map(({ id }) => ({ id: id as KeyspaceId, own: backedUpIndexes(indexes, id) }));
     const fenced = all.filter(({ own }) => own.some(({ unique }) => unique));
     const { fences } = cluster.client.keyspaceAdmin;
@@ -217,17 +256,24 @@ export class ClusterRestore {
     await this.#step('end', 0, (revision) => (last = Math.max(last, revision)));
     for (const { name, replication } of keyspaces)
       if (replication !== 'raft') await this.#openLeaderless(name);
-    await this.checkCurrent();
-    await this.#put({
-      key: RESTORE_RECORD.key,
-      value: encodeRestoreRecord({ ...this.#restore, isDone: true }),
-    });
     for (const keyspace of all) {
       await awaitIndexes(cluster, keyspace.id, keyspace.own, signal);
       if (fenced.includes(keyspace)) await fences.change('unfence', keyspace.id, 0, options);
     }
     if (fenced.length > 0) await cluster.client.indexes.settle();
+    await this.#advance('done');
     return last;
+  }
+
+  /** Moves the record to `state`, unless it is there or beyond. @throws as {@link checkCurrent} */
+  async #advance(state: 'opening' | 'done'): Promise<StoredRestoreRecord> {
+    for (;;) {
+      const record = await readRestoreRecord(this.#cluster, this.#signal);
+      if (record?.id !== this.#restore.id) throw superseded();
+      if (record.state === state || record.state === 'done') return record;
+      // Each failed condition means that the record has another id or a later state.
+      await replaceRestoreRecord(this.#cluster, record, { ...this.#restore, state }, this.#signal);
+    }
   }
 
   /** The write is conditional, because the nodes change the record too when they move replicas. */
@@ -306,8 +352,9 @@ export class ClusterRestore {
   }
 }
 
-function unlessPreconditionFailed(error: unknown): void {
-  if (!(error instanceof HoldfastError) || error.code !== 'HF_PRECONDITION_FAILED') throw error;
+function superseded(): HoldfastError {
+  const detail = 'another restore into this cluster has begun, so this one was abandoned';
+  return new HoldfastError('HF_CONFLICT', { detail, retryable: false });
 }
 
 /** Whether a keyspace has no key that begins with `prefix`. */

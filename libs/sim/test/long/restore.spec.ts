@@ -9,7 +9,7 @@ import {
 import { SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
 import { type Client, HoldfastError } from '@holdfast/client';
 import { type KeyspaceId, Prng, utf8 } from '@holdfast/io';
-import { OpKind } from '@holdfast/wire';
+import { OpKind, readRestoreRequest } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
 import { BackupCluster } from '../../testing/backup-cluster.ts';
 import { readRows } from '../../testing/generated-keyspaces.ts';
@@ -74,6 +74,78 @@ describe('a restore into a new cluster', () => {
       }
       await restoring;
       expect(await target.client.indexes.describe('users', 'by-mail')).toMatchObject({ state: 'ready' });
+    });
+  });
+
+  /** Runs a restore whose process ends instead of sending the first operation that `isLast` accepts. */
+  async function interrupt(
+    target: World,
+    backup: string,
+    isLast: (operation: Parameters<Client['execute']>[0]) => boolean,
+  ): Promise<void> {
+    const client = target.connect(2);
+    const execute = client.execute.bind(client);
+    const ended = Promise.withResolvers<void>();
+    Object.defineProperty(client, 'execute', {
+      value: (...[operation, signal]: Parameters<Client['execute']>) =>
+        isLast(operation) ? new Promise(() => ended.resolve()) : execute(operation, signal),
+    });
+    await client.ready();
+    void restoreBackup({ ...target.backups, client, random: new Prng(7) }, { backup });
+    await ended.promise;
+  }
+
+  it('keeps nothing of another backup whose restore was interrupted', async () => {
+    const source = new World();
+    const [older, newer] = await source.run(async () => {
+      const { client } = source;
+      await client.keyspace('default').set('a', { mail: 'a@x', age: 1 });
+      await client.indexes.create('default', 'by-age', ['age']);
+      const first = await createBackup(source.backups);
+      await client.indexes.delete('default', 'by-age');
+      await client.indexes.create('default', 'by-mail', ['mail'], { unique: true });
+      await createUsers(client, 3);
+      return [first.id, (await createBackup(source.backups)).id];
+    });
+    const target = new World(2, source.objects);
+    await target.run(async () => {
+      const { client } = target;
+      await interrupt(target, newer, ({ kind }) => kind === OpKind.restoreRows);
+      await restoreBackup(target.backups, { backup: older });
+      expect(await client.keyspaces.list()).toMatchObject([{ name: 'default' }]);
+      expect(await client.indexes.list('default')).toMatchObject([{ name: 'by-age', state: 'ready' }]);
+      await client.keyspace('default').set('b', { mail: 'a@x' });
+      expect(await client.indexes.verify('default', 'by-age')).toMatchObject({ missing: [], foreign: [] });
+      // These get the ids that the other backup has used.
+      await createUsers(client, 3);
+      await expect(client.keyspace('users').set('x', { mail: '1@x' })).rejects.toThrow('HF_NOT_UNIQUE');
+    });
+  });
+
+  it('is completed, and clears nothing, when it is repeated after some ranges have opened', async () => {
+    const source = new World();
+    const [other, backup] = await source.run(async () => {
+      const first = await createBackup(source.backups);
+      await createUsers(source.client, 10);
+      return [first.id, (await createBackup(source.backups)).id];
+    });
+    const target = new World(2, source.objects);
+    await target.run(async () => {
+      const { client } = target;
+      let ends = 0;
+      const isEnd = (value: Uint8Array | undefined) => readRestoreRequest(value!).step === 'end';
+      await interrupt(
+        target,
+        backup,
+        ({ kind, value }) => kind === OpKind.restoreStep && isEnd(value) && ++ends === 2,
+      );
+      await client.keyspace('default').set('a', 'acknowledged');
+      await expect(client.indexes.delete('users', 'by-mail')).rejects.toThrow('is being restored');
+      await expect(restoreBackup(target.backups, { backup: other })).rejects.toThrow('has written all rows');
+      await restoreBackup(target.backups, { backup });
+      expect(await target.values('default')).toEqual({ a: 'acknowledged' });
+      await client.keyspace('users').set('new', { mail: 'new@x' });
+      await expect(client.keyspace('users').set('x', { mail: '1@x' })).rejects.toThrow('HF_NOT_UNIQUE');
     });
   });
 

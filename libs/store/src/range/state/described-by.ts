@@ -97,8 +97,14 @@ function restoredBy({ step }: RestoreRequest, descriptor: RangeDescriptor): Rang
         : undefined;
     case 'clear':
       if (restoring === undefined) return undefined;
-      // The keyspaces of the backup keep their ids, which deleted keyspaces of this cluster may have had.
-      return { ...descriptor, restoring: 'cleared', closed: ClosedKeyspaces.NONE, fences: undefined };
+      // The keyspaces of the backup keep their ids, which deleted keyspaces of this cluster may have had. So do its indexes.
+      return {
+        ...descriptor,
+        restoring: 'cleared',
+        indexes: [],
+        closed: ClosedKeyspaces.NONE,
+        fences: undefined,
+      };
     case 'abandon':
       return restoring === 'begun' ? { ...descriptor, restoring: undefined } : undefined;
     case 'end':

@@ -76,5 +76,5 @@ export { Slots } from './slots.ts';
 export { decodeUtf8, encodeUtf8, keyText, utf8 } from './text.ts';
 export { TransientMap } from './transient-map.ts';
 export { TransientSet } from './transient-set.ts';
-export { type BackoffRange, equalJitterMs, fullJitterMs } from './backoff.ts';
+export { backoffCeilingMs, type BackoffRange, equalJitterMs, fullJitterMs } from './backoff.ts';
 export { base64, base64Url, fromBase64 } from './base64.ts';

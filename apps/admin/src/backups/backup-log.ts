@@ -1,6 +1,6 @@
 import type { SystemRecords } from '@holdfast/access';
 import { shipLog } from '@holdfast/backup';
-import type { Cancel, Clock } from '@holdfast/io';
+import { backoffCeilingMs, type Cancel, type Clock } from '@holdfast/io';
 import type { Logger, Metric, MetricSource, MetricsText } from '@holdfast/telemetry';
 import { z } from 'zod';
 import type { Backups } from './backups.ts';
@@ -10,8 +10,8 @@ const SHIPPED = 'backup-state/log-shipped';
 /** Another process takes over so long after the owner of the lease has ended. In milliseconds. */
 const LEASE_MS = 15_000;
 const TICK_MS = 3000;
-/** The pause after a failure doubles up to this, because each attempt can begin with a full backup. */
-const RETRY_MS_MAX = 5 * 60_000;
+/** The pause after a failure doubles up to five minutes, because each attempt can begin with a full backup. */
+const RETRY_MS = { base: 1000, cap: 5 * 60_000 };
 
 const shippedSchema = z.object({ shippedMs: z.number() });
 
@@ -83,7 +83,7 @@ export class BackupLog implements MetricSource {
       .world()
       .then((world) => shipLog(world, { signal: abort.signal, onShipped, onWarning }))
       .catch((error: unknown) => {
-        this.#retryAtMs = clock.monotonicMs() + Math.min(RETRY_MS_MAX, 1000 * 2 ** this.#failures++);
+        this.#retryAtMs = clock.monotonicMs() + backoffCeilingMs(RETRY_MS, this.#failures++);
         onWarning(`The log backup has failed and starts again: ${String(error)}`);
       })
       .finally(() => (this.#shipping = undefined));

@@ -1,4 +1,6 @@
+import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { equalJitterMs, Prng } from '@holdfast/io';
 import { ClusterError } from '../cluster-error.ts';
 import type { ClientStore } from '../store/client-store.ts';
 import { type Entry, hasExpired, PUT_MANY_MAX, type WriteFailure } from '../store/store.ts';
@@ -8,7 +10,8 @@ const BATCH_BYTES_MAX = 2 * 1024 * 1024;
 /** Maximum number of concurrent batches. */
 const BATCHES_MAX = 4;
 const TRIES_MAX = 8;
-const BACK_OFF_MS = { first: 50, longest: 2000 } as const;
+const RETRY_MS = { base: 50, cap: 2000 };
+const random = new Prng(randomInt(2 ** 32));
 
 export interface Numbered {
   readonly entry: Entry;
@@ -106,7 +109,7 @@ async function writeBatch(
 ): Promise<number> {
   let left = batch;
   let written = 0;
-  for (let tries = 1, waitMs: number = BACK_OFF_MS.first; ; tries++) {
+  for (let tries = 1; ; tries++) {
     let again: Numbered[] = [];
     // Rows that have expired since are skipped.
     left = left.filter(({ entry }) => !hasExpired(entry));
@@ -129,7 +132,6 @@ async function writeBatch(
     }
     if (again.length === 0) return written;
     left = again;
-    await sleep(waitMs * (0.5 + Math.random() / 2));
-    waitMs = Math.min(BACK_OFF_MS.longest, waitMs * 2);
+    await sleep(equalJitterMs(RETRY_MS, tries - 1, random));
   }
 }

@@ -1,5 +1,5 @@
 import type { AbortSignalLike } from '@holdfast/client';
-import { type Clock, copyBytes, type NodeId } from '@holdfast/io';
+import { backoffCeilingMs, type Clock, copyBytes, type NodeId } from '@holdfast/io';
 import type { Client, Operation, OpResult } from '@holdfast/client';
 import { HoldfastError } from '@holdfast/wire';
 
@@ -7,7 +7,7 @@ import { HoldfastError } from '@holdfast/wire';
 const TRY_MS = 30_000;
 /** How long a task tolerates a cluster that is overloaded or has no leader, in milliseconds. */
 export const RETRY_TIMEOUT_MS = 120_000;
-const PAUSE_MS = { first: 50, longest: 2000 } as const;
+const PAUSE_MS = { base: 50, cap: 2000 };
 
 interface RetryContext {
   readonly client: Client;
@@ -27,7 +27,7 @@ export async function execute(
   nodes: NodeId[] = [],
 ): Promise<OpResult> {
   const sinceMs = clock.monotonicMs();
-  for (let pauseMs: number = PAUSE_MS.first; ; pauseMs = Math.min(PAUSE_MS.longest, 2 * pauseMs)) {
+  for (let attempt = 0; ; attempt++) {
     throwIfAborted(signal);
     try {
       return await client.execute({ deadlineMs: TRY_MS, node: nodes[0], ...operation }, signal);
@@ -43,7 +43,7 @@ export async function execute(
         !(error instanceof HoldfastError) || !error.retryable || error.code === 'HF_CONFLICT';
       if (isHopeless || isOver) throw error;
       nodes.push(...nodes.splice(0, 1));
-      await pause(clock, Math.max(pauseMs, error.retryAfterMs ?? 0));
+      await pause(clock, Math.max(backoffCeilingMs(PAUSE_MS, attempt), error.retryAfterMs ?? 0));
     }
   }
 }

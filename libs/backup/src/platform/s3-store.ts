@@ -11,6 +11,7 @@ import {
 } from '@aws-sdk/client-s3';
 import { Upload } from '@aws-sdk/lib-storage';
 import type { AbortSignalLike } from '@holdfast/client';
+import { backoffCeilingMs } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import {
   isObjectName,
@@ -112,8 +113,7 @@ export class S3Store implements ObjectStore {
           // An error of the service, the end of the object, or an abort: another attempt would not help.
           const isFinal = error instanceof S3ServiceException || at === end || abortSignal.aborted;
           if (isFinal || ++tries === ATTEMPTS_MAX) throw error;
-          const waitMs = Math.min(RESUME_MS.cap, RESUME_MS.base * 2 ** tries);
-          await sleep(waitMs, undefined, { signal: abortSignal });
+          await sleep(backoffCeilingMs(RESUME_MS, tries), undefined, { signal: abortSignal });
         }
       }
     } catch (error) {

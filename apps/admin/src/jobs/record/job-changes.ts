@@ -1,4 +1,4 @@
-import { type Random, randomFraction } from '@holdfast/io';
+import { equalJitterMs, type Random } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import { isOpen, type JobRecord } from './job-record.ts';
 
@@ -62,8 +62,7 @@ export function retryRequested(job: JobRecord, nowMs: number): JobRecord {
 
 /** Jobs that failed together are repeated at different times, because a part of the delay is random. */
 function retryDelayMs(attempts: number, random: Random): number {
-  const ceiling = Math.min(RETRY_MS.cap, RETRY_MS.base * 2 ** (attempts - 1));
-  return Math.round(ceiling * (0.5 + randomFraction(random) / 2));
+  return Math.round(equalJitterMs(RETRY_MS, attempts - 1, random));
 }
 
 /** Whether another attempt would fail in the same way. */

@@ -1,4 +1,4 @@
-import { asError, type Cancel, type NodeId, randomInteger } from '@holdfast/io';
+import { asError, backoffCeilingMs, type Cancel, type NodeId, randomInteger } from '@holdfast/io';
 import type { Message } from '@holdfast/raft';
 import {
   encodeTimePing,
@@ -22,9 +22,8 @@ import type { Services } from '../services.ts';
 
 /** Bytes queued for one peer. Above this, Raft messages are dropped, which Raft tolerates. */
 const PEER_QUEUE_BYTES_MAX = 32 * 1024 * 1024;
-/** The first reconnect is after 20 .. 40 ms; the delay doubles with each failure up to this. */
-const RECONNECT_MS_MAX = 1000;
-const RECONNECT_MS_FIRST = 20;
+/** The longest delay before a reconnect, in milliseconds. It doubles with each failed attempt. */
+const RECONNECT_MS = { base: 20, cap: 1000 };
 /** The pings also compare the clocks, so they are sent on a busy link, too. */
 const LIVENESS: LivenessLimits = { pingEveryMs: 1000, silenceMsMax: 4000 };
 
@@ -198,7 +197,7 @@ export class PeerLink implements Initiator {
     if (wasOpen) this.#context.time.lost(this.peer);
     if (this.#stopped) return;
     this.#failures = wasOpen ? 0 : this.#failures + 1;
-    const ceiling = Math.min(RECONNECT_MS_MAX, RECONNECT_MS_FIRST * 2 ** Math.min(this.#failures, 10));
+    const ceiling = backoffCeilingMs(RECONNECT_MS, this.#failures);
     this.#reconnect = this.#context.clock.schedule(
       randomInteger(this.#context.random, ceiling / 2, ceiling),
       () => this.#connect(),

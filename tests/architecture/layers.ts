@@ -71,7 +71,10 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   // Its `src/platform/` joins the client to Node.
   'libs/client': {
     core: true,
-    imports: libs('io', 'wire', 'catalog', 'index', 'query', 'transport', 'control'),
+    imports: [
+      ...libs('io', 'wire', 'catalog', 'index', 'query', 'transport', 'control'),
+      'eventsource-parser',
+    ],
     nodeUnder: 'src/platform/',
   },
   'libs/adapters': {

@@ -4,7 +4,7 @@ interface Encoder {
   encode(text: string): Uint8Array;
 }
 interface Decoder {
-  decode(bytes: Uint8Array): string;
+  decode(bytes: Uint8Array, options?: { stream: boolean }): string;
 }
 // The only two names of the web platform that the cores use. Every JavaScript runtime has them.
 declare const TextEncoder: { new (): Encoder };
@@ -42,6 +42,12 @@ export function decodeUtf8(bytes: Uint8Array): string | undefined {
   } catch {
     return undefined;
   }
+}
+
+/** Returns a function that decodes the chunks of one stream, which may end inside a character. It throws for invalid UTF-8. */
+export function createUtf8StreamDecoder(): (chunk: Uint8Array) => string {
+  const stream = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+  return (chunk) => stream.decode(chunk, { stream: true });
 }
 
 function isAscii(bytes: Uint8Array): boolean {

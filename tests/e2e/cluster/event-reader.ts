@@ -1,4 +1,5 @@
 import { request } from 'node:http';
+import { createParser } from 'eventsource-parser';
 
 /** One server-sent event. */
 export interface SentEvent {
@@ -17,7 +18,12 @@ export class EventReader {
   lastId = '';
   readonly #cancel: () => void;
   readonly #waiting = new Set<() => void>();
-  #rest = '';
+  readonly #parser = createParser({
+    onEvent: ({ event = 'message', id = this.lastId, data }) => {
+      this.lastId = id;
+      this.events.push({ event, id, data });
+    },
+  });
 
   constructor(url: string, headers: Readonly<Record<string, string>>) {
     const outgoing = request(url, { headers });
@@ -47,7 +53,7 @@ export class EventReader {
     return this.events.filter(({ event }) => ['put', 'delete', 'expire'].includes(event));
   }
 
-  /** Resolves when `holds` does; looked at whenever something has come. */
+  /** Resolves when `holds` does; it is evaluated whenever data has arrived. */
   async until(holds: () => boolean, what: string, timeoutMs = 30_000): Promise<void> {
     const deadline = Date.now() + timeoutMs;
     while (!holds()) {
@@ -69,18 +75,7 @@ export class EventReader {
   }
 
   #read(text: string): void {
-    const blocks = (this.#rest + text).split('\n\n');
-    this.#rest = blocks.pop() ?? '';
-    for (const block of blocks) {
-      let event = 'message';
-      const data: string[] = [];
-      for (const line of block.split('\n')) {
-        if (line.startsWith('event: ')) event = line.slice(7);
-        else if (line.startsWith('id: ')) this.lastId = line.slice(4);
-        else if (line.startsWith('data: ')) data.push(line.slice(6));
-      }
-      if (data.length > 0) this.events.push({ event, id: this.lastId, data: data.join('\n') });
-    }
+    this.#parser.feed(text);
     for (const wake of this.#waiting) wake();
   }
 }

@@ -1,9 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ClusterError } from '../cluster-error.ts';
-import { type HttpConnection, unreachable } from '../http-connection.ts';
+import type { HttpConnection } from '../http-connection.ts';
 import { toEntry, type JsonRow } from '../rows/json-row.ts';
-import { readEvents } from './event-stream.ts';
 
 /** The result of one check. */
 export interface Finding {
@@ -90,9 +89,9 @@ async function* keys(gateway: HttpConnection, plain: string, folder: string): As
 
 async function* tags(gateway: HttpConnection, path: string): AsyncGenerator<Finding> {
   await gateway.request({ method: 'PUT', path, headers: { 'content-type': 'text/plain' }, body: TEXT });
-  const { headers } = await gateway.request({ method: 'GET', path, headers: { 'accept-encoding': 'gzip' } });
-  const { etag } = headers;
-  if (typeof etag !== 'string') {
+  const response = await gateway.request({ method: 'GET', path, headers: { 'accept-encoding': 'gzip' } });
+  const etag = response.header('etag');
+  if (etag === undefined) {
     yield { ok: false, text: 'ETag is removed from responses: use Holdfast-Revision, or do not compress' };
     return;
   }
@@ -129,7 +128,7 @@ async function* watch(
 ): AsyncGenerator<Finding> {
   const from = await gateway.request({ method: 'PUT', path: `${plain}watch`, body: '0' });
   const stop = AbortSignal.timeout(WATCH_MS_MAX + holdMs);
-  const changes = sendPuts(gateway, `${folder}watch`, Number(from.headers['holdfast-revision']) - 1, stop);
+  const changes = sendPuts(gateway, `${folder}watch`, Number(from.header('holdfast-revision')) - 1, stop);
   const delays: number[] = [];
   try {
     await changes.next();
@@ -162,23 +161,15 @@ async function* sendPuts(
   from: number,
   signal: AbortSignal,
 ): AsyncGenerator<void> {
+  const path = `${KEYSPACE}/watch?${prefixQuery(prefix)}`;
+  const request = { method: 'GET', path, headers: { 'last-event-id': String(from) } } as const;
   try {
-    const { body: stream } = await gateway.open({
-      method: 'GET',
-      path: `${KEYSPACE}/watch?${prefixQuery(prefix)}`,
-      headers: { 'last-event-id': String(from) },
-      signal,
-      bodyTimeout: WATCH_SILENCE_MS,
-    });
-    for await (const { type, data } of readEvents(stream)) {
+    for await (const { type, data } of gateway.events(request, WATCH_SILENCE_MS, signal)) {
       if (type === 'end') throw new ClusterError(JSON.parse(data) as Record<string, unknown>);
       if (type === 'put') yield;
     }
-    throw new Error('the response ended');
   } catch (error) {
-    if (signal.aborted) return;
-    if (error instanceof ClusterError) throw error;
-    unreachable(error);
+    if (!signal.aborted) throw error;
   }
 }
 

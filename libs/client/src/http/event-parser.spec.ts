@@ -1,6 +1,6 @@
 import { utf8 } from '@holdfast/io';
 import { describe, expect, it } from 'vitest';
-import { EVENT_BYTES_MAX, EventParser, type ServerEvent } from './event-parser.ts';
+import { EVENT_CHARS_MAX, EventParser, type ServerEvent } from './event-parser.ts';
 
 const STREAM =
   'retry: 1000\n\n:\n\nevent: put\ndata: {"key":"é🦀"}\nid: 7\n\n' +
@@ -25,12 +25,12 @@ describe('EventParser', () => {
     expect([...bytes].flatMap((byte) => parser.push(Uint8Array.of(byte)))).toEqual(EVENTS);
   });
 
-  it('refuses what is not UTF-8, and what has no end', () => {
+  it('rejects invalid UTF-8, and an event that never ends', () => {
     expect(() => new EventParser().push(Uint8Array.of(0x64, 0xff, 0x0a))).toThrow('not UTF-8');
     const piece = new Uint8Array(1024 * 1024).fill(0x61);
     const flood = (parser: EventParser, unit: Uint8Array): number => {
       for (let bytes = 0; ; bytes += unit.length) {
-        if (bytes > 2 * EVENT_BYTES_MAX) return bytes;
+        if (bytes > 2 * EVENT_CHARS_MAX) return bytes;
         try {
           parser.push(unit);
         } catch {
@@ -38,9 +38,9 @@ describe('EventParser', () => {
         }
       }
     };
-    expect(flood(new EventParser(), piece)).toBeLessThanOrEqual(EVENT_BYTES_MAX);
+    expect(flood(new EventParser(), piece)).toBeLessThanOrEqual(EVENT_CHARS_MAX);
     const lines = utf8(`data: ${'a'.repeat(100_000)}\n`);
-    expect(flood(new EventParser(), lines)).toBeLessThanOrEqual(EVENT_BYTES_MAX);
+    expect(flood(new EventParser(), lines)).toBeLessThanOrEqual(EVENT_CHARS_MAX);
     const comments = utf8(':\n\n'.repeat(100_000));
     const parser = new EventParser();
     for (let i = 0; i < 50; i++) expect(parser.push(comments)).toEqual([]);

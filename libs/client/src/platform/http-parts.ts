@@ -3,7 +3,7 @@ import { type Clock, concatBytes } from '@holdfast/io';
 import type { HttpHead } from '../http/http-exchange.ts';
 
 /** Longest wait for a connection to a gateway, in milliseconds. */
-const CONNECT_MS_MAX = 1000;
+export const CONNECT_MS_MAX = 1000;
 
 /** The progress of a request. */
 export interface Connecting {
@@ -12,15 +12,19 @@ export interface Connecting {
 }
 
 /** Cancels a request that does not connect in time. */
-export function connecting(request: ClientRequest, clock: Clock): Connecting {
+export function connecting(
+  request: ClientRequest,
+  clock: Pick<Clock, 'schedule'>,
+  timeoutMs: number,
+): Connecting {
   const state = { sent: false };
   request.on('socket', (socket) => {
     if (!socket.connecting) {
       state.sent = true;
       return;
     }
-    const giveUp = clock.schedule(CONNECT_MS_MAX, () =>
-      request.destroy(new Error(`no connection within ${CONNECT_MS_MAX} ms`)),
+    const giveUp = clock.schedule(timeoutMs, () =>
+      request.destroy(new Error(`no connection within ${timeoutMs} ms`)),
     );
     socket.once('close', giveUp);
     socket.once('connect', () => {

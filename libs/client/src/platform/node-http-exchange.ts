@@ -17,7 +17,7 @@ import type {
   HttpStreamReader,
 } from '../http/http-exchange.ts';
 import type { Traceparent } from '../base/caller-trace.ts';
-import { type Connecting, connecting, toHead, readBody } from './http-parts.ts';
+import { CONNECT_MS_MAX, type Connecting, connecting, toHead, readBody } from './http-parts.ts';
 import { NodeHttpStream } from './http-stream.ts';
 
 /** Most connections to one gateway; further requests wait. */
@@ -34,11 +34,18 @@ export class NodeHttpExchange implements HttpExchange {
   /** Streams do not end, so each has its own connection. */
   readonly #streams: HttpAgent;
   readonly #secure: boolean;
-  readonly #clock: Clock;
+  readonly #clock: Pick<Clock, 'schedule'>;
   readonly #traceparent: Traceparent | undefined;
+  readonly #connectTimeoutMs: number;
 
   /** @param origin only `http:` or `https:`, host and port are used */
-  constructor(origin: URL, clock: Clock, traceparent?: Traceparent) {
+  constructor(
+    origin: URL,
+    clock: Pick<Clock, 'schedule'>,
+    traceparent?: Traceparent,
+    connectTimeoutMs = CONNECT_MS_MAX,
+  ) {
+    this.#connectTimeoutMs = connectTimeoutMs;
     this.#traceparent = traceparent;
     this.#origin = origin;
     this.#clock = clock;
@@ -50,7 +57,7 @@ export class NodeHttpExchange implements HttpExchange {
 
   send(request: HttpRequest, done: Done): HttpSending {
     const outgoing = this.#open(request, this.#pool);
-    const state = connecting(outgoing, this.#clock);
+    const state = connecting(outgoing, this.#clock, this.#connectTimeoutMs);
     const exchange = new Exchange(outgoing, state, request.answerBytesMax ?? ANSWER_BYTES_MAX, done);
     outgoing.end(request.body);
     return Object.assign(() => exchange.cancel(), { isUnsent: () => !state.sent });
@@ -58,7 +65,7 @@ export class NodeHttpExchange implements HttpExchange {
 
   stream(request: HttpRequest, reader: HttpStreamReader): HttpStream {
     const outgoing = this.#open(request, this.#streams);
-    const state = connecting(outgoing, this.#clock);
+    const state = connecting(outgoing, this.#clock, this.#connectTimeoutMs);
     const stream = new NodeHttpStream(outgoing, state, request.answerBytesMax ?? ANSWER_BYTES_MAX, reader);
     outgoing.end(request.body);
     return stream;

@@ -1,4 +1,5 @@
 import { batch, computed, effect, signal } from '@preact/signals';
+import { createParser } from 'eventsource-parser';
 import type {
   ClusterEvent,
   ClusterState,
@@ -9,7 +10,6 @@ import type {
 import { request, RequestError } from '../api/request.ts';
 import { isRefused, key } from '../api/session.ts';
 import { timeQuery } from '../app/address.ts';
-import { EventReader } from './event-reader.ts';
 import { windowLength, slide } from './slide.ts';
 
 const EVENTS_MAX = 500;
@@ -102,7 +102,11 @@ async function follow(query: string, signal: AbortSignal): Promise<void> {
 
 async function read({ body }: Response, signal: AbortSignal): Promise<void> {
   if (body === null) return;
-  const reader = new EventReader();
+  const parser = createParser({
+    onEvent: ({ event = '', data }) => {
+      if (isKnown(event)) TAKE[event](JSON.parse(data) as never);
+    },
+  });
   const pieces = body.pipeThrough(new TextDecoderStream()).getReader();
   for (;;) {
     const { done, value: text = '' } = await pieces.read();
@@ -110,7 +114,7 @@ async function read({ body }: Response, signal: AbortSignal): Promise<void> {
     batch(() => {
       connection.value = 'live';
       isRefused.value = false;
-      for (const { name, data } of reader.push(text)) if (isKnown(name)) TAKE[name](data as never);
+      parser.feed(text);
     });
   }
 }

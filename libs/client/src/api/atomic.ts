@@ -92,8 +92,8 @@ class StepList {
  *   .commit();
  * ```
  *
- * Checks apply to the state before the transaction; each step sees the writes of earlier steps. At most
- * TRANSACTION_STEPS_MAX checks and steps. Can be committed once.
+ * Checks apply to the state before the transaction; each step sees the writes of earlier steps. A transaction has at
+ * most 1,100 checks and steps, and its request and its response have at most 4 MiB each. It can be committed once.
  */
 export class Atomic<T> {
   static {
@@ -119,7 +119,10 @@ export class Atomic<T> {
     return new Atomic(this.#transport, keyspace.requestsFor(this.#transport), this.#draft);
   }
 
-  /** Adds a condition. */
+  /**
+   * Adds a condition on the state before the transaction: `{ revision }`, `{ exists }` or `{ value }`. If any condition
+   * fails, only the steps of {@link otherwise} are executed, and the result has `committed: false`.
+   */
   check(key: Key, wanted: Check<T>): this {
     this.#draft.checkOpen();
     this.#draft.checks.push({
@@ -138,34 +141,73 @@ export class Atomic<T> {
     return { condition: Condition.revisionEquals, revision };
   }
 
+  /**
+   * Adds a step that writes a value. The value is encoded at once, but nothing is sent before {@link commit}. The
+   * result of the step is a {@link Written}.
+   *
+   * ```ts
+   * await sessions.atomic().delete(oldId).set(newId, session, { ttlMs: 30 * 60_000 }).commit();
+   * ```
+   *
+   * @param value Encoded by the codec of the keyspace, to at most 1 MiB.
+   * @param options `ttlMs` is the time to live in milliseconds, and defaults to that of the keyspace. `contentType`
+   *   defaults to that of the codec.
+   * @throws HoldfastError `HF_BAD_REQUEST` if the transaction has already been committed.
+   */
   set(key: Key, value: T, options: Pick<SetOptions, 'ttlMs' | 'contentType'> = {}): this {
     this.#success.set(key, value, options);
     return this;
   }
 
+  /** Adds a step that deletes a key. Its result is a {@link Written}, whose `existed` says whether the key had a value. */
   delete(key: Key): this {
     this.#success.delete(key);
     return this;
   }
 
-  /** See {@link Keyspace.increment}. A value that is not an integer fails the whole transaction. */
+  /**
+   * Adds a step that increments a counter, like {@link Keyspace.increment}. Its result is a {@link Counted}. A value
+   * that is not an integer fails the whole transaction.
+   */
   increment(key: Key, delta = 1, options: Pick<IncrementOptions, 'ttlMs'> = {}): this {
     this.#success.increment(key, delta, options);
     return this;
   }
 
+  /**
+   * Adds a step that reads a key, including the writes of earlier steps. Its result is a {@link StoredItem}, or
+   * undefined if the key does not exist.
+   */
   get(key: Key): this {
     this.#success.get(key);
     return this;
   }
 
-  /** Steps to execute when a check fails: the same kinds as those of the transaction. */
+  /**
+   * Adds steps that are executed instead of the others when a check fails.
+   *
+   * ```ts
+   * const { committed, results } = await locks
+   *   .atomic()
+   *   .check('job', { exists: false })
+   *   .set('job', owner)
+   *   .otherwise((steps) => steps.get('job'))
+   *   .commit();
+   * ```
+   */
   otherwise(steps: (otherwise: AtomicSteps<T>) => unknown): this {
     steps(new AtomicSteps(this.#requests, this.#draft.failure));
     return this;
   }
 
-  /** @throws HoldfastError with its code and outcome. A failed check is a result, not an error. */
+  /**
+   * Sends the transaction. A failed check is a result with `committed: false`, not an error.
+   *
+   * @returns Whether all checks have held, the revision of the writes, and one result for each executed step.
+   * @throws HoldfastError `HF_BAD_REQUEST` if the transaction is empty or has already been committed,
+   *   `HF_BATCH_TOO_LARGE` above its limits, and the errors of its steps. With the outcome `unknown`, either all writes
+   *   were applied or none.
+   */
   async commit(options: CallOptions & Pick<WriteCallOptions, 'idempotencyKey'> = {}): Promise<AtomicResult> {
     const draft = this.#draft;
     draft.checkOpen();

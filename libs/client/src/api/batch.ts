@@ -36,7 +36,9 @@ interface Entry {
  *
  * Each operation is executed separately: this saves round trips, but is not a transaction. Operations on the same key
  * are executed in the order in which they were added, all others concurrently. Each instance can be sent once. Deadline
- * and signal are those of `send`.
+ * and signal are those of `send`. A batch has at most 65,536 operations; adding another throws `HF_BATCH_TOO_LARGE`.
+ *
+ * @typeParam R The tuple of results, which grows with each added operation.
  */
 export class Batch<R extends readonly unknown[] = []> {
   static {
@@ -52,10 +54,12 @@ export class Batch<R extends readonly unknown[] = []> {
     this.#transport = transport;
   }
 
+  /** The number of operations that have been added. */
   get length(): number {
     return this.#entries.length;
   }
 
+  /** Adds a read, like {@link Keyspace.get}. Its result is an {@link Item}, or undefined if the key does not exist. */
   get<T>(
     keyspace: Keyspace<T>,
     key: Key,
@@ -65,6 +69,10 @@ export class Batch<R extends readonly unknown[] = []> {
     return this.#add({ operation: get(keyBytes(key), options, options.revision), map: item });
   }
 
+  /**
+   * Adds a write, with the options and limits of {@link Keyspace.set}. The value is encoded at once. Its result is a
+   * {@link Written}.
+   */
   set<T>(
     keyspace: Keyspace<T>,
     key: Key,
@@ -76,11 +84,13 @@ export class Batch<R extends readonly unknown[] = []> {
     return this.#add({ operation: set(keyBytes(key), value, options), map });
   }
 
+  /** Adds a deletion, like {@link Keyspace.delete}. Its result is a {@link Written}. */
   delete<T>(keyspace: Keyspace<T>, key: Key, options: PerCall<DeleteOptions> = {}): Batch<[...R, Written]> {
     const requests = keyspace.requestsFor(this.#transport);
     return this.#add({ operation: requests.delete(keyBytes(key), options), map: requests.written });
   }
 
+  /** Adds an increment of a counter, like {@link Keyspace.increment}. Its result is a {@link Counted}. */
   increment<T>(
     keyspace: Keyspace<T>,
     key: Key,
@@ -91,6 +101,10 @@ export class Batch<R extends readonly unknown[] = []> {
     return this.#add({ operation: increment(keyBytes(key), delta, options), map: counted });
   }
 
+  /**
+   * Adds a conditional write, like {@link Keyspace.compareAndSet}. Its result is a {@link SwapResult}; a failed
+   * condition does not fail the batch.
+   */
   compareAndSet<T>(
     keyspace: Keyspace<T>,
     key: Key,
@@ -103,9 +117,13 @@ export class Batch<R extends readonly unknown[] = []> {
   }
 
   /**
-   * Sends all operations. Results are in the order in which the operations were added.
+   * Sends all operations, and waits for all of their results.
    *
-   * @throws BatchError when at least one failed; it has the result of each.
+   * @param options The deadline in milliseconds and the signal, which apply to all operations.
+   * @returns One result for each operation, in the order in which they were added.
+   * @throws BatchError if at least one operation has failed. It has the result or the error of each; successful writes
+   *   are not undone.
+   * @throws HoldfastError `HF_BAD_REQUEST` if the batch has already been sent.
    */
   async send(options: CallOptions = {}): Promise<R> {
     if (this.#sent) throw badRequest('a batch is sent once');

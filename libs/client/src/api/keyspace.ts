@@ -30,8 +30,20 @@ const NO_OPTIONS = {};
 const pair = rule('a pair [key, value]', (entry) => Array.isArray(entry) && entry.length === 2);
 
 /**
- * A keyspace with values of one type. Instances are cheap. All methods throw `HoldfastError`, with a code and an
- * outcome; the outcome is `unknown` for a write that may have been applied.
+ * A keyspace whose values have the type `T`. Get one from {@link Client.keyspace}; instances are cheap.
+ *
+ * ```ts
+ * const users = db.keyspace<{ name: string }>('users');
+ * await users.set('42', { name: 'Ada' });
+ * const ada = await users.get('42');
+ * ```
+ *
+ * A key is a string or bytes, and has 1 to 4,096 bytes. An encoded value has at most 1 MiB. A keyspace can have lower
+ * limits. Calls accept a `deadlineMs` (that of the client by default) and a `signal`.
+ *
+ * Methods fail with a `HoldfastError`, which has a `code` and an `outcome`. The outcome is `unknown` for a write that
+ * may have been applied. Besides the codes that a method lists, expect `HF_BAD_REQUEST` for an invalid argument,
+ * `HF_KEY_INVALID`, `HF_KEY_TOO_LARGE`, `HF_KEYSPACE_NOT_FOUND`, and the codes of an unavailable or overloaded cluster.
  */
 export class Keyspace<T> {
   static {
@@ -53,7 +65,19 @@ export class Keyspace<T> {
     return new Keyspace(this.#transport, this.#requests.with(codec));
   }
 
-  /** Returns the value, or undefined if the key has none. */
+  /**
+   * Reads the value of a key. The read is linearizable, unless `options.consistency` selects a weaker level or the
+   * keyspace is leaderless.
+   *
+   * ```ts
+   * const item = await users.get('42');
+   * if (item !== undefined) console.log(item.value.name, item.revision);
+   * ```
+   *
+   * @returns The decoded value with its revision, content type and expiry, or undefined if the key does not exist or
+   *   has expired.
+   * @throws HoldfastError `HF_COMPACTED` if `options.revision` is older than the retention window.
+   */
   get(key: Key, options: GetOptions = NO_OPTIONS): Promise<Item<T> | undefined> {
     const { get, item } = this.#requests;
     // Not `async`, like `set`: that would add two promises to the most frequent calls.
@@ -74,8 +98,14 @@ export class Keyspace<T> {
   }
 
   /**
-   * Values in the order of `keys`. Each is read separately, so together they are not a snapshot. Throws if one read
-   * fails.
+   * Reads several keys in few round trips. Each key is read separately, so the results are not a snapshot; use
+   * {@link atomic} for that. The call fails if any read fails.
+   *
+   * ```ts
+   * const [ada, grace] = await users.getMany(['42', '43']);
+   * ```
+   *
+   * @returns One result for each key, in the order of `keys`: an item, or undefined if the key does not exist.
    */
   async getMany(keys: Iterable<Key>, options: ReadOptions = NO_OPTIONS): Promise<(Item<T> | undefined)[]> {
     const { get, item } = this.#requests;
@@ -87,6 +117,21 @@ export class Keyspace<T> {
     });
   }
 
+  /**
+   * Writes a value, and replaces the previous value and its expiry. When the promise resolves, the write is on the
+   * disks of a majority, or in a leaderless keyspace on those of as many replicas as its level requires.
+   *
+   * ```ts
+   * const { revision } = await users.set('42', { name: 'Ada' });
+   * await sessions.set(id, session, { ttlMs: 30 * 60_000 });
+   * ```
+   *
+   * For a conditional write, use {@link compareAndSet}.
+   *
+   * @param value Encoded by the codec of the keyspace, to at most 1 MiB.
+   * @returns The revision of the write. `existed` is only reported with `options.returnExisted`.
+   * @throws HoldfastError `HF_VALUE_TOO_LARGE`, or `HF_NOT_UNIQUE` if another row has the same value in a unique index.
+   */
   set(key: Key, value: T, options: SetOptions = NO_OPTIONS): Promise<Written> {
     const { set, written, writtenUnseen } = this.#requests;
     try {
@@ -98,10 +143,15 @@ export class Keyspace<T> {
   }
 
   /**
-   * Writes each entry separately; this is not a transaction. For entries with the same key, the last one wins. Results
-   * are in the order of the entries.
+   * Writes several entries in few round trips. Each entry is written separately, so this is not a transaction. Of
+   * entries with the same key, the last one wins.
    *
-   * @throws BatchWriteError when at least one failed; it has the result of each.
+   * ```ts
+   * await users.setMany([['42', { name: 'Ada' }], ['43', { name: 'Grace' }]]);
+   * ```
+   *
+   * @returns One result for each entry, in the order of `entries`.
+   * @throws BatchWriteError if at least one write has failed. It has the result or the error of every entry.
    */
   async setMany(
     entries: Iterable<readonly [Key, T]>,
@@ -120,7 +170,17 @@ export class Keyspace<T> {
     });
   }
 
-  /** Deletes the key; `existed` is true if it had a value. */
+  /**
+   * Deletes a key. Deleting a key that does not exist is not an error.
+   *
+   * ```ts
+   * const { existed } = await users.delete('42');
+   * await users.delete('43', { ifRevision: grace.revision });
+   * ```
+   *
+   * @returns The revision of the deletion, and in `existed` whether the key had a value.
+   * @throws HoldfastError `HF_PRECONDITION_FAILED` if the key does not have the revision in `options.ifRevision`.
+   */
   async delete(key: Key, options: DeleteOptions = NO_OPTIONS): Promise<Written> {
     const requests = this.#requests;
     return execute(
@@ -131,7 +191,17 @@ export class Keyspace<T> {
     );
   }
 
-  /** Writes if the key has exactly this revision, or no value. A failed condition is a result, not an error. */
+  /**
+   * Writes a value only if the key has exactly the revision `options.ifRevision`, or with `options.ifAbsent` only if it
+   * does not exist. A failed condition is a result, not an error. Limits and errors are those of {@link set}.
+   *
+   * ```ts
+   * const { swapped } = await users.compareAndSet('42', { name: 'Ada L.' }, { ifRevision: ada.revision });
+   * ```
+   *
+   * @returns `swapped: true` with the new revision, or `swapped: false` with the current one, which is 0 if the key
+   *   does not exist.
+   */
   async compareAndSet(key: Key, value: T, options: CompareOptions): Promise<SwapResult> {
     const { compareAndSet, swapped, notSwapped } = this.#requests;
     const operation = compareAndSet(keyBytes(key), value, options);
@@ -145,11 +215,17 @@ export class Keyspace<T> {
   }
 
   /**
-   * Adds to a counter, without reading it first. A counter is a JSON number, an integer in the safe range; a missing
-   * key counts from 0. The first increment sets the expiry of the counter. Not idempotent by itself: after a lost
-   * response, the outcome is `unknown`.
+   * Atomically adds to a counter, which is stored as a JSON integer. A key that does not exist counts from 0, and the
+   * increment that creates the counter sets its expiry. Calling this method again after the outcome `unknown` can count
+   * twice, unless both calls have the same `options.idempotencyKey`.
    *
-   * @throws HoldfastError `HF_VALUE_NOT_INTEGER` when the value is not an integer, or the result leaves the safe range.
+   * ```ts
+   * const { value } = await counters.increment('visits', 1, { ttlMs: 60_000 });
+   * ```
+   *
+   * @param delta A safe integer, which can be negative.
+   * @returns The new value and its revision.
+   * @throws HoldfastError `HF_VALUE_NOT_INTEGER` if the value is not an integer, or the result is not a safe integer.
    */
   async increment(key: Key, delta = 1, options: IncrementOptions = NO_OPTIONS): Promise<Counted> {
     const { increment, counted } = this.#requests;
@@ -173,8 +249,18 @@ export class Keyspace<T> {
   }
 
   /**
-   * Rows in key order (bytes) over all ranges, page by page: `for await (const row of users.scan())`. At every consistency
-   * level, all pages show one revision, which is the `revision` of the result. The loop can be left early.
+   * Iterates over the rows of an interval in the byte order of their keys. Select the interval with `prefix`, `start`
+   * (inclusive) and `end` (exclusive); the default is the whole keyspace. Rows are fetched in pages, of 1,000 by
+   * default, and the loop can be left early.
+   *
+   * ```ts
+   * for await (const { key, value } of users.scan({ prefix: 'eu/', limit: 100 })) console.log(key, value);
+   * ```
+   *
+   * At every consistency level, all pages show one revision, which is the `revision` of the result. The exceptions are
+   * `snapshot: false` and leaderless keyspaces.
+   *
+   * @throws HoldfastError `HF_COMPACTED`, from the loop, if the revision of the scan leaves the retention window.
    */
   scan(options?: ScanCallOptions & { readonly keysOnly?: false }): Scan<T>;
   /** With `keysOnly`, rows have no value. */
@@ -187,7 +273,10 @@ export class Keyspace<T> {
     return scanPages(this.#transport, read, end, options, decodeRow);
   }
 
-  /** Number of keys with a value, in the interval and at the revision of `options`. Reads every key. */
+  /**
+   * Counts the keys in the interval of `options`, at one revision as {@link scan} does. It reads every key, so its cost
+   * grows with the size of the interval.
+   */
   async count(
     options: Omit<ScanCallOptions, 'reverse' | 'keysOnly' | 'pageSize'> = NO_OPTIONS,
   ): Promise<number> {
@@ -210,7 +299,14 @@ export class Keyspace<T> {
     return deletePages(this.#transport, this.name, start, end, options, toConsistency(options));
   }
 
-  /** A transaction on any keys, applied completely or not at all. It can continue in other keyspaces. */
+  /**
+   * Begins a transaction, which is applied completely or not at all. It can include any keys, also of other keyspaces.
+   * Nothing is sent before {@link Atomic.commit}.
+   *
+   * ```ts
+   * const { committed } = await users.atomic().check('42', { exists: false }).set('42', { name: 'Ada' }).commit();
+   * ```
+   */
   atomic(): Atomic<T> {
     return new Atomic(this.#transport, this.#requests);
   }

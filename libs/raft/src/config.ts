@@ -1,7 +1,7 @@
 import { assert, type Buggify, neverBuggify, type NodeId, type RangeId } from '@holdfast/io';
 import type { RaftBuggifyPoint } from './buggify.ts';
 
-/** The hybrid logical clock of the node (D4). Read for every sent message, updated by every received one. */
+/** The hybrid logical clock of the node (ADR 0004). Read for every sent message, updated by every received one. */
 export interface RaftClock {
   /** High-water mark, an integer below 2^53. */
   read(): number;

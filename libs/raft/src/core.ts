@@ -99,7 +99,7 @@ export class RaftCore {
     return this.log.commit >= this.termStart;
   }
 
-  /** Creates all messages with the same shape. The clock is read for each (D4). */
+  /** Creates all messages with the same shape. The clock is read for each (ADR 0004). */
   message(
     kind: MessageKind,
     to: NodeId,

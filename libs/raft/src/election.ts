@@ -176,7 +176,7 @@ export function handlePreVoteRequest(core: RaftCore, message: Message): void {
 }
 
 /**
- * Two nodes lost the same leader at the same time (D9). If both continued, both would vote for themselves, and the
+ * Two nodes lost the same leader at the same time (ADR 0009). If both continued, both would vote for themselves, and the
  * group would wait for a random timeout. So the one with the worse log, or the greater id, gives way. The other one
  * sends its request again, because the first may have arrived while the rival still had a leader.
  */
@@ -187,7 +187,7 @@ function givesWay(core: RaftCore, message: Message): boolean {
 }
 
 /**
- * Evidence that `node` is gone, such as a closed connection (D9). If it led, this node campaigns at once. Peers with
+ * Evidence that `node` is gone, such as a closed connection (ADR 0009). If it led, this node campaigns at once. Peers with
  * the same evidence grant the pre-vote; the others keep the leader, whose next message ends a false alarm. Not with
  * lease reads, where the leader relies on the whole timeout. A node without a vote only allows the others to campaign:
  * it cannot send requests, so nothing would end a false alarm in a sleeping group.

@@ -99,7 +99,7 @@ export interface Message {
    * transfer, which voters must not reject for the sake of the current leader.
    */
   readonly context: number;
-  /** High-water mark of the sender's hybrid logical clock (D4). Opaque to Raft, part of every message. */
+  /** High-water mark of the sender's hybrid logical clock (ADR 0004). Opaque to Raft, part of every message. */
   readonly clock: number;
   readonly entries: readonly Entry[];
   readonly snapshot: SnapshotMeta | undefined;

@@ -313,7 +313,7 @@ describe('the contract with the driver', () => {
   });
 });
 
-describe('evidence that the leader is gone (D9)', () => {
+describe('evidence that the leader is gone', () => {
   test('elects a new leader without a tick, although all nodes notice the loss at once', () => {
     const cluster = new RaftGroup([1, 2, 3, 4, 5]);
     cluster.elect(1);

@@ -156,7 +156,7 @@ export class Raft {
     return campaign(this.#core);
   }
 
-  /** Evidence that `node` is gone: see decision D9. Harmless when it is wrong. */
+  /** Evidence that `node` is gone (ADR 0009). Harmless when it is wrong. */
   leaderUnreachable(node: NodeId): void {
     leaderUnreachable(this.#core, node);
   }

@@ -152,7 +152,7 @@ export class ToyNode {
     this.#planPump();
   }
 
-  /** Reports a closed connection to `peer`, true or false. Raft must handle both (D9). */
+  /** Reports a closed connection to `peer`, true or false. Raft must handle both (ADR 0009). */
   suspect(peer: NodeId): void {
     this.raft.leaderUnreachable(peer);
     this.raft.reportUnreachable(peer);

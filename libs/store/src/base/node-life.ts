@@ -25,7 +25,7 @@ export class NodeLife {
     this.#state = state;
   }
 
-  /** D8: a node that cannot trust its disk or its state stops serving. No effect if it has already ended. */
+  /** A node that cannot trust its disk or its state stops serving (ADR 0008). No effect if it has already ended. */
   fail(error: Error): void {
     if (this.isOver) return;
     this.#state = 'failed';

@@ -113,7 +113,7 @@ export interface NodeObserver {
   noSpaceForSnapshot?(range: RangeId): void;
   /** The wall clock has jumped by this many milliseconds. The time of the node does not follow it. */
   clockJumped?(jumpMs: number): void;
-  /** The node cannot continue because of a disk failure or a violated invariant (D8). It serves nothing after this. */
+  /** The node cannot continue because of a disk failure or a violated invariant (ADR 0008). It serves nothing after this. */
   fatal?(error: Error): void;
 }
 

@@ -23,7 +23,7 @@ export interface Service {
   drain?(drainMs: number): void | Promise<void>;
   /** The node stops. Called in reverse order. */
   stop?(): void | Promise<void>;
-  /** The node has failed (D8): connections end at once. */
+  /** The node has failed (ADR 0008): connections end at once. */
   failed?(error: Error): void;
 
   treeEvent?(event: TreeEvent): void;
@@ -31,7 +31,7 @@ export interface Service {
   disconnected?(session: Session): void;
   /** A connection to a peer is established. Earlier messages to it may be lost. */
   linkOpened?(peer: NodeId): void;
-  /** The last connection from or to a peer has ended, which suggests that its process has, too (D9). */
+  /** The last connection from or to a peer has ended, which suggests that its process has, too (ADR 0009). */
   linkLost?(peer: NodeId): void;
   /** Raft messages to a peer were dropped. */
   messagesDropped?(peer: NodeId): void;

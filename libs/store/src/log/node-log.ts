@@ -56,7 +56,7 @@ interface GroupState {
 }
 
 /**
- * The log of a node (D2): the entries and hard states of all its Raft groups in the order in which they were appended.
+ * The log of a node (ADR 0002): the entries and hard states of all its Raft groups in the order in which they were appended.
  * One sync makes them durable together.
  *
  * Every segment begins with the hard state and base of every group. A segment can therefore be dropped as soon as every

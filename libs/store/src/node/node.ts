@@ -81,7 +81,7 @@ import { TurnLoop } from './turn-loop.ts';
  * over a network. The same code runs on real machines and in the simulator.
  *
  * `open` recovers, `listen` starts serving, `stop` transfers leadership and closes. A disk failure also ends the node
- * (D8).
+ * (ADR 0008).
  *
  * The constructor builds and lists the services of the node, which have all further logic.
  */

@@ -71,7 +71,7 @@ export interface TurnLoopParts {
  * they propose, their messages are sent in one frame per peer, the log writes all new entries with one sync, committed
  * entries are applied, and responses are sent.
  *
- * Messages are sent before the sync, so that followers and leader write in parallel (D2). Messages that confirm
+ * Messages are sent before the sync, so that followers and leader write in parallel (ADR 0002). Messages that confirm
  * durability are in `messagesAfterPersist` and wait for it.
  */
 export class TurnLoop implements TurnOutput<Replica>, Service {

@@ -214,7 +214,7 @@ export class Ranges implements Service {
     this.campaign();
   }
 
-  /** Followers of a leader on that node need not wait for the election timeout (D9). */
+  /** Followers of a leader on that node need not wait for the election timeout (ADR 0009). */
   linkLost(peer: NodeId): void {
     const { state } = this.#context.life;
     if (state !== 'serving' && state !== 'expelled') return;

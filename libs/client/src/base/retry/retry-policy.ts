@@ -31,7 +31,7 @@ const ATTEMPTS: RetryChoice = { kind: 'give-up', reason: 'attempts' };
 const DEADLINE: RetryChoice = { kind: 'give-up', reason: 'deadline' };
 
 /**
- * Whether a repetition can never apply an operation twice (D7): reads, writes that certainly had no effect, and writes
+ * Whether a repetition can never apply an operation twice (ADR 0007): reads, writes that certainly had no effect, and writes
  * with an idempotency key.
  */
 export function isSafeToResend(write: boolean, outcome: Outcome, idempotent: boolean): boolean {

@@ -13,7 +13,7 @@ import { asksKnownRange } from './broadcast-lookup.ts';
 import type { PendingOp } from './pending-op.ts';
 import type { PendingOps } from './pending-ops.ts';
 
-/** What follows a failed attempt: another node at once, another attempt after a delay, or the error (D7). */
+/** What follows a failed attempt: another node at once, another attempt after a delay, or the error (ADR 0007). */
 export class Retries {
   readonly #clock: Clock;
   readonly #random: Random;

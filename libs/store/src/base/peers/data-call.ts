@@ -306,7 +306,7 @@ export class DataCall implements Work, AnsweredCall {
 
   /**
    * Ends the operations whose deadline has passed. Reads have no effect. Writes that are in the log may still be
-   * applied, so their outcome is unknown (D7).
+   * applied, so their outcome is unknown (ADR 0007).
    *
    * @param elapsedMs since the call arrived
    * @returns the next deadline, in milliseconds since the call arrived; infinite when no operation is pending

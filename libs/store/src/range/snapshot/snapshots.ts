@@ -185,7 +185,7 @@ export class Snapshots implements Service {
     this.#ranges.wake(replica);
   }
 
-  /** False when nothing changed and it can be repeated. @throws errors other than a bad transfer or a full disk: D8. */
+  /** False when nothing changed and it can be repeated. @throws errors other than a bad transfer or a full disk, which stop the node (ADR 0008). */
   async #install(replica: Replica, staged: TakenSnapshot, absorbed: readonly Replica[]): Promise<boolean> {
     const others = [...this.#ranges.values()].filter(
       (other) => other !== replica && !absorbed.includes(other),

@@ -31,7 +31,7 @@ beforeAll(async () => {
 });
 afterAll(() => app.close());
 
-it('asks for a token, but not for health and metrics', async () => {
+it('requires a token, but not for health and metrics', async () => {
   for (const path of ['/healthz', '/readyz']) await http.get(path).expect(200);
   const { text } = await http.get('/metrics').expect(200);
   expect(text).toContain('process_start_time_seconds');

@@ -8,7 +8,7 @@ import type { Settings } from './settings.ts';
 const RETRY_MS = 1000;
 
 /**
- * Adds this node to the cluster of `seeds`, unless it is a member already. One seed that answers is enough, and only for
+ * Adds this node to the cluster of `seeds`, unless it is a member already. One seed that responds is enough, and only for
  * the first start. Retries until the leaders of the cluster have connected to this node.
  */
 export async function joinCluster(
@@ -28,7 +28,7 @@ export async function joinCluster(
         await membership.change({ add: [{ id, address }] });
         log.info({ node: id, address }, 'joins the cluster');
       } catch (error) {
-        // Another node joins or leaves, or no seed answers yet.
+        // Another node joins or leaves, or no seed responds yet.
         log.warn({ err: error, seeds }, 'could not join the cluster yet');
       }
       await sleep(RETRY_MS, undefined, { signal }).catch(() => undefined);

@@ -54,16 +54,13 @@ export function logNode(
       const space = { freeBytes, neededBytes };
       if (isShort) {
         log.error(space, 'the disk is full: writes are refused, old versions go before their retention ends');
-      } else log.info(space, 'the disk has room again');
+      } else log.info(space, 'the disk has free space again');
     },
     diskFull(ranges) {
       log.warn({ ranges }, 'the disk is full: ranges led here are offered to others');
     },
     noSpaceForSnapshot(range) {
-      log.error(
-        { range },
-        'the disk is full: no room for a snapshot of a range, tried again in a few seconds',
-      );
+      log.error({ range }, 'the disk is full: no space for a snapshot of a range; retrying in a few seconds');
     },
     tree(event) {
       if (event.type === 'corruption') {

@@ -162,7 +162,7 @@ function warnOfReaders(directory: string, log: Logger): void {
   if (mode === undefined) return;
   log.warn(
     { directory, mode },
-    `other users of this machine can look into the data directory: chmod -R go= ${directory}`,
+    `other users of this machine can access the data directory: chmod -R go= ${directory}`,
   );
 }
 

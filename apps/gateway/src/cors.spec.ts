@@ -58,7 +58,7 @@ it('answers a preflight without a token', async () => {
   expect(headers['access-control-allow-methods']).toContain('PUT');
 });
 
-it('lets scripts of allowed origins read answers, refusals among them', async () => {
+it('lets scripts of allowed origins read responses, refusals among them', async () => {
   for (const token of [ROOT, 'wrong']) {
     const { headers } = await http.get(KEY).set({ origin: ORIGIN, authorization: `Bearer ${token}` });
     expect(headers).toMatchObject({ 'access-control-allow-origin': ORIGIN, vary: 'Origin' });

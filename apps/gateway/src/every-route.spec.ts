@@ -236,7 +236,7 @@ describe('a path that lost its end', () => {
   });
 });
 
-it('the document spells header fields as answers do', () => {
+it('the document spells header fields as responses do', () => {
   const names = operations.flatMap(({ operation }) =>
     Object.values(operation['responses'] as Readonly<Record<string, { readonly headers?: Json }>>).flatMap(
       ({ headers = {} }) => Object.keys(headers),

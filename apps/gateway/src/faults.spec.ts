@@ -44,7 +44,7 @@ class Planted extends ReplySink {
   }
 }
 
-describe('an exception while an answer is made', () => {
+describe('an exception while a response is built', () => {
   it('fails that request, with the outcome of the operation', async () => {
     const answered = await ask((reply) => {
       const sink = new Planted(reply, () => void new Date(Number.NaN).toISOString());
@@ -67,7 +67,7 @@ describe('an exception while an answer is made', () => {
     expect(JSON.parse(answered.body)).toMatchObject({ code: 'HF_INTERNAL', outcome: 'applied' });
   });
 
-  it('ends the connection of an answer that was begun', async () => {
+  it('ends the connection of a response that was begun', async () => {
     const asked = ask((reply) => {
       const sink = new Planted(reply, () => {
         reply.hijack();
@@ -79,7 +79,7 @@ describe('an exception while an answer is made', () => {
     await expect(asked).rejects.toThrow('destroyed');
   });
 
-  it('fails one operation of a batch, and the others have their answers', async () => {
+  it('fails one operation of a batch, and the others have their responses', async () => {
     const operations = [1, 2].map((): Operation => ({
       kind: OpKind.put,
       keyspace: 'default',

@@ -107,7 +107,7 @@ beforeEach(() => {
 });
 
 describe('PUT', () => {
-  it('passes bytes, content type and deadline on, and answers with the revision', async () => {
+  it('passes bytes, content type and deadline on, and responds with the revision', async () => {
     const body = Buffer.from([0, 255, 128, 10]);
     const response = await http
       .put(`${KEYS}/a%2Fb`)
@@ -349,7 +349,7 @@ describe('GET', () => {
     },
   );
 
-  it('answers 304 to a reader that has this revision', async () => {
+  it('responds with 304 to a reader that has this revision', async () => {
     await http.get(`${KEYS}/k`).set('if-none-match', '"7"').expect(304);
     await http.get(`${KEYS}/k`).set('if-none-match', '"6"').expect(200);
     // Two replicas of a counter can have the same last increment, and other ones before it.
@@ -440,7 +440,7 @@ describe('problems', () => {
     expect(body).toMatchObject({ status: 400, code: 'HF_BAD_REQUEST', outcome: 'not_applied' });
   });
 
-  it('answers what is not HTTP, and header fields without end', async () => {
+  it('responds to bytes that are not HTTP, and to endless header fields', async () => {
     expect(await rawExchange('HELLO\r\n\r\n')).toContain('"code":"HF_BAD_REQUEST"');
     const endless = `GET / HTTP/1.1\r\nHost: x\r\nX: ${'y'.repeat(40_000)}\r\n\r\n`;
     expect(await rawExchange(endless)).toContain('"code":"HF_HEADERS_TOO_LARGE"');
@@ -480,7 +480,7 @@ describe('readiness', () => {
     await http.get('/healthz').expect(200);
   });
 
-  it('counts answers', async () => {
+  it('counts responses', async () => {
     const { text } = await http.get('/metrics').expect(200);
     expect(text).toMatch(
       /^http_server_request_duration_seconds_count\{http_request_method="GET",.*"200"\} [1-9]/m,

@@ -12,7 +12,7 @@ it('reads deadlines within the limits only', () => {
 });
 
 describe('readLevel', () => {
-  it('is that of the keyspace, now, when nothing is asked for', () => {
+  it('is that of the keyspace, now, when the request names none', () => {
     expect(readLevel({}, undefined)).toEqual({
       consistency: undefined,
       maxStalenessMs: 0,

@@ -25,7 +25,7 @@ const BY_STRENGTH: readonly Consistency[] = [
   Consistency.one,
 ];
 
-/** The level of an answer that combines two. */
+/** The level of a response that combines two. */
 export function weakerConsistency(a: Consistency, b: Consistency): Consistency {
   return BY_STRENGTH.indexOf(a) > BY_STRENGTH.indexOf(b) ? a : b;
 }

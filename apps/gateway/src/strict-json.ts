@@ -50,7 +50,7 @@ const WORDS = [
  *
  * @param rawMembers names of members whose values are returned as {@link RawJson}.
  * @throws HoldfastError HF_BAD_REQUEST, with the position but without the text; HF_BATCH_TOO_LARGE beyond
- * {@link BODY_VALUES_MAX}, because schemas validate every element of an array before they look at its length.
+ * {@link BODY_VALUES_MAX}, because schemas validate every element of an array before they check its length.
  */
 export function parseStrictJson(bytes: Uint8Array, rawMembers = NO_MEMBERS): StrictJson {
   const steps = strictJsonSteps(bytes, rawMembers);

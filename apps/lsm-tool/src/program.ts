@@ -4,7 +4,7 @@ import { entryAsJson, entryAsText, reportAsText, statsAsText } from './as-text.t
 
 /** The tree is damaged. */
 export const EXIT_DAMAGED = 1;
-/** It could not be looked at: it is in use, not there, or the disk fails; or the command was not understood. */
+/** It could not be inspected: it is in use, not there, or the disk fails; or the command was not understood. */
 export const EXIT_UNUSABLE = 2;
 
 export function toExitCode(error: unknown): number {

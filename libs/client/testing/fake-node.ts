@@ -31,10 +31,10 @@ export interface FakeRequest {
   readonly cut: () => void;
 }
 
-/** What a script does with a request: `true` = it has taken over, otherwise the node answers as usual. */
+/** What a script does with a request: `true` = it has taken over, otherwise the node responds as usual. */
 export type FakeScript = (request: FakeRequest) => boolean;
 
-/** Answers leave in several frames of about this size. */
+/** Responses leave in several frames of about this size. */
 const ANSWER_BYTES_TARGET = 2 * 1024 * 1024;
 
 /** A node as far as a client can tell: handshake, map, data; everything can be overridden. */
@@ -43,7 +43,7 @@ export class FakeNode {
   address: string;
   readonly cluster: NodeHost;
   readonly connections = new Set<Connection>();
-  /** Asked first for every request. */
+  /** Called first for every request. */
   script: FakeScript | undefined;
   handshake: (hello: Hello) => HelloAck = (hello) => this.#accept(hello);
   requests = 0;

@@ -135,7 +135,7 @@ describe('membership', () => {
     expect(confAt(cluster, 1)).toBe('(1 3)');
   });
 
-  test('a leader that dies in a joint configuration is replaced, and its heir leaves it', () => {
+  test('a leader that dies in a joint configuration is replaced, and its successor leaves that configuration', () => {
     const cluster = new RaftGroup([1, 2, 3, 4]);
     cluster.elect(1);
     cluster.passes = ({ kind, entries }) =>
@@ -217,7 +217,7 @@ describe('membership', () => {
     expect(solo.served).toEqual([{ token: 7, index: 1 }]);
   });
 
-  test('an heir that loses its vote is none: proposals are taken again', () => {
+  test('a transfer ends when the transferee loses its vote, and proposals are accepted again', () => {
     for (const text of ['-3', '~3']) {
       const solo = new Solo([1, 2, 3]).lead(2);
       solo.acknowledge(2);

@@ -318,7 +318,7 @@ describe('6, 7, 8 and the thesis', () => {
     expect(sent[0]).toMatchObject({ kind: voteRequest, term: 2, context: 1 });
   });
 
-  test('thesis 3.10 leadership moves to the heir', () => {
+  test('thesis 3.10 leadership moves to the transferee', () => {
     const cluster = new RaftGroup([1, 2, 3]);
     cluster.elect(1);
     expect(cluster.at(1).raft.transferLeadership(cluster.at(3).id)).toEqual({ ok: true, to: 3 });
@@ -330,7 +330,7 @@ describe('6, 7, 8 and the thesis', () => {
     expect(cluster.leader?.id).toBe(3);
   });
 
-  test('thesis 3.10 an heir that first needs a snapshot is called when it has caught up', () => {
+  test('thesis 3.10 a transferee that first needs a snapshot is told to campaign when it has caught up', () => {
     const solo = leaderOfLaggard();
     expect(solo.needed).toEqual([3]);
     solo.raft.transferLeadership(3 as Message['to']);

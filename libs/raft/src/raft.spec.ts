@@ -173,7 +173,7 @@ describe('the contract with the driver', () => {
     expect(ready.messagesAfterPersist).toEqual([]);
   });
 
-  test('an answer waits for writes of earlier Readies', () => {
+  test('a response waits for writes of earlier Readies', () => {
     const solo = new Solo([1, 2, 3]);
     const append = messageOf('appendRequest', 2, { term: 1, entries: entriesAfter(0, 1) });
     solo.raft.step(append);
@@ -195,7 +195,7 @@ describe('the contract with the driver', () => {
     expect([third.messages.length, third.messagesAfterPersist.length]).toEqual([1, 0]);
   });
 
-  test('appends that become durable together share one answer', () => {
+  test('appends that become durable together share one response', () => {
     const solo = new Solo([1, 2, 3]);
     solo.raft.step(messageOf('appendRequest', 2, { term: 1, entries: entriesAfter(0, 1) }));
     solo.raft.step(
@@ -289,7 +289,7 @@ describe('the contract with the driver', () => {
     expect(solo.needed).toEqual([3]);
   });
 
-  test('an answer to an append of an earlier term does not send a probe back to the start', () => {
+  test('a response to an append of an earlier term does not send a probe back to the start', () => {
     const follower = new Solo([1, 2, 3], {}, { term: 2, terms: [1, 1, 1] });
     const [answer] = follower.receive('appendRequest', 3, { term: 1, index: 3, logTerm: 1 });
     const leader = new Solo([1, 2, 3], {}, { terms: [1, 1, 1] }).lead(2);

@@ -31,7 +31,7 @@ describe('ReadIndex', () => {
     expect(solo.served.map(({ token }) => token)).toEqual([1, 2, 3]);
   });
 
-  test('the answer to a later round confirms the earlier ones', () => {
+  test('the response to a later round confirms the earlier ones', () => {
     const solo = leader();
     solo.raft.readIndex(1);
     solo.settle();
@@ -52,7 +52,7 @@ describe('ReadIndex', () => {
     expect(solo.served).toHaveLength(1);
   });
 
-  test('an answer of another term confirms nothing', () => {
+  test('a response of another term confirms nothing', () => {
     const solo = leader();
     solo.raft.readIndex(1);
     const round = roundOf(solo.settle());
@@ -60,14 +60,14 @@ describe('ReadIndex', () => {
     expect(solo.served).toEqual([]);
   });
 
-  test('the next heartbeat repeats a round without an answer', () => {
+  test('the next heartbeat repeats a round without a response', () => {
     const solo = leader();
     solo.raft.readIndex(1);
     const round = roundOf(solo.settle());
     expect(roundOf(solo.tick(2))).toBe(round);
   });
 
-  test('a group of one answers at once, when its no-op is committed', () => {
+  test('a group of one responds at once, when its no-op is committed', () => {
     const solo = new Solo([1]);
     solo.raft.campaign();
     solo.raft.readIndex(1);
@@ -183,7 +183,7 @@ describe('lease reads', () => {
     expect(readNow(4)).toBe(false);
   });
 
-  test('a round under way is still confirmed by its answers', () => {
+  test('a round under way is still confirmed by its responses', () => {
     const { solo, confirm, readNow, pass } = leased();
     confirm();
     pass(700);
@@ -234,7 +234,7 @@ describe('lease reads', () => {
     expect(readNow(1)).toBe(false);
   });
 
-  test('end for good when an heir was called', () => {
+  test('end permanently when a transferee was told to campaign', () => {
     const { solo, confirm, readNow } = leased();
     confirm();
     solo.raft.transferLeadership();

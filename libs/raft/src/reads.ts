@@ -57,7 +57,7 @@ export function openRound(core: RaftCore): number {
 /** `peer` has responded to a heartbeat of round `sequence`, which also confirms all earlier ones. */
 export function confirmReads(core: RaftCore, peer: Progress, sequence: number): void {
   const { reads } = core;
-  assert(sequence <= reads.sequence, 'an answer follows its question');
+  assert(sequence <= reads.sequence, 'a response follows its request');
   if (sequence <= peer.readRound) return;
   peer.readRound = sequence;
   confirmRounds(core);

@@ -57,7 +57,7 @@ export class AppliedRange {
     return this.#machine.transactions;
   }
 
-  /** The outcome of each unit, by the position of its op. */
+  /** The outcome of each mutation, by the position of its op. */
   async apply(add: (command: CommandBuilder) => void): Promise<Map<number, MutationOutcome | 'applied'>> {
     const outcomes = new Map<number, MutationOutcome | 'applied'>();
     const builder = new CommandBuilder();

@@ -33,7 +33,7 @@ it('reports a failover: the node, then all ranges that moved, together', () => {
   expect(texts(after, after)).toEqual([]);
 });
 
-it('notices a restart between two looks, and a new version', () => {
+it('notices a restart between two polls, and a new version', () => {
   const before = view([node(1, { version: '1' })], [1]);
   const now = view([node(1, { version: '2', uptimeSeconds: 1 })], [1]);
   expect(texts(before, now)).toEqual(['node 1 was started again', 'node 1 runs version 2, before 1']);

@@ -49,7 +49,7 @@ function nodeEvents(before: NodeFigures | undefined, now: NodeFigures): readonly
   const isShort = now.activity?.isShortOfSpace;
   const wasShort = before.activity?.isShortOfSpace;
   if (isShort !== undefined && wasShort !== undefined && isShort !== wasShort) {
-    const text = isShort ? `the disk of node ${id} is full` : `the disk of node ${id} has room again`;
+    const text = isShort ? `the disk of node ${id} is full` : `the disk of node ${id} has free space again`;
     events.push(isShort ? { level: 'critical', text } : note(text));
   }
   if ((now.activity?.stalled ?? 0) > 0 && before.activity?.stalled === 0) {

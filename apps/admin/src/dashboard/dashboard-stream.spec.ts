@@ -5,7 +5,7 @@ import { SyntheticCluster } from '../../testing/synthetic-cluster.ts';
 import { Collector } from './collector.ts';
 import { DashboardStreams } from './dashboard-stream.ts';
 
-/** The answer to a page that never reads: without a connection, nothing leaves. */
+/** The response to a page that never reads: without a connection, nothing leaves. */
 class Unread extends ServerResponse {
   readonly events: string[] = [];
   readonly errors: Error[] = [];

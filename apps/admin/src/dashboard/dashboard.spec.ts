@@ -97,7 +97,7 @@ describe('what it shows', () => {
     expect((await fetch(`${url}/v1/gateway/keyspaces`)).status).toBe(401);
   });
 
-  it('comes as events: the past first, then each look', async () => {
+  it('sends the history as events first, and then the result of each poll', async () => {
     const abort = new AbortController();
     const answer = await fetch(`${url}/v1/dashboard/stream?last=60000`, { headers, signal: abort.signal });
     expect(answer.headers.get('content-type')).toContain('text/event-stream');
@@ -120,7 +120,7 @@ describe('what it shows', () => {
     expect((await text).match(/^event: state$/gm)).toHaveLength(61);
   });
 
-  it('has an answer for a page too many', async () => {
+  it('rejects a page beyond the limit', async () => {
     const abort = new AbortController();
     const open = (signal: AbortSignal): Promise<Response> =>
       fetch(`${url}/v1/dashboard/stream?last=60000`, { headers, signal });
@@ -142,7 +142,7 @@ describe('what it shows', () => {
 });
 
 describe('the way to a gateway', () => {
-  it('passes requests on as they are, and answers as no document of this origin', async () => {
+  it('forwards requests unchanged, and responses do not count as documents of this origin', async () => {
     const answer = await fetch(`${url}/v1/gateway/keyspaces/a%20b/keys/YQ?key_encoding=base64url`, {
       method: 'PUT',
       headers: { ...headers, 'if-match': '"6"', 'content-type': 'application/json', cookie: 'secret' },

@@ -96,7 +96,7 @@ async function change(wanted: MembershipChange, options: ChangeOptions, output: 
 }
 
 /**
- * What leaderless keyspaces lose if these nodes are removed without a handover, because they do not answer.
+ * What leaderless keyspaces lose if these nodes are removed without a handover, because they do not respond.
  *
  * @throws HoldfastError `HF_CONFLICT` when that would be a whole keyspace, which the cluster never gives up by itself.
  */

@@ -119,7 +119,7 @@ class Arrival {
         return nodeId(step.node);
       }
     } catch (error) {
-      // Another pod was faster, or the answer was lost: the next look shows which.
+      // Another pod was faster, or the response was lost: the next poll shows which.
       this.#reportWait(error instanceof Error ? error.message : String(error));
     }
     return undefined;

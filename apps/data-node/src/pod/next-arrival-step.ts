@@ -9,7 +9,7 @@ export interface ArrivalView {
   readonly directory: 'empty' | 'removed';
   /** The replicas of the StatefulSet; undefined when they cannot be read. */
   readonly wanted: number | undefined;
-  /** Undefined when no node answers, or the nodes have no quorum. */
+  /** Undefined when no node responds, or the nodes have no quorum. */
   readonly cluster: ClusterRecord | undefined;
   /** Every other wanted pod waits for a cluster too, and has an empty directory. */
   readonly areOthersEmpty: boolean;

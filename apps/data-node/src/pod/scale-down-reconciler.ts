@@ -35,7 +35,7 @@ export class ScaleDownReconciler {
     this.#parts = parts;
   }
 
-  /** Looks regularly until `signal` ends it. Resolves with true when the cluster has removed this node. */
+  /** Polls until `signal` ends it. Resolves with true when the cluster has removed this node. */
   async run(signal: AbortSignal): Promise<boolean> {
     for (;;) {
       await sleep(POLL_INTERVAL_MS, undefined, { signal }).catch(() => undefined);
@@ -47,7 +47,7 @@ export class ScaleDownReconciler {
 
   /**
    * After a scale-down: continues to serve until the cluster has removed this node, and does its part. Returns at once
-   * when the pod is only restarted, when the whole cluster is stopped, or when Kubernetes does not answer. Resolves with
+   * when the pod is only restarted, when the whole cluster is stopped, or when Kubernetes does not respond. Resolves with
    * true when the node is no longer a member.
    */
   async leave(timeoutMs: number, signal: AbortSignal): Promise<boolean> {

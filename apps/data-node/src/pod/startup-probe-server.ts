@@ -46,7 +46,7 @@ export async function openProbeServer(
   };
 }
 
-/** Whether the pod with this address waits, and has never had data. False when it does not answer. */
+/** Whether the pod with this address waits, and has never had data. False when it does not respond. */
 export async function waitsEmpty(address: string, httpPort: number): Promise<boolean> {
   try {
     const response = await fetch(`http://${parseHost(address)}:${httpPort}/readyz`, {

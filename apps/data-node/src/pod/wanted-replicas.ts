@@ -28,7 +28,7 @@ export class WantedReplicas {
     this.#accountDirectory = accountDirectory;
   }
 
-  /** @throws Error for every answer that is not a number of replicas, also without a StatefulSet */
+  /** @throws Error for every response that is not a number of replicas, also without a StatefulSet */
   async read(): Promise<number> {
     // Kubernetes renews both files.
     const [token, ca] = await Promise.all([this.#file('token'), this.#file('ca.crt')]);

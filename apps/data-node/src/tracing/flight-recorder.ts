@@ -5,9 +5,9 @@ import { CallHistory, type CallTimes } from './call-times.ts';
 import { EntryHistory } from './entry-times.ts';
 import { callSpans, followerSpan } from './node-spans.ts';
 
-/** Most questions about batches that are still in progress. */
+/** Most requests for the spans of batches that are still in progress. */
 const REQUESTS_MAX = 256;
-/** A question about an unknown batch is dropped after this time, in milliseconds. */
+/** A request for an unknown batch is dropped after this time, in milliseconds. */
 const REQUEST_MS_MAX = 30_000;
 
 interface SpanRequest {
@@ -18,7 +18,7 @@ interface SpanRequest {
 }
 
 /**
- * Remembers when recent work reached each step, and reports it as spans when it is asked for. So requests carry no trace
+ * Remembers when recent work reached each step, and reports it as spans when it is requested. So requests carry no trace
  * context, and whether a request deserves a trace is decided after it. The idea is that of Hindsight (Zhang et al., "The
  * Benefit of Hindsight: Tracing Edge-Cases in Distributed Systems", NSDI 2023).
  */
@@ -84,7 +84,7 @@ export class FlightRecorder {
     if (this.#questions.length > 0) this.#explainLate(call, endMs);
   }
 
-  /** A batch ended after the question, for example because the client did not wait for it. */
+  /** A batch ended after the request, for example because the client did not wait for it. */
   #explainLate({ port, requestId }: AnsweredCall, endMs: number): void {
     const asked: SpanRequest[] = [];
     this.#questions = this.#questions.filter((question) => {

@@ -134,7 +134,7 @@ describe('without a valid token', () => {
     expect(store.seen).toEqual([]);
   });
 
-  it('asks for each request of a connection anew', () => {
+  it('checks each request of a connection again', () => {
     const authenticator = new TokenAuthenticator([new RootKey(ROOT), source]);
     const connection = {};
     const root = authenticator.authenticate(`Bearer ${ROOT}`, connection);
@@ -150,7 +150,7 @@ describe('without a valid token', () => {
     expect(() => key.authenticate('Bearer k', connection)).toThrow(HoldfastError);
   });
 
-  it('what operators ask is answered', async () => {
+  it('requests of operators are served', async () => {
     expect((await http.get('/healthz')).status).toBe(200);
     expect((await http.get('/metrics')).status).toBe(200);
     expect((await http.get('/readyz')).status).toBe(503);

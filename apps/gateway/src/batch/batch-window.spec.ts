@@ -11,7 +11,7 @@ interface Sent extends Ticket {
   readonly tag: number;
 }
 
-/** The sizes of the waves for a thousand reads of values of this size, their results, and how many were cancelled. */
+/** The sizes of the windows for a thousand reads of values of this size, their results, and how many were cancelled. */
 function read(valueBytes: number, answerBytesMax = ANSWER_CHARS_MAX) {
   const value = new Uint8Array(valueBytes);
   const ended: string[] = [];
@@ -54,13 +54,13 @@ function read(valueBytes: number, answerBytesMax = ANSWER_CHARS_MAX) {
   return { batchWindow: sizes, ended, cancelled };
 }
 
-it('sends a thousand reads of small values in two waves', () => {
+it('sends a thousand reads of small values in two windows', () => {
   const { batchWindow, ended } = read(100);
   expect(batchWindow).toEqual([16, 984]);
   expect(ended).toEqual(Array.from({ length: 1000 }, () => 'done'));
 });
 
-it('asks for no more large values than fit into the answer', () => {
+it('requests no more large values than fit into the response', () => {
   const { batchWindow, ended } = read(VALUE_BYTES_MAX);
   const asked = batchWindow.reduce((sum, wave) => sum + wave, 0);
   expect(asked).toBeLessThan(40);

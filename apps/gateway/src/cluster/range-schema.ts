@@ -1,7 +1,7 @@
 import type { ClusterRange } from '@holdfast/client';
 import { z } from 'zod';
 
-/** Most ranges in one answer, and their default number. */
+/** Most ranges in one response, and their default number. */
 const RANGES_MAX = 10_000;
 const RANGES_DEFAULT = 1000;
 const NODES_MAX = 7;

@@ -15,7 +15,7 @@ function takeAll(memory: HeldBytes, principal: string): number {
   }
 }
 
-it('lends one principal half, two a third each, and always keeps room for the next', () => {
+it('lends one principal half, two a third each, and always keeps capacity for the next', () => {
   const memory = new HeldBytes(1200);
   expect(takeAll(memory, 'a')).toBe(600);
   expect(takeAll(memory, 'b')).toBe(300);

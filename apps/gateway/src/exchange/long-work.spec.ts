@@ -40,7 +40,7 @@ it('does short work at once, and long work later', async () => {
   expect(await Promise.all([short, long])).toEqual(['short', 'long']);
 });
 
-it('rests as long as it has worked, while several tenants are there', async () => {
+it('pauses for as long as it has worked, while several tenants are there', async () => {
   vi.useFakeTimers({ toFake: ['performance', 'setTimeout'] });
   onTestFinished(() => void vi.useRealTimers());
   const work = new LongWork(0);

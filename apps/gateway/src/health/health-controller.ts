@@ -35,8 +35,8 @@ export class HealthController {
   }
 
   /**
-   * The range map is known, a quorum answers, and the process is not stopping. With leaderless keyspaces, one of their
-   * replicas is enough, unless `?strong` is asked.
+   * The range map is known, a quorum responds, and the process is not stopping. With leaderless keyspaces, one of their
+   * replicas is enough, unless the request has `?strong`.
    */
   @Get('readyz')
   @Public()

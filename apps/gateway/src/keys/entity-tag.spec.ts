@@ -13,7 +13,7 @@ describe('writeCondition', () => {
     });
   });
 
-  it('takes revision 0, which answers report for an absent key', () => {
+  it('takes revision 0, which responses report for an absent key', () => {
     expect(writeCondition(entityTag(0), undefined)).toEqual({
       condition: Condition.revisionEquals,
       revision: 0,

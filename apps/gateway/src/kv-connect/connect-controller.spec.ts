@@ -17,7 +17,7 @@ import { LostAnswers } from './lost-answers.ts';
 /** Answers transactions on request of the test. */
 class HoldingClient implements StoreClient, WatchClient {
   readonly pendingOps = 0;
-  /** The transactions that wait for an answer. */
+  /** The transactions that wait for a response. */
   readonly held: OpSink[] = [];
   #onHeld: (() => void) | undefined;
 

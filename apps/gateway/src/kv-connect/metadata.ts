@@ -16,7 +16,7 @@ const requestSchema = z.object({ supportedVersions: z.array(z.int()).max(100) })
 export type EndpointLevel = 'strong' | 'eventual';
 
 /**
- * The answer to a client that connects. Both endpoints are paths below the requested one, so that they are right behind
+ * The response to a client that connects. Both endpoints are paths below the requested one, so that they are right behind
  * any proxy. They contain a name for this client.
  *
  * @param client its name: letters and digits

@@ -48,7 +48,7 @@ export interface SnapshotOptions {
 
 /**
  * Reads several ranges, which all show the same revision. A list needs the right to read all of its range. For a single entry, keys
- * that the caller may not read seem to be absent, because a client that reads one key asks for all behind it.
+ * that the caller may not read seem to be absent, because a client that reads one key also requests all keys after it.
  *
  * A range of the cluster answers for its own clock. If they differ, everything is read again at the highest one, which
  * includes all writes that were complete before.

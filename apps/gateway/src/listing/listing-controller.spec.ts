@@ -113,7 +113,7 @@ describe('a listing that meets many deleted keys', () => {
     expect(store.asked).toEqual(['a', 'b', 'b']);
   });
 
-  it('fails when its time is over before anything was looked at', async () => {
+  it('fails when its deadline passes before any row was read', async () => {
     store.answers = [late];
     await http.get(`${KEYS}?start=a`).expect(503);
   });
@@ -186,7 +186,7 @@ describe('a cursor', () => {
 });
 
 describe('the removal of a part', () => {
-  it('that fails half way answers how far it came, and goes on there', async () => {
+  it('that fails halfway reports its progress, and continues from there', async () => {
     store.answers = [
       { count: 1000, resume: 'm' },
       new HoldfastError('HF_DISK_FULL', { outcome: 'not_applied' }),

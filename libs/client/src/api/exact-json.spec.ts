@@ -41,7 +41,7 @@ describe('a number', () => {
   });
 });
 
-it('a number as long as a value costs one look at it', () => {
+it('a number as long as a value is scanned only once', () => {
   const zeros = '0'.repeat(1 << 20);
   expect(() => parseExactJson(`1${zeros}1`)).toThrow(RangeError);
   expect(() => parseExactJson(`0.1${zeros}1`)).toThrow(RangeError);

@@ -69,7 +69,7 @@ describe('RowIterator', () => {
     );
   });
 
-  it('asks for nothing before its first row is asked for, and for nothing after it was left', async () => {
+  it('sends no request before its first row is read, or after the loop was left', async () => {
     const pages = new Pages([[1, 2], [3]]);
     const rows = new RowIterator(pages);
     expect(pages.loads).toBe(0);

@@ -7,7 +7,7 @@ import { countPages, deletePages, scanPages } from './scan.ts';
 
 type Page = { readonly count?: number; readonly resume?: string } | HoldfastError;
 
-/** Answers pages as they are laid out, and keeps what was asked. */
+/** Returns the scripted pages, and records the requests. */
 function scripted(...pages: readonly Page[]): { readonly transport: Transport; readonly asked: Operation[] } {
   const asked: Operation[] = [];
   const submit = (operation: Operation, sink: OpSink, tag: number): undefined => {

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { put } from '../../testing/ops.ts';
 import { divideIntoRequests } from './rest-batch.ts';
 
-it('an operation with little time left does not share a request with patient ones', () => {
+it('an operation with little time left does not share a request with operations that have long deadlines', () => {
   const attempts = [5000, 5, 4900, 7].map((deadlineMs) => ({
     operation: { ...put('k'), deadlineMs },
     maybeApplied: false,

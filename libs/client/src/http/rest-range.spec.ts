@@ -33,7 +33,7 @@ describe('the request for an interval', () => {
   });
 });
 
-describe('the answer to it', () => {
+describe('the response to it', () => {
   it.each([
     '',
     '[]',

@@ -32,7 +32,7 @@ const problem = (code: string, outcome: string, more: object = {}, headers = {})
   answer(503, headers, JSON.stringify({ code, outcome, ...more }));
 const failure = (sent: boolean): HttpFailure => ({ kind: 'failure', sent, reason: new Error('ECONNRESET') });
 
-/** Answers with what the test has laid out; undefined = never. */
+/** Responds as the test has scripted; undefined = never. */
 class FakeHttp implements HttpExchange {
   readonly seen: HttpRequest[] = [];
   readonly #clock: VirtualClock;
@@ -95,7 +95,7 @@ it('keeps a deadline that is longer than any timer', async () => {
   expect(over).toBe(true);
 });
 
-describe('answers of a gateway', () => {
+describe('responses of a gateway', () => {
   it('become results', async () => {
     http.answers = [
       answer(
@@ -235,7 +235,7 @@ describe('every call', () => {
     expect(await failing(client.execute(get('a')))).toMatchObject({ code: 'HF_CANCELLED' });
   });
 
-  it('that has an idempotency key is sent again under it when its answer is lost', async () => {
+  it('that has an idempotency key is sent again under it when its response is lost', async () => {
     http.answers = [failure(true), problem('HF_TIMEOUT', 'unknown'), written(9)];
     const users = client.keyspace<number>('users');
     const { revision } = await clock.settle(users.set('a', 1, { idempotencyKey: 'once' }));
@@ -257,7 +257,7 @@ describe('every call', () => {
     expect(swap).toEqual({ swapped: false, revision: 3 });
   });
 
-  it('that asks for what REST does not offer is refused', async () => {
+  it('that requests what REST does not offer is refused', async () => {
     const users = client.keyspace('users');
     const odd = { idempotencyKey: 'not ascii: é' };
     expect(await failing(users.set('a', 1, odd))).toMatchObject({ code: 'HF_UNSUPPORTED' });
@@ -517,7 +517,7 @@ describe('ready', () => {
     expect(http.cancelled).toBe(1);
   });
 
-  it('fails at once for a rejected token, and at the deadline without an answer', async () => {
+  it('fails at once for a rejected token, and at the deadline without a response', async () => {
     http.answers = [answer(401, {}, '')];
     expect(await failing(client.ready())).toMatchObject({ code: 'HF_UNAUTHENTICATED' });
     http.answers = [failure(false)];

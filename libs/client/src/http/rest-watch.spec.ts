@@ -113,7 +113,7 @@ function watch(after = 0, start = '', stop = ''): RestWatch {
   return new RestWatch(world, { keyspace: 'users', start: utf8(start), end: utf8(stop), after }, sink);
 }
 
-/** The stream that is asked for next. */
+/** The stream that is requested next. */
 async function next(limitMs = 1000): Promise<FakeStream> {
   const count = streams.length;
   await clock.runUntil(() => streams.length > count, limitMs);
@@ -132,7 +132,7 @@ beforeEach(() => {
 });
 
 describe('RestWatch', () => {
-  it('asks for an interval by its bytes, and for a single key by its own', () => {
+  it('requests an interval by its bytes, and a single key by its own', () => {
     watch(0, 'a', 'b');
     watch(7, 'x'.repeat(4096), `${'x'.repeat(4096)}\0`);
     watch();
@@ -236,7 +236,7 @@ describe('RestWatch', () => {
     await next(11);
   });
 
-  it('ends with what cannot be asked again', () => {
+  it('ends with an error that cannot be retried', () => {
     watch();
     streams[0].refuse(404, '{"code":"HF_KEYSPACE_NOT_FOUND","outcome":"not_applied","detail":"none"}');
     expect(error).toMatchObject({ code: 'HF_KEYSPACE_NOT_FOUND', detail: 'none' });

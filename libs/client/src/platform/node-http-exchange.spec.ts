@@ -83,7 +83,7 @@ describe('NodeHttpExchange', () => {
     expect(cut).toMatchObject({ kind: 'failure', reason: { message: 'given up' } });
   });
 
-  it('fails for an answer that breaks off', async () => {
+  it('fails for a response that breaks off', async () => {
     await serve(
       createTcpServer((socket) => {
         socket.on('error', () => undefined);
@@ -94,7 +94,7 @@ describe('NodeHttpExchange', () => {
   });
 });
 
-/** Keeps what it is told; pieces are taken of answers with status 200. */
+/** Records its callbacks, and reads responses with status 200 in chunks. */
 class Reader implements HttpStreamReader {
   bytes = 0;
   onPiece: () => void = () => undefined;

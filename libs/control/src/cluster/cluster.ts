@@ -56,7 +56,7 @@ export interface ClusterStatus {
   readonly ranges: readonly { readonly id: RangeId; readonly leader: NodeId | 0 }[];
   /** As in {@link ClusterRecord}. */
   readonly formats: number;
-  /** The nodes that answer have no majority: these are the members in the record of one of them. */
+  /** The nodes that respond have no majority: these are the members in the record of one of them. */
   readonly lacksMajority?: true;
 }
 
@@ -81,7 +81,7 @@ export interface Cluster {
   /** The nodes, and the ids that no new node can have. */
   record(): Promise<ClusterRecord>;
   /**
-   * The nodes, and the leader of each range. Takes some seconds while a range has no leader. Any node can answer, also
+   * The nodes, and the leader of each range. Takes some seconds while a range has no leader. Any node can respond, also
    * without a majority.
    */
   status(): Promise<ClusterStatus>;

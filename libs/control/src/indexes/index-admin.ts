@@ -177,7 +177,7 @@ export class IndexAdmin implements Indexes {
       const next = answer.resumeKey === undefined ? undefined : copyBytes(answer.resumeKey);
       const part = JSON.parse(decodeUtf8(answer.value) ?? '{}') as P;
       await take(part, answer.revision);
-      // The range has answered for the keys before `next` only. After a split, the others continue where this step began.
+      // The range has responded for the keys before `next` only. After a split, the others continue where this step began.
       if (next !== undefined) todo.push({ start: next, end, from });
       if (part.next !== undefined) todo.push({ start, end: next ?? end, from: parseBytes(part.next) });
     }

@@ -51,7 +51,7 @@ class World {
   }
 }
 
-it('removes what others have left, and looks again within a minute', async () => {
+it('removes what others have left, and polls again within a minute', async () => {
   const world = new World();
   world.states.set('kept', 'active').set('doomed', 'deleting');
   world.purger();

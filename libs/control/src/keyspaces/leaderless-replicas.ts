@@ -4,7 +4,7 @@ import { encodeQueryRequest, type QueryRequest } from '@holdfast/query';
 import { type Transport, type CallOptions, execute } from '@holdfast/transport';
 import { Consistency, decodeReplicaReport, HoldfastError, OpKind, type ReplicaReport } from '@holdfast/wire';
 
-/** A replica that does not answer within this time is shown as unreachable. Milliseconds. */
+/** A replica that does not respond within this time is shown as unreachable. Milliseconds. */
 const REPORT_MS = 2_000;
 
 /** A replica of a leaderless keyspace: its report, or why there is none. */
@@ -18,17 +18,17 @@ export interface ReplicaState {
 export interface KeyspaceRepair {
   /** Versions that some replica lacked, and has now. */
   readonly differences: number;
-  /** Nodes that did not answer. */
+  /** Nodes that did not respond. */
   readonly unreachable: readonly NodeId[];
 }
 
-/** Questions to the replicas of a leaderless keyspace. */
+/** Requests to the replicas of a leaderless keyspace. */
 export class LeaderlessReplicas {
   readonly #transport: Transport;
   readonly #keyspace: string;
   readonly #nodes: readonly NodeId[];
 
-  /** @param keyspace its name: with an id that the map lacks, a question would go to a range */
+  /** @param keyspace its name: with an id that the map lacks, a request would go to a range */
   constructor(transport: Transport, keyspace: string, { replicas }: LeaderlessReplication) {
     this.#transport = transport;
     this.#keyspace = keyspace;

@@ -17,7 +17,7 @@ import {
 } from '@holdfast/transport';
 import { Consistency, HoldfastError, OpKind } from '@holdfast/wire';
 
-/** What one node has of some rows, or why it has not answered. */
+/** What one node has of some rows, or why it has not responded. */
 export interface ReplicaDigest {
   readonly node: NodeId;
   readonly checksum: number | undefined;
@@ -58,7 +58,7 @@ export class Replicas {
 
   /**
    * Compares rows from the key `from` on, some thousands at a time. A node that finds damage in its files gets it repaired and
-   * answers afterwards, if the deadline allows that.
+   * responds afterwards, if the deadline allows that.
    */
   async compare(
     keyspace: KeyspaceId,
@@ -118,7 +118,7 @@ export class Replicas {
    * Merges the files of a node that hold rows of the keyspace, and drops deleted and old versions that are not kept any more.
    * It continues by itself.
    *
-   * @param name of this compaction: asking again with it does not begin another one
+   * @param name of this compaction: repeating the request with it does not begin another one
    * @returns whether it has ended, in all ranges
    */
   async compact(

@@ -106,7 +106,7 @@ describe('SegmentedLog', () => {
     expect((await late).at(-1)?.status).toBe('rejected');
   });
 
-  it('waits for room also where the file has its place, on a disk that copies on write', async () => {
+  it('waits for free space also where the file has its place, on a disk that copies on write', async () => {
     const faults = noDiskFaults();
     const disk = new SimDisk({ seed: 1, faults });
     const log = await openOnFullDisk(disk, [], 'wait');

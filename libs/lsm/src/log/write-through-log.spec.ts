@@ -120,7 +120,7 @@ describe('WriteThroughLog', () => {
     expect(found).toEqual(['one', 'two', 'three']);
   });
 
-  it('refuses a record for which a disk that copies on write has no room, and leaves nothing of it', async () => {
+  it('refuses a record for which a disk that copies on write has no space, and leaves nothing of it', async () => {
     const faults = noDiskFaults();
     const disk = new SimDisk({ seed: 5, faults });
     const log = await open(disk, [], 16_384);

@@ -4,7 +4,7 @@ import { RECORD_HEAD_BYTES } from '../memtable/record.ts';
 import type { Memtable } from '../memtable/memtable.ts';
 import type { View } from './view.ts';
 
-/** Places of one table or memtable that are looked at. */
+/** Places of one table or memtable that are sampled. */
 const POINTS_MAX = 64;
 
 /**

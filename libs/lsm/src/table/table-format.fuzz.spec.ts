@@ -81,7 +81,7 @@ describe('whatever the bytes are, without throwing', () => {
     expect(typeof decodeFooter(footer, pureKernels, 500, 8)).toBe('string');
   });
 
-  it('an index answers within the data or is refused', () => {
+  it('an index points into the data or is rejected', () => {
     fc.assert(
       fc.property(someBytes, fc.nat(10_000), (bytes, dataBytes) => {
         const index = TableIndex.decode(bytes, dataBytes);

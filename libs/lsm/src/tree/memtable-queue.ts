@@ -265,7 +265,7 @@ export class MemtableQueue {
         if (!(await this.#tryFlush(memtable))) return;
       }
     } finally {
-      // In the same turn as the last look: a later call finds either a flush that goes on, or none.
+      // In the same turn as the last check: a later call finds either a flush that goes on, or none.
       this.#flushing = undefined;
     }
   }

@@ -171,7 +171,7 @@ describe('a damaged table', () => {
     await tree.close();
   });
 
-  it('that is missing or cut keeps a tree closed, or is taken out when asked', async () => {
+  it('that is missing or cut keeps a tree closed, or is taken out on request', async () => {
     const disk = new SimDisk({ seed: 3 });
     await treeOn(disk);
     const [first, , third] = tablesOn(disk);

@@ -101,7 +101,7 @@ describe('the write-ahead log of a tree', () => {
     await again.close();
   });
 
-  it('has every awaited write after the process has died, though its disk has not answered once', async () => {
+  it('has every awaited write after the process has died, though its disk has not responded once', async () => {
     let isHeld = false;
     const held: (() => void)[] = [];
     const schedule = (_: number, task: () => void): void => {

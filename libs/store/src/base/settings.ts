@@ -109,7 +109,7 @@ export const DEFAULT_SETTINGS: NodeSettings = {
 };
 
 /**
- * Limits of the log while the disk is nearly full or the node rests: only entries that are in no table or that a member is known to need.
+ * Limits of the log while the disk is nearly full or the node is idle: only entries that are in no table or that a member is known to need.
  */
 export const SHORT_LOG_LIMITS = { logKeepBytes: 0, logDiskBytesKeep: 0 } as const;
 

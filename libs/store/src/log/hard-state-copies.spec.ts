@@ -148,7 +148,7 @@ describe('the copies of the hard states', () => {
     expect((await read(disk)).state).toBe('unreadable');
   });
 
-  it('wait for room on a disk that copies on write', async () => {
+  it('wait for free space on a disk that copies on write', async () => {
     const disk = new SimDisk({ seed: 1 });
     const copies = await read(disk);
     await copies.rewrite();

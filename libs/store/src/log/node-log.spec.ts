@@ -91,7 +91,7 @@ async function forgetsNothingOfQuietGroups(
 }
 
 describe('NodeLog', () => {
-  it('drops no segment that a group under way has written to, whenever it looks', async () => {
+  it('drops no segment that a group under way has written to, whenever it checks', async () => {
     const isWhole = async (): Promise<boolean> => {
       let log: NodeLog | undefined;
       const disk = new SimDisk({ seed: 1, onOperation: () => log?.dropSegments() });

@@ -435,7 +435,7 @@ export class Node {
     return this.#catalog.keyspaceName(id);
   }
 
-  /** What the node has done since it started. To be asked for once a second, not for every request. */
+  /** What the node has done since it started. Call this once a second, not for every request. */
   activity(): NodeActivity {
     return this.#activity.report();
   }
@@ -445,7 +445,7 @@ export class Node {
     this.#explanations.ask(place, context);
   }
 
-  /** Which keys clients have asked for during the last seconds. */
+  /** Which keys clients have accessed during the last seconds. */
   get keyHeat(): KeyHeat {
     return this.#activity.heat;
   }

@@ -16,7 +16,7 @@ class World {
   nowMs = 0;
   /** Transfers of leadership that were begun. */
   offers = 0;
-  /** Answers that have left for the peer. */
+  /** Responses that have left for the peer. */
   answers = 0;
   #answersQueued = 0;
   readonly raft = {
@@ -112,7 +112,7 @@ class World {
   }
 }
 
-describe('an answer that waits for the log', () => {
+describe('a response that waits for the log', () => {
   it('leaves in the turn after the sync, and then there is peace', () => {
     const world = new World();
     world.write();
@@ -131,7 +131,7 @@ describe('an answer that waits for the log', () => {
     expect(world.turn()).toBe(false);
   });
 
-  it('waits behind an older sync, and takes both answers along', () => {
+  it('waits behind an older sync, and sends both responses together', () => {
     const world = new World();
     world.write();
     world.write('unsynced');

@@ -152,7 +152,7 @@ describe('BatchedReadIndex', () => {
     expect(await leader.confirmed(1, 'complete')).toEqual([]);
   });
 
-  it('brings the clocks of all nodes that answer, with one round for all calls of a turn', async () => {
+  it('brings the clocks of all nodes that respond, with one round for all calls of a turn', async () => {
     const [node, second, third] = cluster();
     const latest = third.clock.stamp(1);
     await Promise.all([1, 2, 3].map(() => node.leaderships.observeClocks()));

@@ -15,7 +15,7 @@ import type { Peers } from '../base/peers/peers.ts';
 import type { Ranges } from './ranges.ts';
 import type { Replica } from './replica.ts';
 
-/** Ticks after which a round ends with the answers that have arrived. */
+/** Ticks after which a round ends with the responses that have arrived. */
 const ROUND_TICKS = 4;
 /** The same for a round that lacks the clock of one node only. */
 const LAST_CLOCK_TICKS = 2;
@@ -31,9 +31,9 @@ interface Claim {
 }
 
 interface Round {
-  /** None: the round asks for the clocks only, and needs all answers. */
+  /** None: the round requests the clocks only, and needs all responses. */
   readonly claims: ReadonlyMap<RangeId, Claim>;
-  /** Nodes that have not answered. */
+  /** Nodes that have not responded. */
   readonly asked: Set<NodeId>;
   readonly done: () => void;
   ticks: number;
@@ -78,14 +78,14 @@ export class BatchedReadIndex implements Service {
     this.#context = context;
     this.#ranges = ranges;
     this.#peers = peers;
-    // Random, because answers to questions from before a restart can still arrive.
+    // Random, because responses to requests from before a restart can still arrive.
     this.#serial = context.random.nextU32();
   }
 
   /**
    * Moves the clock of this node to at least every revision that any range of the cluster has acknowledged before the call. Each
    * is in the clocks of a majority of its range, so of ranges with several replicas, one may be missing. The round ends without
-   * nodes that do not answer in time: if they are the majority of a range, its last revisions can be missing.
+   * nodes that do not respond in time: if they are the majority of a range, its last revisions can be missing.
    *
    * Calls during a round share the next one.
    *
@@ -139,7 +139,7 @@ export class BatchedReadIndex implements Service {
     return complete;
   }
 
-  /** Sends the questions to the nodes that are connected. Returns the number of answers at the end of the round. */
+  /** Sends the requests to the nodes that are connected. Returns the number of responses at the end of the round. */
   async #sendRequest(
     claims: ReadonlyMap<RangeId, Claim>,
     questions: ReadonlyMap<NodeId, readonly LedRange[]>,

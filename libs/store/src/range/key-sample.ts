@@ -1,20 +1,20 @@
 import { Prng, type Random, randomInteger } from '@holdfast/io';
 import { DATA_KEY_PREFIX_BYTES, dataKey } from '../base/tree-keys.ts';
 
-/** Keys of one sample, unless something else is asked for. */
+/** Keys of one sample, unless something else is requested. */
 const KEYS_MAX = 64;
 /** What is kept of a longer key, in bytes: enough to see where it lies. */
 export const SAMPLE_KEY_BYTES_MAX = 64;
 
 /**
  * Some of the keys of many operations, each operation as likely as any other. When the sample is full, every second key
- * goes and half as many operations are looked at from then on: an operation costs one subtraction, however many there are.
+ * goes and half as many operations are sampled from then on: an operation costs one subtraction, however many there are.
  */
 export class KeySample {
   readonly #random: Random;
   #keysMax = KEYS_MAX;
   #keys: Uint8Array[] = [];
-  /** One operation in so many is looked at. */
+  /** One operation in so many is sampled. */
   #stride = 1;
   /** Operations to pass over. */
   #left = 0;

@@ -41,7 +41,7 @@ export class RaftMessages implements Service {
         this.#replicaFactory.early(message);
         continue;
       }
-      // Messages for which the log has no room are dropped like lost ones.
+      // Messages for which the log has no space are dropped like lost ones.
       if (message.entries.length > 0 && !this.#log.takes(message.entries)) continue;
       if (message.kind === MessageKind.snapshotRequest) this.#snapshots.announced(replica, message);
       else this.#ranges.step(replica, message);

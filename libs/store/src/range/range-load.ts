@@ -36,7 +36,7 @@ export class RangeLoad {
     this.writes = new OperationLoad(2 * range + 1);
   }
 
-  /** Counts an operation that begins here. Questions to the range itself name no key of it. */
+  /** Counts an operation that begins here. Requests to the range itself name no key of it. */
   begin(reader: DataRequestReader, op: number): void {
     const kind = reader.kind(op);
     if (isOfRange(kind)) return;

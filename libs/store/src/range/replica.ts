@@ -212,7 +212,7 @@ export class Replica {
     this.#propose(closeCommand(revision, this.proposals.version, this.#clock.time.nowMs()));
   }
 
-  /** Proposes a step of a merge, unless another one waits in the log. It needs no answer: the descriptor shows it. */
+  /** Proposes a step of a merge, unless another one waits in the log. It needs no response: the descriptor shows it. */
   proposeStep(step: MergeStep): void {
     if (this.#proposedStep > this.applier.applied.index) return;
     const { version, generation } = this.proposals;

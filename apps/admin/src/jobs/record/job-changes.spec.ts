@@ -64,7 +64,7 @@ describe('a job', () => {
     expect(cancelRequested(done, 7)).toBe(done);
   });
 
-  it('runs again from its checkpoint when that is asked for', () => {
+  it('runs again from its checkpoint when that is requested', () => {
     const running = { ...claimed(waiting, 'a', 0), checkpoint: { at: 3 } };
     const over = failed(running, new HoldfastError('HF_BAD_REQUEST'), 0, random);
     expect(retryRequested(over, 9)).toMatchObject({

@@ -30,7 +30,7 @@ export function App() {
       <TopBar />
       <main class={connection.value === 'lost' ? 'stale' : ''} aria-busy={state.value === undefined}>
         {state.value === undefined && connection.value === 'connecting' ? (
-          <p class="empty">Looking at the cluster …</p>
+          <p class="empty">Loading the state of the cluster …</p>
         ) : (
           <Content />
         )}

@@ -1,7 +1,7 @@
 import { signIn } from '../api/session.ts';
 import { Mark } from './mark.tsx';
 
-/** Asks for an API key. It is stored for this tab, and sent to this admin app only. */
+/** Prompts for an API key. It is stored for this tab, and sent to this admin app only. */
 export function SignIn({ wasTried }: { readonly wasTried: boolean }) {
   const submit = (event: SubmitEvent): void => {
     event.preventDefault();

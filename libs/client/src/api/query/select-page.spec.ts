@@ -11,7 +11,7 @@ import { VirtualClock } from '../../../testing/virtual-clock.ts';
 
 const COST = { entries: 0, rows: 0, bytes: 0, ms: 0 };
 
-/** Two ranges, divided at `b`. A page of the second one has as many rows as `rowsOf` returns, at most those that are asked for. */
+/** Two ranges, divided at `b`. A page of the second one has as many rows as `rowsOf` returns, at most those that are requested. */
 function rangesWith(keys: readonly string[], rowsOf: () => number): Transport {
   const bound = utf8('b');
   const part = (start: Uint8Array, end: Uint8Array, range: number): RangePart => ({

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { FakeCluster } from '../../../testing/fake-cluster.ts';
 
-/** As much of an `AbortController` as the client looks at. */
+/** As much of an `AbortController` as the client uses. */
 class Abort {
   aborted = false;
   reason: unknown = undefined;
@@ -46,7 +46,7 @@ describe('a lookup by idempotency key', () => {
     await client.close();
   });
 
-  it('is given up by its signal, and so are its questions', async () => {
+  it('is given up by its signal, and so are its requests', async () => {
     const cluster = await FakeCluster.start(3, ['g', 'p']);
     const client = await cluster.readyClient();
     for (const node of cluster.nodes.values()) node.script = () => true;

@@ -15,7 +15,7 @@ export interface LookupHost {
   cancel(ticket: Ticket, serial: number, cause: unknown): void;
 }
 
-/** Whether the operation is a question to one range as the map describes it: if that has changed, another map is needed. */
+/** Whether the operation is a request to one range as the map describes it: if that has changed, another map is needed. */
 export function asksKnownRange({ kind, limit }: Pick<PendingOp, 'kind' | 'limit'>): boolean {
   return kind === OpKind.lookup && limit !== 0;
 }
@@ -34,7 +34,7 @@ export class BroadcastLookup implements OpSink, Ticket {
   readonly #cancelDeadline: Cancel;
   readonly #endsAtMs: number;
   readonly #operation: Operation;
-  /** Number of the round whose answers count. */
+  /** Number of the round whose responses count. */
   #round = 0;
   #cancelRetry: Cancel | undefined;
   /** Set while the ranges are unknown. */

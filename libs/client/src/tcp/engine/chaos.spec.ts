@@ -9,7 +9,7 @@ import { get, put } from '../../../testing/ops.ts';
 /** What became of one write, as its caller was told. */
 type Told = 'applied' | 'not_applied' | 'unknown';
 
-/** A node that answers, loses answers, cuts connections before and after applying, or stays silent. */
+/** A node that responds, loses responses, cuts connections before and after applying, or stays silent. */
 function treacherous(random: Prng, cluster: FakeCluster): (request: FakeRequest) => boolean {
   return ({ node, reader, cut }) => {
     const applyAll = (): void => {

@@ -57,7 +57,7 @@ describe('the range map', () => {
     await client.close();
   });
 
-  it('is asked for three times for an unknown keyspace, since a node can lag behind', async () => {
+  it('is requested three times for an unknown keyspace, since a node can lag behind', async () => {
     const cluster = await FakeCluster.start(1);
     const client = await cluster.readyClient();
     const asked = cluster.node(1).maps;
@@ -81,7 +81,7 @@ describe('the range map', () => {
     await client.close();
   });
 
-  it('is asked for by many operations together', async () => {
+  it('is requested by many operations together', async () => {
     const cluster = await FakeCluster.start(1);
     const client = await cluster.readyClient();
     const asked = cluster.node(1).maps;

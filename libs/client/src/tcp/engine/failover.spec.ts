@@ -29,7 +29,7 @@ describe('a wrong guess of the leader', () => {
     await client.close();
   });
 
-  it('asks with one operation, not with all that wait', async () => {
+  it('probes with one operation, not with all that wait', async () => {
     const cluster = await FakeCluster.start(3);
     const client = await cluster.readyClient();
     cluster.lead(0, 3);
@@ -161,7 +161,7 @@ describe('the leader dies', () => {
     const cluster = await FakeCluster.start(3);
     const client = await cluster.readyClient();
     await cluster.clock.settle(client.execute(put('a')));
-    // The answer to the first try is lost; nobody here knows whether it was applied.
+    // The response to the first try is lost; nobody here knows whether it was applied.
     cluster.node(1).script = ({ cut }) => {
       cut();
       cluster.node(1).script = undefined;
@@ -173,7 +173,7 @@ describe('the leader dies', () => {
 
     cluster.node(1).script = ({ cut }) => {
       cut();
-      // Refused before the log has looked at it: the first try may still be applied.
+      // Refused before it has reached the log: the first try may still be applied.
       cluster.node(1).script = ({ send, requestId }) => {
         send(answer((out) => out.refused(0, 'HF_OVERLOADED'), requestId));
         return true;
@@ -304,7 +304,7 @@ describe('a silent peer', () => {
     await client.close();
   });
 
-  it('that answers pings but not the request: unknown at the deadline', async () => {
+  it('that responds to pings but not the request: unknown at the deadline', async () => {
     const cluster = await FakeCluster.start(1);
     const client = await cluster.readyClient();
     cluster.node(1).script = () => true;
@@ -429,7 +429,7 @@ describe('refusals', () => {
   });
 });
 
-describe('answers', () => {
+describe('responses', () => {
   it('may come in several frames and any order', async () => {
     const cluster = await FakeCluster.start(1);
     const client = await cluster.readyClient();

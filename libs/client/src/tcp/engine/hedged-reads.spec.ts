@@ -12,7 +12,7 @@ const weak = (key: string) => get(key, { consistency: Consistency.eventual });
 const silent = (): boolean => true;
 
 describe('a weak read', () => {
-  it('that takes long is asked of a second replica, and the first answer counts', async () => {
+  it('that takes long is sent to a second replica, and the first response counts', async () => {
     const cluster = await FakeCluster.start(3);
     const hedged: number[] = [];
     const client = await cluster.readyClient({ observer: { hedged: (slow) => hedged.push(slow) } });

@@ -26,7 +26,7 @@ import type { PendingOp } from './pending-op.ts';
 
 /** The part of the engine that hedging needs. */
 export interface HedgeTarget extends Transport {
-  /** Submits to one replica. @param avoid the node that must not answer; 0 = none */
+  /** Submits to one replica. @param avoid the node that must not respond; 0 = none */
   submitTo(operation: Operation, sink: OpSink, tag: number, avoid?: NodeId | 0): PendingOp | undefined;
 }
 

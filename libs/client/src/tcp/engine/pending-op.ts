@@ -132,7 +132,7 @@ export class PendingOp
   anyReplica = false;
   /** A weak read that this node must not serve because another attempt uses it; 0 = none. */
   avoid: NodeId | 0 = 0;
-  /** A weak read that this node alone may answer; 0 = any may. */
+  /** A weak read that this node alone may serve; 0 = any may. */
   node: NodeId | 0 = 0;
   /** Why it is still in progress, for the error at its deadline. */
   lastError = '';

@@ -5,7 +5,7 @@ import { VirtualClock } from '../../../testing/virtual-clock.ts';
 import { PENDING_BYTES_MAX } from '../../base/limits.ts';
 import { PendingOps } from './pending-ops.ts';
 
-it('one tenant leaves room for the operations of others', () => {
+it('one tenant leaves capacity for the operations of others', () => {
   const pending = new PendingOps(new VirtualClock(), true, () => undefined);
   const value = new Uint8Array(2 ** 20);
   const sink: OpSink = { done: () => undefined, failed: () => undefined };

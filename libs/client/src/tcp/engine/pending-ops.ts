@@ -35,7 +35,7 @@ export class PendingOps {
 
   /**
    * Why an operation is not accepted now, or undefined. A tenant can have as much in progress as remains free, so that there is
-   * always room for another one.
+   * always capacity for another one.
    */
   refusal({ tenant = 0 }: Pick<Operation, 'tenant'>): HoldfastError | undefined {
     const opsLeft = PENDING_OPS_MAX - this.#count;

@@ -52,7 +52,7 @@ it('lets floods take turns', () => {
   expect(Array.from({ length: 6 }, send)).toEqual([1, 2, 1, 2, 1, 2]);
 });
 
-it('sends a megabyte of one tenant, and the rest behind the answers', () => {
+it('sends a megabyte of one tenant, and the rest after the responses', () => {
   for (let i = 0; i < 40; i++) push(1, 100_000);
   let sent = 0;
   while (send() === 1) sent++;

@@ -102,7 +102,7 @@ it('finds the next keyspace of the same name when a leaderless one has been dele
   expect([op.keyspace, op.consistency]).toEqual([8, Consistency.strong]);
 });
 
-it('asks for a newer map when any step of a transaction names an unknown keyspace', () => {
+it('requests a newer map when any step of a transaction names an unknown keyspace', () => {
   const router = new Router();
   const settings = { defaultTtlMs: 0, keyBytesMax: 0, valueBytesMax: 0 };
   const bounds = { start: EMPTY_BYTES, end: EMPTY_BYTES };

@@ -120,7 +120,7 @@ describe('a batch whose operations have deadlines of their own', () => {
     expect(answers).toContain('1 HF_TIMEOUT unknown');
   });
 
-  it('does no work for those that are late, though no tick has looked at them', () => {
+  it('does no work for those that are late, though no tick has checked them', () => {
     expect(call.stillWants(READ, 1039)).toBe(true);
     expect(call.stillWants(READ, 1040)).toBe(false);
     expect(call.stillWants(LONG_DEADLINE, 1040)).toBe(true);
@@ -141,7 +141,7 @@ describe('a batch whose operations have deadlines of their own', () => {
     expect([answers, finished]).toEqual([[], 1]);
   });
 
-  it('sends large answers in frames of about half a megabyte, each as soon as it is full', () => {
+  it('sends large responses in frames of about half a megabyte, each as soon as it is full', () => {
     const batch = new DataRequestBuilder();
     for (let i = 0; i < 20; i++) batch.get(range, keyspace, utf8(`k${i}`));
     const [frame] = framesOf(batch.toFrame(kernels, 8, 1, HEAD));
@@ -170,7 +170,7 @@ describe('a batch whose operations have deadlines of their own', () => {
     expect(Math.max(...sent.map(({ bytes }) => bytes))).toBeLessThanOrEqual(512 * 1024);
   });
 
-  it('holds no memory for answers while it waits, and takes none when it has all of them', () => {
+  it('holds no memory for responses while it waits, and takes none when it has all of them', () => {
     const idle: DataResponseBuilder[] = [new DataResponseBuilder()];
     const frames: number[] = [];
     const host: CallHost = {
@@ -215,7 +215,7 @@ describe('a batch whose operations have deadlines of their own', () => {
     expect(waiting.reader.key(0).buffer.byteLength).toBeLessThan(bytes.length);
   });
 
-  it('ends with an unknown outcome where an exception meets its answers', () => {
+  it('ends with an unknown outcome when an exception interrupts its responses', () => {
     const failures: string[] = [];
     const batch = new DataRequestBuilder();
     batch.put(range, keyspace, utf8('k'), utf8('v'), {});

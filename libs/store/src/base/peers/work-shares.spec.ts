@@ -37,7 +37,7 @@ const endOne = (): void => {
   shares.go();
 };
 
-describe('work that a node has no room for', () => {
+describe('work that a node has no capacity for', () => {
   it('waits, and all of it is done in the end', () => {
     add('greedy', LARGE, 100);
     expect(begun.length).toBeLessThanOrEqual(5);
@@ -80,7 +80,7 @@ describe('work that a node has no room for', () => {
     expect(bytes['small'] / bytes['large']).toBeLessThan(1.25);
   });
 
-  it('counts with its answers: small questions may ask for much', () => {
+  it('includes the size of responses, because a small request can have a large one', () => {
     add('reader', 100);
     begun[0].answerBytes = 4 * LARGE;
     endOne();

@@ -22,7 +22,7 @@ export class ElapsedTime {
   /** Time that the monotonic clock has missed. */
   #lostMs = 0;
   #polledMs: number;
-  /** Wall clock minus monotonic time at the last look. */
+  /** Wall clock minus monotonic time at the last poll. */
   #wallMs: number;
 
   constructor(clock: Clocks) {
@@ -53,7 +53,7 @@ export class ElapsedTime {
   }
 
   /**
-   * Like {@link look}, if the wall clock has moved against the monotonic clock, as it does when the machine sleeps. On Linux,
+   * Like {@link poll}, if the wall clock has moved against the monotonic clock, as it does when the machine sleeps. On Linux,
    * reading the uptime takes 60 µs, since libuv reads a file for it.
    */
   checkAfterSleep(): void {

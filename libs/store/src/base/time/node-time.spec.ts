@@ -41,7 +41,7 @@ class Nodes {
     }
   }
 
-  /** @param roundTripMs of each question */
+  /** @param roundTripMs of each request */
   pass(ms: number, roundTripMs = 0): this {
     for (let passed = 0; passed < ms; passed += TICK_MS) {
       for (const clock of this.clocks) clock.pass(TICK_MS);

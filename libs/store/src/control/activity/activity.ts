@@ -19,10 +19,10 @@ const SIZES_MS = 10_000;
 
 /** What a node has done since it started, in counts that only grow, and what it holds. */
 export interface NodeActivity {
-  /** Answers to reads and writes of clients, by the time from arrival to answer. */
+  /** Responses to reads and writes of clients, by the time from arrival to response. */
   readonly reads: OperationLatencies;
   readonly writes: OperationLatencies;
-  /** Operations that were refused, by the code of the answer. Clients repeat some of them elsewhere. */
+  /** Operations that were refused, by the code of the response. Clients repeat some of them elsewhere. */
   readonly refused: readonly (readonly [code: ErrorCode, count: number])[];
   /** From handing entries to the log until they are durable: waiting, writing and fsync. */
   readonly logSyncs: OperationLatencies;

@@ -14,7 +14,7 @@ import type { Peers } from '../../base/peers/peers.ts';
 import type { Session } from '../../base/peers/session.ts';
 import type { Ranges } from '../../range/ranges.ts';
 
-/** Passes questions about earlier work to the observer, which remembers it, and to the other nodes. */
+/** Passes requests for the spans of earlier work to the observer, which remembers it, and to the other nodes. */
 export class RemoteSpans implements Service {
   readonly clientFrames = [
     [FrameType.explain, (session: Session, frame: Frame) => this.#onCall(session, frame)],

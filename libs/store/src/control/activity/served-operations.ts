@@ -2,14 +2,14 @@ import { Latencies } from '@holdfast/io';
 import type { ErrorCode } from '@holdfast/wire';
 import type { DataCall } from '../../base/peers/data-call.ts';
 
-/** The operations that a node has answered, refusals included. */
+/** The operations that a node has responded to, refusals included. */
 export class ServedOperations {
-  /** From the arrival of an operation to its answer. */
+  /** From the arrival of an operation to its response. */
   readonly reads = new Latencies();
   readonly writes = new Latencies();
   readonly refused = new Map<ErrorCode, number>();
 
-  /** The answers of a call that are there leave now. */
+  /** Sends the completed responses of a call. */
   count(call: DataCall, nowMs: number): void {
     const { answered } = call;
     if (answered.reads > 0) this.reads.add(nowMs - call.sinceMs, answered.reads);

@@ -7,7 +7,7 @@ import type { Service } from '../../base/service.ts';
 import type { Peers } from '../../base/peers/peers.ts';
 import { decodeFacts, encodeFacts, type NodeFacts } from './node-facts.ts';
 
-/** Between two looks at the facts about this node, in milliseconds. */
+/** How often to measure the facts about this node, in milliseconds. */
 const FACTS_MS = 10_000;
 
 /** Another node as this one sees it. */

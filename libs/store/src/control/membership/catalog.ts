@@ -142,7 +142,7 @@ export class Catalog implements Service {
     });
   }
 
-  /** Looks whether keyspaces have changed. */
+  /** Checks whether keyspaces have changed. */
   tick(): void {
     if (this.#metaApplied !== this.#keyspacesAt) void this.refresh();
   }
@@ -166,7 +166,7 @@ export class Catalog implements Service {
     let answer: Uint8Array;
     try {
       const map = await this.#map(version, known);
-      // A question has a few bytes, and thousands of them may have come at once.
+      // A request has a few bytes, and thousands of them may have come at once.
       if (session.bytesQueued > MAP_QUEUE_BYTES_MAX) throw new HoldfastError('HF_OVERLOADED');
       answer = encodeRangeMap(kernels, version, requestId, map);
     } catch (error) {

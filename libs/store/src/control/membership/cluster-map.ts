@@ -9,7 +9,7 @@ import { DATA_KEYS_END, dataKey } from '../../base/tree-keys.ts';
 import { SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
 import type { Member, MemberList } from '../../base/member-list.ts';
 
-/** Age at which the order of replicas is looked at again, in milliseconds: dead nodes are listed last. */
+/** Age at which the order of replicas is computed again, in milliseconds: dead nodes are listed last. */
 const HINTS_MS = 1000;
 /** Earlier maps for which changes are sent. */
 const EARLIER_MAX = 8;
@@ -26,7 +26,7 @@ interface MapState {
   readonly generation: number;
   readonly members: readonly Member[];
   readonly ranges: readonly MapRange[];
-  /** Encoded answers, by the generation that the client has; 0: the whole map. */
+  /** Encoded responses, by the generation that the client has; 0: the whole map. */
   readonly payloads: Map<number, Uint8Array>;
 }
 
@@ -55,7 +55,7 @@ export class ClusterMap {
   }
 
   /**
-   * The answer to a client.
+   * The response to a client.
    * @param known generation of its map; 0: it has none, or needs a whole one
    * @throws HoldfastError when this node does not know all ranges yet
    */
@@ -84,7 +84,7 @@ export class ClusterMap {
     const stamp = [ranges.changes, memberList.revision, records.rangesRevision, keyspacesRevision].join();
     if (last !== undefined && stamp === this.#stamp && nowMs - this.#polledMs < HINTS_MS) return last;
     const all = mapRanges(ranges.values(), records.ranges.values(), isDead);
-    // A joining node knows some of the ranges only, and its map would have gaps. A removed node still answers, so that
+    // A joining node knows some of the ranges only, and its map would have gaps. A removed node still responds, so that
     // clients find the others.
     if (!coverKeys(all, dataKey(SYSTEM_KEYSPACE, EMPTY_BYTES), DATA_KEYS_END)) {
       throw new HoldfastError('HF_UNAVAILABLE', { detail: 'this node is still joining', retryAfterMs: 100 });

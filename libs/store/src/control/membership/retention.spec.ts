@@ -81,7 +81,7 @@ it('drops within seconds on a disk that is nearly full, and never keeps longer f
   expect(dropHorizon(short)).toBe(at(-1_000));
 });
 
-it('keeps versions longer only as long as the keyspace that asks for it', () => {
+it('keeps versions longer only as long as the keyspace that needs them exists', () => {
   retention.learn([own(long, 10 * DEFAULT_MS)]);
   retention.learn([]);
   expect(dropHorizon()).toBe(at(-DEFAULT_MS));

@@ -19,7 +19,7 @@ import { isFree, mustThaw, nextStep } from './next-step.ts';
 
 /** Ticks after which a merge is given up. From `freeze` on, the right range accepts no writes. */
 const RETRY_TICKS = 20;
-/** Interval of looks while the right range is frozen, in milliseconds. */
+/** Polling interval while the right range is frozen, in milliseconds. */
 const FROZEN_POLL_INTERVAL_MS = 2;
 /** Attempts for one request: transactions may have locked keys. */
 const TRIES_MAX = 3;
@@ -29,7 +29,7 @@ const TRIES_MAX = 3;
  */
 const LOCAL_STEPS_MAX = 20;
 const LOCAL_BYTES_MAX = 8 * 1024 * 1024;
-/** Ticks until a part that was divided is at rest: index entries of the other one are removed from it. */
+/** Ticks until a part that was divided has settled: index entries of the other one are removed from it. */
 const REST_TICKS_MAX = 1200;
 
 /**
@@ -54,7 +54,7 @@ interface Wanted {
   readonly until: Uint8Array;
   readonly done: ((result: MergeResult) => void)[];
   tries: number;
-  /** Ticks for which a part waits until it is at rest. Undefined: its merge has begun. */
+  /** Ticks for which a part waits until it has settled. Undefined: its merge has begun. */
   waitedTicks: number | undefined;
 }
 
@@ -71,7 +71,7 @@ export class Merges implements Service {
   readonly #active = new Map<Replica, ActiveMerge>();
   /** Requests by the right range. */
   readonly #wanted = new Map<RangeId, Wanted>();
-  /** Ranges with a planned look. */
+  /** Ranges with a scheduled poll. */
   readonly #polling = new Set<Replica>();
 
   constructor(

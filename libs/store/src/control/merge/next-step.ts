@@ -32,7 +32,7 @@ export function nextStep(view: MergeView): 'freeze' | 'absorb' | 'abandon' | 'en
   if (right.frozen?.attempt === merging.attempt) return isEverywhere.right ? 'absorb' : undefined;
   const isReady = right.generation === merging.generation && equalBytes(left.end, right.start);
   if (!isReady) return 'abandon';
-  // All members have answered since the merge began, so the right range will be frozen for a moment only.
+  // All members have responded since the merge began, so the right range will be frozen for a moment only.
   return isEverywhere.left ? 'freeze' : undefined;
 }
 

@@ -5,7 +5,7 @@ export interface NodeView {
   readonly id: NodeId;
   /** Nodes of one zone can fail together; '' when unknown. */
   readonly zone: string;
-  /** It answers, so its votes count now. */
+  /** It responds, so its votes count now. */
   readonly isUp: boolean;
   /** The cluster was recovered without it, so no range waits for its vote. */
   readonly isLost?: boolean;

@@ -11,20 +11,20 @@ import type { Replica } from '../../range/replica.ts';
 import { pickColocationTarget } from './pick-colocation-target.ts';
 import { type LeaderCandidate, pickLeaderMove } from './pick-leader-move.ts';
 
-/** Ticks between two looks at a drained node, and between two moves because of load: the next figures must be new. */
+/** Ticks between two checks of a drained node, and between two moves because of load: the next figures must be new. */
 const DRAIN_TICKS = 20;
 const LOAD_TICKS = 400;
-/** Ticks between two looks for a node that should lead the busy ranges of this one, and the most that move at once. */
+/** Ticks between two searches for a node that should lead the busy ranges of this one, and the most that move at once. */
 const GATHER_TICKS = 20;
 const GATHERED_MAX = 16;
 /** Ticks for which a range does not return to its previous leader, which may have given it up for a damaged table or a slow disk. */
 const RETURN_TICKS = 1200;
 
-/** A range at the last look. */
+/** A range at the last poll. */
 interface Seen {
   readonly operations: number;
   readonly commit: number;
-  /** The last other node that has led it, and the tick of that look. */
+  /** The last other node that has led it, and the tick of that poll. */
   readonly previous: { readonly leader: NodeId; readonly tick: number } | undefined;
 }
 
@@ -44,7 +44,7 @@ export class LeaderBalance implements Service {
   readonly #context: Pick<NodeContext, 'self' | 'settings'>;
   readonly #parts: LeaderBalanceParts;
   #ticks = 0;
-  /** Operations of each range until the last look. */
+  /** Operations of each range until the last poll. */
   #counted = new Map<Replica, number>();
   #seen = new Map<Replica, Seen>();
 

@@ -2,7 +2,7 @@ import type { KeyInterval } from '@holdfast/io';
 import type { Tree } from '@holdfast/lsm';
 import { hasNext } from '../../base/cursor.ts';
 
-/** Bytes after the common beginning of all keys that the search looks at. */
+/** Bytes after the common beginning of all keys that the search examines. */
 const DEPTH = 24;
 /** Parts that are measured at once. */
 const PARTS = 16;

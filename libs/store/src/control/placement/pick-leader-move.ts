@@ -17,7 +17,7 @@ export interface LedRange {
   readonly id: RangeId;
   /** Its other voters. */
   readonly followers: readonly NodeId[];
-  /** Operations since the last look. */
+  /** Operations since the last poll. */
   readonly operations: number;
 }
 

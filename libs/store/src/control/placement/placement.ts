@@ -38,9 +38,9 @@ import { planJoins } from './plan-joins.ts';
 import { planMoves } from './plan-moves.ts';
 import { buildReport } from './range-report.ts';
 
-/** Ticks between two looks. */
+/** Ticks between two polls. */
 const POLL_TICKS = 20;
-/** Looks after which a node reports its ranges again, although nothing has changed. */
+/** Number of polls after which a node reports its ranges again, although nothing has changed. */
 const REPORT_POLLS = 30;
 /** Reports in one frame, and range records in one command. */
 const REPORTS_MAX = 500;

@@ -24,11 +24,11 @@ import { listSpans } from '../../base/tree-keys.ts';
 import type { PlacementRecords } from './placement-records.ts';
 import { isConfDurable } from './range-report.ts';
 
-/** Ticks between two looks. */
+/** Ticks between two polls. */
 const POLL_TICKS = 40;
-/** Looks after which every range was visited, also the sleeping ones: 10 seconds. */
+/** Number of polls after which every range was visited, also the sleeping ones: 10 seconds. */
 const ROUND_POLLS = 5;
-/** Looks without a leader after which a node asks whether it is still a member. */
+/** Number of polls without a leader after which a node asks whether it is still a member. */
 const SILENT_POLLS = 5;
 
 export interface ReplicaGcParts {
@@ -43,7 +43,7 @@ export interface ReplicaGcParts {
  *
  * A removed member often does not receive the change that removes it. It therefore asks the leader of the range. The
  * leader dismisses it only when no future leader can need its vote: the configuration is durable, and a majority of the
- * members knows it. A node without an answer keeps its replicas, however long it was away.
+ * members knows it. A node without a response keeps its replicas, however long it was away.
  *
  * Afterwards only the term and vote of the replica are left. With its term, it rejects leaders of the time before its
  * removal, and a later replica grants no votes before its first snapshot.
@@ -59,7 +59,7 @@ export class ReplicaGc implements Service {
   readonly #context: Pick<NodeContext, 'kernels' | 'life' | 'observer' | 'self' | 'settings' | 'tree'>;
   readonly #parts: ReplicaGcParts;
   readonly #rounds: RangeScanner;
-  /** Looks for which each replica has had no leader. */
+  /** For each replica, the number of polls in which it has had no leader. */
   readonly #silent = new Map<Replica, number>();
   #ticks = 0;
 
@@ -95,8 +95,8 @@ export class ReplicaGc implements Service {
   }
 
   /**
-   * The replica is empty, and its range is not on the map: it was merged before its snapshot arrived, so nobody answers a
-   * question. Should the range be new instead, the next message of its leader creates the replica again.
+   * The replica is empty, and its range is not on the map: it was merged before its snapshot arrived, so nobody responds to a
+   * request. Should the range be new instead, the next message of its leader creates the replica again.
    */
   #isAbandoned(replica: Replica): boolean {
     const { id, descriptor, applier, raft, log } = replica;
@@ -124,7 +124,7 @@ export class ReplicaGc implements Service {
     return !recorded.voters.includes(nodeId) && !recorded.learners.includes(nodeId);
   }
 
-  /** Only the leader answers. */
+  /** Only the leader responds. */
   #sendRequest(replica: Replica): void {
     const { id, leader, descriptor } = replica;
     const { peers, records } = this.#parts;
@@ -166,7 +166,7 @@ export class ReplicaGc implements Service {
     const replica = ranges.get(dismissal.range);
     if (replica === undefined || !isOutdated(replica, dismissal)) return;
     if (replica.log.hardState.term < dismissal.term) {
-      // The term must be on disk first: it keeps earlier leaders away. The next question comes in a moment.
+      // The term must be on disk first: it keeps earlier leaders away. The next request comes in a moment.
       replica.raft.learnTerm(dismissal.term);
       ranges.wake(replica);
       return;

@@ -21,7 +21,7 @@ describe('the next step of a repair', () => {
       'wait',
     ],
     ['an answer is waited for', { isLeader: false, leader: LEADER, ticksWaited: DUE - 1 }, 'wait'],
-    ['an heir is waited for', { isLeader: true, leader: nodeId(1), ticksWaited: 0 }, 'wait'],
+    ['waits for a transferee', { isLeader: true, leader: nodeId(1), ticksWaited: 0 }, 'wait'],
   ] as const)('%s', (_, replica, kind) => {
     expect(nextRepairStep(replica).kind).toBe(kind);
   });

@@ -66,7 +66,7 @@ it('forgets a damaged range that has left the node', () => {
   Object.assign(replica.applier, { isStuck: false });
   repairs.tick();
   repairs.tick();
-  // A healthy node looks at the ranges that are due only.
+  // A healthy node only checks the ranges that are due.
   expect(visits).toBe(1);
 });
 

@@ -33,7 +33,7 @@ it('tries a compaction again that a full disk has stopped, although nothing is w
     tree.apply(batch);
     batch.clear();
     await tree.flush();
-    // Room for what is there, none for what a compaction makes of it.
+    // There is space for the existing tables, but not for the output of a compaction.
     disk.faults.capacityBytes = disk.usedBytes;
     await tree.compactionIdle();
     if (failures.length === 0) disk.faults.capacityBytes = Number.MAX_SAFE_INTEGER;

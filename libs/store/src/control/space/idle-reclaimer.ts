@@ -1,11 +1,11 @@
 import type { NodeContext } from '../../base/node-context.ts';
 import type { Service } from '../../base/service.ts';
 
-/** Ticks between two looks: 5 seconds. */
+/** Ticks between two polls: 5 seconds. */
 const POLL_TICKS = 100;
-/** Fewer bytes of writes between two looks do not count. */
+/** Fewer bytes of writes between two polls do not count. */
 const CALM_BYTES_MAX = 256 * 1024;
-/** Looks without more writes after which the node rests: half a minute. */
+/** Number of polls without further writes after which the node is idle: half a minute. */
 const IDLE_POLLS = 6;
 /** A smaller memtable stays in memory. */
 const FLUSH_BYTES_MIN = 1024 * 1024;

@@ -1,8 +1,8 @@
-/** At first, a range rests after each step for this multiple of the time that the step took. */
+/** At first, a range pauses after each step for this multiple of the time that the step took. */
 const REST_SHARE = 5;
 /** In milliseconds. */
 const REST_MS_MAX = 300;
-/** After this many milliseconds the steps follow each other without a rest. */
+/** After this many milliseconds the steps follow each other without a pause. */
 const HURRY_MS = 120_000;
 
 /**

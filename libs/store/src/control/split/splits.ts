@@ -110,7 +110,7 @@ export class Splits implements Service {
       const right = splitting?.right ?? (await this.#ids.next());
       const from = splitting?.copied ?? localKeys(replica.id).start;
       const end = await nextStepEnd(tree, replica.id, from, settings.stepRows);
-      // Another leader may have begun it. A client that asks for the same split wants to keep it.
+      // Another leader may have begun it. A client that requests the same split wants to keep it.
       const isWanted = this.#wanted.get(replica)?.isMergeable ?? splitting?.isMergeable === true;
       const isMergeable = isWanted && this.#ranges.readsCommands(replica, MERGE_VERSION);
       this.#propose(

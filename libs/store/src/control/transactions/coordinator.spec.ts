@@ -6,7 +6,7 @@ import { dataKey } from '../../base/tree-keys.ts';
 import { Coordinator } from './coordinator.ts';
 import { encodeTransactionId } from '../../range/state/transactions/transaction-id.ts';
 
-it('does not call a transaction undecided whose decision a split has moved during the question', () => {
+it('does not call a transaction undecided whose decision a split has moved during the request', () => {
   let waiter: RangeReadWaiter | undefined;
   const replica = {
     isLeader: true,

@@ -76,7 +76,7 @@ export class Coordinator {
 
   /**
    * Answers a range that has locks of a transaction; with `HF_CONFLICT` while that is running.
-   * With `waits`, a majority confirms even that answer: no later leader has completed the transaction.
+   * With `waits`, a majority confirms even that response: no later leader has completed the transaction.
    */
   inquire({ key, transaction: id, waits }: TransactionMessage, reply: Reply): void {
     const replica = this.#locator.locate(key)?.replica;

@@ -32,7 +32,7 @@ import type { RangeLocator } from './range-locator.ts';
 import type { PreparedPart } from '../../range/state/transactions/records.ts';
 import { decodeVote } from '../../range/state/transactions/votes.ts';
 
-/** Age of a lock after which its range asks for the decision, and the interval of further questions. Milliseconds. */
+/** Age of a lock after which its range requests the decision, and the interval of further requests. Milliseconds. */
 const INQUIRE_MS = 300;
 
 /**
@@ -92,7 +92,7 @@ export class Participant {
     return oldestMs;
   }
 
-  /** Asks for the outcome of transactions whose locks are old: the message with it, or its sender, may be lost. */
+  /** Requests the outcome of transactions whose locks are old: the message with it, or its sender, may be lost. */
   tick(): void {
     const nowMs = this.#context.clock.monotonicMs();
     for (const replica of this.#ranges.due) {
@@ -165,7 +165,7 @@ export class Participant {
     this.#lock(request, readTransaction(request.content), endsAtMs, reply);
   }
 
-  /** @param isAdmitted the range has room for the index work of the part */
+  /** @param isAdmitted the range has capacity for the index work of the part */
   #lock(
     request: RangeRequest,
     transaction: Transaction,
@@ -298,7 +298,7 @@ function partName({ id }: Replica, transaction: Uint8Array): string {
 
 const DONE: RangeAnswer = { refusal: undefined, revision: 0, resolution: 0, content: EMPTY_BYTES };
 
-/** Turns the outcome of an op into an answer. */
+/** Turns the outcome of an op into a response. */
 class PartWaiter implements WriteWaiter {
   readonly #reply: Reply;
 

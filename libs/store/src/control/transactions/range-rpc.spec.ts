@@ -59,7 +59,7 @@ class Caller {
   }
 }
 
-it('takes an answer only for its own request, not for one from before a restart or to another node', () => {
+it('takes a response only for its own request, not for one from before a restart or to another node', () => {
   const [before, caller] = [new Caller(1), new Caller(2)];
   const late = before.call();
   const own = caller.call();

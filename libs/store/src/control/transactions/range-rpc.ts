@@ -15,7 +15,7 @@ import type { Service } from '../../base/service.ts';
 import type { Peers } from '../../base/peers/peers.ts';
 import type { RangeLocator } from './range-locator.ts';
 
-/** What the leader of a range is asked for. */
+/** A request to the leader of a range. */
 export type RangeRequest = TransactionMessage & {
   readonly kind: Exclude<TransactionMessageKind, typeof TransactionMessageKind.answer>;
 };
@@ -27,7 +27,7 @@ export type Reply = (answer: RangeAnswer) => void;
 /** Executes requests for ranges that this node may lead. */
 export type RangeHandler = (request: RangeRequest, reply: Reply) => void;
 
-/** An answer can take this much longer than the request may, in milliseconds. */
+/** A response can take this much longer than the request may, in milliseconds. */
 const GRACE_MS = 200;
 
 interface PendingCall {
@@ -36,14 +36,14 @@ interface PendingCall {
   readonly reply: Reply;
 }
 
-/** An answer without content. */
+/** A response without content. */
 export function refusal(code: ErrorCode): RangeAnswer {
   return { ...EMPTY_TRANSACTION_MESSAGE, refusal: code };
 }
 
 /**
- * Requests to the leaders of other ranges, on this node or another one. Each is sent once and gets exactly one answer:
- * that of the leader, or a refusal when the connection is lost or no answer arrives in time. Then the request may have
+ * Requests to the leaders of other ranges, on this node or another one. Each is sent once and gets exactly one response:
+ * that of the leader, or a refusal when the connection is lost or no response arrives in time. Then the request may have
  * had its effect.
  */
 export class RangeRpc implements Service {
@@ -67,7 +67,7 @@ export class RangeRpc implements Service {
     this.#peers = peers;
     this.#locator = locator;
     this.#handler = handler;
-    // Random, because answers to requests from before a restart can still arrive.
+    // Random, because responses to requests from before a restart can still arrive.
     this.#lastId = context.random.nextU32();
   }
 
@@ -110,7 +110,7 @@ export class RangeRpc implements Service {
       return;
     }
     this.#handler(message as RangeRequest, (answer) => {
-      // A lost answer is noticed by the other node.
+      // A lost response is noticed by the other node.
       this.#send(from, requestId, {
         ...EMPTY_TRANSACTION_MESSAGE,
         ...answer,

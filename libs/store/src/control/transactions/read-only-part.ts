@@ -60,7 +60,7 @@ export class ReadOnlyParts {
   }
 
   /**
-   * Makes this leader stamp all further writes above the revision of the request. The answer has its clock, and as fields its
+   * Makes this leader stamp all further writes above the revision of the request. The response has its clock, and as fields its
    * range and term, then the anchors of the transactions that have locked keys of the part for writing.
    */
   fence(request: RangeRequest, reply: Reply): void {
@@ -79,7 +79,7 @@ export class ReadOnlyParts {
     else void this.#confirm(part.replica).then(answer);
   }
 
-  /** Answers with the vote of the part at the revision of the request, or refuses with `HF_CONFLICT` if that is overtaken. */
+  /** Responds with the vote of the part at the revision of the request, or refuses with `HF_CONFLICT` if that is overtaken. */
   read(request: RangeRequest, reply: Reply): void {
     // The bytes of a request are valid only during this call.
     const kept = { ...request, key: request.key.slice(), content: request.content.slice() };
@@ -123,7 +123,7 @@ export class ReadOnlyParts {
       (answer) => answer.refusal !== undefined && answer.refusal !== 'HF_CONFLICT',
     );
     if (unknown !== undefined) return 'HF_UNAVAILABLE';
-    // A decision without a record may have been carried out, and forgotten, while the question was under way.
+    // A decision without a record may have been carried out, and forgotten, while the request was under way.
     if (decisions.some((answer) => answer.refusal === undefined && answer.revision === 0))
       completeTo = replica.applied.revision;
 

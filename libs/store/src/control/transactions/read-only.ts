@@ -36,7 +36,7 @@ export interface Snapshot {
  * One attempt to read all parts of a transaction at one revision, without locks and without log entries.
  *
  * 1. The leader of each part is *fenced*: it stamps no further write at or below the revision. So are the ranges that decide
- *    transactions with locks on the keys. When all have answered, every write that the snapshot shows has its revision.
+ *    transactions with locks on the keys. When all have responded, every write that the snapshot shows has its revision.
  * 2. Each leader then reads its part at the revision. It refuses if a later write of its keys may already have been complete
  *    when this second request arrived.
  *
@@ -64,7 +64,7 @@ export async function readSnapshot(
       };
       calls.call(message, (answer) => {
         hybridClock.observe(answer.revision);
-        // An answer is valid only while it is delivered.
+        // A response is valid only while it is delivered.
         resolve({ ...answer, content: answer.content.slice() });
       });
     });

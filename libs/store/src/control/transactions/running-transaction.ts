@@ -38,9 +38,9 @@ import {
 
 /** Delay before another attempt after a range could not be reached, in milliseconds. */
 const RETRY_MS = 30;
-/** Fraction of its deadline in which a transaction must be decided, so that the client gets a definite answer. */
+/** Fraction of its deadline in which a transaction must be decided, so that the client gets a definite response. */
 const DECIDE_WITHIN = 0.9;
-/** Longest time for which an attempt keeps locks while another range does not answer, in milliseconds. */
+/** Longest time for which an attempt keeps locks while another range does not respond, in milliseconds. */
 const HOLD_MS_MAX = 2000;
 /** Longest wait of a read-only transaction for a range, in milliseconds, before it looks for its leader again. */
 const READ_MS_MAX = 1000;
@@ -117,7 +117,7 @@ export class RunningTransaction {
   #votes: (Vote | undefined)[] = [];
   /** Parts that were asked to lock their keys. */
   #asking: number[] = [];
-  /** Locks of values of unique indexes. Undefined: not asked for yet. */
+  /** Locks of values of unique indexes. Undefined: not requested yet. */
   #claims: ClaimLocks | undefined;
   /** The transaction has the claims of all its rows. */
   #isClaimed = false;
@@ -192,7 +192,7 @@ export class RunningTransaction {
     const { context, locator, calls } = this.#node;
     const leftMs = Math.ceil(this.#endsAtMs - context.clock.monotonicMs());
     const host = { hybridClock: context.hybridClock, locator, calls: calls() };
-    // The reason, if the deadline passes before all ranges have answered.
+    // The reason, if the deadline passes before all ranges have responded.
     this.#lastFailure = 'HF_TIMEOUT';
     const snapshot = await readSnapshot(host, parts, Math.max(1, Math.min(READ_MS_MAX, leftMs)));
     if (this.#isOver || id !== this.#id) return;
@@ -243,7 +243,7 @@ export class RunningTransaction {
         content: encodeTransaction(transaction),
       },
       (answer) => {
-        // The answer to an earlier attempt.
+        // The response to an earlier attempt.
         if (this.#isOver || id !== this.#id || this.#isDeciding) return;
         this.#answered(part, answer);
       },

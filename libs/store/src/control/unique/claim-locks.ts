@@ -199,7 +199,7 @@ export class ClaimLocks {
     this.#host.hybridClock.observe(revision);
     if (refusal === undefined) return granted(wanted, () => 'locked');
     if (refusal === 'HF_NOT_UNIQUE') return { owned: decodeOwnedClaims(content) };
-    // A keyspace that was closed while the request was in the log is named by the next answer.
+    // A keyspace that was closed while the request was in the log is named by the next response.
     if (refusal === 'HF_KEYSPACE_NOT_FOUND') return { closed: decodeWantedClaims(content) };
     return { kind: 'failed', code: refusal };
   }
@@ -248,7 +248,7 @@ export class ClaimLocks {
     const deadlineMs = Math.max(1, Math.ceil(this.#endsAtMs - this.#host.clock.monotonicMs()));
     return new Promise((resolve) => {
       const message = { ...EMPTY_TRANSACTION_MESSAGE, transaction: this.#id, deadlineMs, ...request };
-      // An answer is valid only while it is delivered.
+      // A response is valid only while it is delivered.
       this.#host.calls().call(message, (answer) => resolve({ ...answer, content: answer.content.slice() }));
     });
   }

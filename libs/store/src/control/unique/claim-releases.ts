@@ -130,7 +130,7 @@ export class ClaimReleases {
 
   #send(request: RangeRequest): Promise<RangeAnswer> {
     return new Promise((resolve) => {
-      // An answer is valid only while it is delivered.
+      // A response is valid only while it is delivered.
       this.#calls().call(request, (answer) => resolve({ ...answer, content: answer.content.slice() }));
     });
   }

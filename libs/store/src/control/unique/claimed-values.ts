@@ -40,7 +40,7 @@ function judge(
   return { revisions, owned };
 }
 
-/** Writes claims if they are unchanged. Which list of steps is chosen does not matter: rows of both have asked for them. */
+/** Writes claims if they are unchanged. Which list of steps is chosen does not matter: rows of both have requested them. */
 export function toTransaction(wanted: readonly WantedClaim[], revisions: readonly number[]): Transaction {
   const puts = wanted.map(({ key, row }) => ({
     kind: OpKind.put,

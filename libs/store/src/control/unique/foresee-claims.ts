@@ -60,7 +60,7 @@ export async function foreseeClaims(
 
 /**
  * Whether keys of the deciding range have stayed as they were at a revision. That range takes no locks, so other writes can
- * overtake a transaction while it asks for its claims. A log entry notices that by itself, but a refusal has none.
+ * overtake a transaction while it requests its claims. A log entry notices that by itself, but a refusal has none.
  *
  * @param since the applied revision at a moment when no transaction had locked these keys for writing
  */

@@ -9,7 +9,7 @@ import { dataKey } from '../../base/tree-keys.ts';
 import { encodeOwnedClaims } from './claim-messages.ts';
 import { UniqueCalls } from './unique-calls.ts';
 
-/** The answer to a request to delete a claim, by the verdict of its log entry. */
+/** The response to a request to delete a claim, by the verdict of its log entry. */
 function answerTo(verdict: Exclude<MutationVerdict, 'applied'>): ErrorCode | 'done' | undefined {
   const waiters: WriteWaiter[] = [];
   const mutation = (waiter: WriteWaiter): CommandBuilder => {

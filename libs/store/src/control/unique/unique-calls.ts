@@ -16,12 +16,12 @@ import { readOwner } from '../../range/state/unique/claim.ts';
 import { decodeOwnedClaims, encodeOwnedClaims, type OwnedClaim } from './claim-messages.ts';
 
 const NOTHING: RangeAnswer = { refusal: undefined, revision: 0, resolution: 0, content: EMPTY_BYTES };
-/** `resolution` of an answer: the row has the value. */
+/** `resolution` of a response: the row has the value. */
 const HOLDS = 1;
-/** Most times that an expired row is removed for one question. */
+/** Most times that an expired row is removed for one request. */
 const JUDGED_MAX = 3;
 
-/** Answers questions about claims and their rows, for the ranges that this node leads. */
+/** Serves requests for claims and their rows, for the ranges that this node leads. */
 export class UniqueCalls {
   readonly #context: Pick<NodeContext, 'tree' | 'time' | 'hybridClock'>;
   readonly #ranges: Pick<Ranges, 'wake'>;
@@ -38,7 +38,7 @@ export class UniqueCalls {
   }
 
   /**
-   * Whether a row has the value of a claim, as a strong read. If not, the answer has a revision at which it does not: the next
+   * Whether a row has the value of a claim, as a strong read. If not, the response has a revision at which it does not: the next
    * row gets the value above it, so that no revision shows both. Does not wait for other transactions: they could wait for
    * the one that asks.
    */
@@ -67,7 +67,7 @@ export class UniqueCalls {
       const rows = this.#context.tree.snapshot();
       try {
         const found = await rows.get(row);
-        // Every answer names the index, because the range that asks can be in another keyspace.
+        // Every response names the index, because the range that asks can be in another keyspace.
         const named = { ...NOTHING, content: utf8(unique?.resolveName({ key: claim, row }) ?? '') };
         const isFreed = { ...named, revision: applied.revision };
         if (found === undefined || descriptor.closed.has(decodeKeyspaceId(row))) return isFreed;

@@ -128,7 +128,7 @@ export const ConditionKind = {
   exists: 2,
   revisionEquals: 3,
   valueEquals: 4,
-  /** Of an interval. Since version 3, and only in a command with one unit. */
+  /** Of an interval. Since version 3, and only in a command with one mutation. */
   sameRows: 5,
 } as const;
 export type ConditionKind = (typeof ConditionKind)[keyof typeof ConditionKind];

@@ -236,7 +236,7 @@ describe('snapshot transfer', () => {
     await toTree.close();
   });
 
-  it('that meets a full disk leaves nothing behind, waits, and comes when there is room', async () => {
+  it('that meets a full disk leaves nothing behind, waits, and comes when space is available', async () => {
     const [from, to] = [new SimDisk({ seed: 1 }), new SimDisk({ seed: 2 })];
     const rows = Array.from({ length: 40 }, (_, i) => [`c${i}`, 1, 'x'.repeat(500)] as const);
     const tree = await treeWith(from, [...rows] as [string, number, string][]);
@@ -270,7 +270,7 @@ describe('snapshot transfer', () => {
     await tree.close();
   });
 
-  it('ends with an error when a peer never answers', async () => {
+  it('ends with an error when a peer never responds', async () => {
     const disk = new SimDisk({ seed: 1 });
     const tree = await treeWith(disk, [['c', 1, 'x']]);
     const wire = new Wire(1, 1, { disk, tree }, { disk: new SimDisk({ seed: 2 }) });

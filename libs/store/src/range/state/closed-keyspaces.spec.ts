@@ -19,7 +19,7 @@ it('holds what a set holds, in any order, and after it was written down', () => 
   );
 });
 
-it('takes as much room as there are keyspaces that live, however many were deleted', () => {
+it('takes space only for the keyspaces that exist, however many were deleted', () => {
   const living = new Set([7, 1000, 1001, 4321]);
   let closed = ClosedKeyspaces.NONE;
   for (let id = 2; id < 5000; id++) if (!living.has(id)) closed = closed.with(id);

@@ -75,7 +75,7 @@ describe('a sweep', () => {
   const expiryKey = encodeExpiryKey(RANGE, dueMs, dataKey(1, KEY));
   const live = async (): Promise<boolean> => (await tree.get(dataKey(1, KEY))) !== undefined;
 
-  it('removes a counter that was incremented after it had looked: both versions expire together', async () => {
+  it('removes a counter that was incremented after it had been read: both versions expire together', async () => {
     await applyAt(NOW_MS, 10, put(dueMs));
     await applyAt(NOW_MS + 1, 20, (builder) => builder.put(1, KEY, EMPTY_BYTES, utf8('1'), dueMs));
     await applyAt(NOW_MS + 2, 30, (builder) => builder.increment(1, KEY, 1));

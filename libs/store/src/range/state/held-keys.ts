@@ -4,7 +4,7 @@ import { dataKey } from '../../base/tree-keys.ts';
 import { type RangeDescriptor, rangeContains } from './descriptor.ts';
 
 /**
- * Whether the range has the keys that an operation needs from it. A scan continues in the next range by its answer. The
+ * Whether the range has the keys that an operation needs from it. A scan continues in the next range by its response. The
  * caller of a reverse scan, of a query or of an export chooses its end by a map, which can be from before a split.
  */
 export function containsOpKeys(descriptor: RangeDescriptor, reader: DataRequestReader, op: number): boolean {

@@ -261,7 +261,7 @@ describe('StateMachine', () => {
     await tree.close();
   });
 
-  it('does once what carries a key, and gives the first answer again, also after a restart', async () => {
+  it('applies a write with an idempotency key once, and replays its response, also after a restart', async () => {
     const disk = new SimDisk({ seed: 1 });
     let tree = await newTree(disk);
     const { counter, again, other } = onceCommands();
@@ -284,7 +284,7 @@ describe('StateMachine', () => {
     await tree.close();
   });
 
-  it('remembers refusals too: a condition that held later changes no first answer', async () => {
+  it('remembers refusals too: a condition that held later changes no first response', async () => {
     const tree = await newTree();
     const machine = new StateMachine(tree, RANGE);
     const command = (revision: number): Uint8Array => {
@@ -412,7 +412,7 @@ function sinkOf(settled: (op: number, outcome: MutationOutcome) => void): Mutati
   return { applied: () => undefined, settled };
 }
 
-/** What is heard of the ops that look at something. */
+/** The reported outcomes of the ops that read something. */
 async function settledBy(
   machine: StateMachine,
   command: Uint8Array,

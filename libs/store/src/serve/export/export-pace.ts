@@ -2,7 +2,7 @@ import type { Clock } from '@holdfast/io';
 
 /** A node that applies more entries per second than this has other work than exports. */
 const BUSY_ENTRIES_PER_S = 100;
-/** A busy node rests for this multiple of the duration of a page, so exports take a fifth of its time. */
+/** A busy node pauses for this multiple of the duration of a page, so exports take a fifth of its time. */
 const REST_SHARE = 4;
 /** In milliseconds. Even a very busy node exports some megabytes per second. */
 const REST_MS_MAX = 200;
@@ -21,7 +21,7 @@ export class ExportPace {
     this.#entriesApplied = entriesApplied;
   }
 
-  /** Exports a page when the rest after the one before it is over. */
+  /** Exports a page when the pause after the previous one is over. */
   async run(page: () => Promise<void>): Promise<void> {
     const restMs = this.#restUntilMs - this.#clock.monotonicMs();
     if (restMs > 0) await new Promise<void>((resolve) => void this.#clock.schedule(restMs, resolve));

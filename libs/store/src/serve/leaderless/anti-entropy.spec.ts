@@ -4,7 +4,7 @@ import { encodeVerdict, LeaderlessKind } from '@holdfast/wire';
 import { expect, it } from 'vitest';
 import { AntiEntropy } from './anti-entropy.ts';
 
-/** Node 1 compares its versions with those of nodes 2 and 3, which are the same. @returns what it has asked */
+/** Node 1 compares its versions with those of nodes 2 and 3, which are the same. @returns its requests */
 async function compare(whileAsked: (node: number, watch: SettlingWatch) => void): Promise<readonly string[]> {
   const asked: string[] = [];
   const watch = new SettlingWatch();

@@ -11,7 +11,7 @@ import type { ReplicaRequests } from './replica-requests.ts';
 const REPAIR_BYTES_PER_SECOND = 16 * 1024 * 1024;
 /** After a connection is established, hints are delivered first. Milliseconds. */
 const AFTER_LINK_MS = 2_000;
-/** Between two looks at what is due, in milliseconds. */
+/** How often to check for pending comparisons, in milliseconds. */
 const POLL_INTERVAL_MS = 250;
 
 /** What the last comparison with another replica has found. */

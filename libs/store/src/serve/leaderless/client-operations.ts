@@ -37,7 +37,7 @@ import type { ReplicaRequests } from './replica-requests.ts';
 import type { RevisionStamps } from './revision-stamps.ts';
 import type { WriteGroups } from './write-groups.ts';
 
-/** The staleness of an answer that nothing bounds, in milliseconds: the greatest value of the protocol. */
+/** The staleness of a response that nothing bounds, in milliseconds: the greatest value of the protocol. */
 const STALENESS_UNKNOWN_MS = 0xffff_ffff;
 /** Most values of a key after replicas with concurrent ones have merged, rounded up. A listing has all of them or none. */
 const VALUES_OF_KEY_MAX = 512;

@@ -36,7 +36,7 @@ export async function compareVersions(
 }
 
 /**
- * Answers a `VersionExchange`. Rows with a value: the asker needs them. Rows without: this replica needs them.
+ * Answers a `VersionExchange`. Rows with a value: the sender needs them. Rows without: this replica needs them.
  * @throws HoldfastError `HF_CONFLICT` when one of the two has removed more than the other
  */
 export async function exchangeVersions(versions: KeyspaceVersions, content: Uint8Array): Promise<Uint8Array> {

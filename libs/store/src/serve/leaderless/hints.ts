@@ -19,7 +19,7 @@ import type { ReplicaRequests } from './replica-requests.ts';
 /** Hints of one delivery, and the most bytes of values. The first value is always included. */
 const PAGE_HINTS = 500;
 const PAGE_BYTES = 512 * 1024;
-/** Between two looks at the limits, in milliseconds. */
+/** How often to check the limits, in milliseconds. */
 const POLL_INTERVAL_MS = 1_000;
 const LIMITS: HintLimits = { windowMs: 3 * 60 * 60 * 1000, bytesMax: 64 * 1024 * 1024 };
 

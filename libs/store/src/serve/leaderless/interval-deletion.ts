@@ -65,7 +65,7 @@ export async function deleteInterval(
   }
   const revisions = stamp(keys.length);
   if (revisions === undefined) return;
-  // All in this turn: they are one record of the log, and the answer comes with the last one.
+  // All in this turn: they are one record of the log, and the response comes with the last one.
   for (const [i, key] of keys.entries()) {
     const revision = revisions[i]!;
     const write = i === keys.length - 1 ? { call, op, revision, needed, flags: 0, deleted } : undefined;

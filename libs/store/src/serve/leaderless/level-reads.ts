@@ -61,7 +61,7 @@ export function readAtLevel(
   }
   reads.add(keyspace, {
     key: call.reader.key(op).slice(),
-    // The answers come in later turns.
+    // The responses come in later turns.
     own: isComplete ? { revision: own.revision, stored: copyBytes(own.stored) } : undefined,
     needed,
     minRevision: isBehind ? minRevision : 0,

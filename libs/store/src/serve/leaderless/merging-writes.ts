@@ -83,7 +83,7 @@ export class MergingWrites {
       return;
     }
     readOwn(call, op, keyspace, ({ revision, stored }) => {
-      // The others answer in later turns.
+      // The others respond in later turns.
       const own = { revision, stored: copyBytes(stored) };
       readAtLevel(this.#reads, call, op, keyspace, own, { needed, minRevision }, (version) => {
         if (!call.waitsFor(op)) return;

@@ -20,7 +20,7 @@ export const EXCHANGED_BYTES: number = 1024 * 1024;
 
 const EVERYTHING: KeyInterval = { start: EMPTY_BYTES, end: EMPTY_BYTES };
 
-/** Sends a request to the other replica. Undefined: it has not done what it was asked. */
+/** Sends a request to the other replica. Undefined: it has not done what was requested. */
 export type SendRequest = (kind: LeaderlessKind, content: Uint8Array) => Promise<Uint8Array | undefined>;
 
 /**
@@ -49,7 +49,7 @@ export class PairComparison {
     this.#sendRequest = send;
   }
 
-  /** False when the other replica did not answer, or has removed other versions in the meantime. */
+  /** False when the other replica did not respond, or has removed other versions in the meantime. */
   async run(): Promise<boolean> {
     const versions = this.#versions;
     await versions.refresh();

@@ -91,7 +91,7 @@ it('the next write at a node follows the revisions that its reads have found els
   expect(observed).toEqual([9]);
 });
 
-it('a read fails when too few replicas answer', () => {
+it('a read fails when too few replicas respond', () => {
   const { asked, outcomes } = round(undefined);
   asked[0]!.done(answer(9, stored));
   expect(outcomes).toEqual([]);
@@ -107,7 +107,7 @@ it('a read waits for the revision that its client has seen, or for the replica t
   found.asked[0]!.done(answer(seen, stored));
   expect(found.outcomes).toEqual([`${seen} ${Consistency.one}`]);
 
-  // The key has no such revision: node 2, which has assigned it to another key, has answered.
+  // The key has no such revision: node 2, which has assigned it to another key, has responded.
   const absent = read();
   absent.asked[0]!.done(answer(32));
   expect(absent.outcomes).toEqual([]);
@@ -121,7 +121,7 @@ it('a read waits for the revision that its client has seen, or for the replica t
 });
 
 it('a repair that fails does not undo what a read has found', async () => {
-  // All replicas answer, so the key does not have the revision. No replica has the place that assigned it.
+  // All replicas respond, so the key does not have the revision. No replica has the place that assigned it.
   const { asked, outcomes } = round({ revision: 32, stored }, [KEY], { minRevision: 64 + 7 });
   asked[0]!.done(answer(33, stored));
   asked[1]!.done(answer(32));
@@ -139,7 +139,7 @@ it('a single replica answers a read with a revision of another key at once', () 
   expect(round(undefined, [KEY], read, [1]).outcomes).toEqual([undefined]);
 });
 
-it('what a replica leaves out of an answer, because values are large, is requested again', () => {
+it('what a replica leaves out of a response, because values are large, is requested again', () => {
   const { asked, outcomes } = round(undefined, [utf8('a'), utf8('b')]);
   asked[0]!.done(answer(9, stored, utf8('a')));
   expect(asked[2]).toMatchObject({ node: 2, kind: LeaderlessKind.read, keys: ['b'] });

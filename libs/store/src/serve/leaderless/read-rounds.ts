@@ -18,24 +18,24 @@ export interface ComparedRead {
   readonly key: Uint8Array;
   /** That of this node; undefined: it lacks what the others had before, and does not count. */
   readonly own: KeyVersion | undefined;
-  /** Replicas that must have answered, and must have the result. */
+  /** Replicas that must have responded, and must have the result. */
   readonly needed: number;
   /**
    * A revision that the client has seen, of this key or of another one: the result must not lack it. Only the replicas that have not
    * answered can have it, and the one that has assigned it does in any case. 0: none.
    */
   readonly minRevision: number;
-  /** Called once, with the version that includes all others, or with undefined when too few replicas have answered. */
+  /** Called once, with the version that includes all others, or with undefined when too few replicas have responded. */
   readonly done: (version: KeyVersion | undefined, served: Consistency) => void;
 }
 
 type Repair = (node: NodeId, key: Uint8Array, version: KeyVersion, done: (isDone: boolean) => void) => void;
 
-/** One key while its replicas answer. */
+/** One key while its replicas respond. */
 class KeyRound {
   readonly read: ComparedRead;
   readonly #replication: Pick<LeaderlessReplication, 'replicas' | 'factor'>;
-  /** The replicas that have answered or still can. */
+  /** The replicas that have responded or still can. */
   #candidates: readonly NodeId[];
   /** The replica that has assigned the revision which the client has seen. */
   readonly #assigner: NodeId | undefined;
@@ -43,7 +43,7 @@ class KeyRound {
   readonly #rule: VersionRule;
   /** All versions so far, joined. */
   #best: KeyVersion;
-  /** What each replica has answered. */
+  /** The response of each replica. */
   readonly #versions = new Map<NodeId, KeyVersion>();
   #failed = 0;
   #hasAssigner = false;
@@ -86,14 +86,14 @@ class KeyRound {
     this.#poll();
   }
 
-  /** No answers follow, since there is no other replica. */
+  /** No responses follow, since there is no other replica. */
   endAlone(): void {
     this.#poll();
   }
 
   /**
    * The result must be on as many replicas as the level requires before it is returned: otherwise a later read could miss it.
-   * Replicas behind it are repaired, and the answer waits for as many of them as are needed.
+   * Replicas behind it are repaired, and the response waits for as many of them as are needed.
    */
   #poll(): void {
     const { needed, key, done } = this.read;

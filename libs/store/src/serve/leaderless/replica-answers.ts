@@ -104,7 +104,7 @@ export class ReplicaAnswers {
         encodeLeaderlessAnswer(kernels, version, { id, refusal, content: result }),
       );
     };
-    // Never a refusal: a node that answers is not given up, even if it does not know the keyspace yet.
+    // Never a refusal: a node that responds is not given up, even if it does not know the keyspace yet.
     if (kind === LeaderlessKind.handOver) {
       answer(undefined, Uint8Array.of(this.#handovers.poll(of) ? 1 : 0));
       return;

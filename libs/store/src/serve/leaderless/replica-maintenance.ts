@@ -12,7 +12,7 @@ import type { ReplicaRequests } from './replica-requests.ts';
 
 type MaintenanceContext = Pick<NodeContext, 'clock' | 'time' | 'self'>;
 
-/** Answers questions of operators about one replica of a leaderless keyspace. */
+/** Serves maintenance requests for one replica of a leaderless keyspace. */
 export class ReplicaMaintenance {
   readonly #context: MaintenanceContext;
   readonly #requests: Pick<ReplicaRequests, 'canReach'>;

@@ -26,7 +26,7 @@ import type { ReplicaRequests } from './replica-requests.ts';
 
 /** How often the members are checked, in milliseconds. */
 const POLL_INTERVAL_MS = 250;
-/** A leaving node that has not answered for this long is removed without a handover. Milliseconds. */
+/** A leaving node that has not responded for this long is removed without a handover. Milliseconds. */
 const GIVE_UP_MS = 15_000;
 const JSON_TYPE = utf8('application/json');
 
@@ -42,7 +42,7 @@ interface Parts {
 }
 
 /**
- * Moves leaderless keyspaces off nodes that leave the cluster, and gives them more nodes where the factor asks for them. The
+ * Moves leaderless keyspaces off nodes that leave the cluster, and gives them more nodes where the factor requires them. The
  * leader of `meta` does this, and the removal of a node waits for it. A node that is only away keeps its place: it may have taken
  * writes that no other one has.
  */

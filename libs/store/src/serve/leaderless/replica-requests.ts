@@ -9,10 +9,10 @@ import {
 import type { NodeContext } from '../../base/node-context.ts';
 import type { Peers } from '../../base/peers/peers.ts';
 
-/** A replica that takes longer counts as away, in milliseconds. It may still do what it was asked. */
+/** A replica that takes longer counts as away, in milliseconds. It may still do what was requested. */
 const ANSWER_MS_MAX = 2_000;
 
-/** The content of the answer; undefined: there is none. */
+/** The content of the response; undefined: there is none. */
 type Done = (content: Uint8Array | undefined) => void;
 
 interface Unanswered {

@@ -58,7 +58,7 @@ class WriteGroup {
   readonly #writes: AcceptedWrite[] = [];
   readonly #confirmed: NodeId[] = [];
   readonly #missing: NodeId[] = [];
-  /** Writes that need at most this many replicas have their answer. */
+  /** Writes that need at most this many replicas have their response. */
   #reached = 0;
 
   constructor(keyspace: LeaderlessKeyspace, self: NodeId) {
@@ -75,7 +75,7 @@ class WriteGroup {
     this.#writes.push(write);
   }
 
-  /** One more replica has all of them on disk. Answers wait for this node, also if others are faster: the client reads here next. */
+  /** One more replica has all of them on disk. Responses wait for this node, also if others are faster: the client reads here next. */
   confirm(node: NodeId): void {
     this.#confirmed.push(node);
     if (!this.#confirmed.includes(this.#self)) return;
@@ -129,7 +129,7 @@ class WriteGroup {
 class Delivery {
   readonly node: NodeId;
   readonly #ended: (hasAll: boolean) => void;
-  /** Messages without an answer, and 1 until {@link close}. */
+  /** Messages without a response, and 1 until {@link close}. */
   #open = 1;
   #hasAll = true;
 

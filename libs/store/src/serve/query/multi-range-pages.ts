@@ -19,12 +19,12 @@ import type { Replica } from '../../range/replica.ts';
 import { EntryProbe } from './entry-probe.ts';
 import { type SourceView, TreeSource } from './tree-source.ts';
 
-/** Limits for all ranges of a question together. Those behind them are asked again, one by one. */
+/** Limits for all ranges of a request together. Those behind them are asked again, one by one. */
 const READS_MAX = 100_000;
 const READ_BYTES_MAX = 32 * 1024 * 1024;
 const ANSWER_CHARS_MAX = 1024 * 1024;
 /**
- * The first question of a statement leaves ranges with higher costs to the next ones, and those behind this number of reads:
+ * The first request of a statement leaves ranges with higher costs to the next ones, and those behind this number of reads:
  * the first ranges may have enough rows. The unit of the cost is a row of a scan.
  */
 const FIRST_COST_MAX = 5000;
@@ -34,7 +34,7 @@ const READS_PER_TURN = 512;
 
 type MultiRangeRequest = QueryRequest & { readonly kind: 'pages' };
 
-/** What the ranges of this node have in common for a question. */
+/** What the ranges of this node have in common for a request. */
 export interface JointHost {
   readonly kernels: Kernels;
   readonly pacing: Pacing;
@@ -42,7 +42,7 @@ export interface JointHost {
   entrySpaceAt(replica: Replica, revision: number, rows: KeyInterval): RangeId | undefined;
 }
 
-/** How the ranges of a question are read. */
+/** How the ranges of a request are read. */
 export interface JointReads {
   /** See `BatchedReadIndex.confirm`. */
   confirm(replicas: readonly Replica[], revision: number): Promise<ConfirmedRanges>;
@@ -67,7 +67,7 @@ export class MultiRangePages {
   readonly #paths = new Map<string, AccessPath>();
   /** For the first path by an index. */
   #probe: EntryProbe | undefined;
-  /** A range has too much to read for the first question, or has exceeded a limit. */
+  /** A range has too much to read for the first request, or has exceeded a limit. */
   #isLong = false;
 
   constructor(

@@ -49,7 +49,7 @@ export interface QueryHost {
 const PAGE_READS_MAX = 100_000;
 const PAGE_READ_BYTES_MAX = 32 * 1024 * 1024;
 
-/** The error for a request that the range cannot answer. */
+/** The error for a request that the range cannot serve. */
 export interface QueryRefusal {
   readonly code: ErrorCode;
   readonly detail: string;
@@ -81,7 +81,7 @@ export class QueryExecutor {
   /** Shared by all statements of the node. */
   readonly #turns: Pacer;
   readonly #compactions: ManualCompactions;
-  /** Usually, all ranges of a node get the same question in one frame. */
+  /** Usually, all ranges of a node get the same request in one frame. */
   #last: DecodedRequest | undefined;
 
   readonly #jointHost: JointHost;
@@ -267,7 +267,7 @@ export class QueryExecutor {
   }
 }
 
-/** A decoded question, and its plan if it is a statement. */
+/** A decoded request, and its plan if it is a statement. */
 class DecodedRequest {
   readonly bytes: Uint8Array;
   readonly question: QueryRequest;

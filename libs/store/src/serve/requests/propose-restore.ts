@@ -56,7 +56,7 @@ export function proposeRestoreStep(
 }
 
 /**
- * Rows of a backup: the op of a client. They stand alone in their command, and are applied without a look at each. Many
+ * Rows of a backup: the op of a client. They stand alone in their command, and are applied without checking each row. Many
  * rows become a table here, once for all replicas.
  */
 export function proposeRestoredRows(

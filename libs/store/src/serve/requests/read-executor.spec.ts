@@ -199,7 +199,7 @@ describe('a read at a revision of the future', () => {
 });
 
 describe('large values of one request', () => {
-  /** Asks for four values of a mebibyte. */
+  /** Requests four values of a mebibyte. */
   const readFour = () => {
     const batch = new DataRequestBuilder();
     for (let i = 0; i < 4; i++) batch.get(range, keyspace, utf8('k'), 0, 5000);
@@ -354,7 +354,7 @@ describe('a read that meets damage', () => {
     expect(await readDamaged(true, 1)).toEqual({ heard: 'HF_CORRUPTION 0', gaveAway: true });
   });
 
-  it('is sent on to the leader by a follower: asked again, it would fail again', async () => {
+  it('is sent on to the leader by a follower: if retried here, it would fail again', async () => {
     const other = 3 as NodeId;
     expect(await readDamaged(false, other)).toEqual({ heard: 'HF_NOT_LEADER 3', gaveAway: false });
   });

@@ -150,7 +150,7 @@ export class ReadExecutor implements ReadServer {
     return revision > hybridClock.read() && revision > hybridClock.now();
   }
 
-  /** Asks for the quorums of the reads that {@link execute} has collected. */
+  /** Requests the quorums of the reads that {@link execute} has collected. */
   confirm(rounds: ReadRounds): void {
     this.#quorums.ask(rounds.all);
   }
@@ -171,7 +171,7 @@ export class ReadExecutor implements ReadServer {
     }
   }
 
-  /** A question to several ranges needs no ReadIndex round: the node confirms all of them with one of its own. */
+  /** A request to several ranges needs no ReadIndex round: the node confirms all of them with one of its own. */
   #servesJointly(call: DataCall, op: number, replica: Replica): boolean {
     const { reader } = call;
     if (reader.kind(op) !== OpKind.query || !isMultiRangeRequest(reader.value(op))) return false;
@@ -441,7 +441,7 @@ export class ReadExecutor implements ReadServer {
     }
   }
 
-  /** For questions to several ranges. */
+  /** For requests to several ranges. */
   #jointReads(view: ReadView, common: Omit<SourceView, 'hide'>): JointReads {
     return {
       confirm: (replicas, revision) => this.#leaderships.confirm(replicas, revision),
@@ -453,7 +453,7 @@ export class ReadExecutor implements ReadServer {
         hide: (_key, dueMs) => {
           const wasHidden = dueMs <= this.revisionTimeMs(since);
           if (wasHidden && this.#expired.isHidden(replica, view.served, dueMs)) return undefined;
-          throw new Error('an expired row is hidden by a question to its range alone');
+          throw new Error('an expired row is hidden by a request to its range alone');
         },
       }),
     };

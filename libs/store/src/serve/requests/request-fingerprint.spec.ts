@@ -40,7 +40,7 @@ it('covers the request of the caller, and nothing that the system adds', () => {
   expect(byDefault).not.toBe(asked);
 });
 
-it('is another for everything that a caller can ask otherwise', () => {
+it('differs for everything that a caller can change', () => {
   const others = [
     put('v'),
     put('w'),

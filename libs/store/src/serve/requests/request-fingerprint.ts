@@ -12,7 +12,7 @@ const KEPT_BYTES = 16 * 1024;
  * has requested. It excludes what the caller did not send (time, transport, deadline, defaults of the keyspace), so the
  * same request always has the same fingerprint.
  *
- * Requests with one fingerprint share an answer, which may have values that the second caller must not read. It takes
+ * Requests with one fingerprint share a response, which may have values that the second caller must not read. It takes
  * 2^128 tries to match the fingerprint of a given request, and 2^64 to find two requests with the same one.
  */
 export class RequestFingerprints {

@@ -107,7 +107,7 @@ export class WriteExecutor implements WriteProposer {
     });
   }
 
-  /** Proposes when the range has room for the index work of the tenant. */
+  /** Proposes when the range has capacity for the index work of the tenant. */
   #admit(
     call: DataCall,
     op: number,

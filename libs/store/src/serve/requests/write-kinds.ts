@@ -221,7 +221,7 @@ function proposeDeletion(
   const last = earlier(wanted, replica.descriptor.end);
   const propose = (end: Uint8Array): void => {
     const command = writes.command(reader, op, replica, waiter, 1, true);
-    // Where the request continues in the next range, the answer says so: the map of the client can be outdated.
+    // Where the request continues in the next range, the response says so: the map of the client can be outdated.
     const goesOn = command.version > 1 && compareBytes(end, wanted) < 0;
     command.deleteRange(keyspace, reader.key(op), end, keysMax, goesOn);
     writes.wake(replica);

@@ -12,7 +12,7 @@ const step = fc.oneof(
 );
 
 describe('IntervalIndex', () => {
-  it('finds what a look at every interval finds', () => {
+  it('finds the same intervals as a linear search', () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const index = new IntervalIndex<KeyInterval>();
@@ -38,7 +38,7 @@ describe('IntervalIndex', () => {
     );
   });
 
-  it('looks at few of the bytes that many intervals share, whenever one comes or goes', () => {
+  it('compares few of the bytes that many intervals share, whenever one comes or goes', () => {
     const index = new IntervalIndex<KeyInterval>();
     let looked = 0;
     /** A key with a long beginning that all have, which counts how often it is compared. */
@@ -61,7 +61,7 @@ describe('IntervalIndex', () => {
       index.add(one);
       index.stab(one.start, () => undefined);
     }
-    // Sorting them anew for each would take a hundred thousand looks a time.
+    // Sorting them anew for each would take a hundred thousand comparisons each time.
     expect(looked / 100).toBeLessThan(500);
   });
 });

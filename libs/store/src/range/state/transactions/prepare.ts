@@ -11,7 +11,7 @@ import type { UsedKeys } from './lock-table.ts';
 import type { PreparedPart } from './records.ts';
 import { encodeVote, OPEN_REVISION, type StepProblem, type VotedSteps } from './votes.ts';
 
-/** The part of a transaction in this range: what it locks, and its answer to the range that decides. */
+/** The part of a transaction in this range: what it locks, and its response to the range that decides. */
 export interface Prepared {
   readonly part: PreparedPart;
   /** An encoded `Vote`; empty when no leader waits for it. */
@@ -98,7 +98,7 @@ function lockedKeys(unit: AtomicMutation, planned: Decision['writes']): UsedKeys
   };
 }
 
-/** The keys that a unit reads and writes, each once, and the intervals that it has compared. */
+/** The keys that a mutation reads and writes, each once, and the intervals that it has compared. */
 export function usedKeys(unit: Pick<AtomicMutation, 'checks' | 'success' | 'failure'>): UsedKeys {
   const steps = allSteps(unit);
   const written = new BytesMap<Uint8Array>();

@@ -84,7 +84,7 @@ export class RangeLocks {
   }
 
   /**
-   * This node does not lead the range, or its state was replaced: every request looks again. Proposed locks can be lost
+   * This node does not lead the range, or its state was replaced: every request checks again. Proposed locks can be lost
    * without an outcome, when data that their entry reads are damaged here.
    */
   restart(): void {

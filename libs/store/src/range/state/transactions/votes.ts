@@ -31,7 +31,7 @@ export interface VotedSteps {
   readonly claims?: ClaimChanges | undefined;
 }
 
-/** The answer of a range that has locked its keys. */
+/** The response of a range that has locked its keys. */
 export interface Vote {
   /** Position among the checks of this range of the first one that failed. */
   readonly failedCheck: number | undefined;

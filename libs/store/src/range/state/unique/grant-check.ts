@@ -7,7 +7,7 @@ import { type Claim, encodeOwner, type GrantedClaim } from './claim.ts';
 import { computeClaims } from './unique-rows.ts';
 
 /**
- * Whether a unit comes with exactly the claims that its writes need. The leader has determined them with an older state,
+ * Whether a mutation comes with exactly the claims that its writes need. The leader has determined them with an older state,
  * and another row can have got a value since. This rule makes every way of writing safe.
  */
 export function hasItsClaims(

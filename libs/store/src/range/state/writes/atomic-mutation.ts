@@ -4,7 +4,7 @@ import { ConditionKind, MutationKind, STEPS_VERSION } from '../../../log/command
 import type { MutationOutcome } from './outcome.ts';
 import { decodeVotes, type Votes } from '../transactions/votes.ts';
 
-/** One op of a unit. Its bytes are views of the command. */
+/** One op of a mutation. Its bytes are views of the command. */
 export interface Step {
   readonly kind: MutationKind;
   readonly key: Uint8Array;
@@ -24,7 +24,7 @@ export interface Step {
   readonly interval?: KeyInterval | undefined;
 }
 
-/** Makes a unit idempotent. */
+/** Makes a mutation idempotent. */
 export interface IdempotencyKey {
   readonly key: Uint8Array;
   readonly fingerprint: Uint8Array;
@@ -45,7 +45,7 @@ export interface AtomicMutation {
   readonly failure: readonly Step[];
 }
 
-/** Which of its lists of steps an applied unit has performed. */
+/** Which of its lists of steps an applied mutation has performed. */
 export function hasSucceeded(
   { kind }: Pick<AtomicMutation, 'kind'>,
   { succeeded }: MutationOutcome,
@@ -53,7 +53,7 @@ export function hasSucceeded(
   return kind !== MutationKind.transaction || succeeded;
 }
 
-/** Reads the unit at the position of the reader, which is at its last op afterwards. */
+/** Reads the mutation at the position of the reader, which is at its last op afterwards. */
 export function readUnit(command: CommandReader): AtomicMutation {
   const once = readOnce(command);
   const votes = readVotes(command);

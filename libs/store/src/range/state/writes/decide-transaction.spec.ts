@@ -18,7 +18,7 @@ function unitOf(success: readonly Step[], checks: readonly Step[] = []): AtomicM
   return { op: 0, kind, revision: REVISION, once: undefined, checks, success, failure: [] };
 }
 
-/** A state that counts what is looked at. */
+/** A state that counts its reads. */
 class State {
   readonly #versions: ReadonlyMap<string, LiveVersion>;
   looked = 0;
@@ -42,14 +42,14 @@ class State {
 
 const large = encodeStoredValue(EMPTY_BYTES, new Uint8Array(VALUE_BYTES_MAX), 0);
 
-describe('a transaction that reads more than its answer holds', () => {
+describe('a transaction that reads more than its response holds', () => {
   const names = Array.from({ length: TRANSACTION_STEPS_MAX }, (_, i) => `k${i}`);
   const state = new State(Object.fromEntries(names.map((name) => [name, large])));
 
   it.each([
     ['one value 256 times', names.map(() => 'k0'), 1],
     ['256 values', names, 4],
-  ])('looks at no more than that: %s', (_, keys, looked) => {
+  ])('reads no more than that: %s', (_, keys, looked) => {
     const reads = keys.map((key) => step(MutationKind.get, key));
     const { outcome, writes } = state.decide(unitOf(reads), true);
     expect([outcome.verdict, writes.length, state.looked]).toEqual(['answer-too-large', 0, looked]);
@@ -74,7 +74,7 @@ it('holds checks against one version after the other, and stops at the first tha
 const KEYS = ['counter', 'text', 'large', 'nothing'];
 const steps = fc.array(
   fc.record({
-    // More reads than writes, so that some answers get too large.
+    // More reads than writes, so that some responses get too large.
     kind: fc.oneof(
       fc.constant(MutationKind.get),
       fc.constantFrom(MutationKind.put, MutationKind.delete, MutationKind.increment),

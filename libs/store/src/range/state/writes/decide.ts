@@ -7,8 +7,8 @@ import type { AtomicMutation } from './atomic-mutation.ts';
 import type { Decision, ReadLive } from './decision.ts';
 
 /**
- * Decides a unit: all checks are evaluated against the state before it. Then one list of steps is applied in order, and
- * each sees the writes of earlier steps; or nothing is applied. A pure function of the unit and the state.
+ * Decides a mutation: all checks are evaluated against the state before it. Then one list of steps is applied in order, and
+ * each sees the writes of earlier steps; or nothing is applied. A pure function of the mutation and the state.
  *
  * @param isAnswered a client waits for the outcome, or the outcome is stored. Otherwise nothing is read only for the
  * response

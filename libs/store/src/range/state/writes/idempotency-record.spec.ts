@@ -27,7 +27,7 @@ describe('the record of a write that happens once', () => {
     return () => tree.close();
   });
 
-  /** What is heard of one unit. @param id tells fingerprints apart @param name its idempotency key */
+  /** The reported outcome of one mutation. @param id tells fingerprints apart @param name its idempotency key */
   async function once(
     version: CommandVersion,
     id: number,
@@ -100,7 +100,7 @@ describe('the record of a write that happens once', () => {
     expect(await once(2, 9, put)).toEqual(['key-reused 0 false']);
   });
 
-  it('keeps no answer beyond its limit, but that the transaction has happened', async () => {
+  it('does not store a response beyond the limit, but records that the transaction was applied', async () => {
     const large = (builder: CommandBuilder): void => {
       builder.transaction(0, 3, 0);
       builder.put(1, utf8('big'), EMPTY_BYTES, new Uint8Array(RECORD_PAYLOAD_BYTES_MAX), 0);

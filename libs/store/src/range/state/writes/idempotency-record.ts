@@ -84,7 +84,7 @@ function isKept({ payload }: MutationOutcome): boolean {
 }
 
 /**
- * Whether a unit is refused because its response is too large to be stored. Only in version 1, where replays must
+ * Whether a mutation is refused because its response is too large to be stored. Only in version 1, where replays must
  * agree.
  */
 export function isRefusedForSize({ fingerprint }: IdempotencyKey, outcome: MutationOutcome): boolean {

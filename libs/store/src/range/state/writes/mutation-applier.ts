@@ -21,7 +21,7 @@ import { hasItsClaims, writeClaims } from '../unique/grant-check.ts';
 import { type Deletion, deleteInterval, dropKeyspace, readDeletion } from './deletions.ts';
 import type { RangeState } from '../range-state.ts';
 
-/** Applies units: writes whose effect depends on earlier values, or on an earlier request. */
+/** Applies mutations: writes whose effect depends on earlier values, or on an earlier request. */
 export class MutationApplier {
   readonly #state: RangeState;
   readonly #restored: RestoredRows;
@@ -38,7 +38,7 @@ export class MutationApplier {
     if (restored !== undefined) this.#restored.expect(restored.value);
   }
 
-  /** Applies the unit at the position of the reader. */
+  /** Applies the mutation at the position of the reader. */
   apply(
     command: CommandReader,
     overlay: CommandOverlay,
@@ -58,7 +58,7 @@ export class MutationApplier {
     return this.withRowsCompared(unit, sink, (compared) => this.#apply(compared, deletion, overlay, sink));
   }
 
-  /** Continues with a unit whose checks are about single keys. */
+  /** Continues with a mutation whose checks are about single keys. */
   withRowsCompared(
     unit: AtomicMutation,
     sink: MutationSink | undefined,

@@ -3,7 +3,7 @@ import type { ErrorCode } from '@holdfast/wire';
 
 /**
  * The verdict on one mutation. `not-integer`: an increment of a value that is not an integer, or a result outside of
- * the safe integers. `answer-too-large`: the values that a transaction reads exceed the limit of its answer.
+ * the safe integers. `answer-too-large`: the values that a transaction reads exceed the limit of its response.
  * `key-reused`: the idempotency key was used for another request. `keyspace-closed`: a keyspace of the mutation was
  * deleted. `restoring`: the range or the keyspace is being restored, or for rows of a backup: it is not. `locked`: a key belongs to a
  * transaction that is not decided yet. `undecidable`: the range has a new leader since the transaction began. `moved`: a

@@ -40,7 +40,7 @@ async function hasSameRows(tree: Pick<Tree, 'iterator'>, check: Step, nowMs: num
 }
 
 /**
- * Compares the intervals of a unit with the tree, which must have everything before the unit. The checks then are constant:
+ * Compares the intervals of a mutation with the tree, which must have everything before the mutation. The checks then are constant:
  * they hold for any version of their key, or for none.
  */
 export async function withRowsCompared(

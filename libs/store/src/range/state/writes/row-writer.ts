@@ -82,7 +82,7 @@ export class RowWriter {
     this.#put(key, value, revision);
   }
 
-  /** Records the outcome of a unit for repetitions of its request. */
+  /** Records the outcome of a mutation for repetitions of its request. */
   record(
     unit: AtomicMutation,
     once: IdempotencyKey,

@@ -5,7 +5,7 @@ import { readDeleteEnd, MutationKind } from '../../../log/commands/command.ts';
 import type { AtomicMutation } from './atomic-mutation.ts';
 
 /**
- * All keys of a unit without duplicates, beginning with the one that determined its range. For a deletion: its
+ * All keys of a mutation without duplicates, beginning with the one that determined its range. For a deletion: its
  * interval.
  */
 export function touchedKeys({

@@ -46,7 +46,7 @@ export class WriteRules {
     return held.size > 0 && held.findHolder(key) !== undefined ? 'locked' : undefined;
   }
 
-  /** The reason why a unit is refused. */
+  /** The reason why a mutation is refused. */
   refusalOfUnit(unit: AtomicMutation): Refusal | undefined {
     const refusal =
       unit.kind === MutationKind.restoreRows ? this.#refusalOfRows(unit) : this.#refusalOfSteps(unit);

@@ -75,8 +75,8 @@ export class Jobs {
   async start(caller: Caller, kindName: string, given: unknown, dueAtMs?: number): Promise<JobRecord> {
     const { kind, parameters } = await this.#completed(caller, kindName, given);
     const nowMs = this.#parts.clock.wallMs();
-    const asked = { id: newJobId(nowMs), kind: kind.name, parameters, target: kind.target(parameters) };
-    const job = newJob({ ...asked, createdBy: caller.principal.id }, nowMs, dueAtMs);
+    const request = { id: newJobId(nowMs), kind: kind.name, parameters, target: kind.target(parameters) };
+    const job = newJob({ ...request, createdBy: caller.principal.id }, nowMs, dueAtMs);
     await this.#store.create(job, caller);
     this.#feeder.wake();
     return job;
@@ -119,12 +119,12 @@ export class Jobs {
   }
 
   /** Creates or replaces a schedule. @throws HoldfastError like {@link start} */
-  async schedule(caller: Caller, name: string, asked: NewSchedule): Promise<ScheduleRecord> {
-    const { parameters } = await this.#completed(caller, asked.kind, asked.parameters);
+  async schedule(caller: Caller, name: string, request: NewSchedule): Promise<ScheduleRecord> {
+    const { parameters } = await this.#completed(caller, request.kind, request.parameters);
     const before = await this.#schedules.find(name);
     if (before !== undefined) this.#permitted(caller, before.kind, before.parameters);
     const { clock } = this.#parts;
-    const schedule = newSchedule(name, { ...asked, parameters }, caller.principal.id, clock.wallMs());
+    const schedule = newSchedule(name, { ...request, parameters }, caller.principal.id, clock.wallMs());
     await this.#schedules.put(schedule, caller);
     this.#feeder.wake();
     return schedule;

@@ -28,7 +28,7 @@ export class FlightRecorder {
   /** The last applied entry of each range. */
   readonly #applied = new Map<number, number>();
   readonly #calls = new CallHistory();
-  #questions: SpanRequest[] = [];
+  #requests: SpanRequest[] = [];
   #node: Pick<Node, 'explainElsewhere'> | undefined;
 
   constructor(spans: Pick<SpanExport, 'add'>) {
@@ -71,8 +71,8 @@ export class FlightRecorder {
     },
   };
 
-  #sendRequest(question: SpanRequest): void {
-    if (this.#questions.length < REQUESTS_MAX) this.#questions.push(question);
+  #sendRequest(request: SpanRequest): void {
+    if (this.#requests.length < REQUESTS_MAX) this.#requests.push(request);
   }
 
   #answered(call: AnsweredCall): void {
@@ -81,22 +81,22 @@ export class FlightRecorder {
     const index = isWrite(kind) ? (this.#applied.get(range) ?? 0) + 1 : 0;
     const endMs = performance.now();
     this.#calls.add(call, endMs, index);
-    if (this.#questions.length > 0) this.#explainLate(call, endMs);
+    if (this.#requests.length > 0) this.#explainLate(call, endMs);
   }
 
   /** A batch ended after the request, for example because the client did not wait for it. */
   #explainLate({ port, requestId }: AnsweredCall, endMs: number): void {
-    const asked: SpanRequest[] = [];
-    this.#questions = this.#questions.filter((question) => {
-      const isRequested = question.port === port && question.requestId === requestId;
-      if (isRequested) asked.push(question);
-      return !isRequested && endMs < question.untilMs;
+    const matching: SpanRequest[] = [];
+    this.#requests = this.#requests.filter((request) => {
+      const isRequested = request.port === port && request.requestId === requestId;
+      if (isRequested) matching.push(request);
+      return !isRequested && endMs < request.untilMs;
     });
-    const call = asked.length === 0 ? undefined : this.#calls.find(port, requestId);
+    const call = matching.length === 0 ? undefined : this.#calls.find(port, requestId);
     if (call === undefined) return;
     // Its entry is applied at the end of this turn.
     setImmediate(() => {
-      for (const { parent } of asked) this.#explain(call, parent);
+      for (const { parent } of matching) this.#explain(call, parent);
     });
   }
 

@@ -28,13 +28,13 @@ export interface BatchSink extends OpSink {
 /** Responds to a batch when every operation has ended: 200 if all succeeded, else 207. */
 export class BatchReply extends ReplySink implements BatchSink {
   readonly #operations: readonly Operation[];
-  readonly #asked: Consistency | undefined;
+  readonly #requestedLevel: Consistency | undefined;
   readonly #hasDetails: boolean;
   readonly #texts: string[];
   #left: number;
   #chars = 0;
   /** Characters for which memory is reserved. */
-  #room = 0;
+  #reservedBytes = 0;
   #failed = false;
   #refusal: HoldfastError | undefined;
   /** The weakest level at which an operation was served. */
@@ -43,18 +43,18 @@ export class BatchReply extends ReplySink implements BatchSink {
   #role: ReplicaRole = 'leader';
 
   /**
-   * @param asked level of the reads in the batch
+   * @param requestedLevel level of the reads in the batch
    * @param hasDetails the request has `details`
    * @throws HoldfastError HF_OVERLOADED when the gateway has no memory for another response.
    */
   constructor(
     reply: FastifyReply,
     operations: readonly Operation[],
-    asked: Consistency | undefined,
+    requestedLevel: Consistency | undefined,
     hasDetails: boolean,
   ) {
     super(reply);
-    this.#asked = asked;
+    this.#requestedLevel = requestedLevel;
     this.#hasDetails = hasDetails;
     this.#operations = operations;
     this.#texts = new Array<string>(operations.length).fill('');
@@ -126,8 +126,8 @@ export class BatchReply extends ReplySink implements BatchSink {
   }
 
   #makeRoom(bytes: number): void {
-    const missing = this.#chars + bytes - this.#room;
-    if (missing <= 0 && this.#room > 0) return;
+    const missing = this.#chars + bytes - this.#reservedBytes;
+    if (missing <= 0 && this.#reservedBytes > 0) return;
     const step = Math.max(HELD_BYTES_STEP, missing);
     try {
       this.reply.request.exchange?.hold(step);
@@ -135,7 +135,7 @@ export class BatchReply extends ReplySink implements BatchSink {
       if (error instanceof HoldfastError) this.#refusal ??= error;
       throw error;
     }
-    this.#room += step;
+    this.#reservedBytes += step;
   }
 
   #serve({ servedLevel, stalenessMs, role }: OpResult): void {
@@ -151,7 +151,7 @@ export class BatchReply extends ReplySink implements BatchSink {
     this.#chars += text.length;
     this.#left--;
     if (this.#left > 0) return;
-    const served = servedText(this.#asked, {
+    const served = servedText(this.#requestedLevel, {
       servedLevel: this.#servedLevel,
       stalenessMs: this.#stalenessMs,
       role: this.#role,

@@ -72,7 +72,7 @@ export class BatchWindow implements OpSink {
       return true;
     }
     const { refusal } = this.#sink;
-    if (refusal === undefined && this.#reads.size >= this.#wave) return false;
+    if (refusal === undefined && this.#reads.size >= this.#windowSize) return false;
     this.#next++;
     if (refusal === undefined) this.#reads.set(tag, this.#way.submit(operation, this, tag));
     else this.#sink.failed(refusal, tag);
@@ -107,7 +107,7 @@ export class BatchWindow implements OpSink {
   }
 
   /** The number of concurrent reads, at least one. */
-  get #wave(): number {
+  get #windowSize(): number {
     if (this.#answered === 0) return FIRST_WAVE;
     const left = ANSWER_CHARS_MAX - this.#bytes;
     return Math.max(1, left / Math.max(1, this.#bytes / this.#answered));

@@ -22,12 +22,12 @@ export function readBody(request: FastifyRequest, payload: IncomingMessage, done
   /** The received bytes, at the beginning of the buffer. */
   let body: Buffer = NOTHING;
   let bytes = 0;
-  let room = 0;
+  let reservedBytes = 0;
   const makeRoom = (wanted: number): void => {
     if (wanted > bytesMax) throw tooLarge(bytesMax);
-    if (wanted <= SMALL_BODY_BYTES || wanted <= room) return;
-    exchange.hold(wanted - room);
-    room = wanted;
+    if (wanted <= SMALL_BODY_BYTES || wanted <= reservedBytes) return;
+    exchange.hold(wanted - reservedBytes);
+    reservedBytes = wanted;
   };
   const end = (error: Error | null): void => {
     payload.off('data', onData).off('end', onEnd).off('error', onError);
@@ -51,7 +51,7 @@ export function readBody(request: FastifyRequest, payload: IncomingMessage, done
     }
     chunk.copy(body, bytes);
     bytes = wanted;
-    if (room === 0) return;
+    if (reservedBytes === 0) return;
     freeMemory(chunk);
     if (!server.longWork.isShared) return;
     // A socket can deliver megabytes in one turn of the event loop, which would delay all other requests.

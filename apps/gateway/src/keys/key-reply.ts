@@ -48,12 +48,12 @@ type WriteRequest = Pick<Operation, 'returnExisted' | 'consistency'>;
 export function respondToRead(
   responder: KeyResponder,
   result: OpResult,
-  asked: Consistency | undefined,
+  requestedLevel: Consistency | undefined,
   headers: IncomingHttpHeaders,
 ): void {
   const ifNoneMatch = headers['if-none-match'];
   const { found, revision, value, contentType, expiresAtMs, rowCount } = result;
-  const served = servedText(asked, result);
+  const served = servedText(requestedLevel, result);
   if (rowCount > 1) {
     const fields = ['Holdfast-Consistency', served, ...contextFields(result)];
     fields.push('Holdfast-Revision', String(revision), 'Content-Type', JSON_CONTENT_TYPE);
@@ -117,15 +117,15 @@ export const WRITTEN_TEXT = 'requested=strong, served=strong, staleness-ms=0, ro
 /**
  * The requested level, the served level, the greatest age of the response, and the role of the replica. Leaderless keyspaces
  * have no roles and no bound of the age.
- * @param asked undefined: the default of the keyspace
+ * @param requestedLevel undefined: the default of the keyspace
  */
 export function servedText(
-  asked: Consistency | undefined,
+  requestedLevel: Consistency | undefined,
   { servedLevel, stalenessMs, role }: ServedAs,
 ): string {
   if (isLeaderlessLevel(servedLevel))
-    return `requested=${CONSISTENCY_NAMES[asked ?? servedLevel]}, served=${CONSISTENCY_NAMES[servedLevel]}`;
-  const name = CONSISTENCY_NAMES[asked ?? Consistency.strong];
+    return `requested=${CONSISTENCY_NAMES[requestedLevel ?? servedLevel]}, served=${CONSISTENCY_NAMES[servedLevel]}`;
+  const name = CONSISTENCY_NAMES[requestedLevel ?? Consistency.strong];
   if (servedLevel === Consistency.strong)
     return `requested=${name}, served=strong, staleness-ms=0, role=${role}`;
   const staleness = stalenessMs === STALENESS_UNKNOWN_MS ? 'unknown' : String(stalenessMs);
@@ -169,15 +169,15 @@ abstract class KeyReply extends ReplySink implements KeyResponder {
 
 /** Responds to a read. */
 export class ReadReply extends KeyReply {
-  readonly #asked: Consistency | undefined;
+  readonly #requestedLevel: Consistency | undefined;
 
-  constructor(reply: FastifyReply, asked: Consistency | undefined) {
+  constructor(reply: FastifyReply, requestedLevel: Consistency | undefined) {
     super(reply);
-    this.#asked = asked;
+    this.#requestedLevel = requestedLevel;
   }
 
   protected answer(result: OpResult): void {
-    respondToRead(this, result, this.#asked, this.reply.request.headers);
+    respondToRead(this, result, this.#requestedLevel, this.reply.request.headers);
   }
 }
 
@@ -199,17 +199,17 @@ export class WriteReply extends KeyReply {
 
 /** Responds to an increment. */
 export class CountReply extends ReplySink {
-  readonly #asked: Consistency | undefined;
+  readonly #requestedLevel: Consistency | undefined;
 
-  constructor(reply: FastifyReply, asked: Consistency | undefined) {
+  constructor(reply: FastifyReply, requestedLevel: Consistency | undefined) {
     super(reply);
-    this.#asked = asked;
+    this.#requestedLevel = requestedLevel;
   }
 
   protected answer(result: OpResult): void {
     const value = readCounter(result);
     const json = `{"value":${value},"revision":${result.revision}}`;
-    replyWhole(this.reply, writtenFields(result, [], this.#asked), json);
+    replyWhole(this.reply, writtenFields(result, [], this.#requestedLevel), json);
   }
 }
 
@@ -228,9 +228,13 @@ export function replyWritten(reply: FastifyReply, result: OpResult, json: Uint8A
 }
 
 /** @param more names and values of header fields, alternating */
-function writtenFields(result: OpResult, more: readonly string[], asked?: Consistency): readonly string[] {
+function writtenFields(
+  result: OpResult,
+  more: readonly string[],
+  requestedLevel?: Consistency,
+): readonly string[] {
   const { revision, replayed, servedLevel } = result;
-  const served = servedLevel === Consistency.strong ? WRITTEN_TEXT : servedText(asked, result);
+  const served = servedLevel === Consistency.strong ? WRITTEN_TEXT : servedText(requestedLevel, result);
   const fields = versionFields(served, revision);
   fields.push('Content-Type', JSON_CONTENT_TYPE, ...more);
   if (replayed) fields.push('Idempotent-Replayed', 'true');

@@ -113,9 +113,9 @@ export const keyspaceSchema = z.object({
 type Settings = z.output<typeof keyspaceSettingsSchema>;
 
 /** Converts the given settings for the client. @throws HoldfastError HF_UNSUPPORTED. */
-export function toSettings(asked: Settings): KeyspaceSettings {
-  const { replication, default_ttl_ms: ttl, key_bytes_max: key, value_bytes_max: value } = asked;
-  const { retention_ms: retention, replication_factor: factor = 0 } = asked;
+export function toSettings(requested: Settings): KeyspaceSettings {
+  const { replication, default_ttl_ms: ttl, key_bytes_max: key, value_bytes_max: value } = requested;
+  const { retention_ms: retention, replication_factor: factor = 0 } = requested;
   if (factor !== 0) {
     const detail = 'replication_factor must be 0; a leaderless keyspace has its factor in replication';
     throw new HoldfastError('HF_UNSUPPORTED', { detail });

@@ -101,8 +101,8 @@ function sharedBy({
   deadlineMs,
 }: Operation): string {
   // The earliest deadline is that of the request, so others must not be much longer.
-  const patience = deadlineMs === undefined ? '' : Math.ceil(Math.log2(Math.max(1, deadlineMs)));
-  return `${isWrite(kind)} ${consistency} ${maxStalenessMs} ${minRevision} ${briefRecord} ${patience}`;
+  const deadlineBucket = deadlineMs === undefined ? '' : Math.ceil(Math.log2(Math.max(1, deadlineMs)));
+  return `${isWrite(kind)} ${consistency} ${maxStalenessMs} ${minRevision} ${briefRecord} ${deadlineBucket}`;
 }
 
 function bytesAtMost({ keyspace, key, value, contentType, idempotencyKey }: Operation): number {

@@ -71,8 +71,8 @@ export class ClusterAdmin implements Cluster {
     const { membership } = current ?? (await this.#read(undefined, Consistency.eventual));
     const { members, formats } = toClusterRecord(membership);
     // An operation on every range finds all leaders. It fails when a range has none, which is part of the result.
-    const question = { kind: OpKind.lookup, keyspace: KEYSPACE, key: utf8('status'), deadlineMs: STATUS_MS };
-    await this.#execute(question).catch(() => undefined);
+    const request = { kind: OpKind.lookup, keyspace: KEYSPACE, key: utf8('status'), deadlineMs: STATUS_MS };
+    await this.#execute(request).catch(() => undefined);
     const { topology } = this.#transport;
     if (topology === undefined)
       throw new HoldfastError('HF_UNSUPPORTED', { detail: 'not available through a gateway' });

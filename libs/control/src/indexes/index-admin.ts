@@ -173,7 +173,7 @@ export class IndexAdmin implements Indexes {
     const todo = [{ start: EMPTY_BYTES, end: EMPTY_BYTES, from: EMPTY_BYTES }];
     for (let step = todo.pop(); step !== undefined; step = todo.pop()) {
       const { start, end, from } = step;
-      const answer = await this.#question(keyspace as KeyspaceId, step, { kind, index: id, from }, options);
+      const answer = await this.#sendQuery(keyspace as KeyspaceId, step, { kind, index: id, from }, options);
       const next = answer.resumeKey === undefined ? undefined : copyBytes(answer.resumeKey);
       const part = JSON.parse(decodeUtf8(answer.value) ?? '{}') as P;
       await take(part, answer.revision);
@@ -374,13 +374,13 @@ export class IndexAdmin implements Indexes {
     return answers;
   }
 
-  #question(
+  #sendQuery(
     keyspace: KeyspaceId,
     { start: key, end: endKey }: KeyInterval,
-    question: QueryRequest,
+    query: QueryRequest,
     { deadlineMs, signal }: CallOptions,
   ): Promise<OpResult> {
-    const value = encodeQueryRequest(question);
+    const value = encodeQueryRequest(query);
     return execute(
       this.#transport,
       { kind: OpKind.query, keyspace, key, endKey, value, deadlineMs, pinned: true },

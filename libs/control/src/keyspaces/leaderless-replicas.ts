@@ -60,14 +60,14 @@ export class LeaderlessReplicas {
 
   async #sendRequest(
     node: NodeId,
-    question: QueryRequest,
+    request: QueryRequest,
     { deadlineMs, signal }: CallOptions,
   ): Promise<Uint8Array | HoldfastError> {
     const operation = {
       kind: OpKind.query,
       keyspace: this.#keyspace,
       key: EMPTY_BYTES,
-      value: encodeQueryRequest(question),
+      value: encodeQueryRequest(request),
       consistency: Consistency.eventual,
       node,
       deadlineMs,

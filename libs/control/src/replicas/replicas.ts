@@ -76,7 +76,7 @@ export class Replicas {
   async #compare(place: Place, nodes: readonly NodeId[], options: CallOptions): Promise<ComparedRows> {
     // What the leader has applied: the others have it now, or soon.
     const { revision } = await this.#sendRequest(place, { kind: 'indexes' }, options);
-    const asked = nodes.map(async (node) => {
+    const responses = nodes.map(async (node) => {
       try {
         const result = await this.#digest({ ...place, node }, revision, options);
         const digest = JSON.parse(decodeUtf8(result.value) ?? '{}') as Digest;
@@ -87,7 +87,7 @@ export class Replicas {
         return { node, failure: error };
       }
     });
-    const answers = await Promise.all(asked);
+    const answers = await Promise.all(responses);
     const first = answers.find(({ digest }) => digest !== undefined);
     const { rows = 0, bytes = 0, checksum } = first?.digest ?? {};
     return {
@@ -101,14 +101,14 @@ export class Replicas {
   }
 
   async #digest(place: Place, revision: Revision, options: CallOptions): Promise<OpResult> {
-    const question = { kind: 'digest' } as const;
+    const request = { kind: 'digest' } as const;
     const weak = { ...place, consistency: Consistency.eventual };
     try {
-      return await this.#sendRequest({ ...weak, revision }, question, options);
+      return await this.#sendRequest({ ...weak, revision }, request, options);
     } catch (error) {
       if (!(error instanceof HoldfastError) || error.code !== 'HF_COMPACTED') throw error;
       // The last write was long ago: then the latest state is that of the revision.
-      const latest = await this.#sendRequest({ ...weak, minRevision: revision }, question, options);
+      const latest = await this.#sendRequest({ ...weak, minRevision: revision }, request, options);
       if (latest.revision !== revision) throw error;
       return latest;
     }
@@ -142,10 +142,10 @@ export class Replicas {
 
   #sendRequest(
     place: Omit<Operation, 'kind' | 'value'>,
-    question: QueryRequest,
+    request: QueryRequest,
     { deadlineMs, signal }: CallOptions,
   ): Promise<OpResult> {
-    const operation = { ...place, kind: OpKind.query, value: encodeQueryRequest(question), deadlineMs };
+    const operation = { ...place, kind: OpKind.query, value: encodeQueryRequest(request), deadlineMs };
     return execute(this.#transport, operation, asIs, signal);
   }
 }

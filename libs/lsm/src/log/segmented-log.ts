@@ -129,7 +129,7 @@ export class SegmentedLog {
    */
   canHold(payload: number): boolean {
     const bytes = this.#openBytes + recordBytes(payload);
-    if (bytes <= this.#room) return true;
+    if (bytes <= this.#freeBytes) return true;
     const [next = 0] = this.#files.ready;
     return bytes <= next - SEGMENT_HEADER_BYTES - recordBytes(0);
   }
@@ -265,20 +265,20 @@ export class SegmentedLog {
 
   /** Number of records from `from` that fit into the rest of the segment with a seal. */
   #fitting(records: readonly PendingRecord[], from: number): number {
-    let room = this.#room;
+    let freeBytes = this.#freeBytes;
     let count = 0;
     while (from + count < records.length) {
       const bytes = payloadBytes(records[from + count]!);
       assert(bytes <= LOG_RECORD_BYTES_MAX, 'record larger than LOG_RECORD_BYTES_MAX');
-      room -= recordBytes(bytes);
-      if (room < 0) break;
+      freeBytes -= recordBytes(bytes);
+      if (freeBytes < 0) break;
       count++;
     }
     return count;
   }
 
   /** Bytes for records in the current segment, without those for a seal. */
-  get #room(): number {
+  get #freeBytes(): number {
     const due = this.#checkpointDue ? sumBytes(this.#checkpoint()) : 0;
     return this.#file.size - this.#offset - recordBytes(0) - due;
   }

@@ -48,17 +48,17 @@ export async function findDue(tree: Tree, range: RangeId, fromMs: number, nowMs:
 export class ExpirySweeper implements Service {
   readonly #context: Pick<NodeContext, 'tree' | 'time' | 'clock' | 'life'>;
   readonly #ranges: Ranges;
-  readonly #room: Pick<DiskSpaceMonitor, 'takesDeletions'>;
+  readonly #diskSpace: Pick<DiskSpaceMonitor, 'takesDeletions'>;
   readonly #sweeping = new Set<Replica>();
 
   constructor(
     context: Pick<NodeContext, 'tree' | 'time' | 'clock' | 'life'>,
     ranges: Ranges,
-    room: Pick<DiskSpaceMonitor, 'takesDeletions'>,
+    diskSpace: Pick<DiskSpaceMonitor, 'takesDeletions'>,
   ) {
     this.#context = context;
     this.#ranges = ranges;
-    this.#room = room;
+    this.#diskSpace = diskSpace;
   }
 
   tick(): void {
@@ -69,7 +69,7 @@ export class ExpirySweeper implements Service {
   #poll(replica: Replica, before?: Uint8Array): void {
     const { tree, time, life } = this.#context;
     if (!replica.isLeader || replica.expiry.earliestMs === Number.POSITIVE_INFINITY) return;
-    if (life.isOver || this.#sweeping.has(replica) || !this.#room.takesDeletions) return;
+    if (life.isOver || this.#sweeping.has(replica) || !this.#diskSpace.takesDeletions) return;
     const nowMs = time.nowMs();
     if (replica.expiry.earliestMs > nowMs || tree.writable() !== undefined) return;
     this.#sweeping.add(replica);

@@ -96,7 +96,7 @@ export class Node {
   readonly #records: PlacementRecords;
   readonly #peers: Peers;
   readonly #sessions: Sessions;
-  readonly #room: DiskSpaceMonitor;
+  readonly #diskSpace: DiskSpaceMonitor;
   readonly #requests: DataExecutor;
   readonly #watches: WatchService;
   readonly #transactions: Transactions;
@@ -192,8 +192,8 @@ export class Node {
     const turn = new Turn(context.clock);
     const peers = new Peers(context, memberList, services);
     const ranges = new Ranges(context, turn, peers, memberList, replicas, replicaParts.layout);
-    const room = new DiskSpaceMonitor(context, log, peers, ranges);
-    const retention = new Retention(context, { room, memberList }, () => {
+    const diskSpace = new DiskSpaceMonitor(context, log, peers, ranges);
+    const retention = new Retention(context, { diskSpace, memberList }, () => {
       const leader = ranges.get(META_RANGE)?.leader ?? 0;
       return leader === context.self.nodeId || (leader !== 0 && peers.connected(leader));
     });
@@ -206,14 +206,14 @@ export class Node {
       records,
       (node) => liveness.getHealth(node).verdict === 'dead',
     );
-    const transactions = new Transactions(context, ranges, peers, room, records);
+    const transactions = new Transactions(context, ranges, peers, diskSpace, records);
     const rangeIds = new RangeIds(context, ranges, peers, memberList);
-    const splits = new Splits(context, ranges, room, rangeIds);
+    const splits = new Splits(context, ranges, diskSpace, rangeIds);
     const merges = new Merges(context, ranges, records, splits);
     const endedRanges = new SubsumedRanges(context, ranges, log);
     const leaderless = new Leaderless(context, {
       peers,
-      room,
+      diskSpace,
       catalog,
       memberList,
       ranges,
@@ -222,7 +222,7 @@ export class Node {
     const leaderships = new BatchedReadIndex(context, ranges, peers);
     const parts = {
       ranges,
-      room,
+      diskSpace,
       retention,
       catalog,
       transactions,
@@ -235,7 +235,7 @@ export class Node {
     const snapshots = new Snapshots(context, ranges, peers, endedRanges);
     const sessions = new Sessions(context, services, (...hello) => membership.helloRefusal(...hello));
     const liveness = new Liveness(context, memberList, peers, () =>
-      measureFacts(options, context.self.diskEpoch, room.space, ranges.values()),
+      measureFacts(options, context.self.diskEpoch, diskSpace.space, ranges.values()),
     );
     const rangeBytes = (range: RangeId): number => activity.rangeBytes(range);
     const isSmall = (range: RangeId): boolean => smallRanges.has(range);
@@ -244,7 +244,7 @@ export class Node {
       ranges,
       peers,
       liveness,
-      room,
+      diskSpace,
       records,
       rangeBytes,
       isSmall,
@@ -266,7 +266,7 @@ export class Node {
       catalog,
     });
     const watches = new WatchService(context, ranges, retention, catalog);
-    const handOver = new LeadershipTransfer(context, ranges, peers, room, requests, sessions);
+    const handOver = new LeadershipTransfer(context, ranges, peers, diskSpace, requests, sessions);
     const replicaFactory = new ReplicaFactory(replicaParts, log, ranges, unborn);
     const turnLoop = new TurnLoop(context, turn, {
       log,
@@ -274,16 +274,16 @@ export class Node {
       peers,
       requests,
       snapshots,
-      room,
+      diskSpace,
       handOver,
       replicaFactory,
       merges,
       endedRanges,
     });
-    const activity = new Activity(context, { ranges, requests, turnLoop, room, log });
+    const activity = new Activity(context, { ranges, requests, turnLoop, diskSpace, log });
     const smallRanges = new SmallRanges(context, ranges, activity);
     const explanations = new RemoteSpans(context, peers, ranges);
-    const rest = new IdleReclaimer(context);
+    const idleReclaimer = new IdleReclaimer(context);
     services.add(
       { treeEvent: (event) => this.#onTreeEvent(event) },
       ranges,
@@ -299,7 +299,7 @@ export class Node {
       new SplitDecisions(context, ranges, activity, splits),
       smallRanges,
       new MergeDecisions(context, ranges, activity, merges),
-      new LeaderBalance(context, { memberList, ranges, peers, liveness, room }),
+      new LeaderBalance(context, { memberList, ranges, peers, liveness, diskSpace }),
       snapshots,
       new RaftMessages(context, log, ranges, snapshots, replicaFactory),
       leaderships,
@@ -310,9 +310,9 @@ export class Node {
       merges,
       endedRanges,
       new Repairs(context, ranges, snapshots),
-      room,
-      new ExpirySweeper(context, ranges, room),
-      new IndexWork(context, ranges, room, transactions),
+      diskSpace,
+      new ExpirySweeper(context, ranges, diskSpace),
+      new IndexWork(context, ranges, diskSpace, transactions),
       sessions,
       watches,
       catalog,
@@ -320,8 +320,8 @@ export class Node {
       retention,
       new ClockMonitor(context, ranges, peers),
       turnLoop,
-      rest,
-      new LogCompaction(context, log, ranges, room, rest),
+      idleReclaimer,
+      new LogCompaction(context, log, ranges, diskSpace, idleReclaimer),
       handOver,
       activity,
       explanations,
@@ -336,7 +336,7 @@ export class Node {
     this.#records = records;
     this.#peers = peers;
     this.#sessions = sessions;
-    this.#room = room;
+    this.#diskSpace = diskSpace;
     this.#requests = requests;
     this.#watches = watches;
     this.#transactions = transactions;
@@ -396,7 +396,7 @@ export class Node {
       oldestLockMs: this.#transactions.oldestLockMs,
       revision: hybridClock.read(),
       clock: time.status(),
-      isShortOfSpace: this.#room.isShort,
+      isShortOfSpace: this.#diskSpace.isShort,
     });
   }
 

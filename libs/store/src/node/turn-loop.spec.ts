@@ -77,7 +77,7 @@ class World {
       ranges: { values: () => [].values(), wake: (replica) => this.#turn.wake(replica) },
       requests: { flush: () => undefined },
       snapshots: { request: () => undefined },
-      room: { hasSpaceAt: () => true },
+      diskSpace: { hasSpaceAt: () => true },
       replicaFactory: { divided: () => undefined },
       merges: { stepped: () => undefined },
       endedRanges: { findEnd: () => 'unreachable', ended: () => undefined },

@@ -59,7 +59,7 @@ export interface TurnLoopParts {
   readonly peers: Pick<Peers, 'send' | 'flush'>;
   readonly requests: Pick<DataExecutor, 'flush'>;
   readonly snapshots: Pick<Snapshots, 'request'>;
-  readonly room: Pick<DiskSpaceMonitor, 'hasSpaceAt'>;
+  readonly diskSpace: Pick<DiskSpaceMonitor, 'hasSpaceAt'>;
   readonly handOver: Pick<LeadershipTransfer, 'check'>;
   readonly replicaFactory: Pick<ReplicaFactory, 'divided'>;
   readonly merges: Pick<Merges, 'stepped'>;
@@ -171,7 +171,7 @@ export class TurnLoop implements TurnOutput<Replica>, Service {
       this.#slow = { group: oldest, offered: new Set() };
     }
     const { offered } = this.#slow;
-    const hasRoom = (node: NodeId): boolean => this.#parts.room.hasSpaceAt(node);
+    const hasRoom = (node: NodeId): boolean => this.#parts.diskSpace.hasSpaceAt(node);
     let ranges = 0;
     for (const replica of [...oldest.items.map((item) => item.replica), ...this.#held]) {
       const { raft, proposals } = replica;

@@ -71,8 +71,8 @@ class FakeNode {
 
   receive(from: NodeId, bytes: Uint8Array): void {
     this.received++;
-    const [question, answer] = this.leaderships.peerFrames;
-    const take = bytes[8] === FrameType.leaderRequest ? question[1] : answer[1];
+    const [request, answer] = this.leaderships.peerFrames;
+    const take = bytes[8] === FrameType.leaderRequest ? request[1] : answer[1];
     take(from, { payload: bytes.subarray(FRAME_HEADER_BYTES) } as Parameters<typeof take>[1]);
   }
 

@@ -34,7 +34,7 @@ interface Round {
   /** None: the round requests the clocks only, and needs all responses. */
   readonly claims: ReadonlyMap<RangeId, Claim>;
   /** Nodes that have not responded. */
-  readonly asked: Set<NodeId>;
+  readonly pendingNodes: Set<NodeId>;
   readonly done: () => void;
   ticks: number;
 }
@@ -58,7 +58,7 @@ const NOTHING: ConfirmedRanges = { readable: new Set(), complete: new Set() };
  */
 export class BatchedReadIndex implements Service {
   readonly peerFrames = [
-    [FrameType.leaderRequest, (from: NodeId, frame: Frame) => this.#asked(from, frame.payload)],
+    [FrameType.leaderRequest, (from: NodeId, frame: Frame) => this.#pendingNodes(from, frame.payload)],
     [FrameType.leaderAnswer, (from: NodeId, frame: Frame) => this.#answered(from, frame.payload)],
   ] as const;
   readonly #context: Pick<NodeContext, 'kernels' | 'hybridClock' | 'life'>;
@@ -117,7 +117,7 @@ export class BatchedReadIndex implements Service {
   /** Returns the ranges of which this node has applied every write that they had acknowledged before the call. */
   async confirmComplete(replicas: readonly Replica[]): Promise<ReadonlySet<Replica>> {
     const claims = new Map<RangeId, Claim>();
-    const questions = new Map<NodeId, LedRange[]>();
+    const requests = new Map<NodeId, LedRange[]>();
     for (const replica of replicas) {
       if (!isComplete(replica)) continue;
       const { raft } = replica;
@@ -126,12 +126,12 @@ export class BatchedReadIndex implements Service {
       let missing = (voters.length >> 1) + 1;
       for (const voter of voters) {
         if (voter === raft.id) missing--;
-        else if (questions.has(voter)) questions.get(voter)?.push(led);
-        else questions.set(voter, [led]);
+        else if (requests.has(voter)) requests.get(voter)?.push(led);
+        else requests.set(voter, [led]);
       }
       claims.set(led.range, { replica, term: led.term, voters, missing });
     }
-    await this.#sendRequest(claims, questions);
+    await this.#sendRequest(claims, requests);
     const complete = new Set<Replica>();
     for (const { replica, term, missing } of claims.values()) {
       if (missing <= 0 && replica.isLeader && replica.raft.term === term) complete.add(replica);
@@ -142,27 +142,27 @@ export class BatchedReadIndex implements Service {
   /** Sends the requests to the nodes that are connected. Returns the number of responses at the end of the round. */
   async #sendRequest(
     claims: ReadonlyMap<RangeId, Claim>,
-    questions: ReadonlyMap<NodeId, readonly LedRange[]>,
+    requests: ReadonlyMap<NodeId, readonly LedRange[]>,
   ): Promise<number> {
     const { kernels, hybridClock } = this.#context;
     const clock = hybridClock.read();
-    const asked = new Set<NodeId>();
+    const pendingNodes = new Set<NodeId>();
     const serial = (this.#serial = (this.#serial + 1) >>> 0);
-    for (const [node, ranges] of questions) {
+    for (const [node, ranges] of requests) {
       if (!this.#peers.has(node, Feature.leaderRequests)) continue;
-      const question = { round: serial, clock, ranges };
-      if (this.#peers.sendFrame(node, (version) => encodeLeaderRequest(kernels, version, question)))
-        asked.add(node);
+      const request = { round: serial, clock, ranges };
+      if (this.#peers.sendFrame(node, (version) => encodeLeaderRequest(kernels, version, request)))
+        pendingNodes.add(node);
     }
-    const { size } = asked;
+    const { size } = pendingNodes;
     if (size === 0) return 0;
-    await new Promise<void>((done) => this.#rounds.set(serial, { claims, asked, done, ticks: 0 }));
-    return size - asked.size;
+    await new Promise<void>((done) => this.#rounds.set(serial, { claims, pendingNodes, done, ticks: 0 }));
+    return size - pendingNodes.size;
   }
 
   tick(): void {
     for (const [id, round] of this.#rounds) {
-      const isLast = round.claims.size === 0 && round.asked.size === 1;
+      const isLast = round.claims.size === 0 && round.pendingNodes.size === 1;
       if (++round.ticks >= (isLast ? LAST_CLOCK_TICKS : ROUND_TICKS)) this.#end(id, round);
     }
   }
@@ -171,7 +171,7 @@ export class BatchedReadIndex implements Service {
     for (const [id, round] of this.#rounds) this.#end(id, round);
   }
 
-  #asked(from: NodeId, payload: Uint8Array): void {
+  #pendingNodes(from: NodeId, payload: Uint8Array): void {
     const { round, clock, ranges } = readLeaderRequest(payload);
     const { hybridClock, kernels, life } = this.#context;
     if (life.isOver) return;
@@ -188,14 +188,14 @@ export class BatchedReadIndex implements Service {
     const { round: id, clock, ranges } = readLeaderAnswer(payload);
     this.#context.hybridClock.observe(clock);
     const round = this.#rounds.get(id);
-    if (round?.asked.delete(from) !== true) return;
+    if (round?.pendingNodes.delete(from) !== true) return;
     for (const range of ranges) {
       const claim = round.claims.get(range);
       if (claim?.voters.includes(from) === true) claim.missing--;
     }
     const isDecided =
       round.claims.size > 0 && [...round.claims.values()].every(({ missing }) => missing <= 0);
-    if (round.asked.size === 0 || isDecided) this.#end(id, round);
+    if (round.pendingNodes.size === 0 || isDecided) this.#end(id, round);
   }
 
   #end(id: number, round: Round): void {

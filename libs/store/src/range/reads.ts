@@ -34,8 +34,8 @@ const COLLECTED_SHARE = 1 / 4;
 export class Reads {
   #collected: RangeReadWaiter[] = [];
   #nextToken = 1;
-  readonly #asked = new TransientMap<number, readonly RangeReadWaiter[]>();
-  /** Number of reads in `#asked`. */
+  readonly #inFlight = new TransientMap<number, readonly RangeReadWaiter[]>();
+  /** Number of reads in `#inFlight`. */
   #requestedReads = 0;
   /** In order of confirmation. */
   #confirmed: ConfirmedRound[] = [];
@@ -57,7 +57,7 @@ export class Reads {
   submit(readIndex: (token: number) => void): void {
     if (!this.isDue) return;
     const token = this.#nextToken++;
-    this.#asked.set(token, this.#collected);
+    this.#inFlight.set(token, this.#collected);
     this.#requestedReads += this.#collected.length;
     this.#collected = [];
     readIndex(token);
@@ -79,8 +79,8 @@ export class Reads {
   }
 
   #take(token: number): readonly RangeReadWaiter[] {
-    const waiters = this.#asked.get(token) ?? [];
-    this.#asked.delete(token);
+    const waiters = this.#inFlight.get(token) ?? [];
+    this.#inFlight.delete(token);
     this.#requestedReads -= waiters.length;
     return waiters;
   }
@@ -99,11 +99,11 @@ export class Reads {
   failAll(failure: ReadFailure): void {
     const waiters = [
       ...this.#collected,
-      ...this.#asked.values().flat(),
+      ...this.#inFlight.values().flat(),
       ...this.#confirmed.flatMap((round) => round.waiters),
     ];
     this.#collected = [];
-    this.#asked.clear();
+    this.#inFlight.clear();
     this.#requestedReads = 0;
     this.#confirmed = [];
     for (const waiter of waiters) waiter.failed(failure);

@@ -11,8 +11,8 @@ const RETRY_MS = { base: 5000, cap: 600_000 };
 
 type NewJob = Pick<JobRecord, 'id' | 'kind' | 'parameters' | 'target' | 'createdBy' | 'schedule'>;
 
-export function newJob(asked: NewJob, nowMs: number, dueAtMs = nowMs): JobRecord {
-  return { ...asked, state: 'waiting', createdAtMs: nowMs, dueAtMs, attempts: 0, fence: 0 };
+export function newJob(request: NewJob, nowMs: number, dueAtMs = nowMs): JobRecord {
+  return { ...request, state: 'waiting', createdAtMs: nowMs, dueAtMs, attempts: 0, fence: 0 };
 }
 
 /** Assigns the job to `runner`, with a higher fence than before. */

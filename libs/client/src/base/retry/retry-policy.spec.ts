@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { chooseRetry, isSafeToResend, type RetryInput } from './retry-policy.ts';
 
-const question = (more: Partial<RetryInput>): RetryInput => ({
+const input = (more: Partial<RetryInput>): RetryInput => ({
   code: 'HF_OVERLOADED',
   outcome: 'not_applied',
   write: true,
@@ -40,7 +40,7 @@ describe('chooseRetry', () => {
     ['an overload, until the deadline', { attempts: 10 }, { kind: 'retry', delayMs: 10 }],
     ['a wait beyond the deadline', { retryAfterMs: 2000 }, { kind: 'give-up', reason: 'deadline' }],
   ])('%s', (_name, more, choice) => {
-    expect(chooseRetry(question(more))).toEqual(choice);
+    expect(chooseRetry(input(more))).toEqual(choice);
   });
 
   it('never sends a write again that may have been applied and carries no idempotency key', () => {

@@ -42,12 +42,12 @@ export function isSafeToResend(write: boolean, outcome: Outcome, idempotent: boo
  * Decides between a retry and failure, by safety, usefulness and time. A wait that exceeds the deadline is not started,
  * so that the caller gets the actual reason early.
  */
-export function chooseRetry(question: RetryInput): RetryChoice {
-  if (!ERRORS[question.code].retryable) return NOT_RETRYABLE;
-  if (!isSafeToResend(question.write, question.outcome, question.idempotent)) return UNSAFE;
+export function chooseRetry(input: RetryInput): RetryChoice {
+  if (!ERRORS[input.code].retryable) return NOT_RETRYABLE;
+  if (!isSafeToResend(input.write, input.outcome, input.idempotent)) return UNSAFE;
   // An overload ends by itself, and the operation has not begun: only the deadline and the retry budget count.
-  if (question.attempts >= question.attemptsMax && question.code !== 'HF_OVERLOADED') return ATTEMPTS;
-  const delayMs = question.retryAfterMs > 0 ? question.retryAfterMs + question.backoffMs : question.backoffMs;
-  if (delayMs >= question.remainingMs) return DEADLINE;
+  if (input.attempts >= input.attemptsMax && input.code !== 'HF_OVERLOADED') return ATTEMPTS;
+  const delayMs = input.retryAfterMs > 0 ? input.retryAfterMs + input.backoffMs : input.backoffMs;
+  if (delayMs >= input.remainingMs) return DEADLINE;
   return { kind: 'retry', delayMs };
 }

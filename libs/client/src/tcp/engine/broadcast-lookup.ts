@@ -30,7 +30,7 @@ export class BroadcastLookup implements OpSink, Ticket {
   readonly #host: LookupHost;
   readonly #sink: OpSink;
   readonly #tag: number;
-  #asked: { readonly op: PendingOp; readonly serial: number }[] = [];
+  #inFlight: { readonly op: PendingOp; readonly serial: number }[] = [];
   readonly #cancelDeadline: Cancel;
   readonly #endsAtMs: number;
   readonly #operation: Operation;
@@ -99,16 +99,16 @@ export class BroadcastLookup implements OpSink, Ticket {
     for (const { rangeId: range, generation } of ranges) {
       const operation = { ...this.#operation, range, limit: generation, deadlineMs };
       const op = this.#host.submitTo(operation, this, round);
-      if (op !== undefined) this.#asked.push({ op, serial: op.serial });
+      if (op !== undefined) this.#inFlight.push({ op, serial: op.serial });
     }
   }
 
   /** Asks all ranges of a newer map. */
   #resend(): void {
-    const asked = this.#asked;
-    this.#asked = [];
+    const inFlight = this.#inFlight;
+    this.#inFlight = [];
     const delayMs = equalJitterMs(RETRY_MS, this.#round++, this.#host.random);
-    for (const { op, serial } of asked) this.#host.cancel(op, serial, undefined);
+    for (const { op, serial } of inFlight) this.#host.cancel(op, serial, undefined);
     this.#host.refreshMap();
     this.#cancelRetry = this.#host.clock.schedule(delayMs, () => this.#sendRequest());
   }
@@ -125,6 +125,6 @@ export class BroadcastLookup implements OpSink, Ticket {
     this.#cancelDeadline();
     this.#cancelReadiness?.();
     this.#cancelRetry?.();
-    for (const { op, serial } of this.#asked) this.#host.cancel(op, serial, undefined);
+    for (const { op, serial } of this.#inFlight) this.#host.cancel(op, serial, undefined);
   }
 }

@@ -24,7 +24,7 @@ export class MapSource {
   readonly #waiting = new OpList<PendingOp>();
   /** Operations that wait for the next request. */
   readonly #late = new OpList<PendingOp>();
-  readonly #asked = new Set<NodeLink>();
+  readonly #requestedFrom = new Set<NodeLink>();
   #wanted = false;
   #link: NodeLink | undefined;
   #failures = 0;
@@ -58,7 +58,7 @@ export class MapSource {
     this.#link = undefined;
     this.#wanted = false;
     this.#failures = 0;
-    this.#asked.clear();
+    this.#requestedFrom.clear();
     this.#stopTimer();
     const settled = new OpList<PendingOp>();
     this.#waiting.moveTo(settled);
@@ -95,10 +95,10 @@ export class MapSource {
     const { clock } = this.#host;
     const nowMs = clock.monotonicMs();
     for (const link of this.#host.linksToAsk(this.#waiting.length > 0)) {
-      if (this.#asked.has(link)) continue;
+      if (this.#requestedFrom.has(link)) continue;
       if (link.ready) {
         if (!link.requestMap(this.#host.mapKnownTo(link))) continue;
-        this.#asked.add(link);
+        this.#requestedFrom.add(link);
         this.#link = link;
         this.#stopTimer();
         this.#cancelTimer = clock.schedule(MAP_TIMEOUT_MS, () => {
@@ -117,7 +117,7 @@ export class MapSource {
     const delayMs = fullJitterMs(MAP_RETRY_MS, this.#failures++, this.#host.random);
     this.#cancelTimer = clock.schedule(delayMs, () => {
       this.#cancelTimer = undefined;
-      this.#asked.clear();
+      this.#requestedFrom.clear();
       this.#sendRequest();
     });
   }

@@ -31,7 +31,7 @@ beforeEach(() => {
     ranges: { values: () => [replica].values() },
     requests: { served: new ServedOperations() },
     turnLoop: { syncs: new Latencies() },
-    room: { space: undefined },
+    diskSpace: { space: undefined },
     log: { diskBytes: 3, spareBytes: 2 },
   } as unknown as ActivityParts);
 });

@@ -74,7 +74,7 @@ export interface ActivityParts {
   readonly ranges: Pick<Ranges, 'values'>;
   readonly requests: { readonly served: ServedOperations };
   readonly turnLoop: { readonly syncs: Latencies };
-  readonly room: Pick<DiskSpaceMonitor, 'space'>;
+  readonly diskSpace: Pick<DiskSpaceMonitor, 'space'>;
   readonly log: Pick<NodeLog, 'diskBytes' | 'spareBytes'>;
 }
 
@@ -132,7 +132,7 @@ export class Activity implements Service {
   }
 
   report(): NodeActivity {
-    const { requests, turnLoop, room, log, ranges } = this.#parts;
+    const { requests, turnLoop, diskSpace, log, ranges } = this.#parts;
     const { served } = requests;
     const { levels, flushedBytes, compaction, memtableBytes } = this.#context.tree.stats();
     const nowMs = this.#context.clock.monotonicMs();
@@ -142,7 +142,7 @@ export class Activity implements Service {
       writes: summarizeLatencies(served.writes),
       refused: [...served.refused],
       logSyncs: summarizeLatencies(turnLoop.syncs),
-      disk: room.space,
+      disk: diskSpace.space,
       logBytes: log.diskBytes,
       logSpareBytes: log.spareBytes,
       tableBytes: levels.reduce((sum, { bytes }) => sum + bytes, 0),

@@ -21,20 +21,20 @@ import type { RangeIndex } from '../../range/state/indexes/range-index.ts';
 export class IndexWork implements Service {
   readonly #context: Pick<NodeContext, 'clock' | 'time' | 'tree' | 'settings'>;
   readonly #ranges: Pick<Ranges, 'due' | 'wake'>;
-  readonly #room: Pick<DiskSpaceMonitor, 'isShort'>;
+  readonly #diskSpace: Pick<DiskSpaceMonitor, 'isShort'>;
   readonly #claims: ClaimBuild;
   readonly #busy = new Set<RangeId>();
 
   constructor(
     context: Pick<NodeContext, 'clock' | 'time' | 'tree' | 'settings'>,
     ranges: Pick<Ranges, 'due' | 'wake'>,
-    room: Pick<DiskSpaceMonitor, 'isShort'>,
+    diskSpace: Pick<DiskSpaceMonitor, 'isShort'>,
     transactions: Pick<Transactions, 'begin'>,
   ) {
     this.#claims = new ClaimBuild(context, transactions);
     this.#context = context;
     this.#ranges = ranges;
-    this.#room = room;
+    this.#diskSpace = diskSpace;
   }
 
   tick(): void {
@@ -46,7 +46,7 @@ export class IndexWork implements Service {
     if (!replica.isLeader || this.#busy.has(replica.id) || tree.writable() !== undefined) return;
     // When the disk is nearly full, only removals continue.
     const { indexes, restoring } = replica.descriptor;
-    const mayBuild = !this.#room.isShort;
+    const mayBuild = !this.#diskSpace.isShort;
     const index = indexes.find(
       ({ state }) =>
         state === 'dropping' ||

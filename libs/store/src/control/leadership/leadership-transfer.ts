@@ -16,7 +16,7 @@ export class LeadershipTransfer implements Service {
   readonly #clock: Clock;
   readonly #ranges: Ranges;
   readonly #peers: Pick<Peers, 'connected'>;
-  readonly #room: Pick<DiskSpaceMonitor, 'hasSpaceAt'>;
+  readonly #diskSpace: Pick<DiskSpaceMonitor, 'hasSpaceAt'>;
   readonly #requests: { readonly inFlight: number };
   readonly #sessions: Pick<Sessions, 'hasClients'>;
   /** Ranges with other voters that can be reached. */
@@ -29,14 +29,14 @@ export class LeadershipTransfer implements Service {
     { clock }: Pick<NodeContext, 'clock'>,
     ranges: Ranges,
     peers: Pick<Peers, 'connected'>,
-    room: Pick<DiskSpaceMonitor, 'hasSpaceAt'>,
+    diskSpace: Pick<DiskSpaceMonitor, 'hasSpaceAt'>,
     requests: { readonly inFlight: number },
     sessions: Pick<Sessions, 'hasClients'>,
   ) {
     this.#clock = clock;
     this.#ranges = ranges;
     this.#peers = peers;
-    this.#room = room;
+    this.#diskSpace = diskSpace;
     this.#requests = requests;
     this.#sessions = sessions;
   }
@@ -78,7 +78,7 @@ export class LeadershipTransfer implements Service {
     const transferees = rankTransferees(
       led.map(({ raft }) => raft.status()),
       // A node without space is accepted as the last resort: a range without a leader serves no reads either.
-      (node) => this.#room.hasSpaceAt(node),
+      (node) => this.#diskSpace.hasSpaceAt(node),
     ).filter((node) => this.#peers.connected(node));
     return led.filter((replica) => {
       const { raft, descriptor } = replica;

@@ -21,14 +21,14 @@ beforeEach(() => {
 
 function retentionOf(retentionMs: number): Retention {
   const tree = { horizon: 0, setHorizon: (revision: number) => void (dropped = revision) };
-  const room = {
+  const diskSpace = {
     get isShort() {
       return isShort;
     },
   };
   return new Retention(
     { time: { nowMs: () => nowMs }, tree, settings: { retentionMs } },
-    { room, memberList: { recoveredAt: 0 } },
+    { diskSpace, memberList: { recoveredAt: 0 } },
     () => isCurrent,
   );
 }

@@ -35,7 +35,7 @@ interface RetentionContext {
 }
 
 interface RetentionParts {
-  readonly room: Pick<DiskSpaceMonitor, 'isShort'>;
+  readonly diskSpace: Pick<DiskSpaceMonitor, 'isShort'>;
   readonly memberList: Pick<MemberList, 'recoveredAt'>;
 }
 
@@ -105,7 +105,7 @@ export class Retention implements Service {
    */
   #dropHorizon(): number {
     if (this.#longestMs === undefined) return 0;
-    if (this.#parts.room.isShort) return this.#before(Math.min(SHORT_RETENTION_MS, this.#longestMs));
+    if (this.#parts.diskSpace.isShort) return this.#before(Math.min(SHORT_RETENTION_MS, this.#longestMs));
     if (this.#silentTicks > SILENT_TICKS_MAX) return 0;
     const nowMs = this.#context.time.nowMs();
     const held = this.#held.filter(({ untilMs }) => untilMs > nowMs).map(({ revision }) => revision);

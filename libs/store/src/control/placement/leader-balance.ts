@@ -33,7 +33,7 @@ export interface LeaderBalanceParts {
   readonly ranges: Pick<Ranges, 'values' | 'due' | 'wake'>;
   readonly peers: Pick<Peers, 'connected'>;
   readonly liveness: Pick<Liveness, 'getHealth'>;
-  readonly room: Pick<DiskSpaceMonitor, 'hasSpaceAt'>;
+  readonly diskSpace: Pick<DiskSpaceMonitor, 'hasSpaceAt'>;
 }
 
 /**
@@ -134,11 +134,11 @@ export class LeaderBalance implements Service {
 
   /** @param machine that of this node */
   #candidate(node: NodeId, machine?: string): LeaderCandidate {
-    const { memberList, liveness, peers, room } = this.#parts;
+    const { memberList, liveness, peers, diskSpace } = this.#parts;
     const { verdict, facts } = liveness.getHealth(node);
     const record = memberList.record(node);
     const stays = record?.state === 'voter' && record.drained !== true;
-    const isFit = stays && verdict === 'alive' && peers.connected(node) && room.hasSpaceAt(node);
+    const isFit = stays && verdict === 'alive' && peers.connected(node) && diskSpace.hasSpaceAt(node);
     const { busy = 0, idle = 0 } = facts ?? {};
     return { isFit, isOnSameMachine: machine !== undefined && machine === facts?.machine, busy, idle };
   }

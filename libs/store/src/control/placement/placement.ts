@@ -53,7 +53,7 @@ export interface PlacementParts {
   readonly ranges: Pick<Ranges, 'get' | 'values' | 'wake'>;
   readonly peers: Pick<Peers, 'sendFrame' | 'getProtocol'>;
   readonly liveness: Pick<Liveness, 'getHealth'>;
-  readonly room: Pick<DiskSpaceMonitor, 'hasSpaceAt' | 'isShort'>;
+  readonly diskSpace: Pick<DiskSpaceMonitor, 'hasSpaceAt' | 'isShort'>;
   readonly records: PlacementRecords;
   /** Estimated size of a local range. */
   readonly rangeBytes: (range: RangeId) => number;
@@ -324,12 +324,12 @@ export class Placement implements Service {
   }
 
   #nodeViews({ nodes }: Membership): readonly NodeView[] {
-    const { liveness, room } = this.#parts;
+    const { liveness, diskSpace } = this.#parts;
     const { self, settings } = this.#context;
     return nodes.map(({ id, state, drained }) => {
       const { verdict, forMs, facts } = liveness.getHealth(id);
       const isGone = verdict === 'dead' && forMs >= settings.replaceAfterMs;
-      const hasRoom = id === self.nodeId ? !room.isShort : room.hasSpaceAt(id);
+      const hasRoom = id === self.nodeId ? !diskSpace.isShort : diskSpace.hasSpaceAt(id);
       return {
         id,
         zone: facts?.zone ?? '',

@@ -13,22 +13,22 @@ it('flushes the memtable of a node with few writes, and stops when there are mor
       tree.unflushedBytes = 0;
     },
   };
-  const rest = new IdleReclaimer({ tree } as unknown as ConstructorParameters<typeof IdleReclaimer>[0]);
+  const reclaimer = new IdleReclaimer({ tree } as unknown as ConstructorParameters<typeof IdleReclaimer>[0]);
   const poll = (polls: number, writtenBytes: number): void => {
     for (let i = 0; i < polls; i++) {
       tree.unflushedBytes += writtenBytes;
-      for (let tick = 0; tick < POLL_TICKS; tick++) rest.tick();
+      for (let tick = 0; tick < POLL_TICKS; tick++) reclaimer.tick();
     }
   };
   poll(10, MIB);
-  expect([rest.isResting, flushes]).toEqual([false, 0]);
+  expect([reclaimer.isIdle, flushes]).toEqual([false, 0]);
   poll(5, 1000);
-  expect([rest.isResting, flushes]).toEqual([false, 0]);
+  expect([reclaimer.isIdle, flushes]).toEqual([false, 0]);
   poll(1, 1000);
-  expect([rest.isResting, flushes]).toEqual([true, 1]);
+  expect([reclaimer.isIdle, flushes]).toEqual([true, 1]);
   // Little data does not become a table of its own every few seconds.
   poll(100, 1000);
-  expect([rest.isResting, flushes]).toEqual([true, 1]);
+  expect([reclaimer.isIdle, flushes]).toEqual([true, 1]);
   poll(1, MIB);
-  expect(rest.isResting).toBe(false);
+  expect(reclaimer.isIdle).toBe(false);
 });

@@ -24,7 +24,7 @@ export class IdleReclaimer implements Service {
     this.#tree = tree;
   }
 
-  get isResting(): boolean {
+  get isIdle(): boolean {
     return this.#idlePolls >= IDLE_POLLS;
   }
 
@@ -34,7 +34,7 @@ export class IdleReclaimer implements Service {
     const writtenBytes = unflushedBytes - this.#unflushedBytes;
     this.#unflushedBytes = unflushedBytes;
     this.#idlePolls = writtenBytes > CALM_BYTES_MAX ? 0 : this.#idlePolls + 1;
-    if (!this.isResting || unflushedBytes < FLUSH_BYTES_MIN) return;
+    if (!this.isIdle || unflushedBytes < FLUSH_BYTES_MIN) return;
     // The tree reports a failure as an event.
     this.#tree.releaseMemory().catch(() => undefined);
   }

@@ -23,23 +23,23 @@ export class LogCompaction implements Service {
   readonly #log: NodeLog;
   readonly #ranges: Pick<Ranges, 'values'>;
   readonly #rounds: RangeScanner;
-  readonly #room: Pick<DiskSpaceMonitor, 'isShort'>;
-  readonly #rest: Pick<IdleReclaimer, 'isResting'>;
+  readonly #diskSpace: Pick<DiskSpaceMonitor, 'isShort'>;
+  readonly #idleReclaimer: Pick<IdleReclaimer, 'isIdle'>;
   #ticks = 0;
 
   constructor(
     context: Pick<NodeContext, 'tree' | 'settings'>,
     log: NodeLog,
     ranges: Pick<Ranges, 'values' | 'rounds'>,
-    room: Pick<DiskSpaceMonitor, 'isShort'>,
-    rest: Pick<IdleReclaimer, 'isResting'>,
+    diskSpace: Pick<DiskSpaceMonitor, 'isShort'>,
+    idleReclaimer: Pick<IdleReclaimer, 'isIdle'>,
   ) {
     this.#context = context;
     this.#log = log;
     this.#ranges = ranges;
     this.#rounds = ranges.rounds();
-    this.#room = room;
-    this.#rest = rest;
+    this.#diskSpace = diskSpace;
+    this.#idleReclaimer = idleReclaimer;
   }
 
   tick(): void {
@@ -55,8 +55,8 @@ export class LogCompaction implements Service {
   #compact(replicas: Iterable<Replica>): void {
     const log = this.#log;
     const { tree, settings } = this.#context;
-    const { isResting } = this.#rest;
-    const limits = this.#room.isShort || isResting ? { ...settings, ...SHORT_LOG_LIMITS } : settings;
+    const { isIdle } = this.#idleReclaimer;
+    const limits = this.#diskSpace.isShort || isIdle ? { ...settings, ...SHORT_LOG_LIMITS } : settings;
     const isLarge = log.uncompressedBytes > limits.logDiskBytesKeep;
     const pinned = new Map(isLarge ? log.pinning() : []);
     const isFull = log.uncompressedBytes > limits.logDiskBytesMax;
@@ -70,6 +70,6 @@ export class LogCompaction implements Service {
       if (base + 1 > before) log.compacted(replica.id, base, replica.log.term(base) ?? 0);
     }
     log.dropSegments();
-    if (isResting) log.releaseSpares();
+    if (isIdle) log.releaseSpares();
   }
 }

@@ -29,7 +29,7 @@ interface Wanted {
 export class Splits implements Service {
   readonly #context: Pick<NodeContext, 'clock' | 'tree' | 'life' | 'settings'>;
   readonly #ranges: Ranges;
-  readonly #room: Pick<DiskSpaceMonitor, 'isShort'>;
+  readonly #diskSpace: Pick<DiskSpaceMonitor, 'isShort'>;
   readonly #ids: RangeIds;
   readonly #wanted = new Map<Replica, Wanted>();
   readonly #busy = new Set<Replica>();
@@ -39,12 +39,12 @@ export class Splits implements Service {
   constructor(
     context: Pick<NodeContext, 'clock' | 'tree' | 'life' | 'settings'>,
     ranges: Ranges,
-    room: Pick<DiskSpaceMonitor, 'isShort'>,
+    diskSpace: Pick<DiskSpaceMonitor, 'isShort'>,
     ids: RangeIds,
   ) {
     this.#context = context;
     this.#ranges = ranges;
-    this.#room = room;
+    this.#diskSpace = diskSpace;
     this.#ids = ids;
   }
 
@@ -96,7 +96,7 @@ export class Splits implements Service {
     }
     const isChanging = descriptor.restoring !== undefined || replica.isMerging;
     if (!replica.isLeader || this.#busy.has(replica) || isChanging) return;
-    if (this.#context.tree.writable() !== undefined || this.#room.isShort) return;
+    if (this.#context.tree.writable() !== undefined || this.#diskSpace.isShort) return;
     this.#busy.add(replica);
     // A damaged block or a closing tree: the next tick tries again.
     this.#step(replica).catch(() => this.#busy.delete(replica));
@@ -147,11 +147,11 @@ export class Splits implements Service {
       if (!life.isOver) this.#goOn(replica);
     };
     const ended = (): void => {
-      const restMs =
+      const pauseMs =
         step.kind === 'divide' ? 0 : restAfterStep(clock.monotonicMs() - sinceMs, sinceMs - begunMs);
       // The replica updates its descriptor and position after the responses of an entry.
       clock.defer(() => {
-        if (replica.applied.index > index + 1) clock.schedule(restMs, goOn);
+        if (replica.applied.index > index + 1) clock.schedule(pauseMs, goOn);
         else goOn();
       });
     };

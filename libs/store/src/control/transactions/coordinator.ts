@@ -55,8 +55,8 @@ export class Coordinator {
   }
 
   /** Executes a transaction. The caller gets an outcome in any case. */
-  begin(asked: TransactionRequest): void {
-    const transaction = new RunningTransaction(asked, this.#environment);
+  begin(request: TransactionRequest): void {
+    const transaction = new RunningTransaction(request, this.#environment);
     this.#transactions.add(transaction);
     transaction.begin(() => this.#transactions.delete(transaction));
   }

@@ -53,7 +53,7 @@ interface Watched {
 export class Participant {
   readonly #context: ParticipantContext;
   readonly #ranges: Pick<Ranges, 'due' | 'wake' | 'readsCommands'>;
-  readonly #room: Pick<DiskSpaceMonitor, 'hasSpaceFor'>;
+  readonly #diskSpace: Pick<DiskSpaceMonitor, 'hasSpaceFor'>;
   readonly #locator: RangeLocator;
   readonly #calls: () => RangeRpc;
   /** Requests that wait for a lock, by range and transaction: it can have locked its keys in another range of this node. */
@@ -63,13 +63,13 @@ export class Participant {
   constructor(
     context: ParticipantContext,
     ranges: Pick<Ranges, 'due' | 'wake' | 'readsCommands'>,
-    room: Pick<DiskSpaceMonitor, 'hasSpaceFor'>,
+    diskSpace: Pick<DiskSpaceMonitor, 'hasSpaceFor'>,
     locator: RangeLocator,
     calls: () => RangeRpc,
   ) {
     this.#context = context;
     this.#ranges = ranges;
-    this.#room = room;
+    this.#diskSpace = diskSpace;
     this.#locator = locator;
     this.#calls = calls;
   }
@@ -106,7 +106,7 @@ export class Participant {
     if (watched === undefined) this.#watched.set(part, (watched = { sinceMs: nowMs, requestedMs: nowMs }));
     if (nowMs - watched.requestedMs < INQUIRE_MS) return;
     watched.requestedMs = nowMs;
-    const question: RangeRequest = {
+    const inquiry: RangeRequest = {
       kind: TransactionMessageKind.inquire,
       key: part.anchor,
       lastKey: part.anchor,
@@ -119,7 +119,7 @@ export class Participant {
       waits: false,
       content: EMPTY_BYTES,
     };
-    this.#calls().call(question, ({ refusal: unknown, resolution, revision }) => {
+    this.#calls().call(inquiry, ({ refusal: unknown, resolution, revision }) => {
       if (unknown !== undefined || !replica.isLeader) return;
       this.#end(replica, part.id, resolution as Resolution, revision, () => undefined);
     });
@@ -179,7 +179,7 @@ export class Participant {
     };
     const replica = this.#locator.locate(request.key)?.replica;
     if (replica?.isLeader !== true) return reply(refusal('HF_NOT_LEADER'));
-    if (!this.#room.hasSpaceFor(replica, false)) return reply(refusal('HF_DISK_FULL'));
+    if (!this.#diskSpace.hasSpaceFor(replica, false)) return reply(refusal('HF_DISK_FULL'));
     if (this.#context.tree.writable() !== undefined) return reply(refusal('HF_OVERLOADED'));
     const version = commandVersionFor(transaction);
     if (!this.#ranges.readsCommands(replica, version < 3 ? 3 : version))

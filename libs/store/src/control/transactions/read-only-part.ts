@@ -162,9 +162,9 @@ export class ReadOnlyParts {
     { id, anchor }: PreparedPart,
     deadlineMs: number,
   ): Promise<Pick<RangeAnswer, 'refusal' | 'revision'>> {
-    const question = { kind: TransactionMessageKind.inquire, key: anchor, lastKey: anchor, transaction: id };
+    const inquiry = { kind: TransactionMessageKind.inquire, key: anchor, lastKey: anchor, transaction: id };
     return new Promise((resolve) => {
-      this.#calls().call({ ...EMPTY_TRANSACTION_MESSAGE, ...question, deadlineMs, waits: true }, (answer) => {
+      this.#calls().call({ ...EMPTY_TRANSACTION_MESSAGE, ...inquiry, deadlineMs, waits: true }, (answer) => {
         this.#context.hybridClock.observe(answer.revision);
         resolve({ refusal: answer.refusal, revision: answer.revision });
       });

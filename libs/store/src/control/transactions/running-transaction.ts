@@ -104,7 +104,7 @@ const UNCERTAIN: ReadonlySet<ErrorCode> = new Set(['HF_CONNECTION_LOST', 'HF_UNA
 
 /** One transaction, from the request to its outcome. It can take several attempts. */
 export class RunningTransaction {
-  readonly #asked: TransactionRequest;
+  readonly #request: TransactionRequest;
   readonly #node: TransactionContext;
   readonly #endsAtMs: number;
   #ended: () => void = () => undefined;
@@ -116,7 +116,7 @@ export class RunningTransaction {
   #others: readonly TransactionPart[] = [];
   #votes: (Vote | undefined)[] = [];
   /** Parts that were asked to lock their keys. */
-  #asking: number[] = [];
+  #requestedParts: number[] = [];
   /** Locks of values of unique indexes. Undefined: not requested yet. */
   #claims: ClaimLocks | undefined;
   /** The transaction has the claims of all its rows. */
@@ -136,10 +136,10 @@ export class RunningTransaction {
   #holdsSinceMs = Number.POSITIVE_INFINITY;
   #isOver = false;
 
-  constructor(asked: TransactionRequest, node: TransactionContext) {
-    this.#asked = asked;
+  constructor(request: TransactionRequest, node: TransactionContext) {
+    this.#request = request;
     this.#node = node;
-    this.#endsAtMs = node.context.clock.monotonicMs() + asked.deadlineMs * DECIDE_WITHIN;
+    this.#endsAtMs = node.context.clock.monotonicMs() + request.deadlineMs * DECIDE_WITHIN;
   }
 
   /** @param ended called when it has its outcome */
@@ -150,14 +150,14 @@ export class RunningTransaction {
 
   tick(nowMs: number): void {
     if (this.#isOver || this.#isDeciding) return;
-    if (!this.#asked.replica.isLeader) this.#fail('not-leader');
-    else if (nowMs >= this.#endsAtMs || !this.#asked.wants()) this.#giveUp(this.#lastFailure);
+    if (!this.#request.replica.isLeader) this.#fail('not-leader');
+    else if (nowMs >= this.#endsAtMs || !this.#request.wants()) this.#giveUp(this.#lastFailure);
     else if (nowMs >= this.#retryAtMs) this.#attempt();
     else if (nowMs - this.#holdsSinceMs > HOLD_MS_MAX) this.#again(RETRY_MS);
   }
 
   #attempt(): void {
-    const { replica, transaction } = this.#asked;
+    const { replica, transaction } = this.#request;
     const { locator } = this.#node;
     this.#retryAtMs = Number.POSITIVE_INFINITY;
     if (!replica.isLeader) return this.#fail('not-leader');
@@ -171,7 +171,7 @@ export class RunningTransaction {
     this.#id = this.#node.nextId(replica);
     this.#term = replica.raft.term;
     this.#votes = this.#others.map(() => undefined);
-    this.#asking = [];
+    this.#requestedParts = [];
     this.#claims = undefined;
     this.#granted = undefined;
     this.#isClaimed = false;
@@ -201,7 +201,7 @@ export class RunningTransaction {
       return this.#again(0);
     }
     if (typeof snapshot === 'string') return this.#attemptFailed(id, snapshot);
-    if (this.#asked.isNamed) {
+    if (this.#request.isNamed) {
       this.#others = parts;
       this.#votes = [...snapshot.votes];
       this.#readAt = snapshot.revision;
@@ -209,7 +209,7 @@ export class RunningTransaction {
     }
     const outcome = outcomeOfRead(tally(parts, snapshot.votes), snapshot.revision);
     this.#end();
-    this.#asked.settled(outcome);
+    this.#request.settled(outcome);
   }
 
   #perform(errands: readonly Errand[]): void {
@@ -227,7 +227,7 @@ export class RunningTransaction {
     const { transaction, keys } = this.#others[part];
     const [anchor] = this.#own?.keys ?? [];
     assert(anchor !== undefined, 'a transaction has a part in the range that decides');
-    this.#asking.push(part);
+    this.#requestedParts.push(part);
     this.#node.calls().call(
       {
         kind: TransactionMessageKind.prepare,
@@ -253,7 +253,8 @@ export class RunningTransaction {
   #answered(part: number, { refusal: failure, revision, content }: RangeAnswer): void {
     if (failure !== undefined) {
       this.#lastFailure = failure;
-      if (!UNCERTAIN.has(failure)) this.#asking = this.#asking.filter((other) => other !== part);
+      if (!UNCERTAIN.has(failure))
+        this.#requestedParts = this.#requestedParts.filter((other) => other !== part);
       if (failure === 'HF_CONFLICT') this.#coordination.conflicted();
       if (PASSING.has(failure)) this.#again(failure === 'HF_CONFLICT' ? 0 : RETRY_MS);
       else this.#giveUp(failure);
@@ -268,12 +269,12 @@ export class RunningTransaction {
 
   /** Proposes the decision, after other transactions that have locked keys of this range. */
   #decide(id: Uint8Array, isOver = false): void {
-    const { replica } = this.#asked;
+    const { replica } = this.#request;
     if (this.#isOver || id !== this.#id || this.#own === undefined) return;
     if (!replica.isLeader) return this.#fail('not-leader');
     if (replica.raft.term !== this.#term) return this.#again(0);
     // The client may already have the response that the transaction was not applied.
-    if (!this.#asked.wants()) return this.#giveUp(this.#lastFailure);
+    if (!this.#request.wants()) return this.#giveUp(this.#lastFailure);
     const usesKeys = !isOver && this.#readAt === undefined;
     const blocker = usesKeys ? replica.locks.findBlocker(collectUsedKeys(this.#own)) : undefined;
     if (blocker !== undefined) {
@@ -292,12 +293,12 @@ export class RunningTransaction {
       applied: (_, revision) => this.#decided(id, { ...APPLIED, revision }, isOver),
       settled: (_, outcome) => this.#decided(id, outcome, isOver),
       failed: (_, failure, leader) => this.#fail(failure, leader),
-      wants: () => this.#asked.wants(),
+      wants: () => this.#request.wants(),
     };
     const isAlone = this.#own.intervals.length > 0;
     const needsNote = isOver || this.#others.length > 0 || this.#granted !== undefined;
-    const ops = this.#asked.single === undefined ? countOps(this.#own.transaction) : 1;
-    const command = this.#asked.command(waiter, needsNote ? 1 + ops : ops, isAlone);
+    const ops = this.#request.single === undefined ? countOps(this.#own.transaction) : 1;
+    const command = this.#request.command(waiter, needsNote ? 1 + ops : ops, isAlone);
     if (needsNote) {
       command.note(MutationKind.decide, encodeVotes(this.#collected(id, isOver, this.#granted)));
     }
@@ -308,13 +309,13 @@ export class RunningTransaction {
   /** Adds the part of the deciding range to a command. */
   #addOwn(command: CommandBuilder): void {
     const { time } = this.#node.context;
-    if (this.#asked.single !== undefined) this.#asked.single(command);
+    if (this.#request.single !== undefined) this.#request.single(command);
     else if (this.#own !== undefined)
       addTransaction(command, this.#own.transaction, (ttlMs) => time.computeExpiry(ttlMs));
   }
 
   get #concernsUniqueRows(): boolean {
-    const { replica, claims } = this.#asked;
+    const { replica, claims } = this.#request;
     const { unique } = replica;
     return (
       claims !== undefined ||
@@ -326,7 +327,7 @@ export class RunningTransaction {
 
   /** Gets the claims of all values that rows get, then decides. All other ranges have locked their parts. */
   async #claim(id: Uint8Array): Promise<void> {
-    const { replica } = this.#asked;
+    const { replica } = this.#request;
     const { context, locator, calls } = this.#node;
     const { clock, time, tree, hybridClock } = context;
     const since = replica.applied.revision;
@@ -338,7 +339,7 @@ export class RunningTransaction {
     const { succeeded } = foreseen;
     const votes = this.#votes.map((vote) => vote?.[succeeded ? 'success' : 'failure'].claims);
     const changes = [foreseen.changes, ...votes.map((claims) => claims ?? NO_CLAIMS)];
-    const checked = succeeded ? (this.#asked.claims ?? []) : [];
+    const checked = succeeded ? (this.#request.claims ?? []) : [];
     const claimed = [...checked, ...changes.flatMap((change) => change.claimed)];
     const isRequested = claimed.length > 0;
     if (isRequested) {
@@ -377,7 +378,7 @@ export class RunningTransaction {
       .map(({ owner }) => owner)
       .filter((owner) => this.#own?.keys.some(({ key }) => equalBytes(key, owner)));
     const used = { ...checked, reads: [...checked.reads, ...owners] };
-    const isCurrent = await isUnchangedSince(context.tree, ranges, this.#asked.replica, used, since);
+    const isCurrent = await isUnchangedSince(context.tree, ranges, this.#request.replica, used, since);
     if (this.#isOver || id !== this.#id) return;
     if (!isCurrent) return this.#attemptFailed(id, 'HF_CONFLICT');
     if (refusal === undefined) this.#conflicts = conflicts;
@@ -393,7 +394,7 @@ export class RunningTransaction {
   }
 
   #decided(id: Uint8Array, outcome: MutationOutcome, isOver: boolean): void {
-    const { replica } = this.#asked;
+    const { replica } = this.#request;
     const { verdict, replayed } = outcome;
     if (verdict === 'locked') {
       this.#decide(id, isOver);
@@ -407,7 +408,7 @@ export class RunningTransaction {
       return;
     }
     this.#end();
-    this.#asked.settled(outcome);
+    this.#request.settled(outcome);
     const decided = replayed ? undefined : replica.transactions.decided.get(id);
     if (decided !== undefined) this.#node.carryOut(replica, decided);
     // Parts without a write only release their locks.
@@ -433,8 +434,8 @@ export class RunningTransaction {
   /** Ends without a decision. An earlier request with the same idempotency key may have been applied. */
   #giveUp(code: ErrorCode): void {
     this.#lastFailure = code;
-    const { replica, isNamed } = this.#asked;
-    const canAsk = isNamed && this.#own !== undefined && replica.isLeader && this.#asked.wants();
+    const { replica, isNamed } = this.#request;
+    const canAsk = isNamed && this.#own !== undefined && replica.isLeader && this.#request.wants();
     this.#drop();
     if (!canAsk) return this.#refuse(code);
     this.#id = this.#node.nextId(replica);
@@ -460,9 +461,9 @@ export class RunningTransaction {
   #release(concerns: (part: TransactionPart) => boolean, decided?: DecidedTransaction): void {
     const id = this.#id;
     if (decided === undefined) this.#claims?.release();
-    const asked = this.#asking;
-    this.#asking = [];
-    for (const part of asked) {
+    const request = this.#requestedParts;
+    this.#requestedParts = [];
+    for (const part of request) {
       const { keys } = this.#others[part];
       if (!concerns(this.#others[part])) continue;
       this.#node.calls().call(
@@ -481,9 +482,9 @@ export class RunningTransaction {
     if (this.#isOver) return;
     this.#end();
     if (failure !== 'stopped') this.#release(() => true);
-    this.#asked.failed(
+    this.#request.failed(
       failure,
-      failure === 'not-leader' ? leader || this.#asked.replica.likelyLeader : leader,
+      failure === 'not-leader' ? leader || this.#request.replica.likelyLeader : leader,
     );
   }
 
@@ -491,7 +492,7 @@ export class RunningTransaction {
     if (this.#isOver) return;
     this.#end();
     this.#release(() => true);
-    this.#asked.refused(code, this.#conflicts);
+    this.#request.refused(code, this.#conflicts);
   }
 
   #end(): void {

@@ -33,13 +33,13 @@ export class Transactions implements Service {
     context: NodeContext,
     ranges: Ranges,
     peers: Peers,
-    room: DiskSpaceMonitor,
+    diskSpace: DiskSpaceMonitor,
     records: PlacementRecords,
   ) {
     this.#context = context;
     const locator = new RangeLocator(ranges, records);
     const calls = (): RangeRpc => this.#calls;
-    this.#participant = new Participant(context, ranges, room, locator, calls);
+    this.#participant = new Participant(context, ranges, diskSpace, locator, calls);
     this.#coordinator = new Coordinator(context, ranges, locator, calls);
     this.#readOnly = new ReadOnlyParts(context, ranges, locator, calls);
     this.#unique = new UniqueCalls(context, ranges, locator);

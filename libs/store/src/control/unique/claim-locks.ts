@@ -72,7 +72,7 @@ export class ClaimLocks {
   readonly #anchor: Uint8Array;
   readonly #endsAtMs: number;
   /** Claims that other ranges were asked to lock, by range. */
-  readonly #asked = new Map<RangeId, readonly Claim[]>();
+  readonly #requested = new Map<RangeId, readonly Claim[]>();
 
   /**
    * @param replica leads the range that decides
@@ -120,7 +120,7 @@ export class ClaimLocks {
 
   /** Drops all locks: the transaction was not applied. */
   release(): void {
-    for (const claims of this.#asked.values()) {
+    for (const claims of this.#requested.values()) {
       void this.#call({
         kind: TransactionMessageKind.resolve,
         key: claims[0].key,
@@ -129,7 +129,7 @@ export class ClaimLocks {
         deadlineMs: 1000,
       });
     }
-    this.#asked.clear();
+    this.#requested.clear();
   }
 
   async #lockIn(range: RangeId, group: readonly WantedClaim[], waits: boolean): Promise<ClaimResult> {
@@ -186,7 +186,7 @@ export class ClaimLocks {
     wanted: readonly WantedClaim[],
     waits: boolean,
   ): Promise<ClaimResult | Obstacle> {
-    this.#asked.set(range, wanted);
+    this.#requested.set(range, wanted);
     const { refusal, revision, content } = await this.#call({
       kind: TransactionMessageKind.claim,
       key: wanted[0].key,

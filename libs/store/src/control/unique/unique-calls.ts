@@ -103,17 +103,17 @@ export class UniqueCalls {
   owners({ key, content }: TransactionMessage, reply: Reply): void {
     const replica = this.#findLeader(key);
     if (replica === undefined) return reply(refusal('HF_NOT_LEADER'));
-    const asked = decodeOwnedClaims(content.slice());
-    this.#owners(asked).then(
+    const requested = decodeOwnedClaims(content.slice());
+    this.#owners(requested).then(
       (owned) => reply({ ...NOTHING, content: encodeOwnedClaims(owned) }),
       () => reply(refusal('HF_UNAVAILABLE')),
     );
   }
 
-  /** @param asked the rows that may have them */
-  async #owners(asked: readonly OwnedClaim[]): Promise<readonly OwnedClaim[]> {
-    const found = await this.#context.tree.multiGet(asked.map(({ key }) => key));
-    return asked.flatMap(({ key, owner }, i) => {
+  /** @param requested the rows that may have them */
+  async #owners(requested: readonly OwnedClaim[]): Promise<readonly OwnedClaim[]> {
+    const found = await this.#context.tree.multiGet(requested.map(({ key }) => key));
+    return requested.flatMap(({ key, owner }, i) => {
       const claim = found[i];
       const isOwned =
         claim !== undefined && equalBytes(readOwner(claim.value, decodeKeyspaceId(owner)), owner);

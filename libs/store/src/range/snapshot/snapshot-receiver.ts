@@ -210,8 +210,8 @@ export class SnapshotReceiver {
       staging.fileOffset = 0;
       staging.paths.push(path);
     }
-    const room = staging.head!.files[staging.paths.length - 1] - staging.fileOffset;
-    const part = data.subarray(0, room);
+    const remainingBytes = staging.head!.files[staging.paths.length - 1] - staging.fileOffset;
+    const part = data.subarray(0, remainingBytes);
     await staging.file.write([part], staging.fileOffset, false);
     staging.fileOffset += part.length;
     return data.subarray(part.length);

@@ -68,7 +68,7 @@ class Wire {
   readonly #loss: number;
   #queue: (() => void)[] = [];
   result: SnapshotMeta | 'pending' | 'failed' = 'pending';
-  withoutRoom = 0;
+  noSpaceCount = 0;
   readonly sender: SnapshotSender;
   receiver: SnapshotReceiver;
 
@@ -87,7 +87,7 @@ class Wire {
           return true;
         },
         snapshotSent: (_range, _to, meta) => (this.result = meta ?? 'failed'),
-        noSpace: () => this.withoutRoom++,
+        noSpace: () => this.noSpaceCount++,
       },
       '/node/snapshots',
       1,
@@ -102,7 +102,7 @@ class Wire {
         kernels: pureKernels,
         self: { nodeId: FOLLOWER },
         acknowledge: (_to, ack: SnapshotAck) => this.#send(() => this.sender.acknowledged(ack)),
-        noSpace: () => this.withoutRoom++,
+        noSpace: () => this.noSpaceCount++,
       },
       '/node/snapshots',
     );
@@ -250,7 +250,7 @@ describe('snapshot transfer', () => {
     };
     to.faults.capacityBytes = 1_000;
     await transfer();
-    expect([wire.result, wire.withoutRoom, scratch(from), scratch(to)]).toEqual(['failed', 1, 0, 0]);
+    expect([wire.result, wire.noSpaceCount, scratch(from), scratch(to)]).toEqual(['failed', 1, 0, 0]);
     to.faults.capacityBytes = Number.MAX_SAFE_INTEGER;
     // Nothing is exported for it yet.
     const { mutations } = from;

@@ -13,7 +13,7 @@ export class ExportPace {
   readonly #entriesApplied: () => number;
   #entries = 0;
   #polledMs = Number.NEGATIVE_INFINITY;
-  #restUntilMs = Number.NEGATIVE_INFINITY;
+  #pauseUntilMs = Number.NEGATIVE_INFINITY;
 
   /** @param entriesApplied by this node, over all ranges; only grows */
   constructor(clock: Pick<Clock, 'monotonicMs' | 'schedule'>, entriesApplied: () => number) {
@@ -23,15 +23,15 @@ export class ExportPace {
 
   /** Exports a page when the pause after the previous one is over. */
   async run(page: () => Promise<void>): Promise<void> {
-    const restMs = this.#restUntilMs - this.#clock.monotonicMs();
-    if (restMs > 0) await new Promise<void>((resolve) => void this.#clock.schedule(restMs, resolve));
+    const pauseMs = this.#pauseUntilMs - this.#clock.monotonicMs();
+    if (pauseMs > 0) await new Promise<void>((resolve) => void this.#clock.schedule(pauseMs, resolve));
     const sinceMs = this.#clock.monotonicMs();
     try {
       await page();
     } finally {
       const nowMs = this.#clock.monotonicMs();
       if (this.#isBusy(nowMs)) {
-        this.#restUntilMs = nowMs + Math.min(REST_MS_MAX, REST_SHARE * (nowMs - sinceMs));
+        this.#pauseUntilMs = nowMs + Math.min(REST_MS_MAX, REST_SHARE * (nowMs - sinceMs));
       }
     }
   }

@@ -49,13 +49,13 @@ const SETS_PAGE_BYTES = 256 * 1024;
 type OperationContext = Pick<NodeContext, 'clock' | 'time' | 'hybridClock' | 'self'>;
 
 interface Parts {
-  readonly room: Pick<DiskSpaceMonitor, 'isShort'>;
+  readonly diskSpace: Pick<DiskSpaceMonitor, 'isShort'>;
   readonly tree: LeaderlessTree;
   readonly requests: Pick<ReplicaRequests, 'canReach' | 'send'>;
   readonly stamps: RevisionStamps;
   readonly writes: WriteGroups;
   readonly reads: ReadRounds;
-  readonly questions: ReplicaMaintenance;
+  readonly maintenance: ReplicaMaintenance;
 }
 
 /** Executes operations of clients on leaderless keyspaces, together with the other replicas. */
@@ -76,7 +76,7 @@ export class ClientOperations {
   execute(call: DataCall, op: number, keyspace: LeaderlessKeyspace): void {
     const kind = call.reader.kind(op);
     if (kind === OpKind.query) {
-      this.#parts.questions.answer(call, op, keyspace).catch((error: unknown) => failRead(call, op, error));
+      this.#parts.maintenance.answer(call, op, keyspace).catch((error: unknown) => failRead(call, op, error));
       return;
     }
     const missing = missingIn(call, op, keyspace.versions.values);
@@ -120,10 +120,10 @@ export class ClientOperations {
 
   #write(call: DataCall, op: number, keyspace: LeaderlessKeyspace): void {
     const { reader } = call;
-    const { room, tree } = this.#parts;
+    const { diskSpace, tree } = this.#parts;
     if (refusesTtl(call, op, reader.ttlMs(op))) return;
     const isDeletion = reader.kind(op) === OpKind.delete || reader.kind(op) === OpKind.deleteRange;
-    if (room.isShort && !isDeletion) {
+    if (diskSpace.isShort && !isDeletion) {
       call.refuse(op, 'HF_DISK_FULL', { retryAfterMs: RETRY_AFTER_MS });
       return;
     }

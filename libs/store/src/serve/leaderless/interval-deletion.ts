@@ -38,8 +38,9 @@ export async function deleteInterval(
   const { reader } = call;
   const { writes, needed, isLive, stamp } = deletion;
   const { versions, replication } = keyspace;
-  const asked = reader.limit(op);
-  const keysMax = asked === 0 ? DELETE_RANGE_KEYS_MAX : Math.min(asked, DELETE_RANGE_KEYS_MAX);
+  const requestedLimit = reader.limit(op);
+  const keysMax =
+    requestedLimit === 0 ? DELETE_RANGE_KEYS_MAX : Math.min(requestedLimit, DELETE_RANGE_KEYS_MAX);
   const interval = { start: reader.key(op).slice(), end: reader.endKey(op).slice() };
   let page = await readPage(keyspace, interval, keysMax, isLive);
   if (needed > 1) {

@@ -29,7 +29,7 @@ import { WriteGroups } from './write-groups.ts';
 
 interface Parts {
   readonly peers: Pick<Peers, 'sendFrame' | 'getProtocol'>;
-  readonly room: Pick<DiskSpaceMonitor, 'isShort'>;
+  readonly diskSpace: Pick<DiskSpaceMonitor, 'isShort'>;
   readonly catalog: Pick<Catalog, 'leaderless' | 'current' | 'keyspaceName' | 'isRestoring'>;
   readonly memberList: Pick<MemberList, 'knows' | 'membership' | 'wasRemoved'>;
   readonly ranges: Pick<Ranges, 'get' | 'wake'>;
@@ -69,7 +69,7 @@ export class Leaderless implements Service {
   readonly #damage: DamageRepair;
   readonly #answers: ReplicaAnswers;
 
-  constructor(context: NodeContext, { peers, room, catalog, memberList, ranges, tree: options }: Parts) {
+  constructor(context: NodeContext, { peers, diskSpace, catalog, memberList, ranges, tree: options }: Parts) {
     const stamps = new RevisionStamps(context);
     const tree = new LeaderlessTree(context, options, () => stamps.recover(tree));
     const requests = new ReplicaRequests(context, peers);
@@ -89,8 +89,8 @@ export class Leaderless implements Service {
     this.#comparisons = new AntiEntropy(context, requests, isMember, (upTo) => stamps.pass(upTo, tree));
     const damaged = { tree, keyspaces, requests, stamps, isMember, comparisons: this.#comparisons };
     this.#damage = new DamageRepair(context, damaged);
-    const questions = new ReplicaMaintenance(context, requests, hints, this.#comparisons);
-    const parts = { room, tree, requests, stamps, writes, reads, questions };
+    const maintenance = new ReplicaMaintenance(context, requests, hints, this.#comparisons);
+    const parts = { diskSpace, tree, requests, stamps, writes, reads, maintenance };
     this.#operations = new ClientOperations(context, parts);
     const handovers = new ReplicaDecommission(context, {
       keyspaces,

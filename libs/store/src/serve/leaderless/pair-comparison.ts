@@ -98,8 +98,8 @@ export class PairComparison {
         else known.add(key, versions.merges ? stored() : undefined, revision);
         return to === end;
       });
-      const asked = encodeExchange({ horizon, start: from, end: to, rows: known.bytes });
-      const answer = await this.#sendRequest(LeaderlessKind.exchange, asked);
+      const request = encodeExchange({ horizon, start: from, end: to, rows: known.bytes });
+      const answer = await this.#sendRequest(LeaderlessKind.exchange, request);
       if (answer === undefined) return false;
       const { end: reached, rows } = decodeExchange(answer);
       if (!(await this.#settleRows(rows, horizon))) return false;

@@ -168,12 +168,12 @@ export class ReadRounds {
     const { replication } = keyspace;
     const repair: Repair = (...stale) => this.#repair(keyspace, ...stale);
     const rounds = reads.map((read) => new KeyRound(read, self, keyspace.versions.rule, replication, repair));
-    const content = this.#questions(keyspace, rounds);
+    const content = this.#encodeRequests(keyspace, rounds);
     for (const node of others) this.#sendRequest(keyspace, node, rounds, content);
     if (others.length === 0) for (const round of rounds) round.endAlone();
   }
 
-  #questions({ versions }: LeaderlessKeyspace, rounds: readonly KeyRound[]): Uint8Array {
+  #encodeRequests({ versions }: LeaderlessKeyspace, rounds: readonly KeyRound[]): Uint8Array {
     const rows = new StoredRowsBuilder(ROUND_BYTES);
     for (const { read } of rounds) {
       // Of values that merge, a replica with an earlier revision can have a part that this one lacks.
@@ -200,7 +200,7 @@ export class ReadRounds {
       }
       const others = rounds.slice(answered);
       if (answered > 0 && others.length > 0)
-        this.#sendRequest(keyspace, node, others, this.#questions(keyspace, others));
+        this.#sendRequest(keyspace, node, others, this.#encodeRequests(keyspace, others));
       else for (const round of others) round.failed(node);
     });
   }

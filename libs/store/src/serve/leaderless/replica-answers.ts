@@ -156,12 +156,12 @@ export class ReplicaAnswers {
   async #read(versions: KeyspaceVersions, content: Uint8Array): Promise<Uint8Array> {
     // What this replica does not have yet may have been acknowledged.
     if (!versions.isComplete) throw new HoldfastError('HF_REPLICA_BEHIND');
-    const asked = new StoredRowsReader(content, false, false);
+    const requested = new StoredRowsReader(content, false, false);
     const rows = new StoredRowsBuilder(2048);
-    while (rows.byteLength < READ_BYTES_MAX && asked.next()) {
-      const found = versions.get(asked.key);
+    while (rows.byteLength < READ_BYTES_MAX && requested.next()) {
+      const found = versions.get(requested.key);
       const { revision, stored } = found instanceof Promise ? await found : found;
-      rows.add(asked.key, revision > asked.revision ? stored : undefined, revision);
+      rows.add(requested.key, revision > requested.revision ? stored : undefined, revision);
     }
     return rows.bytes;
   }

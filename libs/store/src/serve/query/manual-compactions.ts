@@ -10,7 +10,7 @@ const REMEMBERED_MAX = 4096;
 export class ManualCompactions {
   readonly #tree: Pick<Tree, 'compactRange'>;
   readonly #clock: Pick<Clock, 'schedule'>;
-  readonly #asked = new Map<string, Promise<void>>();
+  readonly #requested = new Map<string, Promise<void>>();
 
   constructor(tree: Pick<Tree, 'compactRange'>, clock: Pick<Clock, 'schedule'>) {
     this.#tree = tree;
@@ -24,13 +24,13 @@ export class ManualCompactions {
    * @returns whether it has ended. @throws its error; the next call starts it again
    */
   async run(name: string, spans: readonly KeyInterval[]): Promise<boolean> {
-    let compaction = this.#asked.get(name);
+    let compaction = this.#requested.get(name);
     if (compaction === undefined) {
       compaction = this.#compact(spans);
-      const [oldest] = this.#asked.keys();
-      if (this.#asked.size === REMEMBERED_MAX && oldest !== undefined) this.#asked.delete(oldest);
-      this.#asked.set(name, compaction);
-      compaction.catch(() => this.#asked.delete(name));
+      const [oldest] = this.#requested.keys();
+      if (this.#requested.size === REMEMBERED_MAX && oldest !== undefined) this.#requested.delete(oldest);
+      this.#requested.set(name, compaction);
+      compaction.catch(() => this.#requested.delete(name));
     }
     const waited = Promise.withResolvers<false>();
     const cancel = this.#clock.schedule(ANSWER_MS, () => waited.resolve(false));

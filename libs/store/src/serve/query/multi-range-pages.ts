@@ -60,7 +60,7 @@ export interface JointReads {
 /** Reads the first pages of a statement in many ranges, which share the compiled statement and its access path. */
 export class MultiRangePages {
   readonly #host: JointHost;
-  readonly #question: MultiRangeRequest;
+  readonly #query: MultiRangeRequest;
   readonly #runner: SelectRunner;
   readonly #keyspace: number;
   readonly #rows: Reads;
@@ -72,21 +72,21 @@ export class MultiRangePages {
 
   constructor(
     host: JointHost,
-    question: MultiRangeRequest,
+    query: MultiRangeRequest,
     plan: SelectPlan,
     keyspace: number,
     /** A snapshot of the tree. */
     rows: Reads,
   ) {
     this.#host = host;
-    this.#question = question;
-    this.#runner = new SelectRunner(plan, question.keys, host.kernels);
+    this.#query = query;
+    this.#runner = new SelectRunner(plan, query.keys, host.kernels);
     this.#keyspace = keyspace;
     this.#rows = rows;
   }
 
   async read(reads: JointReads, revision: number): Promise<JointAnswer> {
-    const { ranges, isFirst } = this.#question;
+    const { ranges, isFirst } = this.#query;
     const bounds = ranges.map(({ start, end }) => toTreeInterval(this.#keyspace, start, end));
     const covers = (replica: Replica | undefined, i: number): replica is Replica =>
       replica?.isMember === true && rangeCovers(replica.descriptor, bounds[i]!.start, bounds[i]!.end);
@@ -157,7 +157,7 @@ export class MultiRangePages {
     readsMax: number,
     readBytesMax: number,
   ): Promise<PageAnswer | undefined> {
-    const { after, rowsMax, isFirst } = this.#question;
+    const { after, rowsMax, isFirst } = this.#query;
     const { descriptor } = replica;
     const keyspace = this.#keyspace;
     if (descriptor.closed.has(keyspace)) return undefined;

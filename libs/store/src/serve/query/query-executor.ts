@@ -128,12 +128,12 @@ export class QueryExecutor {
     rows: Reads,
   ): Promise<Uint8Array> {
     const known = this.#read(reader.value(op));
-    const { question } = known;
+    const { request } = known;
     const keyspace = reader.keyspaceId(op);
     const { descriptor, id } = replica;
     // The range contains all of these keys: see `holdsKeysOf`.
     const bounds = toTreeInterval(keyspace, reader.key(op), reader.endKey(op));
-    switch (question.kind) {
+    switch (request.kind) {
       case 'replica':
       case 'repair':
         throw new QueryRequestError('only leaderless keyspaces answer this');
@@ -150,39 +150,37 @@ export class QueryExecutor {
         return utf8(JSON.stringify(await digestRows(rows, rest, view.revision)));
       }
       case 'compact': {
-        const name = `${id}/${question.name}`;
+        const name = `${id}/${request.name}`;
         // Deleted rows leave index entries, and writes their idempotency records.
         const spans = [keyspaceRowBounds(descriptor, keyspace), localKeys(id)];
         return utf8(String(await this.#compactions.run(name, spans)));
       }
       case 'claims':
       case 'verify': {
-        const index = descriptor.indexes.find(
-          (one) => one.id === question.index && one.keyspace === keyspace,
-        );
+        const index = descriptor.indexes.find((one) => one.id === request.index && one.keyspace === keyspace);
         if (index?.state !== 'ready' || index.completeAt > view.revision) {
           throw new QueryRequestError('the index is not complete');
         }
-        if (question.kind === 'claims') {
+        if (request.kind === 'claims') {
           await this.#ownTurn();
-          return utf8(JSON.stringify(await readClaims(rows, bounds, index, question.from, view)));
+          return utf8(JSON.stringify(await readClaims(rows, bounds, index, request.from, view)));
         }
         const space = this.#entrySpaceAt(replica, view.revision, bounds);
         if (space === undefined) throw new DividedEntriesError();
         await this.#ownTurn();
         return utf8(
-          JSON.stringify(await verifyIndex(rows, space, bounds, index, question.from, view.revision)),
+          JSON.stringify(await verifyIndex(rows, space, bounds, index, request.from, view.revision)),
         );
       }
       case 'pages': {
         const plan = known.plan();
         if (plan.steps >= SHARED_STEPS_MIN) await this.#beginCompiling(plan);
-        const pages = new MultiRangePages(this.#jointHost, question, plan, keyspace, rows);
+        const pages = new MultiRangePages(this.#jointHost, request, plan, keyspace, rows);
         return encodeJointAnswer(await pages.read(joint, view.revision));
       }
       case 'plan':
       case 'page':
-        return this.#statement(question, known.plan(), replica, keyspace, bounds, view, rows);
+        return this.#statement(request, known.plan(), replica, keyspace, bounds, view, rows);
     }
   }
 
@@ -218,7 +216,7 @@ export class QueryExecutor {
   }
 
   async #statement(
-    question: QueryRequest & { readonly kind: 'plan' | 'page' },
+    request: QueryRequest & { readonly kind: 'plan' | 'page' },
     plan: SelectPlan,
     replica: Replica,
     keyspace: number,
@@ -231,9 +229,9 @@ export class QueryExecutor {
     const known = await this.#statistics.environment(replica, keyspace, view.revision);
     const environment = space === undefined ? { ...known, indexes: [] } : known;
     if (plan.steps >= SHARED_STEPS_MIN) await this.#beginCompiling(plan);
-    const runner = new SelectRunner(plan, question.keys, this.#host.kernels);
-    const hasEstimates = question.keys === undefined;
-    if (question.kind === 'plan') {
+    const runner = new SelectRunner(plan, request.keys, this.#host.kernels);
+    const hasEstimates = request.keys === undefined;
+    if (request.kind === 'plan') {
       return utf8(JSON.stringify(explainPlan(plan, runner.access(environment), hasEstimates)));
     }
     const source = new TreeSource(
@@ -245,7 +243,7 @@ export class QueryExecutor {
       descriptor.indexes,
       this.#turns,
     );
-    const { after, resume, rowsMax, explain } = question;
+    const { after, resume, rowsMax, explain } = request;
     const { work, ...page } = await runner.run(source, environment, {
       after,
       resume,
@@ -270,20 +268,20 @@ export class QueryExecutor {
 /** A decoded request, and its plan if it is a statement. */
 class DecodedRequest {
   readonly bytes: Uint8Array;
-  readonly question: QueryRequest;
+  readonly request: QueryRequest;
   #plan: SelectPlan | undefined;
 
   /** @throws QuestionError */
   constructor(bytes: Uint8Array) {
     this.bytes = bytes.slice();
-    this.question = decodeQueryRequest(bytes);
+    this.request = decodeQueryRequest(bytes);
   }
 
   /** @throws QueryError */
   plan(): SelectPlan {
-    const { question } = this;
-    assert('text' in question, 'only statements have a plan');
-    this.#plan ??= planStatement(question.text, parseBindings(question)).plan;
+    const { request } = this;
+    assert('text' in request, 'only statements have a plan');
+    this.#plan ??= planStatement(request.text, parseBindings(request)).plan;
     return this.#plan;
   }
 }

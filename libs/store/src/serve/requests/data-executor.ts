@@ -62,7 +62,7 @@ interface Waiting {
 
 export interface DataExecutorParts {
   readonly ranges: Ranges;
-  readonly room: DiskSpaceMonitor;
+  readonly diskSpace: DiskSpaceMonitor;
   readonly retention: Retention;
   readonly catalog: Catalog;
   readonly transactions: Transactions;
@@ -106,7 +106,7 @@ export class DataExecutor implements CallHost, Service {
     turn: Pick<Turn, 'plan'>,
     {
       ranges,
-      room,
+      diskSpace,
       retention,
       catalog,
       transactions,
@@ -124,8 +124,8 @@ export class DataExecutor implements CallHost, Service {
     this.#catalog = catalog;
     this.#leaderless = leaderless;
     this.#onData = onData ?? ((call) => this.execute(call));
-    this.#reads = new ReadExecutor(context, ranges, room, retention, leaderships, catalog);
-    this.#writes = new WriteExecutor(context, ranges, room, catalog, transactions, { splits, merges });
+    this.#reads = new ReadExecutor(context, ranges, diskSpace, retention, leaderships, catalog);
+    this.#writes = new WriteExecutor(context, ranges, diskSpace, catalog, transactions, { splits, merges });
   }
 
   get inFlight(): number {

@@ -18,11 +18,11 @@ export interface DueVersion {
 /** Hides expired values from reads, so that none is visible again under a later leader. */
 export class ExpiredValues {
   readonly #ranges: Pick<Ranges, 'wake'>;
-  readonly #room: Pick<DiskSpaceMonitor, 'takesDeletions'>;
+  readonly #diskSpace: Pick<DiskSpaceMonitor, 'takesDeletions'>;
 
-  constructor(ranges: Pick<Ranges, 'wake'>, room: Pick<DiskSpaceMonitor, 'takesDeletions'>) {
+  constructor(ranges: Pick<Ranges, 'wake'>, diskSpace: Pick<DiskSpaceMonitor, 'takesDeletions'>) {
     this.#ranges = ranges;
-    this.#room = room;
+    this.#diskSpace = diskSpace;
   }
 
   /**
@@ -30,7 +30,7 @@ export class ExpiredValues {
    * log is known to every later leader. On a full disk, nothing is recorded, and reads continue.
    */
   isHidden(replica: Replica, served: Consistency, dueMs: number): boolean {
-    return served !== Consistency.strong || dueMs <= replica.timeMs || !this.#room.takesDeletions;
+    return served !== Consistency.strong || dueMs <= replica.timeMs || !this.#diskSpace.takesDeletions;
   }
 
   /**

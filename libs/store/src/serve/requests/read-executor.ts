@@ -68,7 +68,7 @@ export class ReadExecutor implements ReadServer {
   readonly #leaderships: Pick<BatchedReadIndex, 'confirm' | 'observeClocks'>;
   readonly #catalog: Pick<Catalog, 'nameFreedAt' | 'refresh'>;
   readonly #quorums: ReadQuorums;
-  readonly #questions: QueryExecutor;
+  readonly #queries: QueryExecutor;
   /** Reused, because they have grown to the size of scan results. */
   readonly #idleRows: ScanRowsBuilder[] = [];
   readonly #scans = new Slots(SCANS_MAX);
@@ -79,7 +79,7 @@ export class ReadExecutor implements ReadServer {
   constructor(
     context: ReadContext,
     ranges: Pick<Ranges, 'get' | 'wake' | 'keepAwake' | 'values'>,
-    room: Pick<DiskSpaceMonitor, 'takesDeletions'>,
+    diskSpace: Pick<DiskSpaceMonitor, 'takesDeletions'>,
     retention: Pick<Retention, 'horizon'>,
     leaderships: Pick<BatchedReadIndex, 'confirm' | 'confirmComplete' | 'observeClocks'>,
     catalog: Pick<Catalog, 'nameFreedAt' | 'refresh'>,
@@ -87,11 +87,11 @@ export class ReadExecutor implements ReadServer {
     this.#catalog = catalog;
     this.#context = context;
     this.#ranges = ranges;
-    this.#expired = new ExpiredValues(ranges, room);
+    this.#expired = new ExpiredValues(ranges, diskSpace);
     this.#retention = retention;
     this.#leaderships = leaderships;
     this.#quorums = new ReadQuorums(context, ranges, leaderships);
-    this.#questions = new QueryExecutor(context, ranges);
+    this.#queries = new QueryExecutor(context, ranges);
     this.#exports = new Exports(context, ranges);
     this.#large = new LargeReads(context.clock);
   }
@@ -272,9 +272,9 @@ export class ReadExecutor implements ReadServer {
       call.refuse(op, 'HF_KEYSPACE_NOT_FOUND');
       return;
     }
-    const asked = reader.revision(op);
-    const freed = asked === 0 ? 0 : (this.#catalog.nameFreedAt(reader.keyspaceId(op)) ?? 0);
-    if (asked < freed) {
+    const requestedRevision = reader.revision(op);
+    const freed = requestedRevision === 0 ? 0 : (this.#catalog.nameFreedAt(reader.keyspaceId(op)) ?? 0);
+    if (requestedRevision < freed) {
       const detail = 'the keyspace that had this name at that revision was deleted';
       call.refuse(op, 'HF_COMPACTED', { revision: freed, detail });
       return;
@@ -429,7 +429,7 @@ export class ReadExecutor implements ReadServer {
         if (isRefused) throw new Error('the answer is a refusal');
         const common = { revision, nowMs, turn, monotonicMs };
         const joint = this.#jointReads(view, common);
-        return this.#questions.answer(replica, call.reader, op, { ...common, hide }, joint);
+        return this.#queries.answer(replica, call.reader, op, { ...common, hide }, joint);
       });
       const answer = { value, contentType: EMPTY_BYTES, expiresAtMs: 0 };
       call.found(op, revision, answer, served, stalenessMs, flags);

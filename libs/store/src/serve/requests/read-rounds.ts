@@ -74,12 +74,12 @@ export class RangeRead implements RangeReadWaiter {
       // The range may have been split, and another leader may have accepted writes in the other half.
       const { descriptor } = this.replica;
       if (descriptor !== this.#descriptor && refusesMoved(this.#call, op, this.replica)) continue;
-      const asked = reader.revision(op);
-      if (asked > this.#pinned) {
+      const requestedRevision = reader.revision(op);
+      if (requestedRevision > this.#pinned) {
         this.#executor.readAgain(this.#call, op, this.replica);
         continue;
       }
-      const revision = asked === 0 && reader.pinned(op) ? this.#pinned : asked;
+      const revision = requestedRevision === 0 && reader.pinned(op) ? this.#pinned : requestedRevision;
       const view =
         revision === 0 ? latest : { ...latest, nowMs: this.#executor.revisionTimeMs(revision), revision };
       this.#executor.serve(this.#call, op, this.replica, view);

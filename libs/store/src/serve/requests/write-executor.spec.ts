@@ -98,8 +98,8 @@ function begin(
   const ranges = { wake: none, readsCommands: () => readsCommands };
   const transactions = { begin: none };
   const requests = { splits: { request: none }, merges: { request: none } };
-  const room = { hasSpaceFor: () => true };
-  const writes = new WriteExecutor(context, ranges, room, keyspaces, transactions, requests);
+  const diskSpace = { hasSpaceFor: () => true };
+  const writes = new WriteExecutor(context, ranges, diskSpace, keyspaces, transactions, requests);
   writes.execute(call, 0, replica, new CallWriteWaiter(call, neverBuggify, none));
   return () => {
     call.flush();

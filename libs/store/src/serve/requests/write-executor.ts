@@ -46,7 +46,7 @@ const INDEX_RULES = `in unique indexes, a write adds at most ${CLAIMS_MAX} value
 export class WriteExecutor implements WriteProposer {
   readonly #context: Pick<NodeContext, 'kernels' | 'clock' | 'time' | 'tree' | 'hybridClock' | 'buggify'>;
   readonly #ranges: Pick<Ranges, 'wake' | 'readsCommands'>;
-  readonly #room: Pick<DiskSpaceMonitor, 'hasSpaceFor'>;
+  readonly #diskSpace: Pick<DiskSpaceMonitor, 'hasSpaceFor'>;
   readonly #keyspaces: Pick<Catalog, 'hasLimits' | 'getLimits' | 'current' | 'keyspaceName'>;
   readonly #transactions: Pick<Transactions, 'begin'>;
   readonly splits: Pick<Splits, 'request'>;
@@ -57,7 +57,7 @@ export class WriteExecutor implements WriteProposer {
   constructor(
     context: Pick<NodeContext, 'kernels' | 'clock' | 'time' | 'tree' | 'hybridClock' | 'buggify'>,
     ranges: Pick<Ranges, 'wake' | 'readsCommands'>,
-    room: Pick<DiskSpaceMonitor, 'hasSpaceFor'>,
+    diskSpace: Pick<DiskSpaceMonitor, 'hasSpaceFor'>,
     keyspaces: Pick<Catalog, 'hasLimits' | 'getLimits' | 'current' | 'keyspaceName'>,
     transactions: Pick<Transactions, 'begin'>,
     { splits, merges }: Pick<WriteExecutor, 'splits' | 'merges'>,
@@ -67,7 +67,7 @@ export class WriteExecutor implements WriteProposer {
     this.#transactions = transactions;
     this.#keyspaces = keyspaces;
     this.#ranges = ranges;
-    this.#room = room;
+    this.#diskSpace = diskSpace;
     this.splits = splits;
     this.merges = merges;
     this.#fingerprints = new RequestFingerprints(context.kernels);
@@ -321,10 +321,10 @@ export class WriteExecutor implements WriteProposer {
       return false;
     }
     const { reader } = call;
-    const room = this.#room;
+    const diskSpace = this.#diskSpace;
     if (
-      !room.hasSpaceFor(replica, false) &&
-      !(findWriteKind(reader, op).frees(reader, op) && room.hasSpaceFor(replica, true))
+      !diskSpace.hasSpaceFor(replica, false) &&
+      !(findWriteKind(reader, op).frees(reader, op) && diskSpace.hasSpaceFor(replica, true))
     ) {
       call.refuse(op, 'HF_DISK_FULL', { retryAfterMs: RETRY_AFTER_MS });
       return false;

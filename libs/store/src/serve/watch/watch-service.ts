@@ -169,16 +169,16 @@ export class WatchService implements Service {
   }
 
   /** Starts a watch. An exception ends only this watch. @throws ProtocolError */
-  #begin(port: WatchPort, id: number, asked: WatchStart): void {
+  #begin(port: WatchPort, id: number, request: WatchStart): void {
     if (this.#find(port, id) !== undefined) throw new ProtocolError('unexpected', `watch ${id} exists`);
     try {
       mayBreak(this.#context.buggify, 'watch-breaks');
-      this.#start(port, id, asked);
+      this.#start(port, id, request);
     } catch (error) {
       reportException(this.#context.observer, 'watch', error);
       const begun = this.#find(port, id);
       if (begun !== undefined) begun.feed.cancel(begun.watcher);
-      this.#refuse(port, id, asked, { reason: 'HF_INTERNAL' });
+      this.#refuse(port, id, request, { reason: 'HF_INTERNAL' });
     }
   }
 
@@ -187,25 +187,25 @@ export class WatchService implements Service {
     port.reply(encodeWatchEnd(this.#context.kernels, port.version, id, end));
   }
 
-  #start(port: WatchPort, id: number, asked: WatchStart): void {
-    const interval = toInterval(asked);
-    const refusal = this.#refusal(asked.range, interval) ?? this.#refusalOfRevision(asked);
-    const watched = refusal === undefined ? this.#watchedRange(asked.range) : undefined;
+  #start(port: WatchPort, id: number, request: WatchStart): void {
+    const interval = toInterval(request);
+    const refusal = this.#refusal(request.range, interval) ?? this.#refusalOfRevision(request);
+    const watched = refusal === undefined ? this.#watchedRange(request.range) : undefined;
     if (watched === undefined) {
-      this.#refuse(port, id, asked, refusal ?? { reason: 'HF_OVERLOADED', retryAfterMs: RETRY_AFTER_MS });
+      this.#refuse(port, id, request, refusal ?? { reason: 'HF_OVERLOADED', retryAfterMs: RETRY_AFTER_MS });
       return;
     }
     const { min, max } = PROGRESS_MS;
-    const progressMs = asked.progressMs === 0 ? PROGRESS_MS.default : asked.progressMs;
+    const progressMs = request.progressMs === 0 ? PROGRESS_MS.default : request.progressMs;
     // An idle range can be behind the deletion of an earlier keyspace or a recovery, and a watch could not resume from there.
-    const earliest = Math.max(this.#catalog.nameFreedAt(asked.keyspace) ?? 0, this.#retention.recoveredAt);
+    const earliest = Math.max(this.#catalog.nameFreedAt(request.keyspace) ?? 0, this.#retention.recoveredAt);
     this.#context.hybridClock.observe(earliest);
     watched.feed.start(port, id, {
       ...interval,
-      after: asked.after === 0 && watched.feed.head < earliest ? earliest : asked.after,
-      credit: Math.min(asked.credit, CREDIT_BYTES_MAX),
+      after: request.after === 0 && watched.feed.head < earliest ? earliest : request.after,
+      credit: Math.min(request.credit, CREDIT_BYTES_MAX),
       progressMs: Math.min(max, Math.max(min, progressMs)),
-      tenant: asked.tenant === 0 ? port : asked.tenant,
+      tenant: request.tenant === 0 ? port : request.tenant,
     });
   }
 

@@ -5,9 +5,9 @@ import { CallHistory, type CallTimes } from './call-times.ts';
 import { EntryHistory } from './entry-times.ts';
 import { callSpans, followerSpan } from './node-spans.ts';
 
-/** Most questions about batches that are still in progress. */
+/** Most requests for the spans of batches that are still in progress. */
 const REQUESTS_MAX = 256;
-/** A question about an unknown batch is dropped after this time, in milliseconds. */
+/** A request for an unknown batch is dropped after this time, in milliseconds. */
 const REQUEST_MS_MAX = 30_000;
 
 interface SpanRequest {
@@ -18,7 +18,7 @@ interface SpanRequest {
 }
 
 /**
- * Remembers when recent work reached each step, and reports it as spans when it is asked for. So requests carry no trace
+ * Remembers when recent work reached each step, and reports it as spans when it is requested. So requests carry no trace
  * context, and whether a request deserves a trace is decided after it. The idea is that of Hindsight (Zhang et al., "The
  * Benefit of Hindsight: Tracing Edge-Cases in Distributed Systems", NSDI 2023).
  */
@@ -28,7 +28,7 @@ export class FlightRecorder {
   /** The last applied entry of each range. */
   readonly #applied = new Map<number, number>();
   readonly #calls = new CallHistory();
-  #questions: SpanRequest[] = [];
+  #requests: SpanRequest[] = [];
   #node: Pick<Node, 'explainElsewhere'> | undefined;
 
   constructor(spans: Pick<SpanExport, 'add'>) {
@@ -71,8 +71,8 @@ export class FlightRecorder {
     },
   };
 
-  #sendRequest(question: SpanRequest): void {
-    if (this.#questions.length < REQUESTS_MAX) this.#questions.push(question);
+  #sendRequest(request: SpanRequest): void {
+    if (this.#requests.length < REQUESTS_MAX) this.#requests.push(request);
   }
 
   #answered(call: AnsweredCall): void {
@@ -81,22 +81,22 @@ export class FlightRecorder {
     const index = isWrite(kind) ? (this.#applied.get(range) ?? 0) + 1 : 0;
     const endMs = performance.now();
     this.#calls.add(call, endMs, index);
-    if (this.#questions.length > 0) this.#explainLate(call, endMs);
+    if (this.#requests.length > 0) this.#explainLate(call, endMs);
   }
 
-  /** A batch ended after the question, for example because the client did not wait for it. */
+  /** A batch ended after the request, for example because the client did not wait for it. */
   #explainLate({ port, requestId }: AnsweredCall, endMs: number): void {
-    const asked: SpanRequest[] = [];
-    this.#questions = this.#questions.filter((question) => {
-      const isRequested = question.port === port && question.requestId === requestId;
-      if (isRequested) asked.push(question);
-      return !isRequested && endMs < question.untilMs;
+    const matching: SpanRequest[] = [];
+    this.#requests = this.#requests.filter((request) => {
+      const isRequested = request.port === port && request.requestId === requestId;
+      if (isRequested) matching.push(request);
+      return !isRequested && endMs < request.untilMs;
     });
-    const call = asked.length === 0 ? undefined : this.#calls.find(port, requestId);
+    const call = matching.length === 0 ? undefined : this.#calls.find(port, requestId);
     if (call === undefined) return;
     // Its entry is applied at the end of this turn.
     setImmediate(() => {
-      for (const { parent } of asked) this.#explain(call, parent);
+      for (const { parent } of matching) this.#explain(call, parent);
     });
   }
 

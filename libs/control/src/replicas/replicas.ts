@@ -17,7 +17,7 @@ import {
 } from '@holdfast/transport';
 import { Consistency, HoldfastError, OpKind } from '@holdfast/wire';
 
-/** What one node has of some rows, or why it has not answered. */
+/** What one node has of some rows, or why it has not responded. */
 export interface ReplicaDigest {
   readonly node: NodeId;
   readonly checksum: number | undefined;
@@ -58,7 +58,7 @@ export class Replicas {
 
   /**
    * Compares rows from the key `from` on, some thousands at a time. A node that finds damage in its files gets it repaired and
-   * answers afterwards, if the deadline allows that.
+   * responds afterwards, if the deadline allows that.
    */
   async compare(
     keyspace: KeyspaceId,
@@ -76,7 +76,7 @@ export class Replicas {
   async #compare(place: Place, nodes: readonly NodeId[], options: CallOptions): Promise<ComparedRows> {
     // What the leader has applied: the others have it now, or soon.
     const { revision } = await this.#sendRequest(place, { kind: 'indexes' }, options);
-    const asked = nodes.map(async (node) => {
+    const responses = nodes.map(async (node) => {
       try {
         const result = await this.#digest({ ...place, node }, revision, options);
         const digest = JSON.parse(decodeUtf8(result.value) ?? '{}') as Digest;
@@ -87,7 +87,7 @@ export class Replicas {
         return { node, failure: error };
       }
     });
-    const answers = await Promise.all(asked);
+    const answers = await Promise.all(responses);
     const first = answers.find(({ digest }) => digest !== undefined);
     const { rows = 0, bytes = 0, checksum } = first?.digest ?? {};
     return {
@@ -101,14 +101,14 @@ export class Replicas {
   }
 
   async #digest(place: Place, revision: Revision, options: CallOptions): Promise<OpResult> {
-    const question = { kind: 'digest' } as const;
+    const request = { kind: 'digest' } as const;
     const weak = { ...place, consistency: Consistency.eventual };
     try {
-      return await this.#sendRequest({ ...weak, revision }, question, options);
+      return await this.#sendRequest({ ...weak, revision }, request, options);
     } catch (error) {
       if (!(error instanceof HoldfastError) || error.code !== 'HF_COMPACTED') throw error;
       // The last write was long ago: then the latest state is that of the revision.
-      const latest = await this.#sendRequest({ ...weak, minRevision: revision }, question, options);
+      const latest = await this.#sendRequest({ ...weak, minRevision: revision }, request, options);
       if (latest.revision !== revision) throw error;
       return latest;
     }
@@ -118,7 +118,7 @@ export class Replicas {
    * Merges the files of a node that hold rows of the keyspace, and drops deleted and old versions that are not kept any more.
    * It continues by itself.
    *
-   * @param name of this compaction: asking again with it does not begin another one
+   * @param name of this compaction: repeating the request with it does not begin another one
    * @returns whether it has ended, in all ranges
    */
   async compact(
@@ -142,10 +142,10 @@ export class Replicas {
 
   #sendRequest(
     place: Omit<Operation, 'kind' | 'value'>,
-    question: QueryRequest,
+    request: QueryRequest,
     { deadlineMs, signal }: CallOptions,
   ): Promise<OpResult> {
-    const operation = { ...place, kind: OpKind.query, value: encodeQueryRequest(question), deadlineMs };
+    const operation = { ...place, kind: OpKind.query, value: encodeQueryRequest(request), deadlineMs };
     return execute(this.#transport, operation, asIs, signal);
   }
 }

@@ -71,8 +71,8 @@ class FakeNode {
 
   receive(from: NodeId, bytes: Uint8Array): void {
     this.received++;
-    const [question, answer] = this.leaderships.peerFrames;
-    const take = bytes[8] === FrameType.leaderRequest ? question[1] : answer[1];
+    const [request, answer] = this.leaderships.peerFrames;
+    const take = bytes[8] === FrameType.leaderRequest ? request[1] : answer[1];
     take(from, { payload: bytes.subarray(FRAME_HEADER_BYTES) } as Parameters<typeof take>[1]);
   }
 
@@ -152,7 +152,7 @@ describe('BatchedReadIndex', () => {
     expect(await leader.confirmed(1, 'complete')).toEqual([]);
   });
 
-  it('brings the clocks of all nodes that answer, with one round for all calls of a turn', async () => {
+  it('brings the clocks of all nodes that respond, with one round for all calls of a turn', async () => {
     const [node, second, third] = cluster();
     const latest = third.clock.stamp(1);
     await Promise.all([1, 2, 3].map(() => node.leaderships.observeClocks()));

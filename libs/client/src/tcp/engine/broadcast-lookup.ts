@@ -15,7 +15,7 @@ export interface LookupHost {
   cancel(ticket: Ticket, serial: number, cause: unknown): void;
 }
 
-/** Whether the operation is a question to one range as the map describes it: if that has changed, another map is needed. */
+/** Whether the operation is a request to one range as the map describes it: if that has changed, another map is needed. */
 export function asksKnownRange({ kind, limit }: Pick<PendingOp, 'kind' | 'limit'>): boolean {
   return kind === OpKind.lookup && limit !== 0;
 }
@@ -30,11 +30,11 @@ export class BroadcastLookup implements OpSink, Ticket {
   readonly #host: LookupHost;
   readonly #sink: OpSink;
   readonly #tag: number;
-  #asked: { readonly op: PendingOp; readonly serial: number }[] = [];
+  #inFlight: { readonly op: PendingOp; readonly serial: number }[] = [];
   readonly #cancelDeadline: Cancel;
   readonly #endsAtMs: number;
   readonly #operation: Operation;
-  /** Number of the round whose answers count. */
+  /** Number of the round whose responses count. */
   #round = 0;
   #cancelRetry: Cancel | undefined;
   /** Set while the ranges are unknown. */
@@ -99,16 +99,16 @@ export class BroadcastLookup implements OpSink, Ticket {
     for (const { rangeId: range, generation } of ranges) {
       const operation = { ...this.#operation, range, limit: generation, deadlineMs };
       const op = this.#host.submitTo(operation, this, round);
-      if (op !== undefined) this.#asked.push({ op, serial: op.serial });
+      if (op !== undefined) this.#inFlight.push({ op, serial: op.serial });
     }
   }
 
   /** Asks all ranges of a newer map. */
   #resend(): void {
-    const asked = this.#asked;
-    this.#asked = [];
+    const inFlight = this.#inFlight;
+    this.#inFlight = [];
     const delayMs = equalJitterMs(RETRY_MS, this.#round++, this.#host.random);
-    for (const { op, serial } of asked) this.#host.cancel(op, serial, undefined);
+    for (const { op, serial } of inFlight) this.#host.cancel(op, serial, undefined);
     this.#host.refreshMap();
     this.#cancelRetry = this.#host.clock.schedule(delayMs, () => this.#sendRequest());
   }
@@ -125,6 +125,6 @@ export class BroadcastLookup implements OpSink, Ticket {
     this.#cancelDeadline();
     this.#cancelReadiness?.();
     this.#cancelRetry?.();
-    for (const { op, serial } of this.#asked) this.#host.cancel(op, serial, undefined);
+    for (const { op, serial } of this.#inFlight) this.#host.cancel(op, serial, undefined);
   }
 }

@@ -19,10 +19,10 @@ const SIZES_MS = 10_000;
 
 /** What a node has done since it started, in counts that only grow, and what it holds. */
 export interface NodeActivity {
-  /** Answers to reads and writes of clients, by the time from arrival to answer. */
+  /** Responses to reads and writes of clients, by the time from arrival to response. */
   readonly reads: OperationLatencies;
   readonly writes: OperationLatencies;
-  /** Operations that were refused, by the code of the answer. Clients repeat some of them elsewhere. */
+  /** Operations that were refused, by the code of the response. Clients repeat some of them elsewhere. */
   readonly refused: readonly (readonly [code: ErrorCode, count: number])[];
   /** From handing entries to the log until they are durable: waiting, writing and fsync. */
   readonly logSyncs: OperationLatencies;
@@ -74,7 +74,7 @@ export interface ActivityParts {
   readonly ranges: Pick<Ranges, 'values'>;
   readonly requests: { readonly served: ServedOperations };
   readonly turnLoop: { readonly syncs: Latencies };
-  readonly room: Pick<DiskSpaceMonitor, 'space'>;
+  readonly diskSpace: Pick<DiskSpaceMonitor, 'space'>;
   readonly log: Pick<NodeLog, 'diskBytes' | 'spareBytes'>;
 }
 
@@ -132,7 +132,7 @@ export class Activity implements Service {
   }
 
   report(): NodeActivity {
-    const { requests, turnLoop, room, log, ranges } = this.#parts;
+    const { requests, turnLoop, diskSpace, log, ranges } = this.#parts;
     const { served } = requests;
     const { levels, flushedBytes, compaction, memtableBytes } = this.#context.tree.stats();
     const nowMs = this.#context.clock.monotonicMs();
@@ -142,7 +142,7 @@ export class Activity implements Service {
       writes: summarizeLatencies(served.writes),
       refused: [...served.refused],
       logSyncs: summarizeLatencies(turnLoop.syncs),
-      disk: room.space,
+      disk: diskSpace.space,
       logBytes: log.diskBytes,
       logSpareBytes: log.spareBytes,
       tableBytes: levels.reduce((sum, { bytes }) => sum + bytes, 0),

@@ -21,14 +21,14 @@ beforeEach(() => {
 
 function retentionOf(retentionMs: number): Retention {
   const tree = { horizon: 0, setHorizon: (revision: number) => void (dropped = revision) };
-  const room = {
+  const diskSpace = {
     get isShort() {
       return isShort;
     },
   };
   return new Retention(
     { time: { nowMs: () => nowMs }, tree, settings: { retentionMs } },
-    { room, memberList: { recoveredAt: 0 } },
+    { diskSpace, memberList: { recoveredAt: 0 } },
     () => isCurrent,
   );
 }
@@ -81,7 +81,7 @@ it('drops within seconds on a disk that is nearly full, and never keeps longer f
   expect(dropHorizon(short)).toBe(at(-1_000));
 });
 
-it('keeps versions longer only as long as the keyspace that asks for it', () => {
+it('keeps versions longer only as long as the keyspace that needs them exists', () => {
   retention.learn([own(long, 10 * DEFAULT_MS)]);
   retention.learn([]);
   expect(dropHorizon()).toBe(at(-DEFAULT_MS));

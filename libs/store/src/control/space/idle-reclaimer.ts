@@ -1,11 +1,11 @@
 import type { NodeContext } from '../../base/node-context.ts';
 import type { Service } from '../../base/service.ts';
 
-/** Ticks between two looks: 5 seconds. */
+/** Ticks between two polls: 5 seconds. */
 const POLL_TICKS = 100;
-/** Fewer bytes of writes between two looks do not count. */
+/** Fewer bytes of writes between two polls do not count. */
 const CALM_BYTES_MAX = 256 * 1024;
-/** Looks without more writes after which the node rests: half a minute. */
+/** Number of polls without further writes after which the node is idle: half a minute. */
 const IDLE_POLLS = 6;
 /** A smaller memtable stays in memory. */
 const FLUSH_BYTES_MIN = 1024 * 1024;
@@ -24,7 +24,7 @@ export class IdleReclaimer implements Service {
     this.#tree = tree;
   }
 
-  get isResting(): boolean {
+  get isIdle(): boolean {
     return this.#idlePolls >= IDLE_POLLS;
   }
 
@@ -34,7 +34,7 @@ export class IdleReclaimer implements Service {
     const writtenBytes = unflushedBytes - this.#unflushedBytes;
     this.#unflushedBytes = unflushedBytes;
     this.#idlePolls = writtenBytes > CALM_BYTES_MAX ? 0 : this.#idlePolls + 1;
-    if (!this.isResting || unflushedBytes < FLUSH_BYTES_MIN) return;
+    if (!this.isIdle || unflushedBytes < FLUSH_BYTES_MIN) return;
     // The tree reports a failure as an event.
     this.#tree.releaseMemory().catch(() => undefined);
   }

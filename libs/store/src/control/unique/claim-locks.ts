@@ -72,7 +72,7 @@ export class ClaimLocks {
   readonly #anchor: Uint8Array;
   readonly #endsAtMs: number;
   /** Claims that other ranges were asked to lock, by range. */
-  readonly #asked = new Map<RangeId, readonly Claim[]>();
+  readonly #requested = new Map<RangeId, readonly Claim[]>();
 
   /**
    * @param replica leads the range that decides
@@ -120,7 +120,7 @@ export class ClaimLocks {
 
   /** Drops all locks: the transaction was not applied. */
   release(): void {
-    for (const claims of this.#asked.values()) {
+    for (const claims of this.#requested.values()) {
       void this.#call({
         kind: TransactionMessageKind.resolve,
         key: claims[0].key,
@@ -129,7 +129,7 @@ export class ClaimLocks {
         deadlineMs: 1000,
       });
     }
-    this.#asked.clear();
+    this.#requested.clear();
   }
 
   async #lockIn(range: RangeId, group: readonly WantedClaim[], waits: boolean): Promise<ClaimResult> {
@@ -186,7 +186,7 @@ export class ClaimLocks {
     wanted: readonly WantedClaim[],
     waits: boolean,
   ): Promise<ClaimResult | Obstacle> {
-    this.#asked.set(range, wanted);
+    this.#requested.set(range, wanted);
     const { refusal, revision, content } = await this.#call({
       kind: TransactionMessageKind.claim,
       key: wanted[0].key,
@@ -199,7 +199,7 @@ export class ClaimLocks {
     this.#host.hybridClock.observe(revision);
     if (refusal === undefined) return granted(wanted, () => 'locked');
     if (refusal === 'HF_NOT_UNIQUE') return { owned: decodeOwnedClaims(content) };
-    // A keyspace that was closed while the request was in the log is named by the next answer.
+    // A keyspace that was closed while the request was in the log is named by the next response.
     if (refusal === 'HF_KEYSPACE_NOT_FOUND') return { closed: decodeWantedClaims(content) };
     return { kind: 'failed', code: refusal };
   }
@@ -248,7 +248,7 @@ export class ClaimLocks {
     const deadlineMs = Math.max(1, Math.ceil(this.#endsAtMs - this.#host.clock.monotonicMs()));
     return new Promise((resolve) => {
       const message = { ...EMPTY_TRANSACTION_MESSAGE, transaction: this.#id, deadlineMs, ...request };
-      // An answer is valid only while it is delivered.
+      // A response is valid only while it is delivered.
       this.#host.calls().call(message, (answer) => resolve({ ...answer, content: answer.content.slice() }));
     });
   }

@@ -68,7 +68,7 @@ class Wire {
   readonly #loss: number;
   #queue: (() => void)[] = [];
   result: SnapshotMeta | 'pending' | 'failed' = 'pending';
-  withoutRoom = 0;
+  noSpaceCount = 0;
   readonly sender: SnapshotSender;
   receiver: SnapshotReceiver;
 
@@ -87,7 +87,7 @@ class Wire {
           return true;
         },
         snapshotSent: (_range, _to, meta) => (this.result = meta ?? 'failed'),
-        noSpace: () => this.withoutRoom++,
+        noSpace: () => this.noSpaceCount++,
       },
       '/node/snapshots',
       1,
@@ -102,7 +102,7 @@ class Wire {
         kernels: pureKernels,
         self: { nodeId: FOLLOWER },
         acknowledge: (_to, ack: SnapshotAck) => this.#send(() => this.sender.acknowledged(ack)),
-        noSpace: () => this.withoutRoom++,
+        noSpace: () => this.noSpaceCount++,
       },
       '/node/snapshots',
     );
@@ -236,7 +236,7 @@ describe('snapshot transfer', () => {
     await toTree.close();
   });
 
-  it('that meets a full disk leaves nothing behind, waits, and comes when there is room', async () => {
+  it('that meets a full disk leaves nothing behind, waits, and comes when space is available', async () => {
     const [from, to] = [new SimDisk({ seed: 1 }), new SimDisk({ seed: 2 })];
     const rows = Array.from({ length: 40 }, (_, i) => [`c${i}`, 1, 'x'.repeat(500)] as const);
     const tree = await treeWith(from, [...rows] as [string, number, string][]);
@@ -250,7 +250,7 @@ describe('snapshot transfer', () => {
     };
     to.faults.capacityBytes = 1_000;
     await transfer();
-    expect([wire.result, wire.withoutRoom, scratch(from), scratch(to)]).toEqual(['failed', 1, 0, 0]);
+    expect([wire.result, wire.noSpaceCount, scratch(from), scratch(to)]).toEqual(['failed', 1, 0, 0]);
     to.faults.capacityBytes = Number.MAX_SAFE_INTEGER;
     // Nothing is exported for it yet.
     const { mutations } = from;
@@ -270,7 +270,7 @@ describe('snapshot transfer', () => {
     await tree.close();
   });
 
-  it('ends with an error when a peer never answers', async () => {
+  it('ends with an error when a peer never responds', async () => {
     const disk = new SimDisk({ seed: 1 });
     const tree = await treeWith(disk, [['c', 1, 'x']]);
     const wire = new Wire(1, 1, { disk, tree }, { disk: new SimDisk({ seed: 2 }) });

@@ -2,7 +2,7 @@ import type { Clock } from '@holdfast/io';
 
 /** A node that applies more entries per second than this has other work than exports. */
 const BUSY_ENTRIES_PER_S = 100;
-/** A busy node rests for this multiple of the duration of a page, so exports take a fifth of its time. */
+/** A busy node pauses for this multiple of the duration of a page, so exports take a fifth of its time. */
 const REST_SHARE = 4;
 /** In milliseconds. Even a very busy node exports some megabytes per second. */
 const REST_MS_MAX = 200;
@@ -13,7 +13,7 @@ export class ExportPace {
   readonly #entriesApplied: () => number;
   #entries = 0;
   #polledMs = Number.NEGATIVE_INFINITY;
-  #restUntilMs = Number.NEGATIVE_INFINITY;
+  #pauseUntilMs = Number.NEGATIVE_INFINITY;
 
   /** @param entriesApplied by this node, over all ranges; only grows */
   constructor(clock: Pick<Clock, 'monotonicMs' | 'schedule'>, entriesApplied: () => number) {
@@ -21,17 +21,17 @@ export class ExportPace {
     this.#entriesApplied = entriesApplied;
   }
 
-  /** Exports a page when the rest after the one before it is over. */
+  /** Exports a page when the pause after the previous one is over. */
   async run(page: () => Promise<void>): Promise<void> {
-    const restMs = this.#restUntilMs - this.#clock.monotonicMs();
-    if (restMs > 0) await new Promise<void>((resolve) => void this.#clock.schedule(restMs, resolve));
+    const pauseMs = this.#pauseUntilMs - this.#clock.monotonicMs();
+    if (pauseMs > 0) await new Promise<void>((resolve) => void this.#clock.schedule(pauseMs, resolve));
     const sinceMs = this.#clock.monotonicMs();
     try {
       await page();
     } finally {
       const nowMs = this.#clock.monotonicMs();
       if (this.#isBusy(nowMs)) {
-        this.#restUntilMs = nowMs + Math.min(REST_MS_MAX, REST_SHARE * (nowMs - sinceMs));
+        this.#pauseUntilMs = nowMs + Math.min(REST_MS_MAX, REST_SHARE * (nowMs - sinceMs));
       }
     }
   }

@@ -37,7 +37,7 @@ import type { ReplicaRequests } from './replica-requests.ts';
 import type { RevisionStamps } from './revision-stamps.ts';
 import type { WriteGroups } from './write-groups.ts';
 
-/** The staleness of an answer that nothing bounds, in milliseconds: the greatest value of the protocol. */
+/** The staleness of a response that nothing bounds, in milliseconds: the greatest value of the protocol. */
 const STALENESS_UNKNOWN_MS = 0xffff_ffff;
 /** Most values of a key after replicas with concurrent ones have merged, rounded up. A listing has all of them or none. */
 const VALUES_OF_KEY_MAX = 512;
@@ -49,13 +49,13 @@ const SETS_PAGE_BYTES = 256 * 1024;
 type OperationContext = Pick<NodeContext, 'clock' | 'time' | 'hybridClock' | 'self'>;
 
 interface Parts {
-  readonly room: Pick<DiskSpaceMonitor, 'isShort'>;
+  readonly diskSpace: Pick<DiskSpaceMonitor, 'isShort'>;
   readonly tree: LeaderlessTree;
   readonly requests: Pick<ReplicaRequests, 'canReach' | 'send'>;
   readonly stamps: RevisionStamps;
   readonly writes: WriteGroups;
   readonly reads: ReadRounds;
-  readonly questions: ReplicaMaintenance;
+  readonly maintenance: ReplicaMaintenance;
 }
 
 /** Executes operations of clients on leaderless keyspaces, together with the other replicas. */
@@ -76,7 +76,7 @@ export class ClientOperations {
   execute(call: DataCall, op: number, keyspace: LeaderlessKeyspace): void {
     const kind = call.reader.kind(op);
     if (kind === OpKind.query) {
-      this.#parts.questions.answer(call, op, keyspace).catch((error: unknown) => failRead(call, op, error));
+      this.#parts.maintenance.answer(call, op, keyspace).catch((error: unknown) => failRead(call, op, error));
       return;
     }
     const missing = missingIn(call, op, keyspace.versions.values);
@@ -120,10 +120,10 @@ export class ClientOperations {
 
   #write(call: DataCall, op: number, keyspace: LeaderlessKeyspace): void {
     const { reader } = call;
-    const { room, tree } = this.#parts;
+    const { diskSpace, tree } = this.#parts;
     if (refusesTtl(call, op, reader.ttlMs(op))) return;
     const isDeletion = reader.kind(op) === OpKind.delete || reader.kind(op) === OpKind.deleteRange;
-    if (room.isShort && !isDeletion) {
+    if (diskSpace.isShort && !isDeletion) {
       call.refuse(op, 'HF_DISK_FULL', { retryAfterMs: RETRY_AFTER_MS });
       return;
     }

@@ -38,8 +38,9 @@ export async function deleteInterval(
   const { reader } = call;
   const { writes, needed, isLive, stamp } = deletion;
   const { versions, replication } = keyspace;
-  const asked = reader.limit(op);
-  const keysMax = asked === 0 ? DELETE_RANGE_KEYS_MAX : Math.min(asked, DELETE_RANGE_KEYS_MAX);
+  const requestedLimit = reader.limit(op);
+  const keysMax =
+    requestedLimit === 0 ? DELETE_RANGE_KEYS_MAX : Math.min(requestedLimit, DELETE_RANGE_KEYS_MAX);
   const interval = { start: reader.key(op).slice(), end: reader.endKey(op).slice() };
   let page = await readPage(keyspace, interval, keysMax, isLive);
   if (needed > 1) {
@@ -65,7 +66,7 @@ export async function deleteInterval(
   }
   const revisions = stamp(keys.length);
   if (revisions === undefined) return;
-  // All in this turn: they are one record of the log, and the answer comes with the last one.
+  // All in this turn: they are one record of the log, and the response comes with the last one.
   for (const [i, key] of keys.entries()) {
     const revision = revisions[i]!;
     const write = i === keys.length - 1 ? { call, op, revision, needed, flags: 0, deleted } : undefined;

@@ -19,12 +19,12 @@ import type { Replica } from '../../range/replica.ts';
 import { EntryProbe } from './entry-probe.ts';
 import { type SourceView, TreeSource } from './tree-source.ts';
 
-/** Limits for all ranges of a question together. Those behind them are asked again, one by one. */
+/** Limits for all ranges of a request together. Those behind them are asked again, one by one. */
 const READS_MAX = 100_000;
 const READ_BYTES_MAX = 32 * 1024 * 1024;
 const ANSWER_CHARS_MAX = 1024 * 1024;
 /**
- * The first question of a statement leaves ranges with higher costs to the next ones, and those behind this number of reads:
+ * The first request of a statement leaves ranges with higher costs to the next ones, and those behind this number of reads:
  * the first ranges may have enough rows. The unit of the cost is a row of a scan.
  */
 const FIRST_COST_MAX = 5000;
@@ -34,7 +34,7 @@ const READS_PER_TURN = 512;
 
 type MultiRangeRequest = QueryRequest & { readonly kind: 'pages' };
 
-/** What the ranges of this node have in common for a question. */
+/** What the ranges of this node have in common for a request. */
 export interface JointHost {
   readonly kernels: Kernels;
   readonly pacing: Pacing;
@@ -42,7 +42,7 @@ export interface JointHost {
   entrySpaceAt(replica: Replica, revision: number, rows: KeyInterval): RangeId | undefined;
 }
 
-/** How the ranges of a question are read. */
+/** How the ranges of a request are read. */
 export interface JointReads {
   /** See `BatchedReadIndex.confirm`. */
   confirm(replicas: readonly Replica[], revision: number): Promise<ConfirmedRanges>;
@@ -60,33 +60,33 @@ export interface JointReads {
 /** Reads the first pages of a statement in many ranges, which share the compiled statement and its access path. */
 export class MultiRangePages {
   readonly #host: JointHost;
-  readonly #question: MultiRangeRequest;
+  readonly #query: MultiRangeRequest;
   readonly #runner: SelectRunner;
   readonly #keyspace: number;
   readonly #rows: Reads;
   readonly #paths = new Map<string, AccessPath>();
   /** For the first path by an index. */
   #probe: EntryProbe | undefined;
-  /** A range has too much to read for the first question, or has exceeded a limit. */
+  /** A range has too much to read for the first request, or has exceeded a limit. */
   #isLong = false;
 
   constructor(
     host: JointHost,
-    question: MultiRangeRequest,
+    query: MultiRangeRequest,
     plan: SelectPlan,
     keyspace: number,
     /** A snapshot of the tree. */
     rows: Reads,
   ) {
     this.#host = host;
-    this.#question = question;
-    this.#runner = new SelectRunner(plan, question.keys, host.kernels);
+    this.#query = query;
+    this.#runner = new SelectRunner(plan, query.keys, host.kernels);
     this.#keyspace = keyspace;
     this.#rows = rows;
   }
 
   async read(reads: JointReads, revision: number): Promise<JointAnswer> {
-    const { ranges, isFirst } = this.#question;
+    const { ranges, isFirst } = this.#query;
     const bounds = ranges.map(({ start, end }) => toTreeInterval(this.#keyspace, start, end));
     const covers = (replica: Replica | undefined, i: number): replica is Replica =>
       replica?.isMember === true && rangeCovers(replica.descriptor, bounds[i]!.start, bounds[i]!.end);
@@ -157,7 +157,7 @@ export class MultiRangePages {
     readsMax: number,
     readBytesMax: number,
   ): Promise<PageAnswer | undefined> {
-    const { after, rowsMax, isFirst } = this.#question;
+    const { after, rowsMax, isFirst } = this.#query;
     const { descriptor } = replica;
     const keyspace = this.#keyspace;
     if (descriptor.closed.has(keyspace)) return undefined;

@@ -28,10 +28,20 @@ export interface Accumulator {
   readonly bytes: number;
 }
 
+/** Steps for each byte of a group key: it is hashed, sent to the coordinator and decoded there. */
+const KEY_BYTE_STEPS = 1.75;
+
+/** The ordered form of a value, one character per byte. It is equal for values that belong to one group. @throws CostError */
+export function toGroupKey(value: Exclude<Value, undefined>, budget: WorkBudget): string {
+  const bytes = toOrderedBytes(value);
+  budget.charge(Math.ceil(KEY_BYTE_STEPS * bytes.length));
+  return keyText(bytes);
+}
+
 /** @param budget for sums and results. The caller charges for the values that it adds */
 export function newAccumulator({ name, distinct, operand }: Aggregate, budget: WorkBudget): Accumulator {
   if (distinct && name !== 'MIN' && name !== 'MAX')
-    return new DistinctValues(newAccumulator({ name, distinct: false, operand }, budget));
+    return new DistinctValues(newAccumulator({ name, distinct: false, operand }, budget), budget);
   switch (name) {
     case 'COUNT':
       return new Count(operand === undefined);
@@ -168,10 +178,12 @@ class DistinctValues implements Accumulator {
   readonly #plain: Accumulator;
   /** JSON texts by the ordered form of their values. */
   readonly #values = new Map<string, string>();
+  readonly #budget: WorkBudget;
   #bytes = 64;
 
-  constructor(plain: Accumulator) {
+  constructor(plain: Accumulator, budget: WorkBudget) {
     this.#plain = plain;
+    this.#budget = budget;
   }
 
   get bytes(): number {
@@ -180,7 +192,7 @@ class DistinctValues implements Accumulator {
 
   add(value: Value): void {
     if (isNull(value)) return;
-    const ordered = keyText(toOrderedBytes(value));
+    const ordered = toGroupKey(value, this.#budget);
     if (this.#values.has(ordered)) return;
     const json = toJsonText(value) ?? 'null';
     this.#values.set(ordered, json);

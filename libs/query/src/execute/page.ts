@@ -1,5 +1,5 @@
 import { ORDERED_BYTES_MAX } from '@holdfast/index';
-import { compareBytes, type Kernels, type KeyInterval, keyText, pureKernels } from '@holdfast/io';
+import { compareBytes, type Kernels, type KeyInterval, pureKernels } from '@holdfast/io';
 import { compileAssignment } from '../evaluate/assignment.ts';
 import { Compiler, type Evaluate, type Test, type Write } from '../evaluate/compiler.ts';
 import { RawFilter } from '../evaluate/raw-filter.ts';
@@ -10,7 +10,8 @@ import type { AccessPath, PlanningContext, Wanted } from '../plan/path-types.ts'
 import { fieldsUsed, type GroupsPlan, type RowsPlan, type SelectPlan } from '../plan/select-plan.ts';
 import { PAGE_ROWS_MAX } from '../plan/single-paths.ts';
 import { CostError } from '../value/cost-error.ts';
-import { toJsonText, toOrderedBytes } from '../value/value.ts';
+import { toJsonText } from '../value/value.ts';
+import { toGroupKey } from './accumulator.ts';
 import { Groups, type PartialGroup } from './groups.ts';
 import { compareOrders, OrderKeys } from './order-keys.ts';
 import { RESULT_CHARS_ENOUGH, ROW_CHARS_MAX } from './result-size.ts';
@@ -38,7 +39,7 @@ export interface ResumePoint {
 }
 
 /** A page ends at this size of its groups, in bytes. The caller merges the groups of all pages. */
-const GROUPS_BYTES_ENOUGH = 2 * 1024 * 1024;
+const GROUPS_BYTES_ENOUGH = 1024 * 1024;
 
 export interface Page {
   /** In the order of the statement. */
@@ -165,7 +166,7 @@ export class SelectRunner {
     const view = this.#view;
     const position = await read(() => {
       const values = this.#groupBy.map((evaluate) => evaluate(view) ?? null);
-      const key = values.map((value) => keyText(toOrderedBytes(value))).join('');
+      const key = values.map((value) => toGroupKey(value, view.budget)).join('');
       groups.add(
         key,
         () => values.map((value) => toJsonText(value) ?? null),

@@ -36,6 +36,13 @@ describe('work that cannot be split', () => {
     await expect(runQuery('SELECT LOWER($1) FROM q', [source], ['İ'.repeat(500_000)])).rejects.toThrow(LIMIT);
   });
 
+  it.each([
+    "SELECT COUNT(*) FROM q GROUP BY $1 || key, $1 || key || 'a', $1 || key || 'b'",
+    "SELECT COUNT(DISTINCT $1), COUNT(DISTINCT $1 || 'a'), COUNT(DISTINCT $1 || 'b') FROM q",
+  ])('includes the bytes of group keys, which are more than their characters: %s', async (text) => {
+    await expect(runQuery(text, [source], ['語'.repeat(300_000)])).rejects.toThrow(LIMIT);
+  });
+
   it('is limited for each row, and not for their sum', async () => {
     const rows = Array.from({ length: 20 }, (_, i) => rowOf(`k${i}`, {}));
     const text = 'SELECT COUNT(*) AS n FROM q WHERE LOWER(key || $1) IS NOT NULL';
@@ -51,6 +58,7 @@ describe('the largest document', () => {
     [text, "SELECT a FROM q WHERE LOWER(a) LIKE 'x%'"],
     [text, 'SELECT a FROM q ORDER BY a'],
     [text, 'SELECT COUNT(*) FROM q GROUP BY a'],
+    [text, 'SELECT COUNT(DISTINCT a) FROM q'],
     [array, 'SELECT * FROM q WHERE 7 IN a'],
     [array, 'SELECT LENGTH(a) FROM q'],
   ])('is within the limit of ordinary statements: %$', async (source, statement) => {

@@ -111,6 +111,9 @@ function columnNamed(expression: Expression, columns: Columns): Expression | und
   return column === undefined || findAggregate(column) !== undefined ? undefined : column;
 }
 
+/** Longest text that is copied into the shape of an expression, in characters. */
+const SHORT_CHARS_MAX = 64;
+
 /** Replaces aggregates and grouped expressions by slots. */
 class SlotMaker {
   readonly aggregates: Aggregate[] = [];
@@ -118,18 +121,19 @@ class SlotMaker {
   readonly #distinct: boolean;
   readonly #groupBy: readonly string[];
   readonly #known: string[] = [];
+  readonly #longTexts = new Map<string, number>();
   readonly #budget = new WorkBudget('planning the statement');
 
   constructor(text: string, groupBy: readonly Expression[], distinct: boolean) {
     this.#text = text;
     this.#distinct = distinct;
-    this.#groupBy = groupBy.map(describeShape);
+    this.#groupBy = groupBy.map((expression) => this.#describeShape(expression));
   }
 
   /** @param columns result columns that the expression may use by name */
   replace(expression: Expression, columns?: Columns): Expression {
     const { at } = expression;
-    const shape = describeShape(expression);
+    const shape = this.#describeShape(expression);
     this.#budget.charge(shape.length);
     const grouped = this.#groupBy.indexOf(shape);
     if (grouped !== -1) return { kind: 'slot', at, slot: grouped };
@@ -158,14 +162,17 @@ class SlotMaker {
         return mapOperands(expression, (operand) => this.replace(operand, columns));
     }
   }
-}
 
-/** Expressions with the same shape have the same value. */
-function describeShape(expression: Expression): string {
-  return JSON.stringify(expression, (name, value: unknown) => {
-    if (name === 'at') return undefined;
-    return typeof value === 'bigint' ? `${value}n` : value;
-  });
+  /** Expressions with the same shape have the same value. A long text is replaced by its number, so that it is not copied. */
+  #describeShape(expression: Expression): string {
+    return JSON.stringify(expression, (name, value: unknown) => {
+      if (name === 'at') return undefined;
+      if (typeof value === 'bigint') return `${value}n`;
+      if (typeof value !== 'string' || value.length <= SHORT_CHARS_MAX) return value;
+      if (!this.#longTexts.has(value)) this.#longTexts.set(value, this.#longTexts.size);
+      return { longText: this.#longTexts.get(value) };
+    });
+  }
 }
 
 function mapOperands(expression: Expression, change: (operand: Expression) => Expression): Expression {

@@ -25,6 +25,7 @@ const CORES = [
   'lsm',
   'gossip',
   'leaderless',
+  'json',
   'index',
   'query',
   'wire',
@@ -53,25 +54,26 @@ const EVERY_LIB = libs(
 );
 
 export const LAYERS: Readonly<Record<string, Layer>> = {
-  'libs/io': { core: true, imports: [] },
+  'libs/io': { core: true, imports: ['@noble/hashes'] },
+  'libs/json': { core: true, imports: libs('io') },
   'libs/raft': { core: true, imports: libs('io') },
   'libs/lsm': { core: true, imports: libs('io') },
   'libs/gossip': { core: true, imports: libs('io') },
   'libs/leaderless': { core: true, imports: libs('io') },
-  'libs/index': { core: true, imports: libs('io') },
-  'libs/query': { core: true, imports: libs('io', 'index', 'wire', 'transport') },
+  'libs/index': { core: true, imports: libs('io', 'json') },
+  'libs/query': { core: true, imports: libs('io', 'json', 'index', 'wire', 'transport') },
   'libs/wire': { core: true, imports: [...libs('io'), 'flatbuffers'], typeImports: libs('raft', 'gossip') },
   'libs/catalog': { core: true, imports: libs('io', 'wire') },
   'libs/transport': { core: true, imports: libs('io', 'wire') },
   'libs/control': { core: true, imports: libs('io', 'wire', 'catalog', 'index', 'query', 'transport') },
   'libs/store': {
     core: true,
-    imports: libs('io', 'raft', 'lsm', 'gossip', 'leaderless', 'index', 'query', 'wire', 'catalog'),
+    imports: libs('io', 'raft', 'lsm', 'gossip', 'leaderless', 'json', 'index', 'query', 'wire', 'catalog'),
   },
   // Its `src/platform/` joins the client to Node.
   'libs/client': {
     core: true,
-    imports: libs('io', 'wire', 'catalog', 'index', 'query', 'transport', 'control'),
+    imports: libs('io', 'json', 'wire', 'catalog', 'index', 'query', 'transport', 'control'),
     nodeUnder: 'src/platform/',
   },
   'libs/adapters': {
@@ -80,7 +82,10 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   },
   // Stands above the gateway, which it puts in front of a simulated cluster.
   'libs/testing': { imports: libs('io', 'client', 'sim', 'gateway'), nodeUnder: 'src/' },
-  'libs/deno-kv': { imports: libs('io', 'index', 'wire', 'client'), nodeUnder: 'src/' },
+  'libs/deno-kv': {
+    imports: [...libs('io', 'json', 'wire', 'client'), '@bufbuild/protobuf'],
+    nodeUnder: 'src/',
+  },
   'libs/nest': { imports: [...libs('client'), '@nestjs/common'], nodeUnder: 'src/' },
   'libs/backup': {
     core: true,
@@ -104,7 +109,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   },
   'libs/service': { imports: [...libs('telemetry'), 'zod'], nodeUnder: 'src/' },
   'libs/http': {
-    imports: [...libs('io', 'telemetry', 'wire', 'service'), '@nestjs/*', 'fastify', 'zod'],
+    imports: [...libs('io', 'json', 'telemetry', 'wire', 'service'), '@nestjs/*', 'fastify', 'zod'],
     nodeUnder: 'src/',
   },
   'libs/access': {

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { serialize } from 'node:v8';
+import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
 import type { Genes } from './genes.ts';
 import { characters, documents, documentsWithArray, fill, jsonValue, statement } from './inputs.ts';
 
@@ -133,10 +134,10 @@ function leaderless(genes: Genes): readonly Request[] {
 
 /** A field of a protobuf message. The fuzzer needs messages that no encoder of the schema would write. */
 function field(number: number, content: Uint8Array | number): Buffer {
-  const varint = (value: number): readonly number[] =>
-    value < 0x80 ? [value] : [(value & 0x7f) | 0x80, ...varint(value >>> 7)];
-  if (typeof content === 'number') return Buffer.from([number << 3, ...varint(content)]);
-  return Buffer.concat([Buffer.from([(number << 3) | 2, ...varint(content.length)]), content]);
+  const writer = new BinaryWriter();
+  if (typeof content === 'number') writer.tag(number, WireType.Varint).uint32(content);
+  else writer.tag(number, WireType.LengthDelimited).bytes(content);
+  return Buffer.from(writer.finish());
 }
 
 function denoKv(genes: Genes): readonly Request[] {

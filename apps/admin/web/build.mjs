@@ -17,13 +17,15 @@ function isFresh() {
 }
 
 if (!isFresh()) {
-  const { build } = await import('vite');
+  const { build, defaultClientConditions } = await import('vite');
   await build({
     configFile: false,
     root,
     // Relative, so that the page works below any path of a proxy.
     base: './',
     logLevel: 'warn',
+    // `npm start` does not compile the libraries.
+    resolve: { conditions: ['source', ...defaultClientConditions] },
     build: {
       outDir,
       emptyOutDir: true,

@@ -1,10 +1,10 @@
-import { extendRouteConfig, missingValue } from '@holdfast/http';
+import { extendRouteConfig, missingValue, parseStrictJson, strictJsonSteps } from '@holdfast/http';
 import { freeMemory } from '@holdfast/io-node';
+import { type StrictJson } from '@holdfast/json';
 import { HoldfastError } from '@holdfast/wire';
 import { createParamDecorator } from '@nestjs/common';
 import type { FastifyRequest } from 'fastify';
 import type { z } from 'zod';
-import { parseStrictJson, type StrictJson, strictJsonSteps } from './strict-json.ts';
 
 declare module 'fastify' {
   interface FastifyContextConfig {

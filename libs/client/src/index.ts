@@ -56,7 +56,7 @@ export {
   type ReplicaState,
   type VerifiedIndex,
 } from '@holdfast/control';
-export { JSON_DEPTH_MAX } from '@holdfast/index';
+export { JSON_DEPTH_MAX } from '@holdfast/json';
 export type { KeyInterval as KeySpan } from '@holdfast/io';
 export {
   type ChangedRows,

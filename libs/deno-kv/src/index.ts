@@ -23,6 +23,6 @@ export {
   WriteStatus,
   writeWatchOutput,
 } from './messages.ts';
-export { MessageError } from './protobuf/message-reader.ts';
-export { forNode, toKvValue, type StoredForm, toStoredForm } from './values/stored-form.ts';
+export { MessageError } from './message-reader.ts';
+export { forNode, kvValueSteps, type StoredForm, toStoredForm } from './values/stored-form.ts';
 export { decodeVersionstamp, VERSIONSTAMP_BYTES, encodeVersionstamp } from './versionstamp.ts';

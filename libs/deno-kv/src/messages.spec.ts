@@ -1,6 +1,7 @@
 import { utf8 } from '@holdfast/io';
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { MessageError } from './message-reader.ts';
 import {
   type KvEntry,
   MutationType,
@@ -12,7 +13,6 @@ import {
   writeSnapshotRead,
   writeSnapshotReadOutput,
 } from './messages.ts';
-import { MessageError } from './protobuf/message-reader.ts';
 import { decodeVersionstamp, encodeVersionstamp } from './versionstamp.ts';
 
 const hex = (digits: string): Uint8Array => Uint8Array.from(Buffer.from(digits.replaceAll(' ', ''), 'hex'));
@@ -42,6 +42,8 @@ it.each([
   ['an unknown encoding', '1209 0a016b 1202 1009 1801'],
   ['a field of another type', '0801'],
   ['a field that ends too early', '0a05 0a016b'],
+  ['a group', '7b 7c'],
+  ['an unknown number without an end', `78 ${'80'.repeat(10)} 00`],
 ])('refuses %s', (_, digits) => {
   expect(() => readAtomicWrite(hex(digits))).toThrow(MessageError);
 });

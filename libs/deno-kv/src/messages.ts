@@ -2,9 +2,9 @@
  * The messages of KV Connect, the protocol of Deno KV: `proto/schema/datapath.proto` in denoland/denokv, versions 1 to
  * 3. Byte fields of what is read are views.
  */
+import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
 import { EMPTY_BYTES } from '@holdfast/io';
-import { MessageError, MessageReader } from './protobuf/message-reader.ts';
-import { MessageWriter } from './protobuf/message-writer.ts';
+import { MessageError, MessageReader } from './message-reader.ts';
 import { VERSIONSTAMP_BYTES } from './versionstamp.ts';
 
 /** How the bytes of a value are to be read. */
@@ -69,6 +69,7 @@ export interface AtomicWrite {
 export const WriteStatus = { unspecified: 0, success: 1, checkFailure: 2 } as const;
 const READ_SUCCESS = 1;
 const U64_BYTES = 8;
+const { LengthDelimited, Varint } = WireType;
 
 /** Ranges of one read. Deno's own service has the same limits on ranges, checks, mutations and watched keys. */
 export const READ_RANGES_MAX = 10;
@@ -109,11 +110,13 @@ function readRange(bytes: Uint8Array): ReadRange {
 }
 
 export function writeSnapshotRead(ranges: readonly ReadRange[]): Uint8Array {
-  const message = new MessageWriter();
+  const writer = new BinaryWriter();
   for (const { start, end, limit, reverse } of ranges) {
-    message.nested(1, () => message.bytes(1, start).bytes(2, end).integer(3, limit).boolean(4, reverse));
+    writer.tag(1, LengthDelimited).fork();
+    writer.tag(1, LengthDelimited).bytes(start).tag(2, LengthDelimited).bytes(end);
+    writer.tag(3, Varint).int32(limit).tag(4, Varint).bool(reverse).join();
   }
-  return message.message;
+  return writer.finish();
 }
 
 /** @param isStrong the read included all completed writes */
@@ -121,13 +124,13 @@ export function writeSnapshotReadOutput(
   ranges: readonly (readonly KvEntry[])[],
   isStrong: boolean,
 ): Uint8Array {
-  const message = new MessageWriter();
+  const writer = new BinaryWriter();
   for (const entries of ranges) {
-    message.nested(1, () => {
-      for (const entry of entries) message.nested(1, () => writeEntry(message, entry));
-    });
+    writer.tag(1, LengthDelimited).fork();
+    for (const entry of entries) writeEntry(writer, 1, entry);
+    writer.join();
   }
-  return message.boolean(4, isStrong).integer(8, READ_SUCCESS).message;
+  return writer.tag(4, Varint).bool(isStrong).tag(8, Varint).int32(READ_SUCCESS).finish();
 }
 
 /** @throws MessageError also when the server has refused the read */
@@ -154,8 +157,14 @@ function readEntries(bytes: Uint8Array): KvEntry[] {
   return entries;
 }
 
-function writeEntry(message: MessageWriter, { key, data, encoding, versionstamp }: KvEntry): void {
-  message.bytes(1, key).bytes(2, data).integer(3, encoding).bytes(4, versionstamp);
+function writeEntry(
+  writer: BinaryWriter,
+  field: number,
+  { key, data, encoding, versionstamp }: KvEntry,
+): void {
+  writer.tag(field, LengthDelimited).fork();
+  writer.tag(1, LengthDelimited).bytes(key).tag(2, LengthDelimited).bytes(data);
+  writer.tag(3, Varint).int32(encoding).tag(4, LengthDelimited).bytes(versionstamp).join();
 }
 
 function readEntry(bytes: Uint8Array): KvEntry {
@@ -226,9 +235,9 @@ export function writeAtomicWriteOutput(
   versionstamp: Uint8Array = EMPTY_BYTES,
   failedCheck?: number,
 ): Uint8Array {
-  const message = new MessageWriter().integer(1, status).bytes(2, versionstamp);
-  if (failedCheck !== undefined) message.integer(4, failedCheck);
-  return message.message;
+  const writer = new BinaryWriter().tag(1, Varint).int32(status).tag(2, LengthDelimited).bytes(versionstamp);
+  if (failedCheck !== undefined) writer.tag(4, Varint).uint32(failedCheck);
+  return writer.finish();
 }
 
 /** The watched keys. @throws MessageError */
@@ -253,14 +262,13 @@ function readWatchKey(bytes: Uint8Array): Uint8Array {
  * as changed, because Deno reads an unchanged one as deleted.
  */
 export function writeWatchOutput(entries: readonly (KvEntry | undefined)[]): Uint8Array {
-  const message = new MessageWriter().integer(1, READ_SUCCESS);
+  const writer = new BinaryWriter().tag(1, Varint).int32(READ_SUCCESS);
   for (const entry of entries) {
-    message.nested(2, () => {
-      message.boolean(1, true);
-      if (entry !== undefined) message.nested(2, () => writeEntry(message, entry));
-    });
+    writer.tag(2, LengthDelimited).fork().tag(1, Varint).bool(true);
+    if (entry !== undefined) writeEntry(writer, 2, entry);
+    writer.join();
   }
-  return message.message;
+  return writer.finish();
 }
 
 function isMutationType(type: number): type is MutationType {

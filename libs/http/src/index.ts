@@ -52,3 +52,4 @@ export { type AnsweredRequest, HTTP_METRICS, HttpRequests } from './server/http-
 export { requestIds } from './server/request-id.ts';
 export { sendBeforeClose } from './server/send-before-close.ts';
 export { listenWidely } from './server/wide-listen.ts';
+export { parseStrictJson, strictJsonSteps } from './routes/strict-json.ts';

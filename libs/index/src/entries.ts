@@ -1,7 +1,7 @@
 import { compareBytes, concatBytes, equalBytes, keyText } from '@holdfast/io';
+import { Char, nextItem, skipSpace } from '@holdfast/json';
 import type { IndexFields } from './definition.ts';
 import { FieldReader } from './field-reader.ts';
-import { Char, nextItem, skipSpace } from './json-scanner.ts';
 import { isCanonical } from './ordered-reader.ts';
 import { OrderedWriter } from './ordered-writer.ts';
 

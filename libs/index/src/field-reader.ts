@@ -1,5 +1,4 @@
 import { assert, EMPTY_BYTES, equalBytes, utf8 } from '@holdfast/io';
-import type { JsonPath } from './json-path.ts';
 import {
   Char,
   JSON_DEPTH_MAX,
@@ -9,8 +8,10 @@ import {
   skipSpace,
   skipString,
   skipValue,
-} from './json-scanner.ts';
-import { unescapeString } from './json-string.ts';
+  toWords,
+  unescapeString,
+} from '@holdfast/json';
+import type { JsonPath } from './json-path.ts';
 
 /** Like every failure of the scanner, it is negative. */
 const NOT_JSON = -1;
@@ -38,7 +39,7 @@ export class FieldReader {
   #bytes: Uint8Array = EMPTY_BYTES;
   #end = 0;
   /** A second view of the memory of `#bytes` if that contains many documents; else empty. */
-  #words: Int32Array = NO_WORDS;
+  #words = toWords(EMPTY_BYTES);
 
   constructor(paths: readonly JsonPath[]) {
     this.#starts = new Int32Array(paths.length);
@@ -173,15 +174,6 @@ export class FieldReader {
       next = skipSpace(bytes, next + 1, end);
     }
   }
-}
-
-const NO_WORDS = new Int32Array(0);
-/** For shorter memory, creating the view costs more than it saves. */
-const WORDS_BYTES_MIN = 2048;
-
-function toWords({ buffer, byteOffset, length }: Uint8Array): Int32Array {
-  if (length < WORDS_BYTES_MIN || byteOffset % 4 !== 0) return NO_WORDS;
-  return new Int32Array(buffer, byteOffset, length >> 2);
 }
 
 /** The bytes that `unescapeString` returns for this name, also if it has a lone surrogate. */

@@ -17,18 +17,6 @@ export {
   VALUE_SPACE,
 } from './entries.ts';
 export { FieldReader } from './field-reader.ts';
-export {
-  Char,
-  findJsonProblem,
-  isDigit,
-  JSON_DEPTH_MAX,
-  nextItem,
-  skipComma,
-  skipSpace,
-  skipString,
-  skipValue,
-} from './json-scanner.ts';
-export { unescapeString } from './json-string.ts';
 export { equalPaths, formatPath, type JsonPath, parsePath, PathError } from './json-path.ts';
 export { decimalText, OrderedReader } from './ordered-reader.ts';
 export { ORDERED_BYTES_MAX, OrderedWriter, Tag } from './ordered-writer.ts';

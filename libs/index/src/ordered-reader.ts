@@ -1,5 +1,5 @@
 import { assert, decodeUtf8, EMPTY_BYTES } from '@holdfast/io';
-import { Char, isDigit } from './json-scanner.ts';
+import { Char, isDigit } from '@holdfast/json';
 import { ORDERED_BYTES_MAX, Tag } from './ordered-writer.ts';
 
 const NEGATIVE = 0x01;

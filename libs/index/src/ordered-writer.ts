@@ -7,9 +7,9 @@ import {
   skipSpace,
   skipString,
   skipValue,
-} from './json-scanner.ts';
-import { unescapeString } from './json-string.ts';
-import { ValueEnds } from './value-ends.ts';
+  unescapeString,
+  ValueEnds,
+} from '@holdfast/json';
 
 /**
  * JSON values as bytes with the same order, so that a comparison corresponds to one interval of keys:

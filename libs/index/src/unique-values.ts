@@ -1,7 +1,7 @@
 import { concatBytes, keyText, pureKernels } from '@holdfast/io';
+import { Char, nextItem, skipSpace, skipValue } from '@holdfast/json';
 import type { IndexFields } from './definition.ts';
 import { FieldReader } from './field-reader.ts';
-import { Char, nextItem, skipSpace, skipValue } from './json-scanner.ts';
 import { OrderedWriter } from './ordered-writer.ts';
 
 /** Most values of one row in a unique index. */

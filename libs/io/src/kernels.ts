@@ -1,7 +1,7 @@
+import { sha256 } from '@noble/hashes/sha2.js';
 import { crc32 } from './crc32.ts';
 import { fillBloom } from './fill-bloom.ts';
 import { readIndexId } from './index-of.ts';
-import { sha256 } from './sha256.ts';
 
 /**
  * Byte operations that a platform may do faster than plain TypeScript. Every implementation returns what {@link

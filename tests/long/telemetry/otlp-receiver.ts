@@ -1,6 +1,7 @@
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
+import { BinaryReader, WireType } from '@bufbuild/protobuf/wire';
 import { until } from '@holdfast/launcher';
 
 /** A span as it arrived at the collector. */
@@ -62,37 +63,13 @@ type Value = bigint | Buffer;
 /** The fields of a protobuf message, by their numbers. */
 function fieldsOf(message: Buffer): (field: number) => readonly Value[] {
   const fields = new Map<number, Value[]>();
-  let at = 0;
-  const varint = (): bigint => {
-    let value = 0n;
-    for (let shift = 0n; ; shift += 7n) {
-      const byte = message[at++] ?? 0;
-      value |= BigInt(byte & 0x7f) << shift;
-      if (byte < 0x80) return value;
-    }
-  };
-  while (at < message.length) {
-    const tag = Number(varint());
-    const field = tag >> 3;
+  for (const reader = new BinaryReader(message); reader.pos < reader.len;) {
+    const [field, type] = reader.tag();
     let value: Value;
-    switch (tag & 7) {
-      case 0:
-        value = varint();
-        break;
-      case 1:
-        value = message.readBigUInt64LE(at);
-        at += 8;
-        break;
-      case 5:
-        value = BigInt(message.readUInt32LE(at));
-        at += 4;
-        break;
-      default: {
-        const length = Number(varint());
-        value = message.subarray(at, at + length);
-        at += length;
-      }
-    }
+    if (type === WireType.Varint) value = BigInt(reader.uint64());
+    else if (type === WireType.Bit64) value = BigInt(reader.fixed64());
+    else if (type === WireType.Bit32) value = BigInt(reader.fixed32());
+    else value = Buffer.from(reader.bytes());
     fields.set(field, [...(fields.get(field) ?? []), value]);
   }
   return (field) => fields.get(field) ?? [];

@@ -1,6 +1,6 @@
 import type { PlanStep } from '@holdfast/client';
+import { parseVerbatimJson } from '@holdfast/json';
 import { aligned } from '../columns.ts';
-import { parseExactJson } from '../rows/exact-json.ts';
 
 /**
  * Formats the rows of a result as plain columns, page by page. The first page has a header, and so has each page with
@@ -11,7 +11,7 @@ export class ResultTable {
 
   /** @param rows JSON objects */
   page(rows: readonly string[]): string {
-    const objects = rows.map((row) => parseExactJson(row) as Readonly<Record<string, unknown>>);
+    const objects = rows.map((row) => parseVerbatimJson(row) as Readonly<Record<string, unknown>>);
     const heads = [...new Set([...this.#heads, ...objects.flatMap((object) => Object.keys(object))])];
     const isNew = heads.length > this.#heads.length;
     this.#heads = heads;

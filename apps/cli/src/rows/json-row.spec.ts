@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
+import { parseVerbatimJson } from '@holdfast/json';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { parseExactJson } from './exact-json.ts';
 import { toEntry, type JsonRow, jsonRow } from './json-row.ts';
 import { type Format, FORMATS, formatHead, formatLine, readEntries } from './row-format.ts';
 
@@ -34,7 +34,7 @@ const row = fc.record({
 function sameValue(a: Buffer, b: Buffer, contentType: string): boolean {
   if (a.equals(b)) return true;
   if (!contentType.includes('json')) return false;
-  return JSON.stringify(parseExactJson(a.toString())) === JSON.stringify(parseExactJson(b.toString()));
+  return JSON.stringify(parseVerbatimJson(a.toString())) === JSON.stringify(parseVerbatimJson(b.toString()));
 }
 
 async function through(format: Format, text: string, encoding: BufferEncoding = 'utf8') {
@@ -48,7 +48,7 @@ describe('a row', () => {
   it('comes back from JSON as it was', () => {
     fc.assert(
       fc.property(row, fc.boolean(), (one, exact) => {
-        const back = toEntry(parseExactJson(JSON.stringify(jsonRow(one, exact))) as JsonRow);
+        const back = toEntry(parseVerbatimJson(JSON.stringify(jsonRow(one, exact))) as JsonRow);
         expect(back?.key.equals(one.key)).toBe(true);
         expect(back?.contentType).toBe(one.contentType);
         expect(back?.expiresAtMs).toBe(one.expiresAtMs);
@@ -106,7 +106,7 @@ describe('a row', () => {
 
   it('keeps digits that a double cannot hold', () => {
     const text = '{"key":"a","value":[12345678901234567890,1.10,1e400,-0]}';
-    expect(toEntry(parseExactJson(text) as JsonRow)?.bytes.toString()).toBe(
+    expect(toEntry(parseVerbatimJson(text) as JsonRow)?.bytes.toString()).toBe(
       '[12345678901234567890,1.10,1e400,-0]',
     );
   });

@@ -1,5 +1,5 @@
+import { parseVerbatimJson } from '@holdfast/json';
 import type { Entry, Row } from '../store/store.ts';
-import { parseExactJson } from './exact-json.ts';
 
 const JSON_TYPE = /^application\/(?:[\w.+-]+\+)?json\s*(?:;|$)/i;
 const TEXT_TYPE = /^text\/[^;]+(?:;\s*charset="?utf-8"?\s*)?$/i;
@@ -101,7 +101,7 @@ function decoded(text: unknown, encoding: 'base64' | 'base64url'): Buffer | unde
 
 function parseJson(text: string): unknown {
   try {
-    return parseExactJson(text);
+    return parseVerbatimJson(text);
   } catch {
     return undefined;
   }

@@ -1,10 +1,10 @@
 import { Readable } from 'node:stream';
+import { parseVerbatimJson } from '@holdfast/json';
 import { parse } from 'csv-parse';
 import { stringify } from 'csv-stringify/sync';
 import type { Entry, Row } from '../store/store.ts';
 import { UsageError } from '../usage-error.ts';
 import { splitLines } from './split-lines.ts';
-import { parseExactJson } from './exact-json.ts';
 import { toEntry, type JsonRow, jsonRow, keyMember, decodeText } from './json-row.ts';
 
 export const FORMATS = ['ndjson', 'csv'] as const;
@@ -99,7 +99,7 @@ async function* readLines(input: AsyncIterable<Uint8Array>) {
     if (text.trim() === '') continue;
     let row: unknown;
     try {
-      row = parseExactJson(text);
+      row = parseVerbatimJson(text);
     } catch {
       throw notUnderstood(line);
     }

@@ -1,6 +1,6 @@
 import type { Caller } from '@holdfast/access';
 import { type GrantedRows, type KeySpan, type OpResult, readInterval } from '@holdfast/client';
-import { forNode, type KvEntry, toKvValue, type ReadRange, encodeVersionstamp } from '@holdfast/deno-kv';
+import { forNode, type KvEntry, kvValueSteps, type ReadRange, encodeVersionstamp } from '@holdfast/deno-kv';
 import { compareBytes, equalBytes } from '@holdfast/io';
 import { Consistency, HoldfastError, OpKind } from '@holdfast/wire';
 import type { RequestContext } from '../exchange/request-context.ts';
@@ -160,19 +160,12 @@ function* convertRows(
 ): Generator<undefined, readonly KvEntry[], undefined> {
   const entries: KvEntry[] = [];
   for (const row of rows) {
-    entries.push(toEntry(row.key, row, isDeno));
+    const value = yield* kvValueSteps(row);
+    const versionstamp = encodeVersionstamp(row.revision);
+    entries.push({ key: row.key, ...(isDeno ? value : forNode(value)), versionstamp });
     yield;
   }
   return entries;
-}
-
-function toEntry(
-  key: Uint8Array,
-  { contentType, value, revision }: Omit<StoredRow, 'key'>,
-  isDeno: boolean,
-): KvEntry {
-  const entry = toKvValue({ contentType, value });
-  return { key, ...(isDeno ? entry : forNode(entry)), versionstamp: encodeVersionstamp(revision) };
 }
 
 interface RangeRead {

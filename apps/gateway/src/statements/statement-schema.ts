@@ -5,10 +5,9 @@ import {
   type StatementRequest,
 } from '@holdfast/client';
 import { decodeUtf8, utf8 } from '@holdfast/io';
-import { Char, skipComma, skipSpace, skipValue } from '@holdfast/index';
+import { Char, RawJson, skipComma, skipSpace, skipValue } from '@holdfast/json';
 import { HoldfastError } from '@holdfast/wire';
 import { z } from 'zod';
-import { RawJson } from '../strict-json.ts';
 
 /** Largest statement with its parameters, in bytes. */
 export const STATEMENT_BODY_BYTES_MAX = 1024 * 1024;

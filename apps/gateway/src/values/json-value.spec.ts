@@ -1,7 +1,7 @@
 import { utf8 } from '@holdfast/io';
+import { RawJson } from '@holdfast/json';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { RawJson } from '../strict-json.ts';
 import { toStored, valueMembers } from './json-value.ts';
 
 const shown = (bytes: Uint8Array, type: string): unknown =>

@@ -1,8 +1,7 @@
-import { findJsonProblem } from '@holdfast/index';
 import { decodeUtf8, encodeUtf8, utf8 } from '@holdfast/io';
+import { findJsonProblem, RawJson } from '@holdfast/json';
 import { CONTENT_TYPE_BYTES_MAX, HoldfastError, VALUE_BYTES_MAX } from '@holdfast/wire';
 import { z } from 'zod';
-import { RawJson } from '../strict-json.ts';
 
 /** A value in a JSON document: exactly one of three forms, and its type. */
 export const jsonValueSchema = {

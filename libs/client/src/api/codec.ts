@@ -1,7 +1,7 @@
 import { copyBytes, decodeUtf8, encodeUtf8, utf8 } from '@holdfast/io';
+import { hasBigintJson, parseExactJson, stringifyExactJson } from '@holdfast/json';
 import { HoldfastError } from '@holdfast/wire';
 import { boolean, byteArray, check, options, string } from './arguments/rules.ts';
-import { hasBigintJson, parseExactJson, stringifyExactJson } from './exact-json.ts';
 
 /** Converts the values of a keyspace to bytes and back. */
 export interface Codec<T> {

@@ -1,5 +1,5 @@
-import { findJsonProblem } from '@holdfast/index';
 import { compareBytes, EMPTY_BYTES, keyText } from '@holdfast/io';
+import { findJsonProblem } from '@holdfast/json';
 import { isJsonType } from '@holdfast/query';
 import {
   type Operation,

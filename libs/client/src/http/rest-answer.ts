@@ -1,4 +1,5 @@
-import { decodeUtf8, EMPTY_BYTES, type Revision, fromBase64 } from '@holdfast/io';
+import { EMPTY_BYTES, type Revision, fromBase64 } from '@holdfast/io';
+import { JsonReader } from '@holdfast/json';
 import type { Operation, OpResult, ReplicaRole } from '@holdfast/transport';
 import {
   Consistency,
@@ -13,7 +14,6 @@ import {
 } from '@holdfast/wire';
 import type { HttpAnswer } from './http-exchange.ts';
 import { changesData } from './rest-call.ts';
-import { JsonReader } from './json-reader.ts';
 import { readOperationRecord } from './rest-lookup.ts';
 import { errorOfAnswer, parseJson, strangerError } from './rest-problem.ts';
 import { type RangeAnswer, readRangeAnswer } from './rest-range.ts';
@@ -123,7 +123,7 @@ export function readRestAnswer(operation: Operation, answer: HttpAnswer): OpResu
 function readConcurrent(operation: Operation, answer: HttpAnswer): OpResult | HoldfastError {
   const rows = new ScanRowsBuilder();
   try {
-    const reader = new JsonReader(decodeUtf8(answer.body) ?? '');
+    const reader = new JsonReader(answer.body);
     reader.object((name) => {
       if (name !== 'values') return;
       reader.array(() => {

@@ -1,7 +1,7 @@
-import { decodeUtf8, EMPTY_BYTES, base64Url, fromBase64 } from '@holdfast/io';
+import { EMPTY_BYTES, base64Url, fromBase64 } from '@holdfast/io';
+import { JsonReader } from '@holdfast/json';
 import type { Operation } from '@holdfast/transport';
 import { COUNT_ROWS_MAX, HoldfastError, OpKind, ScanRowsBuilder } from '@holdfast/wire';
-import { JsonReader } from './json-reader.ts';
 import { readShownRow } from './rest-value.ts';
 
 /** Most rows in one page of a gateway. */
@@ -48,9 +48,7 @@ export interface RangeAnswer extends Continuation {
 
 /** @returns undefined when the body is not that of a gateway. @throws SyntaxError for invalid JSON */
 export function readRangeAnswer(operation: Operation, body: Uint8Array): RangeAnswer | undefined {
-  const text = decodeUtf8(body);
-  if (text === undefined) return undefined;
-  const reader = new JsonReader(text);
+  const reader = new JsonReader(body);
   const rows = new ScanRowsBuilder();
   let hasRows = false;
   let count: unknown;

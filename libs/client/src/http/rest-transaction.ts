@@ -1,4 +1,5 @@
-import { decodeUtf8, EMPTY_BYTES, toDataView, base64, base64Url } from '@holdfast/io';
+import { EMPTY_BYTES, toDataView, base64, base64Url, utf8 } from '@holdfast/io';
+import { JsonReader } from '@holdfast/json';
 import type { Operation, RequestedCheck, RequestedStep, TransactionRequest } from '@holdfast/transport';
 import {
   Condition,
@@ -8,7 +9,6 @@ import {
   allSteps,
   type TransactionAnswer,
 } from '@holdfast/wire';
-import { JsonReader } from './json-reader.ts';
 import { jsonIn, type JsonObject } from './rest-problem.ts';
 import { readShownValue } from './rest-value.ts';
 
@@ -76,7 +76,7 @@ export interface TransactionResult {
 export function readTransaction({ transaction }: Operation, body: Uint8Array): TransactionResult | undefined {
   if (transaction === undefined) return undefined;
   try {
-    const reader = new JsonReader(decodeUtf8(body) ?? '');
+    const reader = new JsonReader(body);
     let succeeded: unknown;
     let failedCheck: unknown;
     const sources: string[] = [];
@@ -103,7 +103,7 @@ function readStep({ kind }: RequestedStep, source: string): StepResult {
   const result = jsonIn(source) ?? {};
   if (kind === OpKind.get) {
     if (result['found'] === false) return NOTHING;
-    const { value, contentType, revision, expiresAtMs } = readShownValue(new JsonReader(source));
+    const { value, contentType, revision, expiresAtMs } = readShownValue(new JsonReader(utf8(source)));
     if (revision === 0) throw new SyntaxError('a value without revision');
     return { found: true, revision, value, contentType, expiresAtMs };
   }

@@ -1,5 +1,5 @@
 import { EMPTY_BYTES, utf8, fromBase64 } from '@holdfast/io';
-import type { JsonReader } from './json-reader.ts';
+import type { JsonReader } from '@holdfast/json';
 
 /**
  * A key and its value in a response of a gateway: a row of a listing, an event of a watch, a result of a transaction.

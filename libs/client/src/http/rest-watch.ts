@@ -6,7 +6,9 @@ import {
   type Revision,
   equalJitterMs,
   base64Url,
+  utf8,
 } from '@holdfast/io';
+import { JsonReader } from '@holdfast/json';
 import {
   type Change,
   recordBytes,
@@ -27,7 +29,6 @@ import type {
   HttpStream,
   HttpStreamReader,
 } from './http-exchange.ts';
-import { JsonReader } from './json-reader.ts';
 import { errorOfAnswer, errorOfProblem, jsonIn } from './rest-problem.ts';
 import { EXACT_VALUES, keyspacePath } from './rest-request.ts';
 import { readShownRow } from './rest-value.ts';
@@ -288,7 +289,7 @@ function watchTarget({ keyspace, start, end }: WatchQuery, after: number): strin
 /** @returns undefined when the data are not from a gateway */
 function parseChange(kind: ChangeKind, data: string, resume: number): Change | undefined {
   try {
-    const reader = new JsonReader(data);
+    const reader = new JsonReader(utf8(data));
     const { key, revision, contentType, value } = readShownRow(reader);
     reader.end();
     if (!(resume <= revision)) return undefined;

@@ -1,8 +1,17 @@
 import { deserialize, serialize } from 'node:v8';
 import { utf8 } from '@holdfast/io';
-import { expect, it } from 'vitest';
+import fc from 'fast-check';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { type KvValue, ValueEncoding } from '../messages.ts';
-import { toKvValue, toStoredForm } from './stored-form.ts';
+import { kvValueSteps, type StoredForm, toStoredForm } from './stored-form.ts';
+
+function toKvValue(stored: StoredForm): KvValue {
+  const steps = kvValueSteps(stored);
+  for (;;) {
+    const { done, value } = steps.next();
+    if (done === true) return value;
+  }
+}
 
 const v8 = (value: unknown): KvValue => ({ encoding: ValueEncoding.v8, data: serialize(value) });
 const u64 = (digits: string): KvValue => ({ encoding: ValueEncoding.u64, data: Buffer.from(digits, 'hex') });
@@ -65,4 +74,48 @@ it('returns text in another character set than UTF-8 as bytes', () => {
   const read = (type: string) => toKvValue({ contentType: utf8(type), value }).encoding;
   expect(read('text/plain; charset=utf-16le')).toBe(ValueEncoding.bytes);
   expect(read('text/plain; charset="UTF-8"')).toBe(ValueEncoding.v8);
+});
+
+const storedJson = (text: string) => ({ contentType: utf8('application/json'), value: utf8(text) });
+
+it('rejects an integer of more than 1,000 digits without converting it', () => {
+  const longest = `-${'9'.repeat(1000)}`;
+  expect(deserialize(toKvValue(storedJson(longest)).data)).toBe(BigInt(longest));
+  const convert = vi.spyOn(globalThis, 'BigInt');
+  onTestFinished(() => convert.mockRestore());
+  for (const digits of [1001, 1_000_000]) {
+    expect(() => toKvValue(storedJson(`{"n":${'9'.repeat(digits)}}`))).toThrow('more than 1000 digits');
+  }
+  expect(convert).not.toHaveBeenCalled();
+});
+
+it('converts many members whose names are indexes in steps, without creating their objects', () => {
+  const text = `[${'{"1023":0},'.repeat(31_999)}{"1023":0}]`;
+  const parse = vi.spyOn(JSON, 'parse');
+  onTestFinished(() => parse.mockRestore());
+  expect([...kvValueSteps(storedJson(text))].length).toBeGreaterThan(text.length / 10_000);
+  expect(parse.mock.calls.length).toBe(0);
+  expect(deserialize(toKvValue(storedJson('[{"1023":0}]')).data)).toEqual([{ 1023: 0 }]);
+});
+
+it.each([
+  ['small', ''],
+  ['large', ' '.repeat(17_000)],
+])('returns what JSON.parse returns for a %s document', (_, padding) => {
+  const check = (text: string): void =>
+    expect(deserialize(toKvValue(storedJson(text + padding)).data)).toEqual(JSON.parse(text));
+  check('{"a":[1,{"b":2,"b":3}],"7":1,"c":0,"\\u0061":"x","7":[],"__proto__":{"d":"é"}}');
+  check('[-0,-2147483648,2147483647,2147483648,1e300,"\\ud800","€😀"]');
+  check(JSON.stringify(Array.from({ length: 20_000 }, (_, i) => i / 2)));
+  check(JSON.stringify(Array.from({ length: 300 }, (_, i) => 'x'.repeat(i) + (i % 3 === 0 ? 'é' : ''))));
+  const values = fc.jsonValue({ stringUnit: 'binary' });
+  fc.assert(
+    fc.property(values, fc.nat(2), (value, indent) => {
+      const text = ` ${JSON.stringify(value, undefined, indent)} `;
+      // Long integers become a `bigint`.
+      fc.pre(!/(?<![.\d])\d{16}/.test(text));
+      check(text);
+    }),
+    { numRuns: 300 },
+  );
 });

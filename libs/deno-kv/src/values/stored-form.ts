@@ -1,9 +1,10 @@
 import { serialize } from 'node:v8';
-import { HoldfastError, json } from '@holdfast/client';
 import { copyBytes, decodeUtf8, equalBytes, utf8, toDataView } from '@holdfast/io';
+import { findJsonProblem, mayHaveLongNumber } from '@holdfast/json';
 import { BIGINT_TYPE, readNumber, U64_TYPE, V8_TYPE, writeNumber } from '@holdfast/wire';
 import { type KvValue, ValueEncoding } from '../messages.ts';
-import { bigintOfV8, checkJsonParts, jsonOfV8, READS_BIGINT } from './v8-json.ts';
+import { bigintOfV8, jsonOfV8, NODE_VERSION } from './v8-json.ts';
+import { V8Writer } from './v8-writer.ts';
 
 /** A value as Holdfast stores it. */
 export interface StoredForm {
@@ -18,8 +19,8 @@ export interface StoredForm {
 const JSON_TYPE = utf8('application/json');
 const BYTES_TYPE = utf8('application/octet-stream');
 
-/** Integers that a number cannot hold become `bigint` instead of another number. */
-const exactJson = json({ bigint: READS_BIGINT });
+/** V8 itself converts documents up to this size, in bytes. That cannot pause, but is twice as fast as {@link V8Writer}. */
+const SMALL_JSON_BYTES = 16 * 1024;
 
 /** The form in which a value of Deno KV is stored. */
 export function toStoredForm({ encoding, data }: KvValue): StoredForm {
@@ -36,13 +37,13 @@ export function toStoredForm({ encoding, data }: KvValue): StoredForm {
 
 /**
  * A stored value for Deno KV, whichever client has written it: JSON and text as what they represent, everything else as
- * bytes.
+ * bytes. A large document is converted in steps.
  *
- * @throws HoldfastError `HF_BAD_REQUEST` for JSON with a number that JavaScript would change; `HF_VALUE_TOO_LARGE` for JSON
+ * @throws HoldfastError `HF_BAD_REQUEST` for JSON with a number that JavaScript would change or that is too long; `HF_VALUE_TOO_LARGE` for JSON
  * with more members and elements than a client of Deno KV may write
  */
-export function toKvValue({ contentType, value }: StoredForm): KvValue {
-  if (equalBytes(contentType, JSON_TYPE)) return kvJson(value);
+export function* kvValueSteps({ contentType, value }: StoredForm): Generator<undefined, KvValue, undefined> {
+  if (equalBytes(contentType, JSON_TYPE)) return yield* kvJson(value);
   if (equalBytes(contentType, V8_TYPE)) return { encoding: ValueEncoding.v8, data: value };
   if (equalBytes(contentType, U64_TYPE) || equalBytes(contentType, BIGINT_TYPE)) {
     const number = readNumber(contentType, value);
@@ -50,7 +51,7 @@ export function toKvValue({ contentType, value }: StoredForm): KvValue {
     return number === undefined ? kvBytes(value) : kvObject(number.value);
   }
   const type = decodeUtf8(contentType) ?? '';
-  if (/^application\/(?:[\w.-]+\+)?json\b/i.test(type)) return kvJson(value);
+  if (/^application\/(?:[\w.-]+\+)?json\b/i.test(type)) return yield* kvJson(value);
   if (/^text\//i.test(type) && !/;\s*charset=(?!"?(?:utf-?8|us-ascii)\b)/i.test(type)) {
     const words = decodeUtf8(value);
     if (words !== undefined) return kvObject(words);
@@ -58,8 +59,7 @@ export function toKvValue({ contentType, value }: StoredForm): KvValue {
   return kvBytes(value);
 }
 
-/** Of the format in which Node.js reads and writes values, and of the next one, which Deno writes. */
-const NODE_VERSION = 15;
+/** The version of V8's format that Deno writes. */
 const DENO_VERSION = 16;
 
 /**
@@ -74,16 +74,17 @@ export function forNode(value: KvValue): KvValue {
   return { encoding, data: older };
 }
 
-function kvJson(value: Uint8Array): KvValue {
-  checkJsonParts(value);
+function* kvJson(value: Uint8Array): Generator<undefined, KvValue, undefined> {
+  const text = value.length <= SMALL_JSON_BYTES ? decodeUtf8(value) : undefined;
   try {
-    return kvObject(exactJson.decode(value));
-  } catch (error) {
-    // As bytes, a document that is written back would lose its fields.
-    if (error instanceof HoldfastError && error.cause instanceof RangeError) throw error;
-    // Another client has stored something else under this type.
+    if (text !== undefined && !mayHaveLongNumber(text)) return kvObject(JSON.parse(text));
+  } catch {
     return kvBytes(value);
   }
+  // Another client has stored something else under this type.
+  if (findJsonProblem(value) !== undefined) return kvBytes(value);
+  // An error is not answered with bytes, because a document that is written back as bytes would lose its fields.
+  return { encoding: ValueEncoding.v8, data: yield* new V8Writer(value).document() };
 }
 
 function kvObject(value: unknown): KvValue {

@@ -1,5 +1,5 @@
-import { HoldfastError, JSON_DEPTH_MAX } from '@holdfast/client';
-import { Char, skipString } from '@holdfast/index';
+import { HoldfastError } from '@holdfast/client';
+import { JSON_DEPTH_MAX } from '@holdfast/json';
 
 /**
  * Versions of V8's format for structured clones whose simple values are written alike: Node 20 to 26 write 15, Deno 2.9
@@ -7,18 +7,16 @@ import { Char, skipString } from '@holdfast/index';
  */
 const VERSION_MIN = 13;
 const VERSION_MAX = 16;
-const VERSION_TAG = 0xff;
-const SPACE = 0x20;
+/** The version in which Node.js reads and writes values. */
+export const NODE_VERSION = 15;
+export const VERSION_TAG = 0xff;
 /** Longer integers stay as they are: their decimal digits take a time that grows with the square of the length. Bytes. */
 const BIGINT_BYTES_MAX = 128;
-/** Most members and elements of a value from or for Deno KV, whose conversion cannot pause. Deno itself sends at most 64 KiB. */
-const V8_PARTS_MAX = 65_536;
-
-/** Node.js 20, on which `@holdfast/testing` runs a gateway, cannot read the integers of JSON as `bigint`. */
-export const READS_BIGINT = 'rawJSON' in JSON;
+/** Most members and elements of a value from or for Deno KV. The conversion of a written one cannot pause. Deno itself sends at most 64 KiB. */
+export const V8_PARTS_MAX = 65_536;
 
 /** Tags of `value-serializer.cc` in V8. */
-const Tag = {
+export const Tag = {
   padding: 0x00,
   null: code('0'),
   true: code('T'),
@@ -56,28 +54,7 @@ export function bigintOfV8(bytes: Uint8Array): bigint | undefined {
   return reader?.isAtEnd === true ? integer : undefined;
 }
 
-/**
- * Checks a JSON text before it is parsed for Deno KV. Objects for a megabyte of `[{},{},…]` take 200 ms and 60 MB.
- *
- * @throws HoldfastError `HF_VALUE_TOO_LARGE` beyond {@link V8_PARTS_MAX}
- */
-export function checkJsonParts(json: Uint8Array): void {
-  if (json.length <= V8_PARTS_MAX) return;
-  let parts = 0;
-  let isFirst = false;
-  for (let at = 0; at < json.length; at++) {
-    const byte = json[at];
-    if (byte <= SPACE) continue;
-    if (byte === Char.comma || (isFirst && byte !== Char.closeArray && byte !== Char.closeObject)) parts++;
-    isFirst = byte === Char.openArray || byte === Char.openObject;
-    if (byte === Char.quote) at = skipString(json, at, json.length) - 1;
-    // Not JSON, which the parser finds out.
-    if (at < 0) return;
-    if (parts > V8_PARTS_MAX) throw tooManyParts();
-  }
-}
-
-function tooManyParts(): HoldfastError {
+export function tooManyParts(): HoldfastError {
   const detail = `a value of Deno KV has at most ${V8_PARTS_MAX} members and elements`;
   return new HoldfastError('HF_VALUE_TOO_LARGE', { detail });
 }
@@ -120,7 +97,7 @@ class V8Reader {
       }
       case Tag.bigint: {
         // Only an integer that no number can hold is read from JSON as a `bigint` again.
-        const integer = depth > 0 && READS_BIGINT ? this.#integer() : undefined;
+        const integer = depth > 0 ? this.#integer() : undefined;
         return integer === undefined || Number.isSafeInteger(Number(integer)) ? undefined : String(integer);
       }
       case Tag.latin1:

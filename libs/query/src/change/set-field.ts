@@ -1,5 +1,6 @@
 import { decodeUtf8 } from '@holdfast/io';
-import { Char, FieldReader, formatPath, type JsonPath, skipSpace } from '@holdfast/index';
+import { FieldReader, formatPath, type JsonPath } from '@holdfast/index';
+import { Char, skipSpace } from '@holdfast/json';
 
 /** A field that cannot be set. The message names the obstacle. */
 export class FieldError extends Error {

@@ -1,5 +1,6 @@
 import { utf8 } from '@holdfast/io';
-import { Char, OrderedWriter, Tag } from '@holdfast/index';
+import { OrderedWriter, Tag } from '@holdfast/index';
+import { Char } from '@holdfast/json';
 import type { ComparisonOperator } from '../language/ast.ts';
 import { stepsOfJson } from '../value/steps.ts';
 import { toOrderedBytes, type Value } from '../value/value.ts';

@@ -1,5 +1,6 @@
 import { equalBytes, utf8 } from '@holdfast/io';
-import { Char, isDigit, type OrderedWriter, skipComma, skipSpace, skipValue, Tag } from '@holdfast/index';
+import { type OrderedWriter, Tag } from '@holdfast/index';
+import { Char, isDigit, skipComma, skipSpace, skipValue } from '@holdfast/json';
 import { stepsOfJson } from '../value/steps.ts';
 import { toJsonText, toOrderedBytes, type Value } from '../value/value.ts';
 import type { WorkBudget } from '../value/work-budget.ts';

@@ -1,5 +1,5 @@
+import { findJsonProblem } from '@holdfast/json';
 import { QUERY_CHARS_MAX } from '../language/token-stream.ts';
-import { findJsonProblem } from '@holdfast/index';
 import { decodeUtf8, encodeUtf8, type KeyInterval, keyText, utf8 } from '@holdfast/io';
 import type { ResumePoint } from '../execute/page.ts';
 import { valueOfJson } from '../value/value.ts';

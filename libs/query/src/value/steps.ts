@@ -1,4 +1,4 @@
-import { Char } from '@holdfast/index';
+import { Char } from '@holdfast/json';
 import { Decimal, DIGITS_APART_MAX, countDigits, type Numeric } from './decimal.ts';
 import { JsonText, type Value } from './value.ts';
 

@@ -1,5 +1,6 @@
 import { decodeUtf8, encodeUtf8, utf8 } from '@holdfast/io';
-import { Char, nextItem, OrderedWriter, skipSpace, unescapeString } from '@holdfast/index';
+import { OrderedWriter } from '@holdfast/index';
+import { Char, nextItem, skipSpace, unescapeString } from '@holdfast/json';
 import { Decimal, DIGITS_MAX, numericText, parseNumeric } from './decimal.ts';
 
 /** The JSON text of an array, an object, or a number with more than {@link DIGITS_MAX} characters. */

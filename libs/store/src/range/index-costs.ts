@@ -1,5 +1,6 @@
 import { EMPTY_BYTES } from '@holdfast/io';
-import { Char, EntryMaker, ORDERED_BYTES_MAX } from '@holdfast/index';
+import { EntryMaker, ORDERED_BYTES_MAX } from '@holdfast/index';
+import { Char } from '@holdfast/json';
 import type { Tree } from '@holdfast/lsm';
 import type { Pacing } from '@holdfast/query';
 import { OpKind, type Transaction, type TransactionStep } from '@holdfast/wire';

@@ -1,9 +1,9 @@
+import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
 import { type OpName, SCAN_ROWS, VALUE_BYTES } from '../workloads.ts';
 import { hostAndPort } from './address.ts';
 import type { Done, Driver } from './driver.ts';
 import { GrpcConnection, requestHeaders } from './grpc-connection.ts';
 import { type Keys, VALUE } from './keys.ts';
-import { bytesField, numberField, readBytesFields } from './protobuf.ts';
 
 /** Field numbers of etcd's rpc.proto and kv.proto. */
 const PutRequest = { key: 1, value: 2 } as const;
@@ -12,6 +12,11 @@ const RangeResponse = { kvs: 2 } as const;
 const KeyValue = { value: 5 } as const;
 /** As the end of a range: every key behind the first. */
 const TO_THE_END = Uint8Array.of(0);
+
+const bytesField = (field: number, content: Uint8Array): Uint8Array =>
+  new BinaryWriter().tag(field, WireType.LengthDelimited).bytes(content).finish();
+const numberField = (field: number, value: number): Uint8Array =>
+  new BinaryWriter().tag(field, WireType.Varint).uint32(value).finish();
 
 /** etcd over gRPC. Logical clients share a number of connections per server, evenly. */
 export class EtcdDriver implements Driver {
@@ -102,11 +107,19 @@ export class EtcdDriver implements Driver {
 function checkRows(answer: Uint8Array | undefined): string | undefined {
   if (answer === undefined) return 'the call failed';
   let right = 0;
-  readBytesFields(answer, 0, answer.length, (number, from, to) => {
-    if (number !== RangeResponse.kvs) return;
-    readBytesFields(answer, from, to, (inner, start, end) => {
-      if (inner === KeyValue.value && end - start === VALUE_BYTES) right++;
-    });
-  });
+  for (const row of readBytesFields(answer, RangeResponse.kvs)) {
+    for (const { length } of readBytesFields(row, KeyValue.value)) if (length === VALUE_BYTES) right++;
+  }
   return right > 0 ? undefined : 'not the value that was written';
+}
+
+/** The contents of all fields of a message that have this number. */
+function readBytesFields(message: Uint8Array, field: number): Uint8Array[] {
+  const contents: Uint8Array[] = [];
+  for (const reader = new BinaryReader(message); reader.pos < reader.len;) {
+    const [number, type] = reader.tag();
+    if (number === field) contents.push(reader.bytes());
+    else reader.skip(type);
+  }
+  return contents;
 }

@@ -7,7 +7,7 @@ import { count } from '../parts/format.ts';
 import { ask } from '../parts/question.tsx';
 import { Shell } from '../parts/shell.tsx';
 import { cliLine, curlLine, type ShellLines } from '../parts/shell-lines.ts';
-import { cellText, parseExact } from './exact-json.ts';
+import { cellText, parseExact } from './cell-text.ts';
 import { PlanTree } from './plan-tree.tsx';
 import { changesRows, explained } from './plan-step.ts';
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { cellText, parseExact } from './exact-json.ts';
+import { cellText, parseExact } from './cell-text.ts';
 import { changesRows, explained, longestMs } from './plan-step.ts';
 
 it('recognizes statements that change rows', () => {

@@ -1,4 +1,5 @@
 import { asError, type Revision } from '@holdfast/io';
+import { parseExactJson, stringifyExactJson } from '@holdfast/json';
 import {
   beginsWithExplain,
   beginsWithWrite,
@@ -11,7 +12,6 @@ import {
 import { describe } from '@holdfast/transport';
 import { HoldfastError, Consistency } from '@holdfast/wire';
 import type { QueryOptions } from '../options.ts';
-import { parseExactJson, stringifyExactJson } from '../exact-json.ts';
 import { idempotencyKeyBytes } from '../idempotency-key.ts';
 import { QUERY } from '../arguments/client-signatures.ts';
 import { badRequest } from '../arguments/rules.ts';

@@ -4,7 +4,7 @@
 interface SourceTextAccess {
   parse(
     text: string,
-    revive: (name: string, value: unknown, context: { readonly source?: string }) => unknown,
+    revive: (name: string, value: unknown, context?: { readonly source?: string }) => unknown,
   ): unknown;
   stringify(value: unknown, replace: (name: string, value: unknown) => unknown): string | undefined;
   rawJSON?(text: string): unknown;
@@ -29,18 +29,41 @@ const DIGITS_MAX = 100;
  * @throws SyntaxError for invalid JSON. RangeError for a number that is not representable.
  */
 export function parseExactJson(text: string, bigint = false): unknown {
+  if (bigint && LONG_NUMBER.test(text)) return parseJsonNumbers(text, parseExactNumber);
   const value: unknown = JSON.parse(text);
-  if (!bigint) {
-    if (losesDigits(text)) throw new RangeError(CHANGED);
-    return value;
-  }
-  if (!LONG_NUMBER.test(text)) return value;
-  return json.parse(text, (_name, part, { source }) => {
-    if (typeof part !== 'number' || source === undefined) return part;
-    if (INTEGER.test(source) && !Number.isSafeInteger(part)) return BigInt(source);
-    if (isExact(source)) return part;
-    throw new RangeError(CHANGED);
-  });
+  if (!bigint && losesDigits(text)) throw new RangeError(CHANGED);
+  return value;
+}
+
+/**
+ * The value of a JSON number: a `bigint` for an integer outside of the safe range. The time for that grows faster than
+ * the number of digits, so a server has to limit them first.
+ *
+ * @throws RangeError for any other number that a double would change.
+ */
+export function parseExactNumber(source: string): number | bigint {
+  const value = Number(source);
+  if (!LONG_NUMBER.test(source)) return value;
+  if (INTEGER.test(source) && !Number.isSafeInteger(value)) return BigInt(source);
+  if (String(value) === source || isExact(source)) return value;
+  throw new RangeError(CHANGED);
+}
+
+/** Like `JSON.parse`, but `JSON.stringify` writes every number of the result as it was written here. Needs Node 22. */
+export function parseVerbatimJson(text: string): unknown {
+  return parseJsonNumbers(text, (source, value) => (String(value) === source ? value : rawJson(source)));
+}
+
+/** Like `JSON.parse`, but `convert` creates the numbers from their source text, if the runtime provides that. */
+export function parseJsonNumbers(text: string, convert: (source: string, value: number) => unknown): unknown {
+  return json.parse(text, (_name, part, context) =>
+    typeof part === 'number' && context?.source !== undefined ? convert(context.source, part) : part,
+  );
+}
+
+/** A quick test: `JSON.parse` cannot change a number of a document for which it is false. */
+export function mayHaveLongNumber(text: string): boolean {
+  return LONG_NUMBER.test(text);
 }
 
 /** Whether `JSON.parse` would change a number of this valid document. */

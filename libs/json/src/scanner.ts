@@ -79,7 +79,7 @@ const ONES = 0x01010101;
 const SPACES = ONES * SPACE;
 const QUOTES = ONES * Char.quote;
 const BACKSLASHES = ONES * Char.backslash;
-const HIGH_BITS = ONES * 0x80;
+export const HIGH_BITS = ONES * 0x80;
 
 /**
  * The same as {@link skipPlain}, four bytes at a time ("Hacker's Delight", 6-1): twice as fast in long strings.
@@ -100,6 +100,16 @@ export function skipPlainWords(words: Int32Array, bytes: Uint8Array, at: number,
     if ((stops & HIGH_BITS) !== 0) break;
   }
   return skipPlain(bytes, Math.max(aligned, word << 2), end);
+}
+
+const NO_WORDS = new Int32Array(0);
+/** For shorter memory, creating the view costs more than it saves. */
+const WORDS_BYTES_MIN = 2048;
+
+/** The view for {@link skipPlainWords}. It is empty if the bytes are short or not aligned. */
+export function toWords({ buffer, byteOffset, length }: Uint8Array): Int32Array {
+  if (length < WORDS_BYTES_MIN || byteOffset % 4 !== 0) return NO_WORDS;
+  return new Int32Array(buffer, byteOffset, length >> 2);
 }
 
 /** @param at position of the opening quote */

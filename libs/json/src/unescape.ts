@@ -1,5 +1,5 @@
 import { briefBytes } from '@holdfast/io';
-import { Char, hexDigit, skipPlain } from './json-scanner.ts';
+import { Char, hexDigit, skipPlain } from './scanner.ts';
 
 const PLAIN_ESCAPES = new Uint8Array(256);
 for (const [char, code] of Object.entries({ b: 8, f: 12, n: 10, r: 13, t: 9, '"': 34, '\\': 92, '/': 47 })) {

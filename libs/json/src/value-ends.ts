@@ -1,4 +1,4 @@
-import { Char, skipColon, skipComma, skipSpace, skipString, skipValue } from './json-scanner.ts';
+import { Char, skipColon, skipComma, skipSpace, skipString, skipValue } from './scanner.ts';
 
 /** Shorter values are scanned again, which costs less than remembering their ends. */
 const REMEMBERED_BYTES_MIN = 64;

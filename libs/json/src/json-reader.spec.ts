@@ -1,3 +1,4 @@
+import { utf8 } from '@holdfast/io';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { JsonReader } from './json-reader.ts';
@@ -23,7 +24,7 @@ describe('JsonReader', () => {
       fc.property(fc.jsonValue(), fc.constantFrom(0, 1, '\t'), (value, indent) => {
         const text = JSON.stringify(value, undefined, indent);
         const expected: unknown = JSON.parse(text);
-        const reader = new JsonReader(` ${text}\n`);
+        const reader = new JsonReader(utf8(` ${text}\n`));
         expect(read(reader, expected)).toEqual(expected);
         reader.end();
       }),
@@ -38,17 +39,18 @@ describe('JsonReader', () => {
       'true',
       '""',
       '"a\\"]b"',
+      '"é€😀"',
       '[ 1,{"a":"]"} ]',
       '{"}":"\\\\"}',
     ];
     const sources: string[] = [];
-    const reader = new JsonReader(`[${values.join(' , ')}]`);
+    const reader = new JsonReader(utf8(`[${values.join(' , ')}]`));
     reader.array(() => sources.push(reader.source()));
     expect(sources).toEqual(values);
   });
 
   it('skips what the caller leaves', () => {
-    const reader = new JsonReader('{"new":{"a":[1,"}"]},"known":7,"newer":null}');
+    const reader = new JsonReader(utf8('{"new":{"a":[1,"}"]},"known":7,"newer":null}'));
     let known: unknown;
     reader.object((name) => {
       if (name === 'known') known = reader.value();
@@ -60,7 +62,7 @@ describe('JsonReader', () => {
   it.each(['', '[', '{"a"}', '{"a":}', '{"a":1', '{"a":1,}', '{a:1}', '[]', '{"a":1}x', '{"a" 1}'])(
     'refuses what is no object: %s',
     (text) => {
-      const reader = new JsonReader(text);
+      const reader = new JsonReader(utf8(text));
       expect(() => {
         reader.object(() => reader.value());
         reader.end();

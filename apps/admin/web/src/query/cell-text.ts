@@ -1,9 +1,4 @@
-type Reviver = (
-  this: unknown,
-  name: string,
-  value: unknown,
-  context?: { readonly source?: string },
-) => unknown;
+import { parseJsonNumbers } from '@holdfast/json';
 
 /** The digits of a number that JavaScript would round. */
 class ExactNumber {
@@ -16,11 +11,9 @@ class ExactNumber {
 
 /** Parses JSON and keeps numbers that would lose digits, if the browser supports it (ES2026, `JSON.parse` with source). */
 export function parseExact(json: string): unknown {
-  const keep: Reviver = (_name, value, context) =>
-    typeof value === 'number' && context?.source !== undefined && isChanged(value, context.source)
-      ? new ExactNumber(context.source)
-      : value;
-  return JSON.parse(json, keep);
+  return parseJsonNumbers(json, (source, value) =>
+    isChanged(value, source) ? new ExactNumber(source) : value,
+  );
 }
 
 function isChanged(value: number, source: string): boolean {

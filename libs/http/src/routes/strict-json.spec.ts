@@ -1,8 +1,8 @@
-import { JSON_DEPTH_MAX } from '@holdfast/index';
+import { JSON_DEPTH_MAX, RawJson } from '@holdfast/json';
 import { HoldfastError } from '@holdfast/wire';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { parseStrictJson, RawJson, strictJsonSteps } from './strict-json.ts';
+import { parseStrictJson, strictJsonSteps } from './strict-json.ts';
 
 const parse = (text: string, raw?: readonly string[]) => parseStrictJson(Buffer.from(text), new Set(raw));
 
@@ -110,6 +110,19 @@ describe('parseStrictJson', () => {
     const text = `{"value":[${'0,'.repeat(40_000)}0]}`;
     expect(() => parse(text)).toThrow('more than 32768 JSON values');
     expect(parse(text, ['value'])).toEqual({ value: new RawJson(text.slice(9, -1)) });
+  });
+
+  it('does not allocate an array for a member whose name is an index', () => {
+    const text = `[${'{"1023":0},'.repeat(9999)}{"4294967294":1,"7":2}]`;
+    const before = process.memoryUsage().heapUsed;
+    const value = parse(text);
+    // The arrays would take 80 MB or more.
+    expect(process.memoryUsage().heapUsed - before).toBeLessThan(30e6);
+    expect(JSON.stringify(value)).toBe(text.replace('"4294967294":1,"7":2', '"7":2,"4294967294":1'));
+  });
+
+  it('counts the position of an error in characters', () => {
+    expect(refusal('{"é€":1,"é€":2}')).toContain('at character 8');
   });
 
   it('takes __proto__ for a name, and changes no prototype', () => {

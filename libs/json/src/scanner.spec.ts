@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { findJsonProblem, JSON_DEPTH_MAX } from './json-scanner.ts';
+import { findJsonProblem, JSON_DEPTH_MAX } from './scanner.ts';
 
 const accepts = (text: string): boolean => findJsonProblem(Buffer.from(text)) === undefined;
 const isJson = (text: string): boolean => {

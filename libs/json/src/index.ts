@@ -1,0 +1,29 @@
+export {
+  hasBigintJson,
+  mayHaveLongNumber,
+  parseExactJson,
+  parseExactNumber,
+  parseJsonNumbers,
+  parseVerbatimJson,
+  stringifyExactJson,
+} from './exact-json.ts';
+export { JsonReader } from './json-reader.ts';
+export {
+  Char,
+  findJsonProblem,
+  isDigit,
+  JSON_DEPTH_MAX,
+  nextItem,
+  skipColon,
+  skipComma,
+  skipPlain,
+  skipPlainWords,
+  skipSpace,
+  skipString,
+  skipValue,
+  toWords,
+} from './scanner.ts';
+export { SourceText } from './source-text.ts';
+export { RawJson, type StrictJson, StrictParser } from './strict-parser.ts';
+export { unescapeString } from './unescape.ts';
+export { ValueEnds } from './value-ends.ts';

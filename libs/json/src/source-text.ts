@@ -1,0 +1,70 @@
+import { decodeUtf8 } from '@holdfast/io';
+import { Char, HIGH_BITS, skipPlain, skipPlainWords, skipString, toWords } from './scanner.ts';
+
+/**
+ * The text at the byte positions that the scanner finds in one document. Decoding the document once and slicing the result is
+ * several times faster than decoding each token.
+ */
+export class SourceText {
+  readonly #bytes: Uint8Array;
+  readonly #words: Int32Array;
+  readonly #text: string;
+  /** The position that was converted last, in bytes and in UTF-16 code units. */
+  #byteAt = 0;
+  #charAt = 0;
+
+  /** @throws SyntaxError when the bytes are not UTF-8. */
+  constructor(bytes: Uint8Array) {
+    const text = decodeUtf8(bytes);
+    if (text === undefined) throw new SyntaxError('the document is not UTF-8');
+    this.#bytes = bytes;
+    this.#words = toWords(bytes);
+    this.#text = text;
+  }
+
+  /** Converts a byte position to a position in the text. The cost is the distance from the previous call. */
+  charIndex(at: number): number {
+    const bytes = this.#bytes;
+    if (bytes.length === this.#text.length) return at;
+    let chars = this.#charAt;
+    const words = this.#words;
+    for (let i = this.#byteAt; i < at;) {
+      const start = i;
+      // Most of a long string is usually ASCII, which is skipped four bytes at a time.
+      if (words.length > 0 && (i & 3) === 0) while (i + 4 <= at && (words[i >> 2] & HIGH_BITS) === 0) i += 4;
+      chars += i > start ? i - start : countCodeUnits(bytes[i++]);
+    }
+    for (let i = at; i < this.#byteAt; i++) chars -= countCodeUnits(bytes[i]);
+    this.#byteAt = at;
+    this.#charAt = chars;
+    return chars;
+  }
+
+  slice(start: number, end: number): string {
+    return this.#text.slice(this.charIndex(start), this.charIndex(end));
+  }
+
+  /** Like {@link skipString}, and faster for long strings. */
+  skipString(at: number): number {
+    const bytes = this.#bytes;
+    const { length } = bytes;
+    const next =
+      this.#words.length === 0
+        ? skipPlain(bytes, at + 1, length)
+        : skipPlainWords(this.#words, bytes, at + 1, length);
+    // Otherwise the scanner continues after the plain part, as if the string began there.
+    return bytes[next] === Char.quote ? next + 1 : skipString(bytes, next - 1, length);
+  }
+
+  /** The value of the valid string in `[start, end)`, which includes its quotes. */
+  string(start: number, end: number): string {
+    // A slice is a view of the document, which the garbage collector does not have to copy.
+    const content = this.slice(start + 1, end - 1);
+    return content.includes('\\') ? (JSON.parse(`"${content}"`) as string) : content;
+  }
+}
+
+/** A continuation byte adds nothing to the text, and the first of four bytes adds a surrogate pair. */
+function countCodeUnits(byte: number): number {
+  return byte < 0x80 ? 1 : byte < 0xc0 ? 0 : byte < 0xf0 ? 1 : 2;
+}

@@ -1,0 +1,253 @@
+import { Char, isDigit, JSON_DEPTH_MAX, skipSpace, skipValue } from './scanner.ts';
+import { SourceText } from './source-text.ts';
+
+/** A member that keeps its original text. The syntax is checked, and numbers are not rounded. */
+export class RawJson {
+  readonly text: string;
+
+  constructor(text: string) {
+    this.text = text;
+  }
+}
+
+export type StrictJson =
+  | null
+  | boolean
+  | number
+  | string
+  | RawJson
+  | readonly StrictJson[]
+  | { readonly [name: string]: StrictJson };
+
+type Steps<T> = Generator<undefined, T, undefined>;
+
+/** A raw member of the document itself can be a list of values, such as the parameters of a statement. */
+const LIST_LEVELS = 1;
+/** Length of a step, in bytes. */
+const STEP_BYTES = 32 * 1024;
+const ARRAY_INDEX_MAX = 2 ** 32 - 2;
+
+/**
+ * Parses JSON that all parsers understand in the same way (RFC 7493): UTF-8, no duplicate members, no lone surrogates,
+ * no integer that a double cannot hold, at most {@link JSON_DEPTH_MAX} levels. Objects have no prototype, so
+ * `__proto__` is a name like any other.
+ */
+export class StrictParser {
+  readonly #bytes: Uint8Array;
+  readonly #text: SourceText;
+  readonly #rawMembers: ReadonlySet<string>;
+  readonly #valuesMax: number;
+  #at = 0;
+  #depth = 0;
+  #values = 0;
+  #stepEndsAt = STEP_BYTES;
+
+  /**
+   * @param rawMembers names of members whose values are returned as {@link RawJson}
+   * @param valuesMax limits the members and elements outside of raw members
+   * @throws SyntaxError when the bytes are not UTF-8.
+   */
+  constructor(bytes: Uint8Array, rawMembers: ReadonlySet<string>, valuesMax: number) {
+    this.#bytes = bytes;
+    this.#text = new SourceText(bytes);
+    this.#rawMembers = rawMembers;
+    this.#valuesMax = valuesMax;
+  }
+
+  /**
+   * Parses the document in steps, each of which can end before any member or element.
+   *
+   * @throws SyntaxError with the position but without the text; RangeError beyond `valuesMax`.
+   */
+  *document(): Steps<StrictJson> {
+    this.#skip();
+    const value = this.#isAtContainer() ? yield* this.#container() : this.#scalar();
+    this.#skip();
+    if (this.#at < this.#bytes.length) this.#fail('text behind the end of the document');
+    return value;
+  }
+
+  #isAtContainer(): boolean {
+    return this.#next() === Char.openObject || this.#next() === Char.openArray;
+  }
+
+  /** Whether the current step is over. The next one begins. */
+  #endsStep(): boolean {
+    if (this.#at <= this.#stepEndsAt) return false;
+    this.#stepEndsAt = this.#at + STEP_BYTES;
+    return true;
+  }
+
+  *#container(): Steps<StrictJson> {
+    const object =
+      this.#next() === Char.openObject ? (Object.create(null) as Record<string, StrictJson>) : undefined;
+    const items: StrictJson[] = [];
+    const end = object === undefined ? Char.closeArray : Char.closeObject;
+    this.#open();
+    if (!this.#took(end)) {
+      do {
+        if (this.#endsStep()) yield;
+        if (++this.#values > this.#valuesMax) throw new RangeError('the document has too many values');
+        this.#skip();
+        const name = object === undefined ? '' : this.#name(object);
+        let value: StrictJson;
+        if (object !== undefined && this.#rawMembers.has(name)) value = yield* this.#rawValue();
+        else value = this.#isAtContainer() ? yield* this.#container() : this.#scalar();
+        if (object === undefined) items.push(value);
+        else object[name] = value;
+      } while (this.#more(end));
+    }
+    this.#depth--;
+    return object ?? items;
+  }
+
+  #scalar(): StrictJson {
+    const first = this.#next();
+    if (first === Char.quote) return this.#string();
+    const start = this.#skipScalar();
+    if (first === Char.lowerN) return null;
+    if (first === Char.lowerT || first === Char.lowerF) return first === Char.lowerT;
+    const written = this.#text.slice(start, this.#at);
+    const value = Number(written);
+    const isRounded = /^-?\d+$/.test(written)
+      ? !Number.isSafeInteger(value)
+      : Number.isSafeInteger(value) && hasFraction(written);
+    if (!Number.isFinite(value) || isRounded) this.#fail('a number that cannot be kept exactly', start);
+    return value;
+  }
+
+  /** Parses a name that is not yet in `object`, up to its value. */
+  #name(object: Record<string, StrictJson>): string {
+    const at = this.#at;
+    if (this.#next() !== Char.quote) this.#fail('the name of a member was expected');
+    const name = this.#string();
+    if (Object.hasOwn(object, name)) this.#fail('duplicate member', at);
+    if (isDigit(name.charCodeAt(0))) useHashTable(object);
+    this.#skip();
+    if (!this.#took(Char.colon)) this.#fail('":" was expected');
+    this.#skip();
+    return name;
+  }
+
+  /** Checks the syntax of a value without creating it. */
+  *#rawValue(): Steps<RawJson> {
+    const start = this.#at;
+    // A value may be as deep here as in a request of its own.
+    const depth = this.#depth;
+    this.#depth = depth === 1 ? -LIST_LEVELS : 0;
+    /** The containers around the position: the names of an object so far, or undefined for an array. */
+    const open: (Set<string> | undefined)[] = [];
+    do {
+      if (this.#endsStep()) yield;
+      if (open.length > 0) this.#beginItem(open.at(-1));
+      if (this.#isAtContainer()) {
+        const isObject = this.#next() === Char.openObject;
+        this.#open();
+        if (!this.#took(isObject ? Char.closeObject : Char.closeArray)) {
+          open.push(isObject ? new Set() : undefined);
+          continue;
+        }
+        this.#depth--;
+      } else {
+        this.#skipScalar();
+      }
+      while (open.length > 0 && !this.#more(open.at(-1) === undefined ? Char.closeArray : Char.closeObject)) {
+        open.pop();
+        this.#depth--;
+      }
+    } while (open.length > 0);
+    this.#depth = depth;
+    return new RawJson(this.#text.slice(start, this.#at));
+  }
+
+  /** Goes on to the next value of a container. @param names of the earlier members; undefined in an array */
+  #beginItem(names: Set<string> | undefined): void {
+    this.#skip();
+    if (names === undefined) return;
+    const at = this.#at;
+    if (this.#next() !== Char.quote) this.#fail('the name of a member was expected');
+    const name = this.#unquoted();
+    if (names.has(name)) this.#fail('duplicate member', at);
+    names.add(name);
+    this.#skip();
+    if (!this.#took(Char.colon)) this.#fail('":" was expected');
+    this.#skip();
+  }
+
+  /** Skips a value that is not an object or array. @returns the position where it began */
+  #skipScalar(): number {
+    const start = this.#at;
+    const isString = this.#next() === Char.quote;
+    const end = isString
+      ? this.#text.skipString(start)
+      : skipValue(this.#bytes, start, this.#bytes.length, 0);
+    if (end < 0 && isString) this.#fail('invalid character or escape in a string', ~end);
+    if (end < 0) this.#fail('a value was expected');
+    this.#at = end;
+    return start;
+  }
+
+  #string(): string {
+    const at = this.#at;
+    const value = this.#unquoted();
+    if (!value.isWellFormed()) this.#fail('a string with a lone surrogate', at);
+    return value;
+  }
+
+  #unquoted(): string {
+    const start = this.#skipScalar();
+    return this.#text.string(start, this.#at);
+  }
+
+  #next(): number {
+    return this.#bytes[this.#at];
+  }
+
+  /** Enters an object or array. */
+  #open(): void {
+    this.#depth++;
+    if (this.#depth > JSON_DEPTH_MAX) this.#fail(`nested deeper than ${JSON_DEPTH_MAX} levels`);
+    this.#at++;
+    this.#skip();
+  }
+
+  /** After a member or an element: true when another one follows, false after the end. */
+  #more(end: number): boolean {
+    this.#skip();
+    if (this.#took(Char.comma)) return true;
+    if (!this.#took(end)) this.#fail(`"," or "${String.fromCharCode(end)}" was expected`);
+    return false;
+  }
+
+  #took(byte: number): boolean {
+    if (this.#next() !== byte) return false;
+    this.#at++;
+    return true;
+  }
+
+  #skip(): void {
+    this.#at = skipSpace(this.#bytes, this.#at, this.#bytes.length);
+  }
+
+  #fail(what: string, at = this.#at): never {
+    const position = this.#text.charIndex(Math.min(at, this.#bytes.length));
+    throw new SyntaxError(`invalid JSON at character ${position}: ${what}`);
+  }
+}
+
+/**
+ * V8 keeps members whose names are small integers in an array, so that `{"1023":0}` takes 12 KB. An object that has once
+ * had the greatest index keeps them in a hash table instead.
+ */
+function useHashTable(object: Record<string, StrictJson>): void {
+  if (ARRAY_INDEX_MAX in object) return;
+  object[ARRAY_INDEX_MAX] = null;
+  Reflect.deleteProperty(object, ARRAY_INDEX_MAX);
+}
+
+/** Whether a JSON number is not an integer, however close to one it is. */
+function hasFraction(written: string): boolean {
+  const [, whole = '', fraction = '', exponent = '0'] =
+    /^-?(\d+)(?:\.(\d+))?(?:[eE](.+))?$/.exec(written) ?? [];
+  return /[1-9]/.test((whole + fraction).slice(Math.max(0, whole.length + Number(exponent))));
+}

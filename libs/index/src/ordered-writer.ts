@@ -1,3 +1,4 @@
+import { EMPTY_BYTES } from '@holdfast/io';
 import {
   Char,
   isDigit,
@@ -7,6 +8,7 @@ import {
   skipSpace,
   skipString,
   skipValue,
+  unescapeInto,
   unescapeString,
   ValueEnds,
 } from '@holdfast/json';
@@ -377,13 +379,21 @@ function readMembers(
   return { members: firstMembers(members, countMax), behind: next + 1 };
 }
 
+/**
+ * Names with escape sequences, each at the position of its member in the JSON text. All writers share it, because it is used only
+ * during one call. An array for each name would take most of the time for an object with 100,000 of them.
+ */
+let decodedNames = EMPTY_BYTES;
+
 function memberAt(json: Uint8Array, at: number): Member {
   const end = skipPlain(json, at + 1, json.length);
   if (json[end] === Char.quote)
     return { bytes: json, start: at + 1, end, value: skipColon(json, end + 1, json.length) };
   const nameEnd = skipString(json, at, json.length);
-  const bytes = unescapeString(json, at + 1, nameEnd - 1);
-  return { bytes, start: 0, end: bytes.length, value: skipColon(json, nameEnd, json.length) };
+  if (decodedNames.length < json.length)
+    decodedNames = new Uint8Array(2 ** Math.ceil(Math.log2(json.length)));
+  const decodedEnd = unescapeInto(decodedNames, at, json, at + 1, nameEnd - 1);
+  return { bytes: decodedNames, start: at, end: decodedEnd, value: skipColon(json, nameEnd, json.length) };
 }
 
 function firstMembers(members: Member[], countMax: number): Member[] {

@@ -25,5 +25,5 @@ export {
 } from './scanner.ts';
 export { SourceText } from './source-text.ts';
 export { RawJson, type StrictJson, StrictParser } from './strict-parser.ts';
-export { unescapeString } from './unescape.ts';
+export { unescapeInto, unescapeString } from './unescape.ts';
 export { ValueEnds } from './value-ends.ts';

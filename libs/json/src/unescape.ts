@@ -14,10 +14,25 @@ for (const [char, code] of Object.entries({ b: 8, f: 12, n: 10, r: 13, t: 9, '"'
  */
 export function unescapeString(written: Uint8Array, start = 0, end = written.length): Uint8Array {
   if (skipPlain(written, start, end) === end) return written.subarray(start, end);
-  // An escape sequence is never shorter than its character.
   const text = briefBytes(end - start);
+  return text.subarray(0, unescapeInto(text, 0, written, start, end));
+}
+
+/**
+ * As {@link unescapeString}, into `text` from `at` on. It needs at most `end - start` bytes, because an escape sequence is never
+ * shorter than its character.
+ *
+ * @returns the end of the string in `text`
+ */
+export function unescapeInto(
+  text: Uint8Array,
+  at: number,
+  written: Uint8Array,
+  start: number,
+  end: number,
+): number {
   let from = start;
-  let to = 0;
+  let to = at;
   while (from < end) {
     const byte = written[from];
     if (byte !== Char.backslash) {
@@ -44,7 +59,7 @@ export function unescapeString(written: Uint8Array, start = 0, end = written.len
       to = writeCodePoint(text, to, code);
     }
   }
-  return text.subarray(0, to);
+  return to;
 }
 
 function codeUnit(bytes: Uint8Array, at: number): number {

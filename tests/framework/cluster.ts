@@ -59,6 +59,11 @@ export class TestCluster implements AsyncDisposable {
     return test;
   }
 
+  /** Has the data directory of each node: `node-1` and so on. */
+  get directory(): string {
+    return this.#directory;
+  }
+
   private constructor(
     cluster: LocalCluster,
     directory: string,

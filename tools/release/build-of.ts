@@ -1,6 +1,13 @@
 import { execFileSync } from 'node:child_process';
-import { createHash } from 'node:crypto';
-import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 
 const ROOT = dirname(dirname(import.meta.dirname));
@@ -24,10 +31,17 @@ export function obstacleTo(source: string): string | undefined {
  * them. They use the dependencies that are installed here, so this takes seconds instead of minutes.
  *
  * @param source an archive of the package `holdfast` (`npm run release`), or whatever git takes for a commit
- * @param repairs files of this source tree that replace those of the commit, as in a patch release
  */
-export function buildOf(source: string, repairs: readonly string[] = []): string {
-  return isArchive(source) ? unpacked(resolve(source)) : bundled(source, repairs);
+export function buildOf(source: string): string {
+  return isArchive(source) ? unpacked(resolve(source)) : bundled(source, false);
+}
+
+/**
+ * A simulated next release: the last commit with a protocol version that is one higher, and the same formats under that
+ * number. An upgrade to it negotiates and finalizes like a real one.
+ */
+export function buildNextVersion(): string {
+  return bundled('HEAD', true);
 }
 
 function isArchive(source: string): boolean {
@@ -42,12 +56,9 @@ function unpacked(archive: string): string {
   return join(directory, 'package');
 }
 
-function bundled(commit: string, repairs: readonly string[]): string {
+function bundled(commit: string, isNextVersion: boolean): string {
   const revision = git('rev-parse', '--verify', '--end-of-options', `${commit}^{commit}`);
-  const content = createHash('sha256');
-  for (const path of repairs) content.update(path).update(readFileSync(join(ROOT, path)));
-  const patch = repairs.length === 0 ? '' : `-${content.digest('hex').slice(0, 8)}`;
-  const tree = join(BUILDS, revision.slice(0, 12) + patch);
+  const tree = join(BUILDS, revision.slice(0, 12) + (isNextVersion ? '-next' : ''));
   const servers = join(tree, SERVERS);
   // The last file that the bundler's script copies.
   if (existsSync(join(servers, 'LICENSE'))) return servers;
@@ -57,10 +68,19 @@ function bundled(commit: string, repairs: readonly string[]): string {
   git('archive', '--output', archive, revision);
   execFileSync('tar', ['-xf', archive, '-C', tree]);
   rmSync(archive);
-  for (const path of repairs) copyFileSync(join(ROOT, path), join(tree, path));
+  if (isNextVersion) raiseVersion(join(tree, 'libs', 'wire', 'src', 'version.ts'));
   linkDependencies(tree);
   execFileSync(process.execPath, [join('..', 'prepack.ts')], { cwd: servers, stdio: 'inherit' });
   return servers;
+}
+
+function raiseVersion(file: string): void {
+  const source = readFileSync(file, 'utf8');
+  const raised = source.replace(/(?<=const PROTOCOL_VERSION_MAX\b.* = )\d+/, (max) =>
+    String(Number(max) + 1),
+  );
+  if (raised === source) throw new Error(`${file} does not define PROTOCOL_VERSION_MAX`);
+  writeFileSync(file, raised);
 }
 
 /** The installed packages of this tree, and the libraries of the other one. */

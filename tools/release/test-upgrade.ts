@@ -1,6 +1,7 @@
 /**
  * `npm run release -- test-upgrade <commit, or holdfast-*.tgz of a release>`: a cluster of that build becomes one of
- * this build under load, returns, and is upgraded for good. Without an argument: from the build that CI uses.
+ * the last commit under load, returns, and is upgraded for good. That commit runs with the next protocol version, so that
+ * there is always something to finalize. Without an argument: from the build that CI uses.
  */
 import { spawnSync } from 'node:child_process';
 import { dirname, join } from 'node:path';

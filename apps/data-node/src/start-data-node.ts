@@ -154,7 +154,7 @@ export async function startDataNode(settings: Settings, log: Logger, fatal: Fata
 }
 
 /**
- * New files are accessible to the user of this process only. A directory of an earlier release, or a mounted one, may
+ * New files are accessible to the user of this process only. A directory that exists already, such as a mounted one, may
  * have other permissions.
  */
 function warnOfReaders(directory: string, log: Logger): void {

@@ -22,6 +22,8 @@ const THREE: Membership = {
   nodes: [member(1), member(2), member(3)],
   removed: [nodeId(9)],
   ranges: [rangeId(1), rangeId(2)],
+  replicas: 3,
+  formats: 1,
 };
 const newcomer = (id: number) => ({ id: nodeId(id), address: `10.0.0.${id}:7711` });
 const statesOf = ({ nodes }: Membership): string => nodes.map(({ id, state }) => `${id} ${state}`).join(', ');
@@ -53,14 +55,11 @@ describe('the membership of a cluster', () => {
     expect(() => cancelChange(THREE)).toThrow('no change');
   });
 
-  it('takes up to 1,000 nodes where ranges have a number of replicas, and 32 where every node has every range', () => {
+  it('takes up to 1,000 nodes', () => {
     const upTo = (count: number) => ({ add: Array.from({ length: count - 3 }, (_, i) => newcomer(10 + i)) });
-    const placed = { ...THREE, replicas: 3 };
-    const large = finishChange(beginChange(placed, upTo(1000)));
+    const large = finishChange(beginChange(THREE, upTo(1000)));
     expect(wantedVoters(decodeMembership(encodeMembership(large)))).toHaveLength(1000);
-    expect(() => beginChange(placed, upTo(1001))).toThrow('at most 1000 nodes');
-    expect(beginChange(THREE, upTo(32)).nodes).toHaveLength(32);
-    expect(() => beginChange(THREE, upTo(33))).toThrow('at most 32 nodes');
+    expect(() => beginChange(THREE, upTo(1001))).toThrow('at most 1000 nodes');
   });
 
   it('refuses a second change while one runs', () => {
@@ -79,7 +78,6 @@ describe('the membership of a cluster', () => {
     ['a stranger to remove', { remove: [nodeId(7)] }],
     ['everybody to remove', { remove: [nodeId(1), nodeId(2), nodeId(3)] }],
     ['who comes and goes at once', { add: [newcomer(4)], remove: [nodeId(4)] }],
-    ['more nodes than a range has replicas', { add: Array.from({ length: 30 }, (_, i) => newcomer(10 + i)) }],
   ])('refuses %s', (_, change) => {
     expect(() => beginChange(THREE, change)).toThrow('HF_BAD_REQUEST');
   });

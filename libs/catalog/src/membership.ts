@@ -1,11 +1,5 @@
 import { type Address, decodeUtf8, type NodeId, nodeId, type RangeId, rangeId, utf8 } from '@holdfast/io';
-import {
-  ADDRESS_BYTES_MAX,
-  HoldfastError,
-  PROTOCOL_VERSION_MAX,
-  REPLICAS_MAX,
-  VOTERS_MAX,
-} from '@holdfast/wire';
+import { ADDRESS_BYTES_MAX, HoldfastError, PROTOCOL_VERSION_MAX, REPLICAS_MAX } from '@holdfast/wire';
 
 /**
  * The members of a cluster: one record, in the `meta` range, under {@link MEMBERSHIP_KEY} of the keyspace with the
@@ -20,16 +14,10 @@ export interface Membership {
   readonly removed: readonly NodeId[];
   /** Every range of the cluster: a change is over when it is over in each. */
   readonly ranges: readonly RangeId[];
-  /**
-   * Voters of each range. Absent: every node votes in every range, as in clusters that were founded before version 3 of
-   * the protocol.
-   */
-  readonly replicas?: number;
-  /**
-   * The newest formats in use: those that nodes with this protocol version can read. Nodes of older releases cannot return.
-   * Absent: formats before version 3.
-   */
-  readonly formats?: number;
+  /** Voters of each range. */
+  readonly replicas: number;
+  /** The newest formats in use: those that nodes with this protocol version can read. Nodes of older releases cannot return. */
+  readonly formats: number;
   /** The revision of the last recovery from the loss of a majority. Writes before it may have been lost. */
   readonly recoveredAt?: number;
 }
@@ -52,7 +40,6 @@ export interface MemberRecord {
 /** Possible numbers of replicas. An even number tolerates no more failures than the odd one below. */
 const REPLICA_COUNTS: readonly number[] = [1, 3, 5, 7];
 export const REPLICAS_DEFAULT = 3;
-const FORMATS_WITH_REPLICAS = 3;
 
 export const MEMBERSHIP_KEYSPACE = 0;
 export const MEMBERSHIP_KEY: Uint8Array = utf8('cluster/membership');
@@ -99,8 +86,8 @@ export function decodeMembership(bytes: Uint8Array): Membership {
       })),
       removed: json.removed.map(nodeId),
       ranges: json.ranges.map(rangeId),
-      ...(json.replicas !== undefined && { replicas: json.replicas }),
-      ...(json.formats !== undefined && { formats: json.formats }),
+      replicas: json.replicas,
+      formats: json.formats,
       ...(json.recoveredAt !== undefined && { recoveredAt: json.recoveredAt }),
     };
   } catch (cause) {
@@ -118,17 +105,12 @@ export function isChanging(membership: Membership): boolean {
 
 /** Whether there are more nodes than replicas of a range, so that each range lives on some of them. */
 export function isPlaced(membership: Membership): boolean {
-  const { replicas } = membership;
-  return replicas !== undefined && wantedVoters(membership).length > replicas;
+  return wantedVoters(membership).length > membership.replicas;
 }
 
 /** The record with another number of replicas. @throws HoldfastError `HF_BAD_REQUEST` unless it is 1, 3, 5 or 7. */
 function withReplicas(membership: Membership, replicas: number): Membership {
   if (!REPLICA_COUNTS.includes(replicas)) throw bad(`a range has ${REPLICA_COUNTS.join(', ')} replicas`);
-  // Nodes of older releases would keep a replica of every range.
-  if ((membership.formats ?? 0) < FORMATS_WITH_REPLICAS) {
-    throw new HoldfastError('HF_UNSUPPORTED', { detail: 'the upgrade of the cluster is not finalized' });
-  }
   return { ...membership, replicas };
 }
 
@@ -185,8 +167,7 @@ export function beginChange(membership: Membership, change: MembershipChange): M
     known.set(id, { ...node, state: 'leaving' });
   }
   const nodes = [...known.values()];
-  const nodesMax = next.replicas === undefined ? VOTERS_MAX : REPLICAS_MAX;
-  if (nodes.length > nodesMax) throw bad(`a cluster has at most ${nodesMax} nodes`);
+  if (nodes.length > REPLICAS_MAX) throw bad(`a cluster has at most ${REPLICAS_MAX} nodes`);
   if (membership.removed.length + remove.length > REMOVED_NODES_MAX)
     throw bad('too many nodes were removed before');
   if (!nodes.some(({ state }) => state !== 'leaving')) throw bad('a cluster needs at least one node');

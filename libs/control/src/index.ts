@@ -6,7 +6,6 @@ export {
   type ClusterRange,
   type ClusterRecord,
   type ClusterStatus,
-  FORMATS_BEFORE_RECORD,
 } from './cluster/cluster.ts';
 export { IndexAdmin } from './indexes/index-admin.ts';
 export type { IndexFieldOption, IndexInfo, NewIndexOptions, VerifiedIndex } from './indexes/index-info.ts';

@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { equalBytes, pureKernels, readWholeFile, utf8 } from '@holdfast/io';
 import { CorruptionError, type DumpedEntry, dumpTable, Tree, WriteBatch } from '@holdfast/lsm';
 import { SimDisk } from '@holdfast/sim';
@@ -38,11 +38,12 @@ async function diskWith(bytes: Uint8Array): Promise<SimDisk> {
  * Tables that were written once with these codecs. New releases of a compressor can write other bytes, but must read
  * these.
  */
-describe.each(nodeCodecs.map(({ name }) => name))('a table of format version 2 with %s', (name) => {
-  const golden = new URL(`../testdata/table-v2-${name}.sst`, import.meta.url);
+describe.each(nodeCodecs.map(({ name }) => name))('a table of format version 1 with %s', (name) => {
+  const golden = new URL(`../testdata/table-v1-${name}.sst`, import.meta.url);
 
   it('is read by the codecs of today', async () => {
-    if (process.env.UPDATE_GOLDEN !== undefined) writeFileSync(golden, await tableWith(name));
+    if (process.env.UPDATE_GOLDEN !== undefined && !existsSync(golden))
+      writeFileSync(golden, await tableWith(name));
     const bytes = readFileSync(golden);
     const disk = await diskWith(bytes);
     const entries: DumpedEntry[] = [];

@@ -47,7 +47,6 @@ export {
 } from './message/page-response.ts';
 export {
   type RequestedRange,
-  parseBytes,
   decodeQueryRequest,
   encodeQueryRequest,
   parseBindings,

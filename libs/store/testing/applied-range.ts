@@ -10,6 +10,8 @@ import type { RangeDescriptor } from '../src/range/state/descriptor.ts';
 import { StateMachine } from '../src/range/state/state-machine.ts';
 import type { RangeTransactions } from '../src/range/state/transactions/range-transactions.ts';
 import { dataKey, decodeUserKey } from '../src/base/tree-keys.ts';
+import { testMark } from './test-mark.ts';
+import { COMMAND_VERSION_MAX } from '../src/base/format-version.ts';
 
 /** A range as a replica drives it, without Raft. */
 export class AppliedRange {
@@ -60,10 +62,10 @@ export class AppliedRange {
   /** The outcome of each unit, by the position of its op. */
   async apply(add: (command: CommandBuilder) => void): Promise<Map<number, MutationOutcome | 'applied'>> {
     const outcomes = new Map<number, MutationOutcome | 'applied'>();
-    const builder = new CommandBuilder();
+    const builder = new CommandBuilder().begin(COMMAND_VERSION_MAX, this.#descriptor.generation);
     add(builder);
     const command = new CommandReader(builder.finish(this.revision));
-    const mark = { index: ++this.#index, term: 1, revision: command.lastRevision };
+    const mark = testMark({ index: ++this.#index, term: 1, revision: command.lastRevision });
     const descriptor = describedBy(command, this.#descriptor);
     await this.#machine.apply(
       command,

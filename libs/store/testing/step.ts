@@ -10,7 +10,6 @@ export function step(kind: MutationKind, key: string, more: Partial<Step> = {}):
     value: EMPTY_BYTES,
     delta: 0,
     counterExpiresAtMs: 0,
-    keepsType: true,
     condition: ConditionKind.none,
     conditionRevision: 0,
     returnsExisted: false,

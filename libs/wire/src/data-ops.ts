@@ -15,43 +15,45 @@ export const OpKind = {
   transaction: 7,
   /** Deletes at most `limit` keys of `key .. end key`. Returns their number and where to continue. */
   deleteRange: 8,
-  /** The outcome of the write with an idempotency key (in `key`), from one range. `limit`: its generation, since version 4. */
+  /** The outcome of the write with an idempotency key (in `key`), from one range. `limit`: its generation. */
   lookup: 9,
   /**
    * Closes the keyspace permanently in the range of `key`, then removes at most `limit` of its keys from there on (0 =
-   * none). Returns their number and where to continue. Since version 2.
+   * none). Returns their number and where to continue.
    */
   dropKeyspace: 10,
-  /** Creates or drops an index in the range of `key`: see `index-request.ts`. Since version 2. */
+  /** Creates or drops an index in the range of `key`: see `index-request.ts`. */
   index: 11,
-  /** A part of a query: the range of `key` evaluates its part of `key .. end key`. Since version 2. */
+  /** A part of a query: the range of `key` evaluates its part of `key .. end key`. */
   query: 12,
   /**
    * For backups: the stored versions of the keys in `key .. end key` above one revision and up to another, see
-   * `stored-rows.ts`. Since version 2.
+   * `stored-rows.ts`.
    */
   exportRows: 13,
-  /** Likewise the records of idempotency keys of a range, from `key` on. Since version 2. */
+  /** Likewise the records of idempotency keys of a range, from `key` on. */
   exportRecords: 14,
-  /** A step of restoring a range: see `restore-step.ts`. Since version 2. */
+  /** A step of restoring a range: see `restore-step.ts`. */
   restoreStep: 15,
-  /** Writes stored rows, all in the range of `key`. Since version 2. */
+  /** Writes stored rows, all in the range of `key`. */
   restoreRows: 16,
-  /** A range shall begin at `key`; an empty key is the first one of the keyspace. Since version 3. */
+  /** A range shall begin at `key`; an empty key is the first one of the keyspace. */
   splitRange: 17,
-  /** No range shall begin at `key`: the range before it takes over the one that does. Since version 4. */
+  /** No range shall begin at `key`: the range before it takes over the one that does. */
   mergeRange: 18,
-  /** In a leaderless keyspace of sets: adds and removes elements, see `set-change.ts`. Since version 4. */
+  /** In a leaderless keyspace of sets: adds and removes elements, see `set-change.ts`. */
   changeSet: 19,
-  /** Sets or lifts a write fence in the range of `key`: see `restore-step.ts`. Returns where to continue. Since version 5. */
+  /** Sets or lifts a write fence in the range of `key`: see `restore-step.ts`. Returns where to continue. */
   fence: 20,
+  /** Inspects, compacts or repairs the replica with `key .. end key`: see `maintenance-request.ts`. */
+  maintenance: 21,
 } as const;
 export type OpKind = (typeof OpKind)[keyof typeof OpKind];
 /** The greatest number of a kind of operation. */
-export const OP_KIND_MAX = 20;
+export const OP_KIND_MAX = 21;
 
 /**
- * Steps of transactions that are no operations of their own. They share the numbers of {@link OpKind}. Since version 4.
+ * Steps of transactions that are no operations of their own. They share the numbers of {@link OpKind}.
  *
  * The operand of `sum`, `min` and `max` is a number: see `number-types.ts`. The key gets the result, and the operand if it has
  * no value. Numbers of different types do not match.
@@ -120,6 +122,11 @@ export function isExport(kind: number): boolean {
   return kind === OpKind.exportRows || kind === OpKind.exportRecords;
 }
 
+/** True for reads whose value is a request that the replica evaluates over an interval of keys. */
+export function isEvaluated(kind: number): boolean {
+  return kind === OpKind.query || kind === OpKind.maintenance;
+}
+
 /** True for operations that name a range instead of a key. */
 export function isOfRange(kind: number): boolean {
   return kind === OpKind.lookup || kind === OpKind.exportRecords || kind === OpKind.restoreStep;
@@ -133,7 +140,7 @@ export function isOfInterval(kind: number): boolean {
     kind === OpKind.dropKeyspace ||
     kind === OpKind.index ||
     kind === OpKind.fence ||
-    kind === OpKind.query ||
+    isEvaluated(kind) ||
     kind === OpKind.exportRows
   );
 }
@@ -164,11 +171,10 @@ export const OpFlag = {
   /** Scan of the latest state: the response is a snapshot and has its revision for the following pages. */
   pinned: 16,
   /**
-   * Write: the idempotency key belongs to one call, so its record is kept for minutes instead of a day. Since version
-   * 2.
+   * Write: the idempotency key belongs to one call, so its record is kept for minutes instead of a day.
    */
   briefRecord: 32,
-  /** Write: the caller has given no time to live, so it is the default of the keyspace. Since version 2. */
+  /** Write: the caller has given no time to live, so it is the default of the keyspace. */
   ttlByDefault: 64,
   /** Put: the field of the time to live holds the time of expiry instead, in milliseconds since 1970. */
   expiresAt: 128,
@@ -197,7 +203,7 @@ export const Condition = {
   revisionEquals: 3,
   /** Checks of transactions: the key's value is that of the check. */
   valueEquals: 4,
-  /** Checks of transactions: an interval has the same rows, see `seen-rows.ts`. Since version 3. */
+  /** Checks of transactions: an interval has the same rows, see `seen-rows.ts`. */
   sameRows: 5,
 } as const;
 export type Condition = (typeof Condition)[keyof typeof Condition];
@@ -208,7 +214,7 @@ export const Consistency = {
   /** Not older than `maxStalenessMs`. */
   bounded: 1,
   eventual: 2,
-  /** In a leaderless keyspace, since version 4: one replica has the write on disk, or has answered the read. */
+  /** In a leaderless keyspace: one replica has the write on disk, or has answered the read. */
   one: 3,
   /** Likewise a majority of the replicas. */
   quorum: 4,
@@ -222,7 +228,7 @@ export function isLeaderlessLevel(level: number): level is 3 | 4 | 5 {
   return level >= Consistency.one && level <= Consistency.all;
 }
 
-/** In place of the id of a range: the operation is for a leaderless keyspace. Since version 4. */
+/** In place of the id of a range: the operation is for a leaderless keyspace. */
 export const LEADERLESS_RANGE = 0;
 
 export const AnswerFlag = {
@@ -238,8 +244,8 @@ export const AnswerFlag = {
   succeeded: 16,
   /** Read: the value expires. The time follows the value. */
   expires: 32,
-  /** Record of an operation: it includes the keys of its write. Since version 2. */
+  /** Record of an operation: it includes the keys of its write. */
   names: 64,
-  /** Scan: the response ended early, because the node had read `SCAN_READS_MAX` versions for it. Since version 4. */
+  /** Scan: the response ended early, because the node had read `SCAN_READS_MAX` versions for it. */
   exhausted: 128,
 } as const;

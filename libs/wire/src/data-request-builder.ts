@@ -225,13 +225,13 @@ export class DataRequestBuilder implements PayloadSource {
     return this.#message(OpKind.index, 0, range, keyspace, start, EMPTY_BYTES, request, 0, deadlineMs);
   }
 
-  /** Requests the part of a query for `[start, end)` from `range`. @param question encoded by the query library */
+  /** Requests the part of a query for `[start, end)` from `range`. @param request encoded by the query library */
   query(
     range: RangeId,
     keyspace: KeyspaceId,
     start: Uint8Array,
     end: Uint8Array,
-    question: Uint8Array,
+    request: Uint8Array,
     {
       revision = 0,
       pinned = false,
@@ -239,7 +239,34 @@ export class DataRequestBuilder implements PayloadSource {
     }: Pick<ScanOptions, 'revision' | 'pinned' | 'deadlineMs'> = {},
   ): number {
     const flags = pinned ? OpFlag.pinned : 0;
-    return this.#message(OpKind.query, flags, range, keyspace, start, end, question, revision, deadlineMs);
+    return this.#message(OpKind.query, flags, range, keyspace, start, end, request, revision, deadlineMs);
+  }
+
+  /** Like {@link query}. @param request from `encodeMaintenanceRequest` */
+  maintenance(
+    range: RangeId,
+    keyspace: KeyspaceId,
+    start: Uint8Array,
+    end: Uint8Array,
+    request: Uint8Array,
+    {
+      revision = 0,
+      pinned = false,
+      deadlineMs = 0,
+    }: Pick<ScanOptions, 'revision' | 'pinned' | 'deadlineMs'> = {},
+  ): number {
+    const flags = pinned ? OpFlag.pinned : 0;
+    return this.#message(
+      OpKind.maintenance,
+      flags,
+      range,
+      keyspace,
+      start,
+      end,
+      request,
+      revision,
+      deadlineMs,
+    );
   }
 
   /** @param versions made by `encodeExportedVersions` */

@@ -9,6 +9,7 @@ import {
 import {
   Condition,
   type Consistency,
+  isEvaluated,
   isExport,
   isOfInterval,
   isOfRange,
@@ -152,7 +153,7 @@ export class DataRequestReader {
     const isOfKeyspace = kind === OpKind.dropKeyspace || kind === OpKind.index || kind === OpKind.fence;
     if (isOfKeyspace && writeParts !== 0) return 'HF_BAD_REQUEST';
     if (kind === OpKind.lookup && keyLength > IDEMPOTENCY_KEY_BYTES_MAX) return 'HF_IDEMPOTENCY_KEY_INVALID';
-    const hasValue = valueLength !== (isExport(kind) ? EXPORTED_VERSIONS_BYTES : 0) && kind !== OpKind.query;
+    const hasValue = valueLength !== (isExport(kind) ? EXPORTED_VERSIONS_BYTES : 0) && !isEvaluated(kind);
     if (!isWrite(kind) && (writeParts !== 0 || hasValue)) return 'HF_BAD_REQUEST';
     return undefined;
   }

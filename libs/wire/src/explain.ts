@@ -2,9 +2,6 @@ import { type Kernels, loadU32, loadU53, type RangeId, storeU32, storeU53 } from
 import { encodeFrame, type Frame, FrameType } from './frame.ts';
 import { ProtocolError } from './holdfast-error.ts';
 
-/** Protocol version since which nodes can be asked for their part of a trace. */
-export const EXPLAIN_VERSION = 3;
-
 /**
  * Asks a node to report how it has spent the time of earlier work, as spans below the trace context in the header. There
  * is no response. Nodes remember recent work, so that requests carry nothing and the sender can decide afterwards.

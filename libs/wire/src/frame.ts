@@ -10,14 +10,16 @@ import { FRAME_BYTES_MAX } from './limits.ts';
  *  0        4        8      9      10       11       12         16         20          24
  *  +--------+--------+------+------+--------+--------+----------+----------+-----------+---------+---------
  *  | magic  | length | type | flags| header | proto- | request  | body     | header    | trace   | payload
- *  | "HFF1" | u32    | u8   | u8   | version| col    | id u32   | CRC u32  | CRC u32   | 0 or 25 |
+ *  | "HFW1" | u32    | u8   | u8   | version| col    | id u32   | CRC u32  | CRC u32   | 0 or 25 |
  *  +--------+--------+------+------+--------+--------+----------+----------+-----------+---------+---------
  * ```
  *
  * `length` is that of the whole frame. The body CRC covers trace and payload. The header CRC covers bytes 0 to 19,
  * including the body CRC, so a damaged length is detected before the receiver waits for it. See docs/formats/frame.md.
  */
-const FRAME_MAGIC = 0x31464648;
+const FRAME_MAGIC = 0x31574648;
+/** "HFF1". Development builds numbered their versions from 1 too, so only the magic tells their frames apart. */
+const DEVELOPMENT_MAGIC = 0x31464648;
 const FRAME_HEADER_VERSION = 1;
 export const FRAME_HEADER_BYTES = 24;
 /** W3C trace context: trace id 16, parent span id 8, trace flags 1. */
@@ -35,7 +37,7 @@ export const FrameType = {
   dataResponse: 17,
   rangeMapRequest: 18,
   rangeMap: 19,
-  /** Reserved, payload opaque in version 1. */
+  /** The payload is opaque here: see docs/formats/gossip.md. */
   transactionRequest: 20,
   transactionResponse: 21,
   adminRequest: 25,
@@ -48,32 +50,32 @@ export const FrameType = {
   watchCancel: 24,
   watchCredit: 27,
   watchEnd: 28,
-  /** Asks for a part of a trace; since version 3. */
+  /** Asks for a part of a trace. */
   explain: 29,
   raftBatch: 64,
   snapshotChunk: 65,
   snapshotAck: 66,
   /** Payload of the gossip core, opaque to `wire`. */
   gossip: 67,
-  /** State of a node, sent to its peers at each change; since version 2. */
+  /** State of a node, sent to its peers at each change. */
   nodeState: 68,
-  /** A node asks whether it is still a member of a range; since version 3. */
+  /** A node asks whether it is still a member of a range. */
   replicaStateRequest: 69,
   /** The leader of the range: it is not. */
   replicaDismissal: 70,
-  /** Ranges that a node leads, for the leader of `meta`; since version 3. */
+  /** Ranges that a node leads, for the leader of `meta`. */
   rangeReports: 71,
-  /** Between the ranges of a transaction: see `transaction-message.ts`; since version 3. */
+  /** Between the ranges of a transaction: see `transaction-message.ts`. */
   transactionMessage: 72,
-  /** A node needs the id of a new range, from the leader of `meta`. Payload empty; since version 3. */
+  /** A node needs the id of a new range, from the leader of `meta`. Payload empty. */
   rangeIdRequest: 74,
   rangeId: 75,
-  /** Does the sender still lead these ranges? For nodes with {@link Feature.leaderRequests}. */
+  /** Does the sender still lead these ranges? */
   leaderRequest: 76,
   leaderAnswer: 77,
-  /** Ranges of the sender have closed a revision. For nodes with {@link Feature.closedRevisions}. */
+  /** Ranges of the sender have closed a revision. */
   closedRevision: 78,
-  /** Between the replicas of a leaderless keyspace: see `leaderless-message.ts`; since version 4. */
+  /** Between the replicas of a leaderless keyspace: see `leaderless-message.ts`. */
   leaderlessRequest: 90,
   leaderlessAnswer: 91,
 } as const;
@@ -158,7 +160,13 @@ export function encodeFrame(
 
 /** @throws ProtocolError `magic` when the 4 bytes at `offset` do not begin a frame. */
 export function checkFrameMagic(bytes: Uint8Array, offset: number): void {
-  if (loadU32(bytes, offset) !== FRAME_MAGIC) throw new ProtocolError('magic', 'not a Holdfast frame');
+  const magic = loadU32(bytes, offset);
+  if (magic === FRAME_MAGIC) return;
+  const detail =
+    magic === DEVELOPMENT_MAGIC
+      ? 'the peer is a development build from before protocol version 1'
+      : 'not a Holdfast frame';
+  throw new ProtocolError('magic', detail);
 }
 
 /**
@@ -173,7 +181,7 @@ export function checkFrameHeader(
   frameBytesMax: number,
   version: number,
 ): number {
-  if (loadU32(bytes, offset) !== FRAME_MAGIC) throw new ProtocolError('magic', 'not a Holdfast frame');
+  checkFrameMagic(bytes, offset);
   if (bytes[offset + 10] !== FRAME_HEADER_VERSION) {
     throw new ProtocolError('header-version', `header version ${bytes[offset + 10]}`);
   }

@@ -27,6 +27,7 @@ export {
   Consistency,
   isLeaderlessLevel,
   LEADERLESS_RANGE,
+  isEvaluated,
   isExport,
   isOfData,
   isOfInterval,
@@ -107,14 +108,13 @@ export {
   encodeRangeReports,
   encodeReplicaDismissal,
   encodeReplicaStateRequest,
-  PLACEMENT_VERSION,
   type RangeReport,
   readRangeReports,
   readReplicaDismissal,
   readReplicaStateRequest,
   type ReplicaDismissal,
 } from './placement-messages.ts';
-export { encodeNodeState, NODE_STATE_VERSION, type NodeState, readNodeState } from './node-state.ts';
+export { encodeNodeState, type NodeState, readNodeState } from './node-state.ts';
 export {
   type Comparison,
   type ComparisonVerdict,
@@ -175,7 +175,6 @@ export {
   readOperationRecord,
   readTouchedKeys,
   type TouchedKey,
-  withoutKeys,
   writeOperationRecord,
 } from './operation-record.ts';
 export {
@@ -197,7 +196,6 @@ export {
   encodeTimePing,
   encodeTimePong,
   readTimePong,
-  TIME_PING_VERSION,
   type TimePong,
 } from './time-ping.ts';
 export {
@@ -220,16 +218,10 @@ export {
   EMPTY_TRANSACTION_MESSAGE,
   encodeTransactionMessage,
   readTransactionMessage,
-  TRANSACTION_MESSAGE_VERSION,
   type TransactionMessage,
   TransactionMessageKind,
 } from './transaction-message.ts';
-export {
-  encodeRangeIdAnswer,
-  encodeRangeIdRequest,
-  RANGE_IDS_VERSION,
-  readRangeIdAnswer,
-} from './range-ids.ts';
+export { encodeRangeIdAnswer, encodeRangeIdRequest, readRangeIdAnswer } from './range-ids.ts';
 export {
   type ClosedRange,
   encodeClosedRevision,
@@ -240,14 +232,7 @@ export {
   readLeaderAnswer,
   readLeaderRequest,
 } from './leader-messages.ts';
-export {
-  ALL_FEATURES,
-  commonVersion,
-  Feature,
-  LEADERLESS_VERSION,
-  PROTOCOL_VERSION_MAX,
-  PROTOCOL_VERSION_MIN,
-} from './version.ts';
+export { commonVersion, PROTOCOL_VERSION_MAX, PROTOCOL_VERSION_MIN } from './version.ts';
 export {
   encodeWatchCancel,
   encodeWatchCredit,
@@ -264,7 +249,6 @@ export {
   encodeExplainCall,
   encodeExplainEntry,
   type EntryPlace,
-  EXPLAIN_VERSION,
   readExplainCall,
   readExplainEntry,
 } from './explain.ts';
@@ -274,4 +258,27 @@ export {
   type OtherReplica,
   type ReplicaReport,
 } from './replica-report.ts';
+export {
+  encodeMaintenanceRequest,
+  type MaintenanceRequest,
+  readMaintenanceRequest,
+} from './maintenance-request.ts';
+export {
+  type ClaimPage,
+  encodeClaimPage,
+  encodeCompactionStatus,
+  encodeIndexStates,
+  encodeIndexVerification,
+  encodeRepairResult,
+  encodeRowDigest,
+  type IndexProgress,
+  type IndexVerification,
+  readClaimPage,
+  readCompactionStatus,
+  readIndexStates,
+  readIndexVerification,
+  readRepairResult,
+  readRowDigest,
+  type RowDigest,
+} from './maintenance-response.ts';
 export { V8_TYPE } from './v8-type.ts';

@@ -15,9 +15,8 @@ export const BATCH_OPS_MAX = 4096;
 export const KEY_BYTES_MAX = 4096;
 /** A value, in bytes. */
 export const VALUE_BYTES_MAX = 1024 * 1024;
-/** Steps of one transaction, checks included. Up to version 3 of the protocol: {@link TRANSACTION_STEPS_MAX_V3}. */
+/** Steps of one transaction, checks included. */
 export const TRANSACTION_STEPS_MAX = 1100;
-export const TRANSACTION_STEPS_MAX_V3 = 256;
 /** The steps of one transaction, and its response, in bytes. */
 export const TRANSACTION_BYTES_MAX = 4 * 1024 * 1024;
 /** Rows of a backup in one request, in bytes. Nodes can write them as a table of their own. */
@@ -72,8 +71,6 @@ export const RAFT_MESSAGES_MAX = 65_536;
 export const REPLICAS_MAX = 1000;
 /** Most replicas of a leaderless keyspace. */
 export const LEADERLESS_REPLICAS_MAX = 7;
-/** Nodes of a cluster in which every node votes in every range. */
-export const VOTERS_MAX = 32;
 /** The name of a zone, in bytes. */
 export const ZONE_BYTES_MAX = 64;
 /** Data of one snapshot chunk, in bytes. */

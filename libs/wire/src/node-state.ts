@@ -2,9 +2,6 @@ import type { Kernels } from '@holdfast/io';
 import { encodeFrame, FrameType } from './frame.ts';
 import { ProtocolError } from './holdfast-error.ts';
 
-/** Protocol version since which nodes send each other their state. */
-export const NODE_STATE_VERSION = 2;
-
 /** State of a node for the other nodes, besides that of Raft. */
 export interface NodeState {
   /** Its disk is nearly full: it should not lead, and rejects writes that need space. */

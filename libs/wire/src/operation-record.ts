@@ -39,8 +39,7 @@ export interface OperationRecord {
   /** Expiry of the record, milliseconds since 1970. */
   readonly expiresAtMs: number;
   /**
-   * All keys of the write, including those of checks, each once. The record is in the range of the first one. Empty in
-   * records from before version 2 of the protocol.
+   * All keys of the write, including those of checks, each once. The record is in the range of the first one.
    */
   readonly keys: readonly TouchedKey[];
   /** Transaction: its response. Range deletion: where to continue. Otherwise empty. A view. */
@@ -89,11 +88,6 @@ export function writeOperationRecord(target: Uint8Array, start: number, record: 
     at += endKey.length;
   }
   target.set(record.payload, at);
-}
-
-/** The record for peers of protocol version 1. @param record from {@link encodeOperationRecord} */
-export function withoutKeys(record: Uint8Array): Uint8Array {
-  return encodeOperationRecord({ ...readOperationRecord(record), keys: [] });
 }
 
 /** @throws ProtocolError */

@@ -2,9 +2,6 @@ import { decodeUtf8, type Kernels, type NodeId, type RangeId, utf8 } from '@hold
 import { encodeFrame, FrameType } from './frame.ts';
 import { ProtocolError } from './holdfast-error.ts';
 
-/** Protocol version since which nodes gossip, and ranges can live on some of the nodes. */
-export const PLACEMENT_VERSION = 3;
-
 /** A node has received nothing from a range for some time, or its configuration there does not contain it. */
 export interface ReplicaStateRequest {
   readonly range: RangeId;
@@ -41,7 +38,7 @@ export interface RangeReport {
   /** The leader still has this configuration after a loss of power. */
   readonly isDurable: boolean;
   readonly bytes: number;
-  /** It has been small and quiet for some time. Absent from earlier releases. */
+  /** It has been small and quiet for some time. */
   readonly isSmall?: boolean;
   /** The cluster has made the range by itself, and may merge it into the one before it. */
   readonly isMergeable?: boolean;

@@ -2,9 +2,6 @@ import { EMPTY_BYTES, type Kernels, loadU32, type RangeId, rangeId, storeU32 } f
 import { encodeFrame, FrameType } from './frame.ts';
 import { ProtocolError } from './holdfast-error.ts';
 
-/** Protocol version since which ranges can be split. */
-export const RANGE_IDS_VERSION = 3;
-
 const BYTES = 4;
 
 export function encodeRangeIdRequest(kernels: Kernels, version: number): Uint8Array {

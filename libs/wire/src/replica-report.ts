@@ -1,9 +1,12 @@
-import { decodeUtf8, type NodeId, utf8 } from '@holdfast/io';
-import { ProtocolError } from './holdfast-error.ts';
+import type { NodeId } from '@holdfast/io';
+import { buildTable, openTable, toU53 } from './control-codec.ts';
+import { REPLICA_REPORT } from './generated/layout.ts';
+import { OtherReplica as OtherTable } from './generated/other-replica.ts';
+import { ReplicaReport as ReportTable } from './generated/replica-report.ts';
 
-/** What a replica of a leaderless keyspace reports about itself and the others. Times are milliseconds before the answer. */
+/** What a replica of a leaderless keyspace reports about itself and the others. Times are milliseconds before the response. */
 export interface ReplicaReport {
-  /** It has had everything that the others had. Until then it answers no reads. */
+  /** It has had everything that the others had. Until then it serves no reads. */
   readonly isComplete: boolean;
   /** With deleted ones of which a record is kept. */
   readonly keys: number;
@@ -24,15 +27,51 @@ export interface OtherReplica {
     | undefined;
 }
 
-export function encodeReplicaReport(report: ReplicaReport): Uint8Array {
-  return utf8(JSON.stringify(report));
+export function encodeReplicaReport({ isComplete, keys, settledMs, others }: ReplicaReport): Uint8Array {
+  return buildTable((builder) => {
+    const tables = others.map(({ node, isConnected, owedMs, compared }) =>
+      OtherTable.createOtherReplica(
+        builder,
+        node,
+        isConnected,
+        encodeMs(owedMs),
+        encodeMs(compared?.agoMs),
+        BigInt(compared?.differences ?? 0),
+        encodeMs(compared?.tookMs) ?? 0n,
+      ),
+    );
+    const vector = ReportTable.createOthersVector(builder, tables);
+    return ReportTable.createReplicaReport(builder, isComplete, BigInt(keys), encodeMs(settledMs), vector);
+  });
 }
 
 /** @throws ProtocolError */
 export function decodeReplicaReport(bytes: Uint8Array): ReplicaReport {
-  try {
-    return JSON.parse(decodeUtf8(bytes) ?? '') as ReplicaReport;
-  } catch {
-    throw new ProtocolError('malformed', 'a report of a replica');
-  }
+  const table = ReportTable.getRootAsReplicaReport(openTable(bytes, REPLICA_REPORT));
+  return {
+    isComplete: table.isComplete(),
+    keys: toU53(table.keys(), 'keys'),
+    settledMs: readMs(table.settledMs()),
+    others: Array.from({ length: table.othersLength() }, (_, i) => readOther(table.others(i)!)),
+  };
+}
+
+function readOther(table: OtherTable): OtherReplica {
+  const agoMs = readMs(table.comparedAgoMs());
+  const differences = toU53(table.differences(), 'differences');
+  const tookMs = toU53(table.comparisonMs(), 'time');
+  return {
+    node: table.nodeId() as NodeId,
+    isConnected: table.isConnected(),
+    owedMs: readMs(table.owedMs()),
+    compared: agoMs === undefined ? undefined : { agoMs, differences, tookMs },
+  };
+}
+
+function encodeMs(ms: number | undefined): bigint | null {
+  return ms === undefined ? null : BigInt(Math.round(ms));
+}
+
+function readMs(ms: bigint | null): number | undefined {
+  return ms === null ? undefined : toU53(ms, 'time');
 }

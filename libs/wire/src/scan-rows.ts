@@ -34,7 +34,7 @@ export interface RowSpan {
  *  +------------+--------------+------------+--------------------+-------+-----+--------------+-------+
  * ```
  *
- * Flag 1, since protocol version 2: the value expires, and the time (u64 < 2^53, milliseconds since 1970) stands between
+ * Flag 1: the value expires, and the time (u64 < 2^53, milliseconds since 1970) stands between
  * head and key.
  *
  * Collects the rows of one scan. Reused after `reset`.
@@ -57,7 +57,7 @@ export class ScanRowsBuilder {
     return this.#rows.bytes.subarray(0, this.#rows.length);
   }
 
-  /** @param expiresAtMs milliseconds since 1970; 0 = never, and always for a peer of protocol version 1 */
+  /** @param expiresAtMs milliseconds since 1970; 0 = never */
   add(
     key: Uint8Array,
     value: Uint8Array,

@@ -27,11 +27,6 @@ it('brings the time back with the question', () => {
   });
 });
 
-it('asks nothing of a peer that speaks version 1', () => {
-  const ping = frameOf(encodeTimePing(pureKernels, 1, 12.75), 1);
-  expect([asksForTime(ping), ping.payload.length]).toEqual([false, 0]);
-});
-
 it('refuses a pong without a time, and times that are none', () => {
   const ping = frameOf(encodeTimePing(pureKernels, 2, 5), 2);
   expect(() => readTimePong(frameOf(encodePong(pureKernels, ping), 2).payload)).toThrow(ProtocolError);

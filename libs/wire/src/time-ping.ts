@@ -3,7 +3,7 @@ import { encodeFrame, type Frame, FrameType } from './frame.ts';
 import { ProtocolError } from './holdfast-error.ts';
 
 /**
- * Since protocol version 2 the pings of nodes request the time. The pong returns the send time of the ping, by a
+ * The pings of nodes request the time. The pong returns the send time of the ping, by a
  * monotonic clock of its sender, and the time of the other node.
  *
  * ```
@@ -13,9 +13,6 @@ import { ProtocolError } from './holdfast-error.ts';
  */
 const PING_BYTES = 8;
 const PONG_BYTES = 17;
-
-/** Protocol version since which nodes request the time of each other. */
-export const TIME_PING_VERSION = 2;
 
 /** The state of a node's time. */
 export const ClockHealth = {
@@ -37,14 +34,14 @@ export interface TimePong {
 
 /** @param askedMs by any clock of the sender */
 export function encodeTimePing(kernels: Kernels, version: number, requestedMs: number): Uint8Array {
-  const payload = new Uint8Array(version < TIME_PING_VERSION ? 0 : PING_BYTES);
-  if (payload.length > 0) toDataView(payload).setFloat64(0, requestedMs, true);
+  const payload = new Uint8Array(PING_BYTES);
+  toDataView(payload).setFloat64(0, requestedMs, true);
   return encodeFrame(kernels, { type: FrameType.ping, requestId: 0, version }, payload);
 }
 
 /** Whether this ping requests the time. */
-export function asksForTime({ version, payload }: Frame): boolean {
-  return version >= TIME_PING_VERSION && payload.length === PING_BYTES;
+export function asksForTime({ payload }: Frame): boolean {
+  return payload.length === PING_BYTES;
 }
 
 /** @param ping one for which {@link asksForTime} returns true */

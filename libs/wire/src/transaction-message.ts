@@ -7,9 +7,6 @@ import { TableTemplate, vectorStart, writeVectorHead } from './table-template.ts
 import { putU53 } from './u53.ts';
 import { scalarU16, scalarU32, scalarU53, scalarU8, vectorAt, verifyTable } from './verifier.ts';
 
-/** Protocol version since which nodes understand these messages. */
-export const TRANSACTION_MESSAGE_VERSION = 3;
-
 /** Numbers are part of the protocol. */
 export const TransactionMessageKind = {
   /** Locks the keys of a part. */
@@ -19,7 +16,7 @@ export const TransactionMessageKind = {
   /** Asks for the outcome of a transaction. */
   inquire: 3,
   answer: 4,
-  /** Locks values of unique indexes for rows. This one and all further ones: since version 4. */
+  /** Locks values of unique indexes for rows. */
   claim: 5,
   /** Asks whether a row has a value of a unique index. */
   holds: 6,

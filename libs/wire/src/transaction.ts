@@ -85,7 +85,7 @@ export interface TransactionStep {
   readonly contentType: Uint8Array;
   /** Put and {@link StepKind}: time to live in milliseconds; 0 = no expiry. */
   readonly ttlMs: number;
-  /** The caller has given no time to live, so `ttlMs` is the default of the keyspace. Since version 2. */
+  /** The caller has given no time to live, so `ttlMs` is the default of the keyspace. */
   readonly ttlByDefault?: boolean | undefined;
 }
 
@@ -203,18 +203,12 @@ export function readTransaction(bytes: Uint8Array): Transaction {
   return lists as Transaction;
 }
 
-/**
- * Changes, in place, the steps of a transaction whose time to live is the default of their keyspace.
- * @param part `times` leaves only what the caller has requested; `flags` is for peers of version 1
- */
-export function clearDefaults(steps: Uint8Array, part: 'times' | 'flags'): void {
+/** Clears, in place, each time to live that is the default of its keyspace. Only what the caller has requested remains. */
+export function clearDefaults(steps: Uint8Array): void {
   const view = toDataView(steps);
   for (let at: number = HEAD.bytes; at + STEP.bytes <= steps.length;) {
     const kind = steps[at + STEP.kind];
-    if ((kind & TTL_BY_DEFAULT) !== 0) {
-      if (part === 'flags') steps[at + STEP.kind] = kind & ~TTL_BY_DEFAULT;
-      else putU53(view, at + STEP.ttlMs, 0);
-    }
+    if ((kind & TTL_BY_DEFAULT) !== 0) putU53(view, at + STEP.ttlMs, 0);
     const { keyLength, contentTypeLength, valueLength } = STEP;
     const bytes = view.getUint16(at + keyLength, true) + view.getUint32(at + valueLength, true);
     at += STEP.bytes + bytes + steps[at + contentTypeLength];

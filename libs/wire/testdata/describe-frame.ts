@@ -1,31 +1,12 @@
 import { decodeUtf8, type NodeId } from '@holdfast/io';
-import {
-  DataRequestReader,
-  DataResponseReader,
-  type Frame,
-  FrameType,
-  OpKind,
-  readError,
-  readGoAway,
-  readHello,
-  readHelloAck,
-  readOperationRecord,
-  readRaftBatch,
-  readRangeMap,
-  readRangeMapRequest,
-  readSnapshotAck,
-  readSnapshotChunk,
-  readTransaction,
-  readTransactionAnswer,
-  readTransactionMessage,
-  readWatchCredit,
-  readWatchEnd,
-  readWatchStart,
-  WatchEventsReader,
-  type WatchStart,
-} from '../src/index.ts';
+import { DataRequestReader, DataResponseReader, type Frame, FrameType, OpKind, readError, readGoAway, readHello, readHelloAck, readMaintenanceRequest,
+  readOperationRecord, readRaftBatch, readRangeMap, readRangeMapRequest, readSnapshotAck, readSnapshotChunk, readTransaction, readTransactionAnswer, readTransactionMessage, readWatchCredit, readWatchEnd, readWatchStart, WatchEventsReader } from '../src/index.ts';
+import { MAINTENANCE_SAMPLES } from './sample-maintenance.ts';
 
-/** The content of a frame as plain data, through all accessors of the public readers. */
+/**
+ * The content of a frame as plain data, through all accessors of the public readers. Omit a field of a later version when
+ * it has its default, so that the meaning of older golden frames stays the same.
+ */
 export function describeFrame(frame: Frame): unknown {
   const { type, requestId, version, more, trace, payload } = frame;
   const name = Object.entries(FrameType).find(([, number]) => number === type)?.[0];
@@ -34,11 +15,8 @@ export function describeFrame(frame: Frame): unknown {
 
 export function describePayload(type: FrameType, payload: Uint8Array): unknown {
   switch (type) {
-    case FrameType.hello: {
-      // Golden files use the first names of the fields.
-      const { diskId: storage, membership, ...hello } = readHello(payload);
-      return plain({ ...hello, storage, membership });
-    }
+    case FrameType.hello:
+      return plain(readHello(payload));
     case FrameType.helloAck:
       return plain(readHelloAck(payload));
     case FrameType.goAway:
@@ -62,7 +40,7 @@ export function describePayload(type: FrameType, payload: Uint8Array): unknown {
     case FrameType.snapshotAck:
       return readSnapshotAck(payload);
     case FrameType.watchStart:
-      return describeWatch(readWatchStart(payload));
+      return plain(readWatchStart(payload));
     case FrameType.watchCredit:
       return readWatchCredit(payload);
     case FrameType.watchEnd:
@@ -76,11 +54,6 @@ export function describePayload(type: FrameType, payload: Uint8Array): unknown {
   }
 }
 
-/** Fields of later versions are omitted when they have their default. */
-function describeWatch({ tenant, ...watch }: WatchStart): unknown {
-  return plain(tenant === 0 ? watch : { ...watch, tenant });
-}
-
 function describeChanges(reader: WatchEventsReader): unknown {
   const changes = [];
   while (reader.next()) {
@@ -88,7 +61,7 @@ function describeChanges(reader: WatchEventsReader): unknown {
     changes.push({ kind, revision, key: text(key), contentType: text(contentType), value: text(value) });
   }
   const { progress, watches, reads } = reader;
-  return { progress, watches, changes, ...(reads > 0 && { reads }) };
+  return { progress, watches, changes, reads };
 }
 
 function describeRequest(batch: DataRequestReader): unknown {
@@ -100,7 +73,7 @@ function describeRequest(batch: DataRequestReader): unknown {
     key: text(batch.key(i)),
     endKey: text(batch.endKey(i)),
     contentType: text(batch.contentType(i)),
-    value: batch.kind(i) === OpKind.transaction ? plain(readTransaction(batch.value(i))) : text(batch.value(i)),
+    value: describeRequestValue(batch.kind(i), batch.value(i)),
     idempotencyKey: text(batch.idempotencyKey(i)),
     condition: batch.condition(i),
     revision: batch.revision(i),
@@ -113,14 +86,17 @@ function describeRequest(batch: DataRequestReader): unknown {
     countOnly: batch.countOnly(i),
     pinned: batch.pinned(i),
     returnExisted: batch.returnExisted(i),
-    // Fields of later versions are omitted when they have their default, so that the meaning of old frames is
-    // unchanged.
-    ...(batch.briefRecord(i) && { briefRecord: true }),
-    ...(batch.ttlByDefault(i) && { ttlByDefault: true }),
+    briefRecord: batch.briefRecord(i),
+    ttlByDefault: batch.ttlByDefault(i),
     delta: batch.valueLength(i) === 8 ? batch.delta(i) : undefined,
   }));
   const { deadlineMs, consistency, maxStalenessMs, minRevision } = batch;
   return { deadlineMs, consistency, maxStalenessMs, minRevision, ops };
+}
+
+function describeRequestValue(kind: OpKind, value: Uint8Array): unknown {
+  if (kind === OpKind.transaction) return plain(readTransaction(value));
+  return kind === OpKind.maintenance ? plain(readMaintenanceRequest(value)) : text(value);
 }
 
 function describeResponse(batch: DataResponseReader): unknown {
@@ -156,14 +132,11 @@ function describeResponse(batch: DataResponseReader): unknown {
 /** Responses to transactions and lookups are recognized by their sizes in the sample. */
 function describeValue(batch: DataResponseReader, i: number): unknown {
   const value = batch.value(i);
+  const maintenance = MAINTENANCE_SAMPLES.find(({ request }) => request.kind === text(batch.contentType(i)));
+  if (maintenance !== undefined) return plain(maintenance.read(value));
   if (batch.ok(i) && batch.succeeded(i)) return plain(readTransactionAnswer(value));
-  if (batch.ok(i) && batch.expiresAtMs(i) !== 0) return plain(describeRecord(value));
+  if (batch.ok(i) && batch.expiresAtMs(i) !== 0) return plain(readOperationRecord(value));
   return text(value);
-}
-
-function describeRecord(value: Uint8Array): object {
-  const { keys, ...record } = readOperationRecord(value);
-  return keys.length === 0 ? record : { ...record, keys };
 }
 
 /** Printable bytes as text, others in hexadecimal. */

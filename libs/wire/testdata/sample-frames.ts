@@ -17,6 +17,7 @@ import {
   encodeGoAway,
   encodeHello,
   encodeHelloAck,
+  encodeMaintenanceRequest,
   encodePing,
   encodeRangeMap,
   encodeRangeMapRequest,
@@ -36,6 +37,7 @@ import {
   ScanRowsBuilder,
   TransactionMessageKind,
 } from '../src/index.ts';
+import { MAINTENANCE_SAMPLES } from './sample-maintenance.ts';
 
 /** One frame of every kind with constant bytes, for golden frames and fuzzers. */
 
@@ -90,16 +92,34 @@ function dropKeyspace(): Uint8Array {
   batch.dropKeyspace(range(6), 7 as KeyspaceId, utf8(''));
   batch.dropKeyspace(range(6), 7 as KeyspaceId, utf8('users/'), 1000, 250);
   const head = { deadlineMs: 5000, consistency: Consistency.strong, maxStalenessMs: 0, minRevision: 0 };
-  return batch.toFrame(kernels, 8, 2, head);
+  return batch.toFrame(kernels, 8, VERSION, head);
 }
 
 function indexRequests(): Uint8Array {
   const batch = new DataRequestBuilder();
   const define = encodeIndexRequest({ do: 'define', id: 3, name: 'by-city', fields: ['+city', '-age'] });
   batch.index(range(6), 7 as KeyspaceId, utf8(''), define);
-  batch.query(range(6), 7 as KeyspaceId, utf8('a'), utf8('b'), utf8('{"ask":"indexes"}'), { pinned: true });
+  batch.query(range(6), 7 as KeyspaceId, utf8('a'), utf8('b'), utf8('{"kind":"probe"}'), { pinned: true });
   const head = { deadlineMs: 5000, consistency: Consistency.strong, maxStalenessMs: 0, minRevision: 0 };
-  return batch.toFrame(kernels, 9, 2, head);
+  return batch.toFrame(kernels, 9, VERSION, head);
+}
+
+function maintenanceRequests(): Uint8Array {
+  const batch = new DataRequestBuilder();
+  for (const { request } of MAINTENANCE_SAMPLES) {
+    batch.maintenance(range(6), keyspace, utf8('a'), utf8(''), encodeMaintenanceRequest(request), { revision: REVISION });
+  }
+  const head = { deadlineMs: 5000, consistency: Consistency.eventual, maxStalenessMs: 0, minRevision: 0 };
+  return batch.toFrame(kernels, 10, VERSION, head);
+}
+
+/** A response does not name its table, so the content type of these samples has the kind of the request. */
+function maintenanceResponses(): Uint8Array {
+  const responses = new DataResponseBuilder();
+  for (const [i, { request, encoded }] of MAINTENANCE_SAMPLES.entries()) {
+    responses.value(i, REVISION, encoded, utf8(request.kind), Consistency.eventual, 0);
+  }
+  return responses.toFrame(kernels, 10, VERSION, REVISION, false);
 }
 
 function dataResponse(): Uint8Array {
@@ -234,6 +254,8 @@ export const SAMPLE_FRAMES: ReadonlyMap<string, Uint8Array> = new Map([
   ['hello-ack', encodeHelloAck(kernels, 1, helloAck)],
   ['drop-keyspace', dropKeyspace()],
   ['index-requests', indexRequests()],
+  ['maintenance-requests', maintenanceRequests()],
+  ['maintenance-responses', maintenanceResponses()],
   ['ping', encodePing(kernels, VERSION, 2, utf8('ping'))],
   ['go-away', encodeGoAway(kernels, VERSION, { reason: 'HF_UNAVAILABLE', drainMs: 3000, detail: 'draining' })],
   [

@@ -1,7 +1,7 @@
 import { setImmediate as turn, setTimeout as delay } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { type Client } from '@holdfast/client';
+import type { Client } from '@holdfast/client';
 import { connect } from '@holdfast/client/node';
 import {
   copyBytes,
@@ -222,7 +222,7 @@ function resealed(frame: Uint8Array): Uint8Array {
   if (frame.length < 24) return frame;
   const bytes = copyBytes(frame);
   const view = toDataView(bytes);
-  view.setUint32(0, 0x31464648, true);
+  view.setUint32(0, 0x31574648, true);
   view.setUint32(4, bytes.length, true);
   view.setUint8(10, 1);
   view.setUint8(11, VERSION);

@@ -10,7 +10,7 @@ import {
   FrameType,
   readHelloAck,
 } from '@holdfast/wire';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { Machine } from '../../../libs/sim/src/world/machine.ts';
 import { Scheduler } from '../../../libs/sim/src/world/scheduler.ts';
 import { SimNetwork } from '../../../libs/sim/src/world/sim-network.ts';
@@ -19,6 +19,12 @@ import { CLUSTER_ID, StoreNodes } from '../../framework/store-nodes.ts';
 import { clientHello } from '../../../libs/sim/testing/raw-client.ts';
 import { RawPeer } from '../../framework/raw-peer.ts';
 import { connect } from '../../framework/patient-client.ts';
+
+// This build plays the next release, whose version 2 has the formats of version 1 under another number.
+vi.mock('../../../libs/wire/src/version.ts', async (original) => ({
+  ...(await original<object>()),
+  PROTOCOL_VERSION_MAX: 2,
+}));
 
 /** An upgrade half done: nodes 1 and 3 speak both versions, node 2 the old one. */
 const RANGES = [
@@ -116,7 +122,11 @@ describe('version 2 among version 1, in the simulator', () => {
   let machines: Machine[];
 
   /** Starts node `i` on its machine, with what is on its disk. */
-  const open = async (i: number, [versionMin, versionMax]: readonly [number, number]): Promise<Node> => {
+  const open = async (
+    i: number,
+    [versionMin, versionMax]: readonly [number, number],
+    finalize: 'automatic' | 'manual' = 'automatic',
+  ): Promise<Node> => {
     const { id, address } = members[i];
     const node = await Node.open({
       ...machines[i].start(),
@@ -126,7 +136,7 @@ describe('version 2 among version 1, in the simulator', () => {
       address,
       members,
       // Every pair of nodes is to talk.
-      settings: { leaders: 'spread', commandVersion: 1 },
+      settings: { leaders: 'spread', commandVersion: 1, finalize },
     });
     Object.assign(node.self, { versionMin, versionMax });
     nodes[i] = node;
@@ -180,6 +190,22 @@ describe('version 2 among version 1, in the simulator', () => {
       status: 'rejected',
       reason: { code: 'HF_VERSION_MISMATCH' },
     });
+    await client.close();
+  });
+
+  it('a manual upgrade keeps the old format until it is finalized', async () => {
+    for (const machine of machines) machine.kill('kill');
+    await settled(Promise.all(members.map((_, i) => open(i, [1, 2], 'manual'))));
+    const client = clientOf({ min: 1, max: 2 });
+    const formats = async (): Promise<readonly (number | undefined)[]> => {
+      await scheduler.runUntil(scheduler.nowUs + 5_000_000, () => false);
+      return nodes.map((node) => node.ranges.get(rangeId(2))?.applied.commandVersion);
+    };
+    expect(await formats()).toEqual([1, 1, 1]);
+    expect(await settled(client.cluster.status())).toMatchObject({ value: { formats: 1 } });
+    expect(await settled(client.cluster.change({ finalize: true }))).toMatchObject({ status: 'fulfilled' });
+    expect(await formats()).toEqual([2, 2, 2]);
+    expect(await settled(client.cluster.status())).toMatchObject({ value: { formats: 2 } });
     await client.close();
   });
 

@@ -1,29 +1,30 @@
-import { execFileSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import type { Client } from '@holdfast/client';
 import { connect } from '@holdfast/client/node';
 import { type KeyspaceId, keyspaceId, nodeId } from '@holdfast/io';
 import { type Child, freePorts, httpUrl, until } from '@holdfast/launcher';
+import { PROTOCOL_VERSION_MAX } from '@holdfast/wire';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { buildOf, obstacleTo } from '../../../tools/release/build-of.ts';
+import { buildOf, obstacleTo, buildNextVersion } from '../../../tools/release/build-of.ts';
 import { command } from '../../framework/command.ts';
-import { WAIT_MS_MAX, ROOT, START_MS, TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, START_MS, TestCluster } from '../../framework/cluster.ts';
 import { startGateway } from '../../framework/further-gateway.ts';
 import { Http, keyPath } from '../../framework/http.ts';
 import { type KeyHttp, Workload } from '../../framework/workload.ts';
 import { VariousWrites } from './various-writes.ts';
 
-/** The build before the formats of this one: there is no release yet. `npm run release -- test-upgrade` names another one. */
-const FIRST = '2eadc47fa4c7';
-const EARLIER = process.env['HOLDFAST_UPGRADE_FROM'] ?? FIRST;
-/** Its processes could hang at a late timer, before and after an upgrade. Tested is the way from a build without that. */
-const REPAIRS = FIRST.startsWith(EARLIER) ? ['libs/client/src/tcp/engine/timer-wheel.ts'] : [];
-/** This build, as it is published. */
-const THIS = join(ROOT, 'packages', 'server');
+/**
+ * The build that the cluster begins with. It is this one while version 1 is the only version; the commit that adds a
+ * version sets it to its parent. `npm run release -- test-upgrade` names another one.
+ */
+const PREVIOUS = 'HEAD';
+const EARLIER = process.env['HOLDFAST_UPGRADE_FROM'] ?? PREVIOUS;
 /** How often the cluster is upgraded and returns. `ROUNDS=10` gives a figure. */
 const ROUNDS = Number(process.env['ROUNDS'] ?? 1);
 const DEADLINE = { 'holdfast-deadline-ms': '5000' };
-/** The earlier build does not have this setting, and rejects unknown ones. */
 const WITH_WAY_BACK = { HOLDFAST_FINALIZE: 'manual' };
 /** The end of the log, when a step has failed. */
 const LOG_CHARACTERS_SHOWN = 30_000;
@@ -36,6 +37,7 @@ describe.skipIf(obstacle !== undefined)(
   `rolling upgrade from ${EARLIER}${obstacle ? `: ${obstacle}` : ''}`,
   () => {
     let earlier: string;
+    let next: string;
     let cluster: TestCluster;
     let spare: Child;
     let sparePort: number;
@@ -51,8 +53,8 @@ describe.skipIf(obstacle !== undefined)(
     };
 
     beforeAll(async () => {
-      earlier = buildOf(EARLIER, REPAIRS);
-      execFileSync(process.execPath, [join(ROOT, 'packages', 'prepack.ts')], { cwd: THIS, stdio: 'ignore' });
+      earlier = buildOf(EARLIER);
+      next = buildNextVersion();
       cluster = await TestCluster.start(undefined, {}, earlier);
       [sparePort] = await freePorts(1);
       spare = await startGateway(cluster, sparePort, {}, earlier);
@@ -96,7 +98,7 @@ describe.skipIf(obstacle !== undefined)(
 
     const replaceNodes = async (build: string): Promise<void> => {
       for (const name of NODES) {
-        const settings = build === THIS ? WITH_WAY_BACK : {};
+        const settings = build === next ? WITH_WAY_BACK : {};
         expect(await cluster.replace(name, build, settings)).toEqual({ code: 0, signal: null });
         await goOn();
         await expectEqualReplicas(db);
@@ -126,35 +128,47 @@ describe.skipIf(obstacle !== undefined)(
 
     const rounds = Array.from({ length: ROUNDS }, (_, i) => i + 1);
     it.each(rounds)(
-      'nodes, gateways and admin app become those of this build, and return (%i)',
+      'nodes, gateways and admin app become those of the next version, and return (%i)',
       { timeout: 14 * START_MS },
       async () => {
-        await replaceNodes(THIS);
-        await replaceGateways(THIS);
-        await replaceAdmin(THIS);
+        await replaceNodes(next);
+        await replaceGateways(next);
+        await replaceAdmin(next);
         await replaceAdmin(earlier);
         await replaceGateways(earlier);
         await replaceNodes(earlier);
       },
     );
 
-    it('after the upgrade is finalized, new features work', { timeout: 8 * START_MS }, async () => {
-      await replaceNodes(THIS);
-      await replaceGateways(THIS);
-      await replaceAdmin(THIS);
-      const overRanges = () => db.keyspace<number>('default').atomic().set('a', 1).set('z', 1).commit();
-      await expect(overRanges()).rejects.toMatchObject({ code: 'HF_UNSUPPORTED', outcome: 'not_applied' });
-      const environment = { HOLDFAST_URL: cluster.gatewayUrl, HOLDFAST_TOKEN: cluster.rootKey };
-      expect((await command(['cluster', 'members'], environment)).err).toContain('not finalized');
-      expect(await command(['cluster', 'finalize'], environment)).toMatchObject({ code: 0, err: '' });
-      await until('all ranges use the new formats', WAIT_MS_MAX, async () => (await overRanges()).committed);
-      await goOn();
-      await expectEqualReplicas(db);
-    });
+    it(
+      'after the upgrade is finalized, the cluster uses the new formats',
+      { timeout: 8 * START_MS },
+      async () => {
+        await replaceNodes(next);
+        await replaceGateways(next);
+        await replaceAdmin(next);
+        expect((await db.cluster.status()).formats).toBeLessThanOrEqual(PROTOCOL_VERSION_MAX);
+        const environment = { HOLDFAST_URL: cluster.gatewayUrl, HOLDFAST_TOKEN: cluster.rootKey };
+        const members = promisify(execFile)(
+          process.execPath,
+          [join(next, 'dist', 'holdfast.js'), 'cluster', 'members'],
+          { env: environment },
+        );
+        expect((await members).stderr).toContain('not finalized');
+        expect(await command(['cluster', 'finalize'], environment)).toMatchObject({ code: 0, err: '' });
+        expect((await db.cluster.status()).formats).toBe(PROTOCOL_VERSION_MAX + 1);
+        await until('the first node has applied commands of the new format', WAIT_MS_MAX, () => {
+          const identity = readFileSync(join(cluster.directory, 'node-1', 'identity.json'), 'utf8');
+          return identity.includes(`"formatVersion": ${PROTOCOL_VERSION_MAX + 1}`);
+        });
+        await goOn();
+        await expectEqualReplicas(db);
+      },
+    );
 
     it('and a node of the earlier build refuses to start', { timeout: 3 * START_MS }, async () => {
       await expect(cluster.replace('node-1', earlier)).rejects.toThrow(/format/);
-      await cluster.replace('node-1', THIS, WITH_WAY_BACK);
+      await cluster.replace('node-1', next, WITH_WAY_BACK);
       await goOn();
     });
 

@@ -45,8 +45,7 @@ export async function mayKnow(
   if (caller.mayCluster('read')) return true;
   if (keys.length === 0) {
     throw new HoldfastError('HF_FORBIDDEN', {
-      detail:
-        'an older release recorded the write without its keys: reading the record requires access to all keyspaces',
+      detail: 'the record names no keys: reading it requires access to all keyspaces',
     });
   }
   for (const { keyspace, key, endKey } of keys) {

@@ -29,8 +29,7 @@ export function recordsUpTo(
       : [reader.value];
     let latest = after + 1;
     const wanted = all.filter((record) => {
-      const { contentType, value } = readStoredValue(record);
-      if (contentType.length === 0) return false;
+      const { value } = readStoredValue(record);
       const outcome = readOperationRecord(value.subarray(FINGERPRINT_BYTES));
       // A refusal has the revision of the row that it has found, which can be older than the base.
       if (outcome.revision > revision || (outcome.revision <= after && outcome.refusal === undefined))

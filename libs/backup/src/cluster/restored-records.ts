@@ -59,9 +59,7 @@ export class RestoredRecords {
 
   /** Sends a row to the range of one of its records. */
   #add({ key, value, revision }: StreamedRow, record: Uint8Array): Promise<void> | undefined {
-    const { contentType, value: content } = readStoredValue(record);
-    // Records of the first build contain no key.
-    if (contentType.length === 0) return undefined;
+    const { value: content } = readStoredValue(record);
     const [place] = readOperationRecord(content.subarray(FINGERPRINT_BYTES)).keys;
     const borders = this.#keyspaces.get(place.keyspace);
     if (borders === undefined) return undefined;

@@ -6,7 +6,9 @@ import { isObjectName } from '../objects/object-store.ts';
 import { DamagedObjectError } from './damaged-object-error.ts';
 import { isSegment, LOG, parseSegment } from './segment-id.ts';
 
-const FORMAT = 1;
+const FORMAT_VERSION = 1;
+/** Development builds numbered their formats from 1 too, in a first field with another name. */
+const DEVELOPMENT_START = '{\n "format":';
 /** Manifests are read into memory. One with a million parts has about 200 MB. */
 export const MANIFEST_BYTES_MAX = 256 * 1024 * 1024;
 
@@ -54,7 +56,7 @@ export function sumTotals(parts: readonly PartRecord[]): Pick<Manifest, 'rows' |
 
 /** JSON, the signature of an encrypted backup, and the SHA-256 of the lines before it. */
 export function encodeManifest(manifest: Manifest, { codec, cipher }: ManifestCodec): Uint8Array {
-  const json = JSON.stringify({ format: FORMAT, ...manifest }, undefined, 1);
+  const json = JSON.stringify({ formatVersion: FORMAT_VERSION, ...manifest }, undefined, 1);
   const content =
     cipher === undefined ? json : `${json}\n${cipher.sign(utf8(json), manifestName(manifest.id))}`;
   return utf8(`${content}\n${sha256Hex(codec, utf8(content))}\n`);
@@ -64,7 +66,8 @@ export function encodeManifest(manifest: Manifest, { codec, cipher }: ManifestCo
  * With a cipher, only a manifest is accepted that was signed with its key, for this name. Without one, only accidental
  * changes are detected.
  *
- * @throws DamagedObjectError; HoldfastError `HF_BAD_REQUEST` when the backup was made with another key, or without one
+ * @throws DamagedObjectError; HoldfastError `HF_BAD_REQUEST` when the backup was made with another key, or without one;
+ * `HF_UNSUPPORTED` when a development build has made it
  */
 export function decodeManifest(name: string, bytes: Uint8Array, { codec, cipher }: ManifestCodec): Manifest {
   const text = decodeUtf8(bytes) ?? '';
@@ -75,6 +78,11 @@ export function decodeManifest(name: string, bytes: Uint8Array, { codec, cipher 
   }
   const jsonEnd = content.lastIndexOf('}') + 1;
   const json = content.slice(0, jsonEnd);
+  // Not reported as damage, because damaged backups can be deleted.
+  if (json.startsWith(DEVELOPMENT_START)) {
+    const detail = `${name} was written by a development build from before format version 1. Restore it with that build, and use another location for new backups`;
+    throw new HoldfastError('HF_UNSUPPORTED', { detail });
+  }
   const manifest = parseManifest(name, json);
   if (cipher === undefined) return manifest;
   if (manifest.keyId !== deriveKeyId({ cipher })) {
@@ -93,9 +101,11 @@ export function decodeManifest(name: string, bytes: Uint8Array, { codec, cipher 
 function parseManifest(name: string, json: string): Manifest {
   let problem: string | undefined;
   try {
-    const { format, ...manifest } = JSON.parse(json) as Manifest & { readonly format: number };
+    const { formatVersion, ...manifest } = JSON.parse(json) as Manifest & { readonly formatVersion: number };
     problem =
-      format === FORMAT ? findInconsistency(name, manifest) : `format ${format} needs a newer release`;
+      formatVersion === FORMAT_VERSION
+        ? findInconsistency(name, manifest)
+        : `format ${formatVersion} needs a newer release`;
     if (problem === undefined) return { ...manifest, base: manifest.base };
   } catch {
     problem = 'it does not have the fields of a manifest';

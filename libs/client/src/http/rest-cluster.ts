@@ -1,11 +1,5 @@
 import type { MembershipChange } from '@holdfast/catalog';
-import {
-  awaitSettled,
-  type Cluster,
-  type ClusterMember,
-  type ClusterStatus,
-  FORMATS_BEFORE_RECORD,
-} from '@holdfast/control';
+import { awaitSettled, type Cluster, type ClusterMember, type ClusterStatus } from '@holdfast/control';
 import type { Address, Clock, NodeId } from '@holdfast/io';
 import type { AdminRoutes } from './admin-routes.ts';
 import { notOverHttp, unsupported } from './rest-request.ts';
@@ -56,10 +50,7 @@ export class RestCluster implements Cluster {
   }
 
   async status(): Promise<ClusterStatus> {
-    // Gateways of earlier releases do not return the formats.
-    type Status = Omit<ClusterStatus, 'formats'> & { readonly formats?: number };
-    const status = await this.#routes.ask<Status>({ method: 'GET', target: PATH, steps: STEPS });
-    return { ...status, formats: status.formats ?? FORMATS_BEFORE_RECORD };
+    return this.#routes.ask<ClusterStatus>({ method: 'GET', target: PATH, steps: STEPS });
   }
 
   async change(change: MembershipChange): Promise<void> {

@@ -37,7 +37,6 @@ import {
   type ClusterRange,
   type ClusterRecord,
   type ClusterStatus,
-  FORMATS_BEFORE_RECORD,
   type Cluster,
   awaitSettled,
 } from './cluster.ts';
@@ -211,7 +210,7 @@ export class ClusterAdmin implements Cluster {
   }
 }
 
-function toClusterRecord({ nodes, removed, formats = FORMATS_BEFORE_RECORD }: Membership): ClusterRecord {
+function toClusterRecord({ nodes, removed, formats }: Membership): ClusterRecord {
   const members = nodes.map(({ id, address, state, drained }): ClusterMember => ({
     id,
     address,

@@ -60,8 +60,6 @@ export interface ClusterStatus {
   readonly lacksMajority?: true;
 }
 
-/** Version 2 or older. */
-export const FORMATS_BEFORE_RECORD = 2;
 const POLL_MS = 100;
 const SETTLED_MS_DEFAULT = 60_000;
 
@@ -101,8 +99,7 @@ export interface Cluster {
    * on the same nodes.
    *
    * @param key empty: the first key of the keyspace
-   * @throws HoldfastError `HF_CONFLICT` when they live on different nodes, or while one of them is changing; `HF_UNSUPPORTED`
-   * while a node of an earlier release has one of them
+   * @throws HoldfastError `HF_CONFLICT` when they live on different nodes, or while one of them is changing
    */
   merge(keyspace: string | KeyspaceId, key: string | Uint8Array, options?: CallOptions): Promise<void>;
   /**

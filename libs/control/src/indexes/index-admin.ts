@@ -25,7 +25,6 @@ import {
   type Revision,
   base64Url,
 } from '@holdfast/io';
-import { parseBytes, encodeQueryRequest, type QueryRequest } from '@holdfast/query';
 import {
   type CallOptions,
   asIs,
@@ -35,7 +34,17 @@ import {
   type RequestedStep,
   type Transport,
 } from '@holdfast/transport';
-import { HoldfastError, OpKind } from '@holdfast/wire';
+import {
+  type ClaimPage,
+  encodeMaintenanceRequest,
+  HoldfastError,
+  type IndexProgress,
+  type MaintenanceRequest,
+  OpKind,
+  readClaimPage,
+  readIndexStates,
+  readIndexVerification,
+} from '@holdfast/wire';
 import type { Keyspaces } from '../keyspaces/keyspaces.ts';
 import { checkNotRestoring, ClusterRecords, type StoredRecord } from '../cluster-records.ts';
 import type { Indexes } from './indexes.ts';
@@ -44,7 +53,6 @@ import {
   type IndexInfo,
   toIndexInfo,
   type NewIndexOptions,
-  type RangePart,
   documentFields,
   recordedFields,
   type VerifiedIndex,
@@ -146,7 +154,7 @@ export class IndexAdmin implements Indexes {
   async #verify(record: IndexRecord, options: CallOptions): Promise<VerifiedIndex> {
     const found = { rows: 0, entries: 0, missing: [] as string[], foreign: [] as string[] };
     let revision = 0;
-    await this.#eachPart<VerifiedPart>(record, 'verify', options, (part, at) => {
+    await this.#eachPart(record, 'verify', readIndexVerification, options, (part, at) => {
       revision = at;
       found.rows += part.rows;
       found.entries += part.entries;
@@ -155,7 +163,7 @@ export class IndexAdmin implements Indexes {
     });
     const { claims } = record;
     if (claims !== undefined) {
-      await this.#eachPart<ClaimedPart>(record, 'claims', options, async (part, at) => {
+      await this.#eachPart(record, 'claims', readClaimPage, options, async (part, at) => {
         const lacking = await this.#unclaimed(claims as KeyspaceId, part, at, options);
         found.missing.push(...lacking.filter((key) => !found.missing.includes(key)).slice(0, LACKING_MAX));
       });
@@ -163,40 +171,48 @@ export class IndexAdmin implements Indexes {
     return { revision, ...found };
   }
 
-  /** Asks every range about its part of an index, page by page. */
-  async #eachPart<P extends { readonly next?: string }>(
+  /** Reads every range's part of an index, page by page. */
+  async #eachPart<P extends { readonly next: Uint8Array | undefined }>(
     { id, keyspace }: IndexRecord,
     kind: 'verify' | 'claims',
+    read: (bytes: Uint8Array) => P,
     options: CallOptions,
     take: (part: P, revision: Revision) => void | Promise<void>,
   ): Promise<void> {
     const todo = [{ start: EMPTY_BYTES, end: EMPTY_BYTES, from: EMPTY_BYTES }];
     for (let step = todo.pop(); step !== undefined; step = todo.pop()) {
       const { start, end, from } = step;
-      const answer = await this.#question(keyspace as KeyspaceId, step, { kind, index: id, from }, options);
-      const next = answer.resumeKey === undefined ? undefined : copyBytes(answer.resumeKey);
-      const part = JSON.parse(decodeUtf8(answer.value) ?? '{}') as P;
-      await take(part, answer.revision);
-      // The range has answered for the keys before `next` only. After a split, the others continue where this step began.
+      const response = await this.#sendMaintenance(
+        keyspace as KeyspaceId,
+        step,
+        { kind, index: id, from },
+        options,
+      );
+      const next = response.resumeKey === undefined ? undefined : copyBytes(response.resumeKey);
+      const part = read(response.value);
+      await take(part, response.revision);
+      // The range has responded for the keys before `next` only. After a split, the others continue where this step began.
       if (next !== undefined) todo.push({ start: next, end, from });
-      if (part.next !== undefined) todo.push({ start, end: next ?? end, from: parseBytes(part.next) });
+      if (part.next !== undefined) todo.push({ start, end: next ?? end, from: part.next });
     }
   }
 
   /** The rows that do not have the claims of all their values, at the revision of the rows. */
   async #unclaimed(
     keyspace: KeyspaceId,
-    { claims }: ClaimedPart,
+    { claims }: ClaimPage,
     revision: Revision,
     { deadlineMs, signal }: CallOptions,
   ): Promise<readonly string[]> {
     const owners = await Promise.all(
-      claims.map(([claim]) => {
-        const get = { kind: OpKind.get, keyspace, key: parseBytes(claim), revision, deadlineMs };
+      claims.map(({ key }) => {
+        const get = { kind: OpKind.get, keyspace, key, revision, deadlineMs };
         return execute(this.#transport, get, ({ found, value }) => (found ? keyText(value) : ''), signal);
       }),
     );
-    return [...new Set(claims.filter(([, row], i) => owners[i] !== row).map(([, row]) => keyName(row)))];
+    return [
+      ...new Set(claims.filter(({ row }, i) => owners[i] !== keyText(row)).map(({ row }) => keyName(row))),
+    ];
   }
 
   /** Completes interrupted changes. Any number of clients can call it at the same time. */
@@ -350,17 +366,17 @@ export class IndexAdmin implements Indexes {
     await this.#eachRange({ kind: OpKind.index, keyspace: keyspace as KeyspaceId, value }, options);
   }
 
-  async #ranges(keyspace: KeyspaceId, options: CallOptions): Promise<readonly (readonly RangePart[])[]> {
-    const value = encodeQueryRequest({ kind: 'indexes' });
-    const answers = await this.#eachRange({ kind: OpKind.query, keyspace, value }, options);
-    return answers.map((answer) => JSON.parse(decodeUtf8(answer) ?? '[]') as readonly RangePart[]);
+  async #ranges(keyspace: KeyspaceId, options: CallOptions): Promise<readonly (readonly IndexProgress[])[]> {
+    const value = encodeMaintenanceRequest({ kind: 'indexes' });
+    const responses = await this.#eachRange({ kind: OpKind.maintenance, keyspace, value }, options);
+    return responses.map(readIndexStates);
   }
 
   async #eachRange(
     operation: Omit<Operation, 'key'>,
     { deadlineMs, signal }: CallOptions,
   ): Promise<readonly Uint8Array[]> {
-    const answers: Uint8Array[] = [];
+    const responses: Uint8Array[] = [];
     for (let key: Uint8Array | undefined = EMPTY_BYTES; key !== undefined;) {
       const result: OpResult = await execute(
         this.#transport,
@@ -368,22 +384,22 @@ export class IndexAdmin implements Indexes {
         asIs,
         signal,
       );
-      answers.push(result.value);
+      responses.push(result.value);
       key = result.resumeKey === undefined ? undefined : copyBytes(result.resumeKey);
     }
-    return answers;
+    return responses;
   }
 
-  #question(
+  #sendMaintenance(
     keyspace: KeyspaceId,
     { start: key, end: endKey }: KeyInterval,
-    question: QueryRequest,
+    request: MaintenanceRequest,
     { deadlineMs, signal }: CallOptions,
   ): Promise<OpResult> {
-    const value = encodeQueryRequest(question);
+    const value = encodeMaintenanceRequest(request);
     return execute(
       this.#transport,
-      { kind: OpKind.query, keyspace, key, endKey, value, deadlineMs, pinned: true },
+      { kind: OpKind.maintenance, keyspace, key, endKey, value, deadlineMs, pinned: true },
       asIs,
       signal,
     );
@@ -459,22 +475,6 @@ function endOfClaims(index: IndexRecord['replaces']): readonly RequestedStep[] {
 /** Most rows without their claims that are named for one page. */
 const LACKING_MAX = 20;
 
-/** Claims and rows, each with one character per byte. */
-interface ClaimedPart {
-  readonly claims: readonly (readonly [claim: string, row: string])[];
-  readonly next?: string;
-}
-
-interface VerifiedPart {
-  readonly rows: number;
-  readonly entries: number;
-  /** Keys with one character per byte. */
-  readonly missing: readonly string[];
-  readonly foreign: readonly string[];
-  readonly next?: string;
-}
-
-function keyName(text: string): string {
-  const bytes = parseBytes(text);
+function keyName(bytes: Uint8Array): string {
   return decodeUtf8(bytes) ?? `base64url:${base64Url(bytes)}`;
 }

@@ -9,7 +9,7 @@ import {
 } from '@holdfast/index';
 import { COLUMNS } from '@holdfast/query';
 import type { CallOptions } from '@holdfast/transport';
-import { HoldfastError } from '@holdfast/wire';
+import { HoldfastError, type IndexProgress } from '@holdfast/wire';
 
 /**
  * A path into the documents as in statements, such as `address.city` or `tags[0]`, and the sort order of its values; default ascending.
@@ -104,18 +104,9 @@ function checkMeaning(path: JsonPath, keyspace: string): void {
   }
 }
 
-/** The part of an index in one range. */
-export interface RangePart {
-  readonly id: number;
-  /** `claiming`: the entries are complete, and the build of a unique index looks for rows with equal values. */
-  readonly state: 'building' | 'claiming' | 'ready' | 'dropping' | 'failed';
-  readonly rows: number;
-  readonly reason?: string;
-}
-
 export function toIndexInfo(
   { id, name, fields, state, reason, claims }: IndexRecord,
-  ranges: readonly (readonly RangePart[])[],
+  ranges: readonly (readonly IndexProgress[])[],
 ): IndexInfo {
   const parts = ranges.flatMap((range) => range.filter((part) => part.id === id));
   const rangesReady = parts.filter((part) => part.state === 'ready').length;

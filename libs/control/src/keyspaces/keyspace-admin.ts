@@ -21,7 +21,7 @@ import {
 } from '@holdfast/catalog';
 import { EMPTY_BYTES, type KeyspaceId, type Revision } from '@holdfast/io';
 import type { RequestedStep, Transport, CallOptions } from '@holdfast/transport';
-import { DELETE_RANGE_KEYS_MAX, HoldfastError, LEADERLESS_VERSION, OpKind } from '@holdfast/wire';
+import { DELETE_RANGE_KEYS_MAX, HoldfastError, OpKind } from '@holdfast/wire';
 import { dropPages } from './drop-pages.ts';
 import { leaseStep, WriteFences } from './write-fence.ts';
 import { type KeyspaceRepair, LeaderlessReplicas, type ReplicaState } from './leaderless-replicas.ts';
@@ -287,9 +287,8 @@ export class KeyspaceAdmin implements Keyspaces {
     if (replication === 'raft') return replication;
     const members = new ClusterRecords(this.#transport, decodeMembership);
     const membership = (await members.read(MEMBERSHIP_KEY, options))?.record;
-    // Nodes of older releases would take it for a strong keyspace.
-    if (membership === undefined || (membership.formats ?? 0) < LEADERLESS_VERSION) {
-      throw new HoldfastError('HF_UNSUPPORTED', { detail: 'the upgrade of the cluster is not finalized' });
+    if (membership === undefined) {
+      throw new HoldfastError('HF_UNSUPPORTED', { detail: 'the cluster has no record of its members' });
     }
     return placeKeyspace(replication, id, wantedVoters(membership));
   }

@@ -1,10 +1,18 @@
 import type { LeaderlessReplication } from '@holdfast/catalog';
-import { decodeUtf8, EMPTY_BYTES, type NodeId } from '@holdfast/io';
-import { encodeQueryRequest, type QueryRequest } from '@holdfast/query';
+import { EMPTY_BYTES, type NodeId } from '@holdfast/io';
 import { type Transport, type CallOptions, execute } from '@holdfast/transport';
-import { Consistency, decodeReplicaReport, HoldfastError, OpKind, type ReplicaReport } from '@holdfast/wire';
+import {
+  Consistency,
+  decodeReplicaReport,
+  encodeMaintenanceRequest,
+  HoldfastError,
+  type MaintenanceRequest,
+  OpKind,
+  readRepairResult,
+  type ReplicaReport,
+} from '@holdfast/wire';
 
-/** A replica that does not answer within this time is shown as unreachable. Milliseconds. */
+/** A replica that does not respond within this time is shown as unreachable. Milliseconds. */
 const REPORT_MS = 2_000;
 
 /** A replica of a leaderless keyspace: its report, or why there is none. */
@@ -18,17 +26,17 @@ export interface ReplicaState {
 export interface KeyspaceRepair {
   /** Versions that some replica lacked, and has now. */
   readonly differences: number;
-  /** Nodes that did not answer. */
+  /** Nodes that did not respond. */
   readonly unreachable: readonly NodeId[];
 }
 
-/** Questions to the replicas of a leaderless keyspace. */
+/** Sends maintenance requests to the replicas of a leaderless keyspace. */
 export class LeaderlessReplicas {
   readonly #transport: Transport;
   readonly #keyspace: string;
   readonly #nodes: readonly NodeId[];
 
-  /** @param keyspace its name: with an id that the map lacks, a question would go to a range */
+  /** @param keyspace its name: with an id that the map lacks, a request would go to a range */
   constructor(transport: Transport, keyspace: string, { replicas }: LeaderlessReplication) {
     this.#transport = transport;
     this.#keyspace = keyspace;
@@ -39,7 +47,7 @@ export class LeaderlessReplicas {
     const deadlineMs = Math.min(REPORT_MS, options.deadlineMs ?? REPORT_MS);
     return Promise.all(
       this.#nodes.map(async (node) => {
-        const bytes = await this.#sendRequest(node, { kind: 'replica' }, { ...options, deadlineMs });
+        const bytes = await this.#sendRequest(node, { kind: 'report' }, { ...options, deadlineMs });
         if (bytes instanceof HoldfastError) return { node, report: undefined, failure: bytes };
         return { node, report: decodeReplicaReport(bytes), failure: undefined };
       }),
@@ -53,21 +61,21 @@ export class LeaderlessReplicas {
     for (const { node, report } of await this.states(options)) {
       const bytes = report && (await this.#sendRequest(node, { kind: 'repair' }, options));
       if (bytes === undefined || bytes instanceof HoldfastError) unreachable.push(node);
-      else differences += Number(decodeUtf8(bytes));
+      else differences += readRepairResult(bytes);
     }
     return { differences, unreachable };
   }
 
   async #sendRequest(
     node: NodeId,
-    question: QueryRequest,
+    request: MaintenanceRequest,
     { deadlineMs, signal }: CallOptions,
   ): Promise<Uint8Array | HoldfastError> {
     const operation = {
-      kind: OpKind.query,
+      kind: OpKind.maintenance,
       keyspace: this.#keyspace,
       key: EMPTY_BYTES,
-      value: encodeQueryRequest(question),
+      value: encodeMaintenanceRequest(request),
       consistency: Consistency.eventual,
       node,
       deadlineMs,

@@ -1,12 +1,4 @@
-import {
-  copyBytes,
-  decodeUtf8,
-  EMPTY_BYTES,
-  type KeyspaceId,
-  type NodeId,
-  type Revision,
-} from '@holdfast/io';
-import { parseBytes, encodeQueryRequest, type QueryRequest } from '@holdfast/query';
+import { copyBytes, EMPTY_BYTES, type KeyspaceId, type NodeId, type Revision } from '@holdfast/io';
 import {
   type Operation,
   type OpResult,
@@ -15,9 +7,17 @@ import {
   asIs,
   execute,
 } from '@holdfast/transport';
-import { Consistency, HoldfastError, OpKind } from '@holdfast/wire';
+import {
+  Consistency,
+  encodeMaintenanceRequest,
+  HoldfastError,
+  type MaintenanceRequest,
+  OpKind,
+  readCompactionStatus,
+  readRowDigest,
+} from '@holdfast/wire';
 
-/** What one node has of some rows, or why it has not answered. */
+/** What one node has of some rows, or why it has not responded. */
 export interface ReplicaDigest {
   readonly node: NodeId;
   readonly checksum: number | undefined;
@@ -30,17 +30,10 @@ export interface ComparedRows {
   readonly rows: number;
   readonly bytes: number;
   readonly digests: readonly ReplicaDigest[];
-  /** All nodes that have answered have the same. */
+  /** All nodes that have responded have the same. */
   readonly agree: boolean;
   /** Where the next rows begin; undefined: there are no more. */
   readonly next: Uint8Array | undefined;
-}
-
-interface Digest {
-  readonly rows: number;
-  readonly bytes: number;
-  readonly checksum: number;
-  readonly next?: string;
 }
 
 type Place = Pick<Operation, 'keyspace' | 'key' | 'node'>;
@@ -58,7 +51,7 @@ export class Replicas {
 
   /**
    * Compares rows from the key `from` on, some thousands at a time. A node that finds damage in its files gets it repaired and
-   * answers afterwards, if the deadline allows that.
+   * responds afterwards, if the deadline allows that.
    */
   async compare(
     keyspace: KeyspaceId,
@@ -76,39 +69,39 @@ export class Replicas {
   async #compare(place: Place, nodes: readonly NodeId[], options: CallOptions): Promise<ComparedRows> {
     // What the leader has applied: the others have it now, or soon.
     const { revision } = await this.#sendRequest(place, { kind: 'indexes' }, options);
-    const asked = nodes.map(async (node) => {
+    const sent = nodes.map(async (node) => {
       try {
         const result = await this.#digest({ ...place, node }, revision, options);
-        const digest = JSON.parse(decodeUtf8(result.value) ?? '{}') as Digest;
-        const next = digest.next === undefined ? result.resumeKey : parseBytes(digest.next);
+        const digest = readRowDigest(result.value);
+        const next = digest.next ?? result.resumeKey;
         return { node, digest, next: next === undefined ? undefined : copyBytes(next) };
       } catch (error) {
         if (!(error instanceof HoldfastError) || options.signal?.aborted === true) throw error;
         return { node, failure: error };
       }
     });
-    const answers = await Promise.all(asked);
-    const first = answers.find(({ digest }) => digest !== undefined);
+    const responses = await Promise.all(sent);
+    const first = responses.find(({ digest }) => digest !== undefined);
     const { rows = 0, bytes = 0, checksum } = first?.digest ?? {};
     return {
       revision,
       rows,
       bytes,
-      digests: answers.map(({ node, digest, failure }) => ({ node, checksum: digest?.checksum, failure })),
-      agree: answers.every(({ digest }) => digest === undefined || digest.checksum === checksum),
+      digests: responses.map(({ node, digest, failure }) => ({ node, checksum: digest?.checksum, failure })),
+      agree: responses.every(({ digest }) => digest === undefined || digest.checksum === checksum),
       next: first?.next,
     };
   }
 
   async #digest(place: Place, revision: Revision, options: CallOptions): Promise<OpResult> {
-    const question = { kind: 'digest' } as const;
+    const request = { kind: 'digest' } as const;
     const weak = { ...place, consistency: Consistency.eventual };
     try {
-      return await this.#sendRequest({ ...weak, revision }, question, options);
+      return await this.#sendRequest({ ...weak, revision }, request, options);
     } catch (error) {
       if (!(error instanceof HoldfastError) || error.code !== 'HF_COMPACTED') throw error;
       // The last write was long ago: then the latest state is that of the revision.
-      const latest = await this.#sendRequest({ ...weak, minRevision: revision }, question, options);
+      const latest = await this.#sendRequest({ ...weak, minRevision: revision }, request, options);
       if (latest.revision !== revision) throw error;
       return latest;
     }
@@ -118,7 +111,7 @@ export class Replicas {
    * Merges the files of a node that hold rows of the keyspace, and drops deleted and old versions that are not kept any more.
    * It continues by itself.
    *
-   * @param name of this compaction: asking again with it does not begin another one
+   * @param name of this compaction: repeating the request does not begin another one
    * @returns whether it has ended, in all ranges
    */
   async compact(
@@ -134,7 +127,7 @@ export class Replicas {
         { kind: 'compact', name },
         options,
       );
-      if (decodeUtf8(value) !== 'true') return false;
+      if (!readCompactionStatus(value)) return false;
       key = resumeKey === undefined ? undefined : copyBytes(resumeKey);
     }
     return true;
@@ -142,10 +135,15 @@ export class Replicas {
 
   #sendRequest(
     place: Omit<Operation, 'kind' | 'value'>,
-    question: QueryRequest,
+    request: MaintenanceRequest,
     { deadlineMs, signal }: CallOptions,
   ): Promise<OpResult> {
-    const operation = { ...place, kind: OpKind.query, value: encodeQueryRequest(question), deadlineMs };
+    const operation = {
+      ...place,
+      kind: OpKind.maintenance,
+      value: encodeMaintenanceRequest(request),
+      deadlineMs,
+    };
     return execute(this.#transport, operation, asIs, signal);
   }
 }

@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { equalBytes, pureKernels, utf8 } from '@holdfast/io';
 import { noDiskFaults, SimDisk } from '@holdfast/sim';
 import { describe, expect, it } from 'vitest';
@@ -140,7 +140,7 @@ describe('SegmentedLog', () => {
     await file.read(bytes, 0);
     await file.close();
     const golden = new URL('../../testdata/log-v1.bin', import.meta.url);
-    if (process.env.UPDATE_GOLDEN !== undefined) writeFileSync(golden, bytes);
+    if (process.env.UPDATE_GOLDEN !== undefined && !existsSync(golden)) writeFileSync(golden, bytes);
     const kept = readFileSync(golden);
     expect(equalBytes(bytes, kept)).toBe(true);
 

@@ -14,13 +14,13 @@ import { ByteWriter, VarintReader } from './varint.ts';
  * footer        FOOTER_BYTES
  * ```
  */
-const TABLE_FORMAT_VERSION = 2;
+const TABLE_FORMAT_VERSION = 1;
 /** After every block: compression and checksum. */
 export const TRAILER_BYTES = 5;
 export const FOOTER_BYTES = 64;
 /** Largest size of a table, so that offsets fit into 32 bits. */
 export const TABLE_BYTES_MAX: number = 2 ** 32 - 1;
-const MAGIC = 0x5353_4648; // "HFSS", little-endian
+const MAGIC = 0x5453_4648; // "HFST", little-endian
 
 export interface Section {
   readonly offset: number;

@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { equalBytes, Prng, pureKernels, randomInteger, utf8 } from '@holdfast/io';
 import { SimDisk } from '@holdfast/sim';
 import { describe, expect, it } from 'vitest';
@@ -95,7 +95,7 @@ describe('a table file', () => {
       await reader.close();
     });
 
-    it(`has the bytes of format version 2, compression ${own?.name ?? 'none'}`, async () => {
+    it(`has the bytes of format version 1, compression ${own?.name ?? 'none'}`, async () => {
       const disk = new SimDisk({ seed: 1 });
       await makeTable(disk, '/t.sst', 60, own);
       const file = await disk.open('/t.sst', 'never');
@@ -103,10 +103,10 @@ describe('a table file', () => {
       await file.read(bytes, 0);
       await file.close();
       const golden = new URL(
-        `../../testdata/table-v2-${own === undefined ? 'none' : 'run-lengths'}.sst`,
+        `../../testdata/table-v1-${own === undefined ? 'none' : 'run-lengths'}.sst`,
         import.meta.url,
       );
-      if (process.env.UPDATE_GOLDEN !== undefined) writeFileSync(golden, bytes);
+      if (process.env.UPDATE_GOLDEN !== undefined && !existsSync(golden)) writeFileSync(golden, bytes);
       expect(equalBytes(bytes, readFileSync(golden))).toBe(true);
     });
   }

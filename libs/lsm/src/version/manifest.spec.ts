@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { equalBytes, Prng, pureKernels, randomInteger, utf8 } from '@holdfast/io';
 import { describe, expect, it } from 'vitest';
 import { LEVEL_COUNT } from '../limits.ts';
@@ -51,10 +51,15 @@ describe('the manifest', () => {
     expect(decodeManifest(bytes, pureKernels)).toEqual(everything);
   });
 
+  it('of a development build is not taken for version 1', () => {
+    const bytes = readFileSync(new URL('../../testdata/manifest-development.bin', import.meta.url));
+    expect(decodeManifest(bytes, pureKernels)).toContain('development build');
+  });
+
   it('has the bytes of format version 1', () => {
     const golden = new URL('../../testdata/manifest-v1.bin', import.meta.url);
     const plain = encodeManifest(state, pureKernels);
-    if (process.env.UPDATE_GOLDEN !== undefined) writeFileSync(golden, plain);
+    if (process.env.UPDATE_GOLDEN !== undefined && !existsSync(golden)) writeFileSync(golden, plain);
     expect(equalBytes(plain, readFileSync(golden))).toBe(true);
   });
 

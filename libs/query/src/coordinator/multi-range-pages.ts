@@ -122,7 +122,7 @@ export class MultiRangePages {
   }
 
   /**
-   * Undefined after an error, also of nodes of earlier releases: each range is then asked by itself, and reports what is
+   * Undefined after an error: each range is then asked by itself, and reports what is
    * wrong.
    */
   async #ask(

@@ -33,7 +33,7 @@ const FIRST_ROWS_MAX = 100;
 /** Maximum number of times that one page is read. Each repetition follows the loss of an index. */
 const TRIES_MAX = 32;
 
-/** A question to a range costs as much as reading so many rows. */
+/** A request to a range costs as much as reading so many rows. */
 const REQUEST_READS = 100;
 /** Rows of short statements that a range reads per millisecond. Those of long ones cost more. */
 const READS_PER_MS = 500;
@@ -252,10 +252,10 @@ export class SelectRun {
     const known = transport.parts(keyspace, start, end);
     if (known !== undefined) return known;
     // A new client gets the ranges of a keyspace with its first operation there.
-    const value = encodeQueryRequest({ kind: 'indexes' });
+    const value = encodeQueryRequest({ kind: 'probe' });
     const { consistency, deadlineMs, tenant } = this.#readAt(0);
-    const question = { kind: OpKind.query, keyspace, key: start, value, consistency, deadlineMs, tenant };
-    await execute(transport, question, () => undefined, undefined);
+    const request = { kind: OpKind.query, keyspace, key: start, value, consistency, deadlineMs, tenant };
+    await execute(transport, request, () => undefined, undefined);
     return (
       transport.parts(keyspace, start, end) ?? [{ start, end, range: 0 as RangeId, generation: 0, leader: 0 }]
     );

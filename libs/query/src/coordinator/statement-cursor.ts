@@ -53,7 +53,7 @@ export function decodeStatementCursor(request: StatementRequest): StatementCurso
   }
 }
 
-/** All pages show the revision of the first one, so a request cannot ask for another. @throws QuestionError */
+/** All pages show the revision of the first one, so a request cannot ask for another. @throws QueryRequestError */
 function checkRevision(
   { revision = 0, minRevision = 0, consistency }: StatementRequest,
   pinned: number,

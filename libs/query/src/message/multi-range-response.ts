@@ -59,7 +59,7 @@ function encodePage(page: PageAnswer): Uint8Array {
   return isSorted ? NOTHING.sorted : NOTHING.unsorted;
 }
 
-/** @throws QuestionError for invalid bytes */
+/** @throws QueryRequestError for invalid bytes */
 export function decodeJointAnswer(bytes: Uint8Array): JointAnswer {
   const pages: (PageAnswer | undefined)[] = [];
   for (let at = 0; at < bytes.length;) {

@@ -52,7 +52,7 @@ interface HeadJson {
   readonly plan?: PlanStep;
 }
 
-/** @throws QuestionError for invalid bytes */
+/** @throws QueryRequestError for invalid bytes */
 export function decodePageAnswer(bytes: Uint8Array): PageAnswer {
   if (bytes.length < NUMBER_BYTES) throw new QueryRequestError('a page has a head');
   let at = NUMBER_BYTES + loadU32(bytes, 0);

@@ -16,12 +16,12 @@ export interface SentStatement {
   readonly keys: readonly KeyInterval[] | undefined;
 }
 
-/** A range, and the keys that it has to answer for. An empty end is that of the keyspace. */
+/** A range, and the keys that it has to evaluate. An empty end is that of the keyspace. */
 export interface RequestedRange extends KeyInterval {
   readonly range: number;
 }
 
-/** Most ranges of one question. */
+/** Most ranges of one request. */
 export const JOINT_RANGES_MAX = 1024;
 
 /** A request about the rows of a keyspace. JSON on the wire; byte strings have one character per byte. */
@@ -46,55 +46,38 @@ export type QueryRequest =
     })
   /** Returns the access path of a statement. */
   | (SentStatement & { readonly kind: 'plan' })
-  /** Returns the indexes and their progress. */
-  | { readonly kind: 'indexes' }
-  /** Compares an index with the rows from this key on. */
-  | { readonly kind: 'verify'; readonly index: number; readonly from: Uint8Array }
-  /** Returns the values that rows have in a unique index, from this key on. */
-  | { readonly kind: 'claims'; readonly index: number; readonly from: Uint8Array }
-  /** Returns a checksum of the rows from the key of the request on, for comparison with other replicas. */
-  | { readonly kind: 'digest' }
-  /** Compacts the files with the rows, unless a compaction with this name has begun. Returns whether it has ended. */
-  | { readonly kind: 'compact'; readonly name: string }
-  /** For replicas of leaderless keyspaces: returns a `ReplicaReport`. */
-  | { readonly kind: 'replica' }
-  /** Likewise: compares all versions with the other replicas. Returns how many some replica lacked. */
-  | { readonly kind: 'repair' };
+  /** Returns nothing. A new client learns the ranges of a keyspace by sending it. */
+  | { readonly kind: 'probe' };
 
 /** Maximum number of parameters of a statement. */
 export const PARAMETERS_MAX = 1024;
 const SPANS_MAX = 4096;
-/** Longest name of a compaction. */
-const NAME_CHARS_MAX = 128;
 
-/** Bytes that are not a valid question. */
+/** Bytes that are not a valid request. */
 export class QueryRequestError extends Error {
-  override readonly name = 'QuestionError';
+  override readonly name = 'QueryRequestError';
 }
 
-export function encodeQueryRequest(question: QueryRequest): Uint8Array {
-  return utf8(JSON.stringify(requestToJson(question)));
+export function encodeQueryRequest(request: QueryRequest): Uint8Array {
+  return utf8(JSON.stringify(requestToJson(request)));
 }
 
 const JOINT_HEAD = utf8('{"kind":"pages"');
 
-/** Whether an encoded question is for several ranges. */
+/** Whether an encoded request is for several ranges. */
 export function isMultiRangeRequest(bytes: Uint8Array): boolean {
   return JOINT_HEAD.every((byte, i) => bytes[i] === byte);
 }
 
 /** Converts byte strings to text. Hand-written, because a callback for each member costs more than all the rest. */
-function requestToJson(question: QueryRequest): object {
-  switch (question.kind) {
-    case 'verify':
-    case 'claims':
-      return { ...question, from: keyText(question.from) };
+function requestToJson(request: QueryRequest): object {
+  switch (request.kind) {
     case 'plan':
-      return { ...question, keys: question.keys?.map(jsonOfSpan) };
+      return { ...request, keys: request.keys?.map(jsonOfSpan) };
     case 'pages': {
-      const { keys, after, rowsMax, ranges } = question;
+      const { keys, after, rowsMax, ranges } = request;
       return {
-        ...question,
+        ...request,
         keys: keys?.map(jsonOfSpan),
         after: after === undefined ? undefined : keyText(after),
         rowsMax: rowsMax === Number.POSITIVE_INFINITY ? undefined : rowsMax,
@@ -102,9 +85,9 @@ function requestToJson(question: QueryRequest): object {
       };
     }
     case 'page': {
-      const { keys, after, resume, rowsMax } = question;
+      const { keys, after, resume, rowsMax } = request;
       return {
-        ...question,
+        ...request,
         keys: keys?.map(jsonOfSpan),
         after: after === undefined ? undefined : keyText(after),
         resume: jsonOfResume(resume),
@@ -112,7 +95,7 @@ function requestToJson(question: QueryRequest): object {
       };
     }
     default:
-      return question;
+      return request;
   }
 }
 
@@ -126,24 +109,12 @@ export function jsonOfResume(resume: ResumePoint | undefined): object | undefine
   return { access, position: { ...position, key: keyText(position.key) } };
 }
 
-/** @throws QuestionError for invalid bytes; nothing from a connection is trusted */
+/** @throws QueryRequestError for invalid bytes; nothing from a connection is trusted */
 export function decodeQueryRequest(bytes: Uint8Array): QueryRequest {
   const json = parseObject(decodeUtf8(bytes));
   switch (json['kind']) {
-    case 'indexes':
-      return { kind: 'indexes' };
-    case 'digest':
-      return { kind: 'digest' };
-    case 'replica':
-      return { kind: 'replica' };
-    case 'repair':
-      return { kind: 'repair' };
-    case 'compact':
-      return { kind: 'compact', name: parseText(json['name']).slice(0, NAME_CHARS_MAX) };
-    case 'verify':
-      return { kind: 'verify', index: parseNumber(json['index']), from: parseBytes(json['from']) };
-    case 'claims':
-      return { kind: 'claims', index: parseNumber(json['index']), from: parseBytes(json['from']) };
+    case 'probe':
+      return { kind: 'probe' };
     case 'plan':
       return { kind: 'plan', ...parseStatement(json) };
     case 'pages':
@@ -168,11 +139,11 @@ export function decodeQueryRequest(bytes: Uint8Array): QueryRequest {
         explain: json['explain'] === true,
       };
     default:
-      throw new QueryRequestError('a question of an unknown kind');
+      throw new QueryRequestError('a request of an unknown kind');
   }
 }
 
-/** The values that the parser needs besides the text. @throws QuestionError for a parameter that could not be stored */
+/** The values that the parser needs besides the text. @throws QueryRequestError for a parameter that could not be stored */
 export function parseBindings({ parameters, nowMs }: Pick<SentStatement, 'parameters' | 'nowMs'>): Bindings {
   const values = parameters.map((json, i) => {
     const bytes = encodeUtf8(json);
@@ -211,7 +182,7 @@ export function parseResume(json: unknown): ResumePoint {
   };
 }
 
-/** @throws QuestionError */
+/** @throws QueryRequestError */
 export function parseObject(text: string | undefined): Json {
   try {
     return expectObject(JSON.parse(text ?? ''));

@@ -9,7 +9,7 @@ export const nodeReportSchema = z.object({
   state: z.enum(['opened', 'serving', 'draining', 'expelled', 'stopped', 'failed']),
   /** It knows a leader for every range. */
   ready: z.boolean(),
-  /** Why it is not ready, and what to do. Absent when it is, and from nodes of earlier releases. */
+  /** Why it is not ready, and what to do. Absent when it is. */
   reason: z.string().optional(),
   uptimeSeconds: z.number(),
   /** Peers with an open connection. */

@@ -1,7 +1,6 @@
 import { type Client, json, sql } from '@holdfast/client';
 import { EMPTY_BYTES, utf8 } from '@holdfast/io';
-import { encodeQueryRequest } from '@holdfast/query';
-import { OpKind } from '@holdfast/wire';
+import { encodeMaintenanceRequest, OpKind } from '@holdfast/wire';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
 import { leaderFrom } from '../../testing/range-leader.ts';
@@ -77,8 +76,8 @@ it('an index is complete at once, and pages of a query continue where they were'
   const found = [await calm.within(pages.next()), await calm.within(pages.next())];
   const { revision } = await calm.within(rows.set(keys[0], { n: 0 }));
   await calm.within(client.cluster.merge('default', keys[22]));
-  const question = encodeQueryRequest({ kind: 'verify', index: 1, from: EMPTY_BYTES });
-  const verify = { kind: OpKind.query, keyspace: 'default', key: utf8(keys[0]), value: question, revision };
+  const value = encodeMaintenanceRequest({ kind: 'verify', index: 1, from: EMPTY_BYTES });
+  const verify = { kind: OpKind.maintenance, keyspace: 'default', key: utf8(keys[0]), value, revision };
   // The entries of the right range are still in its own space at this revision.
   // Once the map has the merge, a new client asks for both halves at once.
   await calm.pass(1_000);

@@ -1,10 +1,12 @@
-/** The newest version of the formats that this release reads and writes. */
-export const COMMAND_VERSION_MAX = 5;
+import { PROTOCOL_VERSION_MAX } from '@holdfast/wire';
+
 /**
- * Versions of the format. Logs still have entries of version 1, the first build, so their meaning never changes. A
- * range changes to a new version when all its members can read it, and never back: see `Proposals.upgrade`.
+ * A version of the format of commands. Logs keep entries of older versions, so their meaning never changes. A range
+ * changes to a new version when all its members can read it, and never back: see `upgradeCommands`.
  */
-export type CommandVersion = 1 | 2 | 3 | 4 | typeof COMMAND_VERSION_MAX;
+export type CommandVersion = number;
+/** The newest version that this release reads and writes. A node with protocol version n reads commands up to version n. */
+export const COMMAND_VERSION_MAX: CommandVersion = PROTOCOL_VERSION_MAX;
 
 /**
  * A newer release has written this, and its effect is unknown here. Other replicas have applied it, so the node ends instead
@@ -21,10 +23,7 @@ export class NewerFormatError extends Error {
 
 /** @throws NewerFormatError */
 export function toCommandVersion(version: number): CommandVersion {
-  if (!isCommandVersion(version)) throw new NewerFormatError(`a command of version ${version}`);
+  if (!Number.isInteger(version) || version < 1 || version > COMMAND_VERSION_MAX)
+    throw new NewerFormatError(`a command of version ${version}`);
   return version;
-}
-
-function isCommandVersion(version: number): version is CommandVersion {
-  return Number.isInteger(version) && version >= 1 && version <= COMMAND_VERSION_MAX;
 }

@@ -14,7 +14,7 @@ import {
 } from '@holdfast/io';
 import { COMMAND_VERSION_MAX } from './format-version.ts';
 
-/** Of directories in which nothing is newer than command version 2. */
+/** Of a new directory. It rises with the version of the commands that the node applies. */
 const FIRST_FORMAT = 1;
 const FILE = 'identity.json';
 
@@ -39,7 +39,7 @@ export interface DirectoryIdentity extends NodeIdentity {
   readonly diskId: number;
   /** The node was removed from the cluster. */
   readonly removed: boolean;
-  /** The newest version of commands in the directory; 1 also stands for 2. Older releases reject the directory. */
+  /** The newest version of commands in the directory. Older releases reject the directory. */
   readonly format: number;
   /** Grows while the node writes, so that other nodes can recognize an older copy of the directory. See `DiskEpochs`. */
   readonly epoch: number;
@@ -212,14 +212,20 @@ function encodeIdentity({
   diskId: storage,
   ...rest
 }: DirectoryIdentity): Uint8Array {
-  const fields = { format, clusterId, nodeId, storage, ...rest };
+  const fields = { formatVersion: format, clusterId, nodeId, storage, ...rest };
   return utf8(`${JSON.stringify(fields, undefined, 2)}\n`);
 }
 
 function decodeIdentity(bytes: Uint8Array, path: string): DirectoryIdentity {
   const fields = parseObject(decodeUtf8(bytes));
   if (fields === undefined) throw new IdentityError(`${path} is not readable as JSON`);
-  const { format, clusterId, nodeId: id, storage, removed } = fields;
+  const { formatVersion: format, clusterId, nodeId: id, storage, removed } = fields;
+  // Development builds numbered their formats from 1 too, in a field with another name.
+  if ('format' in fields) {
+    throw new IdentityError(
+      `${path} was written by a development build from before format version 1, whose data this release cannot read. Nothing was changed. Export the data with that build, and import them into a new cluster with empty directories`,
+    );
+  }
   if (typeof format !== 'number' || format > COMMAND_VERSION_MAX) {
     throw new IdentityError(
       `${path} has format ${String(format)}, this release reads up to ${COMMAND_VERSION_MAX}: the upgrade of the cluster was finalized, start a newer release`,

@@ -17,7 +17,7 @@ export const STORED_HEAD_BYTES = 2;
 const HEAD_BYTES = STORED_HEAD_BYTES;
 
 /**
- * The latest date (ECMAScript, 21.4.1.1). The first build accepted any time to live; values that would expire later
+ * The latest date (ECMAScript, 21.4.1.1). Values that would expire later
  * never do.
  */
 const EXPIRES_AT_MS_MAX = 8.64e15;

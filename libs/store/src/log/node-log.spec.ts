@@ -154,8 +154,7 @@ describe('NodeLog', () => {
       }
       try {
         const buggify = (point: string): boolean => point === 'compress-now' && random.nextU32() % 4 > 0;
-        const { log } = await open(disk, { buggify });
-        if (seed > 150) log.enableCompression();
+        const { log } = await open(disk, { buggify, ...(seed <= 150 && { codec: undefined }) });
         for (let step = 0; step < 80; step++) {
           for (const group of groups) {
             if (randomInteger(random, 0, 2) === 0) continue;
@@ -258,7 +257,7 @@ describe('NodeLog', () => {
     };
     const group = rangeId(1);
     const entry = (index: number): Entry => ({ index, term: 1, kind: 0, data: new Uint8Array(600) });
-    const { log } = await run(open(disk));
+    const { log } = await run(open(disk, { codec: undefined }));
     log.append(group, readyOf({ entries: [entry(1)] }));
     await run(commit(log));
     log.compacted(group, 1, 1);
@@ -289,8 +288,10 @@ describe('a compressed NodeLog', () => {
   /** Each commit has one entry of both groups. */
   async function written(commits: number, dataOf: (index: number) => Uint8Array, isEnabled = true) {
     const disk = new SimDisk({ seed: 1 });
-    const { log } = await open(disk, { segmentBytes: SEGMENT_BYTES });
-    if (isEnabled) log.enableCompression();
+    const { log } = await open(disk, {
+      segmentBytes: SEGMENT_BYTES,
+      ...(!isEnabled && { codec: undefined }),
+    });
     const entries: Entry[] = [];
     for (let index = 1; index <= commits; index++) {
       const entry = { index, term: 1, kind: EntryKind.normal, data: dataOf(index) };

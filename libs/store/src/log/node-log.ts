@@ -156,11 +156,6 @@ export class NodeLog {
     });
   }
 
-  /** Compresses later records. Releases without `COMPRESSED_LOG_VERSION` cannot read the log afterwards. */
-  enableCompression(): void {
-    this.#records.enable();
-  }
-
   /** Appends the entries and hard state of a Ready. */
   append(group: RangeId, ready: Ready): void {
     if (ready.snapshot !== undefined) this.#rebase(group, ready.snapshot.index, ready.snapshot.term);

@@ -32,7 +32,6 @@ export class RecordCompressor {
   readonly #log: Pick<SegmentedLog, 'append'>;
   readonly #codec: BlockCodec | undefined;
   readonly #buggify: Buggify<'compress-now'>;
-  #isEnabled = false;
   #records: PendingRecord[] = [];
   #bytes = 0;
   #savedBytes = 0;
@@ -56,17 +55,12 @@ export class RecordCompressor {
     return this.#bytes + 2 * INNER_HEAD_BYTES * this.#records.length;
   }
 
-  /** Until this call, records are passed on unchanged. */
-  enable(): void {
-    this.#isEnabled = this.#codec !== undefined;
-  }
-
   /** `parts` must not change until the log has written them. */
   append(type: number, parts: readonly Uint8Array[]): void {
     let bytes = INNER_HEAD_BYTES;
     for (const part of parts) bytes += part.length;
     if (this.#bytes + bytes > ORIGINAL_BYTES_MAX) this.#passOn();
-    if (!this.#isEnabled || bytes > ORIGINAL_BYTES_MAX) {
+    if (this.#codec === undefined || bytes > ORIGINAL_BYTES_MAX) {
       this.#log.append(type, parts);
       return;
     }

@@ -1,6 +1,5 @@
 import { asError, type Cancel, Latencies, type NodeId, type RangeId } from '@holdfast/io';
 import type { Message, Ready } from '@holdfast/raft';
-import { COMPRESSED_LOG_VERSION } from '../log/commands/command.ts';
 import type { NodeLog } from '../log/node-log.ts';
 import type { SubsumedRanges } from '../range/subsumed-ranges.ts';
 import type { Merges } from '../control/merge/merges.ts';
@@ -111,8 +110,6 @@ export class TurnLoop implements TurnOutput<Replica>, Service {
 
   persist(replica: Replica, ready: Ready): void {
     const { log } = this.#parts;
-    // Earlier releases cannot start with a range of this version anyway.
-    if (replica.proposals.version >= COMPRESSED_LOG_VERSION) log.enableCompression();
     log.append(replica.id, ready);
     this.#collecting.push({ replica, ready });
   }

@@ -11,7 +11,7 @@ import type { StagedSnapshot } from './state/snapshot-head.ts';
 import type { HybridClock } from '../base/time/hybrid-clock.ts';
 import type { RangeLocks } from './state/transactions/range-locks.ts';
 import { NO_TRANSACTIONS, type TransactionState } from './state/transactions/range-transactions.ts';
-import { type AppliedMark, markAt, appliedTimeMs } from './state/applied-mark.ts';
+import { type AppliedMark, markAt } from './state/applied-mark.ts';
 import type { ChangeListener } from './state/change-listener.ts';
 import { hasMember, hasVoter } from './state/conf-state.ts';
 import { readConfRevision } from './state/conf-revision.ts';
@@ -99,7 +99,7 @@ export class Applier {
     this.#isVoter = hasVoter(descriptor.conf, parts.raft.id);
     this.#applied = applied;
     this.#baseRevision = applied.revision;
-    this.#proposals.version = applied.commandVersion ?? 1;
+    this.#proposals.version = applied.commandVersion;
   }
 
   get descriptor(): RangeDescriptor {
@@ -223,7 +223,7 @@ export class Applier {
     assert(this.#descriptor.generation === 0 && !this.#applying, 'a range begins once');
     this.#applied = applied;
     this.#baseRevision = applied.revision;
-    this.#proposals.upgrade(applied.commandVersion ?? 1);
+    this.#proposals.upgrade(applied.commandVersion);
     this.#describe(descriptor);
   }
 
@@ -312,13 +312,13 @@ export class Applier {
       const { mark, descriptor } = snapshot.head;
       this.#applied = mark;
       this.#baseRevision = mark.revision;
-      this.#proposals.upgrade(mark.commandVersion ?? 1);
+      this.#proposals.upgrade(mark.commandVersion);
       this.#stuck = !isReadable;
       this.#hasLocks = isReadable;
       this.#describe(descriptor);
       this.#confIndex = 0;
       this.#clock.observe(mark.revision);
-      this.#clock.time.observe(appliedTimeMs(mark));
+      this.#clock.time.observe(mark.timeMs);
       this.#proposals.abandonUpTo(mark.index);
       this.#tap?.replaced(mark.revision);
       // It may begin or end a merge.
@@ -424,8 +424,8 @@ export class Applier {
     this.#clock.observe(command.lastRevision);
     this.#proposals.upgrade(command.version);
     const mark = markAt(entry, this.#applied, command);
-    this.#clock.time.observe(appliedTimeMs(mark));
-    const outdated = isOutdated(command, mark, this.#descriptor);
+    this.#clock.time.observe(mark.timeMs);
+    const outdated = isOutdated(command, this.#descriptor);
     const descriptor = describedBy(command, this.#descriptor, outdated, this.locks.held.size > 0);
     const created = descriptor === undefined ? undefined : createdBy(command, this.#descriptor);
     const pending = this.#stateMachine.apply(command, mark, sink, descriptor, created);

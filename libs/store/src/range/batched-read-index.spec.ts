@@ -51,17 +51,17 @@ class FakeNode {
       life: new NodeLife(() => undefined),
     };
     const get = (range: RangeId): Replica | undefined => this.replicas.get(range) as unknown as Replica;
-    const has = (to: NodeId): boolean => this.isConnected && nodes.get(to)?.isConnected === true;
+    const isLinked = (to: NodeId): boolean => this.isConnected && nodes.get(to)?.isConnected === true;
     this.leaderships = new BatchedReadIndex(
       context,
       { get },
       {
-        has,
         get links() {
           return new Map([...nodes.keys()].filter((to) => to !== node).map((to) => [to, undefined as never]));
         },
         sendFrame: (to, encode) => {
-          const frame = encode(4);
+          if (!isLinked(to)) return false;
+          const frame = encode(1);
           void Promise.resolve().then(() => nodes.get(to)!.receive(this.id, frame));
           return true;
         },

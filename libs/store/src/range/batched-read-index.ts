@@ -2,7 +2,6 @@ import { type NodeId, type RangeId, TransientMap } from '@holdfast/io';
 import {
   encodeLeaderAnswer,
   encodeLeaderRequest,
-  Feature,
   type Frame,
   FrameType,
   type LedRange,
@@ -63,7 +62,7 @@ export class BatchedReadIndex implements Service {
   ] as const;
   readonly #context: Pick<NodeContext, 'kernels' | 'hybridClock' | 'life'>;
   readonly #ranges: Pick<Ranges, 'get'>;
-  readonly #peers: Pick<Peers, 'has' | 'links' | 'sendFrame'>;
+  readonly #peers: Pick<Peers, 'links' | 'sendFrame'>;
   readonly #rounds = new TransientMap<number, Round>();
   #serial: number;
   /** The latest round for clocks, and the one that begins when it has ended. */
@@ -73,7 +72,7 @@ export class BatchedReadIndex implements Service {
   constructor(
     context: Pick<NodeContext, 'kernels' | 'hybridClock' | 'life' | 'random'>,
     ranges: Pick<Ranges, 'get'>,
-    peers: Pick<Peers, 'has' | 'links' | 'sendFrame'>,
+    peers: Pick<Peers, 'links' | 'sendFrame'>,
   ) {
     this.#context = context;
     this.#ranges = ranges;
@@ -149,7 +148,6 @@ export class BatchedReadIndex implements Service {
     const asked = new Set<NodeId>();
     const serial = (this.#serial = (this.#serial + 1) >>> 0);
     for (const [node, ranges] of questions) {
-      if (!this.#peers.has(node, Feature.leaderRequests)) continue;
       const question = { round: serial, clock, ranges };
       if (this.#peers.sendFrame(node, (version) => encodeLeaderRequest(kernels, version, question)))
         asked.add(node);

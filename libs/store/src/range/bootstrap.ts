@@ -6,7 +6,7 @@ import {
 } from '@holdfast/catalog';
 import { assert, compareBytes, type KeyspaceId, keyspaceId, rangeId, utf8 } from '@holdfast/io';
 import type { Member } from '../base/member-list.ts';
-import { COMMAND_VERSION_MAX } from '../base/format-version.ts';
+import type { CommandVersion } from '../base/format-version.ts';
 import { ClosedKeyspaces } from './state/closed-keyspaces.ts';
 import type { RangeDescriptor } from './state/descriptor.ts';
 import { DATA_KEYS_END, dataKey } from '../base/tree-keys.ts';
@@ -73,12 +73,11 @@ export function bootstrapRanges(
 /**
  * The members of a new cluster. Their disk ids are not known yet. At first, all founders have every range; then
  * `Placement` leaves as many replicas as are wanted.
- * @param isPlaced false: in the format of earlier releases, where all nodes have every range
  */
 export function bootstrapMembership(
   members: readonly Member[],
   ranges: readonly RangeDescriptor[],
-  isPlaced: boolean,
+  formats: CommandVersion,
 ): Membership {
   return {
     nodes: members
@@ -86,6 +85,7 @@ export function bootstrapMembership(
       .sort((a, b) => a.id - b.id),
     removed: [],
     ranges: ranges.map(({ id }) => id),
-    ...(isPlaced && { replicas: REPLICAS_DEFAULT, formats: COMMAND_VERSION_MAX }),
+    replicas: REPLICAS_DEFAULT,
+    formats,
   };
 }

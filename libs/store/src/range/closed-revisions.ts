@@ -2,7 +2,6 @@ import { asError, type NodeId } from '@holdfast/io';
 import {
   type ClosedRange,
   encodeClosedRevision,
-  Feature,
   type Frame,
   FrameType,
   readClosedRevision,
@@ -34,7 +33,7 @@ export class ClosedRevisions implements Service {
   ] as const;
   readonly #context: Pick<NodeContext, 'kernels' | 'hybridClock' | 'life'>;
   readonly #ranges: Pick<Ranges, 'get' | 'values' | 'due'>;
-  readonly #peers: Pick<Peers, 'has' | 'sendFrame'>;
+  readonly #peers: Pick<Peers, 'sendFrame'>;
   readonly #leaderships: Pick<BatchedReadIndex, 'confirmComplete'>;
   /** Since the beginning of the last round. */
   #ticks = IDLE_TICKS;
@@ -46,7 +45,7 @@ export class ClosedRevisions implements Service {
   constructor(
     context: Pick<NodeContext, 'kernels' | 'hybridClock' | 'life'>,
     ranges: Pick<Ranges, 'get' | 'values' | 'due'>,
-    peers: Pick<Peers, 'has' | 'sendFrame'>,
+    peers: Pick<Peers, 'sendFrame'>,
     leaderships: Pick<BatchedReadIndex, 'confirmComplete'>,
   ) {
     this.#context = context;
@@ -90,10 +89,7 @@ export class ClosedRevisions implements Service {
       }
     }
     for (const [node, ranges] of byNode) {
-      if (this.#peers.has(node, Feature.closedRevisions))
-        this.#peers.sendFrame(node, (version) =>
-          encodeClosedRevision(kernels, version, { revision, ranges }),
-        );
+      this.#peers.sendFrame(node, (version) => encodeClosedRevision(kernels, version, { revision, ranges }));
     }
   }
 

@@ -2,10 +2,9 @@ import { assert, type RangeId } from '@holdfast/io';
 import { CorruptionError, type Tree } from '@holdfast/lsm';
 import type { Pacing } from '@holdfast/query';
 import { createConfState, type HardState, Raft } from '@holdfast/raft';
-import { wallMsOfRevision } from '../base/revision.ts';
 import { GroupLog } from '../log/group-log.ts';
 import { RecoveredGroup } from '../log/recovered-group.ts';
-import { type AppliedMark, appliedMarkId, decodeAppliedMark, appliedTimeMs } from './state/applied-mark.ts';
+import { type AppliedMark, appliedMarkId, decodeAppliedMark } from './state/applied-mark.ts';
 import { ClosedKeyspaces } from './state/closed-keyspaces.ts';
 import { CommandReader } from '../log/commands/command-reader.ts';
 import type { CommandBuilders } from '../log/commands/command-builders.ts';
@@ -17,7 +16,7 @@ import { META_RANGE } from './bootstrap.ts';
 import type { NodeContext } from '../base/node-context.ts';
 
 /** The state of a range before its first entry, equal on all replicas. */
-export const INITIAL_MARK: AppliedMark = { index: 0, term: 0, revision: 1 };
+export const INITIAL_MARK: AppliedMark = { index: 0, term: 0, revision: 1, commandVersion: 1, timeMs: 0 };
 
 /** Common parameters of all replicas of a node. */
 export interface ReplicaParts extends Pick<
@@ -71,7 +70,7 @@ export function openReplica(
     throw new CorruptionError('manifest', 'tree', 0, `the tree is older than the log allows: ${detail}`);
   }
   hybridClock.observe(applied.revision);
-  time.observe(appliedTimeMs(applied));
+  time.observe(applied.timeMs);
   alignWithTree(group, applied);
   return makeReplica(parts, descriptor, group, applied);
 }
@@ -85,9 +84,9 @@ function makeReplica(
   const { tree, hybridClock, time, observer } = parts;
   for (const entry of group.entries) {
     if (entry.kind !== 0 || entry.data.length === 0) continue;
-    const { version, lastRevision, timeMs } = new CommandReader(entry.data);
+    const { lastRevision, timeMs } = new CommandReader(entry.data);
     hybridClock.observe(lastRevision);
-    time.observe(version === 1 ? wallMsOfRevision(lastRevision) : timeMs);
+    time.observe(timeMs);
   }
   const log = new GroupLog({
     hardState: group.hardState,

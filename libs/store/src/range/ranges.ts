@@ -1,7 +1,6 @@
 import { equalBytes, type NodeId, type RangeId } from '@holdfast/io';
 import { LostEntriesError, type Message } from '@holdfast/raft';
 import { staleDirectoryError } from '../base/identity.ts';
-import type { CommandVersion } from '../base/format-version.ts';
 import type { MemberList } from '../base/member-list.ts';
 import type { NodeContext } from '../base/node-context.ts';
 import type { Service } from '../base/service.ts';
@@ -176,13 +175,6 @@ export class Ranges implements Service {
     if (replica.raft.hasReady()) this.wake(replica);
   }
 
-  /** Whether the range uses commands of this version: all its members can read them, and the upgrade is finalized. */
-  readsCommands(replica: Replica, version: CommandVersion): boolean {
-    // A member may have connected since the last tick.
-    this.#upgrade([replica]);
-    return replica.proposals.version >= version;
-  }
-
   /** Requests elections where this node is the preferred leader and there is none. */
   campaign(): void {
     const { self, settings } = this.#context;
@@ -193,7 +185,7 @@ export class Ranges implements Service {
 
   tick(): void {
     this.#due = this.#rounds.next();
-    this.#upgrade(this.#due);
+    upgradeCommands(this.#due, this.#peers, usableVersion(this.#context.settings, this.#memberList));
     const isAway = (node: NodeId): boolean => !this.#peers.connected(node);
     for (const replica of this.#due) {
       if (replica.tick(this.#context.settings.quiesceTicks, isAway)) this.wake(replica);
@@ -234,9 +226,5 @@ export class Ranges implements Service {
   /** The checks of the next tick visit the replica, unless it is retired. Its Raft group can stay asleep. */
   keepAwake(replica: Replica): void {
     if (this.#replicas.get(replica.id) === replica) this.#awake.add(replica);
-  }
-
-  #upgrade(replicas: Iterable<Replica>): void {
-    upgradeCommands(replicas, this.#peers, usableVersion(this.#context.settings, this.#memberList));
   }
 }

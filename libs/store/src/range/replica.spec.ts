@@ -26,6 +26,7 @@ import { RangeLayout } from './range-layout.ts';
 import { Replica } from './replica.ts';
 import { StateMachine } from './state/state-machine.ts';
 import type { TurnOutput } from './turn-output.ts';
+import { testMark } from '../../testing/test-mark.ts';
 
 const RANGE = rangeId(2);
 const NO_LIMITS = { logKeepBytes: 0, logBytesMax: 0, logDiskBytesKeep: 0, logDiskBytesMax: 0 };
@@ -76,7 +77,7 @@ async function follower(
       closed: ClosedKeyspaces.NONE,
       indexes: [],
     },
-    applied: { index: 3, term: 1, revision: 1 },
+    applied: testMark({ index: 3, term: 1, revision: 1 }),
     clock,
     observer: {},
     builders: new CommandBuilders(),
@@ -167,7 +168,7 @@ it('continues a merge that a snapshot brings', async () => {
   const replica = await follower(3);
   const merging = { attempt: 5, right: rangeId(3), generation: 1 };
   const descriptor = { ...replica.descriptor, merging };
-  const mark = { index: 9, term: 1, revision: 9 };
+  const mark = testMark({ index: 9, term: 1, revision: 9 });
   const head = { mark, descriptor, rangeTombstones: [], horizon: 0, files: [] };
   await replica.applier.install({ head, paths: [] });
   const found: Replica[] = [];
@@ -291,7 +292,7 @@ function unknownCommand(position: number): Uint8Array {
 
 it.each([
   ['version', 0],
-  ['kind of op', HEAD_BYTES[COMMAND_VERSION_MAX]],
+  ['kind of op', HEAD_BYTES],
 ])('stops at a command with an unknown %s, and applies nothing behind it', async (_, position) => {
   const known = closeCommand(20, COMMAND_VERSION_MAX, 1);
   const replica = await follower(6, { 4: known, 5: unknownCommand(position), 6: known });

@@ -14,7 +14,7 @@ import type { RangeTransactions } from './state/transactions/range-transactions.
 import { type AdmissionParts, IndexAdmission } from './index-admission.ts';
 import type { ReleasedValues } from './state/unique/released-values.ts';
 import type { UniqueRows } from './state/unique/unique-rows.ts';
-import { type AppliedMark, appliedTimeMs } from './state/applied-mark.ts';
+import type { AppliedMark } from './state/applied-mark.ts';
 import { Applier } from './applier.ts';
 import type { RangeDescriptor } from './state/descriptor.ts';
 import type { ExpiryBound } from './state/expiry-bound.ts';
@@ -152,7 +152,7 @@ export class Replica {
 
   /** The time recorded in the log, in milliseconds since 1970. Every later leader has it too. */
   get timeMs(): number {
-    return appliedTimeMs(this.applier.applied);
+    return this.applier.applied.timeMs;
   }
 
   /** When the next key may expire. */

@@ -1,4 +1,4 @@
-import { COMMAND_VERSION_MAX, type CommandVersion, toCommandVersion } from '../base/format-version.ts';
+import { COMMAND_VERSION_MAX, type CommandVersion } from '../base/format-version.ts';
 import type { MemberList } from '../base/member-list.ts';
 import type { Replica } from './replica.ts';
 import type { Peers } from '../base/peers/peers.ts';
@@ -24,7 +24,7 @@ export function upgradeCommands(
       versionMax,
     );
     if (readable <= replica.proposals.version) continue;
-    replica.proposals.upgrade(toCommandVersion(readable));
+    replica.proposals.upgrade(readable);
     // An entry in the new format without effect, because the next leader may not be connected to a member that is
     // connected now.
     replica.closeRevision(replica.applied.revision);
@@ -40,5 +40,5 @@ export function usableVersion(
   { membership }: Pick<MemberList, 'membership'>,
 ): CommandVersion {
   if (finalize === 'automatic') return COMMAND_VERSION_MAX;
-  return toCommandVersion(Math.min(Math.max(membership?.formats ?? 1, 1), COMMAND_VERSION_MAX));
+  return Math.min(membership?.formats ?? 1, COMMAND_VERSION_MAX);
 }

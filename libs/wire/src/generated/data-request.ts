@@ -83,7 +83,7 @@ blobArray():Uint8Array {
 }
 
 /**
- * Since version 2: for whom a gateway asks, as a number that it makes of the tenant's name; 0 = for itself, or for
+ * For whom a gateway asks, as a number that it makes of the tenant's name; 0 = for itself, or for
  * several tenants with little to do.
  */
 tenant():number {

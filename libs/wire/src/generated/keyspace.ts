@@ -72,7 +72,7 @@ valueBytesMax():number {
 }
 
 /**
- * Since version 4: the nodes that hold an async keyspace; absent for raft.
+ * The nodes that hold an async keyspace; absent for raft.
  */
 replicas(index: number):number|null {
   const offset = this.bb!.__offset(this.bb_pos, 18);

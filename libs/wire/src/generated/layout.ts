@@ -601,3 +601,193 @@ export const WATCH_START_SLOT = {
   progressMs: 6,
   tenant: 7,
 } as const;
+
+export const CLAIM: TableShape = {
+  name: 'Claim',
+  fields: [
+    { name: 'key', kind: 'vector', bytes: 1, required: true },
+    { name: 'row', kind: 'vector', bytes: 1, required: true },
+  ],
+};
+
+/** Slots of the table `Claim`. */
+export const CLAIM_SLOT = {
+  key: 0,
+  row: 1,
+} as const;
+
+export const CLAIM_PAGE: TableShape = {
+  name: 'ClaimPage',
+  fields: [
+    { name: 'claims', kind: 'tables', bytes: 4, required: true, table: CLAIM },
+    { name: 'next', kind: 'vector', bytes: 1, required: false },
+  ],
+};
+
+/** Slots of the table `ClaimPage`. */
+export const CLAIM_PAGE_SLOT = {
+  claims: 0,
+  next: 1,
+} as const;
+
+export const COMPACTION_STATUS: TableShape = {
+  name: 'CompactionStatus',
+  fields: [
+    { name: 'hasEnded', kind: 'scalar', bytes: 1, required: false },
+  ],
+};
+
+/** Slots of the table `CompactionStatus`. */
+export const COMPACTION_STATUS_SLOT = {
+  hasEnded: 0,
+} as const;
+
+export const INDEX_PROGRESS: TableShape = {
+  name: 'IndexProgress',
+  fields: [
+    { name: 'indexId', kind: 'scalar', bytes: 4, required: false },
+    { name: 'state', kind: 'scalar', bytes: 1, required: false },
+    { name: 'rows', kind: 'scalar', bytes: 8, required: false },
+    { name: 'reason', kind: 'text', bytes: 1, required: false },
+  ],
+};
+
+/** Slots of the table `IndexProgress`. */
+export const INDEX_PROGRESS_SLOT = {
+  indexId: 0,
+  state: 1,
+  rows: 2,
+  reason: 3,
+} as const;
+
+export const INDEX_STATES: TableShape = {
+  name: 'IndexStates',
+  fields: [
+    { name: 'indexes', kind: 'tables', bytes: 4, required: true, table: INDEX_PROGRESS },
+  ],
+};
+
+/** Slots of the table `IndexStates`. */
+export const INDEX_STATES_SLOT = {
+  indexes: 0,
+} as const;
+
+export const ROW_KEY: TableShape = {
+  name: 'RowKey',
+  fields: [
+    { name: 'key', kind: 'vector', bytes: 1, required: true },
+  ],
+};
+
+/** Slots of the table `RowKey`. */
+export const ROW_KEY_SLOT = {
+  key: 0,
+} as const;
+
+export const INDEX_VERIFICATION: TableShape = {
+  name: 'IndexVerification',
+  fields: [
+    { name: 'rows', kind: 'scalar', bytes: 4, required: false },
+    { name: 'entries', kind: 'scalar', bytes: 4, required: false },
+    { name: 'missing', kind: 'tables', bytes: 4, required: true, table: ROW_KEY },
+    { name: 'foreign', kind: 'tables', bytes: 4, required: true, table: ROW_KEY },
+    { name: 'next', kind: 'vector', bytes: 1, required: false },
+  ],
+};
+
+/** Slots of the table `IndexVerification`. */
+export const INDEX_VERIFICATION_SLOT = {
+  rows: 0,
+  entries: 1,
+  missing: 2,
+  foreign: 3,
+  next: 4,
+} as const;
+
+export const MAINTENANCE_REQUEST: TableShape = {
+  name: 'MaintenanceRequest',
+  fields: [
+    { name: 'kind', kind: 'scalar', bytes: 1, required: false },
+    { name: 'indexId', kind: 'scalar', bytes: 4, required: false },
+    { name: 'position', kind: 'vector', bytes: 1, required: false },
+    { name: 'name', kind: 'text', bytes: 1, required: false },
+  ],
+};
+
+/** Slots of the table `MaintenanceRequest`. */
+export const MAINTENANCE_REQUEST_SLOT = {
+  kind: 0,
+  indexId: 1,
+  position: 2,
+  name: 3,
+} as const;
+
+export const OTHER_REPLICA: TableShape = {
+  name: 'OtherReplica',
+  fields: [
+    { name: 'nodeId', kind: 'scalar', bytes: 4, required: false },
+    { name: 'isConnected', kind: 'scalar', bytes: 1, required: false },
+    { name: 'owedMs', kind: 'scalar', bytes: 8, required: false },
+    { name: 'comparedAgoMs', kind: 'scalar', bytes: 8, required: false },
+    { name: 'differences', kind: 'scalar', bytes: 8, required: false },
+    { name: 'comparisonMs', kind: 'scalar', bytes: 8, required: false },
+  ],
+};
+
+/** Slots of the table `OtherReplica`. */
+export const OTHER_REPLICA_SLOT = {
+  nodeId: 0,
+  isConnected: 1,
+  owedMs: 2,
+  comparedAgoMs: 3,
+  differences: 4,
+  comparisonMs: 5,
+} as const;
+
+export const REPAIR_RESULT: TableShape = {
+  name: 'RepairResult',
+  fields: [
+    { name: 'differences', kind: 'scalar', bytes: 8, required: false },
+  ],
+};
+
+/** Slots of the table `RepairResult`. */
+export const REPAIR_RESULT_SLOT = {
+  differences: 0,
+} as const;
+
+export const REPLICA_REPORT: TableShape = {
+  name: 'ReplicaReport',
+  fields: [
+    { name: 'isComplete', kind: 'scalar', bytes: 1, required: false },
+    { name: 'keys', kind: 'scalar', bytes: 8, required: false },
+    { name: 'settledMs', kind: 'scalar', bytes: 8, required: false },
+    { name: 'others', kind: 'tables', bytes: 4, required: true, table: OTHER_REPLICA },
+  ],
+};
+
+/** Slots of the table `ReplicaReport`. */
+export const REPLICA_REPORT_SLOT = {
+  isComplete: 0,
+  keys: 1,
+  settledMs: 2,
+  others: 3,
+} as const;
+
+export const ROW_DIGEST: TableShape = {
+  name: 'RowDigest',
+  fields: [
+    { name: 'rows', kind: 'scalar', bytes: 4, required: false },
+    { name: 'bytes', kind: 'scalar', bytes: 4, required: false },
+    { name: 'checksum', kind: 'scalar', bytes: 4, required: false },
+    { name: 'next', kind: 'vector', bytes: 1, required: false },
+  ],
+};
+
+/** Slots of the table `RowDigest`. */
+export const ROW_DIGEST_SLOT = {
+  rows: 0,
+  bytes: 1,
+  checksum: 2,
+  next: 3,
+} as const;

@@ -31,7 +31,7 @@ generation():bigint {
 }
 
 /**
- * Since version 4: the answer may have only the ranges that have changed since, see `base`.
+ * The answer may have only the ranges that have changed since, see `base`.
  */
 takesChanges():boolean {
   const offset = this.bb!.__offset(this.bb_pos, 6);

@@ -63,7 +63,7 @@ keyspacesLength():number {
 }
 
 /**
- * Since version 4: the other ranges are those of the map with this generation, except where these have their keys. 0 =
+ * The other ranges are those of the map with this generation, except where these have their keys. 0 =
  * there are no others.
  */
 base():bigint {

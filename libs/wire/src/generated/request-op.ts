@@ -80,7 +80,7 @@ keyLength():number {
 }
 
 /**
- * Scan: the key after the last one (empty = to the end of the keyspace). Since version 4, write in a leaderless keyspace
+ * Scan: the key after the last one (empty = to the end of the keyspace). Write in a leaderless keyspace
  * that keeps concurrent values: the context of the read whose values it replaces.
  */
 endKeyLength():number {
@@ -108,7 +108,7 @@ idempotencyLength():number {
 }
 
 /**
- * Since version 4, in a leaderless keyspace: 3 one, 4 quorum, 5 all replicas; 0 = as the keyspace says.
+ * In a leaderless keyspace: 3 one, 4 quorum, 5 all replicas; 0 = as the keyspace says.
  */
 level():number {
   return this.bb!.readUint8(this.bb_pos + 53);

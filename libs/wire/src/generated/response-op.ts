@@ -5,7 +5,7 @@
 import * as flatbuffers from 'flatbuffers';
 
 /**
- * Since version 4, a leaderless keyspace can keep concurrent values of a key. Then the resume key of a get, put or deletion is
+ * A leaderless keyspace can keep concurrent values of a key. Then the resume key of a get, put or deletion is
  * a context: what a later write of this client replaces. A get that finds several values has a row for each, as a scan.
  *
  * One answer. Its bytes stand in the blob at `blob_offset`, in this order without gaps:
@@ -88,7 +88,7 @@ flags():number {
 }
 
 /**
- * Level the answer was served at; since version 4 also 3 one, 4 quorum, 5 all replicas of a leaderless keyspace.
+ * Level the answer was served at; also 3 one, 4 quorum, 5 all replicas of a leaderless keyspace.
  */
 served():number {
   return this.bb!.readUint8(this.bb_pos + 41);

@@ -44,7 +44,7 @@ export class HoldfastDriver implements Driver {
         await this.#client.keyspaces.create(LEADERLESS, { replication: { mode: 'leaderless' } });
         return;
       } catch (error) {
-        // A new cluster enables its newest formats in the first seconds.
+        // A new cluster may not be ready yet.
         if (tries === CREATION_TRIES) throw error;
         await new Promise((resolve) => setTimeout(resolve, 500));
       }

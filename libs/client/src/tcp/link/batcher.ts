@@ -1,7 +1,6 @@
 import { assert, type Kernels, unreachable } from '@holdfast/io';
 import {
   BATCH_OPS_MAX,
-  clearDefaults,
   Consistency,
   DataRequestBuilder,
   type DataRequestHead,
@@ -73,7 +72,6 @@ export class Batcher {
       op.deadlineMs = Math.max(1, Math.ceil(op.deadlineAtMs - nowMs));
       if (op.deadlineMs > head.deadlineMs) head.deadlineMs = op.deadlineMs;
       queue.remove(op);
-      if (version === 1) asOfVersionOne(op);
       encodeOp(builder, op);
       batch.add(op);
       batch.cost = bytes;
@@ -88,13 +86,6 @@ function sameLevel(a: PendingOp, b: PendingOp): boolean {
     a.maxStalenessMs === b.maxStalenessMs &&
     a.minRevision === b.minRevision
   );
-}
-
-/** Removes fields that protocol version 1 does not have. The effect on the keys is the same. */
-function asOfVersionOne(op: PendingOp): void {
-  op.briefRecord = false;
-  op.ttlByDefault = false;
-  if (op.kind === OpKind.transaction) clearDefaults(op.value, 'flags');
 }
 
 function encodeOp(builder: DataRequestBuilder, op: PendingOp): void {
@@ -135,6 +126,9 @@ function encodeOp(builder: DataRequestBuilder, op: PendingOp): void {
       break;
     case OpKind.query:
       builder.query(route.rangeId, id, op.clipStart, op.clipEnd, op.value, op);
+      break;
+    case OpKind.maintenance:
+      builder.maintenance(route.rangeId, id, op.clipStart, op.clipEnd, op.value, op);
       break;
     case OpKind.lookup:
       builder.lookup(route.rangeId, op.key, op.deadlineMs, op.limit);

@@ -11,7 +11,6 @@ import {
   DataResponseReader,
   encodeExplainCall,
   encodeRangeMapRequest,
-  EXPLAIN_VERSION,
   type Frame,
   FramedChannel,
   FrameType,
@@ -179,7 +178,7 @@ export class NodeLink implements Initiator, WatchedLink {
 
   /** Asks the node for its part of a trace: see `SentFrame.explain`. */
   explain(requestId: number, context: Uint8Array): void {
-    if (this.#state !== 'ready' || this.#version < EXPLAIN_VERSION) return;
+    if (this.#state !== 'ready') return;
     this.#write(encodeExplainCall(this.#owner.kernels, this.#version, context, requestId));
   }
 

@@ -1,6 +1,5 @@
 import { type Address, assert, type NodeId } from '@holdfast/io';
 import {
-  ALL_FEATURES,
   FRAME_BYTES_MAX,
   type HandshakeSelf,
   PROTOCOL_VERSION_MAX,
@@ -38,7 +37,7 @@ export function handshakeSelf(
     nodeId: options.nodeId,
     versionMin: PROTOCOL_VERSION_MIN,
     versionMax: PROTOCOL_VERSION_MAX,
-    features: ALL_FEATURES,
+    features: 0,
     frameBytesMax: FRAME_BYTES_MAX,
     agent: options.agent ?? 'holdfast',
     address: options.address,

@@ -14,7 +14,6 @@ import {
   ProtocolError,
   RaftBatchBuilder,
   readTimePong,
-  TIME_PING_VERSION,
 } from '@holdfast/wire';
 import type { Member, MemberList } from '../member-list.ts';
 import type { NodeContext } from '../node-context.ts';
@@ -44,8 +43,6 @@ export class PeerLink implements Initiator {
   #diskEpoch = 0;
   readonly #batch: RaftBatchBuilder;
   #channel: FramedChannel | undefined;
-  /** Those that both sides have: see `Feature`. */
-  #features = 0;
   #failures = 0;
   #reconnect: Cancel | undefined;
   #stopped = false;
@@ -77,10 +74,6 @@ export class PeerLink implements Initiator {
   /** The negotiated protocol version; 0 while not connected. */
   get version(): number {
     return this.#channel?.version ?? 0;
-  }
-
-  has(feature: number): boolean {
-    return this.version !== 0 && (this.#features & feature) !== 0;
   }
 
   start(): void {
@@ -156,14 +149,12 @@ export class PeerLink implements Initiator {
     return encodeTimePing(this.#context.kernels, version, this.#context.time.elapsedMs());
   }
 
-  accepted(ack: HelloAck): void {
+  accepted(): void {
     const channel = this.#channel!;
     channel.watch(LIVENESS);
-    this.#features = ack.features;
     this.#failures = 0;
     for (const service of this.#services) service.linkOpened?.(this.peer);
     channel.ping();
-    if (ack.version < TIME_PING_VERSION) this.#context.time.heard(this.peer, undefined, 0);
   }
 
   rejected(reason: HoldfastError, ack: HelloAck | undefined): void {
@@ -178,7 +169,6 @@ export class PeerLink implements Initiator {
 
   frame(frame: Frame): void {
     if (frame.type === FrameType.pong) {
-      if (this.version < TIME_PING_VERSION) return;
       const { requestedMs, ...opinion } = readTimePong(frame.payload);
       this.#context.time.heard(this.peer, opinion, requestedMs);
     } else if (frame.type !== FrameType.goAway) {

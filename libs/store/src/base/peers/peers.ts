@@ -35,11 +35,6 @@ export class Peers implements Service {
     return this.#links.get(node)?.version ?? 0;
   }
 
-  /** Whether the node is connected and has a `Feature`. */
-  has(node: NodeId, feature: number): boolean {
-    return this.#links.get(node)?.has(feature) === true;
-  }
-
   start(): void {
     this.#started = true;
     for (const link of this.#links.values()) link.start();

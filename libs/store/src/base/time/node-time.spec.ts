@@ -155,13 +155,6 @@ describe('a cluster that starts', () => {
   it('leads nothing without a majority', () => {
     expect(new Nodes(0, 0, 0).pass(10_000).leaders).toEqual([false, false, false]);
   });
-
-  it('uses its own clock beside peers that send no time', () => {
-    const time = new NodeTime(new SetClock(START_MS - 1));
-    time.heard(nodeId(2), undefined, 0);
-    time.tick(1);
-    expect([time.mayLead, time.nowMs()]).toEqual([true, START_MS]);
-  });
 });
 
 describe('a node of a running cluster', () => {

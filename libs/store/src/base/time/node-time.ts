@@ -105,7 +105,7 @@ export class NodeTime {
   }
 
   /** See {@link PeerTimes.heard}. */
-  heard(peer: NodeId, opinion: TimeOpinion | undefined, requestedMs: number): void {
+  heard(peer: NodeId, opinion: TimeOpinion, requestedMs: number): void {
     this.#peers.heard(peer, opinion, requestedMs, this.elapsedMs());
   }
 
@@ -154,7 +154,7 @@ export class NodeTime {
    */
   #agreed(ownMs: number, majority: number, elapsedMs: number): number | undefined {
     const opinions = [0, ...this.#peers.ahead(ownMs, ClockHealth.alone, ClockHealth.ahead)];
-    const found = agreement(opinions, Math.max(1, majority - this.#peers.silent), AGREEMENT_MS);
+    const found = agreement(opinions, Math.max(1, majority), AGREEMENT_MS);
     if (found !== undefined) return found;
     this.#disagreesSinceMs ??= elapsedMs;
     return elapsedMs - this.#disagreesSinceMs < AGREEMENT_WAIT_MS ? undefined : lowerMedian(opinions);

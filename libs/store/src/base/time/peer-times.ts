@@ -22,30 +22,15 @@ interface PeerTime {
  * All times here are differences to {@link ElapsedTime}.
  */
 export class PeerTimes {
-  readonly #peers = new Map<NodeId, PeerTime | undefined>();
+  readonly #peers = new Map<NodeId, PeerTime>();
 
-  /** Connected peers, including those without a time. */
+  /** Connected peers that have sent their time. */
   get count(): number {
     return this.#peers.size;
   }
 
-  /** Connected peers of an older release, which send no time. */
-  get silent(): number {
-    let silent = 0;
-    for (const time of this.#peers.values()) if (time === undefined) silent++;
-    return silent;
-  }
-
-  /**
-   * @param opinion undefined for a peer of an older release
-   * @param askedMs elapsed time of the request @param heardMs elapsed time of the response
-   */
-  heard(peer: NodeId, opinion: TimeOpinion | undefined, requestedMs: number, heardMs: number): void {
-    if (opinion === undefined) {
-      this.#peers.set(peer, undefined);
-      return;
-    }
-    const { ms, clockHealth } = opinion;
+  /** @param requestedMs elapsed time of the request @param heardMs elapsed time of the response */
+  heard(peer: NodeId, { ms, clockHealth }: TimeOpinion, requestedMs: number, heardMs: number): void {
     this.#peers.set(peer, { earliestMs: ms - heardMs, latestMs: ms - requestedMs, clockHealth });
   }
 
@@ -61,7 +46,7 @@ export class PeerTimes {
   ahead(ownMs: number, ...clockHealths: readonly ClockHealth[]): readonly number[] {
     const differences: number[] = [];
     for (const time of this.#peers.values()) {
-      if (time === undefined || !clockHealths.includes(time.clockHealth)) continue;
+      if (!clockHealths.includes(time.clockHealth)) continue;
       differences.push(Math.max(0, time.earliestMs - ownMs) + Math.min(0, time.latestMs - ownMs));
     }
     return differences;

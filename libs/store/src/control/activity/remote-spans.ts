@@ -2,7 +2,6 @@ import type { NodeId } from '@holdfast/io';
 import {
   encodeExplainEntry,
   type EntryPlace,
-  EXPLAIN_VERSION,
   type Frame,
   FrameType,
   readExplainCall,
@@ -38,7 +37,6 @@ export class RemoteSpans implements Service {
   ask(place: EntryPlace, context: Uint8Array): void {
     const { kernels } = this.#context;
     for (const voter of this.#ranges.get(place.range)?.descriptor.conf.voters ?? []) {
-      if ((this.#peers.links.get(voter)?.version ?? 0) < EXPLAIN_VERSION) continue;
       this.#peers.sendFrame(voter, (spoken) => encodeExplainEntry(kernels, spoken, context, place));
     }
   }

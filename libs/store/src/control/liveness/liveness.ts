@@ -1,6 +1,6 @@
 import { equalBytes, type NodeId, Prng } from '@holdfast/io';
 import { type Envelope, Gossip, type Verdict } from '@holdfast/gossip';
-import { encodeFrame, type Frame, FrameType, PLACEMENT_VERSION, ProtocolError } from '@holdfast/wire';
+import { encodeFrame, type Frame, FrameType, ProtocolError } from '@holdfast/wire';
 import type { MemberList } from '../../base/member-list.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { Service } from '../../base/service.ts';
@@ -28,7 +28,7 @@ export class Liveness implements Service {
   ] as const;
   readonly #context: Pick<NodeContext, 'clock' | 'kernels' | 'observer' | 'self'>;
   readonly #memberList: Pick<MemberList, 'revision' | 'members' | 'knows'>;
-  readonly #peers: Pick<Peers, 'sendFrame' | 'getProtocol' | 'connected'>;
+  readonly #peers: Pick<Peers, 'sendFrame' | 'connected'>;
   readonly #gossip: Gossip;
   readonly #measure: () => NodeFacts;
   #facts: Uint8Array | undefined;
@@ -43,7 +43,7 @@ export class Liveness implements Service {
   constructor(
     context: Pick<NodeContext, 'clock' | 'kernels' | 'observer' | 'random' | 'self'>,
     memberList: Pick<MemberList, 'revision' | 'members' | 'knows'>,
-    peers: Pick<Peers, 'sendFrame' | 'getProtocol' | 'connected'>,
+    peers: Pick<Peers, 'sendFrame' | 'connected'>,
     measure: () => NodeFacts,
   ) {
     this.#context = context;
@@ -83,7 +83,7 @@ export class Liveness implements Service {
   }
 
   linkOpened(peer: NodeId): void {
-    if (this.#peers.getProtocol(peer) >= PLACEMENT_VERSION) this.#gossip.meet(peer);
+    if (this.#peers.connected(peer)) this.#gossip.meet(peer);
   }
 
   #follow(nowMs: number): void {
@@ -116,7 +116,6 @@ export class Liveness implements Service {
   #send(envelopes: readonly Envelope[]): void {
     const { kernels } = this.#context;
     for (const { to, payload } of envelopes) {
-      if (this.#peers.getProtocol(to) < PLACEMENT_VERSION) continue;
       this.#peers.sendFrame(to, (version) =>
         encodeFrame(kernels, { type: FrameType.gossip, requestId: 0, version }, payload),
       );

@@ -21,7 +21,6 @@ import {
   FrameType,
   HoldfastError,
   type Keyspace,
-  LEADERLESS_VERSION,
   readRangeMapRequest,
   takesMapChanges,
 } from '@holdfast/wire';
@@ -165,7 +164,7 @@ export class Catalog implements Service {
     const { version } = session;
     let answer: Uint8Array;
     try {
-      const map = await this.#map(version, known);
+      const map = await this.#map(known);
       // A question has a few bytes, and thousands of them may have come at once.
       if (session.bytesQueued > MAP_QUEUE_BYTES_MAX) throw new HoldfastError('HF_OVERLOADED');
       answer = encodeRangeMap(kernels, version, requestId, map);
@@ -175,21 +174,10 @@ export class Catalog implements Service {
     session.reply(answer);
   }
 
-  async #map(version: number, known: number): Promise<Uint8Array> {
+  async #map(known: number): Promise<Uint8Array> {
     mayBreak(this.#context.buggify, 'map-breaks');
-    return this.#mapPayload(version, known);
-  }
-
-  async #mapPayload(version: number, known: number): Promise<Uint8Array> {
     const list = await this.#readKeyspaces();
-    const revision = this.#keyspacesRevision;
-    // Clients of earlier releases would send operations of leaderless keyspaces to a range.
-    const hides = version < LEADERLESS_VERSION && this.#leaderless.size > 0;
-    if (!hides) return this.#clusterMap.payload({ list, revision }, known);
-    return this.#clusterMap.wholeWith({
-      list: list.filter(({ replication }) => replication === 'raft'),
-      revision,
-    });
+    return this.#clusterMap.payload({ list, revision: this.#keyspacesRevision }, known);
   }
 
   async #readHolds(): Promise<readonly HeldVersions[]> {

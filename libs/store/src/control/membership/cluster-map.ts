@@ -72,11 +72,6 @@ export class ClusterMap {
     return payload;
   }
 
-  /** The whole map with other keyspaces than usual. */
-  wholeWith(keyspaces: MapKeyspaces): Uint8Array {
-    return rangeMapPayload(buildRangeMap(this.#current(keyspaces.revision), undefined, keyspaces.list));
-  }
-
   #current(keyspacesRevision: number): MapState {
     const { ranges, memberList, records, isDead } = this.#parts;
     const [last] = this.#states;

@@ -15,9 +15,6 @@ import type { Catalog } from './catalog.ts';
 import { Reconciler } from './reconciler.ts';
 import type { MemberList } from '../../base/member-list.ts';
 
-/** Version of commands up to which directories have the first format. */
-const FIRST_FORMAT_MAX = 2;
-
 /**
  * The membership of this node: it decides which nodes to accept, moves the ranges that it leads to the wanted members,
  * and detects its own removal.
@@ -84,8 +81,8 @@ export class NodeMembership implements Service {
         });
     }
     let format = 0;
-    for (const { applied } of this.#ranges.due) format = Math.max(format, applied.commandVersion ?? 0);
-    if (format > Math.max(this.#identity.content.format, FIRST_FORMAT_MAX)) {
+    for (const { applied } of this.#ranges.due) format = Math.max(format, applied.commandVersion);
+    if (format > this.#identity.content.format) {
       // Only a clearer message depends on it: older releases cannot read the commands either.
       this.#identity.update({ format }).catch(() => undefined);
     }

@@ -24,11 +24,12 @@ import type { Replica } from '../../range/replica.ts';
 import { RangeScanner } from '../../range/range-scanner.ts';
 import { DATA_KEYS_END, dataKey } from '../../base/tree-keys.ts';
 import { Reconciler } from './reconciler.ts';
+import { testMark } from '../../../testing/test-mark.ts';
 
 const [META, DATA] = [rangeId(1), rangeId(2)];
 const [FIRST, BEHIND_META] = [dataKey(0, EMPTY_BYTES), dataKey(1, EMPTY_BYTES)];
 /** A mark behind every entry. */
-const DURABLE = encodeAppliedMark({ index: 1_000_000, term: 1, revision: 1 });
+const DURABLE = encodeAppliedMark(testMark({ index: 1_000_000, term: 1, revision: 1 }));
 const nodes = (...ids: number[]) => ids.map(nodeId);
 
 /** A range whose changes are applied as soon as they are proposed, and what all its leaders share of it. */
@@ -126,7 +127,7 @@ function membershipOf(states: Readonly<Record<number, MemberRecord['state']>>): 
   const records = Object.entries(states).map(([id, state]) => {
     return { id: nodeId(Number(id)), address: `10.0.0.${id}:1`, state, diskId: 7 };
   });
-  return { nodes: records, removed: [], ranges: [META, DATA], formats: COMMAND_VERSION_MAX };
+  return { nodes: records, removed: [], ranges: [META, DATA], replicas: 5, formats: COMMAND_VERSION_MAX };
 }
 
 const JOINING = membershipOf({ 1: 'voter', 2: 'voter', 3: 'voter', 4: 'joining' });

@@ -7,7 +7,6 @@ import {
   MEMBERSHIP_KEYSPACE,
   type MemberRecord,
   encodeMembership,
-  REPLICAS_DEFAULT,
   wantedVoters,
 } from '@holdfast/catalog';
 import type { Address, NodeId } from '@holdfast/io';
@@ -265,20 +264,13 @@ function isAt({ descriptor }: Replica, { voters, learners, revision, isOrder }: 
   return isSettled(descriptor.conf, voters, learners) && (!isOrder || descriptor.confRevision >= revision);
 }
 
-/** What newer releases add to the record. Older ones cannot read it. */
+/** The record with the formats of this release, once `meta` uses commands of this `version`. */
 function withFormats(membership: Membership, version: CommandVersion): Membership {
-  const { formats = 0, replicas, nodes } = membership;
-  const isUsable = version === COMMAND_VERSION_MAX;
-  let next = membership;
-  // Or a newer gateway has finalized an upgrade that this node has not seen yet.
-  if (formats > COMMAND_VERSION_MAX || (isUsable && formats < COMMAND_VERSION_MAX)) {
-    next = { ...next, formats: COMMAND_VERSION_MAX };
-  }
-  // Where every node has every range anyway, the number of replicas changes nothing until nodes are added.
-  if (isUsable && replicas === undefined && nodes.length <= REPLICAS_DEFAULT) {
-    next = { ...next, replicas: REPLICAS_DEFAULT };
-  }
-  return next;
+  const { formats } = membership;
+  const isBehind = version === COMMAND_VERSION_MAX && formats < COMMAND_VERSION_MAX;
+  // A newer gateway has finalized an upgrade that this node has not seen yet.
+  const isAhead = formats > COMMAND_VERSION_MAX;
+  return isBehind || isAhead ? { ...membership, formats: COMMAND_VERSION_MAX } : membership;
 }
 
 /** The record with the disk ids that it lacks, and with the new addresses of nodes that have moved. */

@@ -29,7 +29,6 @@ class MergingNode {
       get: (id: RangeId) => replicas.get(id),
       at: (start: Uint8Array) => find((one) => equalBytes(one.start, start)),
       findLeftNeighbor: ({ descriptor: { start } }: Replica) => find(({ end }) => equalBytes(end, start)),
-      readsCommands: () => true,
       wake: () => undefined,
     };
     const cursor = { next: () => false, load: () => this.#read.promise, close: () => undefined };

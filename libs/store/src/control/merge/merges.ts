@@ -1,5 +1,4 @@
 import { compareBytes, decodeUtf8, equalBytes, type NodeId, type RangeId } from '@holdfast/io';
-import { MERGE_VERSION } from '../../log/commands/command.ts';
 import { META_RANGE } from '../../range/bootstrap.ts';
 import { isSettled } from '../../range/state/conf-state.ts';
 import type { NodeContext } from '../../base/node-context.ts';
@@ -38,7 +37,7 @@ const REST_TICKS_MAX = 1200;
  * the cluster itself, and nothing else.
  */
 export type MergeResult =
-  | { readonly kind: 'done' | 'apart' | 'busy' | 'too-large' | 'old-members' | 'reserved' }
+  | { readonly kind: 'done' | 'apart' | 'busy' | 'too-large' | 'reserved' }
   | { readonly kind: 'elsewhere'; readonly leader: NodeId | 0 };
 
 interface ActiveMerge {
@@ -103,8 +102,6 @@ export class Merges implements Service {
     } else if (!left.isLeader) {
       if (left.leader !== 0 && right.raft.transferLeadership(left.leader).ok) this.#ranges.wake(right);
       done({ kind: 'elsewhere', leader: left.leader });
-    } else if (![left, right].every((range) => this.#ranges.readsCommands(range, MERGE_VERSION))) {
-      done({ kind: 'old-members' });
     } else {
       const until = right.descriptor.end;
       this.#wanted.set(right.id, { left, until, done: [done], tries: 0, waitedTicks: undefined });

@@ -14,7 +14,6 @@ import {
   encodeRangeReports,
   type Frame,
   FrameType,
-  PLACEMENT_VERSION,
   type RangeReport,
   readRangeReports,
 } from '@holdfast/wire';
@@ -33,7 +32,7 @@ import type { Replica } from '../../range/replica.ts';
 import { DATA_KEYS_END, dataKey } from '../../base/tree-keys.ts';
 import type { NodeView, RangeView } from './cluster-view.ts';
 import { absorbedAmong, coverKeys, pickNewest } from './known-ranges.ts';
-import { type PlacementRecords } from './placement-records.ts';
+import type { PlacementRecords } from './placement-records.ts';
 import { planJoins } from './plan-joins.ts';
 import { planMoves } from './plan-moves.ts';
 import { buildReport } from './range-report.ts';
@@ -51,7 +50,7 @@ const JSON_TYPE = utf8('application/json');
 export interface PlacementParts {
   readonly memberList: Pick<MemberList, 'membership'>;
   readonly ranges: Pick<Ranges, 'get' | 'values' | 'wake'>;
-  readonly peers: Pick<Peers, 'sendFrame' | 'getProtocol'>;
+  readonly peers: Pick<Peers, 'sendFrame'>;
   readonly liveness: Pick<Liveness, 'getHealth'>;
   readonly room: Pick<DiskSpaceMonitor, 'hasSpaceAt' | 'isShort'>;
   readonly records: PlacementRecords;
@@ -172,9 +171,9 @@ export class Placement implements Service {
     const news = reports.filter((report) => isNews(this.#sent.get(report.id), report));
     for (let i = 0; i < news.length; i += REPORTS_MAX) {
       const part = news.slice(i, i + REPORTS_MAX);
-      const isSent =
-        peers.getProtocol(leader) >= PLACEMENT_VERSION &&
-        peers.sendFrame(leader, (version) => encodeRangeReports(this.#context.kernels, version, part));
+      const isSent = peers.sendFrame(leader, (version) =>
+        encodeRangeReports(this.#context.kernels, version, part),
+      );
       if (isSent) for (const report of part) this.#sent.set(report.id, report);
     }
   }
@@ -233,7 +232,7 @@ export class Placement implements Service {
       nodes,
       ranges,
       running,
-      replicas: membership.replicas ?? nodes.length,
+      replicas: membership.replicas,
       isChanging: isChanging(membership),
     });
     const revision = this.#context.hybridClock.now();

@@ -6,7 +6,6 @@ import {
   encodeReplicaStateRequest,
   type Frame,
   FrameType,
-  PLACEMENT_VERSION,
   readReplicaDismissal,
   readReplicaStateRequest,
   type ReplicaDismissal,
@@ -34,7 +33,7 @@ const SILENT_POLLS = 5;
 export interface ReplicaGcParts {
   readonly log: Pick<NodeLog, 'forget' | 'commit'>;
   readonly ranges: Ranges;
-  readonly peers: Pick<Peers, 'links' | 'sendFrame' | 'getProtocol'>;
+  readonly peers: Pick<Peers, 'links' | 'sendFrame'>;
   readonly records: Pick<PlacementRecords, 'ranges' | 'find'>;
 }
 
@@ -131,7 +130,7 @@ export class ReplicaGc implements Service {
     const { voters, votersOutgoing } = descriptor.conf;
     const recorded = records.ranges.get(id)?.voters ?? [];
     for (const node of new Set([leader, ...voters, ...votersOutgoing, ...recorded])) {
-      if (node === 0 || peers.getProtocol(node) < PLACEMENT_VERSION) continue;
+      if (node === 0) continue;
       peers.sendFrame(node, (version) =>
         encodeReplicaStateRequest(this.#context.kernels, version, { range: id }),
       );

@@ -1,6 +1,6 @@
 import type { DiskSpace, NodeId } from '@holdfast/io';
 import type { TreeEvent } from '@holdfast/lsm';
-import { encodeNodeState, type Frame, FrameType, NODE_STATE_VERSION, readNodeState } from '@holdfast/wire';
+import { encodeNodeState, type Frame, FrameType, readNodeState } from '@holdfast/wire';
 import type { NodeLog } from '../../log/node-log.ts';
 import type { Replica } from '../../range/replica.ts';
 import { META_RANGE } from '../../range/bootstrap.ts';
@@ -118,8 +118,7 @@ export class DiskSpaceMonitor implements Service {
   #sendState(link: PeerLink): void {
     const state = { isShortOfSpace: this.#isShort };
     const isTold =
-      link.version < NODE_STATE_VERSION ||
-      link.sendFrame((version) => encodeNodeState(this.#context.kernels, version, state));
+      !link.connected || link.sendFrame((version) => encodeNodeState(this.#context.kernels, version, state));
     if (isTold) this.#outdated.delete(link);
     else this.#outdated.add(link);
   }

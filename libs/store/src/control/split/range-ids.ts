@@ -4,7 +4,6 @@ import {
   encodeRangeIdRequest,
   type Frame,
   FrameType,
-  RANGE_IDS_VERSION,
   readRangeIdAnswer,
 } from '@holdfast/wire';
 import { META_RANGE, SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
@@ -31,7 +30,7 @@ export class RangeIds implements Service {
   ] as const;
   readonly #context: Pick<NodeContext, 'kernels'>;
   readonly #ranges: Pick<Ranges, 'get' | 'wake'>;
-  readonly #peers: Pick<Peers, 'sendFrame' | 'getProtocol'>;
+  readonly #peers: Pick<Peers, 'sendFrame'>;
   readonly #memberList: Pick<MemberList, 'membership'>;
   /** Splits that wait for an id, the longest waiting first. */
   #waiting: ((id: RangeId) => void)[] = [];
@@ -40,7 +39,7 @@ export class RangeIds implements Service {
   constructor(
     context: Pick<NodeContext, 'kernels'>,
     ranges: Pick<Ranges, 'get' | 'wake'>,
-    peers: Pick<Peers, 'sendFrame' | 'getProtocol'>,
+    peers: Pick<Peers, 'sendFrame'>,
     memberList: Pick<MemberList, 'membership'>,
   ) {
     this.#context = context;
@@ -68,8 +67,7 @@ export class RangeIds implements Service {
       this.#count((id) => this.#arrived(id));
     } else if (meta !== undefined && meta.leader !== 0) {
       const { kernels } = this.#context;
-      const isNew = this.#peers.getProtocol(meta.leader) >= RANGE_IDS_VERSION;
-      if (isNew) this.#peers.sendFrame(meta.leader, (version) => encodeRangeIdRequest(kernels, version));
+      this.#peers.sendFrame(meta.leader, (version) => encodeRangeIdRequest(kernels, version));
     }
   }
 

@@ -1,5 +1,5 @@
 import { compareBytes, EMPTY_BYTES, equalBytes } from '@holdfast/io';
-import { MERGE_VERSION, SPLIT_VERSION, MutationKind } from '../../log/commands/command.ts';
+import { MutationKind } from '../../log/commands/command.ts';
 import type { DiskSpaceMonitor } from '../space/disk-space-monitor.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { Service } from '../../base/service.ts';
@@ -13,7 +13,7 @@ import { restAfterStep } from './pace.ts';
 import { encodeSplitStep, type SplitStep } from '../../log/commands/splitting.ts';
 
 /** The result of a requested split. `moved`: the range no longer has the key, or this node no longer leads it. */
-export type SplitResult = 'done' | 'moved' | 'busy' | 'old-members';
+export type SplitResult = 'done' | 'moved' | 'busy';
 
 interface Wanted {
   readonly key: Uint8Array;
@@ -65,8 +65,6 @@ export class Splits implements Service {
     } else if (known?.isMergeable === true && !isMergeable) {
       // The range exists soon. The caller then finds it, and it is kept.
       done('moved');
-    } else if (!this.#ranges.readsCommands(replica, SPLIT_VERSION)) {
-      done('old-members');
     } else {
       if (known === undefined) this.#wanted.set(replica, { key: key.slice(), isMergeable, done: [done] });
       else known.done.push(done);
@@ -111,8 +109,7 @@ export class Splits implements Service {
       const from = splitting?.copied ?? localKeys(replica.id).start;
       const end = await nextStepEnd(tree, replica.id, from, settings.stepRows);
       // Another leader may have begun it. A client that asks for the same split wants to keep it.
-      const isWanted = this.#wanted.get(replica)?.isMergeable ?? splitting?.isMergeable === true;
-      const isMergeable = isWanted && this.#ranges.readsCommands(replica, MERGE_VERSION);
+      const isMergeable = this.#wanted.get(replica)?.isMergeable ?? splitting?.isMergeable === true;
       this.#propose(
         replica,
         key,

@@ -19,7 +19,7 @@ import { encodeTransactionId } from '../../range/state/transactions/transaction-
 /** Decides transactions for the ranges that this node leads. */
 export class Coordinator {
   readonly #context: CoordinatorContext;
-  readonly #ranges: Pick<Ranges, 'due' | 'wake' | 'readsCommands'>;
+  readonly #ranges: Pick<Ranges, 'due' | 'wake'>;
   readonly #locator: RangeLocator;
   readonly #calls: () => RangeRpc;
   readonly #environment: TransactionContext;
@@ -32,7 +32,7 @@ export class Coordinator {
 
   constructor(
     context: CoordinatorContext,
-    ranges: Pick<Ranges, 'due' | 'wake' | 'readsCommands'>,
+    ranges: Pick<Ranges, 'due' | 'wake'>,
     locator: RangeLocator,
     calls: () => RangeRpc,
   ) {

@@ -36,7 +36,7 @@ it('ends the lock of a transaction in one range although it still waits for one 
   const clock = { monotonicMs: () => 0, schedule: (_: number, run: () => void) => run() };
   const parts = [
     { clock, tree: { writable: () => undefined }, hybridClock: { observe: () => undefined }, settings: {} },
-    { readsCommands: () => true, wake: () => undefined },
+    { wake: () => undefined },
     { hasSpaceFor: () => true },
     { locate },
     () => undefined,

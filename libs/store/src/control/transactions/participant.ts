@@ -15,7 +15,6 @@ import { type WriteWaiter, WRITE_FAILURE } from '../../range/proposals.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
 import { addTransaction } from './add-transaction.ts';
-import { commandVersionFor } from './to-transaction.ts';
 import { wallMsOfRevision } from '../../base/revision.ts';
 import { decodeKeyspaceId } from '../../base/tree-keys.ts';
 import {
@@ -52,7 +51,7 @@ interface Watched {
 /** The part of this node's ranges in transactions that other ranges decide. */
 export class Participant {
   readonly #context: ParticipantContext;
-  readonly #ranges: Pick<Ranges, 'due' | 'wake' | 'readsCommands'>;
+  readonly #ranges: Pick<Ranges, 'due' | 'wake'>;
   readonly #room: Pick<DiskSpaceMonitor, 'hasSpaceFor'>;
   readonly #locator: RangeLocator;
   readonly #calls: () => RangeRpc;
@@ -62,7 +61,7 @@ export class Participant {
 
   constructor(
     context: ParticipantContext,
-    ranges: Pick<Ranges, 'due' | 'wake' | 'readsCommands'>,
+    ranges: Pick<Ranges, 'due' | 'wake'>,
     room: Pick<DiskSpaceMonitor, 'hasSpaceFor'>,
     locator: RangeLocator,
     calls: () => RangeRpc,
@@ -181,9 +180,6 @@ export class Participant {
     if (replica?.isLeader !== true) return reply(refusal('HF_NOT_LEADER'));
     if (!this.#room.hasSpaceFor(replica, false)) return reply(refusal('HF_DISK_FULL'));
     if (this.#context.tree.writable() !== undefined) return reply(refusal('HF_OVERLOADED'));
-    const version = commandVersionFor(transaction);
-    if (!this.#ranges.readsCommands(replica, version < 3 ? 3 : version))
-      return reply(refusal('HF_UNSUPPORTED'));
     const { unique } = replica;
     if (unique !== undefined && allSteps(transaction).some((step) => unique.forbids(step)))
       return reply(refusal('HF_UNSUPPORTED'));

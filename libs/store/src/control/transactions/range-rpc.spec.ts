@@ -25,7 +25,7 @@ class Caller {
     const decoder = new FrameDecoder(pureKernels);
     decoder.accept(2 ** 20, PROTOCOL_VERSION_MAX);
     const peers = {
-      getProtocol: () => PROTOCOL_VERSION_MAX,
+      connected: () => true,
       sendFrame: (_: NodeId, encode: (version: number) => Uint8Array) => {
         decoder.push(encode(PROTOCOL_VERSION_MAX), (frame) => this.sent.push({ ...frame }));
         return true;

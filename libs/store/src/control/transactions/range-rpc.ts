@@ -6,7 +6,6 @@ import {
   type Frame,
   FrameType,
   readTransactionMessage,
-  TRANSACTION_MESSAGE_VERSION,
   type TransactionMessage,
   TransactionMessageKind,
 } from '@holdfast/wire';
@@ -51,7 +50,7 @@ export class RangeRpc implements Service {
     [FrameType.transactionMessage, (from: NodeId, frame: Frame) => this.#received(from, frame)],
   ] as const;
   readonly #context: Pick<NodeContext, 'kernels' | 'clock' | 'random'>;
-  readonly #peers: Pick<Peers, 'sendFrame' | 'getProtocol'>;
+  readonly #peers: Pick<Peers, 'sendFrame' | 'connected'>;
   readonly #locator: RangeLocator;
   readonly #handler: RangeHandler;
   readonly #pending = new TransientMap<number, PendingCall>();
@@ -59,7 +58,7 @@ export class RangeRpc implements Service {
 
   constructor(
     context: Pick<NodeContext, 'kernels' | 'clock' | 'random'>,
-    peers: Pick<Peers, 'sendFrame' | 'getProtocol'>,
+    peers: Pick<Peers, 'sendFrame' | 'connected'>,
     locator: RangeLocator,
     handler: RangeHandler,
   ) {
@@ -79,7 +78,7 @@ export class RangeRpc implements Service {
       return;
     }
     const leader = range?.leader ?? 0;
-    if (leader === 0 || this.#peers.getProtocol(leader) < TRANSACTION_MESSAGE_VERSION) {
+    if (leader === 0 || !this.#peers.connected(leader)) {
       reply(refusal('HF_NOT_LEADER'));
       return;
     }

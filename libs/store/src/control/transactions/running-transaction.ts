@@ -77,7 +77,7 @@ export type CoordinatorContext = Pick<
 /** What a running transaction needs of its node. */
 export interface TransactionContext {
   readonly context: CoordinatorContext;
-  readonly ranges: Pick<Ranges, 'wake' | 'readsCommands'>;
+  readonly ranges: Pick<Ranges, 'wake'>;
   readonly locator: RangeLocator;
   readonly calls: () => RangeRpc;
   nextId(replica: Replica): Uint8Array;
@@ -178,7 +178,7 @@ export class RunningTransaction {
     this.#holdsSinceMs = Number.POSITIVE_INFINITY;
     this.#readAt = undefined;
     const takesNoLocks = parts.length > 1 && this.#overtaken < OVERTAKEN_MAX && isReadOnly(transaction);
-    if (takesNoLocks && this.#node.ranges.readsCommands(replica, 4)) {
+    if (takesNoLocks) {
       const id = this.#id;
       this.#read(id, parts).catch(() => this.#attemptFailed(id, 'HF_INTERNAL'));
       return;
@@ -342,7 +342,6 @@ export class RunningTransaction {
     const claimed = [...checked, ...changes.flatMap((change) => change.claimed)];
     const isRequested = claimed.length > 0;
     if (isRequested) {
-      if (!this.#node.ranges.readsCommands(replica, 4)) return this.#giveUp('HF_UNSUPPORTED');
       this.#holdsSinceMs = Math.min(this.#holdsSinceMs, clock.monotonicMs());
       const host = { clock, tree, hybridClock, locator, calls };
       const anchor = this.#own?.keys[0].key ?? EMPTY_BYTES;

@@ -25,7 +25,7 @@ const COMMAND_BYTES_FIRST = 512;
 export class CommandBuilder {
   #bytes: Uint8Array = new Uint8Array(COMMAND_BYTES_FIRST);
   #view: DataView = toDataView(this.#bytes);
-  #length = HEAD_BYTES[COMMAND_VERSION_MAX];
+  #length = HEAD_BYTES;
   #ops = 0;
   #version: CommandVersion = COMMAND_VERSION_MAX;
   #generation = 0;
@@ -39,20 +39,14 @@ export class CommandBuilder {
     return this.#bytes.length;
   }
 
-  /** The format version of the command. */
-  get version(): CommandVersion {
-    return this.#version;
-  }
-
   /**
-   * Starts a command in a version other than the newest.
+   * Starts a command.
    * @param generation of the descriptor with which its keys are checked
    */
   begin(version: CommandVersion, generation = 0): this {
     assert(this.#ops === 0, 'a command has one version');
     this.#version = version;
     this.#generation = generation;
-    this.#length = HEAD_BYTES[version];
     return this;
   }
 
@@ -115,8 +109,7 @@ export class CommandBuilder {
 
   /**
    * @param delta a safe integer
-   * @param expiresAtMs expiry of a counter that this op creates; an existing counter keeps its own. 0: never. Not in
-   * version 1.
+   * @param expiresAtMs expiry of a counter that this op creates; an existing counter keeps its own. 0: never.
    */
   increment(
     keyspace: number,
@@ -128,10 +121,10 @@ export class CommandBuilder {
     returnExisted = false,
   ): void {
     const kind = MutationKind.increment;
-    const valueBytes = this.#version === 1 ? DELTA_BYTES : DELTA_BYTES + MOMENT_BYTES;
+    const valueBytes = DELTA_BYTES + MOMENT_BYTES;
     const at = this.#open(kind, keyspace, userKey, valueBytes, condition, conditionRevision, returnExisted);
     this.#view.setBigInt64(at, BigInt(delta), true);
-    if (this.#version > 1) writeU53(this.#view, at + DELTA_BYTES, expiresAtMs);
+    writeU53(this.#view, at + DELTA_BYTES, expiresAtMs);
     this.#length = at + valueBytes;
   }
 
@@ -174,16 +167,14 @@ export class CommandBuilder {
   /**
    * @param end the tree key after the last one
    * @param limit most keys
-   * @param goesOn the request continues after `end`; not in version 1
+   * @param goesOn the request continues after `end`
    */
   deleteRange(keyspace: number, start: Uint8Array, end: Uint8Array, limit: number, goesOn = false): void {
-    assert(this.#version > 1 || !goesOn, 'version 1 names the end of the request');
     this.#interval(MutationKind.deleteRange, keyspace, start, end, limit, goesOn);
   }
 
   /** Like {@link deleteRange}, and closes the keyspace. @param limit most keys; 0 only closes */
   dropKeyspace(keyspace: number, start: Uint8Array, end: Uint8Array, limit: number, goesOn = false): void {
-    assert(this.#version > 1, 'version 1 has no such op');
     this.#interval(MutationKind.dropKeyspace, keyspace, start, end, limit, goesOn);
   }
 
@@ -227,13 +218,13 @@ export class CommandBuilder {
 
   /**
    * Returns the command and clears the builder. The caller owns the bytes.
-   * @param timeMs the time of the leader; 0: unchanged. Not in version 1.
+   * @param timeMs the time of the leader; 0: unchanged.
    */
   finish(baseRevision: number, timeMs = 0): Uint8Array {
     assert(this.#ops > 0, 'a command has at least one op');
     writeHead(this.#view, this.#version, this.#ops, baseRevision, timeMs, this.#generation);
     const command = this.#bytes.slice(0, this.#length);
-    this.#length = HEAD_BYTES[this.#version];
+    this.#length = HEAD_BYTES;
     this.#ops = 0;
     return command;
   }

@@ -23,12 +23,9 @@ export class CommandReader {
   readonly version: CommandVersion;
   readonly ops: number;
   readonly baseRevision: number;
-  /** Generation of the descriptor with which the leader has checked the keys; 0 before version 3. */
+  /** Generation of the descriptor with which the leader has checked the keys. */
   readonly generation: number;
-  /**
-   * Time of the leader that proposed the command, in milliseconds since 1970. 0 in version 1, where the revisions
-   * determine the time.
-   */
+  /** Time of the leader that proposed the command, in milliseconds since 1970. */
   readonly timeMs: number;
   #next: number;
   #index = -1;
@@ -39,12 +36,12 @@ export class CommandReader {
   constructor(bytes: Uint8Array) {
     this.#bytes = bytes;
     this.version = toCommandVersion(bytes[0]);
-    this.#next = HEAD_BYTES[this.version];
+    this.#next = HEAD_BYTES;
     assert(bytes.length >= this.#next, 'a command has a head');
     this.ops = loadU16(bytes, 2);
     this.generation = loadU32(bytes, 4);
     this.baseRevision = loadU53(bytes, 8);
-    this.timeMs = this.version === 1 ? 0 : loadU53(bytes, 16);
+    this.timeMs = loadU53(bytes, 16);
   }
 
   /** A new reader of the same command, before its first op. */
@@ -54,14 +51,13 @@ export class CommandReader {
 
   /** The keyspace that the command drops. Such a command has no other op. */
   get droppedKeyspace(): number | undefined {
-    const first = HEAD_BYTES[this.version];
-    const drops = this.ops === 1 && this.#bytes[first] === MutationKind.dropKeyspace;
-    return drops ? keyspaceAt(this.#bytes, first + OP_HEAD_BYTES) : undefined;
+    const drops = this.ops === 1 && this.#bytes[HEAD_BYTES] === MutationKind.dropKeyspace;
+    return drops ? keyspaceAt(this.#bytes, HEAD_BYTES + OP_HEAD_BYTES) : undefined;
   }
 
   /** A reader at the only op of the command, if it has this kind. */
   onlyOp(kind: MutationKind): CommandReader | undefined {
-    if (this.ops !== 1 || this.#bytes[HEAD_BYTES[this.version]] !== kind) return undefined;
+    if (this.ops !== 1 || this.#bytes[HEAD_BYTES] !== kind) return undefined;
     const reader = this.restart();
     reader.next();
     return reader;
@@ -109,7 +105,7 @@ export class CommandReader {
 
   /** Increment: expiry of a counter that it creates, in milliseconds since 1970; 0 = never. */
   get counterExpiresAtMs(): number {
-    return this.version === 1 ? 0 : loadU53(this.value, DELTA_BYTES);
+    return loadU53(this.value, DELTA_BYTES);
   }
 
   get conditionKind(): ConditionKind {

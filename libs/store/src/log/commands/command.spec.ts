@@ -66,18 +66,14 @@ describe('command', () => {
     );
   });
 
-  it('has the end of a range to delete, and since version 2 whether the deletion continues behind it', () => {
+  it('has the end of a range to delete, and whether the deletion continues behind it', () => {
     const [end, limit] = [dataKey(1, utf8('m')), 10];
-    for (const [version, goesOn] of [
-      [1, false],
-      [2, false],
-      [2, true],
-    ] as const) {
-      const builder = new CommandBuilder().begin(version);
+    for (const goesOn of [false, true]) {
+      const builder = new CommandBuilder();
       builder.deleteRange(1, utf8('a'), end, limit, goesOn);
       const reader = new CommandReader(builder.finish(5));
       reader.next();
-      expect(reader).toMatchObject({ version, deleteLimit: limit, deleteEnd: end, deleteGoesOn: goesOn });
+      expect(reader).toMatchObject({ deleteLimit: limit, deleteEnd: end, deleteGoesOn: goesOn });
       expect([...reader.value]).toEqual([limit, 0, 0, goesOn ? 0x80 : 0, ...end]);
     }
   });

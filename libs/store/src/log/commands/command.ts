@@ -7,58 +7,46 @@ import type { CommandVersion } from '../../base/format-version.ts';
  *
  * ```
  * u8 version | u8 0 | u16 ops | u32 generation | u64 revision of op 0     16 bytes, little-endian
- * since version 2: u64 time of the leader, ms since 1970                   8 bytes
+ * u64 time of the leader, ms since 1970                                    8 bytes
  * per op: u8 kind and bit 0x80 | u8 condition | u16 key bytes | u32 value bytes | u64 condition revision
  *         key | value, by kind:
  *
  * put            tree key            stored value
  * delete, get    tree key
- * increment      tree key            i64 delta | since version 2: u64 expiry of a counter that begins, ms since 1970, 0 = never
+ * increment      tree key            i64 delta | u64 expiry of a counter that begins, ms since 1970, 0 = never
  * check          tree key            value to compare with (`valueEquals`), or `SeenRows` (`sameRows`)
  * transaction                        u16 checks | u16 success | u16 failure: numbers of its steps, which follow
  * once           idempotency key     fingerprint | u64 expiry, ms since 1970: applies to the next op
  * expire         expiry key          condition revision: the version to remove
  * deleteRange    first tree key      u32 most keys | tree key after the last; the only op of its command
- * dropKeyspace   first tree key      like deleteRange; since version 2
- * index          first tree key      a change of an index of the keyspace; only op; since version 2
- * restoreStep    first tree key      a `RestoreRequest`; only op; since version 2
- * restoreRows    first tree key      u8 `RestoreFlag`s | stored rows of the keyspace; only op; since version 2
+ * dropKeyspace   first tree key      like deleteRange
+ * index          first tree key      a change of an index of the keyspace; only op
+ * restoreStep    first tree key      a `RestoreRequest`; only op
+ * restoreRows    first tree key      u8 `RestoreFlag`s | stored rows of the keyspace; only op
  * prepare                            transaction id | tree key of the range that decides: applies to the next op, a
- *                                    transaction, which locks its keys and writes nothing yet; since version 3
- * decide                             `Votes`: applies to the next op, a transaction; since version 3. Since version 4 also to
+ *                                    transaction, which locks its keys and writes nothing yet
+ * decide                             `Votes`: applies to the next op, a transaction. It also applies to
  *                                    a put, with the claims of its row
- * resolve                            transaction id | u8 `Resolution`; condition revision: that of the transaction;
- *                                    since version 3
- * forget                             transaction id; since version 3
- * released                           keys of `ReleasedValues`, as fields; condition revision: the highest of their records;
- *                                    since version 4
- * split          first tree key      a `SplitStep`: the key is that of the right half; only op; since version 3
- * merge                              a `MergeStep`; only op; since version 4
- * sum, min, max  tree key            stored value, a number: see `arithmetic.ts`; steps of transactions; since version 4
+ * resolve                            transaction id | u8 `Resolution`; condition revision: that of the transaction
+ * forget                             transaction id
+ * released                           keys of `ReleasedValues`, as fields; condition revision: the highest of their records
+ * split          first tree key      a `SplitStep`: the key is that of the right half; only op
+ * merge                              a `MergeStep`; only op
+ * sum, min, max  tree key            stored value, a number: see `arithmetic.ts`; steps of transactions
  * putAtRevision  tree key            stored value; its key ends in `keyOfNextRevision`; likewise
  * ```
  *
- * `generation` is that of the descriptor with which the leader has checked the keys, modulo 2^32; 0 before version 3. If
+ * `generation` is that of the descriptor with which the leader has checked the keys, modulo 2^32. If
  * the range has another one when the command is applied, it may have been split, and every key is checked again.
  *
- * A fingerprint has 16 bytes, in version 1 it has 8. Since version 2, the leader determines the end of a deletion so
- * that each replica reads a bounded number of versions; the highest bit of the limit then means that the request
- * continues after that end. In version 1 the end is that of the request.
+ * A fingerprint has 16 bytes. The leader determines the end of a deletion so that each replica reads a bounded number of
+ * versions; the highest bit of the limit then means that the request continues after that end.
  *
  * Op `i` gets revision `base + i`, so two writes of one batch never have the same ETag. All steps of a transaction get
  * the revision of the transaction. Bit 0x80 of the kind: report whether the key had a value.
  */
 
-/** Since this version, ranges can be split. */
-export const SPLIT_VERSION = 3;
-/** Since this version, ranges can be merged. */
-export const MERGE_VERSION = 4;
-/** Since this version, transactions have more steps, and more kinds of steps: `StepKind`. */
-export const STEPS_VERSION = 4;
-/** Since this version, the log of a node can have compressed records. Its commands are those of version 4. */
-export const COMPRESSED_LOG_VERSION = 5;
-
-export const HEAD_BYTES: Readonly<Record<CommandVersion, number>> = { 1: 16, 2: 24, 3: 24, 4: 24, 5: 24 };
+export const HEAD_BYTES = 24;
 export const OP_HEAD_BYTES = 16;
 export const RETURN_EXISTED_BIT = 0x80;
 export const DELTA_BYTES = 8;
@@ -128,14 +116,14 @@ export const ConditionKind = {
   exists: 2,
   revisionEquals: 3,
   valueEquals: 4,
-  /** Of an interval. Since version 3, and only in a command with one unit. */
+  /** Of an interval. Only in a command with one unit. */
   sameRows: 5,
 } as const;
 export type ConditionKind = (typeof ConditionKind)[keyof typeof ConditionKind];
 
 /** A command without ops. It closes `revision`: no later command writes at or below it. It also records the time. */
 export function closeCommand(revision: number, version: CommandVersion, timeMs: number): Uint8Array {
-  const command = new Uint8Array(HEAD_BYTES[version]);
+  const command = new Uint8Array(HEAD_BYTES);
   writeHead(toDataView(command), version, 0, revision + 1, timeMs);
   return command;
 }
@@ -145,7 +133,7 @@ export function readDeleteEnd(value: Uint8Array): Uint8Array {
   return value.subarray(LIMIT_BYTES);
 }
 
-/** Writes the head of a command. @param generation of the descriptor; not before version 3 */
+/** Writes the head of a command. @param generation of the descriptor */
 export function writeHead(
   view: DataView,
   version: CommandVersion,
@@ -157,9 +145,9 @@ export function writeHead(
   view.setUint8(0, version);
   view.setUint8(1, 0);
   view.setUint16(2, ops, true);
-  view.setUint32(4, version > 2 ? generation : 0, true);
+  view.setUint32(4, generation, true);
   writeU53(view, 8, baseRevision);
-  if (version > 1) writeU53(view, 16, timeMs);
+  writeU53(view, 16, timeMs);
 }
 
 /** How a prepared part ends. Numbers are part of the log format. */

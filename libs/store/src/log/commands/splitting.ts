@@ -24,8 +24,8 @@ export interface Splitting {
  * ```
  * u8 step | u32 id of the right half | by step
  *
- * copy     local tree key after the last one that is copied. As step 3 since version 4: the cluster has decided it
- * divide since version 4: u8 1 = the cluster has decided it  copies the rest, and the right half exists
+ * copy     local tree key after the last one that is copied. As step 3: the cluster has decided it
+ * divide   u8 1 = the cluster has decided it                 copies the rest, and the right half exists
  * trim     local tree key after the last one that is read    removes those of rows that have left; empty: all
  * ```
  */

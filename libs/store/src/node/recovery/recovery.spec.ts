@@ -18,6 +18,7 @@ import { DEFAULT_SETTINGS } from '../../base/settings.ts';
 import { keepBases, type OpenedReplicas, openReplicas } from './recovery.ts';
 import { alignWithTree } from '../../range/open-replica.ts';
 import { encodeLockKey } from '../../base/tree-keys.ts';
+import { testMark } from '../../../testing/test-mark.ts';
 
 function groupOf(commit: number, ...terms: readonly number[]): RecoveredGroup {
   const group = new RecoveredGroup();
@@ -30,14 +31,14 @@ describe('alignWithTree', () => {
   it('does not take an old leader’s entries for committed because their replacement was lost', () => {
     // Entries 2 .. 9 of term 4 and the news that 8 is committed were handed out together; the entries were lost.
     const group = groupOf(8, 2, 2, 2);
-    alignWithTree(group, { index: 1, term: 2, revision: 1 });
+    alignWithTree(group, testMark({ index: 1, term: 2, revision: 1 }));
     expect(group.hardState).toEqual({ term: 4, vote: 0, commit: 1 });
     expect(group.lastIndex).toBe(3);
   });
 
   it('starts the log behind what the tree holds and the log does not', () => {
     const group = groupOf(1, 2, 2);
-    alignWithTree(group, { index: 5, term: 5, revision: 1 });
+    alignWithTree(group, testMark({ index: 5, term: 5, revision: 1 }));
     expect(group.hardState).toEqual({ term: 5, vote: 0, commit: 5 });
     expect(group.lastIndex).toBe(5);
   });
@@ -122,7 +123,7 @@ it('a node whose tree is ahead of its log starts again and again, whatever is ap
   await persist(first.log, META_RANGE, 1, 1);
   // A quorum of others had entries 2 .. 5; they were applied and flushed, and the power went.
   const batch = new WriteBatch();
-  batch.mark(appliedMarkId(META_RANGE), encodeAppliedMark({ index: 5, term: 1, revision: 9 }));
+  batch.mark(appliedMarkId(META_RANGE), encodeAppliedMark(testMark({ index: 5, term: 1, revision: 9 })));
   first.tree.apply(batch);
   await first.tree.flush();
   await first.tree.close();

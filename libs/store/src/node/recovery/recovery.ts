@@ -10,7 +10,7 @@ import {
   isRemovalMark,
   rangeOfDescriptorMark,
 } from '../../range/state/applied-mark.ts';
-import { COMMAND_VERSION_MAX, type CommandVersion } from '../../base/format-version.ts';
+import type { CommandVersion } from '../../base/format-version.ts';
 import { decodeDescriptor, encodeDescriptor, type RangeDescriptor } from '../../range/state/descriptor.ts';
 import { createsRange } from '../../log/commands/splitting.ts';
 import type { Replica } from '../../range/replica.ts';
@@ -141,9 +141,7 @@ async function writeInitialState(
     batch.mark(descriptorMarkId(descriptor.id), encodeDescriptor(descriptor));
     if (descriptor.id === META_RANGE) {
       batch.put(keyspaceKey(DEFAULT_KEYSPACE.name), INITIAL_REVISION, encodeKeyspace(DEFAULT_KEYSPACE));
-      const membership = storedMembership(
-        bootstrapMembership(founders, ranges, commandVersion === COMMAND_VERSION_MAX),
-      );
+      const membership = storedMembership(bootstrapMembership(founders, ranges, commandVersion));
       batch.put(membershipTreeKey(), INITIAL_REVISION, membership);
     }
     batch.mark(appliedMarkId(descriptor.id), encodeAppliedMark({ ...INITIAL_MARK, commandVersion }));

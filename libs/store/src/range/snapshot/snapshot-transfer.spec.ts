@@ -25,6 +25,7 @@ import {
 } from '../state/applied-mark.ts';
 import { SnapshotReceiver } from './snapshot-receiver.ts';
 import { SnapshotSender } from './snapshot-sender.ts';
+import { testMark } from '../../../testing/test-mark.ts';
 
 const RANGE = rangeId(2);
 const [LEADER, FOLLOWER] = [nodeId(1), nodeId(2)];
@@ -38,7 +39,7 @@ const DESCRIPTOR: RangeDescriptor = {
   closed: ClosedKeyspaces.NONE.with(7),
   indexes: [],
 };
-const MARK = { index: 40, term: 3, revision: 1000 };
+const MARK = testMark({ index: 40, term: 3, revision: 1000 });
 
 async function treeWith(disk: SimDisk, rows: readonly [string, number, string | undefined][]): Promise<Tree> {
   const tree = await Tree.open({ disk, directory: '/node/tree', options: { tableBytes: 16 * 1024 } });

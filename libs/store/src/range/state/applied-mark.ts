@@ -1,5 +1,4 @@
 import { assert, equalBytes, loadU53, type RangeId, rangeId, storeU53 } from '@holdfast/io';
-import { wallMsOfRevision } from '../../base/revision.ts';
 import type { CommandReader } from '../../log/commands/command-reader.ts';
 import { type CommandVersion, toCommandVersion } from '../../base/format-version.ts';
 
@@ -7,8 +6,7 @@ import { type CommandVersion, toCommandVersion } from '../../base/format-version
  * The position up to which a range is applied. Stored with the memtable and durable with its flush.
  *
  * ```
- * u64 index | u64 term | u64 revision                         24 bytes, little-endian
- * from command version 2 on: u64 version | u64 time           16 bytes
+ * u64 index | u64 term | u64 revision | u64 command version | u64 time       40 bytes, little-endian
  * ```
  */
 export interface AppliedMark {
@@ -16,24 +14,15 @@ export interface AppliedMark {
   readonly term: number;
   /** At or above every revision applied so far. */
   readonly revision: number;
-  /** Highest version of the applied commands. All members can read it, and later commands have it too. Default: 1. */
-  readonly commandVersion?: CommandVersion;
-  /**
-   * The time of the range, in milliseconds since 1970: it determines what has expired. Since command version 2; before,
-   * the revision determines it ({@link appliedTimeMs}).
-   */
-  readonly timeMs?: number;
+  /** Highest version of the applied commands. All members can read it, and later commands have it too. */
+  readonly commandVersion: CommandVersion;
+  /** The time of the range, in milliseconds since 1970: it determines what has expired. */
+  readonly timeMs: number;
 }
 
 const MARK_BYTES = 40;
-const MARK_BYTES_OF_VERSION_1 = 24;
 /** Range ids are lower than this, because each range has two marks in the tree. */
 const RANGE_ID_LIMIT = 2 ** 31;
-
-/** The time of a range at this mark, in milliseconds since 1970. */
-export function appliedTimeMs({ timeMs, revision }: AppliedMark): number {
-  return timeMs ?? wallMsOfRevision(revision);
-}
 
 /** The mark of a range that the entry at `mark` creates: its own log is empty. */
 export function firstMark(mark: AppliedMark): AppliedMark {
@@ -46,11 +35,13 @@ export function markAt(
   before: AppliedMark,
   command?: Pick<CommandReader, 'version' | 'lastRevision' | 'timeMs'>,
 ): AppliedMark {
-  const { commandVersion: versionBefore = 1 } = before;
-  const { version = 1, lastRevision = 0, timeMs = 0 } = command ?? {};
-  const commandVersion = version > versionBefore ? version : versionBefore;
-  const mark = { index, term, revision: Math.max(before.revision, lastRevision), commandVersion };
-  return commandVersion === 1 ? mark : { ...mark, timeMs: Math.max(appliedTimeMs(before), timeMs) };
+  return {
+    index,
+    term,
+    revision: Math.max(before.revision, command?.lastRevision ?? 0),
+    commandVersion: Math.max(before.commandVersion, command?.version ?? 0),
+    timeMs: Math.max(before.timeMs, command?.timeMs ?? 0),
+  };
 }
 
 /** The mark of the tree with the {@link AppliedMark} of the range. */
@@ -85,20 +76,22 @@ export function rangeOfDescriptorMark(mark: number): RangeId | undefined {
 }
 
 export function encodeAppliedMark(mark: AppliedMark): Uint8Array {
-  const { commandVersion = 1, timeMs = 0 } = mark;
-  const bytes = new Uint8Array(commandVersion === 1 ? MARK_BYTES_OF_VERSION_1 : MARK_BYTES);
+  const bytes = new Uint8Array(MARK_BYTES);
   storeU53(bytes, 0, mark.index);
   storeU53(bytes, 8, mark.term);
   storeU53(bytes, 16, mark.revision);
-  if (commandVersion === 1) return bytes;
-  storeU53(bytes, 24, commandVersion);
-  storeU53(bytes, 32, timeMs);
+  storeU53(bytes, 24, mark.commandVersion);
+  storeU53(bytes, 32, mark.timeMs);
   return bytes;
 }
 
 export function decodeAppliedMark(bytes: Uint8Array): AppliedMark {
-  const mark = { index: loadU53(bytes, 0), term: loadU53(bytes, 8), revision: loadU53(bytes, 16) };
-  if (bytes.length === MARK_BYTES_OF_VERSION_1) return mark;
-  assert(bytes.length === MARK_BYTES, 'an applied mark has 24 or 40 bytes');
-  return { ...mark, commandVersion: toCommandVersion(loadU53(bytes, 24)), timeMs: loadU53(bytes, 32) };
+  assert(bytes.length === MARK_BYTES, 'an applied mark has 40 bytes');
+  return {
+    index: loadU53(bytes, 0),
+    term: loadU53(bytes, 8),
+    revision: loadU53(bytes, 16),
+    commandVersion: toCommandVersion(loadU53(bytes, 24)),
+    timeMs: loadU53(bytes, 32),
+  };
 }

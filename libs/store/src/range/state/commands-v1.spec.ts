@@ -8,7 +8,7 @@ import { CommandReader } from '../../log/commands/command-reader.ts';
 import { fromHex, toHex } from '../../base/hex.ts';
 import { StateMachine } from './state-machine.ts';
 
-/** Commands as the first build wrote them, each with what its state machine had in the tree afterwards. */
+/** Commands of version 1, each with what the state machine of that version had in the tree afterwards. */
 const RELEASED = JSON.parse(
   readFileSync(join(import.meta.dirname, '../../../testdata/commands-v1.json'), 'utf8'),
 ) as readonly { readonly command: string; readonly tree: readonly string[] }[];
@@ -18,7 +18,11 @@ it('commands of version 1 do to the tree what they did when they were new', asyn
   const machine = new StateMachine(tree, rangeId(2));
   for (const [i, { command, tree: expected }] of RELEASED.entries()) {
     const reader = new CommandReader(fromHex(command));
-    await machine.apply(reader, { index: i + 1, term: 1, revision: reader.lastRevision }, undefined);
+    await machine.apply(
+      reader,
+      { index: i + 1, term: 1, revision: reader.lastRevision, commandVersion: 1, timeMs: reader.timeMs },
+      undefined,
+    );
     const rows: string[] = [];
     const cursor = tree.iterator({ start: EMPTY_BYTES, end: Uint8Array.of(0xff) });
     while (cursor.next() || (await cursor.load())) {

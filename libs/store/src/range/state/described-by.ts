@@ -1,7 +1,7 @@
 import { isWithin } from '@holdfast/io';
 import { isFenceStep, readRestoreRequest, type RestoreRequest } from '@holdfast/wire';
 import type { CommandReader } from '../../log/commands/command-reader.ts';
-import { MutationKind, SPLIT_VERSION } from '../../log/commands/command.ts';
+import { MutationKind } from '../../log/commands/command.ts';
 import {
   changeIndexes,
   decodeIndexChange,
@@ -13,7 +13,6 @@ import { mergedBy } from './merge/merged-by.ts';
 import { decodeMergeStep } from '../../log/commands/merging.ts';
 import { rightHalf, splitBy } from './split/halves.ts';
 import { decodeSplitStep } from '../../log/commands/splitting.ts';
-import type { AppliedMark } from './applied-mark.ts';
 import { ClosedKeyspaces } from './closed-keyspaces.ts';
 import { type RangeDescriptor, rangeCovers } from './descriptor.ts';
 import { undecidedFences, withoutFence } from './write-fence.ts';
@@ -24,10 +23,9 @@ import { undecidedFences, withoutFence } from './write-fence.ts';
  */
 export function isOutdated(
   { generation }: Pick<CommandReader, 'generation'>,
-  { commandVersion = 1 }: Pick<AppliedMark, 'commandVersion'>,
   descriptor: Pick<RangeDescriptor, 'generation'>,
 ): boolean {
-  return commandVersion >= SPLIT_VERSION && generation !== descriptor.generation % 2 ** 32;
+  return generation !== descriptor.generation % 2 ** 32;
 }
 
 /**

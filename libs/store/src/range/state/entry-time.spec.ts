@@ -4,11 +4,10 @@ import { SimDisk } from '@holdfast/sim';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { REVISION_EPOCH_MS, revisionOfWallMs } from '../../base/revision.ts';
 import { dataKey, encodeExpiryKey } from '../../base/tree-keys.ts';
-import { type AppliedMark, decodeAppliedMark, encodeAppliedMark, appliedTimeMs } from './applied-mark.ts';
+import { type AppliedMark, decodeAppliedMark, encodeAppliedMark } from './applied-mark.ts';
 import { CommandBuilder } from '../../log/commands/command-builder.ts';
 import { CommandReader } from '../../log/commands/command-reader.ts';
 import { ConditionKind } from '../../log/commands/command.ts';
-import type { CommandVersion } from '../../base/format-version.ts';
 import { StateMachine } from './state-machine.ts';
 
 const RANGE = rangeId(2);
@@ -30,17 +29,15 @@ async function applyAt(
   timeMs: number,
   revision: number,
   fill: (builder: CommandBuilder) => void,
-  version: CommandVersion = 2,
 ): Promise<readonly string[]> {
-  const builder = new CommandBuilder().begin(version);
+  const builder = new CommandBuilder();
   fill(builder);
   const verdicts: string[] = [];
-  const mark: AppliedMark = { index: ++index, term: 1, revision, commandVersion: version };
-  await machine.apply(
-    new CommandReader(builder.finish(revision, timeMs)),
-    version === 1 ? mark : { ...mark, timeMs },
-    { applied: () => verdicts.push('applied'), settled: (_, { verdict }) => verdicts.push(verdict) },
-  );
+  const mark: AppliedMark = { index: ++index, term: 1, revision, commandVersion: 1, timeMs };
+  await machine.apply(new CommandReader(builder.finish(revision, timeMs)), mark, {
+    applied: () => verdicts.push('applied'),
+    settled: (_, { verdict }) => verdicts.push(verdict),
+  });
   return verdicts;
 }
 
@@ -59,14 +56,6 @@ describe('what has expired', () => {
       'condition-failed',
     ]);
     expect(await applyAt(NOW_MS + 2000, ahead + 2, put(0, ConditionKind.absent))).toEqual(['applied']);
-  });
-
-  it('is decided by the revision in version 1', async () => {
-    await applyAt(0, ahead, put(NOW_MS + 3_602_000), 1);
-    const last = revisionOfWallMs(NOW_MS + 3_601_999);
-    expect(await applyAt(0, last, put(0, ConditionKind.absent), 1)).toEqual(['condition-failed']);
-    const due = revisionOfWallMs(NOW_MS + 3_602_000);
-    expect(await applyAt(0, due, put(0, ConditionKind.absent), 1)).toEqual(['applied']);
   });
 });
 
@@ -92,11 +81,13 @@ describe('a sweep', () => {
   });
 });
 
-it('the time of a range is kept with its mark, and that of version 1 is the time of its revision', () => {
-  const mark = { index: 3, term: 2, revision: revisionOfWallMs(NOW_MS), commandVersion: 1 } as const;
-  const kept = decodeAppliedMark(encodeAppliedMark(mark));
-  expect([kept, appliedTimeMs(kept)]).toEqual([{ index: 3, term: 2, revision: mark.revision }, NOW_MS]);
-  const later = { ...mark, commandVersion: 2, timeMs: NOW_MS - 5 } as const;
-  expect(decodeAppliedMark(encodeAppliedMark(later))).toEqual(later);
-  expect(appliedTimeMs(later)).toBe(NOW_MS - 5);
+it('the time of a range is kept with its mark', () => {
+  const mark = {
+    index: 3,
+    term: 2,
+    revision: revisionOfWallMs(NOW_MS),
+    commandVersion: 1,
+    timeMs: NOW_MS - 5,
+  };
+  expect(decodeAppliedMark(encodeAppliedMark(mark))).toEqual(mark);
 });

@@ -1,5 +1,5 @@
 import { compareBytes, EMPTY_BYTES } from '@holdfast/io';
-import { type DataRequestReader, isOfRange, OpKind } from '@holdfast/wire';
+import { type DataRequestReader, isEvaluated, isOfRange, OpKind } from '@holdfast/wire';
 import { dataKey } from '../../base/tree-keys.ts';
 import { type RangeDescriptor, rangeContains } from './descriptor.ts';
 
@@ -19,7 +19,7 @@ export function containsOpKeys(descriptor: RangeDescriptor, reader: DataRequestR
   const keyspace = reader.keyspaceId(op);
   if (!rangeContains(descriptor, keyspace, reader.key(op))) return false;
   const endsByMap =
-    kind === OpKind.query || kind === OpKind.exportRows || (kind === OpKind.scan && reader.reverse(op));
+    isEvaluated(kind) || kind === OpKind.exportRows || (kind === OpKind.scan && reader.reverse(op));
   if (!endsByMap) return true;
   const endKey = reader.endKey(op);
   const end = endKey.length === 0 ? dataKey(keyspace + 1, EMPTY_BYTES) : dataKey(keyspace, endKey);

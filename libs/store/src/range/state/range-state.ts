@@ -2,7 +2,6 @@ import type { KeyInterval, RangeId } from '@holdfast/io';
 import { type Tree, WriteBatch } from '@holdfast/lsm';
 import type { Pacing } from '@holdfast/query';
 import { UNPACED } from './indexes/paced-work.ts';
-import { wallMsOfRevision } from '../../base/revision.ts';
 import { RangeTransactions, type TransactionState } from './transactions/range-transactions.ts';
 import { type AppliedMark, appliedMarkId, descriptorMarkId, encodeAppliedMark } from './applied-mark.ts';
 import { encodeDescriptor, type RangeDescriptor } from './descriptor.ts';
@@ -38,13 +37,13 @@ export class RangeState {
   readonly rows: RowWriter;
   /** Term of the current command. */
   term = 0;
+  /** Time of the current command. It determines what has expired: see {@link AppliedMark.timeMs}. */
+  timeMs = 0;
   /** What the last command has given to the range that it created. */
   given: TransactionState | undefined;
   /** What the current command has emptied. */
   emptied: EmptiedInterval | undefined;
   #descriptor: RangeDescriptor | undefined;
-  /** Time of the current command; undefined in version 1, where the revision of each op determines it. */
-  #timeMs: number | undefined;
   readonly #wrote: WroteListener | undefined;
 
   constructor(tree: Tree, range: RangeId, { wrote, pacing = UNPACED }: ApplyOptions = {}) {
@@ -71,13 +70,8 @@ export class RangeState {
 
   /** A command begins. */
   begin({ timeMs, term }: AppliedMark): void {
-    this.#timeMs = timeMs;
+    this.timeMs = timeMs;
     this.term = term;
-  }
-
-  /** The time for the op with this revision. It determines what has expired: see {@link AppliedMark.timeMs}. */
-  timeAt(revision: number): number {
-    return this.#timeMs ?? wallMsOfRevision(revision);
   }
 
   /** The current command changes the descriptor. */

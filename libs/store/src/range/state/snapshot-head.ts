@@ -30,15 +30,14 @@ interface HeadJson {
   readonly mark: AppliedMark;
   readonly descriptor: string;
   readonly rangeTombstones: readonly { start: string; end: string | null; revision: number }[];
-  /** Missing from old senders. */
-  readonly horizon?: number;
+  readonly horizon: number;
   readonly files: readonly number[];
 }
 
 /** The length and the head, at the start of the stream. */
 export function encodeSnapshotHead(head: SnapshotHead): Uint8Array {
   const json: HeadJson = {
-    format: head.mark.commandVersion ?? 1,
+    format: head.mark.commandVersion,
     mark: head.mark,
     descriptor: toHex(encodeDescriptor(head.descriptor)),
     rangeTombstones: head.rangeTombstones.map(({ start, end, revision }) => ({
@@ -71,7 +70,7 @@ export function decodeSnapshotHead(bytes: Uint8Array): SnapshotHead | undefined 
       end: end === null ? undefined : fromHex(end),
       revision,
     })),
-    horizon: json.horizon ?? 0,
+    horizon: json.horizon,
     files: json.files,
   };
 }

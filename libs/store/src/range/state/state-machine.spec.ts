@@ -15,6 +15,7 @@ import type { MutationOutcome, MutationVerdict } from './writes/outcome.ts';
 import type { MutationSink } from './writes/mutation-sink.ts';
 import { StateMachine } from './state-machine.ts';
 import { readStoredValue } from '../../base/stored-value.ts';
+import { testMark } from '../../../testing/test-mark.ts';
 
 const RANGE = rangeId(2);
 
@@ -84,7 +85,7 @@ describe('StateMachine', () => {
               }
             }
             const verdicts: [MutationVerdict, number][] = [];
-            const mark: AppliedMark = { index: i + 1, term: 1, revision };
+            const mark: AppliedMark = testMark({ index: i + 1, term: 1, revision });
             await machine.apply(new CommandReader(builder.finish(revision)), mark, {
               applied: (op, at) => {
                 expect(op).toBe(verdicts.length);
@@ -118,7 +119,11 @@ describe('StateMachine', () => {
     const machine = new StateMachine(tree, RANGE);
     const first = new CommandBuilder();
     first.put(1, utf8('a'), utf8(''), utf8('1'), 0, ConditionKind.none, 0);
-    await machine.apply(new CommandReader(first.finish(5)), { index: 1, term: 1, revision: 5 }, undefined);
+    await machine.apply(
+      new CommandReader(first.finish(5)),
+      testMark({ index: 1, term: 1, revision: 5 }),
+      undefined,
+    );
     await tree.flush();
     await tree.close();
     const reopened = await newTree(disk);
@@ -130,7 +135,7 @@ describe('StateMachine', () => {
     const verdicts: MutationVerdict[] = [];
     const pending = again.apply(
       new CommandReader(second.finish(6)),
-      { index: 2, term: 1, revision: 8 },
+      testMark({ index: 2, term: 1, revision: 8 }),
       { applied: () => verdicts.push('applied'), settled: (_op, { verdict }) => verdicts.push(verdict) },
     );
     expect(pending).toBeInstanceOf(Promise);
@@ -205,7 +210,7 @@ describe('StateMachine', () => {
         const kinds = list.map(({ success, failure }) => ({ success, failure }));
         await machine.apply(
           new CommandReader(builder.finish(100)),
-          { index: 1, term: 1, revision: 300 },
+          testMark({ index: 1, term: 1, revision: 300 }),
           sinkOf((_op, { verdict, payload, succeeded }) => {
             if (verdict !== 'applied') {
               heard.push(verdict);
@@ -244,7 +249,7 @@ describe('StateMachine', () => {
     const heard: unknown[] = [];
     await machine.apply(
       new CommandReader(builder.finish(50)),
-      { index: 1, term: 1, revision: 54 },
+      testMark({ index: 1, term: 1, revision: 54 }),
       {
         applied: (...answer) => heard.push(answer),
         settled: (op, { revision, counter, existed }) => heard.push([op, revision, counter, existed]),
@@ -289,7 +294,7 @@ describe('StateMachine', () => {
     const machine = new StateMachine(tree, RANGE);
     const command = (revision: number): Uint8Array => {
       const builder = new CommandBuilder();
-      builder.once(utf8('op'), new Uint8Array(8), RECORD_EXPIRES_MS);
+      builder.once(utf8('op'), new Uint8Array(16), RECORD_EXPIRES_MS);
       builder.put(1, utf8('a'), EMPTY_BYTES, utf8('1'), 0, ConditionKind.exists, 0);
       return builder.finish(revision);
     };
@@ -365,7 +370,7 @@ describe('StateMachine', () => {
     for (const [i, machine] of machines.entries()) {
       const steps: string[] = [];
       const sink = sinkOf((_op, { counter, payload }) => steps.push(`${counter} ${textOf(payload)}`));
-      await machine.apply(new CommandReader(entry), { index: 3, term: 1, revision: 3_000 }, sink);
+      await machine.apply(new CommandReader(entry), testMark({ index: 3, term: 1, revision: 3_000 }), sink);
       expect(steps).toEqual([`0 ${textOf(decodeUserKey(found))}`]);
       expect(await trees[i]!.get(dataKey(1, keyOf(299)))).toBeDefined();
     }
@@ -384,7 +389,7 @@ describe('StateMachine', () => {
     for (let index = 2; from.length > 0; index++) {
       const command = new CommandBuilder();
       command.deleteRange(1, from, dataKey(1, utf8('k20')), 10);
-      const mark: AppliedMark = { index, term: 1, revision: 100 + index * 10 };
+      const mark: AppliedMark = testMark({ index, term: 1, revision: 100 + index * 10 });
       await machine.apply(
         new CommandReader(command.finish(100 + index * 10)),
         mark,
@@ -422,7 +427,7 @@ async function settledBy(
   const reader = new CommandReader(command);
   await machine.apply(
     reader,
-    { index, term: 1, revision: reader.lastRevision },
+    testMark({ index, term: 1, revision: reader.lastRevision }),
     sinkOf((_op, { verdict, revision, counter, replayed }) =>
       heard.push(`${verdict} ${revision} ${counter} ${replayed}`),
     ),
@@ -432,7 +437,7 @@ async function settledBy(
 
 function onceCommands(): Record<'counter' | 'again' | 'other', (revision: number) => Uint8Array> {
   const add = (builder: CommandBuilder, delta: number, fingerprint: number): void => {
-    builder.once(utf8('op-1'), new Uint8Array(8).fill(fingerprint), RECORD_EXPIRES_MS);
+    builder.once(utf8('op-1'), new Uint8Array(16).fill(fingerprint), RECORD_EXPIRES_MS);
     builder.increment(1, utf8('n'), delta);
   };
   const finished = (revision: number, fill: (builder: CommandBuilder) => void): Uint8Array => {

@@ -123,7 +123,7 @@ export class StateMachine {
     const isFrozen = state.descriptor?.frozen !== undefined;
     assert(!isFrozen || command.onlyOp(MutationKind.merge) !== undefined, 'a frozen range takes no writes');
     state.begin(mark);
-    rules.isOutdated = state.descriptor !== undefined && isOutdated(command, mark, state.descriptor);
+    rules.isOutdated = state.descriptor !== undefined && isOutdated(command, state.descriptor);
     if (created !== undefined) {
       batch.mark(descriptorMarkId(created.id), encodeDescriptor(created));
       batch.mark(appliedMarkId(created.id), encodeAppliedMark(firstMark(mark)));

@@ -55,7 +55,7 @@ interface Parts {
   readonly stamps: RevisionStamps;
   readonly writes: WriteGroups;
   readonly reads: ReadRounds;
-  readonly questions: ReplicaMaintenance;
+  readonly maintenance: ReplicaMaintenance;
 }
 
 /** Executes operations of clients on leaderless keyspaces, together with the other replicas. */
@@ -72,11 +72,17 @@ export class ClientOperations {
     this.#merging = new MergingWrites(context, parts.writes, parts.reads);
   }
 
-  /** Starts an operation. Its answer comes later. */
+  /** Starts an operation. Its response comes later. */
   execute(call: DataCall, op: number, keyspace: LeaderlessKeyspace): void {
     const kind = call.reader.kind(op);
     if (kind === OpKind.query) {
-      this.#parts.questions.answer(call, op, keyspace).catch((error: unknown) => failRead(call, op, error));
+      call.refuse(op, 'HF_UNSUPPORTED', { detail: 'a leaderless keyspace has no queries' });
+      return;
+    }
+    if (kind === OpKind.maintenance) {
+      this.#parts.maintenance
+        .execute(call, op, keyspace)
+        .catch((error: unknown) => failRead(call, op, error));
       return;
     }
     const missing = missingIn(call, op, keyspace.versions.values);

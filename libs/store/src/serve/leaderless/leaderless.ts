@@ -1,5 +1,5 @@
 import type { KeyspaceId, NodeId } from '@holdfast/io';
-import { type Frame, FrameType, isWrite, OpKind } from '@holdfast/wire';
+import { type Frame, FrameType, isEvaluated, isWrite } from '@holdfast/wire';
 import type { Catalog } from '../../control/membership/catalog.ts';
 import type { MemberList } from '../../base/member-list.ts';
 import type { DiskSpaceMonitor } from '../../control/space/disk-space-monitor.ts';
@@ -28,7 +28,7 @@ import { RevisionStamps } from './revision-stamps.ts';
 import { WriteGroups } from './write-groups.ts';
 
 interface Parts {
-  readonly peers: Pick<Peers, 'sendFrame' | 'getProtocol'>;
+  readonly peers: Pick<Peers, 'sendFrame' | 'connected'>;
   readonly room: Pick<DiskSpaceMonitor, 'isShort'>;
   readonly catalog: Pick<Catalog, 'leaderless' | 'current' | 'keyspaceName' | 'isRestoring'>;
   readonly memberList: Pick<MemberList, 'knows' | 'membership' | 'wasRemoved'>;
@@ -89,8 +89,8 @@ export class Leaderless implements Service {
     this.#comparisons = new AntiEntropy(context, requests, isMember, (upTo) => stamps.pass(upTo, tree));
     const damaged = { tree, keyspaces, requests, stamps, isMember, comparisons: this.#comparisons };
     this.#damage = new DamageRepair(context, damaged);
-    const questions = new ReplicaMaintenance(context, requests, hints, this.#comparisons);
-    const parts = { room, tree, requests, stamps, writes, reads, questions };
+    const maintenance = new ReplicaMaintenance(context, requests, hints, this.#comparisons);
+    const parts = { room, tree, requests, stamps, writes, reads, maintenance };
     this.#operations = new ClientOperations(context, parts);
     const handovers = new ReplicaDecommission(context, {
       keyspaces,
@@ -143,7 +143,7 @@ export class Leaderless implements Service {
     if (refusal !== undefined) call.refuse(op, refusal);
     // Not known here yet, or not any more: the client gets a new map.
     else if (keyspace === undefined) call.refuse(op, 'HF_WRONG_RANGE');
-    else if (reader.kind(op) !== OpKind.query && this.#handovers.isRetired(keyspace))
+    else if (!isEvaluated(reader.kind(op)) && this.#handovers.isRetired(keyspace))
       call.refuse(op, 'HF_WRONG_RANGE');
     else this.#operations.execute(call, op, keyspace);
   }

@@ -1,18 +1,23 @@
-import { EMPTY_BYTES, utf8 } from '@holdfast/io';
-import { decodeQueryRequest, type QueryRequest } from '@holdfast/query';
-import { Consistency, encodeReplicaReport } from '@holdfast/wire';
+import { EMPTY_BYTES } from '@holdfast/io';
+import {
+  Consistency,
+  encodeRepairResult,
+  encodeReplicaReport,
+  type MaintenanceRequest,
+  readMaintenanceRequest,
+} from '@holdfast/wire';
 import type { NodeContext } from '../../base/node-context.ts';
-import { toQueryRefusal } from '../query/query-executor.ts';
 import type { DataCall } from '../../base/peers/data-call.ts';
 import { wallMsOfRevision } from '../../base/revision.ts';
 import type { AntiEntropy } from './anti-entropy.ts';
 import type { Hints } from './hints.ts';
 import { type LeaderlessKeyspace, otherReplicas } from './keyspace-replicas.ts';
 import type { ReplicaRequests } from './replica-requests.ts';
+import { toMaintenanceRefusal } from '../maintenance/maintenance-refusal.ts';
 
 type MaintenanceContext = Pick<NodeContext, 'clock' | 'time' | 'self'>;
 
-/** Answers questions of operators about one replica of a leaderless keyspace. */
+/** Executes the maintenance requests for one replica of a leaderless keyspace. */
 export class ReplicaMaintenance {
   readonly #context: MaintenanceContext;
   readonly #requests: Pick<ReplicaRequests, 'canReach'>;
@@ -31,25 +36,29 @@ export class ReplicaMaintenance {
     this.#comparisons = comparisons;
   }
 
-  async answer(call: DataCall, op: number, keyspace: LeaderlessKeyspace): Promise<void> {
-    let value: Uint8Array | undefined;
+  async execute(call: DataCall, op: number, keyspace: LeaderlessKeyspace): Promise<void> {
+    let request: MaintenanceRequest;
     try {
-      value = await this.#valueFor(decodeQueryRequest(call.reader.value(op)), keyspace);
+      request = readMaintenanceRequest(call.reader.value(op));
     } catch (error) {
-      const refusal = toQueryRefusal(error);
+      const refusal = toMaintenanceRefusal(error);
       if (refusal === undefined) throw error;
       call.refuse(op, refusal.code, { detail: refusal.detail });
       return;
     }
-    const answer = { value: value ?? EMPTY_BYTES, contentType: EMPTY_BYTES, expiresAtMs: 0 };
+    const value = await this.#valueFor(request, keyspace);
+    const response = { value: value ?? EMPTY_BYTES, contentType: EMPTY_BYTES, expiresAtMs: 0 };
     if (value === undefined)
-      call.refuse(op, 'HF_UNSUPPORTED', { detail: 'a leaderless keyspace has no queries' });
-    else call.found(op, keyspace.versions.horizon, answer, Consistency.one, 0, 0);
+      call.refuse(op, 'HF_UNSUPPORTED', { detail: 'a leaderless keyspace has no ranges or indexes' });
+    else call.found(op, keyspace.versions.horizon, response, Consistency.one, 0, 0);
   }
 
-  async #valueFor({ kind }: QueryRequest, keyspace: LeaderlessKeyspace): Promise<Uint8Array | undefined> {
-    if (kind === 'repair') return utf8(String(await this.#comparisons.repair(keyspace)));
-    return kind === 'replica' ? this.#report(keyspace) : undefined;
+  async #valueFor(
+    { kind }: MaintenanceRequest,
+    keyspace: LeaderlessKeyspace,
+  ): Promise<Uint8Array | undefined> {
+    if (kind === 'repair') return encodeRepairResult(await this.#comparisons.repair(keyspace));
+    return kind === 'report' ? this.#report(keyspace) : undefined;
   }
 
   async #report(keyspace: LeaderlessKeyspace): Promise<Uint8Array> {

@@ -2,7 +2,6 @@ import { type KeyspaceId, type NodeId, TransientMap } from '@holdfast/io';
 import {
   encodeLeaderlessRequest,
   type Frame,
-  LEADERLESS_VERSION,
   type LeaderlessKind,
   readLeaderlessAnswer,
 } from '@holdfast/wire';
@@ -24,21 +23,21 @@ interface Unanswered {
 /** Requests of this node to the other replicas of leaderless keyspaces. */
 export class ReplicaRequests {
   readonly #context: Pick<NodeContext, 'clock' | 'kernels'>;
-  readonly #peers: Pick<Peers, 'sendFrame' | 'getProtocol'>;
+  readonly #peers: Pick<Peers, 'sendFrame' | 'connected'>;
   /** Oldest first. */
   readonly #unanswered = new TransientMap<number, Unanswered>();
   #id = 0;
 
   constructor(
     context: Pick<NodeContext, 'clock' | 'kernels'>,
-    peers: Pick<Peers, 'sendFrame' | 'getProtocol'>,
+    peers: Pick<Peers, 'sendFrame' | 'connected'>,
   ) {
     this.#context = context;
     this.#peers = peers;
   }
 
   canReach(node: NodeId): boolean {
-    return this.#peers.getProtocol(node) >= LEADERLESS_VERSION;
+    return this.#peers.connected(node);
   }
 
   /** Calls `done` exactly once, later or at once. */

@@ -1,10 +1,10 @@
 import {
   assert,
   type Clock,
+  EMPTY_BYTES,
   equalBytes,
   type Kernels,
   type KeyInterval,
-  type RangeId,
   utf8,
 } from '@holdfast/io';
 import type { Reads, Tree } from '@holdfast/lsm';
@@ -22,22 +22,16 @@ import {
   QueryRequestError,
   type SelectPlan,
   SelectRunner,
-  Pacer,
+  type Pacer,
 } from '@holdfast/query';
 import type { DataRequestReader, ErrorCode } from '@holdfast/wire';
-import { encodeRangeIndex } from '../../range/state/indexes/range-index.ts';
-import { keyspaceRowBounds, toTreeInterval } from '../../range/state/indexes/row-bounds.ts';
+import { toTreeInterval } from '../../range/state/indexes/row-bounds.ts';
 import type { Replica } from '../../range/replica.ts';
 import type { Ranges } from '../../range/ranges.ts';
-import { entrySpaceAt } from '../../range/state/split/entry-space.ts';
-import { localKeys } from '../../base/tree-keys.ts';
-import { readClaims } from './read-claims.ts';
-import { ManualCompactions } from './manual-compactions.ts';
-import { digestRows } from './row-digest.ts';
 import { type JointHost, MultiRangePages, type JointReads } from './multi-range-pages.ts';
 import { QueryStatistics } from './statistics.ts';
 import { SHARED_STEPS_MIN, type SourceView, TreeSource } from './tree-source.ts';
-import { verifyIndex } from './verify-index.ts';
+import { findLocalEntrySpace } from '../../range/local-entry-space.ts';
 
 export interface QueryHost {
   readonly clock: Clock;
@@ -49,22 +43,14 @@ export interface QueryHost {
 const PAGE_READS_MAX = 100_000;
 const PAGE_READ_BYTES_MAX = 32 * 1024 * 1024;
 
-/** The error for a request that the range cannot answer. */
+/** The error for a request that the range cannot execute. */
 export interface QueryRefusal {
   readonly code: ErrorCode;
   readonly detail: string;
 }
 
-/** The range was merged after the revision, so index entries of then are in several spaces. A later revision has one. */
-class DividedEntriesError extends Error {
-  override readonly name = 'DividedEntriesError';
-}
-
 /** Undefined for errors that are not caused by the request. */
 export function toQueryRefusal(error: unknown): QueryRefusal | undefined {
-  if (error instanceof DividedEntriesError) {
-    return { code: 'HF_UNAVAILABLE', detail: 'the range was merged after this revision' };
-  }
   if (error instanceof QueryError) return { code: 'HF_QUERY_INVALID', detail: error.message };
   if (error instanceof QueryRequestError) return { code: 'HF_BAD_REQUEST', detail: error.message };
   if (error instanceof CostError) return { code: 'HF_QUERY_TOO_LARGE', detail: error.message };
@@ -74,36 +60,34 @@ export function toQueryRefusal(error: unknown): QueryRefusal | undefined {
   return undefined;
 }
 
-/** Executes requests about the rows of a range: pages of statements, plans, and the state of indexes. */
+/** Executes requests about the rows of a range: pages of statements, and plans. */
 export class QueryExecutor {
   readonly #host: QueryHost;
   readonly #statistics: QueryStatistics;
   /** Shared by all statements of the node. */
   readonly #turns: Pacer;
-  readonly #compactions: ManualCompactions;
-  /** Usually, all ranges of a node get the same question in one frame. */
+  /** Usually, all ranges of a node get the same request in one frame. */
   #last: DecodedRequest | undefined;
 
   readonly #jointHost: JointHost;
 
   readonly #ranges: Pick<Ranges, 'get'>;
 
-  constructor(host: QueryHost, ranges: Pick<Ranges, 'get'>) {
+  constructor(host: QueryHost, ranges: Pick<Ranges, 'get'>, pacer: Pacer) {
     this.#ranges = ranges;
     this.#host = host;
-    this.#turns = Pacer.on(host.clock);
+    this.#turns = pacer;
     this.#jointHost = {
       pacing: this.#turns,
       kernels: host.kernels,
       environment: (...place) => this.#statistics.environment(...place),
-      entrySpaceAt: (...place) => this.#entrySpaceAt(...place),
+      entrySpaceAt: (...place) => findLocalEntrySpace(ranges, ...place),
     };
-    this.#compactions = new ManualCompactions(host.tree, host.clock);
     this.#statistics = new QueryStatistics(host.tree, host.clock, this.#turns);
   }
 
   /** @throws errors that {@link toQueryRefusal} converts, and CorruptionError */
-  async answer(
+  async execute(
     replica: Replica,
     reader: DataRequestReader,
     op: number,
@@ -113,13 +97,13 @@ export class QueryExecutor {
     // A snapshot, because old versions can be dropped during the request.
     const rows = this.#host.tree.snapshot();
     try {
-      return await this.#answer(replica, reader, op, view, joint, rows);
+      return await this.#execute(replica, reader, op, view, joint, rows);
     } finally {
       rows.release();
     }
   }
 
-  async #answer(
+  async #execute(
     replica: Replica,
     reader: DataRequestReader,
     op: number,
@@ -128,67 +112,23 @@ export class QueryExecutor {
     rows: Reads,
   ): Promise<Uint8Array> {
     const known = this.#read(reader.value(op));
-    const { question } = known;
+    const { request } = known;
     const keyspace = reader.keyspaceId(op);
-    const { descriptor, id } = replica;
     // The range contains all of these keys: see `holdsKeysOf`.
     const bounds = toTreeInterval(keyspace, reader.key(op), reader.endKey(op));
-    switch (question.kind) {
-      case 'replica':
-      case 'repair':
-        throw new QueryRequestError('only leaderless keyspaces answer this');
-      case 'indexes':
-        return utf8(
-          JSON.stringify(
-            descriptor.indexes.filter((index) => index.keyspace === keyspace).map(encodeRangeIndex),
-          ),
-        );
-      case 'digest': {
-        await this.#ownTurn();
-        const { end } = keyspaceRowBounds(descriptor, keyspace);
-        const rest = { start: bounds.start, end };
-        return utf8(JSON.stringify(await digestRows(rows, rest, view.revision)));
-      }
-      case 'compact': {
-        const name = `${id}/${question.name}`;
-        // Deleted rows leave index entries, and writes their idempotency records.
-        const spans = [keyspaceRowBounds(descriptor, keyspace), localKeys(id)];
-        return utf8(String(await this.#compactions.run(name, spans)));
-      }
-      case 'claims':
-      case 'verify': {
-        const index = descriptor.indexes.find(
-          (one) => one.id === question.index && one.keyspace === keyspace,
-        );
-        if (index?.state !== 'ready' || index.completeAt > view.revision) {
-          throw new QueryRequestError('the index is not complete');
-        }
-        if (question.kind === 'claims') {
-          await this.#ownTurn();
-          return utf8(JSON.stringify(await readClaims(rows, bounds, index, question.from, view)));
-        }
-        const space = this.#entrySpaceAt(replica, view.revision, bounds);
-        if (space === undefined) throw new DividedEntriesError();
-        await this.#ownTurn();
-        return utf8(
-          JSON.stringify(await verifyIndex(rows, space, bounds, index, question.from, view.revision)),
-        );
-      }
+    switch (request.kind) {
+      case 'probe':
+        return EMPTY_BYTES;
       case 'pages': {
         const plan = known.plan();
         if (plan.steps >= SHARED_STEPS_MIN) await this.#beginCompiling(plan);
-        const pages = new MultiRangePages(this.#jointHost, question, plan, keyspace, rows);
+        const pages = new MultiRangePages(this.#jointHost, request, plan, keyspace, rows);
         return encodeJointAnswer(await pages.read(joint, view.revision));
       }
       case 'plan':
       case 'page':
-        return this.#statement(question, known.plan(), replica, keyspace, bounds, view, rows);
+        return this.#statement(request, known.plan(), replica, keyspace, bounds, view, rows);
     }
-  }
-
-  /** For a step that fills a turn of the event loop. Those of concurrent requests would otherwise add up. */
-  #ownTurn(): Promise<void> {
-    return this.#turns.wait();
   }
 
   /** Each range compiles the statement again. A long one is parsed, compiled and run in different turns. */
@@ -204,21 +144,8 @@ export class QueryExecutor {
     return this.#last;
   }
 
-  /**
-   * The space of another range has the entries of these rows only if this node has applied the split and all later writes of
-   * both halves itself. A snapshot of one half does not contain what the other one has written there.
-   */
-  #entrySpaceAt({ descriptor, applier }: Replica, revision: number, rows: KeyInterval): RangeId | undefined {
-    return entrySpaceAt(descriptor, revision, rows, ({ range, until }) => {
-      const origin = this.#ranges.get(range);
-      return (
-        origin?.isMember === true && origin.applier.baseRevision < until && applier.baseRevision <= until
-      );
-    });
-  }
-
   async #statement(
-    question: QueryRequest & { readonly kind: 'plan' | 'page' },
+    request: QueryRequest & { readonly kind: 'plan' | 'page' },
     plan: SelectPlan,
     replica: Replica,
     keyspace: number,
@@ -227,13 +154,13 @@ export class QueryExecutor {
     rows: Reads,
   ): Promise<Uint8Array> {
     const { descriptor } = replica;
-    const space = this.#entrySpaceAt(replica, view.revision, bounds);
+    const space = findLocalEntrySpace(this.#ranges, replica, view.revision, bounds);
     const known = await this.#statistics.environment(replica, keyspace, view.revision);
     const environment = space === undefined ? { ...known, indexes: [] } : known;
     if (plan.steps >= SHARED_STEPS_MIN) await this.#beginCompiling(plan);
-    const runner = new SelectRunner(plan, question.keys, this.#host.kernels);
-    const hasEstimates = question.keys === undefined;
-    if (question.kind === 'plan') {
+    const runner = new SelectRunner(plan, request.keys, this.#host.kernels);
+    const hasEstimates = request.keys === undefined;
+    if (request.kind === 'plan') {
       return utf8(JSON.stringify(explainPlan(plan, runner.access(environment), hasEstimates)));
     }
     const source = new TreeSource(
@@ -245,7 +172,7 @@ export class QueryExecutor {
       descriptor.indexes,
       this.#turns,
     );
-    const { after, resume, rowsMax, explain } = question;
+    const { after, resume, rowsMax, explain } = request;
     const { work, ...page } = await runner.run(source, environment, {
       after,
       resume,
@@ -256,34 +183,34 @@ export class QueryExecutor {
     const { entries, rows: read, bytes } = work;
     // The last row can have filled the turn, and made the page large.
     if (this.#turns.isOver) await this.#turns.wait();
-    const answer = encodePageAnswer({
+    const response = encodePageAnswer({
       ...page,
       cost: { entries, rows: read, bytes, ms: source.workedMs },
       plan: explain ? explainPlan(plan, work.access, hasEstimates) : undefined,
     });
-    this.#turns.charge(answer.length >>> 1);
+    this.#turns.charge(response.length >>> 1);
     if (this.#turns.isOver) await this.#turns.wait();
-    return answer;
+    return response;
   }
 }
 
-/** A decoded question, and its plan if it is a statement. */
+/** A decoded request, and its plan if it is a statement. */
 class DecodedRequest {
   readonly bytes: Uint8Array;
-  readonly question: QueryRequest;
+  readonly request: QueryRequest;
   #plan: SelectPlan | undefined;
 
-  /** @throws QuestionError */
+  /** @throws QueryRequestError */
   constructor(bytes: Uint8Array) {
     this.bytes = bytes.slice();
-    this.question = decodeQueryRequest(bytes);
+    this.request = decodeQueryRequest(bytes);
   }
 
   /** @throws QueryError */
   plan(): SelectPlan {
-    const { question } = this;
-    assert('text' in question, 'only statements have a plan');
-    this.#plan ??= planStatement(question.text, parseBindings(question)).plan;
+    const { request } = this;
+    assert('text' in request, 'only statements have a plan');
+    this.#plan ??= planStatement(request.text, parseBindings(request)).plan;
     return this.#plan;
   }
 }

@@ -61,6 +61,7 @@ export function blockerOfRead(
     }
     case OpKind.scan:
     case OpKind.query:
+    case OpKind.maintenance:
     case OpKind.exportRows:
       return held.writerIn(toInterval(reader, op), revision);
     default:

@@ -19,10 +19,6 @@ export function proposeIndexChange(
   const change = requestedChange(reader.value(op));
   if (typeof change === 'string') {
     call.refuse(op, 'HF_INDEX_INVALID', { detail: change });
-  } else if (
-    writes.refusesOldRange(call, op, replica, change.kind === 'define' && change.claims !== undefined ? 4 : 2)
-  ) {
-    return;
   } else if (change.kind === 'define' && replica.descriptor.indexes.length >= RANGE_INDEXES_MAX) {
     call.refuse(op, 'HF_INDEX_INVALID', { detail: `a range has at most ${RANGE_INDEXES_MAX} indexes` });
   } else {

@@ -42,8 +42,6 @@ export function proposeRestoreStep(
     call.refuse(op, 'HF_BAD_REQUEST', { detail: 'not a step of a restore' });
   } else if (replica.id === META_RANGE) {
     call.refuse(op, 'HF_BAD_REQUEST', { detail: 'records of the cluster itself cannot be restored' });
-  } else if (writes.refusesOldRange(call, op, replica)) {
-    return;
   } else if (request.revision > revisionOfWallMs(writes.computeExpiry(AHEAD_MS_MAX))) {
     call.refuse(op, 'HF_BAD_REQUEST', { detail: 'the revisions of the backup are more than a year ahead' });
   } else {
@@ -67,7 +65,6 @@ export function proposeRestoredRows(
   waiter: WriteWaiter,
 ): void {
   const { reader } = call;
-  if (writes.refusesOldRange(call, op, replica)) return;
   const value = reader.value(op);
   const keyspace = reader.keyspaceId(op);
   const checked =

@@ -1,9 +1,10 @@
 import { asError, EMPTY_BYTES, type RangeId, Slots } from '@holdfast/io';
 import { READS_MIN, type Tree, type ValueView } from '@holdfast/lsm';
-import { isMultiRangeRequest } from '@holdfast/query';
+import { isMultiRangeRequest, Pacer } from '@holdfast/query';
 import {
   AnswerFlag,
   Consistency,
+  isEvaluated,
   isExport,
   OpKind,
   readExportedVersions,
@@ -11,7 +12,6 @@ import {
   SCAN_READS_MAX,
   SCAN_ROWS_MAX,
   ScanRowsBuilder,
-  withoutKeys,
 } from '@holdfast/wire';
 import { Exports } from '../export/exports.ts';
 import { SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
@@ -24,7 +24,6 @@ import { wallMsOfRevision } from '../../base/revision.ts';
 import type { JointReads } from '../query/multi-range-pages.ts';
 import { QueryExecutor, toQueryRefusal } from '../query/query-executor.ts';
 import type { SourceView } from '../query/tree-source.ts';
-import { recordsIn } from '../../range/state/writes/idempotency-record.ts';
 import type { Replica } from '../../range/replica.ts';
 import { readExpiry, readStoredValue, type StoredValue } from '../../base/stored-value.ts';
 import { dataKey, encodeRecordKey } from '../../base/tree-keys.ts';
@@ -43,6 +42,9 @@ import { scanRange } from './scan.ts';
 import { showsOtherRanges } from './shows-other-ranges.ts';
 import { hasVersionsAt, chooseWeakSnapshot } from './weak-snapshot.ts';
 import type { ReadView, ReadServer } from './read-view.ts';
+import { MaintenanceExecutor } from '../maintenance/maintenance-executor.ts';
+import { toMaintenanceRefusal } from '../maintenance/maintenance-refusal.ts';
+import { recordsIn } from '../../range/state/writes/idempotency-record.ts';
 
 /** The staleness of a response if it was not measured: the greatest value of the protocol, in milliseconds. */
 const STALENESS_UNKNOWN_MS = 0xffff_ffff;
@@ -68,7 +70,8 @@ export class ReadExecutor implements ReadServer {
   readonly #leaderships: Pick<BatchedReadIndex, 'confirm' | 'observeClocks'>;
   readonly #catalog: Pick<Catalog, 'nameFreedAt' | 'refresh'>;
   readonly #quorums: ReadQuorums;
-  readonly #questions: QueryExecutor;
+  readonly #queries: QueryExecutor;
+  readonly #maintenance: MaintenanceExecutor;
   /** Reused, because they have grown to the size of scan results. */
   readonly #idleRows: ScanRowsBuilder[] = [];
   readonly #scans = new Slots(SCANS_MAX);
@@ -91,7 +94,9 @@ export class ReadExecutor implements ReadServer {
     this.#retention = retention;
     this.#leaderships = leaderships;
     this.#quorums = new ReadQuorums(context, ranges, leaderships);
-    this.#questions = new QueryExecutor(context, ranges);
+    const pacer = Pacer.on(context.clock);
+    this.#queries = new QueryExecutor(context, ranges, pacer);
+    this.#maintenance = new MaintenanceExecutor(context, ranges, pacer);
     this.#exports = new Exports(context, ranges);
     this.#large = new LargeReads(context.clock);
   }
@@ -171,7 +176,7 @@ export class ReadExecutor implements ReadServer {
     }
   }
 
-  /** A question to several ranges needs no ReadIndex round: the node confirms all of them with one of its own. */
+  /** A request to several ranges needs no ReadIndex round: the node confirms all of them with one of its own. */
   #servesJointly(call: DataCall, op: number, replica: Replica): boolean {
     const { reader } = call;
     if (reader.kind(op) !== OpKind.query || !isMultiRangeRequest(reader.value(op))) return false;
@@ -292,9 +297,9 @@ export class ReadExecutor implements ReadServer {
       refuseWhatFails(this.#ranges, call, op, replica, scan);
       return;
     }
-    if (kind === OpKind.query) {
+    if (isEvaluated(kind)) {
       call.awaits(op, OpWait.node);
-      refuseWhatFails(this.#ranges, call, op, replica, this.#answer(call, op, replica, view));
+      refuseWhatFails(this.#ranges, call, op, replica, this.#evaluate(call, op, replica, view));
       return;
     }
     const key =
@@ -346,7 +351,7 @@ export class ReadExecutor implements ReadServer {
     const dueMs = readExpiry(version.value, version.valueStart);
     if (dueMs !== 0 && dueMs <= nowMs)
       return this.#returnExpired(call, op, replica, view, { key, dueMs, revision });
-    const part = selectPart(call, call.reader.kind(op), version);
+    const part = selectPart(call.reader.kind(op), version);
     const { length } = part.value;
     if (length >= LARGE_VALUE_BYTES && !this.#hasTurn(call, op, replica, view, length)) return undefined;
     call.found(op, revision, part, served, stalenessMs, flags);
@@ -410,15 +415,16 @@ export class ReadExecutor implements ReadServer {
     }
   }
 
-  async #answer(call: DataCall, op: number, replica: Replica, view: ReadView): Promise<void> {
+  async #evaluate(call: DataCall, op: number, replica: Replica, view: ReadView): Promise<void> {
     const { served, stalenessMs, nowMs, flags } = view;
     const revision = view.revision === 0 ? (view.settledTo ?? replica.applied.revision) : view.revision;
+    const isMaintenance = call.reader.kind(op) === OpKind.maintenance;
     let isRefused = false;
     const hide = (key: Uint8Array, dueMs: number, of: number): Promise<void> | undefined => {
       if (this.#expired.isHidden(replica, view.served, dueMs)) return undefined;
       return this.#expired.hide(call, op, replica, { key, dueMs, revision: of }).then((hidden) => {
         isRefused = !hidden;
-        if (isRefused) throw new Error('the answer is a refusal');
+        if (isRefused) throw new Error('the response is a refusal');
       });
     };
     const turn = (): Promise<void> => new Promise((resolve) => this.#context.clock.defer(resolve));
@@ -426,22 +432,23 @@ export class ReadExecutor implements ReadServer {
     try {
       const value = await this.#pages.run(() => {
         isRefused = this.#refusesAfterWait(call, op, replica, view);
-        if (isRefused) throw new Error('the answer is a refusal');
+        if (isRefused) throw new Error('the response is a refusal');
         const common = { revision, nowMs, turn, monotonicMs };
+        if (isMaintenance) return this.#maintenance.execute(replica, call.reader, op, common);
         const joint = this.#jointReads(view, common);
-        return this.#questions.answer(replica, call.reader, op, { ...common, hide }, joint);
+        return this.#queries.execute(replica, call.reader, op, { ...common, hide }, joint);
       });
-      const answer = { value, contentType: EMPTY_BYTES, expiresAtMs: 0 };
-      call.found(op, revision, answer, served, stalenessMs, flags);
+      const response = { value, contentType: EMPTY_BYTES, expiresAtMs: 0 };
+      call.found(op, revision, response, served, stalenessMs, flags);
     } catch (error) {
       if (isRefused) return;
-      const refusal = toQueryRefusal(error);
+      const refusal = isMaintenance ? toMaintenanceRefusal(error) : toQueryRefusal(error);
       if (refusal === undefined) throw error;
       call.refuse(op, refusal.code, { detail: refusal.detail });
     }
   }
 
-  /** For questions to several ranges. */
+  /** For requests to several ranges. */
   #jointReads(view: ReadView, common: Omit<SourceView, 'hide'>): JointReads {
     return {
       confirm: (replicas, revision) => this.#leaderships.confirm(replicas, revision),
@@ -453,7 +460,7 @@ export class ReadExecutor implements ReadServer {
         hide: (_key, dueMs) => {
           const wasHidden = dueMs <= this.revisionTimeMs(since);
           if (wasHidden && this.#expired.isHidden(replica, view.served, dueMs)) return undefined;
-          throw new Error('an expired row is hidden by a question to its range alone');
+          throw new Error('an expired row is hidden by a request to its range alone');
         },
       }),
     };
@@ -489,17 +496,11 @@ export class ReadExecutor implements ReadServer {
 }
 
 /** The part of a stored value that this kind of read returns, as a view. */
-function selectPart(call: DataCall, kind: OpKind, { value, valueStart, valueEnd }: ValueView): StoredValue {
+function selectPart(kind: OpKind, { value, valueStart, valueEnd }: ValueView): StoredValue {
   const whole = readStoredValue(value, valueStart, valueEnd);
   if (kind === OpKind.lookup) {
-    const record = recordFor(call, value.subarray(valueStart, valueEnd));
+    const [record] = recordsIn(value.subarray(valueStart, valueEnd));
     return { ...whole, contentType: EMPTY_BYTES, value: record };
   }
   return kind === OpKind.getRevision ? { ...whole, value: EMPTY_BYTES } : whole;
-}
-
-/** The result of a lookup in the protocol version of the connection. */
-function recordFor({ version }: DataCall, stored: Uint8Array): Uint8Array {
-  const [record] = recordsIn(stored);
-  return version === 1 ? withoutKeys(record) : record;
 }

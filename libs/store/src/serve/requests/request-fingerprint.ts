@@ -1,7 +1,6 @@
 import { type Kernels, storeU16, storeU32, storeU53 } from '@holdfast/io';
 import { clearDefaults, type DataRequestReader, OpKind } from '@holdfast/wire';
 import { FINGERPRINT_BYTES } from '../../range/state/writes/idempotency-record.ts';
-import { FirstFingerprint } from '../../range/state/writes/first-fingerprint.ts';
 
 const HEAD_BYTES = 41;
 /** Requests up to this size are hashed in a reusable buffer. Bytes. */
@@ -43,24 +42,8 @@ export class RequestFingerprints {
     bytes[40] = reader.ttlByDefault(op) ? 1 : 0;
     bytes.set(content, HEAD_BYTES);
     if (reader.kind(op) === OpKind.transaction) {
-      clearDefaults(bytes.subarray(length - reader.valueLength(op)), 'times');
+      clearDefaults(bytes.subarray(length - reader.valueLength(op)));
     }
     return this.#kernels.sha256(bytes).subarray(0, FINGERPRINT_BYTES);
   }
-}
-
-/** The fingerprint that nodes of the first build compute. */
-export function computeFirstFingerprint(reader: DataRequestReader, op: number): Uint8Array {
-  return new FirstFingerprint()
-    .number(reader.kind(op))
-    .number(reader.keyspaceId(op))
-    .number(reader.condition(op))
-    .number(reader.revision(op))
-    .number(reader.ttlMs(op))
-    .number(reader.limit(op))
-    .bytes(reader.key(op))
-    .bytes(reader.endKey(op))
-    .bytes(reader.contentType(op))
-    .bytes(reader.value(op))
-    .finish();
 }

@@ -36,8 +36,5 @@ function answer(call: DataCall, op: number, right: Replica, result: MergeResult)
       break;
     case 'reserved':
       call.refuse(op, 'HF_BAD_REQUEST', { detail: 'the records of the cluster itself stay in one range' });
-      break;
-    case 'old-members':
-      call.refuse(op, 'HF_UNSUPPORTED', { detail: 'every node of the range must run this version first' });
   }
 }

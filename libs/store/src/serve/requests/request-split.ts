@@ -44,9 +44,6 @@ export function requestSplit(
         break;
       case 'busy':
         call.refuse(op, 'HF_CONFLICT', { detail: 'the range is being split at another key, or restored' });
-        break;
-      case 'old-members':
-        call.refuse(op, 'HF_UNSUPPORTED', { detail: 'every node of the range must run this version first' });
     }
   });
 }

@@ -99,13 +99,12 @@ export async function scanRange(
         rows.addSpan(entry, DATA_KEY_PREFIX_BYTES, STORED_HEAD_BYTES, contentTypeLength, keysOnly);
       } else {
         const { value, contentType } = readStoredValue(cursor.value);
-        const shownMs = call.version === 1 ? 0 : expiresAtMs;
         rows.add(
           decodeUserKey(cursor.key),
           keysOnly ? NO_BYTES : value,
           cursor.revision,
           contentType,
-          shownMs,
+          expiresAtMs,
         );
       }
     }

@@ -40,16 +40,12 @@ function frameOf(bytes: Uint8Array): Frame {
 }
 
 /** The result of a write that the client has not checked itself. */
-function write(fill: (batch: DataRequestBuilder) => void, readsCommands = true): string {
-  return begin(fill, readsCommands)();
+function write(fill: (batch: DataRequestBuilder) => void): string {
+  return begin(fill)();
 }
 
 /** Returns a function that reports the result so far. */
-function begin(
-  fill: (batch: DataRequestBuilder) => void,
-  readsCommands = true,
-  keyspaces = NO_LIMITS,
-): () => string {
+function begin(fill: (batch: DataRequestBuilder) => void, keyspaces = NO_LIMITS): () => string {
   let heard = 'taken';
   const batch = new DataRequestBuilder();
   fill(batch);
@@ -95,7 +91,7 @@ function begin(
     hybridClock: new HybridClock(time),
     tree: { writable: () => undefined } as unknown as Tree,
   };
-  const ranges = { wake: none, readsCommands: () => readsCommands };
+  const ranges = { wake: none };
   const transactions = { begin: none };
   const requests = { splits: { request: none }, merges: { request: none } };
   const room = { hasSpaceFor: () => true };
@@ -121,13 +117,13 @@ it.each([
   );
 });
 
-it('takes rows of a backup only when every replica can apply them', () => {
+it('takes rows of a backup', () => {
   const rows = new StoredRowsBuilder();
   rows.add(key, Uint8Array.of(0, 0, 1), 7);
   const restored = concatBytes([Uint8Array.of(0), rows.bytes]);
   const fill = (batch: DataRequestBuilder): void =>
     void batch.write(OpKind.restoreRows, range, keyspace, key, restored, {});
-  expect([write(fill), write(fill, false)]).toEqual(['taken', 'HF_UNSUPPORTED']);
+  expect(write(fill)).toBe('taken');
 });
 
 it.each([
@@ -139,7 +135,7 @@ it.each([
     const current = Promise.resolve(isCurrent);
     const fill = (batch: DataRequestBuilder): void =>
       void batch.put(range, keyspace, key, value, { exceedsLimits: true });
-    const result = begin(fill, true, { ...NO_LIMITS, current: () => current });
+    const result = begin(fill, { ...NO_LIMITS, current: () => current });
     await current;
     expect(result()).toBe(expected);
   },

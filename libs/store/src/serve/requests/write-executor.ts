@@ -12,7 +12,6 @@ import {
   type UniqueValueConflict,
 } from '@holdfast/wire';
 import type { CommandBuilder } from '../../log/commands/command-builder.ts';
-import type { CommandVersion } from '../../base/format-version.ts';
 import { endOfDeletion } from '../../range/state/writes/delete-range.ts';
 import { isValidRecord, replay } from '../../range/state/writes/idempotency-record.ts';
 import { type IndexedWrite, UNAPPLIED_INDEX_STEPS_MAX } from '../../range/index-admission.ts';
@@ -34,7 +33,7 @@ import { refuseWhatFails } from './failed-read.ts';
 import { findExcess } from './keyspace-limits.ts';
 import { blockerOfWrite } from './lock-wait.ts';
 import { READ_FAILURE } from '../../range/reads.ts';
-import { computeFirstFingerprint, RequestFingerprints } from './request-fingerprint.ts';
+import { RequestFingerprints } from './request-fingerprint.ts';
 import { toTransaction } from '../../control/transactions/to-transaction.ts';
 import { addPut, refusesTtl, findWriteKind } from './write-kinds.ts';
 import { RETRY_AFTER_MS } from './write-waiter.ts';
@@ -45,7 +44,7 @@ const INDEX_RULES = `in unique indexes, a write adds at most ${CLAIMS_MAX} value
 /** Adds writes of calls to the next commands of their ranges. */
 export class WriteExecutor implements WriteProposer {
   readonly #context: Pick<NodeContext, 'kernels' | 'clock' | 'time' | 'tree' | 'hybridClock' | 'buggify'>;
-  readonly #ranges: Pick<Ranges, 'wake' | 'readsCommands'>;
+  readonly #ranges: Pick<Ranges, 'wake'>;
   readonly #room: Pick<DiskSpaceMonitor, 'hasSpaceFor'>;
   readonly #keyspaces: Pick<Catalog, 'hasLimits' | 'getLimits' | 'current' | 'keyspaceName'>;
   readonly #transactions: Pick<Transactions, 'begin'>;
@@ -56,7 +55,7 @@ export class WriteExecutor implements WriteProposer {
 
   constructor(
     context: Pick<NodeContext, 'kernels' | 'clock' | 'time' | 'tree' | 'hybridClock' | 'buggify'>,
-    ranges: Pick<Ranges, 'wake' | 'readsCommands'>,
+    ranges: Pick<Ranges, 'wake'>,
     room: Pick<DiskSpaceMonitor, 'hasSpaceFor'>,
     keyspaces: Pick<Catalog, 'hasLimits' | 'getLimits' | 'current' | 'keyspaceName'>,
     transactions: Pick<Transactions, 'begin'>,
@@ -177,7 +176,6 @@ export class WriteExecutor implements WriteProposer {
     waiter: WriteWaiter,
     transaction: Transaction,
   ): void {
-    if (this.refusesOldRange(call, op, replica, 3)) return;
     this.#begin(call, op, replica, waiter, transaction);
   }
 
@@ -270,9 +268,7 @@ export class WriteExecutor implements WriteProposer {
       const isValid =
         found !== undefined &&
         isValidRecord(found.value, this.#context.time.nowMs(), replica.descriptor.closed);
-      const outcome = isValid
-        ? replay(found.value, reader.kind(op), this.#fingerprints.of(reader, op))
-        : undefined;
+      const outcome = isValid ? replay(found.value, this.#fingerprints.of(reader, op)) : undefined;
       if (outcome === undefined) refuse();
       else waiter.settled(op, outcome);
     };
@@ -286,12 +282,6 @@ export class WriteExecutor implements WriteProposer {
 
   wake(replica: Replica): void {
     this.#ranges.wake(replica);
-  }
-
-  refusesOldRange(call: DataCall, op: number, replica: Replica, since: CommandVersion = 2): boolean {
-    if (this.#ranges.readsCommands(replica, since)) return false;
-    call.refuse(op, 'HF_UNSUPPORTED', { detail: 'the upgrade of the cluster is not finalized' });
-    return true;
   }
 
   computeExpiry(ttlMs: number): number {
@@ -346,8 +336,7 @@ export class WriteExecutor implements WriteProposer {
     const command = replica.mutation(waiter, op, ops + 1, alone);
     const windowMs = reader.briefRecord(op) ? IDEMPOTENCY_BRIEF_WINDOW_MS : IDEMPOTENCY_WINDOW_MS;
     const expiresAtMs = this.#context.time.computeExpiry(windowMs);
-    const fingerprint =
-      command.version === 1 ? computeFirstFingerprint(reader, op) : this.#fingerprints.of(reader, op);
+    const fingerprint = this.#fingerprints.of(reader, op);
     command.once(reader.idempotencyKey(op), fingerprint, expiresAtMs);
     return command;
   }

@@ -24,7 +24,7 @@ import { requestSplit } from './request-split.ts';
 import { dataKey } from '../../base/tree-keys.ts';
 import { addTransaction } from '../../control/transactions/add-transaction.ts';
 import type { DataCall } from '../../base/peers/data-call.ts';
-import { commandVersionFor, toTransaction } from '../../control/transactions/to-transaction.ts';
+import { toTransaction } from '../../control/transactions/to-transaction.ts';
 import type { WriteProposer } from './write-proposer.ts';
 
 /** The implementation of one kind of write. */
@@ -172,8 +172,6 @@ function proposeTransaction(
   const { checks } = transaction;
   const steps = allSteps(transaction);
   if (steps.some(({ ttlMs }) => refusesTtl(call, op, ttlMs))) return;
-  const version = commandVersionFor(transaction);
-  if (version > 1 && writes.refusesOldRange(call, op, replica, version)) return;
   const { descriptor, unique } = replica;
   const isElsewhere = ({ keyspace, key }: { readonly keyspace: number; readonly key: Uint8Array }): boolean =>
     !rangeContains(descriptor, keyspace, key);
@@ -222,12 +220,11 @@ function proposeDeletion(
   const propose = (end: Uint8Array): void => {
     const command = writes.command(reader, op, replica, waiter, 1, true);
     // Where the request continues in the next range, the answer says so: the map of the client can be outdated.
-    const goesOn = command.version > 1 && compareBytes(end, wanted) < 0;
+    const goesOn = compareBytes(end, wanted) < 0;
     command.deleteRange(keyspace, reader.key(op), end, keysMax, goesOn);
     writes.wake(replica);
   };
-  if (replica.proposals.version === 1) propose(last);
-  else writes.proposeBounded(call, op, replica, waiter, { last, keysMax, propose });
+  writes.proposeBounded(call, op, replica, waiter, { last, keysMax, propose });
 }
 
 function proposeDrop(
@@ -244,7 +241,6 @@ function proposeDrop(
     call.refuse(op, 'HF_UNSUPPORTED', { detail: 'the system keyspace cannot be deleted' });
     return;
   }
-  if (writes.refusesOldRange(call, op, replica)) return;
   if (descriptor.closed.runs >= CLOSED_RUNS_MAX && !descriptor.closed.has(keyspace)) {
     const detail = `a range keeps at most ${CLOSED_RUNS_MAX} runs of deleted keyspace ids`;
     call.refuse(op, 'HF_UNSUPPORTED', { detail });

@@ -2,7 +2,6 @@ import type { KeyspaceId } from '@holdfast/io';
 import type { Tree } from '@holdfast/lsm';
 import type { DataRequestReader, ErrorCode, Transaction } from '@holdfast/wire';
 import type { CommandBuilder } from '../../log/commands/command-builder.ts';
-import type { CommandVersion } from '../../base/format-version.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { WriteWaiter } from '../../range/proposals.ts';
 import type { Replica } from '../../range/replica.ts';
@@ -46,12 +45,6 @@ export interface WriteProposer {
     details: { readonly code: ErrorCode; readonly detail: string },
   ): void;
   wake(replica: Replica): void;
-  /**
-   * Rejects the op, and returns true, while the range cannot use its command: a node runs an older version, or the upgrade
-   * is not finalized.
-   * @param since the first version of commands with this kind of op
-   */
-  refusesOldRange(call: DataCall, op: number, replica: Replica, since?: CommandVersion): boolean;
   /** The time of expiry; 0 = never. At or after the requested one, because the log entry has this time or a later one. */
   computeExpiry(ttlMs: number): number;
   /** As {@link computeExpiry}, unless the put names its time of expiry. */

@@ -25,9 +25,7 @@ export async function applyIndexChange(
   const index = descriptor.indexes.find(({ id }) => id === change.id);
   if (change.kind === 'fill' && index?.state === 'building') {
     const bounds = keyspaceRowBounds(descriptor, keyspace);
-    // A transaction can still write a row at a revision below that of this op.
-    const fixed = command.version < 3 ? revision : undefined;
-    await fillEntries(tree, range, bounds, index, change.end, fixed, rows.entries.batch, rows.right);
+    await fillEntries(tree, range, bounds, index, change.end, rows.entries.batch, rows.right);
     rows.entries.batch.finish(batch);
   } else if (change.kind === 'clear' && index?.state === 'dropping') {
     await clearEntries(tree, range, index, change.end, revision, batch);

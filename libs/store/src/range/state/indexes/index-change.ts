@@ -38,7 +38,7 @@ export type IndexChange =
   /** `rows`: their number according to the leader, for the progress. */
   | { readonly kind: 'fill'; readonly id: number; readonly end: Uint8Array; readonly rows: number }
   | { readonly kind: 'clear'; readonly id: number; readonly end: Uint8Array }
-  /** Since version 4 of commands. */
+  /** */
   | { readonly kind: 'claimed'; readonly id: number; readonly end: Uint8Array }
   | { readonly kind: 'fail'; readonly id: number; readonly reason: string };
 

@@ -1,12 +1,13 @@
-import { EMPTY_BYTES, Prng, randomInteger, randomPick, utf8 } from '@holdfast/io';
+import { EMPTY_BYTES, keyText, Prng, randomInteger, randomPick, utf8 } from '@holdfast/io';
 import { Tree } from '@holdfast/lsm';
 import { SimDisk } from '@holdfast/sim';
+import type { IndexVerification } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
 import { AppliedRange } from '../../../../testing/applied-range.ts';
 import type { CommandBuilder } from '../../../log/commands/command-builder.ts';
 import { ConditionKind, MutationKind } from '../../../log/commands/command.ts';
 import { readExpiry } from '../../../base/stored-value.ts';
-import { verifyIndex, type VerifiedPart } from '../../../serve/query/verify-index.ts';
+import { verifyIndex } from '../../../serve/maintenance/verify-index.ts';
 import { dataKey, entryKeys, encodeExpiryKey } from '../../../base/tree-keys.ts';
 import { encodeIndexChange, type IndexChange } from './index-change.ts';
 import { nextClear, nextFill } from '../../../control/indexes/step-bounds.ts';
@@ -46,18 +47,26 @@ async function step(range: AppliedRange): Promise<boolean> {
   return true;
 }
 
-async function verify(range: AppliedRange): Promise<Omit<VerifiedPart, 'next'>> {
+async function verify(
+  range: AppliedRange,
+): Promise<{ rows: number; entries: number; missing: string[]; foreign: string[] }> {
   const index = indexOf(range);
   if (index === undefined) throw new Error('no index');
   const bounds = keyspaceRowBounds(range.descriptor, KEYSPACE);
   const sum = { rows: 0, entries: 0, missing: [] as string[], foreign: [] as string[] };
-  for (let from: string | undefined = ''; from !== undefined;) {
-    const bytes = Uint8Array.from(from, (char) => char.charCodeAt(0));
-    const part = await verifyIndex(range.tree, AppliedRange.id, bounds, index, bytes, range.revision);
+  for (let from: Uint8Array | undefined = EMPTY_BYTES; from !== undefined;) {
+    const part: IndexVerification = await verifyIndex(
+      range.tree,
+      AppliedRange.id,
+      bounds,
+      index,
+      from,
+      range.revision,
+    );
     sum.rows += part.rows;
     sum.entries += part.entries;
-    sum.missing.push(...part.missing);
-    sum.foreign.push(...part.foreign);
+    sum.missing.push(...part.missing.map((key) => keyText(key)));
+    sum.foreign.push(...part.foreign.map((key) => keyText(key)));
     from = part.next;
   }
   return sum;

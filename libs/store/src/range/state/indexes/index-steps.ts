@@ -22,7 +22,6 @@ export function rowsFrom(
  * Creates the entries of the rows from the index's `next` to `end`. All replicas do this at the same position of the
  * log, so they read the same rows.
  *
- * @param revision of the entries; undefined: each has that of its row
  * @param right set while a split is prepared
  */
 export async function fillEntries(
@@ -31,7 +30,6 @@ export async function fillEntries(
   bounds: KeyInterval,
   index: RangeIndex,
   end: Uint8Array,
-  revision: number | undefined,
   output: EntryBatch,
   right?: LocalKeyCopier,
 ): Promise<void> {
@@ -41,7 +39,8 @@ export async function fillEntries(
   try {
     while (cursor.next() || (await cursor.load())) {
       const row = cursor.key;
-      const at = revision ?? cursor.revision;
+      // Not the revision of the command: a transaction can still write the row at a lower one.
+      const at = cursor.revision;
       for (const { key, value } of entries.of(decodeUserKey(row), cursor.value)) {
         const content = Uint8Array.of(value);
         batch.put(encodeEntryKey(range, index.id, key), at, content);

@@ -102,11 +102,7 @@ async function takeRecord(
   const { tree, range, batch } = state;
   const key = encodeRecordKey(range, name);
   const own = await tree.get(key);
-  const joined = joinRecords(
-    own === undefined ? [record] : [own.value, record],
-    state.timeAt(revision),
-    closed,
-  );
+  const joined = joinRecords(own === undefined ? [record] : [own.value, record], state.timeMs, closed);
   if (joined === undefined || (own !== undefined && equalBytes(joined, own.value))) return;
   batch.put(key, recordedAt, record);
   batch.put(key, revision, joined);

@@ -90,7 +90,7 @@ async function restoreAnew(
   let count = 0;
   for (const rows = new StoredRowsReader(stored, true); rows.next();) {
     const key = concatBytes([first, rows.key]);
-    const found = overlay?.live(key, state.timeAt(revision));
+    const found = overlay?.live(key, state.timeMs);
     // An unnecessary await would cost a turn of the microtask queue per row.
     const live = found instanceof Promise ? await found : found;
     if (live?.value !== undefined) continue;

@@ -2,7 +2,7 @@ import { compareBytes, isWithin, type KeyInterval } from '@holdfast/io';
 import type { TouchedKey } from '@holdfast/wire';
 import { dataKey } from '../../../base/tree-keys.ts';
 
-/** Whether the record of a write with these keys belongs to a range. Records of the first build name no keys. */
+/** Whether the record of a write with these keys belongs to a range. A record without keys belongs to every range. */
 export function isRecordWithin(range: KeyInterval, keys: readonly TouchedKey[]): boolean {
   return (
     keys.length === 0 ||

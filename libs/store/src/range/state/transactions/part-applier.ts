@@ -52,7 +52,7 @@ export class PartApplier {
       sink?.settled(unit.op, refused(refusal, 0));
       return undefined;
     }
-    const nowMs = this.#state.timeAt(unit.revision);
+    const nowMs = this.#state.timeMs;
     const hold = ({ part, vote }: Prepared): void => {
       transactions.hold(part, batch);
       sink?.settled(unit.op, { ...APPLIED, revision: unit.revision, payload: vote });

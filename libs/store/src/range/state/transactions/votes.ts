@@ -112,11 +112,11 @@ export interface Votes {
   readonly keys: readonly OtherKey[];
   /** A range did not take part. A result that is stored under the idempotency key is returned; nothing is applied. */
   readonly isOver: boolean;
-  /** Since version 4 of commands. Absent: no row gets a value of a unique index. */
+  /** Absent: no row gets a value of a unique index. */
   readonly granted?: GrantedClaims | undefined;
   /**
    * A read-only transaction was read at this revision. The votes include the deciding range, whose entry only records the
-   * result under the idempotency key. Since version 4 of commands.
+   * result under the idempotency key.
    */
   readonly readAt?: number | undefined;
 }

@@ -35,7 +35,7 @@ export function hasItsClaims(
     return isSame && isFree && areUnchanged(claims, overlay);
   };
   if (unique === undefined) return compare([]);
-  const nowMs = state.timeAt(unit.revision);
+  const nowMs = state.timeMs;
   const needed = computeClaims(unique, writes, (key) => overlay.live(key, nowMs));
   if (needed instanceof Promise) return needed.then(({ claimed }) => compare(claimed));
   return compare(needed.claimed);

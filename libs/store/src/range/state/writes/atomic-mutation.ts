@@ -1,6 +1,6 @@
 import { assert, type KeyInterval } from '@holdfast/io';
 import type { CommandReader } from '../../../log/commands/command-reader.ts';
-import { ConditionKind, MutationKind, STEPS_VERSION } from '../../../log/commands/command.ts';
+import { ConditionKind, MutationKind } from '../../../log/commands/command.ts';
 import type { MutationOutcome } from './outcome.ts';
 import { decodeVotes, type Votes } from '../transactions/votes.ts';
 
@@ -14,8 +14,6 @@ export interface Step {
   readonly delta: number;
   /** Increment: see {@link CommandReader.counterExpiresAtMs}. */
   readonly counterExpiresAtMs: number;
-  /** Increment: an unsigned counter stays one. Since version 4. */
-  readonly keepsType: boolean;
   readonly condition: ConditionKind;
   readonly conditionRevision: number;
   /** Whether to report if the key had a value. */
@@ -107,14 +105,12 @@ function readStep(command: CommandReader): Step {
   const isIncrement = kind === MutationKind.increment;
   const delta = isIncrement ? command.delta : 0;
   const counterExpiresAtMs = isIncrement ? command.counterExpiresAtMs : 0;
-  const keepsType = command.version >= STEPS_VERSION;
   return {
     kind,
     key,
     value,
     delta,
     counterExpiresAtMs,
-    keepsType,
     condition,
     conditionRevision,
     returnsExisted,

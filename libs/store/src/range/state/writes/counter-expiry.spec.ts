@@ -16,11 +16,11 @@ it('the first increment of a counter sets its expiry, later ones keep it', async
   const tree = await Tree.open({ disk: new SimDisk({ seed: 1 }), directory: '/tree' });
   const machine = new StateMachine(tree, rangeId(2));
   let index = 0;
-  const increment = async (timeMs: number, expiresAtMs: number, version: 1 | 2 = 2): Promise<string> => {
-    const builder = new CommandBuilder().begin(version);
+  const increment = async (timeMs: number, expiresAtMs: number): Promise<string> => {
+    const builder = new CommandBuilder();
     builder.increment(1, KEY, 1, expiresAtMs);
     const revision = ++index * 10;
-    const mark = { index, term: 1, revision, commandVersion: version, ...(version > 1 && { timeMs }) };
+    const mark = { index, term: 1, revision, commandVersion: 1, timeMs };
     await machine.apply(new CommandReader(builder.finish(revision, timeMs)), mark, undefined);
     const stored = readStoredValue((await tree.get(dataKey(1, KEY)))!.value);
     return `${new TextDecoder().decode(stored.value)} until ${stored.expiresAtMs - NOW_MS}`;
@@ -37,7 +37,7 @@ it('a value whose moment is no date lives for ever', () => {
     const bytes = new Uint8Array(storedValueBytes(0, 1, expiresAtMs));
     writeStoredValue(bytes, 0, EMPTY_BYTES, utf8('x'), expiresAtMs);
     expect(readStoredValue(bytes)).toMatchObject({ expiresAtMs: 0, value: utf8('x') });
-    // As the first build could write it: beyond 2^53.
+    // Beyond 2^53.
     toDataView(bytes).setBigUint64(2, 2n ** 60n, true);
     expect(readStoredValue(bytes).expiresAtMs).toBe(0);
   }

@@ -26,7 +26,7 @@ export async function deleteInterval(
   { end, limit, goesOn }: Deletion,
   overlay: CommandOverlay,
 ): Promise<MutationOutcome> {
-  const found = await findInRange(state.tree, start, end, limit, state.timeAt(revision));
+  const found = await findInRange(state.tree, start, end, limit, state.timeMs);
   for (const key of found.keys) state.rows.write(key, undefined, revision, overlay);
   const { live: counter, resumeKey } = found;
   const isWhole = resumeKey.length === 0;
@@ -54,7 +54,7 @@ export function dropKeyspace(
     settle(0, nextRange);
     return undefined;
   }
-  return findInRange(state.tree, start, end, limit, state.timeAt(revision)).then((found) => {
+  return findInRange(state.tree, start, end, limit, state.timeMs).then((found) => {
     for (const key of found.keys) state.batch.delete(key, revision);
     const next = goesOn ? decodeUserKey(end).slice() : nextRange;
     settle(found.live, found.resumeKey.length === 0 ? next : found.resumeKey);

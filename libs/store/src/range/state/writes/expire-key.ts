@@ -7,18 +7,17 @@ import type { RangeState } from '../range-state.ts';
 
 /**
  * Removes the versions that expire at the time in the entry key, and that key. Versions of one key with the same expiry
- * share an entry, and all of them are gone with the newest. In version 1 the entry named one version, and later ones
- * were left without an entry.
+ * share an entry, and all of them are gone with the newest.
  */
 export function expireKey(
   state: RangeState,
-  { key: expiryKey, conditionRevision, revision, version }: CommandReader,
+  { key: expiryKey, revision }: CommandReader,
   overlay: CommandOverlay,
 ): Promise<void> | undefined {
   const { rules, rows, transactions } = state;
   const { dueMs, key } = readExpiryKey(expiryKey);
   // No deletions during a restore: a row that arrives twice would reappear.
-  if (dueMs > state.timeAt(revision) || rules.restoring !== undefined) return undefined;
+  if (dueMs > state.timeMs || rules.restoring !== undefined) return undefined;
   if (transactions.locks.held.findHolder(key) !== undefined) {
     // The transaction has seen the value. A later sweep removes it, unless it is replaced.
     rows.expiry.lower(dueMs);
@@ -28,10 +27,7 @@ export function expireKey(
     state.batch.delete(expiryKey, revision);
     // The other half of a split has its own copy of the expiry.
     if (isDataKey(key) && rules.isMoved(key)) return;
-    const isDue =
-      version === 1
-        ? live.revision === conditionRevision
-        : live.value !== undefined && readExpiry(live.value) === dueMs;
+    const isDue = live.value !== undefined && readExpiry(live.value) === dueMs;
     if (isDue) rows.write(key, undefined, revision, overlay, ChangeKind.expire);
   };
   const live = overlay.live(key, 0);

@@ -7,7 +7,6 @@ import { REVISION_EPOCH_MS } from '../../../base/revision.ts';
 import { dataKey, encodeRecordKey } from '../../../base/tree-keys.ts';
 import { CommandBuilder } from '../../../log/commands/command-builder.ts';
 import { CommandReader } from '../../../log/commands/command-reader.ts';
-import type { CommandVersion } from '../../../base/format-version.ts';
 import { RECORD_PAYLOAD_BYTES_MAX, recordsIn } from './idempotency-record.ts';
 import { StateMachine } from '../state-machine.ts';
 import { readStoredValue } from '../../../base/stored-value.ts';
@@ -29,17 +28,16 @@ describe('the record of a write that happens once', () => {
 
   /** What is heard of one unit. @param id tells fingerprints apart @param name its idempotency key */
   async function once(
-    version: CommandVersion,
     id: number,
     add: (builder: CommandBuilder) => void,
     name = NAME,
   ): Promise<readonly string[]> {
-    const builder = new CommandBuilder().begin(version);
-    builder.once(utf8(name), new Uint8Array(version === 1 ? 8 : 16).fill(id), EXPIRES_MS);
+    const builder = new CommandBuilder();
+    builder.once(utf8(name), new Uint8Array(16).fill(id), EXPIRES_MS);
     add(builder);
     const heard: string[] = [];
     const reader = new CommandReader(builder.finish(++index * 10));
-    const mark = { index, term: 1, revision: reader.lastRevision, commandVersion: version };
+    const mark = { index, term: 1, revision: reader.lastRevision, commandVersion: 1, timeMs: 0 };
     await machine.apply(reader, mark, {
       applied: () => undefined,
       settled: (_op, { verdict, counter, replayed }) => heard.push(`${verdict} ${counter} ${replayed}`),
@@ -56,13 +54,13 @@ describe('the record of a write that happens once', () => {
     (await recorded()).keys.map(({ keyspace, key, endKey }) => `${keyspace} ${text(key)} ${text(endKey)}`);
 
   it('names the keyspace and key of its write, and every key of a transaction once', async () => {
-    await once(2, 1, increment);
+    await once(1, increment);
     expect(await keys()).toEqual(['1 n ']);
     expect(await recorded()).toMatchObject({ kind: OpKind.increment, counter: 5, expiresAtMs: EXPIRES_MS });
   });
 
   it('names every key of a transaction once, checks among them, the first one first', async () => {
-    await once(2, 1, (builder) => {
+    await once(1, (builder) => {
       builder.transaction(1, 3, 1);
       builder.check(1, utf8('c'), 1, 0, EMPTY_BYTES);
       builder.put(1, utf8('a'), EMPTY_BYTES, utf8('1'), 0);
@@ -74,30 +72,18 @@ describe('the record of a write that happens once', () => {
   });
 
   it('names the interval of a deletion, open where it goes to the end of the keyspace', async () => {
-    await once(2, 1, (builder) => builder.deleteRange(1, utf8('a'), dataKey(1, utf8('m')), 10));
+    await once(1, (builder) => builder.deleteRange(1, utf8('a'), dataKey(1, utf8('m')), 10));
     expect(await keys()).toEqual(['1 a m']);
     const whole = (builder: CommandBuilder): void =>
       builder.deleteRange(1, EMPTY_BYTES, dataKey(2, EMPTY_BYTES), 10);
-    await once(2, 1, whole, 'op-2');
+    await once(1, whole, 'op-2');
     expect((await recorded('op-2')).keys).toEqual([{ keyspace: 1, key: EMPTY_BYTES, endKey: EMPTY_BYTES }]);
   });
 
-  it('has the bytes of the first build when the command is of that build', async () => {
-    await once(1, 1, increment);
-    const found = await tree.get(encodeRecordKey(RANGE, utf8(NAME)));
-    expect(text(found!.value.subarray(0, 2))).toBe('\u0001\u0000');
-    // Flags, length of the content type, expiry, fingerprint, OperationRecord.
-    expect(found!.value.length).toBe(2 + 8 + 8 + 32);
-    expect(await recorded()).toMatchObject({ kind: OpKind.increment, counter: 5, keys: [] });
-  });
-
-  it('answers a repetition that comes behind an upgrade, whose fingerprint is of another kind', async () => {
-    expect(await once(1, 1, increment)).toEqual(['applied 5 false']);
-    expect(await once(2, 9, increment)).toEqual(['applied 5 true']);
-    expect(await once(1, 1, increment)).toEqual(['applied 5 true']);
-    expect(await once(1, 2, increment)).toEqual(['key-reused 0 false']);
-    const put = (builder: CommandBuilder): void => builder.put(1, utf8('n'), EMPTY_BYTES, utf8('1'), 0);
-    expect(await once(2, 9, put)).toEqual(['key-reused 0 false']);
+  it('answers a repetition, and refuses another request with its key', async () => {
+    expect(await once(1, increment)).toEqual(['applied 5 false']);
+    expect(await once(1, increment)).toEqual(['applied 5 true']);
+    expect(await once(2, increment)).toEqual(['key-reused 0 false']);
   });
 
   it('keeps no answer beyond its limit, but that the transaction has happened', async () => {
@@ -107,11 +93,8 @@ describe('the record of a write that happens once', () => {
       builder.increment(1, utf8('n'), 1);
       builder.get(1, utf8('big'));
     };
-    // The first build refused it, and its entries go on doing what they did.
-    expect(await once(1, 1, large, 'first')).toEqual(['answer-too-large 0 false']);
-    expect(await tree.get(dataKey(1, utf8('n')))).toBeUndefined();
-    expect(await once(2, 1, large)).toEqual(['applied 0 false']);
-    expect(await once(2, 1, large)).toEqual(['answer-not-kept 0 true']);
+    expect(await once(1, large)).toEqual(['applied 0 false']);
+    expect(await once(1, large)).toEqual(['answer-not-kept 0 true']);
     expect((await recorded()).payload).toEqual(EMPTY_BYTES);
     const counter = await tree.get(dataKey(1, utf8('n')));
     expect(text(readStoredValue(counter!.value).value)).toBe('1');

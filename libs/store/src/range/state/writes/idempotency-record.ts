@@ -13,7 +13,6 @@ import {
   writeOperationRecord,
 } from '@holdfast/wire';
 import type { ClosedKeyspaces } from '../closed-keyspaces.ts';
-import { FIRST_FINGERPRINT_BYTES } from './first-fingerprint.ts';
 import { type MutationOutcome, type MutationVerdict, VERDICT_CODE } from './outcome.ts';
 import { toOpKind } from '../../../log/commands/protocol-numbers.ts';
 import {
@@ -39,14 +38,14 @@ const JOINED_RECORDS_MAX = 16;
 /** No key is after it. */
 const LAST_KEY = new Uint8Array(KEY_BYTES_MAX).fill(0xff);
 
-/** Replaces the content type in records of command version 2. Records of version 1 have none. */
-const FORMAT = Uint8Array.of(2);
+/** Replaces the content type in a single record, and tells it apart from {@link JOINED_RECORDS_TYPE}. */
+const RECORD_TYPE = Uint8Array.of(2);
 
 /**
  * The record under an idempotency key, a stored value with an expiry:
  *
  * ```
- * fingerprint | OperationRecord (data.fbs)        version 1: 8 bytes of fingerprint, and the record names no keys
+ * fingerprint | OperationRecord (data.fbs)
  * ```
  *
  * Kind, refusal and the hashed request use the numbers of the protocol, which never change. The keys determine the part
@@ -58,7 +57,6 @@ export function encodeIdempotencyRecord(
   outcome: MutationOutcome,
   slab: Slab,
 ): Uint8Array {
-  const isFirst = once.fingerprint.length === FIRST_FINGERPRINT_BYTES;
   const record: OperationRecord = {
     kind: toOpKind(unit.kind),
     refusal: outcome.verdict === 'applied' ? undefined : VERDICT_CODE[outcome.verdict],
@@ -67,14 +65,13 @@ export function encodeIdempotencyRecord(
     existed: outcome.existed,
     succeeded: outcome.succeeded,
     expiresAtMs: once.recordExpiresAtMs,
-    keys: isFirst ? [] : touchedKeys(unit),
+    keys: touchedKeys(unit),
     payload: isKept(outcome) ? outcome.payload : EMPTY_BYTES,
   };
   const { fingerprint, recordExpiresAtMs } = once;
-  const format = isFirst ? EMPTY_BYTES : FORMAT;
   const valueBytes = fingerprint.length + operationRecordBytes(record);
-  const stored = slab.allocate(storedValueBytes(format.length, valueBytes, recordExpiresAtMs));
-  const at = writeStoredValue(stored, 0, format, fingerprint, recordExpiresAtMs);
+  const stored = slab.allocate(storedValueBytes(RECORD_TYPE.length, valueBytes, recordExpiresAtMs));
+  const at = writeStoredValue(stored, 0, RECORD_TYPE, fingerprint, recordExpiresAtMs);
   writeOperationRecord(stored, at, record);
   return stored;
 }
@@ -83,23 +80,14 @@ function isKept({ payload }: MutationOutcome): boolean {
   return payload.length <= RECORD_PAYLOAD_BYTES_MAX;
 }
 
-/**
- * Whether a unit is refused because its response is too large to be stored. Only in version 1, where replays must
- * agree.
- */
-export function isRefusedForSize({ fingerprint }: IdempotencyKey, outcome: MutationOutcome): boolean {
-  return fingerprint.length === FIRST_FINGERPRINT_BYTES && !isKept(outcome);
-}
-
 interface StoredRecord {
   readonly fingerprint: Uint8Array;
   readonly record: Uint8Array;
 }
 
 function split(stored: Uint8Array): StoredRecord {
-  const { contentType, value } = readStoredValue(stored);
-  const at = contentType.length === 0 ? FIRST_FINGERPRINT_BYTES : FINGERPRINT_BYTES;
-  return { fingerprint: value.subarray(0, at), record: value.subarray(at) };
+  const { value } = readStoredValue(stored);
+  return { fingerprint: value.subarray(0, FINGERPRINT_BYTES), record: value.subarray(FINGERPRINT_BYTES) };
 }
 
 /** The records under one idempotency key, each as it was stored first: views. */
@@ -115,9 +103,9 @@ export function recordsIn(stored: Uint8Array): readonly Uint8Array[] {
 
 /** The keys of each write whose outcome a stored record has. */
 export function writtenKeysIn(stored: Uint8Array): readonly (readonly TouchedKey[])[] {
-  const isCurrent = stored[1] === FORMAT.length && stored[STORED_HEAD_BYTES] === FORMAT[0];
+  const isSingle = stored[1] === RECORD_TYPE.length && stored[STORED_HEAD_BYTES] === RECORD_TYPE[0];
   // Splits and merges read every record of a range.
-  if (isCurrent) return [readTouchedKeys(stored.subarray(findValueStart(stored, 0) + FINGERPRINT_BYTES))];
+  if (isSingle) return [readTouchedKeys(stored.subarray(findValueStart(stored, 0) + FINGERPRINT_BYTES))];
   return recordsIn(stored).map(readTouchedKeys);
 }
 
@@ -168,26 +156,18 @@ export function joinRecords(
 }
 
 /** The first outcome, or undefined when the key was used for another request. */
-export function replay(
-  stored: Uint8Array,
-  kind: OpKind,
-  fingerprint: Uint8Array,
-): MutationOutcome | undefined {
+export function replay(stored: Uint8Array, fingerprint: Uint8Array): MutationOutcome | undefined {
   for (const one of splitValues(stored)) {
-    const outcome = replayOne(one, kind, fingerprint);
+    const outcome = replayOne(one, fingerprint);
     if (outcome !== undefined) return outcome;
   }
   return undefined;
 }
 
-function replayOne(stored: Uint8Array, kind: OpKind, repeated: Uint8Array): MutationOutcome | undefined {
+function replayOne(stored: Uint8Array, repeated: Uint8Array): MutationOutcome | undefined {
   const { fingerprint, record: bytes } = split(stored);
+  if (!equalBytes(fingerprint, repeated)) return undefined;
   const record = readOperationRecord(bytes);
-  // Fingerprints of different versions cannot be compared. The request was written before an upgrade and is repeated
-  // after it: applying it twice would be worse than trusting its key.
-  const isSame =
-    fingerprint.length === repeated.length ? equalBytes(fingerprint, repeated) : record.kind === kind;
-  if (!isSame) return undefined;
   const lacksAnswer = record.kind === OpKind.transaction && record.payload.length === 0;
   return {
     verdict: lacksAnswer && record.refusal === undefined ? 'answer-not-kept' : toVerdict(record),
@@ -205,8 +185,7 @@ function replayOne(stored: Uint8Array, kind: OpKind, repeated: Uint8Array): Muta
  * continue in the next range, and delete what others have written there.
  */
 function endOfDeletion({ payload, keys: [deleted] }: OperationRecord): Uint8Array {
-  // Records of version 1 have no keys. Their range was not divided.
-  if (payload.length > 0 || deleted === undefined) return payload;
+  if (payload.length > 0) return payload;
   return deleted.endKey.length > 0 ? deleted.endKey : LAST_KEY;
 }
 

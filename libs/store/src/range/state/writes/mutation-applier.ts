@@ -5,11 +5,10 @@ import type { CommandReader } from '../../../log/commands/command-reader.ts';
 import { MutationKind } from '../../../log/commands/command.ts';
 import { decide } from './decide.ts';
 import type { Decision } from './decision.ts';
-import { isRefusedForSize, isValidRecord, replay } from './idempotency-record.ts';
+import { isValidRecord, replay } from './idempotency-record.ts';
 import type { MutationSink } from './mutation-sink.ts';
 import { type MutationOutcome, refused } from './outcome.ts';
 import { atRevision } from './planned-write.ts';
-import { toOpKind } from '../../../log/commands/protocol-numbers.ts';
 import { checkedInterval, comparesRows, withRowsCompared } from './row-checks.ts';
 import { hasSucceeded, readUnit, type AtomicMutation } from './atomic-mutation.ts';
 import { restoreRows } from '../restore/restore-steps.ts';
@@ -75,7 +74,7 @@ export class MutationApplier {
       sink?.settled(unit.op, refused('moved', 0));
       return undefined;
     }
-    return withRowsCompared(tree, unit, this.#state.timeAt(unit.revision)).then(next);
+    return withRowsCompared(tree, unit, this.#state.timeMs).then(next);
   }
 
   #apply(
@@ -92,14 +91,11 @@ export class MutationApplier {
       return undefined;
     }
     const { once } = unit;
-    const nowMs = this.#state.timeAt(unit.revision);
+    const nowMs = this.#state.timeMs;
     const settle = (found: LiveVersion | undefined): Promise<void> | undefined => {
       const record = found?.value;
       if (once !== undefined && record !== undefined && isValidRecord(record, nowMs, rules.closed)) {
-        sink?.settled(
-          unit.op,
-          replay(record, toOpKind(unit.kind), once.fingerprint) ?? refused('key-reused', 0),
-        );
+        sink?.settled(unit.op, replay(record, once.fingerprint) ?? refused('key-reused', 0));
         return undefined;
       }
       if (unit.votes !== undefined && !this.#isDecidable(unit.votes)) {
@@ -157,7 +153,7 @@ export class MutationApplier {
     overlay: CommandOverlay,
     sink: MutationSink | undefined,
   ): Decision | Promise<Decision> {
-    const nowMs = this.#state.timeAt(unit.revision);
+    const nowMs = this.#state.timeMs;
     const isAnswered = sink !== undefined || unit.once !== undefined;
     return decide(unit, (key) => overlay.live(key, nowMs), isAnswered);
   }
@@ -168,11 +164,7 @@ export class MutationApplier {
     overlay: CommandOverlay,
     sink: MutationSink | undefined,
   ): void {
-    let { outcome, writes } = decision;
-    if (unit.once !== undefined && isRefusedForSize(unit.once, outcome)) {
-      outcome = refused('answer-too-large', 0);
-      writes = [];
-    }
+    const { outcome, writes } = decision;
     for (const write of writes) {
       const { key, value } = atRevision(write, unit.revision);
       this.#state.rows.write(key, value, unit.revision, overlay);

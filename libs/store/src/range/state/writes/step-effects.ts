@@ -32,7 +32,7 @@ export function holds(check: Step, live: LiveVersion): boolean {
  * type.
  */
 export function incremented(
-  { delta, counterExpiresAtMs, keepsType }: Step,
+  { delta, counterExpiresAtMs }: Step,
   { value }: LiveVersion,
 ): { readonly counter: number; readonly stored: Uint8Array } | undefined {
   const start = value === undefined ? 0 : readCounter(value);
@@ -40,7 +40,7 @@ export function incremented(
   if (!Number.isSafeInteger(counter)) return undefined;
   // The first increment sets the expiry of a counter; later ones keep it.
   const expiresAtMs = value === undefined ? counterExpiresAtMs : readExpiry(value);
-  if (keepsType && value !== undefined && equalBytes(readStoredValue(value).contentType, U64_TYPE)) {
+  if (value !== undefined && equalBytes(readStoredValue(value).contentType, U64_TYPE)) {
     return counter < 0 ? undefined : { counter, stored: encodeCounter(counter, expiresAtMs, U64_TYPE) };
   }
   return { counter, stored: encodeCounter(counter, expiresAtMs) };

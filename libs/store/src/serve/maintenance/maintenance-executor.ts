@@ -1,0 +1,117 @@
+import type { Clock } from '@holdfast/io';
+import type { Reads, Tree } from '@holdfast/lsm';
+import type { Pacer } from '@holdfast/query';
+import {
+  type DataRequestReader,
+  encodeClaimPage,
+  encodeCompactionStatus,
+  encodeIndexStates,
+  encodeIndexVerification,
+  encodeRowDigest,
+  HoldfastError,
+  readMaintenanceRequest,
+} from '@holdfast/wire';
+import { localKeys } from '../../base/tree-keys.ts';
+import { findLocalEntrySpace } from '../../range/local-entry-space.ts';
+import type { Ranges } from '../../range/ranges.ts';
+import type { Replica } from '../../range/replica.ts';
+import { keyspaceRowBounds, toTreeInterval } from '../../range/state/indexes/row-bounds.ts';
+import { ManualCompactions } from './manual-compactions.ts';
+import { readClaims } from './read-claims.ts';
+import { digestRows } from './row-digest.ts';
+import { verifyIndex } from './verify-index.ts';
+
+/** The state that a request reads. */
+interface MaintenanceView {
+  readonly revision: number;
+  readonly nowMs: number;
+}
+
+/** Executes the maintenance requests for a replica of a range. Those for leaderless keyspaces go to `ReplicaMaintenance`. */
+export class MaintenanceExecutor {
+  readonly #tree: Tree;
+  readonly #ranges: Pick<Ranges, 'get'>;
+  readonly #pacer: Pacer;
+  readonly #compactions: ManualCompactions;
+
+  /** @param pacer shared with statements: a step fills a turn of the event loop, and concurrent ones would otherwise add up */
+  constructor(
+    { tree, clock }: { readonly tree: Tree; readonly clock: Clock },
+    ranges: Pick<Ranges, 'get'>,
+    pacer: Pacer,
+  ) {
+    this.#tree = tree;
+    this.#ranges = ranges;
+    this.#pacer = pacer;
+    this.#compactions = new ManualCompactions(tree, clock);
+  }
+
+  /** @throws errors that `toMaintenanceRefusal` converts, and CorruptionError */
+  async execute(
+    replica: Replica,
+    reader: DataRequestReader,
+    op: number,
+    view: MaintenanceView,
+  ): Promise<Uint8Array> {
+    // A snapshot, because old versions can be dropped during the request.
+    const rows = this.#tree.snapshot();
+    try {
+      return await this.#execute(replica, reader, op, view, rows);
+    } finally {
+      rows.release();
+    }
+  }
+
+  async #execute(
+    replica: Replica,
+    reader: DataRequestReader,
+    op: number,
+    view: MaintenanceView,
+    rows: Reads,
+  ): Promise<Uint8Array> {
+    const request = readMaintenanceRequest(reader.value(op));
+    const keyspace = reader.keyspaceId(op);
+    const { descriptor, id } = replica;
+    // The range contains all of these keys: see `held-keys.ts`.
+    const bounds = toTreeInterval(keyspace, reader.key(op), reader.endKey(op));
+    switch (request.kind) {
+      case 'report':
+      case 'repair':
+        throw new HoldfastError('HF_BAD_REQUEST', {
+          detail: 'only leaderless keyspaces support this request',
+        });
+      case 'indexes':
+        return encodeIndexStates(descriptor.indexes.filter((index) => index.keyspace === keyspace));
+      case 'digest': {
+        await this.#pacer.wait();
+        const { end } = keyspaceRowBounds(descriptor, keyspace);
+        return encodeRowDigest(await digestRows(rows, { start: bounds.start, end }, view.revision));
+      }
+      case 'compact': {
+        // Deleted rows leave index entries, and writes their idempotency records.
+        const spans = [keyspaceRowBounds(descriptor, keyspace), localKeys(id)];
+        return encodeCompactionStatus(await this.#compactions.run(`${id}/${request.name}`, spans));
+      }
+      case 'claims':
+      case 'verify': {
+        const index = descriptor.indexes.find((one) => one.id === request.index && one.keyspace === keyspace);
+        if (index?.state !== 'ready' || index.completeAt > view.revision) {
+          throw new HoldfastError('HF_BAD_REQUEST', { detail: 'the index is not complete' });
+        }
+        if (request.kind === 'claims') {
+          await this.#pacer.wait();
+          return encodeClaimPage(await readClaims(rows, bounds, index, request.from, view));
+        }
+        const space = findLocalEntrySpace(this.#ranges, replica, view.revision, bounds);
+        // The entries of then are in several spaces. A later revision has one.
+        if (space === undefined) {
+          throw new HoldfastError('HF_UNAVAILABLE', { detail: 'the range was merged after this revision' });
+        }
+        await this.#pacer.wait();
+        return encodeIndexVerification(
+          await verifyIndex(rows, space, bounds, index, request.from, view.revision),
+        );
+      }
+    }
+  }
+}

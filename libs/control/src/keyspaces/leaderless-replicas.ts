@@ -1,8 +1,16 @@
 import type { LeaderlessReplication } from '@holdfast/catalog';
-import { decodeUtf8, EMPTY_BYTES, type NodeId } from '@holdfast/io';
-import { encodeQueryRequest, type QueryRequest } from '@holdfast/query';
+import { EMPTY_BYTES, type NodeId } from '@holdfast/io';
 import { type Transport, type CallOptions, execute } from '@holdfast/transport';
-import { Consistency, decodeReplicaReport, HoldfastError, OpKind, type ReplicaReport } from '@holdfast/wire';
+import {
+  Consistency,
+  decodeReplicaReport,
+  encodeMaintenanceRequest,
+  HoldfastError,
+  type MaintenanceRequest,
+  OpKind,
+  readRepairResult,
+  type ReplicaReport,
+} from '@holdfast/wire';
 
 /** A replica that does not respond within this time is shown as unreachable. Milliseconds. */
 const REPORT_MS = 2_000;
@@ -22,7 +30,7 @@ export interface KeyspaceRepair {
   readonly unreachable: readonly NodeId[];
 }
 
-/** Requests to the replicas of a leaderless keyspace. */
+/** Sends maintenance requests to the replicas of a leaderless keyspace. */
 export class LeaderlessReplicas {
   readonly #transport: Transport;
   readonly #keyspace: string;
@@ -39,7 +47,7 @@ export class LeaderlessReplicas {
     const deadlineMs = Math.min(REPORT_MS, options.deadlineMs ?? REPORT_MS);
     return Promise.all(
       this.#nodes.map(async (node) => {
-        const bytes = await this.#sendRequest(node, { kind: 'replica' }, { ...options, deadlineMs });
+        const bytes = await this.#sendRequest(node, { kind: 'report' }, { ...options, deadlineMs });
         if (bytes instanceof HoldfastError) return { node, report: undefined, failure: bytes };
         return { node, report: decodeReplicaReport(bytes), failure: undefined };
       }),
@@ -53,21 +61,21 @@ export class LeaderlessReplicas {
     for (const { node, report } of await this.states(options)) {
       const bytes = report && (await this.#sendRequest(node, { kind: 'repair' }, options));
       if (bytes === undefined || bytes instanceof HoldfastError) unreachable.push(node);
-      else differences += Number(decodeUtf8(bytes));
+      else differences += readRepairResult(bytes);
     }
     return { differences, unreachable };
   }
 
   async #sendRequest(
     node: NodeId,
-    request: QueryRequest,
+    request: MaintenanceRequest,
     { deadlineMs, signal }: CallOptions,
   ): Promise<Uint8Array | HoldfastError> {
     const operation = {
-      kind: OpKind.query,
+      kind: OpKind.maintenance,
       keyspace: this.#keyspace,
       key: EMPTY_BYTES,
-      value: encodeQueryRequest(request),
+      value: encodeMaintenanceRequest(request),
       consistency: Consistency.eventual,
       node,
       deadlineMs,

@@ -8,6 +8,8 @@ const inTests = (folder: string): string => `tests/${folder}/**/*.spec.ts`;
 const inFolder = (folder: string): string[] => [inPackages(folder), inTests(folder)];
 /** Unit tests that run a second time among the long ones, with more rounds. */
 const fuzzers = ['libs/raft/src/safety.fuzz.spec.ts', 'libs/wire/src/wire.fuzz.spec.ts'];
+/** Tests that replace a module with `vi.mock`, which has no effect on a module that the worker has loaded already. */
+const replaceModules = ['tests/long/client/versions.spec.ts'];
 const never = ['**/node_modules/**', '**/dist/**'];
 
 /** A limit for what hangs: far above what anything takes, so that a slow or busy machine fails no test. */
@@ -29,9 +31,9 @@ const project = (name: string, include: string[], exclude: string[] = [], option
   test: { name, include, exclude: [...never, ...exclude], ...shared, ...timeouts, ...options },
 });
 
-/** Packages export their TypeScript under the `source` condition, so no test needs a build. */
+/** Packages export their TypeScript under the `holdfast-source` condition, so no test needs a build. */
 // Not `module`: what Node.js loads by itself gets the same conditions, and some packages have files for bundlers there.
-const conditions = ['source', 'node', 'development|production'];
+const conditions = ['holdfast-source', 'node', 'development|production'];
 
 /** `npm run sim -- --canaries` runs some tests with a planted bug, and expects them to fail. */
 const canaries = [process.env[CANARY_VARIABLE] ?? []].flat().map(readCanary);
@@ -44,7 +46,7 @@ export default defineConfig({
     transform: (source: string, file: string) => applyCanary(canary, file, source),
   })),
   resolve: { conditions },
-  ssr: { resolve: { conditions, externalConditions: ['source', 'node'] } },
+  ssr: { resolve: { conditions, externalConditions: ['holdfast-source', 'node'] } },
   test: {
     environment: 'node',
     // By default, one core stays free, which is half of a small machine.
@@ -61,7 +63,8 @@ export default defineConfig({
       project('long-unit', [inPackages('long'), ...fuzzers], [], {
         env: { FUZZ_ROUNDS: '1000000', RAFT_FUZZ_RUNS: '100' },
       }),
-      project('long-integration', [inTests('long')]),
+      project('long-integration', [inTests('long')], replaceModules),
+      project('long-isolated', replaceModules, [], { isolate: true }),
       project('e2e', inFolder('e2e'), [], oneByOne),
       project('night-integration', inFolder('nightly'), [], oneByOne),
     ],

@@ -135,7 +135,7 @@ await build({
   dts: bundle.types,
   logLevel: 'warn',
   inputOptions: {
-    resolve: { conditionNames: ['source', 'node', 'import', 'default'] },
+    resolve: { conditionNames: ['holdfast-source', 'node', 'import', 'default'] },
     ...(oldestNode === '20' && { transform: { inject: FOR_NODE_20 } }),
     checks: { pluginTimings: false, eval: !isServer },
     ...(isServer && {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { type Case, COMMANDS } from './commands.ts';
 import { ROOT } from './root.ts';
 
-const FLAGS = ['--conditions=source', '--disable-warning=ExperimentalWarning'];
+const FLAGS = ['--conditions=holdfast-source', '--disable-warning=ExperimentalWarning'];
 
 function list(command: string, cases: Readonly<Record<string, Case>>): void {
   console.log(`npm run ${command} -- <name> [options]\n`);

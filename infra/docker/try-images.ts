@@ -1,5 +1,5 @@
 /**
- * `node --conditions=source infra/docker/try-images.ts`: builds the images with buildah and runs them, without a container engine and
+ * `node --conditions=holdfast-source infra/docker/try-images.ts`: builds the images with buildah and runs them, without a container engine and
  * without a registry. The base image is made of files of this machine, and the first stage of the Dockerfile is replaced
  * by its result, which is assembled here. Needs Linux, root, buildah, and installed modules; `STORAGE_DRIVER=vfs` where no
  * overlay can be mounted, which copies every layer.

@@ -74,7 +74,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   'libs/client': {
     core: true,
     imports: [
-      ...libs('io', 'json', 'wire', 'catalog', 'index', 'query', 'transport', 'control'),
+      ...libs('io', 'json', 'wire', 'catalog', 'query', 'transport', 'control'),
       'eventsource-parser',
     ],
     nodeUnder: 'src/platform/',

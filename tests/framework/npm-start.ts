@@ -19,7 +19,7 @@ export class Script {
   constructor(args: readonly string[], environment: Readonly<Record<string, string>>) {
     this.process = spawn(
       process.execPath,
-      ['--conditions=source', '--disable-warning=ExperimentalWarning', ...args],
+      ['--conditions=holdfast-source', '--disable-warning=ExperimentalWarning', ...args],
       {
         cwd: ROOT,
         env: { ...process.env, ...environment, NO_COLOR: '1' },

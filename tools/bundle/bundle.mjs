@@ -69,7 +69,7 @@ async function bundle(input) {
     // The apps have decorators.
     tsconfig: join(root, 'tsconfig.nest.json'),
     external: EXTERNAL,
-    resolve: { conditionNames: ['source', 'node', 'import', 'default'] },
+    resolve: { conditionNames: ['holdfast-source', 'node', 'import', 'default'] },
     treeshake: { moduleSideEffects: (id) => !DEFINITIONS.test(id) },
     // Frameworks import optional packages, and find out at run time that these are missing.
     onLog: (level, log, report) => log.code !== 'UNRESOLVED_IMPORT' && report(level, log),

@@ -22,9 +22,13 @@ export interface StageContext {
 
 type Stage = (context: StageContext) => StageResult;
 
-const SIMULATOR = ['--conditions=source', 'libs/sim/src/bin/sim.ts'];
-const COST_FUZZER = ['--conditions=source', 'tests/cost/cost.ts'];
-const GATE = ['--conditions=source', '--disable-warning=ExperimentalWarning', 'tools/bench/gate/main.ts'];
+const SIMULATOR = ['--conditions=holdfast-source', 'libs/sim/src/bin/sim.ts'];
+const COST_FUZZER = ['--conditions=holdfast-source', 'tests/cost/cost.ts'];
+const GATE = [
+  '--conditions=holdfast-source',
+  '--disable-warning=ExperimentalWarning',
+  'tools/bench/gate/main.ts',
+];
 
 const MINUTE_MS = 60_000;
 /** Longer than any stage takes on a slow machine. A stage that hangs then fails, and the next ones run. */
@@ -59,7 +63,7 @@ export const THOROUGH: Readonly<Record<string, Stage>> = {
   'sim-model-more': simulate('--world', 'model', '--seeds', '10', '--from', '5', '--once'),
   'sim-cluster': simulate('--world', 'cluster', '--seeds', '10'),
   'sim-leaderless': simulate('--world', 'leaderless', '--seeds', '8'),
-  'long-integration': vitest('long-integration', LONG_SILENCE_MS_MAX),
+  'long-integration': vitest('long-integration', LONG_SILENCE_MS_MAX, ['--project', 'long-isolated']),
   e2e: vitest('e2e', LONG_SILENCE_MS_MAX),
   'sim-raft': simulate('--world', 'raft', '--seeds', '200'),
   'long-unit': vitest('long-unit'),

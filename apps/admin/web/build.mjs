@@ -25,7 +25,7 @@ if (!isFresh()) {
     base: './',
     logLevel: 'warn',
     // `npm start` does not compile the libraries.
-    resolve: { conditions: ['source', ...defaultClientConditions] },
+    resolve: { conditions: ['holdfast-source', ...defaultClientConditions] },
     build: {
       outDir,
       emptyOutDir: true,

@@ -2,7 +2,7 @@
  * A plain script that works with a cluster through the blocking client, for specs that run it as a process of its own:
  * the nodes live in the spec's process, which must not sleep. Prints what it saw as JSON.
  *
- * `node --conditions=source blocking-script.ts <target> <part>`
+ * `node --conditions=holdfast-source blocking-script.ts <target> <part>`
  */
 import { argv, stdout } from 'node:process';
 import { bytes, HoldfastError } from '@holdfast/client';

@@ -15,7 +15,7 @@ type Way = 'kernel' | 'file';
 /** A process that tries to lock a directory, reports `locked` or the error code, and then waits until it is killed. */
 async function holder(directory: string, way: Way): Promise<{ child: ChildProcess; report: unknown }> {
   const child = fork(join(import.meta.dirname, '..', 'testing', 'lock-holder.ts'), [directory, way], {
-    execArgv: ['--conditions=source', '--disable-warning=ExperimentalWarning'],
+    execArgv: ['--conditions=holdfast-source', '--disable-warning=ExperimentalWarning'],
     stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
   });
   onTestFinished(() => void child.kill('SIGKILL'));

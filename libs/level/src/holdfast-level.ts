@@ -9,7 +9,7 @@ import {
 } from 'abstract-level';
 import { clearRange } from './clear-range.ts';
 import { toBytes, type Encoded, FormatReader, ownedAs } from './format.ts';
-import { InFlight } from './in-flight.ts';
+import { RunningOperations } from './running-operations.ts';
 import { LevelError, levelError } from './level-error.ts';
 import { LevelIterator, LevelKeyIterator, LevelValueIterator } from './level-iterators.ts';
 import type {
@@ -69,7 +69,7 @@ export class HoldfastLevel<K = string, V = string> extends AbstractLevel<string 
   readonly #turns = new Pacer();
   #open: OpenedTree | undefined;
   #writer: TreeWriter | undefined;
-  #inFlight = new InFlight();
+  #inFlight = new RunningOperations();
 
   /** @param location the directory; created if missing */
   constructor(location: string, options: HoldfastLevelOptions<K, V> = {}) {
@@ -152,7 +152,7 @@ export class HoldfastLevel<K = string, V = string> extends AbstractLevel<string 
     );
     this.#open = opened;
     this.#writer = new TreeWriter(opened.tree);
-    this.#inFlight = new InFlight();
+    this.#inFlight = new RunningOperations();
   }
 
   protected async _close(): Promise<void> {

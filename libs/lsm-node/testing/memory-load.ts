@@ -1,7 +1,7 @@
 /**
  * Loads a tree far beyond its memory budget, reads some of it, and prints the memory used as JSON:
  *
- *     node --conditions=source --disable-warning=ExperimentalWarning libs/lsm-node/testing/memory-load.ts --budget 64 --load 2048
+ *     node --conditions=holdfast-source --disable-warning=ExperimentalWarning libs/lsm-node/testing/memory-load.ts --budget 64 --load 2048
  *
  * Both in MiB. Keys of 16 B in random order, values of 1,000 B that do not compress. The result is the resident memory
  * of the whole process with its threads, less that before the load.

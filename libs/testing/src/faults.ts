@@ -55,7 +55,7 @@ const FAULTS = {
 export type FaultName = keyof typeof FAULTS;
 
 /** Begins faults after numbers of operations that only the seed determines. */
-export class FaultPlan {
+export class SeededFaultInjector {
   readonly #cluster: StoreCluster;
   readonly #random: Prng;
   /** Operations until the next fault of each kind. */

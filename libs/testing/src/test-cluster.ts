@@ -3,7 +3,7 @@ import type { ServedClient } from '@holdfast/gateway/serve-client';
 import { type Clock, Prng, type RangeId } from '@holdfast/io';
 import { CLUSTER_ID, Coverage, Scheduler, StoreCluster, type StoreClusterOptions } from '@holdfast/sim';
 import { type Duration, durationMs } from './duration.ts';
-import { type FaultName, FaultPlan } from './faults.ts';
+import { type FaultName, SeededFaultInjector } from './faults.ts';
 import { VirtualTime } from './virtual-time.ts';
 
 const MIB = 2 ** 20;
@@ -51,7 +51,7 @@ export class TestCluster implements AsyncDisposable {
   readonly #scheduler = new Scheduler();
   readonly #cluster: StoreCluster;
   readonly #time: VirtualTime;
-  readonly #faults: FaultPlan;
+  readonly #faults: SeededFaultInjector;
   /** Of a machine without a process of its own. */
   readonly #clock: Clock;
   readonly #clients: Client[] = [];
@@ -66,7 +66,7 @@ export class TestCluster implements AsyncDisposable {
     };
     this.#cluster = new StoreCluster(scheduler, { ...MACHINES, seed, nodes }, new Coverage(), report);
     this.#clock = this.#cluster.client(0).clock;
-    this.#faults = new FaultPlan(this.#cluster, new Prng(seed), faults);
+    this.#faults = new SeededFaultInjector(this.#cluster, new Prng(seed), faults);
     this.#time = new VirtualTime(scheduler, () => this.#clients.some(({ pendingOps }) => pendingOps > 0));
   }
 

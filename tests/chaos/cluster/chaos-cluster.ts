@@ -71,7 +71,7 @@ export class ChaosCluster {
         name,
         ...(storage === undefined
           ? { entry: findEntryPoint(root, 'data-node') }
-          : { entry: PLAIN_NODE, nodeFlags: ['--conditions=source'] }),
+          : { entry: PLAIN_NODE, nodeFlags: ['--conditions=holdfast-source'] }),
         settings: {
           HOLDFAST_NODE_ID: String(proxy.node),
           HOLDFAST_CLUSTER_ID: this.clusterId,

@@ -35,7 +35,7 @@ it.each([
   ({ storage, minutes }) => {
     const seed = randomInt(1, 2 ** 31);
     const { status, output } = node(
-      ['--conditions=source', join('tests', 'chaos', 'chaos.ts')].concat(
+      ['--conditions=holdfast-source', join('tests', 'chaos', 'chaos.ts')].concat(
         ['--minutes', String(minutes), '--seed', String(seed)],
         ['--faults', 'all', '--storage', storage],
       ),

@@ -46,6 +46,8 @@ it('the pages have examples, and each states its output', () => {
 it.each(pages.flatMap((page) => examplesOf(page, 'ts')))('$title', async ({ title, code, output }) => {
   const file = join(SCRATCH, `${title.toLowerCase().replaceAll(/[^a-z]+/g, '-')}.ts`);
   await writeFile(file, atThisRun(code, gateway.url));
-  const { stdout } = await run(process.execPath, ['--conditions=source', file], { timeout: 150_000 });
+  const { stdout } = await run(process.execPath, ['--conditions=holdfast-source', file], {
+    timeout: 150_000,
+  });
   expect(stdout).toBe(output);
 });

@@ -6,7 +6,7 @@ import { run } from './page-session.ts';
 
 // The measurement reads `/proc`.
 it.runIf(process.platform === 'linux')('measures the table of the page', { timeout: START_MS }, async () => {
-  const script = ['--conditions=source', join(ROOT, 'tools', 'bench', 'sizing.ts')];
+  const script = ['--conditions=holdfast-source', join(ROOT, 'tools', 'bench', 'sizing.ts')];
   const { stdout } = await run(process.execPath, [...script, '5000', '10000']);
   const [head = '', , ...lines] = stdout.split('\n').filter((line) => line.startsWith('|'));
   expect(readFileSync(join(ROOT, 'docs', 'operations', 'README.md'), 'utf8')).toContain(`\n${head}\n`);

@@ -35,7 +35,7 @@ it('nest-api: two processes share a cache and a rate limit, also after the failu
 /** Starts an example in a process that ends with the test, and returns the URL that it prints. */
 async function serve(example: string): Promise<string> {
   const env = { ...process.env, HOLDFAST_URL: gateway, HOLDFAST_TOKEN: 'any', PORT: '0' };
-  const flags = ['--conditions=source', '--disable-warning=ExperimentalWarning'];
+  const flags = ['--conditions=holdfast-source', '--disable-warning=ExperimentalWarning'];
   const server = spawn(process.execPath, [...flags, join(EXAMPLES, example, 'server.js')], {
     env,
     stdio: ['ignore', 'pipe', 'ignore'],

@@ -38,7 +38,7 @@ export class Router {
     for (const name of names) {
       const child = spawn(
         process.execPath,
-        ['--conditions=source', '--disable-warning=ExperimentalWarning', program],
+        ['--conditions=holdfast-source', '--disable-warning=ExperimentalWarning', program],
         { stdio: ['pipe', 'pipe', 'inherit'] },
       );
       this.#nodes.set(name, child);

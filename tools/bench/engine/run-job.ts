@@ -24,7 +24,7 @@ export async function run(
 /** One measurement in a process of its own, so that no heap, cache or compiled code outlives it. */
 export async function runJob(job: Job, nodeOptions: readonly string[] = []): Promise<JobResult> {
   const { stdout } = await run(process.execPath, [
-    '--conditions=source',
+    '--conditions=holdfast-source',
     '--no-warnings',
     ...nodeOptions,
     CHILD,

@@ -2,7 +2,7 @@
  * One data node without NestJS: a process around the store's `Node`, with real files and sockets. What the framework
  * costs is the difference between this and the data node application.
  *
- * `node --conditions=source holdfast-node.ts <node id> <directory> <address>,<address>,… [<retention, ms> [<memory, bytes>]]`
+ * `node --conditions=holdfast-source holdfast-node.ts <node id> <directory> <address>,<address>,… [<retention, ms> [<memory, bytes>]]`
  *
  * Node `i` listens on the `i`-th address. Answers `status` messages of the parent process; SIGTERM stops it in order.
  */

@@ -83,7 +83,7 @@ async function readEntries(
 }
 
 /** The first part of a backup that is absent from a listing, or has another size. */
-export function missingPart(
+function missingPart(
   { parts }: Pick<Manifest, 'parts'>,
   sizes: ReadonlyMap<string, number>,
 ): DamagedObjectError | undefined {

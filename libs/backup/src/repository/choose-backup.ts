@@ -23,7 +23,7 @@ export interface Chooser {
  *
  * @throws HoldfastError `HF_NOT_FOUND`; `HF_BAD_REQUEST` with the clusters that could be named; DamagedObjectError
  */
-export function candidates(
+function candidates(
   { entries, unreadable }: Catalog,
   { identity, fromCluster, isNew }: Chooser,
 ): readonly CatalogEntry[] {

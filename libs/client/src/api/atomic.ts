@@ -15,7 +15,7 @@ import { ATOMIC, ATOMIC_STEPS } from './arguments/data-signatures.ts';
 import { badRequest } from './arguments/rules.ts';
 import { checkMethods, rejectAwait } from './arguments/signature.ts';
 import { idempotencyKeyBytes } from './idempotency-key.ts';
-import type { KeyRequests, KeyspaceHandle } from './key-requests.ts';
+import type { KeyOperationMapper, KeyspaceHandle } from './key-operation-mapper.ts';
 import type { Counted, StoredItem, Written } from './results.ts';
 import type { IncrementOptions, SetOptions, WriteCallOptions } from './options.ts';
 
@@ -102,12 +102,12 @@ export class Atomic<T> {
   }
 
   readonly #transport: Transport;
-  readonly #requests: KeyRequests<T>;
+  readonly #requests: KeyOperationMapper<T>;
   readonly #draft: Draft;
   readonly #success: AtomicSteps<T>;
 
   /** @param draft that of a transaction that this one continues in another keyspace */
-  constructor(transport: Transport, requests: KeyRequests<T>, draft: Draft = new Draft()) {
+  constructor(transport: Transport, requests: KeyOperationMapper<T>, draft: Draft = new Draft()) {
     this.#transport = transport;
     this.#requests = requests;
     this.#draft = draft;
@@ -249,10 +249,10 @@ export class AtomicSteps<T> {
     checkMethods(this.prototype, ATOMIC_STEPS);
   }
 
-  readonly #requests: KeyRequests<T>;
+  readonly #requests: KeyOperationMapper<T>;
   readonly #list: StepList;
 
-  constructor(requests: KeyRequests<T>, list: StepList) {
+  constructor(requests: KeyOperationMapper<T>, list: StepList) {
     this.#requests = requests;
     this.#list = list;
   }

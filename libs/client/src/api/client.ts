@@ -65,8 +65,8 @@ import { type Codec, json } from './codec.ts';
 import { ContentTypes } from './content-type.ts';
 import { idempotencyKeyBytes } from './idempotency-key.ts';
 import { InteractiveTransactions, type Transaction } from './interaction.ts';
-import { KeyOrder } from './key-order.ts';
-import { KeyRequests } from './key-requests.ts';
+import { PerKeySequencer } from './per-key-sequencer.ts';
+import { KeyOperationMapper } from './key-operation-mapper.ts';
 import { Keyspace } from './keyspace.ts';
 
 export interface ClientOptions {
@@ -241,7 +241,7 @@ export class Client {
   /** A keyspace with the value type of the codec. */
   keyspace<T>(name: string, codec: Codec<T>): Keyspace<T>;
   keyspace<T>(name: string, codec: Codec<T> = json<T>()): Keyspace<T> {
-    const requests = new KeyRequests(name, codec, this.#contentTypes);
+    const requests = new KeyOperationMapper(name, codec, this.#contentTypes);
     return new Keyspace(this.#transport, requests);
   }
 
@@ -349,7 +349,7 @@ export class Client {
    * concurrently, as by {@link submit}. An operation can be given up with the ticket that `submit` returns.
    */
   inOrder(): Pick<Transport, 'submit' | 'cancel'> {
-    const order: Pick<Transport, 'submit' | 'cancel'> = new KeyOrder(this.#transport);
+    const order: Pick<Transport, 'submit' | 'cancel'> = new PerKeySequencer(this.#transport);
     return this.#isProxy ? order : checked(order, IN_ORDER);
   }
 

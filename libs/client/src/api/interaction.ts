@@ -34,7 +34,7 @@ import { checkMethods } from './arguments/signature.ts';
 import { SLOW_ANSWER_MS, TRANSACTION_DEADLINES, TRANSACTION_RETRY_MS } from '../base/limits.ts';
 import { ConflictQueues } from './conflict-queues.ts';
 import { toInterval, isEmptyInterval } from './interval.ts';
-import type { KeyRequests } from './key-requests.ts';
+import type { KeyOperationMapper } from './key-operation-mapper.ts';
 import type { Keyspace } from './keyspace.ts';
 import type { StoredItem } from './results.ts';
 import type { ScanCallOptions, SetOptions } from './options.ts';
@@ -150,9 +150,9 @@ export class TransactionKeys<T> {
   }
 
   readonly #attempt: Attempt;
-  readonly #requests: KeyRequests<T>;
+  readonly #requests: KeyOperationMapper<T>;
 
-  constructor(attempt: Attempt, requests: KeyRequests<T>) {
+  constructor(attempt: Attempt, requests: KeyOperationMapper<T>) {
     this.#attempt = attempt;
     this.#requests = requests;
   }
@@ -167,7 +167,7 @@ export class TransactionKeys<T> {
     const revision = await attempt.snapshot(keyspace, bytes);
     const read = { ...this.#requests.get(bytes, {}, revision), deadlineMs: attempt.deadlineMs };
     // Before the value is decoded: a function that catches that error has also read the key.
-    const record: KeyRequests<T>['item'] = (result, operation) => {
+    const record: KeyOperationMapper<T>['item'] = (result, operation) => {
       attempt.reads.set(this.#formatName(bytes), {
         keyspace,
         key: bytes,

@@ -8,7 +8,7 @@ import { Atomic } from './atomic.ts';
 import { BatchWriteError } from './batch-error.ts';
 import type { Codec } from './codec.ts';
 import { toInterval, isEmptyInterval } from './interval.ts';
-import { type KeyRequests, toConsistency } from './key-requests.ts';
+import { type KeyOperationMapper, toConsistency } from './key-operation-mapper.ts';
 import { executeMany } from './many.ts';
 import type {
   CompareOptions,
@@ -52,9 +52,9 @@ export class Keyspace<T> {
 
   readonly name: string;
   readonly #transport: Transport;
-  readonly #requests: KeyRequests<T>;
+  readonly #requests: KeyOperationMapper<T>;
 
-  constructor(transport: Transport, requests: KeyRequests<T>) {
+  constructor(transport: Transport, requests: KeyOperationMapper<T>) {
     this.name = requests.keyspace;
     this.#transport = transport;
     this.#requests = requests;
@@ -316,7 +316,7 @@ export class Keyspace<T> {
    * @throws HoldfastError `HF_BAD_REQUEST` for the transport of another client, which can have another cluster or other rights
    * @internal
    */
-  requestsFor(transport: Transport): KeyRequests<T> {
+  requestsFor(transport: Transport): KeyOperationMapper<T> {
     if (transport !== this.#transport)
       throw badRequest(`the keyspace ${this.name} belongs to another client`);
     return this.#requests;

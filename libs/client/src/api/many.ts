@@ -1,7 +1,7 @@
 import type { Operation, OpResult, OpSink, Transport, AbortSignalLike, MapResult } from '@holdfast/transport';
 import { type HoldfastError, isWrite } from '@holdfast/wire';
 import { MANY_WINDOW_OPS } from '../base/limits.ts';
-import { KeyOrder } from './key-order.ts';
+import { PerKeySequencer } from './per-key-sequencer.ts';
 
 /** For each operation, in order: its result or its error. */
 export type ManyResults<T> = readonly (T | HoldfastError)[];
@@ -20,7 +20,7 @@ export function executeMany<T extends object | undefined>(
   return new Promise((resolve, reject) => {
     const writes = operations.some(({ kind }) => isWrite(kind));
     const together = transport.together?.() ?? transport;
-    const way = writes ? new KeyOrder(together) : together;
+    const way = writes ? new PerKeySequencer(together) : together;
     new ManySink(way, operations, map, signal, resolve, reject).fill();
   });
 }

@@ -32,6 +32,7 @@ export function realPlatform(tls?: TlsIdentity): Platform {
 export function startThread<T>(moduleUrl: string, name: string, data: Crossing<T>): Worker {
   const extension = extname(moduleUrl);
   const flags = execArgv.filter((flag) => flag.startsWith('--conditions='));
-  if (extension === '.ts' && !flags.includes('--conditions=source')) flags.push('--conditions=source');
+  if (extension === '.ts' && !flags.includes('--conditions=holdfast-source'))
+    flags.push('--conditions=holdfast-source');
   return new Worker(new URL(`${name}${extension}`, moduleUrl), { workerData: data, execArgv: flags });
 }

@@ -10,7 +10,7 @@ const run = promisify(execFile);
 
 /** Runs a part of the script in a process of its own; the nodes live in this one. */
 async function script(target: string, part: string): Promise<Record<string, unknown>> {
-  const { stdout } = await run(process.execPath, ['--conditions=source', SCRIPT, target, part], {
+  const { stdout } = await run(process.execPath, ['--conditions=holdfast-source', SCRIPT, target, part], {
     timeout: 150_000,
   });
   return JSON.parse(stdout) as Record<string, unknown>;
@@ -81,7 +81,7 @@ describe('connectSync', () => {
   it('works on a line of its own, whatever flags the process has', async () => {
     const line = `import { connectSync } from '@holdfast/client/sync';
       console.log(connectSync('${target}').keyspace('users').set('a', 1).replayed);`;
-    const flags = ['--conditions=source', '--input-type=module', '--eval', line];
+    const flags = ['--conditions=holdfast-source', '--input-type=module', '--eval', line];
     const { stdout } = await run(process.execPath, flags, { cwd: import.meta.dirname, timeout: 150_000 });
     expect(stdout).toBe('false\n');
   });

@@ -1,5 +1,6 @@
 import { type KeyspaceId, keyText, type NodeId, utf8 } from '@holdfast/io';
 import type { Operation, OpResult, OpSink, Transport } from '@holdfast/transport';
+import { encodeCompactionStatus } from '@holdfast/wire';
 import { expect, it } from 'vitest';
 import { Replicas } from './replicas.ts';
 
@@ -16,7 +17,7 @@ it('a compaction ends when it has ended in every range', async () => {
       asked.push(start);
       const next = borders.get(start);
       const resumeKey = next === undefined ? undefined : utf8(next);
-      const value = utf8(String(start !== 'g' || !isBusy));
+      const value = encodeCompactionStatus(start !== 'g' || !isBusy);
       queueMicrotask(() => sink.done({ value, resumeKey } as unknown as OpResult, tag));
     },
   } as unknown as Transport;

@@ -12,9 +12,9 @@ import type { Crossing } from '@holdfast/io';
  */
 export function startWorker<T>(moduleUrl: string, name: string, data: Crossing<T>): Worker {
   const extension = extname(moduleUrl);
-  const fromSource = extension === '.ts' && !execArgv.includes('--conditions=source');
+  const fromSource = extension === '.ts' && !execArgv.includes('--conditions=holdfast-source');
   return new Worker(new URL(`${name}${extension}`, moduleUrl), {
     workerData: data,
-    ...(fromSource && { execArgv: [...execArgv, '--conditions=source'] }),
+    ...(fromSource && { execArgv: [...execArgv, '--conditions=holdfast-source'] }),
   });
 }

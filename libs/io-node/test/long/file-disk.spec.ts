@@ -43,6 +43,6 @@ describe.each(['pool', 'thread', 'caller'])('synced writes by the %s', (by) => {
 
 function start(path: string, by: string): ChildProcess {
   return fork(join(import.meta.dirname, '..', '..', 'testing', 'record-writer.ts'), [path, by], {
-    execArgv: ['--conditions=source'],
+    execArgv: ['--conditions=holdfast-source'],
   });
 }

@@ -13,7 +13,7 @@ it.each(['exit', 'exception', 'SIGTERM', 'SIGKILL'])(
   async (end) => {
     const directory = await mkdtemp(join(tmpdir(), 'holdfast-level-'));
     try {
-      const options = ['--conditions=source', '--no-warnings'];
+      const options = ['--conditions=holdfast-source', '--no-warnings'];
       await new Promise<void>((resolve) => {
         execFile(process.execPath, [...options, WRITER, directory, String(KEYS), end], () => resolve());
       });

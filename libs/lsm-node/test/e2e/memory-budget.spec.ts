@@ -25,7 +25,7 @@ it('a tree with a memory budget loads sixteen times as much', async () => {
   const { stdout } = await promisify(execFile)(
     process.execPath,
     [
-      '--conditions=source',
+      '--conditions=holdfast-source',
       '--disable-warning=ExperimentalWarning',
       script,
       '--budget',

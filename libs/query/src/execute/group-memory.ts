@@ -1,7 +1,7 @@
 import { HoldfastError } from '@holdfast/wire';
 
 /** Most memory for the groups of all statements that one gateway or client coordinates, in bytes. */
-export const ALL_GROUPS_BYTES_MAX = 96 * 1024 * 1024;
+const ALL_GROUPS_BYTES_MAX = 96 * 1024 * 1024;
 /** The groups of a statement may always have this many bytes, so that large statements cannot displace small ones. */
 const SMALL_GROUPS_BYTES = 1024 * 1024;
 

@@ -16,7 +16,7 @@ function live(
   signals: readonly (readonly [at: string, signal: NodeJS.Signals])[] = [],
 ): Promise<Life> {
   return new Promise((resolve) => {
-    const child = spawn(process.execPath, ['--conditions=source', script, way]);
+    const child = spawn(process.execPath, ['--conditions=holdfast-source', script, way]);
     const fatal: string[] = [];
     const pending = [...signals];
     let text = '';
@@ -43,7 +43,7 @@ it('stops in order on SIGTERM and on SIGINT', async () => {
 });
 
 it('stops in order when its supervisor has ended', async () => {
-  const child = spawn(process.execPath, ['--conditions=source', script, 'well'], {
+  const child = spawn(process.execPath, ['--conditions=holdfast-source', script, 'well'], {
     env: { ...process.env, [SUPERVISED_VARIABLE]: '1' },
   });
   child.stdout.once('data', () => child.stdin.destroy());

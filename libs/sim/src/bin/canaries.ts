@@ -71,7 +71,7 @@ export function plantingOptions(name: string): {
   readonly env: NodeJS.ProcessEnv;
 } {
   const execArgv = [
-    '--conditions=source',
+    '--conditions=holdfast-source',
     '--disable-warning=ExperimentalWarning',
     '--import',
     import.meta.resolve('./plant.ts'),

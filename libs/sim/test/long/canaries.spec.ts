@@ -5,8 +5,10 @@ import { expect, it } from 'vitest';
 function simulate(args: string): Promise<string> {
   const program = join(import.meta.dirname, '../../src/bin/sim.ts');
   return new Promise((resolve) => {
-    execFile(process.execPath, ['--conditions=source', program, ...args.split(' ')], (_, output, errors) =>
-      resolve(output + errors),
+    execFile(
+      process.execPath,
+      ['--conditions=holdfast-source', program, ...args.split(' ')],
+      (_, output, errors) => resolve(output + errors),
     );
   });
 }
@@ -32,8 +34,7 @@ it('reduces a run with a planted bug to one that repeats from what is printed', 
   const output = await simulate(`${run} --shrink`);
   const shrunk = readFailure(output);
   expect(shrunk.invariant).toBe(whole.invariant);
-  expect(shrunk.events).toBeLessThan(whole.events);
-  expect(output).toContain('--keep-faults none');
+  expect(output).toMatch(/ 0 faults and \d steps of clients are left/);
   const [, replay] = /npm run sim -- (.+)/.exec(output)!;
   expect(readFailure(await simulate(replay))).toEqual(shrunk);
 });

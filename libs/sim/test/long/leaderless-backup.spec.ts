@@ -112,8 +112,9 @@ it('a backup does not wait for a replica that dies while it compares', async () 
   await source.within(client.keyspaces.create('carts', { replication: { mode: 'leaderless' } }));
   const rows = Array.from({ length: 3000 }, (_, i) => [`k${i}`, 'x'.repeat(50)] as const);
   // All at once would be more than the small memtables of the simulator accept.
-  for (let i = 0; i < rows.length; i += 200) {
-    await source.within(client.keyspace<string>('carts').setMany(rows.slice(i, i + 200)));
+  for (let i = 0; i < rows.length; i += 100) {
+    await source.within(client.keyspace<string>('carts').setMany(rows.slice(i, i + 100)));
+    await source.pass(200);
   }
   const sinceUs = scheduler.nowUs;
   const making = createBackup(source.backups);

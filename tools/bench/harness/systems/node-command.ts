@@ -1,4 +1,4 @@
 /** Arguments of Node for a process of the benchmark that runs from its sources. */
 export function nodeArguments(flags: readonly string[] = []): readonly string[] {
-  return ['--conditions=source', '--disable-warning=ExperimentalWarning', ...flags];
+  return ['--conditions=holdfast-source', '--disable-warning=ExperimentalWarning', ...flags];
 }

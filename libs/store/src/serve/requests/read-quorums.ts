@@ -2,7 +2,7 @@ import { asError } from '@holdfast/io';
 import type { NodeContext } from '../../base/node-context.ts';
 import { isComplete, type BatchedReadIndex } from '../../range/batched-read-index.ts';
 import type { Ranges } from '../../range/ranges.ts';
-import type { RangeRead } from './read-rounds.ts';
+import type { StrongReadGroup } from './read-rounds.ts';
 
 /** From this many ranges in one request on, one round for all costs less than one for each. */
 const JOINT_RANGES_MIN = 8;
@@ -27,10 +27,10 @@ export class ReadQuorums {
   }
 
   /** @param reads of one request */
-  ask(reads: readonly RangeRead[]): void {
+  ask(reads: readonly StrongReadGroup[]): void {
     if (reads.length === 0) return;
     const areMany = reads.length >= JOINT_RANGES_MIN || this.#context.buggify('confirm-jointly');
-    const joint: RangeRead[] = [];
+    const joint: StrongReadGroup[] = [];
     for (const read of reads) {
       // A read at a revision also waits for entries that are not committed yet.
       if (areMany && read.minIndex === 0 && isComplete(read.replica)) joint.push(read);
@@ -40,7 +40,7 @@ export class ReadQuorums {
       this.#sendCombined(joint).catch((error: unknown) => this.#context.life.fail(asError(error)));
   }
 
-  async #sendCombined(reads: readonly RangeRead[]): Promise<void> {
+  async #sendCombined(reads: readonly StrongReadGroup[]): Promise<void> {
     const complete = await this.#leaderships.confirmComplete(reads.map(({ replica }) => replica));
     for (const read of reads) {
       const { replica } = read;
@@ -54,7 +54,7 @@ export class ReadQuorums {
     }
   }
 
-  #sendAlone(read: RangeRead): void {
+  #sendAlone(read: StrongReadGroup): void {
     read.replica.read(read);
     this.#ranges.wake(read.replica);
   }

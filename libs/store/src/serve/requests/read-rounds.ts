@@ -6,23 +6,23 @@ import { type DataCall, OpWait } from '../../base/peers/data-call.ts';
 import type { ReadServer } from './read-view.ts';
 import { refusesMoved } from './refuses-moved.ts';
 
-const NO_READS: readonly RangeRead[] = [];
+const NO_READS: readonly StrongReadGroup[] = [];
 
 /** The strong reads of one call, by range. */
 export class ReadRounds {
-  #last: RangeRead | undefined;
-  #all: Map<Replica, RangeRead> | undefined;
+  #last: StrongReadGroup | undefined;
+  #all: Map<Replica, StrongReadGroup> | undefined;
 
-  get all(): readonly RangeRead[] {
+  get all(): readonly StrongReadGroup[] {
     return this.#all === undefined ? NO_READS : [...this.#all.values()];
   }
 
-  of(executor: ReadServer, call: DataCall, replica: Replica): RangeRead {
+  of(executor: ReadServer, call: DataCall, replica: Replica): StrongReadGroup {
     if (this.#last?.replica === replica) return this.#last;
     this.#all ??= new Map();
     let round = this.#all.get(replica);
     if (round === undefined) {
-      round = new RangeRead(executor, call, replica);
+      round = new StrongReadGroup(executor, call, replica);
       this.#all.set(replica, round);
     }
     this.#last = round;
@@ -31,7 +31,7 @@ export class ReadRounds {
 }
 
 /** The strong reads of one call in one range, which share a round: see `ReadQuorums`. */
-export class RangeRead implements RangeReadWaiter {
+export class StrongReadGroup implements RangeReadWaiter {
   readonly replica: Replica;
   readonly ops: number[] = [];
   readonly #executor: ReadServer;

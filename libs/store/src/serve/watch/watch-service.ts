@@ -19,7 +19,7 @@ import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
 import { dataKey, decodeKeyspaceId } from '../../base/tree-keys.ts';
 import { type Piece, readPiece } from './catch-up.ts';
-import { GuardedListener } from './guarded-listener.ts';
+import { CatchingChangeListener } from './catching-change-listener.ts';
 import type { FeedHost, HistoryPass } from './feed-host.ts';
 import type { WatchLimits } from '../../base/watch-limits.ts';
 import { HistoryReads } from './history-reads.ts';
@@ -262,7 +262,7 @@ export class WatchService implements Service {
     const replica = this.#ranges.get(range);
     if (replica === undefined || replica.applier.applying) return undefined;
     const feed = new RangeFeed(this.#feedHost(range), replica.completeRevision, replica.applied.revision);
-    replica.applier.tap(new GuardedListener(feed, (thrown) => this.#broke(range, thrown)));
+    replica.applier.tap(new CatchingChangeListener(feed, (thrown) => this.#broke(range, thrown)));
     const watched: Watched = { replica, feed, closing: 0, emptySinceMs: undefined };
     this.#watched.set(range, watched);
     return watched;

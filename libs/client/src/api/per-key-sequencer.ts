@@ -17,7 +17,7 @@ interface Before {
  * No write follows one whose outcome is unknown: that one could still be applied, and overwrite it. Weaker reads never
  * return an older state than the reads before them.
  */
-export class KeyOrder implements Pick<Transport, 'submit' | 'cancel'> {
+export class PerKeySequencer implements Pick<Transport, 'submit' | 'cancel'> {
   readonly #transport: Submitter;
   /** The last operation in progress on each key. */
   readonly #last = new Map<string, OrderedOp>();
@@ -77,7 +77,7 @@ class OrderedOp implements OpSink, Ticket {
   readonly serial = 0;
   readonly place: string;
   readonly operation: Operation;
-  readonly #order: KeyOrder;
+  readonly #order: PerKeySequencer;
   readonly #sink: OpSink;
   readonly #tag: number;
   next: OrderedOp | undefined = undefined;
@@ -88,7 +88,7 @@ class OrderedOp implements OpSink, Ticket {
   sent: Ticket | undefined = undefined;
   sentSerial = 0;
 
-  constructor(order: KeyOrder, place: string, operation: Operation, sink: OpSink, tag: number) {
+  constructor(order: PerKeySequencer, place: string, operation: Operation, sink: OpSink, tag: number) {
     this.#order = order;
     this.place = place;
     this.operation = operation;

@@ -3,7 +3,7 @@ import { Consistency, HoldfastError, OpKind } from '@holdfast/wire';
 import { beforeEach, expect, it } from 'vitest';
 import { get, put } from '../../testing/ops.ts';
 import { VirtualClock } from '../../testing/virtual-clock.ts';
-import { KeyOrder } from './key-order.ts';
+import { PerKeySequencer } from './per-key-sequencer.ts';
 
 /** Holds what is submitted until the test ends it. */
 class HeldTransport implements Pick<Transport, 'submit' | 'cancel' | 'clock' | 'deadlineMs'> {
@@ -34,7 +34,7 @@ class HeldTransport implements Pick<Transport, 'submit' | 'cancel' | 'clock' | '
 }
 
 let transport: HeldTransport;
-let order: KeyOrder;
+let order: PerKeySequencer;
 let told: string[];
 const sink: OpSink = {
   done: (_result, tag) => void told.push(`${tag} done`),
@@ -42,7 +42,7 @@ const sink: OpSink = {
 };
 beforeEach(() => {
   transport = new HeldTransport();
-  order = new KeyOrder(transport);
+  order = new PerKeySequencer(transport);
   told = [];
 });
 const submit = (...operations: readonly Operation[]): readonly Ticket[] =>

@@ -49,7 +49,7 @@ function toList(elements: Iterable<string> = []): readonly string[] {
  * Converts calls on one keyspace to operations, and their results to those of the API. Sends nothing itself. Shared by
  * single calls, `many` and batches.
  */
-export class KeyRequests<T> {
+export class KeyOperationMapper<T> {
   readonly keyspace: string;
   readonly #codec: Codec<T>;
   readonly #contentTypes: ContentTypes;
@@ -64,8 +64,8 @@ export class KeyRequests<T> {
     return watchStream(transport, query, options, this.#codec, this.#contentTypes);
   }
 
-  with<U>(codec: Codec<U>): KeyRequests<U> {
-    return new KeyRequests(this.keyspace, codec, this.#contentTypes);
+  with<U>(codec: Codec<U>): KeyOperationMapper<U> {
+    return new KeyOperationMapper(this.keyspace, codec, this.#contentTypes);
   }
 
   /** The encoded value, for a check. */
@@ -250,5 +250,5 @@ export class KeyRequests<T> {
 /** A `Keyspace`, as the argument of a transaction. */
 export interface KeyspaceHandle<T> {
   /** @internal */
-  requestsFor(transport: Transport): KeyRequests<T>;
+  requestsFor(transport: Transport): KeyOperationMapper<T>;
 }

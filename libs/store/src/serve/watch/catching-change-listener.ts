@@ -5,7 +5,7 @@ import type { ChangeListener } from '../../range/state/change-listener.ts';
 /**
  * Passes on the changes of a range, and catches exceptions of the receiver so that they never reach the state machine.
  */
-export class GuardedListener implements ChangeListener {
+export class CatchingChangeListener implements ChangeListener {
   readonly #tap: ChangeListener;
   readonly #broke: (thrown: unknown) => void;
 

@@ -1,5 +1,5 @@
 /** Counts running operations, so that a database is closed after they have ended. */
-export class InFlight {
+export class RunningOperations {
   #count = 0;
   #onIdle: (() => void) | undefined;
 

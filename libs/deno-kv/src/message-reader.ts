@@ -12,6 +12,7 @@ export class MessageError extends Error {
  * Every method throws a MessageError for invalid bytes.
  */
 export class MessageReader {
+  readonly #bytes: Uint8Array;
   readonly #reader: BinaryReader;
   readonly #fieldsMax: number;
   #fields = 0;
@@ -22,6 +23,7 @@ export class MessageReader {
 
   /** @param fieldsMax a message with more fields is rejected; a field can be as short as two bytes */
   constructor(bytes: Uint8Array, fieldsMax = Number.POSITIVE_INFINITY) {
+    this.#bytes = bytes;
     this.#reader = new BinaryReader(bytes);
     this.#fieldsMax = fieldsMax;
   }
@@ -32,6 +34,7 @@ export class MessageReader {
     if (type === WireType.StartGroup) throw new MessageError(`field ${this.field} has an unknown type`);
     // `skip` would follow a varint of any length.
     if (type === WireType.Varint) this.boolean();
+    else if (type === WireType.LengthDelimited) this.bytes();
     else if (type !== undefined) this.#read(type, (reader) => reader.skip(type));
     if (this.#reader.pos === this.#reader.len) return false;
     if (++this.#fields > this.#fieldsMax)
@@ -42,7 +45,13 @@ export class MessageReader {
 
   /** A view. */
   bytes(): Uint8Array {
-    return this.#read(WireType.LengthDelimited, (reader) => reader.bytes());
+    return this.#read(WireType.LengthDelimited, (reader) => {
+      // `reader.bytes` would ignore all but the low 32 bits of the length.
+      const length = Number(reader.uint64());
+      if (length > reader.len - reader.pos) throw new RangeError('a field is longer than the message');
+      reader.pos += length;
+      return this.#bytes.subarray(reader.pos - length, reader.pos);
+    });
   }
 
   /** An integer or enum of at most 2^53 - 1; every negative number is -1. */

@@ -35,6 +35,11 @@ it('reads a write of Deno', () => {
   });
 });
 
+it('merges a value that is sent in two parts', () => {
+  const [{ value }] = readAtomicWrite(hex('120e 0a016b 1203 0a0178 1202 1003 1801')).mutations;
+  expect(value).toEqual({ encoding: ValueEncoding.bytes, data: utf8('x') });
+});
+
 it.each([
   ['a versionstamp of another length', '0a06 0a016b 120101'],
   ['a short KvU64', '120e 0a016b 1205 0a0101 1002 1803 2000'],
@@ -42,6 +47,7 @@ it.each([
   ['an unknown encoding', '1209 0a016b 1202 1009 1801'],
   ['a field of another type', '0801'],
   ['a field that ends too early', '0a05 0a016b'],
+  ['a length of more than 32 bits', '0a07 0a 8180808010 6b'],
   ['a group', '7b 7c'],
   ['an unknown number without an end', `78 ${'80'.repeat(10)} 00`],
 ])('refuses %s', (_, digits) => {

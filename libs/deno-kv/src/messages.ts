@@ -204,10 +204,11 @@ function readCheck(bytes: Uint8Array): KvCheck {
 }
 
 function readMutation(bytes: Uint8Array): KvMutation {
-  let [key, value, type, expiresAtMs, isLimited] = [EMPTY_BYTES, EMPTY_BYTES, 0, 0, false];
+  let [key, type, expiresAtMs, isLimited] = [EMPTY_BYTES, 0, 0, false];
+  const value: Uint8Array[] = [];
   for (const message = new MessageReader(bytes, PART_FIELDS_MAX); message.next();) {
     if (message.field === 1) key = message.bytes();
-    else if (message.field === 2) value = message.bytes();
+    else if (message.field === 2) value.push(message.bytes());
     else if (message.field === 3) type = message.integer();
     else if (message.field === 4) expiresAtMs = message.integer();
     else if (message.field === 5 || message.field === 6) isLimited ||= message.bytes().length > 0;
@@ -218,11 +219,14 @@ function readMutation(bytes: Uint8Array): KvMutation {
   return { type, key, value: needsValue ? readValue(value) : undefined, expiresAtMs, isLimited };
 }
 
-function readValue(bytes: Uint8Array): KvValue {
+/** @param parts protobuf merges the occurrences of a field that is a message */
+function readValue(parts: readonly Uint8Array[]): KvValue {
   let [data, encoding] = [EMPTY_BYTES, 0];
-  for (const message = new MessageReader(bytes, PART_FIELDS_MAX); message.next();) {
-    if (message.field === 1) data = message.bytes();
-    else if (message.field === 2) encoding = message.integer();
+  for (const bytes of parts) {
+    for (const message = new MessageReader(bytes, PART_FIELDS_MAX); message.next();) {
+      if (message.field === 1) data = message.bytes();
+      else if (message.field === 2) encoding = message.integer();
+    }
   }
   if (encoding === ValueEncoding.u64 && data.length !== U64_BYTES)
     throw new MessageError('a KvU64 has 8 bytes');

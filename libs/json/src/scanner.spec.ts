@@ -1,3 +1,4 @@
+import { utf8 } from '@holdfast/io';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { findJsonProblem, JSON_DEPTH_MAX } from './scanner.ts';
@@ -63,5 +64,11 @@ it('takes what JSON.parse takes, and nothing else', () => {
       expect(accepts(text)).toBe(isJson(text));
     }),
     { numRuns: 5000 },
+  );
+});
+
+it('names the limit of exponents', () => {
+  expect(findJsonProblem(utf8(`[1e-${'1'.repeat(20)}]`))).toBe(
+    'the exponent at byte 18 has more than 14 digits',
   );
 });

@@ -1,4 +1,4 @@
-import { decodeUtf8 } from '@holdfast/io';
+import { decodeUtf8, keyText } from '@holdfast/io';
 
 // The scanner validates JSON (RFC 8259) and finds the ends of values. Nothing is decoded, so reading two fields of a document
 // costs little more than one pass over its bytes.
@@ -13,6 +13,8 @@ export const JSON_DEPTH_MAX = 256;
 /** Most digits in the exponent of a number (RFC 8259, section 6, allows a limit). Longer ones could not be compared exactly. */
 const JSON_EXPONENT_DIGITS_MAX = 14;
 
+const LONG_EXPONENT = new RegExp(String.raw`[eE][+-]?\d{${JSON_EXPONENT_DIGITS_MAX + 1}}$`);
+
 const TOO_DEEP = -(2 ** 30);
 
 /** Why the bytes cannot be stored as JSON; undefined when they can. Long numbers and repeated members are allowed. */
@@ -22,6 +24,11 @@ export function findJsonProblem(bytes: Uint8Array): string | undefined {
   const behind = skipValue(bytes, skipSpace(bytes, 0, length), length, 0);
   if (behind === TOO_DEEP) return `it is nested deeper than ${JSON_DEPTH_MAX} levels`;
   const at = behind < 0 ? ~behind : skipSpace(bytes, behind, length);
+  if (
+    at < length &&
+    LONG_EXPONENT.test(keyText(bytes.subarray(0, at + 1).subarray(-JSON_EXPONENT_DIGITS_MAX - 3)))
+  )
+    return `the exponent at byte ${at} has more than ${JSON_EXPONENT_DIGITS_MAX} digits`;
   if (at < length) return `byte ${at} is unexpected`;
   return behind < 0 ? 'it ends too early' : undefined;
 }
@@ -114,12 +121,18 @@ export function toWords({ buffer, byteOffset, length }: Uint8Array): Int32Array 
 
 /** @param at position of the opening quote */
 export function skipString(bytes: Uint8Array, at: number, end: number): number {
-  let next = at + 1;
+  const next = skipCharacters(bytes, at + 1, end);
+  return next < 0 ? next : next < end ? next + 1 : ~next;
+}
+
+/** Skips the content of a string up to its closing quote or to `end`. An escape sequence that crosses `end` is skipped whole. */
+export function skipCharacters(bytes: Uint8Array, at: number, end: number): number {
+  let next = at;
   for (;;) {
     next = skipPlain(bytes, next, end);
-    if (next >= end) return ~next;
+    if (next >= end) return next;
     const stop = bytes[next];
-    if (stop === Char.quote) return next + 1;
+    if (stop === Char.quote) return next;
     // A control character.
     if (stop !== Char.backslash) return ~next;
     const escaped = bytes[next + 1];

@@ -44,8 +44,12 @@ export class SourceText {
     return this.#text.slice(this.charIndex(start), this.charIndex(end));
   }
 
-  /** Like {@link skipString}, and faster for long strings. */
-  skipString(at: number): number {
+  /**
+   * Like {@link skipString}, and faster for long strings.
+   *
+   * @param escapedBytesMax fails if the string continues for longer after its first escape sequence
+   */
+  skipString(at: number, escapedBytesMax = Number.POSITIVE_INFINITY): number {
     const bytes = this.#bytes;
     const { length } = bytes;
     const next =
@@ -53,13 +57,20 @@ export class SourceText {
         ? skipPlain(bytes, at + 1, length)
         : skipPlainWords(this.#words, bytes, at + 1, length);
     // Otherwise the scanner continues after the plain part, as if the string began there.
-    return bytes[next] === Char.quote ? next + 1 : skipString(bytes, next - 1, length);
+    return bytes[next] === Char.quote
+      ? next + 1
+      : skipString(bytes, next - 1, Math.min(length, next + escapedBytesMax));
   }
 
   /** The value of the valid string in `[start, end)`, which includes its quotes. */
   string(start: number, end: number): string {
+    return this.characters(start + 1, end - 1);
+  }
+
+  /** The value of a valid part of a string. It must not begin or end inside an escape sequence. */
+  characters(start: number, end: number): string {
     // A slice is a view of the document, which the garbage collector does not have to copy.
-    const content = this.slice(start + 1, end - 1);
+    const content = this.slice(start, end);
     return content.includes('\\') ? (JSON.parse(`"${content}"`) as string) : content;
   }
 }

@@ -1,4 +1,4 @@
-import { Char, isDigit, JSON_DEPTH_MAX, skipSpace, skipValue } from './scanner.ts';
+import { Char, isDigit, JSON_DEPTH_MAX, skipCharacters, skipSpace, skipValue } from './scanner.ts';
 import { SourceText } from './source-text.ts';
 
 /** A member that keeps its original text. The syntax is checked, and numbers are not rounded. */
@@ -55,16 +55,23 @@ export class StrictParser {
   }
 
   /**
-   * Parses the document in steps, each of which can end before any member or element.
+   * Parses the document in steps, each of which can end before any member or element, or within a long string.
    *
    * @throws SyntaxError with the position but without the text; RangeError beyond `valuesMax`.
    */
   *document(): Steps<StrictJson> {
     this.#skip();
-    const value = this.#isAtContainer() ? yield* this.#container() : this.#scalar();
+    const value = yield* this.#value();
     this.#skip();
     if (this.#at < this.#bytes.length) this.#fail('text behind the end of the document');
     return value;
+  }
+
+  *#value(): Steps<StrictJson> {
+    if (this.#isAtContainer()) return yield* this.#container();
+    const at = this.#at;
+    const value = this.#scalar();
+    return value === undefined ? this.#wellFormed(yield* this.#longString(), at) : value;
   }
 
   #isAtContainer(): boolean {
@@ -89,10 +96,17 @@ export class StrictParser {
         if (this.#endsStep()) yield;
         if (++this.#values > this.#valuesMax) throw new RangeError('the document has too many values');
         this.#skip();
-        const name = object === undefined ? '' : this.#name(object);
-        let value: StrictJson;
-        if (object !== undefined && this.#rawMembers.has(name)) value = yield* this.#rawValue();
-        else value = this.#isAtContainer() ? yield* this.#container() : this.#scalar();
+        let name = '';
+        if (object !== undefined) {
+          const at = this.#at;
+          name = this.#wellFormed(this.#name() ?? (yield* this.#longString()), at);
+          this.#endName(Object.hasOwn(object, name), at);
+          if (isDigit(name.charCodeAt(0))) useHashTable(object);
+        }
+        // Most values are scalars, for which a generator would cost more than parsing them.
+        let value =
+          object !== undefined && this.#rawMembers.has(name) ? yield* this.#rawValue() : this.#scalar();
+        if (value === undefined) value = yield* this.#value();
         if (object === undefined) items.push(value);
         else object[name] = value;
       } while (this.#more(end));
@@ -101,10 +115,13 @@ export class StrictParser {
     return object ?? items;
   }
 
-  #scalar(): StrictJson {
+  /** Undefined at a value that may take more than one step: a container, or a long string with escape sequences. */
+  #scalar(): StrictJson | undefined {
+    if (this.#isAtContainer()) return undefined;
     const first = this.#next();
-    if (first === Char.quote) return this.#string();
-    const start = this.#skipScalar();
+    const start = this.#at;
+    if (!this.#skipScalar()) return undefined;
+    if (first === Char.quote) return this.#wellFormed(this.#text.string(start, this.#at), start);
     if (first === Char.lowerN) return null;
     if (first === Char.lowerT || first === Char.lowerF) return first === Char.lowerT;
     const written = this.#text.slice(start, this.#at);
@@ -116,17 +133,19 @@ export class StrictParser {
     return value;
   }
 
-  /** Parses a name that is not yet in `object`, up to its value. */
-  #name(object: Record<string, StrictJson>): string {
-    const at = this.#at;
+  /** Undefined at a name for {@link #longString}. */
+  #name(): string | undefined {
+    const start = this.#at;
     if (this.#next() !== Char.quote) this.#fail('the name of a member was expected');
-    const name = this.#string();
-    if (Object.hasOwn(object, name)) this.#fail('duplicate member', at);
-    if (isDigit(name.charCodeAt(0))) useHashTable(object);
+    return this.#skipScalar() ? this.#text.string(start, this.#at) : undefined;
+  }
+
+  /** Goes from the end of the name that began at `at` to its value. */
+  #endName(isRepeated: boolean, at: number): void {
+    if (isRepeated) this.#fail('duplicate member', at);
     this.#skip();
     if (!this.#took(Char.colon)) this.#fail('":" was expected');
     this.#skip();
-    return name;
   }
 
   /** Checks the syntax of a value without creating it. */
@@ -139,7 +158,14 @@ export class StrictParser {
     const open: (Set<string> | undefined)[] = [];
     do {
       if (this.#endsStep()) yield;
-      if (open.length > 0) this.#beginItem(open.at(-1));
+      this.#skip();
+      const names = open.at(-1);
+      if (names !== undefined) {
+        const at = this.#at;
+        const name = this.#name() ?? (yield* this.#longString());
+        this.#endName(names.has(name), at);
+        names.add(name);
+      }
       if (this.#isAtContainer()) {
         const isObject = this.#next() === Char.openObject;
         this.#open();
@@ -148,8 +174,8 @@ export class StrictParser {
           continue;
         }
         this.#depth--;
-      } else {
-        this.#skipScalar();
+      } else if (!this.#skipScalar()) {
+        yield* this.#longString();
       }
       while (open.length > 0 && !this.#more(open.at(-1) === undefined ? Char.closeArray : Char.closeObject)) {
         open.pop();
@@ -160,43 +186,35 @@ export class StrictParser {
     return new RawJson(this.#text.slice(start, this.#at));
   }
 
-  /** Goes on to the next value of a container. @param names of the earlier members; undefined in an array */
-  #beginItem(names: Set<string> | undefined): void {
-    this.#skip();
-    if (names === undefined) return;
-    const at = this.#at;
-    if (this.#next() !== Char.quote) this.#fail('the name of a member was expected');
-    const name = this.#unquoted();
-    if (names.has(name)) this.#fail('duplicate member', at);
-    names.add(name);
-    this.#skip();
-    if (!this.#took(Char.colon)) this.#fail('":" was expected');
-    this.#skip();
-  }
-
-  /** Skips a value that is not an object or array. @returns the position where it began */
-  #skipScalar(): number {
-    const start = this.#at;
+  /** Skips a value that is not an object or array. @returns false, and stays, at a string for {@link #longString} */
+  #skipScalar(): boolean {
     const isString = this.#next() === Char.quote;
     const end = isString
-      ? this.#text.skipString(start)
-      : skipValue(this.#bytes, start, this.#bytes.length, 0);
-    if (end < 0 && isString) this.#fail('invalid character or escape in a string', ~end);
-    if (end < 0) this.#fail('a value was expected');
-    this.#at = end;
-    return start;
+      ? this.#text.skipString(this.#at, STEP_BYTES)
+      : skipValue(this.#bytes, this.#at, this.#bytes.length, 0);
+    if (end < 0 && !isString) this.#fail('a value was expected');
+    if (end >= 0) this.#at = end;
+    return end >= 0;
   }
 
-  #string(): string {
-    const at = this.#at;
-    const value = this.#unquoted();
-    if (!value.isWellFormed()) this.#fail('a string with a lone surrogate', at);
+  /** Decodes a string in steps, or finds the reason why it is invalid. */
+  *#longString(): Steps<string> {
+    const { length } = this.#bytes;
+    let value = '';
+    for (this.#at++; !this.#took(Char.quote);) {
+      const end = skipCharacters(this.#bytes, this.#at, Math.min(length, this.#at + STEP_BYTES));
+      if (end < 0 || end >= length)
+        this.#fail('invalid character or escape in a string', end < 0 ? ~end : end);
+      value += this.#text.characters(this.#at, end);
+      this.#at = end;
+      yield;
+    }
     return value;
   }
 
-  #unquoted(): string {
-    const start = this.#skipScalar();
-    return this.#text.string(start, this.#at);
+  #wellFormed(value: string, at: number): string {
+    if (!value.isWellFormed()) this.#fail('a string with a lone surrogate', at);
+    return value;
   }
 
   #next(): number {

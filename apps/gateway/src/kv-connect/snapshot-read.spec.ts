@@ -16,10 +16,9 @@ it('shows only granted keys, and none of other clients', () => {
   expect(grantedParts(span('\x02a', '\x02m'), undefined)).toEqual([span('\x02a', '\x02m')]);
   expect(grantedParts(span('\x00', '\xff'), undefined)).toEqual([span('\x00', '(')]);
   expect(grantedParts(span('users/', 'users0'), undefined)).toEqual([]);
-  const granted = [span('\x02k', '\x02z'), span('\x02b', '\x02d'), span('\x02c', '\x02e')];
+  const granted = [span('\x02a', '\x02b'), span('\x02bb', '\x02e'), span('\x02k', '\x02z')];
   expect(grantedParts(span('\x02c', '\x02m'), granted)).toEqual([
-    span('\x02c', '\x02d'),
-    span('\x02d', '\x02e'),
+    span('\x02c', '\x02e'),
     span('\x02k', '\x02m'),
   ]);
 });

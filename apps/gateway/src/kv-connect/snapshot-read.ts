@@ -198,7 +198,9 @@ async function readRange(
   let keyspaceId = 0;
   let bytes = 0;
   const spans = grantedParts({ start, end }, granted);
-  for (const span of reverse ? spans.toReversed() : spans) {
+  for (const [i, span] of (reverse ? spans.toReversed() : spans).entries()) {
+    // The request has paid for one scan of each range.
+    if (i > 0) exchange.spendOperations(1);
     const scan = async (
       page: Pick<Parameters<StoreClient['execute']>[0], 'kind' | 'key'>,
     ): Promise<OpResult> => {
@@ -222,29 +224,22 @@ async function readRange(
   return { revision: at, entries: await convert(rows, options), bytes };
 }
 
-/** The parts of an interval that are granted, in order and without overlaps. @param granted undefined: all of it */
+/** The parts of an interval that are granted. @param granted in order and with gaps between them; undefined: all keys */
 export function grantedParts(
   { start, end }: KeySpan,
   granted: readonly KeySpan[] | undefined,
 ): readonly KeySpan[] {
-  const last = compareBytes(end, KEYS_END) < 0 ? end : KEYS_END;
-  const parts: KeySpan[] = [];
-  let from = start;
-  for (const span of granted?.toSorted((a, b) => compareBytes(a.start, b.start)) ?? [{ start, end: last }]) {
-    const part = { start: later(from, span.start), end: earlier(last, span.end) };
-    if (compareBytes(part.start, part.end) >= 0) continue;
-    parts.push(part);
-    from = part.end;
-  }
-  return parts;
+  const last = earlier(end, KEYS_END);
+  return (granted ?? [{ start, end: last }])
+    .map((span) => ({ start: later(start, span.start), end: earlier(last, span.end) }))
+    .filter((part) => compareBytes(part.start, part.end) < 0);
 }
 
 function isCovered(range: KeySpan, granted: readonly KeySpan[] | undefined): boolean {
   const [whole] = grantedParts(range, undefined);
-  if (whole === undefined) return true;
-  let reached = whole.start;
-  for (const { start, end } of grantedParts(range, granted)) if (equalBytes(start, reached)) reached = end;
-  return equalBytes(reached, whole.end);
+  const isWhole = ({ start, end }: KeySpan): boolean =>
+    equalBytes(start, whole.start) && equalBytes(end, whole.end);
+  return whole === undefined || grantedParts(range, granted).some(isWhole);
 }
 
 function later(a: Uint8Array, b: Uint8Array): Uint8Array {

@@ -1,7 +1,7 @@
 import { compareBytes, utf8 } from '@holdfast/io';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { authorize, grantedKeyspace, type Span, WHOLE_KEYSPACE } from './authorize.ts';
+import { authorize, grantedKeyspace, grantedSpans, type Span, WHOLE_KEYSPACE } from './authorize.ts';
 import {
   CLUSTER,
   FULL_GRANT,
@@ -163,4 +163,9 @@ describe('a grant for the keyspace that had the name when it was given', () => {
     expect(grantedKeyspace(who, 'read', 'proj', key('k'))).toBe('proj');
     expect(grantedKeyspace(who, 'write', 'proj', key('k'))).toBe(7);
   });
+});
+
+it('joins the keys of grants that touch or overlap, so that each interval is scanned once', () => {
+  const many = principal(...['d', 'b', 'a', 'ab'].map((prefix) => ({ prefix })));
+  expect(grantedSpans(many, 'read', 'users')).toEqual([range('a', 'c'), range('d', 'e')]);
 });

@@ -1,4 +1,4 @@
-import { compareBytes, type KeyInterval, type KeyspaceId } from '@holdfast/io';
+import type { KeyInterval, KeyspaceId } from '@holdfast/io';
 import { KEY_BYTES_MAX } from '@holdfast/wire';
 import { ANY_NAME, type Grant, type Principal, type Role, ROLES } from './principal.ts';
 
@@ -16,6 +16,9 @@ export type Span = { readonly key: Uint8Array } | KeyInterval;
  * cannot read the key, so it seems to have no value. `forbidden`: the principal can read the keys, but not do this.
  */
 export type Decision = 'allowed' | 'keyspace_hidden' | 'key_hidden' | 'forbidden';
+
+/** Native, because one request can compare 64 grants with 64 others whose long prefixes differ only at the end. */
+const compareBytes = (a: Uint8Array, b: Uint8Array): number => Buffer.compare(a, b);
 
 const NOTHING = new Uint8Array(0);
 /** All keys of a keyspace. Also required for operations on the keyspace itself. */
@@ -46,22 +49,23 @@ export function authorize(
   }
   if (!visible) return 'keyspace_hidden';
   if ('key' in span) return role === 'read' ? 'key_hidden' : 'forbidden';
-  return usable !== undefined && joinedCover(usable, span.start, span.end) ? 'allowed' : 'forbidden';
+  return joinGrants(usable ?? []).some((keys) => covers(keys, span)) ? 'allowed' : 'forbidden';
 }
 
 /** After every key. */
 const BEHIND_ALL = new Uint8Array(KEY_BYTES_MAX + 1).fill(0xff);
 
-/** The intervals of keys in which the principal has this role. */
+/** The intervals of keys in which the principal has this role, in order. Grants that overlap or touch are joined. */
 export function grantedSpans(
   { grants }: Pick<Principal, 'grants'>,
   role: Role,
   keyspace: string,
 ): readonly KeyInterval[] {
   const rank = ROLES.indexOf(role);
-  return grants
-    .filter((grant) => matches(grant, { name: keyspace }) && ROLES.indexOf(grant.role) >= rank)
-    .map(({ start, end }) => ({ start, end: end.length === 0 ? BEHIND_ALL : end }));
+  const usable = grants.filter(
+    (grant) => matches(grant, { name: keyspace }) && ROLES.indexOf(grant.role) >= rank,
+  );
+  return joinGrants(usable).map(({ start, end }) => ({ start, end: end.length === 0 ? BEHIND_ALL : end }));
 }
 
 /**
@@ -85,23 +89,23 @@ function matches({ keyspace: pattern, keyspaceId }: Grant, { name, id }: NamedKe
   return pattern === name && (keyspaceId === undefined || id === undefined || keyspaceId === id);
 }
 
-/** Whether this grant alone is sufficient. */
-function covers(grant: Grant, span: Span): boolean {
+/** Whether the keys of one grant, or of several joined ones, are sufficient. */
+function covers(grant: KeyInterval, span: Span): boolean {
   if (grant.start.length === 0) return true;
   if ('key' in span) return compareBytes(span.key, grant.start) >= 0 && isBefore(span.key, grant.end);
   return compareBytes(span.start, grant.start) >= 0 && endsWithin(span.end, grant.end);
 }
 
-/** Whether the grants together cover all keys from `start` to `end`. */
-function joinedCover(grants: readonly Grant[], start: Uint8Array, end: Uint8Array): boolean {
-  let reached = start;
-  for (const grant of grants.toSorted((a, b) => compareBytes(a.start, b.start))) {
-    if (compareBytes(grant.start, reached) > 0) return false;
-    if (grant.end.length === 0) return true;
-    if (compareBytes(grant.end, reached) > 0) reached = grant.end;
-    if (endsWithin(end, reached)) return true;
+/** The keys of the grants as intervals in order, with gaps between them. */
+function joinGrants(grants: readonly Grant[]): readonly KeyInterval[] {
+  const joined: { start: Uint8Array; end: Uint8Array }[] = [];
+  for (const { start, end } of grants.toSorted((a, b) => compareBytes(a.start, b.start))) {
+    const last = joined.at(-1);
+    if (last === undefined || (last.end.length > 0 && compareBytes(start, last.end) > 0))
+      joined.push({ start, end });
+    else if (!endsWithin(end, last.end)) last.end = end;
   }
-  return false;
+  return joined;
 }
 
 /** `key < end`, where an empty end is after every key. */

@@ -14,6 +14,7 @@ import { isNumeric } from '../value/functions.ts';
 import { stepsOfArithmetic } from '../value/steps.ts';
 import { isNull, toJsonText, toOrderedBytes, typeName, type Value, valueOfJson } from '../value/value.ts';
 import type { WorkBudget } from '../value/work-budget.ts';
+import { GroupKeyMap } from './group-key-map.ts';
 
 /** The partial result of an aggregate in one place, as JSON. Parts can be merged in any order. */
 export type PartialAggregate = readonly (string | number)[];
@@ -177,7 +178,7 @@ class DistinctValues implements Accumulator {
   /** Gets each value when it is first seen. */
   readonly #plain: Accumulator;
   /** JSON texts by the ordered form of their values. */
-  readonly #values = new Map<string, string>();
+  readonly #values = new GroupKeyMap<string>();
   readonly #budget: WorkBudget;
   #bytes = 64;
 
@@ -193,11 +194,12 @@ class DistinctValues implements Accumulator {
   add(value: Value): void {
     if (isNull(value)) return;
     const ordered = toGroupKey(value, this.#budget);
-    if (this.#values.has(ordered)) return;
-    const json = toJsonText(value) ?? 'null';
-    this.#values.set(ordered, json);
-    this.#plain.add(value);
-    this.#bytes += ordered.length + json.length + 64;
+    this.#values.getOrInsert(ordered, () => {
+      const json = toJsonText(value) ?? 'null';
+      this.#plain.add(value);
+      this.#bytes += ordered.length + json.length + 64;
+      return json;
+    });
   }
 
   merge(part: PartialAggregate): void {

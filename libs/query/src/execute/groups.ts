@@ -1,6 +1,7 @@
 import type { Aggregate } from '../plan/select-plan.ts';
 import type { Value } from '../value/value.ts';
 import { type Accumulator, newAccumulator, type PartialAggregate } from './accumulator.ts';
+import { GroupKeyMap } from './group-key-map.ts';
 import { CostError } from '../value/cost-error.ts';
 import type { WorkBudget } from '../value/work-budget.ts';
 
@@ -29,7 +30,7 @@ const CHAR_STEPS = 2;
 /** Builds groups from rows, or from the partial groups of other places. */
 export class Groups {
   readonly #aggregates: readonly Aggregate[];
-  readonly #groups = new Map<string, Group>();
+  readonly #groups = new GroupKeyMap<Group>();
   readonly #budget: WorkBudget;
   #bytes = 0;
 
@@ -75,7 +76,7 @@ export class Groups {
   }
 
   parts(): readonly PartialGroup[] {
-    return [...this.#groups].map(([key, { values, accumulators }]) => ({
+    return [...this.#groups.values()].map(({ key, values, accumulators }) => ({
       key,
       values,
       parts: accumulators.map((accumulator) => accumulator.part()),
@@ -88,14 +89,13 @@ export class Groups {
   }
 
   #getGroup(key: string, readValues: () => readonly (string | null)[]): Group {
-    const known = this.#groups.get(key);
-    if (known !== undefined) return known;
-    const accumulators = this.#aggregates.map((aggregate) => newAccumulator(aggregate, this.#budget));
-    const group = { key, values: readValues(), accumulators };
-    this.#groups.set(key, group);
-    const chars = group.values.reduce((sum, json) => sum + (json?.length ?? 0), key.length);
-    this.grow(chars + 128 + accumulators.reduce((sum, { bytes }) => sum + bytes, 0));
-    return group;
+    return this.#groups.getOrInsert(key, () => {
+      const accumulators = this.#aggregates.map((aggregate) => newAccumulator(aggregate, this.#budget));
+      const group = { key, values: readValues(), accumulators };
+      const chars = group.values.reduce((sum, json) => sum + (json?.length ?? 0), key.length);
+      this.grow(chars + 128 + accumulators.reduce((sum, { bytes }) => sum + bytes, 0));
+      return group;
+    });
   }
 
   /** Counts memory that is held for the groups. @throws CostError */

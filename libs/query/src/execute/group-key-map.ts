@@ -1,0 +1,35 @@
+/** V8 hashes a longer string by its length alone, so that a `Map` of such keys compares each with all others. */
+const HASHED_CHARS_MAX = 16_383;
+/** Does not occur in a group key, which has one character per byte. */
+const NOT_A_BYTE = '\u0100';
+
+/** A map whose keys are group keys. A lookup takes time linear in the length of the key, however long that is. */
+export class GroupKeyMap<V> {
+  readonly #values = new Map<string, V>();
+  /** Numbers the distinct pieces of long keys. */
+  #pieces: Map<string, number> | undefined;
+
+  /** The value of the key. If it has none, the result of `create` is stored first. */
+  getOrInsert(key: string, create: () => V): V {
+    const hashable = key.length > HASHED_CHARS_MAX ? this.#shorten(key) : key;
+    let value = this.#values.get(hashable);
+    if (value === undefined) this.#values.set(hashable, (value = create()));
+    return value;
+  }
+
+  /** In the order of their insertion. */
+  values(): Iterable<V> {
+    return this.#values.values();
+  }
+
+  #shorten(key: string): string {
+    const pieces = (this.#pieces ??= new Map<string, number>());
+    let numbers = '';
+    for (let at = 0; at < key.length; at += HASHED_CHARS_MAX) {
+      const piece = key.slice(at, at + HASHED_CHARS_MAX);
+      if (!pieces.has(piece)) pieces.set(piece, pieces.size);
+      numbers += `${NOT_A_BYTE}${pieces.get(piece)}`;
+    }
+    return numbers;
+  }
+}

@@ -203,28 +203,35 @@ class RestoreRun {
     }
     if (!isWritten) {
       const records = system.keyspaces.toSorted((a, b) => a.id - b.id);
-      for (const record of records) {
-        if (record.id < (this.#from?.keyspace ?? 0)) continue;
-        const after = this.#from?.keyspace === record.id ? fromHex(this.#from.key) : undefined;
-        await writeRows(this.#world, await this.#selection(record, EMPTY_BYTES), record, {
-          signal,
-          flags: RestoreFlag.keepRevisions,
-          after,
-          beforeBlock: () => cluster.checkRecently(),
-          onBlock: this.#count,
-          onReached: (key) => this.#checkpoint(record.id, key),
-        });
+      const { epoch } = await cluster.readOwnRecord();
+      try {
+        for (const record of records) {
+          if (record.id < (this.#from?.keyspace ?? 0)) continue;
+          const after = this.#from?.keyspace === record.id ? fromHex(this.#from.key) : undefined;
+          await writeRows(this.#world, await this.#selection(record, EMPTY_BYTES), record, {
+            signal,
+            flags: RestoreFlag.keepRevisions,
+            epoch,
+            after,
+            onBlock: this.#count,
+            onReached: (key) => this.#checkpoint(record.id, key),
+          });
+        }
+        await this.#records(
+          records.map(({ id }) => id),
+          epoch,
+        );
+      } catch (error) {
+        // The nodes cannot tell why they refuse the rows.
+        if (error instanceof HoldfastError && error.code === 'HF_CONFLICT') await cluster.readOwnRecord();
+        throw error;
       }
-      await cluster.checkCurrent();
-      await this.#records(records.map(({ id }) => id));
-      await cluster.checkCurrent();
       // From here on, ranges accept no rows of the backup any more.
       await this.#checkpoint(0, EMPTY_BYTES, { isWritten: true });
     }
-    const readableAt = await cluster.close(system);
-    await cluster.addSchedules(system);
-    if (apiKeys) await cluster.addApiKeys(system);
-    return readableAt;
+    if ((await cluster.readOwnRecord()).state === 'done')
+      this.#options.onWarning?.('This restore is complete already, so nothing was changed.');
+    return cluster.close(system, [...system.schedules, ...(apiKeys ? system.apiKeys : [])]);
   }
 
   async part({ keyspace, prefix = '', to = keyspace }: RestoredPart): Promise<number> {
@@ -431,10 +438,10 @@ class RestoreRun {
   };
 
   /** Repeated requests from before the backup get their original responses. */
-  async #records(keyspaces: readonly number[]): Promise<void> {
+  async #records(keyspaces: readonly number[], epoch: number): Promise<void> {
     const { signal } = this.#options;
     const nowMs = this.#world.clock.wallMs();
-    const restored = new RestoredRecords(this.#world, keyspaces, signal);
+    const restored = new RestoredRecords(this.#world, keyspaces, epoch, signal);
     const use = (row: StreamedRow): Promise<void> | undefined =>
       hasExpired(row.value, nowMs) ? undefined : restored.add(row);
     await rowsAt(this.#world, this.#chain, undefined, this.#revision, use, signal);

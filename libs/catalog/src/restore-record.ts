@@ -7,6 +7,8 @@ export const CLUSTER_RESTORE_KEY: Uint8Array = utf8('cluster-restore');
 export interface RestoreRecord {
   /** Random, and the same after a resumption. */
   readonly id: string;
+  /** Counts the restores into the cluster. It is the fencing token with which ranges reject an earlier restore. */
+  readonly epoch: number;
   /** The id of the backup. */
   readonly backup: string;
   /** The revision of the restored state. */

@@ -180,7 +180,7 @@ export const OpFlag = {
   expiresAt: 128,
 } as const;
 
-/** How rows are restored: the first byte of the value of `restoreRows`; the rows follow. */
+/** How rows are restored: the first byte of the value of `restoreRows`. The rest of its header and the rows follow. */
 export const RestoreFlag = {
   /** Keep their revisions: only between the steps `clear` and `end`. Otherwise they get the revision of the write. */
   keepRevisions: 1,

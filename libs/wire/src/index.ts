@@ -150,7 +150,10 @@ export {
   takesMapChanges,
 } from './range-map.ts';
 export {
+  encodeRestoredRowsHeader,
   encodeRestoreRequest,
+  readRestoreEpoch,
+  RESTORED_ROWS_HEADER_BYTES,
   isFenceStep,
   readRestoreRequest,
   RESTORE_STATES,

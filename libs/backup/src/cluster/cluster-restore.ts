@@ -1,4 +1,6 @@
 import {
+  CLUSTER_IDENTITY_KEY,
+  CLUSTER_RESTORE_KEY,
   decodeKeyspaceRecord,
   encodeIndexRecord,
   encodeKeyspaceRecord,
@@ -10,16 +12,8 @@ import {
   type RestoreRecord,
   SYSTEM_KEYSPACE_ID,
 } from '@holdfast/catalog';
-import { type AbortSignalLike, keepExpiry } from '@holdfast/client';
-import {
-  decodeUtf8,
-  EMPTY_BYTES,
-  equalBytes,
-  type KeyInterval,
-  type KeyspaceId,
-  type RangeId,
-  utf8,
-} from '@holdfast/io';
+import { type AbortSignalLike, readInterval, type RequestedStep } from '@holdfast/client';
+import { decodeUtf8, EMPTY_BYTES, equalBytes, type KeyspaceId, type RangeId, utf8 } from '@holdfast/io';
 import {
   Condition,
   encodeRestoreRequest,
@@ -27,14 +21,13 @@ import {
   OpKind,
   RESTORE_STATES,
   type RestoreState,
-  type RestoreStep,
+  type RestoreRequest,
 } from '@holdfast/wire';
 import { formatMoment } from '../format/moment.ts';
 import type { SystemRow, SystemRows } from '../format/system-rows.ts';
 import { awaitIndexes, backedUpIndexes } from '../restore/restored-indexes.ts';
 import { checkReplicas } from '../restore/staging.ts';
 import type { BackupWorld } from '../task.ts';
-import { dropIdentity } from './identity.ts';
 import { execute, RETRY_TIMEOUT_MS, pause } from './retry.ts';
 import {
   readRestoreRecord,
@@ -49,20 +42,27 @@ const DEFAULT_KEYSPACE = 'default';
 const JSON_TYPE = utf8('application/json');
 /** Most conditional writes to open one leaderless keyspace. */
 const OPEN_ATTEMPTS_MAX = 100;
-const CHECK_INTERVAL_MS = 100;
 const TAKEOVER_MS = 2000;
 const SYSTEM = SYSTEM_KEYSPACE_ID as KeyspaceId;
 
 type Cluster = Pick<BackupWorld, 'client' | 'clock'>;
 
-/** A new cluster that takes over a complete backup with its revisions. It rejects other writes from `open` to `close`. */
+/**
+ * A new cluster that takes over a complete backup with its revisions. It rejects other writes from `open` to `close`.
+ *
+ * A process can be suspended anywhere while a later restore takes over. So its changes of the system keyspace are conditional on
+ * its {@link RestoreRecord}, and those of ranges carry the epoch of that record.
+ */
 export class ClusterRestore {
   readonly #cluster: Cluster;
   readonly #signal: AbortSignalLike | undefined;
-  #restore: Omit<RestoreRecord, 'state'>;
-  #checkedAtMs = Number.NEGATIVE_INFINITY;
+  #restore: Omit<RestoreRecord, 'state' | 'epoch'>;
 
-  constructor(cluster: Cluster, restore: Omit<RestoreRecord, 'state'>, signal: AbortSignalLike | undefined) {
+  constructor(
+    cluster: Cluster,
+    restore: Omit<RestoreRecord, 'state' | 'epoch'>,
+    signal: AbortSignalLike | undefined,
+  ) {
     this.#restore = restore;
     this.#cluster = cluster;
     this.#signal = signal;
@@ -90,19 +90,22 @@ export class ClusterRestore {
    * @param revision the highest one of the backup
    * @throws HoldfastError `HF_CONFLICT` when the cluster has data that were not left by an interrupted restore
    */
-  async open(revision: number, { keyspaces }: SystemRows): Promise<void> {
+  async open(revision: number, system: SystemRows): Promise<void> {
+    const { keyspaces } = system;
     for (const keyspace of keyspaces) await checkReplicas(this.#cluster, keyspace);
     const latest = await readRestoreRecord(this.#cluster, this.#signal);
     if (latest?.state === 'opening') throw superseded();
     const earlier = latest?.state === 'writing' ? latest : undefined;
     // Ends an interrupted restore that had not removed anything yet; otherwise without effect. A cluster in use must
     // not reject writes.
-    const states = await this.#step('abandon', 0);
+    const states = await this.#step({ step: 'abandon', revision: 0 });
     // `cleared`: the cluster was empty when that restore began, and has accepted no other writes since.
     const isOurs = states.includes('cleared');
     if (!isOurs) await this.#checkEmpty();
     // Rows from an interrupted restore of the same backup are simply written again.
     if (earlier?.backup !== this.#restore.backup) await this.#checkUnusedIds(keyspaces);
+    await this.#checkKnownIds(system);
+    const epoch = (latest?.epoch ?? 0) + 1;
     const { client } = this.#cluster;
     if (!isOurs) await this.#purgeDeleted();
     const ranges = (): string => client.topology?.leaders.map(({ range }) => range).join() ?? '';
@@ -110,46 +113,66 @@ export class ClusterRestore {
       // Ranges that have begun are neither split nor merged, but one can have been split just before.
       for (let before = ''; before !== ranges();) {
         before = ranges();
-        await this.#step('begin', revision);
+        await this.#step({ step: 'begin', revision });
         // The second check is conclusive, because other writes are rejected now.
         if (!isOurs) await this.#checkEmpty();
       }
-      const record = { ...this.#restore, state: 'writing' } as const;
+      const record = { ...this.#restore, epoch, state: 'writing' } as const;
       if (!(await replaceRestoreRecord(this.#cluster, latest, record, this.#signal))) throw superseded();
     } catch (error) {
-      await new ClusterRestore(this.#cluster, this.#restore, undefined).#step('abandon', 0);
+      await new ClusterRestore(this.#cluster, this.#restore, undefined).#step({
+        step: 'abandon',
+        revision: 0,
+      });
       throw error;
     }
+    const own = await this.readOwnRecord();
     if (earlier !== undefined) {
-      // A restore that still runs notices the new record within one interval, and its last blocks must not outlive the clearing.
-      await pause(this.#cluster.clock, TAKEOVER_MS);
       // The clearing removes the indexes from the ranges. Another backup can use their ids for other indexes.
-      await this.#deleteRecords(INDEX_RECORDS);
+      await this.#deleteIndexRecords(own);
+      // Whoever has just read one of these records is about to define its index in the ranges.
+      await pause(this.#cluster.clock, TAKEOVER_MS);
     }
-    await this.#step('clear', 0);
+    const count = Math.max(await this.#keyspaceCount(), ...system.counters.map(readKeyspaceCount));
+    await this.#step({
+      step: 'clear',
+      revision: 0,
+      epoch,
+      lastKeyspace: count + 1,
+      keyspaces: listUsedIds(system),
+    });
   }
 
-  async #deleteRecords({ start, end }: KeyInterval): Promise<void> {
-    const deletion = { kind: OpKind.deleteRange, keyspace: SYSTEM, key: start, endKey: end };
-    await execute(this.#cluster, deletion, this.#signal);
+  async #deleteIndexRecords(own: StoredRestoreRecord): Promise<void> {
+    const keys: Uint8Array[] = [];
+    await readInterval(
+      INDEX_RECORDS,
+      (page) => execute(this.#cluster, { ...page, keyspace: SYSTEM }, this.#signal),
+      ({ key }) => void keys.push(key),
+    );
+    for (const key of keys) await this.#write(own, { kind: OpKind.delete, key });
   }
 
-  /**
-   * Call this before each step that follows a wait for the backup, which can take any time.
-   *
-   * @throws HoldfastError `HF_CONFLICT` when another restore has begun since {@link open}
-   */
-  async checkCurrent(): Promise<void> {
+  /** @throws HoldfastError `HF_CONFLICT` when another restore has begun since {@link open} */
+  async readOwnRecord(): Promise<StoredRestoreRecord> {
     const record = await readRestoreRecord(this.#cluster, this.#signal);
     if (record?.id !== this.#restore.id) throw superseded();
+    return record;
   }
 
-  /** As {@link checkCurrent}, for blocks of rows, which are too many for a read each. */
-  async checkRecently(): Promise<void> {
-    const nowMs = this.#cluster.clock.monotonicMs();
-    if (nowMs - this.#checkedAtMs < CHECK_INTERVAL_MS) return;
-    await this.checkCurrent();
-    this.#checkedAtMs = nowMs;
+  /** Clients may know the present keyspaces, and would use another one under their names. */
+  async #checkKnownIds(system: SystemRows): Promise<void> {
+    const used = new Set(listUsedIds(system));
+    for (const { id, name, replication } of await this.#cluster.client.keyspaces.list()) {
+      const next = system.keyspaces.find((keyspace) => keyspace.id === id);
+      if (
+        !used.has(id) ||
+        (next?.name === name && (next.replication === 'raft') === (replication === 'raft'))
+      )
+        continue;
+      const detail = `the backup needs the id that the keyspace ${name} has in this cluster for another one: restore into a cluster with empty data directories`;
+      throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
+    }
   }
 
   /**
@@ -180,19 +203,21 @@ export class ClusterRestore {
 
   /** Writes the keyspaces with their ids, and the indexes. The rows will fill the indexes. */
   async describe({ keyspaces, indexes, counters }: SystemRows): Promise<void> {
+    const own = await this.readOwnRecord();
+    const put = (row: PutRow): Promise<void> => this.#write(own, putStep(row));
     const count = await this.#keyspaceCount();
     for (const row of counters) {
       // Ids that this cluster has used stay used.
-      const isBehind = equalBytes(row.key, KEYSPACE_COUNTER_KEY) && Number(decodeUtf8(row.value)) < count;
-      if (!isBehind) await this.#put(row);
+      const isBehind = equalBytes(row.key, KEYSPACE_COUNTER_KEY) && readKeyspaceCount(row) < count;
+      if (!isBehind) await put(row);
     }
     for (const record of keyspaces) {
       const replication = await this.#cluster.client.keyspaceAdmin.place(record.replication, record.id);
       const isRestoring = replication === 'raft' ? undefined : true;
       const value = encodeKeyspaceRecord({ ...record, replication, isRestoring });
-      await this.#put({ key: keyspaceRecordKey(record.name), value });
+      await put({ key: keyspaceRecordKey(record.name), value });
     }
-    await this.#removeOthers(new Set(keyspaces.map(({ name }) => name)));
+    await this.#removeOthers(own, new Set(keyspaces.map(({ name }) => name)));
     await this.#announceChanges();
     for (const record of indexes) {
       // A unique index is complete when the restored rows have their claims, which are not part of the backup.
@@ -202,37 +227,15 @@ export class ClusterRestore {
         isBuilt: undefined,
         replaces: undefined,
       });
-      await this.#put({ key: indexRecordKey(record), value });
+      await put({ key: indexRecordKey(record), value });
     }
     if (indexes.length > 0) await this.#cluster.client.indexes.settle();
   }
 
   /** Removes keyspaces that an interrupted restore of another backup has left. They have no rows. */
-  async #removeOthers(names: ReadonlySet<string>): Promise<void> {
+  async #removeOthers(own: StoredRestoreRecord, names: ReadonlySet<string>): Promise<void> {
     for (const { name } of await this.#cluster.client.keyspaces.list()) {
-      if (names.has(name)) continue;
-      const record = { kind: OpKind.delete, keyspace: SYSTEM, key: keyspaceRecordKey(name) };
-      await execute(this.#cluster, record, this.#signal);
-    }
-  }
-
-  /** After {@link close}, so that no key is valid for a cluster that is only partly restored. */
-  async addApiKeys({ apiKeys }: SystemRows): Promise<void> {
-    for (const row of apiKeys) await this.#put(row);
-  }
-
-  /** After {@link close}, so that no job runs on a partly restored cluster. A schedule that this cluster has itself stays. */
-  async addSchedules({ schedules }: SystemRows): Promise<void> {
-    for (const { key, value, contentType } of schedules) {
-      const put = {
-        kind: OpKind.put,
-        keyspace: SYSTEM,
-        key,
-        value,
-        contentType,
-        condition: Condition.absent,
-      };
-      await execute(this.#cluster, put, this.#signal).catch(unlessPreconditionFailed);
+      if (!names.has(name)) await this.#write(own, { kind: OpKind.delete, key: keyspaceRecordKey(name) });
     }
   }
 
@@ -240,9 +243,10 @@ export class ClusterRestore {
    * Opens the cluster for writes, and waits until all indexes are complete. A keyspace with a unique index stays fenced until all
    * its rows have their claims, because the index would accept a duplicate of a row without them. Can be repeated.
    *
+   * @param last records that must not take effect in a partly restored cluster: schedules and API keys. One that the cluster has stays
    * @returns the revision from which on all data are readable
    */
-  async close({ keyspaces, indexes }: SystemRows): Promise<number> {
+  async close({ keyspaces, indexes }: SystemRows, last: readonly SystemRow[]): Promise<number> {
     const [cluster, signal] = [this.#cluster, this.#signal];
     const record = await this.#advance('opening');
     if (record.state === 'done') return record.writtenAt;
@@ -251,9 +255,13 @@ export class ClusterRestore {
     const { fences } = cluster.client.keyspaceAdmin;
     const options = { signal, deadlineMs: RETRY_TIMEOUT_MS };
     for (const { id } of fenced) await fences.change('fence', id, 0, options);
-    await dropIdentity(cluster, signal);
-    let last = 0;
-    await this.#step('end', 0, (revision) => (last = Math.max(last, revision)));
+    // A new history begins. Rows that were restored with their old revisions are in no increment, so no earlier backup may be extended.
+    await this.#write(record, { kind: OpKind.delete, key: CLUSTER_IDENTITY_KEY });
+    let readableAt = 0;
+    await this.#step(
+      { step: 'end', revision: 0 },
+      (revision) => (readableAt = Math.max(readableAt, revision)),
+    );
     for (const { name, replication } of keyspaces)
       if (replication !== 'raft') await this.#openLeaderless(name);
     for (const keyspace of all) {
@@ -261,18 +269,27 @@ export class ClusterRestore {
       if (fenced.includes(keyspace)) await fences.change('unfence', keyspace.id, 0, options);
     }
     if (fenced.length > 0) await cluster.client.indexes.settle();
+    for (const { expiresAtMs, ...row } of last) {
+      const ttlMs = expiresAtMs === 0 ? 'never' : Math.ceil(expiresAtMs - cluster.clock.wallMs());
+      if (ttlMs === 'never' || ttlMs > 0)
+        await this.#write(record, { ...putStep(row), ttlMs }, Condition.absent);
+    }
     await this.#advance('done');
-    return last;
+    return readableAt;
   }
 
-  /** Moves the record to `state`, unless it is there or beyond. @throws as {@link checkCurrent} */
+  /** Moves the record to `state`, unless it is there or beyond. @throws as {@link readOwnRecord} */
   async #advance(state: 'opening' | 'done'): Promise<StoredRestoreRecord> {
     for (;;) {
-      const record = await readRestoreRecord(this.#cluster, this.#signal);
-      if (record?.id !== this.#restore.id) throw superseded();
+      const record = await this.readOwnRecord();
       if (record.state === state || record.state === 'done') return record;
       // Each failed condition means that the record has another id or a later state.
-      await replaceRestoreRecord(this.#cluster, record, { ...this.#restore, state }, this.#signal);
+      await replaceRestoreRecord(
+        this.#cluster,
+        record,
+        { ...this.#restore, epoch: record.epoch, state },
+        this.#signal,
+      );
     }
   }
 
@@ -299,18 +316,18 @@ export class ClusterRestore {
     });
   }
 
-  #announceChanges(): Promise<void> {
-    return this.#put({ key: KEYSPACE_CHANGES_KEY, value: EMPTY_BYTES, contentType: EMPTY_BYTES });
+  async #announceChanges(): Promise<void> {
+    const put = { kind: OpKind.put, keyspace: SYSTEM, key: KEYSPACE_CHANGES_KEY, value: EMPTY_BYTES };
+    await execute(this.#cluster, put, this.#signal);
   }
 
   /** Sends the step to every range. Returns the previous state of each. */
   async #step(
-    step: RestoreStep,
-    revision: number,
+    request: RestoreRequest,
     onDone?: (revision: number) => void,
   ): Promise<readonly RestoreState[]> {
     const { client } = this.#cluster;
-    const value = encodeRestoreRequest({ step, revision });
+    const value = encodeRestoreRequest(request);
     const states: RestoreState[] = [];
     for (const { range } of client.topology?.leaders ?? []) {
       if (range === META_RANGE) continue;
@@ -343,13 +360,41 @@ export class ClusterRestore {
     throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
   }
 
-  async #put({ key, value, contentType = JSON_TYPE, expiresAtMs = 0 }: Partial<SystemRow>): Promise<void> {
-    if (key === undefined || value === undefined) return;
-    if (expiresAtMs !== 0 && expiresAtMs <= this.#cluster.clock.wallMs()) return;
-    const ttlMs = keepExpiry(expiresAtMs);
-    const put = { kind: OpKind.put, keyspace: SYSTEM, key, value, contentType, ttlMs };
-    await execute(this.#cluster, put, this.#signal);
+  /**
+   * Changes the system keyspace if the record of the restore is still `own`, and the key meets `condition`.
+   *
+   * @throws as {@link readOwnRecord}
+   */
+  async #write(
+    own: StoredRestoreRecord,
+    step: RequestedStep,
+    condition?: typeof Condition.absent,
+  ): Promise<void> {
+    const checks = [
+      { key: CLUSTER_RESTORE_KEY, condition: Condition.revisionEquals, revision: own.writtenAt },
+      ...(condition === undefined ? [] : [{ key: step.key, condition }]),
+    ];
+    const transaction = { checks, success: [step], failure: [] };
+    const operation = { kind: OpKind.transaction, keyspace: SYSTEM, key: CLUSTER_RESTORE_KEY, transaction };
+    // With the same id, another process has continued this restore beyond the step.
+    if (!(await execute(this.#cluster, operation, this.#signal)).succeeded) await this.readOwnRecord();
   }
+}
+
+type PutRow = Pick<SystemRow, 'key' | 'value'> & Partial<Pick<SystemRow, 'contentType'>>;
+
+function putStep({ key, value, contentType = JSON_TYPE }: PutRow): RequestedStep {
+  return { kind: OpKind.put, key, value, contentType };
+}
+
+/** The ids of the keyspaces, including those in which unique indexes keep their claims. */
+function listUsedIds({ keyspaces, indexes }: SystemRows): readonly number[] {
+  return [...keyspaces.map(({ id }) => id), ...indexes.flatMap(({ claims }) => claims ?? [])];
+}
+
+/** 0 for another counter. */
+function readKeyspaceCount({ key, value }: SystemRow): number {
+  return equalBytes(key, KEYSPACE_COUNTER_KEY) ? Number(decodeUtf8(value)) : 0;
 }
 
 function superseded(): HoldfastError {

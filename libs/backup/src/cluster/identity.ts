@@ -41,11 +41,3 @@ export async function ensureIdentity(
     return ensureIdentity(cluster, signal);
   }
 }
-
-/**
- * Begins a new history. Rows that were restored with their old revisions are in no increment, so no backup from before
- * may be extended.
- */
-export async function dropIdentity(cluster: Cluster, signal: AbortSignalLike | undefined): Promise<void> {
-  await execute(cluster, { kind: OpKind.delete, ...RECORD }, signal);
-}

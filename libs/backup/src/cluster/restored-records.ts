@@ -2,6 +2,7 @@ import type { AbortSignalLike } from '@holdfast/client';
 import { compareBytes, concatBytes, equalBytes, type KeyspaceId } from '@holdfast/io';
 import {
   JOINED_RECORDS_TYPE,
+  encodeRestoredRowsHeader,
   OpKind,
   readJoinedRecords,
   readOperationRecord,
@@ -16,7 +17,7 @@ import type { BackupWorld } from '../task.ts';
 import { FINGERPRINT_BYTES } from './merged-records.ts';
 import { execute } from './retry.ts';
 
-const FLAGS = Uint8Array.of(RestoreFlag.keepRevisions | RestoreFlag.records);
+const FLAGS = RestoreFlag.keepRevisions | RestoreFlag.records;
 
 /** Collected records of one range. */
 interface Batch {
@@ -30,6 +31,7 @@ interface Batch {
 export class RestoredRecords {
   readonly #world: Pick<BackupWorld, 'client' | 'clock'>;
   readonly #keyspaces: ReadonlyMap<number, readonly Uint8Array[]>;
+  readonly #epoch: number;
   readonly #signal: AbortSignalLike | undefined;
   readonly #batches = new Map<string, Batch>();
 
@@ -37,8 +39,10 @@ export class RestoredRecords {
   constructor(
     world: Pick<BackupWorld, 'client' | 'clock'>,
     keyspaces: readonly number[],
+    epoch: number,
     signal: AbortSignalLike | undefined,
   ) {
+    this.#epoch = epoch;
     this.#world = world;
     this.#keyspaces = new Map(
       keyspaces.map((id) => [id, (world.client.parts(id as KeyspaceId) ?? []).map(({ start }) => start)]),
@@ -89,7 +93,7 @@ export class RestoredRecords {
       kind: OpKind.restoreRows,
       keyspace: place.keyspace,
       key: place.key,
-      value: concatBytes([FLAGS, rows.bytes]),
+      value: concatBytes([encodeRestoredRowsHeader(FLAGS, this.#epoch), rows.bytes]),
     };
     rows.reset();
     await execute(this.#world, operation, this.#signal);

@@ -4,6 +4,7 @@ import {
   HoldfastError,
   OpKind,
   RESTORED_ROWS_BYTES_TARGET,
+  RESTORED_ROWS_HEADER_BYTES,
   RestoreFlag,
   StoredRowsBuilder,
   StoredRowsReader,
@@ -32,7 +33,7 @@ const AS_TABLES: Blocks = { bytes: RESTORED_ROWS_BYTES_TARGET, atOnce: 5 };
 export class RestoredRows {
   readonly #world: Pick<BackupWorld, 'client' | 'clock'>;
   readonly #keyspace: KeyspaceId;
-  readonly #flags: Uint8Array;
+  readonly #header: Uint8Array;
   readonly #keepsRevisions: boolean;
   /** The bounds between the ranges of the keyspace. */
   readonly #borders: readonly Uint8Array[];
@@ -53,17 +54,17 @@ export class RestoredRows {
   /** The highest revision of a write. */
   revision = 0;
 
-  /** @param flags `RestoreFlag`s */
+  /** @param header of each block, from `encodeRestoredRowsHeader` */
   constructor(
     world: Pick<BackupWorld, 'client' | 'clock' | 'random'>,
     keyspace: KeyspaceId,
-    flags: number,
+    header: Uint8Array,
     signal: AbortSignalLike | undefined,
   ) {
     this.#world = world;
     this.#keyspace = keyspace;
-    this.#keepsRevisions = (flags & RestoreFlag.keepRevisions) !== 0;
-    this.#flags = Uint8Array.of(flags);
+    this.#keepsRevisions = (header[0] & RestoreFlag.keepRevisions) !== 0;
+    this.#header = header;
     this.#block = this.#keepsRevisions ? AS_TABLES : BESIDE_OTHERS;
     this.#borders = (world.client.parts(keyspace) ?? []).slice(1).map(({ start }) => start);
     this.#name = uniqueName(world);
@@ -130,7 +131,7 @@ export class RestoredRows {
 
   /** Copies the rows before the first await. */
   async #sendRows(): Promise<void> {
-    const value = concatBytes([this.#flags, ...this.#gathered, this.#rows.bytes]);
+    const value = concatBytes([this.#header, ...this.#gathered, this.#rows.bytes]);
     this.#rows.reset();
     this.#gathered = [];
     this.#gatheredBytes = 0;
@@ -143,11 +144,11 @@ export class RestoredRows {
   }
 
   /**
-   * @param value flags and rows
+   * @param value header and rows
    * @param block its name: a repeated block is written once
    */
   async #send(value: Uint8Array, block: string): Promise<void> {
-    const rows = new StoredRowsReader(value.subarray(1), true);
+    const rows = new StoredRowsReader(value.subarray(RESTORED_ROWS_HEADER_BYTES), true);
     rows.next();
     const operation = {
       kind: OpKind.restoreRows,
@@ -164,11 +165,11 @@ export class RestoredRows {
       this.written += count;
       this.revision = Math.max(this.revision, revision);
     } catch (error) {
-      const halves = isDivided(error) ? splitInHalves(value.subarray(1)) : undefined;
+      const halves = isDivided(error) ? splitInHalves(value.subarray(RESTORED_ROWS_HEADER_BYTES)) : undefined;
       if (halves === undefined) throw error;
       // The range was split, and the new border is in one of the halves, or between them.
       for (const [i, half] of halves.entries()) {
-        await this.#send(concatBytes([this.#flags, half]), `${block}.${i}`);
+        await this.#send(concatBytes([this.#header, half]), `${block}.${i}`);
       }
     }
   }

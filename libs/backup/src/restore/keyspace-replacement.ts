@@ -1,6 +1,6 @@
 import type { AbortSignalLike, KeyspaceInfo } from '@holdfast/client';
 import { type Cancel, EMPTY_BYTES, equalBytes, type KeyspaceId } from '@holdfast/io';
-import { HoldfastError, OpKind, StoredRowsReader } from '@holdfast/wire';
+import { encodeRestoredRowsHeader, HoldfastError, OpKind, StoredRowsReader } from '@holdfast/wire';
 import { exported } from '../cluster/exported.ts';
 import { RetentionHold } from '../cluster/retention-hold.ts';
 import { execute, RETRY_TIMEOUT_MS } from '../cluster/retry.ts';
@@ -120,7 +120,7 @@ export class KeyspaceReplacement {
     const versions = { after: this.#copiedAt, revision: await hold.latest(signal) };
     const section = { keyspace: this.#target.id as KeyspaceId, start: EMPTY_BYTES, end: EMPTY_BYTES };
     const keyspace = this.#staging.id as KeyspaceId;
-    const rows = new RestoredRows(world, keyspace, 0, signal);
+    const rows = new RestoredRows(world, keyspace, encodeRestoredRowsHeader(0), signal);
     const deletions = new InFlightWrites();
     let restored: VersionStream | undefined;
     const isRestored = async (key: Uint8Array, isValue: boolean): Promise<boolean> => {

@@ -1,7 +1,13 @@
 import type { KeyspaceValues } from '@holdfast/catalog';
 import type { AbortSignalLike, KeyspaceInfo } from '@holdfast/client';
 import { concatBytes, type KeyspaceId, utf8 } from '@holdfast/io';
-import { HoldfastError, OpKind, RestoreFlag, StoredRowsReader } from '@holdfast/wire';
+import {
+  encodeRestoredRowsHeader,
+  HoldfastError,
+  OpKind,
+  RestoreFlag,
+  StoredRowsReader,
+} from '@holdfast/wire';
 import { LeaderlessWrites } from '../cluster/leaderless-writes.ts';
 import { execute } from '../cluster/retry.ts';
 import { BLOCK_BYTES, RestoredRows } from '../cluster/restored-rows.ts';
@@ -15,10 +21,10 @@ export interface WriteRowsOptions {
   readonly signal: AbortSignalLike | undefined;
   /** `RestoreFlag`s. Default: none. */
   readonly flags?: number | undefined;
+  /** With `keepRevisions`: the fencing token of the restore. */
+  readonly epoch?: number | undefined;
   /** The rows up to this key are written already. */
   readonly after?: Uint8Array | undefined;
-  /** Called when a block has been read from the backup, before it is written. */
-  readonly beforeBlock?: (() => Promise<void>) | undefined;
   readonly onBlock: (block: SelectedBlock) => void;
   /** All rows up to this key are written. */
   readonly onReached?: ((key: Uint8Array) => Promise<void>) | undefined;
@@ -34,17 +40,16 @@ export async function writeRows(
   world: BackupWorld,
   selection: BackedUpRows,
   target: Pick<KeyspaceInfo, 'id' | 'replication'>,
-  { signal, flags = 0, after, beforeBlock, onBlock, onReached }: WriteRowsOptions,
+  { signal, flags = 0, epoch, after, onBlock, onReached }: WriteRowsOptions,
 ): Promise<number> {
   const id = target.id as KeyspaceId;
   const writer =
     target.replication === 'raft'
-      ? new RestoredRows(world, id, flags, signal)
+      ? new RestoredRows(world, id, encodeRestoredRowsHeader(flags, epoch), signal)
       : new LeaderlessWrites(world, id, valueKind(target), signal, flags === RestoreFlag.keepRevisions);
   const checkpointBytes = flags === RestoreFlag.keepRevisions ? CHECKPOINT_BYTES.new : CHECKPOINT_BYTES.inUse;
   let sinceCheckpoint = 0;
   for await (const block of selectedBlocks(world, selection, after, signal)) {
-    await beforeBlock?.();
     const sent = writer instanceof RestoredRows && writer.addBlock(block.rows, block.first, block.last);
     if (sent === false) {
       for (const row = new StoredRowsReader(block.rows, true); row.next();) {
@@ -92,7 +97,7 @@ export async function writeAtOnce(
     kind: OpKind.restoreRows,
     keyspace,
     key: blocks[0].first,
-    value: concatBytes([Uint8Array.of(0), ...blocks.map(({ rows }) => rows)]),
+    value: concatBytes([encodeRestoredRowsHeader(0), ...blocks.map(({ rows }) => rows)]),
     idempotencyKey: utf8(idempotencyKey),
   };
   try {

@@ -77,23 +77,133 @@ describe('a restore into a new cluster', () => {
     });
   });
 
-  /** Runs a restore whose process ends instead of sending the first operation that `isLast` accepts. */
+  /**
+   * Runs a restore whose process is suspended before it sends the first operation that `isLast` accepts, or to its end.
+   *
+   * @returns a function that lets it continue and returns its outcome; undefined if it was not suspended
+   */
   async function interrupt(
     target: World,
     backup: string,
     isLast: (operation: Parameters<Client['execute']>[0]) => boolean,
-  ): Promise<void> {
+  ): Promise<(() => Promise<string>) | undefined> {
     const client = target.connect(2);
     const execute = client.execute.bind(client);
-    const ended = Promise.withResolvers<void>();
+    const [suspended, continued] = [Promise.withResolvers<true>(), Promise.withResolvers<void>()];
+    let isSuspended = false;
     Object.defineProperty(client, 'execute', {
-      value: (...[operation, signal]: Parameters<Client['execute']>) =>
-        isLast(operation) ? new Promise(() => ended.resolve()) : execute(operation, signal),
+      value: async (...[operation, signal]: Parameters<Client['execute']>) => {
+        if ((isSuspended ||= isLast(operation))) await (suspended.resolve(true), continued.promise);
+        return execute(operation, signal);
+      },
     });
     await client.ready();
-    void restoreBackup({ ...target.backups, client, random: new Prng(7) }, { backup });
-    await ended.promise;
+    const restoring = restoreBackup({ ...target.backups, client, random: new Prng(7) }, { backup });
+    const outcome = restoring.then(() => 'restored', codeOf);
+    if ((await Promise.race([suspended.promise, outcome])) !== true) return undefined;
+    return () => (continued.resolve(), outcome);
   }
+
+  it.each(['after the end of', 'in the middle of'])(
+    'changes nothing when it was suspended at any request, and continues %s a later one',
+    async (when) => {
+      const source = new World();
+      const [older, newer] = await source.run(async () => {
+        const { client } = source;
+        await client.keyspace('default').set('gone', 1);
+        await client.keyspaces.create('old');
+        await client.indexes.create('default', 'by-age', ['age']);
+        const first = await createBackup(source.backups);
+        await client.keyspace('default').delete('gone');
+        await client.keyspaces.delete('old');
+        await client.indexes.delete('default', 'by-age');
+        await client.keyspace('default').set('a', 1);
+        return [first.id, (await createBackup(source.backups)).id];
+      });
+      let isTakenOver = true;
+      for (let at = 1; isTakenOver; at++) {
+        const target = new World(2, source.objects);
+        await target.run(async () => {
+          const { client } = target;
+          let requests = 0;
+          const resume = (await interrupt(target, older, () => ++requests === at))!;
+          const onCheckpoint = when === 'in the middle of' ? async () => void (await resume()) : undefined;
+          const outcome = await restoreBackup(target.backups, { backup: newer, onCheckpoint }).catch(String);
+          isTakenOver = !(typeof outcome === 'string' && outcome.includes('has written all rows'));
+          if (!isTakenOver) return;
+          // One that was suspended before its first change can become the later one.
+          if (typeof outcome === 'string') {
+            expect([await resume(), await target.values('default')]).toEqual(['restored', { gone: 1 }]);
+            return;
+          }
+          await client.keyspaces.create('orders');
+          await client.keyspace('orders').set('o', 1);
+          expect(await resume()).toBe('HF_CONFLICT');
+          expect((await client.keyspaces.list()).map(({ name }) => name)).toEqual(['default', 'orders']);
+          expect(await client.indexes.list('default')).toEqual([]);
+          expect([await target.values('default'), await target.values('orders')]).toEqual([
+            { a: 1 },
+            { o: 1 },
+          ]);
+          await client.keyspace('default').set('b', 2);
+        });
+      }
+    },
+  );
+
+  it('does not take over when an id would get another name', async () => {
+    const objects = new World().objects;
+    const backups: string[] = [];
+    for (const [seed, name] of ['logs', 'users'].entries()) {
+      const source = new World(seed + 3, objects);
+      await source.run(async () => {
+        await source.client.keyspaces.create(name);
+        await source.client.keyspace(name).set('a', 1);
+        backups.push((await createBackup(source.backups)).id);
+      });
+    }
+    const target = new World(2, objects);
+    await target.run(async () => {
+      await interrupt(target, backups[0], ({ kind }) => kind === OpKind.restoreRows);
+      const other = restoreBackup(target.backups, { backup: backups[1] });
+      await expect(other).rejects.toThrow('needs the id that the keyspace logs has');
+    });
+  });
+
+  it('does not bring back a record that was removed after its end, when it is resumed', async () => {
+    const source = new World();
+    const schedule = { keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId, key: utf8('job-schedule/nightly') };
+    const { id: backup } = await source.run(async () => {
+      await source.client.execute({ kind: OpKind.put, ...schedule, value: utf8('{}') });
+      return createBackup(source.backups);
+    });
+    const target = new World(2, source.objects);
+    await target.run(async () => {
+      let checkpoint: Json | undefined;
+      await restoreBackup(target.backups, { backup, onCheckpoint: async (last) => void (checkpoint = last) });
+      await target.client.execute({ kind: OpKind.delete, ...schedule });
+      await restoreBackup(target.backups, { checkpoint });
+      expect((await target.client.execute({ kind: OpKind.get, ...schedule })).found).toBe(false);
+    });
+  });
+
+  it('loses no write of a client that knows an earlier id of its keyspace', async () => {
+    const source = new World();
+    const { id: backup } = await source.run(async () => {
+      await createBackup(source.backups);
+      await restoreBackup(source.backups, { part: { keyspace: 'default' }, rollback: true });
+      return createBackup(source.backups);
+    });
+    const target = new World(2, source.objects);
+    await target.run(async () => {
+      const { id } = (await target.client.keyspaces.describe('default'))!;
+      await restoreBackup(target.backups, { backup });
+      const put = { kind: OpKind.put, keyspace: id as KeyspaceId, key: utf8('a'), value: utf8('1') };
+      await expect(target.client.execute(put)).rejects.toThrow('HF_KEYSPACE_NOT_FOUND');
+      await target.client.keyspace('default').set('b', 2);
+      expect(await target.values('default')).toEqual({ b: 2 });
+    });
+  });
 
   it('keeps nothing of another backup whose restore was interrupted', async () => {
     const source = new World();
@@ -182,9 +292,9 @@ describe('a complete restore with a leaderless keyspace', () => {
   }
 
   it.each([
-    ['reads of the restore record', OpKind.get, 'another restore'],
-    ['writes of rows', OpKind.put, 'the restore has ended'],
-  ])('fails when it stalls in its %s until another one has ended', async (_, kind, message) => {
+    ['reads of the restore record', OpKind.get],
+    ['writes of rows', OpKind.put],
+  ])('fails when it stalls in its %s until another one has ended', async (_, kind) => {
     const { target, backup } = await createTarget();
     await target.run(async () => {
       const client = target.connect(2);
@@ -211,7 +321,7 @@ describe('a complete restore with a leaderless keyspace', () => {
       await restoreBackup({ ...target.backups, random: new Prng(9) }, { backup });
       await target.client.keyspace('carts').set('k', 'new');
       resumed.resolve();
-      await expect(first).rejects.toThrow(message);
+      await expect(first).rejects.toThrow('another restore');
       expect(await target.values('carts')).toEqual({ k: 'new' });
     });
   });

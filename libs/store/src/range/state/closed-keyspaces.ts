@@ -23,6 +23,13 @@ export class ClosedKeyspaces {
     this.#runs = runs;
   }
 
+  /** The ids from 1 to `last`, except for `open`. */
+  static allBut(open: readonly number[], last: number): ClosedKeyspaces {
+    const bounds = [0, ...open.filter((id) => id <= last).sort((a, b) => a - b), last + 1];
+    const runs = bounds.slice(1).map((bound, i) => ({ first: bounds[i] + 1, last: bound - 1 }));
+    return new ClosedKeyspaces(runs.filter((run) => run.first <= run.last));
+  }
+
   get runs(): number {
     return this.#runs.length;
   }

@@ -85,8 +85,9 @@ export function createdBy(command: CommandReader, descriptor: RangeDescriptor): 
 }
 
 /** Ignores steps in the wrong order. */
-function restoredBy({ step }: RestoreRequest, descriptor: RangeDescriptor): RangeDescriptor | undefined {
-  const { restoring } = descriptor;
+function restoredBy(request: RestoreRequest, descriptor: RangeDescriptor): RangeDescriptor | undefined {
+  const { step, epoch = 0, lastKeyspace = 0, keyspaces = [] } = request;
+  const { restoring, restoreEpoch = 0 } = descriptor;
   switch (step) {
     case 'begin':
       // A split in preparation is given up. Its id is not used again.
@@ -94,20 +95,27 @@ function restoredBy({ step }: RestoreRequest, descriptor: RangeDescriptor): Rang
         ? { ...descriptor, restoring: 'begun', splitting: undefined }
         : undefined;
     case 'clear':
-      if (restoring === undefined) return undefined;
+      if (restoring === undefined || epoch <= restoreEpoch) return undefined;
       // The keyspaces of the backup keep their ids, which deleted keyspaces of this cluster may have had. So do its indexes.
+      // Other ids are closed, because a client may still map a name to one, and its writes would be lost.
       return {
         ...descriptor,
         restoring: 'cleared',
         indexes: [],
-        closed: ClosedKeyspaces.NONE,
+        restoreEpoch: epoch,
+        closed: ClosedKeyspaces.allBut(keyspaces, lastKeyspace),
         fences: undefined,
       };
     case 'abandon':
       return restoring === 'begun' ? { ...descriptor, restoring: undefined } : undefined;
     case 'end':
       if (restoring === undefined) return undefined;
-      return { ...descriptor, restoring: undefined, indexes: withoutClaims(descriptor.indexes) };
+      return {
+        ...descriptor,
+        restoring: undefined,
+        restoreEpoch: undefined,
+        indexes: withoutClaims(descriptor.indexes),
+      };
     case 'fence':
     case 'unfence':
       return undefined;

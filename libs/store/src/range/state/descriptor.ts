@@ -32,6 +32,8 @@ export interface RangeDescriptor {
   readonly indexes: readonly RangeIndex[];
   /** The range accepts only rows of a backup, with their original revisions. Absent in normal operation. */
   readonly restoring?: Exclude<RestoreState, 'none'> | undefined;
+  /** While `restoring` is `cleared`: the fencing token of the restore whose rows are accepted. */
+  readonly restoreEpoch?: number | undefined;
   /** Keyspaces whose writes are refused for a time. Absent: none. */
   readonly fences?: WriteFences;
   /** The split in preparation. */
@@ -78,6 +80,7 @@ interface DescriptorJson {
   readonly indexes?: readonly RangeIndexJson[];
   /** Absent in normal operation. */
   readonly restoring?: RangeDescriptor['restoring'];
+  readonly restoreEpoch?: number;
   readonly fences?: WriteFences;
   readonly splitting?: {
     readonly right: number;
@@ -117,6 +120,7 @@ export function encodeDescriptor(descriptor: RangeDescriptor): Uint8Array {
     ...(descriptor.closed.runs > 0 && { closed: descriptor.closed.toString() }),
     ...(descriptor.indexes.length > 0 && { indexes: descriptor.indexes.map(encodeRangeIndex) }),
     ...(descriptor.restoring !== undefined && { restoring: descriptor.restoring }),
+    ...(descriptor.restoreEpoch !== undefined && { restoreEpoch: descriptor.restoreEpoch }),
     ...(descriptor.fences !== undefined && { fences: descriptor.fences }),
     ...(splitting !== undefined && {
       splitting: {
@@ -166,6 +170,7 @@ export function decodeDescriptor(bytes: Uint8Array): RangeDescriptor | undefined
     closed: ClosedKeyspaces.parse(json.closed ?? ''),
     indexes: (json.indexes ?? []).map(decodeRangeIndex),
     ...(json.restoring !== undefined && { restoring: json.restoring }),
+    ...(json.restoreEpoch !== undefined && { restoreEpoch: json.restoreEpoch }),
     ...(json.fences !== undefined && { fences: json.fences }),
     ...(splitting !== undefined && {
       splitting: {

@@ -1,9 +1,12 @@
 import { concatBytes, EMPTY_BYTES } from '@holdfast/io';
 import {
+  encodeRestoredRowsHeader,
   isFenceStep,
+  readRestoreEpoch,
   OpKind,
   ProtocolError,
   readRestoreRequest,
+  RESTORED_ROWS_HEADER_BYTES,
   RestoreFlag,
   StoredRowsReader,
 } from '@holdfast/wire';
@@ -93,10 +96,11 @@ export function proposeRestoredRows(
     propose(value);
     return;
   }
-  const puts = new StoredPuts(dataKey(keyspace, EMPTY_BYTES), value.subarray(1));
+  const puts = new StoredPuts(dataKey(keyspace, EMPTY_BYTES), value.subarray(RESTORED_ROWS_HEADER_BYTES));
   const table = writes.tree.loader.pack(puts);
-  const flags = Uint8Array.of(value[0] | RestoreFlag.table | (checked.expires ? RestoreFlag.expiring : 0));
-  writes.proposeAfter(table, call, op, replica, waiter, (made) => propose(concatBytes([flags, made])));
+  const flags = value[0] | RestoreFlag.table | (checked.expires ? RestoreFlag.expiring : 0);
+  const header = encodeRestoredRowsHeader(flags, readRestoreEpoch(value));
+  writes.proposeAfter(table, call, op, replica, waiter, (made) => propose(concatBytes([header, made])));
 }
 
 /**
@@ -120,7 +124,7 @@ function checkRows(
     return 'flags of restored rows';
   }
   const revisionMax = writes.clockMark();
-  const rows = new StoredRowsReader(value.subarray(1));
+  const rows = new StoredRowsReader(value.subarray(RESTORED_ROWS_HEADER_BYTES));
   let first: Uint8Array | undefined;
   let expires = false;
   while (rows.next()) {

@@ -3,6 +3,7 @@ import type { Tree } from '@holdfast/lsm';
 import {
   Consistency,
   DataRequestBuilder,
+  encodeRestoredRowsHeader,
   DataResponseBuilder,
   DataResponseReader,
   encodeTransaction,
@@ -120,7 +121,7 @@ it.each([
 it('takes rows of a backup', () => {
   const rows = new StoredRowsBuilder();
   rows.add(key, Uint8Array.of(0, 0, 1), 7);
-  const restored = concatBytes([Uint8Array.of(0), rows.bytes]);
+  const restored = concatBytes([encodeRestoredRowsHeader(0), rows.bytes]);
   const fill = (batch: DataRequestBuilder): void =>
     void batch.write(OpKind.restoreRows, range, keyspace, key, restored, {});
   expect(write(fill)).toBe('taken');

@@ -3,6 +3,7 @@ import {
   isFenceStep,
   readRestoreRequest,
   RESTORE_STATES,
+  RESTORED_ROWS_HEADER_BYTES,
   RestoreFlag,
   StoredRowsReader,
 } from '@holdfast/wire';
@@ -74,7 +75,13 @@ export async function restoreRows(
   const onlyAbsent = (flags & RestoreFlag.onlyAbsent) !== 0;
   const counter =
     (flags & RestoreFlag.keepRevisions) === 0
-      ? await restoreAnew(state, first, value.subarray(1), revision, onlyAbsent ? overlay : undefined)
+      ? await restoreAnew(
+          state,
+          first,
+          value.subarray(RESTORED_ROWS_HEADER_BYTES),
+          revision,
+          onlyAbsent ? overlay : undefined,
+        )
       : await restored.write(state.batch, first, value);
   return { ...APPLIED, revision, counter };
 }

@@ -1,6 +1,6 @@
 import { concatBytes, EMPTY_BYTES, isDiskFull, type RangeId } from '@holdfast/io';
 import type { StagedTable, TableEntry, Tree, WriteBatch } from '@holdfast/lsm';
-import { RestoreFlag, StoredRowsReader } from '@holdfast/wire';
+import { RESTORED_ROWS_HEADER_BYTES, RestoreFlag, StoredRowsReader } from '@holdfast/wire';
 import { readExpiry } from '../../../base/stored-value.ts';
 import type { EntryWriter } from '../indexes/entry-writer.ts';
 import type { ExpiryBound } from '../expiry-bound.ts';
@@ -36,12 +36,12 @@ export class RestoredRows {
    * and of expiry are never in that table.
    *
    * @param first the first tree key of the keyspace
-   * @param value of the command: `RestoreFlag`s, then rows or a table
+   * @param value of the command: the header, then rows or a table
    * @returns the number of rows
    */
   async write(batch: WriteBatch, first: Uint8Array, value: Uint8Array): Promise<number> {
     const flags = value[0];
-    const content = value.subarray(1);
+    const content = value.subarray(RESTORED_ROWS_HEADER_BYTES);
     const areRecords = (flags & RestoreFlag.records) !== 0;
     const isIndexed = !areRecords && this.#entries.isIndexed(decodeKeyspaceId(first));
     if ((flags & RestoreFlag.table) !== 0) {
@@ -63,7 +63,7 @@ export class RestoredRows {
    * @param value of the command
    */
   expect(value: Uint8Array): void {
-    const table = value.subarray(1);
+    const table = value.subarray(RESTORED_ROWS_HEADER_BYTES);
     if ((value[0] & RestoreFlag.table) === 0 || this.#expected.some((one) => isSame(one.table, table)))
       return;
     const staged = this.#tree.loader.stage(table);

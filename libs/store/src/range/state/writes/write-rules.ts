@@ -1,5 +1,5 @@
 import { compareBytes, EMPTY_BYTES, type KeyInterval } from '@holdfast/io';
-import { RestoreFlag } from '@holdfast/wire';
+import { readRestoreEpoch, RestoreFlag } from '@holdfast/wire';
 import type { CommandReader } from '../../../log/commands/command-reader.ts';
 import { readDeleteEnd, MutationKind } from '../../../log/commands/command.ts';
 import { keyAtRevision } from './planned-write.ts';
@@ -100,7 +100,7 @@ export class WriteRules {
   #refusalOfRows(unit: AtomicMutation): Refusal | undefined {
     const [{ key, value }] = unit.success;
     if ((value[0] & RestoreFlag.keepRevisions) !== 0) {
-      return this.restoring === 'cleared' ? undefined : 'restoring';
+      return this.#descriptor?.restoreEpoch === readRestoreEpoch(value) ? undefined : 'restoring';
     }
     if (this.restoring !== undefined) return 'restoring';
     // The key of the step is the first one of the keyspace, not one of the rows.

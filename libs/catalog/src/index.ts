@@ -5,7 +5,6 @@ export {
   encodeIndexRequest,
   INDEX_COUNTER_KEY,
   INDEX_NAME_BYTES_MAX,
-  type IndexRecordState,
   INDEX_RECORDS,
   type IndexRecord,
   indexRecordKey,
@@ -27,7 +26,6 @@ export {
   KEYSPACE_END_KNOWN_MS,
   KEYSPACE_COUNTER_KEY,
   KEYSPACE_RECORDS,
-  type KeyspaceEnd,
   type KeyspaceRecord,
   keyspaceRecordKey,
   restoreLeaseKey,
@@ -80,7 +78,6 @@ export {
   decodeRetentionHold,
   encodeRetentionHold,
   RETENTION_HOLDS,
-  type RetentionHold,
   retentionHoldKey,
 } from './retention-hold.ts';
 export {

@@ -11,7 +11,7 @@ export { IndexAdmin } from './indexes/index-admin.ts';
 export type { IndexFieldOption, IndexInfo, NewIndexOptions, VerifiedIndex } from './indexes/index-info.ts';
 export type { Indexes } from './indexes/indexes.ts';
 export { KeyspaceAdmin } from './keyspaces/keyspace-admin.ts';
-export { KeyspacePurger, PURGE_INTERVAL_MS, type PurgerOptions } from './keyspaces/keyspace-purger.ts';
+export { KeyspacePurger, PURGE_INTERVAL_MS } from './keyspaces/keyspace-purger.ts';
 export {
   checkedSettings,
   checkKeyspaceName,

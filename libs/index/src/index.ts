@@ -1,15 +1,7 @@
-export {
-  checkFields,
-  DefinitionError,
-  INDEX_FIELDS_MAX,
-  type IndexField,
-  type IndexFields,
-} from './definition.ts';
+export { checkFields, DefinitionError, INDEX_FIELDS_MAX, type IndexFields } from './definition.ts';
 export {
   diffEntries,
-  ELEMENTS_MAX,
   elementSpace,
-  type EntryChanges,
   EntryMaker,
   EntryValue,
   furtherElements,
@@ -17,7 +9,7 @@ export {
   VALUE_SPACE,
 } from './entries.ts';
 export { FieldReader } from './field-reader.ts';
-export { equalPaths, formatPath, type JsonPath, parsePath, PathError } from './json-path.ts';
+export { formatPath, type JsonPath, parsePath, PathError } from './json-path.ts';
 export { decimalText, OrderedReader } from './ordered-reader.ts';
 export { ORDERED_BYTES_MAX, OrderedWriter, Tag } from './ordered-writer.ts';
 export {

@@ -1,9 +1,9 @@
-export { MerkleTree, LEAF_KEYS, LeafScan, type ScannedVersion } from './merkle-tree.ts';
+export { MerkleTree, LeafScan } from './merkle-tree.ts';
 export { type HintLimits, keepsHints } from './hint-window.ts';
-export { type Level, toLevel, quorumSize, requiredReplicas } from './levels.ts';
+export { toLevel, requiredReplicas } from './levels.ts';
 export { SettlingWatch } from './settling-watch.ts';
 export { stampAfter } from './stamp.ts';
-export { hashBytes, VersionSum } from './version-hash.ts';
+export { hashBytes } from './version-hash.ts';
 export { addToCounter, COUNTER_MAX, sumCounter } from './counter-values.ts';
 export {
   CONCURRENT_BYTES_MAX,

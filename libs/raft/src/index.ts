@@ -7,14 +7,8 @@ export {
   encodeConfChange,
   LEAVE_JOINT,
 } from './conf-change.ts';
-export { type LeaseConfig, type RaftClock, type RaftConfig } from './config.ts';
-export {
-  changeConfiguration,
-  type ConfigurationRefusal,
-  createConfState,
-  isJoint,
-  lacksQuorum,
-} from './configuration.ts';
+export type { RaftConfig } from './config.ts';
+export { changeConfiguration, createConfState, isJoint, lacksQuorum } from './configuration.ts';
 export { LostEntriesError } from './log.ts';
 export {
   type ConfState,
@@ -25,9 +19,6 @@ export {
   MessageKind,
   type SnapshotMeta,
 } from './message.ts';
-export { type ProgressState } from './progress.ts';
-export { type ProposeRefusal, type ProposeResult, Raft } from './raft.ts';
-export type { LogStorage, Ready, ReadState, Role, SnapshotNeed, SoftState } from './ready.ts';
-export { type ConfChangeRefusal, type ConfChangeResult } from './reconfigure.ts';
-export { type PeerStatus, type RaftStatus } from './status.ts';
-export { type TransferRefusal, type TransferResult } from './transfer.ts';
+export { Raft } from './raft.ts';
+export type { LogStorage, Ready, ReadState, Role } from './ready.ts';
+export type { RaftStatus } from './status.ts';

@@ -1,10 +1,4 @@
-export {
-  type ClusterView,
-  type NodeTarget,
-  type NodeView,
-  type RangeView,
-  viewCluster,
-} from './status/cluster-view.ts';
+export { type ClusterView, type NodeTarget, type NodeView, viewCluster } from './status/cluster-view.ts';
 export { returnFreePagesAbove } from './memory/free-pages.ts';
 export { releaseMemoryWhenIdle } from './memory/idle-memory.ts';
 export { logSettings } from './settings/log-settings.ts';

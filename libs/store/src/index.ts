@@ -1,17 +1,14 @@
-export { HybridClock } from './base/time/hybrid-clock.ts';
-export { REVISION_EPOCH_MS, revisionOfWallMs, wallMsOfRevision } from './base/revision.ts';
 export { bootstrapRanges, DEFAULT_KEYSPACE, DEFAULT_SPLITS, META_RANGE } from './range/bootstrap.ts';
 export { decodeHardStates } from './log/hard-state-format.ts';
 export { LogRecordType, readEntriesRecord } from './log/log-records.ts';
 export { expandRecord } from './log/record-compression.ts';
-export type { KeyHeat, NodeActivity } from './control/activity/activity.ts';
+export type { NodeActivity } from './control/activity/activity.ts';
 export type { Member } from './base/member-list.ts';
 export type { DataCall } from './base/peers/data-call.ts';
 export { type DirectoryIdentity, ExpelledError, IdentityError, readIdentity } from './base/identity.ts';
 export { Node } from './node/node.ts';
 export type { NodeOptions } from './base/node-options.ts';
 export type { NodeStatus, RangeStatus } from './node/status.ts';
-export type { NodeState } from './base/node-life.ts';
 export { ANSWER_STEPS, type AnsweredCall, type NodeObserver } from './base/observer.ts';
 export { PlantedError, STORE_BUGGIFY_POINTS, type StoreBuggifyPoint } from './base/buggify.ts';
 export { readExpiry } from './base/stored-value.ts';

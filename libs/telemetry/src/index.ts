@@ -1,9 +1,9 @@
 export { FrameworkLog } from './log/framework-log.ts';
 export { LineOutput } from './log/line-output.ts';
 export { LogFile } from './log/log-file.ts';
-export { createLogger, LOG_LEVELS, type Logger, type LoggerOptions, type LogLevel } from './log/logger.ts';
+export { createLogger, LOG_LEVELS, type Logger } from './log/logger.ts';
 export { BoundedNames, OTHER_NAMES } from './metrics/bounded-names.ts';
-export type { Durations, Metric, MetricDescription, Sample } from './metrics/metric.ts';
+export type { Metric, MetricDescription, Sample } from './metrics/metric.ts';
 export { METRICS_CONTENT_TYPE, type MetricSource, MetricsText } from './metrics/metrics-text.ts';
 export { toDurations, PROCESS_METRICS, scrape } from './metrics/process-metrics.ts';
 export { openSpanExport } from './trace/open-span-export.ts';

@@ -1,6 +1,5 @@
 export {
   answerHello,
-  checkHelloAck,
   encodeHello,
   encodeHelloAck,
   type HandshakeSelf,
@@ -12,15 +11,7 @@ export {
   refuseHello,
 } from './handshake.ts';
 export { REVISIONS_PER_MS, WRITE_WINDOW_STEP, type WriteWindow } from './write-window.ts';
-export {
-  encodeError,
-  encodeGoAway,
-  encodePing,
-  encodePong,
-  type GoAway,
-  readError,
-  readGoAway,
-} from './control.ts';
+export { encodeError, encodeGoAway, encodePing, encodePong, readError, readGoAway } from './control.ts';
 export {
   AnswerFlag,
   Condition,
@@ -36,7 +27,6 @@ export {
   isWrite,
   mayCreateKey,
   OP_KIND_MAX,
-  OpFlag,
   OpKind,
   RestoreFlag,
   StepKind,
@@ -57,33 +47,15 @@ export { keyOfNextRevision, keyWithRevision, REVISION_SUFFIX_BYTES } from './rev
 export {
   DataRequestBuilder,
   type DataRequestHead,
-  type DeleteRangeOptions,
   type ScanOptions,
   type WriteOptions,
 } from './data-request-builder.ts';
 export { DataRequestReader } from './data-request-reader.ts';
-export { DataResponseBuilder, type RefusalOptions, type ScanAnswer } from './data-response-builder.ts';
+export { DataResponseBuilder, type RefusalOptions } from './data-response-builder.ts';
 export { DataResponseReader } from './data-response-reader.ts';
-export {
-  ERROR_CODES,
-  type ErrorCode,
-  errorCode,
-  type ErrorInfo,
-  errorInfo,
-  errorNumber,
-  ERRORS,
-  type Outcome,
-} from './errors.ts';
-export {
-  encodeFrame,
-  FRAME_HEADER_BYTES,
-  type Frame,
-  type FrameHead,
-  FrameType,
-  type PayloadSource,
-  TRACE_CONTEXT_BYTES,
-} from './frame.ts';
-export { FrameDecoder, type FrameDecoderOptions } from './frame-decoder.ts';
+export { ERROR_CODES, type ErrorCode, errorInfo, ERRORS, type Outcome } from './errors.ts';
+export { encodeFrame, FRAME_HEADER_BYTES, type Frame, FrameType, TRACE_CONTEXT_BYTES } from './frame.ts';
+export { FrameDecoder } from './frame-decoder.ts';
 export { FramedChannel } from './framed-channel.ts';
 export type { Acceptor, Initiator } from './channel-owner.ts';
 export type { LivenessLimits } from './liveness.ts';
@@ -97,13 +69,7 @@ export {
 export { encodeJoinedRecords, JOINED_RECORDS_TYPE, readJoinedRecords } from './joined-records.ts';
 export { keyBehind } from './key-behind.ts';
 export * from './limits.ts';
-export {
-  type ChangedElements,
-  decodeSetChange,
-  ELEMENT_CHANGE_RULE,
-  type ElementChange,
-  encodeSetChange,
-} from './set-change.ts';
+export { decodeSetChange, ELEMENT_CHANGE_RULE, type ElementChange, encodeSetChange } from './set-change.ts';
 export {
   encodeRangeReports,
   encodeReplicaDismissal,
@@ -114,35 +80,28 @@ export {
   readReplicaStateRequest,
   type ReplicaDismissal,
 } from './placement-messages.ts';
-export { encodeNodeState, type NodeState, readNodeState } from './node-state.ts';
+export { encodeNodeState, readNodeState } from './node-state.ts';
 export {
-  type Comparison,
-  type ComparisonVerdict,
   decodeComparison,
   decodeExchange,
   decodeVerdict,
   encodeComparison,
   encodeExchange,
   encodeVerdict,
-  type SummedInterval,
-  type VersionExchange,
 } from './leaderless-comparison.ts';
 export {
   encodeLeaderlessAnswer,
   encodeLeaderlessRequest,
-  type LeaderlessAnswer,
   LeaderlessKind,
   type LeaderlessRequest,
   readLeaderlessAnswer,
   readLeaderlessRequest,
 } from './leaderless-message.ts';
-export { RaftBatchBuilder, raftMessageBytes, readRaftBatch } from './raft-batch.ts';
+export { RaftBatchBuilder, readRaftBatch } from './raft-batch.ts';
 export {
   encodeRangeMap,
   encodeRangeMapRequest,
   type Keyspace,
-  type NodeAddress,
-  type RangeDescriptor,
   type RangeMap,
   rangeMapPayload,
   readRangeMap,
@@ -154,7 +113,6 @@ export {
   isFenceStep,
   readRestoreRequest,
   RESTORE_STATES,
-  RESTORE_STEPS,
   type RestoreRequest,
   type RestoreState,
   type RestoreStep,
@@ -180,24 +138,14 @@ export {
 export {
   encodeExportPage,
   encodeExportedVersions,
-  EXPORTED_VERSIONS_BYTES,
   type ExportedVersions,
-  type ExportPage,
   readExportedVersions,
   readExportPage,
-  STORED_ROWS_BYTES_MAX,
   STORED_ROWS_BYTES_TARGET,
   StoredRowsBuilder,
   StoredRowsReader,
 } from './stored-rows.ts';
-export {
-  asksForTime,
-  ClockHealth,
-  encodeTimePing,
-  encodeTimePong,
-  readTimePong,
-  type TimePong,
-} from './time-ping.ts';
+export { asksForTime, ClockHealth, encodeTimePing, encodeTimePong, readTimePong } from './time-ping.ts';
 export {
   type CheckStep,
   clearDefaults,
@@ -213,7 +161,7 @@ export {
   type TransactionAnswer,
   type TransactionStep,
 } from './transaction.ts';
-export { readSeenRows, SEEN_ROWS_MAX, type SeenRows, SeenRowsBuilder } from './seen-rows.ts';
+export { readSeenRows, SEEN_ROWS_MAX, SeenRowsBuilder } from './seen-rows.ts';
 export {
   EMPTY_TRANSACTION_MESSAGE,
   encodeTransactionMessage,
@@ -232,7 +180,7 @@ export {
   readLeaderAnswer,
   readLeaderRequest,
 } from './leader-messages.ts';
-export { commonVersion, PROTOCOL_VERSION_MAX, PROTOCOL_VERSION_MIN } from './version.ts';
+export { PROTOCOL_VERSION_MAX, PROTOCOL_VERSION_MIN } from './version.ts';
 export {
   encodeWatchCancel,
   encodeWatchCredit,
@@ -252,12 +200,7 @@ export {
   readExplainCall,
   readExplainEntry,
 } from './explain.ts';
-export {
-  decodeReplicaReport,
-  encodeReplicaReport,
-  type OtherReplica,
-  type ReplicaReport,
-} from './replica-report.ts';
+export { decodeReplicaReport, encodeReplicaReport, type ReplicaReport } from './replica-report.ts';
 export {
   encodeMaintenanceRequest,
   type MaintenanceRequest,

@@ -10,10 +10,6 @@ export class MemberRing {
     this.#random = random;
   }
 
-  get size(): number {
-    return this.#nodes.length;
-  }
-
   /** At a random position, so that members that add it at the same time do not probe it at the same time. */
   add(node: NodeId): void {
     this.#nodes.push(node);

@@ -25,7 +25,6 @@ export interface HistoryOptions {
   readonly keys?: number;
   /** Increase the horizon, so that old versions can be dropped. Default true. */
   readonly horizon?: boolean;
-  readonly rangeDeletes?: boolean;
   /** Start flushes and compactions without awaiting them. For disks with delays. */
   readonly concurrent?: boolean;
 }
@@ -162,7 +161,6 @@ export class TreeHistory {
   }
 
   async #deleteRange(): Promise<void> {
-    if (this.#options.rangeDeletes === false) return;
     const { start, end } = this.#someBounds();
     this.#revision++;
     await this.#tree.deleteRange(start, end, this.#revision);

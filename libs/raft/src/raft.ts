@@ -1,4 +1,4 @@
-import { assert, type NodeId, type Random, type RangeId } from '@holdfast/io';
+import { assert, type NodeId, type Random } from '@holdfast/io';
 import type { ConfChange } from './conf-change.ts';
 import type { RaftConfig } from './config.ts';
 import { RaftCore } from './core.ts';
@@ -62,10 +62,6 @@ export class Raft {
 
   get id(): NodeId {
     return this.#core.settings.id;
-  }
-
-  get group(): RangeId {
-    return this.#core.settings.group;
   }
 
   /**

@@ -57,10 +57,6 @@ export class EmptySpans {
     return this.#puts;
   }
 
-  get count(): number {
-    return this.#spans.length;
-  }
-
   listen(listener: PutListener): void {
     this.#listeners.add(listener);
   }

@@ -45,11 +45,6 @@ export class BlockWriter {
     this.#restartInterval = restartInterval;
   }
 
-  /** Entries in the open block. */
-  get entries(): number {
-    return this.#entries;
-  }
-
   /** Size of the open block if it ended now. */
   get blockBytes(): number {
     return this.length - this.#blockStart + RESTART_BYTES * this.#restartCount + TAIL_BYTES;

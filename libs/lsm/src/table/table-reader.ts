@@ -223,10 +223,6 @@ export class TableReader implements CachedTable {
     return this.#file.read(target, offset);
   }
 
-  get isMapped(): boolean {
-    return this.#map !== undefined;
-  }
-
   /** Until the next call, `access` succeeds for these blocks. */
   lend(blocks: readonly LentBlock[]): void {
     this.#lent = blocks;

@@ -84,10 +84,6 @@ export class TableWriter {
     if (buffers !== undefined) this.#spare = buffers[1];
   }
 
-  get entries(): number {
-    return this.#entries;
-  }
-
   /** Bytes of the file so far. */
   get fileBytes(): number {
     return this.#base + this.#blocks.length;
@@ -96,11 +92,6 @@ export class TableWriter {
   /** For the next writer, after `finish`. */
   get buffers(): ChunkBuffers {
     return [this.#spare, this.#blocks.bytes];
-  }
-
-  /** The last added key: a view until the next `add`. */
-  get lastKey(): Uint8Array {
-    return this.#blocks.lastKey;
   }
 
   get isChunkFull(): boolean {

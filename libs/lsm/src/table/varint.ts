@@ -82,12 +82,6 @@ export class ByteWriter {
     return this;
   }
 
-  u32(value: number): this {
-    this.#reserve(4);
-    for (let shift = 0; shift < 32; shift += 8) this.#bytes[this.length++] = value >>> shift;
-    return this;
-  }
-
   raw(bytes: Uint8Array): this {
     this.#reserve(bytes.length);
     this.#bytes.set(bytes, this.length);

@@ -73,10 +73,6 @@ export class MemtableQueue {
     return this.#view;
   }
 
-  get active(): Memtable {
-    return this.#active;
-  }
-
   /** The newest mark of each group. */
   get marks(): ReadonlyMap<number, Uint8Array> {
     return this.#marks;

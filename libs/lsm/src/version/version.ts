@@ -47,12 +47,6 @@ export class Version {
   *tables(): Generator<Table> {
     for (const level of this.levels) yield* level;
   }
-
-  levelBytes(level: number): number {
-    let bytes = 0;
-    for (const table of this.levels[level]!) bytes += table.meta.fileBytes;
-    return bytes;
-  }
 }
 
 /** The table of a sorted level that can have the key, or undefined. */

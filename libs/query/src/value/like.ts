@@ -57,11 +57,6 @@ export class LikePattern {
     return texts.reduce((a, b) => (b.length > a.length ? b : a), '');
   }
 
-  /** Whether the pattern matches every text with the prefix. */
-  get isPrefix(): boolean {
-    return this.#parts.length <= 2 && this.#parts.at(-1) === 'any' && this.#parts.at(0) !== 'one';
-  }
-
   /**
    * Matches each part after a `%` at the leftmost possible position. This is sufficient, so the time is at most the
    * product of both lengths.

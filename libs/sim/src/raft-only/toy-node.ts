@@ -92,10 +92,6 @@ export class ToyNode {
     return this.#conf;
   }
 
-  get applied(): number {
-    return this.#applied;
-  }
-
   #planTick(): void {
     this.#parts.process.schedule(this.#parts.tickMs, () => {
       // Input that arrived before the timer is handled first.

@@ -29,7 +29,6 @@ export interface MachineOptions {
   readonly host: string;
   readonly seed: number;
   readonly clock?: ClockError;
-  readonly diskDelayMs?: (operation: DiskOperation, random: Random) => number;
   readonly onDiskFault?: (host: string, fault: DiskFaultName, path: string) => void;
   /** Called when an operation on its disk begins. */
   readonly onDiskOperation?: (operation: DiskOperation) => void;
@@ -62,7 +61,7 @@ export class Machine {
     this.#disk = new SimDisk({
       seed: this.#random.nextU32(),
       timer: { schedule: (delayMs, task) => this.#afterDisk(delayMs, task) },
-      delayMs: options.diskDelayMs ?? ssdDelayMs,
+      delayMs: ssdDelayMs,
       faults: this.faults,
       afterCrash: 'hang',
       map: this.#random.nextU32() % 2 === 0 ? 'copy' : 'none',

@@ -31,10 +31,6 @@ export class LeaderSearch {
     this.#options = options;
   }
 
-  get round(): number {
-    return this.#round;
-  }
-
   /** A response names `node` as leader. True when it should be tried before the pause ends. */
   hinted(node: NodeId): boolean {
     if (this.#hintsInRound >= HINTS_PER_ROUND_MAX || this.#requestedAtMs.has(node)) return false;

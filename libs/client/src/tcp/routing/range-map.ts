@@ -92,10 +92,6 @@ export class RangeMap {
     );
   }
 
-  getAddress(node: NodeId): Address | undefined {
-    return this.#addresses.get(node);
-  }
-
   keyspace(nameOrId: string | KeyspaceId): KeyspaceEntry | undefined {
     return this.#keyspaces.get(nameOrId);
   }

@@ -1,7 +1,7 @@
 import { type NodeId, nodeId, Prng, randomInteger, randomPick, type RangeId, rangeId } from '@holdfast/io';
 import { describe, expect, it } from 'vitest';
 import type { Move, NodeView, RangeView } from './cluster-view.ts';
-import { COPIES_PER_NODE, explainRange, planMoves } from './plan-moves.ts';
+import { COPIES_PER_NODE, planMoves } from './plan-moves.ts';
 
 const GIB = 2 ** 30;
 
@@ -85,13 +85,10 @@ describe('the planner', () => {
     expect(moves).toEqual(['3: 1,2,4, node 5 is dead']);
   });
 
-  it('does not change a range without a majority, and reports it', () => {
+  it('does not change a range without a majority', () => {
     const nodes = nodesIn('-----', { 1: DEAD, 2: DEAD });
     const stuck = range(1, [1, 2, 3]);
     expect(plan(nodes, [stuck])).toEqual([]);
-    expect(explainRange({ nodes, ranges: [stuck], running: new Map(), replicas: 3 }, stuck)).toContain(
-      'majority',
-    );
   });
 
   it('gives a new node replicas of the leader in its zone, when no follower has a better place', () => {

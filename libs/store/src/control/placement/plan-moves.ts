@@ -35,14 +35,6 @@ export function planMoves(input: PlanInput): readonly Move[] {
   return plan.moves();
 }
 
-/** Why a range stays where it is, or what will happen to it, for operators. */
-export function explainRange(input: PlanInput, range: RangeView): string {
-  const plan = new Plan(input);
-  if (plan.isStuck(range)) return 'waits for a majority of its replicas';
-  const repair = plan.planRepair(range);
-  return repair === undefined ? 'stays: its replicas are in good places' : repair.reason;
-}
-
 class Plan {
   readonly #input: PlanInput;
   readonly #nodes: ReadonlyMap<NodeId, NodeView>;
@@ -73,8 +65,8 @@ class Plan {
     let isWhole = true;
     for (const range of this.#input.ranges) {
       if (this.#copiesLeft <= 0) return this.#moves;
-      if (this.#input.running.has(range.id) || this.isStuck(range)) continue;
-      const repair = this.planRepair(range);
+      if (this.#input.running.has(range.id) || this.#isStuck(range)) continue;
+      const repair = this.#planRepair(range);
       if (repair === undefined) continue;
       isWhole = false;
       this.#take(range, repair);
@@ -87,13 +79,13 @@ class Plan {
   }
 
   /** Without a majority, a range cannot change. */
-  isStuck({ voters, isJoint }: RangeView): boolean {
+  #isStuck({ voters, isJoint }: RangeView): boolean {
     const needed = voters.filter((node) => this.#nodes.get(node)?.isLost !== true);
     const up = needed.filter((node) => this.#nodes.get(node)?.isUp === true).length;
     return isJoint || (up < needed.length && up * 2 <= voters.length);
   }
 
-  planRepair(range: RangeView): Move | undefined {
+  #planRepair(range: RangeView): Move | undefined {
     const { id, voters, learners } = range;
     const { replicas } = this.#input;
     const lost = voters.filter(
@@ -145,7 +137,7 @@ class Plan {
     for (const range of this.#input.ranges) {
       const { id, voters, joins } = range;
       if (joins === undefined || joins.length !== voters.length || isSame(joins, voters)) continue;
-      if (this.#input.running.has(id) || this.isStuck(range)) continue;
+      if (this.#input.running.has(id) || this.#isStuck(range)) continue;
       const canMove = joins.every((node) => voters.includes(node) || this.#nodes.get(node)?.takes === true);
       if (canMove)
         this.#take(range, createMove(id, joins, 'it and the range before it are small, and can merge'));
@@ -166,7 +158,7 @@ class Plan {
   #relieve(full: number, average: number): void {
     for (const range of this.#input.ranges) {
       if (this.#copiesLeft <= 0) return;
-      if (range.joins !== undefined || this.#input.running.has(range.id) || this.isStuck(range)) continue;
+      if (range.joins !== undefined || this.#input.running.has(range.id) || this.#isStuck(range)) continue;
       for (const given of this.#givers(range, full)) {
         const move = this.#relief(range, given, average);
         if (move === undefined) continue;

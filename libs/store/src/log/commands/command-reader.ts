@@ -49,12 +49,6 @@ export class CommandReader {
     return new CommandReader(this.#bytes);
   }
 
-  /** The keyspace that the command drops. Such a command has no other op. */
-  get droppedKeyspace(): number | undefined {
-    const drops = this.ops === 1 && this.#bytes[HEAD_BYTES] === MutationKind.dropKeyspace;
-    return drops ? keyspaceAt(this.#bytes, HEAD_BYTES + OP_HEAD_BYTES) : undefined;
-  }
-
   /** A reader at the only op of the command, if it has this kind. */
   onlyOp(kind: MutationKind): CommandReader | undefined {
     if (this.ops !== 1 || this.#bytes[HEAD_BYTES] !== kind) return undefined;

@@ -67,6 +67,8 @@ export class SyntheticCluster implements ClusterSource {
       ready: true,
       uptimeSeconds: this.#seconds,
       connected: [],
+      peers: [],
+      clock: { wallOffsetMs: 0, jumps: 0, isAgreed: true },
       requestsInFlight: 0,
       revision: 0,
       ranges,

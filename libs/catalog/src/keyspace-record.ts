@@ -1,5 +1,5 @@
 import { decodeUtf8, encodeUtf8, utf8 } from '@holdfast/io';
-import { KEYSPACE_NAME_BYTES_MAX, TTL_MS_MAX } from '@holdfast/wire';
+import { KEYSPACE_NAME_BYTES_MAX } from '@holdfast/wire';
 import { readReplication, type Replication } from './replication.ts';
 
 /**
@@ -122,13 +122,7 @@ export function decodeKeyspaceRecord(bytes: Uint8Array): KeyspaceRecord | undefi
   const { retentionMs = 0 } = json;
   const replication = readReplication(json.replication);
   if (typeof id !== 'number' || typeof name !== 'string' || replication === undefined) return undefined;
-  const limits = {
-    // The first build accepted any number here.
-    defaultTtlMs: Math.min(defaultTtlMs, TTL_MS_MAX),
-    keyBytesMax,
-    valueBytesMax,
-    retentionMs,
-  };
+  const limits = { defaultTtlMs, keyBytesMax, valueBytesMax, retentionMs };
   const { staging, fenced, isRestoring, successor, origin, replacedAt } = json;
   return {
     id,

@@ -19,7 +19,7 @@ export interface NodeReading {
   readonly atMs: number;
   /** Undefined when the node did not respond in time. */
   readonly report?: NodeReport | undefined;
-  /** Undefined when the node did not respond, or has an earlier version. */
+  /** Undefined when the node did not respond, or its response cannot be read. */
   readonly activity?: NodeActivity | undefined;
 }
 

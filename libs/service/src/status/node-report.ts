@@ -14,33 +14,28 @@ export const nodeReportSchema = z.object({
   uptimeSeconds: z.number(),
   /** Peers with an open connection. */
   connected: z.array(z.number()),
-  /** The other members, as gossip describes them. Absent from nodes of earlier releases. */
-  peers: z
-    .array(
-      z.object({
-        id: z.number(),
-        verdict: z.enum(['alive', 'suspect', 'dead']),
-        /** Empty when unknown. */
-        zone: z.string(),
-        agent: z.string(),
-        /** The port of its own status. */
-        httpPort: z.number().optional(),
-      }),
-    )
-    .optional(),
+  /** The other members, as gossip describes them. */
+  peers: z.array(
+    z.object({
+      id: z.number(),
+      verdict: z.enum(['alive', 'suspect', 'dead']),
+      /** Empty when unknown. */
+      zone: z.string(),
+      agent: z.string(),
+      /** The port of its own status. */
+      httpPort: z.number().optional(),
+    }),
+  ),
   requestsInFlight: z.number(),
   revision: z.number(),
-  /** Absent from nodes of the first build. */
-  clock: z
-    .object({
-      /** Wall clock of the machine minus the time of the node. */
-      wallOffsetMs: z.number(),
-      /** Jumps of the wall clock since the node started. */
-      jumps: z.number(),
-      /** False while the node leads no ranges because its time differs from that of the majority. */
-      isAgreed: z.boolean(),
-    })
-    .optional(),
+  clock: z.object({
+    /** Wall clock of the machine minus the time of the node. */
+    wallOffsetMs: z.number(),
+    /** Jumps of the wall clock since the node started. */
+    jumps: z.number(),
+    /** False while the node leads no ranges because its time differs from that of the majority. */
+    isAgreed: z.boolean(),
+  }),
   ranges: z.array(
     z.object({
       id: z.number(),

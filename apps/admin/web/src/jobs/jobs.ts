@@ -1,5 +1,5 @@
 import { computed, effect, signal } from '@preact/signals';
-import { request, RequestError } from '../api/request.ts';
+import { request } from '../api/request.ts';
 
 const POLL_MS = 2000;
 const JOBS_SHOWN = 50;
@@ -67,7 +67,7 @@ export const lastProven = signal<ProvenBackup | undefined>(undefined);
 /** The reason for missing data. */
 export const jobsProblem = signal('');
 export const backupsProblem = signal('');
-const asked = signal(0);
+const refreshes = signal(0);
 
 async function read<T>(path: string): Promise<T> {
   return (await (await request(path)).json()) as T;
@@ -83,19 +83,17 @@ async function readJobs(): Promise<void> {
 }
 
 async function readBackups(): Promise<void> {
-  const answer = await read<{
+  const response = await read<{
     backups: readonly Backup[];
     damaged?: readonly string[];
     last_proven?: ProvenBackup;
   }>('v1/backups');
-  backups.value = answer.backups;
-  damagedBackups.value = answer.damaged ?? [];
-  lastProven.value = answer.last_proven;
+  backups.value = response.backups;
+  damagedBackups.value = response.damaged ?? [];
+  lastProven.value = response.last_proven;
 }
 
-/** An admin app of an earlier version does not have this route. */
-function told(error: unknown): string {
-  if (error instanceof RequestError && error.status === 404) return 'This admin app has none.';
+function describeError(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
@@ -110,21 +108,21 @@ const finished = computed(() =>
 /** Updates all data above until the returned function is called. */
 export function followJobs(): () => void {
   read<{ kinds: readonly JobKind[] }>('v1/job-kinds')
-    .then((answer) => (kinds.value = answer.kinds))
+    .then((response) => (kinds.value = response.kinds))
     .catch(() => undefined);
-  const timer = setInterval(() => asked.value++, POLL_MS);
+  const timer = setInterval(() => refreshes.value++, POLL_MS);
   const stopJobs = effect(() => {
-    void asked.value;
+    void refreshes.value;
     readJobs().then(
       () => (jobsProblem.value = ''),
-      (error: unknown) => (jobsProblem.value = told(error)),
+      (error: unknown) => (jobsProblem.value = describeError(error)),
     );
   });
   const stopBackups = effect(() => {
     void finished.value;
     readBackups().then(
       () => (backupsProblem.value = ''),
-      (error: unknown) => (backupsProblem.value = told(error)),
+      (error: unknown) => (backupsProblem.value = describeError(error)),
     );
   });
   return () => {
@@ -144,8 +142,8 @@ export async function send(path: string, body?: object): Promise<string> {
     await request(path, { method: 'POST', ...content });
     return '';
   } catch (error) {
-    return error instanceof RequestError ? error.message : told(error);
+    return describeError(error);
   } finally {
-    asked.value++;
+    refreshes.value++;
   }
 }

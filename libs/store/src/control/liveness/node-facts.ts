@@ -14,8 +14,8 @@ export interface NodeFacts extends MachineLoad {
   /** Ranges on the node, and how many of them it leads. */
   readonly ranges: number;
   readonly leads: number;
-  /** See `DiskEpochs`. Absent from earlier releases. */
-  readonly diskEpoch?: number;
+  /** See `DiskEpochs`. */
+  readonly diskEpoch: number;
   /** The port of its status routes, if it has any. */
   readonly httpPort?: number | undefined;
 }

@@ -89,7 +89,6 @@ export class FakeNode {
       nodeId: this.nodeId,
       versionMin: this.versions.min,
       versionMax: this.versions.max,
-      features: 0,
       frameBytesMax: FRAME_BYTES_MAX,
       agent: 'fake',
     });

@@ -29,7 +29,6 @@ export function clientHello(more: Partial<Hello> = {}): Hello {
     role: PeerRole.client,
     versionMin: PROTOCOL_VERSION_MIN,
     versionMax: PROTOCOL_VERSION_MAX,
-    features: 0,
     frameBytesMax: FRAME_BYTES_MAX,
     token: '',
     address: '',

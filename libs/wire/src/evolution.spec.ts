@@ -51,7 +51,6 @@ describe('the version of a connection', () => {
     nodeId: 1 as never,
     versionMin,
     versionMax,
-    features: 0,
     frameBytesMax: FRAME_BYTES_MAX,
     agent: 'test',
   });

@@ -25,7 +25,7 @@ import { HoldfastError, ProtocolError } from './holdfast-error.ts';
 import { FRAME_BYTES_MAX, HANDSHAKE_FRAME_BYTES_MAX, HANDSHAKE_MS_MAX } from './limits.ts';
 
 const VERSION = 2;
-const COMMON = { versionMin: 1, versionMax: VERSION, features: 0, frameBytesMax: FRAME_BYTES_MAX, agent: '' };
+const COMMON = { versionMin: 1, versionMax: VERSION, frameBytesMax: FRAME_BYTES_MAX, agent: '' };
 const SELF: HandshakeSelf = { ...COMMON, clusterId: new Uint8Array(16).fill(7), nodeId: nodeId(2) };
 const HELLO: Hello = {
   ...COMMON,

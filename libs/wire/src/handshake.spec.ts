@@ -28,7 +28,6 @@ const self: HandshakeSelf = {
   nodeId: node(2),
   versionMin: 1,
   versionMax: 3,
-  features: 0b110,
   frameBytesMax: FRAME_BYTES_MAX,
   agent: 'b/1',
 };
@@ -40,7 +39,6 @@ const hello: Hello = {
   role: PeerRole.node,
   versionMin: 1,
   versionMax: 2,
-  features: 0b011,
   frameBytesMax: FRAME_BYTES_MAX,
   token: '',
   address: '127.0.0.1:7711',
@@ -74,7 +72,7 @@ function shake(opener: Hello, accepter = self): readonly [HelloAck, ReturnType<t
 }
 
 describe('the handshake', () => {
-  it('settles on the highest version and the features of both', () => {
+  it('settles on the highest version of both', () => {
     const [ack, failure] = shake(hello);
     expect(failure).toBeUndefined();
     expect(ack).toEqual({
@@ -83,7 +81,6 @@ describe('the handshake', () => {
       versionMax: undefined,
       refusal: undefined,
       version: 2,
-      features: 0b010,
       detail: '',
     });
   });

@@ -32,8 +32,6 @@ export interface Hello {
   readonly role: PeerRole;
   readonly versionMin: number;
   readonly versionMax: number;
-  /** Bits. Both sides use the features that both have. */
-  readonly features: number;
   /** Largest frame the sender accepts, in bytes. */
   readonly frameBytesMax: number;
   /** Bearer token; empty when none is configured. */
@@ -57,7 +55,6 @@ export interface HelloAck {
   readonly version: number;
   readonly nodeId: NodeId | 0;
   readonly clusterId: Uint8Array;
-  readonly features: number;
   readonly frameBytesMax: number;
   readonly detail: string;
   readonly agent: string;
@@ -69,7 +66,6 @@ export interface HandshakeSelf {
   readonly nodeId: NodeId;
   readonly versionMin: number;
   readonly versionMax: number;
-  readonly features: number;
   readonly frameBytesMax: number;
   readonly agent: string;
 }
@@ -91,7 +87,6 @@ export function encodeHello(kernels: Kernels, requestId: number, hello: Hello): 
     HelloTable.addRole(builder, hello.role);
     HelloTable.addVersionMin(builder, hello.versionMin);
     HelloTable.addVersionMax(builder, hello.versionMax);
-    HelloTable.addFeatures(builder, hello.features);
     HelloTable.addFrameBytesMax(builder, hello.frameBytesMax);
     HelloTable.addToken(builder, token);
     HelloTable.addAddress(builder, address);
@@ -123,7 +118,6 @@ export function readHello(payload: Uint8Array): Hello {
     role,
     versionMin,
     versionMax,
-    features: table.features(),
     frameBytesMax,
     token: toText(table.token(Encoding.UTF8_BYTES), TOKEN_BYTES_MAX, 'token'),
     address: toText(table.address(Encoding.UTF8_BYTES), ADDRESS_BYTES_MAX, 'address'),
@@ -166,7 +160,6 @@ export function answerHello(hello: Hello, self: HandshakeSelf): HelloAck {
     version,
     nodeId: self.nodeId,
     clusterId: self.clusterId,
-    features: (hello.features & self.features) >>> 0,
     frameBytesMax: self.frameBytesMax,
     detail: '',
     agent: self.agent,
@@ -180,7 +173,6 @@ export function refuseHello(self: HandshakeSelf, refusal: ErrorCode, detail: str
     version: 0,
     nodeId: 0,
     clusterId: EMPTY_BYTES,
-    features: 0,
     frameBytesMax: self.frameBytesMax,
     detail,
     agent: self.agent,
@@ -197,7 +189,6 @@ export function encodeHelloAck(kernels: Kernels, requestId: number, ack: HelloAc
     HelloAckTable.addVersion(builder, ack.version);
     HelloAckTable.addNodeId(builder, ack.nodeId);
     HelloAckTable.addClusterId(builder, clusterId);
-    HelloAckTable.addFeatures(builder, ack.features);
     HelloAckTable.addFrameBytesMax(builder, ack.frameBytesMax);
     HelloAckTable.addDetail(builder, detail);
     HelloAckTable.addAgent(builder, agent);
@@ -215,7 +206,6 @@ export function readHelloAck(payload: Uint8Array): HelloAck {
     version: table.version(),
     nodeId: table.nodeId() as NodeId | 0,
     clusterId: readClusterId(table.clusterIdArray()),
-    features: table.features(),
     frameBytesMax: Math.min(table.frameBytesMax(), FRAME_BYTES_MAX),
     detail: toText(table.detail(Encoding.UTF8_BYTES), DETAIL_BYTES_MAX, 'detail'),
     agent: toText(table.agent(Encoding.UTF8_BYTES), AGENT_BYTES_MAX, 'agent'),

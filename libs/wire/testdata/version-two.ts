@@ -29,7 +29,6 @@ export function helloWithZone(payload: Uint8Array, zone: number): Uint8Array {
   Hello.addRole(builder, old.role());
   Hello.addVersionMin(builder, old.versionMin());
   Hello.addVersionMax(builder, old.versionMax());
-  Hello.addFeatures(builder, old.features());
   Hello.addFrameBytesMax(builder, old.frameBytesMax());
   Hello.addToken(builder, token);
   Hello.addAddress(builder, address);

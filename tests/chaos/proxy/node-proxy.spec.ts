@@ -40,7 +40,6 @@ function hello(): Uint8Array {
     role: PeerRole.node,
     versionMin: 1,
     versionMax: 1,
-    features: 0,
     frameBytesMax: FRAME_BYTES_MAX,
     token: '',
     address: '',

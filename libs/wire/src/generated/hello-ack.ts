@@ -55,32 +55,27 @@ clusterIdArray():Uint8Array {
   return new Uint8Array(this.bb!.bytes().buffer, this.bb!.bytes().byteOffset + this.bb!.__vector(this.bb_pos + offset), this.bb!.__vector_len(this.bb_pos + offset));
 }
 
-features():number {
-  const offset = this.bb!.__offset(this.bb_pos, 12);
-  return offset ? this.bb!.readUint32(this.bb_pos + offset) : 0;
-}
-
 frameBytesMax():number {
-  const offset = this.bb!.__offset(this.bb_pos, 14);
+  const offset = this.bb!.__offset(this.bb_pos, 12);
   return offset ? this.bb!.readUint32(this.bb_pos + offset) : 0;
 }
 
 detail():string|null
 detail(optionalEncoding:flatbuffers.Encoding):string|Uint8Array|null
 detail(optionalEncoding?:any):string|Uint8Array|null {
-  const offset = this.bb!.__offset(this.bb_pos, 16);
+  const offset = this.bb!.__offset(this.bb_pos, 14);
   return offset ? this.bb!.__string(this.bb_pos + offset, optionalEncoding) : null;
 }
 
 agent():string|null
 agent(optionalEncoding:flatbuffers.Encoding):string|Uint8Array|null
 agent(optionalEncoding?:any):string|Uint8Array|null {
-  const offset = this.bb!.__offset(this.bb_pos, 18);
+  const offset = this.bb!.__offset(this.bb_pos, 16);
   return offset ? this.bb!.__string(this.bb_pos + offset, optionalEncoding) : null;
 }
 
 static startHelloAck(builder:flatbuffers.Builder) {
-  builder.startObject(8);
+  builder.startObject(7);
 }
 
 static addStatus(builder:flatbuffers.Builder, status:number) {
@@ -111,20 +106,16 @@ static startClusterIdVector(builder:flatbuffers.Builder, numElems:number) {
   builder.startVector(1, numElems, 1);
 }
 
-static addFeatures(builder:flatbuffers.Builder, features:number) {
-  builder.addFieldInt32(4, features, 0);
-}
-
 static addFrameBytesMax(builder:flatbuffers.Builder, frameBytesMax:number) {
-  builder.addFieldInt32(5, frameBytesMax, 0);
+  builder.addFieldInt32(4, frameBytesMax, 0);
 }
 
 static addDetail(builder:flatbuffers.Builder, detailOffset:flatbuffers.Offset) {
-  builder.addFieldOffset(6, detailOffset, 0);
+  builder.addFieldOffset(5, detailOffset, 0);
 }
 
 static addAgent(builder:flatbuffers.Builder, agentOffset:flatbuffers.Offset) {
-  builder.addFieldOffset(7, agentOffset, 0);
+  builder.addFieldOffset(6, agentOffset, 0);
 }
 
 static endHelloAck(builder:flatbuffers.Builder):flatbuffers.Offset {
@@ -133,13 +124,12 @@ static endHelloAck(builder:flatbuffers.Builder):flatbuffers.Offset {
   return offset;
 }
 
-static createHelloAck(builder:flatbuffers.Builder, status:number, version:number, nodeId:number, clusterIdOffset:flatbuffers.Offset, features:number, frameBytesMax:number, detailOffset:flatbuffers.Offset, agentOffset:flatbuffers.Offset):flatbuffers.Offset {
+static createHelloAck(builder:flatbuffers.Builder, status:number, version:number, nodeId:number, clusterIdOffset:flatbuffers.Offset, frameBytesMax:number, detailOffset:flatbuffers.Offset, agentOffset:flatbuffers.Offset):flatbuffers.Offset {
   HelloAck.startHelloAck(builder);
   HelloAck.addStatus(builder, status);
   HelloAck.addVersion(builder, version);
   HelloAck.addNodeId(builder, nodeId);
   HelloAck.addClusterId(builder, clusterIdOffset);
-  HelloAck.addFeatures(builder, features);
   HelloAck.addFrameBytesMax(builder, frameBytesMax);
   HelloAck.addDetail(builder, detailOffset);
   HelloAck.addAgent(builder, agentOffset);

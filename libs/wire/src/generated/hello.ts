@@ -77,16 +77,11 @@ versionMax():number {
   return offset ? this.bb!.readUint8(this.bb_pos + offset) : 0;
 }
 
-features():number {
-  const offset = this.bb!.__offset(this.bb_pos, 16);
-  return offset ? this.bb!.readUint32(this.bb_pos + offset) : 0;
-}
-
 /**
  * Largest frame the sender accepts, in bytes.
  */
 frameBytesMax():number {
-  const offset = this.bb!.__offset(this.bb_pos, 18);
+  const offset = this.bb!.__offset(this.bb_pos, 16);
   return offset ? this.bb!.readUint32(this.bb_pos + offset) : 0;
 }
 
@@ -96,7 +91,7 @@ frameBytesMax():number {
 token():string|null
 token(optionalEncoding:flatbuffers.Encoding):string|Uint8Array|null
 token(optionalEncoding?:any):string|Uint8Array|null {
-  const offset = this.bb!.__offset(this.bb_pos, 20);
+  const offset = this.bb!.__offset(this.bb_pos, 18);
   return offset ? this.bb!.__string(this.bb_pos + offset, optionalEncoding) : null;
 }
 
@@ -106,7 +101,7 @@ token(optionalEncoding?:any):string|Uint8Array|null {
 address():string|null
 address(optionalEncoding:flatbuffers.Encoding):string|Uint8Array|null
 address(optionalEncoding?:any):string|Uint8Array|null {
-  const offset = this.bb!.__offset(this.bb_pos, 22);
+  const offset = this.bb!.__offset(this.bb_pos, 20);
   return offset ? this.bb!.__string(this.bb_pos + offset, optionalEncoding) : null;
 }
 
@@ -116,7 +111,7 @@ address(optionalEncoding?:any):string|Uint8Array|null {
 agent():string|null
 agent(optionalEncoding:flatbuffers.Encoding):string|Uint8Array|null
 agent(optionalEncoding?:any):string|Uint8Array|null {
-  const offset = this.bb!.__offset(this.bb_pos, 24);
+  const offset = this.bb!.__offset(this.bb_pos, 22);
   return offset ? this.bb!.__string(this.bb_pos + offset, optionalEncoding) : null;
 }
 
@@ -124,7 +119,7 @@ agent(optionalEncoding?:any):string|Uint8Array|null {
  * Which data directory speaks for the node; drawn when that was made. 0 for a client.
  */
 storage():bigint {
-  const offset = this.bb!.__offset(this.bb_pos, 26);
+  const offset = this.bb!.__offset(this.bb_pos, 24);
   return offset ? this.bb!.readUint64(this.bb_pos + offset) : BigInt('0');
 }
 
@@ -132,7 +127,7 @@ storage():bigint {
  * Revision of the record of members that the node goes by; 0 for a client, and for a node without one.
  */
 membership():bigint {
-  const offset = this.bb!.__offset(this.bb_pos, 28);
+  const offset = this.bb!.__offset(this.bb_pos, 26);
   return offset ? this.bb!.readUint64(this.bb_pos + offset) : BigInt('0');
 }
 
@@ -140,12 +135,12 @@ membership():bigint {
  * Grows while the data directory is written to, so that an older copy of it can be recognized; 0 for a client.
  */
 diskEpoch():number {
-  const offset = this.bb!.__offset(this.bb_pos, 30);
+  const offset = this.bb!.__offset(this.bb_pos, 28);
   return offset ? this.bb!.readUint32(this.bb_pos + offset) : 0;
 }
 
 static startHello(builder:flatbuffers.Builder) {
-  builder.startObject(14);
+  builder.startObject(13);
 }
 
 static addClusterId(builder:flatbuffers.Builder, clusterIdOffset:flatbuffers.Offset) {
@@ -184,36 +179,32 @@ static addVersionMax(builder:flatbuffers.Builder, versionMax:number) {
   builder.addFieldInt8(5, versionMax, 0);
 }
 
-static addFeatures(builder:flatbuffers.Builder, features:number) {
-  builder.addFieldInt32(6, features, 0);
-}
-
 static addFrameBytesMax(builder:flatbuffers.Builder, frameBytesMax:number) {
-  builder.addFieldInt32(7, frameBytesMax, 0);
+  builder.addFieldInt32(6, frameBytesMax, 0);
 }
 
 static addToken(builder:flatbuffers.Builder, tokenOffset:flatbuffers.Offset) {
-  builder.addFieldOffset(8, tokenOffset, 0);
+  builder.addFieldOffset(7, tokenOffset, 0);
 }
 
 static addAddress(builder:flatbuffers.Builder, addressOffset:flatbuffers.Offset) {
-  builder.addFieldOffset(9, addressOffset, 0);
+  builder.addFieldOffset(8, addressOffset, 0);
 }
 
 static addAgent(builder:flatbuffers.Builder, agentOffset:flatbuffers.Offset) {
-  builder.addFieldOffset(10, agentOffset, 0);
+  builder.addFieldOffset(9, agentOffset, 0);
 }
 
 static addStorage(builder:flatbuffers.Builder, storage:bigint) {
-  builder.addFieldInt64(11, storage, BigInt('0'));
+  builder.addFieldInt64(10, storage, BigInt('0'));
 }
 
 static addMembership(builder:flatbuffers.Builder, membership:bigint) {
-  builder.addFieldInt64(12, membership, BigInt('0'));
+  builder.addFieldInt64(11, membership, BigInt('0'));
 }
 
 static addDiskEpoch(builder:flatbuffers.Builder, diskEpoch:number) {
-  builder.addFieldInt32(13, diskEpoch, 0);
+  builder.addFieldInt32(12, diskEpoch, 0);
 }
 
 static endHello(builder:flatbuffers.Builder):flatbuffers.Offset {
@@ -222,7 +213,7 @@ static endHello(builder:flatbuffers.Builder):flatbuffers.Offset {
   return offset;
 }
 
-static createHello(builder:flatbuffers.Builder, clusterIdOffset:flatbuffers.Offset, nodeId:number, toNodeId:number, role:number, versionMin:number, versionMax:number, features:number, frameBytesMax:number, tokenOffset:flatbuffers.Offset, addressOffset:flatbuffers.Offset, agentOffset:flatbuffers.Offset, storage:bigint, membership:bigint, diskEpoch:number):flatbuffers.Offset {
+static createHello(builder:flatbuffers.Builder, clusterIdOffset:flatbuffers.Offset, nodeId:number, toNodeId:number, role:number, versionMin:number, versionMax:number, frameBytesMax:number, tokenOffset:flatbuffers.Offset, addressOffset:flatbuffers.Offset, agentOffset:flatbuffers.Offset, storage:bigint, membership:bigint, diskEpoch:number):flatbuffers.Offset {
   Hello.startHello(builder);
   Hello.addClusterId(builder, clusterIdOffset);
   Hello.addNodeId(builder, nodeId);
@@ -230,7 +221,6 @@ static createHello(builder:flatbuffers.Builder, clusterIdOffset:flatbuffers.Offs
   Hello.addRole(builder, role);
   Hello.addVersionMin(builder, versionMin);
   Hello.addVersionMax(builder, versionMax);
-  Hello.addFeatures(builder, features);
   Hello.addFrameBytesMax(builder, frameBytesMax);
   Hello.addToken(builder, tokenOffset);
   Hello.addAddress(builder, addressOffset);

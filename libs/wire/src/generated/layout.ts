@@ -359,7 +359,6 @@ export const HELLO: TableShape = {
     { name: 'role', kind: 'scalar', bytes: 1, required: false },
     { name: 'versionMin', kind: 'scalar', bytes: 1, required: false },
     { name: 'versionMax', kind: 'scalar', bytes: 1, required: false },
-    { name: 'features', kind: 'scalar', bytes: 4, required: false },
     { name: 'frameBytesMax', kind: 'scalar', bytes: 4, required: false },
     { name: 'token', kind: 'text', bytes: 1, required: false },
     { name: 'address', kind: 'text', bytes: 1, required: false },
@@ -378,14 +377,13 @@ export const HELLO_SLOT = {
   role: 3,
   versionMin: 4,
   versionMax: 5,
-  features: 6,
-  frameBytesMax: 7,
-  token: 8,
-  address: 9,
-  agent: 10,
-  storage: 11,
-  membership: 12,
-  diskEpoch: 13,
+  frameBytesMax: 6,
+  token: 7,
+  address: 8,
+  agent: 9,
+  storage: 10,
+  membership: 11,
+  diskEpoch: 12,
 } as const;
 
 export const HELLO_ACK: TableShape = {
@@ -395,7 +393,6 @@ export const HELLO_ACK: TableShape = {
     { name: 'version', kind: 'scalar', bytes: 1, required: false },
     { name: 'nodeId', kind: 'scalar', bytes: 4, required: false },
     { name: 'clusterId', kind: 'vector', bytes: 1, required: true },
-    { name: 'features', kind: 'scalar', bytes: 4, required: false },
     { name: 'frameBytesMax', kind: 'scalar', bytes: 4, required: false },
     { name: 'detail', kind: 'text', bytes: 1, required: false },
     { name: 'agent', kind: 'text', bytes: 1, required: false },
@@ -408,10 +405,9 @@ export const HELLO_ACK_SLOT = {
   version: 1,
   nodeId: 2,
   clusterId: 3,
-  features: 4,
-  frameBytesMax: 5,
-  detail: 6,
-  agent: 7,
+  frameBytesMax: 4,
+  detail: 5,
+  agent: 6,
 } as const;
 
 export const KEYSPACE: TableShape = {

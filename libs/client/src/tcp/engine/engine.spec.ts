@@ -139,7 +139,6 @@ describe('routing and batching', () => {
         nodeId: 1 as never,
         versionMin: 1,
         versionMax: 1,
-        features: 0,
       };
       cluster.node(1).handshake = () =>
         refuseHello({ ...self, frameBytesMax: FRAME_BYTES_MAX, agent: 'fake' }, 'HF_UNAUTHENTICATED', 'no');

@@ -31,7 +31,6 @@ export function parseHello(
     role: PeerRole.client,
     versionMin: versions.min,
     versionMax: versions.max,
-    features: 0,
     frameBytesMax: FRAME_BYTES_MAX,
     token,
     address: '',

@@ -37,7 +37,6 @@ export function handshakeSelf(
     nodeId: options.nodeId,
     versionMin: PROTOCOL_VERSION_MIN,
     versionMax: PROTOCOL_VERSION_MAX,
-    features: 0,
     frameBytesMax: FRAME_BYTES_MAX,
     agent: options.agent ?? 'holdfast',
     address: options.address,

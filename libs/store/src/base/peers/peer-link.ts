@@ -128,7 +128,6 @@ export class PeerLink implements Initiator {
       role: PeerRole.node,
       versionMin: self.versionMin,
       versionMax: self.versionMax,
-      features: self.features,
       frameBytesMax: self.frameBytesMax,
       token: self.tokens.own,
       address: this.#memberList.getAddress(self.nodeId) ?? self.address,

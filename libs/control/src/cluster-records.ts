@@ -4,7 +4,7 @@ import {
   KEYSPACE_CHANGES_KEY,
   SYSTEM_KEYSPACE_ID,
 } from '@holdfast/catalog';
-import { type KeyspaceId, type NodeId, type Revision, toDataView } from '@holdfast/io';
+import { decodeInt64, encodeInt64, type KeyspaceId, type NodeId, type Revision } from '@holdfast/io';
 import {
   type Operation,
   type OpResult,
@@ -84,10 +84,9 @@ export class ClusterRecords<R> {
 
   /** Increments a counter and returns it. */
   async count(key: Uint8Array, options: CallOptions): Promise<number> {
-    const value = new Uint8Array(8);
-    toDataView(value).setBigInt64(0, 1n, true);
+    const value = encodeInt64(1);
     const counted = await this.#execute({ kind: OpKind.increment, key, value }, options);
-    return Number(toDataView(counted.value).getBigInt64(0, true));
+    return decodeInt64(counted.value);
   }
 
   /**

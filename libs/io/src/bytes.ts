@@ -109,3 +109,29 @@ export function storeU53(bytes: Uint8Array, at: number, value: number): void {
   storeU32(bytes, at, value);
   storeU32(bytes, at + 4, Math.floor(value / 2 ** 32));
 }
+
+/** A safe integer as 8 bytes, two's complement, little-endian: the operand and the result of an increment. */
+export function encodeInt64(value: number): Uint8Array {
+  const bytes = new Uint8Array(8);
+  toDataView(bytes).setBigInt64(0, BigInt(value), true);
+  return bytes;
+}
+
+export function decodeInt64(bytes: Uint8Array): number {
+  return Number(toDataView(bytes).getBigInt64(0, true));
+}
+
+/** The smallest key after `key`. As an exclusive end, it includes `key`. */
+export function keySuccessor(key: Uint8Array): Uint8Array {
+  const next = new Uint8Array(key.length + 1);
+  next.set(key);
+  return next;
+}
+
+export function minKey(a: Uint8Array, b: Uint8Array): Uint8Array {
+  return compareBytes(a, b) <= 0 ? a : b;
+}
+
+export function maxKey(a: Uint8Array, b: Uint8Array): Uint8Array {
+  return compareBytes(a, b) >= 0 ? a : b;
+}

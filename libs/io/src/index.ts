@@ -4,11 +4,16 @@ export {
   compareBytes,
   concatBytes,
   copyBytes,
+  decodeInt64,
   EMPTY_BYTES,
+  encodeInt64,
   equalBytes,
+  keySuccessor,
   loadU16,
   loadU32,
   loadU53,
+  maxKey,
+  minKey,
   prefixEnd,
   readU53,
   retainBytes,
@@ -48,7 +53,7 @@ export {
 } from './ids.ts';
 export { BLOOM_LINE_BYTES } from './fill-bloom.ts';
 export { type Kernels, pureKernels } from './kernels.ts';
-export { intersection, isWithin, type KeyInterval } from './key-interval.ts';
+export { intersection, isWithin, overlaps, type KeyInterval } from './key-interval.ts';
 export { compareToBound, KEYSPACE_ID_BYTES } from './key-order.ts';
 export { Latencies, type LatencyBucket } from './latencies.ts';
 export type { MachineLoad } from './machine-load.ts';

@@ -1,4 +1,4 @@
-import { compareBytes } from './bytes.ts';
+import { compareBytes, maxKey, minKey } from './bytes.ts';
 
 /**
  * The keys in `[start, end)`, in the order of their bytes. Where an empty `end` stands for "after all keys", the field or
@@ -15,8 +15,10 @@ export function isWithin({ start, end }: KeyInterval, key: Uint8Array): boolean 
 
 /** The keys of both. Without any, `start` is not before `end`. */
 export function intersection(a: KeyInterval, b: KeyInterval): KeyInterval {
-  return {
-    start: compareBytes(a.start, b.start) > 0 ? a.start : b.start,
-    end: compareBytes(a.end, b.end) < 0 ? a.end : b.end,
-  };
+  return { start: maxKey(a.start, b.start), end: minKey(a.end, b.end) };
+}
+
+/** Whether some keys belong to both. */
+export function overlaps(a: KeyInterval, b: KeyInterval): boolean {
+  return compareBytes(a.start, b.end) < 0 && compareBytes(b.start, a.end) < 0;
 }

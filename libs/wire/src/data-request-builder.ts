@@ -1,4 +1,4 @@
-import { assert, EMPTY_BYTES, type Kernels, type KeyspaceId, type RangeId } from '@holdfast/io';
+import { assert, EMPTY_BYTES, encodeInt64, type Kernels, type KeyspaceId, type RangeId } from '@holdfast/io';
 import { Condition, type Consistency, OpFlag, OpKind, valueBytesLimit } from './data-ops.ts';
 import {
   encodeFrame,
@@ -177,8 +177,7 @@ export class DataRequestBuilder implements PayloadSource {
     options: WriteOptions = NO_WRITE_OPTIONS,
   ): number {
     assert(Number.isSafeInteger(delta), 'delta is a safe integer');
-    const value = new Uint8Array(8);
-    new DataView(value.buffer).setBigInt64(0, BigInt(delta), true);
+    const value = encodeInt64(delta);
     return this.write(OpKind.increment, range, keyspace, key, value, options);
   }
 

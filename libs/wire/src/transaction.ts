@@ -1,6 +1,7 @@
 import {
   assert,
   briefBytes,
+  decodeInt64,
   EMPTY_BYTES,
   equalBytes,
   type KeyspaceId,
@@ -266,7 +267,7 @@ function isPossible(step: AnyStep, check: boolean): boolean {
     case OpKind.delete:
       return value.length === 0;
     case OpKind.increment:
-      return value.length === 8 && Number.isSafeInteger(Number(toDataView(value).getBigInt64(0, true)));
+      return value.length === 8 && Number.isSafeInteger(decodeInt64(value));
     default:
       return false;
   }

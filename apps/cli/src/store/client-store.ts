@@ -8,7 +8,7 @@ import {
   type Operation,
   OpKind,
 } from '@holdfast/client';
-import { EMPTY_BYTES, prefixEnd, toDataView } from '@holdfast/io';
+import { decodeInt64, EMPTY_BYTES, encodeInt64, prefixEnd } from '@holdfast/io';
 import { toClusterError, isOfConnection } from '../client-error.ts';
 import { type ConnectionOptions, openClient } from '../connection.ts';
 import {
@@ -82,8 +82,7 @@ export class ClientStore implements AsyncDisposable {
   }
 
   async increment(keyspace: string, key: Buffer, delta: number, options: IncrementOptions) {
-    const operand = new Uint8Array(8);
-    toDataView(operand).setBigInt64(0, BigInt(delta), true);
+    const operand = encodeInt64(delta);
     const { value, revision } = await this.#client.execute({
       kind: OpKind.increment,
       keyspace,
@@ -92,7 +91,7 @@ export class ClientStore implements AsyncDisposable {
       ttlMs: options.ttlMs,
       ...write(options),
     });
-    return { value: Number(toDataView(value).getBigInt64(0, true)), revision };
+    return { value: decodeInt64(value), revision };
   }
 
   async *scan(keyspace: string, options: ScanOptions): AsyncGenerator<Row> {

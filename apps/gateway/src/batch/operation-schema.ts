@@ -1,5 +1,5 @@
 import type { Operation } from '@holdfast/client';
-import { encodeUtf8, toDataView } from '@holdfast/io';
+import { encodeInt64, encodeUtf8 } from '@holdfast/io';
 import {
   Condition,
   HoldfastError,
@@ -113,7 +113,7 @@ export function toOperation(
         kind: OpKind.increment,
         keyspace,
         key,
-        value: counterBytes(request.delta),
+        value: encodeInt64(request.delta),
         ttlMs: request.ttl_ms,
         ...toCondition(request),
       };
@@ -139,11 +139,4 @@ function toCondition({ if_revision: revisionEquals, if_absent: absent, if_exists
   }
   if (absent !== undefined) return { condition: Condition.absent };
   return exists === undefined ? {} : { condition: Condition.exists };
-}
-
-/** The operand of an increment in its transport form. */
-export function counterBytes(delta: number): Uint8Array {
-  const bytes = new Uint8Array(8);
-  toDataView(bytes).setBigInt64(0, BigInt(delta), true);
-  return bytes;
 }

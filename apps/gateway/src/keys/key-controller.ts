@@ -4,7 +4,7 @@ import { json, toJsonSchema, success } from '@holdfast/http/openapi';
 import { encodeSetChange, OpKind } from '@holdfast/wire';
 import { Controller, Delete, Get, Head, HttpCode, Inject, Post, Put, Req, Res } from '@nestjs/common';
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { counterBytes } from '../batch/operation-schema.ts';
+import { encodeInt64 } from '@holdfast/io';
 import { once } from '../idempotency.ts';
 import { readJsonBody } from '../json-body.ts';
 import {
@@ -215,7 +215,7 @@ export class KeyController {
         kind: OpKind.increment,
         keyspace,
         key,
-        value: counterBytes(delta),
+        value: encodeInt64(delta),
         ttlMs: ttlMs(request.query.ttl, headers['holdfast-ttl']),
         condition,
         revision,

@@ -1,6 +1,6 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Operation, OpResult } from '@holdfast/client';
-import { copyBytes, EMPTY_BYTES, equalBytes, toDataView } from '@holdfast/io';
+import { copyBytes, decodeInt64, EMPTY_BYTES, equalBytes } from '@holdfast/io';
 import { freeMemory } from '@holdfast/io-node';
 import { replyProblem } from '@holdfast/http';
 import { Consistency, HoldfastError, isLeaderlessLevel } from '@holdfast/wire';
@@ -215,7 +215,7 @@ export class CountReply extends ReplySink {
 
 /** The new value of the counter. */
 export function readCounter({ value }: Pick<OpResult, 'value'>): number {
-  return Number(toDataView(value).getBigInt64(0, true));
+  return decodeInt64(value);
 }
 
 /**

@@ -6,8 +6,8 @@ import {
 } from '@holdfast/client';
 import { Condition, HoldfastError, OpKind, TRANSACTION_STEPS_MAX } from '@holdfast/wire';
 import { z } from 'zod';
+import { encodeInt64 } from '@holdfast/io';
 import {
-  counterBytes,
   deleteSchema,
   getSchema,
   incrementOpSchema,
@@ -134,6 +134,6 @@ function toStep(step: Step): RequestedStep & Placed {
     case 'delete':
       return { kind: OpKind.delete, ...place };
     case 'increment':
-      return { kind: OpKind.increment, ...place, value: counterBytes(step.delta), ttlMs: step.ttl_ms };
+      return { kind: OpKind.increment, ...place, value: encodeInt64(step.delta), ttlMs: step.ttl_ms };
   }
 }

@@ -1,4 +1,4 @@
-import { type Revision, toDataView } from '@holdfast/io';
+import { decodeInt64, type Revision } from '@holdfast/io';
 import {
   type Operation,
   type OpResult,
@@ -298,7 +298,7 @@ function written({ revision, found }: StepResult): Written {
 
 function counted({ revision, value }: StepResult): Counted {
   return {
-    value: Number(toDataView(value).getBigInt64(0, true)),
+    value: decodeInt64(value),
     revision: revision as Revision,
     replayed: false,
   };

@@ -1,4 +1,4 @@
-import { copyBytes, type Revision, Slab, toDataView } from '@holdfast/io';
+import { copyBytes, decodeInt64, encodeInt64, type Revision, Slab } from '@holdfast/io';
 import type { Operation, OpResult, RequestedStep, Transport, WatchQuery } from '@holdfast/transport';
 import {
   Condition,
@@ -140,8 +140,7 @@ export class KeyOperationMapper<T> {
   };
 
   readonly increment = (key: Uint8Array, delta: number, options: IncrementOptions): KeyWrite => {
-    const value = new Uint8Array(8);
-    toDataView(value).setBigInt64(0, BigInt(delta), true);
+    const value = encodeInt64(delta);
     return {
       kind: OpKind.increment,
       keyspace: this.keyspace,
@@ -212,7 +211,7 @@ export class KeyOperationMapper<T> {
     context.length === 0 ? { revision, replayed } : { revision, replayed, context: copyBytes(context) };
 
   readonly counted = (result: OpResult): Counted => ({
-    value: Number(toDataView(result.value).getBigInt64(0, true)),
+    value: decodeInt64(result.value),
     revision: result.revision,
     replayed: result.replayed,
   });

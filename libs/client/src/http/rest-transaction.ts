@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, toDataView, base64, base64Url, utf8 } from '@holdfast/io';
+import { base64, base64Url, decodeInt64, EMPTY_BYTES, encodeInt64, utf8 } from '@holdfast/io';
 import { JsonReader } from '@holdfast/json';
 import type { Operation, RequestedCheck, RequestedStep, TransactionRequest } from '@holdfast/transport';
 import {
@@ -129,11 +129,9 @@ const NOTHING: StepResult = {
 
 /** The number to add, from its eight bytes. */
 export function readDelta(value: Uint8Array = EMPTY_BYTES): number {
-  return value.length === 8 ? Number(toDataView(value).getBigInt64(0, true)) : Number.NaN;
+  return value.length === 8 ? decodeInt64(value) : Number.NaN;
 }
 
 export function counterBytes(value: number): Uint8Array {
-  const bytes = new Uint8Array(8);
-  toDataView(bytes).setBigInt64(0, BigInt(Math.trunc(value) || 0), true);
-  return bytes;
+  return encodeInt64(Math.trunc(value) || 0);
 }

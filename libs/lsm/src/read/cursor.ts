@@ -1,11 +1,11 @@
-import { assert, compareBytes, EMPTY_BYTES } from '@holdfast/io';
+import { assert, compareBytes, EMPTY_BYTES, keySuccessor } from '@holdfast/io';
 import { ClosedError } from '../errors.ts';
 import { REVISION_MAX } from '../limits.ts';
 import { KIND_DELETE } from '../memtable/record.ts';
 import { coveringRevision } from '../version/range-tombstones.ts';
 import { compareRanges, equalRanges } from './compare.ts';
 import { EmptyRun } from './empty-run.ts';
-import { type EmptySpans, keySuccessor } from './empty-spans.ts';
+import { type EmptySpans } from './empty-spans.ts';
 import { EntryCopy, type EntryView } from './entry-view.ts';
 import type { Merge } from './merge.ts';
 import { BLOCKED, END, ENTRY, type Source, type Status } from './source.ts';

@@ -1,4 +1,4 @@
-import { compareBytes, equalBytes, type KeyInterval } from '@holdfast/io';
+import { compareBytes, equalBytes, type KeyInterval, keySuccessor } from '@holdfast/io';
 import { compareRanges } from './compare.ts';
 
 /** Keys `[start, end)` without a value. */
@@ -198,11 +198,4 @@ export class EmptySpans {
 
 function serves(span: EmptySpan, reader: SpanReader): boolean {
   return span.revision <= reader.revision && span.moment <= reader.moment && span.learnedAt <= reader.learned;
-}
-
-/** The smallest key after `key`. */
-export function keySuccessor(key: Uint8Array): Uint8Array {
-  const next = new Uint8Array(key.length + 1);
-  next.set(key);
-  return next;
 }

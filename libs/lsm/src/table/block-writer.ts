@@ -1,5 +1,5 @@
+import { storeU32 } from '@holdfast/io';
 import { keyHead } from '../read/compare.ts';
-import { writeU32 } from './block-checksum.ts';
 import { VARINT_BYTES_MAX, writeVarint } from './varint.ts';
 
 /**
@@ -126,11 +126,11 @@ export class BlockWriter {
     const keys = this.#restartKeys;
     const common = this.#commonBytes();
     let at = this.length;
-    for (let i = 0; i < count; i++, at += 4) writeU32(bytes, at, this.#restarts[i]!);
+    for (let i = 0; i < count; i++, at += 4) storeU32(bytes, at, this.#restarts[i]!);
     for (let i = 0; i < count; i++, at += 4)
-      writeU32(bytes, at, keyHead(bytes, keys[2 * i]! + common, keys[2 * i + 1]!));
-    writeU32(bytes, at, common);
-    writeU32(bytes, at + 4, count);
+      storeU32(bytes, at, keyHead(bytes, keys[2 * i]! + common, keys[2 * i + 1]!));
+    storeU32(bytes, at, common);
+    storeU32(bytes, at + 4, count);
     this.length = at + TAIL_BYTES;
     return { start: this.#blockStart };
   }

@@ -1,4 +1,4 @@
-import { type DiskFile, pureKernels, utf8 } from '@holdfast/io';
+import { type DiskFile, pureKernels, storeU32, utf8 } from '@holdfast/io';
 import { SimDisk } from '@holdfast/sim';
 import fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
@@ -7,7 +7,7 @@ import { CorruptionError } from '../errors.ts';
 import { Found } from '../memtable/memtable.ts';
 import { Source } from '../read/source.ts';
 import { isBlock } from './block-check.ts';
-import { BlockChecksum, writeU32 } from './block-checksum.ts';
+import { BlockChecksum } from './block-checksum.ts';
 import { BlockCursor } from './block-cursor.ts';
 import { findInBlock, PRESENT } from './block-search.ts';
 import { BlockWriter } from './block-writer.ts';
@@ -190,7 +190,7 @@ describe('a table that holds one', () => {
           const [offset = 0, length = 0] = places[block]!;
           const bytes = whole.slice(offset, offset + length + 5);
           for (const [at, value] of changes) bytes[at % length] = value;
-          writeU32(bytes, length + 1, checksum.of(bytes, 0, length + 1, offset));
+          storeU32(bytes, length + 1, checksum.of(bytes, 0, length + 1, offset));
           await file.write([bytes], offset, false);
           const reader = await TableReader.open('/t.sst', BINDING, context);
           try {

@@ -1,5 +1,5 @@
-import { type Kernels, toDataView, writeU53 } from '@holdfast/io';
-import { BlockChecksum, readU32, writeU32 } from './block-checksum.ts';
+import { type Kernels, storeU32, toDataView, writeU53 } from '@holdfast/io';
+import { BlockChecksum, readU32 } from './block-checksum.ts';
 import type { TableInfo } from './table-info.ts';
 import { ByteWriter, VarintReader } from './varint.ts';
 
@@ -49,14 +49,14 @@ export function encodeFooter(footer: Footer, kernels: Kernels, fileOffset: numbe
   const bytes = new Uint8Array(FOOTER_BYTES);
   let at = 0;
   for (const { offset, length } of [footer.filter, footer.index, footer.properties]) {
-    writeU32(bytes, at, offset);
-    writeU32(bytes, at + 4, length);
+    storeU32(bytes, at, offset);
+    storeU32(bytes, at + 4, length);
     at += 8;
   }
   writeU53(toDataView(bytes), 24, footer.binding);
   bytes[56] = TABLE_FORMAT_VERSION;
-  writeU32(bytes, 60, MAGIC);
-  writeU32(bytes, 52, footerChecksum(bytes, footer.binding, kernels, fileOffset));
+  storeU32(bytes, 60, MAGIC);
+  storeU32(bytes, 52, footerChecksum(bytes, footer.binding, kernels, fileOffset));
   return bytes;
 }
 
@@ -86,7 +86,7 @@ export function decodeFooter(
 
 function footerChecksum(bytes: Uint8Array, binding: number, kernels: Kernels, fileOffset: number): number {
   const covered = bytes.slice();
-  writeU32(covered, 52, 0);
+  storeU32(covered, 52, 0);
   return new BlockChecksum(kernels, binding).of(covered, 0, FOOTER_BYTES, fileOffset);
 }
 

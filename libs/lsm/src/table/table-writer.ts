@@ -1,6 +1,6 @@
-import { assert, copyBytes, type Kernels } from '@holdfast/io';
+import { assert, copyBytes, type Kernels, storeU32 } from '@holdfast/io';
 import { KIND_DELETE } from '../memtable/record.ts';
-import { BlockChecksum, writeU32 } from './block-checksum.ts';
+import { BlockChecksum } from './block-checksum.ts';
 import { BlockWriter } from './block-writer.ts';
 import { addToBloom, hashKey, newBloom } from './bloom.ts';
 import { type BlockCodec, COMPRESSION_IDS } from './codec.ts';
@@ -218,7 +218,7 @@ export class TableWriter {
     const packed = codec.compress(blocks.bytes.subarray(start, blocks.length), bytesMax);
     if (packed === undefined || packed.length > bytesMax) return COMPRESSION_IDS.none;
     // u32 original length | compressed bytes
-    writeU32(blocks.bytes, start, length);
+    storeU32(blocks.bytes, start, length);
     blocks.bytes.set(packed, start + 4);
     blocks.length = start + 4 + packed.length;
     return COMPRESSION_IDS[codec.name];
@@ -229,7 +229,7 @@ export class TableWriter {
     blocks.reserve(TRAILER_BYTES);
     blocks.bytes[blocks.length] = compression;
     const covered = blocks.length + 1;
-    writeU32(blocks.bytes, covered, this.#checksum.of(blocks.bytes, start, covered, this.#base + start));
+    storeU32(blocks.bytes, covered, this.#checksum.of(blocks.bytes, start, covered, this.#base + start));
     blocks.length += TRAILER_BYTES;
   }
 

@@ -1,8 +1,8 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { equalBytes, Prng, pureKernels, randomInteger, utf8 } from '@holdfast/io';
+import { equalBytes, Prng, pureKernels, randomInteger, storeU32, utf8 } from '@holdfast/io';
 import { describe, expect, it } from 'vitest';
 import { LEVEL_COUNT } from '../limits.ts';
-import { readU32, writeU32 } from '../table/block-checksum.ts';
+import { readU32 } from '../table/block-checksum.ts';
 import { decodeManifest, encodeManifest, type ManifestState } from './manifest.ts';
 
 const table = {
@@ -79,7 +79,7 @@ describe('the manifest', () => {
       for (let j = randomInteger(random, 1, 4); j > 0; j--) {
         wrong[randomInteger(random, 16, wrong.length - 1)] = random.nextU32();
       }
-      writeU32(wrong, 12, pureKernels.crc32(wrong, 16, wrong.length, pureKernels.crc32(wrong, 0, 12, 0)));
+      storeU32(wrong, 12, pureKernels.crc32(wrong, 16, wrong.length, pureKernels.crc32(wrong, 0, 12, 0)));
       decodeManifest(wrong, pureKernels);
     }
     expect(readU32(bytes, 8)).toBe(bytes.length - 16);

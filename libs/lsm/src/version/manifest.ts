@@ -1,7 +1,15 @@
-import { type Disk, DiskError, joinPath, type Kernels, readWholeFile, replaceFile } from '@holdfast/io';
+import {
+  type Disk,
+  DiskError,
+  joinPath,
+  type Kernels,
+  readWholeFile,
+  replaceFile,
+  storeU32,
+} from '@holdfast/io';
 import { CorruptionError } from '../errors.ts';
 import { KEY_BYTES_MAX, LEVEL_COUNT } from '../limits.ts';
-import { readU32, writeU32 } from '../table/block-checksum.ts';
+import { readU32 } from '../table/block-checksum.ts';
 import type { TableMeta } from '../table/table-info.ts';
 import { ByteWriter, VarintReader } from '../table/varint.ts';
 import type { DamagedSpan } from './damaged-spans.ts';
@@ -114,11 +122,11 @@ export function encodeManifest(state: ManifestState, kernels: Kernels): Uint8Arr
   if (state.horizon > 0) field(TAG_HORIZON, new ByteWriter().u53(state.horizon));
   const payload = writer.finish();
   const bytes = new Uint8Array(HEAD_BYTES + payload.length);
-  writeU32(bytes, 0, MAGIC);
+  storeU32(bytes, 0, MAGIC);
   bytes[4] = MANIFEST_FORMAT_VERSION;
-  writeU32(bytes, 8, payload.length);
+  storeU32(bytes, 8, payload.length);
   bytes.set(payload, HEAD_BYTES);
-  writeU32(bytes, 12, computeChecksum(bytes, kernels));
+  storeU32(bytes, 12, computeChecksum(bytes, kernels));
   return bytes;
 }
 

@@ -1,4 +1,4 @@
-import { compareBytes, type KeyInterval } from '@holdfast/io';
+import { compareBytes, type KeyInterval, overlaps } from '@holdfast/io';
 
 /** The parts of `spans` outside of all `held`. No range reads them, so they can be dropped. */
 export function unclaimed(
@@ -8,13 +8,9 @@ export function unclaimed(
   return spans.flatMap((span) => held.reduce<readonly KeyInterval[]>(without, [span]));
 }
 
-export function touches(a: KeyInterval, b: KeyInterval): boolean {
-  return compareBytes(a.start, b.end) < 0 && compareBytes(b.start, a.end) < 0;
-}
-
 function without(parts: readonly KeyInterval[], hole: KeyInterval): readonly KeyInterval[] {
   return parts.flatMap((part) => {
-    if (!touches(part, hole)) return [part];
+    if (!overlaps(part, hole)) return [part];
     const rest: KeyInterval[] = [];
     if (compareBytes(part.start, hole.start) < 0) rest.push({ start: part.start, end: hole.start });
     if (compareBytes(hole.end, part.end) < 0) rest.push({ start: hole.end, end: part.end });

@@ -1,4 +1,4 @@
-import { equalBytes, type NodeId, type RangeId } from '@holdfast/io';
+import { equalBytes, type NodeId, overlaps, type RangeId } from '@holdfast/io';
 import { LostEntriesError, type Message } from '@holdfast/raft';
 import { staleDirectoryError } from '../base/identity.ts';
 import type { MemberList } from '../base/member-list.ts';
@@ -8,7 +8,7 @@ import type { Turn } from './turn.ts';
 import { upgradeCommands, usableVersion } from './upgrade-commands.ts';
 import type { Peers } from '../base/peers/peers.ts';
 import { descriptorMarkId, isAbsorbedMark } from './state/applied-mark.ts';
-import { haveCommonKeys, isAbsorbedBy, type RangeDescriptor } from './state/descriptor.ts';
+import { isAbsorbedBy, type RangeDescriptor } from './state/descriptor.ts';
 import type { RangeLayout } from './range-layout.ts';
 import type { Replica } from './replica.ts';
 import { RangeScanner } from './range-scanner.ts';
@@ -100,7 +100,7 @@ export class Ranges implements Service {
       const { id, descriptor } = replica;
       if (replica.applier.creates(range.id)) return true;
       if (except.includes(replica)) continue;
-      if (id !== range.id && descriptor.generation > 0 && haveCommonKeys(descriptor, range)) return true;
+      if (id !== range.id && descriptor.generation > 0 && overlaps(descriptor, range)) return true;
     }
     return false;
   }

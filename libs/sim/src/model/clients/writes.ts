@@ -12,7 +12,7 @@ import {
   type SwapResult,
   type Written,
 } from '@holdfast/client';
-import { decodeUtf8, utf8, toDataView } from '@holdfast/io';
+import { decodeInt64, decodeUtf8, utf8 } from '@holdfast/io';
 import { canonical, violation } from '../checker/compare.ts';
 import type { WriteOutcome } from '../history.ts';
 import type { KeyCheck, ScanCheck, Step, StepResult, Transaction } from '../reference/transaction.ts';
@@ -163,8 +163,7 @@ export function writeKey(session: Session, request: RequestFor<'put'>): Promise<
       ...operation,
       idempotencyKey: key === undefined ? undefined : utf8(key),
     });
-    if (write.op === 'increment')
-      return decided({ revision, value: Number(toDataView(value).getBigInt64(0, true)) });
+    if (write.op === 'increment') return decided({ revision, value: decodeInt64(value) });
     return decided(returnExisted === true ? { revision, existed: found } : { revision });
   });
 }

@@ -1,8 +1,8 @@
-import { type KeyInterval, nodeId, utf8 } from '@holdfast/io';
+import { type KeyInterval, nodeId, overlaps, utf8 } from '@holdfast/io';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { nextRepairStep, REPAIR_RETRY_TICKS } from './repair-plan.ts';
-import { touches, unclaimed } from '../../base/key-spans.ts';
+import { unclaimed } from '../../base/key-spans.ts';
 
 const LEADER = nodeId(2);
 const DUE = REPAIR_RETRY_TICKS;
@@ -44,7 +44,7 @@ describe('keys of a span that no range claims', () => {
         const left = unclaimed(spans, held);
         for (let position = 0; position < 26; position++) {
           const key = { start: at(position), end: utf8(`${String.fromCharCode(97 + position)}\0`) };
-          const has = (parts: readonly KeyInterval[]): boolean => parts.some((part) => touches(part, key));
+          const has = (parts: readonly KeyInterval[]): boolean => parts.some((part) => overlaps(part, key));
           expect(has(left)).toBe(has(spans) && !has(held));
         }
       }),

@@ -1,4 +1,4 @@
-import { asError, isDiskFull, type KeyInterval, type NodeId, type RangeId } from '@holdfast/io';
+import { asError, isDiskFull, type KeyInterval, type NodeId, overlaps, type RangeId } from '@holdfast/io';
 import { ClosedError, CorruptionError, type DamagedSpan, type TreeEvent } from '@holdfast/lsm';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { Service } from '../../base/service.ts';
@@ -6,7 +6,7 @@ import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
 import { listSpans } from '../../base/tree-keys.ts';
 import { nextRepairStep, REPAIR_RETRY_TICKS } from './repair-plan.ts';
-import { touches, unclaimed } from '../../base/key-spans.ts';
+import { unclaimed } from '../../base/key-spans.ts';
 
 /** Provides undamaged copies. */
 export interface SoundCopies {
@@ -137,5 +137,5 @@ export class Repairs implements Service {
 }
 
 function touchesAny(replica: Replica, spans: readonly KeyInterval[]): boolean {
-  return listSpans(replica.descriptor).some((keys) => spans.some((span) => touches(keys, span)));
+  return listSpans(replica.descriptor).some((keys) => spans.some((span) => overlaps(keys, span)));
 }

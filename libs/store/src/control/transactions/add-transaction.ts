@@ -1,4 +1,4 @@
-import { toDataView } from '@holdfast/io';
+import { decodeInt64 } from '@holdfast/io';
 import { isStepKind, OpKind, type Transaction, type TransactionStep } from '@holdfast/wire';
 import type { CommandBuilder } from '../../log/commands/command-builder.ts';
 import { conditionInLog, stepInLog } from '../../log/commands/protocol-numbers.ts';
@@ -38,7 +38,7 @@ function addStep(
       encodeStoredValue(contentType, value, computeExpiry(ttlMs)),
     );
   } else if (kind === OpKind.increment) {
-    command.increment(keyspace, key, Number(toDataView(value).getBigInt64(0, true)), computeExpiry(ttlMs));
+    command.increment(keyspace, key, decodeInt64(value), computeExpiry(ttlMs));
   } else if (kind === OpKind.delete) {
     command.delete(keyspace, key);
   } else {

@@ -1,4 +1,4 @@
-import { asError, isDiskFull, joinPath, type NodeId, type RangeId } from '@holdfast/io';
+import { asError, isDiskFull, joinPath, type NodeId, overlaps, type RangeId } from '@holdfast/io';
 import { CorruptionError } from '@holdfast/lsm';
 import type { Message, SnapshotMeta } from '@holdfast/raft';
 import {
@@ -11,7 +11,7 @@ import {
   readSnapshotChunk,
 } from '@holdfast/wire';
 import type { SubsumedRanges } from '../subsumed-ranges.ts';
-import { haveCommonKeys, type RangeDescriptor } from '../state/descriptor.ts';
+import { type RangeDescriptor } from '../state/descriptor.ts';
 import type { Replica } from '../replica.ts';
 import { SCRATCH_DIRECTORY } from './scratch-directory.ts';
 import { SnapshotReceiver, type TakenSnapshot } from './snapshot-receiver.ts';
@@ -147,7 +147,7 @@ export class Snapshots implements Service {
     const staged = this.#receiver.take(replica.id, snapshot.index, snapshot.term);
     if (staged === undefined) return;
     const { descriptor } = staged.head;
-    const isInstalled = [...this.#installing.values()].some((other) => haveCommonKeys(other, descriptor));
+    const isInstalled = [...this.#installing.values()].some((other) => overlaps(other, descriptor));
     const absorbed = this.#ranges.absorbedBy(descriptor);
     const isBusy = absorbed.some(({ applier }) => applier.applying);
     if (isInstalled || isBusy || this.#ranges.coveredByOther(descriptor, absorbed)) {

@@ -191,14 +191,6 @@ export function decodeDescriptor(bytes: Uint8Array): RangeDescriptor | undefined
   };
 }
 
-/** Whether some keys belong to both ranges. */
-export function haveCommonKeys(
-  a: Pick<RangeDescriptor, 'start' | 'end'>,
-  b: Pick<RangeDescriptor, 'start' | 'end'>,
-): boolean {
-  return compareBytes(a.start, b.end) < 0 && compareBytes(b.start, a.end) < 0;
-}
-
 /**
  * Whether `range` has taken over `other`. A range always keeps its first key, and the generations of the ranges that a key
  * belongs to one after the other increase.

@@ -1,4 +1,4 @@
-import { compareBytes, type KeyInterval } from '@holdfast/io';
+import { compareBytes, type KeyInterval, keySuccessor, maxKey, minKey } from '@holdfast/io';
 import type { Tree } from '@holdfast/lsm';
 import { AnswerFlag, COUNT_ROWS_MAX, type ScanRowsBuilder } from '@holdfast/wire';
 import type { RangeDescriptor } from '../../range/state/descriptor.ts';
@@ -51,8 +51,8 @@ export async function scanRange(
     start: dataKey(keyspace, reader.key(op)),
     end: endKey.length === 0 ? dataKey(keyspace + 1, NO_BYTES) : dataKey(keyspace, endKey),
   };
-  const start = later(wanted.start, range.start);
-  const end = earlier(wanted.end, range.end);
+  const start = maxKey(wanted.start, range.start);
+  const end = minKey(wanted.end, range.end);
   const rowsMax = toLimit(reader.limit(op), limits.rows);
   const bytesMax = toLimit(reader.limitBytes(op), limits.bytes);
   const keysOnly = reader.keysOnly(op);
@@ -142,22 +142,7 @@ function behindRange(
 /** @param key tree key of the next row */
 function keyToGoOn(key: Uint8Array, reverse: boolean): Uint8Array {
   const userKey = decodeUserKey(key);
-  return reverse ? successor(userKey) : userKey.slice();
-}
-
-/** The next possible key after `key`. As an exclusive end, it includes `key`. */
-function successor(key: Uint8Array): Uint8Array {
-  const next = new Uint8Array(key.length + 1);
-  next.set(key);
-  return next;
-}
-
-function later(a: Uint8Array, b: Uint8Array): Uint8Array {
-  return compareBytes(a, b) >= 0 ? a : b;
-}
-
-function earlier(a: Uint8Array, b: Uint8Array): Uint8Array {
-  return compareBytes(a, b) <= 0 ? a : b;
+  return reverse ? keySuccessor(userKey) : userKey.slice();
 }
 
 function toLimit(asked: number, most: number): number {

@@ -1,4 +1,4 @@
-import { compareBytes, EMPTY_BYTES, prefixEnd } from '@holdfast/io';
+import { compareBytes, EMPTY_BYTES, minKey, prefixEnd } from '@holdfast/io';
 import {
   AnswerFlag,
   Consistency,
@@ -216,7 +216,7 @@ function proposeDeletion(
   const limit = reader.limit(op);
   const keysMax = limit === 0 ? DELETE_RANGE_KEYS_MAX : Math.min(limit, DELETE_RANGE_KEYS_MAX);
   const wanted = endKey.length === 0 ? endOfKeyspace(keyspace) : dataKey(keyspace, endKey);
-  const last = earlier(wanted, replica.descriptor.end);
+  const last = minKey(wanted, replica.descriptor.end);
   const propose = (end: Uint8Array): void => {
     const command = writes.command(reader, op, replica, waiter, 1, true);
     // Where the request continues in the next range, the response says so: the map of the client can be outdated.
@@ -246,7 +246,7 @@ function proposeDrop(
     call.refuse(op, 'HF_UNSUPPORTED', { detail });
     return;
   }
-  const last = earlier(endOfKeyspace(keyspace), descriptor.end);
+  const last = minKey(endOfKeyspace(keyspace), descriptor.end);
   const keysMax = Math.min(reader.limit(op), DELETE_RANGE_KEYS_MAX);
   const propose = (end: Uint8Array): void => {
     const command = replica.mutation(waiter, op, 1, true);
@@ -269,10 +269,6 @@ function proposeDrop(
 /** The first tree key after a keyspace. */
 function endOfKeyspace(keyspace: number): Uint8Array {
   return prefixEnd(dataKey(keyspace, EMPTY_BYTES)) ?? EMPTY_BYTES;
-}
-
-function earlier(a: Uint8Array, b: Uint8Array): Uint8Array {
-  return compareBytes(a, b) <= 0 ? a : b;
 }
 
 /** Whether the operation was rejected because a time to live in it is too long. */

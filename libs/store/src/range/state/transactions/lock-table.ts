@@ -1,4 +1,4 @@
-import { BytesMap, compareBytes, isWithin, type KeyInterval } from '@holdfast/io';
+import { BytesMap, isWithin, type KeyInterval, overlaps } from '@holdfast/io';
 
 /** What a transaction uses in one range, and therefore locks until it is decided. */
 export interface UsedKeys {
@@ -97,7 +97,7 @@ export class LockTable<L extends Lock = Lock> {
     for (const lock of this.#locks.values()) {
       const uses = (key: Uint8Array): boolean => isWithin(interval, key);
       if (lock.writes.some(uses) || lock.reads.some(uses)) return lock;
-      if (lock.intervals.some((other) => overlap(interval, other))) return lock;
+      if (lock.intervals.some((other) => overlaps(interval, other))) return lock;
     }
     return undefined;
   }
@@ -128,8 +128,4 @@ export class LockTable<L extends Lock = Lock> {
     }
     return closed;
   }
-}
-
-function overlap(a: KeyInterval, b: KeyInterval): boolean {
-  return compareBytes(a.start, b.end) < 0 && compareBytes(b.start, a.end) < 0;
 }

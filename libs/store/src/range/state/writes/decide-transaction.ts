@@ -1,4 +1,4 @@
-import { BytesMap, EMPTY_BYTES, toDataView } from '@holdfast/io';
+import { BytesMap, EMPTY_BYTES, encodeInt64 } from '@holdfast/io';
 import {
   encodeTransactionAnswer,
   STEP_RESULT_HEAD_BYTES,
@@ -152,7 +152,7 @@ export class TransactionEvaluator {
     if (kind !== MutationKind.increment) throw new Error(`mutation of kind ${kind} among steps`);
     const made = incremented(step, live);
     if (made === undefined) return false;
-    this.#write(key, made.stored, live, counterBytes(made.counter));
+    this.#write(key, made.stored, live, encodeInt64(made.counter));
     return true;
   }
 
@@ -212,10 +212,4 @@ export function outcomeOfRead(
 
 function resultBytes({ contentType, value }: StepResult): number {
   return STEP_RESULT_HEAD_BYTES + contentType.length + value.length;
-}
-
-function counterBytes(counter: number): Uint8Array {
-  const bytes = new Uint8Array(8);
-  toDataView(bytes).setBigInt64(0, BigInt(counter), true);
-  return bytes;
 }

@@ -7,26 +7,20 @@ import {
   findApp,
   FOUNDERS,
   httpUrl,
+  type LayoutOptions,
+  listProcesses,
   nodeName,
   type Ports,
-  listProcesses,
   type ProcessSpec,
 } from './layout.ts';
 import { removeRunFile, writeRunFile } from './run-file.ts';
 
 const REPORT_MS = 1000;
 
-export interface LocalClusterOptions {
-  readonly root: string;
-  readonly dataDirectory: string;
-  readonly ports: Ports;
+export interface LocalClusterOptions extends Omit<LayoutOptions, 'clusterId' | 'rootKey' | 'logLevel'> {
   readonly logLevel?: string;
   /** Default: the development key of the data directory. */
   readonly rootKey?: string | undefined;
-  /** Further settings of the gateway, by the names of their variables. */
-  readonly gatewaySettings?: Readonly<Record<string, string>>;
-  /** Further settings of the data nodes. */
-  readonly nodeSettings?: Readonly<Record<string, string>>;
   /** Every line that a process writes. */
   readonly onLine: (name: string, line: string) => void;
   /** A process ended without having been asked to by {@link LocalCluster.stop}. */
@@ -55,7 +49,7 @@ export class LocalCluster {
   #stopping = false;
 
   constructor(options: LocalClusterOptions) {
-    const { root, dataDirectory, ports, logLevel = 'info', gatewaySettings, nodeSettings } = options;
+    const { dataDirectory, ports, logLevel = 'info' } = options;
     this.#options = options;
     this.ports = ports;
     this.gatewayUrl = httpUrl(ports.gateway);
@@ -63,17 +57,7 @@ export class LocalCluster {
     const clusterId = readClusterId(dataDirectory);
     this.#clusterId = clusterId;
     this.rootKey = options.rootKey ?? readDevelopmentKey(dataDirectory);
-    const { rootKey } = this;
-    this.#specs = listProcesses({
-      root,
-      dataDirectory,
-      clusterId,
-      rootKey,
-      ports,
-      logLevel,
-      gatewaySettings,
-      nodeSettings,
-    });
+    this.#specs = listProcesses({ ...options, clusterId, rootKey: this.rootKey, logLevel });
   }
 
   /** Each process has a directory with its name in it. */

@@ -11,8 +11,9 @@ import {
   type Choice,
   type MergeChoice,
   pickCompaction,
-  pickRange,
   type PickLimits,
+  pickRange,
+  totalBytes,
 } from './pick-compaction.ts';
 import { pickSavings } from './pick-savings.ts';
 import { findDeletions, pickDeletions } from './pick-deletions.ts';
@@ -215,7 +216,7 @@ export class CompactionDriver {
           added: tables.map(({ meta }) => ({ level: outputLevel, meta })),
         });
         this.totals.moves += tables.length;
-        emit({ type: 'trivial-move', level, outputLevel, bytes: sumBytes(tables) });
+        emit({ type: 'trivial-move', level, outputLevel, bytes: totalBytes(tables) });
         return;
       }
       default:
@@ -227,7 +228,7 @@ export class CompactionDriver {
     const { disk, directory, compactor, emit } = this.#world;
     const { level, outputLevel } = choice;
     const inputs = choice.runs.flat();
-    const bytesRead = sumBytes(inputs);
+    const bytesRead = totalBytes(inputs);
     emit({ type: 'compaction-begin', level, outputLevel, tables: inputs.length, bytes: bytesRead });
     for (const table of inputs) table.isCompacting = true;
     // The reference to the version keeps the inputs until they have been read.
@@ -331,12 +332,6 @@ function isHit({ meta, damage }: Table, start: Uint8Array | undefined, end: Uint
   if (damage === undefined) return false;
   if (start !== undefined && compareBytes(meta.largestKey, start) < 0) return false;
   return end === undefined || compareBytes(meta.smallestKey, end) < 0;
-}
-
-function sumBytes(tables: readonly Table[]): number {
-  let bytes = 0;
-  for (const { meta } of tables) bytes += meta.fileBytes;
-  return bytes;
 }
 
 /** Writes may stall soon, so compactions run without a limit. */

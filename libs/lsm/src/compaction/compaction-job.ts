@@ -18,16 +18,11 @@ export interface TableBounds {
   readonly largestKey: Uint8Array;
 }
 
-/** A merge as plain data, which a message can carry to another thread. */
-export interface CompactionJob {
+/** What a job needs to write tables. */
+interface TableJob {
   readonly directory: string;
-  /** Newest first; tables of a run are in key order and do not overlap. */
-  readonly runs: readonly (readonly TableMeta[])[];
   readonly horizon: number;
   readonly rangeTombstones: readonly RangeTombstone[];
-  /** Key ranges of the tables below the output level, by level, each level sorted. */
-  readonly deeper: readonly (readonly TableBounds[])[];
-  readonly tableBytes: number;
   readonly blockBytes: number;
   readonly restartInterval: number;
   readonly bloomBitsPerKey: number;
@@ -37,6 +32,15 @@ export interface CompactionJob {
   readonly numberCount: number;
   /** The binding of the file with number n is `bindingBase + n`. */
   readonly bindingBase: number;
+}
+
+/** A merge as plain data, which a message can carry to another thread. */
+export interface CompactionJob extends TableJob {
+  /** Newest first; tables of a run are in key order and do not overlap. */
+  readonly runs: readonly (readonly TableMeta[])[];
+  /** Key ranges of the tables below the output level, by level, each level sorted. */
+  readonly deeper: readonly (readonly TableBounds[])[];
+  readonly tableBytes: number;
   /** Limit of bytes written per second; 0: none. Needs a clock. */
   readonly bytesPerSecond: number;
 }
@@ -205,25 +209,13 @@ export function toTableBounds(tables: readonly { readonly meta: TableMeta }[]): 
 }
 
 /** A full memtable to write as tables of level 0. */
-export interface FlushJob {
-  readonly directory: string;
+export interface FlushJob extends TableJob {
   /** The memtable's records, which do not change until the job ends. Another thread may read them. */
   readonly records: Uint8Array<SharedArrayBuffer>;
   /** Number of records to write. */
   readonly count: number;
   /** The addresses of the records in `records`, in key order, in parts. Can be iterated once. */
   readonly order: Iterable<Uint32Array>;
-  readonly horizon: number;
-  readonly rangeTombstones: readonly RangeTombstone[];
-  readonly blockBytes: number;
-  readonly restartInterval: number;
-  readonly bloomBitsPerKey: number;
-  readonly compression: Compression;
-  /** The job may use the file numbers `numberFirst .. numberFirst + numberCount - 1`. */
-  readonly numberFirst: number;
-  readonly numberCount: number;
-  /** The binding of the file with number n is `bindingBase + n`. */
-  readonly bindingBase: number;
   /** Limit of bytes written per second, for merges beside this job; 0: none. A flush itself never waits. */
   readonly bytesPerSecond: number;
 }

@@ -14,6 +14,7 @@ import {
   type SyncResults,
   type SyncWorkerData,
 } from './sync-protocol.ts';
+import { closedError } from '../../base/error-classification.ts';
 
 /** How long a call waits for the client in the thread after its deadline, in milliseconds. */
 const GRACE_MS = 500;
@@ -118,8 +119,4 @@ export class SyncThread {
     if ('failure' in reply) throw toError(reply.failure);
     return reply.result;
   }
-}
-
-function closedError(): HoldfastError {
-  return new HoldfastError('HF_CANCELLED', { outcome: 'not_applied', detail: 'the client is closed' });
 }

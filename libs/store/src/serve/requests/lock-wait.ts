@@ -6,6 +6,7 @@ import type { Lock } from '../../range/state/transactions/lock-table.ts';
 import { partition, collectUsedKeys } from '../../control/transactions/partition.ts';
 import { dataKey } from '../../base/tree-keys.ts';
 import { toTransaction } from '../../control/transactions/to-transaction.ts';
+import { toTreeInterval } from '../../range/state/indexes/row-bounds.ts';
 
 /** A transaction over several ranges that a write has to wait for. Other writes of these keys would fail in the log. */
 export function blockerOfWrite(reader: DataRequestReader, op: number, replica: Replica): Lock | undefined {
@@ -71,9 +72,6 @@ export function blockerOfRead(
 
 /** The interval of tree keys that an operation names. */
 function toInterval(reader: DataRequestReader, op: number): KeyInterval {
-  const keyspace = reader.keyspaceId(op);
-  const start = dataKey(keyspace, reader.key(op));
-  const endKey = reader.endKey(op);
-  const end = endKey.length === 0 ? dataKey(keyspace + 1, EMPTY_BYTES) : dataKey(keyspace, endKey);
+  const { start, end } = toTreeInterval(reader.keyspaceId(op), reader.key(op), reader.endKey(op));
   return compareBytes(start, end) <= 0 ? { start, end } : { start, end: start };
 }

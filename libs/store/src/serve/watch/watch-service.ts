@@ -1,4 +1,4 @@
-import { compareBytes, EMPTY_BYTES, type KeyInterval, type RangeId } from '@holdfast/io';
+import { compareBytes, type KeyInterval, type RangeId } from '@holdfast/io';
 import {
   encodeWatchEnd,
   type Frame,
@@ -17,7 +17,7 @@ import type { Service } from '../../base/service.ts';
 import type { Session } from '../../base/peers/session.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
-import { dataKey, decodeKeyspaceId } from '../../base/tree-keys.ts';
+import { decodeKeyspaceId } from '../../base/tree-keys.ts';
 import { type Piece, readPiece } from './catch-up.ts';
 import { CatchingChangeListener } from './catching-change-listener.ts';
 import type { FeedHost, HistoryPass } from './feed-host.ts';
@@ -25,6 +25,7 @@ import type { WatchLimits } from '../../base/watch-limits.ts';
 import { HistoryReads } from './history-reads.ts';
 import { RangeFeed } from './range-feed.ts';
 import type { EndReason, Watcher, WatchPort } from './watcher.ts';
+import { toTreeInterval } from '../../range/state/indexes/row-bounds.ts';
 
 const DEFAULT_WATCH_LIMITS: WatchLimits = {
   ringBytesMax: 4 * 1024 * 1024,
@@ -188,7 +189,7 @@ export class WatchService implements Service {
   }
 
   #start(port: WatchPort, id: number, request: WatchStart): void {
-    const interval = toInterval(request);
+    const interval = toTreeInterval(request.keyspace, request.start, request.end);
     const refusal = this.#refusal(request.range, interval) ?? this.#refusalOfRevision(request);
     const watched = refusal === undefined ? this.#watchedRange(request.range) : undefined;
     if (watched === undefined) {
@@ -350,11 +351,4 @@ export class WatchService implements Service {
       return readPiece(world, interval, pass.after(), pass.head(), this.#limits.pieceBytesMax);
     });
   }
-}
-
-function toInterval({ keyspace, start, end }: WatchStart): KeyInterval {
-  return {
-    start: dataKey(keyspace, start),
-    end: end.length === 0 ? dataKey(keyspace + 1, EMPTY_BYTES) : dataKey(keyspace, end),
-  };
 }

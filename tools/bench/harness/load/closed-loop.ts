@@ -1,7 +1,8 @@
+import { createHistogram } from 'node:perf_hooks';
+import { setTimeout as delay } from 'node:timers/promises';
 import type { Prng } from '@holdfast/io';
 import { type OpName, WORKLOADS } from '../workloads.ts';
 import type { Driver } from './driver.ts';
-import { Histogram } from './histogram.ts';
 import type { RunRequest, RunResult } from './protocol.ts';
 
 /** What all clients of a run share. */
@@ -11,7 +12,8 @@ class Run {
   readonly keys: number;
   readonly read: OpName;
   readonly putShare: number;
-  readonly histogram = new Histogram();
+  /** Latencies in nanoseconds. */
+  readonly histogram = createHistogram();
   puts = 0;
   errors = 0;
   error: string | undefined;
@@ -41,7 +43,7 @@ class Run {
   }
 }
 
-/** One logical client: an operation, its answer, the next operation, until the time is over. */
+/** One logical client: an operation, its response, the next operation, until the time is over. */
 class LogicalClient {
   readonly #run: Run;
   readonly #id: number;
@@ -68,7 +70,7 @@ class LogicalClient {
       return;
     }
     if (error === undefined) {
-      run.histogram.record(nowMs - this.#startedMs);
+      run.histogram.record(Math.max(1, Math.round((nowMs - this.#startedMs) * 1e6)));
       if (this.#isPut) run.puts++;
     } else {
       run.errors++;
@@ -91,29 +93,25 @@ export async function runClosedLoop(
   const run = new Run(driver, random, keys, request, resolve);
   const nowMs = performance.now();
   for (let id = 0; id < request.clients; id++) new LogicalClient(run, id).next(nowMs);
-  await sleep(request.warmUpSeconds);
+  await delay(request.warmUpSeconds * 1000);
   run.reset();
   measuring();
   const startedMs = performance.now();
-  await sleep(request.seconds);
+  await delay(request.seconds * 1000);
   const seconds = (performance.now() - startedMs) / 1000;
   run.over = true;
   const { histogram, puts, errors, error } = run;
   const result: RunResult = {
     type: 'done',
-    ops: histogram.total,
+    ops: histogram.count,
     puts,
     errors,
     error,
     seconds,
-    p50Ms: histogram.quantileMs(0.5),
-    p99Ms: histogram.quantileMs(0.99),
-    maxMs: histogram.maxMs,
+    p50Ms: histogram.percentile(50) / 1e6,
+    p99Ms: histogram.percentile(99) / 1e6,
+    maxMs: histogram.max / 1e6,
   };
   await ended;
   return result;
-}
-
-function sleep(seconds: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, seconds * 1000));
 }

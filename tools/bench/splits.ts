@@ -6,13 +6,10 @@
  * The first phase has no split, in the second one a range is split each second, or as soon as the last one has ended.
  * The third one has no split again: it shows what the further ranges cost by themselves.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { connect } from '@holdfast/client/node';
 import { holdfast } from './harness/systems/holdfast.ts';
+import { LoadedCluster } from './harness/loaded-cluster.ts';
 
 const { values } = parseArgs({
   options: {
@@ -27,12 +24,8 @@ const WRITERS = 256;
 const WARM_UP_MS = 20_000;
 
 const keyOf = (i: number): string => `m${String(i).padStart(8, '0')}`;
-const directory = mkdtempSync(join(tmpdir(), 'holdfast-splits-'));
-const system = await holdfast.start({ directory });
-if (system.target.kind !== 'holdfast') throw new Error('plain nodes');
-const client = await connect(`holdfast://${system.target.addresses.join(',')}`, {
-  exactlyOnce: values['exactly-once'],
-});
+await using cluster = await LoadedCluster.start(holdfast, values['exactly-once']);
+const client = cluster.db;
 const texts = client.keyspace<string>('default');
 
 let puts = 0;
@@ -89,7 +82,3 @@ console.log(`a split takes, in ms:            ${times.join(' ')}`);
 console.log(`of the mean before: slowest second without splits ${percent(Math.min(...calm))}`);
 console.log(`  with splits: slowest second ${percent(Math.min(...busy))}, mean ${percent(meanOf(busy))}`);
 console.log(`  afterwards: slowest second ${percent(Math.min(...after))}, mean ${percent(meanOf(after))}`);
-
-await client.close();
-await system.stop();
-rmSync(directory, { recursive: true });

@@ -21,18 +21,18 @@ export function randomValue(length: number): Uint8Array {
   return NOISE.subarray(start, start + length);
 }
 
-/** Three data nodes in a temporary directory, and a client without idempotency keys. */
+/** Three data nodes in a temporary directory, and a client that has no idempotency keys by default. */
 export class LoadedCluster {
   readonly db: Client;
   readonly rows: Keyspace<Uint8Array>;
   readonly directory: string;
   readonly #system: RunningSystem;
 
-  static async start(system: System): Promise<LoadedCluster> {
+  static async start(system: System, exactlyOnce = false): Promise<LoadedCluster> {
     const directory = mkdtempSync(join(tmpdir(), 'holdfast-growth-'));
     const running = await system.start({ directory });
     if (running.target.kind !== 'holdfast') throw new Error(`${system.name} has no data nodes`);
-    const options = { exactlyOnce: false, deadlineMs: DEADLINE_MS };
+    const options = { exactlyOnce, deadlineMs: DEADLINE_MS };
     const db = await connect(`holdfast://${running.target.addresses.join(',')}`, options);
     return new LoadedCluster(running, db, directory);
   }

@@ -13,12 +13,12 @@ export function cpuSeconds(pid: number): number {
   return (Number(fields[11] ?? 0) + Number(fields[12] ?? 0)) / TICKS_PER_SECOND;
 }
 
-/** Resident memory of a process, and the part of it that is mapped files, which the system can reclaim. */
-export function residentBytes(pid: number): { readonly total: number; readonly files: number } {
+/** Resident memory of a process, its peak, and the part of it that is mapped files, which the system can reclaim. */
+export function residentBytes(pid: number): Readonly<Record<'total' | 'peak' | 'files', number>> {
   const status = readProc(pid, 'status');
   const field = (name: string): number =>
     Number(new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(status)?.[1]) * 1024;
-  return { total: field('VmRSS'), files: field('RssFile') };
+  return { total: field('VmRSS'), peak: field('VmHWM'), files: field('RssFile') };
 }
 
 /** Sum of the sizes of all files below a directory, while its process may be removing some. */

@@ -4,9 +4,9 @@ import type { TreeOptions } from '@holdfast/lsm';
 export interface WriteShape {
   /** Operations of one atomic batch; 1: single writes. */
   readonly batch: number;
-  /** Writes that wait for their answer at the same time. */
+  /** Writes that wait for their result at the same time. */
   readonly inFlight: number;
-  /** Answer when durable. */
+  /** A write completes when it is durable. */
   readonly sync: boolean;
   /** Called between batches when the caller wants the event loop back. */
   readonly pause?: () => Promise<void>;
@@ -50,3 +50,23 @@ export interface Engine {
 
 /** Where the touched bytes go, so that no read is optimized away. */
 export const sink: { sum: number } = { sum: 0 };
+
+/**
+ * Calls `write` for each batch of `count` entries, with as many calls in flight as the shape allows. `slot` is the position
+ * of a call among those in flight.
+ */
+export async function writeBatches(
+  count: number,
+  { batch, inFlight, pause }: WriteShape,
+  write: (from: number, to: number, slot: number) => Promise<unknown>,
+): Promise<void> {
+  let waiting: Promise<unknown>[] = [];
+  for (let from = 0; from < count; from += batch) {
+    waiting.push(write(from, Math.min(from + batch, count), waiting.length));
+    if (waiting.length < inFlight) continue;
+    await Promise.all(waiting);
+    waiting = [];
+    if (pause !== undefined) await pause();
+  }
+  await Promise.all(waiting);
+}

@@ -2,7 +2,7 @@ import { HoldfastLevel } from '@holdfast/level';
 import type { AbstractLevel } from 'abstract-level';
 import { ClassicLevel } from 'classic-level';
 import { KEY_BYTES, makeValues, valueOf, writeAnyKey, writeKey } from '../keys.ts';
-import { type Engine, type EngineOptions, sink, type WriteShape } from './engine.ts';
+import { type Engine, type EngineOptions, sink, writeBatches, type WriteShape } from './engine.ts';
 
 type Level = AbstractLevel<string | Buffer | Uint8Array, Buffer, Buffer> & {
   compactRange(start: Buffer, end: Buffer): Promise<void>;
@@ -57,7 +57,7 @@ export class LevelEngine implements Engine {
     const options: object = { sync };
     // Keys are read after the call has returned: each one that is in flight has its own.
     const keys = Array.from({ length: batch * inFlight }, () => Buffer.allocUnsafeSlow(KEY_BYTES));
-    await this.#write(numbers, shape, (from, to, slot) => {
+    await writeBatches(numbers.length, shape, (from, to, slot) => {
       if (batch === 1) {
         const key = keys[slot];
         writeKey(key, numbers[from]);
@@ -77,7 +77,7 @@ export class LevelEngine implements Engine {
     const { batch, inFlight, sync } = shape;
     const options: object = { sync };
     const keys = Array.from({ length: batch * inFlight }, () => Buffer.allocUnsafeSlow(KEY_BYTES));
-    await this.#write(numbers, shape, (from, to, slot) => {
+    await writeBatches(numbers.length, shape, (from, to, slot) => {
       const operations: { type: 'del'; key: Buffer }[] = [];
       for (let i = from; i < to; i++) {
         const key = keys[slot * batch + i - from];
@@ -86,22 +86,6 @@ export class LevelEngine implements Engine {
       }
       return this.#db.batch(operations, options);
     });
-  }
-
-  async #write(
-    numbers: Uint32Array,
-    { batch, inFlight, pause }: WriteShape,
-    write: (from: number, to: number, slot: number) => Promise<void>,
-  ): Promise<void> {
-    let waiting: Promise<void>[] = [];
-    for (let from = 0; from < numbers.length; from += batch) {
-      waiting.push(write(from, Math.min(from + batch, numbers.length), waiting.length));
-      if (waiting.length < inFlight) continue;
-      await Promise.all(waiting);
-      waiting = [];
-      if (pause !== undefined) await pause();
-    }
-    await Promise.all(waiting);
   }
 
   get(numbers: Uint32Array): number {

@@ -1,6 +1,6 @@
 import { open, type RootDatabase } from 'lmdb';
 import { KEY_BYTES, makeValues, valueOf, writeAnyKey, writeKey } from '../keys.ts';
-import { type Engine, type EngineOptions, sink, type WriteShape } from './engine.ts';
+import { type Engine, type EngineOptions, sink, writeBatches, type WriteShape } from './engine.ts';
 
 /** lmdb: a copy-on-write B+tree in a memory map, with binary keys and values. */
 export class LmdbEngine implements Engine {
@@ -33,16 +33,14 @@ export class LmdbEngine implements Engine {
   }
 
   /** Batches are transactions; single writes go into the transaction that lmdb makes of a turn. */
-  async #write(
+  #write(
     numbers: Uint32Array,
-    { batch, inFlight, pause }: WriteShape,
+    shape: WriteShape,
     write: (key: Buffer, number: number) => Promise<boolean>,
   ): Promise<void> {
+    const { batch, inFlight } = shape;
     const keys = Array.from({ length: batch * inFlight }, () => Buffer.allocUnsafeSlow(KEY_BYTES));
-    let waiting: Promise<unknown>[] = [];
-    for (let from = 0; from < numbers.length; from += batch) {
-      const slot = waiting.length;
-      const to = Math.min(from + batch, numbers.length);
+    return writeBatches(numbers.length, shape, (from, to, slot) => {
       const one = (): Promise<boolean> => {
         let last: Promise<boolean> = Promise.resolve(true);
         for (let i = from; i < to; i++) {
@@ -52,13 +50,8 @@ export class LmdbEngine implements Engine {
         }
         return last;
       };
-      waiting.push(batch === 1 ? one() : this.#db.transaction(() => void one()));
-      if (waiting.length < inFlight) continue;
-      await Promise.all(waiting);
-      waiting = [];
-      if (pause !== undefined) await pause();
-    }
-    await Promise.all(waiting);
+      return batch === 1 ? one() : this.#db.transaction(() => void one());
+    });
   }
 
   get(numbers: Uint32Array): number {

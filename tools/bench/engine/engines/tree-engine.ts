@@ -1,7 +1,7 @@
 import { REVISION_MAX, type Tree, WriteBatch } from '@holdfast/lsm';
 import { type OpenedTree, openTree } from '@holdfast/lsm-node';
 import { KEY_BYTES, makeValues, valueOf, writeAnyKey, writeKey } from '../keys.ts';
-import { type Engine, type EngineOptions, sink, type WriteShape } from './engine.ts';
+import { type Engine, type EngineOptions, sink, writeBatches, type WriteShape } from './engine.ts';
 
 /** Our tree, by its own interface, with its write-ahead log. */
 export class TreeEngine implements Engine {
@@ -42,30 +42,23 @@ export class TreeEngine implements Engine {
     return this.#write(numbers, shape, (batch, key) => batch.delete(key, this.#revision++));
   }
 
-  async #write(
+  #write(
     numbers: Uint32Array,
-    { batch: batchSize, inFlight, sync, pause }: WriteShape,
+    shape: WriteShape,
     add: (batch: WriteBatch, key: Uint8Array, number: number) => void,
   ): Promise<void> {
     const tree = this.#tree;
     const batch = this.#batch;
     const key = this.#key;
-    const options = { sync };
-    let waiting: Promise<void>[] = [];
-    for (let from = 0; from < numbers.length; from += batchSize) {
-      const to = Math.min(from + batchSize, numbers.length);
+    const options = { sync: shape.sync };
+    return writeBatches(numbers.length, shape, (from, to) => {
       batch.clear();
       for (let i = from; i < to; i++) {
         writeKey(key, numbers[i]);
         add(batch, key, numbers[i]);
       }
-      waiting.push(tree.write(batch, options));
-      if (waiting.length < inFlight) continue;
-      await Promise.all(waiting);
-      waiting = [];
-      if (pause !== undefined) await pause();
-    }
-    await Promise.all(waiting);
+      return tree.write(batch, options);
+    });
   }
 
   async get(numbers: Uint32Array): Promise<number> {

@@ -11,7 +11,7 @@ import { clearRange } from './clear-range.ts';
 import { toBytes, type Encoded, FormatReader, ownedAs } from './format.ts';
 import { RunningOperations } from './running-operations.ts';
 import { LevelError, levelError } from './level-error.ts';
-import { LevelIterator, LevelKeyIterator, LevelValueIterator } from './level-iterators.ts';
+import { LevelIterator } from './level-iterator.ts';
 import type {
   BatchOperation,
   BatchOptions,
@@ -238,14 +238,6 @@ export class HoldfastLevel<K = string, V = string> extends AbstractLevel<string 
 
   protected _iterator(options: IteratorOptions): LevelIterator<this, K, V> {
     return new LevelIterator<this, K, V>(this, this.#place(options), options);
-  }
-
-  protected _keys(options: IteratorOptions): LevelKeyIterator<this, K> {
-    return new LevelKeyIterator<this, K>(this, this.#place(options), options);
-  }
-
-  protected _values(options: IteratorOptions): LevelValueIterator<this, K, V> {
-    return new LevelValueIterator<this, K, V>(this, this.#place(options), options);
   }
 
   // ----

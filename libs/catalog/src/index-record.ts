@@ -1,4 +1,4 @@
-import { decodeUtf8, encodeUtf8, type KeyInterval, utf8 } from '@holdfast/io';
+import { decodeJsonObject, encodeUtf8, type KeyInterval, utf8 } from '@holdfast/io';
 
 /** Bytes of the name of an index, all ASCII. */
 export const INDEX_NAME_BYTES_MAX = 64;
@@ -61,7 +61,7 @@ export function encodeIndexRecord(record: IndexRecord): Uint8Array {
 
 /** Undefined when the bytes are not a record. */
 export function decodeIndexRecord(bytes: Uint8Array): IndexRecord | undefined {
-  const json = parse(bytes) as Partial<IndexRecord> | undefined;
+  const json = decodeJsonObject(bytes) as Partial<IndexRecord> | undefined;
   const { id, keyspace, name, fields, state, reason, claims, isBuilt, replaces } = json ?? {};
   if (!isId(id) || !isId(keyspace) || typeof name !== 'string' || !isTexts(fields)) return undefined;
   if (state === undefined || !STATES.includes(state)) return undefined;
@@ -96,22 +96,13 @@ export function encodeIndexRequest(request: IndexRequest): Uint8Array {
 
 /** Undefined when the bytes are not a request. */
 export function decodeIndexRequest(bytes: Uint8Array): IndexRequest | undefined {
-  const json = parse(bytes) as { readonly [name: string]: unknown } | undefined;
+  const json = decodeJsonObject(bytes) as { readonly [name: string]: unknown } | undefined;
   const { do: kind, id, name, fields, claims } = json ?? {};
   if (!isId(id)) return undefined;
   if (kind === 'drop') return { do: kind, id };
   if (kind !== 'define' || typeof name !== 'string' || !isIndexName(name) || !isTexts(fields))
     return undefined;
   return { do: kind, id, name, fields, ...(isId(claims) && { claims }) };
-}
-
-function parse(bytes: Uint8Array): object | undefined {
-  try {
-    const json: unknown = JSON.parse(decodeUtf8(bytes) ?? '');
-    return typeof json === 'object' && json !== null ? json : undefined;
-  } catch {
-    return undefined;
-  }
 }
 
 function isId(value: unknown): value is number {

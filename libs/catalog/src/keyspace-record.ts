@@ -1,4 +1,4 @@
-import { decodeUtf8, encodeUtf8, utf8 } from '@holdfast/io';
+import { decodeJsonObject, decodeUtf8, encodeUtf8, utf8 } from '@holdfast/io';
 import { KEYSPACE_NAME_BYTES_MAX } from '@holdfast/wire';
 import { readReplication, type Replication } from './replication.ts';
 
@@ -110,14 +110,7 @@ export function encodeKeyspaceRecord(record: KeyspaceRecord): Uint8Array {
 
 /** Undefined when the bytes are not a record. Settings of later versions have defaults. */
 export function decodeKeyspaceRecord(bytes: Uint8Array): KeyspaceRecord | undefined {
-  const text = decodeUtf8(bytes);
-  if (text === undefined) return undefined;
-  let json: Partial<KeyspaceRecord>;
-  try {
-    json = JSON.parse(text) as Partial<KeyspaceRecord>;
-  } catch {
-    return undefined;
-  }
+  const json: Partial<KeyspaceRecord> = decodeJsonObject(bytes) ?? {};
   const { id, name, state = 'active', defaultTtlMs = 0, keyBytesMax = 0, valueBytesMax = 0 } = json;
   const { retentionMs = 0 } = json;
   const replication = readReplication(json.replication);

@@ -1,4 +1,4 @@
-import { decodeUtf8, utf8 } from '@holdfast/io';
+import { decodeJsonObject, utf8 } from '@holdfast/io';
 
 /**
  * A record of the system keyspace that keeps all versions above a revision while a backup reads them. It expires by
@@ -21,12 +21,8 @@ export function encodeRetentionHold(hold: RetentionHold): Uint8Array {
 
 /** Undefined for any other bytes. */
 export function decodeRetentionHold(bytes: Uint8Array): RetentionHold | undefined {
-  try {
-    const { revision } = JSON.parse(decodeUtf8(bytes) ?? '') as Partial<RetentionHold>;
-    return typeof revision === 'number' && Number.isSafeInteger(revision) && revision >= 0
-      ? { revision }
-      : undefined;
-  } catch {
-    return undefined;
-  }
+  const { revision }: Partial<RetentionHold> = decodeJsonObject(bytes) ?? {};
+  return typeof revision === 'number' && Number.isSafeInteger(revision) && revision >= 0
+    ? { revision }
+    : undefined;
 }

@@ -84,3 +84,13 @@ export function keyText(key: Uint8Array): string {
   for (; i < length; i++) text += fromCharCode(key[i]);
   return text;
 }
+
+/** The JSON object or array in UTF-8 bytes; undefined for anything else. The caller checks its members. */
+export function decodeJsonObject(bytes: Uint8Array): object | undefined {
+  try {
+    const value: unknown = JSON.parse(decodeUtf8(bytes) ?? '');
+    return typeof value === 'object' && value !== null ? value : undefined;
+  } catch {
+    return undefined;
+  }
+}

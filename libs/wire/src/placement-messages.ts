@@ -1,4 +1,4 @@
-import { decodeUtf8, type Kernels, type NodeId, type RangeId, utf8 } from '@holdfast/io';
+import { decodeJsonObject, type Kernels, type NodeId, type RangeId, utf8 } from '@holdfast/io';
 import { encodeFrame, FrameType } from './frame.ts';
 import { ProtocolError } from './holdfast-error.ts';
 
@@ -104,13 +104,8 @@ export function readRangeReports(payload: Uint8Array): readonly RangeReport[] {
 }
 
 function parse(payload: Uint8Array): object {
-  let content: unknown;
-  try {
-    content = JSON.parse(decodeUtf8(payload) ?? '');
-  } catch {
-    content = undefined;
-  }
-  check(typeof content === 'object' && content !== null);
+  const content = decodeJsonObject(payload);
+  check(content !== undefined);
   return content as object;
 }
 

@@ -1,4 +1,4 @@
-import { decodeUtf8, keyText, utf8 } from '@holdfast/io';
+import { decodeJsonObject, keyText, utf8 } from '@holdfast/io';
 import type { UniqueValueConflict } from './holdfast-error.ts';
 
 /** The conflict of an error as JSON. The key has one character per byte. */
@@ -8,13 +8,8 @@ export function encodeConflict({ key, ...rest }: UniqueValueConflict): Uint8Arra
 
 /** Undefined when the bytes are not a conflict. */
 export function decodeConflict(bytes: Uint8Array): UniqueValueConflict | undefined {
-  try {
-    const { index, keyspace, key } = JSON.parse(decodeUtf8(bytes) ?? '') as Record<string, unknown>;
-    if (typeof index !== 'string' || typeof keyspace !== 'string') return undefined;
-    const bytesOfKey =
-      typeof key === 'string' ? Uint8Array.from(key, (char) => char.charCodeAt(0)) : undefined;
-    return { index, keyspace, key: bytesOfKey };
-  } catch {
-    return undefined;
-  }
+  const { index, keyspace, key } = (decodeJsonObject(bytes) ?? {}) as Record<string, unknown>;
+  if (typeof index !== 'string' || typeof keyspace !== 'string') return undefined;
+  const bytesOfKey = typeof key === 'string' ? Uint8Array.from(key, (char) => char.charCodeAt(0)) : undefined;
+  return { index, keyspace, key: bytesOfKey };
 }

@@ -1,6 +1,6 @@
+import { loadU32 } from '@holdfast/io';
 import { KEY_BYTES_MAX } from '../limits.ts';
 import { keyHead } from '../read/compare.ts';
-import { readU32 } from './block-checksum.ts';
 import { RESTART_BYTES, REVISION_BYTES, TAIL_BYTES } from './block-writer.ts';
 
 /**
@@ -14,13 +14,13 @@ import { RESTART_BYTES, REVISION_BYTES, TAIL_BYTES } from './block-writer.ts';
 export function isBlock(data: Uint8Array, start: number, end: number): boolean {
   const length = end - start;
   if (length < TAIL_BYTES + RESTART_BYTES) return false;
-  const restarts = readU32(data, end - 4);
-  const common = readU32(data, end - TAIL_BYTES);
+  const restarts = loadU32(data, end - 4);
+  const common = loadU32(data, end - TAIL_BYTES);
   if (restarts < 1 || restarts * RESTART_BYTES > length - TAIL_BYTES) return false;
   const entriesEnd = end - TAIL_BYTES - RESTART_BYTES * restarts;
   const headsAt = entriesEnd + 4 * restarts;
   let restart = 0;
-  let restartAt = start + readU32(data, entriesEnd);
+  let restartAt = start + loadU32(data, entriesEnd);
   let keyLength = 0;
   let at = start;
   while (at < entriesEnd) {
@@ -52,11 +52,11 @@ export function isBlock(data: Uint8Array, start: number, end: number): boolean {
     at = keyAt + unshared + (valueAndKind >>> 1);
     if (at > entriesEnd) return false;
     if (!isRestart) continue;
-    const head = readU32(data, headsAt + 4 * restart);
+    const head = loadU32(data, headsAt + 4 * restart);
     if (shared > 0 || common > keyLength || keyHead(data, keyAt + common, keyAt + keyLength) !== head)
       return false;
     restart++;
-    restartAt = restart < restarts ? start + readU32(data, entriesEnd + 4 * restart) : -1;
+    restartAt = restart < restarts ? start + loadU32(data, entriesEnd + 4 * restart) : -1;
   }
   return restart === restarts;
 }

@@ -19,10 +19,3 @@ export class BlockChecksum {
     return this.#kernels.crc32(bytes, start, end, this.#kernels.crc32(this.#place, 0, 16, 0));
   }
 }
-
-export function readU32(bytes: Uint8Array, offset: number): number {
-  return (
-    (bytes[offset]! | (bytes[offset + 1]! << 8) | (bytes[offset + 2]! << 16) | (bytes[offset + 3]! << 24)) >>>
-    0
-  );
-}

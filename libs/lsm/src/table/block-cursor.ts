@@ -1,6 +1,6 @@
+import { loadU32 } from '@holdfast/io';
 import { compareRanges } from '../read/compare.ts';
 import type { Source } from '../read/source.ts';
-import { readU32 } from './block-checksum.ts';
 import { findEntriesEnd, restartBefore } from './block-search.ts';
 import { readRevision, REVISION_BYTES } from './block-writer.ts';
 
@@ -41,7 +41,7 @@ export class BlockCursor {
     this.#data = data;
     this.#start = start;
     this.#end = end;
-    this.#restarts = readU32(data, end - 4);
+    this.#restarts = loadU32(data, end - 4);
     this.#entriesEnd = findEntriesEnd(data, end);
     this.#interval = -1;
   }
@@ -175,7 +175,7 @@ export class BlockCursor {
   }
 
   #restartOffset(restart: number): number {
-    return this.#start + readU32(this.#data, this.#entriesEnd + 4 * restart);
+    return this.#start + loadU32(this.#data, this.#entriesEnd + 4 * restart);
   }
 
   #growKey(length: number): void {

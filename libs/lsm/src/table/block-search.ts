@@ -1,6 +1,6 @@
+import { loadU32 } from '@holdfast/io';
 import type { Found } from '../memtable/memtable.ts';
 import { keyHead } from '../read/compare.ts';
-import { readU32 } from './block-checksum.ts';
 import { readRevision, RESTART_BYTES, REVISION_BYTES, TAIL_BYTES } from './block-writer.ts';
 
 /** Results of {@link findInBlock}. */
@@ -33,7 +33,7 @@ export function findInBlock(
   const entriesEnd = findEntriesEnd(data, end);
   const keyLength = key.length;
   // A key without the common prefix is not in the block, so any restart point will do.
-  let at = start + readU32(data, entriesEnd + 4 * restartAmongHeads(data, start, end, key, revision));
+  let at = start + loadU32(data, entriesEnd + 4 * restartAmongHeads(data, start, end, key, revision));
   let matched = 0;
   while (at < entriesEnd) {
     let shared = data[at++]!;
@@ -93,7 +93,7 @@ export function findInBlock(
 
 /** End of the entries of the block `data[.. end)`, where its restart points begin. */
 export function findEntriesEnd(data: Uint8Array, end: number): number {
-  return end - TAIL_BYTES - RESTART_BYTES * readU32(data, end - 4);
+  return end - TAIL_BYTES - RESTART_BYTES * loadU32(data, end - 4);
 }
 
 /** The last restart point with an entry before (key, revision); 0 when there is none. */
@@ -104,7 +104,7 @@ export function restartBefore(
   key: Uint8Array,
   revision: number,
 ): number {
-  const common = readU32(data, end - TAIL_BYTES);
+  const common = loadU32(data, end - TAIL_BYTES);
   // The first entry has its whole key, after three varints and the revision.
   let first = start;
   for (let varints = 0; varints < 3; first++) if (data[first]! < 0x80) varints++;
@@ -112,7 +112,7 @@ export function restartBefore(
   for (let i = 0; i < common; i++) {
     if (i >= key.length) return 0;
     const difference = data[first + i]! - key[i]!;
-    if (difference !== 0) return difference > 0 ? 0 : readU32(data, end - 4) - 1;
+    if (difference !== 0) return difference > 0 ? 0 : loadU32(data, end - 4) - 1;
   }
   return restartAmongHeads(data, start, end, key, revision);
 }
@@ -125,8 +125,8 @@ function restartAmongHeads(
   key: Uint8Array,
   revision: number,
 ): number {
-  const restarts = readU32(data, end - 4);
-  const common = readU32(data, end - TAIL_BYTES);
+  const restarts = loadU32(data, end - 4);
+  const common = loadU32(data, end - TAIL_BYTES);
   const headsAt = end - TAIL_BYTES - 4 * restarts;
   const offsetsAt = headsAt - 4 * restarts;
   const head = keyHead(key, common, key.length);
@@ -134,11 +134,11 @@ function restartAmongHeads(
   let high = restarts;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    const other = readU32(data, headsAt + 4 * middle);
+    const other = loadU32(data, headsAt + 4 * middle);
     if (
       other < head ||
       (other === head &&
-        entryIsBefore(data, start + readU32(data, offsetsAt + 4 * middle), key, revision, common))
+        entryIsBefore(data, start + loadU32(data, offsetsAt + 4 * middle), key, revision, common))
     ) {
       low = middle + 1;
     } else {

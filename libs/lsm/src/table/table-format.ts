@@ -1,5 +1,5 @@
-import { type Kernels, storeU32, toDataView, writeU53 } from '@holdfast/io';
-import { BlockChecksum, readU32 } from './block-checksum.ts';
+import { type Kernels, loadU32, storeU32, toDataView, writeU53 } from '@holdfast/io';
+import { BlockChecksum } from './block-checksum.ts';
 import type { TableInfo } from './table-info.ts';
 import { ByteWriter, VarintReader } from './varint.ts';
 
@@ -67,14 +67,14 @@ export function decodeFooter(
   fileOffset: number,
   binding: number | undefined,
 ): Footer | string {
-  if (bytes.length !== FOOTER_BYTES || readU32(bytes, 60) !== MAGIC)
+  if (bytes.length !== FOOTER_BYTES || loadU32(bytes, 60) !== MAGIC)
     return 'no footer: not a table, or cut off';
   const version = bytes[56]! | (bytes[57]! << 8);
   if (version !== TABLE_FORMAT_VERSION) return `format version ${version} is not known`;
   const own = new VarintReader(bytes, 24).u53();
   if (own < 0 || (binding !== undefined && own !== binding)) return 'the footer belongs to another file';
-  if (readU32(bytes, 52) !== footerChecksum(bytes, own, kernels, fileOffset)) return 'checksum of the footer';
-  const section = (at: number): Section => ({ offset: readU32(bytes, at), length: readU32(bytes, at + 4) });
+  if (loadU32(bytes, 52) !== footerChecksum(bytes, own, kernels, fileOffset)) return 'checksum of the footer';
+  const section = (at: number): Section => ({ offset: loadU32(bytes, at), length: loadU32(bytes, at + 4) });
   const footer = { binding: own, filter: section(0), index: section(8), properties: section(16) };
   const { filter, index, properties } = footer;
   const inOrder =

@@ -1,8 +1,8 @@
-import type { Kernels } from '@holdfast/io';
+import { type Kernels, loadU32 } from '@holdfast/io';
 import { type BlockCache, type CachedTable, NOT_CACHED } from '../cache/block-cache.ts';
 import { CorruptionError } from '../errors.ts';
 import { isBlock } from './block-check.ts';
-import { BlockChecksum, readU32 } from './block-checksum.ts';
+import { BlockChecksum } from './block-checksum.ts';
 import { bloomMayHold, isBloomLength } from './bloom.ts';
 import { type BlockCodec, COMPRESSION_IDS } from './codec.ts';
 import type { TableSource } from './memory-file.ts';
@@ -120,7 +120,7 @@ export class TableReader implements CachedTable {
     const checksum = new BlockChecksum(kernels, footer.binding);
     const section = async ({ offset, length }: Section): Promise<Uint8Array> => {
       const bytes = await read(offset, length + TRAILER_BYTES);
-      if (bytes[length] !== 0 || checksum.of(bytes, 0, length + 1, offset) !== readU32(bytes, length + 1)) {
+      if (bytes[length] !== 0 || checksum.of(bytes, 0, length + 1, offset) !== loadU32(bytes, length + 1)) {
         throw new CorruptionError('table', file.path, offset, 'checksum of a section');
       }
       return bytes.subarray(0, length);
@@ -241,7 +241,7 @@ export class TableReader implements CachedTable {
     }
     const codec = this.#context.codecs.find(({ name }) => COMPRESSION_IDS[name] === compression);
     if (codec === undefined) throw this.#damage(block, `no codec for compression ${compression}`);
-    const length = end - start < 4 ? -1 : readU32(raw, start);
+    const length = end - start < 4 ? -1 : loadU32(raw, start);
     if (length < 0 || length > BLOCK_BYTES_MAX) throw this.#damage(block, 'length before compression');
     const bytes = new Uint8Array(length);
     if (!codec.decompress(raw.subarray(start + 4, end), bytes)) throw this.#damage(block, codec.name);
@@ -272,7 +272,7 @@ export class TableReader implements CachedTable {
   }
 
   #verify(bytes: Uint8Array, start: number, end: number, fileOffset: number): void {
-    const expected = readU32(bytes, end + 1);
+    const expected = loadU32(bytes, end + 1);
     if (this.#checksum.of(bytes, start, end + 1, fileOffset) !== expected) {
       throw this.#report(fileOffset, 'checksum of a block');
     }

@@ -1,8 +1,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { equalBytes, Prng, pureKernels, randomInteger, storeU32, utf8 } from '@holdfast/io';
+import { equalBytes, loadU32, Prng, pureKernels, randomInteger, storeU32, utf8 } from '@holdfast/io';
 import { describe, expect, it } from 'vitest';
 import { LEVEL_COUNT } from '../limits.ts';
-import { readU32 } from '../table/block-checksum.ts';
 import { decodeManifest, encodeManifest, type ManifestState } from './manifest.ts';
 
 const table = {
@@ -82,6 +81,6 @@ describe('the manifest', () => {
       storeU32(wrong, 12, pureKernels.crc32(wrong, 16, wrong.length, pureKernels.crc32(wrong, 0, 12, 0)));
       decodeManifest(wrong, pureKernels);
     }
-    expect(readU32(bytes, 8)).toBe(bytes.length - 16);
+    expect(loadU32(bytes, 8)).toBe(bytes.length - 16);
   });
 });

@@ -3,13 +3,13 @@ import {
   DiskError,
   joinPath,
   type Kernels,
+  loadU32,
   readWholeFile,
   replaceFile,
   storeU32,
 } from '@holdfast/io';
 import { CorruptionError } from '../errors.ts';
 import { KEY_BYTES_MAX, LEVEL_COUNT } from '../limits.ts';
-import { readU32 } from '../table/block-checksum.ts';
 import type { TableMeta } from '../table/table-info.ts';
 import { ByteWriter, VarintReader } from '../table/varint.ts';
 import type { DamagedSpan } from './damaged-spans.ts';
@@ -132,13 +132,13 @@ export function encodeManifest(state: ManifestState, kernels: Kernels): Uint8Arr
 
 /** The state, or the fault of the bytes as text. */
 export function decodeManifest(bytes: Uint8Array, kernels: Kernels): ManifestState | string {
-  const magic = bytes.length < HEAD_BYTES ? 0 : readU32(bytes, 0);
+  const magic = bytes.length < HEAD_BYTES ? 0 : loadU32(bytes, 0);
   if (magic === DEVELOPMENT_MAGIC) return 'written by a development build from before format version 1';
   if (magic !== MAGIC) return 'not a manifest';
   const version = bytes[4]! | (bytes[5]! << 8);
   if (version !== MANIFEST_FORMAT_VERSION) return `format version ${version} is not known`;
-  if (readU32(bytes, 8) !== bytes.length - HEAD_BYTES) return 'length';
-  if (readU32(bytes, 12) !== computeChecksum(bytes, kernels)) return 'checksum';
+  if (loadU32(bytes, 8) !== bytes.length - HEAD_BYTES) return 'length';
+  if (loadU32(bytes, 12) !== computeChecksum(bytes, kernels)) return 'checksum';
   let treeId = -1;
   let nextFileNumber = -1;
   let walSegmentFirst = -1;

@@ -1,4 +1,4 @@
-import { decodeUtf8, type DiskSpace, type MachineLoad, utf8 } from '@holdfast/io';
+import { decodeJsonObject, type DiskSpace, type MachineLoad, utf8 } from '@holdfast/io';
 import type { NodeOptions } from '../../base/node-options.ts';
 import type { Replica } from '../../range/replica.ts';
 
@@ -39,11 +39,7 @@ export function encodeFacts(facts: NodeFacts): Uint8Array {
 /** Undefined when they are not readable. */
 export function decodeFacts(bytes: Uint8Array | undefined): NodeFacts | undefined {
   if (bytes === undefined || bytes.length === 0) return undefined;
-  try {
-    return JSON.parse(decodeUtf8(bytes) ?? '') as NodeFacts;
-  } catch {
-    return undefined;
-  }
+  return decodeJsonObject(bytes) as NodeFacts | undefined;
 }
 
 /** @param space of the disk; undefined when it is unknown */

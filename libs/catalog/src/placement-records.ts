@@ -1,5 +1,5 @@
 import { decodeUtf8, type NodeId, type RangeId, utf8 } from '@holdfast/io';
-import { HoldfastError } from '@holdfast/wire';
+import { HoldfastError, type RangeReport } from '@holdfast/wire';
 
 /**
  * Records of the system keyspace about ranges that live on some of the nodes only. The leader of `meta` writes them, and
@@ -20,18 +20,12 @@ export interface PlacementOrder {
 export const PLACEMENT_ORDERS_KEY: Uint8Array = utf8('cluster/orders');
 
 /** A range as it was reported last, for nodes without a replica of it. */
-export interface RangeRecord {
-  readonly id: RangeId;
-  /** Bounds in the tree, hexadecimal. */
-  readonly start: string;
-  readonly end: string;
-  readonly generation: number;
+export interface RangeRecord extends Pick<
+  RangeReport,
+  'id' | 'start' | 'end' | 'generation' | 'voters' | 'learners' | 'confRevision'
+> {
   /** 0 when unknown. A hint that can be outdated for some seconds. */
   readonly leader: NodeId | 0;
-  readonly voters: readonly NodeId[];
-  readonly learners: readonly NodeId[];
-  /** Revision of the latest order that the range has followed. */
-  readonly confRevision: number;
   /** The last decision about the range. */
   readonly decision?: { readonly reason: string; readonly atMs: number };
 }

@@ -82,26 +82,11 @@ export interface RaftConfig {
 }
 
 /** A configuration with all defaults. */
-export interface Settings {
-  readonly id: NodeId;
-  readonly group: RangeId;
-  readonly isFirstReplica: boolean;
-  readonly electionTicks: number;
-  readonly heartbeatTicks: number;
-  readonly appendBytesMax: number;
-  readonly inflightMessagesMax: number;
-  readonly inflightBytesMax: number;
-  readonly uncommittedBytesMax: number;
-  readonly committedBytesMax: number;
-  readonly commitNotice: 'at-once' | 'deferred';
-  readonly readsWaitingMax: number;
-  readonly promotionLagEntriesMax: number;
-  readonly preVote: boolean;
-  readonly checkQuorum: boolean;
+export interface Settings extends Required<
+  Omit<RaftConfig, 'applied' | 'readMode' | 'lostNodes' | 'lease' | 'clock'>
+> {
   readonly lease: LeaseConfig | undefined;
   readonly clock: RaftClock | undefined;
-  readonly mayLead: () => boolean;
-  readonly buggify: Buggify<RaftBuggifyPoint>;
 }
 
 /** Adds the defaults. @throws AssertionError for contradictory values. */

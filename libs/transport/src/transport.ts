@@ -1,5 +1,5 @@
 import type { Cancel, Clock, KeyspaceId, NodeId, RangeId } from '@holdfast/io';
-import type { HoldfastError } from '@holdfast/wire';
+import { type HoldfastError, type RangeDescriptor } from '@holdfast/wire';
 import type { Operation, OpSink } from './operation.ts';
 import type { WatchHandle, WatchQuery, WatchSink } from './watch-query.ts';
 
@@ -96,16 +96,5 @@ export type Submitter = Pick<Transport, 'submit' | 'cancel' | 'clock' | 'deadlin
 /** Called without an argument when operations are possible, or with the reason why they never will be. */
 export type ReadyCallback = (failure: HoldfastError | undefined) => void;
 
-/** One range in a map. */
-export interface RangeEntry {
-  readonly rangeId: RangeId;
-  /** Range key of the first key; empty = from the beginning. */
-  readonly start: Uint8Array;
-  /** Range key after the last key; empty = to the end. */
-  readonly end: Uint8Array;
-  readonly replicas: readonly NodeId[];
-  /** 0 = unknown. */
-  readonly leaderHint: NodeId | 0;
-  /** Increases with every change of its bounds or replicas. */
-  readonly generation: number;
-}
+/** One range in a map. Its bounds are range keys. */
+export type RangeEntry = RangeDescriptor;

@@ -107,6 +107,7 @@ export {
   readRangeMap,
   readRangeMapRequest,
   takesMapChanges,
+  type RangeDescriptor,
 } from './range-map.ts';
 export {
   encodeRestoreRequest,

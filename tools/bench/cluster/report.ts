@@ -1,20 +1,11 @@
 import type { Measurement } from '../harness/measure.ts';
 import { COMPARISONS } from '../harness/systems/all-systems.ts';
-import { type Point, WORKLOADS } from '../harness/workloads.ts';
+import { WORKLOADS } from '../harness/workloads.ts';
 import { median } from '../harness/statistics.ts';
 
 /** The medians of a point's rounds. */
-export interface Summary extends Point {
-  readonly system: string;
+export interface Summary extends Omit<Measurement, 'maxMs' | 'error' | 'loadAverage'> {
   readonly rounds: number;
-  readonly opsPerSecond: number;
-  readonly p50Ms: number;
-  readonly p99Ms: number;
-  readonly cpuPerThousand: Readonly<Record<string, number>>;
-  readonly cpuPerThousandTotal: number;
-  readonly loadCpuShare: number;
-  readonly writeAmplification: number | undefined;
-  readonly errors: number;
 }
 
 /** One summary per system and point, in the order of the first round. */

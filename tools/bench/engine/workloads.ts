@@ -1,4 +1,4 @@
-import type { EngineName, PeerName } from './names.ts';
+import type { PeerName } from './names.ts';
 import type { Action, Workload } from './workload.ts';
 
 const MIB = 2 ** 20;
@@ -9,19 +9,7 @@ const SMALL_CACHE_BYTES = 8 * MIB;
 const NODE_PEERS: readonly PeerName[] = ['classic-level', 'lmdb'];
 const ALL_PEERS: readonly PeerName[] = [...NODE_PEERS, 'rocksdb-db_bench', 'leveldb-db_bench'];
 
-interface Details {
-  readonly start?: Workload['start'];
-  readonly ours?: EngineName;
-  readonly peers?: readonly PeerName[];
-  readonly entries?: number;
-  readonly operations?: number;
-  readonly operationsMin?: number;
-  readonly fills?: boolean;
-  readonly valueBytes?: number;
-  readonly cacheBytes?: number;
-  readonly bars?: Workload['bars'];
-  readonly isLong?: boolean;
-}
+type Details = Partial<Omit<Workload, 'name' | 'action'>>;
 
 function workload(name: string, action: Action, details: Details = {}): Workload {
   const isWrite = action.kind === 'put' || action.kind === 'stalls' || action.kind === 'amplification';

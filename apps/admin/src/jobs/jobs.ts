@@ -1,7 +1,5 @@
 import type { Caller, SystemRecords } from '@holdfast/access';
 import { readParameters } from '@holdfast/http';
-import type { Clock, Random } from '@holdfast/io';
-import type { Logger } from '@holdfast/telemetry';
 import { HoldfastError } from '@holdfast/wire';
 import type { JobKind, JobKinds } from './kinds/job-kind.ts';
 import type { JobQueue } from './queue/job-queue.ts';
@@ -9,27 +7,17 @@ import { cancelRequested, newJob, retryRequested } from './record/job-changes.ts
 import { type JobRecord, newJobId } from './record/job-record.ts';
 import { JobStore } from './record/job-store.ts';
 import { JobFeeder } from './run/job-feeder.ts';
-import { JobRunner } from './run/job-runner.ts';
+import { JobRunner, type JobRunnerParts } from './run/job-runner.ts';
 import { newSchedule, type NewSchedule, type ScheduleRecord } from './schedule/schedule-record.ts';
 import { ScheduleStore } from './schedule/schedule-store.ts';
 
-export interface JobsParts {
+export interface JobsParts extends Omit<JobRunnerParts, 'store'> {
   readonly records: SystemRecords;
-  readonly kinds: JobKinds;
   /** Whether the key of a principal was revoked or has expired. Its jobs are cancelled then, and its schedules deleted. */
   readonly isRevoked: (principal: string) => Promise<boolean>;
   readonly queue: JobQueue;
-  readonly clock: Clock;
-  readonly random: Random;
-  /** After this time without a renewal, in milliseconds, other processes can continue the jobs of a killed one. */
-  readonly leaseMs: number;
   /** Maximum number of concurrent jobs of this process. */
   readonly concurrency: number;
-  /** Unique name of this process. */
-  readonly name: string;
-  readonly log: Logger;
-  /** Called after each attempt in this process. */
-  readonly ended?: ((job: JobRecord) => void) | undefined;
 }
 
 /** A kind and valid parameters for it. */

@@ -16,7 +16,7 @@ export interface JobRunnerParts {
   readonly kinds: JobKinds;
   readonly clock: Clock;
   readonly random: Random;
-  /** Validity of a claim without a renewal, in milliseconds. */
+  /** Validity of a claim without a renewal, in milliseconds. Then other processes can continue the job. */
   readonly leaseMs: number;
   /** Unique name of this process. */
   readonly name: string;

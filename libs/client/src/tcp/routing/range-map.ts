@@ -1,33 +1,14 @@
 import { type Address, compareBytes, compareToBound, type KeyspaceId, type NodeId } from '@holdfast/io';
 import { boundInKeyspace, type RangeEntry } from '@holdfast/transport';
+import { type RangeMap as WireMap } from '@holdfast/wire';
 
-export interface NodeEntry {
-  readonly nodeId: NodeId;
-  readonly address: Address;
-}
+export type NodeEntry = WireMap['nodes'][number];
 
-export interface KeyspaceEntry {
-  readonly keyspaceId: KeyspaceId;
-  readonly name: string;
-  /** Default time to live of values, in milliseconds; 0 = no expiry. */
-  readonly defaultTtlMs: number;
-  /** In bytes; 0 = the limit of the protocol. */
-  readonly keyBytesMax: number;
-  readonly valueBytesMax: number;
-  /** The revision at which an earlier keyspace gave up this name; absent if there was none. */
-  readonly nameFreedAt?: number | undefined;
-  /** The nodes that hold a leaderless keyspace; absent: it lives in ranges. */
-  readonly replicas?: readonly NodeId[];
-}
+export type KeyspaceEntry = Omit<WireMap['keyspaces'][number], 'replication' | 'factor'>;
 
 /** The map of the cluster as a node returns it. */
-export interface RangeMapContent {
-  readonly generation: number;
-  readonly nodes: readonly NodeEntry[];
-  readonly ranges: readonly RangeEntry[];
+export interface RangeMapContent extends Omit<WireMap, 'keyspaces'> {
   readonly keyspaces: readonly KeyspaceEntry[];
-  /** These are the changes of the map with this generation; absent: a whole map. */
-  readonly base?: number;
 }
 
 /**

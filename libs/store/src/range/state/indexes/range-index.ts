@@ -42,18 +42,10 @@ export function isMaintained({ state }: RangeIndex): boolean {
   return state !== 'dropping' && state !== 'failed';
 }
 
-export interface RangeIndexJson {
-  readonly id: number;
-  readonly keyspace: number;
-  readonly name: string;
+export interface RangeIndexJson extends Omit<RangeIndex, 'fields' | 'next'> {
   /** Paths, with a prefix `-` for descending order. */
   readonly fields: readonly string[];
-  readonly state: IndexState;
-  readonly claims?: number | undefined;
   readonly next: string;
-  readonly rows: number;
-  readonly completeAt: number;
-  readonly reason?: string | undefined;
 }
 
 export function encodeRangeIndex({ fields, next, ...rest }: RangeIndex): RangeIndexJson {

@@ -1,11 +1,11 @@
 import { HoldfastError, type KeyspaceInfo, type KeyspaceSettings, type ReplicaState } from '@holdfast/client';
 import { type Command, Option } from 'commander';
+import { keyspaceJson, replicaJson } from '@holdfast/client/keyspace-json';
 import { columns } from '../columns.ts';
 import { confirmName } from '../confirm.ts';
 import { connectionOptions, type ConnectionOptions, openClient } from '../connection.ts';
 import type { Output } from '../output.ts';
 import { duration, UsageError, wholeNumber } from '../usage-error.ts';
-import { keyspaceJson, replicaJson } from './keyspace-json.ts';
 
 interface SettingsOptions extends ConnectionOptions {
   readonly defaultTtl?: number;

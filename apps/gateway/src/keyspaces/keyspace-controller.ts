@@ -30,18 +30,18 @@ import {
 } from '@nestjs/common';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { z } from 'zod';
+import {
+  type KeyspaceJson,
+  keyspaceJson,
+  type ReplicaJson,
+  replicaJson,
+} from '@holdfast/client/keyspace-json';
 import { JsonBody } from '../json-body.ts';
 import { DEADLINE, PROBLEMS, WRITE_PROBLEMS } from '../openapi/parts.ts';
 import { readDeadline } from '../request-options.ts';
 import { JWTS, KEYSPACE_PURGER, KEYSPACES } from '../tokens.ts';
-import {
-  keyspaceJson,
-  keyspaceSchema,
-  keyspaceSettingsSchema,
-  newKeyspaceSchema,
-  toSettings,
-} from './keyspace-schema.ts';
-import { repairSchema, type ReplicasJson, replicasJson, replicasSchema } from './replica-schema.ts';
+import { keyspaceSchema, keyspaceSettingsSchema, newKeyspaceSchema, toSettings } from './keyspace-schema.ts';
+import { repairSchema, replicasSchema } from './replica-schema.ts';
 
 /**
  * The longest retention that the administrator of a keyspace can set without rights on the cluster, in milliseconds. It is
@@ -61,8 +61,6 @@ const DOTS = 'keys such as ".." are sent as base64url, with ?key_encoding=base64
 
 const NAME = parameter('path', 'name', 'Name of the keyspace.', text);
 const LOCATION: Json = { Location: header('Where the keyspace is described.') };
-
-type Described = ReturnType<typeof keyspaceJson>;
 
 /**
  * `/v1/keyspaces`: created by administrators of the cluster, changed and deleted by administrators of the keyspace,
@@ -92,7 +90,7 @@ export class KeyspaceController {
     @JsonBody(newKeyspaceSchema, BODY) { name, ...settings }: z.output<typeof newKeyspaceSchema>,
     @Req() request: FastifyRequest,
     @Res({ passthrough: true }) reply: FastifyReply,
-  ): Promise<Described> {
+  ): Promise<KeyspaceJson> {
     const info = await this.keyspaces.create(name, toSettings(settings), {
       deadlineMs: readDeadline(request),
     });
@@ -144,11 +142,14 @@ export class KeyspaceController {
     parameters: [NAME, DEADLINE, REQUEST_ID],
     responses: { ...PROBLEMS, 200: success('The replicas.', toJsonSchema(replicasSchema, 'output')) },
   })
-  async replicas(@Req() request: FastifyRequest, @Param('name') name: string): Promise<ReplicasJson> {
+  async replicas(
+    @Req() request: FastifyRequest,
+    @Param('name') name: string,
+  ): Promise<{ replicas: ReplicaJson[] }> {
     const caller = getCaller(request);
     const options = { deadlineMs: readDeadline(request) };
     caller.permitKeyspace('read', await this.#known(name, options));
-    return replicasJson(await this.keyspaces.replicas(name, options));
+    return { replicas: (await this.keyspaces.replicas(name, options)).map(replicaJson) };
   }
 
   /** Makes the replicas of a leaderless keyspace equal. */
@@ -196,7 +197,7 @@ export class KeyspaceController {
     @Req() request: FastifyRequest,
     @Param('name') name: string,
     @Query('settings') settings: unknown,
-  ): Promise<Described> {
+  ): Promise<KeyspaceJson> {
     const caller = getCaller(request);
     if (!caller.maySee({ name })) throw new HoldfastError('HF_KEYSPACE_NOT_FOUND');
     const info = await this.#known(name, { deadlineMs: readDeadline(request) });
@@ -223,7 +224,7 @@ export class KeyspaceController {
     @JsonBody(keyspaceSettingsSchema, BODY) settings: z.output<typeof keyspaceSettingsSchema>,
     @Req() request: FastifyRequest,
     @Param('name') name: string,
-  ): Promise<Described> {
+  ): Promise<KeyspaceJson> {
     const caller = getCaller(request);
     const options = { deadlineMs: readDeadline(request) };
     const known = await this.#known(name, options);
@@ -263,7 +264,7 @@ export class KeyspaceController {
     @Req() request: FastifyRequest,
     @Param('name') name: string,
     @Query('confirm') confirm: unknown,
-  ): Promise<Described> {
+  ): Promise<KeyspaceJson> {
     const caller = getCaller(request);
     if (confirm !== name) {
       throw new HoldfastError('HF_BAD_REQUEST', {

@@ -1,5 +1,5 @@
 import { RETENTION_MS_MAX } from '@holdfast/catalog';
-import type { KeyspaceInfo, KeyspaceSettings } from '@holdfast/client';
+import type { KeyspaceSettings } from '@holdfast/client';
 import {
   HoldfastError,
   KEY_BYTES_MAX,
@@ -126,26 +126,5 @@ export function toSettings(requested: Settings): KeyspaceSettings {
     ...(key !== undefined && { keyBytesMax: key }),
     ...(value !== undefined && { valueBytesMax: value }),
     ...(retention !== undefined && { retentionMs: retention }),
-  };
-}
-
-function replicationJson({ replication }: KeyspaceInfo): z.output<typeof keyspaceSchema>['replication'] {
-  if (replication === 'raft') return replication;
-  const { mode, factor, write, read, values = 'latest', replicas } = replication;
-  return { mode, factor, write, read, values, nodes: replicas.map(({ node }) => node) };
-}
-
-export function keyspaceJson(info: KeyspaceInfo): z.output<typeof keyspaceSchema> {
-  return {
-    name: info.name,
-    id: info.id,
-    state: info.state,
-    replication: replicationJson(info),
-    replication_factor: info.replication === 'raft' ? 0 : info.replication.factor,
-    default_ttl_ms: info.defaultTtlMs,
-    key_bytes_max: info.keyBytesMax,
-    value_bytes_max: info.valueBytesMax,
-    retention_ms: info.retentionMs,
-    revision: info.revision,
   };
 }

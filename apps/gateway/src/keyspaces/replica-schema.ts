@@ -1,4 +1,3 @@
-import type { ReplicaState } from '@holdfast/client';
 import { z } from 'zod';
 
 const ago = (description: string) => z.int().optional().describe(`${description} Milliseconds ago.`);
@@ -36,27 +35,3 @@ export const repairSchema = z.object({
   differences: z.int().describe('Versions that some replica lacked, and has now.'),
   unreachable: z.array(z.int()).describe('Nodes that did not answer.'),
 });
-
-export type ReplicasJson = z.output<typeof replicasSchema>;
-
-export function replicasJson(states: readonly ReplicaState[]): ReplicasJson {
-  return {
-    replicas: states.map(({ node, report, failure }) => {
-      if (report === undefined) return { node, error: failure?.code ?? 'HF_UNAVAILABLE' };
-      return {
-        node,
-        complete: report.isComplete,
-        keys: report.keys,
-        settled_ms: report.settledMs,
-        others: report.others.map(({ node: other, isConnected, owedMs, compared }) => ({
-          node: other,
-          connected: isConnected,
-          owed_ms: owedMs,
-          compared_ms: compared?.agoMs,
-          comparison_took_ms: compared?.tookMs,
-          differences: compared?.differences,
-        })),
-      };
-    }),
-  };
-}

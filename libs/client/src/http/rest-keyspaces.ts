@@ -1,4 +1,4 @@
-import { isKeyspaceName, type LeaderlessSettings } from '@holdfast/catalog';
+import { isKeyspaceName } from '@holdfast/catalog';
 import {
   checkedSettings,
   checkKeyspaceName,
@@ -8,46 +8,12 @@ import {
   type KeyspaceRepair,
   type ReplicaState,
 } from '@holdfast/control';
-import type { NodeId, Revision } from '@holdfast/io';
 import type { CallOptions } from '@holdfast/transport';
 import { HoldfastError, LEADERLESS_REPLICAS_MAX } from '@holdfast/wire';
 import type { AdminRoutes } from './admin-routes.ts';
 import { isErrorCode } from './rest-problem.ts';
 import { unsupported } from './rest-request.ts';
-
-/** A keyspace as a gateway describes it. */
-interface KeyspaceJson {
-  readonly name: string;
-  readonly id: number;
-  readonly state: KeyspaceInfo['state'];
-  readonly replication:
-    | 'raft'
-    | (Omit<LeaderlessSettings, 'values'> & {
-        readonly values: LeaderlessSettings['values'] | 'latest';
-        readonly nodes: readonly NodeId[];
-      });
-  readonly default_ttl_ms: number;
-  readonly key_bytes_max: number;
-  readonly value_bytes_max: number;
-  readonly retention_ms: number;
-  readonly revision: Revision;
-}
-
-interface ReplicaJson {
-  readonly node: NodeId;
-  readonly error?: string;
-  readonly complete?: boolean;
-  readonly keys?: number;
-  readonly settled_ms?: number;
-  readonly others?: readonly {
-    readonly node: NodeId;
-    readonly connected: boolean;
-    readonly owed_ms?: number;
-    readonly compared_ms?: number;
-    readonly comparison_took_ms?: number;
-    readonly differences?: number;
-  }[];
-}
+import { type KeyspaceJson, type ReplicaJson } from './keyspace-json.ts';
 
 const PATH = '/v1/keyspaces';
 /** A gateway reads the record, and then does the work. */

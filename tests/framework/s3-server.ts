@@ -1,4 +1,4 @@
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import {
   createServer,
@@ -12,6 +12,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CreateBucketCommand, S3Client } from '@aws-sdk/client-s3';
 import { freePorts, until } from '@holdfast/launcher';
+import { isInstalled } from './is-installed.ts';
 
 const START_MS = 30_000;
 const BUCKET = 'backups';
@@ -142,14 +143,5 @@ export class S3Server {
     passed.on('error', () => response.destroy());
     response.once('close', () => passed.destroy());
     request.pipe(passed);
-  }
-}
-
-function isInstalled(program: string): boolean {
-  try {
-    execFileSync(program, ['--version'], { stdio: 'pipe' });
-    return true;
-  } catch {
-    return false;
   }
 }

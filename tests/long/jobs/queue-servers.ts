@@ -3,6 +3,7 @@ import { chownSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePorts, until } from '@holdfast/launcher';
+import { isInstalled } from '../../framework/is-installed.ts';
 
 const START_MS = 30_000;
 
@@ -85,13 +86,4 @@ async function started(
 
 function idOf(what: '-u' | '-g'): number {
   return Number(execFileSync('id', [what, 'postgres'], { stdio: 'pipe' }).toString());
-}
-
-function isInstalled(program: string): boolean {
-  try {
-    execFileSync(program, ['--version'], { stdio: 'pipe' });
-    return true;
-  } catch {
-    return false;
-  }
 }

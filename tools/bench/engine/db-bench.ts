@@ -1,8 +1,9 @@
-import { accessSync, constants, existsSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { run } from './run-job.ts';
 import type { ProgramName } from './names.ts';
 import type { Workload } from './workload.ts';
+import { findBinary } from '../harness/systems/find-binary.ts';
 
 /** Where to look, in this order: the variable, then these names on the PATH. */
 const PLACES: Readonly<
@@ -15,20 +16,7 @@ const PLACES: Readonly<
 /** Path of the program, or undefined when this machine has none. */
 export function findProgram(name: ProgramName): string | undefined {
   const { variable, names } = PLACES[name];
-  const given = process.env[variable];
-  if (given !== undefined) return given;
-  for (const directory of (process.env['PATH'] ?? '').split(delimiter)) {
-    for (const file of names) {
-      const path = join(directory, file);
-      try {
-        accessSync(path, constants.X_OK);
-        return path;
-      } catch {
-        continue;
-      }
-    }
-  }
-  return undefined;
+  return findBinary(names, variable);
 }
 
 interface Benchmark {

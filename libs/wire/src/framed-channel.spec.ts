@@ -54,7 +54,7 @@ class End {
   readonly events: string[] = [];
   readonly channel: FramedChannel;
   nowMs = 1;
-  hasRoom = true;
+  hasCapacity = true;
 
   constructor(side: Side, overrides: Partial<Pick<Initiator, 'frame' | 'pinged' | 'pingFrame'>> = {}) {
     const log = (event: string): void => void this.events.push(event);
@@ -65,7 +65,7 @@ class End {
       start: (handler) => handler.onOpen(),
       write: (bytes) => {
         written.push(bytes, (frame) => log(`sent ${nameOf(frame)}`));
-        return this.hasRoom;
+        return this.hasCapacity;
       },
       pause: () => log('pause'),
       resume: () => log('resume'),
@@ -188,7 +188,7 @@ describe.each([
 
   it('is blocked from a full buffer until it has drained', () => {
     const end = new End(side).open(first);
-    end.hasRoom = false;
+    end.hasCapacity = false;
     expect(end.channel.write(data(2))).toBe(false);
     expect(end.channel.isBlocked).toBe(true);
     end.channel.onDrain();

@@ -80,7 +80,7 @@ export class RingProducer {
     let position = this.#next & (this.#capacity - 1);
     const untilEnd = this.#capacity - position;
     const skipped = size > untilEnd ? untilEnd : 0;
-    if (!this.#hasRoom(size + skipped)) return -1;
+    if (!this.#hasSpace(size + skipped)) return -1;
     if (skipped > 0) {
       this.#records[position / 4] = SKIP;
       position = 0;
@@ -128,11 +128,11 @@ export class RingProducer {
   #fits(length: number): boolean {
     const size = recordSize(length);
     const untilEnd = this.#capacity - (this.#next & (this.#capacity - 1));
-    return this.#hasRoom(size > untilEnd ? size + untilEnd : size);
+    return this.#hasSpace(size > untilEnd ? size + untilEnd : size);
   }
 
   /** Reads the consumer's word only when the last known value does not suffice. */
-  #hasRoom(bytes: number): boolean {
+  #hasSpace(bytes: number): boolean {
     if (((this.#next - this.#tail) >>> 0) + bytes <= this.#capacity) return true;
     this.#tail = Atomics.load(this.#words, TAIL) >>> 0;
     return ((this.#next - this.#tail) >>> 0) + bytes <= this.#capacity;

@@ -86,17 +86,17 @@ export class Memtable {
   }
 
   /** Whether the batch fits. Only the arena is checked, because tree nodes are proportional to records. */
-  hasRoom(batch: WriteBatch): boolean {
+  hasSpace(batch: WriteBatch): boolean {
     return batch.byteLength <= this.arena.free;
   }
 
   /**
-   * Adds the whole batch. The caller has checked {@link hasRoom}.
+   * Adds the whole batch. The caller has checked {@link hasSpace}.
    * @param latestMarks the newest marks of all groups, which are updated.
    * @param emptySpans is notified of every put.
    */
   apply(batch: WriteBatch, latestMarks: Map<number, Uint8Array>, emptySpans?: EmptySpans): void {
-    assert(this.hasRoom(batch), 'the batch fits the arena');
+    assert(this.hasSpace(batch), 'the batch fits the arena');
     const { words, bytes } = this.arena;
     let address = this.arena.append(batch.encoded());
     const top = this.arena.top;

@@ -108,7 +108,7 @@ export class MemtableQueue {
 
   /** @param position the batch's position in the WAL, or an earlier one; undefined without a WAL. */
   apply(batch: WriteBatch, position?: LogPosition): void {
-    if (!this.#active.hasRoom(batch) || this.#isFullEarly()) this.#rotate(batch.byteLength);
+    if (!this.#active.hasSpace(batch) || this.#isFullEarly()) this.#rotate(batch.byteLength);
     const active = this.#active;
     if (active.isEmpty && position !== undefined) active.walFirst = position;
     const tombstones = active.rangeTombstones.length;

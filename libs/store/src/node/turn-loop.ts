@@ -168,14 +168,14 @@ export class TurnLoop implements TurnOutput<Replica>, Service {
       this.#slow = { group: oldest, offered: new Set() };
     }
     const { offered } = this.#slow;
-    const hasRoom = (node: NodeId): boolean => this.#parts.diskSpace.hasSpaceAt(node);
+    const hasSpace = (node: NodeId): boolean => this.#parts.diskSpace.hasSpaceAt(node);
     let ranges = 0;
     for (const replica of [...oldest.items.map((item) => item.replica), ...this.#held]) {
       const { raft, proposals } = replica;
       if (!raft.isLeader || offered.has(replica)) continue;
       if (raft.commit <= raft.stable && !proposals.hasOpen) continue;
       offered.add(replica);
-      if (!raft.transferLeadership(undefined, hasRoom).ok) continue;
+      if (!raft.transferLeadership(undefined, hasSpace).ok) continue;
       this.wake(replica);
       ranges++;
     }

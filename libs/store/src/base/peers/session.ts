@@ -34,7 +34,7 @@ export interface SessionParts {
   };
   readonly admit: Admit;
   /** Whether one more client is accepted. */
-  readonly hasRoom: () => boolean;
+  readonly hasCapacity: () => boolean;
   /** @param reason undefined when the connection ended by itself */
   readonly onClose: (session: Session, reason: Error | undefined) => void;
 }
@@ -137,7 +137,7 @@ export class Session implements Acceptor, ReplyPort {
     if (hello.role !== PeerRole.node || nodeId === 0) {
       // This client has missed the `goAway`.
       if (life.state === 'draining' || life.isOver) return refuseHello(self, 'HF_UNAVAILABLE', 'draining');
-      return this.#parts.hasRoom() ? ack : refuseHello(self, 'HF_OVERLOADED', 'too many connections');
+      return this.#parts.hasCapacity() ? ack : refuseHello(self, 'HF_OVERLOADED', 'too many connections');
     }
     const refusal = this.#parts.admit({ ...hello, nodeId }, this.#connection);
     return refusal === undefined ? ack : refuseHello(self, refusal.code, refusal.detail);

@@ -26,7 +26,7 @@ export class Sessions implements Service {
     this.#parts = {
       services,
       admit,
-      hasRoom: () => this.#sessions.size <= SESSIONS_MAX,
+      hasCapacity: () => this.#sessions.size <= SESSIONS_MAX,
       onClose: (session, reason) => this.#closed(session, reason),
     };
   }

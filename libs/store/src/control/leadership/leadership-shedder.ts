@@ -12,13 +12,13 @@ export class LeadershipShedder {
   #ticks = 0;
 
   /**
-   * @param hasRoom for another node. If no other voter has space, a range stays
+   * @param hasSpace for another node. If no other voter has space, a range stays
    * @returns the offered ranges; they have messages to send
    */
   tick(
     isDiskFull: boolean,
     replicas: Iterable<Replica>,
-    hasRoom?: (node: NodeId) => boolean,
+    hasSpace?: (node: NodeId) => boolean,
   ): readonly Replica[] {
     if (!isDiskFull) {
       this.#ticks = 0;
@@ -26,7 +26,7 @@ export class LeadershipShedder {
     }
     if (this.#ticks++ % OFFER_TICKS !== 0) return [];
     return [...replicas].filter(
-      (replica) => replica.isLeader && replica.raft.transferLeadership(undefined, hasRoom).ok,
+      (replica) => replica.isLeader && replica.raft.transferLeadership(undefined, hasSpace).ok,
     );
   }
 }

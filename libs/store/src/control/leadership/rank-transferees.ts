@@ -19,7 +19,7 @@ interface Candidate {
  */
 export function rankTransferees(
   led: readonly Pick<RaftStatus, 'id' | 'last' | 'peers'>[],
-  hasRoom: (node: NodeId) => boolean,
+  hasSpace: (node: NodeId) => boolean,
 ): readonly NodeId[] {
   const candidates = new Map<NodeId, Candidate>();
   for (const { id: self, last, peers } of led) {
@@ -34,7 +34,7 @@ export function rankTransferees(
   return [...candidates.values()]
     .toSorted(
       (a, b) =>
-        Number(hasRoom(b.node)) - Number(hasRoom(a.node)) ||
+        Number(hasSpace(b.node)) - Number(hasSpace(a.node)) ||
         Number(a.isSlow) - Number(b.isSlow) ||
         a.missing - b.missing ||
         a.node - b.node,

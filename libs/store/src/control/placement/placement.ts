@@ -328,7 +328,7 @@ export class Placement implements Service {
     return nodes.map(({ id, state, drained }) => {
       const { verdict, forMs, facts } = liveness.getHealth(id);
       const isGone = verdict === 'dead' && forMs >= settings.replaceAfterMs;
-      const hasRoom = id === self.nodeId ? !diskSpace.isShort : diskSpace.hasSpaceAt(id);
+      const hasSpace = id === self.nodeId ? !diskSpace.isShort : diskSpace.hasSpaceAt(id);
       return {
         id,
         zone: facts?.zone ?? '',
@@ -336,7 +336,7 @@ export class Placement implements Service {
         isLost: self.lostNodes.includes(id),
         loses: state === 'leaving' ? 'leaves' : isGone ? 'is dead' : undefined,
         // Joining nodes too: they may be the only ones that can replace those that leave.
-        takes: state !== 'leaving' && verdict === 'alive' && drained !== true && hasRoom,
+        takes: state !== 'leaving' && verdict === 'alive' && drained !== true && hasSpace,
         capacityBytes: facts?.capacityBytes ?? 0,
       };
     });

@@ -62,7 +62,7 @@ export class ReplicaAnswers {
   /** @throws ProtocolError */
   take(peer: NodeId, frame: Frame): void {
     const request = readLeaderlessRequest(frame);
-    if (!this.#mayAnswer(peer, request) && this.#hasRoom) {
+    if (!this.#mayAnswer(peer, request) && this.#hasCapacity) {
       const content = copyBytes(request.content);
       this.#early.push({
         peer,
@@ -74,7 +74,7 @@ export class ReplicaAnswers {
     }
   }
 
-  get #hasRoom(): boolean {
+  get #hasCapacity(): boolean {
     const bytes = this.#early.reduce((sum, { request }) => sum + request.content.length, 0);
     return this.#early.length < EARLY_REQUESTS_MAX && bytes < EARLY_BYTES_MAX;
   }

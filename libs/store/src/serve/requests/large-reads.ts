@@ -33,7 +33,7 @@ export class LargeReads {
   /** Whether a value of this size can be read now. If not, `read` is called later, and needs no further permission. */
   mayRead(port: ReplyPort, bytes: number, read: () => void): boolean {
     const others = this.#waiting.get(port);
-    const isNow = others === undefined && this.#hasRoom(port);
+    const isNow = others === undefined && this.#hasCapacity(port);
     if (isNow) this.#turnBytes += bytes;
     else if (others === undefined) this.#waiting.set(port, [{ bytes, read }]);
     else others.push({ bytes, read });
@@ -43,7 +43,7 @@ export class LargeReads {
 
   /** Whether a read whose size is not known yet has to ask for its turn. */
   isBusy(port: ReplyPort): boolean {
-    return this.#waiting.has(port) || !this.#hasRoom(port);
+    return this.#waiting.has(port) || !this.#hasCapacity(port);
   }
 
   /** Counts a read that has turned out to be large. */
@@ -58,7 +58,7 @@ export class LargeReads {
     this.#clock.schedule(PAUSE_MS, this.#turn);
   }
 
-  #hasRoom({ bytesQueued, open }: ReplyPort): boolean {
+  #hasCapacity({ bytesQueued, open }: ReplyPort): boolean {
     return this.#turnBytes < TURN_BYTES_MAX && (bytesQueued <= QUEUED_BYTES_MAX || !open);
   }
 
@@ -67,7 +67,7 @@ export class LargeReads {
     const round = Array.from(this.#waiting);
     for (const [port, reads] of round) {
       let begun = 0;
-      while (begun < reads.length && this.#hasRoom(port)) {
+      while (begun < reads.length && this.#hasCapacity(port)) {
         const { bytes, read } = reads[begun++];
         this.#turnBytes += bytes;
         read();

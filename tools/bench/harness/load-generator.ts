@@ -49,7 +49,7 @@ export class LoadGenerator {
 
   #ask<T extends LoadReply['type']>(
     request: LoadRequest,
-    answer: T,
+    response: T,
     measuring?: () => void,
   ): Promise<Extract<LoadReply, { readonly type: T }>> {
     const { process: load } = this.child;
@@ -63,8 +63,9 @@ export class LoadGenerator {
           return;
         }
         load.off('message', heard);
-        if (reply.type === answer) resolve(reply as Extract<LoadReply, { readonly type: T }>);
-        else reject(new Error(reply.type === 'failed' ? reply.error : `${reply.type} instead of ${answer}`));
+        if (reply.type === response) resolve(reply as Extract<LoadReply, { readonly type: T }>);
+        else
+          reject(new Error(reply.type === 'failed' ? reply.error : `${reply.type} instead of ${response}`));
       };
       load.on('message', heard);
       if (load.connected) load.send(request);

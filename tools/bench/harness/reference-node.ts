@@ -173,11 +173,11 @@ class Leader {
     if (this.#running.length === 0 || !this.#synced || this.#acknowledged === 0) return;
     for (const { id, out, key, value } of this.#running) {
       if (value !== undefined) this.#values.set(key, value);
-      const answer = value === undefined ? this.#values.get(key) : undefined;
-      const at = out.reserve(ANSWER_HEAD_BYTES + (answer?.length ?? 0));
+      const response = value === undefined ? this.#values.get(key) : undefined;
+      const at = out.reserve(ANSWER_HEAD_BYTES + (response?.length ?? 0));
       out.buffer.writeUInt32LE(id, at);
-      out.buffer.writeUInt32LE(answer?.length ?? 0, at + 4);
-      if (answer !== undefined) out.buffer.set(answer, at + ANSWER_HEAD_BYTES);
+      out.buffer.writeUInt32LE(response?.length ?? 0, at + 4);
+      if (response !== undefined) out.buffer.set(response, at + ANSWER_HEAD_BYTES);
     }
     this.#running = [];
     this.#plan();

@@ -57,7 +57,7 @@ export class MemtableQueue {
   #isClosed = false;
   /** The reason of the last failed flush, if it can be tried again. */
   #diskFull: DiskError | undefined;
-  #asked = 0;
+  #checks = 0;
 
   constructor(world: QueueWorld) {
     this.#world = world;
@@ -118,7 +118,7 @@ export class MemtableQueue {
 
   writable(): Promise<void> | undefined {
     // A core has no timer, so the calls of writers serve as one.
-    if (this.#diskFull !== undefined && ++this.#asked % RETRY_CALLS === 0) this.startFlush();
+    if (this.#diskFull !== undefined && ++this.#checks % RETRY_CALLS === 0) this.startFlush();
     if (this.#stall !== undefined) return this.#stall.promise;
     const reason = this.#stallReason();
     if (reason === undefined) return undefined;

@@ -63,18 +63,18 @@ export class EtcdDriver implements Driver {
     const connection = this.#pick(client);
     switch (op) {
       case 'put':
-        connection.call(this.#putHeaders, this.#put[key], (answer) =>
-          done(answer === undefined ? 'the call failed' : undefined),
+        connection.call(this.#putHeaders, this.#put[key], (response) =>
+          done(response === undefined ? 'the call failed' : undefined),
         );
         break;
       case 'get':
-        connection.call(this.#rangeHeaders, this.#get[key], (answer) => done(checkRows(answer)));
+        connection.call(this.#rangeHeaders, this.#get[key], (response) => done(checkRows(response)));
         break;
       case 'staleGet':
-        connection.call(this.#rangeHeaders, this.#stale[key], (answer) => done(checkRows(answer)));
+        connection.call(this.#rangeHeaders, this.#stale[key], (response) => done(checkRows(response)));
         break;
       case 'scan':
-        connection.call(this.#rangeHeaders, this.#scan[key], (answer) => done(checkRows(answer)));
+        connection.call(this.#rangeHeaders, this.#scan[key], (response) => done(checkRows(response)));
         break;
     }
   }
@@ -104,10 +104,10 @@ export class EtcdDriver implements Driver {
 }
 
 /** Each row must have a value of the right size. */
-function checkRows(answer: Uint8Array | undefined): string | undefined {
-  if (answer === undefined) return 'the call failed';
+function checkRows(response: Uint8Array | undefined): string | undefined {
+  if (response === undefined) return 'the call failed';
   let right = 0;
-  for (const row of readBytesFields(answer, RangeResponse.kvs)) {
+  for (const row of readBytesFields(response, RangeResponse.kvs)) {
     for (const { length } of readBytesFields(row, KeyValue.value)) if (length === VALUE_BYTES) right++;
   }
   return right > 0 ? undefined : 'not the value that was written';

@@ -19,7 +19,7 @@ const WINDOW_BYTES_FIRST = 65_535;
 class Call {
   readonly done: CallDone;
   /** What has come of the answer, gRPC's five bytes included. */
-  answer: Uint8Array | undefined;
+  response: Uint8Array | undefined;
 
   constructor(done: CallDone) {
     this.done = done;
@@ -139,7 +139,7 @@ export class GrpcConnection {
         }
         const call = this.#calls.get(stream);
         if (call !== undefined) {
-          call.answer = call.answer === undefined ? payload : Buffer.concat([call.answer, payload]);
+          call.response = call.response === undefined ? payload : Buffer.concat([call.response, payload]);
         }
         break;
       }
@@ -167,13 +167,13 @@ export class GrpcConnection {
     const call = this.#calls.get(stream);
     if (call === undefined) return;
     this.#calls.delete(stream);
-    const { answer } = call;
+    const { response } = call;
     const whole =
       inOrder &&
-      answer !== undefined &&
-      answer.length >= GRPC_HEAD_BYTES &&
-      Buffer.from(answer.buffer, answer.byteOffset).readUInt32BE(1) === answer.length - GRPC_HEAD_BYTES;
-    call.done(whole ? answer.subarray(GRPC_HEAD_BYTES) : undefined);
+      response !== undefined &&
+      response.length >= GRPC_HEAD_BYTES &&
+      Buffer.from(response.buffer, response.byteOffset).readUInt32BE(1) === response.length - GRPC_HEAD_BYTES;
+    call.done(whole ? response.subarray(GRPC_HEAD_BYTES) : undefined);
   }
 
   #windowGrew(bytes: number): void {

@@ -1,7 +1,7 @@
 import { connect, type Socket } from 'node:net';
 
 /** The answer to a request; undefined when the connection broke. */
-export type AnswerDone = (status: number, body: Buffer) => void;
+export type ResponseDone = (status: number, body: Buffer) => void;
 
 const CRLF = '\r\n';
 const HEAD_END = Buffer.from('\r\n\r\n', 'latin1');
@@ -15,7 +15,7 @@ export class HttpConnection {
   readonly #port: number;
   #socket: Socket | undefined;
   #input: Buffer = Buffer.alloc(0);
-  #done: AnswerDone | undefined;
+  #done: ResponseDone | undefined;
 
   constructor(host: string, port: number) {
     this.#host = host;
@@ -23,7 +23,7 @@ export class HttpConnection {
   }
 
   /** @param request head and body, ready to be sent. One at a time. */
-  send(request: Uint8Array, done: AnswerDone): void {
+  send(request: Uint8Array, done: ResponseDone): void {
     this.#done = done;
     this.#socket ??= this.#connect();
     this.#socket.write(request);
@@ -40,7 +40,7 @@ export class HttpConnection {
     socket.on('close', () => {
       this.#socket = undefined;
       this.#input = Buffer.alloc(0);
-      this.#answer(0, Buffer.alloc(0));
+      this.#complete(0, Buffer.alloc(0));
     });
     return socket;
   }
@@ -65,10 +65,10 @@ export class HttpConnection {
 
   #finish(status: number, body: Buffer): void {
     this.#input = Buffer.alloc(0);
-    this.#answer(status, body);
+    this.#complete(status, body);
   }
 
-  #answer(status: number, body: Buffer): void {
+  #complete(status: number, body: Buffer): void {
     const done = this.#done;
     this.#done = undefined;
     done?.(status, body);

@@ -49,13 +49,13 @@ class RedisConnection {
         if (valueBytes >= 0) end += valueBytes + 2;
         if (end > input.length) break;
       }
-      this.#answer(input[at] === MINUS ? input.toString('latin1', at, lineEnd) : undefined, valueBytes);
+      this.#complete(input[at] === MINUS ? input.toString('latin1', at, lineEnd) : undefined, valueBytes);
       at = end;
     }
     this.#input = input.subarray(at);
   }
 
-  #answer(error: string | undefined, valueBytes: number): void {
+  #complete(error: string | undefined, valueBytes: number): void {
     const { done, wantsValue } = this.#waiting[this.#head++];
     if (this.#head > 1024 && this.#head * 2 > this.#waiting.length) {
       this.#waiting.splice(0, this.#head);

@@ -98,12 +98,12 @@ async function startEtcd(
     });
   const children = clientUrls.map((_, i) => start(i));
   const status = async (i: number): Promise<Status> => {
-    const answer = await fetch(`${clientUrls[i]}/v3/maintenance/status`, {
+    const response = await fetch(`${clientUrls[i]}/v3/maintenance/status`, {
       method: 'POST',
       body: '{}',
       signal: AbortSignal.timeout(1000),
     });
-    return (await answer.json()) as Status;
+    return (await response.json()) as Status;
   };
   const leaderIndex = async (): Promise<number> => {
     const statuses = await Promise.all(clientUrls.map((_, i) => status(i)));

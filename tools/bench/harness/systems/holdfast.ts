@@ -106,8 +106,8 @@ export function startNodeApplications(options: StartOptions, ports: Ports): Prom
   return startNodes(options, ports.nodes.map(formatNodeAddress), {
     start: (i) => startApplication(options, ports, nodeName(i + 1)),
     async status(i, _, signal) {
-      const answer = await fetch(`${httpUrl(ports.nodes[i].http)}/status`, { signal });
-      return (await answer.json()) as Status;
+      const response = await fetch(`${httpUrl(ports.nodes[i].http)}/status`, { signal });
+      return (await response.json()) as Status;
     },
   });
 }

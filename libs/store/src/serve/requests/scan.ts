@@ -116,7 +116,7 @@ export async function scanRange(
     cursor.close();
   }
   resumeKey ??= behindRange(range, wanted, reverse);
-  const answer = {
+  const response = {
     served: view.served,
     stalenessMs: view.stalenessMs,
     revision,
@@ -124,8 +124,8 @@ export async function scanRange(
       view.flags | (resumeKey === undefined ? 0 : AnswerFlag.more) | (isExhausted ? AnswerFlag.exhausted : 0),
     resumeKey: resumeKey ?? NO_BYTES,
   };
-  if (countOnly) call.counted(op, count, answer);
-  else call.rows(op, rows, answer);
+  if (countOnly) call.counted(op, count, response);
+  else call.rows(op, rows, response);
 }
 
 /** The key from which the interval continues after this range; undefined when the range contains the rest of it. */
@@ -145,6 +145,6 @@ function keyToGoOn(key: Uint8Array, reverse: boolean): Uint8Array {
   return reverse ? keySuccessor(userKey) : userKey.slice();
 }
 
-function toLimit(asked: number, most: number): number {
-  return asked === 0 ? most : Math.min(asked, most);
+function toLimit(requested: number, most: number): number {
+  return requested === 0 ? most : Math.min(requested, most);
 }

@@ -33,7 +33,7 @@ export interface IndexRecord {
 }
 
 const STATES = ['defining', 'active', 'dropping', 'failed'] as const;
-export type IndexRecordState = (typeof STATES)[number];
+type IndexRecordState = (typeof STATES)[number];
 
 const PREFIX = 'index/';
 /** Counts the used ids. */

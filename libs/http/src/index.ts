@@ -1,6 +1,17 @@
 export type { DirectRequest, DirectResponse, DirectService } from './http2/direct-service.ts';
 export { addHttp2 } from './http2/http2-edge.ts';
 export { findTokenRefusal } from './http2/http2-server.ts';
+export {
+  HTTP2_CONNECTION_STREAMS_MAX,
+  HTTP2_READER_MS_MAX,
+  HTTP2_STREAMS_MAX,
+  HTTP2_UNAUTHENTICATED_BYTES_MAX,
+  HTTP2_UNAUTHENTICATED_CONNECTION_STREAMS_MAX,
+  HTTP2_UNAUTHENTICATED_CONNECTIONS_MAX,
+  HTTP2_UNAUTHENTICATED_STREAM_MS_MAX,
+  HTTP2_UNAUTHENTICATED_STREAMS_MAX,
+  HTTP2_UNAUTHENTICATED_STREAMS_PER_TURN_MAX,
+} from './http2/limits.ts';
 export { ProblemFilter } from './problems/problem-filter.ts';
 export { replyProblem } from './problems/problem-reply.ts';
 export { describeModules, Endpoint, Resource } from './openapi/controller-api.ts';
@@ -19,15 +30,19 @@ export { readParameters, SchemaPipe } from './routes/schema-pipe.ts';
 export { type RouteInput, RouteInputs } from './routes/route-inputs.ts';
 export { unknownParameter } from './routes/unknown-parameter.ts';
 export {
+  AUTHENTICATED_CONNECTIONS_MAX,
   awaitEarlierResponses,
   type ConnectionLimits,
   limitConnections,
+  UNAUTHENTICATED_CONNECTIONS_MAX,
+  UNAUTHENTICATED_PIPELINED_REQUESTS_MAX,
 } from './server/connection-limits.ts';
 export { lastResponse } from './server/edge-response.ts';
 export { FairShares } from './server/fair-shares.ts';
 export { headerName } from './server/header-name.ts';
 export {
   addEdgeHook,
+  HTTP_HEADER_BYTES_MAX,
   HTTP_REQUEST_MS_MAX,
   httpEdgeOptions,
   isHost,

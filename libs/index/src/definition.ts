@@ -3,7 +3,7 @@ import { equalPaths, formatPath, type JsonPath } from './json-path.ts';
 /** Maximum number of fields of one index. */
 export const INDEX_FIELDS_MAX = 8;
 
-export interface IndexField {
+interface IndexField {
   readonly path: JsonPath;
   /** In descending order. */
   readonly descending: boolean;

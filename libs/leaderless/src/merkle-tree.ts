@@ -2,7 +2,7 @@ import { compareBytes, EMPTY_BYTES, type KeyInterval } from '@holdfast/io';
 import { KeyHash, VersionSum } from './version-hash.ts';
 
 /** Average number of keys of a leaf: a power of two. */
-export const LEAF_KEYS = 1024;
+const LEAF_KEYS = 1024;
 /** More writes to a part while it is read make all of it outdated. */
 const TOUCHED_MAX = 4096;
 

@@ -1,7 +1,7 @@
 export { isJsonType } from './evaluate/json-type.ts';
 export type { Row } from './evaluate/row-view.ts';
 export { CostError } from './value/cost-error.ts';
-export { AccessGoneError, SelectRunner } from './execute/page.ts';
+export { AccessGoneError, SelectRunner, type PageWork } from './execute/page.ts';
 export type { EntryCursor, RowCursor, Source } from './execute/source.ts';
 export { type Pacing, TURN_STEPS, Pacer } from './execute/pacer.ts';
 export { COLUMNS } from './language/ast.ts';

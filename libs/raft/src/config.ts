@@ -2,7 +2,7 @@ import { assert, type Buggify, neverBuggify, type NodeId, type RangeId } from '@
 import type { RaftBuggifyPoint } from './buggify.ts';
 
 /** The hybrid logical clock of the node (ADR 0004). Read for every sent message, updated by every received one. */
-export interface RaftClock {
+interface RaftClock {
   /** High-water mark, an integer below 2^53. */
   read(): number;
   observe(value: number): void;
@@ -13,7 +13,7 @@ export interface RaftClock {
  * must be shorter than the shortest time in which any member counts `electionTicks` ticks, less the largest difference
  * in clock speed. All members of a group must use the same read mode.
  */
-export interface LeaseConfig {
+interface LeaseConfig {
   nowMs(): number;
   readonly durationMs: number;
 }

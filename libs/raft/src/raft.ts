@@ -23,7 +23,7 @@ import { step } from './step.ts';
 import { tick } from './tick.ts';
 import { transferLeadership, type TransferResult } from './transfer.ts';
 
-export type ProposeRefusal =
+type ProposeRefusal =
   /** `leader` may be known. */
   | 'not-leader'
   /** Too many uncommitted bytes: try again after some have committed. */

@@ -7,7 +7,7 @@ import { wake } from './quiescence.ts';
 import { confirmRounds } from './reads.ts';
 import { advanceCommit, appendEntries } from './replication.ts';
 
-export type ConfChangeRefusal =
+type ConfChangeRefusal =
   | ConfigurationRefusal
   | 'not-leader'
   | 'transferring'

@@ -5,7 +5,7 @@ import type { ProgressState } from './progress.ts';
 import type { Role } from './ready.ts';
 
 /** The leader's knowledge about a member. */
-export interface PeerStatus {
+interface PeerStatus {
   readonly id: NodeId;
   readonly learner: boolean;
   readonly state: ProgressState;

@@ -5,7 +5,7 @@ import type { Progress } from './progress.ts';
 import { wake } from './quiescence.ts';
 import { becomeFollower } from './role.ts';
 
-export type TransferRefusal = 'not-leader' | 'not-a-voter' | 'already-leader' | 'no-candidate';
+type TransferRefusal = 'not-leader' | 'not-a-voter' | 'already-leader' | 'no-candidate';
 export type TransferResult =
   | { readonly ok: true; readonly to: NodeId }
   | { readonly ok: false; readonly reason: TransferRefusal };

@@ -145,6 +145,7 @@ export {
   STORED_ROWS_BYTES_TARGET,
   StoredRowsBuilder,
   StoredRowsReader,
+  STORED_ROWS_BYTES_MAX,
 } from './stored-rows.ts';
 export { asksForTime, ClockHealth, encodeTimePing, encodeTimePong, readTimePong } from './time-ping.ts';
 export {

@@ -7,7 +7,7 @@ import { KEY_BYTES_MAX } from './limits.ts';
 const INTERVALS_MAX = 1024;
 
 /** Keys `[start, end)` of a leaderless keyspace, and the sum over their versions at the sender. An empty end: to the last. */
-export interface SummedInterval extends KeyInterval {
+interface SummedInterval extends KeyInterval {
   readonly sum: { readonly low: number; readonly high: number; readonly keys: number };
 }
 

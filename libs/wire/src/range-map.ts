@@ -25,7 +25,7 @@ import {
   REPLICAS_MAX,
 } from './limits.ts';
 
-export interface NodeAddress {
+interface NodeAddress {
   readonly nodeId: NodeId;
   /** Address for frames. */
   readonly address: Address;

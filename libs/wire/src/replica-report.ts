@@ -16,7 +16,7 @@ export interface ReplicaReport {
 }
 
 /** Another replica, as the reporting one sees it. */
-export interface OtherReplica {
+interface OtherReplica {
   readonly node: NodeId;
   readonly isConnected: boolean;
   /** Since when writes wait for it; undefined: it lacks none that is known. */

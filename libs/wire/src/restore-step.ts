@@ -11,7 +11,7 @@ import { ProtocolError } from './holdfast-error.ts';
  * `fence` and `unfence` are independent of the others, and are sent as `OpKind.fence`: between them, the range refuses the writes
  * to the keyspace of the operation.
  */
-export const RESTORE_STEPS = ['begin', 'clear', 'end', 'abandon', 'fence', 'unfence'] as const;
+const RESTORE_STEPS = ['begin', 'clear', 'end', 'abandon', 'fence', 'unfence'] as const;
 export type RestoreStep = (typeof RESTORE_STEPS)[number];
 
 export interface RestoreRequest {

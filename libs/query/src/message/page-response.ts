@@ -6,7 +6,7 @@ import type { PlanStep } from '../plan/explain.ts';
 import { jsonOfResume, parseObject, QueryRequestError, parseResume } from './query-request.ts';
 
 /** The cost of a page. */
-export interface PageCost {
+interface PageCost {
   readonly entries: number;
   readonly rows: number;
   readonly bytes: number;

@@ -17,7 +17,7 @@ export interface SentStatement {
 }
 
 /** A range, and the keys that it has to evaluate. An empty end is that of the keyspace. */
-export interface RequestedRange extends KeyInterval {
+interface RequestedRange extends KeyInterval {
   readonly range: number;
 }
 

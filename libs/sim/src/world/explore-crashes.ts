@@ -4,7 +4,7 @@ import { PowerLoss } from './disk-options.ts';
 import { SimDisk } from './sim-disk.ts';
 
 /** The position of a power loss and what it kept. Sufficient to repeat it. */
-export interface CrashPoint {
+interface CrashPoint {
   readonly crashAfter: number;
   readonly keep: 'none' | 'all' | 'random';
   readonly seed: number;

@@ -1,5 +1,5 @@
-import { decodeUtf8, encodeUtf8, utf8 } from '@holdfast/io';
-import { KEYSPACE_NAME_BYTES_MAX, TTL_MS_MAX } from '@holdfast/wire';
+import { decodeJsonObject, decodeUtf8, encodeUtf8, utf8 } from '@holdfast/io';
+import { KEYSPACE_NAME_BYTES_MAX } from '@holdfast/wire';
 import { readReplication, type Replication } from './replication.ts';
 
 /**
@@ -110,25 +110,12 @@ export function encodeKeyspaceRecord(record: KeyspaceRecord): Uint8Array {
 
 /** Undefined when the bytes are not a record. Settings of later versions have defaults. */
 export function decodeKeyspaceRecord(bytes: Uint8Array): KeyspaceRecord | undefined {
-  const text = decodeUtf8(bytes);
-  if (text === undefined) return undefined;
-  let json: Partial<KeyspaceRecord>;
-  try {
-    json = JSON.parse(text) as Partial<KeyspaceRecord>;
-  } catch {
-    return undefined;
-  }
+  const json: Partial<KeyspaceRecord> = decodeJsonObject(bytes) ?? {};
   const { id, name, state = 'active', defaultTtlMs = 0, keyBytesMax = 0, valueBytesMax = 0 } = json;
   const { retentionMs = 0 } = json;
   const replication = readReplication(json.replication);
   if (typeof id !== 'number' || typeof name !== 'string' || replication === undefined) return undefined;
-  const limits = {
-    // The first build accepted any number here.
-    defaultTtlMs: Math.min(defaultTtlMs, TTL_MS_MAX),
-    keyBytesMax,
-    valueBytesMax,
-    retentionMs,
-  };
+  const limits = { defaultTtlMs, keyBytesMax, valueBytesMax, retentionMs };
   const { staging, fenced, isRestoring, successor, origin, replacedAt } = json;
   return {
     id,

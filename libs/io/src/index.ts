@@ -4,11 +4,16 @@ export {
   compareBytes,
   concatBytes,
   copyBytes,
+  decodeInt64,
   EMPTY_BYTES,
+  encodeInt64,
   equalBytes,
+  keySuccessor,
   loadU16,
   loadU32,
   loadU53,
+  maxKey,
+  minKey,
   prefixEnd,
   readU53,
   retainBytes,
@@ -48,7 +53,7 @@ export {
 } from './ids.ts';
 export { BLOOM_LINE_BYTES } from './fill-bloom.ts';
 export { type Kernels, pureKernels } from './kernels.ts';
-export { intersection, isWithin, type KeyInterval } from './key-interval.ts';
+export { intersection, isWithin, overlaps, type KeyInterval } from './key-interval.ts';
 export { compareToBound, KEYSPACE_ID_BYTES } from './key-order.ts';
 export { Latencies, type LatencyBucket } from './latencies.ts';
 export type { MachineLoad } from './machine-load.ts';
@@ -73,7 +78,7 @@ export { Prng, type Random, randomChance, randomFraction, randomInteger, randomP
 export { SHA256_BYTES, sha256Over } from './sha256.ts';
 export { briefBytes, Slab } from './slab.ts';
 export { Slots } from './slots.ts';
-export { createUtf8StreamDecoder, decodeUtf8, encodeUtf8, keyText, utf8 } from './text.ts';
+export { createUtf8StreamDecoder, decodeJsonObject, decodeUtf8, encodeUtf8, keyText, utf8 } from './text.ts';
 export { TransientMap } from './transient-map.ts';
 export { TransientSet } from './transient-set.ts';
 export { backoffCeilingMs, type BackoffRange, equalJitterMs, fullJitterMs } from './backoff.ts';

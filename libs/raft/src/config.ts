@@ -2,7 +2,7 @@ import { assert, type Buggify, neverBuggify, type NodeId, type RangeId } from '@
 import type { RaftBuggifyPoint } from './buggify.ts';
 
 /** The hybrid logical clock of the node (ADR 0004). Read for every sent message, updated by every received one. */
-export interface RaftClock {
+interface RaftClock {
   /** High-water mark, an integer below 2^53. */
   read(): number;
   observe(value: number): void;
@@ -13,7 +13,7 @@ export interface RaftClock {
  * must be shorter than the shortest time in which any member counts `electionTicks` ticks, less the largest difference
  * in clock speed. All members of a group must use the same read mode.
  */
-export interface LeaseConfig {
+interface LeaseConfig {
   nowMs(): number;
   readonly durationMs: number;
 }
@@ -82,26 +82,11 @@ export interface RaftConfig {
 }
 
 /** A configuration with all defaults. */
-export interface Settings {
-  readonly id: NodeId;
-  readonly group: RangeId;
-  readonly isFirstReplica: boolean;
-  readonly electionTicks: number;
-  readonly heartbeatTicks: number;
-  readonly appendBytesMax: number;
-  readonly inflightMessagesMax: number;
-  readonly inflightBytesMax: number;
-  readonly uncommittedBytesMax: number;
-  readonly committedBytesMax: number;
-  readonly commitNotice: 'at-once' | 'deferred';
-  readonly readsWaitingMax: number;
-  readonly promotionLagEntriesMax: number;
-  readonly preVote: boolean;
-  readonly checkQuorum: boolean;
+export interface Settings extends Required<
+  Omit<RaftConfig, 'applied' | 'readMode' | 'lostNodes' | 'lease' | 'clock'>
+> {
   readonly lease: LeaseConfig | undefined;
   readonly clock: RaftClock | undefined;
-  readonly mayLead: () => boolean;
-  readonly buggify: Buggify<RaftBuggifyPoint>;
 }
 
 /** Adds the defaults. @throws AssertionError for contradictory values. */

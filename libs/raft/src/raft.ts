@@ -1,4 +1,4 @@
-import { assert, type NodeId, type Random, type RangeId } from '@holdfast/io';
+import { assert, type NodeId, type Random } from '@holdfast/io';
 import type { ConfChange } from './conf-change.ts';
 import type { RaftConfig } from './config.ts';
 import { RaftCore } from './core.ts';
@@ -23,7 +23,7 @@ import { step } from './step.ts';
 import { tick } from './tick.ts';
 import { transferLeadership, type TransferResult } from './transfer.ts';
 
-export type ProposeRefusal =
+type ProposeRefusal =
   /** `leader` may be known. */
   | 'not-leader'
   /** Too many uncommitted bytes: try again after some have committed. */
@@ -62,10 +62,6 @@ export class Raft {
 
   get id(): NodeId {
     return this.#core.settings.id;
-  }
-
-  get group(): RangeId {
-    return this.#core.settings.group;
   }
 
   /**

@@ -1,6 +1,6 @@
-import { assert, copyBytes, type Kernels } from '@holdfast/io';
+import { assert, copyBytes, type Kernels, storeU32 } from '@holdfast/io';
 import { KIND_DELETE } from '../memtable/record.ts';
-import { BlockChecksum, writeU32 } from './block-checksum.ts';
+import { BlockChecksum } from './block-checksum.ts';
 import { BlockWriter } from './block-writer.ts';
 import { addToBloom, hashKey, newBloom } from './bloom.ts';
 import { type BlockCodec, COMPRESSION_IDS } from './codec.ts';
@@ -84,10 +84,6 @@ export class TableWriter {
     if (buffers !== undefined) this.#spare = buffers[1];
   }
 
-  get entries(): number {
-    return this.#entries;
-  }
-
   /** Bytes of the file so far. */
   get fileBytes(): number {
     return this.#base + this.#blocks.length;
@@ -96,11 +92,6 @@ export class TableWriter {
   /** For the next writer, after `finish`. */
   get buffers(): ChunkBuffers {
     return [this.#spare, this.#blocks.bytes];
-  }
-
-  /** The last added key: a view until the next `add`. */
-  get lastKey(): Uint8Array {
-    return this.#blocks.lastKey;
   }
 
   get isChunkFull(): boolean {
@@ -227,7 +218,7 @@ export class TableWriter {
     const packed = codec.compress(blocks.bytes.subarray(start, blocks.length), bytesMax);
     if (packed === undefined || packed.length > bytesMax) return COMPRESSION_IDS.none;
     // u32 original length | compressed bytes
-    writeU32(blocks.bytes, start, length);
+    storeU32(blocks.bytes, start, length);
     blocks.bytes.set(packed, start + 4);
     blocks.length = start + 4 + packed.length;
     return COMPRESSION_IDS[codec.name];
@@ -238,7 +229,7 @@ export class TableWriter {
     blocks.reserve(TRAILER_BYTES);
     blocks.bytes[blocks.length] = compression;
     const covered = blocks.length + 1;
-    writeU32(blocks.bytes, covered, this.#checksum.of(blocks.bytes, start, covered, this.#base + start));
+    storeU32(blocks.bytes, covered, this.#checksum.of(blocks.bytes, start, covered, this.#base + start));
     blocks.length += TRAILER_BYTES;
   }
 

@@ -57,7 +57,7 @@ export class MemtableQueue {
   #isClosed = false;
   /** The reason of the last failed flush, if it can be tried again. */
   #diskFull: DiskError | undefined;
-  #asked = 0;
+  #checks = 0;
 
   constructor(world: QueueWorld) {
     this.#world = world;
@@ -71,10 +71,6 @@ export class MemtableQueue {
 
   get view(): View {
     return this.#view;
-  }
-
-  get active(): Memtable {
-    return this.#active;
   }
 
   /** The newest mark of each group. */
@@ -112,7 +108,7 @@ export class MemtableQueue {
 
   /** @param position the batch's position in the WAL, or an earlier one; undefined without a WAL. */
   apply(batch: WriteBatch, position?: LogPosition): void {
-    if (!this.#active.hasRoom(batch) || this.#isFullEarly()) this.#rotate(batch.byteLength);
+    if (!this.#active.hasSpace(batch) || this.#isFullEarly()) this.#rotate(batch.byteLength);
     const active = this.#active;
     if (active.isEmpty && position !== undefined) active.walFirst = position;
     const tombstones = active.rangeTombstones.length;
@@ -122,7 +118,7 @@ export class MemtableQueue {
 
   writable(): Promise<void> | undefined {
     // A core has no timer, so the calls of writers serve as one.
-    if (this.#diskFull !== undefined && ++this.#asked % RETRY_CALLS === 0) this.startFlush();
+    if (this.#diskFull !== undefined && ++this.#checks % RETRY_CALLS === 0) this.startFlush();
     if (this.#stall !== undefined) return this.#stall.promise;
     const reason = this.#stallReason();
     if (reason === undefined) return undefined;

@@ -1,4 +1,4 @@
-import { compareBytes, type KeyInterval } from '@holdfast/io';
+import { compareBytes, type KeyInterval, keySuccessor, maxKey, minKey } from '@holdfast/io';
 import type { Tree } from '@holdfast/lsm';
 import { AnswerFlag, COUNT_ROWS_MAX, type ScanRowsBuilder } from '@holdfast/wire';
 import type { RangeDescriptor } from '../../range/state/descriptor.ts';
@@ -51,8 +51,8 @@ export async function scanRange(
     start: dataKey(keyspace, reader.key(op)),
     end: endKey.length === 0 ? dataKey(keyspace + 1, NO_BYTES) : dataKey(keyspace, endKey),
   };
-  const start = later(wanted.start, range.start);
-  const end = earlier(wanted.end, range.end);
+  const start = maxKey(wanted.start, range.start);
+  const end = minKey(wanted.end, range.end);
   const rowsMax = toLimit(reader.limit(op), limits.rows);
   const bytesMax = toLimit(reader.limitBytes(op), limits.bytes);
   const keysOnly = reader.keysOnly(op);
@@ -116,7 +116,7 @@ export async function scanRange(
     cursor.close();
   }
   resumeKey ??= behindRange(range, wanted, reverse);
-  const answer = {
+  const response = {
     served: view.served,
     stalenessMs: view.stalenessMs,
     revision,
@@ -124,8 +124,8 @@ export async function scanRange(
       view.flags | (resumeKey === undefined ? 0 : AnswerFlag.more) | (isExhausted ? AnswerFlag.exhausted : 0),
     resumeKey: resumeKey ?? NO_BYTES,
   };
-  if (countOnly) call.counted(op, count, answer);
-  else call.rows(op, rows, answer);
+  if (countOnly) call.counted(op, count, response);
+  else call.rows(op, rows, response);
 }
 
 /** The key from which the interval continues after this range; undefined when the range contains the rest of it. */
@@ -142,24 +142,9 @@ function behindRange(
 /** @param key tree key of the next row */
 function keyToGoOn(key: Uint8Array, reverse: boolean): Uint8Array {
   const userKey = decodeUserKey(key);
-  return reverse ? successor(userKey) : userKey.slice();
+  return reverse ? keySuccessor(userKey) : userKey.slice();
 }
 
-/** The next possible key after `key`. As an exclusive end, it includes `key`. */
-function successor(key: Uint8Array): Uint8Array {
-  const next = new Uint8Array(key.length + 1);
-  next.set(key);
-  return next;
-}
-
-function later(a: Uint8Array, b: Uint8Array): Uint8Array {
-  return compareBytes(a, b) >= 0 ? a : b;
-}
-
-function earlier(a: Uint8Array, b: Uint8Array): Uint8Array {
-  return compareBytes(a, b) <= 0 ? a : b;
-}
-
-function toLimit(asked: number, most: number): number {
-  return asked === 0 ? most : Math.min(asked, most);
+function toLimit(requested: number, most: number): number {
+  return requested === 0 ? most : Math.min(requested, most);
 }

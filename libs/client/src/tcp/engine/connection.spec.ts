@@ -15,6 +15,18 @@ describe('the range map', () => {
     await client.close();
   });
 
+  it('is found again after all nodes have exchanged their addresses', async () => {
+    const cluster = await FakeCluster.start(2);
+    const client = await cluster.readyClient();
+    const [one, two] = [cluster.node(1), cluster.node(2)];
+    const [serveOne, serveTwo] = [one.serve.bind(one), two.serve.bind(two)];
+    [one.address, two.address, one.serve, two.serve] = [two.address, one.address, serveTwo, serveOne];
+    cluster.generation++;
+    for (const connection of [...one.connections, ...two.connections]) connection.close();
+    expect((await cluster.clock.settle(client.execute(put('a')))).outcome).toBe('applied');
+    await client.close();
+  });
+
   it('is sent whole by another node than before, also with the same generation', async () => {
     const cluster = await FakeCluster.start(2);
     cluster.lead(0, 2);

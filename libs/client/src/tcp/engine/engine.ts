@@ -196,7 +196,10 @@ export class Engine implements HedgeTarget, LinkOwner<NodeLink>, LookupHost, Wat
     this.#dispatcher.linkDown(link);
     if (this.#closed) return;
     this.#lastError = reason;
-    if (reason.code === 'HF_WRONG_NODE') this.#dispatcher.refreshMap();
+    if (reason.code === 'HF_WRONG_NODE') {
+      this.#links.probe(link.address);
+      this.#dispatcher.refreshMap();
+    }
     if (this.#router.map === undefined && FATAL.has(reason.code)) {
       this.#readiness.settle(reason);
       this.#dispatcher.giveUp(reason);

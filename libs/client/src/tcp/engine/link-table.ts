@@ -11,6 +11,8 @@ export class LinkTable {
   readonly #seeds: ReadonlySet<Address>;
   readonly #byAddress = new Map<Address, NodeLink>();
   readonly #byNode = new Map<NodeId, NodeLink>();
+  /** Links that accept any node, to addresses at which another node than the expected one responds. Only to request a map. */
+  readonly #probes = new Map<Address, NodeLink>();
   #rotation = 0;
 
   constructor(owner: LinkOwner<NodeLink>, seeds: readonly Address[]) {
@@ -32,12 +34,18 @@ export class LinkTable {
   rotated(): readonly NodeLink[] {
     const links = [...this.#byAddress.values()];
     const at = this.#rotation++ % Math.max(1, links.length);
-    return [...links.slice(at), ...links.slice(0, at)];
+    return [...links.slice(at), ...links.slice(0, at), ...this.#probes.values()];
+  }
+
+  /** Another node responds at the address. If nodes have exchanged their addresses, no link of the map can get a new one. */
+  probe(address: Address): void {
+    if (!this.#probes.has(address)) this.#probes.set(address, new NodeLink(this.#owner, address, 0));
   }
 
   /** Keeps links to exactly the nodes of the map. Opens the first few connections in advance. */
   follow(map: RangeMap): void {
-    const leaving = new Set(this.#byAddress.values());
+    const leaving = new Set([...this.#byAddress.values(), ...this.#probes.values()]);
+    this.#probes.clear();
     this.#byNode.clear();
     for (const { nodeId, address } of map.nodes) {
       let link = this.#byAddress.get(address);
@@ -67,6 +75,6 @@ export class LinkTable {
   }
 
   close(reason: HoldfastError): void {
-    for (const link of this.#byAddress.values()) link.close(reason);
+    for (const link of this.rotated()) link.close(reason);
   }
 }

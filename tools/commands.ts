@@ -13,7 +13,7 @@ type Cases = Readonly<Record<string, Case>>;
 
 const BENCH: Cases = {
   cluster: {
-    about: 'throughput and latency beside etcd and Redis; also failover and CPU profiles',
+    about: 'throughput and latency beside etcd and Redis; also failover',
     file: 'tools/bench/cluster/main.ts',
     needsBuild: true,
   },
@@ -31,6 +31,7 @@ const BENCH: Cases = {
   gate: {
     about: 'ratios to a reference server, compared with stored ones; CI runs it',
     file: 'tools/bench/gate/main.ts',
+    needsBuild: true,
   },
   history: {
     about: 'appends the ratios of gate and against to the branch benchmark-history of origin',
@@ -49,10 +50,12 @@ const BENCH: Cases = {
   growth: {
     about: 'puts and gets with 10 million keys beside 50,000, and in 100 ranges beside 4',
     file: 'tools/bench/growth.ts',
+    needsBuild: true,
   },
   splits: {
     about: 'puts per second while ranges are split',
     file: 'tools/bench/splits.ts',
+    needsBuild: true,
   },
   start: {
     about: 'the time from a clone to a ready cluster, installed bytes, and memory at rest',
@@ -72,14 +75,10 @@ const BENCH: Cases = {
     file: 'libs/lsm-node/testing/memory-load.ts',
     args: ['--budget', '64', '--load', '2048'],
   },
-  // These two measure parts that their library does not export.
+  // This measures parts that their library does not export.
   threads: {
     about: 'shared rings and maps beside postMessage and a lock',
     file: 'libs/io-node/bench/threads.bench.ts',
-  },
-  kernels: {
-    about: 'the WebAssembly kernels beside their TypeScript twins',
-    file: 'libs/io-node/bench/kernels.bench.ts',
   },
 };
 

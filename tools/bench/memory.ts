@@ -14,7 +14,7 @@ import { buildOther, findHarness } from './harness/other-build.ts';
 import { Bench } from './harness/measure.ts';
 import { directoryBytes, residentBytes } from './harness/process-usage.ts';
 import { etcd } from './harness/systems/etcd.ts';
-import { holdfastNest } from './harness/systems/holdfast.ts';
+import { holdfast } from './harness/systems/holdfast.ts';
 import type { System } from './harness/systems/system.ts';
 import { VALUE_BYTES } from './harness/workloads.ts';
 import { inLoops, keyOf, LoadedCluster, withRetries, randomValue } from './harness/loaded-cluster.ts';
@@ -39,14 +39,14 @@ function memoryOf(pids: readonly number[]): string {
 
 /** The data node application of this build comes last, because it is watched afterwards. */
 async function builds(): Promise<readonly (readonly [name: string, system: System])[]> {
-  if (options.against === undefined) return [['this build', holdfastNest]];
+  if (options.against === undefined) return [['this build', holdfast]];
   const { root, revision } = buildOther(options.against);
   const other = (await import(join(findHarness(root), 'systems', 'holdfast.ts'))) as {
-    readonly holdfastNest: System;
+    readonly holdfast: System;
   };
   return [
-    [revision, other.holdfastNest],
-    ['this build', holdfastNest],
+    [revision, other.holdfast],
+    ['this build', holdfast],
   ];
 }
 
@@ -75,7 +75,7 @@ async function measureOverwrites(name: string, system: System): Promise<void> {
     console.log(`overwrites, ${name}, ${when}: ${memoryOf(cluster.pids)}; ${megabytes(disk)} on disk`);
   };
   print('at their end');
-  if (system !== holdfastNest) return;
+  if (system !== holdfast) return;
   let waited = 0;
   for (const minutes of options['idle-minutes'].split(',').map(Number)) {
     await delay((minutes - waited) * 60_000);

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { SYSTEMS } from '../harness/systems/all-systems.ts';
 import { ROOT } from '../../root.ts';
-import { FIRST_LOAD, type Point, WORKLOAD_NAMES, type WorkloadName } from '../harness/workloads.ts';
+import { FIRST_LOAD, WORKLOAD_NAMES, type WorkloadName } from '../harness/workloads.ts';
 
 export interface Options {
   readonly systems: readonly string[];
@@ -20,7 +20,6 @@ export interface Options {
   readonly json: string | undefined;
   readonly failover: boolean;
   readonly kills: number;
-  readonly profile: Point | undefined;
   readonly nodeFlags: readonly string[];
 }
 
@@ -37,9 +36,7 @@ export const USAGE = `npm run bench -- cluster [options]
   --directory DIR     on the disk to be measured; default .holdfast/bench-cluster
   --failover          instead: how long writes pause after kill -9 of the leader
   --kills N           with --failover, default 10
-  --profile P:N       instead: CPU profiles of workload P with N clients; of holdfast, or of another one of our
-                      systems when --systems names it
-  --node-flags="…"    flags of Node for our servers`;
+  --node-flags="…"    flags of Node for our servers, such as --cpu-prof`;
 
 /** @throws Error that says what is wrong with the arguments. */
 export function parseOptions(argv: readonly string[]): Options | 'help' {
@@ -58,7 +55,6 @@ export function parseOptions(argv: readonly string[]): Options | 'help' {
       directory: { type: 'string' },
       failover: { type: 'boolean', default: false },
       kills: { type: 'string' },
-      profile: { type: 'string' },
       'node-flags': { type: 'string', default: '' },
     },
   });
@@ -80,7 +76,6 @@ export function parseOptions(argv: readonly string[]): Options | 'help' {
     json: values.json,
     failover: values.failover,
     kills: count(values.kills ?? '10', 'kills'),
-    profile: values.profile === undefined ? undefined : pointOf(values.profile),
     nodeFlags: values['node-flags'].split(/\s+/).filter((flag) => flag !== ''),
   };
 }
@@ -93,12 +88,6 @@ function oneOf<T extends string>(text: string | undefined, option: string, all: 
     if (!(known as readonly string[]).includes(name)) throw new Error(`--${option}: there is no ${name}`);
   }
   return wanted as unknown as readonly T[];
-}
-
-function pointOf(text: string): Point {
-  const [workload = '', clients = ''] = text.split(':');
-  const [known] = oneOf(workload, 'workloads', WORKLOAD_NAMES);
-  return { workload: known, clients: count(clients, 'profile') };
 }
 
 function count(text: string, option: string): number {

@@ -7,16 +7,10 @@ import { type Options, parseOptions, USAGE } from './arguments.ts';
 import { environment } from '../harness/environment.ts';
 import { runFailover } from './failover.ts';
 import { Bench, type Measurement } from '../harness/measure.ts';
-import { profilePoint } from './profile.ts';
 import { measurementTables, ratioTable, summarize } from './report.ts';
 import { SYSTEMS } from '../harness/systems/all-systems.ts';
-import { holdfast, holdfastLeaderless, holdfastNest } from '../harness/systems/holdfast.ts';
-import { holdfastHttp } from '../harness/systems/holdfast-http.ts';
 import type { System } from '../harness/systems/system.ts';
 import { FIRST_LOAD } from '../harness/workloads.ts';
-
-/** What `--profile` knows to look into. */
-const PROFILED: readonly System[] = [holdfast, holdfastLeaderless, holdfastNest, holdfastHttp];
 
 async function main(): Promise<void> {
   const options = parseOptions(process.argv.slice(2));
@@ -25,12 +19,6 @@ async function main(): Promise<void> {
     return;
   }
   mkdirSync(options.directory, { recursive: true });
-  if (options.profile !== undefined) {
-    const times = { warmUp: options.warmUpSeconds, measured: options.seconds };
-    const system = PROFILED.find(({ name }) => options.systems.includes(name)) ?? holdfast;
-    await profilePoint(system, options.profile, { ...options, times, functions: 30 });
-    return;
-  }
   const systems = available(options);
   console.log(`Ran on: ${JSON.stringify(environment())}\n`);
   for (const { name, about } of systems) console.log(`- ${name}: ${about}`);

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import type { LoadReply, LoadRequest, LoadTarget, ProbeResult, RunResult } from './load/protocol.ts';
 import { LoggedChild } from './systems/child.ts';
-import { nodeArguments } from './systems/node-command.ts';
+import { NODE_ARGUMENTS } from './systems/node-command.ts';
 import type { StartOptions } from './systems/system.ts';
 import type { Point } from './workloads.ts';
 
@@ -13,7 +13,7 @@ export class LoadGenerator {
     this.child = new LoggedChild(options.directory, {
       name: 'load',
       command: process.execPath,
-      args: [...nodeArguments(), join(import.meta.dirname, 'load', 'load.ts')],
+      args: [...NODE_ARGUMENTS, join(import.meta.dirname, 'load', 'load.ts')],
       ipc: true,
     });
   }

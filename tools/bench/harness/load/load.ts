@@ -3,7 +3,6 @@
  * its CPU time can be told apart from that of the servers.
  */
 import { Prng } from '@holdfast/io';
-import { isProfileRequest, Profiling, type ProfileRequest } from '../profiling.ts';
 import { runClosedLoop } from './closed-loop.ts';
 import type { Driver } from './driver.ts';
 import { makeDriver } from './drivers.ts';
@@ -21,11 +20,8 @@ interface Prepared {
 let prepared: Prepared | undefined;
 const random = new Prng(42);
 
-const profiling = new Profiling();
-
-process.on('message', (request: LoadRequest | ProfileRequest) => {
-  const handled = isProfileRequest(request) ? profiling.handle(request) : handle(request);
-  handled.catch((error: unknown) => {
+process.on('message', (request: LoadRequest) => {
+  handle(request).catch((error: unknown) => {
     reply({ type: 'failed', error: error instanceof Error ? (error.stack ?? error.message) : String(error) });
   });
 });

@@ -1,6 +1,6 @@
 import { etcd, etcdHttp, etcdSpread } from './etcd.ts';
 import { holdfastHttp } from './holdfast-http.ts';
-import { holdfast, holdfastLeaderless, holdfastNest } from './holdfast.ts';
+import { holdfast, holdfastLeaderless } from './holdfast.ts';
 import { redis, redisShared } from './redis.ts';
 import type { System } from './system.ts';
 
@@ -8,7 +8,6 @@ import type { System } from './system.ts';
 export const SYSTEMS: readonly System[] = [
   holdfast,
   etcd,
-  holdfastNest,
   holdfastLeaderless,
   holdfastHttp,
   etcdHttp,
@@ -22,8 +21,6 @@ export const COMPARISONS: readonly { readonly ours: string; readonly peer: strin
   { ours: 'holdfast', peer: 'etcd' },
   { ours: 'holdfast', peer: 'etcd-spread' },
   { ours: 'holdfast-leaderless', peer: 'holdfast' },
-  { ours: 'holdfast-nest', peer: 'holdfast' },
-  { ours: 'holdfast-nest', peer: 'etcd' },
   { ours: 'holdfast-http', peer: 'etcd-http' },
   { ours: 'holdfast', peer: 'redis' },
   { ours: 'holdfast', peer: 'redis-shared' },

@@ -2,7 +2,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { freePorts } from '@holdfast/launcher';
 import { LoggedChild, waitUntil } from './child.ts';
-import { nodeArguments } from './node-command.ts';
+import { NODE_ARGUMENTS } from './node-command.ts';
 import { accepts } from './redis.ts';
 import type { System } from './system.ts';
 
@@ -23,7 +23,7 @@ export const reference: System = {
       new LoggedChild(options.directory, {
         name: `node-${i}`,
         command: process.execPath,
-        args: [...nodeArguments(), ENTRY, ...args],
+        args: [...NODE_ARGUMENTS, ENTRY, ...args],
         ipc: true,
       });
     const file = (i: number): string => join(options.directory, `node-${i}.data`);

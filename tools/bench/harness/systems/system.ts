@@ -7,12 +7,6 @@ export interface StartOptions {
   readonly directory: string;
   /** Flags of V8 and Node for our own server processes. */
   readonly nodeFlags?: readonly string[];
-  /** Our processes take requests for profiles from this one. */
-  readonly profiled?: boolean;
-  /** How long our nodes keep old versions, in milliseconds. */
-  readonly retentionMs?: number;
-  /** What the tree of a plain node may hold in memory, blocks of tables included; default: as in production. */
-  readonly memoryBytes?: number;
 }
 
 /** A system of servers that is up. */

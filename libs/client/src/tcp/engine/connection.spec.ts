@@ -23,6 +23,7 @@ describe('the range map', () => {
     [one.address, two.address, one.serve, two.serve] = [two.address, one.address, serveTwo, serveOne];
     cluster.generation++;
     for (const connection of [...one.connections, ...two.connections]) connection.close();
+    await cluster.clock.settle(client.execute(put('lost')).catch(() => undefined));
     expect((await cluster.clock.settle(client.execute(put('a')))).outcome).toBe('applied');
     await client.close();
   });

@@ -317,6 +317,15 @@ class RestoreRun {
       after,
       onBlock: this.#count,
       onReached,
+    }).catch((error: unknown) => {
+      if (!(error instanceof HoldfastError)) throw error;
+      const detail = `${target.name} may have a part of the rows: ${error.detail ?? error.info.title}`;
+      throw new HoldfastError(error.code, {
+        detail,
+        outcome: 'unknown',
+        retryable: error.retryable,
+        cause: error,
+      });
     });
     await this.#checkpoint(selection.keyspace.id, EMPTY_BYTES, { into: target.id, isWritten: true });
     return revision;

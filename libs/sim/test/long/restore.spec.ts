@@ -388,6 +388,25 @@ describe('a restore that is resumed after it has taken effect', () => {
 });
 
 describe('overwriting a keyspace', () => {
+  it('row by row has an unknown outcome when a later row is refused', async () => {
+    const world = new World();
+    await world.run(async () => {
+      const { client } = world;
+      await client.keyspaces.create('carts', { replication: { mode: 'leaderless' } });
+      for (const key of ['a', 'b']) await client.keyspace('carts').set(key, 1, { consistency: 'all' });
+      await createBackup(world.backups);
+      const execute = client.execute.bind(client);
+      Object.defineProperty(client, 'execute', {
+        value: (...[operation, signal]: Parameters<Client['execute']>) =>
+          operation.kind === OpKind.put && operation.key.length === 1 && operation.key[0] === 0x62
+            ? Promise.reject(new HoldfastError('HF_FORBIDDEN'))
+            : execute(operation, signal),
+      });
+      const restoring = restoreBackup(world.backups, { part: { keyspace: 'carts' }, overwrite: true });
+      await expect(restoring).rejects.toMatchObject({ code: 'HF_FORBIDDEN', outcome: 'unknown' });
+    });
+  });
+
   it('with a single write is not repeated by a later attempt', async () => {
     const world = new World();
     await world.run(async () => {

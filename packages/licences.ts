@@ -11,7 +11,7 @@ interface Manifest {
 }
 
 /** The licences of the packages that have the given modules, as their authors demand of whatever contains them. */
-export function licencesOf(modules: Iterable<string>): string {
+export function collectLicences(modules: Iterable<string>): string {
   const directories = new Set<string>();
   for (const module of modules) {
     const directory = PACKAGE.exec(module)?.[1];

@@ -6,7 +6,7 @@ import { execFileSync } from 'node:child_process';
 import { copyFileSync, cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { build } from 'tsdown';
-import { licencesOf } from './licences.ts';
+import { collectLicences } from './licences.ts';
 
 const ROOT = join(import.meta.dirname, '..');
 
@@ -162,7 +162,7 @@ await build({
   },
 });
 if (isServer) {
-  writeFileSync(join(directory, 'dist', 'licences.txt'), licencesOf(modules));
+  writeFileSync(join(directory, 'dist', 'licences.txt'), collectLicences(modules));
   // Declarations cannot be generated for the whole bundle, and only this entry is imported by applications.
   copyFileSync(join(directory, 'handler.d.ts'), join(directory, 'dist', 'handler.d.ts'));
   execFileSync(process.execPath, [join(ROOT, 'apps', 'admin', 'web', 'build.mjs')], { stdio: 'inherit' });

@@ -112,8 +112,8 @@ function npm(args, cwd) {
 /** True when npm's record of the installed tree holds the packages of the lockfile: no more, no fewer, no other. */
 function installed() {
   if (!existsSync(installedRecord)) return false;
-  const present = packagesOf(installedRecord);
-  const wanted = packagesOf(join(root, 'package-lock.json'));
+  const present = listPackages(installedRecord);
+  const wanted = listPackages(join(root, 'package-lock.json'));
   for (const [path, entry] of Object.entries(wanted)) {
     if (!path.startsWith('node_modules/')) continue;
     const found = present[path];
@@ -124,7 +124,7 @@ function installed() {
   return Object.keys(present).every((path) => Object.hasOwn(wanted, path));
 }
 
-function packagesOf(lockfile) {
+function listPackages(lockfile) {
   return JSON.parse(readFileSync(lockfile, 'utf8')).packages;
 }
 
@@ -137,7 +137,7 @@ function projectNode() {
   const problems = [];
   for (const find of [() => join(bin, 'node'), () => process.execPath, broughtNode]) {
     const candidate = find();
-    const problem = problemOf(candidate);
+    const problem = findProblem(candidate);
     if (problem === undefined) return candidate;
     problems.push(`  ${candidate}: ${problem}`);
   }
@@ -148,7 +148,7 @@ function projectNode() {
 }
 
 /** Why this Node cannot be used; undefined when it runs and is new enough. */
-function problemOf(candidate) {
+function findProblem(candidate) {
   const { status, stdout, stderr, error } = spawnSync(candidate, ['--version'], { encoding: 'utf8' });
   if (status !== 0) return error?.message ?? stderr.trim();
   return isOlder(stdout.trim(), NODE_OLDEST) ? `is ${stdout.trim()}` : undefined;

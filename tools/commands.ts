@@ -47,11 +47,6 @@ const BENCH: Cases = {
     file: 'tools/bench/sizing.ts',
     needsBuild: true,
   },
-  growth: {
-    about: 'puts and gets with 10 million keys beside 50,000, and in 100 ranges beside 4',
-    file: 'tools/bench/growth.ts',
-    needsBuild: true,
-  },
   splits: {
     about: 'puts per second while ranges are split',
     file: 'tools/bench/splits.ts',

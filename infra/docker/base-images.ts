@@ -12,7 +12,7 @@ export function baseImages(dockerfile: string): ReadonlyMap<string, string> {
   return new Map(Array.from(images, ([, name = '', image = '']) => [name, image]));
 }
 
-function digestOf(image: string): string {
+function fetchDigest(image: string): string {
   const args = ['buildx', 'imagetools', 'inspect', image, '--format', '{{.Manifest.Digest}}'];
   const digest = execFileSync('docker', args, { encoding: 'utf8' }).trim();
   if (!/^sha256:[0-9a-f]{64}$/.test(digest)) throw new Error(`${image} has no digest: ${digest}`);
@@ -21,5 +21,5 @@ function digestOf(image: string): string {
 
 if (import.meta.main) {
   const dockerfile = readFileSync(join(import.meta.dirname, 'Dockerfile'), 'utf8');
-  for (const [name, image] of baseImages(dockerfile)) console.log(`${name}=${image}@${digestOf(image)}`);
+  for (const [name, image] of baseImages(dockerfile)) console.log(`${name}=${image}@${fetchDigest(image)}`);
 }

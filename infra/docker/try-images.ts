@@ -148,11 +148,11 @@ class Container {
   /** The exit code of the HEALTHCHECK. */
   health(): Promise<number | null> {
     const [, ...command] = this.#config.Healthcheck?.Test ?? [];
-    return endOf(this.start(command));
+    return awaitExit(this.start(command));
   }
 }
 
-function endOf(child: ChildProcess): Promise<number | null> {
+function awaitExit(child: ChildProcess): Promise<number | null> {
   return new Promise((resolve) => {
     child.once('close', (code) => resolve(code));
   });
@@ -180,7 +180,7 @@ async function tryServer(
   check(`${target} is not root`, Number.parseInt(config.User, 10) > 0);
   check(
     `${target} cannot write to its root file system`,
-    (await endOf(container.start(WRITE_TO_ROOT))) === 0,
+    (await awaitExit(container.start(WRITE_TO_ROOT))) === 0,
   );
   check(`${target} is not healthy before its start`, (await container.health()) === 1);
   const child = container.start();
@@ -195,7 +195,7 @@ async function tryCommand(connection: Readonly<Record<string, string>>): Promise
   const container = new Container('cli', config, connection);
   console.log(`cli: ${container.megabytes} MB`);
   const run = (...args: readonly string[]): Promise<number | null> =>
-    endOf(container.start([...config.Entrypoint, ...args]));
+    awaitExit(container.start([...config.Entrypoint, ...args]));
   check('the command writes', (await run('put', 'hello', 'world')) === 0);
   check('the command reads', (await run('get', 'hello')) === 0);
 }
@@ -204,7 +204,7 @@ async function tryCommand(connection: Readonly<Record<string, string>>): Promise
 async function tryEarlySignal(container: Container): Promise<void> {
   const child = container.start();
   await delay(300);
-  const end = endOf(child);
+  const end = awaitExit(child);
   const sentMs = performance.now();
   signalInside(child, 'SIGTERM');
   await end;
@@ -237,7 +237,7 @@ async function main(): Promise<void> {
   });
   await tryCommand({ HOLDFAST_URL: gatewayUrl, HOLDFAST_TOKEN: ROOT_KEY });
   for (const [name, { child }] of Object.entries({ admin, gateway, node })) {
-    const end = endOf(child);
+    const end = awaitExit(child);
     signalInside(child, 'SIGTERM');
     check(`${name} stops as PID 1 with 0`, (await end) === 0);
   }

@@ -1,7 +1,7 @@
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { isTestCode, LAYERS, type PackageFacts, read, violationsOf } from './layers.ts';
+import { isTestCode, LAYERS, type PackageFacts, read, findViolations } from './layers.ts';
 
 const root = dirname(dirname(import.meta.dirname));
 const text = (path: string): string => readFileSync(join(root, path), 'utf8');
@@ -26,7 +26,7 @@ describe.each(folders)('%s', (folder) => {
   const facts = factsOf(folder);
 
   it('imports what its layer may import, and keeps the rules of its layer', () => {
-    expect(filesOf(folder).flatMap((path) => violationsOf({ path, text: text(path) }, facts))).toEqual([]);
+    expect(filesOf(folder).flatMap((path) => findViolations({ path, text: text(path) }, facts))).toEqual([]);
   });
 
   it('is named after its folder', () => {
@@ -85,7 +85,7 @@ describe('the test itself', () => {
   const sim: PackageFacts = { folder: 'libs/sim', dependencies: ['@holdfast/io'] };
   const gateway: PackageFacts = { folder: 'apps/gateway', dependencies: ['rxjs'] };
   const check = (owner: PackageFacts, inside: string, source: string): string[] =>
-    violationsOf({ path: `${owner.folder}/${inside}`, text: source }, owner);
+    findViolations({ path: `${owner.folder}/${inside}`, text: source }, owner);
 
   it.each([
     ['a lib of its layer', raft, 'src/a.ts', `import { assert } from '@holdfast/io';`],

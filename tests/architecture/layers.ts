@@ -187,13 +187,13 @@ function isGenerated(path: string): boolean {
   return path.includes('/generated/');
 }
 
-function layerOf(folder: string): Layer | undefined {
+function findLayer(folder: string): Layer | undefined {
   return folder.startsWith('apps/') ? APP : LAYERS[folder];
 }
 
 /** Every violation in one file, as lines a person can act on. */
-export function violationsOf(file: SourceFile, owner: PackageFacts): string[] {
-  const layer = layerOf(owner.folder);
+export function findViolations(file: SourceFile, owner: PackageFacts): string[] {
+  const layer = findLayer(owner.folder);
   if (layer === undefined) return [`${file.path}: ${owner.folder} is not in the table of layers`];
   const inside = file.path.slice(owner.folder.length + 1);
   const reading = read(file);
@@ -234,7 +234,7 @@ function importProblem(
     if (layer.nodeFiles?.includes(inside) === true) return undefined;
     return `${specifier} is out of reach here`;
   }
-  const name = packageNameOf(specifier);
+  const name = parsePackageName(specifier);
   const connects =
     layer.core === true &&
     inside.startsWith(CONNECT_FOLDER) &&
@@ -257,7 +257,7 @@ function matches(patterns: readonly string[], name: string): boolean {
 }
 
 /** `@scope/name/deep` and `name/deep` without what follows the name. */
-function packageNameOf(specifier: string): string {
+function parsePackageName(specifier: string): string {
   return specifier.split('/', specifier.startsWith('@') ? 2 : 1).join('/');
 }
 

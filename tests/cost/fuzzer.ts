@@ -53,7 +53,7 @@ function leastCosts(earlier: readonly Cost[], later: readonly Cost[]): readonly 
   });
 }
 
-function fitnessOf(costs: readonly Cost[]): Fitness {
+function computeFitness(costs: readonly Cost[]): Fitness {
   const most = (name: 'blockMs' | 'cpuMs' | 'grownBytes'): number =>
     Math.max(...costs.map((cost) => cost[name]));
   const bytes = costs.reduce((sum, { request }) => sum + requestBytes(request), 0);
@@ -111,7 +111,7 @@ export class CostFuzzer implements AsyncDisposable {
     for (let runs = 1; ; runs++) {
       this.#cluster ??= await ProbedCluster.start(this.#root);
       costs = leastCosts(costs, await this.#cluster.run(requests));
-      const trial = { kind, genome: genes.genome, costs, ...fitnessOf(costs) };
+      const trial = { kind, genome: genes.genome, costs, ...computeFitness(costs) };
       // A log entry that hangs a node does so again after a restart, so the next case needs a new cluster.
       if (trial.blockMs === Infinity) await this[Symbol.asyncDispose]();
       const isCertain =

@@ -31,11 +31,11 @@ export class AcknowledgedWrites {
   async #write(writer: number): Promise<void> {
     const keys = this.#db.keyspace<number>('default');
     for (let i = 0; !this.#stopped; i++) {
-      const key = keyOf(writer, i);
+      const key = writerKey(writer, i);
       try {
         await keys.set(key, i);
         this.acknowledged.push(key);
-        const earlier = keyOf(writer, i >> 1);
+        const earlier = writerKey(writer, i >> 1);
         const read = await keys.get(earlier);
         if (read?.value !== i >> 1 && !this.#failed.has(earlier))
           this.failures.push(`${earlier}: ${read?.value}`);
@@ -50,6 +50,6 @@ export class AcknowledgedWrites {
 }
 
 /** Keys of several ranges in turns. */
-function keyOf(writer: number, i: number): string {
+function writerKey(writer: number, i: number): string {
   return `${'adnt'.charAt(i % 4)}/${writer}/${i}`;
 }

@@ -75,6 +75,6 @@ export function keyPath(key: string): string {
 }
 
 /** The body of an answer as JSON. */
-export function jsonOf({ body }: Pick<Answer, 'body'>): unknown {
+export function parseBody({ body }: Pick<Answer, 'body'>): unknown {
   return JSON.parse(body.toString('utf8'));
 }

@@ -3,7 +3,7 @@ import { expect, onTestFinished } from 'vitest';
 import { Balancer, hasBalancer } from './balancer.ts';
 import { WAIT_MS_MAX, type TestCluster } from './cluster.ts';
 import { startGateway } from './further-gateway.ts';
-import { Http, jsonOf } from './http.ts';
+import { Http, parseBody } from './http.ts';
 import { SteadyClients } from './steady-clients.ts';
 
 const CLIENTS = 4;
@@ -44,7 +44,7 @@ export async function outage(
   await clients.stop();
   await until('all replicas are equal', WAIT_MS_MAX, async () => {
     const repair = await cluster.http.request('POST', `/v1/keyspaces/${keyspace}/repair`);
-    const { differences, unreachable } = jsonOf(repair) as Readonly<Record<string, unknown>>;
+    const { differences, unreachable } = parseBody(repair) as Readonly<Record<string, unknown>>;
     return differences === 0 && Array.isArray(unreachable) && unreachable.length === 0;
   });
   const equalMs = performance.now() - backMs;

@@ -8,7 +8,7 @@ export interface PageExample {
 }
 
 /** The blocks of a page in this language that are followed by their output, in order. */
-export function examplesOf(page: string, language: 'bash' | 'ts'): readonly PageExample[] {
+export function findExamples(page: string, language: 'bash' | 'ts'): readonly PageExample[] {
   const examples: PageExample[] = [];
   const pattern = new RegExp(
     `^## (.+)$|^\`\`\`${language}\\n([\\s\\S]*?)^\`\`\`\\n\\n\`\`\`text\\n([\\s\\S]*?)^\`\`\``,

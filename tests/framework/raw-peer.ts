@@ -32,7 +32,7 @@ export class RawPeer {
     socket.on('error', () => undefined);
     socket.on('close', () => this.#wake());
     socket.on('data', (chunk) => {
-      this.#decoder.push(bytesOf(chunk), (frame) => this.frames.push(frame));
+      this.#decoder.push(toBytes(chunk), (frame) => this.frames.push(frame));
       this.#wake();
     });
   }
@@ -85,7 +85,7 @@ export class RawPeer {
 }
 
 /** A copy of a chunk: an encoding was never set. */
-function bytesOf(chunk: Buffer | string): Uint8Array {
+function toBytes(chunk: Buffer | string): Uint8Array {
   if (typeof chunk === 'string') throw new Error('a text');
   return new Uint8Array(chunk);
 }

@@ -48,16 +48,19 @@ export const naughtyText = fc.oneof(
 );
 
 /** Values that the schema describes. */
-export function valueOf(schema: Schema): fc.Arbitrary<unknown> {
+export function arbitraryValue(schema: Schema): fc.Arbitrary<unknown> {
   if (schema.const !== undefined) return fc.constant(schema.const);
   if (schema.enum !== undefined) return fc.constantFrom(...schema.enum);
   const variants = schema.oneOf ?? schema.anyOf;
-  if (variants !== undefined) return fc.oneof(...variants.map(valueOf));
+  if (variants !== undefined) return fc.oneof(...variants.map(arbitraryValue));
   switch (Array.isArray(schema.type) ? schema.type[0] : schema.type) {
     case 'object':
-      return objectOf(schema);
+      return arbitraryObject(schema);
     case 'array':
-      return fc.array(valueOf(schema.items ?? {}), { minLength: schema.minItems ?? 0, maxLength: ITEMS_MAX });
+      return fc.array(arbitraryValue(schema.items ?? {}), {
+        minLength: schema.minItems ?? 0,
+        maxLength: ITEMS_MAX,
+      });
     case 'integer':
       return fc.oneof(
         fc.integer({ min: schema.minimum ?? -1000, max: Math.min(schema.maximum ?? 1000, 1_000_000) }),
@@ -73,14 +76,14 @@ export function valueOf(schema: Schema): fc.Arbitrary<unknown> {
 }
 
 /** Values that are near what the schema describes, and values that are far from it. */
-export function almostValueOf(schema: Schema): fc.Arbitrary<unknown> {
+export function arbitraryNearMiss(schema: Schema): fc.Arbitrary<unknown> {
   return fc.oneof(
-    { weight: 6, arbitrary: valueOf(schema) },
+    { weight: 6, arbitrary: arbitraryValue(schema) },
     { weight: 1, arbitrary: fc.jsonValue({ maxDepth: 3 }) },
     {
       weight: 1,
       arbitrary: fc
-        .tuple(valueOf(schema), naughtyText, naughtyText)
+        .tuple(arbitraryValue(schema), naughtyText, naughtyText)
         .map(([value, name, extra]) =>
           typeof value === 'object' && value !== null && !Array.isArray(value)
             ? { ...value, [name]: extra }
@@ -90,9 +93,9 @@ export function almostValueOf(schema: Schema): fc.Arbitrary<unknown> {
   );
 }
 
-function objectOf({ properties = {}, required = [] }: Schema): fc.Arbitrary<unknown> {
+function arbitraryObject({ properties = {}, required = [] }: Schema): fc.Arbitrary<unknown> {
   const members = Object.fromEntries(
-    Object.entries(properties).map(([name, schema]) => [name, valueOf(schema)]),
+    Object.entries(properties).map(([name, schema]) => [name, arbitraryValue(schema)]),
   );
   return fc.record(members, { requiredKeys: [...required] });
 }

@@ -34,7 +34,7 @@ function fakeHttp(put: Put): KeyHttp {
   };
 }
 
-async function violationsOf(put: Put): Promise<readonly string[]> {
+async function findViolations(put: Put): Promise<readonly string[]> {
   const workload = new Workload(fakeHttp(put), 'test').start();
   await until('some writes', 90_000, () => workload.acknowledged > 300);
   await workload.stop();
@@ -49,7 +49,7 @@ it('finds nothing wrong with a correct store', async () => {
     store.set(key, value);
     return count % 11 === 0 ? new HoldfastError('HF_TIMEOUT') : count;
   };
-  expect(await violationsOf(honest)).toEqual([]);
+  expect(await findViolations(honest)).toEqual([]);
 });
 
 it.each<[string, Put, string]>([
@@ -86,5 +86,5 @@ it.each<[string, Put, string]>([
     'revision',
   ],
 ])('convicts a store that %s', async (_, put, violation) => {
-  expect((await violationsOf(put)).join('\n')).toContain(violation);
+  expect((await findViolations(put)).join('\n')).toContain(violation);
 });

@@ -5,7 +5,7 @@
  */
 import { spawnSync } from 'node:child_process';
 import { dirname } from 'node:path';
-import { verdictOf } from './verdict.ts';
+import { parseVerdict } from './verdict.ts';
 
 /** The page of the dashboard and the bundles are built by tools that are no part of them. */
 const SERVERS = ['admin', 'cli', 'data-node', 'gateway'].map((name) => `--workspace=@holdfast/${name}`);
@@ -17,6 +17,6 @@ const { stdout, error } = spawnSync('npm', ['audit', '--json', '--omit=dev', ...
   timeout: 60_000,
   maxBuffer: 64 * 1024 * 1024,
 });
-const { failed, lines } = verdictOf(error === undefined ? stdout : '');
+const { failed, lines } = parseVerdict(error === undefined ? stdout : '');
 for (const line of lines) console.log(line);
 process.exitCode = failed ? 1 : 0;

@@ -16,7 +16,7 @@ export interface Verdict {
 }
 
 /** What the output of `npm audit --json` means. Anything but a report says that the registry gave none. */
-export function verdictOf(output: string): Verdict {
+export function parseVerdict(output: string): Verdict {
   const report = reportIn(output);
   if (report === undefined) return { failed: false, lines: ['not audited: the registry does not answer'] };
   const found = Object.values(report.vulnerabilities);

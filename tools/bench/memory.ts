@@ -17,7 +17,7 @@ import { etcd } from './harness/systems/etcd.ts';
 import { holdfast } from './harness/systems/holdfast.ts';
 import type { System } from './harness/systems/system.ts';
 import { VALUE_BYTES } from './harness/workloads.ts';
-import { inLoops, keyOf, LoadedCluster, withRetries, randomValue } from './harness/loaded-cluster.ts';
+import { inLoops, numberedKey, LoadedCluster, withRetries, randomValue } from './harness/loaded-cluster.ts';
 
 const VALUES = 1_000_000;
 const OVERWRITES = { keys: 1000, bytes: 1024, count: 400_000, clients: 256 };
@@ -32,7 +32,7 @@ const { values: options } = parseArgs({
 
 const megabytes = (bytes: number): string => `${Math.round(bytes / 1e6)} MB`;
 
-function memoryOf(pids: readonly number[]): string {
+function describeMemory(pids: readonly number[]): string {
   const [{ total, files }] = pids.map(residentBytes).sort((a, b) => b.total - a.total);
   return `${megabytes(total)} resident, ${megabytes(files)} of it mapped files`;
 }
@@ -53,13 +53,13 @@ async function builds(): Promise<readonly (readonly [name: string, system: Syste
 async function measureValues(name: string, system: System): Promise<void> {
   await using cluster = await LoadedCluster.start(system);
   await cluster.fill(VALUES, VALUE_BYTES);
-  console.log(`values, ${name}: ${memoryOf(cluster.pids)}`);
+  console.log(`values, ${name}: ${describeMemory(cluster.pids)}`);
 }
 
 async function measureValuesOfEtcd(): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'holdfast-growth-'));
   const bench = await Bench.start(etcd, VALUES, { directory });
-  console.log(`values, etcd: ${memoryOf(bench.running.children.map(({ pid }) => pid))}`);
+  console.log(`values, etcd: ${describeMemory(bench.running.children.map(({ pid }) => pid))}`);
   await bench.stop();
   rmSync(directory, { recursive: true });
 }
@@ -68,11 +68,11 @@ async function measureOverwrites(name: string, system: System): Promise<void> {
   await using cluster = await LoadedCluster.start(system);
   const { keys, bytes, count, clients } = OVERWRITES;
   await inLoops(clients, count, (i) =>
-    withRetries(() => cluster.rows.set(keyOf(i % keys), randomValue(bytes))),
+    withRetries(() => cluster.rows.set(numberedKey(i % keys), randomValue(bytes))),
   );
   const print = (when: string): void => {
     const disk = directoryBytes(join(cluster.directory, 'node-1'));
-    console.log(`overwrites, ${name}, ${when}: ${memoryOf(cluster.pids)}; ${megabytes(disk)} on disk`);
+    console.log(`overwrites, ${name}, ${when}: ${describeMemory(cluster.pids)}; ${megabytes(disk)} on disk`);
   };
   print('at their end');
   if (system !== holdfast) return;

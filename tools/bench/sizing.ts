@@ -17,7 +17,7 @@ if (!counts.every((count, i) => count % BATCH === 0 && count > (counts[i - 1] ??
   throw new Error(`the numbers of keys must be increasing multiples of ${BATCH}`);
 }
 
-function megabytesOf(directory: string): number {
+function directoryMegabytes(directory: string): number {
   return Math.round(directoryBytes(directory) / 2 ** 20);
 }
 
@@ -51,7 +51,7 @@ await withCluster(async (cluster) => {
       await keyspace.getMany(Array.from({ length: BATCH }, () => randomBytes(8).toString('hex')));
     }
     const memory = Math.max(...pids.map((pid) => Math.round(residentBytes(pid).peak / 2 ** 20)));
-    const disk = Math.max(...nodes.map((name) => megabytesOf(join(cluster.dataDirectory, name))));
+    const disk = Math.max(...nodes.map((name) => directoryMegabytes(join(cluster.dataDirectory, name))));
     const data = Math.round((written * 272) / 1e6);
     console.log(
       `| ${written.toLocaleString('en')} | ${data} | ${disk} | ${memory} | ${perThousand.toFixed(0)} |`,

@@ -23,7 +23,7 @@ const KEYS = Number(values.keys);
 const WRITERS = 256;
 const WARM_UP_MS = 20_000;
 
-const keyOf = (i: number): string => `m${String(i).padStart(8, '0')}`;
+const numberedKey = (i: number): string => `m${String(i).padStart(8, '0')}`;
 await using cluster = await LoadedCluster.start(holdfast, values['exactly-once']);
 const client = cluster.db;
 const texts = client.keyspace<string>('default');
@@ -33,7 +33,7 @@ let isOver = false;
 const value = 'x'.repeat(100);
 const writers = Array.from({ length: WRITERS }, async (_, writer) => {
   for (let i = writer; !isOver; i += WRITERS) {
-    await texts.set(keyOf((i * 7919) % KEYS), value);
+    await texts.set(numberedKey((i * 7919) % KEYS), value);
     puts++;
   }
 });
@@ -51,7 +51,7 @@ async function phase(): Promise<readonly number[]> {
 
 // Compilers, the first flushes and compactions, and the first split under load, whose code is not compiled yet.
 await delay(WARM_UP_MS / 10);
-await client.cluster.split('default', keyOf(Math.floor(0.95 * KEYS)), { deadlineMs: 300_000 });
+await client.cluster.split('default', numberedKey(Math.floor(0.95 * KEYS)), { deadlineMs: 300_000 });
 await delay(WARM_UP_MS);
 const calm = await phase();
 const times: number[] = [];
@@ -59,7 +59,7 @@ let isSplitting = true;
 const splits = (async () => {
   for (let i = 1; isSplitting && i <= SECONDS; i++) {
     const sinceMs = performance.now();
-    const key = keyOf(Math.floor((KEYS * i) / (SECONDS + 1)));
+    const key = numberedKey(Math.floor((KEYS * i) / (SECONDS + 1)));
     await client.cluster.split('default', key, { deadlineMs: 300_000 });
     times.push(Math.round(performance.now() - sinceMs));
     await delay(Math.max(0, 1000 - (performance.now() - sinceMs)));

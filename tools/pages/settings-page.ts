@@ -60,11 +60,11 @@ function defaultTtl(field: z.ZodType): string {
   const { success, data } = field.safeParse(undefined);
   if (!success) return 'required';
   if (data === undefined) return 'none';
-  return `\`${textOf(data)}\``;
+  return `\`${formatValue(data)}\``;
 }
 
-function textOf(value: unknown): string {
-  if (Array.isArray(value)) return value.map((item: unknown) => textOf(item)).join(',');
+function formatValue(value: unknown): string {
+  if (Array.isArray(value)) return value.map((item: unknown) => formatValue(item)).join(',');
   if (typeof value === 'object' && value !== null && 'id' in value && 'value' in value) {
     return `${String(value.id)}=${String(value.value)}`;
   }

@@ -3,7 +3,7 @@
  *
  * @throws Error when the changelog has no section for the version
  */
-export function notesOf(changelog: string, version: string): string {
+export function extractNotes(changelog: string, version: string): string {
   const sections = changelog.split(/^## /m).slice(1);
   const section = sections.find((text) => /^\[?([^\]\s]+)/.exec(text)?.[1] === version);
   if (section === undefined) throw new Error(`CHANGELOG.md has no section for ${version}`);

@@ -6,7 +6,7 @@
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { notesOf } from './notes.ts';
+import { extractNotes } from './notes.ts';
 
 const ROOT = dirname(dirname(import.meta.dirname));
 const CHART = join(ROOT, 'infra', 'helm', 'holdfast');
@@ -33,7 +33,7 @@ function run(program: string, args: readonly string[], input?: string): void {
 
 // All files are made before anything is published.
 const version = tag.replace(/^v/, '');
-const notes = notesOf(readFileSync(join(ROOT, 'CHANGELOG.md'), 'utf8'), version);
+const notes = extractNotes(readFileSync(join(ROOT, 'CHANGELOG.md'), 'utf8'), version);
 const evidence = readFileSync(join(directory, 'evidence', 'evidence.md'), 'utf8');
 const packages = readdirSync(join(directory, 'packages')).map((name) => join('packages', name));
 // Names of OCI repositories have no capital letters; those of accounts can.

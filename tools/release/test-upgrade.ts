@@ -5,7 +5,7 @@
  */
 import { spawnSync } from 'node:child_process';
 import { dirname, join } from 'node:path';
-import { obstacleTo } from './build-of.ts';
+import { obstacleTo } from './prepare-build.ts';
 
 const ROOT = dirname(dirname(import.meta.dirname));
 

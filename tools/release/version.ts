@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { checkVersions } from '../../packages/check-versions.ts';
-import { notesOf } from './notes.ts';
+import { extractNotes } from './notes.ts';
 
 const ROOT = dirname(dirname(import.meta.dirname));
 
@@ -19,5 +19,5 @@ const problems = [
     .map((field) => `${field} of the chart is not ${version}`),
 ];
 if (problems.length > 0) throw new Error(problems.join('\n'));
-notesOf(readFileSync(join(ROOT, 'CHANGELOG.md'), 'utf8'), version);
+extractNotes(readFileSync(join(ROOT, 'CHANGELOG.md'), 'utf8'), version);
 console.log(`version=${version}`);

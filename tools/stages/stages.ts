@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { takeUnfinished, TEST_SILENCE_MS, UNFINISHED_TESTS } from './unfinished-tests.ts';
-import { type FileTime, type Outcome, resultOf, type VitestReport } from './vitest-report.ts';
+import { type FileTime, type Outcome, toStageResult, type VitestReport } from './vitest-report.ts';
 
 export interface StageResult extends Outcome {
   /** Of each file of tests, where the stage has such files. */
@@ -112,7 +112,7 @@ function vitest(project: string, silenceMs = SILENCE_MS_MAX, options: readonly s
     const written = existsSync(report)
       ? (JSON.parse(readFileSync(report, 'utf8')) as VitestReport)
       : undefined;
-    return resultOf(written, ok, takeUnfinished(list));
+    return toStageResult(written, ok, takeUnfinished(list));
   };
 }
 

@@ -38,7 +38,7 @@ export interface Outcome {
  * @param ok the run ended with exit code 0
  * @param hung `PATH > TEST` for each file that was running when the run was cancelled
  */
-export function resultOf(
+export function toStageResult(
   report: VitestReport | undefined,
   ok: boolean,
   hung: readonly string[],
@@ -50,7 +50,7 @@ export function resultOf(
   const waiting = hung.length === 0 ? [] : notBegun(report).filter((file) => !hungFiles.includes(file));
   const unfinished = new Set([...hungFiles, ...waiting]);
   const ended = { ...report, testResults: report.testResults.filter(({ name }) => !unfinished.has(name)) };
-  const outcome = outcomeOf(ended, ok || unfinished.size > 0);
+  const outcome = toOutcome(ended, ok || unfinished.size > 0);
   return {
     ...outcome,
     failed: outcome.failed + unfinished.size,
@@ -60,7 +60,7 @@ export function resultOf(
 }
 
 /** Counts tests, and a file that did not load as one failure. `ok`: the run ended with exit code 0. */
-export function outcomeOf(report: VitestReport, ok: boolean): Outcome {
+export function toOutcome(report: VitestReport, ok: boolean): Outcome {
   const notLoaded = report.testResults.filter(
     ({ status, assertionResults }) =>
       status === 'failed' && !assertionResults.some((result) => result.status === 'failed'),

@@ -71,7 +71,7 @@ function number({ title, description, unit, queries }: PanelText): NumberBuilder
     .unit(unit)
     .span(6)
     .height(4)
-    .targets(queries.map(queryOf));
+    .targets(queries.map(buildQuery));
 }
 
 function chart({ title, description, unit, queries }: PanelText): ChartBuilder {
@@ -84,10 +84,10 @@ function chart({ title, description, unit, queries }: PanelText): ChartBuilder {
     .fillOpacity(10)
     .span(12)
     .height(8)
-    .targets(queries.map(queryOf));
+    .targets(queries.map(buildQuery));
 }
 
-function queryOf({ expr, legend }: PanelText['queries'][number], i: number): DataqueryBuilder {
+function buildQuery({ expr, legend }: PanelText['queries'][number], i: number): DataqueryBuilder {
   return new DataqueryBuilder()
     .refId(String.fromCharCode(65 + i))
     .expr(expr)

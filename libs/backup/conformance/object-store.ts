@@ -11,15 +11,15 @@ export function objectStoreConformance(name: string, open: () => Promise<ObjectS
     it('gives back what was put, whole and in parts', async () => {
       const store = await open();
       await store.put('parts/a', chunks('one ', 'two ', '', 'three'));
-      expect(await textOf(store.get('parts/a'))).toBe('one two three');
-      expect(await textOf(store.get('parts/a', { start: 4, end: 7 }))).toBe('two');
-      expect(await textOf(store.get('parts/a', { start: 8, end: 13 }))).toBe('three');
+      expect(await readText(store.get('parts/a'))).toBe('one two three');
+      expect(await readText(store.get('parts/a', { start: 4, end: 7 }))).toBe('two');
+      expect(await readText(store.get('parts/a', { start: 8, end: 13 }))).toBe('three');
     });
 
     it('takes an empty object, and one of unknown length', async () => {
       const store = await open();
       await store.put('parts/empty', chunks());
-      expect(await textOf(store.get('parts/empty'))).toBe('');
+      expect(await readText(store.get('parts/empty'))).toBe('');
       await store.put('parts/large', large());
       let length = 0;
       let isSame = true;
@@ -34,7 +34,7 @@ export function objectStoreConformance(name: string, open: () => Promise<ObjectS
       const store = await open();
       await store.put('parts/a', chunks('the longer one'));
       await store.put('parts/a', chunks('short'));
-      expect(await textOf(store.get('parts/a'))).toBe('short');
+      expect(await readText(store.get('parts/a'))).toBe('short');
     });
 
     it('keeps what was there when the content fails', async () => {
@@ -42,7 +42,7 @@ export function objectStoreConformance(name: string, open: () => Promise<ObjectS
       await store.put('parts/a', chunks('before'));
       await expect(store.put('parts/a', failing())).rejects.toThrow('the source failed');
       await expect(store.put('parts/b', failing())).rejects.toThrow('the source failed');
-      expect(await textOf(store.get('parts/a'))).toBe('before');
+      expect(await readText(store.get('parts/a'))).toBe('before');
       expect(await namesIn(store, 'parts/')).toEqual(['parts/a']);
     });
 
@@ -63,11 +63,11 @@ export function objectStoreConformance(name: string, open: () => Promise<ObjectS
 
     it('says when there is no object', async () => {
       const store = await open();
-      await expect(textOf(store.get('parts/none'))).rejects.toThrow(MissingObjectError);
+      await expect(readText(store.get('parts/none'))).rejects.toThrow(MissingObjectError);
       await store.put('parts/a', chunks('x'));
       await store.delete('parts/a');
       await store.delete('parts/a');
-      await expect(textOf(store.get('parts/a'))).rejects.toThrow(MissingObjectError);
+      await expect(readText(store.get('parts/a'))).rejects.toThrow(MissingObjectError);
     });
 
     it('stops when it is told to', async () => {
@@ -108,7 +108,7 @@ function byteAt(position: number): number {
   return (position * 31 + (position >>> 11)) & 0xff;
 }
 
-async function textOf(content: AsyncIterable<Uint8Array>): Promise<string> {
+async function readText(content: AsyncIterable<Uint8Array>): Promise<string> {
   const decoder = new TextDecoder();
   let text = '';
   for await (const chunk of content) text += decoder.decode(chunk, { stream: true });

@@ -10,7 +10,7 @@ import { connectSync } from '@holdfast/client/sync';
 
 const [target = '', part = ''] = argv.slice(2);
 
-function failureOf(action: () => unknown): unknown {
+function catchFailure(action: () => unknown): unknown {
   const startedMs = performance.now();
   try {
     action();
@@ -57,9 +57,9 @@ function everything(): unknown {
     valueless: keys.every(([, value]) => value === undefined),
     backward,
     deleted: users.get('a') === undefined,
-    wrongDelete: failureOf(() => users.delete('row00', { ifRevision: 1 })),
-    nobody: failureOf(() => db.keyspace('nobody').get('a')),
-    lone: failureOf(() => users.get('\ud800')),
+    wrongDelete: catchFailure(() => users.delete('row00', { ifRevision: 1 })),
+    nobody: catchFailure(() => db.keyspace('nobody').get('a')),
+    lone: catchFailure(() => users.get('\ud800')),
   };
 }
 
@@ -68,10 +68,10 @@ function deadlines(): unknown {
   const users = db.keyspace<number>('users');
   users.set('a', 1);
   return {
-    silentWrite: failureOf(() => users.set('silent', 1)),
-    silentRead: failureOf(() => users.get('silent', { deadlineMs: 100 })),
+    silentWrite: catchFailure(() => users.set('silent', 1)),
+    silentRead: catchFailure(() => users.get('silent', { deadlineMs: 100 })),
     after: users.get('a')?.value,
-    closed: failureOf(() => {
+    closed: catchFailure(() => {
       db.close();
       users.get('a');
     }),
@@ -81,7 +81,7 @@ function deadlines(): unknown {
 const parts: Readonly<Record<string, () => unknown>> = {
   everything,
   deadlines,
-  unreachable: () => failureOf(() => connectSync(target, { deadlineMs: 200 })),
+  unreachable: () => catchFailure(() => connectSync(target, { deadlineMs: 200 })),
   speed() {
     using db = connectSync(target);
     const users = db.keyspace<number>('users');

@@ -33,7 +33,7 @@ export class TestAuthority {
   constructor(name = 'authority of a test') {
     const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     this.#key = privateKey;
-    this.#name = nameOf(name);
+    this.#name = encodeName(name);
     const isAuthority = extension('2.5.29.19', sequence(boolean(true)), true);
     this.certificate = this.#certify(this.#name, publicKey, [isAuthority], new Date(Date.now() + DAY_MS));
   }
@@ -49,7 +49,7 @@ export class TestAuthority {
     const extensions = [extension('2.5.29.17', sequence(...names), false)];
     const until = notAfter ?? new Date(Date.now() + DAY_MS);
     return {
-      cert: this.#certify(nameOf(name), publicKey, extensions, until),
+      cert: this.#certify(encodeName(name), publicKey, extensions, until),
       key: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(),
       ca: this.certificate,
     };
@@ -82,7 +82,7 @@ export class TestAuthority {
   }
 }
 
-function nameOf(commonName: string): Uint8Array {
+function encodeName(commonName: string): Uint8Array {
   return sequence(set(sequence(objectId('2.5.4.3'), utf8String(commonName))));
 }
 

@@ -62,7 +62,7 @@ async function create(disk: Disk, path: string, content = ''): Promise<void> {
   await file.close();
 }
 
-async function contentOf(disk: Disk, path: string): Promise<string> {
+async function readContent(disk: Disk, path: string): Promise<string> {
   return String.fromCharCode(...(await readWholeFile(disk, path)));
 }
 
@@ -81,7 +81,7 @@ function directoryTests(test: Test, at: At): void {
   test('opens an existing file without changing it', async (disk) => {
     await create(disk, at('a'), 'content');
     await (await disk.open(at('a'), 'if-missing')).close();
-    expect(await contentOf(disk, at('a'))).toBe('content');
+    expect(await readContent(disk, at('a'))).toBe('content');
   });
 
   test('refuses to open a directory as a file', async (disk) => {
@@ -118,7 +118,7 @@ function directoryTests(test: Test, at: At): void {
     await disk.rename(at('a'), at('b'));
     await disk.syncDirectory(at());
     expect(await disk.list(at())).toEqual(['b']);
-    expect(await contentOf(disk, at('b'))).toBe('new');
+    expect(await readContent(disk, at('b'))).toBe('new');
     await refuses(disk.rename(at('missing'), at('c')), 'ENOENT');
   });
 
@@ -126,7 +126,7 @@ function directoryTests(test: Test, at: At): void {
     await disk.makeDirectory(at('d'));
     await create(disk, at('a'), 'moved');
     await disk.rename(at('a'), at('d', 'a'));
-    expect(await contentOf(disk, at('d', 'a'))).toBe('moved');
+    expect(await readContent(disk, at('d', 'a'))).toBe('moved');
     expect(await disk.list(at())).toEqual(['d']);
   });
 
@@ -136,7 +136,7 @@ function directoryTests(test: Test, at: At): void {
     await refuses(disk.link(at('a'), at('b')), 'EEXIST');
     await refuses(disk.link(at('missing'), at('c')), 'ENOENT');
     await disk.remove(at('a'));
-    expect(await contentOf(disk, at('b'))).toBe('shared');
+    expect(await readContent(disk, at('b'))).toBe('shared');
     await disk.remove(at('b'));
     expect(await disk.list(at())).toEqual([]);
   });
@@ -158,7 +158,7 @@ function directoryTests(test: Test, at: At): void {
   test('replaces a file as a whole', async (disk) => {
     await replaceFile(disk, at('current'), bytes('first, and long'));
     await replaceFile(disk, at('current'), bytes('second'));
-    expect(await contentOf(disk, at('current'))).toBe('second');
+    expect(await readContent(disk, at('current'))).toBe('second');
     expect(await disk.list(at())).toEqual(['current']);
   });
 }
@@ -315,7 +315,7 @@ function fileTests(test: Test, at: At, maps: () => boolean): void {
     await file.write([bytes('here')], 0, true);
     await file.write([bytes('t')], 0, true);
     await file.close();
-    expect(await contentOf(disk, at('other'))).toBe('tere');
+    expect(await readContent(disk, at('other'))).toBe('tere');
   });
 
   test('shows one file through two handles', async (disk) => {

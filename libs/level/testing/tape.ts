@@ -82,7 +82,7 @@ export class TapeTest {
     }
     const [first, ...others] = this.#failures;
     if (first === undefined) return;
-    throw others.length === 0 ? first : new AggregateError(this.#failures, messagesOf(this.#failures));
+    throw others.length === 0 ? first : new AggregateError(this.#failures, joinMessages(this.#failures));
   }
 
   #check(isTrue: boolean, message: string, actual?: unknown, expected?: unknown): void {
@@ -102,6 +102,6 @@ function isThenable(value: unknown): value is PromiseLike<unknown> {
   return typeof value === 'object' && value !== null && 'then' in value;
 }
 
-function messagesOf(failures: readonly Error[]): string {
+function joinMessages(failures: readonly Error[]): string {
   return failures.map(({ message }) => message).join('; ');
 }

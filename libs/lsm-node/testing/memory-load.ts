@@ -47,7 +47,7 @@ try {
   const started = performance.now();
   for (let i = 0; i < keys; i += BATCH) {
     batch.clear();
-    for (let j = 0; j < BATCH; j++) batch.put(keyOf(i + j), i + j + 1, value);
+    for (let j = 0; j < BATCH; j++) batch.put(numberedKey(i + j), i + j + 1, value);
     const stall = tree.writable();
     if (stall !== undefined) await stall;
     tree.apply(batch);
@@ -60,7 +60,7 @@ try {
   const loadSeconds = (performance.now() - started) / 1_000;
   let found = 0;
   for (let i = 0; i < READS; i++) {
-    if ((await tree.get(keyOf(randomInteger(random, 0, keys - 1)))) !== undefined) found++;
+    if ((await tree.get(numberedKey(randomInteger(random, 0, keys - 1)))) !== undefined) found++;
     if (i % 500 === 0) poll();
   }
   await tree.compactionIdle();
@@ -88,7 +88,7 @@ try {
 }
 
 /** A bijection on 32 bits: every key once, in random order. */
-function keyOf(i: number): Uint8Array {
+function numberedKey(i: number): Uint8Array {
   const scattered = Math.imul(i, 0x9e37_79b1) >>> 0;
   return Buffer.from(scattered.toString(16).padStart(16, '0'));
 }

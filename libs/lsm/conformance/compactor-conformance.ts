@@ -149,7 +149,7 @@ export function compactorConformance(name: string, open: () => Promise<Compactor
       const random = new Prng(3);
       for (let round = 0; round < 8; round++) {
         await fill(tree, random, 400);
-        for (let i = 0; i < 50; i++) await tree.get(keyOf(randomInteger(random, 0, KEYS - 1)));
+        for (let i = 0; i < 50; i++) await tree.get(numberedKey(randomInteger(random, 0, KEYS - 1)));
       }
       await tree.compactionIdle();
       expect(events.some(({ type }) => type === 'compaction-end')).toBe(true);
@@ -235,7 +235,7 @@ export function compactorConformance(name: string, open: () => Promise<Compactor
 
 const KEYS = 2_000;
 
-function keyOf(i: number): Uint8Array {
+function numberedKey(i: number): Uint8Array {
   return utf8(`key${i}`);
 }
 
@@ -246,7 +246,7 @@ async function fill(tree: Tree, random: Prng, writes: number): Promise<void> {
   for (let i = 0; i < writes; i += 20) {
     batch.clear();
     for (let j = 0; j < 20; j++, revision++) {
-      const key = keyOf(randomInteger(random, 0, KEYS - 1));
+      const key = numberedKey(randomInteger(random, 0, KEYS - 1));
       if (randomInteger(random, 0, 9) === 0) batch.delete(key, revision);
       else batch.put(key, revision, utf8(`value ${revision} `.repeat(randomInteger(random, 1, 8))));
     }

@@ -1,6 +1,6 @@
 import { type Clock, compareBytes, Prng, type Random, randomChance, randomInteger, utf8 } from '@holdfast/io';
 import { SimDisk } from '@holdfast/sim';
-import { type ModelEntry, nameOf, TreeModel } from './tree-model.ts';
+import { type ModelEntry, keyName, TreeModel } from './tree-model.ts';
 import { WriteBatch } from '../src/memtable/write-batch.ts';
 import { Tree } from '../src/tree/tree.ts';
 import { type CursorOptions, READS_MIN } from '../src/read/cursor.ts';
@@ -113,7 +113,7 @@ export class CursorWalks {
           compareBytes(entry.key, cursor.key) !== 0 ||
           entry.revision !== cursor.revision
         )
-          throw new Error(`${nameOf(cursor.key)}@${cursor.revision} for ${describeEntry(entry)}`);
+          throw new Error(`${keyName(cursor.key)}@${cursor.revision} for ${describeEntry(entry)}`);
         this.shown++;
         if (randomChance(random, 0.1)) this.#write();
         // Another cursor can learn spans that this one must not use.
@@ -124,7 +124,7 @@ export class CursorWalks {
       isOver = stoppedAt === undefined;
       if (stoppedAt === undefined) continue;
       this.stops++;
-      if (reverse) end = utf8(`${nameOf(stoppedAt)}\0`);
+      if (reverse) end = utf8(`${keyName(stoppedAt)}\0`);
       else start = stoppedAt;
     }
     if (seen < Math.min(limit, expected.length))
@@ -144,5 +144,5 @@ export class CursorWalks {
 }
 
 function describeEntry(entry: ModelEntry | undefined): string {
-  return entry === undefined ? 'nothing' : `${nameOf(entry.key)}@${entry.revision}`;
+  return entry === undefined ? 'nothing' : `${keyName(entry.key)}@${entry.revision}`;
 }

@@ -12,7 +12,7 @@ import type { Reads, Snapshot } from '../src/tree/snapshot.ts';
 import type { TreeOptions } from '../src/tree/options.ts';
 import { Tree } from '../src/tree/tree.ts';
 import { WriteBatch } from '../src/memtable/write-batch.ts';
-import { nameOf, TreeModel } from './tree-model.ts';
+import { keyName, TreeModel } from './tree-model.ts';
 
 export interface HistoryOptions {
   readonly seed: number;
@@ -184,7 +184,7 @@ export class TreeHistory {
             compareBytes(found.value, expected.value!) === 0;
       if (!isSame) {
         throw new Error(
-          `get ${nameOf(key)} at ${revision}: found ${describe(found)}, expected ${describe(expected)} (horizon ${this.#horizon})`,
+          `get ${keyName(key)} at ${revision}: found ${describe(found)}, expected ${describe(expected)} (horizon ${this.#horizon})`,
         );
       }
       this.report.reads++;
@@ -222,7 +222,7 @@ export class TreeHistory {
           compareBytes(entry.value!, cursor.value) === 0;
         if (!isSame) {
           throw new Error(
-            `scan at ${revision}, reverse ${reverse}: entry ${count} is ${nameOf(cursor.key)}@${cursor.revision}, expected ${describe(entry)} ${entry === undefined ? '' : nameOf(entry.key)}`,
+            `scan at ${revision}, reverse ${reverse}: entry ${count} is ${keyName(cursor.key)}@${cursor.revision}, expected ${describe(entry)} ${entry === undefined ? '' : keyName(entry.key)}`,
           );
         }
         this.report.scanned++;
@@ -266,7 +266,7 @@ export class TreeHistory {
     if (!isLive) return;
     for (const [group, mark] of model.marks) {
       const found = this.#tree.mark(group);
-      if (found === undefined || nameOf(found) !== mark) throw new Error(`mark of group ${group}`);
+      if (found === undefined || keyName(found) !== mark) throw new Error(`mark of group ${group}`);
     }
   }
 

@@ -22,7 +22,7 @@ export class TreeModel {
   readonly marks = new Map<number, string>();
 
   put(key: Uint8Array, revision: number, value: Uint8Array | undefined): void {
-    const name = nameOf(key);
+    const name = keyName(key);
     const entry = this.#keys.get(name) ?? { key, versions: new Map<number, Uint8Array | undefined>() };
     entry.versions.set(revision, value);
     this.#keys.set(name, entry);
@@ -33,7 +33,7 @@ export class TreeModel {
   }
 
   get(key: Uint8Array, revision: number): ModelEntry | undefined {
-    const entry = this.#keys.get(nameOf(key));
+    const entry = this.#keys.get(keyName(key));
     if (entry === undefined) return undefined;
     let best = -1;
     for (const own of entry.versions.keys()) if (own <= revision && own > best) best = own;
@@ -83,7 +83,7 @@ function isInside(key: Uint8Array, start: Uint8Array | undefined, end: Uint8Arra
   );
 }
 
-export function nameOf(key: Uint8Array): string {
+export function keyName(key: Uint8Array): string {
   // Twice as fast as one call with all bytes as arguments, and the hottest function of the tests against a model.
   let name = '';
   for (let i = 0; i < key.length; i++) name += String.fromCharCode(key[i]!);

@@ -27,9 +27,9 @@ export class MemorySource implements Source {
         ),
       );
       this.#entries.set(id, entries);
-      return { id, name: `index-${id}`, fields, statistics: statisticsOf(entries) };
+      return { id, name: `index-${id}`, fields, statistics: computeStatistics(entries) };
     });
-    this.environment = { rows: statisticsOf(this.#rows), indexes: usable };
+    this.environment = { rows: computeStatistics(this.#rows), indexes: usable };
   }
 
   rows(start: Uint8Array, end: Uint8Array, reverse: boolean): RowCursor {
@@ -84,7 +84,7 @@ function sorted<T extends Item>(items: readonly T[]): readonly T[] {
   return items.toSorted((a, b) => compareBytes(a.key, b.key));
 }
 
-function statisticsOf(items: readonly Item[]): KeyStatistics {
+function computeStatistics(items: readonly Item[]): KeyStatistics {
   const sample = items.filter((_, i) => i % 4 === 3).map(({ key }) => key);
   return { count: items.length, sample, perValue: [2, 1] };
 }

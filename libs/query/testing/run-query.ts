@@ -11,7 +11,7 @@ import type { MemorySource } from './memory-source.ts';
 
 export const NOW_MS = Date.UTC(2026, 11, 18);
 
-export function rowOf(key: string | Uint8Array, document: unknown, revision = 1): Row {
+export function makeRow(key: string | Uint8Array, document: unknown, revision = 1): Row {
   const bytes = utf8(typeof document === 'string' ? document : JSON.stringify(document));
   const { length } = bytes;
   return {
@@ -26,7 +26,7 @@ export function rowOf(key: string | Uint8Array, document: unknown, revision = 1)
   };
 }
 
-function planOf(text: string, parameters: readonly unknown[]): PlannedStatement {
+function planQuery(text: string, parameters: readonly unknown[]): PlannedStatement {
   const values = parameters.map((parameter) => valueOfJson(JSON.stringify(parameter)));
   return planStatement(text, { parameters: values, nowMs: NOW_MS });
 }
@@ -37,7 +37,7 @@ export async function runChange(
   sources: readonly MemorySource[],
   parameters: readonly unknown[] = [],
 ): Promise<ReadonlyMap<string, string | FieldError>> {
-  const { kind, assignments } = planOf(text, parameters);
+  const { kind, assignments } = planQuery(text, parameters);
   const changes = new Map<string, string | FieldError>();
   for (const found of await runQuery(text, sources, parameters)) {
     const row = readFoundRow(found, assignments.length);
@@ -62,7 +62,7 @@ export async function runQuery(
   readsMax = 7,
   keys?: readonly KeyInterval[],
 ): Promise<readonly string[]> {
-  const { plan } = planOf(text, parameters);
+  const { plan } = planQuery(text, parameters);
   const places = sources.map((source): Place => {
     const runner = new SelectRunner(plan, keys);
     return {

@@ -1,7 +1,7 @@
 import { nodeId } from '@holdfast/io';
 import { describe, expect, test } from 'vitest';
 import { MemoryStorage } from '../testing/memory-storage.ts';
-import { entryOf } from '../testing/solo.ts';
+import { makeEntry } from '../testing/solo.ts';
 import { createConfState } from './configuration.ts';
 import { RaftLog } from './log.ts';
 
@@ -9,7 +9,7 @@ const conf = createConfState([nodeId(1)]);
 
 function logOf(...terms: readonly number[]): RaftLog {
   const storage = new MemoryStorage(conf);
-  storage.load(terms.map((term, i) => entryOf(term, i + 1)));
+  storage.load(terms.map((term, i) => makeEntry(term, i + 1)));
   return new RaftLog(storage, 0, 0);
 }
 
@@ -26,7 +26,7 @@ const textsOf = (log: RaftLog, low: number, high: number, bytes = 1000) =>
 describe('RaftLog', () => {
   test('what is appended is there, durable or not', () => {
     const log = logOf(1, 1);
-    log.append(entryOf(2, 3));
+    log.append(makeEntry(2, 3));
     expect([log.last, log.lastTerm, log.stable]).toEqual([3, 2, 2]);
     expect([0, 1, 2, 3, 4].map((index) => log.term(index))).toEqual([0, 1, 1, 2, undefined]);
     expect(textsOf(log, 1, 4)).toEqual(['1/1', '1/2', '2/3']);
@@ -35,7 +35,7 @@ describe('RaftLog', () => {
 
   test('a slice within a byte limit has at least one entry', () => {
     const log = logOf(1);
-    for (let index = 2; index <= 5; index++) log.append(entryOf(1, index));
+    for (let index = 2; index <= 5; index++) log.append(makeEntry(1, index));
     expect(textsOf(log, 2, 6, 1)).toEqual(['1/2']);
     expect(textsOf(log, 2, 6, 2 * 19)).toEqual(['1/2', '1/3']);
     expect(log.sliceBytes).toBe(2 * 19);
@@ -44,9 +44,9 @@ describe('RaftLog', () => {
 
   test('each entry is handed to storage once; a write makes durable what it held', () => {
     const log = logOf(1);
-    log.append(entryOf(1, 2));
+    log.append(makeEntry(1, 2));
     const first = write(log);
-    log.append(entryOf(1, 3));
+    log.append(makeEntry(1, 3));
     const second = write(log);
     expect(log.takeUnhanded()).toEqual([]);
     expect(log.confirmWrite(first)).toBe(true);
@@ -57,14 +57,14 @@ describe('RaftLog', () => {
 
   test('a write does not vouch for what a later one replaces, even by the same entry (ABA)', () => {
     const log = logOf(1);
-    log.append(entryOf(1, 2));
-    log.append(entryOf(1, 3));
+    log.append(makeEntry(1, 2));
+    log.append(makeEntry(1, 3));
     const a = write(log);
     log.truncate(3);
-    log.append(entryOf(2, 3));
+    log.append(makeEntry(2, 3));
     const b = write(log);
     log.truncate(3);
-    log.append(entryOf(1, 3));
+    log.append(makeEntry(1, 3));
     const again = write(log);
     log.confirmWrite(a);
     expect(log.stable).toBe(2);
@@ -79,24 +79,24 @@ describe('RaftLog', () => {
     const log = logOf(1, 1, 1);
     log.truncate(2);
     expect([log.last, log.stable, log.handed]).toEqual([1, 1, 1]);
-    log.append(entryOf(3, 2));
+    log.append(makeEntry(3, 2));
     expect(log.term(2)).toBe(3);
     expect(log.term(3)).toBe(undefined);
   });
 
   test('writes are confirmed in order', () => {
     const log = logOf();
-    log.append(entryOf(1, 1));
+    log.append(makeEntry(1, 1));
     write(log);
-    log.append(entryOf(1, 2));
+    log.append(makeEntry(1, 2));
     const second = write(log);
     expect(() => log.confirmWrite(second)).toThrow('in order');
   });
 
   test('asserts its invariants', () => {
     const log = logOf(1, 2);
-    expect(() => log.append(entryOf(2, 4))).toThrow('no gaps');
-    expect(() => log.append(entryOf(1, 3))).toThrow('terms never fall');
+    expect(() => log.append(makeEntry(2, 4))).toThrow('no gaps');
+    expect(() => log.append(makeEntry(1, 3))).toThrow('terms never fall');
     expect(() => log.commitTo(3)).toThrow('commit <= last');
     log.commitTo(2);
     expect(() => log.truncate(2)).toThrow('never replaced');
@@ -113,13 +113,13 @@ describe('RaftLog', () => {
 
   test('a snapshot stands in for the log until it is installed', () => {
     const log = logOf(1, 1);
-    log.append(entryOf(1, 3));
+    log.append(makeEntry(1, 3));
     const lost = write(log);
     const snapshot = { index: 9, term: 4, conf };
     log.restore(snapshot);
     expect([log.first, log.last, log.commit, log.applied]).toEqual([10, 9, 9, 0]);
     expect([log.term(9), log.term(8)]).toEqual([4, undefined]);
-    log.append(entryOf(4, 10));
+    log.append(makeEntry(4, 10));
     log.confirmWrite(lost);
     expect(log.term(10)).toBe(4);
     log.snapshotInstalled(snapshot);

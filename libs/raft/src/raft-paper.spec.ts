@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { RaftGroup } from '../testing/raft-group.ts';
-import { entriesAfter, leaderOfLaggard, messageOf, Solo } from '../testing/solo.ts';
+import { entriesAfter, leaderOfLaggard, makeMessage, Solo } from '../testing/solo.ts';
 import { type Message, MessageKind } from './index.ts';
 
 /**
@@ -177,7 +177,7 @@ describe('5.3 Log replication', () => {
     solo.acknowledge(2);
     solo.raft.propose([new Uint8Array([1])]);
     solo.replica.take();
-    solo.raft.step(messageOf('appendResponse', 2, { term: 1, index: 2 }));
+    solo.raft.step(makeMessage('appendResponse', 2, { term: 1, index: 2 }));
     expect(solo.status.commit).toBe(1);
     solo.replica.sync();
     expect(solo.status.commit).toBe(2);
@@ -433,8 +433,8 @@ describe('6, 7, 8 and the thesis', () => {
 
   test('a heartbeat is answered at once, an append when it is durable', () => {
     const solo = new Solo([1, 2, 3]);
-    solo.raft.step(messageOf('appendRequest', 2, { term: 1, entries: entriesAfter(0, 1) }));
-    solo.raft.step(messageOf('heartbeatRequest', 2, { term: 1 }));
+    solo.raft.step(makeMessage('appendRequest', 2, { term: 1, entries: entriesAfter(0, 1) }));
+    solo.raft.step(makeMessage('heartbeatRequest', 2, { term: 1 }));
     const ready = solo.raft.ready();
     expect(kindsOf(ready.messages)).toEqual([heartbeatResponse]);
     expect(kindsOf(ready.messagesAfterPersist)).toEqual([appendResponse]);

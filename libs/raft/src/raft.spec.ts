@@ -1,7 +1,7 @@
 import { nodeId, rangeId } from '@holdfast/io';
 import { describe, expect, test } from 'vitest';
-import { RaftGroup, textOf } from '../testing/raft-group.ts';
-import { entriesAfter, leaderOfLaggard, messageOf, Solo } from '../testing/solo.ts';
+import { RaftGroup, decodeText } from '../testing/raft-group.ts';
+import { entriesAfter, leaderOfLaggard, makeMessage, Solo } from '../testing/solo.ts';
 import { type Message, MessageKind } from './index.ts';
 
 describe('a group of three', () => {
@@ -11,7 +11,7 @@ describe('a group of three', () => {
     expect(leader.raft.isLeader).toBe(true);
     cluster.propose(1, 'a', 'b');
     for (const id of [1, 2, 3]) {
-      expect(cluster.log.get(id)!.map((entry) => textOf(entry.data))).toEqual(['', 'a', 'b']);
+      expect(cluster.log.get(id)!.map((entry) => decodeText(entry.data))).toEqual(['', 'a', 'b']);
     }
     leader.raft.readIndex(1);
     leader.raft.readIndex(2);
@@ -37,7 +37,7 @@ describe('a group of three', () => {
     cluster.propose(second.id, 'y');
     first.restart();
     cluster.tick(5);
-    expect(cluster.log.get(second.id)!.map((entry) => textOf(entry.data))).toContain('y');
+    expect(cluster.log.get(second.id)!.map((entry) => decodeText(entry.data))).toContain('y');
     expect(first.raft.commit).toBe(second.raft.commit);
   });
 
@@ -152,7 +152,7 @@ describe('limits', () => {
     expect(sizes).toEqual([2, 2, 2, 2, 1]);
     solo.replica.perform(ready);
     solo.settle();
-    solo.raft.step(messageOf('appendResponse', 2, { term: 1, index: 10 }));
+    solo.raft.step(makeMessage('appendResponse', 2, { term: 1, index: 10 }));
     const batches: number[] = [];
     while (solo.raft.hasReady()) {
       const next = solo.raft.ready();
@@ -166,7 +166,7 @@ describe('limits', () => {
 describe('the contract with the driver', () => {
   test('a Ready with a new commit index alone need not be synced', () => {
     const solo = new Solo([1, 2, 3]).lead(2);
-    solo.raft.step(messageOf('appendResponse', 2, { term: 1, index: 1 }));
+    solo.raft.step(makeMessage('appendResponse', 2, { term: 1, index: 1 }));
     const ready = solo.raft.ready();
     expect(ready.hardState).toEqual({ term: 1, vote: 1, commit: 1 });
     expect(ready.mustSync).toBe(false);
@@ -175,7 +175,7 @@ describe('the contract with the driver', () => {
 
   test('a response waits for writes of earlier Readies', () => {
     const solo = new Solo([1, 2, 3]);
-    const append = messageOf('appendRequest', 2, { term: 1, entries: entriesAfter(0, 1) });
+    const append = makeMessage('appendRequest', 2, { term: 1, entries: entriesAfter(0, 1) });
     solo.raft.step(append);
     const first = solo.raft.ready();
     solo.raft.advance(first);
@@ -197,22 +197,22 @@ describe('the contract with the driver', () => {
 
   test('appends that become durable together share one response', () => {
     const solo = new Solo([1, 2, 3]);
-    solo.raft.step(messageOf('appendRequest', 2, { term: 1, entries: entriesAfter(0, 1) }));
+    solo.raft.step(makeMessage('appendRequest', 2, { term: 1, entries: entriesAfter(0, 1) }));
     solo.raft.step(
-      messageOf('appendRequest', 2, { term: 1, index: 1, logTerm: 1, entries: entriesAfter(1, 1, 1) }),
+      makeMessage('appendRequest', 2, { term: 1, index: 1, logTerm: 1, entries: entriesAfter(1, 1, 1) }),
     );
-    solo.raft.step(messageOf('appendRequest', 2, { term: 1, entries: entriesAfter(0, 1) }));
+    solo.raft.step(makeMessage('appendRequest', 2, { term: 1, entries: entriesAfter(0, 1) }));
     expect(solo.settle().map(({ kind, index }) => [kind, index])).toEqual([[MessageKind.appendResponse, 3]]);
   });
 
   test('a snapshot waits until the driver has applied what it was given', () => {
     const solo = new Solo([1, 2, 3]);
     solo.replica.lazy = true;
-    solo.raft.step(messageOf('appendRequest', 2, { term: 1, commit: 2, entries: entriesAfter(0, 1, 1) }));
+    solo.raft.step(makeMessage('appendRequest', 2, { term: 1, commit: 2, entries: entriesAfter(0, 1, 1) }));
     solo.replica.take();
     solo.replica.sync();
     const snapshot = { index: 9, term: 1, conf: solo.status.conf };
-    solo.raft.step(messageOf('snapshotRequest', 2, { term: 1, snapshot }));
+    solo.raft.step(makeMessage('snapshotRequest', 2, { term: 1, snapshot }));
     solo.replica.take();
     expect(solo.status).toMatchObject({ last: 2, applied: 0 });
     solo.replica.apply();
@@ -222,13 +222,13 @@ describe('the contract with the driver', () => {
 
   test('advance comes between two Readies, persisted in order', () => {
     const solo = new Solo([1, 2, 3]);
-    solo.raft.step(messageOf('appendRequest', 2, { term: 1, entries: entriesAfter(0, 1) }));
+    solo.raft.step(makeMessage('appendRequest', 2, { term: 1, entries: entriesAfter(0, 1) }));
     const first = solo.raft.ready();
     expect(() => solo.raft.ready()).toThrow('advance');
     expect(() => solo.raft.persisted(first)).toThrow('advanced');
     solo.raft.advance(first);
     solo.raft.step(
-      messageOf('appendRequest', 2, { term: 1, index: 1, logTerm: 1, entries: entriesAfter(1, 1) }),
+      makeMessage('appendRequest', 2, { term: 1, index: 1, logTerm: 1, entries: entriesAfter(1, 1) }),
     );
     const second = solo.raft.ready();
     solo.raft.advance(second);
@@ -248,8 +248,8 @@ describe('the contract with the driver', () => {
 
   test('messages for others are ignored', () => {
     const solo = new Solo([1, 2, 3]);
-    solo.raft.step(messageOf('heartbeatRequest', 2, { term: 9, to: nodeId(3) }));
-    solo.raft.step(messageOf('heartbeatRequest', 2, { term: 9, group: rangeId(99) }));
+    solo.raft.step(makeMessage('heartbeatRequest', 2, { term: 9, to: nodeId(3) }));
+    solo.raft.step(makeMessage('heartbeatRequest', 2, { term: 9, group: rangeId(99) }));
     expect(solo.status.term).toBe(0);
   });
 
@@ -258,12 +258,12 @@ describe('the contract with the driver', () => {
     solo.raft.campaign();
     const ready = solo.raft.ready();
     solo.replica.perform(ready);
-    for (const from of [2, 3]) solo.raft.step(messageOf('voteResponse', from, { term: 1, reject: true }));
+    for (const from of [2, 3]) solo.raft.step(makeMessage('voteResponse', from, { term: 1, reject: true }));
     expect(solo.raft.role).toBe('follower');
     solo.settle();
     expect(solo.status).toMatchObject({ role: 'follower', term: 1, vote: 1 });
     expect(solo.raft.campaign()).toBe(true);
-    solo.raft.step(messageOf('voteResponse', 2, { term: 1 }));
+    solo.raft.step(makeMessage('voteResponse', 2, { term: 1 }));
     expect(solo.raft.role).toBe('candidate');
   });
 
@@ -283,7 +283,7 @@ describe('the contract with the driver', () => {
   test('a replica without a configuration has a Ready at once', () => {
     const solo = new Solo([1, 2, 3]).lead(2);
     solo.acknowledge(2);
-    solo.raft.step(messageOf('appendResponse', 3, { term: 1, reject: true, context: 1 }));
+    solo.raft.step(makeMessage('appendResponse', 3, { term: 1, reject: true, context: 1 }));
     expect(solo.raft.hasReady()).toBe(true);
     solo.settle();
     expect(solo.needed).toEqual([3]);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { CALM, Chaos, type ChaosOptions } from '../testing/chaos.ts';
 import { RaftGroup } from '../testing/raft-group.ts';
-import { entriesAfter, messageOf, Solo } from '../testing/solo.ts';
+import { entriesAfter, makeMessage, Solo } from '../testing/solo.ts';
 import { type ConfChange, type Message, MessageKind } from './index.ts';
 
 /** Plays a schedule, and returns whether a rule was broken. Each is named after the planted bug that breaks it. */
@@ -115,9 +115,11 @@ const checks: Record<string, Run> = {
   /** Entry 2 of term 1 becomes durable after the one of term 2 has replaced it. */
   'replaced-entries-vouched': () => {
     const { raft, replica } = new Solo([1, 2, 3]);
-    raft.step(messageOf('appendRequest', 2, { term: 1, entries: entriesAfter(0, 1, 1) }));
+    raft.step(makeMessage('appendRequest', 2, { term: 1, entries: entriesAfter(0, 1, 1) }));
     replica.take();
-    raft.step(messageOf('appendRequest', 3, { term: 2, index: 1, logTerm: 1, entries: entriesAfter(1, 2) }));
+    raft.step(
+      makeMessage('appendRequest', 3, { term: 2, index: 1, logTerm: 1, entries: entriesAfter(1, 2) }),
+    );
     replica.take();
     replica.sync(1);
     return raft.stable > 1;

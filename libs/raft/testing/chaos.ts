@@ -9,7 +9,7 @@ import {
   type ReadState,
   type SnapshotMeta,
 } from '../src/index.ts';
-import { bytesOf } from './raft-group.ts';
+import { encodeText } from './raft-group.ts';
 import { ids } from './memory-storage.ts';
 import { Replica, type ReplicaObserver } from './replica.ts';
 
@@ -108,7 +108,7 @@ export class Chaos implements ReplicaObserver {
     const before = this.committedTo;
     for (let i = 0; i < 120 && !this.#converged(before); i++) {
       this.#tickAll();
-      if (i % 20 === 10) this.#leader?.raft.propose([bytesOf('after the storm')]);
+      if (i % 20 === 10) this.#leader?.raft.propose([encodeText('after the storm')]);
       for (let round = 0; round < 6; round++) this.#deliverAll();
     }
     assert(this.#converged(before), 'a healed group makes progress');
@@ -218,7 +218,7 @@ export class Chaos implements ReplicaObserver {
     if (leaders.length === 0) return;
     const leader = randomPick(this.random, leaders);
     const count = randomInteger(this.random, 1, 3);
-    leader.raft.propose(Array.from({ length: count }, () => bytesOf(`command ${this.#nextCommand++}`)));
+    leader.raft.propose(Array.from({ length: count }, () => encodeText(`command ${this.#nextCommand++}`)));
     leader.take();
   }
 

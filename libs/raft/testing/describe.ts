@@ -7,13 +7,13 @@ import {
   MessageKind,
   type Ready,
 } from '../src/index.ts';
-import { textOf } from './raft-group.ts';
+import { decodeText } from './raft-group.ts';
 
 const names = new Map(Object.entries(MessageKind).map(([name, kind]) => [kind, name]));
 
 export function describeEntry(entry: Entry): string {
   const place = `${entry.term}/${entry.index}`;
-  if (entry.kind !== EntryKind.confChange) return `${place} "${textOf(entry.data)}"`;
+  if (entry.kind !== EntryKind.confChange) return `${place} "${decodeText(entry.data)}"`;
   const { steps, transition } = decodeConfChange(entry.data);
   const words = steps.map(({ action, node }) => `${action} ${node}`);
   return `${place} conf ${words.length === 0 ? 'leave' : `${words.join(', ')} ${transition}`}`;

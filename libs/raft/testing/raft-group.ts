@@ -70,7 +70,7 @@ export class RaftGroup implements ReplicaObserver {
 
   /** Proposes on `id` and settles. */
   propose(id: number, ...texts: readonly string[]): void {
-    this.at(id).raft.propose(texts.map((text) => bytesOf(text)));
+    this.at(id).raft.propose(texts.map((text) => encodeText(text)));
     this.settle();
   }
 
@@ -109,10 +109,10 @@ export class RaftGroup implements ReplicaObserver {
   }
 }
 
-export function bytesOf(text: string): Uint8Array {
+export function encodeText(text: string): Uint8Array {
   return new TextEncoder().encode(text);
 }
 
-export function textOf(bytes: Uint8Array): string {
+export function decodeText(bytes: Uint8Array): string {
   return new TextDecoder().decode(bytes);
 }

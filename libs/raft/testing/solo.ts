@@ -8,7 +8,7 @@ import {
   type RaftConfig,
   type ReadState,
 } from '../src/index.ts';
-import { bytesOf } from './raft-group.ts';
+import { encodeText } from './raft-group.ts';
 import { ids, MemoryStorage } from './memory-storage.ts';
 import { GROUP, Replica, type ReplicaObserver } from './replica.ts';
 
@@ -36,7 +36,7 @@ export class Solo implements ReplicaObserver {
     const storage = new MemoryStorage(conf);
     const terms = start.terms ?? [];
     storage.hardState = { term: start.term ?? terms.at(-1) ?? 0, vote: nodeId(start.vote ?? 0), commit: 0 };
-    storage.load(terms.map((term, i) => entryOf(term, i + 1)));
+    storage.load(terms.map((term, i) => makeEntry(term, i + 1)));
     this.replica = new Replica(1, conf, this, config, 1, storage);
   }
 
@@ -59,7 +59,7 @@ export class Solo implements ReplicaObserver {
    * durable.
    */
   receive(kind: keyof typeof MessageKind, from: number, fields: Partial<Message> = {}): readonly Message[] {
-    this.raft.step(messageOf(kind, from, { term: this.raft.term, ...fields }));
+    this.raft.step(makeMessage(kind, from, { term: this.raft.term, ...fields }));
     return this.settle();
   }
 
@@ -95,7 +95,7 @@ export class Solo implements ReplicaObserver {
   }
 
   propose(...texts: readonly string[]): readonly Message[] {
-    const result = this.raft.propose(texts.map(bytesOf));
+    const result = this.raft.propose(texts.map(encodeText));
     if (!result.ok) throw new Error(result.reason);
     return this.settle();
   }
@@ -133,16 +133,16 @@ export function leaderOfLaggard(): Solo {
   return solo;
 }
 
-export function entryOf(term: number, index: number, text = `${term}/${index}`): Entry {
-  return { term, index, kind: EntryKind.normal, data: bytesOf(text) };
+export function makeEntry(term: number, index: number, text = `${term}/${index}`): Entry {
+  return { term, index, kind: EntryKind.normal, data: encodeText(text) };
 }
 
 /** Entries after `index`, one for each of `terms`. */
 export function entriesAfter(index: number, ...terms: readonly number[]): readonly Entry[] {
-  return terms.map((term, i) => entryOf(term, index + 1 + i));
+  return terms.map((term, i) => makeEntry(term, index + 1 + i));
 }
 
-export function messageOf(
+export function makeMessage(
   kind: keyof typeof MessageKind,
   from: number,
   fields: Partial<Message> = {},

@@ -9,7 +9,7 @@ import {
   type RaftConfig,
   type Ready,
 } from '../src/index.ts';
-import { bytesOf } from './raft-group.ts';
+import { encodeText } from './raft-group.ts';
 import { describeConf, describeMessage, describeReady } from './describe.ts';
 import { ids } from './memory-storage.ts';
 import { Replica, type ReplicaObserver } from './replica.ts';
@@ -154,7 +154,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
     t.write(t.at(id).raft.campaign() ? 'ok' : 'refused');
   },
   propose: (t, [id, ...texts]) => {
-    const result = t.at(id).raft.propose(texts.map(bytesOf));
+    const result = t.at(id).raft.propose(texts.map(encodeText));
     t.write(
       result.ok ? `at ${result.term}/${result.index}` : `refused: ${result.reason}, leader ${result.leader}`,
     );

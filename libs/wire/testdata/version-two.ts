@@ -61,8 +61,8 @@ export function requestWithPriority(payload: Uint8Array, priority: number): Uint
 }
 
 /** The value for a version 2 reader; 0 in data of version 1. */
-export const zoneOf = (payload: Uint8Array): number => fieldOf(payload, HELLO_ZONE);
-export const priorityOf = (payload: Uint8Array): number => fieldOf(payload, REQUEST_PRIORITY);
+export const zoneOf = (payload: Uint8Array): number => findField(payload, HELLO_ZONE);
+export const priorityOf = (payload: Uint8Array): number => findField(payload, REQUEST_PRIORITY);
 
 function rawOps(payload: Uint8Array): Int8Array {
   const buffer = new ByteBuffer(payload);
@@ -73,7 +73,7 @@ function rawOps(payload: Uint8Array): Int8Array {
   return new Int8Array(bytes.buffer);
 }
 
-function fieldOf(payload: Uint8Array, slot: number): number {
+function findField(payload: Uint8Array, slot: number): number {
   const buffer = new ByteBuffer(payload);
   const table = buffer.readInt32(0);
   const offset = buffer.__offset(table, 4 + 2 * slot);

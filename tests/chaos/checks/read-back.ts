@@ -1,6 +1,6 @@
 import { type Client, text } from '@holdfast/client';
 import { until } from '@holdfast/launcher';
-import { appendKeys, marksOf } from '../workloads/append-worker.ts';
+import { appendKeys, parseMarks } from '../workloads/append-worker.ts';
 import { registerKeys, rowKeys } from '../workloads/register-worker.ts';
 import { ROW_INDEX, RowAccess } from '../workloads/row-access.ts';
 import { ClientAccess } from '../workloads/client-access.ts';
@@ -49,7 +49,7 @@ export async function readBack(client: Client, epochs: number, { register }: His
     }
     for (const key of appendKeys(epoch)) {
       const read = async (): Promise<readonly string[]> =>
-        marksOf((await keyspace.get(key, { deadlineMs: DEADLINE_MS }))?.value);
+        parseMarks((await keyspace.get(key, { deadlineMs: DEADLINE_MS }))?.value);
       lists.set(key, await until(`${key} is read`, READ_MS_MAX, read));
     }
     for (const prefix of setPrefixes(epoch)) {

@@ -60,7 +60,7 @@ export async function demandEqualReplicas({ nodes, clusterId }: ChaosCluster, ms
   const digests = new Map<string, number>();
   let rows = 0;
   for (const node of nodes) {
-    const { digest, count } = await digestOf(node, clusterId);
+    const { digest, count } = await readDigest(node, clusterId);
     rows = count;
     digests.set(`${count} keys, digest ${digest}`, node.id);
   }
@@ -72,7 +72,7 @@ export async function demandEqualReplicas({ nodes, clusterId }: ChaosCluster, ms
   return rows;
 }
 
-async function digestOf(
+async function readDigest(
   node: ChaosNode,
   clusterId: string,
 ): Promise<{ readonly digest: string; readonly count: number }> {

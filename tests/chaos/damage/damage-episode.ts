@@ -3,7 +3,7 @@ import { type Random, randomChance, randomFraction } from '@holdfast/io';
 import { DeadlineError, describeEnding, pause, until } from '@holdfast/launcher';
 import type { ChaosCluster, ChaosNode } from '../cluster/chaos-cluster.ts';
 import { clientOfOne } from '../checks/replicas.ts';
-import { contentOf } from '../workloads/set-worker.ts';
+import { expectedContent } from '../workloads/set-worker.ts';
 import type { Workload } from '../workloads/workload.ts';
 import { type Damage, damageLog, damageTable } from './damage-file.ts';
 
@@ -122,7 +122,7 @@ async function readEverything(node: ChaosNode, world: DamageWorld): Promise<stri
       const keyspace = client.keyspace('default', text);
       for await (const { key = '', value } of keyspace.scan({ consistency: 'eventual', pageSize: 50 })) {
         rows++;
-        if (/^(box|hat|pot|urn)-/.test(key) && value !== contentOf(key)) {
+        if (/^(box|hat|pot|urn)-/.test(key) && value !== expectedContent(key)) {
           world.report(new Error(`node ${node.id} served a wrong value of ${key} from a damaged table`));
         }
       }

@@ -33,7 +33,7 @@ export function damageLog(dataDirectory: string): Damage {
     .toSorted();
   for (const name of segments.toReversed()) {
     const path = join(directory, name);
-    const records = recordsOf(readFileSync(path));
+    const records = findRecords(readFileSync(path));
     const lastGroup = records.at(-1)?.group ?? 0;
     const middle = records[Math.floor(records.length / 2)];
     // The last two groups could be a write that never ended.
@@ -60,7 +60,7 @@ export function damageTable(dataDirectory: string, place: number): Damage {
 }
 
 /** The records from the start of a segment up to the first place that cannot be one. Checksums are not looked at. */
-function recordsOf(segment: Buffer): readonly RecordPlace[] {
+function findRecords(segment: Buffer): readonly RecordPlace[] {
   const records: RecordPlace[] = [];
   let offset = SEGMENT_HEADER_BYTES;
   while (offset + RECORD_HEAD_BYTES <= segment.length) {

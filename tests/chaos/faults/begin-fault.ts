@@ -88,7 +88,7 @@ export async function beginFault(fault: PlannedFault, world: FaultWorld): Promis
 const nothing: EndFault = () => Promise.resolve();
 
 /** Names the reason of one fault among those that hold a process. */
-function reasonOf({ name, atMs }: PlannedFault): string {
+function describeReason({ name, atMs }: PlannedFault): string {
   return `${name} at ${atMs}`;
 }
 
@@ -97,7 +97,7 @@ async function takeDown(
   nodes: readonly ChaosNode[],
   end: (node: ChaosNode) => Promise<unknown>,
 ): Promise<EndFault> {
-  const reason = reasonOf(fault);
+  const reason = describeReason(fault);
   for (const { downFor } of nodes) downFor.add(reason);
   await Promise.all(nodes.map(end));
   return () => {
@@ -130,7 +130,7 @@ async function stopInOrder({ id, process }: ChaosNode, world: FaultWorld): Promi
 }
 
 function freeze(fault: PlannedFault, { frozenFor, process }: ChaosNode): EndFault {
-  const reason = reasonOf(fault);
+  const reason = describeReason(fault);
   frozenFor.add(reason);
   process.freeze();
   return () => {

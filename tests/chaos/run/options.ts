@@ -68,15 +68,15 @@ export function readOptions(argv: readonly string[], freshSeed: number): ChaosOp
   return {
     seed,
     minutes,
-    faults: faultsOf(values.faults, seed),
-    storage: storageOf(values.storage, seed),
+    faults: parseFaults(values.faults, seed),
+    storage: parseStorage(values.storage, seed),
     canary,
     verbose: values.verbose ?? false,
     command: `npm run chaos -- ${asked.join(' ')}`,
   };
 }
 
-function faultsOf(names: string | undefined, seed: number): readonly FaultName[] {
+function parseFaults(names: string | undefined, seed: number): readonly FaultName[] {
   if (names === undefined) return swarm(seed);
   if (names === 'all') return FAULT_NAMES;
   return names.split(',').map((name) => {
@@ -86,7 +86,7 @@ function faultsOf(names: string | undefined, seed: number): readonly FaultName[]
   });
 }
 
-function storageOf(name: string | undefined, seed: number): Storage {
+function parseStorage(name: string | undefined, seed: number): Storage {
   if (name === undefined) return randomChance(new Prng(seed), 0.5) ? 'app' : 'small';
   if (name !== 'app' && name !== 'small') throw new Error('--storage is app or small');
   return name;

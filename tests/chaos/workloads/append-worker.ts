@@ -14,7 +14,7 @@ export function appendKeys(epoch: number): readonly string[] {
 }
 
 /** What a counter holds as its list of marks. */
-export function marksOf(value: string | undefined): readonly string[] {
+export function parseMarks(value: string | undefined): readonly string[] {
   return value === undefined || value === '' ? [] : value.split(' ');
 }
 
@@ -42,12 +42,12 @@ export class AppendWorker extends Worker<AppendCall, AppendResult> {
     const read = await this.record(key, { kind: 'read' }, true, async () => {
       const answer = await this.#access.get(key);
       if (answer.kind === 'value') ({ value, revision } = answer);
-      return { kind: 'marks', marks: marksOf(value) };
+      return { kind: 'marks', marks: parseMarks(value) };
     });
     if (read === undefined || randomChance(this.random, READ_ONLY_SHARE)) return;
     const mark = `${this.id}.${++this.#serial}`;
     const longer = value === undefined ? mark : `${value} ${mark}`;
-    await this.record(key, { kind: 'append', mark, behind: marksOf(value).length }, false, async () => {
+    await this.record(key, { kind: 'append', mark, behind: parseMarks(value).length }, false, async () => {
       const { kind } = await this.#access.putIf(key, longer, revision);
       return { kind: kind === 'done' ? 'appended' : 'refused' };
     });

@@ -28,7 +28,7 @@ export class HttpAccess implements KeyAccess {
       return { kind: 'value', value: undefined, revision: 0 };
     }
     if (!response.ok) throw await this.#failure(response);
-    return { kind: 'value', value: await this.#body(response), revision: revisionOf(response) };
+    return { kind: 'value', value: await this.#body(response), revision: readRevision(response) };
   }
 
   put(key: string, value: string): Promise<Answer> {
@@ -58,7 +58,7 @@ export class HttpAccess implements KeyAccess {
     }
     if (!response.ok) throw await this.#failure(response);
     await this.#body(response);
-    return { kind: 'done', revision: revisionOf(response) };
+    return { kind: 'done', revision: readRevision(response) };
   }
 
   async #send(
@@ -117,7 +117,7 @@ function lost(error: unknown): AccessError {
   );
 }
 
-function revisionOf(response: Response): number {
+function readRevision(response: Response): number {
   const revision = Number(response.headers.get('holdfast-revision'));
   if (!Number.isSafeInteger(revision) || revision <= 0) {
     throw new AccessError('no-revision', false, `${response.status} without holdfast-revision`);

@@ -16,7 +16,7 @@ export function setPrefixes(epoch: number): readonly string[] {
 }
 
 /** What is written under a key of the set: a reader knows what it must be. */
-export function contentOf(key: string): string {
+export function expectedContent(key: string): string {
   const repeats = 1 + ((key.length * 7 + Number(key.split('-').at(-1))) % 40);
   return `${key};`.repeat(repeats);
 }
@@ -54,7 +54,7 @@ export class SetWorker extends Worker<SetCall, SetResult> {
     const key = `${prefix}${this.id}-${this.#serial}`;
     await this.record(prefix, { kind: 'add', key }, false, async () => {
       try {
-        await this.#keyspace.set(key, contentOf(key), { deadlineMs: this.#deadlineMs });
+        await this.#keyspace.set(key, expectedContent(key), { deadlineMs: this.#deadlineMs });
       } catch (error) {
         throw accessError(error);
       }
@@ -76,7 +76,7 @@ export async function listSet(
   const keys: string[] = [];
   try {
     for await (const { key = '', value } of keyspace.scan({ prefix, deadlineMs })) {
-      if (value !== contentOf(key))
+      if (value !== expectedContent(key))
         throw new WrongValue(`${key} holds ${JSON.stringify(value.slice(0, 100))}`);
       keys.push(key);
     }

@@ -3,7 +3,7 @@ import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { iterateBlocks, examplesOf } from '../../framework/page-examples.ts';
+import { iterateBlocks, findExamples } from '../../framework/page-examples.ts';
 import { LocalGateway } from '../../framework/local-gateway.ts';
 import { StoreNodes } from '../../framework/store-nodes.ts';
 
@@ -39,11 +39,11 @@ function atThisRun(code: string, url: string): string {
 
 it('the pages have examples, and each states its output', () => {
   const blocks = pages.map((page) => iterateBlocks(page, 'ts'));
-  expect(pages.map((page) => examplesOf(page, 'ts').length)).toEqual(blocks);
+  expect(pages.map((page) => findExamples(page, 'ts').length)).toEqual(blocks);
   expect(blocks[0]).toBeGreaterThanOrEqual(9);
 });
 
-it.each(pages.flatMap((page) => examplesOf(page, 'ts')))('$title', async ({ title, code, output }) => {
+it.each(pages.flatMap((page) => findExamples(page, 'ts')))('$title', async ({ title, code, output }) => {
   const file = join(SCRATCH, `${title.toLowerCase().replaceAll(/[^a-z]+/g, '-')}.ts`);
   await writeFile(file, atThisRun(code, gateway.url));
   const { stdout } = await run(process.execPath, ['--conditions=holdfast-source', file], {

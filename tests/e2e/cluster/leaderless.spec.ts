@@ -3,7 +3,7 @@ import { until } from '@holdfast/launcher';
 import { beforeAll, expect, it, onTestFailed } from 'vitest';
 import { WAIT_MS_MAX, sharedCluster, TestCluster } from '../../framework/cluster.ts';
 import { command } from '../../framework/command.ts';
-import { type Answer, jsonOf } from '../../framework/http.ts';
+import { type Answer, parseBody } from '../../framework/http.ts';
 import { outage } from '../../framework/outage.ts';
 import { connect } from '../../framework/patient-client.ts';
 
@@ -49,13 +49,13 @@ it('a leaderless keyspace serves its clients while two of three nodes are dead',
     http.request('POST', '/v1/keyspaces', { body: JSON.stringify(body), headers: JSON_TYPE });
   const replication = { mode: 'leaderless', factor: 3, write: 1, read: 1 };
   const made = await create({ name: 'carts', replication });
-  expect([made.status, jsonOf(made)]).toMatchObject([201, { replication }]);
+  expect([made.status, parseBody(made)]).toMatchObject([201, { replication }]);
   const key = await http.request('POST', '/v1/api-keys', {
     body: JSON.stringify({ name: 'shop', tenant: 'shop', grants: [{ role: 'write', keyspace: 'carts' }] }),
     headers: JSON_TYPE,
   });
   expect(key.status).toBe(201);
-  const token = (jsonOf(key) as { readonly key: string }).key;
+  const token = (parseBody(key) as { readonly key: string }).key;
   const before = await http.request('PUT', `${KEYS}/before?consistency=all`, { body: 'a' });
   expect([before.headers[LEVEL], before.body.toString()]).toEqual([
     'requested=all, served=all',
@@ -87,7 +87,7 @@ it('a leaderless keyspace serves its clients while two of three nodes are dead',
   expect((await http.request('GET', `${KEYS}/before?consistency=all`)).status).toBe(404);
 
   const listed = await http.request('GET', `${KEYS}?prefix=4`);
-  expect([jsonOf(listed), listed.headers[LEVEL]]).toMatchObject([
+  expect([parseBody(listed), listed.headers[LEVEL]]).toMatchObject([
     { rows: [{ key: '42' }] },
     'requested=one, served=one',
   ]);

@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import { beforeAll, describe, expect, it, onTestFailed } from 'vitest';
 import { WAIT_MS_MAX, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
 import { EventReader } from './event-reader.ts';
-import { jsonOf } from '../../framework/http.ts';
+import { parseBody } from '../../framework/http.ts';
 
 let cluster: TestCluster;
 beforeAll(async () => {
@@ -127,7 +127,7 @@ describe('changes over HTTP', () => {
         limits: { watchers: 1 },
       }),
     });
-    const authorization = `Bearer ${(jsonOf(made) as { readonly key: string }).key}`;
+    const authorization = `Bearer ${(parseBody(made) as { readonly key: string }).key}`;
     const second = async (): Promise<number> => {
       const reader = watch('?prefix=flood', { authorization });
       const status = await reader.status;

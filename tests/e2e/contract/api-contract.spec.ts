@@ -5,7 +5,12 @@ import { type Dispatcher, Pool } from 'undici';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { apiDocument } from '../../../apps/gateway/src/openapi/api-document.ts';
 import { GatewayUnderTest } from '../../framework/gateway-under-test.ts';
-import { almostValueOf, naughtyText, type Schema, valueOf } from '../../framework/schema-arbitrary.ts';
+import {
+  arbitraryNearMiss,
+  naughtyText,
+  type Schema,
+  arbitraryValue,
+} from '../../framework/schema-arbitrary.ts';
 
 /** The document against the gateway: whatever is sent, the answer is one that the document describes. */
 interface Parameter {
@@ -71,14 +76,15 @@ interface Sent {
 function requestOf({ path, method, parameters, body }: Described): fc.Arbitrary<Sent> {
   const values = parameters.map((parameter) => {
     const value = fc.oneof(
-      { weight: 4, arbitrary: valueOf(parameter.schema) },
+      { weight: 4, arbitrary: arbitraryValue(parameter.schema) },
       { weight: 1, arbitrary: naughtyText },
     );
     if (parameter.name === 'name') return fc.oneof(fc.constantFrom('fuzzed', 'short-lived'), naughtyText);
     if (parameter.name === 'keyspace') return fc.oneof(fc.constant('default'), naughtyText);
     return parameter.in === 'path' ? value : fc.option(value, { nil: undefined, freq: 3 });
   });
-  const content = body === undefined ? fc.constant(undefined) : fc.option(almostValueOf(body), { freq: 10 });
+  const content =
+    body === undefined ? fc.constant(undefined) : fc.option(arbitraryNearMiss(body), { freq: 10 });
   const type = fc.oneof({ weight: 9, arbitrary: fc.constant('application/json') }, fc.constant('text/plain'));
   return fc.tuple(fc.tuple(...values), content, type).map(([given, json, contentType]) => {
     const headers: Record<string, string> = {};

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { iterateBlocks, examplesOf } from '../../framework/page-examples.ts';
+import { iterateBlocks, findExamples } from '../../framework/page-examples.ts';
 import { WAIT_MS_MAX, ROOT, TestCluster } from '../../framework/cluster.ts';
 
 /** Pages whose examples need tokens: they are run as they stand, in their order, and print what the page says. */
@@ -32,7 +32,7 @@ afterAll(async () => {
 
 describe.each(PAGES)('%s', (name) => {
   const page = readFileSync(join(ROOT, 'docs', 'guide', name), 'utf8');
-  const examples = examplesOf(page, 'bash');
+  const examples = findExamples(page, 'bash');
 
   it('states the output of every example', () => {
     expect(examples.length).toBe(iterateBlocks(page, 'bash'));

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect } from 'vitest';
-import { iterateBlocks, examplesOf } from '../../framework/page-examples.ts';
+import { iterateBlocks, findExamples } from '../../framework/page-examples.ts';
 import { ROOT } from '../../framework/cluster.ts';
 
 const PACKAGE = join(ROOT, 'packages', 'server');
@@ -37,7 +37,7 @@ export class PageSession {
 
   /** Runs all blocks, and compares what they print with the page. */
   async check(): Promise<void> {
-    const examples = examplesOf(this.page, 'bash');
+    const examples = findExamples(this.page, 'bash');
     expect(examples.length).toBe(iterateBlocks(this.page, 'bash'));
     const script = examples.map(({ code }) => `${code}\necho '${END}'`).join('\n');
     // A group of its own: it ends with everything that it has started.

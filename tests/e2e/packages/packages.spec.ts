@@ -33,13 +33,13 @@ interface Manifest {
   readonly peerDependencies?: Readonly<Record<string, string>>;
 }
 
-const examplesOf = async (page: string): Promise<readonly string[]> =>
+const findExamples = async (page: string): Promise<readonly string[]> =>
   [...(await readFile(join(ROOT, page), 'utf8')).matchAll(/^```ts\n([\s\S]*?)^```/gm)].map(
     ([, code]) => code,
   );
 /** The examples of the client's page that go on from each other, as one program. */
-const clientProgram = (await examplesOf('libs/client/README.md')).slice(0, 2).join('\n');
-const [levelProgram] = await examplesOf('libs/level/README.md');
+const clientProgram = (await findExamples('libs/client/README.md')).slice(0, 2).join('\n');
+const [levelProgram] = await findExamples('libs/level/README.md');
 
 let cluster: StoreNodes;
 let stranger: Stranger;
@@ -113,12 +113,12 @@ it.each([
   ['keyv', "{ name: 'Ada' }\n"],
   ['unstorage', "{ name: 'Ada' }\n"],
 ])('runs the example of the adapter for %s', async (name, printed) => {
-  const [program] = await examplesOf(`libs/adapters/src/${name}/README.md`);
+  const [program] = await findExamples(`libs/adapters/src/${name}/README.md`);
   expect((await stranger.run(`${name}.ts`, atThisRun(program), process.execPath)).stdout).toBe(printed);
 });
 
 it('runs the gateway as a function, as its guide shows', async () => {
-  const [example] = await examplesOf('docs/guide/serverless.md');
+  const [example] = await findExamples('docs/guide/serverless.md');
   const key = 'root-key-of-this-test-0123456789abcdef';
   const settings = {
     HOLDFAST_SEEDS: cluster.addresses.join(),

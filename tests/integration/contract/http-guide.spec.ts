@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { iterateBlocks, examplesOf } from '../../framework/page-examples.ts';
+import { iterateBlocks, findExamples } from '../../framework/page-examples.ts';
 import { GatewayUnderTest } from '../../framework/gateway-under-test.ts';
 
 /** The examples of the guide are run as they stand, in the order in which they stand, and print what the page says. */
@@ -32,7 +32,7 @@ afterAll(async () => {
 
 describe.each(PAGES)('%s', async (name) => {
   const page = await readFile(join(GUIDE, name), 'utf8');
-  const examples = examplesOf(page, 'bash').map((example) => ({
+  const examples = findExamples(page, 'bash').map((example) => ({
     ...example,
     title: `${example.title}: ${example.code.slice(0, 60)}`,
   }));

@@ -3,12 +3,12 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, expect, it } from 'vitest';
-import { examplesOf } from '../../framework/page-examples.ts';
+import { findExamples } from '../../framework/page-examples.ts';
 import { WAIT_MS_MAX, ROOT, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
 
 const run = promisify(execFile);
 const page = await readFile(join(ROOT, 'docs', 'guide', 'watch.md'), 'utf8');
-const examples = examplesOf(page, 'bash');
+const examples = findExamples(page, 'bash');
 
 let cluster: TestCluster;
 beforeAll(async () => {

@@ -1,7 +1,7 @@
 import { until } from '@holdfast/launcher';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { WAIT_MS_MAX, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
-import { type Answer, Http, jsonOf } from '../../framework/http.ts';
+import { type Answer, Http, parseBody } from '../../framework/http.ts';
 import { connect } from '../../framework/patient-client.ts';
 
 let cluster: TestCluster;
@@ -25,7 +25,7 @@ describe('keyspaces over HTTP', () => {
     const made = await send('POST', PATH, { name: 'orders', default_ttl_ms: 60_000, value_bytes_max: 100 });
     expect(made.status).toBe(201);
     expect(made.headers['location']).toBe(`${PATH}/orders?settings`);
-    const orders = jsonOf(made);
+    const orders = parseBody(made);
     expect(orders).toMatchObject({
       name: 'orders',
       state: 'active',
@@ -35,7 +35,7 @@ describe('keyspaces over HTTP', () => {
       value_bytes_max: 100,
     });
     const again = { name: 'orders', default_ttl_ms: 60_000, value_bytes_max: 100 };
-    expect(jsonOf(await send('POST', PATH, again))).toEqual(orders);
+    expect(parseBody(await send('POST', PATH, again))).toEqual(orders);
     expect((await send('POST', PATH, { name: 'orders' })).problem).toMatchObject({
       status: 409,
       code: 'HF_KEYSPACE_EXISTS',
@@ -48,15 +48,15 @@ describe('keyspaces over HTTP', () => {
 
     const changed = await send('PATCH', `${PATH}/orders`, { default_ttl_ms: 0 });
     expect(changed.status).toBe(200);
-    expect(jsonOf(changed)).toMatchObject({ default_ttl_ms: 0, value_bytes_max: 100 });
+    expect(parseBody(changed)).toMatchObject({ default_ttl_ms: 0, value_bytes_max: 100 });
     const described = await cluster.http.request('GET', `${PATH}/orders?settings`);
-    expect(jsonOf(described)).toEqual(jsonOf(changed));
+    expect(parseBody(described)).toEqual(parseBody(changed));
 
     for (const name of ['alpha', 'beta']) await send('POST', PATH, { name });
     const names: string[] = [];
     for (let after: string | undefined = ''; after !== undefined;) {
       const answer: Answer = await cluster.http.request('GET', `${PATH}?limit=2&after=${after}`);
-      const page = jsonOf(answer) as { keyspaces: { name: string }[]; next?: string };
+      const page = parseBody(answer) as { keyspaces: { name: string }[]; next?: string };
       expect(page.keyspaces.length).toBeLessThanOrEqual(2);
       names.push(...page.keyspaces.map(({ name }) => name));
       after = page.next;
@@ -86,7 +86,7 @@ describe('keyspaces over HTTP', () => {
 
     // Longer than before: a version that was refused is readable again, unless a compaction has dropped it.
     const longer = await send('PATCH', `${PATH}/brief`, { retention_ms: 86_400_000 });
-    expect(jsonOf(longer)).toMatchObject({ retention_ms: 86_400_000 });
+    expect(parseBody(longer)).toMatchObject({ retention_ms: 86_400_000 });
     await expect
       .poll(async () => (await read('brief', then)).body.toString(), { timeout: WAIT_MS_MAX })
       .toBe('first');
@@ -96,14 +96,14 @@ describe('keyspaces over HTTP', () => {
   it('have a replica on every node, and reject other factors', async () => {
     const refused = await send('POST', PATH, { name: 'two', replication_factor: 2 });
     expect(refused.problem).toMatchObject({ status: 501, code: 'HF_UNSUPPORTED', outcome: 'not_applied' });
-    expect(jsonOf(await cluster.http.request('GET', `${PATH}/default?settings`))).toMatchObject({
+    expect(parseBody(await cluster.http.request('GET', `${PATH}/default?settings`))).toMatchObject({
       replication: 'raft',
       replication_factor: 0,
     });
   });
 
   it('go with all that is in them, and leave their name', async () => {
-    const made = jsonOf(await send('POST', PATH, { name: 'doomed' })) as { id: number };
+    const made = parseBody(await send('POST', PATH, { name: 'doomed' })) as { id: number };
     const operations = Array.from({ length: 500 }, (_, i) => ({
       op: 'put',
       keyspace: 'doomed',
@@ -116,13 +116,13 @@ describe('keyspaces over HTTP', () => {
     }
     const deleted = await cluster.http.request('DELETE', `${PATH}/doomed?confirm=doomed`);
     expect(deleted.status).toBe(202);
-    expect(jsonOf(deleted)).toMatchObject({ name: 'doomed', id: made.id, state: 'deleting' });
+    expect(parseBody(deleted)).toMatchObject({ name: 'doomed', id: made.id, state: 'deleting' });
     expect(await statusOf('doomed')).toBe(404);
     expect((await cluster.http.request('DELETE', `${PATH}/doomed?confirm=doomed`)).status).toBe(404);
-    const again = jsonOf(await send('POST', PATH, { name: 'doomed' })) as { id: number };
+    const again = parseBody(await send('POST', PATH, { name: 'doomed' })) as { id: number };
     expect(again.id).toBeGreaterThan(made.id);
     const listed = await cluster.http.request('GET', `${PATH}/doomed/keys?count_only=true`);
-    expect(jsonOf(listed)).toMatchObject({ count: 0 });
+    expect(parseBody(listed)).toMatchObject({ count: 0 });
   });
 
   it('leave nothing behind although the gateway that took the request is killed', async () => {
@@ -134,7 +134,7 @@ describe('keyspaces over HTTP', () => {
         key: `${round}-${i}`,
         value: i,
       }));
-      const { results } = jsonOf(await send('POST', '/v1/batch', { operations })) as {
+      const { results } = parseBody(await send('POST', '/v1/batch', { operations })) as {
         results: { status: number }[];
       };
       expect(results.find(({ status }) => status !== 200)).toBeUndefined();
@@ -174,10 +174,12 @@ describe('keyspaces over HTTP', () => {
       { role: 'admin', keyspace: 'ours' },
       { role: 'write', keyspace: 'default', prefix: 'acme/' },
     ];
-    const { key } = jsonOf(await send('POST', '/v1/api-keys', { tenant: 'acme', grants })) as { key: string };
+    const { key } = parseBody(await send('POST', '/v1/api-keys', { tenant: 'acme', grants })) as {
+      key: string;
+    };
     const http = new Http(cluster.gatewayUrl, key);
     try {
-      const list = jsonOf(await http.request('GET', PATH)) as { keyspaces: { name: string }[] };
+      const list = parseBody(await http.request('GET', PATH)) as { keyspaces: { name: string }[] };
       expect(list.keyspaces.map(({ name }) => name)).toEqual(['default', 'ours']);
       expect((await http.request('GET', `${PATH}/theirs?settings`)).status).toBe(404);
       expect((await http.request('DELETE', `${PATH}/theirs?confirm=theirs`)).status).toBe(404);

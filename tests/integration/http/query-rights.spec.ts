@@ -1,7 +1,7 @@
 import { until } from '@holdfast/launcher';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { WAIT_MS_MAX, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
-import { Http, jsonOf } from '../../framework/http.ts';
+import { Http, parseBody } from '../../framework/http.ts';
 
 const HEADERS = { 'content-type': 'application/json' };
 
@@ -18,7 +18,7 @@ beforeAll(async () => {
   const grants = [{ role: 'write', keyspace: 'default', prefix: 'acme/' }];
   const body = JSON.stringify({ name: 'query', tenant: 'acme', grants });
   const made = await cluster.http.request('POST', '/v1/api-keys', { headers: HEADERS, body });
-  acme = new Http(cluster.gatewayUrl, (jsonOf(made) as { readonly key: string }).key);
+  acme = new Http(cluster.gatewayUrl, (parseBody(made) as { readonly key: string }).key);
 }, 2 * WAIT_MS_MAX);
 afterAll(async () => {
   await acme.close();
@@ -42,14 +42,14 @@ async function createIndex(name: string, fields: readonly string[]): Promise<voi
   const path = `/v1/keyspaces/default/indexes/${name}`;
   await cluster.http.request('PUT', path, { headers: HEADERS, body: JSON.stringify({ fields }) });
   await until(`the index ${name}`, WAIT_MS_MAX, async () => {
-    const index = jsonOf(await cluster.http.request('GET', `${path}?settings`));
+    const index = parseBody(await cluster.http.request('GET', `${path}?settings`));
     return (index as { readonly state: string }).state === 'ready';
   });
 }
 
 async function query(http: Http, text: string, more: object = {}): Promise<Record<string, unknown>> {
   const body = JSON.stringify({ query: text, ...more });
-  return jsonOf(await http.request('POST', '/v1/query', { headers: HEADERS, body })) as Record<
+  return parseBody(await http.request('POST', '/v1/query', { headers: HEADERS, body })) as Record<
     string,
     unknown
   >;
@@ -128,7 +128,7 @@ it('a token that may only read changes nothing', async () => {
   const grants = [{ role: 'read', keyspace: 'default', prefix: 'beta/' }];
   const body = JSON.stringify({ name: 'reader', tenant: 'beta', grants });
   const made = await cluster.http.request('POST', '/v1/api-keys', { headers: HEADERS, body });
-  const reader = new Http(cluster.gatewayUrl, (jsonOf(made) as { readonly key: string }).key);
+  const reader = new Http(cluster.gatewayUrl, (parseBody(made) as { readonly key: string }).key);
   try {
     const all = "SELECT COUNT(*) AS n FROM default WHERE key LIKE 'beta/%'";
     const { rows } = await query(cluster.http, all);

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { until } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { WAIT_MS_MAX, TestCluster } from '../../framework/cluster.ts';
-import { Http, jsonOf, keyPath } from '../../framework/http.ts';
+import { Http, parseBody, keyPath } from '../../framework/http.ts';
 import { connect } from '../../framework/patient-client.ts';
 
 let cluster: TestCluster;
@@ -52,7 +52,7 @@ async function newKey(body: object): Promise<ApiKey> {
   });
   expect(answer.status).toBe(201);
   expect(answer.headers['cache-control']).toBe('no-store');
-  return jsonOf(answer) as ApiKey;
+  return parseBody(answer) as ApiKey;
 }
 
 async function withKey<T>(key: string, work: (http: Http) => Promise<T>): Promise<T> {
@@ -140,7 +140,14 @@ describe('an API key', () => {
     expect(list.body.toString()).not.toContain(key.slice(-20));
     expect(list.body.toString()).not.toContain('digest');
     const one = await cluster.http.request('GET', `/v1/api-keys/${id}`);
-    expect(jsonOf(one)).toMatchObject({ id, prefix, name: 'shown', tenant: 'acme', state: 'active', grants });
+    expect(parseBody(one)).toMatchObject({
+      id,
+      prefix,
+      name: 'shown',
+      tenant: 'acme',
+      state: 'active',
+      grants,
+    });
     expect((await cluster.http.request('GET', '/v1/api-keys/0000000000000000')).status).toBe(404);
   });
 
@@ -149,7 +156,7 @@ describe('an API key', () => {
     const ids: string[] = [];
     for (let after = '', pages = 0; pages < 100; pages++) {
       const answer = await cluster.http.request('GET', `/v1/api-keys?limit=2${after}`);
-      const page = jsonOf(answer) as { keys: ApiKey[]; next?: string };
+      const page = parseBody(answer) as { keys: ApiKey[]; next?: string };
       ids.push(...page.keys.map(({ id }) => id));
       if (page.next === undefined) break;
       after = `&after=${page.next}`;
@@ -164,10 +171,10 @@ describe('an API key', () => {
     await withKey(key, async (http) => {
       expect((await http.put('acme/2', 'x')).status).toBe(200);
       const revoked = await cluster.http.request('DELETE', `/v1/api-keys/${id}`);
-      expect(jsonOf(revoked)).toMatchObject({ id, state: 'revoked' });
+      expect(parseBody(revoked)).toMatchObject({ id, state: 'revoked' });
       expect((await http.get('acme/2')).status).toBe(401);
       const again = await cluster.http.request('DELETE', `/v1/api-keys/${id}`);
-      expect(jsonOf(again)).toEqual(jsonOf(revoked));
+      expect(parseBody(again)).toEqual(parseBody(revoked));
     });
   });
 
@@ -187,7 +194,7 @@ describe('an API key', () => {
       expect((await http.put('acme/3', 'x')).status).toBe(200);
       await until('the key has ended', WAIT_MS_MAX, async () => (await http.get('acme/3')).status === 401);
     });
-    expect(jsonOf(await cluster.http.request('GET', `/v1/api-keys/${id}`))).toMatchObject({
+    expect(parseBody(await cluster.http.request('GET', `/v1/api-keys/${id}`))).toMatchObject({
       state: 'expired',
     });
   });
@@ -278,7 +285,7 @@ describe('usage', () => {
     await withKey(key, async (http) => {
       for (let i = 0; i < 5; i++) await http.put(`m/${i}`, 'four');
       await http.get('m/1');
-      const before = jsonOf(await http.request('GET', '/v1/usage')) as Usage;
+      const before = parseBody(await http.request('GET', '/v1/usage')) as Usage;
       expect(before).toMatchObject({
         tenant: 'metered',
         total: { puts: 5, gets: 1, bytes_in: 20, requests: 6 },
@@ -288,7 +295,7 @@ describe('usage', () => {
     await cluster.restart('gateway');
     await withKey(key, async (http) => {
       await http.put('m/6', 'four');
-      const after = jsonOf(await http.request('GET', '/v1/usage')) as Usage;
+      const after = parseBody(await http.request('GET', '/v1/usage')) as Usage;
       // The question itself was the seventh request of the gateway before.
       expect(after).toMatchObject({
         tenant: 'metered',
@@ -298,7 +305,7 @@ describe('usage', () => {
       expect((await http.request('GET', '/v1/usage?from=yesterday')).status).toBe(400);
     });
     const answer = await cluster.http.request('GET', '/v1/usage?tenant=metered');
-    expect(jsonOf(answer)).toMatchObject({ tenant: 'metered', total: { puts: 6 } });
+    expect(parseBody(answer)).toMatchObject({ tenant: 'metered', total: { puts: 6 } });
   });
 });
 

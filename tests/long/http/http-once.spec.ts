@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, it, onTestFailed } from 'vitest';
 import { WAIT_MS_MAX, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
-import { type Answer, Http, jsonOf, keyPath } from '../../framework/http.ts';
+import { type Answer, Http, parseBody, keyPath } from '../../framework/http.ts';
 
 let cluster: TestCluster;
 beforeAll(async () => {
@@ -35,13 +35,13 @@ describe('a write with an Idempotency-Key', () => {
     async () => {
       onTestFailed(() => console.log(cluster.log));
       const first = await counted(cluster.http, 'kept');
-      const { value } = jsonOf(first) as { readonly value: number };
+      const { value } = parseBody(first) as { readonly value: number };
       const again = async (): Promise<void> => {
         const repeated = await answered('kept');
         expect(repeated.body.toString()).toBe(first.body.toString());
         expect(repeated.headers['idempotent-replayed']).toBe('true');
         const known = await cluster.http.request('GET', '/v1/operations/kept');
-        expect(jsonOf(known)).toMatchObject({ operation: 'increment', outcome: 'applied', value });
+        expect(parseBody(known)).toMatchObject({ operation: 'increment', outcome: 'applied', value });
       };
 
       const leader = await cluster.findLeader(RANGE);
@@ -66,12 +66,12 @@ describe('a write with an Idempotency-Key', () => {
         grants: [{ role: 'write', keyspace: 'default' }],
       }),
     });
-    const other = new Http(cluster.gatewayUrl, (jsonOf(made) as { readonly key: string }).key);
+    const other = new Http(cluster.gatewayUrl, (parseBody(made) as { readonly key: string }).key);
     try {
-      const mine = jsonOf(await counted(cluster.http, 'shared')) as { readonly value: number };
+      const mine = parseBody(await counted(cluster.http, 'shared')) as { readonly value: number };
       const theirs = await counted(other, 'shared');
       expect(theirs.headers['idempotent-replayed']).toBeUndefined();
-      expect(jsonOf(theirs)).toMatchObject({ value: mine.value + 1 });
+      expect(parseBody(theirs)).toMatchObject({ value: mine.value + 1 });
       const hidden = await other.request('GET', '/v1/operations/kept');
       expect(hidden.status).toBe(404);
     } finally {

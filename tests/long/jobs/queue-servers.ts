@@ -37,7 +37,7 @@ export async function startPostgres(): Promise<QueueServer> {
   if (!isInstalled('postgres') || !isInstalled('initdb')) return { missing: 'PostgreSQL is not installed' };
   const directory = mkdtempSync(join(tmpdir(), 'holdfast-postgres-'));
   try {
-    const user = process.getuid?.() === 0 ? { uid: idOf('-u'), gid: idOf('-g') } : {};
+    const user = process.getuid?.() === 0 ? { uid: readUserId('-u'), gid: readUserId('-g') } : {};
     if (user.uid !== undefined && user.gid !== undefined) chownSync(directory, user.uid, user.gid);
     const data = join(directory, 'data');
     const options = { ...user, cwd: directory, env: { PATH: process.env['PATH'], LC_ALL: 'C' } };
@@ -84,6 +84,6 @@ async function started(
   };
 }
 
-function idOf(what: '-u' | '-g'): number {
+function readUserId(what: '-u' | '-g'): number {
   return Number(execFileSync('id', [what, 'postgres'], { stdio: 'pipe' }).toString());
 }

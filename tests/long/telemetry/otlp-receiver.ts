@@ -61,7 +61,7 @@ export class OtlpReceiver implements AsyncDisposable {
 type Value = bigint | Buffer;
 
 /** The fields of a protobuf message, by their numbers. */
-function fieldsOf(message: Buffer): (field: number) => readonly Value[] {
+function readFields(message: Buffer): (field: number) => readonly Value[] {
   const fields = new Map<number, Value[]>();
   for (const reader = new BinaryReader(message); reader.pos < reader.len;) {
     const [field, type] = reader.tag();
@@ -80,11 +80,11 @@ const textOf = ([value]: readonly Value[]): string => (value instanceof Buffer ?
 const hexOf = ([value]: readonly Value[]): string => (value instanceof Buffer ? value.toString('hex') : '');
 const numberOf = ([value]: readonly Value[]): bigint => (typeof value === 'bigint' ? value : 0n);
 
-function attributesOf(values: readonly Value[]): Record<string, string | number> {
+function readAttributes(values: readonly Value[]): Record<string, string | number> {
   return Object.fromEntries(
     messages(values).map((pair) => {
-      const field = fieldsOf(pair);
-      const value = fieldsOf(messages(field(2))[0] ?? Buffer.alloc(0));
+      const field = readFields(pair);
+      const value = readFields(messages(field(2))[0] ?? Buffer.alloc(0));
       return [textOf(field(1)), value(1).length > 0 ? textOf(value(1)) : Number(numberOf(value(3)))];
     }),
   );
@@ -92,12 +92,12 @@ function attributesOf(values: readonly Value[]): Record<string, string | number>
 
 /** See opentelemetry/proto/trace/v1/trace.proto. */
 function* spansIn(body: Buffer): Generator<ReceivedSpan> {
-  for (const resourceSpans of messages(fieldsOf(body)(1))) {
-    const ofResource = fieldsOf(resourceSpans);
-    const resource = attributesOf(fieldsOf(messages(ofResource(1))[0] ?? Buffer.alloc(0))(1));
+  for (const resourceSpans of messages(readFields(body)(1))) {
+    const ofResource = readFields(resourceSpans);
+    const resource = readAttributes(readFields(messages(ofResource(1))[0] ?? Buffer.alloc(0))(1));
     for (const scopeSpans of messages(ofResource(2))) {
-      for (const span of messages(fieldsOf(scopeSpans)(2))) {
-        const field = fieldsOf(span);
+      for (const span of messages(readFields(scopeSpans)(2))) {
+        const field = readFields(span);
         yield {
           service: String(resource['service.name']),
           instance: String(resource['service.instance.id'] ?? ''),
@@ -107,8 +107,8 @@ function* spansIn(body: Buffer): Generator<ReceivedSpan> {
           name: textOf(field(5)),
           startNs: numberOf(field(7)),
           endNs: numberOf(field(8)),
-          attributes: attributesOf(field(9)),
-          links: messages(field(13)).map((link) => hexOf(fieldsOf(link)(2))),
+          attributes: readAttributes(field(9)),
+          links: messages(field(13)).map((link) => hexOf(readFields(link)(2))),
         };
       }
     }

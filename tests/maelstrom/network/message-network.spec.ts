@@ -3,7 +3,7 @@ import { Prng, randomChance, randomInteger } from '@holdfast/io';
 import { SystemClock } from '@holdfast/io-node';
 import { describe, expect, it } from 'vitest';
 import { MessageNetwork } from './message-network.ts';
-import { type Packet, packetOf } from './packet.ts';
+import { type Packet, parsePacket } from './packet.ts';
 
 /** Two processes and the messages between them, as text, lost and overtaken at these rates. */
 function pair(loss: number, seed: number) {
@@ -16,7 +16,7 @@ function pair(loss: number, seed: number) {
       const delays = Array.from({ length: copies }, () => randomInteger(random, 0, loss > 0 ? 3 : 0));
       for (const delayMs of delays) {
         const arrive = (): void => {
-          const arrived = packetOf(JSON.parse(text));
+          const arrived = parsePacket(JSON.parse(text));
           if (arrived !== undefined) networks.get(to)?.receive(host, arrived);
         };
         if (delayMs === 0) setImmediate(arrive);
@@ -47,6 +47,6 @@ networkConformance('MessageNetwork that loses, repeats and reorders', () => ({
 describe('packetOf', () => {
   it.each([null, 7, {}, { stream: 'x' }, { stream: 'x', kind: 'data', seq: -1, data: '' }])(
     'refuses %j',
-    (body) => expect(packetOf(body)).toBeUndefined(),
+    (body) => expect(parsePacket(body)).toBeUndefined(),
   );
 });

@@ -32,7 +32,7 @@ export class MessageNetwork implements Network {
   }
 
   listen(address: Address, accept: (connection: Connection) => void): Promise<Listener> {
-    const bound = address.endsWith(':0') ? `${hostOf(address)}:${this.#portNext++}` : address;
+    const bound = address.endsWith(':0') ? `${addressHost(address)}:${this.#portNext++}` : address;
     if (this.#listening.has(bound)) return Promise.reject(streamError('EADDRINUSE', bound));
     this.#listening.set(bound, accept);
     return Promise.resolve({
@@ -46,12 +46,12 @@ export class MessageNetwork implements Network {
 
   connect(address: Address): Connection {
     const { host, life } = this.#options;
-    return this.#make(hostOf(address), `${host}/${life}/${++this.#connects}`, address, address);
+    return this.#make(addressHost(address), `${host}/${life}/${++this.#connects}`, address, address);
   }
 
   /** A message has arrived. Never call it from within {@link MessageNetworkOptions.send}. */
   receive(from: string, packet: Packet): void {
-    const stream = this.#streams.get(keyOf(from, packet.stream));
+    const stream = this.#streams.get(streamKey(from, packet.stream));
     if (stream !== undefined) {
       stream.receive(packet);
       return;
@@ -74,7 +74,7 @@ export class MessageNetwork implements Network {
 
   #make(peer: string, name: string, remoteAddress: Address, connectTo: Address | undefined): MessageStream {
     const { clock, send } = this.#options;
-    const key = keyOf(peer, name);
+    const key = streamKey(peer, name);
     const stream = new MessageStream(
       name,
       remoteAddress,
@@ -86,10 +86,10 @@ export class MessageNetwork implements Network {
   }
 }
 
-function keyOf(peer: string, stream: string): string {
+function streamKey(peer: string, stream: string): string {
   return `${peer} ${stream}`;
 }
 
-function hostOf(address: Address): string {
+function addressHost(address: Address): string {
   return address.slice(0, address.lastIndexOf(':'));
 }

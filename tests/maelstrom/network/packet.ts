@@ -18,7 +18,7 @@ export type Packet = { readonly stream: string } & (
 );
 
 /** The packet, or undefined for anything else. */
-export function packetOf(body: unknown): Packet | undefined {
+export function parsePacket(body: unknown): Packet | undefined {
   if (typeof body !== 'object' || body === null) return undefined;
   const { stream, kind, seq, data, address, refused } = body as Readonly<Record<string, unknown>>;
   if (typeof stream !== 'string') return undefined;

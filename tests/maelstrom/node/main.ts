@@ -12,7 +12,7 @@ import { SystemClock, systemRandomSeed } from '@holdfast/io-node';
 import { SimDisk } from '@holdfast/sim';
 import { Node } from '@holdfast/store';
 import { MessageNetwork } from '../network/message-network.ts';
-import { packetOf } from '../network/packet.ts';
+import { parsePacket } from '../network/packet.ts';
 import { LinKv, type LinKvRequest } from './lin-kv.ts';
 
 const CLUSTER_ID = '4d61656c7374726f6d00000000000000';
@@ -81,7 +81,7 @@ async function begin(name: string, names: readonly string[]): Promise<void> {
 
 async function receive({ src, body }: Message): Promise<void> {
   if (body.type === MESSAGE_TYPE) {
-    const packet = packetOf(body.packet);
+    const packet = parsePacket(body.packet);
     if (packet !== undefined) network?.receive(src, packet);
     return;
   }

@@ -8,7 +8,7 @@ import { type KeyspaceId, keyspaceId, nodeId } from '@holdfast/io';
 import { type Child, freePorts, httpUrl, until } from '@holdfast/launcher';
 import { PROTOCOL_VERSION_MAX } from '@holdfast/wire';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { buildOf, obstacleTo, buildNextVersion } from '../../../tools/release/build-of.ts';
+import { prepareBuild, obstacleTo, buildNextVersion } from '../../../tools/release/prepare-build.ts';
 import { command } from '../../framework/command.ts';
 import { WAIT_MS_MAX, START_MS, TestCluster } from '../../framework/cluster.ts';
 import { startGateway } from '../../framework/further-gateway.ts';
@@ -53,7 +53,7 @@ describe.skipIf(obstacle !== undefined)(
     };
 
     beforeAll(async () => {
-      earlier = buildOf(EARLIER);
+      earlier = prepareBuild(EARLIER);
       next = buildNextVersion();
       cluster = await TestCluster.start(undefined, {}, earlier);
       [sparePort] = await freePorts(1);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { parseArguments } from '../../../tools/bench/engine/arguments.ts';
-import { benchmarkOf, parseProgram } from '../../../tools/bench/engine/db-bench.ts';
+import { findBenchmark, parseProgram } from '../../../tools/bench/engine/db-bench.ts';
 import type { JobResult } from '../../../tools/bench/engine/job.ts';
 import {
   drawn,
@@ -10,7 +10,7 @@ import {
   writeAnyKey,
   writeKey,
 } from '../../../tools/bench/engine/keys.ts';
-import { pageOf } from '../../../tools/bench/engine/page.ts';
+import { renderPage } from '../../../tools/bench/engine/page.ts';
 import { compare } from '../../../tools/bench/engine/report.ts';
 import { WORKLOADS } from '../../../tools/bench/engine/workloads.ts';
 
@@ -45,15 +45,15 @@ readrandom   :       1.838 micros/op 544069 ops/sec 1.838 seconds 1000000 operat
 
   it('asks the programs for what a workload is', () => {
     const batches = workload('fillrandom, batch 100');
-    expect(benchmarkOf('rocksdb-db_bench', batches, 1_000, 1_000)).toEqual({
+    expect(findBenchmark('rocksdb-db_bench', batches, 1_000, 1_000)).toEqual({
       names: ['fillrandom'],
       flags: ['--num=1000', '--batch_size=100'],
     });
-    expect(benchmarkOf('leveldb-db_bench', batches, 1_000, 1_000)).toBeUndefined();
-    expect(benchmarkOf('leveldb-db_bench', workload('fillrandom, sync'), 1_000, 4)?.flags).toEqual([
+    expect(findBenchmark('leveldb-db_bench', batches, 1_000, 1_000)).toBeUndefined();
+    expect(findBenchmark('leveldb-db_bench', workload('fillrandom, sync'), 1_000, 4)?.flags).toEqual([
       '--num=4000',
     ]);
-    expect(benchmarkOf('rocksdb-db_bench', workload('seekrandom, 100 next'), 1_000, 50)).toEqual({
+    expect(findBenchmark('rocksdb-db_bench', workload('seekrandom, 100 next'), 1_000, 50)).toEqual({
       names: ['seekrandom'],
       flags: ['--num=1000', '--reads=50', '--seek_nexts=100'],
     });
@@ -99,28 +99,20 @@ readrandom   :       1.838 micros/op 544069 ops/sec 1.838 seconds 1000000 operat
   });
 
   it('keeps what people wrote on its page', () => {
-    const machine = {
-      cpu: 'c',
-      cores: 2,
-      memoryGib: 1,
-      kernel: 'k',
-      node: 'n',
-      loadAverage: [0],
-      directoryType: 'ext4',
-    };
     const facts = {
       command: 'x',
       date: '2026-11-01',
       entries: 10,
       rounds: 1,
       minutes: 1,
-      before: machine,
-      after: machine,
+      machine: 'm',
       programs: [],
       missingPrograms: [],
     };
-    const first = pageOf(facts, [], '');
-    expect(pageOf(facts, [], `${first}\nIn the cache misses.\n`)).toBe(`${first}\nIn the cache misses.\n`);
+    const first = renderPage(facts, [], '');
+    expect(renderPage(facts, [], `${first}\nIn the cache misses.\n`)).toBe(
+      `${first}\nIn the cache misses.\n`,
+    );
   });
 
   it('rejects unknown arguments', () => {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { verdictOf } from '../../../tools/audit/verdict.ts';
+import { parseVerdict } from '../../../tools/audit/verdict.ts';
 
 /** As npm 11 prints it, without what is not read. */
 const report = (...severities: readonly string[]): string =>
@@ -16,7 +16,7 @@ it.each([
   [['low', 'moderate'], false],
   [[], false],
 ] as const)('vulnerabilities of severity %j fail a build: %s', (severities, failed) => {
-  const verdict = verdictOf(report(...severities));
+  const verdict = parseVerdict(report(...severities));
   expect(verdict.failed).toBe(failed);
   expect(verdict.lines.join('\n')).toContain(
     failed ? `${severities.at(-1)}: p${severities.length - 1} <1.2.3` : 'no vulnerability',
@@ -29,5 +29,5 @@ it.each([
   ['an error page', '<html>'],
   ['null', 'null'],
 ])('without a report nothing fails: %s', (_what, output) => {
-  expect(verdictOf(output)).toEqual({ failed: false, lines: [expect.stringContaining('not audited')] });
+  expect(parseVerdict(output)).toEqual({ failed: false, lines: [expect.stringContaining('not audited')] });
 });

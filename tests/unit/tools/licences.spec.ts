@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { licencesOf } from '../../../packages/licences.ts';
+import { collectLicences } from '../../../packages/licences.ts';
 
 const MODULES = join(import.meta.dirname, '..', '..', '..', 'node_modules');
 
 it('names each package of a bundle once, with the text of its licence', () => {
-  const text = licencesOf([
+  const text = collectLicences([
     join(MODULES, 'rxjs', 'dist', 'a.js'),
     join(MODULES, 'rxjs', 'dist', 'b.js'),
     join(MODULES, '@nestjs', 'core', 'index.js'),

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { baseImages } from '../../../infra/docker/base-images.ts';
 import { evidencePage, gather } from '../../../tools/release/evidence.ts';
-import { notesOf } from '../../../tools/release/notes.ts';
+import { extractNotes } from '../../../tools/release/notes.ts';
 
 it('the evidence of a release has the end of each check, also of a failed one', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'holdfast-evidence-'));
@@ -26,8 +26,8 @@ it('the evidence of a release has the end of each check, also of a failed one', 
 it('the notes of a release are its section of the changelog', () => {
   const changelog =
     '# Changelog\n\n## 1.2.30\n\nlater\n\n## 1.2.3 (2027-01-01)\n\n### API\n\n- new\n\n## 1.2.2\n\nold\n';
-  expect(notesOf(changelog, '1.2.3')).toBe('### API\n\n- new');
-  expect(() => notesOf(changelog, '9.9.9')).toThrow('no section for 9.9.9');
+  expect(extractNotes(changelog, '1.2.3')).toBe('### API\n\n- new');
+  expect(() => extractNotes(changelog, '9.9.9')).toThrow('no section for 9.9.9');
 });
 
 it('every base image of the Dockerfile can be pinned', () => {

@@ -3,8 +3,8 @@ import {
   failures,
   fileTimes,
   notBegun,
-  outcomeOf,
-  resultOf,
+  toOutcome,
+  toStageResult,
   slowest,
   type VitestReport,
 } from '../../../tools/stages/vitest-report.ts';
@@ -26,7 +26,7 @@ const report = (...testResults: VitestReport['testResults']): VitestReport => ({
 
 it('counts a file that did not load as a failure', () => {
   const files = report(file('a', 1, 'failed', 'failed'), file('b', 1, 'failed'));
-  expect(outcomeOf(files, false)).toEqual({ passed: 2, failed: 2, skipped: 2 });
+  expect(toOutcome(files, false)).toEqual({ passed: 2, failed: 2, skipped: 2 });
 });
 
 it('distinguishes files that a cancelled run has not begun from those that failed', () => {
@@ -42,17 +42,17 @@ it('distinguishes files that a cancelled run has not begun from those that faile
 
 it('counts a run that failed without a failed test', () => {
   const files = { ...report(file('a', 1, 'passed', 'passed')), numFailedTests: 0 };
-  expect(outcomeOf(files, true).failed).toBe(0);
-  expect(outcomeOf(files, false).failed).toBe(1);
+  expect(toOutcome(files, true).failed).toBe(0);
+  expect(toOutcome(files, false).failed).toBe(1);
 });
 
 it('fails a run in which a file hangs, and names that file and those that did not run', () => {
   const files = report(file('a', 1, 'passed', 'passed'), file('b', 1, 'passed'), file('c', 0, 'failed'));
-  expect(resultOf({ ...files, numFailedTests: 0 }, true, ['b > waits'])).toMatchObject({
+  expect(toStageResult({ ...files, numFailedTests: 0 }, true, ['b > waits'])).toMatchObject({
     failed: 2,
     failures: ['hangs: b > waits', 'not run: c'],
   });
-  expect(resultOf(undefined, false, ['b > waits'])).toMatchObject({
+  expect(toStageResult(undefined, false, ['b > waits'])).toMatchObject({
     failed: 1,
     failures: ['hangs: b > waits'],
   });

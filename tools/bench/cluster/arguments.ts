@@ -61,8 +61,12 @@ export function parseOptions(argv: readonly string[]): Options | 'help' {
   if (values.help === true) return 'help';
   const { quick } = values;
   return {
-    systems: oneOf(values.systems, 'systems', quick ? ['holdfast', 'etcd'] : SYSTEMS.map(({ name }) => name)),
-    workloads: oneOf(values.workloads, 'workloads', WORKLOAD_NAMES),
+    systems: parseChoices(
+      values.systems,
+      'systems',
+      quick ? ['holdfast', 'etcd'] : SYSTEMS.map(({ name }) => name),
+    ),
+    workloads: parseChoices(values.workloads, 'workloads', WORKLOAD_NAMES),
     clients: (values.clients ?? (quick ? '1,64' : '1,64,256'))
       .split(',')
       .map((text) => count(text, 'clients')),
@@ -80,7 +84,11 @@ export function parseOptions(argv: readonly string[]): Options | 'help' {
   };
 }
 
-function oneOf<T extends string>(text: string | undefined, option: string, all: readonly T[]): readonly T[] {
+function parseChoices<T extends string>(
+  text: string | undefined,
+  option: string,
+  all: readonly T[],
+): readonly T[] {
   if (text === undefined) return all;
   const known = option === 'systems' ? SYSTEMS.map(({ name }) => name) : WORKLOAD_NAMES;
   const wanted = text.split(',');

@@ -1,7 +1,7 @@
 import { cpSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Arguments } from './arguments.ts';
-import { benchmarkOf, fillByProgram, runProgram } from './db-bench.ts';
+import { findBenchmark, fillByProgram, runProgram } from './db-bench.ts';
 import type { Job, JobResult } from './job.ts';
 import { BAR, type EngineName, isEngine, isProgram, type PeerName, type ProgramName } from './names.ts';
 import { compare, type Comparison } from './report.ts';
@@ -70,7 +70,12 @@ export class Bench {
   #has(workload: Workload, peer: PeerName): boolean {
     if (this.#args.without.includes(peer)) return false;
     if (!isProgram(peer)) return true;
-    const benchmark = benchmarkOf(peer, workload, this.buildEntries(workload), this.#operationsOf(workload));
+    const benchmark = findBenchmark(
+      peer,
+      workload,
+      this.buildEntries(workload),
+      this.#operationsOf(workload),
+    );
     return this.#programs.has(peer) && benchmark !== undefined;
   }
 
@@ -78,7 +83,12 @@ export class Bench {
   async #figureOf(workload: Workload, peer: Exclude<PeerName, EngineName>): Promise<number | undefined> {
     if (peer === BAR) return BAR_FIGURES[workload.name] ?? 0;
     const program = this.#programs.get(peer);
-    const benchmark = benchmarkOf(peer, workload, this.buildEntries(workload), this.#operationsOf(workload));
+    const benchmark = findBenchmark(
+      peer,
+      workload,
+      this.buildEntries(workload),
+      this.#operationsOf(workload),
+    );
     if (program === undefined || benchmark === undefined) throw new Error(`${peer} has no ${workload.name}`);
     const isFilled = workload.start === 'filled';
     const directory = isFilled ? await this.#filledByProgram(workload, peer, program) : this.#newDirectory();
@@ -126,7 +136,7 @@ export class Bench {
     }
     if (workload.fills) {
       let result: JobResult | undefined;
-      await this.#fillOnce(keyOf(job), async (directory) => {
+      await this.#fillOnce(databaseKey(job), async (directory) => {
         result = await runJob({ ...job, directory }, nodeOptions);
       });
       if (result === undefined) throw new Error(`${workload.name} comes before whoever needs its database`);
@@ -146,7 +156,7 @@ export class Bench {
 
   /** The two of ours share a database's content, not its directory: keys are stored with different revisions. */
   #filledDirectory(job: Omit<Job, 'directory'>): Promise<string> {
-    return this.#fillOnce(keyOf(job), async (directory) => {
+    return this.#fillOnce(databaseKey(job), async (directory) => {
       await runJob({ ...job, directory, fills: true });
     });
   }
@@ -171,6 +181,6 @@ export class Bench {
 }
 
 /** Ends with the number of entries (see {@link Bench.forget}). */
-function keyOf({ engine, valueBytes, entries }: Omit<Job, 'directory'>): string {
+function databaseKey({ engine, valueBytes, entries }: Omit<Job, 'directory'>): string {
   return `${engine} ${valueBytes} ${entries}`;
 }

@@ -26,7 +26,7 @@ interface Benchmark {
 }
 
 /** The program's own form of a workload, or undefined when it has none. */
-export function benchmarkOf(
+export function findBenchmark(
   name: ProgramName,
   { action, start }: Workload,
   entries: number,

@@ -63,6 +63,6 @@ export function makeValues(bytes: number): readonly Buffer[] {
   });
 }
 
-export function valueOf(values: readonly Buffer[], number: number): Buffer {
+export function pickValue(values: readonly Buffer[], number: number): Buffer {
   return values[number % VALUES];
 }

@@ -5,10 +5,10 @@ import { dirname, join } from 'node:path';
 import { type Arguments, parseArguments, USAGE } from './arguments.ts';
 import { Bench } from './bench.ts';
 import { findProgram } from './db-bench.ts';
-import { describeMachine } from './machine.ts';
+import { describeMachine } from '../harness/environment.ts';
 import { PROGRAM_NAMES, type ProgramName } from './names.ts';
-import { pageOf } from './page.ts';
-import { type Comparison, figure, machineText, ratioText, verdict } from './report.ts';
+import { renderPage } from './page.ts';
+import { type Comparison, figure, ratioText, verdict } from './report.ts';
 import type { Workload } from './workload.ts';
 import { WORKLOADS } from './workloads.ts';
 import { ROOT } from '../../root.ts';
@@ -31,8 +31,8 @@ async function main(args: Arguments): Promise<void> {
   const directory = args.directory ?? mkdtempSync(join(tmpdir(), 'holdfast-bench-'));
   mkdirSync(directory, { recursive: true });
   if (args.profiles !== undefined) mkdirSync(args.profiles, { recursive: true });
-  const before = describeMachine(directory);
-  console.log(machineText(before));
+  const machine = describeMachine(directory);
+  console.log(machine);
   console.log(
     `${args.entries} entries, keys of 16 bytes, ${args.rounds} rounds; writes without "sync" may be lost in a crash on every side`,
   );
@@ -52,7 +52,7 @@ async function main(args: Arguments): Promise<void> {
       );
       process.stderr.write('\n');
       comparisons.push(...found);
-      for (const comparison of found) console.log(lineOf(comparison));
+      for (const comparison of found) console.log(formatLine(comparison));
       const written = found[0]?.writeAmplification;
       if (workload.start !== 'filled' && written !== undefined)
         console.log(`${' '.repeat(50)}write amplification of ours ${written.toFixed(2)}`);
@@ -64,10 +64,8 @@ async function main(args: Arguments): Promise<void> {
     rmSync(directory, { recursive: true, force: true });
   }
 
-  const after = describeMachine(tmpdir());
   const minutes = (performance.now() - started) / 60_000;
   console.log(`${minutes.toFixed(1)} minutes`);
-  console.log(`load average ${before.loadAverage.join(' ')} before, ${after.loadAverage.join(' ')} after`);
   if (args.json !== undefined) {
     writeFileSync(
       args.json,
@@ -85,18 +83,17 @@ async function main(args: Arguments): Promise<void> {
       entries: args.entries,
       rounds: args.rounds,
       minutes,
-      before,
-      after,
+      machine,
       programs: [...programs.keys()],
       missingPrograms,
     };
     mkdirSync(dirname(PAGE), { recursive: true });
-    writeFileSync(PAGE, pageOf(facts, comparisons, existsSync(PAGE) ? readFileSync(PAGE, 'utf8') : ''));
+    writeFileSync(PAGE, renderPage(facts, comparisons, existsSync(PAGE) ? readFileSync(PAGE, 'utf8') : ''));
     console.log(`written: ${PAGE}`);
   }
 }
 
-function lineOf(comparison: Comparison): string {
+function formatLine(comparison: Comparison): string {
   const { workload, ours, peer, peerName, ratio, unit } = comparison.row;
   const cells = [
     workload.padEnd(48),

@@ -1,5 +1,4 @@
-import type { Machine } from './machine.ts';
-import { type Comparison, machineText, tableOf } from './report.ts';
+import { type Comparison, renderTable } from './report.ts';
 
 export interface RunFacts {
   readonly command: string;
@@ -7,8 +6,7 @@ export interface RunFacts {
   readonly entries: number;
   readonly rounds: number;
   readonly minutes: number;
-  readonly before: Machine;
-  readonly after: Machine;
+  readonly machine: string;
   readonly programs: readonly string[];
   readonly missingPrograms: readonly string[];
 }
@@ -17,24 +15,23 @@ export interface RunFacts {
 const BY_HAND = '## Where the time goes';
 
 /** The page of the documentation: written by `npm run bench -- engine --write-docs`. */
-export function pageOf(facts: RunFacts, comparisons: readonly Comparison[], before: string): string {
+export function renderPage(facts: RunFacts, comparisons: readonly Comparison[], before: string): string {
   const start = before.indexOf(BY_HAND);
   return `${measuredPart(facts, comparisons)}\n${start < 0 ? `${BY_HAND}\n` : before.slice(start)}`;
 }
 
 function measuredPart(facts: RunFacts, comparisons: readonly Comparison[]): string {
-  const { before, after } = facts;
   const missed = comparisons.filter(({ bar, row }) => bar !== undefined && bar > 0 && row.ratio < bar);
   return `# The storage engine against its peers
 
 Written by \`${facts.command}\` on ${facts.date}. Run the command to change it; only the last section is written by hand.
 
-- **Machine:** ${machineText(before)} before, load average ${after.loadAverage.join(' ')} after.
+- **Machine:** ${facts.machine}.
 - **Database:** ${facts.entries.toLocaleString('en')} entries, keys of 16 bytes, values of 100 bytes (or 256, see the row), no compression, bloom filters of 10 bits per key. Larger loads are multiples of that.
 - **Method:** every measurement is a separate process; Holdfast and its peers alternate in ${facts.rounds} round${facts.rounds === 1 ? '' : 's'}; the table has medians (loads of ten times as many entries: one round). The whole run took ${facts.minutes.toFixed(1)} minutes. A ratio is how many times better Holdfast is. Reads are warmed up by one scan and by at least 0.3 seconds of the same reads; writes that are synced or go into a filled database, and mixed ones, by 0.3 seconds of the same; synced writes begin half a second after the database was opened. Reads run on a filled and compacted database.
 - **Peers:** classic-level (LevelDB), lmdb${facts.programs.length === 0 ? '' : `, and without Node.js ${facts.programs.join(', ')}`}.${facts.missingPrograms.length === 0 ? '' : ` Not on this machine: ${facts.missingPrograms.join(', ')}.`}
 
-${tableOf(comparisons)}
+${renderTable(comparisons)}
 
 ## What the rows mean
 
@@ -51,7 +48,7 @@ ${tableOf(comparisons)}
 
 Bytes written to tables per flushed byte at the end of the measurement, if a compaction had ended. The log, which has every byte once more, is not counted.
 
-${amplificationsOf(comparisons)}
+${listAmplifications(comparisons)}
 
 ## Bars missed
 
@@ -59,7 +56,7 @@ ${missed.length === 0 ? 'None.' : missed.map(({ row, bar }) => `- ${row.workload
 `;
 }
 
-function amplificationsOf(comparisons: readonly Comparison[]): string {
+function listAmplifications(comparisons: readonly Comparison[]): string {
   const lines = new Map<string, string>();
   for (const { row, workload, writeAmplification } of comparisons) {
     if (workload.start === 'filled' || writeAmplification === undefined) continue;

@@ -1,7 +1,6 @@
 import type { JobResult } from './job.ts';
-import type { Machine } from './machine.ts';
 import { type PeerName } from './names.ts';
-import { isLessBetter, type Unit, unitOf, type Workload } from './workload.ts';
+import { isLessBetter, type Unit, findUnit, type Workload } from './workload.ts';
 import { median } from '../harness/statistics.ts';
 
 /** One line of the table, and of `--json`. */
@@ -44,7 +43,7 @@ export function compare(
   const ratio = isLessBetter(workload.action) ? peer / own : own / peer;
   const peerResults = peers.filter((result) => typeof result !== 'number');
   return {
-    row: { workload: workload.name, ours: own, peer, peerName, ratio, unit: unitOf(workload.action) },
+    row: { workload: workload.name, ours: own, peer, peerName, ratio, unit: findUnit(workload.action) },
     workload,
     bar: workload.bars[peerName],
     oursRange: [Math.min(...figures), Math.max(...figures)],
@@ -53,11 +52,11 @@ export function compare(
     peerCpuUs: peerResults.length === 0 ? undefined : median(peerResults.map(cpuUs)),
     oursRssMib: median(ours.map(rssMib)),
     peerRssMib: peerResults.length === 0 ? undefined : median(peerResults.map(rssMib)),
-    writeAmplification: writeAmplificationOf(ours),
+    writeAmplification: medianWriteAmplification(ours),
   };
 }
 
-function writeAmplificationOf(results: readonly JobResult[]): number | undefined {
+function medianWriteAmplification(results: readonly JobResult[]): number | undefined {
   const factors = results
     .flatMap(({ facts }) => facts['writeAmplification'] ?? [])
     .filter((factor) => factor > 1);
@@ -84,7 +83,7 @@ export function verdict({ row: { ratio }, bar }: Comparison): string {
   return `${ratio >= bar ? 'met' : 'missed'} (${bar} x)`;
 }
 
-export function tableOf(comparisons: readonly Comparison[]): string {
+export function renderTable(comparisons: readonly Comparison[]): string {
   const lines = [
     '| workload | ours | peer | ratio | bar | CPU us/op ours / peer | memory MiB ours / peer |',
     '| --- | ---: | --- | ---: | --- | --- | --- |',
@@ -106,9 +105,4 @@ export function tableOf(comparisons: readonly Comparison[]): string {
     lines.push(`| ${cells.join(' | ')} |`);
   }
   return lines.join('\n');
-}
-
-export function machineText(machine: Machine): string {
-  const { cpu, cores, memoryGib, kernel, node, loadAverage, directoryType } = machine;
-  return `${cpu}, ${cores} cores, ${memoryGib} GiB, Linux ${kernel}, ${directoryType}, Node ${node}, load average ${loadAverage.join(' ')}`;
 }

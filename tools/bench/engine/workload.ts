@@ -46,12 +46,12 @@ export interface Workload {
 
 export type Unit = 'ops/s' | 'ms' | 'x';
 
-export function unitOf({ kind }: Action): Unit {
+export function findUnit({ kind }: Action): Unit {
   if (kind === 'stalls') return 'ms';
   return kind === 'amplification' ? 'x' : 'ops/s';
 }
 
 /** A longer time or a larger factor is worse. */
 export function isLessBetter(action: Action): boolean {
-  return unitOf(action) !== 'ops/s';
+  return findUnit(action) !== 'ops/s';
 }

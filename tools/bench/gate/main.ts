@@ -64,7 +64,7 @@ async function measureAll(): Promise<readonly Measurement[]> {
   return measurements;
 }
 
-function ratiosOf(measurements: readonly Measurement[]): Readonly<Record<string, Ratios>> {
+function computeRatios(measurements: readonly Measurement[]): Readonly<Record<string, Ratios>> {
   return Object.fromEntries(
     POINTS.map(({ workload, clients }) => {
       const of = (system: string, value: (measurement: Measurement) => number): number =>
@@ -94,7 +94,7 @@ async function main(): Promise<void> {
   for (const { system, workload, clients, error } of failed) {
     console.log(`${system} ${workload}:${clients} had errors, the first: ${error}`);
   }
-  const ratios = ratiosOf(measurements);
+  const ratios = computeRatios(measurements);
   if (values.json !== undefined) writeFileSync(values.json, `${JSON.stringify(ratios, undefined, 2)}\n`);
   const { cpu: processor } = environment();
   let worse = failed.length;

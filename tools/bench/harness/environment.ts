@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process';
-import { cpus, release, totalmem } from 'node:os';
+import { statfsSync } from 'node:fs';
+import { cpus, loadavg, release, tmpdir, totalmem } from 'node:os';
 import { findBinary } from './systems/find-binary.ts';
 
 /** What the numbers were taken on. */
@@ -44,8 +45,18 @@ function firstLine(command: string | undefined, args: readonly string[]): string
   }
 }
 
-/** The same in one line, for benchmarks without peers. */
-export function describeMachine(): string {
-  const { cores, cpu, memoryGiB, node } = environment();
-  return `${cores} cores (${cpu.trim()}), ${memoryGiB} GiB, Node.js ${node}; all processes on this machine`;
+/** By the magic numbers of `statfs`. */
+const FILE_SYSTEMS: Readonly<Record<number, string>> = {
+  0xef53: 'ext4',
+  0x01021994: 'tmpfs (memory: syncs cost nothing here)',
+  0x794c7630: 'overlayfs',
+  0x58465342: 'xfs',
+};
+
+/** The same in one line, with the file system of the data and the present load. */
+export function describeMachine(directory = tmpdir()): string {
+  const { cores, cpu, memoryGiB, kernel, node } = environment();
+  const { type } = statfsSync(directory);
+  const fileSystem = FILE_SYSTEMS[type] ?? `file system ${type.toString(16)}`;
+  return `${cores} cores (${cpu.trim()}), ${memoryGiB} GiB, Linux ${kernel}, ${fileSystem}, Node.js ${node}, load average ${loadavg()[0].toFixed(2)}`;
 }

@@ -4,7 +4,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { bytes, type Client, HoldfastError, type Keyspace } from '@holdfast/client';
 import { connect } from '@holdfast/client/node';
-import { cpuSeconds } from './process-usage.ts';
 import type { RunningSystem, System } from './systems/system.ts';
 
 const BATCH = 1000;
@@ -14,7 +13,7 @@ const DEADLINE_MS = 30_000;
 const NOISE = randomBytes(2 ** 20);
 
 /** Keys of 16 bytes, in the order of their numbers. */
-export const keyOf = (i: number): string => `k${String(i).padStart(15, '0')}`;
+export const numberedKey = (i: number): string => `k${String(i).padStart(15, '0')}`;
 
 export function randomValue(length: number): Uint8Array {
   const start = Math.floor(Math.random() * (NOISE.length - length));
@@ -53,17 +52,12 @@ export class LoadedCluster {
     await inLoops(BATCHES_AT_ONCE, Math.ceil(count / BATCH), (batch) => {
       const first = batch * BATCH;
       const length = Math.min(BATCH, count - first);
-      const entries = Array.from({ length }, (_, i) => [keyOf(first + i), randomValue(valueBytes)] as const);
+      const entries = Array.from(
+        { length },
+        (_, i) => [numberedKey(first + i), randomValue(valueBytes)] as const,
+      );
       return withRetries(() => this.rows.setMany(entries));
     });
-  }
-
-  /** Processor time of the nodes and of this process for `work`, in microseconds. */
-  async costOf(work: () => Promise<void>): Promise<number> {
-    const used = (): number => [process.pid, ...this.pids].reduce((sum, pid) => sum + cpuSeconds(pid), 0);
-    const before = used();
-    await work();
-    return (used() - before) * 1e6;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

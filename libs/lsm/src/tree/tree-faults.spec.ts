@@ -1,7 +1,7 @@
 import { DiskError, Prng, randomInteger, utf8 } from '@holdfast/io';
 import { noDiskFaults, SimDisk } from '@holdfast/sim';
 import { describe, expect, it } from 'vitest';
-import { nameOf } from '../../testing/tree-model.ts';
+import { keyName } from '../../testing/tree-model.ts';
 import { BrokenError, CorruptionError } from '../errors.ts';
 import { WriteBatch } from '../memtable/write-batch.ts';
 import type { TreeEvent } from './events.ts';
@@ -31,7 +31,7 @@ function valueOf(key: string, revision: number): string {
 /** Without `expect`, which would take more time than the read. */
 function check(value: Uint8Array, key: string, revision: number): void {
   const expected = valueOf(key, revision);
-  if (nameOf(value) !== expected) throw new Error(`${nameOf(value)} was read instead of ${expected}`);
+  if (keyName(value) !== expected) throw new Error(`${keyName(value)} was read instead of ${expected}`);
 }
 
 async function readAll(tree: Tree): Promise<number> {
@@ -49,7 +49,7 @@ async function readAll(tree: Tree): Promise<number> {
   }
   try {
     for await (const { key, value, revision } of tree.scan()) {
-      check(value, nameOf(key), revision);
+      check(value, keyName(key), revision);
     }
   } catch (error) {
     if (!isExpected(error)) throw error;

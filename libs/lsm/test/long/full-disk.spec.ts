@@ -1,7 +1,7 @@
 import { DiskError, Prng, randomChance, randomInteger, utf8 } from '@holdfast/io';
 import { noDiskFaults, SimDisk } from '@holdfast/sim';
 import { describe, expect, it } from 'vitest';
-import { nameOf } from '../../testing/tree-model.ts';
+import { keyName } from '../../testing/tree-model.ts';
 import { REVISION_MAX } from '../../src/limits.ts';
 import { WriteBatch } from '../../src/memtable/write-batch.ts';
 import { RESERVE_NAME } from '../../src/tree/disk-reserve.ts';
@@ -26,7 +26,7 @@ function isFull(error: unknown): boolean {
 
 async function contentOf(tree: Tree): Promise<ReadonlyMap<string, string>> {
   const rows = new Map<string, string>();
-  for await (const { key, value } of tree.scan()) rows.set(nameOf(key), nameOf(value));
+  for await (const { key, value } of tree.scan()) rows.set(keyName(key), keyName(value));
   return rows;
 }
 

@@ -2,7 +2,7 @@ import { Prng, randomChance, randomInteger, utf8 } from '@holdfast/io';
 import { PowerLoss, SimDisk } from '@holdfast/sim';
 import { describe, expect, it } from 'vitest';
 import { TINY_TREE } from '../../testing/tiny-tree.ts';
-import { nameOf } from '../../testing/tree-model.ts';
+import { keyName } from '../../testing/tree-model.ts';
 import { REVISION_MAX } from '../../src/limits.ts';
 import { WriteBatch } from '../../src/memtable/write-batch.ts';
 import { Tree } from '../../src/tree/tree.ts';
@@ -83,7 +83,7 @@ class History {
   }
 
   async #durably(tree: Tree, work: () => Promise<void>): Promise<void> {
-    const written = Number(nameOf(tree.mark(GROUP) ?? utf8('0')));
+    const written = Number(keyName(tree.mark(GROUP) ?? utf8('0')));
     await work();
     this.acknowledged = Math.max(this.acknowledged, written);
   }
@@ -91,7 +91,7 @@ class History {
 
 async function contentOf(tree: Tree): Promise<Content> {
   const rows: [string, string][] = [];
-  for await (const { key, value } of tree.scan()) rows.push([nameOf(key), nameOf(value)]);
+  for await (const { key, value } of tree.scan()) rows.push([keyName(key), keyName(value)]);
   return new Map(rows);
 }
 
@@ -119,7 +119,7 @@ describe('a power loss at random moments of random histories', () => {
         const point = `seed ${seed}, crash after ${crashAfter}, keep ${keep}`;
         const after = disk.crash({ keep, seed: i });
         const tree = await Tree.open({ disk: after, directory: '/t', options: TINY_TREE, wal: true });
-        const mark = Number(nameOf(tree.mark(GROUP) ?? utf8('0')));
+        const mark = Number(keyName(tree.mark(GROUP) ?? utf8('0')));
         expect(mark, point).toBeGreaterThanOrEqual(history.acknowledged);
         expect(await contentOf(tree), point).toEqual(sorted(history.contentAfter(mark)));
         await tree.close();

@@ -2,7 +2,7 @@ import { Prng, randomChance, randomInteger, utf8 } from '@holdfast/io';
 import { exploreCrashes, SimDisk } from '@holdfast/sim';
 import { describe, expect, it } from 'vitest';
 import { TINY_TREE } from '../../testing/tiny-tree.ts';
-import { nameOf } from '../../testing/tree-model.ts';
+import { keyName } from '../../testing/tree-model.ts';
 import { CorruptionError } from '../../src/errors.ts';
 import { WriteBatch } from '../../src/memtable/write-batch.ts';
 import { Tree } from '../../src/tree/tree.ts';
@@ -30,7 +30,7 @@ async function contentOf(tree: Tree, group: number): Promise<readonly string[]> 
     start: utf8(`g${group}`),
     end: utf8(`g${group + 1}`),
   })) {
-    rows.push(`${nameOf(key)}@${revision}=${nameOf(value)}`);
+    rows.push(`${keyName(key)}@${revision}=${keyName(value)}`);
   }
   return rows;
 }
@@ -59,7 +59,7 @@ async function makeExpectedContent(group: number, index: number): Promise<readon
 
 function markOf(tree: Tree, group: number): number {
   const mark = tree.mark(group);
-  return mark === undefined ? 0 : Number(nameOf(mark));
+  return mark === undefined ? 0 : Number(keyName(mark));
 }
 
 type Durable = readonly number[];
@@ -72,7 +72,7 @@ async function script(disk: SimDisk, acknowledge: (state: Durable) => void): Pro
   });
   const batch = new WriteBatch();
   const tell = (): void =>
-    acknowledge(GROUPS.map((group) => Number(nameOf(tree.durableMark(group) ?? utf8('0')))));
+    acknowledge(GROUPS.map((group) => Number(keyName(tree.durableMark(group) ?? utf8('0')))));
   for (let index = 1; index <= HISTORY_BATCHES; index++) {
     for (const group of GROUPS) {
       fill(batch, group, index);

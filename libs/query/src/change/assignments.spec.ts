@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { MemorySource } from '../../testing/memory-source.ts';
-import { rowOf, runChange } from '../../testing/run-query.ts';
+import { makeRow, runChange } from '../../testing/run-query.ts';
 
 const MEMBERS = String.raw`"tags":["a"],"text":"5","n":10,"none":null,"long":0.10000000000000000001,"cut":" post \ud83d"`;
-const source = new MemorySource([rowOf('k', `{${MEMBERS}}`)]);
+const source = new MemorySource([makeRow('k', `{${MEMBERS}}`)]);
 
 async function assigned(expression: string): Promise<string> {
   const result = (await runChange(`UPDATE t SET x = ${expression} WHERE TRUE`, [source], [null])).get('k');

@@ -3,7 +3,7 @@ import { Prng, randomChance, randomInteger, randomPick } from '@holdfast/io';
 import { parsePath } from '@holdfast/index';
 import { expect, it } from 'vitest';
 import { MemorySource } from '../../testing/memory-source.ts';
-import { rowOf, runChange, runQuery } from '../../testing/run-query.ts';
+import { makeRow, runChange, runQuery } from '../../testing/run-query.ts';
 
 // Compares sequences of UPDATE and DELETE with SQLite, on documents whose fields have any type. SQLite converts types and
 // Holdfast does not, so each expression for SQLite states the types for which it is defined, and is NULL for the others.
@@ -111,7 +111,7 @@ it('changes the same rows in the same way as SQLite, and leaves a row alone wher
     sqlite.exec('CREATE TABLE t (key TEXT PRIMARY KEY, d TEXT)');
     for (const row of documents) sqlite.prepare('INSERT INTO t VALUES (?, ?)').run(...row);
     const sources = (): readonly MemorySource[] => {
-      const rows = Array.from(documents, ([key, document]) => rowOf(key, document));
+      const rows = Array.from(documents, ([key, document]) => makeRow(key, document));
       const indexes = [[{ path: parsePath('a'), descending: seed % 2 === 0 }]];
       return [rows.slice(0, 15), rows.slice(15)].map((part) => new MemorySource(part, indexes));
     };

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { MemorySource } from '../../testing/memory-source.ts';
-import { NOW_MS, rowOf } from '../../testing/run-query.ts';
+import { NOW_MS, makeRow } from '../../testing/run-query.ts';
 import { planStatement } from '../plan/plan-statement.ts';
 import { gather, type Place } from './gather.ts';
 import { type Page, SelectRunner } from './page.ts';
@@ -8,7 +8,7 @@ import { RESULT_CHARS_ENOUGH } from './result-size.ts';
 
 const ROWS = 40;
 const TEXT = 'x'.repeat(200_000);
-const rows = Array.from({ length: ROWS }, (_, i) => rowOf(`k${i}`, { n: (i * 7) % ROWS, text: TEXT }));
+const rows = Array.from({ length: ROWS }, (_, i) => makeRow(`k${i}`, { n: (i * 7) % ROWS, text: TEXT }));
 const sources = [rows.slice(0, 25), rows.slice(25)].map((some) => new MemorySource(some));
 
 /** Reads a result as a client does, page by page. */

@@ -3,14 +3,14 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterAll, expect, it } from 'vitest';
 import { MemorySource } from '../../testing/memory-source.ts';
-import { rowOf, runQuery } from '../../testing/run-query.ts';
+import { makeRow, runQuery } from '../../testing/run-query.ts';
 
 /** The guide compares engines in tables. This test runs the cells of Holdfast and SQLite. */
 const PAGE = join(import.meta.dirname, '..', '..', '..', '..', 'docs', 'guide', 'queries.md');
 const VALUES = ['1', '1.0', '"1"', 'true', 'null', '[1,2]', '{"b":1}', 'missing'];
 const documents = VALUES.map((value) => (value === 'missing' ? '{}' : `{"a":${value}}`));
 
-const source = new MemorySource(documents.map((document, i) => rowOf(String(i), document)));
+const source = new MemorySource(documents.map((document, i) => makeRow(String(i), document)));
 const database = new DatabaseSync(':memory:');
 database.exec('CREATE TABLE k (key TEXT, d TEXT)');
 for (const [i, document] of documents.entries()) {
@@ -69,7 +69,7 @@ it.each(rows)('$code', async ({ code, holdfast, sqlite }) => {
 });
 
 it('of a repeated member, the last counts; in SQLite the first', async () => {
-  const twice = new MemorySource([rowOf('1', '{"a":1,"a":2}')]);
+  const twice = new MemorySource([makeRow('1', '{"a":1,"a":2}')]);
   expect(await runQuery('SELECT a FROM k', [twice])).toEqual(['{"a":2}']);
   expect(database.prepare(`SELECT '{"a":1,"a":2}'->>'$.a' AS a`).get()).toEqual({ a: 1 });
 });

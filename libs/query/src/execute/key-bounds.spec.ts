@@ -2,13 +2,13 @@ import { parsePath } from '@holdfast/index';
 import type { KeyInterval } from '@holdfast/io';
 import { describe, expect, it } from 'vitest';
 import { MemorySource } from '../../testing/memory-source.ts';
-import { rowOf, runQuery } from '../../testing/run-query.ts';
+import { makeRow, runQuery } from '../../testing/run-query.ts';
 
 const KEYS = [[0], [0, 0xff], [0x61], [0xfe, 1], [0xff], [0xff, 0], [0xff, 2], [0xff, 0xff]];
 const ROWS = [
-  ...KEYS.map((key, i) => rowOf(Uint8Array.from(key), { i, g: 1, n: -1, t: [1] })),
+  ...KEYS.map((key, i) => makeRow(Uint8Array.from(key), { i, g: 1, n: -1, t: [1] })),
   // The other rows make the indexes selective.
-  ...Array.from({ length: 100 }, (_, i) => rowOf(`f${i}`, { i: 9, g: 2 + i, n: i, t: [2] })),
+  ...Array.from({ length: 100 }, (_, i) => makeRow(`f${i}`, { i: 9, g: 2 + i, n: i, t: [2] })),
 ];
 
 describe.each(['', '+g', '-g', '+g +n', '-n +g', '+g -n', '+t', '-t'])('with the index "%s"', (index) => {
@@ -41,7 +41,7 @@ describe.each(['', '+g', '-g', '+g +n', '-n +g', '+g -n', '+t', '-t'])('with the
 });
 
 it('sorts groups by their complete values', async () => {
-  const source = new MemorySource(['a', 'b', 'c'].map((last, i) => rowOf('L'.repeat(600) + last, { i })));
+  const source = new MemorySource(['a', 'b', 'c'].map((last, i) => makeRow('L'.repeat(600) + last, { i })));
   const rows = await runQuery('SELECT MIN(i) AS i FROM k GROUP BY key ORDER BY key DESC', [source]);
   expect(rows).toEqual(['{"i":2}', '{"i":1}', '{"i":0}']);
 });

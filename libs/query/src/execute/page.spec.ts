@@ -1,11 +1,11 @@
 import { parsePath } from '@holdfast/index';
 import { expect, it } from 'vitest';
 import { MemorySource } from '../../testing/memory-source.ts';
-import { NOW_MS, rowOf } from '../../testing/run-query.ts';
+import { NOW_MS, makeRow } from '../../testing/run-query.ts';
 import { planStatement } from '../plan/plan-statement.ts';
 import { type PageRequest, SelectRunner } from './page.ts';
 
-const rows = Array.from({ length: 40 }, (_, i) => rowOf(`k${10 + i}`, { a: i % 20 }));
+const rows = Array.from({ length: 40 }, (_, i) => makeRow(`k${10 + i}`, { a: i % 20 }));
 const scanned = new MemorySource(rows);
 const indexed = (descending: boolean): MemorySource =>
   new MemorySource(rows, [[{ path: parsePath('a'), descending }]]);

@@ -11,7 +11,7 @@ import { parsePath } from '@holdfast/index';
 import { expect, it } from 'vitest';
 import { MemorySource } from '../../testing/memory-source.ts';
 import { randomCondition, randomDocument, randomOrder } from '../../testing/random-query.ts';
-import { NOW_MS, rowOf } from '../../testing/run-query.ts';
+import { NOW_MS, makeRow } from '../../testing/run-query.ts';
 import { parseQuery } from '../language/parse-query.ts';
 import { explainPlan } from '../plan/explain.ts';
 import { planSelect } from '../plan/select-plan.ts';
@@ -58,7 +58,7 @@ it('a caller with some of the keys notices nothing of other rows', async () => {
   for (let seed = 0; seed < 300; seed++) {
     const random = new Prng(seed);
     const keys = randomGrants(random);
-    const rows = Array.from({ length: 50 }, (_, i) => rowOf(`k${10 + i}`, randomDocument(random)));
+    const rows = Array.from({ length: 50 }, (_, i) => makeRow(`k${10 + i}`, randomDocument(random)));
     const own = rows.filter(({ key }) =>
       keys.some(({ start, end }) => compareBytes(key, start) >= 0 && compareBytes(key, end) < 0),
     );
@@ -74,7 +74,7 @@ it('a caller with some of the keys notices nothing of other rows', async () => {
 });
 
 it('a forged cursor leads to no other rows', async () => {
-  const rows = Array.from({ length: 9 }, (_, i) => rowOf(`k${i}`, { a: i }));
+  const rows = Array.from({ length: 9 }, (_, i) => makeRow(`k${i}`, { a: i }));
   const plan = planSelect('', parseQuery('SELECT a FROM u', { parameters: [], nowMs: 0 }).statement as never);
   const runner = new SelectRunner(plan, [{ start: utf8('k5'), end: utf8('k6') }]);
   const source = new MemorySource(rows);

@@ -1,16 +1,16 @@
 import { parsePath } from '@holdfast/index';
 import { describe, expect, it } from 'vitest';
 import { MemorySource } from '../../testing/memory-source.ts';
-import { rowOf, runQuery } from '../../testing/run-query.ts';
+import { makeRow, runQuery } from '../../testing/run-query.ts';
 
 const PEOPLE = [
-  rowOf('u/1', { name: 'Ada', age: 36, address: { city: 'Bern' }, tags: ['a', 'b'] }),
-  rowOf('u/2', { name: 'Bob', age: 17, address: { city: 'Bern' } }),
-  rowOf('u/3', { name: 'Cyd', age: 50, address: { city: 'Basel' }, tags: ['b'] }),
-  rowOf('u/4', { name: 'Dan', address: { city: 'Bern' } }),
-  rowOf('u/5', { name: 'Eve', age: null, address: { city: 'Genf' } }),
-  rowOf('u/6', { name: 'Fay', age: 36.5, address: { city: 'Bern' }, tags: [] }),
-  rowOf('u/7', 'not JSON'),
+  makeRow('u/1', { name: 'Ada', age: 36, address: { city: 'Bern' }, tags: ['a', 'b'] }),
+  makeRow('u/2', { name: 'Bob', age: 17, address: { city: 'Bern' } }),
+  makeRow('u/3', { name: 'Cyd', age: 50, address: { city: 'Basel' }, tags: ['b'] }),
+  makeRow('u/4', { name: 'Dan', address: { city: 'Bern' } }),
+  makeRow('u/5', { name: 'Eve', age: null, address: { city: 'Genf' } }),
+  makeRow('u/6', { name: 'Fay', age: 36.5, address: { city: 'Bern' }, tags: [] }),
+  makeRow('u/7', 'not JSON'),
 ];
 const field = (
   path: string,

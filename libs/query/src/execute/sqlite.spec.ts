@@ -3,7 +3,7 @@ import { Prng, randomChance, randomInteger, randomPick } from '@holdfast/io';
 import { parsePath } from '@holdfast/index';
 import { expect, it } from 'vitest';
 import { MemorySource } from '../../testing/memory-source.ts';
-import { rowOf, runQuery } from '../../testing/run-query.ts';
+import { makeRow, runQuery } from '../../testing/run-query.ts';
 
 /**
  * Compares results with SQLite's JSON functions, for data and queries that both engines define in the same way: each
@@ -87,7 +87,7 @@ it('answers as SQLite does', async () => {
     for (const [key, document] of documents) insert.run(key, JSON.stringify(document));
     const indexes = (['n', 's'] as const).map((field) => [{ path: parsePath(field), descending: false }]);
     const source = new MemorySource(
-      documents.map(([key, document]) => rowOf(key, document)),
+      documents.map(([key, document]) => makeRow(key, document)),
       indexes,
     );
     for (let i = 0; i < 25; i++) {

@@ -1,7 +1,7 @@
 import { parsePath } from '@holdfast/index';
 import { describe, expect, it } from 'vitest';
 import { MemorySource } from '../../testing/memory-source.ts';
-import { rowOf, runQuery } from '../../testing/run-query.ts';
+import { makeRow, runQuery } from '../../testing/run-query.ts';
 import { ORDER_BYTES_MAX } from './order-keys.ts';
 
 /** The rows of a statement over documents `{"a": …}` with these values, each in a place of its own. */
@@ -10,7 +10,7 @@ function over(
   text: string,
   ...parameters: readonly unknown[]
 ): Promise<readonly string[]> {
-  const sources = values.map((value, i) => new MemorySource([rowOf(String(i), `{"a":${value}}`)]));
+  const sources = values.map((value, i) => new MemorySource([makeRow(String(i), `{"a":${value}}`)]));
   return runQuery(text, sources, parameters);
 }
 
@@ -32,7 +32,7 @@ describe('values that an index truncates', () => {
     `n${long}`,
   ];
   const documents = values.map((a, i) => ({ key: `k${10 + i}`, a, b: -i }));
-  const rows = documents.map(({ key, ...document }) => rowOf(key, document));
+  const rows = documents.map(({ key, ...document }) => makeRow(key, document));
   const indexes = [[], ['+a'], ['-a'], ['+a', '+b']].map((fields) =>
     fields.map((field) => ({ path: parsePath(field.slice(1)), descending: field.startsWith('-') })),
   );

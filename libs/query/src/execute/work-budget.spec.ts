@@ -1,7 +1,7 @@
 import { parsePath } from '@holdfast/index';
 import { describe, expect, it } from 'vitest';
 import { MemorySource } from '../../testing/memory-source.ts';
-import { NOW_MS, rowOf, runQuery } from '../../testing/run-query.ts';
+import { NOW_MS, makeRow, runQuery } from '../../testing/run-query.ts';
 import { planStatement } from '../plan/plan-statement.ts';
 import { STEPS_MAX } from '../value/work-budget.ts';
 import { gather, type Place } from './gather.ts';
@@ -13,7 +13,7 @@ const times = (count: number, text: string, separator: string): string =>
   Array.from({ length: count }, () => text).join(separator);
 
 describe('work that cannot be split', () => {
-  const source = new MemorySource([rowOf('a', { n: 1, text: 'a'.repeat(100_000) })]);
+  const source = new MemorySource([makeRow('a', { n: 1, text: 'a'.repeat(100_000) })]);
   const long = 'x'.repeat(500_000);
 
   it.each([
@@ -44,15 +44,15 @@ describe('work that cannot be split', () => {
   });
 
   it('is limited for each row, and not for their sum', async () => {
-    const rows = Array.from({ length: 20 }, (_, i) => rowOf(`k${i}`, {}));
+    const rows = Array.from({ length: 20 }, (_, i) => makeRow(`k${i}`, {}));
     const text = 'SELECT COUNT(*) AS n FROM q WHERE LOWER(key || $1) IS NOT NULL';
     expect(await runQuery(text, [new MemorySource(rows)], [long], 100)).toEqual(['{"n":20}']);
   });
 });
 
 describe('the largest document', () => {
-  const text = new MemorySource([rowOf('a', { a: 'X'.repeat(1_048_000) })]);
-  const array = new MemorySource([rowOf('a', { a: [...Array<number>(524_000).fill(1), 7] })]);
+  const text = new MemorySource([makeRow('a', { a: 'X'.repeat(1_048_000) })]);
+  const array = new MemorySource([makeRow('a', { a: [...Array<number>(524_000).fill(1), 7] })]);
 
   it.each([
     [text, "SELECT a FROM q WHERE LOWER(a) LIKE 'x%'"],
@@ -78,12 +78,12 @@ it.each([
   ["'a'", '["ab", ""]', false],
   ['TRUE', '[false, true]', true],
 ])('finds %s in %s, however it is spelled: %s', async (value, array, isFound) => {
-  const source = new MemorySource([rowOf('a', `{"a":${array}}`)]);
+  const source = new MemorySource([makeRow('a', `{"a":${array}}`)]);
   expect(await runQuery(`SELECT key FROM q WHERE ${value} IN a`, [source])).toHaveLength(isFound ? 1 : 0);
 });
 
 describe('groups', () => {
-  const source = new MemorySource(Array.from({ length: 200 }, (_, i) => rowOf(`k${100 + i}`, {})));
+  const source = new MemorySource(Array.from({ length: 200 }, (_, i) => makeRow(`k${100 + i}`, {})));
 
   async function run(text: string): Promise<{ rows: string[]; stepsOfTurns: number[] }> {
     const { plan } = planStatement(text, { parameters: ['x'.repeat(20_000)], nowMs: NOW_MS });
@@ -128,8 +128,8 @@ describe('groups', () => {
 
 it('finds the elements of rows whose entries would be too large', async () => {
   const tags = Array.from({ length: 100 }, (_, i) => i);
-  const others = Array.from({ length: 50 }, (_, i) => rowOf(`o${i}`, { id: 0, tags: [-i] }));
-  const rows = [rowOf('k'.repeat(4000), { id: 1, tags }), rowOf('l', { id: 2, tags }), ...others];
+  const others = Array.from({ length: 50 }, (_, i) => makeRow(`o${i}`, { id: 0, tags: [-i] }));
+  const rows = [makeRow('k'.repeat(4000), { id: 1, tags }), makeRow('l', { id: 2, tags }), ...others];
   const source = new MemorySource(rows, [[{ path: parsePath('tags'), descending: false }]]);
   expect(await runQuery('SELECT id FROM q WHERE 77 IN tags', [source])).toEqual(['{"id":1}', '{"id":2}']);
   expect(await runQuery('SELECT id FROM q WHERE 777 IN tags', [source])).toEqual([]);

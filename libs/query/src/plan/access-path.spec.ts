@@ -2,7 +2,7 @@ import { type KeyInterval, utf8 } from '@holdfast/io';
 import { parsePath } from '@holdfast/index';
 import { describe, expect, it } from 'vitest';
 import { MemorySource } from '../../testing/memory-source.ts';
-import { rowOf } from '../../testing/run-query.ts';
+import { makeRow } from '../../testing/run-query.ts';
 import { SelectRunner } from '../execute/page.ts';
 import { parseQuery } from '../language/parse-query.ts';
 import { explainPlan, type PlanStep } from './explain.ts';
@@ -13,7 +13,7 @@ const INDEXES = [['email'], ['city', 'age'], ['age']].map((fields) =>
 );
 const source = new MemorySource(
   Array.from({ length: 5000 }, (_, i) =>
-    rowOf(`${'abcd'[i % 4]}/${i}`, { email: `u${i}@x`, age: i % 90, city: `c${i % 20}` }),
+    makeRow(`${'abcd'[i % 4]}/${i}`, { email: `u${i}@x`, age: i % 90, city: `c${i % 20}` }),
   ),
   INDEXES,
 );

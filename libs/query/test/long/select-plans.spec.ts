@@ -3,7 +3,7 @@ import { type IndexFields, parsePath } from '@holdfast/index';
 import { expect, it } from 'vitest';
 import { MemorySource } from '../../testing/memory-source.ts';
 import { randomCondition, randomDocument, randomOrder } from '../../testing/random-query.ts';
-import { rowOf, runQuery } from '../../testing/run-query.ts';
+import { makeRow, runQuery } from '../../testing/run-query.ts';
 
 const SEEDS = 1500;
 /** Keys with the bytes that are special in bounds and in the complemented keys of descending indexes. */
@@ -37,7 +37,7 @@ it.each(Array.from({ length: 10 }, (_, i) => i))(
   async (part) => {
     for (let seed = part * SEEDS; seed < (part + 1) * SEEDS; seed += 10) {
       const random = new Prng(seed);
-      const rows = KEYS.map((key) => rowOf(key, randomDocument(random)));
+      const rows = KEYS.map((key) => makeRow(key, randomDocument(random)));
       const plain = [new MemorySource(rows)];
       const indexes = Array.from({ length: randomInteger(random, 1, 3) }, () => randomIndex(random));
       const cut = randomInteger(random, 0, rows.length);

@@ -1,7 +1,7 @@
 import { HoldfastLevel } from '@holdfast/level';
 import type { AbstractLevel } from 'abstract-level';
 import { ClassicLevel } from 'classic-level';
-import { KEY_BYTES, makeValues, valueOf, writeAnyKey, writeKey } from '../keys.ts';
+import { KEY_BYTES, makeValues, pickValue, writeAnyKey, writeKey } from '../keys.ts';
 import { type Engine, type EngineOptions, sink, writeBatches, type WriteShape } from './engine.ts';
 
 type Level = AbstractLevel<string | Buffer | Uint8Array, Buffer, Buffer> & {
@@ -61,13 +61,13 @@ export class LevelEngine implements Engine {
       if (batch === 1) {
         const key = keys[slot];
         writeKey(key, numbers[from]);
-        return this.#db.put(key, valueOf(this.#values, numbers[from]), options);
+        return this.#db.put(key, pickValue(this.#values, numbers[from]), options);
       }
       const operations: { type: 'put'; key: Buffer; value: Buffer }[] = [];
       for (let i = from; i < to; i++) {
         const key = keys[slot * batch + i - from];
         writeKey(key, numbers[i]);
-        operations.push({ type: 'put', key, value: valueOf(this.#values, numbers[i]) });
+        operations.push({ type: 'put', key, value: pickValue(this.#values, numbers[i]) });
       }
       return this.#db.batch(operations, options);
     });
@@ -179,7 +179,7 @@ export class LevelEngine implements Engine {
         if (value !== undefined) sink.sum += value[0];
         continue;
       }
-      waiting.push(this.#db.put(key, valueOf(this.#values, number)));
+      waiting.push(this.#db.put(key, pickValue(this.#values, number)));
       if (waiting.length < inFlight) continue;
       await Promise.all(waiting);
       waiting = [];

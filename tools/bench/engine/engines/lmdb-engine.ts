@@ -1,5 +1,5 @@
 import { open, type RootDatabase } from 'lmdb';
-import { KEY_BYTES, makeValues, valueOf, writeAnyKey, writeKey } from '../keys.ts';
+import { KEY_BYTES, makeValues, pickValue, writeAnyKey, writeKey } from '../keys.ts';
 import { type Engine, type EngineOptions, sink, writeBatches, type WriteShape } from './engine.ts';
 
 /** lmdb: a copy-on-write B+tree in a memory map, with binary keys and values. */
@@ -25,7 +25,7 @@ export class LmdbEngine implements Engine {
   }
 
   put(numbers: Uint32Array, shape: WriteShape): Promise<void> {
-    return this.#write(numbers, shape, (key, number) => this.#db.put(key, valueOf(this.#values, number)));
+    return this.#write(numbers, shape, (key, number) => this.#db.put(key, pickValue(this.#values, number)));
   }
 
   delete(numbers: Uint32Array, shape: WriteShape): Promise<void> {
@@ -123,7 +123,7 @@ export class LmdbEngine implements Engine {
         if (value !== undefined) sink.sum += value[0];
         continue;
       }
-      waiting.push(this.#db.put(key, valueOf(this.#values, number)));
+      waiting.push(this.#db.put(key, pickValue(this.#values, number)));
       if (waiting.length < inFlight) continue;
       await Promise.all(waiting);
       waiting = [];

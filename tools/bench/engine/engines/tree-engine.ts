@@ -1,6 +1,6 @@
 import { REVISION_MAX, type Tree, WriteBatch } from '@holdfast/lsm';
 import { type OpenedTree, openTree } from '@holdfast/lsm-node';
-import { KEY_BYTES, makeValues, valueOf, writeAnyKey, writeKey } from '../keys.ts';
+import { KEY_BYTES, makeValues, pickValue, writeAnyKey, writeKey } from '../keys.ts';
 import { type Engine, type EngineOptions, sink, writeBatches, type WriteShape } from './engine.ts';
 
 /** Our tree, by its own interface, with its write-ahead log. */
@@ -34,7 +34,7 @@ export class TreeEngine implements Engine {
 
   put(numbers: Uint32Array, shape: WriteShape): Promise<void> {
     return this.#write(numbers, shape, (batch, key, number) => {
-      batch.put(key, this.#revision++, valueOf(this.#values, number));
+      batch.put(key, this.#revision++, pickValue(this.#values, number));
     });
   }
 
@@ -161,7 +161,7 @@ export class TreeEngine implements Engine {
         continue;
       }
       batch.clear();
-      batch.put(key, this.#revision++, valueOf(this.#values, number));
+      batch.put(key, this.#revision++, pickValue(this.#values, number));
       waiting.push(tree.write(batch, options));
       if (waiting.length < inFlight) continue;
       await Promise.all(waiting);

@@ -53,8 +53,8 @@ export class HttpConnection {
     const head = input.toString('latin1', 0, headEnd + CRLF.length).toLowerCase();
     const status = Number(head.slice(9, 12));
     const bodyStart = headEnd + HEAD_END.length;
-    const length = headerOf(head, 'content-length');
-    if (length === undefined && headerOf(head, 'transfer-encoding') !== undefined) {
+    const length = findHeader(head, 'content-length');
+    if (length === undefined && findHeader(head, 'transfer-encoding') !== undefined) {
       const body = chunkedBody(input, bodyStart);
       if (body !== undefined) this.#finish(status, body);
       return;
@@ -89,7 +89,7 @@ export function httpRequest(
   return Buffer.concat([Buffer.from(lines.join(CRLF) + CRLF + CRLF, 'latin1'), body]);
 }
 
-function headerOf(head: string, name: string): string | undefined {
+function findHeader(head: string, name: string): string | undefined {
   const at = head.indexOf(`${CRLF}${name}:`);
   if (at < 0) return undefined;
   const from = at + CRLF.length + name.length + 1;

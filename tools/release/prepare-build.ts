@@ -27,12 +27,12 @@ export function obstacleTo(source: string): string | undefined {
 }
 
 /**
- * The servers of another build of Holdfast, for `entryOf`: in a directory below `.holdfast/builds`, where later calls find
+ * The servers of another build of Holdfast, for `findEntryPoint`: in a directory below `.holdfast/builds`, where later calls find
  * them. They use the dependencies that are installed here, so this takes seconds instead of minutes.
  *
  * @param source an archive of the package `holdfast` (`npm run release`), or whatever git takes for a commit
  */
-export function buildOf(source: string): string {
+export function prepareBuild(source: string): string {
   return isArchive(source) ? unpacked(resolve(source)) : bundled(source, false);
 }
 

@@ -19,11 +19,15 @@ describe('the range map', () => {
     const cluster = await FakeCluster.start(2);
     const client = await cluster.readyClient();
     const [one, two] = [cluster.node(1), cluster.node(2)];
-    const [serveOne, serveTwo] = [one.serve.bind(one), two.serve.bind(two)];
-    [one.address, two.address, one.serve, two.serve] = [two.address, one.address, serveTwo, serveOne];
+    const [first, second] = [one, two].map((node) => ({
+      address: node.address,
+      serve: node.serve.bind(node),
+    }));
+    Object.assign(one, second);
+    Object.assign(two, first);
     cluster.generation++;
     for (const connection of [...one.connections, ...two.connections]) connection.close();
-    await cluster.clock.settle(client.execute(put('lost')).catch(() => undefined));
+    await cluster.clock.run(100);
     expect((await cluster.clock.settle(client.execute(put('a')))).outcome).toBe('applied');
     await client.close();
   });

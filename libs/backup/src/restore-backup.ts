@@ -14,7 +14,7 @@ import type { Manifest } from './format/manifest.ts';
 import { formatMoment, revisionAt } from './format/moment.ts';
 import { rowsAt, type StreamedRow } from './format/row-stream.ts';
 import { findLastBackup } from './format/segment-id.ts';
-import { type SystemRows, systemRowsAt } from './format/system-rows.ts';
+import { schedulesWithoutKeys, type SystemRows, systemRowsAt } from './format/system-rows.ts';
 import { type BackupChoice, useBackup } from './repository/use-backup.ts';
 import { type BackedUpRows, hasExpired, type SelectedBlock, selectedRows } from './restore/backed-up-rows.ts';
 import { KeyspaceReplacement, type RestoreMode } from './restore/keyspace-replacement.ts';
@@ -187,7 +187,7 @@ class RestoreRun {
   }
 
   async everything(): Promise<number> {
-    const { signal, apiKeys = false } = this.#options;
+    const { signal, onWarning, apiKeys = false } = this.#options;
     const cluster = new ClusterRestore(
       this.#world,
       { id: this.#id, backup: findLastBackup(this.#chain).id, revision: this.#revision },
@@ -196,7 +196,7 @@ class RestoreRun {
     const system = await this.#system();
     const isWritten = (await cluster.adoptWritten()) || this.#from?.isWritten === true;
     if (isWritten && this.#from === undefined)
-      this.#options.onWarning?.('An interrupted restore has written all rows already. It is completed.');
+      onWarning?.('An interrupted restore has written all rows already. It is completed.');
     if (!isWritten && this.#from === undefined) {
       await cluster.open(this.#chain[this.#chain.length - 1].revision, system);
       await cluster.describe(system);
@@ -229,9 +229,15 @@ class RestoreRun {
       // From here on, ranges accept no rows of the backup any more.
       await this.#checkpoint(0, EMPTY_BYTES, { isWritten: true });
     }
-    if ((await cluster.readOwnRecord()).state === 'done')
-      this.#options.onWarning?.('This restore is complete already, so nothing was changed.');
-    return cluster.close(system, [...system.schedules, ...(apiKeys ? system.apiKeys : [])]);
+    if ((await cluster.readOwnRecord()).state === 'done') {
+      onWarning?.('This restore is complete already, so nothing was changed.');
+      return cluster.close(system, []);
+    }
+    // A schedule that came before its key would be deleted.
+    if (apiKeys) return cluster.close(system, [...system.apiKeys, ...system.schedules]);
+    const warn = (name: string): void =>
+      onWarning?.(`API keys are not restored, so the schedule ${name} now belongs to the root key.`);
+    return cluster.close(system, schedulesWithoutKeys(system, this.#world.clock.wallMs(), warn));
   }
 
   async part({ keyspace, prefix = '', to = keyspace }: RestoredPart): Promise<number> {

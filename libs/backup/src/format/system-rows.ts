@@ -72,6 +72,30 @@ export async function systemRowsAt(
   };
 }
 
+/**
+ * The schedules for a cluster that does not get the API keys. The admin app deletes a schedule whose key is not valid, so those of
+ * keys that are valid in the backup pass to the root key.
+ *
+ * @param onPassed receives the name of each such schedule
+ */
+export function schedulesWithoutKeys(
+  { schedules, apiKeys }: SystemRows,
+  nowMs: number,
+  onPassed: (name: string) => void,
+): readonly SystemRow[] {
+  const parse = ({ value }: SystemRow): Record<string, unknown> =>
+    JSON.parse(decodeUtf8(value) ?? '') as Record<string, unknown>;
+  const valid = apiKeys
+    .map(parse)
+    .filter((key) => key['revokedAtMs'] === undefined && Number(key['expiresAtMs'] ?? Infinity) > nowMs);
+  return schedules.map((row) => {
+    const schedule = parse(row);
+    if (!valid.some(({ id }) => id === schedule['createdBy'])) return row;
+    onPassed(String(schedule['name']));
+    return { ...row, value: utf8(JSON.stringify({ ...schedule, createdBy: 'root' })) };
+  });
+}
+
 /** What applications know under the name of a record. The switch to a successor was already decided. */
 function filterVisible(
   record: KeyspaceRecord,

@@ -8,7 +8,7 @@ import {
 } from '@holdfast/backup';
 import { SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
 import { type Client, HoldfastError } from '@holdfast/client';
-import { type KeyspaceId, Prng, utf8 } from '@holdfast/io';
+import { decodeUtf8, type KeyspaceId, Prng, utf8 } from '@holdfast/io';
 import { OpKind, readRestoreRequest } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
 import { BackupCluster } from '../../testing/backup-cluster.ts';
@@ -167,6 +167,32 @@ describe('a restore into a new cluster', () => {
       await interrupt(target, backups[0], ({ kind }) => kind === OpKind.restoreRows);
       const other = restoreBackup(target.backups, { backup: backups[1] });
       await expect(other).rejects.toThrow('needs the id that the keyspace logs has');
+    });
+  });
+
+  it('gives the schedules of valid API keys to the root key when it does not restore those keys', async () => {
+    const source = new World();
+    const place = (key: string) => ({ keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId, key: utf8(key) });
+    const { id: backup } = await source.run(async () => {
+      const put = (key: string, json: object) =>
+        source.client.execute({ kind: OpKind.put, ...place(key), value: utf8(JSON.stringify(json)) });
+      for (const key of [{ id: 'valid' }, { id: 'revoked', revokedAtMs: 1 }]) {
+        await put(`api-key/${key.id}`, key);
+        await put(`job-schedule/${key.id}`, { createdBy: key.id });
+      }
+      return createBackup(source.backups);
+    });
+    const target = new World(2, source.objects);
+    await target.run(async () => {
+      await restoreBackup(target.backups, { backup });
+      const read = async (name: string) =>
+        decodeUtf8(
+          (await target.client.execute({ kind: OpKind.get, ...place(`job-schedule/${name}`) })).value,
+        );
+      expect([await read('valid'), await read('revoked')]).toEqual([
+        '{"createdBy":"root"}',
+        '{"createdBy":"revoked"}',
+      ]);
     });
   });
 

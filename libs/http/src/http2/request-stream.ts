@@ -1,6 +1,6 @@
 import type { ClientRequest, IncomingMessage, RequestOptions } from 'node:http';
 import { constants, type ServerHttp2Stream } from 'node:http2';
-import { HTTP_REQUEST_MS_MAX } from '../server/http-edge.ts';
+import { hasTooManyChunks, HTTP_REQUEST_MS_MAX } from '../server/http-edge.ts';
 import { LINGER_BYTES_MAX } from '../server/lingering-close.ts';
 import { BodyBuffer } from './body-buffer.ts';
 import type { DirectResponse, DirectService } from './direct-service.ts';
@@ -40,6 +40,8 @@ export class RequestStream implements DirectResponse {
   /** False once no route will read the rest of the body, which is then dropped instead of buffered. */
   #wantsBody: boolean;
   #droppedBytes = 0;
+  #frames = 0;
+  #bytes = 0;
   /** When the request must be complete, and when the client must have accepted the current piece of the response. */
   #arrivalDeadlineMs = performance.now() + HTTP_REQUEST_MS_MAX;
   #readerDeadlineMs = NEVER;
@@ -86,7 +88,10 @@ export class RequestStream implements DirectResponse {
   }
 
   #data(bytes: Buffer): void {
-    if (!this.#wantsBody) {
+    this.#bytes += bytes.length;
+    if (hasTooManyChunks(++this.#frames, this.#bytes)) {
+      this.cut();
+    } else if (!this.#wantsBody) {
       // The stream is not reset at once, because then some clients lose the response.
       this.#droppedBytes += bytes.length;
       if (this.#droppedBytes > LINGER_BYTES_MAX) abort(this.#stream);

@@ -73,17 +73,19 @@ export interface RaftConfig {
   readonly mayLead?: () => boolean;
   /**
    * Nodes that an operator has declared lost for good. A configuration that has no majority without them makes decisions by
-   * the agreement of all its remaining members, learners included. That is unsafe: entries that only the lost nodes have are
+   * the agreement of its remaining voters and {@link holders}. That is unsafe: entries that only the lost nodes have are
    * overwritten. All remaining members must have the same list, and the lost nodes must never return. Default: none.
    */
   readonly lostNodes?: readonly NodeId[];
+  /** The remaining nodes that had a replica of this group when the others were declared lost. The same on all nodes. Default: none. */
+  readonly holders?: readonly NodeId[];
   /** Events that a simulator causes early. */
   readonly buggify?: Buggify<RaftBuggifyPoint>;
 }
 
 /** A configuration with all defaults. */
 export interface Settings extends Required<
-  Omit<RaftConfig, 'applied' | 'readMode' | 'lostNodes' | 'lease' | 'clock'>
+  Omit<RaftConfig, 'applied' | 'readMode' | 'lostNodes' | 'holders' | 'lease' | 'clock'>
 > {
   readonly lease: LeaseConfig | undefined;
   readonly clock: RaftClock | undefined;

@@ -16,11 +16,18 @@ export class Membership {
   self: Progress | undefined = undefined;
   private readonly id: NodeId;
   private readonly lostNodes: readonly NodeId[];
+  private readonly holders: readonly NodeId[];
   /** All of `voters` must agree: see `RaftConfig.lostNodes`. */
   private isUnanimous = false;
   private byId = new Map<NodeId, Progress>();
 
-  constructor(id: NodeId, conf: ConfState, lostNodes: readonly NodeId[] = []) {
+  constructor(
+    id: NodeId,
+    conf: ConfState,
+    lostNodes: readonly NodeId[] = [],
+    holders: readonly NodeId[] = [],
+  ) {
+    this.holders = holders;
     this.lostNodes = lostNodes;
     this.id = id;
     this.conf = conf;
@@ -46,9 +53,12 @@ export class Membership {
     this.self = this.byId.get(this.id);
     this.isUnanimous = lacksQuorum(conf, this.lostNodes);
     if (!this.isUnanimous) return;
-    // Any remaining member can be the only one that has applied an entry, so no leader is elected without it.
-    for (const peer of this.peers) peer.learner = this.lostNodes.includes(peer.id);
-    this.voters = this.peers.filter(({ learner }) => !learner);
+    // Any remaining holder can be the only one that has applied an entry, so no leader is elected without it. A learner without a
+    // replica cannot vote until a leader has sent it a snapshot, so waiting for it could never end.
+    const remaining = this.peers.filter(({ id }) => !this.lostNodes.includes(id));
+    const needed = remaining.filter(({ id, learner }) => !learner || this.holders.includes(id));
+    this.voters = needed.length > 0 ? needed : remaining;
+    for (const peer of this.peers) peer.learner = !this.voters.includes(peer);
     this.outgoing = [];
   }
 

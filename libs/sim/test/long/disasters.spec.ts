@@ -172,6 +172,24 @@ describe('a recovery from the loss of a majority', () => {
     },
   );
 
+  it('elects leaders again when a survivor has become a learner of a range, but has no replica of it yet', async () => {
+    const world = await startWithRows(4);
+    world.powerOff(1, 2, 3, 4);
+    const plan = await world.recover(3, 4);
+    const { range, nodes } = plan.ranges.find((outcome) => outcome.nodes.length === 1)!;
+    await world.startNodes([3, 4]);
+    const hasLearner = (): boolean =>
+      world.nodes.get(nodes[0])!.ranges.get(range)!.descriptor.conf.learners.length > 0;
+    await world.scheduler.runUntil(world.scheduler.nowUs + 60_000_000, hasLearner);
+    expect(hasLearner()).toBe(true);
+    world.powerOff(7 - nodes[0]);
+    await world.pass(5_000);
+    await world.startNodes([7 - nodes[0]]);
+    const client = world.client();
+    expect(await memberIds(world, client)).toEqual([3, 4]);
+    expect(await values(world, client)).toEqual([1, 1, 1, 1]);
+  });
+
   it('is refused when the survivors have a majority', async () => {
     const world = await startWithRows(3);
     world.powerOff(1, 2, 3);

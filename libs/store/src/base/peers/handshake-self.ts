@@ -17,8 +17,9 @@ export interface NodeSelf extends HandshakeSelf {
   readonly diskId: number;
   /** The durable {@link DirectoryIdentity.epoch}. */
   diskEpoch: number;
-  /** See `UnsafeRecovery`; both are usually empty. */
+  /** See `UnsafeRecovery`; these are usually empty. */
   readonly lostNodes: readonly NodeId[];
+  readonly holders: UnsafeRecovery['holders'];
   readonly generationsMin: UnsafeRecovery['generationsMin'];
   /** For nodes. */
   readonly tokens: TokenCheck;
@@ -43,6 +44,7 @@ export function handshakeSelf(
     diskId,
     diskEpoch: epoch,
     lostNodes: recovery?.lostNodes ?? [],
+    holders: recovery?.holders ?? {},
     generationsMin: recovery?.generationsMin ?? {},
     tokens: new TokenCheck(tokens),
     clientTokens: new TokenCheck(clientTokens),

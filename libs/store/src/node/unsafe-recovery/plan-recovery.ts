@@ -84,6 +84,7 @@ export function planRecovery(reports: readonly DiskReport[]): RecoveryPlan {
     clusterId,
     survivors,
     lostNodes,
+    holders: Object.fromEntries(surviving.map(({ range, nodes }) => [range, nodes])),
     ranges,
     keyspaces,
     generation,

@@ -63,13 +63,13 @@ export function inspectDisk(options: StoppedNodeOptions): Promise<DiskReport> {
  */
 export function applyRecovery(options: StoppedNodeOptions, plan: RecoveryPlan): Promise<void> {
   return withStorage(options, async (identity, { tree }) => {
-    const { survivors, lostNodes, rangeIdMax, generationsMin, generation } = plan;
+    const { survivors, lostNodes, holders, rangeIdMax, generationsMin, generation } = plan;
     // First, so that ranges which are created below never exist beside the lost nodes.
     const recovered = {
       ...identity,
       isStale: false,
       peerEpochs: {},
-      recovery: { survivors, lostNodes, rangeIdMax, generationsMin, revision: 0 },
+      recovery: { survivors, lostNodes, holders, rangeIdMax, generationsMin, revision: 0 },
     };
     await writeIdentity(options.disk, options.directory, recovered);
     const closed = readDescriptors(tree).reduce(

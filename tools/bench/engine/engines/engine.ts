@@ -1,4 +1,5 @@
 import type { TreeOptions } from '@holdfast/lsm';
+import { KEY_BYTES, writeKey } from '../keys.ts';
 
 /** How writes are made. */
 export interface WriteShape {
@@ -69,4 +70,21 @@ export async function writeBatches(
     if (pause !== undefined) await pause();
   }
   await Promise.all(waiting);
+}
+
+/** {@link Engine.mixed} for an engine with synchronous reads and asynchronous writes. */
+export async function readAndWrite(
+  numbers: Uint32Array,
+  inFlight: number,
+  get: (key: Buffer) => Buffer | undefined,
+  put: (key: Buffer, number: number) => Promise<unknown>,
+): Promise<number> {
+  const [readKey, ...keys] = Array.from({ length: inFlight + 1 }, () => Buffer.allocUnsafeSlow(KEY_BYTES));
+  await writeBatches(numbers.length, { batch: 2, inFlight, sync: false }, (from, to, slot) => {
+    writeKey(readKey, numbers[from]);
+    sink.sum += get(readKey)?.[0] ?? 0;
+    writeKey(keys[slot], numbers[to - 1]);
+    return put(keys[slot], numbers[to - 1]);
+  });
+  return numbers.length;
 }

@@ -2,7 +2,14 @@ import { HoldfastLevel } from '@holdfast/level';
 import type { AbstractLevel } from 'abstract-level';
 import { ClassicLevel } from 'classic-level';
 import { KEY_BYTES, makeValues, pickValue, writeAnyKey, writeKey } from '../keys.ts';
-import { type Engine, type EngineOptions, sink, writeBatches, type WriteShape } from './engine.ts';
+import {
+  type Engine,
+  type EngineOptions,
+  readAndWrite,
+  sink,
+  writeBatches,
+  type WriteShape,
+} from './engine.ts';
 
 type Level = AbstractLevel<string | Buffer | Uint8Array, Buffer, Buffer> & {
   compactRange(start: Buffer, end: Buffer): Promise<void>;
@@ -167,25 +174,9 @@ export class LevelEngine implements Engine {
     return count;
   }
 
-  async mixed(numbers: Uint32Array, inFlight: number): Promise<number> {
-    const keys = Array.from({ length: inFlight + 1 }, () => Buffer.allocUnsafeSlow(KEY_BYTES));
-    let waiting: Promise<void>[] = [];
-    for (let i = 0; i < numbers.length; i++) {
-      const number = numbers[i];
-      const key = keys[(i & 1) === 0 ? inFlight : waiting.length];
-      writeKey(key, number);
-      if ((i & 1) === 0) {
-        const value = this.#db.getSync(key);
-        if (value !== undefined) sink.sum += value[0];
-        continue;
-      }
-      waiting.push(this.#db.put(key, pickValue(this.#values, number)));
-      if (waiting.length < inFlight) continue;
-      await Promise.all(waiting);
-      waiting = [];
-    }
-    await Promise.all(waiting);
-    return numbers.length;
+  mixed(numbers: Uint32Array, inFlight: number): Promise<number> {
+    const put = (key: Buffer, number: number) => this.#db.put(key, pickValue(this.#values, number));
+    return readAndWrite(numbers, inFlight, (key) => this.#db.getSync(key), put);
   }
 
   settle(): Promise<void> {

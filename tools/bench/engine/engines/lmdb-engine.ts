@@ -1,6 +1,13 @@
 import { open, type RootDatabase } from 'lmdb';
 import { KEY_BYTES, makeValues, pickValue, writeAnyKey, writeKey } from '../keys.ts';
-import { type Engine, type EngineOptions, sink, writeBatches, type WriteShape } from './engine.ts';
+import {
+  type Engine,
+  type EngineOptions,
+  readAndWrite,
+  sink,
+  writeBatches,
+  type WriteShape,
+} from './engine.ts';
 
 /** lmdb: a copy-on-write B+tree in a memory map, with binary keys and values. */
 export class LmdbEngine implements Engine {
@@ -111,25 +118,9 @@ export class LmdbEngine implements Engine {
     return count;
   }
 
-  async mixed(numbers: Uint32Array, inFlight: number): Promise<number> {
-    const keys = Array.from({ length: inFlight + 1 }, () => Buffer.allocUnsafeSlow(KEY_BYTES));
-    let waiting: Promise<boolean>[] = [];
-    for (let i = 0; i < numbers.length; i++) {
-      const number = numbers[i];
-      const key = keys[(i & 1) === 0 ? inFlight : waiting.length];
-      writeKey(key, number);
-      if ((i & 1) === 0) {
-        const value = this.#db.getBinaryFast(key);
-        if (value !== undefined) sink.sum += value[0];
-        continue;
-      }
-      waiting.push(this.#db.put(key, pickValue(this.#values, number)));
-      if (waiting.length < inFlight) continue;
-      await Promise.all(waiting);
-      waiting = [];
-    }
-    await Promise.all(waiting);
-    return numbers.length;
+  mixed(numbers: Uint32Array, inFlight: number): Promise<number> {
+    const put = (key: Buffer, number: number) => this.#db.put(key, pickValue(this.#values, number));
+    return readAndWrite(numbers, inFlight, (key) => this.#db.getBinaryFast(key), put);
   }
 
   async settle(): Promise<void> {

@@ -24,40 +24,28 @@ export class CatchingChangeListener implements ChangeListener {
   }
 
   closed(keyspace: KeyspaceId): void {
-    try {
-      this.#tap.closed(keyspace);
-    } catch (error) {
-      this.#broke(error);
-    }
+    this.#guard(() => this.#tap.closed(keyspace));
   }
 
   advanced(revision: number): void {
-    try {
-      this.#tap.advanced(revision);
-    } catch (error) {
-      this.#broke(error);
-    }
+    this.#guard(() => this.#tap.advanced(revision));
   }
 
   narrowed(bounds: KeyInterval): void {
-    try {
-      this.#tap.narrowed(bounds);
-    } catch (error) {
-      this.#broke(error);
-    }
+    this.#guard(() => this.#tap.narrowed(bounds));
   }
 
   widened(revision: number): void {
-    try {
-      this.#tap.widened(revision);
-    } catch (error) {
-      this.#broke(error);
-    }
+    this.#guard(() => this.#tap.widened(revision));
   }
 
   replaced(revision: number): void {
+    this.#guard(() => this.#tap.replaced(revision));
+  }
+
+  #guard(call: () => void): void {
     try {
-      this.#tap.replaced(revision);
+      call();
     } catch (error) {
       this.#broke(error);
     }

@@ -79,13 +79,18 @@ export interface RaftConfig {
   readonly lostNodes?: readonly NodeId[];
   /** The remaining nodes that had a replica of this group when the others were declared lost. The same on all nodes. Default: none. */
   readonly holders?: readonly NodeId[];
+  /**
+   * Voters that had no replica then, because they had been removed by entries that the holders lack. They count as lost for as long as
+   * the configuration has a lost node, and get a snapshot before it changes. The same on all nodes. Default: none.
+   */
+  readonly emptyVoters?: readonly NodeId[];
   /** Events that a simulator causes early. */
   readonly buggify?: Buggify<RaftBuggifyPoint>;
 }
 
 /** A configuration with all defaults. */
 export interface Settings extends Required<
-  Omit<RaftConfig, 'applied' | 'readMode' | 'lostNodes' | 'holders' | 'lease' | 'clock'>
+  Omit<RaftConfig, 'applied' | 'readMode' | 'lostNodes' | 'holders' | 'emptyVoters' | 'lease' | 'clock'>
 > {
   readonly lease: LeaseConfig | undefined;
   readonly clock: RaftClock | undefined;

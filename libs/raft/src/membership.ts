@@ -1,5 +1,6 @@
 import type { NodeId } from '@holdfast/io';
-import { checkConfiguration, isJoint, lacksQuorum } from './configuration.ts';
+import type { RaftConfig } from './config.ts';
+import { checkConfiguration, createConfState, isJoint, lacksQuorum } from './configuration.ts';
 import type { ConfState } from './message.ts';
 import { Progress } from './progress.ts';
 import { jointVote, quorumReached, type QuorumField, unanimousVote, type VoteResult } from './quorum.ts';
@@ -15,20 +16,13 @@ export class Membership {
   /** This node; undefined when it is not a member. */
   self: Progress | undefined = undefined;
   private readonly id: NodeId;
-  private readonly lostNodes: readonly NodeId[];
-  private readonly holders: readonly NodeId[];
+  private readonly recovery: Pick<RaftConfig, 'lostNodes' | 'holders' | 'emptyVoters'>;
   /** All of `voters` must agree: see `RaftConfig.lostNodes`. */
   private isUnanimous = false;
   private byId = new Map<NodeId, Progress>();
 
-  constructor(
-    id: NodeId,
-    conf: ConfState,
-    lostNodes: readonly NodeId[] = [],
-    holders: readonly NodeId[] = [],
-  ) {
-    this.holders = holders;
-    this.lostNodes = lostNodes;
+  constructor(id: NodeId, conf: ConfState, recovery: Membership['recovery'] = {}) {
+    this.recovery = recovery;
     this.id = id;
     this.conf = conf;
   }
@@ -51,15 +45,37 @@ export class Membership {
     this.voters = this.pick(conf.voters);
     this.outgoing = this.pick(conf.votersOutgoing);
     this.self = this.byId.get(this.id);
-    this.isUnanimous = lacksQuorum(conf, this.lostNodes);
+    const { lostNodes = [], holders = [], emptyVoters = [] } = this.recovery;
+    const silent = lostNodes.some((id) => ids.has(id)) ? [...lostNodes, ...emptyVoters] : [];
+    this.isUnanimous = lacksQuorum(conf, silent);
     if (!this.isUnanimous) return;
     // Any remaining holder can be the only one that has applied an entry, so no leader is elected without it. A learner without a
     // replica cannot vote until a leader has sent it a snapshot, so waiting for it could never end.
-    const remaining = this.peers.filter(({ id }) => !this.lostNodes.includes(id));
-    const needed = remaining.filter(({ id, learner }) => !learner || this.holders.includes(id));
+    const remaining = this.peers.filter(({ id }) => !silent.includes(id));
+    const needed = remaining.filter(({ id, learner }) => !learner || holders.includes(id));
     this.voters = needed.length > 0 ? needed : remaining;
     for (const peer of this.peers) peer.learner = !this.voters.includes(peer);
     this.outgoing = [];
+  }
+
+  /** Whether `next` would count a voter that cannot vote yet: see `RaftConfig.emptyVoters`. */
+  countsEmptyVoter(next: ConfState): boolean {
+    const { emptyVoters = [] } = this.recovery;
+    return (
+      this.isUnanimous && emptyVoters.some((id) => next.voters.includes(id) && this.byId.get(id)?.match === 0)
+    );
+  }
+
+  /** `next`, unless it completes a move to lost nodes, which would end the group. Then the remaining members keep it. */
+  unlessLost(next: ConfState): ConfState {
+    const { lostNodes = [], emptyVoters = [] } = this.recovery;
+    const isSilent = (id: NodeId): boolean => lostNodes.includes(id) || emptyVoters.includes(id);
+    const isLost =
+      this.isUnanimous &&
+      !isJoint(next) &&
+      next.voters.some((id) => lostNodes.includes(id)) &&
+      [...next.voters, ...next.learners].every(isSilent);
+    return isLost ? createConfState(this.voters.map(({ id }) => id)) : next;
   }
 
   get(id: NodeId): Progress | undefined {

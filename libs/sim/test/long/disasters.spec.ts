@@ -1,5 +1,5 @@
 import type { Client } from '@holdfast/client';
-import { nodeId, utf8 } from '@holdfast/io';
+import { nodeId, rangeId, utf8 } from '@holdfast/io';
 import { dataKey, DEFAULT_KEYSPACE } from '@holdfast/store';
 import { describe, expect, it } from 'vitest';
 import { getAddress, DisasterCluster } from '../../testing/disaster-cluster.ts';
@@ -189,6 +189,51 @@ describe('a recovery from the loss of a majority', () => {
     expect(await memberIds(world, client)).toEqual([3, 4]);
     expect(await values(world, client)).toEqual([1, 1, 1, 1]);
   });
+
+  it('continues with an outdated replica of a range that the other survivor has left', async () => {
+    const world = await startWithRows(5);
+    const before = world.client();
+    const move = async (...nodes: number[]): Promise<void> => {
+      await world.within(before.cluster.move(rangeId(3), nodes.map(nodeId)), 60_000);
+      await world.pass(10_000);
+    };
+    await move(1, 4, 5);
+    world.powerOff(4);
+    await move(1, 2, 3);
+    world.powerOff(1, 2, 3, 5);
+    const plan = await world.recover(4, 5);
+    expect(plan.ranges).toContainEqual(
+      expect.objectContaining({ state: 'minority', nodes: [4], emptyVoters: [5] }),
+    );
+    await world.startNodes([4, 5]);
+    const client = world.client();
+    expect(await memberIds(world, client)).toEqual([4, 5]);
+    expect(await world.within(client.keyspace('default').get('fox'))).toMatchObject({ value: 1 });
+    await write(world, client, 2);
+    expect([...world.errors]).toEqual([]);
+  });
+
+  it.each([[[5]], [[4, 5]]])(
+    'keeps a range that was leaving the survivors %j for lost nodes',
+    async (survivors) => {
+      const world = await startWithRows(5);
+      const { cluster } = world.client();
+      await world.within(cluster.move(rangeId(3), [1, 4, 5].map(nodeId)), 60_000);
+      await world.pass(10_000);
+      cluster.move(rangeId(3), [1, 2, 3].map(nodeId)).catch(() => undefined);
+      const isJoint = (): boolean =>
+        world.nodes.get(5)!.ranges.get(rangeId(3))!.descriptor.conf.votersOutgoing.length > 0;
+      await world.scheduler.runUntil(world.scheduler.nowUs + 60_000_000, isJoint);
+      world.powerOff(1, 2, 3, 4, 5);
+      const plan = await world.recover(...survivors);
+      expect(plan.ranges.find(({ range }) => range === 3)?.state).toBe('minority');
+      await world.startNodes(survivors);
+      const client = world.client();
+      expect(await memberIds(world, client)).toEqual(survivors);
+      expect(await world.within(client.keyspace('default').get('fox'))).toMatchObject({ value: 1 });
+      await write(world, client, 2);
+    },
+  );
 
   it('is refused when the survivors have a majority', async () => {
     const world = await startWithRows(3);

@@ -56,8 +56,10 @@ export interface UnsafeRecovery {
   readonly survivors: readonly NodeId[];
   /** They are rejected, and ranges no longer wait for their votes. */
   readonly lostNodes: readonly NodeId[];
-  /** The survivors that have a replica of each range. Without a majority, it needs their agreement. */
-  readonly holders: Readonly<Record<RangeId, readonly NodeId[]>>;
+  /** For each surviving range, what its Raft group needs to know about the survivors: see `RaftConfig`. */
+  readonly groups: Readonly<
+    Record<RangeId, { readonly holders: readonly NodeId[]; readonly emptyVoters: readonly NodeId[] }>
+  >;
   /** No range has a higher id. The counter of ids can be lower, because `meta` may have lost writes too. */
   readonly rangeIdMax: number;
   /** For ranges with an outdated replica that would otherwise elect itself: the lowest generation at which a replica may lead. */

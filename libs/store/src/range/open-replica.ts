@@ -109,7 +109,7 @@ function makeReplica(
       clock: hybridClock,
       mayLead: (): boolean => time.mayLead && replica.descriptor.generation >= generationMin,
       lostNodes: parts.self.lostNodes,
-      holders: parts.self.holders[descriptor.id] ?? [],
+      ...parts.self.groups[descriptor.id],
       buggify: parts.settings.buggify,
     },
     log,

@@ -19,7 +19,7 @@ export interface NodeSelf extends HandshakeSelf {
   diskEpoch: number;
   /** See `UnsafeRecovery`; these are usually empty. */
   readonly lostNodes: readonly NodeId[];
-  readonly holders: UnsafeRecovery['holders'];
+  readonly groups: UnsafeRecovery['groups'];
   readonly generationsMin: UnsafeRecovery['generationsMin'];
   /** For nodes. */
   readonly tokens: TokenCheck;
@@ -44,7 +44,7 @@ export function handshakeSelf(
     diskId,
     diskEpoch: epoch,
     lostNodes: recovery?.lostNodes ?? [],
-    holders: recovery?.holders ?? {},
+    groups: recovery?.groups ?? {},
     generationsMin: recovery?.generationsMin ?? {},
     tokens: new TokenCheck(tokens),
     clientTokens: new TokenCheck(clientTokens),

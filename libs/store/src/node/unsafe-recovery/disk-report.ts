@@ -35,6 +35,8 @@ export interface ReplicaReport extends HexSpan {
   readonly range: RangeId;
   readonly generation: number;
   readonly conf: ConfState;
+  /** The configuration after the changes that are in its log, but not applied. */
+  readonly loggedConf: ConfState;
   /** The time of the last write in its tree or its log, in milliseconds since 1970; 0 if there has been none. */
   readonly lastWriteMs: number;
 }

@@ -1,5 +1,5 @@
 import { EMPTY_BYTES, type NodeId, type RangeId, rangeId } from '@holdfast/io';
-import { lacksQuorum } from '@holdfast/raft';
+import { type ConfState, lacksQuorum } from '@holdfast/raft';
 import { META_RANGE, SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
 import type { UnsafeRecovery } from '../../base/identity.ts';
 import { pickNewest } from '../../control/placement/known-ranges.ts';
@@ -25,6 +25,8 @@ export interface RangeOutcome extends HexSpan {
   readonly state: 'intact' | 'minority' | 'lost';
   /** The survivors with a replica. */
   readonly nodes: readonly NodeId[];
+  /** Its surviving voters without a replica. */
+  readonly emptyVoters: readonly NodeId[];
   readonly lastWriteMs: number;
 }
 
@@ -63,14 +65,14 @@ export function planRecovery(reports: readonly DiskReport[]): RecoveryPlan {
   const lostNodes = [...new Set(named)].filter((node) => !survivors.includes(node)).sort((a, b) => a - b);
   // A replica that has been removed from its range takes part in nothing.
   const members = replicas.filter((replica) => listMembers(replica).includes(replica.node)).sort(byStart);
-  const generationsMin = fenceOutdated(members, lostNodes);
   const surviving = survivingRanges(members, lostNodes);
+  const generationsMin = fenceOutdated(members, lostNodes, surviving);
   if (!surviving.some(({ range }) => range === META_RANGE))
     throw new RecoveryError('no disk has the records of the cluster: restore a backup into a new cluster');
   const firstId = replicas.reduce((most, { range }) => Math.max(most, range), 0) + RANGE_ID_GAP;
   const lost = gapsBetween(surviving).map((span, i): RangeOutcome => {
     const nodes = [survivors[i % survivors.length]];
-    return { ...span, range: rangeId(firstId + i), state: 'lost', nodes, lastWriteMs: 0 };
+    return { ...span, range: rangeId(firstId + i), state: 'lost', nodes, emptyVoters: [], lastWriteMs: 0 };
   });
   const ranges = [...surviving, ...lost].sort(byStart);
   if (ranges.every(({ state }) => state === 'intact')) {
@@ -84,7 +86,9 @@ export function planRecovery(reports: readonly DiskReport[]): RecoveryPlan {
     clusterId,
     survivors,
     lostNodes,
-    holders: Object.fromEntries(surviving.map(({ range, nodes }) => [range, nodes])),
+    groups: Object.fromEntries(
+      surviving.map(({ range, nodes, emptyVoters }) => [range, { holders: nodes, emptyVoters }]),
+    ),
     ranges,
     keyspaces,
     generation,
@@ -116,15 +120,35 @@ function survivingRanges(
   for (const replica of replicas) ranges.set(replica.range, [...(ranges.get(replica.range) ?? []), replica]);
   return Array.from(ranges.values(), (all): RangeOutcome => {
     const latest = all.reduce((a, b) => (b.generation > a.generation ? b : a));
-    const { range, start, conf } = latest;
+    const { range, start, conf, generation } = latest;
     const copies = all.filter(({ node }) => listMembers(latest).includes(node));
+    const nodes = copies.map(({ node }) => node).sort((a, b) => a - b);
+    // An older replica with these keys creates the range when it catches up.
+    const hasKeys = (node: NodeId): boolean =>
+      nodes.includes(node) ||
+      replicas.some(
+        (other) =>
+          other.node === node && other.generation < generation && other.start <= start && start < other.end,
+      );
+    const confs = [conf, ...copies.map(({ loggedConf }) => loggedConf)];
+    const voters = new Set(confs.flatMap((one) => [...one.voters, ...one.votersOutgoing]));
+    const emptyVoters = [...voters].filter((node) => !lostNodes.includes(node) && !hasKeys(node));
+    const silent = [...lostNodes, ...emptyVoters];
+    const hasLost = (one: ConfState): boolean =>
+      listMembers({ conf: one }).some((node) => lostNodes.includes(node));
+    if (confs.some((one) => lacksQuorum(one, silent) && !hasLost(one))) {
+      throw new RecoveryError(
+        `node ${latest.node} has an outdated replica of range ${range}, which node ${emptyVoters[0]} has left: leave the directory of one of these nodes out`,
+      );
+    }
     return {
       range,
       start,
       // A replica from before a split still has the keys of the right half, and will create that range.
       end: copies.reduce((last, { end }) => (end > last ? end : last), start),
-      state: lacksQuorum(conf, lostNodes) ? 'minority' : 'intact',
-      nodes: copies.map(({ node }) => node).sort((a, b) => a - b),
+      state: confs.some((one) => lacksQuorum(one, silent)) ? 'minority' : 'intact',
+      nodes,
+      emptyVoters,
       lastWriteMs: Math.max(...copies.map(({ lastWriteMs }) => lastWriteMs)),
     };
   });
@@ -140,6 +164,7 @@ function survivingRanges(
 function fenceOutdated(
   replicas: readonly Replica[],
   lostNodes: readonly NodeId[],
+  ranges: readonly RangeOutcome[],
 ): UnsafeRecovery['generationsMin'] {
   const latest = pickNewest(replicas.map(({ range: id, generation }) => ({ id, generation })));
   const generationsMin: Record<RangeId, number> = {};
@@ -148,7 +173,10 @@ function fenceOutdated(
     open = open.filter(({ end }) => end > replica.start);
     for (const other of open) {
       const [older, newer] = other.generation < replica.generation ? [other, replica] : [replica, other];
-      if (!lacksQuorum(older.conf, lostNodes) || listMembers(older).includes(newer.node)) continue;
+      const { emptyVoters = [] } = ranges.find(({ range }) => range === older.range) ?? {};
+      const needsNewer = listMembers(older).includes(newer.node) && !emptyVoters.includes(newer.node);
+      const silent = [...lostNodes, ...emptyVoters];
+      if (needsNewer || ![older.conf, older.loggedConf].some((conf) => lacksQuorum(conf, silent))) continue;
       const { generation } = latest.get(older.range) ?? older;
       if (generation === older.generation) {
         throw new RecoveryError(
@@ -174,7 +202,7 @@ function gapsBetween(spans: readonly HexSpan[]): readonly HexSpan[] {
   return gaps;
 }
 
-function listMembers({ conf }: ReplicaReport): readonly NodeId[] {
+function listMembers({ conf }: Pick<ReplicaReport, 'conf'>): readonly NodeId[] {
   return [...conf.voters, ...conf.votersOutgoing, ...conf.learners];
 }
 

@@ -1,7 +1,7 @@
 import { decodeKeyspaceRecord, KEYSPACE_RECORDS } from '@holdfast/catalog';
 import { pureKernels } from '@holdfast/io';
 import { type Tree, WriteBatch } from '@holdfast/lsm';
-import { createConfState } from '@holdfast/raft';
+import { changeConfiguration, createConfState, decodeConfChange, EntryKind } from '@holdfast/raft';
 import { CommandReader } from '../../log/commands/command-reader.ts';
 import { readStoredValue } from '../../base/stored-value.ts';
 import { META_RANGE, SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
@@ -63,13 +63,13 @@ export function inspectDisk(options: StoppedNodeOptions): Promise<DiskReport> {
  */
 export function applyRecovery(options: StoppedNodeOptions, plan: RecoveryPlan): Promise<void> {
   return withStorage(options, async (identity, { tree }) => {
-    const { survivors, lostNodes, holders, rangeIdMax, generationsMin, generation } = plan;
+    const { survivors, lostNodes, groups, rangeIdMax, generationsMin, generation } = plan;
     // First, so that ranges which are created below never exist beside the lost nodes.
     const recovered = {
       ...identity,
       isStale: false,
       peerEpochs: {},
-      recovery: { survivors, lostNodes, holders, rangeIdMax, generationsMin, revision: 0 },
+      recovery: { survivors, lostNodes, groups, rangeIdMax, generationsMin, revision: 0 },
     };
     await writeIdentity(options.disk, options.directory, recovered);
     const closed = readDescriptors(tree).reduce(
@@ -125,10 +125,17 @@ function readReplicas({ tree, groups }: Storage): readonly ReplicaReport[] {
   return readDescriptors(tree).map(({ id, start, end, generation, conf }) => {
     const command = groups.get(id)?.entries.findLast(({ kind, data }) => kind === 0 && data.length > 0);
     const logged = command === undefined ? 0 : new CommandReader(command.data).lastRevision;
-    const revision = Math.max(readAppliedMark(tree, id).revision, logged);
+    const applied = readAppliedMark(tree, id);
+    const revision = Math.max(applied.revision, logged);
+    let loggedConf = conf;
+    for (const { kind, index, data } of groups.get(id)?.entries ?? []) {
+      if (kind !== EntryKind.confChange || index <= applied.index) continue;
+      const next = changeConfiguration(loggedConf, decodeConfChange(data));
+      if (typeof next !== 'string') loggedConf = next;
+    }
     // A new range has revision 1.
     const lastWriteMs = revision > 1 ? wallMsOfRevision(revision) : 0;
-    return { range: id, start: toHex(start), end: toHex(end), generation, conf, lastWriteMs };
+    return { range: id, start: toHex(start), end: toHex(end), generation, conf, loggedConf, lastWriteMs };
   });
 }
 

@@ -53,3 +53,4 @@ export { requestIds } from './server/request-id.ts';
 export { sendBeforeClose } from './server/send-before-close.ts';
 export { listenWidely } from './server/wide-listen.ts';
 export { parseStrictJson, strictJsonSteps } from './routes/strict-json.ts';
+export { cacheResponses } from './routes/cache-responses.ts';

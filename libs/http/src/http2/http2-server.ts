@@ -17,6 +17,7 @@ import { toHoldfastError } from '../problems/problem.ts';
 import type { DirectService } from './direct-service.ts';
 import {
   HTTP2_CONNECTION_STREAMS_MAX,
+  HTTP2_ROUTED_STREAMS_PER_TURN_MAX,
   HTTP2_STREAMS_MAX,
   HTTP2_UNAUTHENTICATED_BYTES_MAX,
   HTTP2_UNAUTHENTICATED_CONNECTION_STREAMS_MAX,
@@ -106,6 +107,8 @@ export class Http2Server {
     evict(arrival);
   });
   readonly #unanswered = new Set<Arrival>();
+  /** By principal, the starts of requests that wait for their turn at the routes. */
+  readonly #queued = new Map<string, (() => void)[]>();
   /** New connections, of which one per turn of the event loop gets its session. */
   readonly #accepted = new Set<Socket>();
   #opening: NodeJS.Immediate | undefined;
@@ -223,14 +226,25 @@ export class Http2Server {
       return;
     }
     const ended = (): void => this.#shares.release(principal);
-    const served = new RequestStream(stream, head, {
-      service,
-      ordinary,
-      connection: connection.socket,
-      ended,
-    });
-    connection.streams.set(stream, served);
+    const start = (): void => {
+      const parts = { service, ordinary, connection: connection.socket, ended };
+      if (stream.closed || stream.destroyed) ended();
+      else connection.streams.set(stream, new RequestStream(stream, head, parts));
+    };
+    if (!head.isUnusual && service.collects(head)) return start();
+    if (this.#queued.size === 0) setImmediate(this.#startQueued);
+    if (this.#queued.get(principal)?.push(start) === undefined) this.#queued.set(principal, [start]);
   }
+
+  readonly #startQueued = (): void => {
+    for (let i = 0; i < HTTP2_ROUTED_STREAMS_PER_TURN_MAX && this.#queued.size > 0; i++) {
+      const [[principal, starts]] = this.#queued;
+      this.#queued.delete(principal);
+      starts.shift()?.();
+      if (starts.length > 0) this.#queued.set(principal, starts);
+    }
+    if (this.#queued.size > 0) setImmediate(this.#startQueued);
+  };
 
   /** Raises the limits of a connection after its first valid token. @throws HoldfastError HF_OVERLOADED */
   #trust(connection: Connection, principal: string): void {

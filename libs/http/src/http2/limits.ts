@@ -12,6 +12,8 @@ export const HTTP2_UNAUTHENTICATED_CONNECTIONS_MAX = 256;
 export const HTTP2_UNAUTHENTICATED_STREAMS_MAX = 256;
 /** Streams whose token is missing or invalid that are answered in one turn of the event loop. */
 export const HTTP2_UNAUTHENTICATED_STREAMS_PER_TURN_MAX = 8;
+/** Streams with a valid token that are passed to the routes in one turn of the event loop. Principals take turns. */
+export const HTTP2_ROUTED_STREAMS_PER_TURN_MAX = 16;
 /** Lifetime of a stream without a valid token, in milliseconds. */
 export const HTTP2_UNAUTHENTICATED_STREAM_MS_MAX = 10_000;
 /** Bytes that streams can buffer while their token is looked up. Beyond that, the oldest one is ended. */

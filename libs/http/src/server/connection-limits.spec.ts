@@ -6,6 +6,7 @@ import {
   awaitEarlierResponses,
   ConnectionLimits,
   limitConnections,
+  PIPELINED_REQUESTS_MAX,
   UNAUTHENTICATED_PIPELINED_REQUESTS_MAX,
 } from './connection-limits.ts';
 
@@ -66,6 +67,22 @@ it('closes a connection that pipelines many requests without a token', async () 
   socket.write(requestFor('/').repeat(500));
   await closed(socket);
   expect(served.count).toBe(1 + UNAUTHENTICATED_PIPELINED_REQUESTS_MAX);
+});
+
+it('serves any number of pipelined requests after a token, but not too many at once', async () => {
+  const { open, served } = await start();
+  const socket = await open();
+  socket.write(requestFor('/ada'));
+  await once(socket, 'data');
+  for (let round = 1; round <= 3; round++) {
+    let text = '';
+    socket.on('data', (part) => (text += String(part))).write(requestFor('/').repeat(100));
+    await expect.poll(() => text.match(/200 OK/g)).toHaveLength(100);
+    socket.removeAllListeners('data');
+  }
+  socket.write(requestFor('/').repeat(500));
+  await closed(socket);
+  expect(served.count).toBe(301 + PIPELINED_REQUESTS_MAX);
 });
 
 it('builds the response to a pipelined request for a public page after the previous one is sent', async () => {

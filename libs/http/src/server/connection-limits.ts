@@ -17,6 +17,8 @@ export const AUTHENTICATED_CONNECTIONS_MAX = 32_768;
 export const UNAUTHENTICATED_CONNECTIONS_MAX = 2048;
 /** Pipelined HTTP/1.1 requests that wait on a connection without a valid token. Beyond that, the connection is closed. */
 export const UNAUTHENTICATED_PIPELINED_REQUESTS_MAX = 32;
+/** The same after a valid token. */
+export const PIPELINED_REQUESTS_MAX = 128;
 
 /** The limits of a server on its connections, with either version of HTTP. */
 export class ConnectionLimits {
@@ -68,15 +70,18 @@ export function limitConnections(
   fastify.server.on('connection', (socket: Socket) => limits.accept(socket));
   // Node.js begins all requests that it has read, which can be thousands, and keeps their responses in memory.
   const waiting = new WeakMap<Socket, number>();
+  const count = (socket: Socket, change: number): number =>
+    waiting.set(socket, (waiting.get(socket) ?? 0) + change).get(socket)!;
   fastify.addHook('onRequest', ({ raw: { socket } }, reply, done) => {
-    if (limits.isUnauthenticated(socket)) {
-      // A response gets its socket when the previous one is sent.
-      const count = reply.raw.socket === null ? (waiting.get(socket) ?? 0) + 1 : 0;
-      waiting.set(socket, count);
-      if (count > UNAUTHENTICATED_PIPELINED_REQUESTS_MAX) {
-        reply.hijack();
-        socket.destroy();
-      }
+    // A response gets its socket when the previous one is sent.
+    if (reply.raw.socket === null) {
+      const countMax = limits.isUnauthenticated(socket)
+        ? UNAUTHENTICATED_PIPELINED_REQUESTS_MAX
+        : PIPELINED_REQUESTS_MAX;
+      if (count(socket, 1) > countMax) socket.destroy();
+      reply.raw.once('socket', () => count(socket, -1));
+      // A request behind the last response of its connection must not be executed (RFC 9112, section 9.6).
+      if (!socket.writable) reply.hijack();
     }
     done();
   });

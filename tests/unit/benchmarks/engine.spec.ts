@@ -10,7 +10,6 @@ import {
   writeAnyKey,
   writeKey,
 } from '../../../tools/bench/engine/keys.ts';
-import { renderPage } from '../../../tools/bench/engine/page.ts';
 import { compare } from '../../../tools/bench/engine/report.ts';
 import { WORKLOADS } from '../../../tools/bench/engine/workloads.ts';
 
@@ -96,23 +95,6 @@ readrandom   :       1.838 micros/op 544069 ops/sec 1.838 seconds 1000000 operat
     const idle = { ...result(1), facts: { writeAmplification: 1 } };
     expect(compare(workload('fillseq'), 'lmdb', [flushed, idle], [1]).writeAmplification).toBe(2.5);
     expect(compare(workload('fillseq'), 'lmdb', [idle], [1]).writeAmplification).toBeUndefined();
-  });
-
-  it('keeps what people wrote on its page', () => {
-    const facts = {
-      command: 'x',
-      date: '2026-11-01',
-      entries: 10,
-      rounds: 1,
-      minutes: 1,
-      machine: 'm',
-      programs: [],
-      missingPrograms: [],
-    };
-    const first = renderPage(facts, [], '');
-    expect(renderPage(facts, [], `${first}\nIn the cache misses.\n`)).toBe(
-      `${first}\nIn the cache misses.\n`,
-    );
   });
 
   it('rejects unknown arguments', () => {

@@ -7,7 +7,6 @@ export interface Arguments {
   readonly rounds: number;
   readonly quick: boolean;
   readonly json: string | undefined;
-  readonly writesDocs: boolean;
   /** Workloads whose name contains one of these; empty: all. */
   readonly only: readonly string[];
   /** Peers to leave out. */
@@ -28,7 +27,6 @@ export const USAGE = `npm run bench -- engine [options]
   --without PEER     leave a peer out; may be given several times
   --directory DIR    where the databases are made (default: a new one under the temporary directory)
   --json FILE        [{ workload, ours, peer, peerName, ratio, unit }]
-  --write-docs       write docs/benchmarks/engine.md
   --tree JSON        options of our tree, as in '{"mmap":false}'
   --profiles DIR     CPU profiles of our side
 Programs: db_bench of RocksDB and LevelDB are run when they are on the PATH or named by ROCKSDB_DB_BENCH, LEVELDB_DB_BENCH.`;
@@ -47,7 +45,6 @@ export function parseArguments(args: readonly string[]): Arguments | 'help' {
       json: { type: 'string' },
       profiles: { type: 'string' },
       tree: { type: 'string', default: '{}' },
-      'write-docs': { type: 'boolean', default: false },
       help: { type: 'boolean', default: false },
     },
   });
@@ -57,7 +54,6 @@ export function parseArguments(args: readonly string[]): Arguments | 'help' {
     rounds: positive(values.rounds, 'rounds') ?? (values.quick ? 1 : 3),
     quick: values.quick,
     json: values.json,
-    writesDocs: values['write-docs'],
     only: values.only,
     without: values.without,
     directory: values.directory,

@@ -1,19 +1,15 @@
 /** `npm run bench -- engine`: our storage engine and its peers, measured in turn. See `--help`. */
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { type Arguments, parseArguments, USAGE } from './arguments.ts';
 import { Bench } from './bench.ts';
 import { findProgram } from './db-bench.ts';
 import { describeMachine } from '../harness/environment.ts';
 import { PROGRAM_NAMES, type ProgramName } from './names.ts';
-import { renderPage } from './page.ts';
-import { type Comparison, figure, ratioText, verdict } from './report.ts';
+import { type Comparison, renderTable } from './report.ts';
 import type { Workload } from './workload.ts';
 import { WORKLOADS } from './workloads.ts';
-import { ROOT } from '../../root.ts';
-
-const PAGE = join(ROOT, 'docs', 'benchmarks', 'engine.md');
 
 function chosen({ only, quick }: Arguments): readonly Workload[] {
   return WORKLOADS.filter(({ name, isLong }) => {
@@ -31,8 +27,7 @@ async function main(args: Arguments): Promise<void> {
   const directory = args.directory ?? mkdtempSync(join(tmpdir(), 'holdfast-bench-'));
   mkdirSync(directory, { recursive: true });
   if (args.profiles !== undefined) mkdirSync(args.profiles, { recursive: true });
-  const machine = describeMachine(directory);
-  console.log(machine);
+  console.log(describeMachine(directory));
   console.log(
     `${args.entries} entries, keys of 16 bytes, ${args.rounds} rounds; writes without "sync" may be lost in a crash on every side`,
   );
@@ -52,10 +47,9 @@ async function main(args: Arguments): Promise<void> {
       );
       process.stderr.write('\n');
       comparisons.push(...found);
-      for (const comparison of found) console.log(formatLine(comparison));
       const written = found[0]?.writeAmplification;
       if (workload.start !== 'filled' && written !== undefined)
-        console.log(`${' '.repeat(50)}write amplification of ours ${written.toFixed(2)}`);
+        console.log(`${workload.name}: write amplification of ours ${written.toFixed(2)}`);
       const entries = bench.buildEntries(workload);
       if (!workloads.slice(i + 1).some((later) => bench.buildEntries(later) === entries))
         bench.forget(entries);
@@ -65,7 +59,7 @@ async function main(args: Arguments): Promise<void> {
   }
 
   const minutes = (performance.now() - started) / 60_000;
-  console.log(`${minutes.toFixed(1)} minutes`);
+  console.log(`${minutes.toFixed(1)} minutes\n\n${renderTable(comparisons)}`);
   if (args.json !== undefined) {
     writeFileSync(
       args.json,
@@ -76,33 +70,6 @@ async function main(args: Arguments): Promise<void> {
       )}\n`,
     );
   }
-  if (args.writesDocs) {
-    const facts = {
-      command: `npm run bench -- engine ${process.argv.slice(2).join(' ')}`,
-      date: new Date().toISOString().slice(0, 10),
-      entries: args.entries,
-      rounds: args.rounds,
-      minutes,
-      machine,
-      programs: [...programs.keys()],
-      missingPrograms,
-    };
-    mkdirSync(dirname(PAGE), { recursive: true });
-    writeFileSync(PAGE, renderPage(facts, comparisons, existsSync(PAGE) ? readFileSync(PAGE, 'utf8') : ''));
-    console.log(`written: ${PAGE}`);
-  }
-}
-
-function formatLine(comparison: Comparison): string {
-  const { workload, ours, peer, peerName, ratio, unit } = comparison.row;
-  const cells = [
-    workload.padEnd(48),
-    figure(ours, unit).padStart(9),
-    `${peerName.padStart(17)} ${figure(peer, unit).padStart(9)}`,
-    ratioText(ratio).padStart(8),
-    verdict(comparison),
-  ];
-  return cells.join('  ');
 }
 
 const args = parseArguments(process.argv.slice(2));

@@ -67,18 +67,18 @@ const cpuUs = ({ cpuSeconds, operations }: JobResult): number => (cpuSeconds * 1
 const rssMib = ({ rssBytesMax }: JobResult): number => rssBytesMax / 2 ** 20;
 
 /** 1234567 as 1,235 k; small figures with what matters. */
-export function figure(value: number, unit: Unit): string {
+function figure(value: number, unit: Unit): string {
   if (unit !== 'ops/s') return `${value.toFixed(2)} ${unit}`;
   if (value >= 1e6) return `${(value / 1e6).toFixed(2)} M`;
   if (value >= 1e4) return `${Math.round(value / 1e3)} k`;
   return value >= 1e3 ? `${(value / 1e3).toFixed(1)} k` : value.toFixed(0);
 }
 
-export function ratioText(ratio: number): string {
+function ratioText(ratio: number): string {
   return `${ratio >= 10 ? ratio.toFixed(0) : ratio.toFixed(2)} x`;
 }
 
-export function verdict({ row: { ratio }, bar }: Comparison): string {
+function verdict({ row: { ratio }, bar }: Comparison): string {
   if (bar === undefined || bar === 0) return '';
   return `${ratio >= bar ? 'met' : 'missed'} (${bar} x)`;
 }

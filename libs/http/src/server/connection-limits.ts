@@ -17,7 +17,7 @@ export const AUTHENTICATED_CONNECTIONS_MAX = 32_768;
 export const UNAUTHENTICATED_CONNECTIONS_MAX = 2048;
 /** Pipelined HTTP/1.1 requests that wait on a connection without a valid token. Beyond that, the connection is closed. */
 export const UNAUTHENTICATED_PIPELINED_REQUESTS_MAX = 32;
-/** The same after a valid token. */
+/** Pipelined HTTP/1.1 requests that wait on a connection with a valid token. Beyond that, the connection is closed. */
 export const PIPELINED_REQUESTS_MAX = 128;
 
 /** The limits of a server on its connections, with either version of HTTP. */

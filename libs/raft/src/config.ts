@@ -84,13 +84,18 @@ export interface RaftConfig {
    * the configuration has a lost node, and get a snapshot before it changes. The same on all nodes. Default: none.
    */
   readonly emptyVoters?: readonly NodeId[];
+  /** The index of the last configuration change in the logs of the holders then. Earlier ones can be undone by it. Default: 0. */
+  readonly lastChange?: number;
   /** Events that a simulator causes early. */
   readonly buggify?: Buggify<RaftBuggifyPoint>;
 }
 
 /** A configuration with all defaults. */
 export interface Settings extends Required<
-  Omit<RaftConfig, 'applied' | 'readMode' | 'lostNodes' | 'holders' | 'emptyVoters' | 'lease' | 'clock'>
+  Omit<
+    RaftConfig,
+    'applied' | 'readMode' | 'lostNodes' | 'holders' | 'emptyVoters' | 'lastChange' | 'lease' | 'clock'
+  >
 > {
   readonly lease: LeaseConfig | undefined;
   readonly clock: RaftClock | undefined;

@@ -16,7 +16,7 @@ export class Membership {
   /** This node; undefined when it is not a member. */
   self: Progress | undefined = undefined;
   private readonly id: NodeId;
-  private readonly recovery: Pick<RaftConfig, 'lostNodes' | 'holders' | 'emptyVoters'>;
+  private readonly recovery: Pick<RaftConfig, 'lostNodes' | 'holders' | 'emptyVoters' | 'lastChange'>;
   /** All of `voters` must agree: see `RaftConfig.lostNodes`. */
   private isUnanimous = false;
   private byId = new Map<NodeId, Progress>();
@@ -66,16 +66,14 @@ export class Membership {
     );
   }
 
-  /** `next`, unless it completes a move to lost nodes, which would end the group. Then the remaining members keep it. */
-  unlessLost(next: ConfState): ConfState {
-    const { lostNodes = [], emptyVoters = [] } = this.recovery;
-    const isSilent = (id: NodeId): boolean => lostNodes.includes(id) || emptyVoters.includes(id);
-    const isLost =
-      this.isUnanimous &&
-      !isJoint(next) &&
-      next.voters.some((id) => lostNodes.includes(id)) &&
-      [...next.voters, ...next.learners].every(isSilent);
-    return isLost ? createConfState(this.voters.map(({ id }) => id)) : next;
+  /** `next`, unless it completes a move to lost nodes, which would end the group. Then the holders keep it. @param index of the change */
+  unlessLost(next: ConfState, index: number): ConfState {
+    const { lostNodes = [], holders = [], emptyVoters = [], lastChange = 0 } = this.recovery;
+    const others = [...next.voters, ...next.votersOutgoing, ...next.learners].filter(
+      (id) => !emptyVoters.includes(id),
+    );
+    const isLost = others.length > 0 && others.every((id) => lostNodes.includes(id));
+    return isLost && index >= lastChange && holders.length > 0 ? createConfState(holders) : next;
   }
 
   get(id: NodeId): Progress | undefined {

@@ -65,7 +65,7 @@ export function applyConfChange(core: RaftCore, change: ConfChange): ConfState {
   const changed = changeConfiguration(membership.conf, change);
   if (typeof changed === 'string')
     throw new AssertionError(`a change that its leader accepted cannot be applied: ${changed}`);
-  const next = membership.unlessLost(changed);
+  const next = membership.unlessLost(changed, log.applied + 1);
   membership.change(next, log.last + 1, core.now);
   if (core.role !== 'leader') return next;
   if (core.transferee !== 0 && !membership.isVoter(core.transferee)) core.transferee = 0;

@@ -4,8 +4,18 @@ import { expect, it } from 'vitest';
 import { DisasterCluster } from '../../testing/disaster-cluster.ts';
 
 const KEYS = ['ant', 'fox', 'owl', 'yak'];
-const FIRST_SEED = Number(process.env['DISASTER_FROM'] ?? 1);
-const SEEDS = Array.from({ length: Number(process.env['DISASTER_SEEDS'] ?? 4) }, (_, i) => FIRST_SEED + i);
+/** Each of these has found a fault. `DISASTER_SEEDS=N` runs the seeds from 1 to N as well. */
+const SEEDS = [
+  17,
+  27,
+  76,
+  134,
+  213,
+  310,
+  328,
+  505,
+  ...Array.from({ length: Number(process.env['DISASTER_SEEDS'] ?? 0) }, (_, i) => i + 1),
+];
 
 it.each(SEEDS)(
   'a recovery during moves, splits and merges ends, and loses only what it names (seed %i)',

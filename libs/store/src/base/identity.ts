@@ -12,6 +12,7 @@ import {
   replaceFile,
   utf8,
 } from '@holdfast/io';
+import type { RaftConfig } from '@holdfast/raft';
 import { COMMAND_VERSION_MAX } from './format-version.ts';
 
 /** Of a new directory. It rises with the version of the commands that the node applies. */
@@ -57,9 +58,9 @@ export interface UnsafeRecovery {
   /** They are rejected, and ranges no longer wait for their votes. */
   readonly lostNodes: readonly NodeId[];
   /** For each surviving range, what its Raft group needs to know about the survivors: see `RaftConfig`. */
-  readonly groups: Readonly<
-    Record<RangeId, { readonly holders: readonly NodeId[]; readonly emptyVoters: readonly NodeId[] }>
-  >;
+  readonly groups: Readonly<Record<RangeId, Pick<RaftConfig, 'holders' | 'emptyVoters' | 'lastChange'>>>;
+  /** The keys of the surviving replicas, in hexadecimal. A range that a split in the logs creates will be on their nodes only. */
+  readonly spans: readonly { readonly node: NodeId; readonly start: string; readonly end: string }[];
   /** No range has a higher id. The counter of ids can be lower, because `meta` may have lost writes too. */
   readonly rangeIdMax: number;
   /** For ranges with an outdated replica that would otherwise elect itself: the lowest generation at which a replica may lead. */

@@ -1,8 +1,10 @@
 import { assert, type RangeId } from '@holdfast/io';
 import { CorruptionError, type Tree } from '@holdfast/lsm';
 import type { Pacing } from '@holdfast/query';
-import { createConfState, type HardState, Raft } from '@holdfast/raft';
+import { createConfState, type HardState, Raft, type RaftConfig } from '@holdfast/raft';
 import { GroupLog } from '../log/group-log.ts';
+import { toHex } from '../base/hex.ts';
+import type { UnsafeRecovery } from '../base/identity.ts';
 import { RecoveredGroup } from '../log/recovered-group.ts';
 import { type AppliedMark, appliedMarkId, decodeAppliedMark } from './state/applied-mark.ts';
 import { ClosedKeyspaces } from './state/closed-keyspaces.ts';
@@ -95,7 +97,7 @@ function makeReplica(
     baseTerm: group.baseTerm,
     entries: group.entries,
   });
-  const generationMin = parts.self.generationsMin[descriptor.id] ?? 0;
+  const generationMin = parts.self.recovery?.generationsMin[descriptor.id] ?? 0;
   const raft = new Raft(
     {
       id: parts.self.nodeId,
@@ -108,8 +110,7 @@ function makeReplica(
       commitNotice: descriptor.id === META_RANGE ? 'at-once' : 'deferred',
       clock: hybridClock,
       mayLead: (): boolean => time.mayLead && replica.descriptor.generation >= generationMin,
-      lostNodes: parts.self.lostNodes,
-      ...parts.self.groups[descriptor.id],
+      ...(parts.self.recovery && configAfterRecovery(parts.self.recovery, descriptor)),
       buggify: parts.settings.buggify,
     },
     log,
@@ -161,4 +162,18 @@ export function alignWithTree(group: RecoveredGroup, applied: AppliedMark): void
     commit: Math.max(applied.index, group.committed),
   };
   group.hardState = aligned;
+}
+
+function configAfterRecovery(
+  { lostNodes, survivors, groups, spans }: UnsafeRecovery,
+  { id, start }: RangeDescriptor,
+): Partial<RaftConfig> {
+  if (id in groups) return { lostNodes, ...groups[id] };
+  const first = toHex(start);
+  const holders = spans.filter((span) => span.start <= first && first < span.end).map(({ node }) => node);
+  return {
+    lostNodes,
+    holders,
+    emptyVoters: holders.length === 0 ? [] : survivors.filter((node) => !holders.includes(node)),
+  };
 }

@@ -17,10 +17,9 @@ export interface NodeSelf extends HandshakeSelf {
   readonly diskId: number;
   /** The durable {@link DirectoryIdentity.epoch}. */
   diskEpoch: number;
-  /** See `UnsafeRecovery`; these are usually empty. */
+  /** See `UnsafeRecovery`; usually empty. */
   readonly lostNodes: readonly NodeId[];
-  readonly groups: UnsafeRecovery['groups'];
-  readonly generationsMin: UnsafeRecovery['generationsMin'];
+  readonly recovery?: UnsafeRecovery | undefined;
   /** For nodes. */
   readonly tokens: TokenCheck;
   readonly clientTokens: TokenCheck;
@@ -44,8 +43,7 @@ export function handshakeSelf(
     diskId,
     diskEpoch: epoch,
     lostNodes: recovery?.lostNodes ?? [],
-    groups: recovery?.groups ?? {},
-    generationsMin: recovery?.generationsMin ?? {},
+    recovery,
     tokens: new TokenCheck(tokens),
     clientTokens: new TokenCheck(clientTokens),
   };

@@ -1,5 +1,5 @@
 import { asError, EMPTY_BYTES, isDiskFull, type NodeId, type RangeId } from '@holdfast/io';
-import { ClosedError, CorruptionError, WriteBatch } from '@holdfast/lsm';
+import { ClosedError, CorruptionError, type Tree, WriteBatch } from '@holdfast/lsm';
 import { EntryKind } from '@holdfast/raft';
 import {
   encodeReplicaDismissal,
@@ -15,6 +15,7 @@ import type { NodeContext } from '../../base/node-context.ts';
 import type { Service } from '../../base/service.ts';
 import type { Peers } from '../../base/peers/peers.ts';
 import { appliedMarkId, descriptorMarkId, REMOVAL_MARK } from '../../range/state/applied-mark.ts';
+import type { RangeDescriptor } from '../../range/state/descriptor.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
 import type { RangeScanner } from '../../range/range-scanner.ts';
@@ -195,15 +196,11 @@ export class ReplicaGc implements Service {
       ranges.forgotten(id);
       return;
     }
-    const [, ...locals] = listSpans(descriptor);
-    const others = [...ranges.values()].map((other) => other.descriptor);
-    await tree.ingest([], {
-      marks: new Map([
-        [appliedMarkId(id), EMPTY_BYTES],
-        [descriptorMarkId(id), REMOVAL_MARK],
-      ]),
-      replace: [...unclaimed([descriptor], others), ...locals],
-    });
+    await deleteReplicaData(
+      tree,
+      descriptor,
+      Array.from(ranges.values(), (other) => other.descriptor),
+    );
     await this.#forget(id);
     ranges.forgotten(id);
     // A new replica may have its own descriptor by now.
@@ -221,6 +218,22 @@ export class ReplicaGc implements Service {
       log.commit((error) => (error === undefined ? resolve() : reject(error)));
     });
   }
+}
+
+/** Deletes what the tree has of a replica, except for rows that one of the `others` covers. Its log is deleted afterwards. */
+export async function deleteReplicaData(
+  tree: Tree,
+  descriptor: RangeDescriptor,
+  others: readonly RangeDescriptor[],
+): Promise<void> {
+  const [, ...locals] = listSpans(descriptor);
+  await tree.ingest([], {
+    marks: new Map([
+      [appliedMarkId(descriptor.id), EMPTY_BYTES],
+      [descriptorMarkId(descriptor.id), REMOVAL_MARK],
+    ]),
+    replace: [...unclaimed([descriptor], others), ...locals],
+  });
 }
 
 /** Whether the replica has nothing that is newer than the configuration that dismisses it. */

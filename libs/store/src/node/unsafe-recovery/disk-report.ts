@@ -35,8 +35,10 @@ export interface ReplicaReport extends HexSpan {
   readonly range: RangeId;
   readonly generation: number;
   readonly conf: ConfState;
-  /** The configuration after the changes that are in its log, but not applied. */
-  readonly loggedConf: ConfState;
+  /** `conf`, and the configuration after each change that is in its log, but not applied. */
+  readonly confs: readonly ConfState[];
+  /** The index of the last of these changes; without any, that of the first entry that is not applied. */
+  readonly lastChange: number;
   /** The time of the last write in its tree or its log, in milliseconds since 1970; 0 if there has been none. */
   readonly lastWriteMs: number;
 }

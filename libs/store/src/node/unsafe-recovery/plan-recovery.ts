@@ -7,8 +7,8 @@ import { toHex } from '../../base/hex.ts';
 import { DATA_KEYS_END, dataKey } from '../../base/tree-keys.ts';
 import type { DiskReport, HexSpan, KeyspaceReport, ReplicaReport } from './disk-report.ts';
 
-/** The distance from the highest id that a surviving tree has to the first new one. Logs and lost nodes can have higher ids. */
-const RANGE_ID_GAP = 100_000;
+/** The distance from the highest id or generation in a surviving tree to the first new one. Logs and records can have higher ones. */
+const NUMBER_GAP = 100_000;
 
 /** The surviving disks cannot be made a cluster as they are. Nothing has been changed. */
 export class RecoveryError extends Error {
@@ -27,6 +27,8 @@ export interface RangeOutcome extends HexSpan {
   readonly nodes: readonly NodeId[];
   /** Its surviving voters without a replica. */
   readonly emptyVoters: readonly NodeId[];
+  /** See `RaftConfig`. */
+  readonly lastChange: number;
   readonly lastWriteMs: number;
 }
 
@@ -64,15 +66,27 @@ export function planRecovery(reports: readonly DiskReport[]): RecoveryPlan {
   ];
   const lostNodes = [...new Set(named)].filter((node) => !survivors.includes(node)).sort((a, b) => a - b);
   // A replica that has been removed from its range takes part in nothing.
-  const members = replicas.filter((replica) => listMembers(replica).includes(replica.node)).sort(byStart);
+  const own = replicas.filter((replica) => listMembers(replica).includes(replica.node));
+  const newest = pickNewest(own.map((replica) => ({ ...replica, id: replica.range })));
+  const members = own
+    .filter((replica) => listMembers(newest.get(replica.range) ?? replica).includes(replica.node))
+    .sort(byStart);
   const surviving = survivingRanges(members, lostNodes);
   const generationsMin = fenceOutdated(members, lostNodes, surviving);
   if (!surviving.some(({ range }) => range === META_RANGE))
     throw new RecoveryError('no disk has the records of the cluster: restore a backup into a new cluster');
-  const firstId = replicas.reduce((most, { range }) => Math.max(most, range), 0) + RANGE_ID_GAP;
+  const firstId = replicas.reduce((most, { range }) => Math.max(most, range), 0) + NUMBER_GAP;
   const lost = gapsBetween(surviving).map((span, i): RangeOutcome => {
     const nodes = [survivors[i % survivors.length]];
-    return { ...span, range: rangeId(firstId + i), state: 'lost', nodes, emptyVoters: [], lastWriteMs: 0 };
+    return {
+      ...span,
+      range: rangeId(firstId + i),
+      state: 'lost',
+      nodes,
+      emptyVoters: [],
+      lastChange: 0,
+      lastWriteMs: 0,
+    };
   });
   const ranges = [...surviving, ...lost].sort(byStart);
   if (ranges.every(({ state }) => state === 'intact')) {
@@ -80,15 +94,19 @@ export function planRecovery(reports: readonly DiskReport[]): RecoveryPlan {
       'these nodes have a majority of every range, so no recovery is needed: start them, and remove the others with `holdfast cluster remove`',
     );
   }
-  const generation = replicas.reduce((most, replica) => Math.max(most, replica.generation), 0) + 1;
+  const generation = replicas.reduce((most, replica) => Math.max(most, replica.generation), 0) + NUMBER_GAP;
   const { clusterId, keyspaces } = latest;
   return {
     clusterId,
     survivors,
     lostNodes,
     groups: Object.fromEntries(
-      surviving.map(({ range, nodes, emptyVoters }) => [range, { holders: nodes, emptyVoters }]),
+      surviving.map(({ range, nodes: holders, emptyVoters, lastChange }) => [
+        range,
+        { holders, emptyVoters, lastChange },
+      ]),
     ),
+    spans: members.map(({ node, start, end }) => ({ node, start, end })),
     ranges,
     keyspaces,
     generation,
@@ -120,9 +138,8 @@ function survivingRanges(
   for (const replica of replicas) ranges.set(replica.range, [...(ranges.get(replica.range) ?? []), replica]);
   return Array.from(ranges.values(), (all): RangeOutcome => {
     const latest = all.reduce((a, b) => (b.generation > a.generation ? b : a));
-    const { range, start, conf, generation } = latest;
-    const copies = all.filter(({ node }) => listMembers(latest).includes(node));
-    const nodes = copies.map(({ node }) => node).sort((a, b) => a - b);
+    const { range, start, generation } = latest;
+    const nodes = all.map(({ node }) => node).sort((a, b) => a - b);
     // An older replica with these keys creates the range when it catches up.
     const hasKeys = (node: NodeId): boolean =>
       nodes.includes(node) ||
@@ -130,7 +147,7 @@ function survivingRanges(
         (other) =>
           other.node === node && other.generation < generation && other.start <= start && start < other.end,
       );
-    const confs = [conf, ...copies.map(({ loggedConf }) => loggedConf)];
+    const confs = [...latest.confs, ...all.flatMap((copy) => copy.confs.slice(1))];
     const voters = new Set(confs.flatMap((one) => [...one.voters, ...one.votersOutgoing]));
     const emptyVoters = [...voters].filter((node) => !lostNodes.includes(node) && !hasKeys(node));
     const silent = [...lostNodes, ...emptyVoters];
@@ -145,11 +162,12 @@ function survivingRanges(
       range,
       start,
       // A replica from before a split still has the keys of the right half, and will create that range.
-      end: copies.reduce((last, { end }) => (end > last ? end : last), start),
+      end: all.reduce((last, { end }) => (end > last ? end : last), start),
       state: confs.some((one) => lacksQuorum(one, silent)) ? 'minority' : 'intact',
       nodes,
       emptyVoters,
-      lastWriteMs: Math.max(...copies.map(({ lastWriteMs }) => lastWriteMs)),
+      lastChange: Math.max(...all.map(({ lastChange }) => lastChange)),
+      lastWriteMs: Math.max(...all.map(({ lastWriteMs }) => lastWriteMs)),
     };
   });
 }
@@ -176,7 +194,7 @@ function fenceOutdated(
       const { emptyVoters = [] } = ranges.find(({ range }) => range === older.range) ?? {};
       const needsNewer = listMembers(older).includes(newer.node) && !emptyVoters.includes(newer.node);
       const silent = [...lostNodes, ...emptyVoters];
-      if (needsNewer || ![older.conf, older.loggedConf].some((conf) => lacksQuorum(conf, silent))) continue;
+      if (needsNewer || !older.confs.some((conf) => lacksQuorum(conf, silent))) continue;
       const { generation } = latest.get(older.range) ?? older;
       if (generation === older.generation) {
         throw new RecoveryError(

@@ -15,6 +15,7 @@ import {
   encodeAppliedMark,
   firstMark,
 } from '../../range/state/applied-mark.ts';
+import { deleteReplicaData } from '../../control/placement/replica-gc.ts';
 import { ClosedKeyspaces } from '../../range/state/closed-keyspaces.ts';
 import { encodeDescriptor } from '../../range/state/descriptor.ts';
 import { fromHex, toHex } from '../../base/hex.ts';
@@ -63,19 +64,29 @@ export function inspectDisk(options: StoppedNodeOptions): Promise<DiskReport> {
  */
 export function applyRecovery(options: StoppedNodeOptions, plan: RecoveryPlan): Promise<void> {
   return withStorage(options, async (identity, { tree }) => {
-    const { survivors, lostNodes, groups, rangeIdMax, generationsMin, generation } = plan;
+    const { survivors, lostNodes, groups, spans, rangeIdMax, generationsMin, generation } = plan;
     // First, so that ranges which are created below never exist beside the lost nodes.
     const recovered = {
       ...identity,
       isStale: false,
       peerEpochs: {},
-      recovery: { survivors, lostNodes, groups, rangeIdMax, generationsMin, revision: 0 },
+      recovery: { survivors, lostNodes, groups, spans, rangeIdMax, generationsMin, revision: 0 },
     };
     await writeIdentity(options.disk, options.directory, recovered);
     const closed = readDescriptors(tree).reduce(
       (all, range) => all.union(range.closed),
       ClosedKeyspaces.NONE,
     );
+    // Replicas that their range has left can have logs that contradict its continuation, or keys of a range that is created below.
+    for (const old of readDescriptors(tree)) {
+      if (
+        old.id === META_RANGE ||
+        plan.ranges.some(({ range, nodes }) => range === old.id && nodes.includes(identity.nodeId))
+      )
+        continue;
+      const others = readDescriptors(tree).filter(({ id }) => id !== old.id);
+      await deleteReplicaData(tree, old, others);
+    }
     const batch = new WriteBatch();
     for (const { range: id, state, nodes, start, end } of plan.ranges) {
       if (state !== 'lost' || nodes[0] !== identity.nodeId || tree.mark(descriptorMarkId(id)) !== undefined)
@@ -127,15 +138,26 @@ function readReplicas({ tree, groups }: Storage): readonly ReplicaReport[] {
     const logged = command === undefined ? 0 : new CommandReader(command.data).lastRevision;
     const applied = readAppliedMark(tree, id);
     const revision = Math.max(applied.revision, logged);
-    let loggedConf = conf;
+    const confs = [conf];
+    let lastChange = applied.index + 1;
     for (const { kind, index, data } of groups.get(id)?.entries ?? []) {
       if (kind !== EntryKind.confChange || index <= applied.index) continue;
-      const next = changeConfiguration(loggedConf, decodeConfChange(data));
-      if (typeof next !== 'string') loggedConf = next;
+      const next = changeConfiguration(confs[confs.length - 1], decodeConfChange(data));
+      if (typeof next !== 'string') confs.push(next);
+      lastChange = index;
     }
     // A new range has revision 1.
     const lastWriteMs = revision > 1 ? wallMsOfRevision(revision) : 0;
-    return { range: id, start: toHex(start), end: toHex(end), generation, conf, loggedConf, lastWriteMs };
+    return {
+      range: id,
+      start: toHex(start),
+      end: toHex(end),
+      generation,
+      conf,
+      confs,
+      lastChange,
+      lastWriteMs,
+    };
   });
 }
 

@@ -52,10 +52,6 @@ const BENCH: Cases = {
     file: 'tools/bench/splits.ts',
     needsBuild: true,
   },
-  start: {
-    about: 'the time from a clone to a ready cluster, installed bytes, and memory at rest',
-    file: 'tools/bench/start.ts',
-  },
   'deno-kv': {
     about: 'the clients of Deno KV against the gateway, beside denokv',
     file: 'tools/bench/deno-kv.ts',

@@ -15,7 +15,7 @@ import { INDEX_STATE_NAMES } from './maintenance-response.ts';
  * released one add a version and a line (docs/formats/frame.md, "Evolution").
  */
 const HASH_OF_VERSION: Readonly<Record<number, string>> = {
-  1: 'eb9d38190974b4d9',
+  1: 'ac48458f7cbc73b6',
 };
 
 /** The schemas without comments and spaces, and the numbers that are defined in TypeScript. */

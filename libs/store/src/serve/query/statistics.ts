@@ -21,6 +21,8 @@ const PROBE_ENTRIES_MAX = 64;
 /** The work to open a cursor, and to read one version, whether it is visible or not, in the steps of a `WorkBudget`. */
 const CURSOR_STEPS = 5000;
 const KEY_STEPS = 200;
+/** An outline visits up to 2,048 keys of the tree, however few of them are in its interval. */
+const OUTLINE_STEPS = 2048 * KEY_STEPS;
 
 interface Known {
   readonly sinceMs: number;
@@ -114,7 +116,8 @@ export class QueryStatistics {
     }
     const isAll = counted.length <= COUNTED_MAX;
     const points = isAll ? counted : this.#tree.outline(bounds.start, bounds.end);
-    this.#pacing.charge(CURSOR_STEPS + KEY_STEPS * (cursor.reads + points.length));
+    this.#pacing.charge(CURSOR_STEPS + KEY_STEPS * cursor.reads + (isAll ? 0 : OUTLINE_STEPS));
+    this.#pacing.charge(points.reduce((sum, { key }) => sum + KEY_STEPS + key.length, 0));
     return { ...histogram(points, formatName), perValue: [] };
   }
 
@@ -143,17 +146,20 @@ export class QueryStatistics {
 
   async #count(bounds: KeyInterval, most: number): Promise<number> {
     if (this.#pacing.isOver) await this.#pacing.wait();
-    let count = 0;
+    let [count, keyBytes] = [0, 0];
     const cursor = this.#tree.iterator(bounds);
     try {
-      while (count < PROBE_ENTRIES_MAX && (cursor.next() || (await cursor.load()))) count++;
+      while (count < PROBE_ENTRIES_MAX && (cursor.next() || (await cursor.load()))) {
+        count++;
+        keyBytes += cursor.key.length;
+      }
     } finally {
       cursor.close();
     }
-    this.#pacing.charge(CURSOR_STEPS + KEY_STEPS * cursor.reads);
+    this.#pacing.charge(CURSOR_STEPS + KEY_STEPS * cursor.reads + keyBytes);
     if (count < PROBE_ENTRIES_MAX) return count;
     const outline = this.#tree.outline(bounds.start, bounds.end);
-    this.#pacing.charge(CURSOR_STEPS + KEY_STEPS * outline.length);
+    this.#pacing.charge(OUTLINE_STEPS);
     return Math.min(
       most,
       Math.max(

@@ -1,11 +1,8 @@
-import { type Client, json, type Keyspace, type SetOptions, type Written } from '@holdfast/client';
+import type { SetOptions, Written } from '@holdfast/client';
 import { type Random, randomInteger, randomPick } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import type { ConcurrentCall, ConcurrentResult } from '../checkers/concurrent-values.ts';
-import type { History } from '../checkers/history.ts';
-import { RecordedWorkload } from '../workloads/recorded-workload.ts';
-import { Worker, type WorkerWorld } from '../workloads/worker.ts';
-import { KEYS, LEVELS } from './leaderless-workload.ts';
+import { KEYS, LeaderlessWorker, LEVELS } from './leaderless-workload.ts';
 
 /** What a client has seen of a key. */
 interface Seen {
@@ -16,51 +13,9 @@ interface Seen {
 const NOTHING: Seen = { context: undefined, values: [] };
 
 /** Reads of a few keys that keep concurrent values, and writes that replace what was read, or nothing. */
-export class ConcurrentWorkload extends RecordedWorkload<ConcurrentCall, ConcurrentResult> {
-  readonly name = 'concurrent';
-  readonly #keyspace: string;
-  readonly #countRepeats: (process: number) => number;
-
-  /** @param repeatsOf how often the client of a worker has sent an operation again */
-  constructor(nowUs: () => number, keyspace: string, countRepeats: (process: number) => number) {
-    super(nowUs);
-    this.#keyspace = keyspace;
-    this.#countRepeats = countRepeats;
-  }
-
-  get operations(): History<ConcurrentCall, ConcurrentResult>['operations'] {
-    return this.history.operations;
-  }
-
-  worker(world: WorkerWorld): Worker {
-    const repeats = (): number => this.#countRepeats(world.process);
-    return new ConcurrentWorker(world, this.history, this.#keyspace, repeats);
-  }
-
-  /** The run compares the replicas, and checks the history with what they have. */
-  judge(_client: Client): Promise<void> {
-    return Promise.resolve();
-  }
-}
-
-class ConcurrentWorker extends Worker {
-  readonly #history: History<ConcurrentCall, ConcurrentResult>;
-  readonly #keyspace: Keyspace<string>;
-  readonly #repeats: () => number;
+export class ConcurrentWorker extends LeaderlessWorker<ConcurrentCall, ConcurrentResult, string> {
   readonly #seen = new Map<string, Seen>();
   #number = 0;
-
-  constructor(
-    world: WorkerWorld,
-    history: History<ConcurrentCall, ConcurrentResult>,
-    keyspace: string,
-    repeats: () => number,
-  ) {
-    super(world);
-    this.#history = history;
-    this.#keyspace = this.client.keyspace(keyspace, json<string>());
-    this.#repeats = repeats;
-  }
 
   protected async step(random: Random): Promise<void> {
     const key = randomPick(random, KEYS);
@@ -71,31 +26,31 @@ class ConcurrentWorker extends Worker {
     const options = { deadlineMs: this.pace.deadlineMs, consistency: level, context: seen.context };
     if (choice < 5) {
       const value = `${this.process}-${++this.#number}`;
-      const call = this.#history.invoke(this.process, key, {
+      const call = this.history.invoke(this.process, key, {
         kind: 'put',
         value,
         replaces: seen.values,
         level,
       });
-      const before = this.#repeats();
-      await this.record(this.#history, call, false, async () => {
+      const before = this.repeats();
+      await this.record(this.history, call, false, async () => {
         const { context, isFull = false } = await this.#put(key, value, options);
         if (isFull) return undefined;
         this.writes++;
         if (context !== undefined) this.#seen.set(key, { context, values: [value] });
-        return { isRepeated: this.#repeats() > before };
+        return { isRepeated: this.repeats() > before };
       });
     } else if (choice < 6 && seen.context !== undefined) {
-      const call = this.#history.invoke(this.process, key, { kind: 'delete', replaces: seen.values, level });
-      await this.record(this.#history, call, false, async () => {
-        await this.#keyspace.delete(key, options);
+      const call = this.history.invoke(this.process, key, { kind: 'delete', replaces: seen.values, level });
+      await this.record(this.history, call, false, async () => {
+        await this.keyspace.delete(key, options);
         this.writes++;
         return {};
       });
     } else {
-      const call = this.#history.invoke(this.process, key, { kind: 'get', level });
-      await this.record(this.#history, call, true, async () => {
-        const { values, context } = await this.#keyspace.getConcurrent(key, {
+      const call = this.history.invoke(this.process, key, { kind: 'get', level });
+      await this.record(this.history, call, true, async () => {
+        const { values, context } = await this.keyspace.getConcurrent(key, {
           consistency: options.consistency,
           deadlineMs: options.deadlineMs,
         });
@@ -112,7 +67,7 @@ class ConcurrentWorker extends Worker {
     options: SetOptions,
   ): Promise<Partial<Written> & { isFull?: boolean }> {
     try {
-      return await this.#keyspace.set(key, value, options);
+      return await this.keyspace.set(key, value, options);
     } catch (error) {
       if (error instanceof HoldfastError && error.code === 'HF_CONCURRENT_VALUES') return { isFull: true };
       throw error;

@@ -11,11 +11,11 @@ import { Nemesis, swarm } from '../faults/nemesis.ts';
 import { KEEP_ALL } from '../runs/mask.ts';
 import { toFailure, buildReport, type RunFailure, type RunOptions, type RunReport } from '../runs/report.ts';
 import { Scheduler } from '../world/scheduler.ts';
-import { ConcurrentWorkload } from './concurrent-workload.ts';
+import { ConcurrentWorker } from './concurrent-workload.ts';
 import { checkHints } from './hint-check.ts';
-import { KEYS, LeaderlessWorkload } from './leaderless-workload.ts';
+import { KEYS, LatestWorker, LeaderlessWorkload } from './leaderless-workload.ts';
 import { replicaContents } from './replica-contents.ts';
-import { SET_KEYS, SetWorkload } from './set-workload.ts';
+import { SET_KEYS, SetWorker } from './set-workload.ts';
 
 /** Duration of the phase with faults. */
 const SAFETY_MS = 12_000;
@@ -81,12 +81,11 @@ export async function runLeaderlessSeed(seed: number, options: RunOptions = {}):
   const values = randomPick(random, ['latest', 'latest', 'concurrent', 'set'] as const);
   coverage.hit(`values: ${values}`);
   const nowUs = (): number => scheduler.nowUs;
-  const countRepeats = (process: number): number => repeats[process] ?? 0;
-  const workload = {
-    latest: () => new LeaderlessWorkload(nowUs, KEYSPACE),
-    concurrent: () => new ConcurrentWorkload(nowUs, KEYSPACE, countRepeats),
-    set: () => new SetWorkload(nowUs, KEYSPACE, countRepeats),
-  }[values]();
+  const target = { keyspace: KEYSPACE, countRepeats: (process: number): number => repeats[process] ?? 0 };
+  const latest = new LeaderlessWorkload('leaderless', nowUs, LatestWorker, target);
+  const concurrent = new LeaderlessWorkload('concurrent', nowUs, ConcurrentWorker, target);
+  const set = new LeaderlessWorkload('sets', nowUs, SetWorker, target);
+  const workload = { latest, concurrent, set }[values];
   const pace = {
     thinkMs: randomPick(random, [20, 100]),
     deadlineMs: randomPick(random, [300, DEADLINE_MS_MAX]),
@@ -118,11 +117,14 @@ export async function runLeaderlessSeed(seed: number, options: RunOptions = {}):
     if (horizons.some((horizon = 0) => horizon > 0)) coverage.hit('deletions removed');
     const isDiskLost = cluster.servers.some(({ out, wiped }) => out || wiped);
     const findProblems = async (): Promise<readonly string[]> => {
-      if (workload instanceof LeaderlessWorkload)
-        return leaderlessProblems(workload.operations, last, isDiskLost);
-      if (workload instanceof SetWorkload)
-        return setProblems(workload.operations, await remainingElements(scheduler, client), isDiskLost);
-      return concurrentProblems(workload.operations, await remainingValues(scheduler, client), isDiskLost);
+      if (values === 'latest') return leaderlessProblems(latest.history.operations, last, isDiskLost);
+      if (values === 'set')
+        return setProblems(set.history.operations, await remainingElements(scheduler, client), isDiskLost);
+      return concurrentProblems(
+        concurrent.history.operations,
+        await remainingValues(scheduler, client),
+        isDiskLost,
+      );
     };
     const [problem] = await findProblems();
     if (problem !== undefined) throw new Violation('leaderless', problem);

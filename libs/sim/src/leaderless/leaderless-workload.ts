@@ -1,5 +1,4 @@
-import type { Client, Keyspace } from '@holdfast/client';
-import { json } from '@holdfast/client';
+import { json, type Keyspace } from '@holdfast/client';
 import { type Random, randomInteger, randomPick } from '@holdfast/io';
 import type { History } from '../checkers/history.ts';
 import type { CalledLevel, LeaderlessCall, LeaderlessResult } from '../checkers/leaderless.ts';
@@ -9,40 +8,51 @@ import { Worker, type WorkerWorld } from '../workloads/worker.ts';
 export const KEYS: readonly string[] = ['pen', 'ink', 'mat', 'map', 'cup', 'bag'];
 export const LEVELS: readonly CalledLevel[] = ['one', 'quorum', 'all', 'quorum'];
 
-/** Puts, deletions and reads of a few keys of a leaderless keyspace, with all levels. */
-export class LeaderlessWorkload extends RecordedWorkload<LeaderlessCall, LeaderlessResult> {
-  readonly name = 'leaderless';
-  readonly #keyspace: string;
+/** The operations of one kind of worker on a leaderless keyspace. */
+export class LeaderlessWorkload<Call, Result> extends RecordedWorkload<Call, Result> {
+  readonly name: string;
+  readonly worker: (world: WorkerWorld) => Worker;
 
-  constructor(nowUs: () => number, keyspace: string) {
+  constructor(name: string, nowUs: () => number, Kind: WorkerKind<Call, Result>, target: WorkerTarget) {
     super(nowUs);
-    this.#keyspace = keyspace;
-  }
-
-  get operations(): History<LeaderlessCall, LeaderlessResult>['operations'] {
-    return this.history.operations;
-  }
-
-  worker(world: WorkerWorld): Worker {
-    return new LeaderlessWorker(world, this.history, this.#keyspace);
+    this.name = name;
+    this.worker = (world) => new Kind(world, this.history, target);
   }
 
   /** The run compares the replicas, and checks the history with what they have. */
-  judge(_client: Client): Promise<void> {
+  judge(): Promise<void> {
     return Promise.resolve();
   }
 }
 
-class LeaderlessWorker extends Worker {
-  readonly #history: History<LeaderlessCall, LeaderlessResult>;
-  readonly #keyspace: Keyspace<string>;
-  #number = 0;
+interface WorkerTarget {
+  readonly keyspace: string;
+  /** How often the client of a worker has sent an operation again. */
+  readonly countRepeats: (process: number) => number;
+}
 
-  constructor(world: WorkerWorld, history: History<LeaderlessCall, LeaderlessResult>, keyspace: string) {
+type WorkerKind<Call, Result> = new (
+  world: WorkerWorld,
+  history: History<Call, Result>,
+  target: WorkerTarget,
+) => Worker;
+
+export abstract class LeaderlessWorker<Call, Result, Value> extends Worker {
+  protected readonly history: History<Call, Result>;
+  protected readonly keyspace: Keyspace<Value>;
+  protected readonly repeats: () => number;
+
+  constructor(world: WorkerWorld, history: History<Call, Result>, { keyspace, countRepeats }: WorkerTarget) {
     super(world);
-    this.#history = history;
-    this.#keyspace = this.client.keyspace(keyspace, json<string>());
+    this.history = history;
+    this.keyspace = this.client.keyspace(keyspace, json<Value>());
+    this.repeats = () => countRepeats(world.process);
   }
+}
+
+/** Puts, deletions and reads of a few keys, with all levels. */
+export class LatestWorker extends LeaderlessWorker<LeaderlessCall, LeaderlessResult, string> {
+  #number = 0;
 
   protected async step(random: Random): Promise<void> {
     const { deadlineMs } = this.pace;
@@ -52,23 +62,23 @@ class LeaderlessWorker extends Worker {
     const choice = randomInteger(random, 0, 9);
     if (choice < 4) {
       const value = `${this.process}-${++this.#number}`;
-      const call = this.#history.invoke(this.process, key, { kind: 'put', value, level });
-      await this.record(this.#history, call, false, async () => {
-        const { revision } = await this.#keyspace.set(key, value, options);
+      const call = this.history.invoke(this.process, key, { kind: 'put', value, level });
+      await this.record(this.history, call, false, async () => {
+        const { revision } = await this.keyspace.set(key, value, options);
         this.writes++;
         return { revision, value };
       });
     } else if (choice < 6) {
-      const call = this.#history.invoke(this.process, key, { kind: 'delete', level });
-      await this.record(this.#history, call, false, async () => {
-        const { revision } = await this.#keyspace.delete(key, options);
+      const call = this.history.invoke(this.process, key, { kind: 'delete', level });
+      await this.record(this.history, call, false, async () => {
+        const { revision } = await this.keyspace.delete(key, options);
         this.writes++;
         return { revision, value: undefined };
       });
     } else {
-      const call = this.#history.invoke(this.process, key, { kind: 'get', level });
-      await this.record(this.#history, call, true, async () => {
-        const item = await this.#keyspace.get(key, options);
+      const call = this.history.invoke(this.process, key, { kind: 'get', level });
+      await this.record(this.history, call, true, async () => {
+        const item = await this.keyspace.get(key, options);
         return { revision: item?.revision ?? 0, value: item?.value };
       });
     }

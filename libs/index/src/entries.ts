@@ -1,4 +1,4 @@
-import { compareBytes, concatBytes, equalBytes, keyText } from '@holdfast/io';
+import { briefBytes, compareBytes, equalBytes, keyText } from '@holdfast/io';
 import { Char, nextItem, skipSpace } from '@holdfast/json';
 import type { IndexFields } from './definition.ts';
 import { FieldReader } from './field-reader.ts';
@@ -47,7 +47,7 @@ export const EntryValue = { complete: 0, seeRow: 1 } as const;
 export type EntryValue = (typeof EntryValue)[keyof typeof EntryValue];
 
 export interface IndexEntry {
-  /** Not a view. */
+  /** Later calls do not change it. */
   readonly key: Uint8Array;
   readonly value: EntryValue;
 }
@@ -93,7 +93,10 @@ export class EntryMaker {
       const fits = elements !== undefined && bytes !== undefined && bytes <= bytesLeft;
       if (fits) bytesLeft -= bytes;
       for (const element of fits ? elements : [furtherElements(descending)]) {
-        const key = concatBytes([before, element, after]);
+        const key = briefBytes(before.length + element.length + after.length);
+        key.set(before);
+        key.set(element, before.length);
+        key.set(after, before.length + element.length);
         key[0] = elementSpace(field);
         // Only entries for whole values are used without their row.
         entries.push({ key, value: EntryValue.seeRow });

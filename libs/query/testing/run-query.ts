@@ -6,7 +6,7 @@ import { SelectRunner } from '../src/execute/page.ts';
 import type { Row } from '../src/evaluate/row-view.ts';
 import { type PlannedStatement, planStatement } from '../src/plan/plan-statement.ts';
 import { valueOfJson } from '../src/value/value.ts';
-import { WorkBudget } from '../src/value/work-budget.ts';
+import { Pacer } from '../src/execute/pacer.ts';
 import type { MemorySource } from './memory-source.ts';
 
 export const NOW_MS = Date.UTC(2026, 11, 18);
@@ -44,7 +44,9 @@ export async function runChange(
     const key = decodeUtf8(row.key) ?? '';
     try {
       const document =
-        kind === 'delete' ? utf8('deleted') : buildNewDocument(row, assignments, new WorkBudget('one row'));
+        kind === 'delete'
+          ? utf8('deleted')
+          : await buildNewDocument(row, assignments, new Pacer(() => Promise.resolve()));
       changes.set(key, decodeUtf8(document) ?? '');
     } catch (error) {
       if (!(error instanceof FieldError)) throw error;

@@ -20,6 +20,7 @@ import {
   OpKind,
   allSteps,
   TRANSACTION_BYTES_MAX,
+  TRANSACTION_KEY_BYTES_MAX,
   TRANSACTION_STEPS_MAX,
   TTL_MS_MAX,
   VALUE_BYTES_MAX,
@@ -151,7 +152,12 @@ function transactionRefusal(transaction: TransactionRequest): HoldfastError | un
       detail: `a transaction has at most ${TRANSACTION_BYTES_MAX} bytes`,
     });
   }
-  for (const { key, value } of [...checks, ...steps]) {
+  const all = [...checks, ...steps];
+  if (all.reduce((sum, { key }) => sum + key.length, 0) > TRANSACTION_KEY_BYTES_MAX) {
+    const detail = `the keys of a transaction have at most ${TRANSACTION_KEY_BYTES_MAX} bytes together`;
+    return new HoldfastError('HF_BATCH_TOO_LARGE', { detail });
+  }
+  for (const { key, value } of all) {
     if (key.length === 0) return new HoldfastError('HF_KEY_INVALID');
     if (key.length > KEY_BYTES_MAX) return new HoldfastError('HF_KEY_TOO_LARGE');
     if ((value?.length ?? 0) > VALUE_BYTES_MAX) return new HoldfastError('HF_VALUE_TOO_LARGE');

@@ -1,9 +1,7 @@
-import { utf8 } from '@holdfast/io';
 import type { JsonPath } from '@holdfast/index';
 import { type DeleteStatement, KEY_BYTES, type SelectItem, type UpdateStatement } from '../language/ast.ts';
 import { QueryError } from '../language/query-error.ts';
 import { planSelect, type RowsPlan } from '../plan/select-plan.ts';
-import { setField } from './set-field.ts';
 
 /**
  * An UPDATE or DELETE as a query for its rows. Each result has the revision of the row, so that the write can require
@@ -55,20 +53,4 @@ export function planChange(text: string, statement: UpdateStatement | DeleteStat
     select,
     assignments: statement.kind === 'update' ? assignments.map(({ path }) => path) : undefined,
   };
-}
-
-/**
- * Returns the new document of a row.
- *
- * @param values JSON texts, in the order of the assignments
- * @throws FieldError
- */
-export function changedDocument(
-  document: Uint8Array,
-  assignments: readonly JsonPath[],
-  values: readonly string[],
-): Uint8Array {
-  let changed = document;
-  for (const [i, path] of assignments.entries()) changed = utf8(setField(changed, path, values[i]));
-  return changed;
 }

@@ -1,9 +1,9 @@
 import { decodeUtf8, EMPTY_BYTES, utf8 } from '@holdfast/io';
 import { FieldReader, formatPath, type JsonPath } from '@holdfast/index';
 import { parseBytes } from '../message/query-request.ts';
-import type { WorkBudget } from '../value/work-budget.ts';
-import { changedDocument } from './change-plan.ts';
-import { FieldError } from './set-field.ts';
+import type { Pacing } from '../execute/pacer.ts';
+import { WorkBudget } from '../value/work-budget.ts';
+import { FieldError, setField } from './set-field.ts';
 
 /** One row of a change, as the query returned it. */
 export interface FoundRow {
@@ -22,6 +22,8 @@ export interface FoundRow {
 const ENVELOPE_LEVELS = 2;
 /** The steps to prepare one search of a document, whatever its size. */
 const SEARCH_STEPS = 1000;
+/** An assignment searches the document and copies it. */
+const BYTE_STEPS = 2;
 const HEAD = ['key', 'revision', 'content_type', 'expires_at'];
 
 /**
@@ -55,18 +57,23 @@ export function readFoundRow(text: string, assignments: number): FoundRow {
 
 const decodeText = (bytes: Uint8Array): string => decodeUtf8(bytes) ?? 'null';
 
-/** @throws FieldError, CostError */
-export function buildNewDocument(
+/** Applies the assignments to the document of a row, with pauses between them. @throws FieldError, CostError */
+export async function buildNewDocument(
   { document, values }: FoundRow,
   assignments: readonly JsonPath[],
-  budget: WorkBudget,
-): Uint8Array {
+  pacing: Pacing,
+): Promise<Uint8Array> {
   const texts = values.map((value, i) => {
     if (value.startsWith('[')) return value.slice(1, -1);
     throw new FieldError(`${formatPath(assignments[i])} cannot be set: ${JSON.parse(value) as string}`);
   });
   const bytes = values.reduce((sum, { length }) => sum + length, document.length);
-  // An assignment searches the document at most once per step of its path, and copies it.
-  for (const path of assignments) budget.charge((SEARCH_STEPS + (bytes >>> 2)) * (path.length + 1));
-  return changedDocument(document, assignments, texts);
+  new WorkBudget('one row').charge(assignments.length * (SEARCH_STEPS + (bytes >>> 1)));
+  let changed = document;
+  for (const [i, path] of assignments.entries()) {
+    if (pacing.isOver) await pacing.wait();
+    pacing.charge(SEARCH_STEPS + BYTE_STEPS * changed.length);
+    changed = utf8(setField(changed, path, texts[i]));
+  }
+  return changed;
 }

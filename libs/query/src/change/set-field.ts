@@ -17,10 +17,10 @@ export class FieldError extends Error {
  */
 export function setField(json: Uint8Array, path: JsonPath, value: string): string {
   const text = (start: number, end?: number): string => decodeUtf8(json.subarray(start, end)) ?? '';
+  const reader = new FieldReader([...path.map((_, length) => path.slice(0, length)), path]);
+  reader.read(json);
   for (let length = path.length; length >= 0; length--) {
-    const reader = new FieldReader([path.slice(0, length)]);
-    reader.read(json);
-    const [start, end] = [reader.start(0), reader.end(0)];
+    const [start, end] = [reader.start(length), reader.end(length)];
     if (start === -1) continue;
     if (length === path.length) return text(0, start) + value + text(end);
     const [step, ...deeper] = path.slice(length);

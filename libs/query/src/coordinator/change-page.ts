@@ -15,7 +15,6 @@ import { FieldError } from '../change/set-field.ts';
 import { type FoundRow, buildNewDocument, readFoundRow } from '../change/row-change.ts';
 import type { Pacing } from '../execute/pacer.ts';
 import type { PlannedStatement } from '../plan/plan-statement.ts';
-import { WorkBudget } from '../value/work-budget.ts';
 import { type ChangedRows, FAILED_ROWS_MAX, type StatementRequest } from './statement.ts';
 import type { StatementRecord } from './statement-record.ts';
 
@@ -131,7 +130,7 @@ class RowChange {
     const { transport } = this.#statement;
     const idempotencyKey = this.#statement.record?.rowKey(row.key, tries);
     try {
-      await execute(transport, this.#operation(row, idempotencyKey), () => undefined, undefined);
+      await execute(transport, await this.#operation(row, idempotencyKey), () => undefined, undefined);
       return 'changed';
     } catch (error) {
       if (!(error instanceof HoldfastError)) throw error;
@@ -143,7 +142,7 @@ class RowChange {
     }
   }
 
-  #operation(row: FoundRow, idempotencyKey: Uint8Array | undefined): Operation {
+  async #operation(row: FoundRow, idempotencyKey: Uint8Array | undefined): Promise<Operation> {
     const { clock, pacing, request, planned, keyspace, keyspaceId, endsAtMs } = this.#statement;
     const { tenant } = request;
     const common = {
@@ -157,17 +156,10 @@ class RowChange {
       deadlineMs: Math.max(1, endsAtMs - clock.monotonicMs()),
     };
     if (planned.kind === 'delete') return { kind: OpKind.delete, ...common };
-    const budget = new WorkBudget('one row');
-    let value: Uint8Array;
-    try {
-      value = buildNewDocument(row, planned.assignments, budget);
-    } finally {
-      pacing.charge(budget.take());
-    }
     return {
       kind: OpKind.put,
       ...common,
-      value,
+      value: await buildNewDocument(row, planned.assignments, pacing),
       contentType: utf8(row.contentType),
       // The condition guarantees that this is still the expiry of the row.
       ttlMs: keepExpiry(row.expiresAtMs),

@@ -10,10 +10,11 @@ import {
 import { CostError } from '../value/cost-error.ts';
 import { GroupMemory } from '../execute/group-memory.ts';
 import { type Pacing, Pacer } from '../execute/pacer.ts';
-import { type PlannedStatement, planStatement } from '../plan/plan-statement.ts';
+import { type PlannedStatement, planParsed } from '../plan/plan-statement.ts';
 import type { PlanStep } from '../plan/explain.ts';
 import { QUERY_CHARS_MAX } from '../language/token-stream.ts';
 import { QueryError } from '../language/query-error.ts';
+import { parseQuery } from '../language/parse-query.ts';
 import { STEPS_MAX } from '../value/work-budget.ts';
 import { changePage, spanOfKey } from './change-page.ts';
 import { type ReadAt, type SelectPage, SelectRun, spanOfResult } from './select-page.ts';
@@ -57,8 +58,7 @@ export class QueryCoordinator implements StatementRunner {
       this.#planning.charge(
         request.parameters.reduce((sum, { length }) => sum + PARAMETER_STEPS * length, 0),
       );
-      if (this.#planning.isOver) await this.#planning.wait();
-      const planned = planRequest(request, nowMs, this.#planning);
+      const planned = await planRequest(request, nowMs, this.#planning);
       const { keyspace } = planned.plan;
       const rows = request.permit?.(keyspace, planned.kind) ?? { keyspace, keys: undefined };
       return await new StatementRun(
@@ -278,18 +278,21 @@ class StatementRun {
 }
 
 /** @throws HoldfastError HF_QUERY_INVALID, QueryError, CostError */
-function planRequest(
+async function planRequest(
   { text, parameters }: StatementRequest,
   nowMs: number,
   pacing: Pacing,
-): PlannedStatement {
+): Promise<PlannedStatement> {
   if (text.length > QUERY_CHARS_MAX || parameters.length > PARAMETERS_MAX) {
     const detail = `a statement has at most ${QUERY_CHARS_MAX} characters and ${PARAMETERS_MAX} parameters`;
     throw new HoldfastError('HF_QUERY_INVALID', { detail });
   }
+  if (pacing.isOver) await pacing.wait();
   pacing.charge(parameters.reduce((sum, { length }) => sum + length, TEXT_STEPS * text.length));
   try {
-    const planned = planStatement(text, parseBindings({ parameters, nowMs }));
+    const parsed = parseQuery(text, parseBindings({ parameters, nowMs }));
+    if (pacing.isOver) await pacing.wait();
+    const planned = planParsed(text, parsed);
     pacing.charge(planned.plan.steps);
     const { unusedParameter: unused } = planned;
     if (unused !== undefined) {

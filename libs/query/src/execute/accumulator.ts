@@ -31,11 +31,15 @@ export interface Accumulator {
 
 /** Steps for each byte of a group key: it is hashed, sent to the coordinator and decoded there. */
 const KEY_BYTE_STEPS = 1.75;
+/** Further steps for a control character, which takes six characters in the JSON of the key, and seven in that of the value. */
+const ESCAPE_STEPS = 12;
 
 /** The ordered form of a value, one character per byte. It is equal for values that belong to one group. @throws CostError */
 export function toGroupKey(value: Exclude<Value, undefined>, budget: WorkBudget): string {
   const bytes = toOrderedBytes(value);
-  budget.charge(Math.ceil(KEY_BYTE_STEPS * bytes.length));
+  let escapes = 0;
+  if (typeof value === 'string') for (let i = 0; i < bytes.length; i++) if (bytes[i] < 0x20) escapes++;
+  budget.charge(Math.ceil(KEY_BYTE_STEPS * bytes.length) + ESCAPE_STEPS * escapes);
   return keyText(bytes);
 }
 

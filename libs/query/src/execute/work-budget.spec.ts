@@ -1,7 +1,9 @@
 import { parsePath } from '@holdfast/index';
+import { decodeUtf8, utf8 } from '@holdfast/io';
 import { describe, expect, it } from 'vitest';
 import { MemorySource } from '../../testing/memory-source.ts';
 import { NOW_MS, makeRow, runQuery } from '../../testing/run-query.ts';
+import { buildNewDocument } from '../change/row-change.ts';
 import { planStatement } from '../plan/plan-statement.ts';
 import { STEPS_MAX } from '../value/work-budget.ts';
 import { gather, type Place } from './gather.ts';
@@ -41,6 +43,12 @@ describe('work that cannot be split', () => {
     "SELECT COUNT(DISTINCT $1), COUNT(DISTINCT $1 || 'a'), COUNT(DISTINCT $1 || 'b') FROM q",
   ])('includes the bytes of group keys, which are more than their characters: %s', async (text) => {
     await expect(runQuery(text, [source], ['語'.repeat(300_000)])).rejects.toThrow(LIMIT);
+  });
+
+  it('includes the escapes that control characters of a group key need in a response', async () => {
+    const text = 'SELECT COUNT(*) FROM q GROUP BY $1 || key, key || $1, $1 || text';
+    expect(await runQuery(text, [source], ['x'.repeat(150_000)])).toHaveLength(1);
+    await expect(runQuery(text, [source], ['\u0002'.repeat(150_000)])).rejects.toThrow(LIMIT);
   });
 
   it('is limited for each row, and not for their sum', async () => {
@@ -133,4 +141,21 @@ it('finds the elements of rows whose entries would be too large', async () => {
   const source = new MemorySource(rows, [[{ path: parsePath('tags'), descending: false }]]);
   expect(await runQuery('SELECT id FROM q WHERE 77 IN tags', [source])).toEqual(['{"id":1}', '{"id":2}']);
   expect(await runQuery('SELECT id FROM q WHERE 777 IN tags', [source])).toEqual([]);
+});
+
+it('pauses between the assignments of an UPDATE of a large document', async () => {
+  let turns = 0;
+  const pacer = new Pacer(() => Promise.resolve(void turns++));
+  const document = utf8(JSON.stringify({ a: 'x'.repeat(TURN_STEPS) }));
+  const row = {
+    key: utf8('a'),
+    revision: 1,
+    contentType: '',
+    expiresAtMs: 0,
+    document,
+    values: ['[1]', '[2]', '[3]'],
+  };
+  const changed = await buildNewDocument(row, [['b', 'd'], ['b', 'c'], ['a']], pacer);
+  expect(decodeUtf8(changed)).toBe('{"a":3,"b":{"d":1,"c":2}}');
+  expect(turns).toBe(2);
 });

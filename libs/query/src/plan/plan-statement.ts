@@ -12,7 +12,7 @@ export interface PlannedStatement {
   readonly explain: ParsedQuery['explain'];
   readonly unusedParameter: ParsedQuery['unusedParameter'];
   readonly kind: StatementKind;
-  /** For changes: the query for the affected rows, with the input of `changedDocument`. */
+  /** For changes: the query for the affected rows, with the input of `buildNewDocument`. */
   readonly plan: SelectPlan;
   /** For UPDATE: the paths of the new values. */
   readonly assignments: readonly JsonPath[];
@@ -24,7 +24,14 @@ export interface PlannedStatement {
  * @throws QueryError
  */
 export function planStatement(text: string, givens: Bindings): PlannedStatement {
-  const { explain, unusedParameter, statement } = parseQuery(text, givens);
+  return planParsed(text, parseQuery(text, givens));
+}
+
+/** The second half of {@link planStatement}. @throws QueryError */
+export function planParsed(
+  text: string,
+  { explain, unusedParameter, statement }: ParsedQuery,
+): PlannedStatement {
   const { kind } = statement;
   if (kind === 'select')
     return { explain, unusedParameter, kind, plan: planSelect(text, statement), assignments: [] };

@@ -31,8 +31,9 @@ export function callFunction(
       budget.charge(value instanceof Decimal ? stepsOfArithmetic(value, 1) : stepsOfScan(value));
   }
   const [first] = operands;
-  if (typeof first === 'string' && expands?.test(first) === true)
-    budget.charge(EXPANSION_STEPS * first.length);
+  // The test is a second pass over the text.
+  if (typeof first === 'string' && expands !== undefined)
+    budget.charge((expands.test(first) ? EXPANSION_STEPS : 1) * first.length);
   return call(operands);
 }
 

@@ -70,6 +70,17 @@ describe('beside rows that cost their indexes much', () => {
   });
 });
 
+it('refuses a transaction whose keys are too long together, and commits one at the limit', async () => {
+  const { calm, rows } = await start([]);
+  const commit = (count: number): Promise<unknown> => {
+    const keys = Array.from({ length: count }, (_, i) => `a${i}`.padEnd(4096, 'k'));
+    return calm.within(keys.reduce((all, key) => all.set(key, {}), rows.atomic()).commit());
+  };
+  await expect(commit(129)).rejects.toMatchObject({ code: 'HF_BATCH_TOO_LARGE', outcome: 'not_applied' });
+  await commit(128);
+  expect(await calm.within(rows.deleteRange({ prefix: 'a' }))).toBe(128);
+});
+
 describe('a transaction with too much work in indexes', () => {
   const keys = Array.from({ length: 70 }, (_, i) => longKey(i));
   const REFUSED = {

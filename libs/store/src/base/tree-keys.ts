@@ -1,4 +1,5 @@
 import {
+  briefBytes,
   compareToBound,
   EMPTY_BYTES,
   type KeyInterval,
@@ -98,7 +99,9 @@ export const ENTRY_PREFIX_BYTES: number = LOCAL_HEAD_BYTES + INDEX_ID_BYTES;
 const LocalKind = { idempotency: 1, expiry: 2, entry: 3, lock: 4, decided: 5, leftValue: 13 } as const;
 
 function localHead(range: RangeId, kind: number, bytes: number): Uint8Array {
-  const key = new Uint8Array(LOCAL_HEAD_BYTES + bytes);
+  const length = LOCAL_HEAD_BYTES + bytes;
+  // V8 gives each array above 64 bytes a buffer outside of its heap, and one command can write thousands of these keys.
+  const key = length > 64 ? briefBytes(length) : new Uint8Array(length);
   key[0] = LOCAL_FAMILY;
   storeU32Be(key, 1, range);
   key[5] = kind;

@@ -116,7 +116,7 @@ export class ClaimBuild {
           return { rows, claims, end: decodeUserKey(cursor.key).slice() };
         }
         const { key, value, revision } = cursor;
-        bytes += value.length;
+        bytes += key.length + value.length;
         const dueMs = readExpiry(value);
         if (dueMs !== 0 && dueMs <= nowMs) continue;
         const claimed = unique?.needed(key, value) ?? [];

@@ -71,32 +71,12 @@ export interface RaftConfig {
    * Called before each campaign. False prevents this replica from leading; it still votes and follows. Default: true.
    */
   readonly mayLead?: () => boolean;
-  /**
-   * Nodes that an operator has declared lost for good. A configuration that has no majority without them makes decisions by
-   * the agreement of its remaining voters and {@link holders}. That is unsafe: entries that only the lost nodes have are
-   * overwritten. All remaining members must have the same list, and the lost nodes must never return. Default: none.
-   */
-  readonly lostNodes?: readonly NodeId[];
-  /** The remaining nodes that had a replica of this group when the others were declared lost. The same on all nodes. Default: none. */
-  readonly holders?: readonly NodeId[];
-  /**
-   * Voters that had no replica then, because they had been removed by entries that the holders lack. They count as lost for as long as
-   * the configuration has a lost node, and get a snapshot before it changes. The same on all nodes. Default: none.
-   */
-  readonly emptyVoters?: readonly NodeId[];
-  /** The index of the last configuration change in the logs of the holders then. Earlier ones can be undone by it. Default: 0. */
-  readonly lastChange?: number;
   /** Events that a simulator causes early. */
   readonly buggify?: Buggify<RaftBuggifyPoint>;
 }
 
 /** A configuration with all defaults. */
-export interface Settings extends Required<
-  Omit<
-    RaftConfig,
-    'applied' | 'readMode' | 'lostNodes' | 'holders' | 'emptyVoters' | 'lastChange' | 'lease' | 'clock'
-  >
-> {
+export interface Settings extends Required<Omit<RaftConfig, 'applied' | 'readMode' | 'lease' | 'clock'>> {
   readonly lease: LeaseConfig | undefined;
   readonly clock: RaftClock | undefined;
 }

@@ -104,10 +104,3 @@ function votersChanged(before: readonly NodeId[], after: ReadonlySet<NodeId>): n
 function sort(nodes: Iterable<NodeId>): readonly NodeId[] {
   return [...nodes].sort((a, b) => a - b);
 }
-
-/** Whether the voters, or those of one half of a joint configuration, have no majority without the `lost` nodes. */
-export function lacksQuorum({ voters, votersOutgoing }: ConfState, lost: readonly NodeId[]): boolean {
-  return [voters, votersOutgoing].some(
-    (half) => half.length > 0 && 2 * half.filter((node) => !lost.includes(node)).length <= half.length,
-  );
-}

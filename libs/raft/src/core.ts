@@ -90,7 +90,7 @@ export class RaftCore {
     this.vote = hardState.vote;
     const applied = config.applied ?? storage.firstIndex() - 1;
     this.log = new RaftLog(storage, hardState.commit, applied);
-    this.membership = new Membership(config.id, conf, config);
+    this.membership = new Membership(config.id, conf);
     this.membership.change(conf, this.log.last + 1, 0);
     this.reads = new ReadQueue(random.nextU32());
   }

@@ -8,7 +8,7 @@ export {
   LEAVE_JOINT,
 } from './conf-change.ts';
 export type { RaftConfig } from './config.ts';
-export { changeConfiguration, createConfState, isJoint, lacksQuorum } from './configuration.ts';
+export { changeConfiguration, createConfState, isJoint } from './configuration.ts';
 export { LostEntriesError } from './log.ts';
 export {
   type ConfState,

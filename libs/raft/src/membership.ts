@@ -1,9 +1,8 @@
 import type { NodeId } from '@holdfast/io';
-import type { RaftConfig } from './config.ts';
-import { checkConfiguration, createConfState, isJoint, lacksQuorum } from './configuration.ts';
+import { checkConfiguration, isJoint } from './configuration.ts';
 import type { ConfState } from './message.ts';
 import { Progress } from './progress.ts';
-import { jointVote, quorumReached, type QuorumField, unanimousVote, type VoteResult } from './quorum.ts';
+import { jointVote, quorumReached, type QuorumField, type VoteResult } from './quorum.ts';
 
 /** The current configuration, with one `Progress` per member. Lists are in order of node id. */
 export class Membership {
@@ -16,13 +15,9 @@ export class Membership {
   /** This node; undefined when it is not a member. */
   self: Progress | undefined = undefined;
   private readonly id: NodeId;
-  private readonly recovery: Pick<RaftConfig, 'lostNodes' | 'holders' | 'emptyVoters' | 'lastChange'>;
-  /** All of `voters` must agree: see `RaftConfig.lostNodes`. */
-  private isUnanimous = false;
   private byId = new Map<NodeId, Progress>();
 
-  constructor(id: NodeId, conf: ConfState, recovery: Membership['recovery'] = {}) {
-    this.recovery = recovery;
+  constructor(id: NodeId, conf: ConfState) {
     this.id = id;
     this.conf = conf;
   }
@@ -45,35 +40,6 @@ export class Membership {
     this.voters = this.pick(conf.voters);
     this.outgoing = this.pick(conf.votersOutgoing);
     this.self = this.byId.get(this.id);
-    const { lostNodes = [], holders = [], emptyVoters = [] } = this.recovery;
-    const silent = lostNodes.some((id) => ids.has(id)) ? [...lostNodes, ...emptyVoters] : [];
-    this.isUnanimous = lacksQuorum(conf, silent);
-    if (!this.isUnanimous) return;
-    // Any remaining holder can be the only one that has applied an entry, so no leader is elected without it. A learner without a
-    // replica cannot vote until a leader has sent it a snapshot, so waiting for it could never end.
-    const remaining = this.peers.filter(({ id }) => !silent.includes(id));
-    const needed = remaining.filter(({ id, learner }) => !learner || holders.includes(id));
-    this.voters = needed.length > 0 ? needed : remaining;
-    for (const peer of this.peers) peer.learner = !this.voters.includes(peer);
-    this.outgoing = [];
-  }
-
-  /** Whether `next` would count a voter that cannot vote yet: see `RaftConfig.emptyVoters`. */
-  countsEmptyVoter(next: ConfState): boolean {
-    const { emptyVoters = [] } = this.recovery;
-    return (
-      this.isUnanimous && emptyVoters.some((id) => next.voters.includes(id) && this.byId.get(id)?.match === 0)
-    );
-  }
-
-  /** `next`, unless it completes a move to lost nodes, which would end the group. Then the holders keep it. @param index of the change */
-  unlessLost(next: ConfState, index: number): ConfState {
-    const { lostNodes = [], holders = [], emptyVoters = [], lastChange = 0 } = this.recovery;
-    const others = [...next.voters, ...next.votersOutgoing, ...next.learners].filter(
-      (id) => !emptyVoters.includes(id),
-    );
-    const isLost = others.length > 0 && others.every((id) => lostNodes.includes(id));
-    return isLost && index >= lastChange && holders.length > 0 ? createConfState(holders) : next;
   }
 
   get(id: NodeId): Progress | undefined {
@@ -96,12 +62,10 @@ export class Membership {
 
   /** The highest value of `field` that a quorum has reached. */
   reached(field: QuorumField): number {
-    if (this.isUnanimous) return Math.min(...this.voters.map((voter) => voter[field]));
     return quorumReached(this.voters, this.outgoing, field);
   }
 
   tally(votes: ReadonlyMap<NodeId, boolean>): VoteResult {
-    if (this.isUnanimous) return unanimousVote(this.voters, votes);
     return jointVote(this.conf.voters, this.conf.votersOutgoing, votes);
   }
 

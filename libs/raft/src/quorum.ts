@@ -67,12 +67,3 @@ export function jointVote(
   const other = majorityVote(outgoing, votes);
   return incoming === 'won' ? other : other === 'lost' ? 'lost' : 'pending';
 }
-
-/** State of an election that needs every vote. */
-export function unanimousVote(
-  voters: readonly { readonly id: NodeId }[],
-  votes: ReadonlyMap<NodeId, boolean>,
-): VoteResult {
-  if (voters.some(({ id }) => votes.get(id) === false)) return 'lost';
-  return voters.every(({ id }) => votes.has(id)) ? 'won' : 'pending';
-}

@@ -43,7 +43,7 @@ function findRefusal(core: RaftCore, change: ConfChange): ConfChangeRefusal | un
   for (const { action, node } of change.steps) {
     if (action === 'add-voter' && !readyToVote(core, node)) return 'learner-behind';
   }
-  return membership.countsEmptyVoter(next) ? 'learner-behind' : undefined;
+  return undefined;
 }
 
 /** A new voter must not delay the group (thesis 4.2.1). */
@@ -62,10 +62,9 @@ function readyToVote(core: RaftCore, node: NodeId): boolean {
 /** A configuration change has been applied: the new configuration is in force. */
 export function applyConfChange(core: RaftCore, change: ConfChange): ConfState {
   const { log, membership } = core;
-  const changed = changeConfiguration(membership.conf, change);
-  if (typeof changed === 'string')
-    throw new AssertionError(`a change that its leader accepted cannot be applied: ${changed}`);
-  const next = membership.unlessLost(changed, log.applied + 1);
+  const next = changeConfiguration(membership.conf, change);
+  if (typeof next === 'string')
+    throw new AssertionError(`a change that its leader accepted cannot be applied: ${next}`);
   membership.change(next, log.last + 1, core.now);
   if (core.role !== 'leader') return next;
   if (core.transferee !== 0 && !membership.isVoter(core.transferee)) core.transferee = 0;

@@ -80,11 +80,27 @@ export class DisasterCluster extends CalmCluster {
 
   /** Does what `holdfast cluster recover` does with the disks of these nodes, which are stopped. */
   async recover(...survivors: readonly number[]): Promise<RecoveryPlan> {
+    const plan = await this.plan(...survivors);
+    for (const id of survivors) await this.apply(id, plan);
+    return plan;
+  }
+
+  async plan(...survivors: readonly number[]): Promise<RecoveryPlan> {
     const reports: DiskReport[] = [];
     for (const id of survivors) reports.push(await this.#offline(id, inspectDisk));
-    const plan = planRecovery(reports);
-    for (const id of survivors) await this.#offline(id, (options) => applyRecovery(options, plan));
-    return plan;
+    return planRecovery(reports);
+  }
+
+  apply(id: number, plan: RecoveryPlan): Promise<void> {
+    return this.#offline(id, (options) => applyRecovery(options, plan));
+  }
+
+  /** As {@link apply}, but the machine loses power after this many microseconds, unless it has ended by then. */
+  async interrupt(id: number, plan: RecoveryPlan, afterUs: number): Promise<void> {
+    const machine = this.#machine(id);
+    applyRecovery({ ...machine.start(), directory: DIRECTORY }, plan).catch(() => undefined);
+    await this.scheduler.runUntil(this.scheduler.nowUs + afterUs, () => false);
+    machine.kill('power');
   }
 
   /** The files of a stopped node, by their paths. */

@@ -15,7 +15,7 @@ export function describePlan(plan: RecoveryPlan): string {
     `Cluster ${clusterId}`,
     `Surviving nodes: ${survivors.join(', ')}`,
     `Nodes that are given up for good: ${lostNodes.join(', ')}`,
-    `Ranges that lose nothing: ${ranges.length - affected.length}`,
+    `Ranges that lose nothing, except for recent transactions that include the keys below: ${ranges.length - affected.length}`,
     ...affected.map(
       (range) =>
         `Keys from ${describeBound(range.start, plan)} to ${describeBound(range.end, plan)}: ${describeLoss(range)}`,

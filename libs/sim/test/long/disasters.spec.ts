@@ -128,15 +128,7 @@ describe('a recovery from the loss of a majority', () => {
     await world.pass(500);
     world.powerOff(1, 2, 3, 5);
     await world.recover(4, 5);
-    await world.startNodes([4]);
-    await world.pass(5_000);
-    expect(
-      world.nodes
-        .get(4)
-        ?.status()
-        .ranges.filter(({ role }) => role === 'leader'),
-    ).toEqual([]);
-    await world.startNodes([5]);
+    await world.startNodes([4, 5]);
     const client = world.client();
     expect(await values(world, client)).toEqual([7, 7, 7, 7]);
     expect(await memberIds(world, client)).toEqual([4, 5]);
@@ -202,9 +194,7 @@ describe('a recovery from the loss of a majority', () => {
     await move(1, 2, 3);
     world.powerOff(1, 2, 3, 5);
     const plan = await world.recover(4, 5);
-    expect(plan.ranges).toContainEqual(
-      expect.objectContaining({ state: 'minority', nodes: [4], emptyVoters: [5] }),
-    );
+    expect(plan.ranges).toContainEqual(expect.objectContaining({ state: 'minority', range: 3, nodes: [4] }));
     await world.startNodes([4, 5]);
     const client = world.client();
     expect(await memberIds(world, client)).toEqual([4, 5]);
@@ -234,6 +224,22 @@ describe('a recovery from the loss of a majority', () => {
       await write(world, client, 2);
     },
   );
+
+  it('does not let a node start after an interruption, until it has been repeated', async () => {
+    const world = await startWithRows(3);
+    world.powerOff(1, 2, 3);
+    const plan = await world.plan(3);
+    for (let afterUs = 2_000; afterUs < 100_000 && !world.errors.has(3); afterUs += 2_000) {
+      world.powerOff(3);
+      await world.interrupt(3, plan, afterUs);
+      await world.startNodes([3]);
+    }
+    expect(String(world.errors.get(3))).toContain('was interrupted');
+    world.powerOff(3);
+    await world.recover(3);
+    await world.startNodes([3]);
+    expect(await values(world, world.client())).toEqual([1, 1, 1, 1]);
+  });
 
   it('is refused when the survivors have a majority', async () => {
     const world = await startWithRows(3);

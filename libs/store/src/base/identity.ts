@@ -7,12 +7,10 @@ import {
   type NodeId,
   nodeId,
   type Random,
-  type RangeId,
   readWholeFile,
   replaceFile,
   utf8,
 } from '@holdfast/io';
-import type { RaftConfig } from '@holdfast/raft';
 import { COMMAND_VERSION_MAX } from './format-version.ts';
 
 /** Of a new directory. It rises with the version of the commands that the node applies. */
@@ -48,6 +46,8 @@ export interface DirectoryIdentity extends NodeIdentity {
   readonly peerEpochs: Readonly<Record<NodeId, number>>;
   /** The directory has turned out to be an older copy. */
   readonly isStale: boolean;
+  /** `holdfast cluster recover` has begun to change the directory, and has not ended. */
+  readonly isRecovering?: true | undefined;
   /** Present after the cluster has been recovered from the loss of a majority. */
   readonly recovery?: AppliedRecovery | undefined;
 }
@@ -55,16 +55,10 @@ export interface DirectoryIdentity extends NodeIdentity {
 /** The decision of `holdfast cluster recover`, which is the same in all surviving directories. */
 export interface UnsafeRecovery {
   readonly survivors: readonly NodeId[];
-  /** They are rejected, and ranges no longer wait for their votes. */
+  /** They are rejected, and removed from the cluster. */
   readonly lostNodes: readonly NodeId[];
-  /** For each surviving range, what its Raft group needs to know about the survivors: see `RaftConfig`. */
-  readonly groups: Readonly<Record<RangeId, Pick<RaftConfig, 'holders' | 'emptyVoters' | 'lastChange'>>>;
-  /** The keys of the surviving replicas, in hexadecimal. A range that a split in the logs creates will be on their nodes only. */
-  readonly spans: readonly { readonly node: NodeId; readonly start: string; readonly end: string }[];
   /** No range has a higher id. The counter of ids can be lower, because `meta` may have lost writes too. */
   readonly rangeIdMax: number;
-  /** For ranges with an outdated replica that would otherwise elect itself: the lowest generation at which a replica may lead. */
-  readonly generationsMin: Readonly<Record<RangeId, number>>;
 }
 
 export interface AppliedRecovery extends UnsafeRecovery {
@@ -175,6 +169,8 @@ export async function claimDirectory(
   if (found.removed) {
     throw new IdentityError(`node ${found.nodeId} was removed from the cluster: its id is never used again`);
   }
+  if (found.isRecovering)
+    throw new IdentityError(`\`holdfast cluster recover\` was interrupted in ${directory}: run it again`);
   if (found.isStale) throw staleDirectoryError(found.nodeId, 'this was detected at an earlier start');
   return found;
 }
@@ -243,11 +239,12 @@ function decodeIdentity(bytes: Uint8Array, path: string): DirectoryIdentity {
     epoch = 1,
     peerEpochs = {},
     isStale = false,
+    isRecovering,
     recovery,
     firstAddress,
   } = fields as Partial<DirectoryIdentity>;
   const identity = { clusterId, nodeId: nodeId(id), diskId: storage, removed: removed === true, format };
-  return { ...identity, epoch, peerEpochs, isStale, recovery, firstAddress };
+  return { ...identity, epoch, peerEpochs, isStale, isRecovering, recovery, firstAddress };
 }
 
 function parseObject(text: string | undefined): Readonly<Record<string, unknown>> | undefined {

@@ -1,10 +1,8 @@
 import { assert, type RangeId } from '@holdfast/io';
 import { CorruptionError, type Tree } from '@holdfast/lsm';
 import type { Pacing } from '@holdfast/query';
-import { createConfState, type HardState, Raft, type RaftConfig } from '@holdfast/raft';
+import { createConfState, type HardState, Raft } from '@holdfast/raft';
 import { GroupLog } from '../log/group-log.ts';
-import { toHex } from '../base/hex.ts';
-import type { UnsafeRecovery } from '../base/identity.ts';
 import { RecoveredGroup } from '../log/recovered-group.ts';
 import { type AppliedMark, appliedMarkId, decodeAppliedMark } from './state/applied-mark.ts';
 import { ClosedKeyspaces } from './state/closed-keyspaces.ts';
@@ -97,7 +95,6 @@ function makeReplica(
     baseTerm: group.baseTerm,
     entries: group.entries,
   });
-  const generationMin = parts.self.recovery?.generationsMin[descriptor.id] ?? 0;
   const raft = new Raft(
     {
       id: parts.self.nodeId,
@@ -109,8 +106,7 @@ function makeReplica(
       // Changes of the map are rare and should be visible on all nodes at once.
       commitNotice: descriptor.id === META_RANGE ? 'at-once' : 'deferred',
       clock: hybridClock,
-      mayLead: (): boolean => time.mayLead && replica.descriptor.generation >= generationMin,
-      ...(parts.self.recovery && configAfterRecovery(parts.self.recovery, descriptor)),
+      mayLead: () => time.mayLead,
       buggify: parts.settings.buggify,
     },
     log,
@@ -124,7 +120,7 @@ function makeReplica(
     conf: descriptor.conf,
   });
   const { buggify } = parts.settings;
-  const replica: Replica = new Replica({
+  return new Replica({
     raft,
     log,
     stateMachine: new StateMachine(tree, descriptor.id, {
@@ -140,7 +136,6 @@ function makeReplica(
     builders: parts.builders,
     layout: parts.layout,
   });
-  return replica;
 }
 
 /**
@@ -162,18 +157,4 @@ export function alignWithTree(group: RecoveredGroup, applied: AppliedMark): void
     commit: Math.max(applied.index, group.committed),
   };
   group.hardState = aligned;
-}
-
-function configAfterRecovery(
-  { lostNodes, survivors, groups, spans }: UnsafeRecovery,
-  { id, start }: RangeDescriptor,
-): Partial<RaftConfig> {
-  if (id in groups) return { lostNodes, ...groups[id] };
-  const first = toHex(start);
-  const holders = spans.filter((span) => span.start <= first && first < span.end).map(({ node }) => node);
-  return {
-    lostNodes,
-    holders,
-    emptyVoters: holders.length === 0 ? [] : survivors.filter((node) => !holders.includes(node)),
-  };
 }

@@ -5,7 +5,7 @@ import {
   PROTOCOL_VERSION_MAX,
   PROTOCOL_VERSION_MIN,
 } from '@holdfast/wire';
-import { type DirectoryIdentity, parseClusterId, type UnsafeRecovery } from '../identity.ts';
+import { type DirectoryIdentity, parseClusterId } from '../identity.ts';
 import type { NodeOptions } from '../node-options.ts';
 import { TokenCheck } from './token-check.ts';
 
@@ -19,7 +19,6 @@ export interface NodeSelf extends HandshakeSelf {
   diskEpoch: number;
   /** See `UnsafeRecovery`; usually empty. */
   readonly lostNodes: readonly NodeId[];
-  readonly recovery?: UnsafeRecovery | undefined;
   /** For nodes. */
   readonly tokens: TokenCheck;
   readonly clientTokens: TokenCheck;
@@ -43,7 +42,6 @@ export function handshakeSelf(
     diskId,
     diskEpoch: epoch,
     lostNodes: recovery?.lostNodes ?? [],
-    recovery,
     tokens: new TokenCheck(tokens),
     clientTokens: new TokenCheck(clientTokens),
   };

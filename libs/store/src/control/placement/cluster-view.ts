@@ -7,8 +7,6 @@ export interface NodeView {
   readonly zone: string;
   /** It responds, so its votes count now. */
   readonly isUp: boolean;
-  /** The cluster was recovered without it, so no range waits for its vote. */
-  readonly isLost?: boolean;
   /** Why its replicas must go to other nodes; undefined: they can stay. */
   readonly loses: 'is dead' | 'leaves' | undefined;
   /** New replicas may go there. */

@@ -333,7 +333,6 @@ export class Placement implements Service {
         id,
         zone: facts?.zone ?? '',
         isUp: verdict !== 'dead',
-        isLost: self.lostNodes.includes(id),
         loses: state === 'leaving' ? 'leaves' : isGone ? 'is dead' : undefined,
         // Joining nodes too: they may be the only ones that can replace those that leave.
         takes: state !== 'leaving' && verdict === 'alive' && drained !== true && hasSpace,

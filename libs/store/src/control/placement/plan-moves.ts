@@ -80,9 +80,9 @@ class Plan {
 
   /** Without a majority, a range cannot change. */
   #isStuck({ voters, isJoint }: RangeView): boolean {
-    const needed = voters.filter((node) => this.#nodes.get(node)?.isLost !== true);
-    const up = needed.filter((node) => this.#nodes.get(node)?.isUp === true).length;
-    return isJoint || (up < needed.length && up * 2 <= voters.length);
+    return (
+      isJoint || 2 * voters.filter((node) => this.#nodes.get(node)?.isUp === true).length <= voters.length
+    );
   }
 
   #planRepair(range: RangeView): Move | undefined {

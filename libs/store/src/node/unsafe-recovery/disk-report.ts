@@ -1,5 +1,5 @@
 import type { NodeId, RangeId } from '@holdfast/io';
-import type { ConfState } from '@holdfast/raft';
+import type { ReplayedReplica } from './replay-logs.ts';
 
 /** What a stopped node has on its disk. It is plain JSON, so that the reports of several machines can be brought together. */
 export interface DiskReport {
@@ -7,6 +7,8 @@ export interface DiskReport {
   readonly node: NodeId;
   /** See `DirectoryIdentity.isStale`. */
   readonly isStale: boolean;
+  /** See `DirectoryIdentity.isRecovering`. */
+  readonly isRecovering: boolean;
   /** The members according to its record of the cluster; empty if it has none. */
   readonly members: readonly NodeId[];
   /** The revision of that record. */
@@ -31,14 +33,15 @@ export interface HexSpan {
   readonly end: string;
 }
 
-export interface ReplicaReport extends HexSpan {
+/** A replica as it will be after the last entry of its log: see `ReplayedReplica`. */
+export interface ReplicaReport extends HexSpan, Pick<ReplayedReplica, 'confs' | 'isStable' | 'isComplete'> {
   readonly range: RangeId;
   readonly generation: number;
-  readonly conf: ConfState;
-  /** `conf`, and the configuration after each change that is in its log, but not applied. */
-  readonly confs: readonly ConfState[];
-  /** The index of the last of these changes; without any, that of the first entry that is not applied. */
-  readonly lastChange: number;
+  /** The position of that entry. */
+  readonly term: number;
+  readonly index: number;
+  /** The range whose log creates this one, if nothing on the disk proves that the split was committed. */
+  readonly parent?: RangeId | undefined;
   /** The time of the last write in its tree or its log, in milliseconds since 1970; 0 if there has been none. */
   readonly lastWriteMs: number;
 }

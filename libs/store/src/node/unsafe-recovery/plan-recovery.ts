@@ -1,13 +1,12 @@
 import { EMPTY_BYTES, type NodeId, type RangeId, rangeId } from '@holdfast/io';
-import { type ConfState, lacksQuorum } from '@holdfast/raft';
+import type { ConfState } from '@holdfast/raft';
 import { META_RANGE, SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
 import type { UnsafeRecovery } from '../../base/identity.ts';
-import { pickNewest } from '../../control/placement/known-ranges.ts';
 import { toHex } from '../../base/hex.ts';
 import { DATA_KEYS_END, dataKey } from '../../base/tree-keys.ts';
 import type { DiskReport, HexSpan, KeyspaceReport, ReplicaReport } from './disk-report.ts';
 
-/** The distance from the highest id or generation in a surviving tree to the first new one. Logs and records can have higher ones. */
+/** The distance from the highest id, generation, term or index on a surviving disk to the new ones. The lost nodes can have used higher ones. */
 const NUMBER_GAP = 100_000;
 
 /** The surviving disks cannot be made a cluster as they are. Nothing has been changed. */
@@ -18,17 +17,16 @@ export class RecoveryError extends Error {
 export interface RangeOutcome extends HexSpan {
   readonly range: RangeId;
   /**
-   * - `intact`: a majority of its voters has survived, and with it every acknowledged write.
+   * - `intact`: a majority of its voters has survived, and with it every acknowledged write, except for those of
+   *   transactions whose decision another range has lost.
    * - `minority`: writes after `lastWriteMs` are lost, if there were any.
-   * - `lost`: no replica has survived. The range is created again without rows, on the first of `nodes`.
+   * - `lost`: no replica has survived. The range is created again without rows.
    */
   readonly state: 'intact' | 'minority' | 'lost';
-  /** The survivors with a replica. */
+  /** The survivors that keep their replica. */
   readonly nodes: readonly NodeId[];
-  /** Its surviving voters without a replica. */
-  readonly emptyVoters: readonly NodeId[];
-  /** See `RaftConfig`. */
-  readonly lastChange: number;
+  /** False: Raft continues the range as it is. True: it begins again with its one node as the only voter. */
+  readonly isRewritten: boolean;
   readonly lastWriteMs: number;
 }
 
@@ -37,14 +35,16 @@ export interface RecoveryPlan extends UnsafeRecovery {
   /** In the order of their keys. Together they cover all keys. */
   readonly ranges: readonly RangeOutcome[];
   readonly keyspaces: readonly KeyspaceReport[];
-  /** The generation of ranges that are created again, which is above that of all others. */
-  readonly generation: number;
+  /** The generation, term and log index at which rewritten ranges begin. It is above all that the survivors have. */
+  readonly restartAt: number;
 }
 
 type Replica = ReplicaReport & { readonly node: NodeId };
+/** The surviving replicas of each range. */
+type Copies = ReadonlyMap<RangeId, readonly Replica[]>;
 
 /**
- * Decides how the nodes with these disks continue without all other nodes. The same reports, in any order, give the same plan.
+ * Decides how the nodes with these disks continue without all other nodes (ADR 0090). The same reports, in any order, give the same plan.
  *
  * @throws RecoveryError
  */
@@ -62,57 +62,47 @@ export function planRecovery(reports: readonly DiskReport[]): RecoveryPlan {
   const named = [
     ...latest.members,
     ...disks.flatMap(({ lostNodes }) => lostNodes),
-    ...replicas.flatMap(listMembers),
+    ...replicas.flatMap(({ confs }) =>
+      confs.flatMap((conf) => [...conf.voters, ...conf.learners, ...conf.votersOutgoing]),
+    ),
   ];
   const lostNodes = [...new Set(named)].filter((node) => !survivors.includes(node)).sort((a, b) => a - b);
-  // A replica that has been removed from its range takes part in nothing.
-  const own = replicas.filter((replica) => listMembers(replica).includes(replica.node));
-  const newest = pickNewest(own.map((replica) => ({ ...replica, id: replica.range })));
-  const members = own
-    .filter((replica) => listMembers(newest.get(replica.range) ?? replica).includes(replica.node))
-    .sort(byStart);
-  const surviving = survivingRanges(members, lostNodes);
-  const generationsMin = fenceOutdated(members, lostNodes, surviving);
-  if (!surviving.some(({ range }) => range === META_RANGE))
+  if (!replicas.some(({ range }) => range === META_RANGE))
     throw new RecoveryError('no disk has the records of the cluster: restore a backup into a new cluster');
-  const firstId = replicas.reduce((most, { range }) => Math.max(most, range), 0) + NUMBER_GAP;
-  const lost = gapsBetween(surviving).map((span, i): RangeOutcome => {
-    const nodes = [survivors[i % survivors.length]];
+  // The most up-to-date log comes first (Raft paper, section 5.4.1).
+  const copies = Map.groupBy(
+    replicas.toSorted((a, b) => compareLogs(b, a)),
+    ({ range }) => range,
+  );
+  let rangeIdMax = replicas.reduce((most, { range }) => Math.max(most, range), 0) + NUMBER_GAP;
+  const ranges = assignKeys(copies).map(({ start, end, source }): RangeOutcome => {
+    const all = (source && copies.get(source.range)) ?? [];
+    if (source !== undefined && source === all[0] && source.start === start && source.end === end)
+      return continueRange(all, copies);
+    // Keys whose range has no replica, or the part of an outdated replica that no newer one has.
+    const range = rangeId(++rangeIdMax);
+    const { node = survivors[range % survivors.length], lastWriteMs = 0 } = source ?? {};
     return {
-      ...span,
-      range: rangeId(firstId + i),
-      state: 'lost',
-      nodes,
-      emptyVoters: [],
-      lastChange: 0,
-      lastWriteMs: 0,
+      range,
+      start,
+      end,
+      state: source ? 'minority' : 'lost',
+      nodes: [node],
+      isRewritten: true,
+      lastWriteMs,
     };
   });
-  const ranges = [...surviving, ...lost].sort(byStart);
-  if (ranges.every(({ state }) => state === 'intact')) {
+  const isUnfinished = (disk: DiskReport): boolean =>
+    disk.isStale || disk.isRecovering || disk.lostNodes.some((node) => latest.members.includes(node));
+  if (ranges.every(({ state }) => state === 'intact') && !disks.some(isUnfinished)) {
     throw new RecoveryError(
       'these nodes have a majority of every range, so no recovery is needed: start them, and remove the others with `holdfast cluster remove`',
     );
   }
-  const generation = replicas.reduce((most, replica) => Math.max(most, replica.generation), 0) + NUMBER_GAP;
+  const restartAt =
+    replicas.reduce((most, one) => Math.max(most, one.generation, one.term, one.index), 0) + NUMBER_GAP;
   const { clusterId, keyspaces } = latest;
-  return {
-    clusterId,
-    survivors,
-    lostNodes,
-    groups: Object.fromEntries(
-      surviving.map(({ range, nodes: holders, emptyVoters, lastChange }) => [
-        range,
-        { holders, emptyVoters, lastChange },
-      ]),
-    ),
-    spans: members.map(({ node, start, end }) => ({ node, start, end })),
-    ranges,
-    keyspaces,
-    generation,
-    generationsMin,
-    rangeIdMax: firstId + lost.length,
-  };
+  return { clusterId, survivors, lostNodes, ranges, keyspaces, restartAt, rangeIdMax };
 }
 
 function checkDisks(disks: readonly DiskReport[]): void {
@@ -129,101 +119,61 @@ function checkDisks(disks: readonly DiskReport[]): void {
   }
 }
 
-/** The ranges that the replicas form, by their latest descriptors. A replica that lags behind catches up through Raft. */
-function survivingRanges(
-  replicas: readonly Replica[],
-  lostNodes: readonly NodeId[],
-): readonly RangeOutcome[] {
-  const ranges = new Map<RangeId, Replica[]>();
-  for (const replica of replicas) ranges.set(replica.range, [...(ranges.get(replica.range) ?? []), replica]);
-  return Array.from(ranges.values(), (all): RangeOutcome => {
-    const latest = all.reduce((a, b) => (b.generation > a.generation ? b : a));
-    const { range, start, generation } = latest;
-    const nodes = all.map(({ node }) => node).sort((a, b) => a - b);
-    // An older replica with these keys creates the range when it catches up.
-    const hasKeys = (node: NodeId): boolean =>
-      nodes.includes(node) ||
-      replicas.some(
-        (other) =>
-          other.node === node && other.generation < generation && other.start <= start && start < other.end,
-      );
-    const confs = [...latest.confs, ...all.flatMap((copy) => copy.confs.slice(1))];
-    const voters = new Set(confs.flatMap((one) => [...one.voters, ...one.votersOutgoing]));
-    const emptyVoters = [...voters].filter((node) => !lostNodes.includes(node) && !hasKeys(node));
-    const silent = [...lostNodes, ...emptyVoters];
-    const hasLost = (one: ConfState): boolean =>
-      listMembers({ conf: one }).some((node) => lostNodes.includes(node));
-    if (confs.some((one) => lacksQuorum(one, silent) && !hasLost(one))) {
-      throw new RecoveryError(
-        `node ${latest.node} has an outdated replica of range ${range}, which node ${emptyVoters[0]} has left: leave the directory of one of these nodes out`,
-      );
-    }
-    return {
-      range,
-      start,
-      // A replica from before a split still has the keys of the right half, and will create that range.
-      end: all.reduce((last, { end }) => (end > last ? end : last), start),
-      state: confs.some((one) => lacksQuorum(one, silent)) ? 'minority' : 'intact',
-      nodes,
-      emptyVoters,
-      lastChange: Math.max(...all.map(({ lastChange }) => lastChange)),
-      lastWriteMs: Math.max(...all.map(({ lastWriteMs }) => lastWriteMs)),
-    };
+/**
+ * Divides all keys among the replicas with their latest state. The ranges that a key belongs to one after the other have
+ * increasing generations. Replicas that lag behind another one of their range get only the keys that nobody else has.
+ */
+function assignKeys(copies: Copies): readonly (HexSpan & { readonly source: Replica | undefined })[] {
+  const replicas = [...copies.values()].flat();
+  const isCurrent = (one: Replica): boolean => one === copies.get(one.range)![0] && isReal(one.range, copies);
+  const ascending = replicas
+    .toReversed()
+    .sort(
+      (a, b) =>
+        Number(isCurrent(a)) - Number(isCurrent(b)) ||
+        a.generation - b.generation ||
+        Number(a.start > b.start) - Number(a.start < b.start),
+    );
+  const outermost = [toHex(dataKey(SYSTEM_KEYSPACE, EMPTY_BYTES)), toHex(DATA_KEYS_END)];
+  const bounds = [...new Set([...outermost, ...replicas.flatMap(({ start, end }) => [start, end])])].sort();
+  const positions = new Map(bounds.map((bound, i) => [bound, i]));
+  const sources = bounds.slice(1).map((): Replica | undefined => undefined);
+  for (const one of ascending) sources.fill(one, positions.get(one.start), positions.get(one.end));
+  const firsts = [...sources.keys()].filter((i) => i === 0 || sources[i] !== sources[i - 1]);
+  return firsts.map((first, i) => ({
+    start: bounds[first],
+    end: bounds[firsts[i + 1] ?? sources.length],
+    source: sources[first],
+  }));
+}
+
+/** False: only the log of a former leader creates the range, and a more up-to-date log has replaced that entry or may do so. */
+function isReal(range: RangeId, copies: Copies): boolean {
+  return copies.get(range)!.some(({ node, parent }) => {
+    const parents = (parent && copies.get(parent)) ?? [];
+    const own = parents.find((one) => one.node === node);
+    // A parent that is no longer on the node was merged, so all its entries were committed.
+    return own === undefined || (compareLogs(own, parents[0]) === 0 && isReal(own.range, copies));
   });
 }
 
-/**
- * Two replicas with common keys must not both become leaders. That is a danger when the older one has lost its majority, and
- * does not need the vote of the newer one. It is then kept from leading until it has caught up.
- *
- * @param replicas in the order of their keys
- * @throws RecoveryError when no replica of its range exists that it could catch up with
- */
-function fenceOutdated(
-  replicas: readonly Replica[],
-  lostNodes: readonly NodeId[],
-  ranges: readonly RangeOutcome[],
-): UnsafeRecovery['generationsMin'] {
-  const latest = pickNewest(replicas.map(({ range: id, generation }) => ({ id, generation })));
-  const generationsMin: Record<RangeId, number> = {};
-  let open: readonly Replica[] = [];
-  for (const replica of replicas) {
-    open = open.filter(({ end }) => end > replica.start);
-    for (const other of open) {
-      const [older, newer] = other.generation < replica.generation ? [other, replica] : [replica, other];
-      const { emptyVoters = [] } = ranges.find(({ range }) => range === older.range) ?? {};
-      const needsNewer = listMembers(older).includes(newer.node) && !emptyVoters.includes(newer.node);
-      const silent = [...lostNodes, ...emptyVoters];
-      if (needsNewer || !older.confs.some((conf) => lacksQuorum(conf, silent))) continue;
-      const { generation } = latest.get(older.range) ?? older;
-      if (generation === older.generation) {
-        throw new RecoveryError(
-          `node ${older.node} has an outdated replica of range ${older.range}, which overlaps range ${newer.range} on node ${newer.node}: leave the directory of one of these nodes out`,
-        );
-      }
-      generationsMin[older.range] = generation;
-    }
-    open = [...open, replica];
-  }
-  return generationsMin;
+/** @param all the replicas of one range, the most up-to-date first */
+function continueRange(all: readonly Replica[], copies: Copies): RangeOutcome {
+  const [{ range, node, start, end, generation, confs, lastWriteMs }] = all;
+  const holders = all.flatMap((one) => (one.isComplete ? [one.node] : [])).sort((a, b) => a - b);
+  const isIntact = isReal(range, copies) && confs.every((conf) => hasQuorum(conf, holders));
+  const isRewritten = !isIntact || all.some((one) => !one.isStable || one.generation !== generation);
+  const state = isIntact ? 'intact' : 'minority';
+  return { range, start, end, state, nodes: isRewritten ? [node] : holders, isRewritten, lastWriteMs };
 }
 
-/** The keys that none of the spans has. */
-function gapsBetween(spans: readonly HexSpan[]): readonly HexSpan[] {
-  const gaps: HexSpan[] = [];
-  const last = toHex(DATA_KEYS_END);
-  let reached = toHex(dataKey(SYSTEM_KEYSPACE, EMPTY_BYTES));
-  for (const { start, end } of [...spans.toSorted(byStart), { start: last, end: last }]) {
-    if (start > reached) gaps.push({ start: reached, end: start });
-    if (end > reached) reached = end;
-  }
-  return gaps;
+/** Whether the nodes are a majority of the voters, in both halves of a joint configuration. */
+function hasQuorum({ voters, votersOutgoing }: ConfState, nodes: readonly NodeId[]): boolean {
+  return [voters, votersOutgoing].every(
+    (half) => half.length === 0 || 2 * half.filter((node) => nodes.includes(node)).length > half.length,
+  );
 }
 
-function listMembers({ conf }: Pick<ReplicaReport, 'conf'>): readonly NodeId[] {
-  return [...conf.voters, ...conf.votersOutgoing, ...conf.learners];
-}
-
-function byStart(a: HexSpan, b: HexSpan): number {
-  return a.start < b.start ? -1 : a.start > b.start ? 1 : 0;
+function compareLogs(a: Replica, b: Replica): number {
+  return a.term - b.term || a.index - b.index;
 }

@@ -11,6 +11,7 @@ import { addHttp2 } from './http2-edge.ts';
 import { findTokenRefusal } from './http2-server.ts';
 import {
   HTTP2_READER_MS_MAX,
+  HTTP2_ROUTED_STREAMS_PER_TURN_MAX,
   HTTP2_UNAUTHENTICATED_CONNECTION_STREAMS_MAX,
   HTTP2_UNAUTHENTICATED_STREAM_MS_MAX,
   HTTP2_UNAUTHENTICATED_STREAMS_MAX,
@@ -230,6 +231,30 @@ describe('a server that checks tokens', () => {
     await once(stream, 'readable');
     vi.advanceTimersByTime(HTTP2_READER_MS_MAX + 2000);
     await expect(ended).resolves.toBe(constants.NGHTTP2_INTERNAL_ERROR);
+  });
+
+  it('resets a stream whose body arrives in thousands of tiny frames', async () => {
+    const [stream] = endless((await start()).open(), 1, VALID);
+    const ended = closed(stream);
+    // Writes that do not wait for each other are sent as one frame.
+    for (let i = 0; i < 20_000 && !stream.closed; i++)
+      await new Promise((resolve) => stream.write('x', resolve));
+    stream.end();
+    await expect(ended).resolves.toBe(constants.NGHTTP2_INTERNAL_ERROR);
+  });
+
+  it('passes a burst of streams to the routes in several turns of the event loop', async () => {
+    const { open, versions } = await start();
+    const session = open();
+    await textOf(session.request(VALID));
+    const responses = Promise.all(Array.from({ length: 200 }, () => textOf(session.request(VALID))));
+    let most = 0;
+    for (let before = versions.length; versions.length <= 200; before = versions.length) {
+      await new Promise(setImmediate);
+      most = Math.max(most, versions.length - before);
+    }
+    await responses;
+    expect(most).toBeLessThanOrEqual(HTTP2_ROUTED_STREAMS_PER_TURN_MAX);
   });
 
   it('passes on a large body of unknown length', async () => {

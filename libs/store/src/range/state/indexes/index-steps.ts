@@ -7,6 +7,9 @@ import { rowSteps } from './paced-work.ts';
 import type { RangeIndex } from './range-index.ts';
 import { RowEntries } from './row-entries.ts';
 
+/** No client waits for a build, so its turns are shorter. Fields that are objects cost several times the estimate of their row. */
+const BUILD_WEIGHT = 4;
+
 /** The rows from `next` to `to`, user keys, inside the bounds. An empty end: all. */
 export function rowsFrom(
   bounds: KeyInterval,
@@ -47,7 +50,7 @@ export async function fillEntries(
         right?.entryChanged(row, index.id, key, content, at, batch);
       }
       // Afterwards, because the row is a view that is not valid after a turn.
-      const pause = output.admit(rowSteps(cursor.value) + entries.elementSteps);
+      const pause = output.admit(BUILD_WEIGHT * (rowSteps(cursor.value) + entries.elementSteps));
       if (pause !== undefined) await pause;
     }
   } finally {

@@ -7,6 +7,6 @@ const KEY_METHODS = 'GET, HEAD, PUT, DELETE, POST';
 export function methodNotAllowed(reply: FastifyReply): HoldfastError {
   reply.header('allow', KEY_METHODS);
   return new HoldfastError('HF_METHOD_NOT_ALLOWED', {
-    detail: `a key accepts ${KEY_METHODS}, and POST with :increment or :change behind the key`,
+    detail: `a key accepts GET, HEAD, PUT and DELETE, and POST with :increment or :change behind the key`,
   });
 }

@@ -61,6 +61,8 @@ export class RequestStream implements DirectResponse {
     stream.on('data', (bytes: Buffer) => this.#data(bytes));
     stream.once('end', () => this.#arrived()).once('close', () => this.#closed());
     if (head.isUnusual || !parts.service.collects(head)) this.#passOn(this.#body.take());
+    // An empty body ends without a reader, while the request waits for its turn or for the check of its token.
+    if (stream.readableEnded) this.#arrived();
   }
 
   get connection(): object {

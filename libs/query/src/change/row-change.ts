@@ -2,7 +2,6 @@ import { decodeUtf8, EMPTY_BYTES, utf8 } from '@holdfast/io';
 import { FieldReader, formatPath, type JsonPath } from '@holdfast/index';
 import { parseBytes } from '../message/query-request.ts';
 import type { Pacing } from '../execute/pacer.ts';
-import { WorkBudget } from '../value/work-budget.ts';
 import { FieldError, setField } from './set-field.ts';
 
 /** One row of a change, as the query returned it. */
@@ -57,7 +56,7 @@ export function readFoundRow(text: string, assignments: number): FoundRow {
 
 const decodeText = (bytes: Uint8Array): string => decodeUtf8(bytes) ?? 'null';
 
-/** Applies the assignments to the document of a row, with pauses between them. @throws FieldError, CostError */
+/** Applies the assignments to the document of a row, with pauses between them. @throws FieldError */
 export async function buildNewDocument(
   { document, values }: FoundRow,
   assignments: readonly JsonPath[],
@@ -67,8 +66,6 @@ export async function buildNewDocument(
     if (value.startsWith('[')) return value.slice(1, -1);
     throw new FieldError(`${formatPath(assignments[i])} cannot be set: ${JSON.parse(value) as string}`);
   });
-  const bytes = values.reduce((sum, { length }) => sum + length, document.length);
-  new WorkBudget('one row').charge(assignments.length * (SEARCH_STEPS + (bytes >>> 1)));
   let changed = document;
   for (const [i, path] of assignments.entries()) {
     if (pacing.isOver) await pacing.wait();

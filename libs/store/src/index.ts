@@ -23,10 +23,5 @@ export {
 export { SESSIONS_MAX, STRANGERS_MAX } from './base/peers/sessions.ts';
 export { DEFAULT_SETTINGS, type NodeSettings, TICK_MS } from './base/settings.ts';
 export type { DiskReport } from './node/unsafe-recovery/disk-report.ts';
-export {
-  planRecovery,
-  type RangeOutcome,
-  RecoveryError,
-  type RecoveryPlan,
-} from './node/unsafe-recovery/plan-recovery.ts';
+export { planRecovery, RecoveryError, type RecoveryPlan } from './node/unsafe-recovery/plan-recovery.ts';
 export { applyRecovery, inspectDisk, type StoppedNodeOptions } from './node/unsafe-recovery/stopped-node.ts';

@@ -1,40 +1,32 @@
 import { decodeUtf8 } from '@holdfast/io';
-import {
-  isDataKey,
-  decodeKeyspaceId,
-  type RangeOutcome,
-  type RecoveryPlan,
-  decodeUserKey,
-} from '@holdfast/store';
+import { isDataKey, decodeKeyspaceId, type RecoveryPlan, decodeUserKey } from '@holdfast/store';
 
 /** The consequences of a plan, as the operator sees them before the confirmation. */
 export function describePlan(plan: RecoveryPlan): string {
-  const { clusterId, survivors, lostNodes, ranges, keyspaces } = plan;
-  const affected = ranges.filter(({ state }) => state !== 'intact');
+  const { clusterId, survivors, lostNodes, losses, keyspaces } = plan;
   const lines = [
     `Cluster ${clusterId}`,
     `Surviving nodes: ${survivors.join(', ')}`,
     `Nodes that are given up for good: ${lostNodes.join(', ')}`,
-    `Ranges that lose nothing, except for recent transactions that include the keys below: ${ranges.length - affected.length}`,
-    ...affected.map(
-      (range) =>
-        `Keys from ${describeBound(range.start, plan)} to ${describeBound(range.end, plan)}: ${describeLoss(range)}`,
+    ...losses.map(
+      ({ start, end, lastWriteMs }) =>
+        `Keys from ${describeBound(start, plan)} to ${describeBound(end, plan)}: ${describeLoss(lastWriteMs)}`,
     ),
+    'Other keys of strong keyspaces lose nothing, except for recent transactions that include the keys above.',
   ];
   for (const { name, leaderlessOn: nodes } of keyspaces) {
     if (nodes === undefined || nodes.every((node) => survivors.includes(node))) continue;
     const loss = nodes.some((node) => survivors.includes(node))
-      ? 'loses the writes that have reached no surviving replica'
+      ? 'loses the writes that have reached no surviving replica, and ALL ROWS if `holdfast keyspace status` then shows none as complete'
       : 'LOSES ALL ROWS; delete it, so that the recovery can end';
     lines.push(`Leaderless keyspace ${name}: ${loss}`);
   }
   return lines.join('\n');
 }
 
-function describeLoss({ range, state, nodes, lastWriteMs }: RangeOutcome): string {
-  if (state === 'lost') return 'ALL ROWS ARE LOST, because no replica has survived';
-  const writes = lastWriteMs === 0 ? 'any writes' : `writes after ${new Date(lastWriteMs).toISOString()}`;
-  return `range ${range} on node ${nodes.join(', ')} may have lost ${writes}`;
+function describeLoss(lastWriteMs: number | undefined): string {
+  if (lastWriteMs === undefined) return 'ALL ROWS ARE LOST, because no replica has survived';
+  return `${lastWriteMs === 0 ? 'any writes' : `writes after ${new Date(lastWriteMs).toISOString()}`} may be lost`;
 }
 
 /** @param bound a tree key in hexadecimal */

@@ -16,7 +16,8 @@ import {
 import { describePlan } from './describe-plan.ts';
 
 const NEXT_STEPS = `When this has been done for every surviving directory, start those nodes. Never start the other nodes again.
-Ranges may have lost different writes: rebuild all indexes (holdfast index rebuild), and restore lost rows from a backup.`;
+A gateway then repairs the indexes. Keep writers away until it has rebuilt the unique ones, which accept duplicates meanwhile.
+Restore lost rows from a backup.`;
 
 async function main(): Promise<void> {
   const options = {

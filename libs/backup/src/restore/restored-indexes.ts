@@ -12,7 +12,7 @@ const BUILD_MS_MAX = 24 * 60 * 60_000;
 type Cluster = Pick<BackupWorld, 'client' | 'clock'>;
 
 export interface IndexDefinition extends Pick<IndexInfo, 'name' | 'fields' | 'unique'> {
-  /** False for a unique index whose build had not ended: its rows can have equal values, so it may fail again. */
+  /** False for a unique index whose last build had failed or not ended: its rows can have equal values, so it may fail again. */
   readonly mustSucceed: boolean;
 }
 
@@ -23,14 +23,14 @@ export function backedUpIndexes(
 ): readonly IndexDefinition[] {
   return records
     .filter((record) => record.keyspace === keyspace && record.state !== 'failed')
-    .map(({ name, fields, claims, isBuilt, replaces }) => ({
+    .map(({ name, fields, claims, isBuilt, reason }) => ({
       name,
       fields: fields.map((field) => ({
         path: field.slice(1),
         order: field.startsWith('-') ? 'desc' : 'asc',
       })),
       unique: claims !== undefined,
-      mustSucceed: claims === undefined || isBuilt === true || replaces !== undefined,
+      mustSucceed: claims === undefined || (isBuilt === true && reason === undefined),
     }));
 }
 

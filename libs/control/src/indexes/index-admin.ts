@@ -1,5 +1,6 @@
 import {
   decodeIndexRecord,
+  decodeMembership,
   droppedKeyspaceRecordKey,
   encodeIndexRecord,
   encodeIndexRequest,
@@ -14,6 +15,7 @@ import {
   isIndexName,
   KEYSPACE_COUNTER_KEY,
   KEYSPACE_INDEXES_MAX,
+  MEMBERSHIP_KEY,
 } from '@holdfast/catalog';
 import {
   copyBytes,
@@ -215,17 +217,24 @@ export class IndexAdmin implements Indexes {
     ];
   }
 
-  /** Completes interrupted changes. Any number of clients can call it at the same time. */
+  /**
+   * Completes interrupted changes, and repairs the indexes after a recovery from the loss of a majority. Any number of clients
+   * can call it at the same time.
+   */
   async settle(options: CallOptions = {}): Promise<void> {
     const stored = await this.#records.list(INDEX_RECORDS, options);
     if (stored.length === 0) return;
     const keyspaces = new Set((await this.#keyspaces.list(options)).map(({ id }) => id));
+    const members = await new ClusterRecords(this.#transport, decodeMembership).read(MEMBERSHIP_KEY, options);
     for (const one of stored) {
       const { record } = one;
+      // New ranges lack the index, and claims can have lost other writes than their rows.
+      const isRecovered = record.state === 'active' && one.revision < (members?.record.recoveredAt ?? 0);
       try {
         // The entries were removed with the keyspace.
         if (!keyspaces.has(record.keyspace)) await this.#forget(one, options);
-        else if (record.state === 'defining') await this.#define(one, options);
+        else if (isRecovered && record.claims !== undefined) await this.#begin(record, true, one, options);
+        else if (isRecovered || record.state === 'defining') await this.#define(one, options);
         else if (record.state === 'dropping') await this.#drop(one, options);
         else if (isUnfinished(record)) await this.#conclude(one, options);
       } catch (error) {

@@ -257,10 +257,17 @@ describe('a server that checks tokens', () => {
     expect(most).toBeLessThanOrEqual(HTTP2_ROUTED_STREAMS_PER_TURN_MAX);
   });
 
-  it.each(['PUT', 'POST', 'DELETE'])('answers a %s whose empty body has ended before its turn', async (method) => {
-    const stream = (await start()).open().request({ ...VALID, ...UPLOAD, ':method': method }, { endStream: false });
-    expect(await once(stream.end(), 'response')).toContainEqual(expect.objectContaining({ ':status': 200 }));
-  });
+  it.each(['PUT', 'POST', 'DELETE'])(
+    'answers a %s whose empty body has ended before its turn',
+    async (method) => {
+      const stream = (await start())
+        .open()
+        .request({ ...VALID, ...UPLOAD, ':method': method }, { endStream: false });
+      expect(await once(stream.end(), 'response')).toContainEqual(
+        expect.objectContaining({ ':status': 200 }),
+      );
+    },
+  );
 
   it('passes on a large body of unknown length', async () => {
     const stream = (await start()).open().request({ ...VALID, ...UPLOAD });

@@ -88,7 +88,6 @@ describe('RaftInvariants', () => {
     expect(invariants.leader(group)).toBeUndefined(); // It never recovered, so it does not count as alive.
     node(one).recovered(group, { hardState: hard(1, one), applied: 1, last: 1 });
     expect(found()).toEqual([]);
-    expect(invariants.committedEntries).toBe(1);
   });
 
   it.each<[string, (world: ReturnType<typeof checker>) => void, () => ReturnType<typeof checker>]>([

@@ -86,13 +86,6 @@ export class RaftInvariants {
     this.#votersMin = votersMin;
   }
 
-  /** The highest committed index of any group: a measure of the work done. */
-  get committedEntries(): number {
-    let total = 0;
-    for (const group of this.#groups.values()) total += group.committed.last;
-    return total;
-  }
-
   /** The leader of `group` in its highest term so far, if it is alive and knows that it leads. */
   leader(group: RangeId): NodeId | undefined {
     const record = this.#groups.get(group);

@@ -152,7 +152,7 @@ describe('a recovery from the loss of a majority', () => {
       expect(await memberIds(world, client)).toEqual(survivors);
       expect(await values(world, client)).toEqual(KEYS.map((key) => (isLost(key) ? undefined : 1)));
 
-      await world.within(client.indexes.rebuild('default', 'by-mail'));
+      await world.within(client.indexes.settle());
       await world.pass(5_000);
       const users = client.keyspace('default');
       for (const key of KEYS) await world.within(users.set(key, { mail: key }));
@@ -239,6 +239,21 @@ describe('a recovery from the loss of a majority', () => {
     await world.recover(3);
     await world.startNodes([3]);
     expect(await values(world, world.client())).toEqual([1, 1, 1, 1]);
+  });
+
+  it('reports the losses of the first run again when it is repeated, with the names of new keyspaces', async () => {
+    const world = await startWithRows(7);
+    await world.within(
+      world.client().keyspaces.create('carts', { replication: { mode: 'leaderless', factor: 7 } }),
+    );
+    await world.pass(100);
+    world.powerOff(...world.nodes.keys());
+    const first = await world.recover(1);
+    expect(first.keyspaces).toContainEqual(
+      expect.objectContaining({ name: 'carts', leaderlessOn: expect.arrayContaining([1]) as number[] }),
+    );
+    expect(first.losses.some(({ lastWriteMs }) => lastWriteMs === undefined)).toBe(true);
+    expect((await world.recover(1)).losses).toEqual(first.losses);
   });
 
   it('is refused when the survivors have a majority', async () => {

@@ -77,6 +77,23 @@ describe('a restore into a new cluster', () => {
     });
   });
 
+  it('succeeds when the backup was made while the rebuild of a unique index was failing', async () => {
+    const source = new World();
+    const { id: backup } = await source.run(async () => {
+      const { client } = source;
+      for (const key of ['a', 'b']) await client.keyspace('default').set(key, { mail: 'same' });
+      await client.indexes.create('default', 'by-mail', ['mail'], { unique: true });
+      await client.indexes.rebuild('default', 'by-mail');
+      return createBackup(source.backups);
+    });
+    const target = new World(2, source.objects);
+    await target.run(async () => {
+      await restoreBackup(target.backups, { backup });
+      expect(await target.client.keyspace('default').get('b')).toMatchObject({ value: { mail: 'same' } });
+      expect(await target.client.indexes.describe('default', 'by-mail')).toMatchObject({ state: 'failed' });
+    });
+  });
+
   /**
    * Runs a restore whose process is suspended before it sends the first operation that `isLast` accepts, or to its end.
    *

@@ -48,8 +48,18 @@ export interface DirectoryIdentity extends NodeIdentity {
   readonly isStale: boolean;
   /** `holdfast cluster recover` has begun to change the directory, and has not ended. */
   readonly isRecovering?: true | undefined;
+  /** What `holdfast cluster recover` has reported, until the next start: a repetition cannot see these losses any more. */
+  readonly losses?: readonly RangeLoss[] | undefined;
   /** Present after the cluster has been recovered from the loss of a majority. */
   readonly recovery?: AppliedRecovery | undefined;
+}
+
+/** Keys that have lost writes in a recovery. The bounds are tree keys in hexadecimal. */
+export interface RangeLoss {
+  readonly start: string;
+  readonly end: string;
+  /** Later writes are lost, in milliseconds since 1970; undefined: all rows are. */
+  readonly lastWriteMs?: number;
 }
 
 /** The decision of `holdfast cluster recover`, which is the same in all surviving directories. */
@@ -235,16 +245,10 @@ function decodeIdentity(bytes: Uint8Array, path: string): DirectoryIdentity {
   if (typeof clusterId !== 'string' || typeof id !== 'number' || typeof storage !== 'number') {
     throw new IdentityError(`${path} lacks clusterId, nodeId or storage`);
   }
-  const {
-    epoch = 1,
-    peerEpochs = {},
-    isStale = false,
-    isRecovering,
-    recovery,
-    firstAddress,
-  } = fields as Partial<DirectoryIdentity>;
+  const { isRecovering, losses, recovery, firstAddress, ...rest } = fields as Partial<DirectoryIdentity>;
+  const { epoch = 1, peerEpochs = {}, isStale = false } = rest;
   const identity = { clusterId, nodeId: nodeId(id), diskId: storage, removed: removed === true, format };
-  return { ...identity, epoch, peerEpochs, isStale, isRecovering, recovery, firstAddress };
+  return { ...identity, epoch, peerEpochs, isStale, isRecovering, losses, recovery, firstAddress };
 }
 
 function parseObject(text: string | undefined): Readonly<Record<string, unknown>> | undefined {

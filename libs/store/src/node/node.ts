@@ -168,7 +168,7 @@ export class Node {
       const { recovery } = identity.content;
       if (recovery?.revision === 0) {
         const revision = Math.max(context.hybridClock.now(), revisionOfWallMs(clock.wallMs()));
-        await identity.update({ recovery: { ...recovery, revision } });
+        await identity.update({ recovery: { ...recovery, revision }, losses: undefined });
       }
       const memberList = new MemberList(tree, options.members, identity.content.recovery);
       context.hybridClock.observe(memberList.recoveredAt);

@@ -1,4 +1,5 @@
 import type { NodeId, RangeId } from '@holdfast/io';
+import type { RangeLoss } from '../../base/identity.ts';
 import type { ReplayedReplica } from './replay-logs.ts';
 
 /** What a stopped node has on its disk. It is plain JSON, so that the reports of several machines can be brought together. */
@@ -9,13 +10,15 @@ export interface DiskReport {
   readonly isStale: boolean;
   /** See `DirectoryIdentity.isRecovering`. */
   readonly isRecovering: boolean;
+  /** See `DirectoryIdentity.losses`. */
+  readonly losses: readonly RangeLoss[];
   /** The members according to its record of the cluster; empty if it has none. */
   readonly members: readonly NodeId[];
   /** The revision of that record. */
   readonly membersRevision: number;
   /** Nodes that an earlier recovery has given up. */
   readonly lostNodes: readonly NodeId[];
-  /** The keyspaces in its tree. The latest ones may be only in its log. */
+  /** The keyspaces in its tree and its log. */
   readonly keyspaces: readonly KeyspaceReport[];
   readonly replicas: readonly ReplicaReport[];
 }

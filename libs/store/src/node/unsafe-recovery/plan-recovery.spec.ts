@@ -30,6 +30,7 @@ function plan(...nodes: readonly (readonly ReplicaReport[])[]): readonly string[
     node: nodeId(i + 1),
     isStale: false,
     isRecovering: false,
+    losses: [],
     members: [1, 2, 3, 4, 5].map(nodeId),
     membersRevision: 1,
     lostNodes: [],

@@ -1,7 +1,7 @@
 import { EMPTY_BYTES, type NodeId, type RangeId, rangeId } from '@holdfast/io';
 import type { ConfState } from '@holdfast/raft';
 import { META_RANGE, SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
-import type { UnsafeRecovery } from '../../base/identity.ts';
+import type { RangeLoss, UnsafeRecovery } from '../../base/identity.ts';
 import { toHex } from '../../base/hex.ts';
 import { DATA_KEYS_END, dataKey } from '../../base/tree-keys.ts';
 import type { DiskReport, HexSpan, KeyspaceReport, ReplicaReport } from './disk-report.ts';
@@ -14,7 +14,7 @@ export class RecoveryError extends Error {
   override readonly name = 'RecoveryError';
 }
 
-export interface RangeOutcome extends HexSpan {
+interface RangeOutcome extends HexSpan {
   readonly range: RangeId;
   /**
    * - `intact`: a majority of its voters has survived, and with it every acknowledged write, except for those of
@@ -34,6 +34,8 @@ export interface RecoveryPlan extends UnsafeRecovery {
   readonly clusterId: string;
   /** In the order of their keys. Together they cover all keys. */
   readonly ranges: readonly RangeOutcome[];
+  /** Those of `ranges`, and of an earlier run after which the nodes were not started. In the order of their keys. */
+  readonly losses: readonly RangeLoss[];
   readonly keyspaces: readonly KeyspaceReport[];
   /** The generation, term and log index at which rewritten ranges begin. It is above all that the survivors have. */
   readonly restartAt: number;
@@ -101,8 +103,16 @@ export function planRecovery(reports: readonly DiskReport[]): RecoveryPlan {
   }
   const restartAt =
     replicas.reduce((most, one) => Math.max(most, one.generation, one.term, one.index), 0) + NUMBER_GAP;
+  const found = ranges.flatMap(({ state, start, end, lastWriteMs }): RangeLoss[] =>
+    state === 'intact' ? [] : [{ start, end, ...(state === 'minority' && { lastWriteMs }) }],
+  );
+  const all = [...found, ...disks.flatMap((disk) => disk.losses)].sort(
+    (a, b) => compareStarts(a, b) || (b.lastWriteMs ?? -1) - (a.lastWriteMs ?? -1),
+  );
+  // Of several entries for a range, the last one names the greatest loss.
+  const losses = [...new Map(all.map((loss) => [`${loss.start} ${loss.end}`, loss])).values()];
   const { clusterId, keyspaces } = latest;
-  return { clusterId, survivors, lostNodes, ranges, keyspaces, restartAt, rangeIdMax };
+  return { clusterId, survivors, lostNodes, ranges, losses, keyspaces, restartAt, rangeIdMax };
 }
 
 function checkDisks(disks: readonly DiskReport[]): void {
@@ -110,7 +120,10 @@ function checkDisks(disks: readonly DiskReport[]): void {
   for (const [i, { node, clusterId, isStale }] of disks.entries()) {
     if (clusterId !== disks[0].clusterId)
       throw new RecoveryError(`nodes ${disks[0].node} and ${node} belong to different clusters`);
-    if (node === disks[i - 1]?.node) throw new RecoveryError(`there are two different disks of node ${node}`);
+    if (node === disks[i - 1]?.node)
+      throw new RecoveryError(
+        `node ${node} has two different reports: if its directory has changed, make all reports again`,
+      );
     if (isStale && disks.length > 1)
       throw new RecoveryError(`the directory of node ${node} is an outdated copy: leave it out`);
     const earlier = disks.find(({ lostNodes }) => lostNodes.includes(node));
@@ -130,9 +143,7 @@ function assignKeys(copies: Copies): readonly (HexSpan & { readonly source: Repl
     .toReversed()
     .sort(
       (a, b) =>
-        Number(isCurrent(a)) - Number(isCurrent(b)) ||
-        a.generation - b.generation ||
-        Number(a.start > b.start) - Number(a.start < b.start),
+        Number(isCurrent(a)) - Number(isCurrent(b)) || a.generation - b.generation || compareStarts(a, b),
     );
   const outermost = [toHex(dataKey(SYSTEM_KEYSPACE, EMPTY_BYTES)), toHex(DATA_KEYS_END)];
   const bounds = [...new Set([...outermost, ...replicas.flatMap(({ start, end }) => [start, end])])].sort();
@@ -176,4 +187,8 @@ function hasQuorum({ voters, votersOutgoing }: ConfState, nodes: readonly NodeId
 
 function compareLogs(a: Replica, b: Replica): number {
   return a.term - b.term || a.index - b.index;
+}
+
+function compareStarts(a: HexSpan, b: HexSpan): number {
+  return Number(a.start > b.start) - Number(a.start < b.start);
 }

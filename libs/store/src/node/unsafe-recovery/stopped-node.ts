@@ -1,8 +1,10 @@
-import { decodeKeyspaceRecord, KEYSPACE_RECORDS } from '@holdfast/catalog';
-import { pureKernels } from '@holdfast/io';
-import type { Tree } from '@holdfast/lsm';
+import { decodeKeyspaceRecord, KEYSPACE_RECORDS, servingReplicas } from '@holdfast/catalog';
+import { isWithin, pureKernels } from '@holdfast/io';
+import { EntryKind } from '@holdfast/raft';
+import { CommandReader } from '../../log/commands/command-reader.ts';
+import { MutationKind } from '../../log/commands/command.ts';
 import { readStoredValue } from '../../base/stored-value.ts';
-import { SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
+import { META_RANGE, SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
 import { type DirectoryIdentity, readIdentity, writeIdentity } from '../../base/identity.ts';
 import { MemberList } from '../../base/member-list.ts';
 import type { NodeOptions } from '../../base/node-options.ts';
@@ -39,10 +41,11 @@ export function inspectDisk(options: StoppedNodeOptions): Promise<DiskReport> {
       node: identity.nodeId,
       isStale: identity.isStale,
       isRecovering,
+      losses: identity.losses ?? [],
       members: memberList.members.map(({ id }) => id),
       membersRevision: memberList.revision,
       lostNodes: identity.recovery?.lostNodes ?? [],
-      keyspaces: await readKeyspaces(storage.tree),
+      keyspaces: await readKeyspaces(storage),
       replicas: await readReplicas(storage, isRecovering),
     };
   });
@@ -57,14 +60,15 @@ export function inspectDisk(options: StoppedNodeOptions): Promise<DiskReport> {
 export function applyRecovery(options: StoppedNodeOptions, plan: RecoveryPlan): Promise<void> {
   return withStorage(options, async (identity, storage) => {
     const { disk, directory } = options;
-    await writeIdentity(disk, directory, { ...identity, isRecovering: true });
+    const { survivors, lostNodes, rangeIdMax, losses } = plan;
+    await writeIdentity(disk, directory, { ...identity, isRecovering: true, losses });
     await rewriteRanges(storage, plan, identity.nodeId);
-    const { survivors, lostNodes, rangeIdMax } = plan;
     const recovery = { survivors, lostNodes, rangeIdMax, revision: 0 };
     await writeIdentity(disk, directory, {
       ...identity,
       isStale: false,
       isRecovering: undefined,
+      losses,
       peerEpochs: {},
       recovery,
     });
@@ -116,24 +120,30 @@ async function readReplicas(storage: Storage, isRecovering: boolean): Promise<re
   );
 }
 
-async function readKeyspaces(tree: Tree): Promise<readonly KeyspaceReport[]> {
-  const { start, end } = KEYSPACE_RECORDS;
-  const cursor = tree.iterator({
-    start: dataKey(SYSTEM_KEYSPACE, start),
-    end: dataKey(SYSTEM_KEYSPACE, end),
-  });
-  const keyspaces: KeyspaceReport[] = [];
+/** Puts in the log count whatever their conditions are, because the result serves only to describe a plan. */
+async function readKeyspaces({ tree, groups }: Storage): Promise<readonly KeyspaceReport[]> {
+  const [start, end] = [KEYSPACE_RECORDS.start, KEYSPACE_RECORDS.end].map((key) =>
+    dataKey(SYSTEM_KEYSPACE, key),
+  );
+  const values: Uint8Array[] = [];
+  const cursor = tree.iterator({ start, end });
   try {
-    while (await hasNext(cursor)) {
-      const record = decodeKeyspaceRecord(readStoredValue(cursor.value).value);
-      if (record?.state !== 'active') continue;
-      const { id, name, replication } = record;
-      const holders =
-        replication === 'raft' ? undefined : replication.replicas.filter(({ role }) => role !== 'standby');
-      keyspaces.push({ id, name, ...(holders && { leaderlessOn: holders.map(({ node }) => node) }) });
-    }
+    while (await hasNext(cursor)) values.push(cursor.value.slice());
   } finally {
     cursor.close();
   }
-  return keyspaces;
+  for (const { kind, data } of groups.get(META_RANGE)?.entries ?? []) {
+    if (kind !== EntryKind.normal || data.length === 0) continue;
+    for (const op = new CommandReader(data); op.next();)
+      if (op.kind === MutationKind.put && isWithin({ start, end }, op.key)) values.push(op.value);
+  }
+  const records = values.flatMap((value) => decodeKeyspaceRecord(readStoredValue(value).value) ?? []);
+  const latest = [...new Map(records.map((record) => [record.name, record])).values()];
+  return latest
+    .filter(({ state }) => state === 'active')
+    .map(({ id, name, replication }) => ({
+      id,
+      name,
+      ...(replication !== 'raft' && { leaderlessOn: servingReplicas(replication).map(({ node }) => node) }),
+    }));
 }

@@ -237,7 +237,7 @@ class RestoreRun {
     if (apiKeys) return cluster.close(system, [...system.apiKeys, ...system.schedules]);
     const warn = (name: string): void =>
       onWarning?.(`API keys are not restored, so the schedule ${name} now belongs to the root key.`);
-    return cluster.close(system, schedulesWithoutKeys(system, this.#world.clock.wallMs(), warn));
+    return cluster.close(system, schedulesWithoutKeys(system, this.#world.clock.wallMs(), warn), onWarning);
   }
 
   async part({ keyspace, prefix = '', to = keyspace }: RestoredPart): Promise<number> {
@@ -347,7 +347,7 @@ class RestoreRun {
   ): Promise<number> {
     const world = this.#world;
     const keyspaces = world.client.keyspaceAdmin;
-    const { signal, onCheckpoint } = this.#options;
+    const { signal, onCheckpoint, onWarning } = this.#options;
     const source = selection.keyspace;
     const kept = mode === 'rollback' && selection.prefix.length === 0 ? undefined : target;
     const temporary = stagingName('restore', name);
@@ -376,7 +376,13 @@ class RestoreRun {
       await this.#checkpoint(source.id, EMPTY_BYTES, { into, isWritten: true });
       if (kept === undefined) {
         if (staging.replication === 'raft')
-          await buildIndexes(world, into as KeyspaceId, backedUpIndexes(indexes, source.id), signal);
+          await buildIndexes(
+            world,
+            into as KeyspaceId,
+            backedUpIndexes(indexes, source.id, onWarning),
+            signal,
+            onWarning,
+          );
         // Otherwise a read from one replica could miss a row after the switch.
         else await mergeReplicas(world, into as KeyspaceId, signal);
         await keyspaces.publish(staging, name, target?.id);

@@ -27,9 +27,10 @@ export interface IndexRecord {
   readonly isBuilt?: boolean | undefined;
   /**
    * The index before a rebuild, which the ranges may still have. A unique one is kept until the new one is complete. With
-   * `isBuilt`, this is the index to drop, which can also be a rebuild that has failed.
+   * `isBuilt`, this is the index to drop, which can also be a rebuild that has failed. `mayLackClaims`: it is from before a
+   * recovery, so it cannot take the place of a rebuild that fails.
    */
-  readonly replaces?: Pick<IndexRecord, 'id' | 'claims'> | undefined;
+  readonly replaces?: (Pick<IndexRecord, 'id' | 'claims'> & { readonly mayLackClaims?: true }) | undefined;
 }
 
 const STATES = ['defining', 'active', 'dropping', 'failed'] as const;

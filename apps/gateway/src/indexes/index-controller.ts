@@ -162,6 +162,8 @@ export class IndexController {
     operationId: 'verifyIndex',
     action: 'verify',
     summary: 'Compare an index with its rows',
+    description:
+      'The deadline applies to each page of the comparison. A job of the admin app can be cancelled.',
     parameters: [KEYSPACE, NAME, DEADLINE, REQUEST_ID],
     responses: { ...WRITE_PROBLEMS, 200: success('What was found.', ref('VerifiedIndex')) },
   })

@@ -246,11 +246,18 @@ export class ClusterRestore {
    * @param last records that must not take effect in a partly restored cluster: schedules and API keys. One that the cluster has stays
    * @returns the revision from which on all data are readable
    */
-  async close({ keyspaces, indexes }: SystemRows, last: readonly SystemRow[]): Promise<number> {
+  async close(
+    { keyspaces, indexes }: SystemRows,
+    last: readonly SystemRow[],
+    onWarning?: (warning: string) => void,
+  ): Promise<number> {
     const [cluster, signal] = [this.#cluster, this.#signal];
     const record = await this.#advance('opening');
     if (record.state === 'done') return record.writtenAt;
-    const all = keyspaces.map(({ id }) => ({ id: id as KeyspaceId, own: backedUpIndexes(indexes, id) }));
+    const all = keyspaces.map(({ id }) => ({
+      id: id as KeyspaceId,
+      own: backedUpIndexes(indexes, id, onWarning),
+    }));
     const fenced = all.filter(({ own }) => own.some(({ unique }) => unique));
     const { fences } = cluster.client.keyspaceAdmin;
     const options = { signal, deadlineMs: RETRY_TIMEOUT_MS };
@@ -265,7 +272,7 @@ export class ClusterRestore {
     for (const { name, replication } of keyspaces)
       if (replication !== 'raft') await this.#openLeaderless(name);
     for (const keyspace of all) {
-      await awaitIndexes(cluster, keyspace.id, keyspace.own, signal);
+      await awaitIndexes(cluster, keyspace.id, keyspace.own, signal, onWarning);
       if (fenced.includes(keyspace)) await fences.change('unfence', keyspace.id, 0, options);
     }
     if (fenced.length > 0) await cluster.client.indexes.settle();

@@ -84,7 +84,10 @@ export function backupAt(
   const [damage] = catalog.unreadable.values();
   if (damage !== undefined) throw damage;
   const intervals = restorableIntervals(own, log).slice(-NAMED_MAX);
-  const known = intervals.map(({ from, to }) => `${formatMoment(from)} to ${formatMoment(to)}`).join(', ');
+  // A time names the end of its millisecond, which the last revision usually has not reached.
+  const known = intervals
+    .map(({ from, to }) => `${formatMoment(from)} to just before ${formatMoment(to)}`)
+    .join(', ');
   const detail = `no backup has the state of ${formatMoment(revision)}. The backups cover ${known || 'nothing'}`;
   throw new HoldfastError('HF_NOT_FOUND', { detail });
 }

@@ -3,7 +3,7 @@ import type { AbortSignalLike, IndexInfo } from '@holdfast/client';
 import type { KeyspaceId } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import { pause, throwIfAborted } from '../cluster/retry.ts';
-import type { BackupWorld } from '../task.ts';
+import type { BackupWorld, TaskOptions } from '../task.ts';
 
 const POLL_MS = { first: 20, longest: 1000 } as const;
 /** The longest wait for the indexes of one keyspace, in milliseconds. */
@@ -16,13 +16,18 @@ export interface IndexDefinition extends Pick<IndexInfo, 'name' | 'fields' | 'un
   readonly mustSucceed: boolean;
 }
 
-/** The indexes of a keyspace in a backup. One that had failed enforced nothing, and is left out. */
+/** The indexes of a keyspace in a backup. One that had failed enforced nothing, and is left out with a warning. */
 export function backedUpIndexes(
   records: readonly IndexRecord[],
   keyspace: number,
+  onWarning?: TaskOptions['onWarning'],
 ): readonly IndexDefinition[] {
-  return records
-    .filter((record) => record.keyspace === keyspace && record.state !== 'failed')
+  const own = records.filter((record) => record.keyspace === keyspace);
+  for (const { name, state } of own)
+    if (state === 'failed')
+      onWarning?.(`The index ${name} had failed before the backup, and is not in force.`);
+  return own
+    .filter(({ state }) => state !== 'failed')
     .map(({ name, fields, claims, isBuilt, reason }) => ({
       name,
       fields: fields.map((field) => ({
@@ -51,6 +56,7 @@ export async function buildIndexes(
   keyspace: KeyspaceId,
   indexes: readonly IndexDefinition[],
   signal: AbortSignalLike | undefined,
+  onWarning?: TaskOptions['onWarning'],
 ): Promise<void> {
   for (const { name, fields, unique } of indexes) {
     try {
@@ -60,7 +66,7 @@ export async function buildIndexes(
       if (!(error instanceof HoldfastError) || error.code !== 'HF_CONFLICT') throw error;
     }
   }
-  await awaitIndexes(world, keyspace, indexes, signal);
+  await awaitIndexes(world, keyspace, indexes, signal, onWarning);
 }
 
 /** @throws HoldfastError `HF_NOT_UNIQUE` with the keys of rows that have equal values; `HF_INDEX_INVALID` */
@@ -69,6 +75,7 @@ export async function awaitIndexes(
   keyspace: KeyspaceId,
   indexes: readonly IndexDefinition[],
   signal: AbortSignalLike | undefined,
+  onWarning?: TaskOptions['onWarning'],
 ): Promise<void> {
   const sinceMs = clock.monotonicMs();
   let pauseMs: number = POLL_MS.first;
@@ -83,8 +90,9 @@ export async function awaitIndexes(
       pauseMs = Math.min(POLL_MS.longest, 1.5 * pauseMs);
       info = await client.indexes.describe(keyspace, name, { signal });
     }
-    if (info.state === 'ready' || !mustSucceed) continue;
+    if (info.state === 'ready') continue;
     const detail = `index ${name}: ${info.reason ?? 'it was deleted'}`;
-    throw new HoldfastError(unique ? 'HF_NOT_UNIQUE' : 'HF_INDEX_INVALID', { detail });
+    if (mustSucceed) throw new HoldfastError(unique ? 'HF_NOT_UNIQUE' : 'HF_INDEX_INVALID', { detail });
+    onWarning?.(`A unique index has failed and is not in force: ${detail}.`);
   }
 }

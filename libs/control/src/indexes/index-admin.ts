@@ -112,12 +112,14 @@ export class IndexAdmin implements Indexes {
     const stored = await this.#records.list(indexRecordInterval(id), options);
     if (stored.length === 0) return [];
     const ranges = await this.#ranges(id, options);
-    return stored.map(({ record }) => toIndexInfo(record, ranges));
+    const recoveredAt = await this.#readRecoveredAt(options);
+    return stored.map((one) => toIndexInfo(one.record, ranges, mayLackClaims(one, recoveredAt)));
   }
 
   async describe(keyspace: string | KeyspaceId, name: string, options: CallOptions = {}): Promise<IndexInfo> {
-    const { record } = await this.#known(keyspace, name, options);
-    return toIndexInfo(record, await this.#ranges(record.keyspace as KeyspaceId, options));
+    const stored = await this.#known(keyspace, name, options);
+    const ranges = await this.#ranges(stored.record.keyspace as KeyspaceId, options);
+    return toIndexInfo(stored.record, ranges, mayLackClaims(stored, await this.#readRecoveredAt(options)));
   }
 
   async delete(keyspace: string | KeyspaceId, name: string, options: CallOptions = {}): Promise<void> {
@@ -225,15 +227,15 @@ export class IndexAdmin implements Indexes {
     const stored = await this.#records.list(INDEX_RECORDS, options);
     if (stored.length === 0) return;
     const keyspaces = new Set((await this.#keyspaces.list(options)).map(({ id }) => id));
-    const members = await new ClusterRecords(this.#transport, decodeMembership).read(MEMBERSHIP_KEY, options);
+    const recoveredAt = await this.#readRecoveredAt(options);
     for (const one of stored) {
       const { record } = one;
-      // New ranges lack the index, and claims can have lost other writes than their rows.
-      const isRecovered = record.state === 'active' && one.revision < (members?.record.recoveredAt ?? 0);
+      // The ranges that a recovery has created lack the index.
+      const isRecovered = record.state === 'active' && one.revision < recoveredAt;
       try {
         // The entries were removed with the keyspace.
         if (!keyspaces.has(record.keyspace)) await this.#forget(one, options);
-        else if (isRecovered && record.claims !== undefined) await this.#begin(record, true, one, options);
+        else if (mayLackClaims(one, recoveredAt)) await this.#begin(record, true, one, options);
         else if (isRecovered || record.state === 'defining') await this.#define(one, options);
         else if (record.state === 'dropping') await this.#drop(one, options);
         else if (isUnfinished(record)) await this.#conclude(one, options);
@@ -255,7 +257,9 @@ export class IndexAdmin implements Indexes {
     const id = await this.#records.count(INDEX_COUNTER_KEY, options);
     // As for the ids of other keyspaces.
     const claims = unique ? (await this.#records.count(KEYSPACE_COUNTER_KEY, options)) + 1 : undefined;
-    const { replaces, givenUp } = succession(before?.record);
+    const { replaces: kept, givenUp } = succession(before?.record);
+    const isSuspect = before !== undefined && mayLackClaims(before, await this.#readRecoveredAt(options));
+    const replaces = kept && isSuspect ? { ...kept, mayLackClaims: true as const } : kept;
     const record: IndexRecord = { id, keyspace, name, fields, state: 'defining', claims, replaces };
     const revision = before?.revision ?? (0 as Revision);
     const defined = await this.#change({ record, revision }, record, options, endOfClaims(givenUp));
@@ -294,7 +298,7 @@ export class IndexAdmin implements Indexes {
   async #fail(stored: Stored, reason: string | undefined, options: CallOptions): Promise<Stored> {
     const { record } = stored;
     const { id, claims, replaces } = record;
-    if (replaces?.claims !== undefined) {
+    if (replaces?.claims !== undefined && replaces.mayLackClaims !== true) {
       const kept: IndexRecord = {
         ...record,
         ...replaces,
@@ -430,6 +434,12 @@ export class IndexAdmin implements Indexes {
     return { id: info.id as KeyspaceId, name: info.name };
   }
 
+  /** See `Membership.recoveredAt`; 0: the cluster has never been recovered. */
+  async #readRecoveredAt(options: CallOptions): Promise<number> {
+    const members = await new ClusterRecords(this.#transport, decodeMembership).read(MEMBERSHIP_KEY, options);
+    return members?.record.recoveredAt ?? 0;
+  }
+
   async #known(keyspace: string | KeyspaceId, name: string, options: CallOptions): Promise<Stored> {
     const { id } = await this.#keyspace(keyspace, options);
     const stored = isIndexName(name)
@@ -444,6 +454,11 @@ export class IndexAdmin implements Indexes {
 function isUnfinished({ state, claims, isBuilt, replaces }: IndexRecord): boolean {
   if (claims === undefined || (state !== 'active' && state !== 'failed')) return false;
   return replaces !== undefined || (state === 'active' && isBuilt !== true);
+}
+
+/** In a recovery, the claims of a unique index can have lost other writes than its rows. */
+function mayLackClaims({ record, revision }: Stored, recoveredAt: number): boolean {
+  return record.claims !== undefined && record.state === 'active' && revision < recoveredAt;
 }
 
 type Replaced = IndexRecord['replaces'];

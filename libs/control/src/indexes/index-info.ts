@@ -104,9 +104,11 @@ function checkMeaning(path: JsonPath, keyspace: string): void {
   }
 }
 
+/** @param needsRebuild the index counts as incomplete, whatever its ranges say */
 export function toIndexInfo(
   { id, name, fields, state, reason, claims }: IndexRecord,
   ranges: readonly (readonly IndexProgress[])[],
+  needsRebuild = false,
 ): IndexInfo {
   const parts = ranges.flatMap((range) => range.filter((part) => part.id === id));
   const rangesReady = parts.filter((part) => part.state === 'ready').length;
@@ -121,7 +123,7 @@ export function toIndexInfo(
         ? state
         : failure !== undefined
           ? 'failed'
-          : rangesReady === ranges.length
+          : rangesReady === ranges.length && !needsRebuild
             ? 'ready'
             : 'building',
     ...(why === undefined ? {} : { reason: why }),

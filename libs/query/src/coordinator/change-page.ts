@@ -145,6 +145,9 @@ class RowChange {
   async #operation(row: FoundRow, idempotencyKey: Uint8Array | undefined): Promise<Operation> {
     const { clock, pacing, request, planned, keyspace, keyspaceId, endsAtMs } = this.#statement;
     const { tenant } = request;
+    // First, because it can take a part of the time until the deadline.
+    const value =
+      planned.kind === 'delete' ? undefined : await buildNewDocument(row, planned.assignments, pacing);
     const common = {
       keyspace,
       keyspaceId,
@@ -155,11 +158,11 @@ class RowChange {
       tenant,
       deadlineMs: Math.max(1, endsAtMs - clock.monotonicMs()),
     };
-    if (planned.kind === 'delete') return { kind: OpKind.delete, ...common };
+    if (value === undefined) return { kind: OpKind.delete, ...common };
     return {
       kind: OpKind.put,
       ...common,
-      value: await buildNewDocument(row, planned.assignments, pacing),
+      value,
       contentType: utf8(row.contentType),
       // The condition guarantees that this is still the expiry of the row.
       ttlMs: keepExpiry(row.expiresAtMs),

@@ -77,6 +77,11 @@ export class QueryCoordinator implements StatementRunner {
   }
 }
 
+/** A row that is being updated is in memory as text, as a document, and as the new document. */
+const UPDATE_COPIES = 3;
+/** An update with at most this many bytes is never refused for its memory. */
+const SMALL_UPDATE_BYTES = 64 * 1024;
+
 /** Steps to parse one character of a parameter. */
 const PARAMETER_STEPS = 2;
 
@@ -136,7 +141,11 @@ class StatementRun {
     this.#endsAtMs = clock.monotonicMs() + (request.deadlineMs ?? transport.deadlineMs);
   }
 
-  async page(cursor: StatementCursor | undefined): Promise<StatementPage> {
+  page(cursor: StatementCursor | undefined): Promise<StatementPage> {
+    return this.#page(cursor).finally(() => this.#memory.release(this));
+  }
+
+  async #page(cursor: StatementCursor | undefined): Promise<StatementPage> {
     const { explain, kind } = this.#planned;
     if (explain === 'plan') return this.#explain();
     if (explain === 'analyze' && kind !== 'select') {
@@ -163,6 +172,8 @@ class StatementRun {
             }),
           };
     if (kind === 'select') return { ...page, ...next };
+    const chars = kind === 'update' ? page.rows.reduce((sum, { length }) => sum + length, 0) : 0;
+    this.#memory.resize(this, UPDATE_COPIES * chars, SMALL_UPDATE_BYTES);
     const record = this.#record();
     const completed = await record?.begin(this.#keyspaceId);
     if (completed !== undefined) return { ...completed, rows: [], reads: page.reads };

@@ -1,11 +1,11 @@
 import { HoldfastError } from '@holdfast/wire';
 
-/** Most memory for the groups of all statements that one gateway or client coordinates, in bytes. */
+/** Most memory for the groups, and the rows being updated, of all statements that one gateway or client coordinates, in bytes. */
 const ALL_GROUPS_BYTES_MAX = 96 * 1024 * 1024;
 /** The groups of a statement may always have this many bytes, so that large statements cannot displace small ones. */
 const SMALL_GROUPS_BYTES = 1024 * 1024;
 
-/** Accounts for the groups of concurrent statements. */
+/** Accounts for the groups of concurrent statements, and for the rows that they are updating. */
 export class GroupMemory {
   readonly #bytesMax: number;
   readonly #held = new Map<object, number>();
@@ -15,12 +15,12 @@ export class GroupMemory {
     this.#bytesMax = bytesMax;
   }
 
-  /** Records the present size of the groups of a statement. @throws HoldfastError `HF_OVERLOADED` */
-  resize(statement: object, bytes: number): void {
+  /** Records what a statement holds at present, unless that is at most `smallBytes`. @throws HoldfastError `HF_OVERLOADED` */
+  resize(statement: object, bytes: number, smallBytes: number = SMALL_GROUPS_BYTES): void {
     this.release(statement);
-    if (bytes <= SMALL_GROUPS_BYTES) return;
+    if (bytes <= smallBytes) return;
     if (this.#bytes + bytes > this.#bytesMax) {
-      const detail = `the groups of all running statements need more than ${this.#bytesMax} bytes: run fewer at once`;
+      const detail = `the groups and updated rows of all running statements need more than ${this.#bytesMax} bytes: run fewer at once`;
       throw new HoldfastError('HF_OVERLOADED', { detail, retryAfterMs: 1000 });
     }
     this.#held.set(statement, bytes);

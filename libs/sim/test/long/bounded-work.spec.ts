@@ -1,4 +1,5 @@
 import { json, sql } from '@holdfast/client';
+import type { HoldfastError } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
 
@@ -68,6 +69,23 @@ describe('beside rows that cost their indexes much', () => {
       foreign: [],
     });
   });
+});
+
+it('refuses updates whose rows do not fit into memory together, and applies the others', async () => {
+  const { calm, client, rows } = await start([]);
+  for (const key of ['a', 'b']) await calm.within(rows.set(key, { n: 0, text: 'x'.repeat(1_000_000) }));
+  // The assignment to `text.x` fails after the first two have paused, so no statement conflicts with another.
+  const update = (): Promise<unknown> =>
+    client
+      .query(sql`UPDATE default SET m = 1, n = 1, text.x = 1 WHERE TRUE`)
+      .run()
+      .then(
+        ({ failed }) => failed,
+        (error: HoldfastError) => error.code,
+      );
+  const outcomes = await calm.within(Promise.all(Array.from({ length: 30 }, update)));
+  expect(new Set(outcomes)).toEqual(new Set([2, 'HF_OVERLOADED']));
+  expect(await calm.within(update())).toBe(2);
 });
 
 it('refuses a transaction whose keys are too long together, and commits one at the limit', async () => {

@@ -1,6 +1,7 @@
 import type { Client } from '@holdfast/client';
 import { nodeId, rangeId, utf8 } from '@holdfast/io';
 import { dataKey, DEFAULT_KEYSPACE } from '@holdfast/store';
+import { encodeExportedVersions, OpKind } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
 import { getAddress, DisasterCluster } from '../../testing/disaster-cluster.ts';
 import { collect } from '../../testing/ranges-cluster.ts';
@@ -254,6 +255,57 @@ describe('a recovery from the loss of a majority', () => {
     );
     expect(first.losses.some(({ lastWriteMs }) => lastWriteMs === undefined)).toBe(true);
     expect((await world.recover(1)).losses).toEqual(first.losses);
+  });
+
+  it('shows a unique index as ready only after its rebuild, and does not fall back to the old one', async () => {
+    const world = await startWithRows(5);
+    const before = world.client();
+    const { cluster } = before;
+    await world.within(before.indexes.create('default', 'by-mail', ['mail'], { unique: true }));
+    await world.pass(2_000);
+    await world.within(before.indexes.settle());
+    // Node 1 has all rows, but not the last range, which has the claims.
+    const ranges = cluster.ranges().slice(1);
+    for (const { id } of ranges)
+      await world.within(
+        cluster.move(id, (id === ranges.at(-1)!.id ? [3, 4, 5] : [1, 2, 3]).map(nodeId)),
+        60_000,
+      );
+    await world.pass(20_000);
+    await world.within(before.keyspace('default').set('ant', { mail: 'same' }));
+    await world.pass(500);
+    world.powerOff(...world.nodes.keys());
+    await world.recover(1);
+    await world.startNodes([1]);
+    await world.pass(3_000);
+    const client = world.client();
+    const state = async (): Promise<string> =>
+      (await world.within(client.indexes.describe('default', 'by-mail'))).state;
+    expect(await state()).toBe('building');
+    await world.within(client.keyspace('default').set('yak', { mail: 'same' }));
+    for (let i = 0; i < 2; i++) {
+      await world.within(client.indexes.settle());
+      await world.pass(3_000);
+    }
+    expect(await state()).toBe('failed');
+  });
+
+  it('does not export the changes since a revision from before it, which a backup would take for all', async () => {
+    const world = await startWithRows(3);
+    const { revision: after } = await world.within(world.client().keyspace('default').set('ant', 2));
+    world.powerOff(1, 2, 3);
+    await world.recover(3);
+    await world.startNodes([3]);
+    const client = world.client();
+    const { revision } = await world.within(client.keyspace('default').set('ant', 3));
+    const since = (first: number): Promise<unknown> => {
+      const value = encodeExportedVersions({ after: first, below: 0 });
+      return world.within(
+        client.execute({ kind: OpKind.exportRows, keyspace: 'default', key: utf8('a'), value, revision }),
+      );
+    };
+    await expect(since(after)).rejects.toMatchObject({ code: 'HF_COMPACTED' });
+    await expect(since(revision - 1)).resolves.toBeDefined();
   });
 
   it('is refused when the survivors have a majority', async () => {

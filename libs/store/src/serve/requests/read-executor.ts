@@ -66,7 +66,7 @@ export class ReadExecutor implements ReadServer {
   readonly #context: ReadContext;
   readonly #ranges: Pick<Ranges, 'get' | 'wake' | 'values'>;
   readonly #expired: ExpiredValues;
-  readonly #retention: Pick<Retention, 'horizon'>;
+  readonly #retention: Pick<Retention, 'horizon' | 'recoveredAt'>;
   readonly #leaderships: Pick<BatchedReadIndex, 'confirm' | 'observeClocks'>;
   readonly #catalog: Pick<Catalog, 'nameFreedAt' | 'refresh'>;
   readonly #quorums: ReadQuorums;
@@ -83,7 +83,7 @@ export class ReadExecutor implements ReadServer {
     context: ReadContext,
     ranges: Pick<Ranges, 'get' | 'wake' | 'keepAwake' | 'values'>,
     diskSpace: Pick<DiskSpaceMonitor, 'takesDeletions'>,
-    retention: Pick<Retention, 'horizon'>,
+    retention: Pick<Retention, 'horizon' | 'recoveredAt'>,
     leaderships: Pick<BatchedReadIndex, 'confirm' | 'confirmComplete' | 'observeClocks'>,
     catalog: Pick<Catalog, 'nameFreedAt' | 'refresh'>,
   ) {
@@ -228,8 +228,10 @@ export class ReadExecutor implements ReadServer {
   #refusesCompacted(call: DataCall, op: number, replica: Replica, revision: number): boolean {
     const { reader } = call;
     const isExported = isExport(reader.kind(op));
-    // For a backup, the tree keeps old versions regardless of the retention of the keyspace.
-    const horizon = isExported ? this.#context.tree.horizon : this.#retention.horizon(reader.keyspaceId(op));
+    // For a backup, the tree keeps old versions regardless of the retention. It must not continue across a recovery.
+    const horizon = isExported
+      ? Math.max(this.#context.tree.horizon, this.#retention.recoveredAt)
+      : this.#retention.horizon(reader.keyspaceId(op));
     const after = isExported ? (readExportedVersions(reader.value(op))?.after ?? 0) : 0;
     if ((after === 0 ? revision : after) >= horizon) return false;
     // Without a leader, the closed revision stands still and leaves the retention window. Eventual reads go on.

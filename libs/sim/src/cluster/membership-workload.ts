@@ -85,14 +85,12 @@ function addNode(cluster: StoreCluster): { readonly id: NodeId; readonly address
   return { id, address };
 }
 
-class MembershipWorker extends Worker {
-  readonly #history: MembershipHistory;
+class MembershipWorker extends Worker<MembershipHistory> {
   readonly #cluster: StoreCluster;
   readonly #coverage: Coverage;
 
   constructor(world: WorkerWorld, history: MembershipHistory, cluster: StoreCluster, coverage: Coverage) {
-    super(world);
-    this.#history = history;
+    super(world, history);
     this.#cluster = cluster;
     this.#coverage = coverage;
   }
@@ -102,7 +100,7 @@ class MembershipWorker extends Worker {
     if (members === undefined) return;
     const { cluster } = this.client;
     if (randomChance(random, 0.1)) {
-      const call = this.#history.invoke(this.process, '', { kind: 'take back' });
+      const call = this.history.invoke(this.process, '', { kind: 'take back' });
       const done = await this.#record(call, async () => {
         await cluster.cancelChange();
         return { kind: 'done' };
@@ -118,7 +116,7 @@ class MembershipWorker extends Worker {
     const victims = Array.from({ length: may.length === 0 ? 0 : goes }, () => this.#victim(random, may));
     const remove = [...new Set(victims)];
     if (add.length + remove.length === 0) return;
-    const call = this.#history.invoke(this.process, '', {
+    const call = this.history.invoke(this.process, '', {
       kind: 'change',
       add: add.map(({ id }) => id),
       remove,
@@ -161,9 +159,9 @@ class MembershipWorker extends Worker {
 
   /** Members that stay: those that leave may be gone before the next change begins. */
   async #poll(): Promise<readonly NodeId[] | undefined> {
-    const call = this.#history.invoke(this.process, '', { kind: 'look' });
+    const call = this.history.invoke(this.process, '', { kind: 'look' });
     let staying: readonly NodeId[] | undefined;
-    await this.record<MembershipCall, MembershipResult>(this.#history, call, true, async () => {
+    await this.record<MembershipCall, MembershipResult>(this.history, call, true, async () => {
       const members = await this.client.cluster.members();
       staying = members.flatMap(({ id, state }) => (state === 'leaving' ? [] : [id]));
       return { kind: 'members', ids: members.map(({ id }) => id) };
@@ -177,7 +175,7 @@ class MembershipWorker extends Worker {
     perform: () => Promise<MembershipResult>,
   ): Promise<boolean> {
     const result = await this.record<MembershipCall, MembershipResult>(
-      this.#history,
+      this.history,
       call,
       false,
       perform,

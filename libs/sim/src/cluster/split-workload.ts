@@ -114,13 +114,11 @@ export class SplitWorkload extends RecordedWorkload<SplitCall, 'done' | 'refused
   }
 }
 
-class SplitWorker extends Worker {
-  readonly #history: SplitHistory;
+class SplitWorker extends Worker<SplitHistory> {
   readonly #coverage: Coverage;
 
   constructor(world: WorkerWorld, history: SplitHistory, coverage: Coverage) {
-    super(world);
-    this.#history = history;
+    super(world, history);
     this.#coverage = coverage;
   }
 
@@ -129,9 +127,9 @@ class SplitWorker extends Worker {
     const begun = KEYS.filter((key) => starts.has(key));
     const kind = begun.length > 0 && randomChance(random, MERGE_CHANCE) ? 'merge' : 'split';
     const key = randomPick(random, kind === 'merge' ? begun : KEYS);
-    const call = this.#history.invoke(this.process, key, { kind });
+    const call = this.history.invoke(this.process, key, { kind });
     const result = await this.record<SplitCall, 'done' | 'refused'>(
-      this.#history,
+      this.history,
       call,
       false,
       async () => {

@@ -37,14 +37,12 @@ type WorkerKind<Call, Result> = new (
   target: WorkerTarget,
 ) => Worker;
 
-export abstract class LeaderlessWorker<Call, Result, Value> extends Worker {
-  protected readonly history: History<Call, Result>;
+export abstract class LeaderlessWorker<Call, Result, Value> extends Worker<History<Call, Result>> {
   protected readonly keyspace: Keyspace<Value>;
   protected readonly repeats: () => number;
 
   constructor(world: WorkerWorld, history: History<Call, Result>, { keyspace, countRepeats }: WorkerTarget) {
-    super(world);
-    this.history = history;
+    super(world, history);
     this.keyspace = this.client.keyspace(keyspace, json<Value>());
     this.repeats = () => countRepeats(world.process);
   }

@@ -44,32 +44,28 @@ export class BankWorkload extends RecordedWorkload<BankCall, BankResult> {
   }
 }
 
-class BankWorker extends Worker {
-  readonly #history: BankHistory;
+class BankWorker extends Worker<BankHistory> {
   readonly #bank: Bank;
-  readonly #balances: Keyspace<number>;
-  readonly #texts: Keyspace<string>;
+  readonly #balances = this.client.keyspace('default', json<number>());
+  readonly #texts = this.client.keyspace('default', text);
   #opened = false;
   #serial = 0;
 
   constructor(world: WorkerWorld, history: BankHistory, bank: Bank) {
-    super(world);
-    this.#history = history;
+    super(world, history);
     this.#bank = bank;
-    this.#balances = this.client.keyspace('default', json<number>());
-    this.#texts = this.client.keyspace('default', text);
   }
 
   protected async step(random: Random): Promise<void> {
     const { accounts } = this.#bank;
     if (!this.#opened && randomChance(random, 0.7)) {
-      const call = this.#history.invoke(this.process, 'bank', { kind: 'open' });
-      await this.record<BankCall, BankResult>(this.#history, call, false, () => this.#open());
+      const call = this.history.invoke(this.process, 'bank', { kind: 'open' });
+      await this.record<BankCall, BankResult>(this.history, call, false, () => this.#open());
       return;
     }
     if (randomChance(random, 0.3)) {
-      const call = this.#history.invoke(this.process, 'bank', { kind: 'read' });
-      await this.record<BankCall, BankResult>(this.#history, call, true, async () => {
+      const call = this.history.invoke(this.process, 'bank', { kind: 'read' });
+      await this.record<BankCall, BankResult>(this.history, call, true, async () => {
         const balances = randomChance(random, 0.5)
           ? await readBalances(this.#balances, accounts, this.pace.deadlineMs)
           : await this.#scanned();
@@ -83,8 +79,8 @@ class BankWorker extends Worker {
       accounts.filter((account) => account !== from),
     );
     const amount = randomInteger(random, 1, BALANCE / 2);
-    const call = this.#history.invoke(this.process, 'bank', { kind: 'transfer', from, to, amount });
-    await this.record<BankCall, BankResult>(this.#history, call, false, async () => {
+    const call = this.history.invoke(this.process, 'bank', { kind: 'transfer', from, to, amount });
+    await this.record<BankCall, BankResult>(this.history, call, false, async () => {
       const result = await attempt(
         () => this.#transfer(random, from, to, amount),
         () => this.writes++,

@@ -1,4 +1,4 @@
-import { type Client, json, type Keyspace } from '@holdfast/client';
+import { type Client, json } from '@holdfast/client';
 import { type Random, randomInteger, randomPick } from '@holdfast/io';
 import { type CounterCall, counterProblems, type CounterResult } from '../checkers/counter.ts';
 import type { History } from '../checkers/history.ts';
@@ -36,31 +36,28 @@ export class CounterWorkload extends RecordedWorkload<CounterCall, CounterResult
   }
 }
 
-class CounterWorker extends Worker {
-  readonly #history: CounterHistory;
+class CounterWorker extends Worker<CounterHistory> {
   readonly #keys: readonly string[];
-  readonly #keyspace: Keyspace<number>;
+  readonly #keyspace = this.client.keyspace('default', json<number>());
 
   constructor(world: WorkerWorld, history: CounterHistory, keys: readonly string[]) {
-    super(world);
-    this.#history = history;
+    super(world, history);
     this.#keys = keys;
-    this.#keyspace = this.client.keyspace('default', json<number>());
   }
 
   protected async step(random: Random): Promise<void> {
     const key = randomPick(random, this.#keys);
     const { deadlineMs } = this.pace;
     if (randomInteger(random, 0, 3) === 0) {
-      const call = this.#history.invoke(this.process, key, { kind: 'read' });
-      await this.record(this.#history, call, true, async () => ({
+      const call = this.history.invoke(this.process, key, { kind: 'read' });
+      await this.record(this.history, call, true, async () => ({
         value: (await this.#keyspace.get(key, { deadlineMs }))?.value ?? 0,
       }));
       return;
     }
     const amount = randomInteger(random, 1, 9);
-    const call = this.#history.invoke(this.process, key, { kind: 'add', amount });
-    await this.record(this.#history, call, false, async () => {
+    const call = this.history.invoke(this.process, key, { kind: 'add', amount });
+    await this.record(this.history, call, false, async () => {
       const { value } = await this.#keyspace.increment(key, amount, { deadlineMs });
       this.writes++;
       return { value };

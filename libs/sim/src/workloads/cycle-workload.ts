@@ -66,39 +66,36 @@ export class CycleWorkload extends RecordedWorkload<CycleCall, CycleResult> {
   }
 }
 
-class CycleWorker extends Worker {
-  readonly #history: CycleHistory;
+class CycleWorker extends Worker<CycleHistory> {
   readonly #keys: RingKeys;
-  readonly #ring: Keyspace<number>;
+  readonly #ring = this.client.keyspace('default', json<number>());
   #opened = false;
   #serial = 0;
 
   constructor(world: WorkerWorld, history: CycleHistory, keys: RingKeys) {
-    super(world);
-    this.#history = history;
+    super(world, history);
     this.#keys = keys;
-    this.#ring = this.client.keyspace('default', json<number>());
   }
 
   protected async step(random: Random): Promise<void> {
     const { nodes } = this.#keys;
     const { deadlineMs } = this.pace;
     if (!this.#opened && randomChance(random, 0.7)) {
-      const call = this.#history.invoke(this.process, 'ring', { kind: 'open' });
-      await this.record<CycleCall, CycleResult>(this.#history, call, false, () => this.#open());
+      const call = this.history.invoke(this.process, 'ring', { kind: 'open' });
+      await this.record<CycleCall, CycleResult>(this.history, call, false, () => this.#open());
       return;
     }
     if (randomChance(random, 0.2)) {
-      const call = this.#history.invoke(this.process, 'ring', { kind: 'read' });
-      await this.record<CycleCall, CycleResult>(this.#history, call, true, async () => ({
+      const call = this.history.invoke(this.process, 'ring', { kind: 'read' });
+      await this.record<CycleCall, CycleResult>(this.history, call, true, async () => ({
         kind: 'ring',
         ...(await this.#keys.read(this.#ring, deadlineMs)),
       }));
       return;
     }
     const node = randomInteger(random, 0, nodes.length - 1);
-    const call = this.#history.invoke(this.process, 'ring', { kind: 'swap', node });
-    await this.record<CycleCall, CycleResult>(this.#history, call, false, async () => {
+    const call = this.history.invoke(this.process, 'ring', { kind: 'swap', node });
+    await this.record<CycleCall, CycleResult>(this.history, call, false, async () => {
       const result = await attempt(
         () => this.#swap(random, node),
         () => this.writes++,

@@ -1,4 +1,4 @@
-import { type Change, ChangeKind, type Client, type Keyspace, text, type WatchSink } from '@holdfast/client';
+import { type Change, ChangeKind, type Client, text, type WatchSink } from '@holdfast/client';
 import { EMPTY_BYTES, type Random, randomChance, randomInteger, randomPick } from '@holdfast/io';
 import { type ExpiryCall, expiring, expiryProblems, type ExpiryResult } from '../checkers/expiry.ts';
 import type { History } from '../checkers/history.ts';
@@ -95,18 +95,15 @@ interface Own {
   readonly counts: boolean;
 }
 
-class ExpiryWorker extends Worker {
-  readonly #history: ExpiryHistory;
+class ExpiryWorker extends Worker<ExpiryHistory> {
   readonly #keys: string[];
-  readonly #keyspace: Keyspace<string>;
+  readonly #keyspace = this.client.keyspace('default', text);
   #own: Own | undefined;
   #serial = 0;
 
   constructor(world: WorkerWorld, history: ExpiryHistory, keys: string[]) {
-    super(world);
-    this.#history = history;
+    super(world, history);
     this.#keys = keys;
-    this.#keyspace = this.client.keyspace('default', text);
   }
 
   protected async step(random: Random): Promise<void> {
@@ -121,12 +118,12 @@ class ExpiryWorker extends Worker {
     const ttlMs = randomChance(random, 0.9) ? randomInteger(random, ...TTL_MS) : 0;
     const value = `${this.process}-${++this.#serial}`;
     const kind = randomChance(random, 0.1) ? 'delete' : counts ? 'count' : 'write';
-    const call = this.#history.invoke(
+    const call = this.history.invoke(
       this.process,
       key,
       kind === 'delete' ? { kind } : kind === 'count' ? { kind, ttlMs } : { kind, value, ttlMs },
     );
-    const written = await this.record<ExpiryCall, ExpiryResult>(this.#history, call, false, async () => {
+    const written = await this.record<ExpiryCall, ExpiryResult>(this.history, call, false, async () => {
       let made: string | undefined;
       if (kind === 'delete') await this.#keyspace.delete(key, { deadlineMs });
       else if (kind === 'write') await this.#keyspace.set(key, (made = value), { ttlMs, deadlineMs });
@@ -146,8 +143,8 @@ class ExpiryWorker extends Worker {
   }
 
   async #read(key: string): Promise<void> {
-    const call = this.#history.invoke(this.process, key, { kind: 'read' });
-    await this.record(this.#history, call, true, async () => ({
+    const call = this.history.invoke(this.process, key, { kind: 'read' });
+    await this.record(this.history, call, true, async () => ({
       value: (await this.#keyspace.get(key, { deadlineMs: this.pace.deadlineMs }))?.value,
     }));
   }

@@ -1,4 +1,4 @@
-import { type Client, type IndexInfo, json, type Keyspace } from '@holdfast/client';
+import { type Client, type IndexInfo, json } from '@holdfast/client';
 import { type Random, randomChance, randomInteger, randomPick } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import { Violation } from '../checkers/violation.ts';
@@ -90,15 +90,8 @@ export async function persistently<T>(perform: () => Promise<T>): Promise<T | un
   }
 }
 
-class IndexWorker extends Worker {
-  readonly #history: IndexWorkload['history'];
-  readonly #documents: Keyspace<Document>;
-
-  constructor(world: ConstructorParameters<typeof Worker>[0], history: IndexWorkload['history']) {
-    super(world);
-    this.#history = history;
-    this.#documents = this.client.keyspace(KEYSPACE, json<Document>());
-  }
+class IndexWorker extends Worker<IndexWorkload['history']> {
+  readonly #documents = this.client.keyspace(KEYSPACE, json<Document>());
 
   protected async step(random: Random): Promise<void> {
     const { deadlineMs } = this.pace;
@@ -152,10 +145,10 @@ class IndexWorker extends Worker {
   }
 
   async #perform(kind: IndexCall['kind'], perform: () => Promise<unknown>): Promise<void> {
-    const operation = this.#history.invoke(this.process, KEYSPACE, { kind });
+    const operation = this.history.invoke(this.process, KEYSPACE, { kind });
     const expected = ({ code }: HoldfastError): true | undefined => EXPECTED.has(code) || undefined;
     await this.record<IndexCall, true>(
-      this.#history,
+      this.history,
       operation,
       kind === 'compare',
       () => perform().then(() => true),

@@ -33,15 +33,8 @@ export class KeyspaceWorkload extends RecordedWorkload<NameCall, NameResult> {
   }
 }
 
-class KeyspaceWorker extends Worker {
-  readonly #history: NameHistory;
-  readonly #keyspace: Keyspace<string>;
-
-  constructor(world: WorkerWorld, history: NameHistory) {
-    super(world);
-    this.#history = history;
-    this.#keyspace = this.client.keyspace(NAME, text);
-  }
+class KeyspaceWorker extends Worker<NameHistory> {
+  readonly #keyspace = this.client.keyspace(NAME, text);
 
   protected async step(random: Random): Promise<void> {
     if (randomInteger(random, 1, STEPS_PER_DELETION) === 1) await this.#delete(randomChance(random, 0.5));
@@ -90,8 +83,8 @@ class KeyspaceWorker extends Worker {
   /** False when there is no keyspace with this name. */
   async #perform(call: NameCall, perform: () => Promise<NameResult | undefined>): Promise<boolean> {
     let found = true;
-    const operation = this.#history.invoke(this.process, NAME, call);
-    await this.record<NameCall, NameResult>(this.#history, operation, call.kind === 'list', () =>
+    const operation = this.history.invoke(this.process, NAME, call);
+    await this.record<NameCall, NameResult>(this.history, operation, call.kind === 'list', () =>
       perform().catch((error: unknown) => {
         if (!isNotFound(error)) throw error;
         found = false;

@@ -1,4 +1,4 @@
-import { type AtomicResult, type Client, json, type Keyspace, type StoredItem } from '@holdfast/client';
+import { type AtomicResult, type Client, json, type StoredItem } from '@holdfast/client';
 import { type Random, randomChance, randomInteger, randomPick } from '@holdfast/io';
 import type { History } from '../checkers/history.ts';
 import { checkListAppend, type ListStep, type ListTransaction } from '../checkers/list-append.ts';
@@ -121,17 +121,14 @@ export class ListWorkload extends RecordedWorkload<ListCall, ListResult> {
   }
 }
 
-class ListWorker extends Worker {
-  readonly #history: ListHistory;
+class ListWorker extends Worker<ListHistory> {
   readonly #groups: readonly ListGroup[];
-  readonly #lists: Keyspace<number[]>;
+  readonly #lists = this.client.keyspace('default', json<number[]>());
   #serial = 0;
 
   constructor(world: WorkerWorld, history: ListHistory, groups: readonly ListGroup[]) {
-    super(world);
-    this.#history = history;
+    super(world, history);
     this.#groups = groups;
-    this.#lists = this.client.keyspace('default', json<number[]>());
   }
 
   protected async step(random: Random): Promise<void> {
@@ -143,8 +140,8 @@ class ListWorker extends Worker {
       return group.append(key);
     });
     const writes = steps.some(({ kind }) => kind === 'append');
-    const call = this.#history.invoke(this.process, group.name, { steps });
-    await this.record(this.#history, call, !writes, () =>
+    const call = this.history.invoke(this.process, group.name, { steps });
+    await this.record(this.history, call, !writes, () =>
       writes ? this.#write(random, steps) : this.#read(steps),
     );
   }

@@ -1,4 +1,4 @@
-import { type Client, type Counted, json, type Keyspace } from '@holdfast/client';
+import { type Client, type Counted, json } from '@holdfast/client';
 import { type Random, randomChance, randomInteger, randomPick } from '@holdfast/io';
 import type { History } from '../checkers/history.ts';
 import { Violation } from '../checkers/violation.ts';
@@ -60,16 +60,9 @@ export class OnceWorkload extends RecordedWorkload<OnceCall, OnceResult> {
   }
 }
 
-class OnceWorker extends Worker {
-  readonly #history: OnceHistory;
-  readonly #counters: Keyspace<number>;
+class OnceWorker extends Worker<OnceHistory> {
+  readonly #counters = this.client.keyspace('default', json<number>());
   #serial = 0;
-
-  constructor(world: WorkerWorld, history: OnceHistory) {
-    super(world);
-    this.#history = history;
-    this.#counters = this.client.keyspace('default', json<number>());
-  }
 
   protected async step(random: Random): Promise<void> {
     const key = randomPick(random, KEYS);
@@ -84,8 +77,8 @@ class OnceWorker extends Worker {
       const { results, replayed } = await both.commit(options);
       return { ...(results[0] as Counted), replayed };
     };
-    const call = this.#history.invoke(this.process, key, { amount, name, other });
-    const first = await this.record(this.#history, call, false, async () => {
+    const call = this.history.invoke(this.process, key, { amount, name, other });
+    const first = await this.record(this.history, call, false, async () => {
       const { value } = await increment();
       this.writes++;
       return { value };

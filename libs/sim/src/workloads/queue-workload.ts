@@ -1,4 +1,4 @@
-import { type Client, type Keyspace, text } from '@holdfast/client';
+import { type Client, text } from '@holdfast/client';
 import { type Random, randomChance, randomInteger, randomPick } from '@holdfast/io';
 import type { History } from '../checkers/history.ts';
 import { type QueueCall, queueProblems, type QueueResult } from '../checkers/queue.ts';
@@ -50,16 +50,13 @@ export class QueueWorkload extends RecordedWorkload<QueueCall, QueueResult> {
   }
 }
 
-class QueueWorker extends Worker {
-  readonly #history: QueueHistory;
+class QueueWorker extends Worker<QueueHistory> {
   readonly #prefixes: readonly string[];
-  readonly #jobs: Keyspace<string>;
+  readonly #jobs = this.client.keyspace('default', text);
 
   constructor(world: WorkerWorld, history: QueueHistory, prefixes: readonly string[]) {
-    super(world);
-    this.#history = history;
+    super(world, history);
     this.#prefixes = prefixes;
-    this.#jobs = this.client.keyspace('default', text);
   }
 
   protected async step(random: Random): Promise<void> {
@@ -76,7 +73,7 @@ class QueueWorker extends Worker {
     perform: () => Promise<QueueResult | undefined>,
   ): Promise<unknown> {
     const isRead = call.kind === 'look';
-    return this.record(this.#history, this.#history.invoke(this.process, prefix, call), isRead, perform);
+    return this.record(this.history, this.history.invoke(this.process, prefix, call), isRead, perform);
   }
 
   /** Most jobs are added at the end. An urgent one can be added among removed ones. */

@@ -45,15 +45,13 @@ interface Known {
 
 const decoder = new TextDecoder();
 
-class RegisterWorker extends Worker {
-  readonly #history: History;
+class RegisterWorker extends Worker<History> {
   readonly #keys: readonly string[];
   /** What this worker has last seen of each key, for its comparisons. */
   readonly #known = new Map<string, Known>();
 
   constructor(world: WorkerWorld, history: History, keys: readonly string[]) {
-    super(world);
-    this.#history = history;
+    super(world, history);
     this.#keys = keys;
   }
 
@@ -64,7 +62,7 @@ class RegisterWorker extends Worker {
     const request = this.#request(recorded);
     const isRead = call.kind === 'get';
     await this.record(
-      this.#history,
+      this.history,
       recorded,
       isRead,
       async () =>
@@ -84,7 +82,7 @@ class RegisterWorker extends Worker {
     if (kind < 4) call = { kind: 'get' };
     else if (kind === 4) call = { kind: 'delete' };
     else if (kind < 7 && known !== undefined) call = { kind: 'cas', expected: known.value, value };
-    return this.#history.invoke(this.process, key, call);
+    return this.history.invoke(this.process, key, call);
   }
 
   #request({ key, call }: Recorded): Pick<Operation, 'kind' | 'value' | 'condition' | 'revision'> {

@@ -1,4 +1,4 @@
-import { type Client, json, type Keyspace } from '@holdfast/client';
+import { type Client, json } from '@holdfast/client';
 import { type Random, randomChance, randomInteger } from '@holdfast/io';
 import type { History } from '../checkers/history.ts';
 import { type SessionCall, sessionProblems, type SessionResult } from '../checkers/session.ts';
@@ -29,22 +29,19 @@ export class SessionWorkload extends RecordedWorkload<SessionCall, SessionResult
   }
 }
 
-class SessionWorker extends Worker {
-  readonly #history: SessionHistory;
+class SessionWorker extends Worker<SessionHistory> {
   readonly #own: string;
   /** The keys of all workers. Grows while workers are created. */
   readonly #keys: readonly string[];
-  readonly #keyspace: Keyspace<number>;
+  readonly #keyspace = this.client.keyspace('default', json<number>());
   #number = 0;
   /** Newest revision that this session has seen. */
   #floor = 0;
 
   constructor(world: WorkerWorld, history: SessionHistory, own: string, keys: readonly string[]) {
-    super(world);
-    this.#history = history;
+    super(world, history);
     this.#own = own;
     this.#keys = keys;
-    this.#keyspace = this.client.keyspace('default', json<number>());
   }
 
   protected async step(random: Random): Promise<void> {
@@ -52,8 +49,8 @@ class SessionWorker extends Worker {
     let result: SessionResult | undefined;
     if (randomInteger(random, 0, 2) === 0) {
       const number = ++this.#number;
-      const call = this.#history.invoke(this.process, this.#own, { kind: 'write', number });
-      result = await this.record(this.#history, call, false, async () => {
+      const call = this.history.invoke(this.process, this.#own, { kind: 'write', number });
+      result = await this.record(this.history, call, false, async () => {
         // With a key of the last range, which then decides the write of the own key.
         const { revision } = randomChance(random, 0.3)
           ? await this.#keyspace
@@ -67,9 +64,9 @@ class SessionWorker extends Worker {
       });
     } else {
       const key = this.#keys[randomInteger(random, 0, this.#keys.length - 1)]!;
-      const call = this.#history.invoke(this.process, key, { kind: 'read' });
+      const call = this.history.invoke(this.process, key, { kind: 'read' });
       const minRevision = this.#floor;
-      result = await this.record(this.#history, call, true, async () => {
+      result = await this.record(this.history, call, true, async () => {
         const item = await this.#keyspace.get(key, { deadlineMs, consistency: 'eventual', minRevision });
         return { number: item?.value ?? 0, revision: item?.revision ?? 0 };
       });

@@ -37,32 +37,29 @@ export class SetWorkload extends RecordedWorkload<SetCall, SetResult> {
   }
 }
 
-class SetWorker extends Worker {
-  readonly #history: SetHistory;
+class SetWorker extends Worker<SetHistory> {
   readonly #prefixes: readonly string[];
-  readonly #keyspace: Keyspace<string>;
+  readonly #keyspace = this.client.keyspace('default', text);
 
   constructor(world: WorkerWorld, history: SetHistory, prefixes: readonly string[]) {
-    super(world);
-    this.#history = history;
+    super(world, history);
     this.#prefixes = prefixes;
-    this.#keyspace = this.client.keyspace('default', text);
   }
 
   protected async step(random: Random): Promise<void> {
     const prefix = randomPick(random, this.#prefixes);
     const { deadlineMs } = this.pace;
     if (randomInteger(random, 0, 9) === 0) {
-      const call = this.#history.invoke(this.process, prefix, { kind: 'list' });
-      await this.record<SetCall, SetResult>(this.#history, call, true, async () => ({
+      const call = this.history.invoke(this.process, prefix, { kind: 'list' });
+      await this.record<SetCall, SetResult>(this.history, call, true, async () => ({
         kind: 'keys',
         keys: await list(this.#keyspace, prefix, deadlineMs),
       }));
       return;
     }
     const key = `${prefix}${this.process}-${this.steps}`;
-    const call = this.#history.invoke(this.process, prefix, { kind: 'add', key });
-    await this.record<SetCall, SetResult>(this.#history, call, false, async () => {
+    const call = this.history.invoke(this.process, prefix, { kind: 'add', key });
+    await this.record<SetCall, SetResult>(this.history, call, false, async () => {
       await this.#keyspace.set(key, buildContent(key), { deadlineMs });
       this.writes++;
       return { kind: 'added' };

@@ -1,4 +1,4 @@
-import { type Client, json, type Keyspace } from '@holdfast/client';
+import { type Client, json } from '@holdfast/client';
 import { decodeUtf8, type Random, randomChance, randomInteger, randomPick } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import { Violation } from '../checkers/violation.ts';
@@ -101,16 +101,13 @@ async function tryHandle(client: Client, handle: string): Promise<void> {
   await members.delete('newcomer', options);
 }
 
-class UniqueWorker extends Worker {
-  readonly #history: UniqueWorkload['history'];
+class UniqueWorker extends Worker<UniqueWorkload['history']> {
   readonly #workload: UniqueWorkload;
-  readonly #members: Keyspace<Member>;
+  readonly #members = this.client.keyspace(KEYSPACE, json<Member>());
 
   constructor(world: WorkerWorld, history: UniqueWorkload['history'], workload: UniqueWorkload) {
-    super(world);
-    this.#history = history;
+    super(world, history);
     this.#workload = workload;
-    this.#members = this.client.keyspace(KEYSPACE, json<Member>());
   }
 
   protected async step(random: Random): Promise<void> {
@@ -181,10 +178,10 @@ class UniqueWorker extends Worker {
   }
 
   async #perform(kind: UniqueCall['kind'], perform: () => Promise<unknown>): Promise<boolean> {
-    const operation = this.#history.invoke(this.process, KEYSPACE, { kind });
+    const operation = this.history.invoke(this.process, KEYSPACE, { kind });
     const expected = ({ code }: HoldfastError): true | undefined => EXPECTED.has(code) || undefined;
     const done = await this.record<UniqueCall, true>(
-      this.#history,
+      this.history,
       operation,
       kind === 'look',
       () => perform().then(() => true),

@@ -2,7 +2,6 @@ import {
   type Change,
   ChangeKind,
   type Client,
-  type Keyspace,
   text,
   type WatchHandle,
   type WatchSink,
@@ -70,16 +69,13 @@ export class WatchWorkload extends RecordedWorkload<WatchedCall, WatchedResult> 
   }
 }
 
-class WatchWorker extends Worker {
-  readonly #history: WatchHistory;
+class WatchWorker extends Worker<WatchHistory> {
   readonly #follower: Follower;
-  readonly #keyspace: Keyspace<string>;
+  readonly #keyspace = this.client.keyspace('default', text);
 
   constructor(world: WorkerWorld, history: WatchHistory, follower: Follower) {
-    super(world);
-    this.#history = history;
+    super(world, history);
     this.#follower = follower;
-    this.#keyspace = this.client.keyspace('default', text);
   }
 
   protected async step(random: Random): Promise<void> {
@@ -90,7 +86,7 @@ class WatchWorker extends Worker {
     const otherPrefix = randomPick(random, PREFIXES);
     const isPair = randomChance(random, 0.4) && !key.startsWith(otherPrefix);
     const other = isPut && isPair ? `${otherPrefix}${randomInteger(random, 1, KEYS_EACH)}` : undefined;
-    const call = this.#history.invoke(
+    const call = this.history.invoke(
       this.process,
       key,
       isPut ? { kind: 'put', value, ...(other !== undefined && { other }) } : { kind: 'delete' },
@@ -101,7 +97,7 @@ class WatchWorker extends Worker {
       if (other === undefined) return this.#keyspace.set(key, value, { deadlineMs });
       return this.#keyspace.atomic().set(key, value).set(other, `${value}+`).commit({ deadlineMs });
     };
-    await this.record<WatchedCall, WatchedResult>(this.#history, call, false, async () => {
+    await this.record<WatchedCall, WatchedResult>(this.history, call, false, async () => {
       const { revision, existed } = await write();
       this.writes++;
       return { revision, existed };

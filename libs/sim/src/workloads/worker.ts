@@ -28,8 +28,9 @@ export interface WorkerWorld {
 const PAUSE_US = 100_000;
 
 /** A sequence of operations. The next one begins a while after the previous one has ended. */
-export abstract class Worker {
+export abstract class Worker<H = unknown> {
   readonly process: number;
+  protected readonly history: H;
   protected readonly client: Client;
   protected readonly pace: Pace;
   readonly #scheduler: Scheduler;
@@ -44,7 +45,8 @@ export abstract class Worker {
   /** Number of writes that were acknowledged or decided by the log. */
   writes = 0;
 
-  constructor({ process, client, scheduler, random, pace, mask }: WorkerWorld) {
+  constructor({ process, client, scheduler, random, pace, mask }: WorkerWorld, history: H) {
+    this.history = history;
     this.process = process;
     this.client = client;
     this.pace = pace;

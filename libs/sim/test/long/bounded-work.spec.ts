@@ -78,7 +78,7 @@ it('refuses updates whose rows do not fit into memory together, and applies the 
   const update = (): Promise<unknown> =>
     client
       .query(sql`UPDATE default SET m = 1, n = 1, text.x = 1 WHERE TRUE`)
-      .run()
+      .changes()
       .then(
         ({ failed }) => failed,
         (error: HoldfastError) => error.code,

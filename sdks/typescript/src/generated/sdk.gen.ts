@@ -319,6 +319,8 @@ export const rebuildIndex = <ThrowOnError extends boolean = false>(options: Opti
 
 /**
  * Compare an index with its rows
+ *
+ * The deadline applies to each page of the comparison. A job of the admin app can be cancelled.
  */
 export const verifyIndex = <ThrowOnError extends boolean = false>(options: Options<VerifyIndexData, ThrowOnError>): RequestResult<VerifyIndexResponses, VerifyIndexErrors, ThrowOnError> => (options.client ?? client).post<VerifyIndexResponses, VerifyIndexErrors, ThrowOnError>({
     security: [{ scheme: 'bearer', type: 'http' }],

@@ -1,6 +1,6 @@
 import type { AbortSignalLike, KeyspaceInfo } from '@holdfast/client';
 import { compareBytes, EMPTY_BYTES, equalBytes, type KeyspaceId } from '@holdfast/io';
-import { HoldfastError, readJoinedRecords } from '@holdfast/wire';
+import { readJoinedRecords } from '@holdfast/wire';
 import { rowsIn } from './cluster/changed-rows.ts';
 import { exported } from './cluster/exported.ts';
 import { RetentionHold } from './cluster/retention-hold.ts';
@@ -32,7 +32,7 @@ export interface ComparedBackup {
 export async function compareRestored(
   world: BackupWorld,
   chain: readonly Manifest[],
-  { signal, onProgress }: Pick<TaskOptions, 'signal' | 'onProgress'>,
+  { signal, onProgress, onWarning }: Pick<TaskOptions, 'signal' | 'onProgress' | 'onWarning'>,
 ): Promise<ComparedBackup> {
   const { clock } = world;
   const { revision, id, bytes: totalBytes } = chain[chain.length - 1];
@@ -60,12 +60,10 @@ export async function compareRestored(
     let problem: string | undefined;
     try {
       await writeRows(world, selection, staging, { signal, onBlock });
-      await buildIndexes(world, staging.id as KeyspaceId, backedUpIndexes(indexes, keyspace.id), signal);
+      const own = backedUpIndexes(indexes, keyspace.id, onWarning);
+      await buildIndexes(world, staging.id as KeyspaceId, own, signal, onWarning);
       restoreMs += clock.monotonicMs() - sinceMs;
       problem = await findDifference(world, selection, staging, signal);
-    } catch (error) {
-      if (!(error instanceof HoldfastError) || error.code !== 'HF_NOT_UNIQUE') throw error;
-      problem = error.message;
     } finally {
       await removeStaging(world, staging);
     }

@@ -48,7 +48,7 @@ export function verifyBackup(world: BackupWorld, options: VerifyBackupOptions = 
 async function verifyChain(
   world: BackupWorld,
   chain: readonly Manifest[],
-  { depth = 'rows', signal, onProgress }: VerifyBackupOptions,
+  { depth = 'rows', signal, onProgress, onWarning }: VerifyBackupOptions,
 ): Promise<VerifiedBackup> {
   const sinceMs = world.clock.monotonicMs();
   const newest = findLastBackup(chain);
@@ -74,7 +74,7 @@ async function verifyChain(
   }
   const restored =
     depth === 'restored' && problems.length === 0
-      ? await compareRestored(await withClusterTime(world, signal), chain, { signal, onProgress })
+      ? await compareRestored(await withClusterTime(world, signal), chain, { signal, onProgress, onWarning })
       : undefined;
   return {
     backup: toBackupInfo(newest),

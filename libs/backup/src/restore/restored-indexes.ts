@@ -12,7 +12,10 @@ const BUILD_MS_MAX = 24 * 60 * 60_000;
 type Cluster = Pick<BackupWorld, 'client' | 'clock'>;
 
 export interface IndexDefinition extends Pick<IndexInfo, 'name' | 'fields' | 'unique'> {
-  /** False for a unique index whose last build had failed or not ended: its rows can have equal values, so it may fail again. */
+  /**
+   * False for a unique index of a backup. Its rows can have equal values, during a build or after a recovery, and must be
+   * restorable all the same.
+   */
   readonly mustSucceed: boolean;
 }
 
@@ -28,14 +31,14 @@ export function backedUpIndexes(
       onWarning?.(`The index ${name} had failed before the backup, and is not in force.`);
   return own
     .filter(({ state }) => state !== 'failed')
-    .map(({ name, fields, claims, isBuilt, reason }) => ({
+    .map(({ name, fields, claims }) => ({
       name,
       fields: fields.map((field) => ({
         path: field.slice(1),
         order: field.startsWith('-') ? 'desc' : 'asc',
       })),
       unique: claims !== undefined,
-      mustSucceed: claims === undefined || (isBuilt === true && reason === undefined),
+      mustSucceed: claims === undefined,
     }));
 }
 

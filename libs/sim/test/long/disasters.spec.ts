@@ -1,8 +1,12 @@
+import { createBackup, DirectoryStore, restoreBackup } from '@holdfast/backup';
 import type { Client } from '@holdfast/client';
-import { nodeId, rangeId, utf8 } from '@holdfast/io';
+import { nodeId, Prng, rangeId, utf8 } from '@holdfast/io';
 import { dataKey, DEFAULT_KEYSPACE } from '@holdfast/store';
 import { encodeExportedVersions, OpKind } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
+import { uncompressedCodec } from '../../src/world/backup-codec.ts';
+import { SimDisk } from '../../src/world/sim-disk.ts';
+import { BackupCluster } from '../../testing/backup-cluster.ts';
 import { getAddress, DisasterCluster } from '../../testing/disaster-cluster.ts';
 import { collect } from '../../testing/ranges-cluster.ts';
 
@@ -283,6 +287,24 @@ describe('a recovery from the loss of a majority', () => {
       (await world.within(client.indexes.describe('default', 'by-mail'))).state;
     expect(await state()).toBe('building');
     await world.within(client.keyspace('default').set('yak', { mail: 'same' }));
+    // The backup has the duplicate, and the record of an index that was complete.
+    const objects = new DirectoryStore(new SimDisk({ seed: 1 }), '/backups');
+    const source = {
+      client,
+      objects,
+      clock: world.cluster.client(99).clock,
+      random: new Prng(1),
+      codec: uncompressedCodec,
+    };
+    const { id: backup } = await world.within(createBackup(source));
+    const target = new BackupCluster(2, objects);
+    const warnings: string[] = [];
+    await target.within(
+      restoreBackup(target.backups, { backup, onWarning: (text) => warnings.push(text) }),
+      60_000,
+    );
+    expect(warnings).toEqual([expect.stringContaining('"ant" and "yak"')]);
+    await target.within(target.client.keyspace('default').delete('yak'));
     for (let i = 0; i < 2; i++) {
       await world.within(client.indexes.settle());
       await world.pass(3_000);

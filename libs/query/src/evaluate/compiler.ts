@@ -5,7 +5,7 @@ import { isLookedUp } from '../plan/statement-steps.ts';
 import { createCalculator, opposite } from '../value/arithmetic.ts';
 import { Decimal } from '../value/decimal.ts';
 import { callFunction, FUNCTIONS } from '../value/functions.ts';
-import { LikePattern, PART_STEPS } from '../value/like.ts';
+import { LikePattern, PATTERN_CHAR_STEPS } from '../value/like.ts';
 import { valueSteps, stepsOfJson, stepsOfScan } from '../value/steps.ts';
 import {
   isNull,
@@ -277,7 +277,7 @@ export class Compiler {
     return (view) => {
       const written = evaluatePattern(view);
       if (typeof written !== 'string') return this.#noResult('LIKE', [written]);
-      view.budget.charge(PART_STEPS * written.length);
+      view.budget.charge(PATTERN_CHAR_STEPS * written.length);
       return matches(view, new LikePattern(written, escape));
     };
   }

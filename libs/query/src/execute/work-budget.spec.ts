@@ -27,11 +27,12 @@ describe('work that cannot be split', () => {
     ['functions of a constant', `SELECT ${'LOWER('.repeat(60)}$1${')'.repeat(60)} FROM q`],
     ['functions of a field', `SELECT key FROM q WHERE ${times(100, 'LOWER(text) IS NULL', ' OR ')}`],
     ['LIKE with a long part', `SELECT key FROM q WHERE text LIKE '%${'a'.repeat(4000)}_b'`],
+    ['many long patterns', `SELECT key FROM q WHERE ${times(500, `key LIKE $2`, ' OR ')}`],
     ['HAVING', `SELECT key || $1 AS a FROM q GROUP BY key HAVING ${times(100, 'LOWER(a) IS NULL', ' OR ')}`],
     ['nested BETWEEN', `SELECT key FROM q WHERE ${'('.repeat(50)}n${' BETWEEN n AND n)'.repeat(50)}`],
     ['nested IN', `SELECT key FROM q WHERE ${'('.repeat(50)}n${' IN (n, n, n))'.repeat(50)}`],
   ])('ends with an error that names the limit: %s', async (_, text) => {
-    await expect(runQuery(text, [source], [long])).rejects.toThrow(LIMIT);
+    await expect(runQuery(text, [source], [long, 'x'.repeat(4000)])).rejects.toThrow(LIMIT);
   });
 
   it('includes a change of case that makes a long text longer', async () => {

@@ -1,5 +1,6 @@
 import type { Expression } from '../language/ast.ts';
 import { listOperands } from '../language/operands.ts';
+import { PATTERN_CHAR_STEPS } from '../value/like.ts';
 import { valueSteps, stepsOfScan } from '../value/steps.ts';
 import { WorkBudget } from '../value/work-budget.ts';
 
@@ -30,6 +31,8 @@ export function stepsOfExpressions(expressions: readonly (Expression | undefined
     budget.charge(
       times * (EXPRESSION_STEPS + (expression.kind === 'literal' ? stepsOfConstant(expression.value) : 0)),
     );
+    if (expression.kind === 'like' && expression.pattern.kind === 'literal')
+      budget.charge(times * PATTERN_CHAR_STEPS * stepsOfScan(expression.pattern.value));
     const repeats = expression.kind === 'in' && !isLookedUp(expression.items) ? expression.items.length : 1;
     for (const [i, operand] of listOperands(expression).entries())
       visit(operand, i === 0 ? times * repeats : times, isCompared(expression, i) ? valueSteps : stepsOfScan);

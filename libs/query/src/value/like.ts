@@ -7,7 +7,8 @@ type Part = { readonly text: string } | 'one' | 'any';
 /** Longest pattern, in characters. */
 export const PATTERN_CHARS_MAX = 4096;
 /** Steps of one comparison with a part of a pattern, and of parsing one character of a pattern. */
-export const PART_STEPS = 8;
+const PART_STEPS = 8;
+export const PATTERN_CHAR_STEPS = 64;
 /** Characters of a part that are searched natively. The worst case of that search grows with their number. */
 const SOUGHT_CHARS_MAX = 32;
 

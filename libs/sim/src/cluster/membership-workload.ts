@@ -161,7 +161,7 @@ class MembershipWorker extends Worker<MembershipHistory> {
   async #poll(): Promise<readonly NodeId[] | undefined> {
     const call = this.history.invoke(this.process, '', { kind: 'look' });
     let staying: readonly NodeId[] | undefined;
-    await this.record<MembershipCall, MembershipResult>(this.history, call, true, async () => {
+    await this.record<MembershipCall, MembershipResult>(call, true, async () => {
       const members = await this.client.cluster.members();
       staying = members.flatMap(({ id, state }) => (state === 'leaving' ? [] : [id]));
       return { kind: 'members', ids: members.map(({ id }) => id) };
@@ -174,12 +174,8 @@ class MembershipWorker extends Worker<MembershipHistory> {
     call: Operation<MembershipCall, MembershipResult>,
     perform: () => Promise<MembershipResult>,
   ): Promise<boolean> {
-    const result = await this.record<MembershipCall, MembershipResult>(
-      this.history,
-      call,
-      false,
-      perform,
-      ({ code }) => (code === 'HF_CONFLICT' || code === 'HF_BAD_REQUEST' ? { kind: 'refused' } : undefined),
+    const result = await this.record<MembershipCall, MembershipResult>(call, false, perform, ({ code }) =>
+      code === 'HF_CONFLICT' || code === 'HF_BAD_REQUEST' ? { kind: 'refused' } : undefined,
     );
     return result?.kind === 'done';
   }

@@ -129,7 +129,6 @@ class SplitWorker extends Worker<SplitHistory> {
     const key = randomPick(random, kind === 'merge' ? begun : KEYS);
     const call = this.history.invoke(this.process, key, { kind });
     const result = await this.record<SplitCall, 'done' | 'refused'>(
-      this.history,
       call,
       false,
       async () => {

@@ -33,7 +33,7 @@ export class ConcurrentWorker extends LeaderlessWorker<ConcurrentCall, Concurren
         level,
       });
       const before = this.repeats();
-      await this.record(this.history, call, false, async () => {
+      await this.record(call, false, async () => {
         const { context, isFull = false } = await this.#put(key, value, options);
         if (isFull) return undefined;
         this.writes++;
@@ -42,14 +42,14 @@ export class ConcurrentWorker extends LeaderlessWorker<ConcurrentCall, Concurren
       });
     } else if (choice < 6 && seen.context !== undefined) {
       const call = this.history.invoke(this.process, key, { kind: 'delete', replaces: seen.values, level });
-      await this.record(this.history, call, false, async () => {
+      await this.record(call, false, async () => {
         await this.keyspace.delete(key, options);
         this.writes++;
         return {};
       });
     } else {
       const call = this.history.invoke(this.process, key, { kind: 'get', level });
-      await this.record(this.history, call, true, async () => {
+      await this.record(call, true, async () => {
         const { values, context } = await this.keyspace.getConcurrent(key, {
           consistency: options.consistency,
           deadlineMs: options.deadlineMs,

@@ -61,21 +61,21 @@ export class LatestWorker extends LeaderlessWorker<LeaderlessCall, LeaderlessRes
     if (choice < 4) {
       const value = `${this.process}-${++this.#number}`;
       const call = this.history.invoke(this.process, key, { kind: 'put', value, level });
-      await this.record(this.history, call, false, async () => {
+      await this.record(call, false, async () => {
         const { revision } = await this.keyspace.set(key, value, options);
         this.writes++;
         return { revision, value };
       });
     } else if (choice < 6) {
       const call = this.history.invoke(this.process, key, { kind: 'delete', level });
-      await this.record(this.history, call, false, async () => {
+      await this.record(call, false, async () => {
         const { revision } = await this.keyspace.delete(key, options);
         this.writes++;
         return { revision, value: undefined };
       });
     } else {
       const call = this.history.invoke(this.process, key, { kind: 'get', level });
-      await this.record(this.history, call, true, async () => {
+      await this.record(call, true, async () => {
         const item = await this.keyspace.get(key, options);
         return { revision: item?.revision ?? 0, value: item?.value };
       });

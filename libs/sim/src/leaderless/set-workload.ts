@@ -16,7 +16,7 @@ export class SetWorker extends LeaderlessWorker<SetCall, SetResult, readonly str
     const kind = randomPick(random, ['add', 'add', 'remove', 'get'] as const);
     if (kind === 'get') {
       const call = this.history.invoke(this.process, key, { kind, level });
-      await this.record(this.history, call, true, async () => {
+      await this.record(call, true, async () => {
         const item = await this.keyspace.get(key, options);
         return { elements: item?.value ?? [] };
       });
@@ -27,7 +27,7 @@ export class SetWorker extends LeaderlessWorker<SetCall, SetResult, readonly str
     const change = { [kind]: [element], ...(both && { remove: [element] }) };
     const call = this.history.invoke(this.process, key, { kind, element, level });
     const before = this.repeats();
-    await this.record(this.history, call, false, async () => {
+    await this.record(call, false, async () => {
       await this.keyspace.change(key, change, options);
       this.writes++;
       return { isRepeated: this.repeats() > before };

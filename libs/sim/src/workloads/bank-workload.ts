@@ -60,12 +60,12 @@ class BankWorker extends Worker<BankHistory> {
     const { accounts } = this.#bank;
     if (!this.#opened && randomChance(random, 0.7)) {
       const call = this.history.invoke(this.process, 'bank', { kind: 'open' });
-      await this.record<BankCall, BankResult>(this.history, call, false, () => this.#open());
+      await this.record<BankCall, BankResult>(call, false, () => this.#open());
       return;
     }
     if (randomChance(random, 0.3)) {
       const call = this.history.invoke(this.process, 'bank', { kind: 'read' });
-      await this.record<BankCall, BankResult>(this.history, call, true, async () => {
+      await this.record<BankCall, BankResult>(call, true, async () => {
         const balances = randomChance(random, 0.5)
           ? await readBalances(this.#balances, accounts, this.pace.deadlineMs)
           : await this.#scanned();
@@ -80,7 +80,7 @@ class BankWorker extends Worker<BankHistory> {
     );
     const amount = randomInteger(random, 1, BALANCE / 2);
     const call = this.history.invoke(this.process, 'bank', { kind: 'transfer', from, to, amount });
-    await this.record<BankCall, BankResult>(this.history, call, false, async () => {
+    await this.record<BankCall, BankResult>(call, false, async () => {
       const result = await attempt(
         () => this.#transfer(random, from, to, amount),
         () => this.writes++,

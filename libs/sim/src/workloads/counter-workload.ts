@@ -50,14 +50,14 @@ class CounterWorker extends Worker<CounterHistory> {
     const { deadlineMs } = this.pace;
     if (randomInteger(random, 0, 3) === 0) {
       const call = this.history.invoke(this.process, key, { kind: 'read' });
-      await this.record(this.history, call, true, async () => ({
+      await this.record(call, true, async () => ({
         value: (await this.#keyspace.get(key, { deadlineMs }))?.value ?? 0,
       }));
       return;
     }
     const amount = randomInteger(random, 1, 9);
     const call = this.history.invoke(this.process, key, { kind: 'add', amount });
-    await this.record(this.history, call, false, async () => {
+    await this.record(call, false, async () => {
       const { value } = await this.#keyspace.increment(key, amount, { deadlineMs });
       this.writes++;
       return { value };

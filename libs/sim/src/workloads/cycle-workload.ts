@@ -82,12 +82,12 @@ class CycleWorker extends Worker<CycleHistory> {
     const { deadlineMs } = this.pace;
     if (!this.#opened && randomChance(random, 0.7)) {
       const call = this.history.invoke(this.process, 'ring', { kind: 'open' });
-      await this.record<CycleCall, CycleResult>(this.history, call, false, () => this.#open());
+      await this.record<CycleCall, CycleResult>(call, false, () => this.#open());
       return;
     }
     if (randomChance(random, 0.2)) {
       const call = this.history.invoke(this.process, 'ring', { kind: 'read' });
-      await this.record<CycleCall, CycleResult>(this.history, call, true, async () => ({
+      await this.record<CycleCall, CycleResult>(call, true, async () => ({
         kind: 'ring',
         ...(await this.#keys.read(this.#ring, deadlineMs)),
       }));
@@ -95,7 +95,7 @@ class CycleWorker extends Worker<CycleHistory> {
     }
     const node = randomInteger(random, 0, nodes.length - 1);
     const call = this.history.invoke(this.process, 'ring', { kind: 'swap', node });
-    await this.record<CycleCall, CycleResult>(this.history, call, false, async () => {
+    await this.record<CycleCall, CycleResult>(call, false, async () => {
       const result = await attempt(
         () => this.#swap(random, node),
         () => this.writes++,

@@ -123,7 +123,7 @@ class ExpiryWorker extends Worker<ExpiryHistory> {
       key,
       kind === 'delete' ? { kind } : kind === 'count' ? { kind, ttlMs } : { kind, value, ttlMs },
     );
-    const written = await this.record<ExpiryCall, ExpiryResult>(this.history, call, false, async () => {
+    const written = await this.record<ExpiryCall, ExpiryResult>(call, false, async () => {
       let made: string | undefined;
       if (kind === 'delete') await this.#keyspace.delete(key, { deadlineMs });
       else if (kind === 'write') await this.#keyspace.set(key, (made = value), { ttlMs, deadlineMs });
@@ -144,7 +144,7 @@ class ExpiryWorker extends Worker<ExpiryHistory> {
 
   async #read(key: string): Promise<void> {
     const call = this.history.invoke(this.process, key, { kind: 'read' });
-    await this.record(this.history, call, true, async () => ({
+    await this.record(call, true, async () => ({
       value: (await this.#keyspace.get(key, { deadlineMs: this.pace.deadlineMs }))?.value,
     }));
   }

@@ -148,7 +148,6 @@ class IndexWorker extends Worker<IndexWorkload['history']> {
     const operation = this.history.invoke(this.process, KEYSPACE, { kind });
     const expected = ({ code }: HoldfastError): true | undefined => EXPECTED.has(code) || undefined;
     await this.record<IndexCall, true>(
-      this.history,
       operation,
       kind === 'compare',
       () => perform().then(() => true),

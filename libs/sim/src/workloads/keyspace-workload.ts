@@ -84,7 +84,7 @@ class KeyspaceWorker extends Worker<NameHistory> {
   async #perform(call: NameCall, perform: () => Promise<NameResult | undefined>): Promise<boolean> {
     let found = true;
     const operation = this.history.invoke(this.process, NAME, call);
-    await this.record<NameCall, NameResult>(this.history, operation, call.kind === 'list', () =>
+    await this.record<NameCall, NameResult>(operation, call.kind === 'list', () =>
       perform().catch((error: unknown) => {
         if (!isNotFound(error)) throw error;
         found = false;

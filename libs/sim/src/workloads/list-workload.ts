@@ -141,9 +141,7 @@ class ListWorker extends Worker<ListHistory> {
     });
     const writes = steps.some(({ kind }) => kind === 'append');
     const call = this.history.invoke(this.process, group.name, { steps });
-    await this.record(this.history, call, !writes, () =>
-      writes ? this.#write(random, steps) : this.#read(steps),
-    );
+    await this.record(call, !writes, () => (writes ? this.#write(random, steps) : this.#read(steps)));
   }
 
   async #read(steps: readonly ListStep[]): Promise<ListResult> {

@@ -78,7 +78,7 @@ class OnceWorker extends Worker<OnceHistory> {
       return { ...(results[0] as Counted), replayed };
     };
     const call = this.history.invoke(this.process, key, { amount, name, other });
-    const first = await this.record(this.history, call, false, async () => {
+    const first = await this.record(call, false, async () => {
       const { value } = await increment();
       this.writes++;
       return { value };

@@ -73,7 +73,7 @@ class QueueWorker extends Worker<QueueHistory> {
     perform: () => Promise<QueueResult | undefined>,
   ): Promise<unknown> {
     const isRead = call.kind === 'look';
-    return this.record(this.history, this.history.invoke(this.process, prefix, call), isRead, perform);
+    return this.record(this.history.invoke(this.process, prefix, call), isRead, perform);
   }
 
   /** Most jobs are added at the end. An urgent one can be added among removed ones. */

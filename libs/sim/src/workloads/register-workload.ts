@@ -62,7 +62,6 @@ class RegisterWorker extends Worker<History> {
     const request = this.#request(recorded);
     const isRead = call.kind === 'get';
     await this.record(
-      this.history,
       recorded,
       isRead,
       async () =>

@@ -50,7 +50,7 @@ class SessionWorker extends Worker<SessionHistory> {
     if (randomInteger(random, 0, 2) === 0) {
       const number = ++this.#number;
       const call = this.history.invoke(this.process, this.#own, { kind: 'write', number });
-      result = await this.record(this.history, call, false, async () => {
+      result = await this.record(call, false, async () => {
         // With a key of the last range, which then decides the write of the own key.
         const { revision } = randomChance(random, 0.3)
           ? await this.#keyspace
@@ -66,7 +66,7 @@ class SessionWorker extends Worker<SessionHistory> {
       const key = this.#keys[randomInteger(random, 0, this.#keys.length - 1)]!;
       const call = this.history.invoke(this.process, key, { kind: 'read' });
       const minRevision = this.#floor;
-      result = await this.record(this.history, call, true, async () => {
+      result = await this.record(call, true, async () => {
         const item = await this.#keyspace.get(key, { deadlineMs, consistency: 'eventual', minRevision });
         return { number: item?.value ?? 0, revision: item?.revision ?? 0 };
       });

@@ -51,7 +51,7 @@ class SetWorker extends Worker<SetHistory> {
     const { deadlineMs } = this.pace;
     if (randomInteger(random, 0, 9) === 0) {
       const call = this.history.invoke(this.process, prefix, { kind: 'list' });
-      await this.record<SetCall, SetResult>(this.history, call, true, async () => ({
+      await this.record<SetCall, SetResult>(call, true, async () => ({
         kind: 'keys',
         keys: await list(this.#keyspace, prefix, deadlineMs),
       }));
@@ -59,7 +59,7 @@ class SetWorker extends Worker<SetHistory> {
     }
     const key = `${prefix}${this.process}-${this.steps}`;
     const call = this.history.invoke(this.process, prefix, { kind: 'add', key });
-    await this.record<SetCall, SetResult>(this.history, call, false, async () => {
+    await this.record<SetCall, SetResult>(call, false, async () => {
       await this.#keyspace.set(key, buildContent(key), { deadlineMs });
       this.writes++;
       return { kind: 'added' };

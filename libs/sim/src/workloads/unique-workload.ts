@@ -181,7 +181,6 @@ class UniqueWorker extends Worker<UniqueWorkload['history']> {
     const operation = this.history.invoke(this.process, KEYSPACE, { kind });
     const expected = ({ code }: HoldfastError): true | undefined => EXPECTED.has(code) || undefined;
     const done = await this.record<UniqueCall, true>(
-      this.history,
       operation,
       kind === 'look',
       () => perform().then(() => true),

@@ -97,7 +97,7 @@ class WatchWorker extends Worker<WatchHistory> {
       if (other === undefined) return this.#keyspace.set(key, value, { deadlineMs });
       return this.#keyspace.atomic().set(key, value).set(other, `${value}+`).commit({ deadlineMs });
     };
-    await this.record<WatchedCall, WatchedResult>(this.history, call, false, async () => {
+    await this.record<WatchedCall, WatchedResult>(call, false, async () => {
       const { revision, existed } = await write();
       this.writes++;
       return { revision, existed };

@@ -78,12 +78,13 @@ export abstract class Worker<H = unknown> {
    * @param expected converts an error that is a result
    */
   protected async record<Call, Result>(
-    history: History<Call, Result>,
+    this: Worker<History<Call, Result>>,
     operation: Operation<Call, Result>,
     isRead: boolean,
     perform: () => Promise<Result | undefined>,
     expected: (error: HoldfastError) => Result | undefined = () => undefined,
   ): Promise<Result | undefined> {
+    const { history } = this;
     try {
       const result = await perform();
       if (result === undefined) history.fail(operation);

@@ -60,7 +60,7 @@ export async function compareRestored(
     let problem: string | undefined;
     try {
       await writeRows(world, selection, staging, { signal, onBlock });
-      const own = backedUpIndexes(indexes, keyspace.id, onWarning);
+      const own = backedUpIndexes(indexes, keyspace.id);
       await buildIndexes(world, staging.id as KeyspaceId, own, signal, onWarning);
       restoreMs += clock.monotonicMs() - sinceMs;
       problem = await findDifference(world, selection, staging, signal);

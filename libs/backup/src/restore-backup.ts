@@ -379,7 +379,7 @@ class RestoreRun {
           await buildIndexes(
             world,
             into as KeyspaceId,
-            backedUpIndexes(indexes, source.id, onWarning),
+            backedUpIndexes(indexes, source.id),
             signal,
             onWarning,
           );

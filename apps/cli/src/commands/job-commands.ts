@@ -160,6 +160,8 @@ async function ended(admin: HttpConnection, begun: Job, output: Output): Promise
   } finally {
     bar?.[Symbol.dispose]();
   }
+  for (const warning of (job.result as { warnings?: readonly string[] } | undefined)?.warnings ?? [])
+    output.note(`warning: ${warning}`);
   if (job.state === 'done') return job;
   const { code, message } = job.error ?? { code: 'HF_CANCELLED', message: 'it was not seen to its end' };
   const detail = `the job ${id} ${job.state === 'failed' ? 'has failed' : 'was cancelled'}: ${message}`;

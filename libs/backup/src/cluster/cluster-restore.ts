@@ -256,7 +256,7 @@ export class ClusterRestore {
     if (record.state === 'done') return record.writtenAt;
     const all = keyspaces.map(({ id }) => ({
       id: id as KeyspaceId,
-      own: backedUpIndexes(indexes, id, onWarning),
+      own: backedUpIndexes(indexes, id),
     }));
     const fenced = all.filter(({ own }) => own.some(({ unique }) => unique));
     const { fences } = cluster.client.keyspaceAdmin;

@@ -13,32 +13,27 @@ type Cluster = Pick<BackupWorld, 'client' | 'clock'>;
 
 export interface IndexDefinition extends Pick<IndexInfo, 'name' | 'fields' | 'unique'> {
   /**
-   * False for a unique index of a backup. Its rows can have equal values, during a build or after a recovery, and must be
+   * False for a failed index, and for a unique index of a backup. Its rows can have equal values, during a build or after a recovery, and must be
    * restorable all the same.
    */
   readonly mustSucceed: boolean;
 }
 
-/** The indexes of a keyspace in a backup. One that had failed enforced nothing, and is left out with a warning. */
+/** The indexes of a keyspace in a backup. One that had failed is kept too, so that it can be repaired. */
 export function backedUpIndexes(
   records: readonly IndexRecord[],
   keyspace: number,
-  onWarning?: TaskOptions['onWarning'],
 ): readonly IndexDefinition[] {
-  const own = records.filter((record) => record.keyspace === keyspace);
-  for (const { name, state } of own)
-    if (state === 'failed')
-      onWarning?.(`The index ${name} had failed before the backup, and is not in force.`);
-  return own
-    .filter(({ state }) => state !== 'failed')
-    .map(({ name, fields, claims }) => ({
+  return records
+    .filter((record) => record.keyspace === keyspace)
+    .map(({ name, fields, claims, state }) => ({
       name,
       fields: fields.map((field) => ({
         path: field.slice(1),
         order: field.startsWith('-') ? 'desc' : 'asc',
       })),
       unique: claims !== undefined,
-      mustSucceed: claims === undefined,
+      mustSucceed: claims === undefined && state !== 'failed',
     }));
 }
 
@@ -49,8 +44,8 @@ export async function currentIndexes(
   signal: AbortSignalLike | undefined,
 ): Promise<readonly IndexDefinition[]> {
   return (await client.indexes.list(keyspace, { signal }))
-    .filter(({ state }) => state === 'ready' || state === 'building')
-    .map(({ name, fields, unique }) => ({ name, fields, unique, mustSucceed: true }));
+    .filter(({ state }) => state !== 'dropping')
+    .map(({ name, fields, unique, state }) => ({ name, fields, unique, mustSucceed: state !== 'failed' }));
 }
 
 /** Creates indexes, and waits until they are complete. @throws as {@link awaitIndexes} */
@@ -96,6 +91,9 @@ export async function awaitIndexes(
     if (info.state === 'ready') continue;
     const detail = `index ${name}: ${info.reason ?? 'it was deleted'}`;
     if (mustSucceed) throw new HoldfastError(unique ? 'HF_NOT_UNIQUE' : 'HF_INDEX_INVALID', { detail });
-    onWarning?.(`A unique index has failed and is not in force: ${detail}.`);
+    const owner = (await client.keyspaces.list({ signal })).find(({ id }) => id === keyspace);
+    onWarning?.(
+      `An index of the keyspace ${owner?.name ?? 'being restored'} has failed and is not in force: ${detail}.`,
+    );
   }
 }

@@ -93,6 +93,17 @@ describe('a restore into a new cluster', () => {
       expect(warnings).toEqual([expect.stringContaining('not in force: index by-mail')]);
       expect(await target.client.keyspace('default').get('b')).toMatchObject({ value: { mail: 'same' } });
       expect(await target.client.indexes.describe('default', 'by-mail')).toMatchObject({ state: 'failed' });
+      // Neither the backup of this cluster nor a replacement of the keyspace loses the failed index.
+      const { id } = await createBackup(target.backups);
+      const [keyspace, failed] = ['default', [{ name: 'by-mail', state: 'failed' }]];
+      await restoreBackup(target.backups, { backup: id, part: { keyspace, to: 'copy' } });
+      expect(await target.client.indexes.list('copy')).toMatchObject(failed);
+      await restoreBackup(target.backups, {
+        backup: id,
+        part: { keyspace, prefix: 'a' },
+        rollback: true,
+      });
+      expect(await target.client.indexes.list(keyspace)).toMatchObject(failed);
     });
   });
 

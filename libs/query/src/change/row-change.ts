@@ -56,11 +56,12 @@ export function readFoundRow(text: string, assignments: number): FoundRow {
 
 const decodeText = (bytes: Uint8Array): string => decodeUtf8(bytes) ?? 'null';
 
-/** Applies the assignments to the document of a row, with pauses between them. @throws FieldError */
+/** Applies the assignments to the document of a row, with pauses between them. @throws FieldError, and what `checkDeadline` throws */
 export async function buildNewDocument(
   { document, values }: FoundRow,
   assignments: readonly JsonPath[],
   pacing: Pacing,
+  checkDeadline?: () => void,
 ): Promise<Uint8Array> {
   const texts = values.map((value, i) => {
     if (value.startsWith('[')) return value.slice(1, -1);
@@ -68,7 +69,7 @@ export async function buildNewDocument(
   });
   let changed = document;
   for (const [i, path] of assignments.entries()) {
-    if (pacing.isOver) await pacing.wait();
+    if (pacing.isOver) await pacing.wait().then(checkDeadline);
     pacing.charge(SEARCH_STEPS + BYTE_STEPS * changed.length);
     changed = utf8(setField(changed, path, texts[i]));
   }

@@ -145,9 +145,14 @@ class RowChange {
   async #operation(row: FoundRow, idempotencyKey: Uint8Array | undefined): Promise<Operation> {
     const { clock, pacing, request, planned, keyspace, keyspaceId, endsAtMs } = this.#statement;
     const { tenant } = request;
+    const checkDeadline = (): void => {
+      if (clock.monotonicMs() >= endsAtMs) throw new HoldfastError('HF_DEADLINE_EXCEEDED');
+    };
     // First, because it can take a part of the time until the deadline.
     const value =
-      planned.kind === 'delete' ? undefined : await buildNewDocument(row, planned.assignments, pacing);
+      planned.kind === 'delete'
+        ? undefined
+        : await buildNewDocument(row, planned.assignments, pacing, checkDeadline);
     const common = {
       keyspace,
       keyspaceId,

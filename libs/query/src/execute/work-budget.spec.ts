@@ -1,5 +1,5 @@
 import { parsePath } from '@holdfast/index';
-import { decodeUtf8, utf8 } from '@holdfast/io';
+import { assert, decodeUtf8, utf8 } from '@holdfast/io';
 import { describe, expect, it } from 'vitest';
 import { MemorySource } from '../../testing/memory-source.ts';
 import { NOW_MS, makeRow, runQuery } from '../../testing/run-query.ts';
@@ -159,4 +159,6 @@ it('pauses between the assignments of an UPDATE of a large document', async () =
   const changed = await buildNewDocument(row, [['b', 'd'], ['b', 'c'], ['a']], pacer);
   expect(decodeUtf8(changed)).toBe('{"a":3,"b":{"d":1,"c":2}}');
   expect(turns).toBe(2);
+  const late = (): void => assert(false, 'the deadline has passed');
+  await expect(buildNewDocument(row, [['b'], ['c'], ['d']], pacer, late)).rejects.toThrow('deadline');
 });

@@ -3,8 +3,8 @@ import type { Pacing } from '@holdfast/query';
 import { ENTRY_STEPS } from './paced-work.ts';
 
 /** The entries are written to the tree when there are this many, or when they have this many bytes. */
-const PIECE_ENTRIES = 2048;
-const PIECE_BYTES = 1024 * 1024;
+const PIECE_ENTRIES = 512;
+const PIECE_BYTES = 256 * 1024;
 
 /**
  * Collects the index entries of one command. A few bytes of a command can add or remove thousands of entries, so they go to

@@ -22,7 +22,8 @@ async function start(indexes: readonly (readonly string[])[]) {
 }
 
 describe('beside rows that cost their indexes much', () => {
-  const keys = Array.from({ length: 12 }, (_, i) => longKey(i));
+  // Six admissions: a later write can wait for the three or four that are in progress when it arrives.
+  const keys = Array.from({ length: 24 }, (_, i) => longKey(i));
   type Started = Awaited<ReturnType<typeof start>>;
   const load = ({ rows }: Started, options = {}) =>
     Promise.all(keys.map((key) => rows.set(key, COSTLY, options)));

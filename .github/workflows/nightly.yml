@@ -77,6 +77,10 @@ jobs:
       - run: npx vitest run libs/sim/test/long/restore.fuzz.spec.ts
         env:
           HOLDFAST_TEST_RESTORE_SEEDS: 300
+      - run: npx vitest run random-disasters.spec.ts select-plans.spec.ts
+        env:
+          HOLDFAST_TEST_DISASTER_SEEDS: 300
+          HOLDFAST_TEST_PLAN_PARTS: 20
 
   cost:
     runs-on: ubuntu-latest

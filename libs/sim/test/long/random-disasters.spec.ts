@@ -4,9 +4,12 @@ import { expect, it } from 'vitest';
 import { DisasterCluster } from '../../testing/disaster-cluster.ts';
 
 const KEYS = ['ant', 'fox', 'owl', 'yak'];
-/** `DISASTER_SEEDS=N` runs N seeds, beginning with `DISASTER_SEED`. */
-const FIRST_SEED = Number(process.env['DISASTER_SEED'] ?? 1);
-const SEEDS = Array.from({ length: Number(process.env['DISASTER_SEEDS'] ?? 8) }, (_, i) => FIRST_SEED + i);
+/** `HOLDFAST_TEST_DISASTER_SEEDS=N` runs N seeds, beginning with `HOLDFAST_TEST_DISASTER_SEED`. */
+const FIRST_SEED = Number(process.env['HOLDFAST_TEST_DISASTER_SEED'] ?? 1);
+const SEEDS = Array.from(
+  { length: Number(process.env['HOLDFAST_TEST_DISASTER_SEEDS'] ?? 6) },
+  (_, i) => FIRST_SEED + i,
+);
 
 interface Write {
   readonly rows: readonly string[];

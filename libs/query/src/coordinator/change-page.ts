@@ -64,7 +64,7 @@ export async function changePage(
   const fates = await Promise.all(changes);
   const failures = fates.flatMap((fate, i) =>
     fate instanceof HoldfastError
-      ? [{ key: readRowKey(rows[i]), code: fate.code, detail: fate.detail ?? fate.message }]
+      ? [{ text: rows[i], code: fate.code, detail: fate.detail ?? fate.message }]
       : [],
   );
   const count = (of: Fate): number => fates.filter((fate) => fate === of).length;
@@ -74,7 +74,9 @@ export async function changePage(
     changed: count('changed'),
     unknown: count('unknown'),
     failed: failures.length,
-    failures: failures.slice(0, FAILED_ROWS_MAX),
+    failures: failures
+      .slice(0, FAILED_ROWS_MAX)
+      .map(({ text, ...why }) => ({ key: readRowKey(text), ...why })),
   };
   return { changes: counts, isComplete: !fates.some(isOpen) };
 }

@@ -6,8 +6,9 @@ type Part = { readonly text: string } | 'one' | 'any';
 
 /** Longest pattern, in characters. */
 export const PATTERN_CHARS_MAX = 4096;
-/** Steps of one comparison with a part of a pattern, and of parsing one character of a pattern. */
+/** Steps of one comparison with a part of a pattern. */
 const PART_STEPS = 8;
+/** Steps of parsing one character of a pattern. */
 export const PATTERN_CHAR_STEPS = 64;
 /** Characters of a part that are searched natively. The worst case of that search grows with their number. */
 const SOUGHT_CHARS_MAX = 32;

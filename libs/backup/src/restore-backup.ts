@@ -234,7 +234,7 @@ class RestoreRun {
       return cluster.close(system, []);
     }
     // A schedule that came before its key would be deleted.
-    if (apiKeys) return cluster.close(system, [...system.apiKeys, ...system.schedules]);
+    if (apiKeys) return cluster.close(system, [...system.apiKeys, ...system.schedules], onWarning);
     const warn = (name: string): void =>
       onWarning?.(`API keys are not restored, so the schedule ${name} now belongs to the root key.`);
     return cluster.close(system, schedulesWithoutKeys(system, this.#world.clock.wallMs(), warn), onWarning);

@@ -89,7 +89,11 @@ describe('a restore into a new cluster', () => {
     const target = new World(2, source.objects);
     await target.run(async () => {
       const warnings: string[] = [];
-      await restoreBackup(target.backups, { backup, onWarning: (warning) => warnings.push(warning) });
+      await restoreBackup(target.backups, {
+        backup,
+        apiKeys: true,
+        onWarning: (warning) => warnings.push(warning),
+      });
       expect(warnings).toEqual([expect.stringContaining('not in force: index by-mail')]);
       expect(await target.client.keyspace('default').get('b')).toMatchObject({ value: { mail: 'same' } });
       expect(await target.client.indexes.describe('default', 'by-mail')).toMatchObject({ state: 'failed' });

@@ -35,8 +35,10 @@ export async function compareRestored(
   { signal, onProgress, onWarning }: Pick<TaskOptions, 'signal' | 'onProgress' | 'onWarning'>,
 ): Promise<ComparedBackup> {
   const { clock } = world;
-  const { revision, id, bytes: totalBytes } = chain[chain.length - 1];
+  const { revision, id, after, bytes: total } = chain[chain.length - 1];
   const { keyspaces, indexes } = await systemRowsAt(world, chain, revision, signal);
+  // The size of an increment says nothing about the state that it restores.
+  const totalBytes = after === 0 ? total : 0;
   const problems: BackupProblem[] = [];
   let restoreMs = 0;
   let [rows, bytes] = [0, 0];
@@ -61,7 +63,7 @@ export async function compareRestored(
     try {
       await writeRows(world, selection, staging, { signal, onBlock });
       const own = backedUpIndexes(indexes, keyspace.id);
-      await buildIndexes(world, staging.id as KeyspaceId, own, signal, onWarning);
+      await buildIndexes(world, { id: staging.id, name: keyspace.name }, own, { signal, onWarning });
       restoreMs += clock.monotonicMs() - sinceMs;
       problem = await findDifference(world, selection, staging, signal);
     } finally {

@@ -16,7 +16,13 @@ import { rowsAt, type StreamedRow } from './format/row-stream.ts';
 import { findLastBackup } from './format/segment-id.ts';
 import { schedulesWithoutKeys, type SystemRows, systemRowsAt } from './format/system-rows.ts';
 import { type BackupChoice, useBackup } from './repository/use-backup.ts';
-import { type BackedUpRows, hasExpired, type SelectedBlock, selectedRows } from './restore/backed-up-rows.ts';
+import {
+  type BackedUpRows,
+  hasExpired,
+  type SelectedBlock,
+  selectedBlocks,
+  selectedRows,
+} from './restore/backed-up-rows.ts';
 import { KeyspaceReplacement, type RestoreMode } from './restore/keyspace-replacement.ts';
 import { backedUpIndexes, buildIndexes, currentIndexes } from './restore/restored-indexes.ts';
 import { createStaging, removeStaging, copySettings, stagingName } from './restore/staging.ts';
@@ -74,6 +80,9 @@ interface RestoreCheckpoint {
   readonly backup: string;
   readonly keyspace: number;
   readonly key: string;
+  /** The rows up to `key`, and their size. */
+  readonly rows: number;
+  readonly bytes: number;
   /** All rows of the backup are written. */
   readonly isWritten?: boolean;
   /** Of a part: the id of the keyspace that has the written rows, the target or a staging keyspace. */
@@ -168,8 +177,9 @@ class RestoreRun {
   readonly #from: RestoreCheckpoint | undefined;
   readonly #id: string;
   #targetId: number | undefined;
-  rows = 0;
-  bytes = 0;
+  /** Including the rows that an interrupted attempt has written, if they are kept. */
+  rows: number;
+  bytes: number;
 
   constructor(
     world: BackupWorld,
@@ -184,6 +194,8 @@ class RestoreRun {
     this.#revision = revision;
     this.#from = from;
     this.#id = from?.id ?? uniqueName(world);
+    this.rows = from?.rows ?? 0;
+    this.bytes = from?.bytes ?? 0;
   }
 
   async everything(): Promise<number> {
@@ -296,10 +308,14 @@ class RestoreRun {
   /** The write has the id of the restore as its idempotency key, so that a later attempt does not undo what clients wrote after it. */
   async #atOnce(selection: BackedUpRows, target: KeyspaceId): Promise<number | undefined> {
     const { signal } = this.#options;
+    // An attempt that has begun to fill a staging keyspace is continued.
+    if (this.#from?.into !== undefined) return undefined;
     if (this.#from === undefined) await this.#checkpoint(selection.keyspace.id, EMPTY_BYTES);
     const earlier = this.#from && (await this.#world.client.operation(this.#id, { signal }));
-    if (earlier !== undefined && earlier.refusal === undefined) return earlier.revision;
-    return writeAtOnce(this.#world, selection, target, this.#id, { signal, onBlock: this.#count });
+    if (earlier === undefined || earlier.refusal !== undefined)
+      return writeAtOnce(this.#world, selection, target, this.#id, { signal, onBlock: this.#count });
+    for await (const block of selectedBlocks(this.#world, selection, undefined, signal)) this.#count(block);
+    return earlier.revision;
   }
 
   /** Writes into a keyspace in use that can refuse no row. The rows appear one after the other. */
@@ -312,6 +328,7 @@ class RestoreRun {
     const onReached = (key: Uint8Array): Promise<void> =>
       this.#checkpoint(selection.keyspace.id, key, { into: target.id });
     if (after === undefined) {
+      this.#discardProgress();
       // A damaged backup must be noticed before the first write.
       for await (const _ of selectedRows(world, selection, signal)) throwIfAborted(signal);
       // After this, the keyspace can contain rows of this restore: without a checkpoint, a retry would refuse them.
@@ -347,7 +364,7 @@ class RestoreRun {
   ): Promise<number> {
     const world = this.#world;
     const keyspaces = world.client.keyspaceAdmin;
-    const { signal, onCheckpoint, onWarning } = this.#options;
+    const { signal, onCheckpoint } = this.#options;
     const source = selection.keyspace;
     const kept = mode === 'rollback' && selection.prefix.length === 0 ? undefined : target;
     const temporary = stagingName('restore', name);
@@ -360,6 +377,7 @@ class RestoreRun {
     const staging =
       (from && left) ??
       (await createStaging(world, temporary, 'restore', copySettings(kept ?? source), signal));
+    if (from === undefined) this.#discardProgress();
     const into = staging.id;
     let isResumable = from !== undefined;
     try {
@@ -376,24 +394,13 @@ class RestoreRun {
       await this.#checkpoint(source.id, EMPTY_BYTES, { into, isWritten: true });
       if (kept === undefined) {
         if (staging.replication === 'raft')
-          await buildIndexes(
-            world,
-            into as KeyspaceId,
-            backedUpIndexes(indexes, source.id),
-            signal,
-            onWarning,
-          );
+          await buildIndexes(world, { id: into, name }, backedUpIndexes(indexes, source.id), this.#options);
         // Otherwise a read from one replica could miss a row after the switch.
         else await mergeReplicas(world, into as KeyspaceId, signal);
         await keyspaces.publish(staging, name, target?.id);
       } else {
-        await new KeyspaceReplacement(
-          world,
-          selection,
-          mode,
-          { target: kept, staging },
-          signal,
-        ).copyAndSwitch();
+        const both = { target: kept, staging };
+        await new KeyspaceReplacement(world, selection, mode, both, this.#options).copyAndSwitch();
       }
       await this.#awaitName(name, into);
       return Math.max(written, (await keyspaces.describe(name))?.revision ?? 0);
@@ -452,6 +459,12 @@ class RestoreRun {
     };
   }
 
+  #discardProgress(): void {
+    if (this.rows > 0)
+      this.#options.onWarning?.('The interrupted restore cannot be continued, so it starts again.');
+    [this.rows, this.bytes] = [0, 0];
+  }
+
   readonly #count = ({ count, rows }: SelectedBlock): void => {
     this.rows += count;
     this.bytes += rows.length;
@@ -483,6 +496,8 @@ class RestoreRun {
       backup: findLastBackup(this.#chain).id,
       keyspace,
       key: toHex(key),
+      rows: this.rows,
+      bytes: this.bytes,
       ...stage,
       ...(this.#targetId !== undefined && { target: this.#targetId }),
       asked: { part, overwrite, rollback, apiKeys },
@@ -492,7 +507,8 @@ class RestoreRun {
 
   #progress(): void {
     const { rows, bytes } = this;
-    const totalBytes = this.#chain.length === 1 ? this.#chain[0].bytes : 0;
+    const totalBytes =
+      this.#chain.length === 1 && this.#options.part === undefined ? this.#chain[0].bytes : 0;
     this.#options.onProgress?.({ phase: 'writing', rows, bytes, totalBytes });
   }
 }

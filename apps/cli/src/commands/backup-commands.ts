@@ -81,7 +81,7 @@ export function addBackupCommands(program: Command, output: Output): void {
         if (flags.json === true) output.json(backup);
         else output.line(backup.id);
         output.note(
-          `${describeKind(backup)}, ${backup.rows.toLocaleString('en')} rows, ${formatSize(backup.storedBytes)}`,
+          `${describeKind(backup)}, ${backup.rows.toLocaleString('en')} records, ${formatSize(backup.storedBytes)}`,
         );
         const rules = toKeepRules(flags);
         if (rules === undefined) return;
@@ -138,7 +138,7 @@ export function addBackupCommands(program: Command, output: Output): void {
         formatSize(backup.storedBytes),
         backup.identity,
       ]);
-      output.line(columns(['id', 'made', 'what', 'rows', 'size', 'cluster'], rows));
+      output.line(columns(['id', 'made', 'what', 'records', 'size', 'cluster'], rows));
     });
 
   backups
@@ -226,12 +226,12 @@ function toBackupChoice(
 function runTask(
   what: 'backup' | 'restore',
   place: string,
-  flags: TaskFlags,
+  flags: TaskFlags & Pick<RestoreFlags, 'keyspace' | 'to'>,
   output: Output,
   work: (options: TaskOptions, world: BackupWorld) => Promise<void>,
 ): Promise<void> {
   return withBackups(place, flags, async (world) => {
-    const saved = new SavedCheckpoint(world, what);
+    const saved = new SavedCheckpoint(world, what, flags.to ?? flags.keyspace);
     const abort = new AbortController();
     const { signal } = abort;
     const interrupt = (): void => abort.abort();
@@ -256,8 +256,11 @@ function runTask(
       await work({ checkpoint, signal, onProgress, onWarning, onCheckpoint }, world);
       await saved.remove(signal).catch(onFailure);
     } catch (error) {
-      const isAborted = error instanceof HoldfastError && error.code === 'HF_CONFLICT' && !error.retryable;
-      if (saved.isStored && !isAborted) output.note(`the ${what} can go on with --resume`);
+      const code = error instanceof HoldfastError && !error.retryable ? error.code : undefined;
+      // A failed index has removed the staging keyspace. After a conflict, the checkpoint can be that of a later task.
+      if (flags.keyspace !== undefined && (code === 'HF_NOT_UNIQUE' || code === 'HF_INDEX_INVALID'))
+        await saved.remove(signal).catch(onFailure);
+      if (saved.isStored && code !== 'HF_CONFLICT') output.note(`the ${what} can go on with --resume`);
       throw error;
     } finally {
       process.off('SIGINT', interrupt).off('SIGTERM', interrupt);

@@ -1,5 +1,5 @@
 import { type BackupWorld, type Json, readObject, writeObject } from '@holdfast/backup';
-import { decodeUtf8, utf8 } from '@holdfast/io';
+import { crc32, decodeUtf8, utf8 } from '@holdfast/io';
 import { UsageError } from '../usage-error.ts';
 
 const BYTES_MAX = 256 * 1024 * 1024;
@@ -15,10 +15,12 @@ export class SavedCheckpoint {
   /** Whether the stored checkpoint is of this task. */
   isStored = false;
 
-  constructor(world: BackupWorld, what: 'backup' | 'restore') {
+  /** @param target the keyspace that a restore writes. Each has a checkpoint of its own, so that restores can run concurrently */
+  constructor(world: BackupWorld, what: 'backup' | 'restore', target: string | undefined) {
     this.#world = world;
     this.#what = what;
-    this.#name = `checkpoints/${what}-${world.client.topology?.cluster ?? ''}`;
+    const suffix = target === undefined ? '' : `-${crc32(utf8(target)).toString(16)}`;
+    this.#name = `checkpoints/${what}-${world.client.topology?.cluster ?? ''}${suffix}`;
   }
 
   /** @throws UsageError when there is none, or when it was written with another key */
@@ -27,7 +29,7 @@ export class SavedCheckpoint {
     const stored = await readObject(objects, this.#name, BYTES_MAX, signal);
     if (stored === undefined)
       throw new UsageError(
-        `no ${this.#what} of this cluster has saved its progress here: to begin again, omit --resume`,
+        `no such ${this.#what} of this cluster has saved its progress here: repeat its options, or omit --resume to begin again`,
       );
     const bytes = cipher === undefined ? stored : cipher.open(stored, this.#name);
     try {

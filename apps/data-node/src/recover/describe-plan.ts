@@ -35,10 +35,10 @@ function describeBound(bound: string, { keyspaces }: RecoveryPlan): string {
   if (!isDataKey(treeKey)) return 'the end';
   const id = decodeKeyspaceId(treeKey);
   const key = decodeUserKey(treeKey);
-  const name =
-    id === 0
-      ? 'the records of the cluster'
-      : `keyspace ${keyspaces.find((keyspace) => keyspace.id === id)?.name ?? `#${id}`}`;
+  const known = keyspaces.find((keyspace) => keyspace.id === id);
+  // Such an id is unused, or belongs to a deleted keyspace, to a unique index, or to a keyspace whose record is lost.
+  const unnamed = id === 0 ? 'the records of the cluster' : `the keys with the internal id ${id}`;
+  const name = known === undefined ? unnamed : `keyspace ${known.name}`;
   if (key.length === 0) return `the start of ${name}`;
   const text = decodeUtf8(key);
   return `${text === undefined ? `0x${Buffer.from(key).toString('hex')}` : JSON.stringify(text)} in ${name}`;

@@ -254,8 +254,9 @@ export class ClusterRestore {
     const [cluster, signal] = [this.#cluster, this.#signal];
     const record = await this.#advance('opening');
     if (record.state === 'done') return record.writtenAt;
-    const all = keyspaces.map(({ id }) => ({
+    const all = keyspaces.map(({ id, name }) => ({
       id: id as KeyspaceId,
+      name,
       own: backedUpIndexes(indexes, id),
     }));
     const fenced = all.filter(({ own }) => own.some(({ unique }) => unique));
@@ -272,7 +273,7 @@ export class ClusterRestore {
     for (const { name, replication } of keyspaces)
       if (replication !== 'raft') await this.#openLeaderless(name);
     for (const keyspace of all) {
-      await awaitIndexes(cluster, keyspace.id, keyspace.own, signal, onWarning);
+      await awaitIndexes(cluster, keyspace, keyspace.own, { signal, onWarning });
       if (fenced.includes(keyspace)) await fences.change('unfence', keyspace.id, 0, options);
     }
     if (fenced.length > 0) await cluster.client.indexes.settle();

@@ -1,4 +1,4 @@
-import type { AbortSignalLike, KeyspaceInfo } from '@holdfast/client';
+import type { KeyspaceInfo } from '@holdfast/client';
 import { type Cancel, EMPTY_BYTES, equalBytes, type KeyspaceId } from '@holdfast/io';
 import { encodeRestoredRowsHeader, HoldfastError, OpKind, StoredRowsReader } from '@holdfast/wire';
 import { exported } from '../cluster/exported.ts';
@@ -7,7 +7,7 @@ import { execute, RETRY_TIMEOUT_MS } from '../cluster/retry.ts';
 import { RestoredRows, uniqueName } from '../cluster/restored-rows.ts';
 import { InFlightWrites } from '../cluster/in-flight-writes.ts';
 import { VersionStream } from '../format/row-stream.ts';
-import type { BackupWorld } from '../task.ts';
+import type { BackupWorld, TaskOptions } from '../task.ts';
 import { type BackedUpRows, selectedRows, startsWith } from './backed-up-rows.ts';
 import { buildIndexes, currentIndexes } from './restored-indexes.ts';
 import { copySettings } from './staging.ts';
@@ -37,7 +37,7 @@ export class KeyspaceReplacement {
   readonly #mode: RestoreMode;
   readonly #target: KeyspaceInfo;
   readonly #staging: KeyspaceInfo;
-  readonly #signal: AbortSignalLike | undefined;
+  readonly #options: Pick<TaskOptions, 'signal' | 'onWarning'>;
   /** The staging keyspace has the kept rows as of this revision. */
   #copiedAt = 0;
   #cancelRenewal: Cancel | undefined;
@@ -47,30 +47,30 @@ export class KeyspaceReplacement {
     selection: BackedUpRows,
     mode: RestoreMode,
     { target, staging }: Readonly<Record<'target' | 'staging', KeyspaceInfo>>,
-    signal: AbortSignalLike | undefined,
+    options: Pick<TaskOptions, 'signal' | 'onWarning'>,
   ) {
     this.#world = world;
     this.#selection = selection;
     this.#mode = mode;
     this.#target = target;
     this.#staging = staging;
-    this.#signal = signal;
+    this.#options = options;
   }
 
   /** @throws HoldfastError `HF_NOT_UNIQUE` when a restored row and a kept one have the same value; `HF_CONFLICT` */
   async copyAndSwitch(): Promise<void> {
-    const [world, signal] = [this.#world, this.#signal];
+    const [world, signal] = [this.#world, this.#options.signal];
     const { name, id } = this.#target;
-    const staging = this.#staging.id as KeyspaceId;
+    const owner = { id: this.#staging.id, name };
     const { hold } = await RetentionHold.take(world, uniqueName(world), 0, signal);
     try {
       await this.#copy(hold, true);
       const indexes = await currentIndexes(world, id as KeyspaceId, signal);
       await buildIndexes(
         world,
-        staging,
+        owner,
         indexes.filter(({ unique }) => !unique),
-        signal,
+        this.#options,
       );
       await this.#copy(hold, true);
       this.#renewLater();
@@ -78,9 +78,9 @@ export class KeyspaceReplacement {
       await this.#catchUp(hold, true);
       await buildIndexes(
         world,
-        staging,
+        owner,
         indexes.filter(({ unique }) => unique),
-        signal,
+        this.#options,
       );
       await this.#checkDefinition(JSON.stringify(indexes));
       await this.#catchUp(hold, !indexes.some(({ unique }) => unique));
@@ -116,7 +116,7 @@ export class KeyspaceReplacement {
    * @returns the number of written rows, without deletions
    */
   async #copy(hold: RetentionHold, takesRows: boolean): Promise<number> {
-    const [world, signal] = [this.#world, this.#signal];
+    const [world, signal] = [this.#world, this.#options.signal];
     const versions = { after: this.#copiedAt, revision: await hold.latest(signal) };
     const section = { keyspace: this.#target.id as KeyspaceId, start: EMPTY_BYTES, end: EMPTY_BYTES };
     const keyspace = this.#staging.id as KeyspaceId;
@@ -163,11 +163,11 @@ export class KeyspaceReplacement {
   /** The staging keyspace has the settings and the indexes from the beginning, and must not undo a change of them. */
   async #checkDefinition(indexes: string): Promise<void> {
     const { name, id } = this.#target;
-    const now = await this.#world.client.keyspaces.describe(name, { signal: this.#signal });
+    const now = await this.#world.client.keyspaces.describe(name, { signal: this.#options.signal });
     const isSame =
       now?.id === id &&
       JSON.stringify(copySettings(now)) === JSON.stringify(copySettings(this.#staging)) &&
-      JSON.stringify(await currentIndexes(this.#world, id as KeyspaceId, this.#signal)) === indexes;
+      JSON.stringify(await currentIndexes(this.#world, id as KeyspaceId, this.#options.signal)) === indexes;
     if (!isSame) throw this.#changed();
   }
 

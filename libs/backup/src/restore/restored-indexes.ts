@@ -1,5 +1,5 @@
 import type { IndexRecord } from '@holdfast/catalog';
-import type { AbortSignalLike, IndexInfo } from '@holdfast/client';
+import type { AbortSignalLike, IndexInfo, KeyspaceInfo } from '@holdfast/client';
 import type { KeyspaceId } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import { pause, throwIfAborted } from '../cluster/retry.ts';
@@ -10,6 +10,9 @@ const POLL_MS = { first: 20, longest: 1000 } as const;
 const BUILD_MS_MAX = 24 * 60 * 60_000;
 
 type Cluster = Pick<BackupWorld, 'client' | 'clock'>;
+
+/** The keyspace that has the indexes. For a staging keyspace, `name` is that of the keyspace which the operator knows. */
+type Owner = Pick<KeyspaceInfo, 'id' | 'name'>;
 
 export interface IndexDefinition extends Pick<IndexInfo, 'name' | 'fields' | 'unique'> {
   /**
@@ -51,30 +54,29 @@ export async function currentIndexes(
 /** Creates indexes, and waits until they are complete. @throws as {@link awaitIndexes} */
 export async function buildIndexes(
   world: Cluster,
-  keyspace: KeyspaceId,
+  owner: Owner,
   indexes: readonly IndexDefinition[],
-  signal: AbortSignalLike | undefined,
-  onWarning?: TaskOptions['onWarning'],
+  { signal, onWarning }: Pick<TaskOptions, 'signal' | 'onWarning'>,
 ): Promise<void> {
   for (const { name, fields, unique } of indexes) {
     try {
-      await world.client.indexes.create(keyspace, name, fields, { unique, signal });
+      await world.client.indexes.create(owner.id as KeyspaceId, name, fields, { unique, signal });
     } catch (error) {
       // A gateway, which completes changes of indexes, has been faster.
       if (!(error instanceof HoldfastError) || error.code !== 'HF_CONFLICT') throw error;
     }
   }
-  await awaitIndexes(world, keyspace, indexes, signal, onWarning);
+  await awaitIndexes(world, owner, indexes, { signal, onWarning });
 }
 
 /** @throws HoldfastError `HF_NOT_UNIQUE` with the keys of rows that have equal values; `HF_INDEX_INVALID` */
 export async function awaitIndexes(
   { client, clock }: Cluster,
-  keyspace: KeyspaceId,
+  owner: Owner,
   indexes: readonly IndexDefinition[],
-  signal: AbortSignalLike | undefined,
-  onWarning?: TaskOptions['onWarning'],
+  { signal, onWarning }: Pick<TaskOptions, 'signal' | 'onWarning'>,
 ): Promise<void> {
+  const keyspace = owner.id as KeyspaceId;
   const sinceMs = clock.monotonicMs();
   let pauseMs: number = POLL_MS.first;
   for (const { name, unique, mustSucceed } of indexes) {
@@ -91,9 +93,6 @@ export async function awaitIndexes(
     if (info.state === 'ready') continue;
     const detail = `index ${name}: ${info.reason ?? 'it was deleted'}`;
     if (mustSucceed) throw new HoldfastError(unique ? 'HF_NOT_UNIQUE' : 'HF_INDEX_INVALID', { detail });
-    const owner = (await client.keyspaces.list({ signal })).find(({ id }) => id === keyspace);
-    onWarning?.(
-      `An index of the keyspace ${owner?.name ?? 'being restored'} has failed and is not in force: ${detail}.`,
-    );
+    onWarning?.(`An index of the keyspace ${owner.name} has failed and is not in force: ${detail}.`);
   }
 }

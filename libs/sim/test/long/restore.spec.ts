@@ -89,25 +89,26 @@ describe('a restore into a new cluster', () => {
     const target = new World(2, source.objects);
     await target.run(async () => {
       const warnings: string[] = [];
-      await restoreBackup(target.backups, {
-        backup,
-        apiKeys: true,
-        onWarning: (warning) => warnings.push(warning),
-      });
+      const onWarning = (warning: string): void => void warnings.push(warning);
+      await restoreBackup(target.backups, { backup, apiKeys: true, onWarning });
       expect(warnings).toEqual([expect.stringContaining('not in force: index by-mail')]);
       expect(await target.client.keyspace('default').get('b')).toMatchObject({ value: { mail: 'same' } });
       expect(await target.client.indexes.describe('default', 'by-mail')).toMatchObject({ state: 'failed' });
       // Neither the backup of this cluster nor a replacement of the keyspace loses the failed index.
       const { id } = await createBackup(target.backups);
       const [keyspace, failed] = ['default', [{ name: 'by-mail', state: 'failed' }]];
-      await restoreBackup(target.backups, { backup: id, part: { keyspace, to: 'copy' } });
+      await restoreBackup(target.backups, { backup: id, part: { keyspace, to: 'copy' }, onWarning });
       expect(await target.client.indexes.list('copy')).toMatchObject(failed);
       await restoreBackup(target.backups, {
         backup: id,
         part: { keyspace, prefix: 'a' },
         rollback: true,
+        onWarning,
       });
       expect(await target.client.indexes.list(keyspace)).toMatchObject(failed);
+      await verifyBackup(target.backups, { backup: id, depth: 'restored', onWarning });
+      const named = warnings.map((warning) => /of the keyspace (\S+)/.exec(warning)?.[1]);
+      expect(named).toEqual([keyspace, 'copy', keyspace, keyspace]);
     });
   });
 
@@ -235,6 +236,7 @@ describe('a restore into a new cluster', () => {
     const schedule = { keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId, key: utf8('job-schedule/nightly') };
     const { id: backup } = await source.run(async () => {
       await source.client.execute({ kind: OpKind.put, ...schedule, value: utf8('{}') });
+      await source.client.keyspace('default').set('k', 1);
       return createBackup(source.backups);
     });
     const target = new World(2, source.objects);
@@ -242,7 +244,7 @@ describe('a restore into a new cluster', () => {
       let checkpoint: Json | undefined;
       await restoreBackup(target.backups, { backup, onCheckpoint: async (last) => void (checkpoint = last) });
       await target.client.execute({ kind: OpKind.delete, ...schedule });
-      await restoreBackup(target.backups, { checkpoint });
+      expect(await restoreBackup(target.backups, { checkpoint })).toMatchObject({ rows: 1 });
       expect((await target.client.execute({ kind: OpKind.get, ...schedule })).found).toBe(false);
     });
   });
@@ -427,7 +429,7 @@ describe('a restore that is resumed after it has taken effect', () => {
       await keys.delete('k');
       const resume = await restore(world, { part: { keyspace: 'default' } });
       await keys.delete('k');
-      await resume();
+      expect(await resume()).toMatchObject({ rows: 1 });
       expect(await world.values('default')).toEqual({});
     });
   });
@@ -444,6 +446,25 @@ describe('a restore that is resumed after it has taken effect', () => {
       await expect(resume()).rejects.toThrow('has been replaced');
       expect(await world.values('users')).toEqual({ k: 'new' });
     });
+  });
+});
+
+it('a restore whose staging keyspace is gone says that it starts again, and counts each row once', async () => {
+  const world = new World();
+  await world.run(async () => {
+    await world.client.keyspace('default').set('k', 1);
+    await createBackup(world.backups);
+    const part = { keyspace: 'default', to: 'copy' };
+    let checkpoint: Json | undefined;
+    const onCheckpoint = (saved: Json): never => {
+      checkpoint = saved;
+      throw new Error('interrupted');
+    };
+    await expect(restoreBackup(world.backups, { part, onCheckpoint })).rejects.toThrow('interrupted');
+    const warnings: string[] = [];
+    const onWarning = (warning: string): void => void warnings.push(warning);
+    expect(await restoreBackup(world.backups, { part, checkpoint, onWarning })).toMatchObject({ rows: 1 });
+    expect(warnings).toEqual([expect.stringContaining('starts again')]);
   });
 });
 
@@ -483,7 +504,7 @@ describe('overwriting a keyspace', () => {
       expect(await world.values('default')).toEqual({ k: 'old' });
       await keys.set('k', 'new');
       await world.client.cluster.split('default', 'j');
-      await restoreBackup(world.backups, { ...options, checkpoint });
+      expect(await restoreBackup(world.backups, { ...options, checkpoint })).toMatchObject({ rows: 1 });
       expect(await world.values('default')).toEqual({ k: 'new' });
     });
   });

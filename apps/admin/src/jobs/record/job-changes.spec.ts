@@ -30,6 +30,11 @@ describe('a job', () => {
     expect(second).toMatchObject({ fence: 2, attempts: 1, runner: 'b', startedAtMs: 2000 });
   });
 
+  it('shows complete progress when it is done, even if its total was an estimate', () => {
+    const job = { ...claimed(waiting, 'a', 0), progress: { done: 7, total: 9, unit: 'bytes' } };
+    expect(finished(job, {}, 1).progress).toEqual({ done: 7, total: 7, unit: 'bytes' });
+  });
+
   it('waits longer after each failure, half an hour in all, and then gives up', () => {
     let job = waiting;
     const waits: number[] = [];

@@ -23,7 +23,10 @@ export function claimed(job: JobRecord, runner: string, nowMs: number): JobRecor
 
 export function finished(job: JobRecord, result: unknown, nowMs: number): JobRecord {
   const { checkpoint: _, error: _error, ...rest } = job;
-  return { ...rest, state: 'done', result, endedAtMs: nowMs };
+  // The total of a running job can be an estimate.
+  const progress =
+    job.progress?.total === undefined ? job.progress : { ...job.progress, total: job.progress.done };
+  return { ...rest, ...(progress && { progress }), state: 'done', result, endedAtMs: nowMs };
 }
 
 /** Schedules another attempt with an increasing delay, unless there were too many or the error is permanent. */

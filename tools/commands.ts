@@ -18,9 +18,9 @@ const BENCH: Cases = {
     needsBuild: true,
   },
   http: {
-    about: "the same through the gateway, beside etcd's JSON gateway",
+    about: "the same through the gateway, beside etcd over gRPC",
     file: 'tools/bench/cluster/main.ts',
-    args: ['--systems=holdfast-http,etcd-http', '--workloads=put,get', '--clients=64,256'],
+    args: ['--systems=holdfast-http,etcd', '--workloads=put,get', '--clients=64,256'],
     needsBuild: true,
   },
   against: {

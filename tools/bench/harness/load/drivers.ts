@@ -1,7 +1,7 @@
 import { EtcdDriver } from './etcd-driver.ts';
 import type { Driver } from './driver.ts';
 import { HoldfastDriver } from './holdfast-driver.ts';
-import { EtcdHttpDriver, HoldfastHttpDriver } from './http-drivers.ts';
+import { HoldfastHttpDriver } from './http-drivers.ts';
 import type { Keys } from './keys.ts';
 import type { LoadTarget } from './protocol.ts';
 import { RedisDriver } from './redis-driver.ts';
@@ -15,8 +15,6 @@ export function makeDriver(target: LoadTarget, keys: Keys): Driver {
       return new HoldfastHttpDriver(target.address, keys);
     case 'etcd':
       return new EtcdDriver(target.addresses, target.connections, keys);
-    case 'etcd-http':
-      return new EtcdHttpDriver(target.address, keys);
     case 'redis':
       return new RedisDriver(target.address, target.shared, keys);
     case 'reference':

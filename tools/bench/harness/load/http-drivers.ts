@@ -1,5 +1,5 @@
 import { ROOT_KEY } from '../systems/cluster-id.ts';
-import { type OpName, SCAN_ROWS, VALUE_BYTES } from '../workloads.ts';
+import { type OpName, VALUE_BYTES } from '../workloads.ts';
 import { hostAndPort } from './address.ts';
 import type { Done, Driver } from './driver.ts';
 import { HttpConnection, httpRequest } from './http-connection.ts';
@@ -42,34 +42,6 @@ class HttpDriver implements Driver {
 
   close(): void {
     for (const connection of this.#connections) connection.close();
-  }
-}
-
-/** etcd's own JSON gateway: keys and values in base64. */
-export class EtcdHttpDriver extends HttpDriver {
-  constructor(address: string, keys: Keys) {
-    const post = (path: string, body: object): Uint8Array =>
-      httpRequest(
-        'POST',
-        address,
-        path,
-        { 'Content-Type': 'application/json' },
-        Buffer.from(JSON.stringify(body)),
-      );
-    const value = Buffer.from(VALUE).toString('base64');
-    const quoted = Buffer.from(`"value":"${value}"`);
-    const names = keys.bytes.map((key) => Buffer.from(key).toString('base64'));
-    const holdsValue = (body: Buffer): boolean => body.includes(quoted);
-    const range = (more: object): HttpOperation => ({
-      requests: names.map((key) => post('/v3/kv/range', { key, ...more })),
-      check: holdsValue,
-    });
-    super(address, {
-      put: { requests: names.map((key) => post('/v3/kv/put', { key, value })), check: () => true },
-      get: range({}),
-      staleGet: range({ serializable: true }),
-      scan: range({ range_end: 'AA==', limit: SCAN_ROWS }),
-    });
   }
 }
 

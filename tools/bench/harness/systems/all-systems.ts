@@ -1,4 +1,4 @@
-import { etcd, etcdHttp, etcdSpread } from './etcd.ts';
+import { etcd, etcdSpread } from './etcd.ts';
 import { holdfastHttp } from './holdfast-http.ts';
 import { holdfast, holdfastLeaderless } from './holdfast.ts';
 import { redis, redisShared } from './redis.ts';
@@ -10,7 +10,6 @@ export const SYSTEMS: readonly System[] = [
   etcd,
   holdfastLeaderless,
   holdfastHttp,
-  etcdHttp,
   etcdSpread,
   redis,
   redisShared,
@@ -21,7 +20,7 @@ export const COMPARISONS: readonly { readonly ours: string; readonly peer: strin
   { ours: 'holdfast', peer: 'etcd' },
   { ours: 'holdfast', peer: 'etcd-spread' },
   { ours: 'holdfast-leaderless', peer: 'holdfast' },
-  { ours: 'holdfast-http', peer: 'etcd-http' },
+  { ours: 'holdfast-http', peer: 'etcd' },
   { ours: 'holdfast', peer: 'redis' },
   { ours: 'holdfast', peer: 'redis-shared' },
 ];

@@ -33,14 +33,6 @@ export const etcdSpread: System = etcdOver(
   (addresses) => ({ kind: 'etcd', addresses, connections: CONNECTIONS }),
 );
 
-/** The same behind etcd's own HTTP/JSON gateway. */
-export const etcdHttp: System = etcdOver(
-  'etcd-http',
-  'HTTP/1.1 and JSON to the leader, a connection per client',
-  ['put', 'get', 'stale', 'mixed'],
-  (addresses) => ({ kind: 'etcd-http', address: addresses[0] }),
-);
-
 /** @param target is told the addresses with the leader's first. */
 function etcdOver(
   name: string,

@@ -33,23 +33,21 @@ const HEAD = ['key', 'revision', 'content_type', 'expires_at'];
  */
 export function readFoundRow(text: string, assignments: number): FoundRow {
   const bytes = utf8(text);
-  const names = ['value', ...Array.from({ length: assignments }, (_, i) => `$${i}`)];
+  const names = [...HEAD, 'value', ...Array.from({ length: assignments }, (_, i) => `$${i}`)];
   const reader = new FieldReader(names.map((name) => [name]));
   reader.read(bytes, 0, bytes.length, ENVELOPE_LEVELS);
-  const [document = EMPTY_BYTES, ...values] = names.map((_, i) =>
-    reader.start(i) < 0 ? undefined : bytes.slice(reader.start(i), reader.end(i)),
+  const members = names.map((_, i) =>
+    reader.start(i) < 0 ? undefined : bytes.subarray(reader.start(i), reader.end(i)),
   );
-  const head = new FieldReader(HEAD.map((name) => [name]));
-  head.read(bytes, 0, bytes.length, ENVELOPE_LEVELS);
-  const member = (i: number): unknown =>
-    head.start(i) < 0 ? undefined : JSON.parse(decodeText(bytes.subarray(head.start(i), head.end(i))));
+  const [document = EMPTY_BYTES, ...values] = members.slice(HEAD.length);
+  const member = (i: number): unknown => members[i] && JSON.parse(decodeText(members[i]));
   const expiresAt = member(3);
   return {
     key: parseBytes(member(0)),
     revision: member(1) as number,
     contentType: (member(2) as string | undefined) ?? '',
     expiresAtMs: typeof expiresAt === 'string' ? Date.parse(expiresAt) : 0,
-    document,
+    document: document.slice(),
     values: values.map((value) => decodeText(value ?? EMPTY_BYTES)),
   };
 }

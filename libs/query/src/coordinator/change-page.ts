@@ -3,6 +3,7 @@ import {
   compareBytes,
   concatBytes,
   decodeUtf8,
+  EMPTY_BYTES,
   type KeyInterval,
   type KeyspaceId,
   utf8,
@@ -53,18 +54,19 @@ export async function changePage(
   statement: ChangingStatement,
   rows: readonly string[],
 ): Promise<{ readonly changes: ChangedRows; readonly isComplete: boolean }> {
-  const changes: Promise<Fate>[] = [];
+  const begun: { readonly row: RowChange; readonly fate: Promise<Fate> }[] = [];
   for (const text of rows) {
     if (statement.pacing.isOver) await statement.pacing.wait();
-    const change = new RowChange(statement, text).run();
+    const row = new RowChange(statement, text);
+    const fate = row.run();
     // Handled below, when all changes have begun.
-    change.catch(() => undefined);
-    changes.push(change);
+    fate.catch(() => undefined);
+    begun.push({ row, fate });
   }
-  const fates = await Promise.all(changes);
+  const fates = await Promise.all(begun.map(({ fate }) => fate));
   const failures = fates.flatMap((fate, i) =>
     fate instanceof HoldfastError
-      ? [{ text: rows[i], code: fate.code, detail: fate.detail ?? fate.message }]
+      ? [{ key: begun[i].row.key, code: fate.code, detail: fate.detail ?? fate.message }]
       : [],
   );
   const count = (of: Fate): number => fates.filter((fate) => fate === of).length;
@@ -76,7 +78,7 @@ export async function changePage(
     failed: failures.length,
     failures: failures
       .slice(0, FAILED_ROWS_MAX)
-      .map(({ text, ...why }) => ({ key: readRowKey(text), ...why })),
+      .map(({ key, ...why }) => ({ key: decodeUtf8(key) ?? `base64url:${base64Url(key)}`, ...why })),
   };
   return { changes: counts, isComplete: !fates.some(isOpen) };
 }
@@ -85,14 +87,11 @@ function contains({ start, end }: KeyInterval, key: Uint8Array): boolean {
   return compareBytes(start, key) <= 0 && (end.length === 0 || compareBytes(key, end) < 0);
 }
 
-function readRowKey(text: string): string {
-  const { key } = readFoundRow(text, 0);
-  return decodeUtf8(key) ?? `base64url:${base64Url(key)}`;
-}
-
 class RowChange {
   readonly #statement: ChangingStatement;
   #text: string | undefined;
+  /** Set when {@link run} begins. Finding it again would cost a pass over the whole row. */
+  key: Uint8Array = EMPTY_BYTES;
 
   constructor(statement: ChangingStatement, text: string) {
     this.#statement = statement;
@@ -105,6 +104,7 @@ class RowChange {
       for (let tries = 0; tries < TRIES_MAX; tries++) {
         if (this.#text === undefined) return 'gone';
         const row = readFoundRow(this.#text, planned.assignments.length);
+        this.key = row.key;
         pacing.charge(ROW_STEPS + this.#text.length);
         if (writable?.some((interval) => contains(interval, row.key)) === false)
           return new HoldfastError('HF_FORBIDDEN');

@@ -1,5 +1,6 @@
 import { compareBytes, decodeUtf8, EMPTY_BYTES, equalBytes, isWithin } from '@holdfast/io';
 import { UNIQUE_COMPOUND_BYTES_MAX, UNIQUE_VALUES_MAX } from '@holdfast/index';
+import { TURN_STEPS } from '@holdfast/query';
 import { Condition } from '@holdfast/wire';
 import { readExpiry } from '../../base/stored-value.ts';
 import type { IndexChange } from '../../range/state/indexes/index-change.ts';
@@ -14,12 +15,13 @@ import { dataKey, decodeKeyspaceId, decodeUserKey } from '../../base/tree-keys.t
 import { type Claim, UNCLAIMABLE } from '../../range/state/unique/claim.ts';
 import { CLAIMS_MAX, type UniqueConflict } from './claim-locks.ts';
 import { mayHideUniqueValue } from '../../range/state/unique/opaque-rows.ts';
+import { UNPACED } from '../../range/state/indexes/paced-work.ts';
 import { UniqueRows } from '../../range/state/unique/unique-rows.ts';
 
 /** Most rows that one step reads. */
 const STEP_ROWS_MAX = 1000;
-/** A step ends when it has read this many bytes. */
-const STEP_BYTES_MAX = 256 * 1024;
+/** A step ends when its rows have taken this much work, in the steps of a `WorkBudget`. */
+const STEP_WORK_MAX = 2 * TURN_STEPS;
 /** Deadline of one step, in milliseconds. */
 const STEP_MS = 10_000;
 /** Most pairs of rows that the reason of a failure names, and most characters of each key. */
@@ -94,15 +96,15 @@ export class ClaimBuild {
 
   async #read(replica: Replica, index: RangeIndex): Promise<ReadRows | Change> {
     const { descriptor } = replica;
+    let work = 0;
     // Other indexes of the keyspace have their own builds, and their own faults.
-    const unique = UniqueRows.of([index]);
+    const unique = UniqueRows.of([index], { ...UNPACED, charge: (steps) => void (work += steps) });
     const { tree, time } = this.#context;
     const { id, keyspace, next } = index;
     const nowMs = time.nowMs();
     const rows: ReadRow[] = [];
     const claims: Claim[] = [];
     let count = 0;
-    let bytes = 0;
     const cursor = tree.iterator(
       rowsFrom(keyspaceRowBounds(descriptor, keyspace), keyspace, next, EMPTY_BYTES),
     );
@@ -110,13 +112,13 @@ export class ClaimBuild {
       while (cursor.next() || (await cursor.load())) {
         if (
           count++ === STEP_ROWS_MAX ||
-          bytes >= STEP_BYTES_MAX ||
+          work >= STEP_WORK_MAX ||
           claims.length + UNIQUE_VALUES_MAX > CLAIMS_MAX
         ) {
           return { rows, claims, end: decodeUserKey(cursor.key).slice() };
         }
         const { key, value, revision } = cursor;
-        bytes += key.length + value.length;
+        work += key.length + value.length;
         const dueMs = readExpiry(value);
         if (dueMs !== 0 && dueMs <= nowMs) continue;
         const claimed = unique?.needed(key, value) ?? [];

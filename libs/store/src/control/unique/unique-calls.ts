@@ -56,7 +56,13 @@ export class UniqueCalls {
     this.#ranges.wake(replica);
   }
 
-  async #judge(replica: Replica, row: Uint8Array, claim: Uint8Array, id: Uint8Array): Promise<RangeAnswer> {
+  async #judge(
+    replica: Replica,
+    row: Uint8Array,
+    claim: Uint8Array,
+    id: Uint8Array,
+    hasTurn = false,
+  ): Promise<RangeAnswer> {
     for (let tries = 0; tries < JUDGED_MAX; tries++) {
       // A split can have moved the row meanwhile.
       if (this.#findLeader(row) !== replica) return refusal('HF_NOT_LEADER');
@@ -67,6 +73,9 @@ export class UniqueCalls {
       const rows = this.#context.tree.snapshot();
       try {
         const found = await rows.get(row);
+        // One write can ask about hundreds of claims at once. They start again after their pause, so that they keep no row in memory.
+        if (!hasTurn && unique?.pacing.isOver === true)
+          return unique.pacing.wait().then(() => this.#judge(replica, row, claim, id, true));
         // Every response names the index, because the range that asks can be in another keyspace.
         const named = { ...NOTHING, content: utf8(unique?.resolveName({ key: claim, row }) ?? '') };
         const isFreed = { ...named, revision: applied.revision };

@@ -3,7 +3,7 @@ import type { Reads } from '@holdfast/lsm';
 import { TURN_STEPS } from '@holdfast/query';
 import type { ClaimPage } from '@holdfast/wire';
 import { readExpiry } from '../../base/stored-value.ts';
-import { ENTRY_STEPS, rowSteps } from '../../range/state/indexes/paced-work.ts';
+import { ENTRY_STEPS, UNPACED } from '../../range/state/indexes/paced-work.ts';
 import type { RangeIndex } from '../../range/state/indexes/range-index.ts';
 import { dataKey, decodeUserKey } from '../../base/tree-keys.ts';
 import { UniqueRows } from '../../range/state/unique/unique-rows.ts';
@@ -16,19 +16,19 @@ export async function readClaims(
   from: Uint8Array,
   { revision, nowMs }: { readonly revision: number; readonly nowMs: number },
 ): Promise<ClaimPage> {
-  const unique = UniqueRows.of([index]);
+  let steps = 0;
+  const unique = UniqueRows.of([index], { ...UNPACED, charge: (more) => void (steps += more) });
   const claims: ClaimPage['claims'][number][] = [];
   const start = from.length === 0 ? bounds.start : dataKey(index.keyspace, from);
   const cursor = tree.iterator({ ...intersection(bounds, { start, end: bounds.end }), revision });
   try {
-    for (let steps = 0; cursor.next() || (await cursor.load());) {
+    while (cursor.next() || (await cursor.load())) {
       const row = decodeUserKey(cursor.key).slice();
       if (steps >= TURN_STEPS) return { claims, next: row };
-      steps += rowSteps(cursor.value);
+      steps += ENTRY_STEPS;
       const dueMs = readExpiry(cursor.value);
       if (dueMs !== 0 && dueMs <= nowMs) continue;
       const claimed = unique?.needed(cursor.key, cursor.value) ?? [];
-      steps += ENTRY_STEPS * claimed.length;
       for (const { key } of claimed) claims.push({ key: decodeUserKey(key).slice(), row });
     }
   } finally {

@@ -36,10 +36,11 @@ function claimKey(claims: number, value: Uint8Array): Uint8Array {
 /** The claims that rows of a range need, according to its unique indexes. */
 export class UniqueRows {
   readonly #indexes: ReadonlyMap<number, readonly UniqueIndex[]>;
-  readonly #pacing: Pacing;
+  /** Is charged for every row. Methods that cannot pause leave that to their callers. */
+  readonly pacing: Pacing;
 
   private constructor(indexes: ReadonlyMap<number, readonly UniqueIndex[]>, pacing: Pacing) {
-    this.#pacing = pacing;
+    this.pacing = pacing;
     this.#indexes = indexes;
   }
 
@@ -98,27 +99,30 @@ export class UniqueRows {
     stored: Uint8Array | undefined,
   ): Work<readonly Uint8Array[] | undefined> {
     if (stored === undefined) return NO_VALUES;
-    if (this.#pacing.isOver) yield this.#pacing.wait();
-    const found = uniqueValues(values, stored);
+    if (this.pacing.isOver) yield this.pacing.wait();
+    return this.#chargedValues(values, stored);
+  }
+
+  /** Undefined: the row is beyond the limits of the index. */
+  #chargedValues(values: UniqueValues, stored: Uint8Array): readonly Uint8Array[] | undefined {
+    const found = values.of(readDocument(stored));
     const compoundSteps = COMPOUND_STEPS * Math.min(stored.length, UNIQUE_COMPOUND_BYTES_MAX);
-    this.#pacing.charge(
-      rowSteps(stored) + compoundSteps + ENTRY_STEPS * (found?.length ?? UNIQUE_VALUES_MAX),
-    );
+    this.pacing.charge(rowSteps(stored) + compoundSteps + ENTRY_STEPS * (found?.length ?? UNIQUE_VALUES_MAX));
     return found;
   }
 
-  /** The claims that a row needs, without a pause. The caller limits its rows and indexes. */
+  /** The claims that a row needs, without a pause. */
   needed(key: Uint8Array, stored: Uint8Array): readonly Claim[] {
     return (this.#indexes.get(decodeKeyspaceId(key)) ?? []).flatMap((index) =>
-      claimsFor(index, key.slice(), stored, uniqueValues(index.values, stored), NO_VALUES),
+      claimsFor(index, key.slice(), stored, this.#chargedValues(index.values, stored), NO_VALUES),
     );
   }
 
-  /** Whether a row has the value of a claim. @param stored its value */
+  /** Whether a row has the value of a claim, without a pause. @param stored its value */
   holds({ key, row }: Claim, stored: Uint8Array): boolean {
     const index = this.#indexOf(key, row);
     if (index === undefined) return false;
-    const values = uniqueValues(index.values, stored) ?? NO_VALUES;
+    const values = this.#chargedValues(index.values, stored) ?? NO_VALUES;
     return values.some((value) => equalBytes(claimKey(index.claims, value), key));
   }
 
@@ -169,11 +173,6 @@ function claimsFor(
 ): readonly Claim[] {
   if (now === undefined || mayHideUniqueValue(fields, stored)) return [{ key: UNCLAIMABLE, row }];
   return now.filter((value) => !includes(old, value)).map((value) => ({ key: claimKey(claims, value), row }));
-}
-
-/** Undefined: the row is beyond the limits of the index. */
-function uniqueValues(values: UniqueValues, stored: Uint8Array): readonly Uint8Array[] | undefined {
-  return values.of(readDocument(stored));
 }
 
 function includes(values: readonly Uint8Array[], sought: Uint8Array): boolean {

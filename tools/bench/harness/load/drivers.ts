@@ -1,7 +1,7 @@
 import { EtcdDriver } from './etcd-driver.ts';
 import type { Driver } from './driver.ts';
 import { HoldfastDriver } from './holdfast-driver.ts';
-import { HoldfastHttpDriver } from './http-drivers.ts';
+import { HoldfastHttpDriver } from './http-driver.ts';
 import type { Keys } from './keys.ts';
 import type { LoadTarget } from './protocol.ts';
 import { RedisDriver } from './redis-driver.ts';

@@ -233,10 +233,13 @@ export class OrderedWriter {
       this.#length += plain.length;
       start += plain.length;
     }
-    for (let i = start; i < end && !this.#isFull; i++) {
-      this.#push(text[i]);
-      if (text[i] === 0) this.#push(0xff);
+    // Local variables instead of `#push`, so that a string of zero bytes stays within the cost of its characters.
+    const [bytes, limit] = [this.#bytes, this.#end];
+    let length = this.#length;
+    for (let i = start; i < end && length < limit; i++) {
+      if ((bytes[length++] = text[i]) === 0 && length < limit) bytes[length++] = 0xff;
     }
+    this.#length = length;
     this.#push(END);
     this.#push(STRING_END);
   }

@@ -1,7 +1,7 @@
 import { compareBytes } from '@holdfast/io';
 import { Tag } from '@holdfast/index';
 import type { ComparisonOperator } from '../language/ast.ts';
-import { isNull, toOrderedBytes, type Value } from '../value/value.ts';
+import { isNull, toOrderedBytes, typeName, type Value } from '../value/value.ts';
 
 /** The three values of SQL; null is "unknown". */
 export type Truth = boolean | null;
@@ -25,7 +25,9 @@ export function compareOrdered(operator: ComparisonOperator, a: Uint8Array, b: U
 export function compareValues(operator: ComparisonOperator, a: Value, b: Value): Truth {
   if (isNull(a) || isNull(b)) return null;
   if (typeof a === 'number' && typeof b === 'number') return holds(operator, a - b);
-  if (typeof a === 'string' && typeof b === 'string' && a === b) return holds(operator, 0);
+  const isEquality = operator === '=' || operator === '<>';
+  if (typeName(a) !== typeName(b)) return isEquality ? operator === '<>' : null;
+  if (typeof a === 'string' && (isEquality || a === b)) return holds(operator, a === b ? 0 : 1);
   return compareOrdered(operator, toOrderedBytes(a), toOrderedBytes(b));
 }
 

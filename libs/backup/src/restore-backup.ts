@@ -70,6 +70,10 @@ export interface RestoredBackup {
   readonly ms: number;
 }
 
+/** The options that a resumed restore must repeat, and those that it may omit, with their names in an error. */
+const WHAT = { part: 'keyspace', overwrite: 'overwrite', rollback: 'rollback', apiKeys: 'API keys' } as const;
+const WHEN = { backup: 'backup', fromCluster: 'cluster', atMs: 'time', agoMs: 'time ago' } as const;
+
 /** The progress of a restore: all keyspaces with smaller ids, and all rows up to a key. */
 interface RestoreCheckpoint {
   /** Random, and the same in all attempts. */
@@ -90,7 +94,7 @@ interface RestoreCheckpoint {
   /** Of a part: the id of the keyspace that had the name of the target at first; 0: there was none. */
   readonly target?: number;
   /** The options that determine what is restored. */
-  readonly asked: Pick<RestoreBackupOptions, 'part' | 'overwrite' | 'rollback' | 'apiKeys'>;
+  readonly asked: Pick<RestoreBackupOptions, keyof typeof WHAT | keyof typeof WHEN>;
 }
 
 /**
@@ -106,21 +110,21 @@ interface RestoreCheckpoint {
  */
 export async function restoreBackup(
   local: BackupWorld,
-  given: RestoreBackupOptions = {},
+  options: RestoreBackupOptions = {},
 ): Promise<RestoredBackup> {
   const sinceMs = local.clock.monotonicMs();
-  checkMode(given);
-  const checkpoint = given.checkpoint as unknown as RestoreCheckpoint | undefined;
-  const options = checkpoint === undefined ? given : continued(local, given, checkpoint);
-  const world = await withClusterTime(local, given.signal);
+  checkMode(options);
+  const checkpoint = options.checkpoint as unknown as RestoreCheckpoint | undefined;
+  if (checkpoint !== undefined) checkContinuation(local, options, checkpoint);
+  const world = await withClusterTime(local, options.signal);
   const aheadMs = world.clock.wallMs() - local.clock.wallMs();
-  if (given.atMs !== undefined && Math.abs(aheadMs) > CLOCKS_APART_MS) {
+  if (options.atMs !== undefined && Math.abs(aheadMs) > CLOCKS_APART_MS) {
     const now = new Date(world.clock.wallMs()).toISOString();
-    given.onWarning?.(
+    options.onWarning?.(
       `Moments are those of the cluster, whose clock differs from that of this machine: it shows ${now}.`,
     );
   }
-  const atMs = given.agoMs === undefined ? given.atMs : world.clock.wallMs() - given.agoMs;
+  const atMs = options.agoMs === undefined ? options.atMs : world.clock.wallMs() - options.agoMs;
   const wanted = {
     ...options,
     backup: checkpoint?.backup ?? options.backup,
@@ -138,12 +142,12 @@ export async function restoreBackup(
   });
 }
 
-function checkMode({ part, overwrite, rollback, checkpoint }: RestoreBackupOptions): void {
+function checkMode({ part, overwrite, rollback }: RestoreBackupOptions): void {
   if (overwrite === true && rollback === true) {
     const detail = 'overwriting keeps later rows and a rollback removes them: choose one';
     throw new HoldfastError('HF_BAD_REQUEST', { detail });
   }
-  if ((overwrite === true || rollback === true) && part === undefined && checkpoint === undefined) {
+  if ((overwrite === true || rollback === true) && part === undefined) {
     const detail =
       'overwriting and a rollback need a keyspace: everything is restored only into an empty cluster';
     throw new HoldfastError('HF_BAD_REQUEST', { detail });
@@ -151,22 +155,24 @@ function checkMode({ part, overwrite, rollback, checkpoint }: RestoreBackupOptio
 }
 
 /** What an interrupted restore wrote is completed: rows of another one must not follow. */
-function continued(
+function checkContinuation(
   { client }: Pick<BackupWorld, 'client'>,
   given: RestoreBackupOptions,
-  { cluster, asked }: RestoreCheckpoint,
-): RestoreBackupOptions {
+  { cluster, asked, backup }: RestoreCheckpoint,
+): void {
   if (cluster !== client.topology?.cluster) {
     const detail = 'the interrupted restore was into another cluster: begin without its checkpoint';
     throw new HoldfastError('HF_BAD_REQUEST', { detail });
   }
-  if (given.part !== undefined && JSON.stringify(given.part) !== JSON.stringify(asked.part)) {
-    const { keyspace = 'everything', to = keyspace } = asked.part ?? {};
-    const detail = `the interrupted restore was of ${keyspace} to ${to}: complete it first, or begin without its checkpoint`;
+  const earlier = { ...asked, backup: asked.backup ?? backup };
+  const show = (value: unknown): string =>
+    value === undefined || value === false ? 'none' : JSON.stringify(value);
+  for (const [option, name] of Object.entries({ ...WHAT, ...WHEN }) as [keyof typeof asked, string][]) {
+    if (show(given[option]) === show(earlier[option]) || (option in WHEN && given[option] === undefined))
+      continue;
+    const detail = `the interrupted restore had other options (${name}: ${show(earlier[option])}): repeat them, or begin without its checkpoint`;
     throw new HoldfastError('HF_BAD_REQUEST', { detail });
   }
-  const { part, overwrite, rollback, apiKeys } = asked;
-  return { ...given, part, overwrite, rollback, apiKeys };
 }
 
 class RestoreRun {
@@ -461,7 +467,7 @@ class RestoreRun {
 
   #discardProgress(): void {
     if (this.rows > 0)
-      this.#options.onWarning?.('The interrupted restore cannot be continued, so it starts again.');
+      this.#options.onWarning?.('The rows of the interrupted attempt cannot be reused, so it starts again.');
     [this.rows, this.bytes] = [0, 0];
   }
 
@@ -488,7 +494,7 @@ class RestoreRun {
     stage: Pick<RestoreCheckpoint, 'into' | 'isWritten'> = {},
   ): Promise<void> {
     this.#progress();
-    const { part, overwrite, rollback, apiKeys } = this.#options;
+    const { part, overwrite, rollback, apiKeys, backup, fromCluster, atMs, agoMs } = this.#options;
     const checkpoint: RestoreCheckpoint = {
       id: this.#id,
       cluster: this.#world.client.topology?.cluster ?? '',
@@ -500,7 +506,7 @@ class RestoreRun {
       bytes: this.bytes,
       ...stage,
       ...(this.#targetId !== undefined && { target: this.#targetId }),
-      asked: { part, overwrite, rollback, apiKeys },
+      asked: { part, overwrite, rollback, apiKeys, backup, fromCluster, atMs, agoMs },
     };
     await this.#options.onCheckpoint?.(JSON.parse(JSON.stringify(checkpoint)) as Json);
   }

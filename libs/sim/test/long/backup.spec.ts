@@ -329,10 +329,9 @@ describe('a backup', () => {
     expect((await world.rows('copy')).length).toBeGreaterThan(0);
     const other = { part: { keyspace: 'default', to: 'other' }, checkpoint };
     await expect(world.within(restoreBackup(world.backups, other))).rejects.toThrow(
-      'the interrupted restore was of default to copy',
+      'keyspace: {"keyspace":"default","to":"copy"}',
     );
-    // The checkpoint has the other options.
-    await world.within(restoreBackup(world.backups, { checkpoint }), WAIT_MS_MAX);
+    await world.within(restoreBackup(world.backups, { ...options, checkpoint }), WAIT_MS_MAX);
     expect((await world.rows('copy')).map((row) => (row as readonly unknown[])[0])).toEqual(keys);
   }, 60_000);
 

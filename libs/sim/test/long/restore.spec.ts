@@ -434,6 +434,28 @@ describe('a restore that is resumed after it has taken effect', () => {
     });
   });
 
+  it.each<RestoreBackupOptions>([
+    { rollback: false, overwrite: true },
+    { rollback: undefined },
+    { part: { keyspace: 'default', prefix: 'a' } },
+    { apiKeys: true },
+    { backup: 'another' },
+    { fromCluster: 'another' },
+    { atMs: 1 },
+    { agoMs: 1 },
+  ])('is refused with other options: %j', async (other) => {
+    const world = new World();
+    await world.run(async () => {
+      await createBackup(world.backups);
+      let checkpoint: Json | undefined;
+      const options = { part: { keyspace: 'default' }, rollback: true };
+      await restoreBackup(world.backups, { ...options, onCheckpoint: (saved) => void (checkpoint = saved) });
+      await expect(restoreBackup(world.backups, { ...options, ...other, checkpoint })).rejects.toThrow(
+        'had other options',
+      );
+    });
+  });
+
   it('does not roll back a keyspace that another restore has replaced', async () => {
     const world = new World();
     await world.run(async () => {

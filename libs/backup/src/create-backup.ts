@@ -13,7 +13,7 @@ import { checkNotRestoring } from './cluster/restore-record.ts';
 import { listRecordSections, listSections } from './cluster/sections.ts';
 import { newBackupId, partsPrefix, randomHex } from './format/backup-id.ts';
 import { toBackupInfo, deriveKeyId, type Manifest, type PartRecord, sumTotals } from './format/manifest.ts';
-import { revisionToMs } from './format/moment.ts';
+import { formatMoment, revisionToMs } from './format/moment.ts';
 import { PART_ROW_BYTES, writePart } from './format/write-part.ts';
 import { readChain } from './format/read-manifests.ts';
 import { blocksAt } from './format/row-stream.ts';
@@ -59,7 +59,15 @@ export async function createBackup(
   const { checkpoint } = options;
   if (checkpoint !== undefined) {
     try {
-      return await finish(world, options, await resume(world, decodeCheckpoint(checkpoint), options));
+      const state = decodeCheckpoint(checkpoint);
+      const backup = await finish(world, options, await resume(world, state, options));
+      if (backup.id === state.backup.id) {
+        const kind = backup.after === 0 ? 'complete backup' : 'increment';
+        options.onWarning?.(
+          `The interrupted ${kind} was continued: it has no writes after ${formatMoment(backup.revision)}.`,
+        );
+      }
+      return backup;
     } catch (error) {
       if (!isOvertaken(error)) throw error;
     }

@@ -170,7 +170,7 @@ function checkContinuation(
   for (const [option, name] of Object.entries({ ...WHAT, ...WHEN }) as [keyof typeof asked, string][]) {
     if (show(given[option]) === show(earlier[option]) || (option in WHEN && given[option] === undefined))
       continue;
-    const detail = `the interrupted restore had other options (${name}: ${show(earlier[option])}): repeat them, or begin without its checkpoint`;
+    const detail = `the interrupted restore had other options (${name}: ${show(earlier[option])}): repeat them, or begin a new restore`;
     throw new HoldfastError('HF_BAD_REQUEST', { detail });
   }
 }

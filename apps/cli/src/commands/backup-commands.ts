@@ -260,7 +260,8 @@ function runTask(
       // A failed index has removed the staging keyspace. After a conflict, the checkpoint can be that of a later task.
       if (flags.keyspace !== undefined && (code === 'HF_NOT_UNIQUE' || code === 'HF_INDEX_INVALID'))
         await saved.remove(signal).catch(onFailure);
-      if (saved.isStored && code !== 'HF_CONFLICT') output.note(`the ${what} can go on with --resume`);
+      if (saved.isStored && code !== 'HF_CONFLICT' && code !== 'HF_BAD_REQUEST')
+        output.note(`the ${what} can go on with --resume`);
       throw error;
     } finally {
       process.off('SIGINT', interrupt).off('SIGTERM', interrupt);

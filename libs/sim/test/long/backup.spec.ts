@@ -159,6 +159,22 @@ describe('a backup', () => {
     expect(new Set(values)).toEqual(new Set(['old'.repeat(40)]));
   }, 60_000);
 
+  it('says that it lacks later writes when it is continued after an interruption', async () => {
+    const world = new World(1, new DirectoryStore(new SimDisk({ seed: 1 }), '/backups'));
+    let checkpoint: Json = null;
+    const onCheckpoint = (reached: Json): never => {
+      checkpoint = reached;
+      throw new Error('killed');
+    };
+    await expect(world.within(createBackup(world.backups, { onCheckpoint }))).rejects.toThrow('killed');
+    const warnings: string[] = [];
+    const onWarning = (warning: string): void => void warnings.push(warning);
+    await world.within(createBackup(world.backups, { checkpoint, onWarning }), WAIT_MS_MAX);
+    expect(warnings).toEqual([
+      expect.stringContaining('complete backup was continued: it has no writes after'),
+    ]);
+  }, 60_000);
+
   it('begins anew after an interruption in which the nodes have dropped what it still had to read', async () => {
     const objects = new DirectoryStore(new SimDisk({ seed: 1 }), '/backups');
     const world = new World(1, objects, { memtableBytes: 4 * 1024, retentionMs: 2000 });

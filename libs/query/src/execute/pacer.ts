@@ -2,6 +2,8 @@ import type { Clock } from '@holdfast/io';
 
 /** Steps of work after which the event loop gets a turn: about five milliseconds. */
 export const TURN_STEPS = 2 ** 19;
+/** Steps are only an estimate, so a turn also ends after this many milliseconds, once it has had a sixteenth of its steps. */
+const TURN_MS = 5;
 
 /** Divides work into turns of the event loop. Between two pieces of work: `if (pacing.isOver) await pacing.wait()`. */
 export interface Pacing {
@@ -16,28 +18,35 @@ export interface Pacing {
 /** Paces all statements of a node or a client together. Those that wait continue in order, one per turn. */
 export class Pacer implements Pacing {
   readonly #turn: () => Promise<void>;
+  readonly #monotonicMs: () => number;
   #steps = 0;
+  /** When the first of `#steps` was charged. */
+  #sinceMs = 0;
   #last: Promise<void> = Promise.resolve();
 
   /**
    * Pauses on the event loop of a clock. A task that is deferred while input is handled runs in the same turn, before timers and
    * further input, so a pause defers twice.
    */
-  static on(clock: Pick<Clock, 'defer'>): Pacer {
-    return new Pacer(() => new Promise((resolve) => clock.defer(() => clock.defer(resolve))));
+  static on(clock: Pick<Clock, 'defer' | 'monotonicMs'>): Pacer {
+    const turn = (): Promise<void> => new Promise((resolve) => clock.defer(() => clock.defer(resolve)));
+    return new Pacer(turn, () => clock.monotonicMs());
   }
 
   /** @param turn resolves in a later turn of the event loop, and never rejects */
-  constructor(turn: () => Promise<void>) {
+  constructor(turn: () => Promise<void>, monotonicMs = (): number => 0) {
     this.#turn = turn;
+    this.#monotonicMs = monotonicMs;
   }
 
   charge(steps: number): void {
+    if (this.#steps === 0) this.#sinceMs = this.#monotonicMs();
     this.#steps += steps;
   }
 
   get isOver(): boolean {
-    return this.#steps >= TURN_STEPS;
+    if (this.#steps < TURN_STEPS / 16) return false;
+    return this.#steps >= TURN_STEPS || this.#monotonicMs() - this.#sinceMs >= TURN_MS;
   }
 
   wait(): Promise<void> {

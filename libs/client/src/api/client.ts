@@ -58,6 +58,7 @@ import type { ClientObserver } from '../base/observer.ts';
 import { type Query, queryOver } from './query/query.ts';
 import type { QueryOptions } from './options.ts';
 import type { Statement } from './query/sql-template.ts';
+import { checkedValues } from '../base/refusal.ts';
 import { IdempotentWrites } from '../base/retry/idempotent-writes.ts';
 import { Access } from './access.ts';
 import { Batch } from './batch.ts';
@@ -330,7 +331,7 @@ export class Client {
    * @throws HoldfastError with its code and outcome, at the latest shortly after the deadline.
    */
   execute(operation: Operation, signal?: AbortSignalLike): Promise<OpResult> {
-    return execute(this.#transport, capture(operation), asIs, signal);
+    return execute(this.#transport, capture(operation, checkedValues), asIs, signal);
   }
 
   /** Watches changes as bytes. `sink` is never called before this returns. */

@@ -93,7 +93,7 @@ export function validateOperation(operation: Operation): HoldfastError | undefin
 
 const SPACE = 0x20;
 /** A gateway copies the steps when it checks their rights, so it is their values that are remembered. */
-const checkedValues = new WeakSet<Uint8Array>();
+export const checkedValues: WeakSet<Uint8Array> = new WeakSet<Uint8Array>();
 
 /**
  * Validates the value of a step ahead of its transaction, so that a gateway can divide this work among turns of the event loop.

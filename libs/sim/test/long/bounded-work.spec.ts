@@ -1,5 +1,6 @@
-import { json, sql } from '@holdfast/client';
-import type { HoldfastError } from '@holdfast/wire';
+import { checkedStep, json, sql } from '@holdfast/client';
+import { utf8 } from '@holdfast/io';
+import { type HoldfastError, OpKind } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
 
@@ -87,6 +88,21 @@ it('refuses updates whose rows do not fit into memory together, and applies the 
   const outcomes = await calm.within(Promise.all(Array.from({ length: 30 }, update)));
   expect(new Set(outcomes)).toEqual(new Set([2, 'HF_OVERLOADED']));
   expect(await calm.within(update())).toBe(2);
+});
+
+it('does not scan the values of a transaction again that a gateway has checked in steps', async () => {
+  const { calm, client } = await start([]);
+  const step = { kind: OpKind.put, key: utf8('a'), value: utf8('1'), contentType: utf8('application/json') };
+  const commit = (put: typeof step): Promise<unknown> => {
+    // Only a second scan would notice this.
+    put.value.set(utf8('x'));
+    const transaction = { checks: [], success: [put], failure: [] };
+    return calm.within(
+      client.execute({ kind: OpKind.transaction, keyspace: 'default', key: put.key, transaction }),
+    );
+  };
+  await expect(commit({ ...step, value: utf8('1') })).rejects.toMatchObject({ code: 'HF_BAD_REQUEST' });
+  expect(await commit(checkedStep(step))).toMatchObject({ succeeded: true });
 });
 
 it('refuses a transaction whose keys are too long together, and commits one at the limit', async () => {

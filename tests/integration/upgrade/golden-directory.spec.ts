@@ -126,6 +126,26 @@ it.each(VERSIONS)('a node starts with a data directory of version %i, and has it
   });
 });
 
+it.each([['log'], ['log', 'tree', 'hard-state']])(
+  'a node does not start after the loss of %j',
+  async (...lost) => {
+    const [before, after] = [new SingleNode(), new SingleNode()];
+    let files: Files = {};
+    await before.run(async () => {
+      await before.open();
+      await using db = before.connect();
+      await db.keyspace('default').set('a', 1);
+      files = await before.read();
+    });
+    await after.run(async () => {
+      await after.write(
+        Object.fromEntries(Object.entries(files).filter(([path]) => !lost.includes(path.split('/')[1]))),
+      );
+      for (const _ of [1, 2]) await expect(after.open()).rejects.toMatchObject({ code: 'HF_NODE_DISK_LOST' });
+    });
+  },
+);
+
 it.each([1, 5])(
   'a directory of a development build with format %i is refused, and not changed',
   async (format) => {

@@ -46,6 +46,8 @@ export interface DirectoryIdentity extends NodeIdentity {
   readonly peerEpochs: Readonly<Record<NodeId, number>>;
   /** The directory has turned out to be an older copy. */
   readonly isStale: boolean;
+  /** The log has been created, so a directory without one has lost writes and votes. */
+  readonly hasLog?: true | undefined;
   /** `holdfast cluster recover` has begun to change the directory, and has not ended. */
   readonly isRecovering?: true | undefined;
   /** What `holdfast cluster recover` has reported, until the next start: a repetition cannot see these losses any more. */
@@ -245,10 +247,11 @@ function decodeIdentity(bytes: Uint8Array, path: string): DirectoryIdentity {
   if (typeof clusterId !== 'string' || typeof id !== 'number' || typeof storage !== 'number') {
     throw new IdentityError(`${path} lacks clusterId, nodeId or storage`);
   }
-  const { isRecovering, losses, recovery, firstAddress, ...rest } = fields as Partial<DirectoryIdentity>;
+  const { hasLog, isRecovering, losses, recovery, firstAddress, ...rest } =
+    fields as Partial<DirectoryIdentity>;
   const { epoch = 1, peerEpochs = {}, isStale = false } = rest;
   const identity = { clusterId, nodeId: nodeId(id), diskId: storage, removed: removed === true, format };
-  return { ...identity, epoch, peerEpochs, isStale, isRecovering, losses, recovery, firstAddress };
+  return { ...identity, epoch, peerEpochs, isStale, hasLog, isRecovering, losses, recovery, firstAddress };
 }
 
 function parseObject(text: string | undefined): Readonly<Record<string, unknown>> | undefined {

@@ -129,9 +129,16 @@ export class Node {
       const settings = { ...DEFAULT_SETTINGS, ...options.settings };
       const kernels = options.kernels ?? pureKernels;
       const services = new Services();
-      const { tree, log, groups } = await openStorage(options, settings, kernels, (event) => {
-        for (const service of services) service.treeEvent?.(event);
-      });
+      const { tree, log, groups } = await openStorage(
+        options,
+        identity.content,
+        settings,
+        kernels,
+        (event) => {
+          for (const service of services) service.treeEvent?.(event);
+        },
+      );
+      if (identity.content.hasLog !== true) await identity.update({ hasLog: true });
       const time = new NodeTime(clock);
       const context: NodeContext = {
         disk,

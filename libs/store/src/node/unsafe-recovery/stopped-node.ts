@@ -86,7 +86,7 @@ async function withStorage<R>(
     throw new RecoveryError(`node ${identity.nodeId} was removed from the cluster: leave its directory out`);
   const lock = await disk.lock(directory);
   try {
-    const storage = await openStorage(options, DEFAULT_SETTINGS, kernels, () => undefined);
+    const storage = await openStorage(options, identity, DEFAULT_SETTINGS, kernels, () => undefined);
     try {
       return await use(identity, storage);
     } finally {

@@ -6,6 +6,11 @@ export interface Libc {
   /** Address, or -1n on failure. */
   mmap(address: bigint, bytes: bigint, protection: number, flags: number, fd: number, offset: bigint): bigint;
   munmap(address: bigint, bytes: bigint): number;
+  /** Sets the lowest bit in `states` for each page that is in the page cache. */
+  mincore(address: bigint, bytes: bigint, states: Uint8Array): number;
+  getpagesize(): number;
+  /** Only on Linux. */
+  posix_fadvise?(fd: number, offset: bigint, bytes: bigint, advice: number): number;
   flock(fd: number, operation: number): number;
   /** Memory outside of the JavaScript heap as an ArrayBuffer, without a copy. */
   memoryAt(address: bigint, bytes: number): ArrayBuffer;
@@ -30,9 +35,19 @@ function load(): Libc | undefined {
     const { functions } = ffi.dlopen(null, {
       mmap: { arguments: ['u64', 'u64', 'i32', 'i32', 'i32', 'i64'], return: 'i64' },
       munmap: { arguments: ['u64', 'u64'], return: 'i32' },
+      mincore: { arguments: ['u64', 'u64', 'pointer'], return: 'i32' },
+      getpagesize: { arguments: [], return: 'i32' },
       flock: { arguments: ['i32', 'i32'], return: 'i32' },
     });
-    return { ...functions, memoryAt: (address, bytes) => ffi.toArrayBuffer(address, bytes, false) };
+    const ofLinux =
+      platform === 'linux' &&
+      ffi.dlopen(null, { posix_fadvise: { arguments: ['i32', 'i64', 'i64', 'i32'], return: 'i32' } })
+        .functions;
+    return {
+      ...functions,
+      ...ofLinux,
+      memoryAt: (address, bytes) => ffi.toArrayBuffer(address, bytes, false),
+    };
   } catch {
     return undefined;
   }

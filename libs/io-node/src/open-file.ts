@@ -2,7 +2,7 @@ import { close, constants, ftruncate, open } from 'node:fs';
 import { assert, DiskError, type DiskFile } from '@holdfast/io';
 import { diskError, syncFailure } from './disk-errors.ts';
 import type { FileState } from './file-state.ts';
-import { type MappedMemory, mapFile } from './mapped-memory.ts';
+import { MappedMemory } from './mapped-memory.ts';
 import { readFully, readFullySync, syncData, writeFully, writeFullySync } from './positional-io.ts';
 import type { SyncedWriter } from './synced-writer.ts';
 
@@ -107,8 +107,12 @@ export class OpenFile implements DiskFile {
   map(): Uint8Array | undefined {
     this.#check('map', 0);
     if (this.size === 0) return undefined;
-    this.#mapping ??= mapFile(this.#fd, this.size);
+    this.#mapping ??= MappedMemory.of(this.#fd, this.size);
     return this.#mapping?.bytes;
+  }
+
+  isResident(start: number, end: number): boolean {
+    return !this.#closed && this.#mapping?.isResident(start, end) === true;
   }
 
   /** Waits for operations in flight. A second call does nothing. */

@@ -350,8 +350,11 @@ function fileTests(test: Test, at: At, maps: () => boolean): void {
     const file = await open(disk);
     const content = Uint8Array.from({ length: 10_000 }, (_, i) => (i * 31) % 211);
     await file.write([content], 0, true);
+    expect(file.isResident(0, 1)).toBe(false);
     const mapped = file.map();
     expect(mapped !== undefined).toBe(maps());
+    // The bytes were just written.
+    expect(file.isResident(10, content.length)).toBe(maps());
     if (mapped !== undefined) {
       expect(mapped.length).toBe(content.length);
       expect(Buffer.compare(mapped, content)).toBe(0);
@@ -363,6 +366,7 @@ function fileTests(test: Test, at: At, maps: () => boolean): void {
       expect(file.map()?.subarray(0, 10)).toEqual(content.subarray(0, 10));
     }
     await file.close();
+    expect(file.isResident(0, 1)).toBe(false);
     // A view after `close` is empty or visibly wrong; it never shows the bytes of another file.
     for (let i = 0; i < 10; i++) expect(mapped?.[i]).not.toBe(content[i]);
   });

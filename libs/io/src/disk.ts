@@ -67,6 +67,11 @@ export interface DiskFile {
    * files that are no longer written.
    */
   map(): Uint8Array | undefined;
+  /**
+   * Whether `[start, end)` of the mapping is in memory, so that touching it does not block the thread until the device has
+   * read it. This is a prediction: the mapping has the right bytes in either case. False without a mapping.
+   */
+  isResident(start: number, end: number): boolean;
   close(): Promise<void>;
 }
 

@@ -2,7 +2,10 @@ import type { DiskFile } from '@holdfast/io';
 
 /** What writing a table needs of a file, and what reading it needs. */
 export type TableTarget = Pick<DiskFile, 'size' | 'read' | 'write' | 'sync'>;
-export type TableSource = Pick<DiskFile, 'path' | 'size' | 'read' | 'readSync' | 'map' | 'close'>;
+export type TableSource = Pick<
+  DiskFile,
+  'path' | 'size' | 'read' | 'readSync' | 'map' | 'isResident' | 'close'
+>;
 
 /** A table in memory, on its way between two trees. */
 export class MemoryFile implements TableTarget, TableSource {
@@ -29,6 +32,10 @@ export class MemoryFile implements TableTarget, TableSource {
   /** The content: a view. */
   map(): Uint8Array {
     return this.#bytes.subarray(0, this.#size);
+  }
+
+  isResident(): boolean {
+    return true;
   }
 
   readSync(target: Uint8Array, offset: number): number {

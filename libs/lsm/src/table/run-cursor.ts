@@ -14,11 +14,13 @@ const FIRST = 3;
 const LAST = 4;
 
 const NO_BLOCK = -1;
+/** Most scans are short, so read-ahead begins with this fraction of its limit, and doubles with each read, as in RocksDB. */
+const FIRST_READ_AHEAD_SHARE = 1 / 8;
 
 export interface RunCursorOptions {
   readonly tables: TableCache;
   readonly cache: BlockCache;
-  /** Bytes read at once when consecutive blocks are missing; 0: always one block. */
+  /** Most bytes read at once when consecutive blocks are missing; 0: always one block. */
   readonly readAheadBytes: number;
   /** A scan that does not use the block cache, and reads ahead from the first missing block on. */
   readonly isBulk: boolean;
@@ -48,6 +50,7 @@ export class RunCursor extends Source {
   #aheadOffset = 0;
   #aheadLength = 0;
   #lastMissed = -2;
+  #readAheadShare = FIRST_READ_AHEAD_SHARE;
 
   constructor(run: readonly Table[], options: RunCursorOptions) {
     super();
@@ -136,10 +139,17 @@ export class RunCursor extends Source {
     }
     const block = this.#blockIndex;
     const { readAheadBytes, isBulk } = this.#options;
-    const isSequential = isBulk || this.#lastMissed === block - 1;
+    const step = this.#move === LAST || this.#move === SEEK_BEFORE ? -1 : 1;
+    const isSequential = isBulk || this.#lastMissed === block - step;
     this.#lastMissed = block;
-    if (isSequential && readAheadBytes > 0 && this.#move !== LAST) {
-      await this.#loadAhead(reader, block, readAheadBytes);
+    if (isSequential && readAheadBytes > 0) {
+      await this.#loadAhead(
+        reader,
+        block,
+        step,
+        isBulk ? readAheadBytes : readAheadBytes * this.#readAheadShare,
+      );
+      this.#readAheadShare = Math.min(1, 2 * this.#readAheadShare);
     } else {
       this.#loaded = await reader.load(block);
       this.#loadedBlock = block;
@@ -265,12 +275,15 @@ export class RunCursor extends Source {
     return true;
   }
 
-  /** Reads about `bytesMax` bytes of whole blocks from `block` on, at least one block. */
-  async #loadAhead(reader: TableReader, block: number, bytesMax: number): Promise<void> {
+  /** Reads about `bytesMax` bytes of whole blocks, from `block` on in the direction of `step`, and at least that one. */
+  async #loadAhead(reader: TableReader, block: number, step: 1 | -1, bytesMax: number): Promise<void> {
     const { index } = reader;
-    const start = index.blockOffset(block);
-    let end = block + 1;
-    while (end < index.blocks && index.blockOffset(end + 1) - start <= bytesMax) end++;
+    const fits = (from: number, to: number): boolean =>
+      from >= 0 && to <= index.blocks && index.blockOffset(to) - index.blockOffset(from) <= bytesMax;
+    let [first, end] = [block, block + 1];
+    if (step === 1) while (fits(first, end + 1)) end++;
+    else while (fits(first - 1, end)) first--;
+    const start = index.blockOffset(first);
     const length = index.blockOffset(end) - start;
     if (this.#ahead === undefined || this.#ahead.length < length) {
       // A table that ends here may be small, and so may the others of its run.
@@ -285,6 +298,6 @@ export class RunCursor extends Source {
       this.#loaded = await reader.load(block);
       this.#loadedBlock = block;
     }
-    this.#lastMissed = end - 1;
+    this.#lastMissed = step === 1 ? end - 1 : first;
   }
 }

@@ -17,7 +17,7 @@ export interface ReaderContext {
   readonly codecs: readonly BlockCodec[];
   /** Read missing blocks on the calling thread (about 1 us from the page cache) instead of awaiting. */
   readonly syncReads: boolean;
-  /** Use `DiskFile.map` where it is available. */
+  /** Use `DiskFile.map` where it is available: for blocks in the page cache, and with `syncReads` for all. */
   readonly mmap: boolean;
   /** Called with the damage before it is thrown. */
   readonly onCorruption?: (error: CorruptionError) => void;
@@ -106,7 +106,8 @@ export class TableReader implements CachedTable {
     const { kernels } = context;
     const map = context.mmap ? file.map() : undefined;
     const read = async (offset: number, length: number): Promise<Uint8Array> => {
-      if (map !== undefined && offset >= 0 && offset + length <= map.length)
+      // The system can evict mapped pages, and a lookup in the index or the filter would then block on the disk.
+      if (context.syncReads && map !== undefined && offset >= 0 && offset + length <= map.length)
         return map.subarray(offset, offset + length);
       const bytes = new Uint8Array(length);
       const got = offset < 0 ? 0 : await file.read(bytes, offset);
@@ -141,7 +142,13 @@ export class TableReader implements CachedTable {
 
   /** Bytes of memory without cached blocks. */
   get bytes(): number {
-    return this.index.bytes + 4 * this.slots.length + (this.#map === undefined ? this.#filter.length : 0);
+    const isFilterMapped = this.#filter.buffer === this.#map?.buffer;
+    return (
+      this.index.bytes +
+      this.slots.byteLength +
+      this.#checked.length +
+      (isFilterMapped ? 0 : this.#filter.length)
+    );
   }
 
   /** How many bytes of the common prefix `key` has. */
@@ -169,53 +176,48 @@ export class TableReader implements CachedTable {
    * @throws CorruptionError; DiskError with `syncReads`.
    */
   access(block: number): boolean {
-    const map = this.#map;
-    if (map !== undefined) {
-      const start = this.index.blockOffset(block);
-      const end = start + this.index.blockLength(block);
-      if (this.#checked[block] !== 0) return this.#show(map, start, end, -1);
-      if (map[end] === COMPRESSION_IDS.none) {
-        this.#verify(map, start, end, start);
-        this.#checkForm(map, start, end, block);
-        this.#checked[block] = 1;
-        return this.#show(map, start, end, -1);
-      }
+    const lent = this.#lent;
+    for (let i = 0; i < lent.length; i++) {
+      if (lent[i]!.block === block) return this.#show(lent[i]!.bytes, 0, lent[i]!.bytes.length, -1);
     }
-    const { cache } = this.#context;
-    const frame = this.slots[block]!;
+    const map = this.#map;
+    const { cache, syncReads } = this.#context;
+    const isChecked = map !== undefined && this.#checked[block] !== 0;
+    const frame = isChecked ? NOT_CACHED : this.slots[block]!;
     if (frame >= 0) {
       cache.touch(frame);
       return this.#show(cache.buffer(frame), 0, cache.length(frame), frame);
     }
-    for (const lent of this.#lent) {
-      if (lent.block === block) return this.#show(lent.bytes, 0, lent.bytes.length, -1);
-    }
     if (map !== undefined) {
       const start = this.index.blockOffset(block);
-      return this.#keep(block, this.decode(map, start, block));
+      const end = start + this.index.blockLength(block);
+      if (!syncReads && !this.#file.isResident(start, end + TRAILER_BYTES)) return false;
+      if (isChecked) return this.#show(map, start, end, -1);
+      const bytes = this.decode(map, start, block);
+      if (map[end] !== COMPRESSION_IDS.none) return this.#keep(block, bytes);
+      this.#checked[block] = 1;
+      return this.#show(map, start, end, -1);
     }
-    if (!this.#context.syncReads) return false;
+    if (!syncReads) return false;
     const raw = new Uint8Array(this.index.blockLength(block) + TRAILER_BYTES);
     const got = this.#file.readSync(raw, this.index.blockOffset(block));
     if (got !== raw.length) throw this.#damage(block, 'the file is cut off');
     return this.#keep(block, this.decode(raw, 0, block));
   }
 
-  /** Reads a block, adds it to the cache, and returns a copy of its own. */
+  /** Reads a block from the disk, and returns a copy of its own. A later {@link access} probably finds it in memory. */
   async load(block: number): Promise<Uint8Array> {
-    const bytes = await this.loadAside(block);
-    this.#context.cache.put(this, block, bytes, 0, bytes.length);
+    const raw = await this.#readStored(block);
+    const bytes = this.decode(raw, 0, block);
+    // The mapping of an uncompressed block is now in the page cache, so a copy would only take memory.
+    const isMapped = this.#map !== undefined && raw[raw.length - TRAILER_BYTES] === COMPRESSION_IDS.none;
+    if (!isMapped) this.#context.cache.put(this, block, bytes, 0, bytes.length);
     return bytes;
   }
 
   /** Reads a block from the disk, without the cache. */
-  loadAside(block: number): Promise<Uint8Array> {
-    return this.#context.cache.loads.run(async () => {
-      const raw = new Uint8Array(this.index.blockLength(block) + TRAILER_BYTES);
-      const got = await this.#file.read(raw, this.index.blockOffset(block));
-      if (got !== raw.length) throw this.#damage(block, 'the file is cut off');
-      return this.decode(raw, 0, block);
-    });
+  async loadAside(block: number): Promise<Uint8Array> {
+    return this.decode(await this.#readStored(block), 0, block);
   }
 
   /** Reads raw bytes of the file. Returns fewer at its end. */
@@ -255,6 +257,15 @@ export class TableReader implements CachedTable {
     this.data = NOTHING;
     this.#lent = [];
     await this.#file.close();
+  }
+
+  #readStored(block: number): Promise<Uint8Array> {
+    return this.#context.cache.loads.run(async () => {
+      const raw = new Uint8Array(this.index.blockLength(block) + TRAILER_BYTES);
+      const got = await this.#file.read(raw, this.index.blockOffset(block));
+      if (got !== raw.length) throw this.#damage(block, 'the file is cut off');
+      return raw;
+    });
   }
 
   #keep(block: number, bytes: Uint8Array): boolean {

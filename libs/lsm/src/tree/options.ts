@@ -43,13 +43,16 @@ export interface TreeOptions {
    * stall. Needs `clock`. Default 0.
    */
   readonly compactionBytesPerSecond?: number;
-  /** Bytes read at once when a scan finds no blocks in memory. Default 128 KiB. */
+  /** Most bytes read at once when a scan finds no blocks in memory. Default 128 KiB. */
   readonly readAheadBytes?: number;
   /** Number of versions that a cursor reads before it yields to the event loop. Needs `clock`. Default 2048. */
   readonly readsPerTurn?: number;
   /** A cursor remembers runs of at least this many consecutive deleted keys. Default 32. */
   readonly emptyKeysMin?: number;
-  /** Map tables into memory for reads, where possible. Merges read ahead instead. Default true. */
+  /**
+   * Map tables into memory, where possible. Without `syncReads`, only blocks in the page cache are read from the mapping.
+   * Merges read ahead instead. Default true.
+   */
   readonly mmap?: boolean;
   /** Read missing blocks on the calling thread, so that reads never return a promise. Default false. */
   readonly syncReads?: boolean;

@@ -35,7 +35,7 @@ const codec: BlockCodec = {
 interface OptionSet {
   readonly tree: TreeOptions;
   readonly wal?: boolean;
-  readonly map?: 'none';
+  readonly map?: 'none' | 'evicting';
   /** One whose history reopens the tree. Default: the position in the list. */
   readonly seed?: number;
 }
@@ -59,6 +59,11 @@ const optionSets: Readonly<Record<string, OptionSet>> = {
     map: 'none',
   },
   WAL: { tree: { ...tiny, walSegmentBytes: 65_536 }, wal: true },
+  'a mapping that is partly resident': { tree: tiny, map: 'evicting', seed: 1 },
+  'compression, partly resident': {
+    tree: { ...tiny, codecs: [codec], compression: ['none', 'zstd'] },
+    map: 'evicting',
+  },
 };
 
 describe('a tree against a sorted map', () => {

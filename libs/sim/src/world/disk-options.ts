@@ -111,6 +111,12 @@ export interface DiskTimer {
   schedule(delayMs: number, task: () => void): void;
 }
 
+/**
+ * `copy`: `map()` returns a copy, which is overwritten at `close`. `evicting`: likewise, but at each call of `isResident` there is
+ * an even chance that the bytes are not in memory. `none`: `map()` returns undefined.
+ */
+export type MapMode = 'copy' | 'evicting' | 'none';
+
 export interface SimDiskOptions {
   /** Determines what survives a crash, all faults, and all delays. */
   readonly seed: number;
@@ -119,10 +125,8 @@ export interface SimDiskOptions {
   /** Delay of one operation; used only with a timer. */
   readonly delayMs?: (operation: DiskOperation, random: Random) => number;
   readonly faults?: DiskFaults;
-  /**
-   * `copy`: `map()` returns a copy, which is overwritten at `close`. `none`: `map()` returns undefined. Default `copy`.
-   */
-  readonly map?: 'copy' | 'none';
+  /** Default `copy`. */
+  readonly map?: MapMode;
   /** Number of open files above which `open` fails with `EMFILE`. */
   readonly openFilesMax?: number;
   /**

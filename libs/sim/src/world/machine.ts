@@ -34,6 +34,8 @@ export interface MachineOptions {
   readonly onDiskOperation?: (operation: DiskOperation) => void;
 }
 
+const MAP_MODES = ['copy', 'none', 'evicting', 'none'] as const;
+
 /** How a process ends: by a signal, or by a power loss of its machine. */
 export type Death = 'kill' | 'power';
 
@@ -64,7 +66,7 @@ export class Machine {
       delayMs: ssdDelayMs,
       faults: this.faults,
       afterCrash: 'hang',
-      map: this.#random.nextU32() % 2 === 0 ? 'copy' : 'none',
+      map: MAP_MODES[this.#random.nextU32() % MAP_MODES.length],
       ...(options.onDiskOperation && { onOperation: options.onDiskOperation }),
       ...(options.onDiskFault && {
         onFault: (fault: DiskFaultName, path: string) => options.onDiskFault?.(this.host, fault, path),

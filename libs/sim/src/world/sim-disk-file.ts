@@ -1,4 +1,4 @@
-import { DiskError, type DiskFile, randomInteger, type Random } from '@holdfast/io';
+import { DiskError, type DiskFile, Prng, randomChance, randomInteger, type Random } from '@holdfast/io';
 import { type Inode, SECTOR_BYTES } from './disk-inode.ts';
 import {
   diskOperation,
@@ -6,6 +6,7 @@ import {
   type DiskFaultName,
   type DiskFaults,
   type DiskOperation,
+  type MapMode,
 } from './disk-options.ts';
 
 /** Fills a mapping after its file was closed, so that late reads are noticed. */
@@ -18,6 +19,7 @@ export class SimDiskFile implements DiskFile {
   readonly #inode: Inode;
   #closed = false;
   #mapping: Uint8Array | undefined;
+  #evictions: Random | undefined;
 
   constructor(disk: FileHost, path: string, inode: Inode) {
     this.#disk = disk;
@@ -166,6 +168,14 @@ export class SimDiskFile implements DiskFile {
     return this.#mapping;
   }
 
+  isResident(start: number, end: number): boolean {
+    if (this.#closed || this.#mapping === undefined) return false;
+    // A stream of its own, so that the faults of the disk do not depend on the number of reads.
+    return (
+      this.#disk.mapMode !== 'evicting' || randomChance((this.#evictions ??= new Prng(start + end)), 0.5)
+    );
+  }
+
   close(): Promise<void> {
     if (this.#closed) return Promise.resolve();
     this.#closed = true;
@@ -197,7 +207,7 @@ export interface FileHost {
   runNow(operation: DiskOperation, effect: () => void, land: () => void): void;
   /** The random stream of this disk. For {@link SimDiskFile}. */
   readonly random: Random;
-  readonly mapMode: 'copy' | 'none';
+  readonly mapMode: MapMode;
   /** Decides whether a fault happens, and reports it. Uses no random number at rate 0. For {@link SimDiskFile}. */
   fires(fault: DiskFaultName, rate: number, path: string): boolean;
   /** @throws DiskError always: the disk is full. */

@@ -16,6 +16,7 @@ import {
   type DiskFaults,
   type DiskOperation,
   isMutation,
+  type MapMode,
   noDiskFaults,
   diskOperation,
   PowerLoss,
@@ -287,7 +288,7 @@ export class SimDisk implements FileHost, Disk {
     return this.#random;
   }
 
-  get mapMode(): 'copy' | 'none' {
+  get mapMode(): MapMode {
     return this.#options.map ?? 'copy';
   }
 

@@ -3,7 +3,7 @@ import { READS_MIN, Tree } from '@holdfast/lsm';
 import { SimDisk } from '@holdfast/sim';
 import { readTransactionAnswer } from '@holdfast/wire';
 import * as fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { REVISION_EPOCH_MS, revisionOfWallMs } from '../../base/revision.ts';
 import { dataKey, encodeExpiryKey, decodeUserKey } from '../../base/tree-keys.ts';
 import { type AppliedMark, decodeAppliedMark } from './applied-mark.ts';
@@ -143,6 +143,29 @@ describe('StateMachine', () => {
     expect(verdicts).toEqual(['applied', 'applied', 'condition-failed']);
     expect((await reopened.get(dataKey(1, utf8('b'))))?.revision).toBe(6);
     await reopened.close();
+  });
+
+  it('reads the keys of all its conditions from disk in parallel', async () => {
+    const disk = new SimDisk({ seed: 1, map: 'none' });
+    const tree = await newTree(disk);
+    const machine = new StateMachine(tree, RANGE);
+    const apply = (index: number, condition: ConditionKind): Promise<void> | undefined => {
+      const command = new CommandBuilder();
+      // Each value fills a block.
+      for (let i = 0; i < 10; i++)
+        command.put(1, utf8(`k${i}`), utf8(''), new Uint8Array(5000), 0, condition, 0);
+      const mark = testMark({ index, term: 1, revision: 10 * index + 9 });
+      return machine.apply(new CommandReader(command.finish(10 * index)), mark, undefined);
+    };
+    await apply(1, ConditionKind.none);
+    await tree.flush();
+    using gets = vi.spyOn(tree, 'get');
+    await apply(2, ConditionKind.absent);
+    expect(gets.mock.results.map(({ value }) => value instanceof Promise)).toEqual([
+      true,
+      ...Array<boolean>(9).fill(false),
+    ]);
+    await tree.close();
   });
 
   it('decides transactions as a map does: all checks against the state before, then one list of steps', async () => {

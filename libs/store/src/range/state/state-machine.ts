@@ -31,6 +31,7 @@ import { encodeDescriptor, type RangeDescriptor } from './descriptor.ts';
 import { expireKey } from './writes/expire-key.ts';
 import type { ExpiryBound } from './expiry-bound.ts';
 import { type ApplyOptions, RangeState } from './range-state.ts';
+import { prefetchKeys } from './writes/prefetch-keys.ts';
 import { MutationApplier } from './writes/mutation-applier.ts';
 
 /** Ranges that a snapshot includes, because its range has taken them over. */
@@ -209,7 +210,12 @@ export class StateMachine {
       overlay ??= this.#overlayBefore(command);
       const seen = overlay;
       const pending = this.#applyOther(command, seen, sink);
-      if (pending !== undefined) return pending.then(() => this.#run(command, mark, sink, seen));
+      if (pending === undefined) continue;
+      const isFirstWait = known === undefined && command.ops > 1;
+      const waited: Promise<unknown> = isFirstWait
+        ? Promise.all([pending, prefetchKeys(this.#state, command.restart())])
+        : pending;
+      return waited.then(() => this.#run(command, mark, sink, seen));
     }
     const late = rows.entries.settle(batch);
     if (late !== undefined) return late.then(() => this.#state.commit(mark));

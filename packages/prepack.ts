@@ -77,6 +77,7 @@ const BUNDLES: Readonly<Record<string, Bundle>> = {
       gateway: 'apps/gateway/src/main.ts',
       handler: 'apps/gateway/src/create-handler.ts',
       admin: 'apps/admin/src/main.ts',
+      single: 'apps/single/src/main.ts',
       cli: 'apps/cli/src/main.ts',
       'compaction-worker': 'libs/lsm-node/src/compaction-worker.ts',
       'log-writer-worker': 'libs/io-node/src/threads/log-writer-worker.ts',

@@ -23,6 +23,7 @@ const SERVERS = [
   'apps/cli',
   'apps/data-node',
   'apps/gateway',
+  'apps/single',
   'libs/launcher',
   'tools/bundle',
 ];

@@ -125,6 +125,11 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     ],
     nodeUnder: 'src/',
   },
+  // The only app that imports others: it runs three of them in one process.
+  'apps/single': {
+    imports: [...libs('admin', 'data-node', 'gateway', 'launcher', 'service', 'telemetry'), 'zod'],
+    nodeUnder: 'src/',
+  },
   // What a run takes from its host: V8's queue of microtasks is emptied between two events; native checksums.
   'libs/sim': {
     imports: libs(...CORES),
@@ -188,7 +193,7 @@ function isGenerated(path: string): boolean {
 }
 
 function findLayer(folder: string): Layer | undefined {
-  return folder.startsWith('apps/') ? APP : LAYERS[folder];
+  return LAYERS[folder] ?? (folder.startsWith('apps/') ? APP : undefined);
 }
 
 /** Every violation in one file, as lines a person can act on. */

@@ -34,6 +34,7 @@ const SERVERS = {
   recover: 'apps/data-node/src/recover/main.ts',
   gateway: 'apps/gateway/src/main.ts',
   admin: 'apps/admin/src/main.ts',
+  single: 'apps/single/src/main.ts',
   cli: 'apps/cli/src/main.ts',
   'compaction-worker': 'libs/lsm-node/src/compaction-worker.ts',
   'log-writer-worker': 'libs/io-node/src/threads/log-writer-worker.ts',

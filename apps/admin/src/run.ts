@@ -1,5 +1,5 @@
-import { runApp } from '@holdfast/service';
+import { readSettings, runApp } from '@holdfast/service';
 import { settingsSchema } from './settings.ts';
 import { startAdmin } from './start-admin.ts';
 
-await runApp('admin', settingsSchema, startAdmin);
+await runApp('admin', (environment) => readSettings(settingsSchema, environment), startAdmin);

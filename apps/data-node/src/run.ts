@@ -1,5 +1,5 @@
-import { runApp } from '@holdfast/service';
+import { readSettings, runApp } from '@holdfast/service';
 import { settingsSchema } from './settings.ts';
 import { startDataNode } from './start-data-node.ts';
 
-await runApp('data-node', settingsSchema, startDataNode);
+await runApp('data-node', (environment) => readSettings(settingsSchema, environment), startDataNode);

@@ -1,5 +1,5 @@
-import { runApp } from '@holdfast/service';
+import { readSettings, runApp } from '@holdfast/service';
 import { settingsSchema } from './settings.ts';
 import { startGateway } from './start-gateway.ts';
 
-await runApp('gateway', settingsSchema, startGateway);
+await runApp('gateway', (environment) => readSettings(settingsSchema, environment), startGateway);

@@ -1,9 +1,11 @@
 import { randomBytes } from 'node:crypto';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 
 const CLUSTER_ID_FILE = 'cluster-id';
 const DEVELOPMENT_KEY_FILE = 'development-key';
+/** The directory of the node of `start --single`, inside the data directory. */
+export const SINGLE_DIRECTORY = 'single';
 
 /** Where a cluster on this machine keeps everything: `HOLDFAST_DATA_DIR`, by default `.holdfast` in the project. */
 export function resolveDataDirectory(
@@ -15,9 +17,39 @@ export function resolveDataDirectory(
 }
 
 /** Makes the directory if it is missing: what lies in it is its owner's alone. */
-export function makeDataDirectory(path: string): void {
+function makeDataDirectory(path: string): void {
   mkdirSync(dirname(path), { recursive: true });
   mkdirSync(path, { recursive: true, mode: 0o700 });
+}
+
+/**
+ * Creates the data directory for one of the two local layouts, and checks that starting it cannot found a second cluster with
+ * the id of an existing one.
+ *
+ * @throws Error when it has the data of the other layout, or only one of the cluster id and the data of a single node
+ */
+export function claimDataDirectory(path: string, layout: 'single' | 'cluster'): void {
+  makeDataDirectory(path);
+  const names = readdirSync(path);
+  const refuse = (owner: string, how: string): never => {
+    throw new Error(
+      `${path} has the data of ${owner}: start it ${how} --single, or set another HOLDFAST_DATA_DIR`,
+    );
+  };
+  const node = join(path, SINGLE_DIRECTORY);
+  const hasSingle =
+    names.includes(SINGLE_DIRECTORY) && readdirSync(node).some((name) => name !== 'lost+found');
+  if (layout === 'cluster' && hasSingle) refuse('a single process', 'with');
+  if (hasSingle && !names.includes(CLUSTER_ID_FILE))
+    throw new Error(
+      `${join(path, CLUSTER_ID_FILE)} is missing: write the clusterId of ${join(node, 'identity.json')} into it`,
+    );
+  if (layout === 'cluster' || hasSingle) return;
+  if (names.some((name) => /^node-\d+$/.test(name))) refuse('three nodes', 'without');
+  if (!names.includes(CLUSTER_ID_FILE)) return;
+  throw new Error(
+    `${node} has no data, although a cluster was founded here, or another process is founding it now. If that cluster has other nodes, replace this node. To found a new, empty cluster, delete ${join(path, CLUSTER_ID_FILE)}`,
+  );
 }
 
 /** The id of the cluster whose data this is; made up at the first start and kept. */

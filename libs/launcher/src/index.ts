@@ -1,4 +1,12 @@
 export { Child, type Command, describeEnding, type Ending, type Server } from './child.ts';
+export {
+  claimDataDirectory,
+  developmentKeyPath,
+  readClusterId,
+  readDevelopmentKey,
+  resolveDataDirectory,
+  SINGLE_DIRECTORY,
+} from './data-directory.ts';
 export { answersOk, DeadlineError, UnrecoverableError, pause, until } from './deadline.ts';
 export { freeClusterPorts, freePorts } from './free-ports.ts';
 export { findEntryPoint } from './installation.ts';
@@ -11,6 +19,7 @@ export {
   nodesUrl,
   type Ports,
   listProcesses,
+  readPorts,
 } from './layout.ts';
 export { LocalCluster } from './local-cluster.ts';
 export { isAlive, readRunFile } from './run-file.ts';

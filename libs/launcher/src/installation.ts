@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 
-export type App = 'data-node' | 'gateway' | 'admin';
+export type App = 'data-node' | 'gateway' | 'admin' | 'single';
 
 /** Whether the programs below `root` are the bundles of the package `holdfast`, and not the build of a checkout. */
 export function isPackaged(root: string): boolean {

@@ -7,3 +7,9 @@ export const RUNTIME_FLAGS: readonly string[] = [
   '--initial-old-space-size=512',
   '--max-semi-space-size=64',
 ];
+
+/** Replaces this process by one that runs `file` with {@link RUNTIME_FLAGS}, which can only be set at a start. */
+export function replaceProcess(file: string): never {
+  process.execve?.(process.execPath, [process.execPath, ...RUNTIME_FLAGS, file], process.env);
+  throw new Error('this platform cannot replace a process');
+}

@@ -1,7 +1,7 @@
 export { type ClusterView, type NodeTarget, type NodeView, viewCluster } from './status/cluster-view.ts';
 export { returnFreePagesAbove } from './memory/free-pages.ts';
 export { releaseMemoryWhenIdle } from './memory/idle-memory.ts';
-export { logSettings } from './settings/log-settings.ts';
+export { type LogSettings, logSettings } from './settings/log-settings.ts';
 export { nearestName } from './settings/nearest-name.ts';
 export { TLS_METRICS, TlsFiles } from './settings/tls-files.ts';
 export { unknownVariables } from './settings/unknown-variables.ts';
@@ -18,6 +18,7 @@ export { type Fatal, type Running, SUPERVISED_VARIABLE } from './run-process.ts'
 export {
   addressSetting,
   clusterIdSetting,
+  type Environment,
   listSetting,
   millisecondsSetting,
   numberedSetting,

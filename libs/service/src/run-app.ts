@@ -1,9 +1,8 @@
 import { createLogger, type Logger } from '@holdfast/telemetry';
-import type { z } from 'zod';
 import { type LogSettings, openLog, switchLevelBySignal } from './settings/log-settings.ts';
 import { releaseMemoryWhenIdle } from './memory/idle-memory.ts';
 import { type Fatal, type Running, runProcess } from './run-process.ts';
-import { readSettings } from './settings/settings.ts';
+import type { Environment } from './settings/settings.ts';
 
 /** Settings that every app has. */
 interface AppSettings extends LogSettings {
@@ -17,15 +16,15 @@ interface AppSettings extends LogSettings {
 const CLOSE_MS_MAX = 5000;
 
 /** Runs an app: reads its settings from the environment, creates its logger, then calls {@link runProcess}. */
-export async function runApp<S extends z.ZodObject & z.ZodType<AppSettings>>(
+export async function runApp<S extends AppSettings>(
   app: string,
-  schema: S,
-  start: (settings: z.output<S>, log: Logger, fatal: Fatal) => Promise<Running>,
+  read: (environment: Environment) => S,
+  start: (settings: S, log: Logger, fatal: Fatal) => Promise<Running>,
 ): Promise<void> {
-  let settings: z.output<S>;
+  let settings: S;
   let log: Logger;
   try {
-    settings = readSettings(schema, process.env);
+    settings = read(process.env);
     log = openLog(app, settings);
   } catch (error) {
     createLogger({ app, level: 'info' }).fatal(error instanceof Error ? error.message : String(error));

@@ -1,6 +1,7 @@
 /**
  * `npm start`: three data nodes, a gateway and the admin app as processes of their own, until Ctrl-C.
  * `npm start -- --replace 3`: with a new node in the place of node 3, whose disk is lost.
+ * `npm start -- --single`: one data node, the gateway and the admin app in one process.
  * Ports: `HOLDFAST_PORT_BASE`. Data: `HOLDFAST_DATA_DIR`. How much is logged: `HOLDFAST_LOG_LEVEL`. The gateway's root
  * key: `HOLDFAST_ROOT_KEY`. Web pages that may call it: `HOLDFAST_CORS_ORIGINS`. Memory of a data node: `HOLDFAST_MEMORY`.
  */
@@ -9,7 +10,7 @@ import { dirname, join, relative } from 'node:path';
 import { parseArgs } from 'node:util';
 import { releaseMemoryWhenIdle, unknownVariables } from '@holdfast/service';
 import { describeEnding } from '../child.ts';
-import { resolveDataDirectory, developmentKeyPath, makeDataDirectory } from '../data-directory.ts';
+import { claimDataDirectory, resolveDataDirectory, developmentKeyPath } from '../data-directory.ts';
 import { findEntryPoint, isOfCheckout, isPackaged } from '../installation.ts';
 import { HOST, nodeName, type Ports, readPorts } from '../layout.ts';
 import { LocalCluster, type Missing } from '../local-cluster.ts';
@@ -17,6 +18,7 @@ import { LogPrinter } from './log-printer.ts';
 import { keepNodeIds, parseNodeIds, withReplaced } from '../node-ids.ts';
 import { isTaken, findPortOwner } from '../port-owner.ts';
 import { readRunFile } from '../run-file.ts';
+import { replaceProcess } from '../runtime-flags.ts';
 import { START_REQUEST_FILE, START_SIGNAL } from '../start-request.ts';
 
 /** From the first process to the last `/readyz`. */
@@ -33,6 +35,10 @@ const START = packaged ? 'holdfast start' : 'npm start';
 const START_WITH = packaged ? START : 'npm start --';
 const dataDirectory = resolveDataDirectory(process.cwd(), process.env);
 if (!existsSync(findEntryPoint(root, 'gateway'))) fail('not built: run npm start, or npm run build');
+if (process.argv.includes('--single')) {
+  if (process.argv.length > 3) fail('--single takes no other argument');
+  replaceProcess(findEntryPoint(root, 'single'));
+}
 const running = readRunFile(dataDirectory);
 const nodeIds = wantedNodes(process.argv.slice(2));
 const ports = readPorts(process.env, nodeIds);
@@ -46,7 +52,11 @@ if (taken.length > 0) {
 }
 if (running !== undefined)
   fail(`${shown(dataDirectory)} is in use by ${START} with pid ${running.supervisor}`);
-makeDataDirectory(dataDirectory);
+try {
+  claimDataDirectory(dataDirectory, 'cluster');
+} catch (error) {
+  fail(error instanceof Error ? error.message : String(error));
+}
 keepNodeIds(dataDirectory, nodeIds);
 
 releaseMemoryWhenIdle();

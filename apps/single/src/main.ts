@@ -1,0 +1,3 @@
+import { launch } from '@holdfast/service/launch';
+
+await launch(() => import('./run.ts'));

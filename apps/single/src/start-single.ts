@@ -1,0 +1,42 @@
+import { startAdmin } from '@holdfast/admin/start';
+import { startDataNode } from '@holdfast/data-node/start';
+import { startGateway } from '@holdfast/gateway/start';
+import { pause } from '@holdfast/launcher';
+import type { Fatal, Running } from '@holdfast/service';
+import type { Logger } from '@holdfast/telemetry';
+import { localUrl, type SingleSettings } from './settings.ts';
+
+/** Interval between two checks of whether the node is ready, in milliseconds. */
+const POLL_MS = 10;
+
+/** Starts a data node, a gateway and the admin app in this process. They connect to each other as separate processes do. */
+export async function startSingle(settings: SingleSettings, log: Logger, fatal: Fatal): Promise<Running> {
+  const dataNode = await startDataNode(settings.node, log.child({ part: 'data-node' }), fatal);
+  const gateway = await startGateway(settings.gateway, log.child({ part: 'gateway' }));
+  const admin = await startAdmin(settings.admin, log.child({ part: 'admin' }));
+  let isStopping = false;
+  // In a cluster that has grown, the node is ready only when a majority is back, which can take any time.
+  void (async () => {
+    while (!isStopping && !dataNode.node.status().ready) await pause(POLL_MS);
+    if (!isStopping) console.error(welcome(settings));
+  })();
+  return {
+    async stop() {
+      isStopping = true;
+      await Promise.all([gateway.stop(), admin.stop()]);
+      await dataNode.stop();
+    },
+  };
+}
+
+/** For the standard error, so that the standard output has only log records. */
+function welcome({ gateway, admin, dataDirectory, keyFile }: SingleSettings): string {
+  const [api, dashboard] = [gateway, admin].map(({ httpHost, httpPort }) => localUrl(httpHost, httpPort));
+  return `
+Holdfast is ready in one process, after ${(performance.now() / 1000).toFixed(1)} s.
+
+  gateway   ${api}   API: ${api}/docs
+  dashboard ${dashboard}
+  data      ${dataDirectory}
+${keyFile === undefined ? '' : `  root key  ${keyFile}\n`}`;
+}

@@ -18,7 +18,7 @@ const BENCH: Cases = {
     needsBuild: true,
   },
   http: {
-    about: "the same through the gateway, beside etcd over gRPC",
+    about: 'the same through the gateway, beside etcd over gRPC',
     file: 'tools/bench/cluster/main.ts',
     args: ['--systems=holdfast-http,etcd', '--workloads=put,get', '--clients=64,256'],
     needsBuild: true,
@@ -36,6 +36,11 @@ const BENCH: Cases = {
   history: {
     about: 'appends the ratios of gate and against to the branch benchmark-history of origin',
     file: 'tools/bench/history/main.ts',
+  },
+  cold: {
+    about: 'loading data, and gets of rows that are not in the page cache, beside another commit',
+    file: 'tools/bench/cold/main.ts',
+    needsBuild: true,
   },
   memory: {
     about: 'resident memory of a data node after a load, beside another commit and etcd',

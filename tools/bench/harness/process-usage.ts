@@ -21,6 +21,11 @@ export function residentBytes(pid: number): Readonly<Record<'total' | 'peak' | '
   return { total: field('VmRSS'), peak: field('VmHWM'), files: field('RssFile') };
 }
 
+/** Bytes that a process has caused to be read from devices since it began. */
+export function deviceBytesRead(pid: number): number {
+  return Number(/^read_bytes: (\d+)/m.exec(readProc(pid, 'io'))?.[1]);
+}
+
 /** Sum of the sizes of all files below a directory, while its process may be removing some. */
 export function directoryBytes(directory: string): number {
   const files = readdirSync(directory, { recursive: true, encoding: 'utf8' });

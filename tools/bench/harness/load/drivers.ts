@@ -10,7 +10,7 @@ import { ReferenceDriver } from './reference-driver.ts';
 export function makeDriver(target: LoadTarget, keys: Keys): Driver {
   switch (target.kind) {
     case 'holdfast':
-      return new HoldfastDriver(target.addresses, keys, target.isLeaderless === true);
+      return new HoldfastDriver(target, keys);
     case 'holdfast-http':
       return new HoldfastHttpDriver(target.address, keys);
     case 'etcd':

@@ -3,7 +3,7 @@ import { type OpName, SCAN_ROWS, VALUE_BYTES } from '../workloads.ts';
 import { hostAndPort } from './address.ts';
 import type { Done, Driver } from './driver.ts';
 import { GrpcConnection, requestHeaders } from './grpc-connection.ts';
-import { type Keys, VALUE } from './keys.ts';
+import type { Keys } from './keys.ts';
 
 /** Field numbers of etcd's rpc.proto and kv.proto. */
 const PutRequest = { key: 1, value: 2 } as const;
@@ -37,14 +37,13 @@ export class EtcdDriver implements Driver {
     this.#perServer = perServer;
     this.#putHeaders = requestHeaders('etcd', '/etcdserverpb.KV/Put');
     this.#rangeHeaders = requestHeaders('etcd', '/etcdserverpb.KV/Range');
-    const value = bytesField(PutRequest.value, VALUE);
     const serializable = numberField(RangeRequest.serializable, 1);
     const page = Buffer.concat([
       bytesField(RangeRequest.rangeEnd, TO_THE_END),
       numberField(RangeRequest.limit, SCAN_ROWS),
     ]);
     const named = keys.bytes.map((key) => bytesField(PutRequest.key, key));
-    this.#put = named.map((key) => Buffer.concat([key, value]));
+    this.#put = named.map((key, i) => Buffer.concat([key, bytesField(PutRequest.value, keys.values[i])]));
     this.#get = named;
     this.#stale = named.map((key) => Buffer.concat([key, serializable]));
     this.#scan = named.map((key) => Buffer.concat([key, page]));

@@ -3,7 +3,8 @@ import { nodeKernels, SystemClock, systemRandomSeed, TcpNetwork } from '@holdfas
 import { bytes, Client, type Keyspace } from '@holdfast/client';
 import { type OpName, SCAN_ROWS, VALUE_BYTES } from '../workloads.ts';
 import type { Done, Driver } from './driver.ts';
-import { type Keys, VALUE } from './keys.ts';
+import type { Keys } from './keys.ts';
+import type { LoadTarget } from './protocol.ts';
 
 /** Our own client library as an application uses it: promises of the typed keyspace, one connection per node. */
 export class HoldfastDriver implements Driver {
@@ -12,7 +13,10 @@ export class HoldfastDriver implements Driver {
   readonly #keys: Keys;
   readonly #isLeaderless: boolean;
 
-  constructor(addresses: readonly string[], keys: Keys, isLeaderless: boolean) {
+  constructor(
+    { addresses, isLeaderless = false, exactlyOnce = true }: Extract<LoadTarget, { kind: 'holdfast' }>,
+    keys: Keys,
+  ) {
     this.#keys = keys;
     this.#isLeaderless = isLeaderless;
     this.#client = new Client({
@@ -21,6 +25,7 @@ export class HoldfastDriver implements Driver {
       random: new Prng(systemRandomSeed()),
       kernels: nodeKernels,
       seeds: addresses,
+      exactlyOnce,
     });
     this.#keyspace = this.#client.keyspace(isLeaderless ? LEADERLESS : 'default', bytes);
   }
@@ -31,7 +36,7 @@ export class HoldfastDriver implements Driver {
   }
 
   start(_client: number, op: OpName, index: number, done: Done): void {
-    this.#run(op, this.#keys.bytes[index]).then(done, (error: unknown) => done(String(error)));
+    this.#run(op, index).then(done, (error: unknown) => done(String(error)));
   }
 
   close(): void {
@@ -51,10 +56,11 @@ export class HoldfastDriver implements Driver {
     }
   }
 
-  async #run(op: OpName, key: Uint8Array): Promise<string | undefined> {
+  async #run(op: OpName, index: number): Promise<string | undefined> {
+    const key = this.#keys.bytes[index];
     switch (op) {
       case 'put':
-        await this.#keyspace.set(key, VALUE);
+        await this.#keyspace.set(key, this.#keys.values[index]);
         return undefined;
       case 'get':
         return checked(await this.#keyspace.get(key));

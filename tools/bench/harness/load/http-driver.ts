@@ -3,8 +3,9 @@ import { type OpName, VALUE_BYTES } from '../workloads.ts';
 import { hostAndPort } from './address.ts';
 import type { Done, Driver } from './driver.ts';
 import { HttpConnection, httpRequest } from './http-connection.ts';
-import { type Keys, VALUE } from './keys.ts';
+import type { Keys } from './keys.ts';
 
+const HEADERS = { Authorization: `Bearer ${ROOT_KEY}` };
 const NO_BYTES = new Uint8Array(0);
 
 /** Sends prepared requests to our gateway, over a connection for each logical client. The body is the value. */
@@ -15,20 +16,23 @@ export class HoldfastHttpDriver implements Driver {
   readonly #connections: HttpConnection[] = [];
 
   constructor(address: string, keys: Keys) {
-    const prepare = (
-      method: string,
-      query: string,
-      headers = {},
-      body: Uint8Array = NO_BYTES,
-    ): Uint8Array[] =>
-      keys.names.map((name) => {
+    const prepare = (method: 'GET' | 'PUT', query = ''): Uint8Array[] =>
+      keys.names.map((name, i) => {
         const path = `/v1/keyspaces/default/keys/${name}${query}`;
-        return httpRequest(method, address, path, { Authorization: `Bearer ${ROOT_KEY}`, ...headers }, body);
+        return method === 'GET'
+          ? httpRequest(method, address, path, HEADERS, NO_BYTES)
+          : httpRequest(
+              method,
+              address,
+              path,
+              { ...HEADERS, 'Content-Type': 'application/json' },
+              keys.values[i],
+            );
       });
     this.#address = address;
     this.#requests = {
-      put: prepare('PUT', '', { 'Content-Type': 'application/octet-stream' }, VALUE),
-      get: prepare('GET', ''),
+      put: prepare('PUT'),
+      get: prepare('GET'),
       staleGet: prepare('GET', '?consistency=eventual'),
     };
   }

@@ -1,4 +1,4 @@
-import { Prng } from '@holdfast/io';
+import { Prng, randomPick, utf8 } from '@holdfast/io';
 import { KEY_BYTES, VALUE_BYTES } from '../workloads.ts';
 
 /** The keys of a run: random letters, the same for every system, so that each of our ranges gets its share. */
@@ -6,6 +6,8 @@ export class Keys {
   /** As text, for protocols of text. */
   readonly names: readonly string[];
   readonly bytes: readonly Uint8Array[];
+  /** A different value for each key, because the log would compress equal ones to nothing. */
+  readonly values: readonly Uint8Array[];
 
   constructor(count: number) {
     const random = new Prng(count);
@@ -17,6 +19,7 @@ export class Keys {
     }
     this.names = [...names];
     this.bytes = this.names.map((name) => new Uint8Array(Buffer.from(name, 'latin1')));
+    this.values = this.names.map(() => randomDocument(random));
   }
 
   get count(): number {
@@ -24,10 +27,21 @@ export class Keys {
   }
 }
 
-/** Bytes that do not compress to nothing; plain text, so that it may stand in JSON too. */
-export const VALUE: Uint8Array = new Uint8Array(
-  Buffer.from(
-    Array.from({ length: VALUE_BYTES }, (_, i) => String.fromCharCode(33 + ((i * 7919) % 89))).join(''),
-    'latin1',
-  ),
-);
+const WORDS = 'order paid shipped open north south gift express small large red blue'.split(' ');
+
+/** A JSON document of {@link VALUE_BYTES}: common member names and words around random ids, as applications have them. */
+function randomDocument(random: Prng): Uint8Array {
+  const id = (): string => [random.nextU32(), random.nextU32()].map((part) => part.toString(36)).join('');
+  const document = {
+    id: id(),
+    customer: id(),
+    status: randomPick(random, WORDS),
+    total: (random.nextU32() % 100_000) / 100,
+    created_at: new Date(1.7e12 + random.nextU32() * 16).toISOString(),
+    items: [{ sku: id(), count: random.nextU32() % 10 }],
+    note: '',
+  };
+  const room = VALUE_BYTES - JSON.stringify(document).length;
+  while (document.note.length < room) document.note += `${randomPick(random, WORDS)} ${id()} `;
+  return utf8(JSON.stringify({ ...document, note: document.note.slice(0, room) }));
+}

@@ -7,6 +7,8 @@ export type LoadTarget =
       readonly addresses: readonly string[];
       /** Default: a strong keyspace. */
       readonly isLeaderless?: boolean;
+      /** Default true, as for `connect`. */
+      readonly exactlyOnce?: boolean;
     }
   | { readonly kind: 'holdfast-http'; readonly address: string }
   | { readonly kind: 'etcd'; readonly addresses: readonly string[]; readonly connections: number }

@@ -2,7 +2,7 @@ import { connect, type Socket } from 'node:net';
 import { type OpName, VALUE_BYTES } from '../workloads.ts';
 import { hostAndPort } from './address.ts';
 import type { Done, Driver } from './driver.ts';
-import { type Keys, VALUE } from './keys.ts';
+import type { Keys } from './keys.ts';
 import { OutputQueue } from './output-queue.ts';
 
 const CR = 13;
@@ -77,7 +77,7 @@ export class RedisDriver implements Driver {
   constructor(address: string, shared: boolean, keys: Keys) {
     this.#address = address;
     this.#shared = shared;
-    this.#set = keys.bytes.map((key) => command(Buffer.from('SET'), key, VALUE));
+    this.#set = keys.bytes.map((key, i) => command(Buffer.from('SET'), key, keys.values[i]));
     this.#get = keys.bytes.map((key) => command(Buffer.from('GET'), key));
   }
 

@@ -3,7 +3,7 @@ import { ANSWER_HEAD_BYTES, GET_BYTES, PUT_BYTES, RefOp, REQUEST_HEAD_BYTES } fr
 import { type OpName, VALUE_BYTES } from '../workloads.ts';
 import { hostAndPort } from './address.ts';
 import type { Done, Driver } from './driver.ts';
-import { type Keys, VALUE } from './keys.ts';
+import type { Keys } from './keys.ts';
 import { OutputQueue } from './output-queue.ts';
 
 /** The gate's reference server: all logical clients share one connection. */
@@ -41,7 +41,7 @@ export class ReferenceDriver implements Driver {
     buffer.writeUInt32LE(id, at);
     buffer.writeUInt32LE(isPut ? RefOp.put : RefOp.get, at + 4);
     buffer.set(this.#keys.bytes[key], at + REQUEST_HEAD_BYTES);
-    if (isPut) buffer.set(VALUE, at + GET_BYTES);
+    if (isPut) buffer.set(this.#keys.values[key], at + GET_BYTES);
   }
 
   close(): void {

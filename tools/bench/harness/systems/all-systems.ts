@@ -1,6 +1,6 @@
 import { etcd, etcdSpread } from './etcd.ts';
-import { holdfastHttp } from './holdfast-http.ts';
-import { holdfast, holdfastLeaderless } from './holdfast.ts';
+import { holdfastHttp, holdfastSingle } from './holdfast-http.ts';
+import { holdfast, holdfastLeaderless, holdfastWithoutKeys } from './holdfast.ts';
 import { redis, redisShared } from './redis.ts';
 import type { System } from './system.ts';
 
@@ -9,7 +9,9 @@ export const SYSTEMS: readonly System[] = [
   holdfast,
   etcd,
   holdfastLeaderless,
+  holdfastWithoutKeys,
   holdfastHttp,
+  holdfastSingle,
   etcdSpread,
   redis,
   redisShared,
@@ -21,6 +23,8 @@ export const COMPARISONS: readonly { readonly ours: string; readonly peer: strin
   { ours: 'holdfast', peer: 'etcd-spread' },
   { ours: 'holdfast-leaderless', peer: 'holdfast' },
   { ours: 'holdfast-http', peer: 'etcd' },
+  { ours: 'holdfast', peer: 'holdfast-without-keys' },
+  { ours: 'holdfast-single', peer: 'holdfast-http' },
   { ours: 'holdfast', peer: 'redis' },
   { ours: 'holdfast', peer: 'redis-shared' },
 ];

@@ -1,5 +1,7 @@
-import { answersOk, freeClusterPorts, HOST } from '@holdfast/launcher';
-import { waitUntil } from './child.ts';
+import { answersOk, findEntryPoint, freeClusterPorts, HOST } from '@holdfast/launcher';
+import { ROOT } from '../../../root.ts';
+import { LoggedChild, waitUntil } from './child.ts';
+import { ROOT_KEY } from './cluster-id.ts';
 import { holdfast, startApplication, startNodes } from './holdfast.ts';
 import type { System } from './system.ts';
 
@@ -24,6 +26,40 @@ export const holdfastHttp: System = {
         await gateway.stop();
         await nodes.stop();
       },
+    };
+  },
+};
+
+/** `holdfast start --single`. */
+export const holdfastSingle: System = {
+  ...holdfastHttp,
+  name: 'holdfast-single',
+  about: 'one data node, the gateway and the admin app in one process, each write synced',
+  replicas: 1,
+  async start({ directory, nodeFlags = [] }) {
+    const { gateway, admin, nodes } = await freeClusterPorts();
+    const settings = {
+      HOLDFAST_DATA_DIR: directory,
+      HOLDFAST_ROOT_KEY: ROOT_KEY,
+      HOLDFAST_GATEWAY_PORT: String(gateway),
+      HOLDFAST_ADMIN_PORT: String(admin),
+      HOLDFAST_NODE_1_PORT: String(nodes[0].tcp),
+      HOLDFAST_NODE_1_HTTP_PORT: String(nodes[0].http),
+    };
+    const child = new LoggedChild(directory, {
+      name: 'single',
+      entry: findEntryPoint(ROOT, 'single'),
+      settings,
+      nodeFlags,
+    });
+    const address = `${HOST}:${gateway}`;
+    await waitUntil('the process', [child], () => answersOk(`http://${address}/readyz`));
+    return {
+      children: [child],
+      target: { kind: 'holdfast-http', address },
+      leader: () => Promise.resolve(undefined),
+      restart: () => Promise.reject(new Error('a single process has no failover')),
+      stop: async () => void (await child.stop()),
     };
   },
 };

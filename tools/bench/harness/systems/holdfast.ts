@@ -32,16 +32,37 @@ export const holdfast: System = {
 };
 
 /** The same nodes, with a keyspace that needs no majority. */
-export const holdfastLeaderless: System = {
-  ...holdfast,
-  name: 'holdfast-leaderless',
-  about: 'as holdfast, with a leaderless keyspace: a write is acknowledged when it is synced on one node',
-  async start(options) {
-    const running = await holdfast.start(options);
-    const { target } = running;
-    return { ...running, target: target.kind === 'holdfast' ? { ...target, isLeaderless: true } : target };
+export const holdfastLeaderless: System = withClientOptions(
+  'holdfast-leaderless',
+  'with a leaderless keyspace: a write is acknowledged when it is synced on one node',
+  { isLeaderless: true },
+);
+
+/** Shows what idempotency keys cost. */
+export const holdfastWithoutKeys: System = withClientOptions(
+  'holdfast-without-keys',
+  'without idempotency keys',
+  {
+    exactlyOnce: false,
   },
-};
+);
+
+function withClientOptions(
+  name: string,
+  about: string,
+  options: Partial<Record<'isLeaderless' | 'exactlyOnce', boolean>>,
+): System {
+  return {
+    ...holdfast,
+    name,
+    about: `as holdfast, ${about}`,
+    async start(startOptions) {
+      const running = await holdfast.start(startOptions);
+      const { target } = running;
+      return { ...running, target: target.kind === 'holdfast' ? { ...target, ...options } : target };
+    },
+  };
+}
 
 /** Starts one application, with the settings that `npm start` gives it. */
 export function startApplication(

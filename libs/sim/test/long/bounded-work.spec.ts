@@ -76,18 +76,20 @@ describe('beside rows that cost their indexes much', () => {
 it('refuses updates whose rows do not fit into memory together, and applies the others', async () => {
   const { calm, client, rows } = await start([]);
   for (const key of ['a', 'b']) await calm.within(rows.set(key, { n: 0, text: 'x'.repeat(1_000_000) }));
-  // The assignment to `text.x` fails after the first two have paused, so no statement conflicts with another.
-  const update = (): Promise<unknown> =>
+  // The assignment to `text.x` fails, so no statement conflicts with another.
+  const update = (id: number): Promise<unknown> =>
     client
-      .query(sql`UPDATE default SET m = 1, n = 1, text.x = 1 WHERE TRUE`)
+      .query('UPDATE default SET m = 1, n = 1, text.x = 1 WHERE TRUE', [], { idempotencyKey: `update-${id}` })
       .changes()
       .then(
         ({ failed }) => failed,
         (error: HoldfastError) => error.code,
       );
-  const outcomes = await calm.within(Promise.all(Array.from({ length: 30 }, update)));
+  // Each statement holds its rows while it waits for the record of its idempotency key.
+  for (const { machine } of calm.cluster.servers) machine.faults.slowdown = 500;
+  const outcomes = await calm.within(Promise.all(Array.from({ length: 30 }, (_, id) => update(id))));
   expect(new Set(outcomes)).toEqual(new Set([2, 'HF_OVERLOADED']));
-  expect(await calm.within(update())).toBe(2);
+  expect(await calm.within(update(30))).toBe(2);
 });
 
 it('does not scan the values of a transaction again that a gateway has checked in steps', async () => {

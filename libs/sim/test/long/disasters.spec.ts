@@ -365,6 +365,12 @@ describe('new addresses', () => {
 });
 
 describe('a disk that is reverted to a snapshot', () => {
+  const getApplied = (world: DisasterCluster, id: number): number =>
+    world.nodes
+      .get(id)!
+      .status()
+      .ranges.reduce((sum, { applied }) => sum + applied, 0);
+
   it.each([
     ['while the others run', false],
     ['while the whole cluster is stopped', true],
@@ -374,11 +380,13 @@ describe('a disk that is reverted to a snapshot', () => {
     const snapshot = await world.snapshot(2);
     await world.startNodes([2]);
     await write(world, world.client(), 2);
-    await world.pass(isAllStopped ? 8_000 : 100);
+    // After a power loss, the leaders can take four seconds to notice that their connections are broken.
+    while (getApplied(world, 2) < getApplied(world, 1)) await world.pass(10);
+    if (isAllStopped) await world.pass(8_000);
     world.powerOff(...(isAllStopped ? [1, 2, 3] : [2]));
     await world.revert(2, snapshot);
     await world.startNodes(isAllStopped ? [1, 2] : [2]);
-    await world.pass(3_000);
+    await world.pass(6_000);
     expect([...world.errors]).toMatchObject([[2, { code: 'HF_NODE_DISK_STALE' }]]);
     world.powerOff(1, 2);
     await world.startNodes([2]);

@@ -9,7 +9,8 @@ it('large values are written in time when all disks are equally slow', async () 
   const world = new CalmCluster().start();
   const { cluster, coverage, scheduler } = world;
   const client = world.connect(0);
-  await world.within(client.ready());
+  // The first elections would take several syncs more.
+  await world.pass(2_000);
   // A sync takes half a second, or a little more.
   for (const { machine } of cluster.servers) machine.faults.slowdown = 2_000;
   const value = 'x'.repeat(900_000);

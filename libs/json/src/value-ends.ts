@@ -8,11 +8,12 @@ const REMEMBERED_BYTES_MIN = 64;
  * this memory the innermost bytes would be scanned once for each object around them.
  */
 export class ValueEnds {
-  readonly #ends = new Map<number, number>();
+  #ends = new Map<number, number>();
 
   /** Call this before using another document. */
   clear(): void {
-    if (this.#ends.size > 0) this.#ends.clear();
+    // `Map.clear` links each table to its successor, so all of them would reach the old generation: see `TransientMap`.
+    if (this.#ends.size > 0) this.#ends = new Map();
   }
 
   /** The position after the value of a member, which begins at `at`. */

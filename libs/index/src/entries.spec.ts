@@ -173,3 +173,13 @@ it('changes only what is not the same any more', () => {
   // The same key, but the row expires now.
   expect(diffEntries(made('{"tags":1}'), made('{"tags":1}', true)).added).toHaveLength(1);
 });
+
+it('gives a large object the same entry as an element, however little of it fits into the whole array', () => {
+  const object = Object.fromEntries(
+    Array.from({ length: 2000 }, (_, i) => [String.fromCodePoint(0x7ff - i), 0]),
+  );
+  const maker = new EntryMaker([{ path: parsePath('a'), descending: false }]);
+  const findElement = (array: readonly unknown[]): Uint8Array | undefined =>
+    maker.buildEntries(utf8('k'), utf8(JSON.stringify({ a: array })), false).at(-1)?.key;
+  expect(findElement(['x'.repeat(490), object])).toEqual(findElement([object]));
+});

@@ -77,6 +77,10 @@ export class EntryMaker {
    * @param expires whether the row has a time to live
    */
   buildEntries(userKey: Uint8Array, document: Uint8Array, expires: boolean): readonly IndexEntry[] {
+    return this.#writer.inOneDocument(() => this.#buildEntries(userKey, document, expires));
+  }
+
+  #buildEntries(userKey: Uint8Array, document: Uint8Array, expires: boolean): readonly IndexEntry[] {
     const reader = this.#reader;
     reader.read(document);
     this.elementsEncoded = 0;

@@ -65,6 +65,8 @@ const FIRST_CAPACITY = 64;
 const COPIED_BYTES_MIN = 64;
 /** An empty name and a value of one byte. */
 const MEMBER_BYTES_MIN = 4;
+/** Smaller objects are sorted again, which costs less than remembering them. */
+const REMEMBERED_OBJECT_BYTES_MIN = 4096;
 
 /** Greatest growth of a value in relation to its JSON text: `1,` in an array becomes five bytes. */
 const GROWTH_MAX = 3;
@@ -79,6 +81,9 @@ export class OrderedWriter {
   #textEnd = 0;
   #cut = false;
   readonly #ends = new ValueEnds();
+  /** During {@link inOneDocument}: the members of large objects, by position. */
+  #objects: Map<number, Members> | undefined;
+  #isInOneDocument = false;
 
   /** @param valueBytesMax values are truncated at this length; Infinity compares them completely */
   constructor(valueBytesMax: number = ORDERED_BYTES_MAX) {
@@ -154,8 +159,23 @@ export class OrderedWriter {
     this.#textEnd = end;
     const start = this.#length;
     this.#value(json, at);
-    this.#ends.clear();
+    if (!this.#isInOneDocument) this.#ends.clear();
     if (descending) this.invert(start);
+  }
+
+  /**
+   * Runs `write`, whose values must all be parts of the same document. A large object is then sorted only once, although it is
+   * written both within an array and as its element.
+   */
+  inOneDocument<T>(write: () => T): T {
+    this.#isInOneDocument = true;
+    try {
+      return write();
+    } finally {
+      this.#isInOneDocument = false;
+      this.#objects = undefined;
+      this.#ends.clear();
+    }
   }
 
   /** Appends a string, given as UTF-8 without quotes and escapes. */
@@ -254,8 +274,7 @@ export class OrderedWriter {
 
   #object(json: Uint8Array, at: number): number {
     this.#push(Tag.object);
-    const membersMax = Math.floor((this.#end - this.#length) / MEMBER_BYTES_MIN) + 1;
-    const { members, behind } = readMembers(json, at, membersMax, this.#ends);
+    const { members, behind } = this.#objects?.get(at) ?? this.#readMembers(json, at);
     for (const { bytes, start, end, value } of members) {
       if (this.#isFull) break;
       this.#string(bytes, start, end);
@@ -263,6 +282,15 @@ export class OrderedWriter {
     }
     this.#push(END);
     return behind;
+  }
+
+  #readMembers(json: Uint8Array, at: number): Members {
+    // A later value can have more room left than this one.
+    const room = this.#isInOneDocument ? this.#valueBytesMax : this.#end - this.#length;
+    const found = readMembers(json, at, Math.floor(room / MEMBER_BYTES_MIN) + 1, this.#ends);
+    if (this.#isInOneDocument && found.behind - at >= REMEMBERED_OBJECT_BYTES_MIN)
+      (this.#objects ??= new Map()).set(at, found);
+    return found;
   }
 
   #number(json: Uint8Array, at: number): void {
@@ -356,16 +384,17 @@ interface Member {
   readonly value: number;
 }
 
+interface Members {
+  readonly members: readonly Member[];
+  /** The position after the object. */
+  readonly behind: number;
+}
+
 /**
  * The first members in the order of their names. Of a repeated name, only the last one. Takes linear time for a fixed
  * `countMax`, so a large object costs an index little more than one pass.
  */
-function readMembers(
-  json: Uint8Array,
-  at: number,
-  countMax: number,
-  ends: ValueEnds,
-): { readonly members: readonly Member[]; readonly behind: number } {
+function readMembers(json: Uint8Array, at: number, countMax: number, ends: ValueEnds): Members {
   let members: Member[] = [];
   /** No name after this one is among the first. */
   let last: Member | undefined;
@@ -402,9 +431,11 @@ function memberAt(json: Uint8Array, at: number): Member {
 function firstMembers(members: Member[], countMax: number): Member[] {
   // The sort is stable, so the last of equal names stays last.
   members.sort(compareNames);
-  return members
-    .filter((member, i) => i + 1 === members.length || compareNames(member, members[i + 1]) !== 0)
-    .slice(0, countMax);
+  const first: Member[] = [];
+  for (let i = 0; i < members.length && first.length < countMax; i++) {
+    if (i + 1 === members.length || compareNames(members[i], members[i + 1]) !== 0) first.push(members[i]);
+  }
+  return first;
 }
 
 function compareNames(a: Member, b: Member): number {

@@ -78,7 +78,15 @@ export { Prng, type Random, randomChance, randomFraction, randomInteger, randomP
 export { SHA256_BYTES, sha256Over } from './sha256.ts';
 export { briefBytes, Slab } from './slab.ts';
 export { Slots } from './slots.ts';
-export { createUtf8StreamDecoder, decodeJsonObject, decodeUtf8, encodeUtf8, keyText, utf8 } from './text.ts';
+export {
+  createUtf8StreamDecoder,
+  decodeJsonObject,
+  decodeUtf8,
+  encodeUtf8,
+  keyBytes,
+  keyText,
+  utf8,
+} from './text.ts';
 export { TransientMap } from './transient-map.ts';
 export { TransientSet } from './transient-set.ts';
 export { backoffCeilingMs, type BackoffRange, equalJitterMs, fullJitterMs } from './backoff.ts';

@@ -85,6 +85,13 @@ export function keyText(key: Uint8Array): string {
   return text;
 }
 
+/** The inverse of {@link keyText}. `Uint8Array.from` would iterate over code points, which takes twenty times as long. */
+export function keyBytes(text: string): Uint8Array {
+  const bytes = new Uint8Array(text.length);
+  for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i);
+  return bytes;
+}
+
 /** The JSON object or array in UTF-8 bytes; undefined for anything else. The caller checks its members. */
 export function decodeJsonObject(bytes: Uint8Array): object | undefined {
   try {

@@ -1,4 +1,4 @@
-import { decodeJsonObject, keyText, utf8 } from '@holdfast/io';
+import { decodeJsonObject, keyBytes, keyText, utf8 } from '@holdfast/io';
 import type { UniqueValueConflict } from './holdfast-error.ts';
 
 /** The conflict of an error as JSON. The key has one character per byte. */
@@ -10,6 +10,5 @@ export function encodeConflict({ key, ...rest }: UniqueValueConflict): Uint8Arra
 export function decodeConflict(bytes: Uint8Array): UniqueValueConflict | undefined {
   const { index, keyspace, key } = (decodeJsonObject(bytes) ?? {}) as Record<string, unknown>;
   if (typeof index !== 'string' || typeof keyspace !== 'string') return undefined;
-  const bytesOfKey = typeof key === 'string' ? Uint8Array.from(key, (char) => char.charCodeAt(0)) : undefined;
-  return { index, keyspace, key: bytesOfKey };
+  return { index, keyspace, key: typeof key === 'string' ? keyBytes(key) : undefined };
 }

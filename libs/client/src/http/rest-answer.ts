@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, type Revision, fromBase64 } from '@holdfast/io';
+import { EMPTY_BYTES, type Revision, fromBase64, keyBytes } from '@holdfast/io';
 import { JsonReader } from '@holdfast/json';
 import type { Operation, OpResult, ReplicaRole } from '@holdfast/transport';
 import {
@@ -70,7 +70,7 @@ class RestResult implements OpResult {
     this.outcome = write ? 'applied' : 'not_applied';
     this.found = found && (!write || answer.header('holdfast-existed') === 'true');
     this.revision = (found ? readRevision(answer) : 0) as Revision;
-    this.contentType = hasValue ? latin1(answer.header('content-type') ?? '') : EMPTY_BYTES;
+    this.contentType = hasValue ? keyBytes(answer.header('content-type') ?? '') : EMPTY_BYTES;
     this.value = hasValue ? answer.body : EMPTY_BYTES;
     if (kind === OpKind.increment) this.value = counterBytes(Number(parseJson(answer.body)?.['value']));
     this.expiresAtMs = hasValue ? Date.parse(answer.header('holdfast-expires-at') ?? '') || 0 : 0;
@@ -190,8 +190,4 @@ function servedAt(header: string): {
     stalenessMs: staleness === undefined ? STALENESS_UNKNOWN_MS : Number(staleness),
     role: /\brole=leader\b/.test(header) ? 'leader' : 'follower',
   };
-}
-
-function latin1(text: string): Uint8Array {
-  return Uint8Array.from(text, (char) => char.charCodeAt(0) & 0xff);
 }

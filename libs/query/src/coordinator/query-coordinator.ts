@@ -299,9 +299,14 @@ async function planRequest(
     throw new HoldfastError('HF_QUERY_INVALID', { detail });
   }
   if (pacing.isOver) await pacing.wait();
-  pacing.charge(parameters.reduce((sum, { length }) => sum + length, TEXT_STEPS * text.length));
+  const parameterSteps = parameters.reduce((sum, { length }) => sum + length, 0);
+  pacing.charge(parameterSteps);
   try {
-    const parsed = parseQuery(text, parseBindings({ parameters, nowMs }));
+    const bindings = parseBindings({ parameters, nowMs });
+    // The parser reads an array once more, for the types of its elements.
+    if (pacing.isOver) await pacing.wait();
+    pacing.charge(parameterSteps + TEXT_STEPS * text.length);
+    const parsed = parseQuery(text, bindings);
     if (pacing.isOver) await pacing.wait();
     const planned = planParsed(text, parsed);
     pacing.charge(planned.plan.steps);

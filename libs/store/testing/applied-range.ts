@@ -10,7 +10,8 @@ import type { RangeDescriptor } from '../src/range/state/descriptor.ts';
 import { StateMachine } from '../src/range/state/state-machine.ts';
 import type { RangeTransactions } from '../src/range/state/transactions/range-transactions.ts';
 import { dataKey, decodeUserKey } from '../src/base/tree-keys.ts';
-import { testMark } from './test-mark.ts';
+import { wallMsOfRevision } from '../src/base/revision.ts';
+import { type AppliedMark, markAt } from '../src/range/state/applied-mark.ts';
 import { COMMAND_VERSION_MAX } from '../src/base/format-version.ts';
 
 /** A range as a replica drives it, without Raft. */
@@ -20,7 +21,9 @@ export class AppliedRange {
   readonly tree: Tree;
   readonly #machine: StateMachine;
   #descriptor: RangeDescriptor;
-  #index = 0;
+  #mark: AppliedMark;
+  /** Of the next commands. */
+  version: number;
   revision = 10;
   /** How often a command has let other work run. */
   turns = 0;
@@ -28,7 +31,9 @@ export class AppliedRange {
   onTurn = (): Promise<void> => Promise.resolve();
 
   /** @param different what differs from the usual descriptor */
-  constructor(tree: Tree, different: Partial<RangeDescriptor> = {}) {
+  constructor(tree: Tree, different: Partial<RangeDescriptor> = {}, version: number = COMMAND_VERSION_MAX) {
+    this.version = version;
+    this.#mark = { index: 0, term: 1, revision: 0, commandVersion: version, timeMs: 0 };
     const conf = { voters: [], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
     this.tree = tree;
     this.#machine = new StateMachine(tree, different.id ?? AppliedRange.id, {
@@ -62,10 +67,12 @@ export class AppliedRange {
   /** The outcome of each mutation, by the position of its op. */
   async apply(add: (command: CommandBuilder) => void): Promise<Map<number, MutationOutcome | 'applied'>> {
     const outcomes = new Map<number, MutationOutcome | 'applied'>();
-    const builder = new CommandBuilder().begin(COMMAND_VERSION_MAX, this.#descriptor.generation);
+    const builder = new CommandBuilder().begin(this.version, this.#descriptor.generation);
     add(builder);
-    const command = new CommandReader(builder.finish(this.revision));
-    const mark = testMark({ index: ++this.#index, term: 1, revision: command.lastRevision });
+    const command = new CommandReader(
+      builder.finish(this.revision, wallMsOfRevision(this.revision + builder.ops - 1)),
+    );
+    const mark = (this.#mark = markAt({ index: this.#mark.index + 1, term: 1 }, this.#mark, command));
     const descriptor = describedBy(command, this.#descriptor);
     await this.#machine.apply(
       command,

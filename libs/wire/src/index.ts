@@ -185,6 +185,15 @@ export {
   readLeaderAnswer,
   readLeaderRequest,
 } from './leader-messages.ts';
+export {
+  decodeSequencedKey,
+  encodeSequencedKey,
+  isSequencedKey,
+  type SequencedKey,
+  SESSION_ID_BYTES,
+  SESSION_WRITES_MAX,
+  takesSequencedKey,
+} from './sequenced-key.ts';
 export { PROTOCOL_VERSION_MAX, PROTOCOL_VERSION_MIN } from './version.ts';
 export {
   encodeWatchCancel,

@@ -16,6 +16,8 @@ import { INDEX_STATE_NAMES } from './maintenance-response.ts';
  */
 const HASH_OF_VERSION: Readonly<Record<number, string>> = {
   1: 'ac48458f7cbc73b6',
+  // Only the commands in the log have changed.
+  2: 'ac48458f7cbc73b6',
 };
 
 /** The schemas without comments and spaces, and the numbers that are defined in TypeScript. */

@@ -10,7 +10,7 @@ import {
   FrameType,
   readHelloAck,
 } from '@holdfast/wire';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { Machine } from '../../../libs/sim/src/world/machine.ts';
 import { Scheduler } from '../../../libs/sim/src/world/scheduler.ts';
 import { SimNetwork } from '../../../libs/sim/src/world/sim-network.ts';
@@ -19,12 +19,6 @@ import { CLUSTER_ID, StoreNodes } from '../../framework/store-nodes.ts';
 import { clientHello } from '../../../libs/sim/testing/raw-client.ts';
 import { RawPeer } from '../../framework/raw-peer.ts';
 import { connect } from '../../framework/patient-client.ts';
-
-// This build plays the next release, whose version 2 has the formats of version 1 under another number.
-vi.mock('../../../libs/wire/src/version.ts', async (original) => ({
-  ...(await original<object>()),
-  PROTOCOL_VERSION_MAX: 2,
-}));
 
 /** An upgrade half done: nodes 1 and 3 speak both versions, node 2 the old one. */
 const RANGES = [

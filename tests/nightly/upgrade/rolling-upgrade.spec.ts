@@ -17,10 +17,10 @@ import { type KeyHttp, Workload } from '../../framework/workload.ts';
 import { VariousWrites } from './various-writes.ts';
 
 /**
- * The build that the cluster begins with. It is this one while version 1 is the only version; the commit that adds a
- * version sets it to its parent. `npm run release -- test-upgrade` names another one.
+ * The build that the cluster begins with: the last one with the previous version of the protocol.
+ * `npm run release -- test-upgrade` names another one.
  */
-const PREVIOUS = 'HEAD';
+const PREVIOUS = 'd4f347f4';
 const EARLIER = process.env['HOLDFAST_UPGRADE_FROM'] ?? PREVIOUS;
 /** How often the cluster is upgraded and returns. `ROUNDS=10` gives a figure. */
 const ROUNDS = Number(process.env['ROUNDS'] ?? 1);

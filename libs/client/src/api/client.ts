@@ -59,6 +59,7 @@ import { type Query, queryOver } from './query/query.ts';
 import type { QueryOptions } from './options.ts';
 import type { Statement } from './query/sql-template.ts';
 import { checkedValues } from '../base/refusal.ts';
+import { joinsSession } from '../tcp/engine/write-session.ts';
 import { IdempotentWrites } from '../base/retry/idempotent-writes.ts';
 import { Access } from './access.ts';
 import { Batch } from './batch.ts';
@@ -100,10 +101,10 @@ export interface ClientOptions {
   /** Whether slow weak reads are also sent to a second replica. Default true. */
   readonly hedging?: boolean | undefined;
   /**
-   * Gives every write an idempotency key. After a lost response the client can then repeat the write instead of
-   * reporting `unknown`, and it is applied once. Costs a record per write, kept for minutes (for a day if the deadline
-   * is longer than two minutes). Default true for `connect` and `open`, otherwise false; always on over a gateway,
-   * because proxies repeat requests.
+   * Makes every write idempotent. After a lost response the client can then repeat the write instead of reporting `unknown`,
+   * and it is applied once. Puts, deletions and increments are numbered in a session, which costs little. Any other write, and
+   * one whose deadline is longer than two minutes, costs a record of its own. Default true for `connect` and `open`, otherwise
+   * false; always on over a gateway, because proxies repeat requests.
    */
   readonly exactlyOnce?: boolean | undefined;
   /**
@@ -385,10 +386,11 @@ function engineTransport(options: ClientOptions, deadlineMs: number): Transport 
     versions: options.versions ?? SPOKEN_VERSIONS,
     deadlineMs,
     proxy: options.proxy ?? false,
+    hasSessions: options.exactlyOnce === true,
     trace: options.trace ?? (traceparent && (() => callerTrace(traceparent()))),
   });
   const transport = options.hedging === false ? engine : new HedgedReads(engine, clock, observer, deadlineMs);
-  return options.exactlyOnce === true ? new IdempotentWrites(transport, random) : transport;
+  return options.exactlyOnce === true ? new IdempotentWrites(transport, random, joinsSession) : transport;
 }
 
 function clusterIdBytes(text: string): Uint8Array {

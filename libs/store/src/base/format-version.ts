@@ -7,6 +7,8 @@ import { PROTOCOL_VERSION_MAX } from '@holdfast/wire';
 export type CommandVersion = number;
 /** The newest version that this release reads and writes. A node with protocol version n reads commands up to version n. */
 export const COMMAND_VERSION_MAX: CommandVersion = PROTOCOL_VERSION_MAX;
+/** Once a range has applied a command of this version, it stores the outcomes of writes by their client session. */
+export const SESSIONS_VERSION: CommandVersion = 2;
 
 /**
  * A newer release has written this, and its effect is unknown here. Other replicas have applied it, so the node ends instead

@@ -14,10 +14,11 @@ import {
  * ```
  * 02 | keyspace id (u32 BE) | user key                      data; the bounds of ranges are also in this family
  * 03 | range id (u32 BE) | 01 | key                         idempotency records of a range
- * 03 | range id (u32 BE) | 02 | due | tree key              expiry of data keys and idempotency records
+ * 03 | range id (u32 BE) | 02 | due | tree key              expiry of data keys, idempotency records and sessions
  * 03 | range id (u32 BE) | 03 | index id (u32 BE) | entry   entries of an index, see `libs/index`, `entries.ts`
  * 03 | range id (u32 BE) | 04 | transaction id              locks of a transaction, see `transactions/records.ts`
  * 03 | range id (u32 BE) | 05 | transaction id              a decision for other ranges
+ * 03 | range id (u32 BE) | 06 | session id                  a client session, see `writes/client-session.ts`
  * 03 | range id (u32 BE) | 0d | claim | row                 a value that a row has left, see `unique/left-values.ts`
  * ```
  *
@@ -96,7 +97,15 @@ const DUE_BYTES = 8;
 const INDEX_ID_BYTES = 4;
 /** Bytes before the key of an index entry. */
 export const ENTRY_PREFIX_BYTES: number = LOCAL_HEAD_BYTES + INDEX_ID_BYTES;
-const LocalKind = { idempotency: 1, expiry: 2, entry: 3, lock: 4, decided: 5, leftValue: 13 } as const;
+const LocalKind = {
+  idempotency: 1,
+  expiry: 2,
+  entry: 3,
+  lock: 4,
+  decided: 5,
+  session: 6,
+  leftValue: 13,
+} as const;
 
 function localHead(range: RangeId, kind: number, bytes: number): Uint8Array {
   const length = LOCAL_HEAD_BYTES + bytes;
@@ -125,12 +134,17 @@ export function isIdempotencyKey(localKey: Uint8Array): boolean {
   return localKey[5] === LocalKind.idempotency;
 }
 
+/** Whether a local key is that of a client session. */
+export function isSessionKey(localKey: Uint8Array): boolean {
+  return localKey[5] === LocalKind.session;
+}
+
 /** Whether a local key is the expiry of another key. */
 export function isExpiryKey(localKey: Uint8Array): boolean {
   return localKey[5] === LocalKind.expiry;
 }
 
-/** Whether a local key is the expiry of an idempotency record, not that of a row. */
+/** Whether a local key is the expiry of an idempotency record or a session, not that of a row. */
 export function isExpiryOfRecord(localKey: Uint8Array): boolean {
   return isExpiryKey(localKey) && localKey[LOCAL_HEAD_BYTES + DUE_BYTES] === LOCAL_FAMILY;
 }
@@ -181,6 +195,11 @@ export function endOfIdempotencyKeys(range: RangeId): Uint8Array {
 /** The tree key of an idempotency record. */
 export function encodeRecordKey(range: RangeId, key: Uint8Array): Uint8Array {
   return localKey(range, LocalKind.idempotency, key);
+}
+
+/** The tree key of the record of a client session. */
+export function encodeSessionKey(range: RangeId, session: Uint8Array): Uint8Array {
+  return localKey(range, LocalKind.session, session);
 }
 
 /** The tree key that records the expiry of `key`. Its version has the revision of the expiring value. */

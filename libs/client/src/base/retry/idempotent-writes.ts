@@ -25,9 +25,16 @@ export class IdempotentWrites implements Transport {
   readonly #transport: Transport;
   /** Different for each client. Keys are short, because every replica stores each of them three times. */
   readonly #prefix: string;
+  readonly #isCovered: (operation: Operation, deadlineMs: number) => boolean;
   #count = 0;
 
-  constructor(transport: Transport, random: Random) {
+  /** @param isCovered whether the transport itself makes a write idempotent */
+  constructor(
+    transport: Transport,
+    random: Random,
+    isCovered: (operation: Operation, deadlineMs: number) => boolean = () => false,
+  ) {
+    this.#isCovered = isCovered;
     this.#transport = transport;
     const id = new Uint8Array(ID_BYTES);
     for (let at = 0; at < ID_BYTES; at += 4) storeU32(id, at, random.nextU32());
@@ -91,10 +98,11 @@ export class IdempotentWrites implements Transport {
   }
 
   /** A transaction without writes can be repeated anyway, and its response may be too large to be stored. */
-  #isUnnamed({ kind, idempotencyKey, transaction }: Operation): boolean {
+  #isUnnamed(operation: Operation): boolean {
+    const { kind, idempotencyKey, transaction, deadlineMs = this.deadlineMs } = operation;
     if (!takesIdempotencyKey(kind) || (idempotencyKey !== undefined && idempotencyKey.length > 0))
       return false;
-    if (transaction === undefined) return true;
+    if (transaction === undefined) return !this.#isCovered(operation, deadlineMs);
     return allSteps(transaction).some((step) => isWrite(step.kind));
   }
 

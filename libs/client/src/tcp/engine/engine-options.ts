@@ -17,5 +17,7 @@ export interface EngineOptions {
   readonly versions: VersionRange;
   readonly deadlineMs: number;
   readonly proxy: boolean;
+  /** Writes of single keys without an idempotency key join a session: see `joinsSession`. */
+  readonly hasSessions?: boolean;
   readonly trace?: (() => OperationTrace | undefined) | undefined;
 }

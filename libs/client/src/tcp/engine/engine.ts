@@ -82,7 +82,7 @@ export class Engine implements HedgeTarget, LinkOwner<NodeLink>, LookupHost, Wat
     this.#options = options;
     this.#clusterId = options.clusterId;
     this.#links = new LinkTable(this, options.seeds);
-    this.#pending = new PendingOps(this.clock, options.proxy, (op, nowMs) => this.#wake(op, nowMs));
+    this.#pending = new PendingOps(options, (op, nowMs) => this.#wake(op, nowMs));
     this.#dispatcher = new Dispatcher(options, this.#links, this.#pending);
     this.#router = this.#dispatcher.router;
     this.#retries = new Retries(options, this.#pending, this.#dispatcher);

@@ -22,6 +22,7 @@ import type { TenantLoad } from '../link/tenant-load.ts';
 import type { WindowedWrite } from '../../base/retry/write-windows.ts';
 import type { Route } from '../routing/route.ts';
 import type { Listed, OpList } from './op-list.ts';
+import type { WriteSession } from './write-session.ts';
 import type { Timed } from './timer-wheel.ts';
 import { OP_OVERHEAD_BYTES, transactionBytes } from '../../base/limits.ts';
 /** Only the name of the keyspace is known. */
@@ -113,6 +114,9 @@ export class PendingOp
   /** The load of its tenant; undefined for a client without tenants. */
   load: TenantLoad | undefined = undefined;
   trace: OperationTrace | undefined = undefined;
+
+  #session: WriteSession | undefined = undefined;
+  #sequence = 0;
 
   // Progress.
   /** Failed attempts, without redirects. */
@@ -243,6 +247,16 @@ export class PendingOp
     this.lastError = '';
   }
 
+  /** Makes a write that has just begun idempotent. */
+  join(session: WriteSession): void {
+    this.#session = session;
+    this.#sequence = session.begin();
+    this.idempotencyKey = session.encodeKey(this.#sequence);
+    this.bytes += this.idempotencyKey.length;
+    this.briefRecord = true;
+    this.isLongCall = false;
+  }
+
   /**
    * The keyspace was deleted; another one may have its name now. False when the caller specified it by id, and when an earlier
    * attempt may have been applied: the write would be applied a second time, a transaction also in its other keyspaces.
@@ -261,6 +275,8 @@ export class PendingOp
   /** Drops all references, so that an unused object keeps no memory alive. */
   end(): void {
     this.serial++;
+    this.#session?.end(this.#sequence);
+    this.#session = undefined;
     this.key = EMPTY_BYTES;
     this.endKey = EMPTY_BYTES;
     this.value = EMPTY_BYTES;

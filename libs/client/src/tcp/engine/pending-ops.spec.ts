@@ -1,3 +1,4 @@
+import { Prng } from '@holdfast/io';
 import type { OpSink } from '@holdfast/transport';
 import { expect, it } from 'vitest';
 import { put } from '../../../testing/ops.ts';
@@ -6,7 +7,10 @@ import { PENDING_BYTES_MAX } from '../../base/limits.ts';
 import { PendingOps } from './pending-ops.ts';
 
 it('one tenant leaves capacity for the operations of others', () => {
-  const pending = new PendingOps(new VirtualClock(), true, () => undefined);
+  const pending = new PendingOps(
+    { clock: new VirtualClock(), random: new Prng(1), proxy: true },
+    () => undefined,
+  );
   const value = new Uint8Array(2 ** 20);
   const sink: OpSink = { done: () => undefined, failed: () => undefined };
   /** Begins operations until one is refused. */

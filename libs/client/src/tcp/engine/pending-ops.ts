@@ -1,9 +1,11 @@
-import type { Clock, NodeId } from '@holdfast/io';
+import type { Clock, NodeId, Random } from '@holdfast/io';
 import type { Operation, OpSink } from '@holdfast/transport';
 import { HoldfastError } from '@holdfast/wire';
 import { PENDING_BYTES_MAX, PENDING_OPS_MAX, POOLED_OPS_MAX } from '../../base/limits.ts';
 import { TenantLoads } from '../link/tenant-load.ts';
 import { DeadlineQueue } from './deadline-queue.ts';
+import type { EngineOptions } from './engine-options.ts';
+import { joinsSession, WriteSession } from './write-session.ts';
 import { finalError } from '../../base/error-classification.ts';
 import { PendingOp } from './pending-op.ts';
 import { overload, overloadError } from '../../base/refusal.ts';
@@ -12,20 +14,24 @@ import { overload, overloadError } from '../../base/refusal.ts';
 export class PendingOps {
   readonly #clock: Clock;
   readonly #isProxy: boolean;
+  /** For the ids of sessions; undefined when writes have none. */
+  readonly #random: Random | undefined;
   readonly #alarm: DeadlineQueue;
   readonly #loads = new TenantLoads();
   /** Unused objects for further operations. */
   readonly #pool: PendingOp[] = [];
+  #session: WriteSession | undefined;
   #count = 0;
   #bytes = 0;
 
-  /**
-   * @param isProxy see `ClientOptions.proxy`
-   * @param onWake called once per alarm; the operation has no alarm afterwards
-   */
-  constructor(clock: Clock, isProxy: boolean, onWake: (op: PendingOp, nowMs: number) => void) {
+  /** @param onWake called once per alarm; the operation has no alarm afterwards */
+  constructor(
+    { clock, random, proxy, hasSessions }: Pick<EngineOptions, 'clock' | 'random' | 'proxy' | 'hasSessions'>,
+    onWake: (op: PendingOp, nowMs: number) => void,
+  ) {
     this.#clock = clock;
-    this.#isProxy = isProxy;
+    this.#isProxy = proxy;
+    this.#random = hasSessions === true ? random : undefined;
     this.#alarm = new DeadlineQueue(clock, onWake);
   }
 
@@ -56,6 +62,10 @@ export class PendingOps {
   ): PendingOp {
     const op = this.#pool.pop() ?? new PendingOp();
     op.begin(operation, sink, tag, nowMs + deadlineMs, avoid);
+    if (this.#random !== undefined && joinsSession(operation, deadlineMs)) {
+      if (this.#session?.isFull !== false) this.#session = new WriteSession(this.#random);
+      op.join(this.#session);
+    }
     this.#count++;
     this.#bytes += op.bytes;
     op.load = this.#loads.begun(operation.tenant ?? 0, op);

@@ -267,6 +267,8 @@ export class Merges implements Service {
     } else if (step === 'absorb' && right !== undefined) {
       const { index, term } = right.applied;
       const content = decodeUtf8(encodeDescriptor(right.descriptor)) ?? '';
+      // Both ranges have the same members, and the left one must understand the records that it takes over.
+      left.proposals.upgrade(right.applied.commandVersion);
       left.proposeStep({ kind: 'absorb', right: content, index, term });
     } else if (step === 'abandon' || step === 'end') {
       left.proposeStep({ kind: step, attempt: merging.attempt });

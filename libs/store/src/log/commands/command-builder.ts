@@ -50,6 +50,10 @@ export class CommandBuilder {
     return this;
   }
 
+  get version(): CommandVersion {
+    return this.#version;
+  }
+
   /** Generation of the descriptor with which its keys were checked. */
   get generation(): number {
     return this.#generation;

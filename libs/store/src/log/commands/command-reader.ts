@@ -57,6 +57,10 @@ export class CommandReader {
     return reader;
   }
 
+  get isMergeStep(): boolean {
+    return this.ops === 1 && this.#bytes[HEAD_BYTES] === MutationKind.merge;
+  }
+
   /** The revision of the last op. For a command without ops: the revision that it closes. */
   get lastRevision(): number {
     return this.baseRevision + this.ops - 1;

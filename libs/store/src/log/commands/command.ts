@@ -39,7 +39,9 @@ import type { CommandVersion } from '../../base/format-version.ts';
  * `generation` is that of the descriptor with which the leader has checked the keys, modulo 2^32. If
  * the range has another one when the command is applied, it may have been split, and every key is checked again.
  *
- * A fingerprint has 16 bytes. The leader determines the end of a deletion so that each replica reads a bounded number of
+ * A fingerprint has 16 bytes. From version 2, a write of a client session has none (`sequenced-key.ts` of `libs/wire`).
+ *
+ * The leader determines the end of a deletion so that each replica reads a bounded number of
  * versions; the highest bit of the limit then means that the request continues after that end.
  *
  * Op `i` gets revision `base + i`, so two writes of one batch never have the same ETag. All steps of a transaction get

@@ -7,6 +7,7 @@ import { type CommandVersion, toCommandVersion } from '../../base/format-version
  *
  * ```
  * u64 index | u64 term | u64 revision | u64 command version | u64 time       40 bytes, little-endian
+ * u64 time of the upgrade                                                    from version 2, if there is one
  * ```
  */
 export interface AppliedMark {
@@ -18,9 +19,20 @@ export interface AppliedMark {
   readonly commandVersion: CommandVersion;
   /** The time of the range, in milliseconds since 1970: it determines what has expired. */
   readonly timeMs: number;
+  /**
+   * The latest time at which the range may have got records of an older version: by its own upgrade, or by a merge with a range
+   * that was not upgraded yet. Absent when there was neither.
+   */
+  readonly upgradedAtMs?: number;
 }
 
+/** What a mark depends on. */
+type MarkedCommand = Pick<CommandReader, 'version' | 'lastRevision' | 'timeMs'> & {
+  readonly isMergeStep?: boolean;
+};
+
 const MARK_BYTES = 40;
+const UPGRADE_BYTES = 8;
 /** Range ids are lower than this, because each range has two marks in the tree. */
 const RANGE_ID_LIMIT = 2 ** 31;
 
@@ -33,15 +45,17 @@ export function firstMark(mark: AppliedMark): AppliedMark {
 export function markAt(
   { index, term }: Pick<AppliedMark, 'index' | 'term'>,
   before: AppliedMark,
-  command?: Pick<CommandReader, 'version' | 'lastRevision' | 'timeMs'>,
+  command?: MarkedCommand,
 ): AppliedMark {
-  return {
-    index,
-    term,
-    revision: Math.max(before.revision, command?.lastRevision ?? 0),
-    commandVersion: Math.max(before.commandVersion, command?.version ?? 0),
-    timeMs: Math.max(before.timeMs, command?.timeMs ?? 0),
-  };
+  const commandVersion = Math.max(before.commandVersion, command?.version ?? 0);
+  const timeMs = Math.max(before.timeMs, command?.timeMs ?? 0);
+  const revision = Math.max(before.revision, command?.lastRevision ?? 0);
+  const isUpgraded =
+    commandVersion > before.commandVersion || (command?.isMergeStep === true && commandVersion > 1);
+  const upgradedAtMs = isUpgraded ? timeMs : before.upgradedAtMs;
+  return upgradedAtMs === undefined
+    ? { index, term, revision, commandVersion, timeMs }
+    : { index, term, revision, commandVersion, timeMs, upgradedAtMs };
 }
 
 /** The mark of the tree with the {@link AppliedMark} of the range. */
@@ -76,22 +90,24 @@ export function rangeOfDescriptorMark(mark: number): RangeId | undefined {
 }
 
 export function encodeAppliedMark(mark: AppliedMark): Uint8Array {
-  const bytes = new Uint8Array(MARK_BYTES);
+  const bytes = new Uint8Array(MARK_BYTES + (mark.upgradedAtMs === undefined ? 0 : UPGRADE_BYTES));
   storeU53(bytes, 0, mark.index);
   storeU53(bytes, 8, mark.term);
   storeU53(bytes, 16, mark.revision);
   storeU53(bytes, 24, mark.commandVersion);
   storeU53(bytes, 32, mark.timeMs);
+  if (mark.upgradedAtMs !== undefined) storeU53(bytes, MARK_BYTES, mark.upgradedAtMs);
   return bytes;
 }
 
 export function decodeAppliedMark(bytes: Uint8Array): AppliedMark {
-  assert(bytes.length === MARK_BYTES, 'an applied mark has 40 bytes');
+  assert(bytes.length >= MARK_BYTES, 'an applied mark has at least 40 bytes');
   return {
     index: loadU53(bytes, 0),
     term: loadU53(bytes, 8),
     revision: loadU53(bytes, 16),
     commandVersion: toCommandVersion(loadU53(bytes, 24)),
     timeMs: loadU53(bytes, 32),
+    ...(bytes.length > MARK_BYTES && { upgradedAtMs: loadU53(bytes, MARK_BYTES) }),
   };
 }

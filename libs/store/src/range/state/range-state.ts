@@ -1,10 +1,12 @@
-import type { KeyInterval, RangeId } from '@holdfast/io';
+import { assert, type KeyInterval, type RangeId } from '@holdfast/io';
 import { type Tree, WriteBatch } from '@holdfast/lsm';
 import type { Pacing } from '@holdfast/query';
 import { UNPACED } from './indexes/paced-work.ts';
 import { RangeTransactions, type TransactionState } from './transactions/range-transactions.ts';
 import { type AppliedMark, appliedMarkId, descriptorMarkId, encodeAppliedMark } from './applied-mark.ts';
 import { encodeDescriptor, type RangeDescriptor } from './descriptor.ts';
+import type { CommandOverlay } from './writes/command-overlay.ts';
+import { RecordedOutcomes } from './writes/recorded-outcomes.ts';
 import { RowWriter } from './writes/row-writer.ts';
 import { WriteRules } from './writes/write-rules.ts';
 
@@ -44,6 +46,8 @@ export class RangeState {
   /** What the current command has emptied. */
   emptied: EmptiedInterval | undefined;
   #descriptor: RangeDescriptor | undefined;
+  #mark: AppliedMark | undefined;
+  #outcomes: RecordedOutcomes | undefined;
   readonly #wrote: WroteListener | undefined;
 
   constructor(tree: Tree, range: RangeId, { wrote, pacing = UNPACED }: ApplyOptions = {}) {
@@ -69,9 +73,21 @@ export class RangeState {
   }
 
   /** A command begins. */
-  begin({ timeMs, term }: AppliedMark): void {
-    this.timeMs = timeMs;
-    this.term = term;
+  begin(mark: AppliedMark): void {
+    this.timeMs = mark.timeMs;
+    this.term = mark.term;
+    this.#mark = mark;
+  }
+
+  /** The stored outcomes as the current command sees them. @param overlay that of the command */
+  getOutcomes(overlay: CommandOverlay): RecordedOutcomes {
+    assert(this.#mark !== undefined, 'a command has begun');
+    return (this.#outcomes ??= new RecordedOutcomes(this.range, this.#mark, this.rules.closed, overlay));
+  }
+
+  /** Adds the client sessions that the current command has changed to the batch. */
+  flushSessions(): void {
+    this.#outcomes?.flush(this.rows);
   }
 
   /** The current command changes the descriptor. */
@@ -81,6 +97,8 @@ export class RangeState {
 
   /** Writes the batch, together with the position of its command. */
   commit(mark: AppliedMark): void {
+    // It refers to the bytes of the command.
+    this.#outcomes = undefined;
     this.batch.mark(appliedMarkId(this.range), encodeAppliedMark(mark));
     this.announce(mark);
     this.tree.apply(this.batch);
@@ -100,6 +118,7 @@ export class RangeState {
   /** Drops the prepared writes of a command that failed. */
   discard(): void {
     this.emptied = undefined;
+    this.#outcomes = undefined;
     this.batch.clear();
     this.rows.entries.discard();
   }

@@ -217,6 +217,7 @@ export class StateMachine {
         : pending;
       return waited.then(() => this.#run(command, mark, sink, seen));
     }
+    this.#state.flushSessions();
     const late = rows.entries.settle(batch);
     if (late !== undefined) return late.then(() => this.#state.commit(mark));
     this.#state.commit(mark);
@@ -243,6 +244,7 @@ export class StateMachine {
     const { transactions, batch } = this.#state;
     switch (command.kind) {
       case MutationKind.expire: {
+        this.#state.flushSessions();
         const pending = expireKey(this.#state, command, overlay);
         sink?.settled(command.index, APPLIED);
         return pending;

@@ -3,17 +3,22 @@ import type { Tree } from '@holdfast/lsm';
 import {
   type DataRequestReader,
   DEADLINE_MS_DEFAULT,
+  decodeSequencedKey,
   type ErrorCode,
   IDEMPOTENCY_BRIEF_WINDOW_MS,
   IDEMPOTENCY_WINDOW_MS,
+  isSequencedKey,
   OpKind,
   allSteps,
+  takesSequencedKey,
   type Transaction,
   type UniqueValueConflict,
 } from '@holdfast/wire';
 import type { CommandBuilder } from '../../log/commands/command-builder.ts';
 import { endOfDeletion } from '../../range/state/writes/delete-range.ts';
-import { isValidRecord, replay } from '../../range/state/writes/idempotency-record.ts';
+import { CommandOverlay } from '../../range/state/writes/command-overlay.ts';
+import { RecordedOutcomes } from '../../range/state/writes/recorded-outcomes.ts';
+import { SESSIONS_VERSION } from '../../base/format-version.ts';
 import { type IndexedWrite, UNAPPLIED_INDEX_STEPS_MAX } from '../../range/index-admission.ts';
 import { toRowWrite, TRANSACTION_INDEX_RULE, TRANSACTION_INDEX_STEPS_MAX } from '../../range/index-costs.ts';
 import type { Catalog } from '../../control/membership/catalog.ts';
@@ -26,7 +31,7 @@ import type { Replica } from '../../range/replica.ts';
 import type { Transactions } from '../../control/transactions/transactions.ts';
 import type { Merges } from '../../control/merge/merges.ts';
 import type { Splits } from '../../control/split/splits.ts';
-import { dataKey, encodeRecordKey, decodeKeyspaceId, decodeUserKey } from '../../base/tree-keys.ts';
+import { dataKey, decodeKeyspaceId, decodeUserKey } from '../../base/tree-keys.ts';
 import { CLAIMS_MAX, type UniqueConflict } from '../../control/unique/claim-locks.ts';
 import { type DataCall, OpWait } from '../../base/peers/data-call.ts';
 import { refuseWhatFails } from './failed-read.ts';
@@ -261,15 +266,21 @@ export class WriteExecutor implements WriteProposer {
     const { end } = replica.descriptor;
     const answer = async (): Promise<void> => {
       if (!call.waitsFor(op)) return;
-      const found = await this.#context.tree.get(encodeRecordKey(replica.id, reader.idempotencyKey(op)));
+      const { tree, time } = this.#context;
+      const mark = { ...replica.applied, timeMs: time.nowMs() };
+      const outcomes = new RecordedOutcomes(
+        replica.id,
+        mark,
+        replica.descriptor.closed,
+        new CommandOverlay(tree),
+      );
+      const key = reader.idempotencyKey(op);
+      const sequenced = takesSequencedKey(reader.kind(op)) ? decodeSequencedKey(key) : undefined;
+      const outcome = await outcomes.find({ key, fingerprint: this.#fingerprints.of(reader, op), sequenced });
       if (!call.waitsFor(op)) return;
       // A split may have given the record to another range.
       if (replica.descriptor.end !== end) return call.refuse(op, 'HF_WRONG_RANGE');
-      const isValid =
-        found !== undefined &&
-        isValidRecord(found.value, this.#context.time.nowMs(), replica.descriptor.closed);
-      const outcome = isValid ? replay(found.value, this.#fingerprints.of(reader, op)) : undefined;
-      if (outcome === undefined) refuse();
+      if (outcome === undefined || outcome.verdict === 'key-reused') refuse();
       else waiter.settled(op, outcome);
     };
     replica.read({
@@ -336,8 +347,10 @@ export class WriteExecutor implements WriteProposer {
     const command = replica.mutation(waiter, op, ops + 1, alone);
     const windowMs = reader.briefRecord(op) ? IDEMPOTENCY_BRIEF_WINDOW_MS : IDEMPOTENCY_WINDOW_MS;
     const expiresAtMs = this.#context.time.computeExpiry(windowMs);
-    const fingerprint = this.#fingerprints.of(reader, op);
-    command.once(reader.idempotencyKey(op), fingerprint, expiresAtMs);
+    const key = reader.idempotencyKey(op);
+    const isInSession =
+      command.version >= SESSIONS_VERSION && takesSequencedKey(reader.kind(op)) && isSequencedKey(key);
+    command.once(key, isInSession ? EMPTY_BYTES : this.#fingerprints.of(reader, op), expiresAtMs);
     return command;
   }
 

@@ -1,5 +1,6 @@
 import { assert, EMPTY_BYTES, equalBytes, type RangeId, rangeId, utf8 } from '@holdfast/io';
 import type { CommandReader } from '../../../log/commands/command-reader.ts';
+import { ClientSession } from '../writes/client-session.ts';
 import { joinRecords } from '../writes/idempotency-record.ts';
 import type { MutationSink } from '../writes/mutation-sink.ts';
 import { APPLIED } from '../writes/outcome.ts';
@@ -14,12 +15,14 @@ import {
   encodeEntryKey,
   encodeExpiryKey,
   encodeRecordKey,
+  encodeSessionKey,
   indexOfEntryKey,
   isDataKey,
   isEntryKey,
   isExpiryKey,
   isIdempotencyKey,
   isLeftValueKey,
+  isSessionKey,
   LOCAL_HEAD_BYTES,
   localKeys,
   readExpiryKey,
@@ -69,12 +72,14 @@ async function takeOver(
         batch.put(encodeEntryKey(range, indexOfEntryKey(key), entry), revision, cursor.value);
       } else if (isExpiryKey(key)) {
         const { dueMs, key: expiring } = readExpiryKey(key);
-        // Those of idempotency records follow with the records.
+        // Those of idempotency records and sessions follow with the records.
         if (isDataKey(expiring)) batch.put(encodeExpiryKey(range, dueMs, expiring), revision, EMPTY_BYTES);
       } else if (isIdempotencyKey(key)) {
         const name = key.slice(LOCAL_HEAD_BYTES);
         const { revision: recordedAt } = cursor;
         await takeRecord(state, name, cursor.value.slice(), recordedAt, closed, revision);
+      } else if (isSessionKey(key)) {
+        await takeSession(state, key.slice(LOCAL_HEAD_BYTES), cursor.value.slice(), revision);
       } else if (isLeftValueKey(key)) {
         rows.entries.leftValues.take(batch, key.subarray(LOCAL_HEAD_BYTES), revision);
       }
@@ -108,4 +113,18 @@ async function takeRecord(
   batch.put(key, revision, joined);
   const dueMs = readExpiry(joined);
   if (dueMs !== 0) batch.put(encodeExpiryKey(range, dueMs, key), revision, EMPTY_BYTES);
+}
+
+async function takeSession(
+  { tree, range, batch, timeMs }: RangeState,
+  session: Uint8Array,
+  record: Uint8Array,
+  revision: number,
+): Promise<void> {
+  const key = encodeSessionKey(range, session);
+  const own = await tree.get(key);
+  const joined = new ClientSession().include(own?.value, timeMs).include(record, timeMs).encode();
+  if (joined === undefined) return;
+  batch.put(key, revision, joined);
+  batch.put(encodeExpiryKey(range, readExpiry(joined), key), revision, EMPTY_BYTES);
 }

@@ -11,11 +11,13 @@ import {
   encodeEntryKey,
   encodeExpiryKey,
   encodeRecordKey,
+  encodeSessionKey,
   indexOfEntryKey,
   isEntryKey,
   isExpiryKey,
   isExpiryOfRecord,
   isIdempotencyKey,
+  isSessionKey,
   LOCAL_HEAD_BYTES,
   readExpiryKey,
 } from '../../../base/tree-keys.ts';
@@ -31,7 +33,7 @@ interface IndexOfRows {
  * The local keys of the right half of a split while the left one still has all rows. Existing ones are copied in steps.
  * Those that are copied are then maintained by every write, so at each position of the log both spaces agree.
  *
- * Copies keep their revisions. An idempotency record with keys in both halves belongs to both.
+ * Copies keep their revisions. An idempotency record with keys in both halves belongs to both, and so does every client session.
  */
 export class LocalKeyCopier {
   readonly splitting: Splitting;
@@ -68,7 +70,9 @@ export class LocalKeyCopier {
       if (this.#has(row)) batch.put(encodeExpiryKey(right, dueMs, row), revision, EMPTY_BYTES);
     } else if (isIdempotencyKey(key)) {
       const isNeeded = writtenKeysIn(value).some((keys) => isRecordWithin(this.#rows, keys));
-      if (isNeeded) this.#putRecord(key.subarray(LOCAL_HEAD_BYTES), value, revision, batch);
+      if (isNeeded) this.#put(encodeRecordKey(right, key.subarray(LOCAL_HEAD_BYTES)), value, revision, batch);
+    } else if (isSessionKey(key)) {
+      this.#put(encodeSessionKey(right, key.subarray(LOCAL_HEAD_BYTES)), value, revision, batch);
     }
   }
 
@@ -104,11 +108,16 @@ export class LocalKeyCopier {
     batch: WriteBatch,
   ): void {
     if (!isRecordWithin(this.#rows, keys) || !this.#isCopied(encodeRecordKey(this.#left, name))) return;
-    this.#putRecord(name, record, revision, batch);
+    this.#put(encodeRecordKey(this.splitting.right, name), record, revision, batch);
   }
 
-  #putRecord(name: Uint8Array, record: Uint8Array, revision: number, batch: WriteBatch): void {
-    const key = encodeRecordKey(this.splitting.right, name);
+  /** The record of a client session was written. */
+  sessionChanged(session: Uint8Array, record: Uint8Array, revision: number, batch: WriteBatch): void {
+    if (!this.#isCopied(encodeSessionKey(this.#left, session))) return;
+    this.#put(encodeSessionKey(this.splitting.right, session), record, revision, batch);
+  }
+
+  #put(key: Uint8Array, record: Uint8Array, revision: number, batch: WriteBatch): void {
     batch.put(key, revision, record);
     const dueMs = readExpiry(record);
     if (dueMs !== 0) batch.put(encodeExpiryKey(this.splitting.right, dueMs, key), revision, EMPTY_BYTES);

@@ -1,4 +1,5 @@
 import { assert, type KeyInterval } from '@holdfast/io';
+import { decodeSequencedKey, type SequencedKey } from '@holdfast/wire';
 import type { CommandReader } from '../../../log/commands/command-reader.ts';
 import { ConditionKind, MutationKind } from '../../../log/commands/command.ts';
 import type { MutationOutcome } from './outcome.ts';
@@ -27,6 +28,8 @@ export interface IdempotencyKey {
   readonly key: Uint8Array;
   readonly fingerprint: Uint8Array;
   readonly recordExpiresAtMs: number;
+  /** Set when the key is that of a write in a client session. */
+  readonly sequenced: SequencedKey | undefined;
 }
 
 /** An atomic part of a command: all of it is applied at one revision, or nothing. */
@@ -53,9 +56,13 @@ export function hasSucceeded(
 
 /** Reads the mutation at the position of the reader, which is at its last op afterwards. */
 export function readUnit(command: CommandReader): AtomicMutation {
-  const once = readOnce(command);
+  const recorded = readOnce(command);
   const votes = readVotes(command);
   const { index: op, kind, revision } = command;
+  const once =
+    recorded?.sequenced === undefined || hasSmallOutcome(kind)
+      ? recorded
+      : { ...recorded, sequenced: undefined };
   if (kind === MutationKind.transaction) {
     const [checks, success, failure] = command.stepCounts;
     return {
@@ -79,7 +86,12 @@ function readOnce(command: CommandReader): IdempotencyKey | undefined {
   const { key, fingerprint, recordExpiresAtMs } = command;
   const more = command.next();
   assert(more, 'an op follows in the same command');
-  return { key, fingerprint, recordExpiresAtMs };
+  return { key, fingerprint, recordExpiresAtMs, sequenced: decodeSequencedKey(key) };
+}
+
+/** The counterpart of `takesSequencedKey`. */
+function hasSmallOutcome(kind: MutationKind): boolean {
+  return kind === MutationKind.put || kind === MutationKind.delete || kind === MutationKind.increment;
 }
 
 function readVotes(command: CommandReader): Votes | undefined {

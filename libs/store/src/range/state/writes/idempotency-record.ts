@@ -155,8 +155,12 @@ export function joinRecords(
   );
 }
 
-/** The first outcome, or undefined when the key was used for another request. */
-export function replay(stored: Uint8Array, fingerprint: Uint8Array): MutationOutcome | undefined {
+/**
+ * The first outcome, or undefined when the key was used for another request.
+ *
+ * @param fingerprint undefined: the key itself identifies the request
+ */
+export function replay(stored: Uint8Array, fingerprint: Uint8Array | undefined): MutationOutcome | undefined {
   for (const one of splitValues(stored)) {
     const outcome = replayOne(one, fingerprint);
     if (outcome !== undefined) return outcome;
@@ -164,9 +168,9 @@ export function replay(stored: Uint8Array, fingerprint: Uint8Array): MutationOut
   return undefined;
 }
 
-function replayOne(stored: Uint8Array, repeated: Uint8Array): MutationOutcome | undefined {
+function replayOne(stored: Uint8Array, repeated: Uint8Array | undefined): MutationOutcome | undefined {
   const { fingerprint, record: bytes } = split(stored);
-  if (!equalBytes(fingerprint, repeated)) return undefined;
+  if (repeated !== undefined && !equalBytes(fingerprint, repeated)) return undefined;
   const record = readOperationRecord(bytes);
   const lacksAnswer = record.kind === OpKind.transaction && record.payload.length === 0;
   return {

@@ -1,11 +1,10 @@
 import { compareBytes } from '@holdfast/io';
 import { RestoreFlag } from '@holdfast/wire';
-import type { CommandOverlay, LiveVersion } from './command-overlay.ts';
+import type { CommandOverlay } from './command-overlay.ts';
 import type { CommandReader } from '../../../log/commands/command-reader.ts';
 import { MutationKind } from '../../../log/commands/command.ts';
 import { decide } from './decide.ts';
 import type { Decision } from './decision.ts';
-import { isValidRecord, replay } from './idempotency-record.ts';
 import type { MutationSink } from './mutation-sink.ts';
 import { type MutationOutcome, refused } from './outcome.ts';
 import { atRevision } from './planned-write.ts';
@@ -15,7 +14,7 @@ import { restoreRows } from '../restore/restore-steps.ts';
 import { RestoredRows } from '../restore/restored-rows.ts';
 import { isDecidable } from '../transactions/transaction-id.ts';
 import type { Votes } from '../transactions/votes.ts';
-import { encodeRecordKey, decodeKeyspaceId } from '../../../base/tree-keys.ts';
+import { decodeKeyspaceId } from '../../../base/tree-keys.ts';
 import { hasItsClaims, writeClaims } from '../unique/grant-check.ts';
 import { type Deletion, deleteInterval, dropKeyspace, readDeletion } from './deletions.ts';
 import type { RangeState } from '../range-state.ts';
@@ -83,19 +82,16 @@ export class MutationApplier {
     overlay: CommandOverlay,
     sink: MutationSink | undefined,
   ): Promise<void> | undefined {
-    const { rules, range } = this.#state;
-    const refusal = rules.refusalOfUnit(unit);
+    const refusal = this.#state.rules.refusalOfUnit(unit);
     if (refusal !== undefined) {
       // No record is stored, so that the same request can succeed in the next keyspace of that name.
       sink?.settled(unit.op, refused(refusal, 0));
       return undefined;
     }
     const { once } = unit;
-    const nowMs = this.#state.timeMs;
-    const settle = (found: LiveVersion | undefined): Promise<void> | undefined => {
-      const record = found?.value;
-      if (once !== undefined && record !== undefined && isValidRecord(record, nowMs, rules.closed)) {
-        sink?.settled(unit.op, replay(record, once.fingerprint) ?? refused('key-reused', 0));
+    const settle = (recorded: MutationOutcome | undefined): Promise<void> | undefined => {
+      if (recorded !== undefined) {
+        sink?.settled(unit.op, recorded);
         return undefined;
       }
       if (unit.votes !== undefined && !this.#isDecidable(unit.votes)) {
@@ -105,7 +101,7 @@ export class MutationApplier {
       return this.#perform(unit, deletion, overlay, sink);
     };
     if (once === undefined) return settle(undefined);
-    const recorded = overlay.live(encodeRecordKey(range, once.key), nowMs);
+    const recorded = this.#state.getOutcomes(overlay).find(once);
     return recorded instanceof Promise ? recorded.then(settle) : settle(recorded);
   }
 
@@ -182,7 +178,8 @@ export class MutationApplier {
     overlay: CommandOverlay,
     sink: MutationSink | undefined,
   ): void {
-    if (unit.once !== undefined) this.#state.rows.record(unit, unit.once, outcome, overlay);
+    if (unit.once !== undefined)
+      this.#state.getOutcomes(overlay).add(unit, unit.once, outcome, this.#state.rows);
     sink?.settled(unit.op, outcome);
   }
 

@@ -8,7 +8,7 @@ import type { ErrorCode } from '@holdfast/wire';
  * deleted. `restoring`: the range or the keyspace is being restored, or for rows of a backup: it is not. `locked`: a key belongs to a
  * transaction that is not decided yet. `undecidable`: the range has a new leader since the transaction began. `moved`: a
  * split has given a key to another range. `unclaimed`: a row would get a value of a unique index without the claim of this
- * value. Only `applied` writes anything.
+ * value. `abandoned`: a delayed copy of a write for which its client has stopped waiting. Only `applied` writes anything.
  *
  * `answer-not-kept`: the repetition of an applied transaction whose answer was too large to be stored.
  */
@@ -18,6 +18,7 @@ export type MutationVerdict =
   | 'not-integer'
   | 'answer-too-large'
   | 'key-reused'
+  | 'abandoned'
   | 'answer-not-kept'
   | 'keyspace-closed'
   | 'restoring'
@@ -62,6 +63,7 @@ export const VERDICT_CODE: Readonly<Record<Exclude<MutationVerdict, 'applied'>, 
   'not-integer': 'HF_VALUE_NOT_INTEGER',
   'answer-too-large': 'HF_BATCH_TOO_LARGE',
   'key-reused': 'HF_IDEMPOTENCY_MISMATCH',
+  abandoned: 'HF_CANCELLED',
   'answer-not-kept': 'HF_BATCH_TOO_LARGE',
   'keyspace-closed': 'HF_KEYSPACE_NOT_FOUND',
   restoring: 'HF_CONFLICT',

@@ -1,4 +1,5 @@
-import { encodeRecordKey, isDataKey } from '../../../base/tree-keys.ts';
+import { decodeSequencedKey } from '@holdfast/wire';
+import { encodeRecordKey, encodeSessionKey, isDataKey } from '../../../base/tree-keys.ts';
 import type { CommandReader } from '../../../log/commands/command-reader.ts';
 import { ConditionKind, MutationKind } from '../../../log/commands/command.ts';
 import type { RangeState } from '../range-state.ts';
@@ -13,8 +14,14 @@ export async function prefetchKeys({ tree, range }: RangeState, command: Command
   while (command.next()) {
     const { kind, key, conditionKind, returnsExisted } = command;
     const isBlind = kind === MutationKind.put && conditionKind === ConditionKind.none && !returnsExisted;
-    if (kind === MutationKind.once) reads.push(read(encodeRecordKey(range, key)));
-    else if (!isBlind && isDataKey(key)) reads.push(read(key));
+    if (kind === MutationKind.once) {
+      const session = decodeSequencedKey(key)?.session;
+      reads.push(
+        read(session === undefined ? encodeRecordKey(range, key) : encodeSessionKey(range, session)),
+      );
+    } else if (!isBlind && isDataKey(key)) {
+      reads.push(read(key));
+    }
   }
   await Promise.allSettled(reads);
 }

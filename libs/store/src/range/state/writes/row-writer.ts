@@ -10,7 +10,7 @@ import { touchedKeys } from './touched-keys.ts';
 import type { IdempotencyKey, AtomicMutation } from './atomic-mutation.ts';
 import { EntryWriter } from '../indexes/entry-writer.ts';
 import { LocalKeyCopier } from '../split/local-key-copier.ts';
-import { encodeExpiryKey, encodeRecordKey, isDataKey } from '../../../base/tree-keys.ts';
+import { encodeExpiryKey, encodeRecordKey, encodeSessionKey, isDataKey } from '../../../base/tree-keys.ts';
 import { UniqueRows } from '../unique/unique-rows.ts';
 import type { ChangeListener } from '../change-listener.ts';
 import type { RangeDescriptor } from '../descriptor.ts';
@@ -92,6 +92,12 @@ export class RowWriter {
     const record = encodeIdempotencyRecord(unit, once, outcome, this.#records);
     this.write(encodeRecordKey(this.#range, once.key), record, unit.revision, overlay);
     this.#right?.recorded(once.key, touchedKeys(unit), record, unit.revision, this.batch);
+  }
+
+  /** Writes the record of a client session. */
+  recordSession(session: Uint8Array, record: Uint8Array, revision: number, overlay: CommandOverlay): void {
+    this.write(encodeSessionKey(this.#range, session), record, revision, overlay);
+    this.#right?.sessionChanged(session, record, revision, this.batch);
   }
 
   #put(key: Uint8Array, value: Uint8Array, revision: number): void {

@@ -29,7 +29,7 @@ const BENCH: Cases = {
     needsBuild: true,
   },
   gate: {
-    about: 'ratios to a reference server, compared with stored ones; CI runs it',
+    about: 'a short run against a fixed earlier commit, which fails on a large loss; CI runs it',
     file: 'tools/bench/gate/main.ts',
     needsBuild: true,
   },

@@ -73,7 +73,7 @@ const CHECKS: readonly Check[] = [
   },
   {
     name: 'speed',
-    title: 'Speed as ratios to other stores on the same machine',
+    title: 'Speed as ratios to an earlier build on the same machine',
     command: ['npm', 'run', '-s', 'bench', '--', 'gate'],
   },
 ];

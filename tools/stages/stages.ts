@@ -24,11 +24,8 @@ type Stage = (context: StageContext) => StageResult;
 
 const SIMULATOR = ['--conditions=holdfast-source', 'libs/sim/src/bin/sim.ts'];
 const COST_FUZZER = ['--conditions=holdfast-source', 'tests/cost/cost.ts'];
-const GATE = [
-  '--conditions=holdfast-source',
-  '--disable-warning=ExperimentalWarning',
-  'tools/bench/gate/main.ts',
-];
+const BENCHMARK = ['--conditions=holdfast-source', '--disable-warning=ExperimentalWarning'];
+const SMALL_COLD_RUN = ['tools/bench/cold/main.ts', '--rows', '30000', '--rounds', '1', '--seconds', '2'];
 
 const MINUTE_MS = 60_000;
 /** Longer than any stage takes on a slow machine. A stage that hangs then fails, and the next ones run. */
@@ -68,8 +65,9 @@ export const THOROUGH: Readonly<Record<string, Stage>> = {
   'sim-raft': simulate('--world', 'raft', '--seeds', '200'),
   'long-unit': vitest('long-unit'),
   cost: command(process.execPath, ...COST_FUZZER, '--minutes', '0.5', '--seed', '1', '--block-ms', '150'),
+  'cold-reads': command(process.execPath, ...BENCHMARK, ...SMALL_COLD_RUN),
   // Last: every process of the stages before is gone, so that the ratios are those of an idle machine.
-  gate: command(process.execPath, ...GATE),
+  gate: command(process.execPath, ...BENCHMARK, 'tools/bench/gate/main.ts'),
 };
 
 /** What runs at night. */

@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 import type { HistoryEntry } from '../../../tools/bench/history/history-table.ts';
 import { type ScriptRun, StandIns } from '../../framework/stand-ins.ts';
 
-const GATE = { 'put:64': { throughput: 0.17, cpu: 6 } };
+const GATE = [{ workload: 'put-256', ratio: 0.97 }];
 const AGAINST = [
   { workload: 'put-64', ratio: 1.1 },
   { workload: 'get-64', ratio: 0.9 },
@@ -55,8 +55,8 @@ it('every run adds its ratios to the history, also a failed one', () => {
     { revision: second, passed: false, gate: GATE, against: AGAINST },
   ]);
   expect(readFileSync(summary, 'utf8').split('\n').slice(-3, -1)).toEqual([
-    `| ${entries[1]?.date} | ${second.slice(0, 12)} | 0.170 | 0.90 (get-64) | **failed** |`,
-    `| ${entries[0]?.date} | ${first.slice(0, 12)} | 0.170 | - | passed |`,
+    `| ${entries[1]?.date} | ${second.slice(0, 12)} | 0.97 | 0.90 (get-64) | **failed** |`,
+    `| ${entries[0]?.date} | ${first.slice(0, 12)} | 0.97 | - | passed |`,
   ]);
   expect(git('rev-parse', 'HEAD')).toBe(second);
 });

@@ -9,7 +9,7 @@ import { parseOptions } from '../cluster/arguments.ts';
 import { environment } from '../harness/environment.ts';
 import { ROOT } from '../../root.ts';
 import { buildOther } from '../harness/other-build.ts';
-import { type Pair, pairedRatios, ratioLines, type RatioRow } from './paired-ratios.ts';
+import { listErrors, type Pair, pairedRatios, ratioLines, type RatioRow } from './paired-ratios.ts';
 import { measureInTurns } from './turns.ts';
 
 const USAGE = `npm run bench -- against <commit> [options]
@@ -68,12 +68,8 @@ async function main(): Promise<number> {
   console.log(`${revision} over ${other.revision}, medians of the ratios of ${pairCount} pairs\n`);
   console.log(ratioLines(rows));
   if (values.json !== undefined) writeFileSync(values.json, `${JSON.stringify(rows, undefined, 2)}\n`);
-  const failures = pairs
-    .flatMap(({ ours, theirs }) => [...ours, ...theirs])
-    .filter(({ errors }) => errors > 0);
-  for (const { system, workload, clients, error } of failures) {
-    console.log(`${system} ${workload} at ${clients} had errors, the first: ${error}`);
-  }
+  const failures = listErrors(pairs);
+  for (const failure of failures) console.log(failure);
   return failures.length > 0 ? 1 : 0;
 }
 

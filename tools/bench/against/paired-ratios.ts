@@ -53,6 +53,17 @@ export function pairedRatios(pairs: readonly Pair[]): readonly RatioRow[] {
   return rows;
 }
 
+/** One line for each turn in which operations have failed. */
+export function listErrors(pairs: readonly Pair[]): readonly string[] {
+  return pairs
+    .flatMap(({ ours, theirs }) => [...ours, ...theirs])
+    .filter(({ errors }) => errors > 0)
+    .map(
+      ({ system, workload, clients, error }) =>
+        `${system} ${workload} at ${clients} had errors, the first: ${error}`,
+    );
+}
+
 export function ratioLines(rows: readonly RatioRow[]): string {
   const number = (value: number | undefined): string => (value?.toFixed(2) ?? '-').padStart(9);
   const head =

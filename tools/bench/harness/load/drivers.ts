@@ -5,7 +5,6 @@ import { HoldfastHttpDriver } from './http-driver.ts';
 import type { Keys } from './keys.ts';
 import type { LoadTarget } from './protocol.ts';
 import { RedisDriver } from './redis-driver.ts';
-import { ReferenceDriver } from './reference-driver.ts';
 
 export function makeDriver(target: LoadTarget, keys: Keys): Driver {
   switch (target.kind) {
@@ -17,7 +16,5 @@ export function makeDriver(target: LoadTarget, keys: Keys): Driver {
       return new EtcdDriver(target.addresses, target.connections, keys);
     case 'redis':
       return new RedisDriver(target.address, target.shared, keys);
-    case 'reference':
-      return new ReferenceDriver(target.address, keys);
   }
 }

@@ -12,8 +12,7 @@ export type LoadTarget =
     }
   | { readonly kind: 'holdfast-http'; readonly address: string }
   | { readonly kind: 'etcd'; readonly addresses: readonly string[]; readonly connections: number }
-  | { readonly kind: 'redis'; readonly address: string; readonly shared: boolean }
-  | { readonly kind: 'reference'; readonly address: string };
+  | { readonly kind: 'redis'; readonly address: string; readonly shared: boolean };
 
 export interface RunRequest extends Point {
   readonly type: 'run';

@@ -7,7 +7,7 @@ export function describePlan(plan: RecoveryPlan): string {
   const lines = [
     `Cluster ${clusterId}`,
     `Surviving nodes: ${survivors.join(', ')}`,
-    `Nodes that are given up for good: ${lostNodes.join(', ')}`,
+    `Nodes that are given up for good: ${lostNodes.join(', ') || 'none'}`,
     ...losses.map(
       ({ start, end, lastWriteMs }) =>
         `Keys from ${describeBound(start, plan)} to ${describeBound(end, plan)}: ${describeLoss(lastWriteMs)}`,
@@ -15,7 +15,14 @@ export function describePlan(plan: RecoveryPlan): string {
     'Other keys of strong keyspaces lose nothing, except for recent transactions that include the keys above.',
   ];
   for (const { name, leaderlessOn: nodes } of keyspaces) {
-    if (nodes === undefined || nodes.every((node) => survivors.includes(node))) continue;
+    if (nodes === undefined) continue;
+    if (plan.isStale && nodes.includes(survivors[0])) {
+      lines.push(
+        `Leaderless keyspace ${name}: has only the rows on the surviving disk, which is outdated or incomplete`,
+      );
+      continue;
+    }
+    if (nodes.every((node) => survivors.includes(node))) continue;
     const loss = nodes.some((node) => survivors.includes(node))
       ? 'loses the writes that have reached no surviving replica, and ALL ROWS if `holdfast keyspace status` then shows none as complete'
       : 'LOSES ALL ROWS; delete it, so that the recovery can end';

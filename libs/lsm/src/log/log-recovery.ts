@@ -92,6 +92,19 @@ export async function recoverLog(
   return tail;
 }
 
+/**
+ * Finds the end of a log without changing it. Only the last segment is read.
+ * @returns undefined when the directory has no segment. @throws CorruptionError; DiskError, also for a missing directory.
+ */
+export async function readLogTail(
+  disk: Disk,
+  directory: string,
+  kernels: Kernels,
+): Promise<LogTail | undefined> {
+  const segments = await listSegments(disk, directory);
+  return recoverLog({ disk, directory, kernels, onRecord: () => undefined }, segments.slice(-1));
+}
+
 async function recoverSegment(
   options: RecoveryOptions,
   segment: number,

@@ -79,6 +79,11 @@ export class WriteThroughLog {
     return { segment: this.#segment, offset: this.#offset };
   }
 
+  /** Everything before this position is durable. */
+  get durablePosition(): LogPosition {
+    return { segment: this.#segment, offset: this.#durable };
+  }
+
   /** Size of the current segment. */
   get fileBytes(): number {
     return this.#file.size;

@@ -36,6 +36,7 @@ import {
 import { TableLoader } from './table-loader.ts';
 import type { TreeWorld } from './tree-world.ts';
 import { Wal } from './wal.ts';
+import type { LogPosition } from '../log/log-recovery.ts';
 
 /**
  * A log-structured merge tree: sorted keys with versions, on a {@link Disk}.
@@ -186,6 +187,11 @@ export class Tree implements Reads {
    */
   get isNearStall(): boolean {
     return this.#memtables.isNearStall;
+  }
+
+  /** The durable end of the WAL; undefined without one. */
+  get walEnd(): LogPosition | undefined {
+    return this.#wal?.durablePosition;
   }
 
   /**

@@ -107,6 +107,11 @@ export class Wal {
     return this.#log.isDurable;
   }
 
+  /** See {@link WriteThroughLog.durablePosition}. */
+  get durablePosition(): LogPosition {
+    return this.#log.durablePosition;
+  }
+
   /** Where a replay must begin, given the memtables that are not in tables yet. */
   first(memtables: readonly Memtable[]): LogPosition {
     let first = this.#unapplied[0] ?? this.#log.position;

@@ -234,7 +234,7 @@ describe('a recovery from the loss of a majority', () => {
     const world = await startWithRows(3);
     world.powerOff(1, 2, 3);
     const plan = await world.plan(3);
-    for (let afterUs = 2_000; afterUs < 100_000 && !world.errors.has(3); afterUs += 2_000) {
+    for (let afterUs = 500; afterUs < 20_000 && !world.errors.has(3); afterUs += 500) {
       world.powerOff(3);
       await world.interrupt(3, plan, afterUs);
       await world.startNodes([3]);

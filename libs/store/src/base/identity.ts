@@ -11,6 +11,7 @@ import {
   replaceFile,
   utf8,
 } from '@holdfast/io';
+import type { LogPosition } from '@holdfast/lsm';
 import { COMMAND_VERSION_MAX } from './format-version.ts';
 
 /** Of a new directory. It rises with the version of the commands that the node applies. */
@@ -46,14 +47,20 @@ export interface DirectoryIdentity extends NodeIdentity {
   readonly peerEpochs: Readonly<Record<NodeId, number>>;
   /** The directory has turned out to be an older copy. */
   readonly isStale: boolean;
-  /** The log has been created, so a directory without one has lost writes and votes. */
-  readonly hasLog?: true | undefined;
+  /** A log that ends earlier, or is missing, has lost acknowledged writes. */
+  readonly logEnds: LogEnds;
   /** `holdfast cluster recover` has begun to change the directory, and has not ended. */
   readonly isRecovering?: true | undefined;
   /** What `holdfast cluster recover` has reported, until the next start: a repetition cannot see these losses any more. */
   readonly losses?: readonly RangeLoss[] | undefined;
   /** Present after the cluster has been recovered from the loss of a majority. */
   readonly recovery?: AppliedRecovery | undefined;
+}
+
+/** For each log that has been created, a position up to which it is durable. The names are those of the directories. */
+export interface LogEnds {
+  readonly log?: LogPosition | undefined;
+  readonly leaderless?: LogPosition | undefined;
 }
 
 /** Keys that have lost writes in a recovery. The bounds are tree keys in hexadecimal. */
@@ -164,6 +171,7 @@ export async function claimDirectory(
       epoch: 1,
       peerEpochs: {},
       isStale: false,
+      logEnds: {},
     };
     await writeIdentity(disk, directory, identity);
     return identity;
@@ -247,11 +255,10 @@ function decodeIdentity(bytes: Uint8Array, path: string): DirectoryIdentity {
   if (typeof clusterId !== 'string' || typeof id !== 'number' || typeof storage !== 'number') {
     throw new IdentityError(`${path} lacks clusterId, nodeId or storage`);
   }
-  const { hasLog, isRecovering, losses, recovery, firstAddress, ...rest } =
-    fields as Partial<DirectoryIdentity>;
-  const { epoch = 1, peerEpochs = {}, isStale = false } = rest;
+  const { isRecovering, losses, recovery, firstAddress, ...rest } = fields as Partial<DirectoryIdentity>;
+  const { epoch = 1, peerEpochs = {}, isStale = false, logEnds = {} } = rest;
   const identity = { clusterId, nodeId: nodeId(id), diskId: storage, removed: removed === true, format };
-  return { ...identity, epoch, peerEpochs, isStale, hasLog, isRecovering, losses, recovery, firstAddress };
+  return { ...identity, epoch, peerEpochs, isStale, logEnds, isRecovering, losses, recovery, firstAddress };
 }
 
 function parseObject(text: string | undefined): Readonly<Record<string, unknown>> | undefined {

@@ -2,6 +2,7 @@ import { type Buggify, type Disk, type Kernels, neverBuggify, type RangeId } fro
 import {
   type BlockCodec,
   CorruptionError,
+  type LogPosition,
   type LsmBuggifyPoint,
   type PendingRecord,
   SEGMENT_BYTES_DEFAULT,
@@ -275,6 +276,11 @@ export class NodeLog {
   makeRoom(): void {
     this.#log.makeRoom();
     this.#copies.makeRoom();
+  }
+
+  /** Everything before this position is durable. */
+  get end(): LogPosition {
+    return this.#log.position;
   }
 
   /** Bytes of the segments in use. */

@@ -64,6 +64,7 @@ import { LeadershipTransfer } from '../control/leadership/leadership-transfer.ts
 import type { NodeContext } from '../base/node-context.ts';
 import { NodeLife, type NodeState } from '../base/node-life.ts';
 import type { NodeOptions } from '../base/node-options.ts';
+import { checkLogEnds } from './recovery/check-log-ends.ts';
 import { openStorage } from './recovery/open-storage.ts';
 import type { RecoveredNode } from './recovery/recovered-node.ts';
 import { keepBases, openReplicas } from './recovery/recovery.ts';
@@ -108,7 +109,7 @@ export class Node {
 
   /**
    * Locks the directory and recovers its content.
-   * @throws IdentityError when the directory belongs to another node; DiskError, with `ELOCKED` when another process
+   * @throws IdentityError when the directory belongs to another node; ExpelledError when a log is lost or outdated; DiskError, with `ELOCKED` when another process
    * has the directory; the corruption errors of engine and log. The node serves nothing then.
    */
   static async open(options: NodeOptions): Promise<Node> {
@@ -129,16 +130,11 @@ export class Node {
       const settings = { ...DEFAULT_SETTINGS, ...options.settings };
       const kernels = options.kernels ?? pureKernels;
       const services = new Services();
-      const { tree, log, groups } = await openStorage(
-        options,
-        identity.content,
-        settings,
-        kernels,
-        (event) => {
-          for (const service of services) service.treeEvent?.(event);
-        },
-      );
-      if (identity.content.hasLog !== true) await identity.update({ hasLog: true });
+      await checkLogEnds(disk, directory, kernels, identity);
+      const { tree, log, groups } = await openStorage(options, settings, kernels, (event) => {
+        for (const service of services) service.treeEvent?.(event);
+      });
+      if (identity.content.logEnds.log === undefined) await identity.update({ logEnds: { log: log.end } });
       const time = new NodeTime(clock);
       const context: NodeContext = {
         disk,
@@ -260,7 +256,7 @@ export class Node {
       identity,
       peers,
       liveness,
-      syncs: () => turnLoop.syncs.count + leaderless.writes,
+      logEnds: () => ({ log: log.end, leaderless: leaderless.logEnd ?? identity.content.logEnds.leaderless }),
     });
     const membership = new NodeMembership(context, {
       memberList,

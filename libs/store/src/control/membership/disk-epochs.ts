@@ -3,7 +3,7 @@ import type { Liveness } from '../liveness/liveness.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { Service } from '../../base/service.ts';
 import type { Peers } from '../../base/peers/peers.ts';
-import type { IdentityFile } from '../../base/identity.ts';
+import type { IdentityFile, LogEnds } from '../../base/identity.ts';
 
 /** Ticks between two checks. */
 const CHECK_TICKS = 10;
@@ -14,8 +14,8 @@ export interface DiskEpochsParts {
   readonly identity: IdentityFile;
   readonly peers: Pick<Peers, 'links'>;
   readonly liveness: Pick<Liveness, 'getHealth' | 'publishFacts'>;
-  /** How often the Raft log and the log of the leaderless keyspaces have been synced since the start. */
-  readonly syncs: () => number;
+  /** The current durable ends of the logs. */
+  readonly logEnds: () => LogEnds;
 }
 
 /**
@@ -25,13 +25,16 @@ export interface DiskEpochsParts {
  * A node increments the epoch of its directory after it has written to a log, and gossips the epoch once it is durable. The
  * others remember the highest one, and reject a handshake with a lower one. A copy from within the current epoch is detected only
  * by a leader that still counts on the lost entries (`LostEntriesError`).
+ *
+ * The ends of the logs are recorded with the epoch, also without peers, so that the node itself detects an older copy of one of
+ * them (`checkLogEnds`).
  */
 export class DiskEpochs implements Service {
   readonly #context: Pick<NodeContext, 'clock' | 'self'>;
   readonly #parts: DiskEpochsParts;
   readonly #peerEpochs: Record<NodeId, number>;
   #hasNewPeerEpochs = false;
-  #syncsAtEpoch = 0;
+  #endsAtEpoch: LogEnds;
   #writtenMs = Number.NEGATIVE_INFINITY;
   #epochMs = Number.NEGATIVE_INFINITY;
   #isWriting = false;
@@ -40,6 +43,7 @@ export class DiskEpochs implements Service {
   constructor(context: Pick<NodeContext, 'clock' | 'self'>, parts: DiskEpochsParts) {
     this.#context = context;
     this.#parts = parts;
+    this.#endsAtEpoch = parts.logEnds();
     this.#peerEpochs = { ...parts.identity.content.peerEpochs };
   }
 
@@ -57,7 +61,7 @@ export class DiskEpochs implements Service {
 
   tick(): void {
     if (++this.#ticks % CHECK_TICKS !== 0 || this.#isWriting) return;
-    const { peers, liveness, syncs } = this.#parts;
+    const { identity, peers, liveness, logEnds } = this.#parts;
     let isAccepted = false;
     for (const [node, link] of peers.links) {
       isAccepted ||= link.connected;
@@ -65,19 +69,26 @@ export class DiskEpochs implements Service {
       if (epoch > (this.#peerEpochs[node] ?? 0)) this.#record(node, epoch);
     }
     const nowMs = this.#context.clock.monotonicMs();
+    const ends = logEnds();
+    const recorded = identity.content.logEnds;
     // An old copy must not catch up with the epoch while nobody can reject it.
-    const advances = isAccepted && syncs() > this.#syncsAtEpoch && nowMs - this.#epochMs >= EPOCH_MS_MIN;
+    const advances = isAccepted && differ(ends, this.#endsAtEpoch) && nowMs - this.#epochMs >= EPOCH_MS_MIN;
     if (advances) {
-      this.#syncsAtEpoch = syncs();
+      this.#endsAtEpoch = ends;
       this.#epochMs = nowMs;
     }
-    if (!advances && (!this.#hasNewPeerEpochs || nowMs - this.#writtenMs < EPOCH_MS_MIN)) return;
+    const hasNewLog = ends.leaderless !== undefined && recorded.leaderless === undefined;
+    if (!advances && !hasNewLog && (!this.#hasChanges || nowMs - this.#writtenMs < EPOCH_MS_MIN)) return;
     this.#writtenMs = nowMs;
     void this.#write(this.#context.self.diskEpoch + (advances ? 1 : 0));
   }
 
   async stop(): Promise<void> {
-    if (this.#hasNewPeerEpochs) await this.#write(this.#parts.identity.content.epoch);
+    if (this.#hasChanges) await this.#write(this.#parts.identity.content.epoch);
+  }
+
+  get #hasChanges(): boolean {
+    return this.#hasNewPeerEpochs || differ(this.#parts.logEnds(), this.#parts.identity.content.logEnds);
   }
 
   #record(node: NodeId, epoch: number): void {
@@ -86,12 +97,12 @@ export class DiskEpochs implements Service {
   }
 
   async #write(epoch: number): Promise<void> {
-    const { identity, liveness } = this.#parts;
+    const { identity, liveness, logEnds } = this.#parts;
     const { self } = this.#context;
     this.#isWriting = true;
     this.#hasNewPeerEpochs = false;
     try {
-      await identity.update({ epoch, peerEpochs: { ...this.#peerEpochs } });
+      await identity.update({ epoch, peerEpochs: { ...this.#peerEpochs }, logEnds: logEnds() });
       if (epoch === self.diskEpoch) return;
       self.diskEpoch = epoch;
       liveness.publishFacts();
@@ -102,4 +113,10 @@ export class DiskEpochs implements Service {
       this.#isWriting = false;
     }
   }
+}
+
+function differ(a: LogEnds, b: LogEnds): boolean {
+  return (['log', 'leaderless'] as const).some(
+    (name) => a[name]?.segment !== b[name]?.segment || a[name]?.offset !== b[name]?.offset,
+  );
 }

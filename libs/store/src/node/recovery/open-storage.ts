@@ -1,8 +1,7 @@
-import { type Disk, joinPath, type Kernels, type RangeId } from '@holdfast/io';
-import { parseSegmentNumber, Tree, type TreeListener } from '@holdfast/lsm';
+import { joinPath, type Kernels, type RangeId } from '@holdfast/io';
+import { Tree, type TreeListener } from '@holdfast/lsm';
 import { NodeLog } from '../../log/node-log.ts';
 import type { RecoveredGroup } from '../../log/recovered-group.ts';
-import { type DirectoryIdentity, ExpelledError } from '../../base/identity.ts';
 import type { NodeOptions } from '../../base/node-options.ts';
 import { logSizes, type NodeSettings, treeOptions } from '../../base/settings.ts';
 import { clearScratch, SCRATCH_DIRECTORY } from '../../range/snapshot/scratch-directory.ts';
@@ -20,24 +19,16 @@ export interface Storage {
 
 /**
  * Opens or creates the tree and the log of a node.
- * @throws DiskError; the corruption errors of engine and log; ExpelledError when the log was lost.
+ * @throws DiskError; the corruption errors of engine and log.
  */
 export async function openStorage(
   options: Pick<NodeOptions, 'disk' | 'directory' | 'random' | 'clock' | 'tree' | 'observer'>,
-  identity: DirectoryIdentity,
   settings: NodeSettings,
   kernels: Kernels,
   onEvent: TreeListener,
 ): Promise<Storage> {
   const { disk, directory, random, clock } = options;
   const { memtableBytes, segmentBytes, buggify } = settings;
-  const logDirectory = joinPath(directory, 'log');
-  if (identity.hasLog === true && !(await hasSegments(disk, logDirectory))) {
-    throw new ExpelledError(
-      'HF_NODE_DISK_LOST',
-      `node ${identity.nodeId} has lost its log in ${logDirectory}, and with it writes that it has acknowledged. Replace it by a node with a new id. If the cluster has no other nodes, restore a backup into a new cluster`,
-    );
-  }
   await clearScratch(disk, joinPath(directory, SCRATCH_DIRECTORY));
   const { totalBytes } = await disk.space(directory);
   const reserveBytes = Math.min(
@@ -61,7 +52,7 @@ export async function openStorage(
   });
   const { log, groups } = await NodeLog.open({
     disk,
-    directory: logDirectory,
+    directory: joinPath(directory, 'log'),
     hardStateDirectory: joinPath(directory, 'hard-state'),
     kernels,
     codec: options.tree?.options?.codecs?.find(({ name }) => name === 'lz4'),
@@ -70,9 +61,4 @@ export async function openStorage(
     segmentBytes: segmentBytes ?? logSizes(totalBytes).segmentBytes,
   });
   return { tree, log, groups };
-}
-
-async function hasSegments(disk: Disk, directory: string): Promise<boolean> {
-  await disk.makeDirectory(directory);
-  return (await disk.list(directory)).some((name) => parseSegmentNumber(name) !== undefined);
 }

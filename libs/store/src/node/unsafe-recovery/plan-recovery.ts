@@ -37,6 +37,8 @@ export interface RecoveryPlan extends UnsafeRecovery {
   /** Those of `ranges`, and of an earlier run after which the nodes were not started. In the order of their keys. */
   readonly losses: readonly RangeLoss[];
   readonly keyspaces: readonly KeyspaceReport[];
+  /** The only survivor is an older or incomplete copy, so any keyspace can have lost writes. */
+  readonly isStale: boolean;
   /** The generation, term and log index at which rewritten ranges begin. It is above all that the survivors have. */
   readonly restartAt: number;
 }
@@ -54,8 +56,10 @@ export function planRecovery(reports: readonly DiskReport[]): RecoveryPlan {
   const disks = reports.toSorted((a, b) => a.node - b.node);
   checkDisks(disks);
   const survivors = disks.map(({ node }) => node);
+  const { isStale } = disks[0];
+  // A stale disk has forgotten writes that it has acknowledged, so it does not count for a majority.
   const replicas = disks.flatMap(({ node, replicas: own }) =>
-    own.map((replica): Replica => ({ ...replica, node })),
+    own.map((replica): Replica => ({ ...replica, node, isComplete: replica.isComplete && !isStale })),
   );
   const latest = disks.reduce((a, b) => (b.membersRevision > a.membersRevision ? b : a));
   const stranger = survivors.find((node) => !latest.members.includes(node));
@@ -112,7 +116,7 @@ export function planRecovery(reports: readonly DiskReport[]): RecoveryPlan {
   // Of several entries for a range, the last one names the greatest loss.
   const losses = [...new Map(all.map((loss) => [`${loss.start} ${loss.end}`, loss])).values()];
   const { clusterId, keyspaces } = latest;
-  return { clusterId, survivors, lostNodes, ranges, losses, keyspaces, restartAt, rangeIdMax };
+  return { clusterId, survivors, lostNodes, ranges, losses, keyspaces, isStale, restartAt, rangeIdMax };
 }
 
 function checkDisks(disks: readonly DiskReport[]): void {

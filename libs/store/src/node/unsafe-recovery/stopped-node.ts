@@ -5,11 +5,18 @@ import { CommandReader } from '../../log/commands/command-reader.ts';
 import { MutationKind } from '../../log/commands/command.ts';
 import { readStoredValue } from '../../base/stored-value.ts';
 import { META_RANGE, SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
-import { type DirectoryIdentity, readIdentity, writeIdentity } from '../../base/identity.ts';
+import {
+  type DirectoryIdentity,
+  ExpelledError,
+  IdentityFile,
+  readIdentity,
+  writeIdentity,
+} from '../../base/identity.ts';
 import { MemberList } from '../../base/member-list.ts';
 import type { NodeOptions } from '../../base/node-options.ts';
 import { DEFAULT_SETTINGS } from '../../base/settings.ts';
 import { toHex } from '../../base/hex.ts';
+import { checkLogEnds } from '../recovery/check-log-ends.ts';
 import { openStorage, type Storage } from '../recovery/open-storage.ts';
 import { readDescriptors } from '../recovery/recovery.ts';
 import { hasNext } from '../../base/cursor.ts';
@@ -26,7 +33,8 @@ export type StoppedNodeOptions = Pick<
 >;
 
 /**
- * Reads the data directory of a stopped node. Like a start, this removes the torn end of its log.
+ * Reads the data directory of a stopped node. Like a start, this removes the torn end of its log. A directory with a lost or
+ * outdated log is marked as stale.
  *
  * @throws RecoveryError when it is no data directory; DiskError, with `ELOCKED` when the node is running; the corruption errors
  * of engine and log
@@ -70,6 +78,7 @@ export function applyRecovery(options: StoppedNodeOptions, plan: RecoveryPlan): 
       isRecovering: undefined,
       losses,
       peerEpochs: {},
+      logEnds: {},
       recovery,
     });
   });
@@ -86,9 +95,15 @@ async function withStorage<R>(
     throw new RecoveryError(`node ${identity.nodeId} was removed from the cluster: leave its directory out`);
   const lock = await disk.lock(directory);
   try {
-    const storage = await openStorage(options, identity, DEFAULT_SETTINGS, kernels, () => undefined);
+    const file = new IdentityFile(disk, directory, identity);
+    await checkLogEnds(disk, directory, kernels, file).catch(async (error: unknown) => {
+      if (!(error instanceof ExpelledError)) throw error;
+      // Opening writes to the log, which can remove the evidence.
+      await file.update({ isStale: true });
+    });
+    const storage = await openStorage(options, DEFAULT_SETTINGS, kernels, () => undefined);
     try {
-      return await use(identity, storage);
+      return await use(file.content, storage);
     } finally {
       await storage.log.close();
       await storage.tree.close();

@@ -22,8 +22,6 @@ export class LeaderlessTree {
   readonly #context: TreeContext;
   readonly #options: NodeOptions['tree'];
   readonly #recover: () => Promise<void>;
-  /** Batches that have been written since the start. */
-  writes = 0;
   #tree: Tree | undefined;
   #opening: Promise<void> | undefined;
   /** Damaged tables that are still in the tree, by number, with their keys. */
@@ -74,7 +72,6 @@ export class LeaderlessTree {
     this.#writing.add(written);
     try {
       await written;
-      this.writes++;
     } finally {
       this.#writing.delete(written);
     }

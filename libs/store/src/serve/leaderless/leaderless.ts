@@ -1,4 +1,5 @@
 import type { KeyspaceId, NodeId } from '@holdfast/io';
+import type { LogPosition } from '@holdfast/lsm';
 import { type Frame, FrameType, isEvaluated, isWrite } from '@holdfast/wire';
 import type { Catalog } from '../../control/membership/catalog.ts';
 import type { MemberList } from '../../base/member-list.ts';
@@ -153,9 +154,9 @@ export class Leaderless implements Service {
     return this.#keyspaces.get(id);
   }
 
-  /** Writes to the disk since the start. */
-  get writes(): number {
-    return this.#tree.writes;
+  /** The durable end of the log of these keyspaces; undefined until it is open. */
+  get logEnd(): LogPosition | undefined {
+    return this.#tree.tree?.walEnd;
   }
 
   activity(): LeaderlessActivity {

@@ -1,0 +1,52 @@
+import { type Disk, DiskError, joinPath, type Kernels } from '@holdfast/io';
+import { isBefore, readLogTail, WAL_DIRECTORY } from '@holdfast/lsm';
+import { ExpelledError, type IdentityFile, staleDirectoryError } from '../../base/identity.ts';
+
+const SEGMENT_DIRECTORIES = [
+  ['log', 'log'],
+  ['leaderless', joinPath('leaderless', WAL_DIRECTORY)],
+] as const;
+
+/**
+ * Verifies that no part of a data directory was deleted or replaced by an older copy. This must precede the opening of the logs,
+ * which writes to them.
+ *
+ * A damaged last record is not such a case: opening cuts it off, and other replicas repair the loss (ADR 0002). The recorded end
+ * is lowered first, so that the next start accepts the shorter log.
+ *
+ * @throws ExpelledError; CorruptionError; DiskError.
+ */
+export async function checkLogEnds(
+  disk: Disk,
+  directory: string,
+  kernels: Kernels,
+  identity: IdentityFile,
+): Promise<void> {
+  for (const [name, segments] of SEGMENT_DIRECTORIES) {
+    const { nodeId, logEnds } = identity.content;
+    const recorded = logEnds[name];
+    if (recorded === undefined) continue;
+    const path = joinPath(directory, segments);
+    const tail = await readLogTail(disk, path, kernels).catch((error: unknown) => {
+      if (error instanceof DiskError && error.code === 'ENOENT') return undefined;
+      throw error;
+    });
+    if (tail === undefined) {
+      throw new ExpelledError(
+        'HF_NODE_DISK_LOST',
+        `node ${nodeId} has lost the log in ${path}, and with it writes that it has acknowledged. Replace it by a node with a new id. If the cluster has no other nodes, restore a backup into a new cluster, or run \`holdfast cluster recover\` to continue with what is left`,
+      );
+    }
+    // The position of a sealed segment is that of the seal, which a recorded end can follow.
+    const end = tail.sealed ? { segment: tail.segment, offset: Infinity } : tail;
+    if (!isBefore(end, recorded)) continue;
+    if (!tail.torn || tail.segment < recorded.segment)
+      throw staleDirectoryError(
+        nodeId,
+        `the log in ${path} ends before writes that the node has acknowledged`,
+      );
+    await identity.update({
+      logEnds: { ...logEnds, [name]: { segment: tail.segment, offset: tail.offset } },
+    });
+  }
+}

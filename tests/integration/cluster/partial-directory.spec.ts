@@ -1,0 +1,93 @@
+import { beforeAll, describe, expect, it } from 'vitest';
+import { type Files, SingleNode } from '../../framework/single-node.ts';
+
+/** A data directory after a first write, five seconds after a second one, and after a clean stop behind a third one. */
+const copies: Record<'old' | 'crashed' | 'stopped', Files> = { old: {}, crashed: {}, stopped: {} };
+const KEYSPACES = ['default', 'carts'];
+
+beforeAll(async () => {
+  const cluster = new SingleNode();
+  await cluster.run(async () => {
+    const node = await cluster.open();
+    const db = cluster.connect();
+    await db.keyspaces.create('carts', { replication: { mode: 'leaderless', factor: 1 } });
+    const write = (value: number) => Promise.all(KEYSPACES.map((name) => db.keyspace(name).set('k', value)));
+    await write(1);
+    copies.old = await cluster.read();
+    await write(2);
+    await node.tree.flush();
+    await cluster.sleep(6_000);
+    copies.crashed = await cluster.read();
+    await write(3);
+    await db.close();
+    await node.stop();
+    copies.stopped = await cluster.read();
+  });
+});
+
+/** A directory whose `parts` come from another copy. */
+function mix(files: Files, parts: readonly string[], other: Files): Files {
+  const isPart = (path: string): boolean => parts.includes(path.split('/')[1]);
+  return Object.fromEntries([
+    ...Object.entries(files).filter(([path]) => !isPart(path)),
+    ...Object.entries(other).filter(([path]) => isPart(path)),
+  ]);
+}
+
+async function withDirectory(files: Files, work: (cluster: SingleNode) => Promise<void>): Promise<void> {
+  const cluster = new SingleNode();
+  await cluster.run(async () => {
+    await cluster.write(files);
+    await work(cluster);
+  });
+}
+
+async function startAndRead(cluster: SingleNode): Promise<readonly unknown[]> {
+  await cluster.open();
+  await using db = cluster.connect();
+  return await Promise.all(KEYSPACES.map(async (name) => (await db.keyspace(name).get('k'))?.value));
+}
+
+describe.each([
+  ['crashed', 2],
+  ['stopped', 3],
+] as const)('a node that has %s', (end, last) => {
+  it.each([['log'], ['leaderless'], ['log', 'tree', 'hard-state']])(
+    'does not start without its %s directory, or with an older copy',
+    async (...parts) => {
+      for (const [other, code] of [
+        [{}, 'HF_NODE_DISK_LOST'],
+        [copies.old, 'HF_NODE_DISK_STALE'],
+      ] as const) {
+        await withDirectory(mix(copies[end], parts, other), async (cluster) => {
+          await expect(cluster.open()).rejects.toMatchObject({ code });
+          await expect(cluster.open()).rejects.toMatchObject({ code });
+          await cluster.write(copies[end]);
+          expect(await startAndRead(cluster)).toEqual([last, last]);
+        });
+      }
+    },
+  );
+
+  it.each(['tree', 'hard-state'])('rebuilds an older %s directory from the log', (part) =>
+    withDirectory(mix(copies[end], [part], copies.old), async (cluster) => {
+      expect(await startAndRead(cluster)).toEqual([last, last]);
+    }),
+  );
+});
+
+it.each([
+  ['log', 'older', [2, 2]],
+  ['log', 'lost', [2, 2]],
+  ['leaderless', 'older', [2, 1]],
+  ['leaderless', 'lost', [2, undefined]],
+] as const)(
+  'a recovery continues with what is left when %s is %s, and reports the loss',
+  (part, kind, values) =>
+    withDirectory(mix(copies.crashed, [part], kind === 'older' ? copies.old : {}), async (cluster) => {
+      const { isStale, ranges } = await cluster.recover();
+      expect(isStale).toBe(true);
+      expect(new Set(ranges.map(({ state }) => state))).toEqual(new Set(['minority']));
+      expect(await startAndRead(cluster)).toEqual(values);
+    }),
+);

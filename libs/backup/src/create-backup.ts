@@ -17,7 +17,9 @@ import { formatMoment, revisionToMs } from './format/moment.ts';
 import { PART_ROW_BYTES, writePart } from './format/write-part.ts';
 import { readChain } from './format/read-manifests.ts';
 import { blocksAt } from './format/row-stream.ts';
-import { readCatalog } from './repository/catalog.ts';
+import { DamagedObjectError } from './format/damaged-object-error.ts';
+import { MissingObjectError } from './objects/object-store.ts';
+import { checkObject, readCatalog } from './repository/catalog.ts';
 import { chooseBase } from './repository/choose-backup.ts';
 import { discardUploads, PendingBackup } from './repository/pending-backup.ts';
 import {
@@ -189,16 +191,17 @@ async function resume(world: BackupWorld, state: BackupCheckpoint, options: Task
   }
   const pending = await PendingBackup.begin(world, state.backup, signal);
   try {
-    const goesOn =
+    const obstacle =
       // With another key, or without one, nothing could read the parts that are there.
-      state.seal === computeSeal(world, id) &&
-      identity === (await readIdentity(world, signal)) &&
-      (await hasParts(world, state, signal)) &&
-      (base === undefined || (await pending.checkBase(base, signal)) === undefined);
-    if (goesOn) {
+      (state.seal === computeSeal(world, id) ? undefined : 'the encryption key has changed') ??
+      (identity === (await readIdentity(world, signal)) ? undefined : 'the cluster has been replaced') ??
+      (await findDamage(world, state, signal)) ??
+      (base && (await pending.checkBase(base, signal)));
+    if (obstacle === undefined) {
       const { hold } = await RetentionHold.take(world, id, after === 0 ? revision : after, signal);
       return { hold, pending, state };
     }
+    options.onWarning?.(`The interrupted backup starts again: ${obstacle}.`);
   } catch (error) {
     await pending.release();
     throw error;
@@ -211,16 +214,19 @@ function computeSeal({ cipher }: BackupWorld, id: string): string | undefined {
   return cipher?.sign(utf8(id), 'checkpoint');
 }
 
-/** After a long interruption, the parts that were written may have been removed. */
-async function hasParts(
-  { objects }: BackupWorld,
-  { backup, sections }: BackupCheckpoint,
+/** During the interruption, the parts that were written may have been removed or damaged. @returns the first fault as a text */
+async function findDamage(
+  world: BackupWorld,
+  { sections }: BackupCheckpoint,
   signal: TaskOptions['signal'],
-): Promise<boolean> {
-  const left = new Set(sections.flatMap(({ parts }) => parts.map(({ name }) => name)));
-  if (left.size === 0) return true;
-  for await (const { name } of objects.list(partsPrefix(backup.id), signal)) left.delete(name);
-  return left.size === 0;
+): Promise<string | undefined> {
+  try {
+    for (const part of sections.flatMap(({ parts }) => parts)) await checkObject(world, part, signal);
+    return undefined;
+  } catch (error) {
+    if (error instanceof DamagedObjectError || error instanceof MissingObjectError) return error.message;
+    throw error;
+  }
 }
 
 /** Whether the nodes still have every version above `after`. */

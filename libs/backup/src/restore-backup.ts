@@ -170,7 +170,10 @@ function checkContinuation(
   for (const [option, name] of Object.entries({ ...WHAT, ...WHEN }) as [keyof typeof asked, string][]) {
     if (show(given[option]) === show(earlier[option]) || (option in WHEN && given[option] === undefined))
       continue;
-    const detail = `the interrupted restore had other options (${name}: ${show(earlier[option])}): repeat them, or begin a new restore`;
+    const { atMs } = earlier;
+    const value =
+      option === 'atMs' && atMs !== undefined ? new Date(atMs).toISOString() : show(earlier[option]);
+    const detail = `the interrupted restore had other options (${name}: ${value}): repeat them, or begin a new restore`;
     throw new HoldfastError('HF_BAD_REQUEST', { detail });
   }
 }
@@ -291,9 +294,11 @@ class RestoreRun {
     if (mode === 'overwrite') {
       return (await this.#atOnce(selection, id)) ?? this.#staged(selection, to, target, mode, system);
     }
-    return (await currentIndexes(world, id, signal)).some(({ unique }) => unique)
-      ? this.#staged(selection, to, target, mode, system)
-      : this.#inPlace(selection, target, RestoreFlag.onlyAbsent);
+    if (!(await currentIndexes(world, id, signal)).some(({ unique }) => unique))
+      return this.#inPlace(selection, target, RestoreFlag.onlyAbsent);
+    if (!isResumed) return this.#staged(selection, to, target, mode, system);
+    const detail = `${to} may have a part of the rows, and has got a unique index since the interrupted attempt: delete the index and resume, or begin a new restore that overwrites the rows`;
+    throw new HoldfastError('HF_CONFLICT', { detail, outcome: 'unknown', retryable: false });
   }
 
   /** The keyspace with this name, after an interrupted deletion or switch has been completed. */

@@ -8,6 +8,7 @@ import {
   listBackups,
   readIdentity,
   restoreBackup,
+  type TaskOptions,
   verifyBackup,
 } from '@holdfast/backup';
 import { backupWorld, openDirectory } from '@holdfast/backup/node';
@@ -234,17 +235,7 @@ describe('a backup of a cluster', () => {
     const place = await mkdtemp(join(tmpdir(), 'holdfast-backups-'));
     try {
       const world = backupWorld(db, openDirectory(place), key);
-      const abort = new AbortController();
-      let checkpoint: Json | undefined;
-      let checkpoints = 0;
-      const cut = createBackup(world, {
-        signal: abort.signal,
-        onCheckpoint(reached) {
-          checkpoint = reached;
-          if (++checkpoints === 4) abort.abort();
-        },
-      });
-      await expect(cut).rejects.toMatchObject({ code: 'HF_CANCELLED' });
+      const checkpoint = await interrupt(4, (options) => createBackup(world, options));
       expect(await listBackups(world)).toEqual({ backups: [], damaged: [] });
       const backup = await createBackup(world, { checkpoint });
       expect(await verifyBackup(world)).toMatchObject({ problems: [], backup });
@@ -274,7 +265,46 @@ describe('a backup of a cluster', () => {
       await rm(place, { recursive: true, force: true });
     }
   });
+
+  it('starts again if a part was damaged during the interruption', async () => {
+    const place = join(directory, 'damaged');
+    const world = backupWorld(source.db, openDirectory(place));
+    const checkpoint = await interrupt(4, (options) => createBackup(world, options));
+    const [part] = await readdir(join(place, 'parts'));
+    await writeFile(join(place, 'parts', part), flipped(await readFile(join(place, 'parts', part)), 30));
+    const warnings: string[] = [];
+    const backup = await createBackup(world, { checkpoint, onWarning: (text) => void warnings.push(text) });
+    expect(warnings).toEqual([expect.stringMatching(`starts again: .*${part}`)]);
+    expect(await verifyBackup(world)).toMatchObject({ problems: [], backup });
+  });
+
+  it('names the ways out if the target of an interrupted restore has got a unique index', async () => {
+    const { db } = source;
+    const world = backupWorld(db, openDirectory(join(directory, 'unique')));
+    await createBackup(world);
+    await db.keyspaces.create('later');
+    const part = { keyspace: 'users', to: 'later' };
+    const checkpoint = await interrupt(1, (options) => restoreBackup(world, { ...options, part }));
+    await db.indexes.create('later', 'by-i', ['i'], { unique: true });
+    const refusal = { code: 'HF_CONFLICT', outcome: 'unknown', retryable: false };
+    await expect(restoreBackup(world, { part, checkpoint })).rejects.toMatchObject(refusal);
+    await db.indexes.delete('later', 'by-i');
+    const { rows } = await restoreBackup(world, { part, checkpoint });
+    expect(await rowsOf(db, 'later')).toHaveLength(rows);
+    expect(await rowsOf(db, 'users')).toHaveLength(rows);
+  });
 });
+
+/** Cancels a task at its n-th checkpoint. @returns its last checkpoint */
+async function interrupt(n: number, task: (options: TaskOptions) => Promise<unknown>): Promise<Json> {
+  const abort = new AbortController();
+  const checkpoints: Json[] = [];
+  const onCheckpoint = (reached: Json): void => {
+    if (checkpoints.push(reached) === n) abort.abort();
+  };
+  await expect(task({ signal: abort.signal, onCheckpoint })).rejects.toMatchObject({ code: 'HF_CANCELLED' });
+  return checkpoints.at(-1)!;
+}
 
 function flipped(bytes: Uint8Array, at: number): Uint8Array {
   // A slice of a buffer is a view of it.

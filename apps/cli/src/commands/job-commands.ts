@@ -92,7 +92,10 @@ export function addJobCommands(program: Command, output: Output): void {
   startOptions(jobs.command('start'))
     .description('start a job, and by default wait for its end')
     .argument('<kind>', 'see: holdfast job kinds')
-    .argument('[parameters...]', 'name=value; a value that is JSON is taken as such')
+    .argument(
+      '[parameters...]',
+      'name=value; a value that is JSON is taken as such, so quote a string of digits: to=\'"123"\'',
+    )
     .action((kind: string, given: readonly string[], options: StartOptions) =>
       start(kind, parseParameters(given), options),
     );

@@ -52,7 +52,9 @@ describe('in a place with backups of several clusters', () => {
     const place = new Place();
     await place.backup(2, THEIRS, await place.backup(3, THEIRS));
     const own = await place.backup(1);
-    await expect(at(place, IN_USE, 2.5)).rejects.toThrow('The backups cover 2026-12-23T00:00:00.000Z to');
+    await expect(at(place, IN_USE, 2.5)).rejects.toThrow(
+      'The backups cover one moment within 2026-12-23T00:00:00.000Z',
+    );
     await place.damage(own);
     await expect(at(place, IN_USE, 2.5)).rejects.toMatchObject({ code: 'HF_NOT_FOUND' });
   });

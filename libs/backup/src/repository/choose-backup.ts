@@ -86,9 +86,15 @@ export function backupAt(
   const intervals = restorableIntervals(own, log).slice(-NAMED_MAX);
   // A time names the end of its millisecond, which the last revision usually has not reached.
   const known = intervals
-    .map(({ from, to }) => `${formatMoment(from)} to just before ${formatMoment(to)}`)
+    .map(({ from, to }) =>
+      from === to
+        ? `one moment within ${formatMoment(to)} (name the backup)`
+        : `${formatMoment(from)} to just before ${formatMoment(to)}`,
+    )
     .join(', ');
-  const detail = `no backup has the state of ${formatMoment(revision)}. The backups cover ${known || 'nothing'}`;
+  // All times before the origin of revisions have revision 0.
+  const moment = `${revision === 0 ? 'a time before ' : ''}${formatMoment(revision)}`;
+  const detail = `no backup has the state of ${moment}. The backups cover ${known || 'nothing'}`;
   throw new HoldfastError('HF_NOT_FOUND', { detail });
 }
 

@@ -20,6 +20,17 @@ async function poll(times = 1): Promise<void> {
   }
 }
 
+it('reads less often while no page is open, and leaves no gap in the history', async () => {
+  const readAt = new Set<number | undefined>();
+  for (let second = 0; second < 14; second++, nowMs += 1000) {
+    if (second === 12) collector.listen(() => undefined);
+    await collector.tick();
+    readAt.add(collector.latest?.state.atMs);
+  }
+  expect([...readAt]).toEqual([0, 5, 10, 12, 13].map((second) => START + second * 1000));
+  expect(collector.history.read(START + 1000, nowMs, 1000).series['reads']).not.toContain(null);
+});
+
 it('makes rates of counts, and keeps them', async () => {
   await poll(4);
   const { state, ranges } = collector.latest!;

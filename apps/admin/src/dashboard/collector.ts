@@ -9,8 +9,11 @@ import { History, rounded } from './history.ts';
 import type { ClusterEvent, ClusterState, RangeRow } from './messages.ts';
 
 const POLL_INTERVAL_MS = 1000;
-/** Number of readings between requests for sampled keys: two requests per window of a node. */
-const HEAT_POLLS = 5;
+/**
+ * Intervals between requests for sampled keys: two requests per window of a node. While no page is open, the cluster is read only
+ * that often, because a reading takes more processor time than everything else in an idle cluster.
+ */
+const SLOW_INTERVALS = 5;
 const EVENTS_MAX = 500;
 const MINUTE_MS = 60_000;
 
@@ -22,7 +25,7 @@ export interface PollResult {
   readonly hasNewHeat: boolean;
 }
 
-/** Reads the state of a cluster every second and keeps a history, which is also available to pages opened later. */
+/** Reads the state of a cluster periodically and keeps a history, which is also available to pages opened later. */
 export class Collector {
   readonly history = new History();
   readonly heat = new HeatHistory();
@@ -37,7 +40,9 @@ export class Collector {
   #reading: ClusterReading | undefined;
   #view: EventView | undefined;
   #latest: PollResult | undefined;
-  #polls = 0;
+  #ticks = 0;
+  /** Intervals since the last reading that had none. */
+  #skipped = 0;
   #timer: NodeJS.Timeout | undefined;
   #isClosed = false;
 
@@ -59,7 +64,7 @@ export class Collector {
   start(): void {
     if (this.#isClosed) return;
     this.#timer = setTimeout(
-      () => void this.poll().finally(() => this.start()),
+      () => void this.tick().finally(() => this.start()),
       POLL_INTERVAL_MS - (this.#now() % POLL_INTERVAL_MS),
     );
   }
@@ -76,13 +81,23 @@ export class Collector {
     return () => this.#listeners.delete(listener);
   }
 
+  /** Ends an interval of one second, with a reading if one is due. */
+  async tick(): Promise<void> {
+    if (this.#listeners.size > 0 || this.#ticks % SLOW_INTERVALS === 0) return this.poll();
+    this.#ticks++;
+    this.#skipped++;
+  }
+
   /** Reads the cluster once. */
   async poll(): Promise<void> {
     const reading = await this.#source.read();
-    const hasNewHeat = this.#polls++ % HEAT_POLLS === 0 && (await this.#readHeat(reading));
+    const hasNewHeat = this.#ticks++ % SLOW_INTERVALS === 0 && (await this.#readHeat(reading));
     const atMs = this.#now();
     const { nodes, gateways, ranges, series } = figuresBetween(this.#reading, reading, this.#starts);
-    this.history.record(atMs, series);
+    // Rates and quantiles are those of the whole time since the last reading.
+    for (let back = this.#skipped; back >= 0; back--)
+      this.history.record(atMs - back * POLL_INTERVAL_MS, series);
+    this.#skipped = 0;
     const view = { nodes, gateways, ranges };
     const events = this.#note(atMs, view);
     const unknownOutcomes = Math.round(

@@ -10,6 +10,7 @@ function measurement(system: string, opsPerSecond: number, more: Partial<Measure
     opsPerSecond,
     p50Ms: 1,
     p99Ms: 2,
+    p999Ms: 2,
     maxMs: 3,
     errors: 0,
     error: undefined,

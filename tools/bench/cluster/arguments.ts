@@ -8,10 +8,12 @@ export interface Options {
   readonly systems: readonly string[];
   readonly workloads: readonly WorkloadName[];
   readonly clients: readonly number[];
+  /** See `Point.rate`. */
+  readonly rate: number | undefined;
   readonly rounds: number;
   readonly seconds: number;
   readonly warmUpSeconds: number;
-  /** Of everything, before the first point of a system. */
+  /** Of all workloads, before the first point of a system. */
   readonly settleSeconds: number;
   /** Of the puts before that; 0: none. */
   readonly firstLoadSeconds: number;
@@ -30,6 +32,7 @@ export const USAGE = `npm run bench -- cluster [options]
   --systems a,b       of: ${SYSTEMS.map(({ name }) => name).join(', ')} (default: all that are there)
   --workloads a,b     of: ${WORKLOAD_NAMES.join(', ')} (default: all)
   --clients 1,64,256  logical clients, each with one operation under way
+  --rate N            operations per second of all clients; latencies count from the scheduled time
   --rounds N          default 3; systems alternate within a round
   --seconds N         of each point, default 4
   --keys N            default 50000
@@ -49,6 +52,7 @@ export function parseOptions(argv: readonly string[]): Options | 'help' {
       systems: { type: 'string' },
       workloads: { type: 'string' },
       clients: { type: 'string' },
+      rate: { type: 'string' },
       rounds: { type: 'string' },
       seconds: { type: 'string' },
       keys: { type: 'string' },
@@ -70,6 +74,7 @@ export function parseOptions(argv: readonly string[]): Options | 'help' {
     clients: (values.clients ?? (quick ? '1,64' : '1,64,256'))
       .split(',')
       .map((text) => count(text, 'clients')),
+    rate: values.rate === undefined ? undefined : count(values.rate, 'rate'),
     rounds: count(values.rounds ?? (quick ? '1' : '3'), 'rounds'),
     seconds: seconds(values.seconds ?? (quick ? '2' : '4')),
     warmUpSeconds: 1,

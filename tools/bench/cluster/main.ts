@@ -62,12 +62,12 @@ async function measureSystem(
   try {
     const measured = options.firstLoadSeconds;
     if (measured > 0) await bench.measure(FIRST_LOAD.point, { warmUp: 0, measured });
-    await bench.settle(options.settleSeconds);
-    for (const workload of options.workloads) {
-      if (!system.workloads.includes(workload)) continue;
+    const workloads = options.workloads.filter((workload) => system.workloads.includes(workload));
+    await bench.settle(workloads, options.settleSeconds);
+    for (const workload of workloads) {
       for (const clients of options.clients) {
         const times = { warmUp: options.warmUpSeconds, measured: options.seconds };
-        const measurement = await bench.measure({ workload, clients }, times);
+        const measurement = await bench.measure({ workload, clients, rate: options.rate }, times);
         measurements.push(measurement);
         console.error(progress(measurement, round));
       }

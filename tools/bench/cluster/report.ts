@@ -31,6 +31,7 @@ export function summarize(measurements: readonly Measurement[]): readonly Summar
       opsPerSecond: of(({ opsPerSecond }) => opsPerSecond),
       p50Ms: of(({ p50Ms }) => p50Ms),
       p99Ms: of(({ p99Ms }) => p99Ms),
+      p999Ms: of(({ p999Ms }) => p999Ms),
       cpuPerThousand: Object.fromEntries(
         Object.keys(first.cpuPerThousand).map((name) => [
           name,
@@ -58,6 +59,7 @@ export function measurementTables(summaries: readonly Summary[]): string {
         Math.round(summary.opsPerSecond).toLocaleString('en'),
         summary.p50Ms.toFixed(2),
         summary.p99Ms.toFixed(2),
+        summary.p999Ms.toFixed(2),
         (summary.cpuPerThousandTotal * 1000).toFixed(1),
         Object.entries(summary.cpuPerThousand)
           .map(([name, perThousand]) => `${name} ${(perThousand * 1000).toFixed(1)}`)
@@ -72,6 +74,7 @@ export function measurementTables(summaries: readonly Summary[]): string {
       'ops/s',
       'p50 ms',
       'p99 ms',
+      'p99.9 ms',
       'CPU us/op',
       'of which',
       'load generator, cores',

@@ -1,11 +1,10 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { deviceBytesWritten } from './disk-writes.ts';
-import type { RunResult } from './load/protocol.ts';
 import { LoadGenerator } from './load-generator.ts';
 import { cpuSeconds, loadAverage } from './process-usage.ts';
 import type { RunningSystem, StartOptions, System } from './systems/system.ts';
-import { type Point, VALUE_BYTES, KEY_BYTES } from './workloads.ts';
+import { type Point, VALUE_BYTES, KEY_BYTES, type WorkloadName } from './workloads.ts';
 
 const SETTLE_CLIENTS = 64;
 
@@ -20,6 +19,7 @@ export interface Measurement extends Point {
   readonly opsPerSecond: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
+  readonly p999Ms: number;
   readonly maxMs: number;
   readonly errors: number;
   readonly error: string | undefined;
@@ -63,9 +63,8 @@ export class Bench {
     this.#directory = directory;
   }
 
-  /** Some time of everything the system can do: compilers and caches are warm when the measuring begins. */
-  async settle(seconds: number): Promise<void> {
-    const { workloads } = this.system;
+  /** Some time of each workload: compilers and caches are warm when the measuring begins. */
+  async settle(workloads: readonly WorkloadName[], seconds: number): Promise<void> {
     for (const workload of workloads) {
       await this.measure(
         { workload, clients: SETTLE_CLIENTS },
@@ -86,12 +85,18 @@ export class Bench {
     const spent = after.cpu.map((seconds, i) => seconds - before.cpu[i]);
     const diskBytes =
       after.disk === undefined || before.disk === undefined ? undefined : after.disk - before.disk;
+    const { p50Ms, p99Ms, p999Ms, maxMs, errors, error } = result;
     const perThousand = (seconds: number): number => (result.ops === 0 ? 0 : (seconds / result.ops) * 1000);
     return {
       system: this.system.name,
       ...point,
       opsPerSecond: result.ops / result.seconds,
-      ...picked(result),
+      p50Ms,
+      p99Ms,
+      p999Ms,
+      maxMs,
+      errors,
+      error,
       cpuPerThousand: Object.fromEntries(processes.map(({ name }, i) => [name, perThousand(spent[i])])),
       cpuPerThousandTotal: perThousand(spent.reduce((sum, seconds) => sum + seconds, 0)),
       loadCpuShare: spent.at(-1)! / result.seconds,
@@ -109,14 +114,4 @@ export class Bench {
     await this.running.stop();
     rmSync(this.#directory, { recursive: true, force: true });
   }
-}
-
-function picked({
-  p50Ms,
-  p99Ms,
-  maxMs,
-  errors,
-  error,
-}: RunResult): Pick<Measurement, 'p50Ms' | 'p99Ms' | 'maxMs' | 'errors' | 'error'> {
-  return { p50Ms, p99Ms, maxMs, errors, error };
 }

@@ -1,15 +1,48 @@
 /** What a logical client can do next. */
 export type OpName = 'put' | 'get' | 'staleGet' | 'scan';
 
+/** `insert` puts a new key, `modify` gets a key and then puts it, and `shortScan` reads between 1 and 100 rows. */
+export type Step = OpName | 'insert' | 'modify' | 'shortScan';
+
+/** How keys are chosen. `latest` is Zipfian over their age. */
+export type Distribution = 'uniform' | 'zipfian' | 'latest';
+
+export interface Workload {
+  readonly about: string;
+  readonly read: Step;
+  readonly write: Step;
+  /** From 0 to 1. */
+  readonly writeShare: number;
+  readonly distribution: Distribution;
+}
+
+const UNIFORM = { read: 'get', write: 'put', writeShare: 0, distribution: 'uniform' } as const;
+const ZIPFIAN = { ...UNIFORM, distribution: 'zipfian' } as const;
+const INSERTS = { ...ZIPFIAN, write: 'insert', writeShare: 0.05 } as const;
+
+/** The core workloads of YCSB (Cooper et al., SoCC 2010, table 2; F is from its distribution), with our keys and values. */
+const YCSB = {
+  'ycsb-a': { ...ZIPFIAN, about: 'YCSB A: 50 % gets, 50 % puts', writeShare: 0.5 },
+  'ycsb-b': { ...ZIPFIAN, about: 'YCSB B: 95 % gets, 5 % puts', writeShare: 0.05 },
+  'ycsb-c': { ...ZIPFIAN, about: 'YCSB C: gets' },
+  'ycsb-d': { ...INSERTS, about: 'YCSB D: 95 % gets of recent keys, 5 % inserts', distribution: 'latest' },
+  'ycsb-e': { ...INSERTS, about: 'YCSB E: 95 % short scans, 5 % inserts', read: 'shortScan' },
+  'ycsb-f': {
+    ...ZIPFIAN,
+    about: 'YCSB F: 50 % gets, 50 % read-modify-writes',
+    write: 'modify',
+    writeShare: 0.5,
+  },
+} as const;
+
 export const WORKLOADS = {
-  put: { about: 'puts', putShare: 1, read: 'get' },
-  get: { about: 'linearizable gets', putShare: 0, read: 'get' },
-  stale: { about: 'stale gets', putShare: 0, read: 'staleGet' },
-  mixed: { about: '90 % linearizable gets, 10 % puts', putShare: 0.1, read: 'get' },
-  scan: { about: 'scans of 100', putShare: 0, read: 'scan' },
-} as const satisfies Readonly<
-  Record<string, { readonly about: string; readonly putShare: number; readonly read: OpName }>
->;
+  put: { ...UNIFORM, about: 'puts', writeShare: 1 },
+  get: { ...UNIFORM, about: 'linearizable gets' },
+  stale: { ...UNIFORM, about: 'stale gets', read: 'staleGet' },
+  mixed: { ...UNIFORM, about: '90 % linearizable gets, 10 % puts', writeShare: 0.1 },
+  scan: { ...UNIFORM, about: 'scans of 100', read: 'scan' },
+  ...YCSB,
+} as const satisfies Readonly<Record<string, Workload>>;
 
 export type WorkloadName = keyof typeof WORKLOADS;
 
@@ -24,6 +57,8 @@ export const SCAN_ROWS = 100;
 export interface Point {
   readonly workload: WorkloadName;
   readonly clients: number;
+  /** Operations per second of all clients together. Default: each client starts its next operation at once. */
+  readonly rate?: number | undefined;
 }
 
 /**

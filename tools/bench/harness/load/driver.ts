@@ -7,7 +7,7 @@ export type Done = (error: string | undefined) => void;
 export interface Driver {
   /** Opens connections for this many logical clients. Those that are open stay so. */
   connect(clients: number): Promise<void>;
-  /** Starts one operation of logical client `client`; `done` is called once, later. */
-  start(client: number, op: OpName, key: number, done: Done): void;
+  /** Starts one operation of logical client `client`; `done` is called once, later. @param rows of a scan; default `SCAN_ROWS` */
+  start(client: number, op: OpName, key: number, done: Done, rows?: number): void;
   close(): void;
 }

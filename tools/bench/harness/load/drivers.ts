@@ -11,7 +11,7 @@ export function makeDriver(target: LoadTarget, keys: Keys): Driver {
     case 'holdfast':
       return new HoldfastDriver(target, keys);
     case 'holdfast-http':
-      return new HoldfastHttpDriver(target.address, keys);
+      return new HoldfastHttpDriver(target.address, keys, target.hasKeys === true);
     case 'etcd':
       return new EtcdDriver(target.addresses, target.connections, keys);
     case 'redis':

@@ -18,6 +18,11 @@ const bytesField = (field: number, content: Uint8Array): Uint8Array =>
 const numberField = (field: number, value: number): Uint8Array =>
   new BinaryWriter().tag(field, WireType.Varint).uint32(value).finish();
 
+/** The rest of a scan request, by its limit. */
+const PAGES = Array.from({ length: SCAN_ROWS + 1 }, (_, rows) =>
+  Buffer.concat([bytesField(RangeRequest.rangeEnd, TO_THE_END), numberField(RangeRequest.limit, rows)]),
+);
+
 /** etcd over gRPC. Logical clients share a number of connections per server, evenly. */
 export class EtcdDriver implements Driver {
   readonly #addresses: readonly string[];
@@ -25,7 +30,6 @@ export class EtcdDriver implements Driver {
   readonly #put: readonly Uint8Array[];
   readonly #get: readonly Uint8Array[];
   readonly #stale: readonly Uint8Array[];
-  readonly #scan: readonly Uint8Array[];
   readonly #putHeaders: Uint8Array;
   readonly #rangeHeaders: Uint8Array;
   readonly #connections: GrpcConnection[] = [];
@@ -38,15 +42,10 @@ export class EtcdDriver implements Driver {
     this.#putHeaders = requestHeaders('etcd', '/etcdserverpb.KV/Put');
     this.#rangeHeaders = requestHeaders('etcd', '/etcdserverpb.KV/Range');
     const serializable = numberField(RangeRequest.serializable, 1);
-    const page = Buffer.concat([
-      bytesField(RangeRequest.rangeEnd, TO_THE_END),
-      numberField(RangeRequest.limit, SCAN_ROWS),
-    ]);
     const named = keys.bytes.map((key) => bytesField(PutRequest.key, key));
     this.#put = named.map((key, i) => Buffer.concat([key, bytesField(PutRequest.value, keys.values[i])]));
     this.#get = named;
     this.#stale = named.map((key) => Buffer.concat([key, serializable]));
-    this.#scan = named.map((key) => Buffer.concat([key, page]));
   }
 
   async connect(clients: number): Promise<void> {
@@ -58,7 +57,7 @@ export class EtcdDriver implements Driver {
     this.#used = Math.max(this.#addresses.length, Math.min(this.#connections.length, clients));
   }
 
-  start(client: number, op: OpName, key: number, done: Done): void {
+  start(client: number, op: OpName, key: number, done: Done, rows = SCAN_ROWS): void {
     const connection = this.#pick(client);
     switch (op) {
       case 'put':
@@ -73,7 +72,9 @@ export class EtcdDriver implements Driver {
         connection.call(this.#rangeHeaders, this.#stale[key], (response) => done(checkRows(response)));
         break;
       case 'scan':
-        connection.call(this.#rangeHeaders, this.#scan[key], (response) => done(checkRows(response)));
+        connection.call(this.#rangeHeaders, Buffer.concat([this.#get[key], PAGES[rows]]), (response) =>
+          done(checkRows(response)),
+        );
         break;
     }
   }

@@ -35,8 +35,8 @@ export class HoldfastDriver implements Driver {
     if (this.#isLeaderless) await this.#createKeyspace();
   }
 
-  start(_client: number, op: OpName, index: number, done: Done): void {
-    this.#run(op, index).then(done, (error: unknown) => done(String(error)));
+  start(_client: number, op: OpName, index: number, done: Done, rows = SCAN_ROWS): void {
+    this.#run(op, index, rows).then(done, (error: unknown) => done(String(error)));
   }
 
   close(): void {
@@ -56,7 +56,7 @@ export class HoldfastDriver implements Driver {
     }
   }
 
-  async #run(op: OpName, index: number): Promise<string | undefined> {
+  async #run(op: OpName, index: number, rows: number): Promise<string | undefined> {
     const key = this.#keys.bytes[index];
     switch (op) {
       case 'put':
@@ -67,13 +67,13 @@ export class HoldfastDriver implements Driver {
       case 'staleGet':
         return checked(await this.#keyspace.get(key, EVENTUAL));
       case 'scan':
-        return this.#scan(key);
+        return this.#scan(key, rows);
     }
   }
 
-  async #scan(start: Uint8Array): Promise<string | undefined> {
+  async #scan(start: Uint8Array, limit: number): Promise<string | undefined> {
     let rows = 0;
-    for await (const row of this.#keyspace.scan({ start, limit: SCAN_ROWS, pageSize: SCAN_ROWS })) {
+    for await (const row of this.#keyspace.scan({ start, limit, pageSize: limit })) {
       if (row.value.length === VALUE_BYTES) rows++;
     }
     return rows > 0 ? undefined : 'an empty scan';

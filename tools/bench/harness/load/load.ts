@@ -3,18 +3,20 @@
  * its CPU time can be told apart from that of the servers.
  */
 import { Prng } from '@holdfast/io';
-import { runClosedLoop } from './closed-loop.ts';
 import type { Driver } from './driver.ts';
 import { makeDriver } from './drivers.ts';
+import { KeyChooser } from './key-chooser.ts';
 import { Keys } from './keys.ts';
 import { probe } from './probe.ts';
 import type { LoadReply, LoadRequest, LoadTarget } from './protocol.ts';
+import { runPoint } from './run-point.ts';
 
 const PREPARE_CLIENTS = 64;
 
 interface Prepared {
   readonly driver: Driver;
   readonly keys: Keys;
+  readonly chooser: KeyChooser;
 }
 
 let prepared: Prepared | undefined;
@@ -42,23 +44,23 @@ async function handle(request: LoadRequest): Promise<void> {
     process.exit(0);
   }
   if (prepared === undefined) throw new Error('prepare comes first');
-  const { driver, keys } = prepared;
+  const { driver, keys, chooser } = prepared;
   const measuring = (): void => reply({ type: 'measuring' });
   reply(
     request.type === 'run'
-      ? await runClosedLoop(driver, random, keys.count, request, measuring)
+      ? await runPoint({ driver, chooser, random }, request, measuring)
       : await probe(driver, keys, request.everyMs, request.seconds, measuring),
   );
 }
 
-/** Connects and writes every key once. */
+/** Connects and writes `count` keys. As many are left for inserts. */
 async function prepare(target: LoadTarget, count: number): Promise<Prepared> {
-  const keys = new Keys(count);
+  const keys = new Keys(2 * count);
   const driver = makeDriver(target, keys);
   await driver.connect(PREPARE_CLIENTS);
   let next = 0;
   const writer = async (client: number): Promise<void> => {
-    while (next < keys.count) {
+    while (next < count) {
       const key = next++;
       let error = await put(driver, client, key);
       // A cluster that has just started may still be choosing its leaders.
@@ -70,7 +72,7 @@ async function prepare(target: LoadTarget, count: number): Promise<Prepared> {
     }
   };
   await Promise.all(Array.from({ length: PREPARE_CLIENTS }, (_, client) => writer(client)));
-  return { driver, keys };
+  return { driver, keys, chooser: new KeyChooser(random, count, keys.count) };
 }
 
 function put(driver: Driver, client: number, key: number): Promise<string | undefined> {

@@ -10,7 +10,12 @@ export type LoadTarget =
       /** Default true, as for `connect`. */
       readonly exactlyOnce?: boolean;
     }
-  | { readonly kind: 'holdfast-http'; readonly address: string }
+  | {
+      readonly kind: 'holdfast-http';
+      readonly address: string;
+      /** Each put has an `Idempotency-Key`. */
+      readonly hasKeys?: boolean;
+    }
   | { readonly kind: 'etcd'; readonly addresses: readonly string[]; readonly connections: number }
   | { readonly kind: 'redis'; readonly address: string; readonly shared: boolean };
 
@@ -40,6 +45,7 @@ export interface RunResult {
   readonly seconds: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
+  readonly p999Ms: number;
   readonly maxMs: number;
 }
 

@@ -1,5 +1,5 @@
 import { etcd, etcdSpread } from './etcd.ts';
-import { holdfastHttp, holdfastSingle } from './holdfast-http.ts';
+import { holdfastHttp, holdfastHttpWithKeys, holdfastSingle } from './holdfast-http.ts';
 import { holdfast, holdfastLeaderless, holdfastWithoutKeys } from './holdfast.ts';
 import { redis, redisShared } from './redis.ts';
 import type { System } from './system.ts';
@@ -11,6 +11,7 @@ export const SYSTEMS: readonly System[] = [
   holdfastLeaderless,
   holdfastWithoutKeys,
   holdfastHttp,
+  holdfastHttpWithKeys,
   holdfastSingle,
   etcdSpread,
   redis,
@@ -24,6 +25,7 @@ export const COMPARISONS: readonly { readonly ours: string; readonly peer: strin
   { ours: 'holdfast-leaderless', peer: 'holdfast' },
   { ours: 'holdfast-http', peer: 'etcd' },
   { ours: 'holdfast', peer: 'holdfast-without-keys' },
+  { ours: 'holdfast-http-with-keys', peer: 'holdfast-http' },
   { ours: 'holdfast-single', peer: 'holdfast-http' },
   { ours: 'holdfast', peer: 'redis' },
   { ours: 'holdfast', peer: 'redis-shared' },

@@ -10,7 +10,6 @@ export const holdfastHttp: System = {
   ...holdfast,
   name: 'holdfast-http',
   about: 'the gateway (NestJS, HTTP/1.1, a connection per client) in front of three data node applications',
-  workloads: ['put', 'get', 'stale', 'mixed'],
   async start(options) {
     const ports = await freeClusterPorts();
     const nodes = await startNodes(options, ports);
@@ -27,6 +26,18 @@ export const holdfastHttp: System = {
         await nodes.stop();
       },
     };
+  },
+};
+
+/** Shows what idempotency keys that the caller chooses cost. */
+export const holdfastHttpWithKeys: System = {
+  ...holdfastHttp,
+  name: 'holdfast-http-with-keys',
+  about: 'the gateway and three data nodes; each put has an Idempotency-Key',
+  async start(options) {
+    const running = await holdfastHttp.start(options);
+    const { target } = running;
+    return { ...running, target: target.kind === 'holdfast-http' ? { ...target, hasKeys: true } : target };
   },
 };
 

@@ -18,7 +18,7 @@ Each process reads a setting from the first of these sources:
 
 A process with invalid settings lists all of them and exits. \`npm start\` has [its own variables](../README.md#settings) and sets these for its processes.
 
-Without \`npm start\`, use the same heap options ([data-path.md](benchmarks/data-path.md) has the measurements):
+Without \`npm start\`, use the same heap options ([data-path.md](adr/measurements/data-path.md) has the measurements):
 
 \`\`\`
 node --initial-old-space-size=512 --max-semi-space-size=64 apps/gateway/dist/main.js

@@ -2,7 +2,14 @@ import { dirname } from 'node:path/posix';
 import { Client } from '@holdfast/client';
 import { nodeId, readWholeFile, replaceFile } from '@holdfast/io';
 import { nodeCodecs } from '@holdfast/lsm-node';
-import { applyRecovery, inspectDisk, Node, planRecovery, type RecoveryPlan } from '@holdfast/store';
+import {
+  applyRecovery,
+  type DiskReport,
+  inspectDisk,
+  Node,
+  planRecovery,
+  type RecoveryPlan,
+} from '@holdfast/store';
 import { expect } from 'vitest';
 import { Machine } from '../../libs/sim/src/world/machine.ts';
 import { Scheduler } from '../../libs/sim/src/world/scheduler.ts';
@@ -25,6 +32,7 @@ export class SingleNode {
     20,
   );
   readonly #world = new Machine(this.#scheduler, this.#network, 1, { host: '10.0.0.1', seed: 1 }).start();
+  readonly #storage = { ...this.#world, directory: DIRECTORY, tree: { options: { codecs: nodeCodecs } } };
 
   /** Lets simulated time pass until the work has ended. */
   async run(work: () => Promise<void>): Promise<void> {
@@ -39,21 +47,20 @@ export class SingleNode {
   async open(): Promise<Node> {
     const { id, address } = MEMBER;
     const identity = { clusterId: CLUSTER_ID, nodeId: id, address, members: [MEMBER] };
-    const node = await Node.open({
-      ...this.#world,
-      ...identity,
-      directory: DIRECTORY,
-      tree: { options: { codecs: nodeCodecs } },
-    });
+    const node = await Node.open({ ...this.#storage, ...identity });
     await node.listen();
     return node;
   }
 
+  /** Like `holdfast cluster recover --report`. */
+  inspect(): Promise<DiskReport> {
+    return inspectDisk(this.#storage);
+  }
+
   /** Like `holdfast cluster recover`. */
   async recover(): Promise<RecoveryPlan> {
-    const options = { ...this.#world, directory: DIRECTORY, tree: { options: { codecs: nodeCodecs } } };
-    const plan = planRecovery([await inspectDisk(options)]);
-    await applyRecovery(options, plan);
+    const plan = planRecovery([await this.inspect()]);
+    await applyRecovery(this.#storage, plan);
     return plan;
   }
 

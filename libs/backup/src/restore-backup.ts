@@ -439,22 +439,30 @@ class RestoreRun {
     return systemRowsAt(this.#world, this.#chain, this.#revision, this.#options.signal);
   }
 
-  /** The keyspace whose rows are restored. The log has no rows of leaderless keyspaces, so they get those of the last backup. */
+  /** The keyspace whose rows are restored. Leaderless keyspaces have no history, so they get those of the last backup before the moment. */
   async #resolveSource(keyspace: KeyspaceRecord): Promise<KeyspaceRecord> {
     const { name, replication, replacedAt = 0 } = keyspace;
-    const { id, revision } = findLastBackup(this.#chain);
+    const { id, revision } = findLastBackup(
+      this.#chain.filter((one, i) => i === 0 || one.revision <= this.#revision),
+    );
     if (replication === 'raft' || revision >= this.#revision) return keyspace;
-    const { part, signal, onWarning } = this.#options;
-    const earlier =
+    const { part, overwrite, rollback, signal, onWarning } = this.#options;
+    const earlier = (await systemRowsAt(this.#world, this.#chain, revision, signal)).keyspaces;
+    // A restore gives a keyspace a new id. One that was deleted and created again is another keyspace.
+    const source = earlier.find((other) =>
       replacedAt <= revision
-        ? [keyspace]
-        : (await systemRowsAt(this.#world, this.#chain, revision, signal)).keyspaces;
-    const source = earlier.find((other) => other.name === name && valueKind(other) === valueKind(keyspace));
+        ? other.id === keyspace.id
+        : other.name === name && valueKind(other) === valueKind(keyspace),
+    );
     if (source !== undefined && source.replication !== 'raft') {
+      if (overwrite === true || rollback === true) {
+        const detail = `the leaderless keyspace ${name} is saved only at the time of each backup, so writes from before ${formatMoment(this.#revision)} would be undone too. To return to the state of ${id}, name that backup and no time`;
+        throw new HoldfastError('HF_UNSUPPORTED', { detail });
+      }
       onWarning?.(`The leaderless keyspace ${name} gets only the rows that it had in ${id}.`);
       return source;
     }
-    const detail = `the leaderless keyspace ${name} was created after ${id}, so no backup has its rows`;
+    const detail = `the leaderless keyspace ${name} was created after ${id}, so no backup has its rows at that moment`;
     if (part !== undefined) throw new HoldfastError('HF_NOT_FOUND', { detail });
     onWarning?.(`A keyspace stays empty: ${detail}.`);
     return keyspace;

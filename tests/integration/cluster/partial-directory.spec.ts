@@ -1,3 +1,4 @@
+import { ExpelledError } from '@holdfast/store';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { type Files, SingleNode } from '../../framework/single-node.ts';
 
@@ -62,7 +63,9 @@ describe.each([
         await withDirectory(mix(copies[end], parts, other), async (cluster) => {
           await expect(cluster.open()).rejects.toMatchObject({ code });
           await expect(cluster.open()).rejects.toMatchObject({ code });
-          await cluster.write(copies[end]);
+          await cluster.inspect();
+          await expect(cluster.open()).rejects.toThrow(ExpelledError);
+          await cluster.write(mix({}, parts, copies[end]));
           expect(await startAndRead(cluster)).toEqual([last, last]);
         });
       }

@@ -62,21 +62,10 @@ export async function* selectedRows(
   for await (const { rows } of selectedBlocks(source, selection, undefined, signal)) yield rows;
 }
 
-/**
- * The revisions of a leaderless keyspace are unrelated to those of backups, so it gets the state of the last backup before. If a
- * restore has replaced the keyspace since that one, only the next backup has its rows.
- */
-function leaderlessState({
-  chain,
-  revision,
-  keyspace,
-}: BackedUpRows): Pick<BackedUpRows, 'chain' | 'revision'> {
-  const last = Math.max(
-    0,
-    chain.findLastIndex((manifest) => manifest.revision <= revision),
-  );
-  const isReplaced = (keyspace.replacedAt ?? 0) > chain[last].revision;
-  return { chain: chain.slice(0, last + (isReplaced ? 2 : 1)), revision: Number.POSITIVE_INFINITY };
+/** The revisions of a leaderless keyspace are unrelated to those of backups, so it gets the state of the last backup before. */
+function leaderlessState({ chain, revision }: BackedUpRows): Pick<BackedUpRows, 'chain' | 'revision'> {
+  const earlier = chain.filter((manifest, i) => i === 0 || manifest.revision <= revision);
+  return { chain: earlier, revision: Number.POSITIVE_INFINITY };
 }
 
 /** Undefined without rows. `expires`: one of them can have expired. */

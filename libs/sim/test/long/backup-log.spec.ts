@@ -133,3 +133,35 @@ it('gives a leaderless keyspace that was rolled back since the last backup the r
   expect((await cluster.run(client.keyspace('copy').get('1')))?.value).toBe('tea');
   await log.stop();
 });
+
+it.each(['log', 'increment'])(
+  'does not roll back a leaderless keyspace to a moment between two backups, with the %s after it',
+  async (later) => {
+    const cluster = new RepositoryCluster(1, new Map());
+    const { client, world } = cluster;
+    const create = async (name: string, value: string): Promise<void> => {
+      await client.keyspaces.create(name, { replication: { mode: 'leaderless', factor: 1 } });
+      await client.keyspace(name).set('1', value);
+    };
+    for (const name of ['old', 'again']) await cluster.run(create(name, 'tea'));
+    const log = startLog(cluster);
+    await log.caughtUp();
+    await cluster.run(client.keyspaces.delete('again').then(() => client.keyspaces.purge('again')));
+    for (const name of ['new', 'again']) await cluster.run(create(name, 'milk'));
+    await cluster.run(client.keyspace('old').set('1', 'milk'));
+    const [atMs] = await work(cluster, 1, 100);
+    await log.caughtUp();
+    if (later === 'increment')
+      expect((await cluster.run(createBackup(world, { incremental: true }))).base).toBeDefined();
+    for (const [keyspace, code] of [
+      ['old', 'HF_UNSUPPORTED'],
+      ['new', 'HF_NOT_FOUND'],
+      ['again', 'HF_NOT_FOUND'],
+    ]) {
+      const rollback = restoreBackup(world, { atMs, part: { keyspace }, rollback: true });
+      await expect(cluster.run(rollback)).rejects.toMatchObject({ code });
+      expect((await cluster.run(client.keyspace(keyspace).get('1')))?.value).toBe('milk');
+    }
+    await log.stop();
+  },
+);

@@ -166,6 +166,11 @@ it.each(Array.from({ length: SEEDS }, (_, i) => i + 1))(
         const isKept = ({ key }: SeenRow): boolean =>
           way === 'rollback' ? !key.startsWith(prefix) : restored.every((row) => row.key !== key);
         const rows = merged(restored, before.rows.filter(isKept));
+        if (!isStrong && 'atMs' in choice && choice.atMs !== undefined) {
+          await expect(restore({ [way]: true })).rejects.toThrow('only at the time of each backup');
+          expect(await stateOf(client, name)).toEqual(before);
+          continue;
+        }
         const mails = kind === 'unique' ? rows.map(mailOf).filter((mail) => mail !== undefined) : [];
         if (new Set(mails).size < mails.length) {
           await expect(restore({ [way]: true })).rejects.toThrow(

@@ -61,6 +61,8 @@ export function planRecovery(reports: readonly DiskReport[]): RecoveryPlan {
   const replicas = disks.flatMap(({ node, replicas: own }) =>
     own.map((replica): Replica => ({ ...replica, node, isComplete: replica.isComplete && !isStale })),
   );
+  if (!replicas.some(({ range }) => range === META_RANGE))
+    throw new RecoveryError('no disk has the records of the cluster: restore a backup into a new cluster');
   const latest = disks.reduce((a, b) => (b.membersRevision > a.membersRevision ? b : a));
   const stranger = survivors.find((node) => !latest.members.includes(node));
   if (stranger !== undefined)
@@ -73,8 +75,6 @@ export function planRecovery(reports: readonly DiskReport[]): RecoveryPlan {
     ),
   ];
   const lostNodes = [...new Set(named)].filter((node) => !survivors.includes(node)).sort((a, b) => a - b);
-  if (!replicas.some(({ range }) => range === META_RANGE))
-    throw new RecoveryError('no disk has the records of the cluster: restore a backup into a new cluster');
   // The most up-to-date log comes first (Raft paper, section 5.4.1).
   const copies = Map.groupBy(
     replicas.toSorted((a, b) => compareLogs(b, a)),

@@ -34,7 +34,7 @@ export type StoppedNodeOptions = Pick<
 
 /**
  * Reads the data directory of a stopped node. Like a start, this removes the torn end of its log. A directory with a lost or
- * outdated log is marked as stale.
+ * outdated log is reported as stale.
  *
  * @throws RecoveryError when it is no data directory; DiskError, with `ELOCKED` when the node is running; the corruption errors
  * of engine and log
@@ -96,14 +96,15 @@ async function withStorage<R>(
   const lock = await disk.lock(directory);
   try {
     const file = new IdentityFile(disk, directory, identity);
-    await checkLogEnds(disk, directory, kernels, file).catch(async (error: unknown) => {
+    // Not recorded, so that the operator can still put the right log back.
+    let { isStale } = identity;
+    await checkLogEnds(disk, directory, kernels, file).catch((error: unknown) => {
       if (!(error instanceof ExpelledError)) throw error;
-      // Opening writes to the log, which can remove the evidence.
-      await file.update({ isStale: true });
+      isStale = true;
     });
     const storage = await openStorage(options, DEFAULT_SETTINGS, kernels, () => undefined);
     try {
-      return await use(file.content, storage);
+      return await use({ ...file.content, isStale }, storage);
     } finally {
       await storage.log.close();
       await storage.tree.close();

@@ -167,6 +167,10 @@ function statementText(
     () =>
       `SELECT key ${from} WHERE ${list(() => `${genes.pick('sql.field', ['a', 'key'])} IN $1`, ' AND ', 490)}`,
     () => `UPDATE ${keyspace} SET ${list((i) => `c${i} = ${term}`, ', ', 64)} WHERE n >= 0`,
+    () => {
+      const steps = '.d'.repeat(genes.size('sql.pathSteps', 8000));
+      return `UPDATE ${keyspace} SET ${list((i) => `c${i}${steps} = 1`, ', ', 64)} WHERE n >= 0`;
+    },
     () => `DELETE ${from} ${where()}`,
   ])();
 }

@@ -1,7 +1,7 @@
 /** The path from the root of a document: names of members, and positions in arrays from 0. Empty = the whole document. */
 export type JsonPath = readonly (string | number)[];
 
-/** Maximum number of steps of a path. */
+/** Maximum number of steps of a path in the definition of an index. */
 export const PATH_STEPS_MAX = 16;
 /** Longest text of a path, in characters. */
 export const PATH_CHARS_MAX = 512;

@@ -19,7 +19,7 @@ export interface FoundRow {
 
 /** The row is an object, and a new value is in an array. */
 const ENVELOPE_LEVELS = 2;
-/** The steps to prepare one search of a document, whatever its size. */
+/** The steps to prepare the search of a document, whatever its size, for each step of each prefix of a path. */
 const SEARCH_STEPS = 1000;
 /** An assignment searches the document and copies it. */
 const BYTE_STEPS = 2;
@@ -68,7 +68,7 @@ export async function buildNewDocument(
   let changed = document;
   for (const [i, path] of assignments.entries()) {
     if (pacing.isOver) await pacing.wait().then(checkDeadline);
-    pacing.charge(SEARCH_STEPS + BYTE_STEPS * changed.length);
+    pacing.charge(SEARCH_STEPS * path.length ** 2 + BYTE_STEPS * changed.length);
     changed = utf8(setField(changed, path, texts[i]));
   }
   return changed;

@@ -42,6 +42,8 @@ const ITEMS_MAX = 1000;
 const TIME = /^\d{4}-\d\d-\d\dT/;
 /** Maximum number of arithmetic operators and `||` in a statement: each one nests the expressions before it. */
 const OPERATORS_MAX = 500;
+/** Maximum number of steps of a path in a statement. An assignment takes time quadratic in them. */
+const FIELD_STEPS_MAX = 64;
 /** Maximum length of all parameters, in characters. Each use in the statement counts, because it is compiled separately. */
 const INSERTED_CHARS_MAX = 4 * 1024 * 1024;
 const COLUMN_TYPES: Readonly<Record<ColumnName, TypeName>> = {
@@ -113,6 +115,7 @@ export class ExpressionParser {
     }
     const steps: (string | number)[] = [this.#name('the name of a field')];
     for (;;) {
+      if (steps.length > FIELD_STEPS_MAX) tokens.fail(at, `a path has at most ${FIELD_STEPS_MAX} steps`);
       if (tokens.tookSymbol('.')) {
         steps.push(this.#name('the name of a member', true));
       } else if (tokens.tookSymbol('[')) {

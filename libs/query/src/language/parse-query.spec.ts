@@ -73,6 +73,8 @@ describe('an error has a position and the expected tokens', () => {
     ['DELETE FROM k', 'expected WHERE (DELETE of all rows: WHERE TRUE), found the end'],
     ['SELECT a AS x, b AS x FROM k', 'two columns have the name x'],
     [`SELECT * FROM k WHERE ${'('.repeat(70)}1`, 'nested deeper than 64 levels'],
+    [`UPDATE k SET d${'.d'.repeat(64)} = 1 WHERE TRUE`, 'a path has at most 64 steps'],
+    [`SELECT d${'[0]'.repeat(64)} FROM k`, 'a path has at most 64 steps'],
     ['SELECT * FROM k; DROP', 'the end of the statement, found "DROP"'],
     ['SELECT name city FROM k', 'line 1, column 13: expected a comma, AS or FROM, found "city"'],
     ['SELECT * FROM k ODER BY a', 'expected WHERE, GROUP BY, HAVING, ORDER BY, LIMIT, OFFSET or the end'],

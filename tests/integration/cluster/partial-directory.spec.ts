@@ -1,4 +1,3 @@
-import { ExpelledError } from '@holdfast/store';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { type Files, SingleNode } from '../../framework/single-node.ts';
 
@@ -53,7 +52,7 @@ describe.each([
   ['crashed', 2],
   ['stopped', 3],
 ] as const)('a node that has %s', (end, last) => {
-  it.each([['log'], ['leaderless'], ['log', 'tree', 'hard-state']])(
+  it.each([['log'], ['leaderless'], ['log', 'hard-state']])(
     'does not start without its %s directory, or with an older copy',
     async (...parts) => {
       for (const [other, code] of [
@@ -64,7 +63,7 @@ describe.each([
           await expect(cluster.open()).rejects.toMatchObject({ code });
           await expect(cluster.open()).rejects.toMatchObject({ code });
           await cluster.inspect();
-          await expect(cluster.open()).rejects.toThrow(ExpelledError);
+          await expect(cluster.open()).rejects.toMatchObject({ code });
           await cluster.write(mix({}, parts, copies[end]));
           expect(await startAndRead(cluster)).toEqual([last, last]);
         });
@@ -92,5 +91,14 @@ it.each([
       expect(isStale).toBe(true);
       expect(new Set(ranges.map(({ state }) => state))).toEqual(new Set(['minority']));
       expect(await startAndRead(cluster)).toEqual(values);
+    }),
+);
+
+it.each([['tree'], ['log', 'tree', 'hard-state']])(
+  'a node without its %s neither starts nor is recovered',
+  (...parts) =>
+    withDirectory(mix(copies.stopped, parts, {}), async (cluster) => {
+      await expect(cluster.recover()).rejects.toThrow('has lost its directory `tree`');
+      await expect(cluster.open()).rejects.toMatchObject({ code: 'HF_NODE_DISK_LOST' });
     }),
 );

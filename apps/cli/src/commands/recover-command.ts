@@ -28,9 +28,9 @@ export function addRecoverCommand(cluster: Command): void {
     )
     .option(
       '--report',
-      'print the reports of the directories, for use on another machine, and change nothing',
+      'print the reports of the directories, for use on another machine, and change no data',
     )
-    .option('--dry-run', 'show what would be lost, and change nothing')
+    .option('--dry-run', 'show what would be lost, and change no data')
     .option('--yes', 'do not ask for confirmation')
     .action((paths: readonly string[], { yes, dryRun, report }: RecoverOptions) => {
       const program = PROGRAMS.find((path) => existsSync(path));

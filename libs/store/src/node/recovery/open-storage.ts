@@ -19,6 +19,7 @@ export interface Storage {
 
 /**
  * Opens or creates the tree and the log of a node.
+ * @param logDirectory relative to the data directory
  * @throws DiskError; the corruption errors of engine and log.
  */
 export async function openStorage(
@@ -26,6 +27,7 @@ export async function openStorage(
   settings: NodeSettings,
   kernels: Kernels,
   onEvent: TreeListener,
+  logDirectory = 'log',
 ): Promise<Storage> {
   const { disk, directory, random, clock } = options;
   const { memtableBytes, segmentBytes, buggify } = settings;
@@ -52,7 +54,7 @@ export async function openStorage(
   });
   const { log, groups } = await NodeLog.open({
     disk,
-    directory: joinPath(directory, 'log'),
+    directory: joinPath(directory, logDirectory),
     hardStateDirectory: joinPath(directory, 'hard-state'),
     kernels,
     codec: options.tree?.options?.codecs?.find(({ name }) => name === 'lz4'),

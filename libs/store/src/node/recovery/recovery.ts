@@ -55,7 +55,7 @@ export async function openReplicas(
   for (const [range, { baseIndex }] of unborn) {
     // The tree had the range when its log was compacted.
     if (known.size === 0 || baseIndex > 0) {
-      const detail = `the log holds entries of range ${range} but the tree does not know it. If the directory \`tree\` was lost, put it back, replace the node, or restore a backup into a new cluster`;
+      const detail = `the log holds entries of range ${range} but the tree does not know it`;
       throw new CorruptionError('manifest', 'tree', 0, detail);
     }
     proveCreation(groups, range);

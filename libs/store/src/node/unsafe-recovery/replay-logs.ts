@@ -56,6 +56,8 @@ export async function replayLogs(
     if (!waiting.delete(replica)) return;
     const { descriptor, applied } = replica;
     const group = groups.get(descriptor.id);
+    // The tree is an older copy, and the log no longer has the entries that it lacks.
+    if (applied.index < (group?.baseIndex ?? 0)) replica.isComplete = false;
     // The tree is ahead of the log: see `alignWithTree`.
     if (group?.termAt(applied.index) !== applied.term) return;
     const machine = mode === 'apply' ? new StateMachine(tree, descriptor.id) : undefined;

@@ -1,5 +1,5 @@
 import { decodeKeyspaceRecord, KEYSPACE_RECORDS, servingReplicas } from '@holdfast/catalog';
-import { isWithin, pureKernels } from '@holdfast/io';
+import { isWithin, joinPath, pureKernels } from '@holdfast/io';
 import { EntryKind } from '@holdfast/raft';
 import { CommandReader } from '../../log/commands/command-reader.ts';
 import { MutationKind } from '../../log/commands/command.ts';
@@ -16,9 +16,10 @@ import { MemberList } from '../../base/member-list.ts';
 import type { NodeOptions } from '../../base/node-options.ts';
 import { DEFAULT_SETTINGS } from '../../base/settings.ts';
 import { toHex } from '../../base/hex.ts';
-import { checkLogEnds } from '../recovery/check-log-ends.ts';
+import { checkLogEnds, hasLostTree } from '../recovery/check-log-ends.ts';
 import { openStorage, type Storage } from '../recovery/open-storage.ts';
 import { readDescriptors } from '../recovery/recovery.ts';
+import { SCRATCH_DIRECTORY } from '../../range/snapshot/scratch-directory.ts';
 import { hasNext } from '../../base/cursor.ts';
 import { wallMsOfRevision } from '../../base/revision.ts';
 import { dataKey } from '../../base/tree-keys.ts';
@@ -40,7 +41,7 @@ export type StoppedNodeOptions = Pick<
  * of engine and log
  */
 export function inspectDisk(options: StoppedNodeOptions): Promise<DiskReport> {
-  return withStorage(options, async (identity, storage) => {
+  return withStorage(options, 'inspect', async (identity, storage) => {
     const { isRecovering = false } = identity;
     const memberList = new MemberList(storage.tree, []);
     await memberList.refresh(0, () => undefined);
@@ -66,7 +67,7 @@ export function inspectDisk(options: StoppedNodeOptions): Promise<DiskReport> {
  * @throws like {@link inspectDisk}
  */
 export function applyRecovery(options: StoppedNodeOptions, plan: RecoveryPlan): Promise<void> {
-  return withStorage(options, async (identity, storage) => {
+  return withStorage(options, 'change', async (identity, storage) => {
     const { disk, directory } = options;
     const { survivors, lostNodes, rangeIdMax, losses } = plan;
     await writeIdentity(disk, directory, { ...identity, isRecovering: true, losses });
@@ -86,6 +87,7 @@ export function applyRecovery(options: StoppedNodeOptions, plan: RecoveryPlan): 
 
 async function withStorage<R>(
   options: StoppedNodeOptions,
+  purpose: 'inspect' | 'change',
   use: (identity: DirectoryIdentity, storage: Storage) => Promise<R>,
 ): Promise<R> {
   const { disk, directory, kernels = pureKernels } = options;
@@ -95,6 +97,10 @@ async function withStorage<R>(
     throw new RecoveryError(`node ${identity.nodeId} was removed from the cluster: leave its directory out`);
   const lock = await disk.lock(directory);
   try {
+    if (await hasLostTree(disk, directory, identity))
+      throw new RecoveryError(
+        `node ${identity.nodeId} has lost its directory \`tree\`: leave it out, or restore a backup into a new cluster`,
+      );
     const file = new IdentityFile(disk, directory, identity);
     // Not recorded, so that the operator can still put the right log back.
     let { isStale } = identity;
@@ -102,7 +108,10 @@ async function withStorage<R>(
       if (!(error instanceof ExpelledError)) throw error;
       isStale = true;
     });
-    const storage = await openStorage(options, DEFAULT_SETTINGS, kernels, () => undefined);
+    // An inspection must not create an empty log in the place of a lost one.
+    const hasLog = (await disk.list(directory)).includes('log');
+    const logDirectory = hasLog || purpose === 'change' ? undefined : joinPath(SCRATCH_DIRECTORY, 'log');
+    const storage = await openStorage(options, DEFAULT_SETTINGS, kernels, () => undefined, logDirectory);
     try {
       return await use({ ...file.content, isStale }, storage);
     } finally {

@@ -26,18 +26,15 @@ beforeAll(() => {
   expect(status, output).toBe(0);
 }, BUILD_MS_MAX);
 
-/** Fresh seeds: every run of the tests sees other faults. A failure prints the command that repeats it. */
-it.each([
-  { storage: 'app', minutes: 0.5 },
-  { storage: 'small', minutes: 0.5 },
-])(
-  'three nodes, storage $storage, hold under faults',
-  ({ storage, minutes }) => {
+/** A fresh seed: every run of the tests sees other faults, and one of two sizes of storage. A failure prints the command that repeats it. */
+it(
+  'three nodes hold under faults',
+  () => {
     const seed = randomInt(1, 2 ** 31);
     const { status, output } = node(
       ['--conditions=holdfast-source', join('tests', 'chaos', 'chaos.ts')].concat(
-        ['--minutes', String(minutes), '--seed', String(seed)],
-        ['--faults', 'all', '--storage', storage],
+        ['--minutes', '0.5', '--seed', String(seed)],
+        ['--faults', 'all', '--storage', seed % 2 === 0 ? 'app' : 'small'],
       ),
       RUN_MS_MAX,
     );

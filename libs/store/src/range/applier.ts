@@ -1,4 +1,4 @@
-import { assert, type Buggify, type RangeId } from '@holdfast/io';
+import { assert, type Buggify, type RangeId, type KeyInterval, overlaps } from '@holdfast/io';
 import { CorruptionError } from '@holdfast/lsm';
 import { decodeConfChange, type Entry, EntryKind, type Raft } from '@holdfast/raft';
 import { CommandReader } from '../log/commands/command-reader.ts';
@@ -191,6 +191,11 @@ export class Applier {
   /** A split that is applied here has created the range, whose replica begins in the next turn. */
   creates(range: RangeId): boolean {
     return this.#created.some(({ range: { id } }) => id === range);
+  }
+
+  /** Whether such a range has some of these keys. */
+  hasGivenAway(keys: KeyInterval): boolean {
+    return this.#created.some(({ range }) => overlaps(range, keys));
   }
 
   /** Reports all further changes to `tap`. Not while a command is partly applied. */

@@ -98,7 +98,7 @@ export class Ranges implements Service {
   ): boolean {
     for (const replica of this.values()) {
       const { id, descriptor } = replica;
-      if (replica.applier.creates(range.id)) return true;
+      if (replica.applier.creates(range.id) || replica.applier.hasGivenAway(range)) return true;
       if (except.includes(replica)) continue;
       if (id !== range.id && descriptor.generation > 0 && overlaps(descriptor, range)) return true;
     }

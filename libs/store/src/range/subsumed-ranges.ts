@@ -16,6 +16,8 @@ const FLUSH_TICKS = 40;
  * in the tree: after a crash before that, both ranges are still there, and the merge is applied again.
  */
 export class SubsumedRanges implements Service {
+  /** Replicas whose keys are being replaced by the snapshot of a later range. No merge may take them over meanwhile. */
+  readonly superseded = new Set<Replica>();
   readonly #context: Pick<NodeContext, 'tree' | 'observer' | 'life'>;
   readonly #ranges: Ranges;
   readonly #log: Pick<NodeLog, 'forget' | 'commit'>;
@@ -41,7 +43,8 @@ export class SubsumedRanges implements Service {
    */
   findEnd(left: Replica, range: RangeId, index: number, term: number): 'reached' | 'ahead' | 'unreachable' {
     const right = this.#ranges.get(range);
-    if (right !== undefined && !right.applier.applying && right.applied.index >= index) {
+    const isIdle = right !== undefined && !right.applier.applying && !this.superseded.has(right);
+    if (isIdle && right.applied.index >= index) {
       this.#waiting.delete(left);
       right.applier.hold(true);
       return 'reached';

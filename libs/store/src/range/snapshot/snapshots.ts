@@ -35,7 +35,7 @@ export class Snapshots implements Service {
   readonly #context: NodeContext;
   readonly #ranges: Ranges;
   readonly #peers: Peers;
-  readonly #ended: Pick<SubsumedRanges, 'ended'>;
+  readonly #ended: Pick<SubsumedRanges, 'ended' | 'superseded'>;
   readonly #sender: SnapshotSender;
   readonly #receiver: SnapshotReceiver;
   /** Ranges with a snapshot installation in progress, as they will be. They receive messages, but apply no entries. */
@@ -47,7 +47,7 @@ export class Snapshots implements Service {
     context: NodeContext,
     ranges: Ranges,
     peers: Peers,
-    endedRanges: Pick<SubsumedRanges, 'ended'>,
+    endedRanges: Pick<SubsumedRanges, 'ended' | 'superseded'>,
   ) {
     this.#context = context;
     this.#ranges = ranges;
@@ -149,7 +149,12 @@ export class Snapshots implements Service {
     const { descriptor } = staged.head;
     const isInstalled = [...this.#installing.values()].some((other) => overlaps(other, descriptor));
     const absorbed = this.#ranges.absorbedBy(descriptor);
-    const isBusy = absorbed.some(({ applier }) => applier.applying);
+    // A lagging left neighbour can be in the middle of taking over one of them, and would then write to the keys of the snapshot.
+    const isBusy = [...this.#ranges.values()].some(
+      (other) =>
+        other.applier.applying &&
+        absorbed.some((one) => one === other || one.id === other.descriptor.merging?.right),
+    );
     if (isInstalled || isBusy || this.#ranges.coveredByOther(descriptor, absorbed)) {
       // The other replica has not applied the split that gave these keys away. The leader sends another snapshot later.
       this.#receiver.refuse(staged);
@@ -157,10 +162,14 @@ export class Snapshots implements Service {
       return;
     }
     this.#installing.set(replica.id, descriptor);
-    for (const ended of absorbed) ended.applier.hold(true);
+    for (const ended of absorbed) {
+      ended.applier.hold(true);
+      this.#ended.superseded.add(ended);
+    }
     void this.#install(replica, staged, absorbed)
       .then((installed) => {
         for (const ended of absorbed) {
+          this.#ended.superseded.delete(ended);
           if (installed) this.#ended.ended(ended.id, false);
           else ended.applier.hold(false);
         }

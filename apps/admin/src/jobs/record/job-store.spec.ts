@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { newJob } from './job-changes.ts';
 import { JobStore } from './job-store.ts';
 
-it('rejects a job that could never run', async () => {
+it('rejects a job that could never run, also among concurrent requests', async () => {
   let open = 1999;
   const records = {
     list: async (_prefix: string, _after: undefined, limit: number) =>
@@ -14,6 +14,8 @@ it('rejects a job that could never run', async () => {
   const asked = { id: '0', kind: 'purge', parameters: {}, target: 'purge', createdBy: 'root' };
   const create = (): Promise<void> =>
     store.create(newJob(asked, 0, Number.MAX_SAFE_INTEGER), new OpenAccess().authenticate());
-  await create();
-  await expect(create()).rejects.toMatchObject({ code: 'HF_QUOTA_EXCEEDED' });
+  expect(await Promise.allSettled([create(), create()])).toMatchObject([
+    { status: 'fulfilled' },
+    { reason: { code: 'HF_QUOTA_EXCEEDED' } },
+  ]);
 });

@@ -1,7 +1,7 @@
 import type { Caller, SystemRecords } from '@holdfast/access';
 import { HoldfastError } from '@holdfast/wire';
 import type { z } from 'zod';
-import { checkQuota, PRINCIPAL_OPEN_JOBS_MAX } from '../job-quota.ts';
+import { checkQuota, PRINCIPAL_OPEN_JOBS_MAX, QuotaQueue } from '../job-quota.ts';
 import { claimed } from './job-changes.ts';
 import { JobClaim } from './job-claim.ts';
 import type { JobRecord } from './job-record.ts';
@@ -35,6 +35,7 @@ export interface OpenJob extends z.output<typeof openJobSchema> {
 /** The jobs of the cluster: records of the system keyspace, which are changed by compare-and-set. */
 export class JobStore {
   readonly #records: SystemRecords;
+  readonly #additions = new QuotaQueue();
   readonly #leaseMs: number;
 
   /** @param leaseMs validity of a claim without a renewal, in milliseconds */
@@ -44,7 +45,11 @@ export class JobStore {
   }
 
   /** @throws HoldfastError HF_QUOTA_EXCEEDED when too many jobs are open */
-  async create(job: JobRecord, caller: Caller): Promise<void> {
+  create(job: JobRecord, caller: Caller): Promise<void> {
+    return this.#additions.run(() => this.#create(job, caller));
+  }
+
+  async #create(job: JobRecord, caller: Caller): Promise<void> {
     const open = await this.#records.list(OPEN_JOBS, undefined, ASKED_MAX);
     const creators = open.map(({ json }) => openJobSchema.safeParse(json).data?.createdBy);
     checkQuota(caller, creators, {

@@ -1,6 +1,6 @@
 import type { Caller, SystemRecord, SystemRecords } from '@holdfast/access';
 import { HoldfastError } from '@holdfast/wire';
-import { checkQuota, PRINCIPAL_SCHEDULES_MAX } from '../job-quota.ts';
+import { checkQuota, PRINCIPAL_SCHEDULES_MAX, QuotaQueue } from '../job-quota.ts';
 import { newJob } from '../record/job-changes.ts';
 import { newJobId } from '../record/job-record.ts';
 import { creation } from '../record/job-steps.ts';
@@ -18,6 +18,7 @@ interface StoredSchedule {
 /** The schedules of the cluster: records of the system keyspace. */
 export class ScheduleStore {
   readonly #records: SystemRecords;
+  readonly #additions = new QuotaQueue();
 
   constructor(records: SystemRecords) {
     this.#records = records;
@@ -34,7 +35,11 @@ export class ScheduleStore {
   }
 
   /** Creates or replaces the schedule. @throws HoldfastError HF_QUOTA_EXCEEDED when there are too many */
-  async put(schedule: ScheduleRecord, caller: Caller): Promise<void> {
+  put(schedule: ScheduleRecord, caller: Caller): Promise<void> {
+    return this.#additions.run(() => this.#put(schedule, caller));
+  }
+
+  async #put(schedule: ScheduleRecord, caller: Caller): Promise<void> {
     const others = (await this.list()).filter((other) => other.schedule.name !== schedule.name);
     const creators = others.map((other) => other.schedule.createdBy);
     checkQuota(caller, creators, {

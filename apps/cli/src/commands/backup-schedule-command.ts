@@ -12,7 +12,9 @@ interface ScheduleOptions extends AdminOptions, TimingOptions, KeepOptions {
 /** `backup schedule`: lets the admin app create and verify backups regularly. */
 export function addBackupSchedule(backups: Command, output: Output): void {
   keepOptions(timingOptions(adminOptions(backups.command('schedule'))))
-    .description('schedule backups to the place of the admin app; see also: holdfast schedule')
+    .description(
+      'schedule backups to the place of the admin app, replacing a schedule of the same name; see also: holdfast schedule',
+    )
     .option('--incremental', 'only what has changed since the last one')
     .option('--drill', 'instead: restore the newest one beside the data, and compare')
     .action(async (options: ScheduleOptions) => {

@@ -8,6 +8,8 @@ export function describePlan(plan: RecoveryPlan): string {
     `Cluster ${clusterId}`,
     `Surviving nodes: ${survivors.join(', ')}`,
     `Nodes that are given up for good: ${lostNodes.join(', ') || 'none'}`,
+    ...(plan.isStale ? [describeDamage(survivors[0], 'lacks a log or is an outdated copy')] : []),
+    ...plan.oldTrees.map((node) => describeDamage(node, 'has an outdated `tree`')),
     ...losses.map(
       ({ start, end, lastWriteMs }) =>
         `Keys from ${describeBound(start, plan)} to ${describeBound(end, plan)}: ${describeLoss(lastWriteMs)}`,
@@ -29,6 +31,10 @@ export function describePlan(plan: RecoveryPlan): string {
     lines.push(`Leaderless keyspace ${name}: ${loss}`);
   }
   return lines.join('\n');
+}
+
+function describeDamage(node: number, damage: string): string {
+  return `WARNING: the directory of node ${node} ${damage}. If you have the right files, put them back first: after the recovery it is too late.`;
 }
 
 function describeLoss(lastWriteMs: number | undefined): string {

@@ -8,6 +8,8 @@ export interface DiskReport {
   readonly node: NodeId;
   /** See `DirectoryIdentity.isStale`. */
   readonly isStale: boolean;
+  /** The log no longer has entries that the tree lacks. */
+  readonly hasOldTree?: boolean;
   /** See `DirectoryIdentity.isRecovering`. */
   readonly isRecovering: boolean;
   /** See `DirectoryIdentity.losses`. */

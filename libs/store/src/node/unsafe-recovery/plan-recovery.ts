@@ -39,6 +39,8 @@ export interface RecoveryPlan extends UnsafeRecovery {
   readonly keyspaces: readonly KeyspaceReport[];
   /** The only survivor is an older or incomplete copy, so any keyspace can have lost writes. */
   readonly isStale: boolean;
+  /** Survivors whose tree is an older copy. */
+  readonly oldTrees: readonly NodeId[];
   /** The generation, term and log index at which rewritten ranges begin. It is above all that the survivors have. */
   readonly restartAt: number;
 }
@@ -116,7 +118,19 @@ export function planRecovery(reports: readonly DiskReport[]): RecoveryPlan {
   // Of several entries for a range, the last one names the greatest loss.
   const losses = [...new Map(all.map((loss) => [`${loss.start} ${loss.end}`, loss])).values()];
   const { clusterId, keyspaces } = latest;
-  return { clusterId, survivors, lostNodes, ranges, losses, keyspaces, isStale, restartAt, rangeIdMax };
+  const oldTrees = disks.flatMap(({ node, hasOldTree }) => (hasOldTree === true ? [node] : []));
+  return {
+    oldTrees,
+    clusterId,
+    survivors,
+    lostNodes,
+    ranges,
+    losses,
+    keyspaces,
+    isStale,
+    restartAt,
+    rangeIdMax,
+  };
 }
 
 function checkDisks(disks: readonly DiskReport[]): void {
@@ -129,7 +143,9 @@ function checkDisks(disks: readonly DiskReport[]): void {
         `node ${node} has two different reports: if its directory has changed, make all reports again`,
       );
     if (isStale && disks.length > 1)
-      throw new RecoveryError(`the directory of node ${node} is an outdated copy: leave it out`);
+      throw new RecoveryError(
+        `the directory of node ${node} lacks a log or is an outdated copy. Put the right \`log\` and \`leaderless\` back if you have them. Otherwise leave it out, or recover from it alone: it can still have the latest writes, so compare both plans with --dry-run`,
+      );
     const earlier = disks.find(({ lostNodes }) => lostNodes.includes(node));
     if (earlier !== undefined)
       throw new RecoveryError(`node ${earlier.node} has already been recovered without node ${node}`);

@@ -20,6 +20,7 @@ import { checkLogEnds, hasLostTree } from '../recovery/check-log-ends.ts';
 import { openStorage, type Storage } from '../recovery/open-storage.ts';
 import { readDescriptors } from '../recovery/recovery.ts';
 import { SCRATCH_DIRECTORY } from '../../range/snapshot/scratch-directory.ts';
+import { readAppliedMark } from '../../range/open-replica.ts';
 import { hasNext } from '../../base/cursor.ts';
 import { wallMsOfRevision } from '../../base/revision.ts';
 import { dataKey } from '../../base/tree-keys.ts';
@@ -49,6 +50,9 @@ export function inspectDisk(options: StoppedNodeOptions): Promise<DiskReport> {
       clusterId: identity.clusterId,
       node: identity.nodeId,
       isStale: identity.isStale,
+      hasOldTree: readDescriptors(storage.tree).some(
+        ({ id }) => readAppliedMark(storage.tree, id).index < (storage.groups.get(id)?.baseIndex ?? 0),
+      ),
       isRecovering,
       losses: identity.losses ?? [],
       members: memberList.members.map(({ id }) => id),
@@ -99,7 +103,7 @@ async function withStorage<R>(
   try {
     if (await hasLostTree(disk, directory, identity))
       throw new RecoveryError(
-        `node ${identity.nodeId} has lost its directory \`tree\`: leave it out, or restore a backup into a new cluster`,
+        `node ${identity.nodeId} has lost its directory \`tree\`: put it back, leave the node out, or restore a backup into a new cluster`,
       );
     const file = new IdentityFile(disk, directory, identity);
     // Not recorded, so that the operator can still put the right log back.

@@ -1,12 +1,13 @@
 import { dirname } from 'node:path/posix';
 import { Client } from '@holdfast/client';
-import { nodeId, readWholeFile, replaceFile } from '@holdfast/io';
+import { type Clock, nodeId, readWholeFile, replaceFile } from '@holdfast/io';
 import { nodeCodecs } from '@holdfast/lsm-node';
 import {
   applyRecovery,
   type DiskReport,
   inspectDisk,
   Node,
+  type NodeSettings,
   planRecovery,
   type RecoveryPlan,
 } from '@holdfast/store';
@@ -39,15 +40,15 @@ export class SingleNode {
     let hasEnded = false;
     const running = work().finally(() => (hasEnded = true));
     running.catch(() => undefined);
-    await this.#scheduler.runUntil(this.#scheduler.nowUs + 60_000_000, () => hasEnded);
+    await this.#scheduler.runUntil(this.#scheduler.nowUs + 600_000_000, () => hasEnded);
     expect(hasEnded).toBe(true);
     await running;
   }
 
-  async open(): Promise<Node> {
+  async open(settings: Partial<NodeSettings> = {}): Promise<Node> {
     const { id, address } = MEMBER;
     const identity = { clusterId: CLUSTER_ID, nodeId: id, address, members: [MEMBER] };
-    const node = await Node.open({ ...this.#storage, ...identity });
+    const node = await Node.open({ ...this.#storage, ...identity, settings });
     await node.listen();
     return node;
   }
@@ -64,6 +65,10 @@ export class SingleNode {
     return plan;
   }
 
+  get clock(): Clock {
+    return this.#world.clock;
+  }
+
   sleep(ms: number): Promise<void> {
     return new Promise((resolve) => this.#world.clock.schedule(ms, resolve));
   }
@@ -78,6 +83,12 @@ export class SingleNode {
       await this.#world.disk.makeDirectory(dirname(path));
       await replaceFile(this.#world.disk, path, Buffer.from(content, 'base64'));
     }
+  }
+
+  /** Replaces all files of the stopped node. */
+  async revert(files: Files): Promise<void> {
+    for (const path of Object.keys(await this.read())) await this.#world.disk.remove(path);
+    await this.write(files);
   }
 
   async read(directory = DIRECTORY): Promise<Files> {

@@ -9,7 +9,7 @@ import type { Json } from './task.ts';
 export interface BackupCheckpoint {
   readonly backup: Pick<
     Manifest,
-    'id' | 'createdAtMs' | 'revision' | 'after' | 'base' | 'cluster' | 'identity'
+    'id' | 'createdAtMs' | 'revision' | 'after' | 'base' | 'cluster' | 'identity' | 'marker'
   >;
   /** Proves the key of the parts that are written; undefined without encryption. */
   readonly seal?: string | undefined;

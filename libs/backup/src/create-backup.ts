@@ -6,9 +6,10 @@ import { exported, type RecordSection, type Section, type Versions } from './clu
 import type { Position, ExportedBlock, RowSection } from './cluster/exported-block.ts';
 import { changedRows } from './cluster/changed-rows.ts';
 import { RetentionHold } from './cluster/retention-hold.ts';
-import { ensureIdentity, readIdentity } from './cluster/identity.ts';
+import { findMarker, writeMarker } from './cluster/history-marker.ts';
+import { readIdentity } from './cluster/identity.ts';
 import { mergeReplicas, whileExisting } from './cluster/leaderless-rows.ts';
-import { isGone } from './cluster/retry.ts';
+import { isCompacted, isGone } from './cluster/retry.ts';
 import { checkNotRestoring } from './cluster/restore-record.ts';
 import { listRecordSections, listSections } from './cluster/sections.ts';
 import { newBackupId, partsPrefix, randomHex } from './format/backup-id.ts';
@@ -21,6 +22,7 @@ import { DamagedObjectError } from './format/damaged-object-error.ts';
 import { MissingObjectError } from './objects/object-store.ts';
 import { checkObject, readCatalog } from './repository/catalog.ts';
 import { chooseBase } from './repository/choose-backup.ts';
+import { resolveOwnIdentity } from './repository/own-identity.ts';
 import { discardUploads, PendingBackup } from './repository/pending-backup.ts';
 import {
   type BackupCheckpoint,
@@ -44,6 +46,7 @@ const SECTIONS_AT_ONCE = 2;
 const ATTEMPTS_MAX = 3;
 /** How often the records of ranges that have changed are read, if each time one of them is merged away. */
 const RECORD_ROUNDS_MAX = 100;
+const HISTORY_LOST = 'the cluster has returned to an earlier state';
 
 /**
  * Copies the state of the cluster at one revision, while writes continue. Of a leaderless keyspace, it copies everything that a
@@ -110,10 +113,6 @@ async function finish(
   }
 }
 
-function isCompacted(error: unknown): boolean {
-  return error instanceof HoldfastError && error.code === 'HF_COMPACTED';
-}
-
 /** The state at the revision of the backup is no longer readable. */
 function isOvertaken(error: unknown): boolean {
   return isCompacted(error) || (error instanceof HoldfastError && error.code === 'HF_KEYSPACE_NOT_FOUND');
@@ -135,11 +134,9 @@ async function begin(
     const detail = 'a backup needs the nodes themselves: holdfast://host:port';
     throw new HoldfastError('HF_UNSUPPORTED', { detail });
   }
-  const identity = await ensureIdentity(world, signal);
-  const found =
-    incremental === true
-      ? chooseBase(await readCatalog(world, signal), identity, deriveKeyId(world))
-      : undefined;
+  const catalog = await readCatalog(world, signal);
+  const identity = await resolveOwnIdentity(world, catalog, { signal, onWarning });
+  const found = incremental === true ? chooseBase(catalog, identity, deriveKeyId(world)) : undefined;
   const base = typeof found === 'string' ? undefined : found;
   const { hold, now: revision } = await RetentionHold.take(
     world,
@@ -153,9 +150,10 @@ async function begin(
   let pending: PendingBackup | undefined;
   try {
     await checkNotRestoring(world, revision, signal);
+    const marker = await writeMarker(world, signal);
     pending = await PendingBackup.begin(world, { id, base: base?.id }, signal);
     let obstacle = typeof found === 'string' ? found : base && (await pending.checkBase(base.id, signal));
-    if (base !== undefined && !(await keepsSince(world, base.revision, revision, signal))) {
+    if (base !== undefined && !(await canContinue(world, base, revision, signal))) {
       obstacle ??= `the nodes no longer have all changes since ${base.id}`;
     }
     if (obstacle !== undefined) onWarning?.(`This is a full backup instead of an increment: ${obstacle}.`);
@@ -170,7 +168,16 @@ async function begin(
       sections.push(replicas === undefined ? section : { ...section, replicas });
     }
     const state = {
-      backup: { id, createdAtMs, revision, after, base: goesOn ? base.id : undefined, cluster, identity },
+      backup: {
+        id,
+        createdAtMs,
+        revision,
+        after,
+        base: goesOn ? base.id : undefined,
+        cluster,
+        identity,
+        marker,
+      },
       seal: computeSeal(world, id),
       sections: sections.map(newState),
     };
@@ -184,7 +191,7 @@ async function begin(
 
 async function resume(world: BackupWorld, state: BackupCheckpoint, options: TaskOptions): Promise<Begun> {
   const { signal } = options;
-  const { id, after, base, revision, cluster, identity } = state.backup;
+  const { id, after, base, revision, cluster, identity, marker } = state.backup;
   if (cluster !== world.client.topology?.cluster) {
     const detail = 'the interrupted backup is of another cluster: begin without its checkpoint';
     throw new HoldfastError('HF_BAD_REQUEST', { detail });
@@ -195,6 +202,7 @@ async function resume(world: BackupWorld, state: BackupCheckpoint, options: Task
       // With another key, or without one, nothing could read the parts that are there.
       (state.seal === computeSeal(world, id) ? undefined : 'the encryption key has changed') ??
       (identity === (await readIdentity(world, signal)) ? undefined : 'the cluster has been replaced') ??
+      ((await findMarker(world, marker, signal)) === 'lost' ? HISTORY_LOST : undefined) ??
       (await findDamage(world, state, signal)) ??
       (base && (await pending.checkBase(base, signal)));
     if (obstacle === undefined) {
@@ -229,13 +237,17 @@ async function findDamage(
   }
 }
 
-/** Whether the nodes still have every version above `after`. */
-export async function keepsSince(
+/** The end of a backup or of a log segment. */
+export type BackupEnd = Pick<Manifest, 'revision' | 'marker'>;
+
+/** Whether the nodes have the history of a backup, and every version from its end up to `revision`. */
+export async function canContinue(
   world: BackupWorld,
-  after: number,
+  { revision: after, marker }: BackupEnd,
   revision: number,
   signal: TaskOptions['signal'],
 ): Promise<boolean> {
+  if ((await findMarker(world, marker, signal)) !== 'present') return false;
   try {
     const [section] = await listSections(world, { after, revision }, signal);
     for await (const _ of exported(world, section, { after, revision }, undefined, signal)) return true;
@@ -287,6 +299,10 @@ class BackupRun {
         .map(newState),
     );
     await this.#writeRecords(hold);
+    // Otherwise the parts may have been read from two histories.
+    if ((await findMarker(this.#world, this.#state.backup.marker, this.#options.signal)) === 'lost') {
+      throw new HoldfastError('HF_COMPACTED', { detail: `${HISTORY_LOST} during the backup` });
+    }
     const parts = this.#parts;
     return {
       ...this.#state.backup,

@@ -8,8 +8,15 @@ export function describePlan(plan: RecoveryPlan): string {
     `Cluster ${clusterId}`,
     `Surviving nodes: ${survivors.join(', ')}`,
     `Nodes that are given up for good: ${lostNodes.join(', ') || 'none'}`,
-    ...(plan.isStale ? [describeDamage(survivors[0], 'lacks a log or is an outdated copy')] : []),
-    ...plan.oldTrees.map((node) => describeDamage(node, 'has an outdated `tree`')),
+    ...(plan.isStale
+      ? [describeDamage(survivors[0], 'lacks `log` or `leaderless`, or is an outdated copy')]
+      : []),
+    ...plan.oldTrees.map((node) =>
+      describeDamage(
+        node,
+        'has an outdated `tree`, so it LACKS ALL WRITES since that copy was made, even if its log is current',
+      ),
+    ),
     ...losses.map(
       ({ start, end, lastWriteMs }) =>
         `Keys from ${describeBound(start, plan)} to ${describeBound(end, plan)}: ${describeLoss(lastWriteMs)}`,

@@ -11,6 +11,7 @@ import { decodeUtf8, type KeyspaceId, utf8 } from '@holdfast/io';
 import { Condition, HoldfastError, OpKind } from '@holdfast/wire';
 import { randomHex } from '../format/backup-id.ts';
 import type { BackupWorld } from '../task.ts';
+import { unlessPreconditionFailed } from './restore-record.ts';
 import { execute } from './retry.ts';
 
 const RECORD = { keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId, key: CLUSTER_IDENTITY_KEY };
@@ -40,4 +41,16 @@ export async function ensureIdentity(
     if (!(error instanceof HoldfastError) || error.code !== 'HF_PRECONDITION_FAILED') throw error;
     return ensureIdentity(cluster, signal);
   }
+}
+
+/** Makes the cluster draw a new identity, unless another process has already replaced this one. */
+export async function discardIdentity(
+  cluster: Cluster,
+  identity: string,
+  signal: AbortSignalLike | undefined,
+): Promise<void> {
+  const { found, value, revision } = await execute(cluster, { kind: OpKind.get, ...RECORD }, signal);
+  if (!found || decodeUtf8(value) !== identity) return;
+  const removal = { kind: OpKind.delete, ...RECORD, condition: Condition.revisionEquals, revision };
+  await execute(cluster, removal, signal).catch(unlessPreconditionFailed);
 }

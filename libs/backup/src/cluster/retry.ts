@@ -53,6 +53,10 @@ export function isGone({ topology }: Client, range: Operation['range']): boolean
   return range !== undefined && topology?.leaders.every((known) => known.range !== range) === true;
 }
 
+export function isCompacted(error: unknown): boolean {
+  return error instanceof HoldfastError && error.code === 'HF_COMPACTED';
+}
+
 export function pause(clock: Clock, ms: number): Promise<void> {
   return new Promise((resolve) => void clock.schedule(ms, resolve));
 }

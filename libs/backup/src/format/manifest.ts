@@ -29,6 +29,8 @@ export interface Manifest extends BackupInfo {
   readonly compression: BackupCodec['compression'];
   /** Tells the keys of encrypted backups apart: see {@link deriveKeyId}. */
   readonly keyId?: string | undefined;
+  /** Identifies the history that the backup was made from: see `cluster/history-marker.ts`. */
+  readonly marker?: number | undefined;
   readonly parts: readonly PartRecord[];
 }
 
@@ -114,9 +116,9 @@ function parseManifest(name: string, json: string): Manifest {
 }
 
 function findInconsistency(name: string, manifest: Manifest): string | undefined {
-  const { id, identity, createdAtMs, revision, after, base, parts } = manifest;
+  const { id, identity, createdAtMs, revision, after, base, marker = 0, parts } = manifest;
   if (manifestName(id) !== name) return `it is the manifest of ${id}`;
-  if (typeof identity !== 'string' || ![createdAtMs, revision, after].every(Number.isSafeInteger)) {
+  if (typeof identity !== 'string' || ![createdAtMs, revision, after, marker].every(Number.isSafeInteger)) {
     return 'it does not have the fields of a manifest';
   }
   if (base === id) return 'it is its own base';

@@ -1,5 +1,8 @@
 import type { AbortSignalLike } from '@holdfast/client';
+import { DamagedObjectError } from '../format/damaged-object-error.ts';
+import type { Manifest } from '../format/manifest.ts';
 import { revisionToMs } from '../format/moment.ts';
+import { findManifest, type ManifestSource } from '../format/read-manifests.ts';
 import { LOG, parseSegment, type Segment, segmentsPrefix } from '../format/segment-id.ts';
 import type { ObjectStore } from '../objects/object-store.ts';
 import { listNames } from '../objects/whole-objects.ts';
@@ -17,6 +20,20 @@ export async function listSegments(
   return (await listNames(objects, LOG + segmentsPrefix(identity), signal))
     .flatMap((name) => parseSegment(name.slice(LOG.length)) ?? [])
     .sort((a, b) => a.after - b.after || b.revision - a.revision);
+}
+
+/** Needs no key. Undefined when the manifest is damaged, or the segment has been merged into another one. */
+export async function findSegmentManifest(
+  { objects, codec }: Pick<ManifestSource, 'objects' | 'codec'>,
+  { id }: Segment,
+  signal: AbortSignalLike | undefined,
+): Promise<Manifest | undefined> {
+  try {
+    return await findManifest({ objects, codec }, id, signal);
+  } catch (error) {
+    if (error instanceof DamagedObjectError) return undefined;
+    throw error;
+  }
 }
 
 /** Leaves out the segments that lie within another one. In the result, both bounds increase. */

@@ -1,20 +1,21 @@
 import type { AbortSignalLike } from '@holdfast/client';
 import type { Clock } from '@holdfast/io';
 import { RetentionHold } from '../cluster/retention-hold.ts';
-import { ensureIdentity, readIdentity } from '../cluster/identity.ts';
-import { copyChanges, createBackup, keepsSince } from '../create-backup.ts';
+import { findMarker, writeMarker } from '../cluster/history-marker.ts';
+import { readIdentity } from '../cluster/identity.ts';
+import { type BackupEnd, canContinue, copyChanges, createBackup } from '../create-backup.ts';
 import { randomHex } from '../format/backup-id.ts';
-import { DamagedObjectError } from '../format/damaged-object-error.ts';
 import { encodeManifest, deriveKeyId, manifestName } from '../format/manifest.ts';
 import { revisionToMs } from '../format/moment.ts';
 import { readManifest } from '../format/read-manifests.ts';
-import { newSegment } from '../format/segment-id.ts';
+import { newSegment, type Segment } from '../format/segment-id.ts';
 import { writeObject } from '../objects/whole-objects.ts';
-import { readCatalog } from '../repository/catalog.ts';
+import { type Catalog, readCatalog } from '../repository/catalog.ts';
+import { resolveOwnIdentity } from '../repository/own-identity.ts';
 import type { BackupWorld, TaskOptions } from '../task.ts';
 import { mergeSegments } from './merge-segments.ts';
 import { removeSegments } from './remove-segments.ts';
-import { listSegments, pickMerge, reach, withoutCovered } from './segments.ts';
+import { continuation, findSegmentManifest, listSegments, pickMerge, withoutCovered } from './segments.ts';
 
 /** The pause between two segments. All durations are in milliseconds. */
 const INTERVAL_MS = 5000;
@@ -62,23 +63,39 @@ class LogRun {
   async ship(): Promise<void> {
     const world = this.#world;
     const { signal, onShipped } = this.#options;
-    const identity = await ensureIdentity(world, signal);
+    const catalog = await readCatalog(world, signal);
+    const identity = await resolveOwnIdentity(world, catalog, this.#options);
     const cluster = world.client.topology?.cluster ?? '';
-    const starts = await this.#starts(identity);
-    const { hold, now } = await RetentionHold.take(world, HOLD_NAME, starts[0] ?? 0, signal, OUTAGE_MS_MAX);
+    const starts = await this.#starts(catalog, identity);
+    const { hold, now } = await RetentionHold.take(
+      world,
+      HOLD_NAME,
+      starts.at(0)?.revision ?? 0,
+      signal,
+      OUTAGE_MS_MAX,
+    );
     try {
-      let after = await this.#begin(starts, hold, now);
+      let previous = await this.#begin(starts, hold, now);
       for (let count = 0; count < SEGMENTS_PER_CHECK && !signal.aborted; count++) {
+        const after = previous.revision;
         // This write also makes the next revision higher than `after`.
         await hold.moveTo(after, signal);
         const revision = await hold.latest(signal);
-        // A restore of everything has begun another history.
+        const marker = await writeMarker(world, signal);
+        // A restore of everything, or a return to a disk snapshot, has begun another history.
         if ((await readIdentity(world, signal)) !== identity) return;
+        if ((await findMarker(world, previous.marker, signal)) === 'lost') return;
         const segment = newSegment({ identity, after, revision }, randomHex(world.random, 6));
-        const described = { ...segment, createdAtMs: revisionToMs(revision), base: undefined, cluster };
+        const described = {
+          ...segment,
+          createdAtMs: revisionToMs(revision),
+          base: undefined,
+          cluster,
+          marker,
+        };
         const manifest = await copyChanges(world, described, hold, signal);
         await writeObject(world.objects, manifestName(segment.id), encodeManifest(manifest, world), signal);
-        after = revision;
+        previous = manifest;
         await onShipped?.(revisionToMs(revision));
         if (count === 0) this.#startMerging(identity);
         await pauseUnlessAborted(world.clock, INTERVAL_MS, signal);
@@ -88,41 +105,40 @@ class LogRun {
     }
   }
 
-  /** The revisions from which the log could continue, the best one first. */
-  async #starts(identity: string): Promise<readonly number[]> {
+  /** The ends from which the log could continue, the best one first. */
+  async #starts({ entries }: Catalog, identity: string): Promise<readonly BackupEnd[]> {
     const world = this.#world;
-    const { objects, codec } = world;
     const { signal } = this.#options;
-    const { entries } = await readCatalog(world, signal);
     const newest = entries.findLast((entry) => entry.identity === identity);
     if (newest === undefined || newest.damage !== undefined || newest.keyId !== deriveKeyId(world)) return [];
-    const segments = await listSegments(objects, identity, signal);
+    const segments = await listSegments(world.objects, identity, signal);
     const last = withoutCovered(segments).at(-1);
-    if (last === undefined) return [newest.revision];
-    const isUsable = await readManifest({ objects, codec }, last.id, signal).then(
-      ({ keyId }) => keyId === newest.keyId,
-      (error: unknown) => {
-        if (error instanceof DamagedObjectError) return false;
-        throw error;
-      },
-    );
-    if (last.revision > newest.revision) return isUsable ? [reach(segments, newest.revision)] : [];
+    if (last === undefined) return [newest];
+    const readUsable = async (segment: Segment): Promise<readonly BackupEnd[]> => {
+      const manifest = await findSegmentManifest(world, segment, signal);
+      return manifest !== undefined && manifest.keyId === newest.keyId ? [manifest] : [];
+    };
+    const end = await readUsable(last);
     // From its own end, the log leaves no moment out.
-    return isUsable ? [last.revision, newest.revision] : [newest.revision];
+    if (last.revision <= newest.revision) return [...end, newest];
+    if (end.length === 0) return [];
+    const reached = continuation(segments, newest.revision).at(-1);
+    return reached === undefined ? [newest] : readUsable(reached);
   }
 
-  /** The first of `starts` since which the nodes have all changes, or else the revision of a new full backup. */
-  async #begin(starts: readonly number[], hold: RetentionHold, now: number): Promise<number> {
+  /** The first of `starts` since which the nodes have all changes, or else a new full backup. */
+  async #begin(starts: readonly BackupEnd[], hold: RetentionHold, now: number): Promise<BackupEnd> {
+    const world = this.#world;
     const { signal, onWarning } = this.#options;
     for (const start of starts) {
-      const isRecent = revisionToMs(now) - revisionToMs(start) < OUTAGE_MS_MAX;
-      if (isRecent && (await keepsSince(this.#world, start, now, signal))) return start;
+      const isRecent = revisionToMs(now) - revisionToMs(start.revision) < OUTAGE_MS_MAX;
+      if (isRecent && (await canContinue(world, start, now, signal))) return start;
     }
     onWarning?.(
       'The log backup has no backup that it can continue without a gap, so it begins with a full backup.',
     );
     await hold.moveTo(now, signal);
-    return (await createBackup(this.#world, { signal, onWarning })).revision;
+    return readManifest(world, (await createBackup(world, { signal, onWarning })).id, signal);
   }
 
   #startMerging(identity: string): void {

@@ -12,6 +12,7 @@ const READS_MAX = 3;
 
 export interface CatalogEntry extends BackupInfo {
   readonly keyId: string | undefined;
+  readonly marker?: number | undefined;
   /** The id of the full backup at the start of its chain. */
   readonly root: string;
   /** Why it cannot be restored: a part or a base is missing. Undefined when all objects are there. */
@@ -63,6 +64,7 @@ async function readEntries(
       found.push({
         ...toBackupInfo(manifest),
         keyId: manifest.keyId,
+        marker: manifest.marker,
         root: id,
         damage: missingPart(manifest, sizes),
       });

@@ -67,7 +67,10 @@ export function openReplica(
   const applied = readAppliedMark(tree, descriptor.id);
   if (group.baseIndex > applied.index) {
     const detail = `range ${descriptor.id} is applied up to ${applied.index}, its log begins behind ${group.baseIndex}`;
-    throw new CorruptionError('manifest', 'tree', 0, `the tree is older than the log allows: ${detail}`);
+    const advice =
+      'If `tree` was replaced by an older copy, put the right one back. Otherwise replace the node, or restore a backup if it is the only one';
+    const problem = `the tree is older than the log allows: ${detail}. ${advice}`;
+    throw new CorruptionError('manifest', 'tree', 0, problem);
   }
   hybridClock.observe(applied.revision);
   time.observe(applied.timeMs);

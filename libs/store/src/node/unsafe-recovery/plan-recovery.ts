@@ -144,7 +144,7 @@ function checkDisks(disks: readonly DiskReport[]): void {
       );
     if (isStale && disks.length > 1)
       throw new RecoveryError(
-        `the directory of node ${node} lacks a log or is an outdated copy. Put the right \`log\` and \`leaderless\` back if you have them. Otherwise leave it out, or recover from it alone: it can still have the latest writes, so compare both plans with --dry-run`,
+        `the directory of node ${node} is incomplete or an outdated copy. Put the right \`log\` and \`leaderless\` back if you have them. Otherwise leave it out, or recover from it alone: it can still have the latest writes, so compare both plans with --dry-run`,
       );
     const earlier = disks.find(({ lostNodes }) => lostNodes.includes(node));
     if (earlier !== undefined)

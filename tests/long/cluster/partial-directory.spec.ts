@@ -1,8 +1,9 @@
 import { beforeAll, describe, expect, it } from 'vitest';
-import { type Files, SingleNode } from '../../framework/single-node.ts';
+import { DIRECTORY, type Files, SingleNode } from '../../framework/single-node.ts';
 
-/** A data directory after a first write, five seconds after a second one, and after a clean stop behind a third one. */
+/** A data directory after a first write, when the ends of the logs after a second one are recorded, and after a clean stop behind a third one. */
 const copies: Record<'old' | 'crashed' | 'stopped', Files> = { old: {}, crashed: {}, stopped: {} };
+const IDENTITY = `${DIRECTORY}/identity.json`;
 const KEYSPACES = ['default', 'carts'];
 
 beforeAll(async () => {
@@ -16,8 +17,11 @@ beforeAll(async () => {
     copies.old = await cluster.read();
     await write(2);
     await node.tree.flush();
-    await cluster.sleep(6_000);
-    copies.crashed = await cluster.read();
+    const recorded = (await cluster.read())[IDENTITY];
+    do {
+      await cluster.sleep(500);
+      copies.crashed = await cluster.read();
+    } while (copies.crashed[IDENTITY] === recorded);
     await write(3);
     await db.close();
     await node.stop();
@@ -102,3 +106,27 @@ it.each([['tree'], ['log', 'tree', 'hard-state']])(
       await expect(cluster.open()).rejects.toMatchObject({ code: 'HF_NODE_DISK_LOST' });
     }),
 );
+
+it('a tree from before the start of the log stops the node, and a recovery warns about it', async () => {
+  let files: Files = {};
+  await withDirectory(copies.stopped, async (cluster) => {
+    const node = await cluster.open({ segmentBytes: 64 * 1024, logKeepBytes: 1024, logDiskBytesKeep: 1024 });
+    const db = cluster.connect();
+    for (let i = 0; i < 30; i++) {
+      await db.keyspace('default').set('k', String(Math.sin(i)).repeat(2000));
+      await node.tree.flush();
+      await cluster.sleep(500);
+    }
+    await db.close();
+    await node.stop();
+    files = mix(await cluster.read(), ['tree'], copies.stopped);
+  });
+  await withDirectory(files, (cluster) => expect(cluster.open()).rejects.toThrow('put the right one back'));
+  await withDirectory(files, async (cluster) => {
+    const { oldTrees, losses } = await cluster.recover();
+    expect(oldTrees).toEqual([1]);
+    expect(losses).not.toEqual([]);
+    // The tree was last flushed after the second write.
+    expect(await startAndRead(cluster)).toEqual([2, 3]);
+  });
+});

@@ -35,14 +35,3 @@ export function checkQuota(
 function refuse(detail: string): never {
   throw new HoldfastError('HF_QUOTA_EXCEEDED', { detail });
 }
-
-/** Runs additions one after the other, so that each check of a quota sees the earlier ones of this process. */
-export class QuotaQueue {
-  #last: Promise<unknown> = Promise.resolve();
-
-  run(add: () => Promise<void>): Promise<void> {
-    const added = this.#last.then(add);
-    this.#last = added.catch(() => undefined);
-    return added;
-  }
-}

@@ -1,7 +1,8 @@
+import { Slots } from '@holdfast/io';
 import type { Caller, SystemRecords } from '@holdfast/access';
 import { HoldfastError } from '@holdfast/wire';
 import type { z } from 'zod';
-import { checkQuota, PRINCIPAL_OPEN_JOBS_MAX, QuotaQueue } from '../job-quota.ts';
+import { checkQuota, PRINCIPAL_OPEN_JOBS_MAX } from '../job-quota.ts';
 import { claimed } from './job-changes.ts';
 import { JobClaim } from './job-claim.ts';
 import type { JobRecord } from './job-record.ts';
@@ -35,7 +36,8 @@ export interface OpenJob extends z.output<typeof openJobSchema> {
 /** The jobs of the cluster: records of the system keyspace, which are changed by compare-and-set. */
 export class JobStore {
   readonly #records: SystemRecords;
-  readonly #additions = new QuotaQueue();
+  /** One addition at a time, so that each check of the quota sees the earlier ones of this process. */
+  readonly #additions = new Slots(1);
   readonly #leaseMs: number;
 
   /** @param leaseMs validity of a claim without a renewal, in milliseconds */

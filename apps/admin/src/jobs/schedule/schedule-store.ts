@@ -1,6 +1,7 @@
+import { Slots } from '@holdfast/io';
 import type { Caller, SystemRecord, SystemRecords } from '@holdfast/access';
 import { HoldfastError } from '@holdfast/wire';
-import { checkQuota, PRINCIPAL_SCHEDULES_MAX, QuotaQueue } from '../job-quota.ts';
+import { checkQuota, PRINCIPAL_SCHEDULES_MAX } from '../job-quota.ts';
 import { newJob } from '../record/job-changes.ts';
 import { newJobId } from '../record/job-record.ts';
 import { creation } from '../record/job-steps.ts';
@@ -18,7 +19,8 @@ interface StoredSchedule {
 /** The schedules of the cluster: records of the system keyspace. */
 export class ScheduleStore {
   readonly #records: SystemRecords;
-  readonly #additions = new QuotaQueue();
+  /** One addition at a time, so that each check of the quota sees the earlier ones of this process. */
+  readonly #additions = new Slots(1);
 
   constructor(records: SystemRecords) {
     this.#records = records;

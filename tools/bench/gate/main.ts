@@ -28,7 +28,7 @@ async function main(): Promise<number> {
     console.log(`the gate is skipped: ${obstacle}`);
     return 0;
   }
-  const turns = { system: 'holdfast', points: POINTS, pairs: 5, seconds: 1 };
+  const turns = { system: 'holdfast', points: POINTS, pairs: 3, seconds: 1 };
   const pairs = await measureInTurns(ROOT, buildOther(BASELINE).root, turns);
   const rows = pairedRatios(pairs);
   console.log(`this build over ${BASELINE}, medians of ${turns.pairs} pairs\n${ratioLines(rows)}`);

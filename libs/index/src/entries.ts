@@ -1,7 +1,7 @@
 import { briefBytes, compareBytes, equalBytes, keyText } from '@holdfast/io';
 import { Char, nextItem, skipSpace } from '@holdfast/json';
 import type { IndexFields } from './definition.ts';
-import { FieldReader } from './field-reader.ts';
+import { type IndexedDocument, IndexedPaths } from './indexed-document.ts';
 import { isCanonical } from './ordered-reader.ts';
 import { OrderedWriter } from './ordered-writer.ts';
 
@@ -60,46 +60,55 @@ export class EntryMaker {
   /** The elements that the last call has encoded. It measures work, so it includes those that got no entry. */
   elementsEncoded = 0;
   readonly #fields: IndexFields;
-  readonly #reader: FieldReader;
+  readonly #paths: IndexedPaths;
+  readonly #numbers: readonly number[];
   readonly #writer = new OrderedWriter();
   /** Where each field begins in the entry for whole values, and then where the key of the row begins. */
   readonly #offsets: number[] = [];
 
-  constructor(fields: IndexFields) {
+  /** @param paths those of all indexes that share documents with this one */
+  constructor(fields: IndexFields, paths: IndexedPaths = new IndexedPaths([fields])) {
     this.#fields = fields;
-    this.#reader = new FieldReader(fields.map(({ path }) => path));
+    this.#paths = paths;
+    this.#numbers = paths.numberFields(fields);
   }
 
   /**
    * Returns the entries of a row, without duplicates, in any order. Each field is encoded once.
    *
-   * @param document the value of the row if it was written as JSON, else empty
+   * @param document the value of the row if it was written as JSON, else empty; or the same, opened by `paths`
    * @param expires whether the row has a time to live
    */
-  buildEntries(userKey: Uint8Array, document: Uint8Array, expires: boolean): readonly IndexEntry[] {
-    return this.#writer.inOneDocument(() => this.#buildEntries(userKey, document, expires));
+  buildEntries(
+    userKey: Uint8Array,
+    document: Uint8Array | IndexedDocument,
+    expires: boolean,
+  ): readonly IndexEntry[] {
+    const opened = this.#paths.open(document);
+    return this.#writer.inOneDocument(() => this.#buildEntries(userKey, opened, expires));
   }
 
-  #buildEntries(userKey: Uint8Array, document: Uint8Array, expires: boolean): readonly IndexEntry[] {
-    const reader = this.#reader;
-    reader.read(document);
+  #buildEntries(userKey: Uint8Array, document: IndexedDocument, expires: boolean): readonly IndexEntry[] {
+    const json = document.bytes;
     this.elementsEncoded = 0;
     const whole = this.#wholeEntry(userKey, document, expires);
     const entries = [whole];
-    let bytesLeft = elementBytesMax(userKey.length + document.length);
+    let bytesLeft = elementBytesMax(userKey.length + json.length);
     for (const [field, { descending }] of this.#fields.entries()) {
-      const start = reader.start(field);
-      if (start === -1 || document[start] !== Char.openArray) continue;
+      const start = document.start(this.#numbers[field]);
+      if (start === -1 || json[start] !== Char.openArray) continue;
       const before = whole.key.subarray(0, this.#offsets[field]);
       const after = whole.key.subarray(this.#offsets[field + 1]);
-      const elements = this.#listElements(document, start, descending);
+      const elements = document.encodeOnce(this.#numbers[field], 'elements', () =>
+        this.#listElements(json, start),
+      );
       const bytes = elements?.reduce((sum, { length }) => sum + before.length + length + after.length, 0);
       const fits = elements !== undefined && bytes !== undefined && bytes <= bytesLeft;
       if (fits) bytesLeft -= bytes;
-      for (const element of fits ? elements : [furtherElements(descending)]) {
+      for (const element of fits ? elements : [furtherElements(false)]) {
         const key = briefBytes(before.length + element.length + after.length);
         key.set(before);
-        key.set(element, before.length);
+        key.set(descending ? element.map((byte) => 0xff - byte) : element, before.length);
         key.set(after, before.length + element.length);
         key[0] = elementSpace(field);
         // Only entries for whole values are used without their row.
@@ -109,29 +118,48 @@ export class EntryMaker {
     return entries;
   }
 
-  #wholeEntry(userKey: Uint8Array, document: Uint8Array, expires: boolean): IndexEntry {
+  #wholeEntry(userKey: Uint8Array, document: IndexedDocument, expires: boolean): IndexEntry {
     const writer = this.#writer;
+    const large = this.#numbers.map((field) =>
+      document.isLarge(field)
+        ? document.encodeOnce(field, 'value', () => this.#encodeAlone(document, field))
+        : undefined,
+    );
     writer.clear();
     writer.byte(VALUE_SPACE);
     let seeRow = expires;
     for (const [i, { descending }] of this.#fields.entries()) {
       this.#offsets[i] = writer.length;
-      const start = this.#reader.start(i);
-      if (start === -1) {
-        writer.missing(descending);
-      } else {
-        writer.value(document, start, descending);
-        seeRow ||= !isCanonical(document, start, this.#reader.end(i));
-      }
+      const encoded = large[i];
+      if (encoded === undefined) seeRow = !this.#writeField(document, this.#numbers[i]) || seeRow;
+      else writer.bytes(encoded.bytes);
+      seeRow ||= encoded?.isExact === false;
+      if (descending) writer.invert(this.#offsets[i]);
     }
     this.#offsets[this.#fields.length] = writer.length;
-    seeRow ||= writer.isCut;
     writer.rowKey(userKey, this.#fields[this.#fields.length - 1].descending);
     return { key: writer.view().slice(), value: seeRow ? EntryValue.seeRow : EntryValue.complete };
   }
 
-  /** The distinct elements of an array in ordered form; undefined when it has too many. */
-  #listElements(json: Uint8Array, at: number, descending: boolean): readonly Uint8Array[] | undefined {
+  #encodeAlone(document: IndexedDocument, field: number): { bytes: Uint8Array; isExact: boolean } {
+    this.#writer.clear();
+    const isExact = this.#writeField(document, field);
+    return { bytes: this.#writer.view().slice(), isExact };
+  }
+
+  /** Appends a field in ascending order. @returns false when the entry does not show the original text of its fields */
+  #writeField(document: IndexedDocument, field: number): boolean {
+    const start = document.start(field);
+    if (start === -1) {
+      this.#writer.missing();
+      return true;
+    }
+    this.#writer.value(document.bytes, start);
+    return !this.#writer.isCut && isCanonical(document.bytes, start, document.end(field));
+  }
+
+  /** The distinct elements of an array in their ascending form; undefined when it has too many. */
+  #listElements(json: Uint8Array, at: number): readonly Uint8Array[] | undefined {
     const elements = new Map<string, Uint8Array>();
     const writer = this.#writer;
     let next = skipSpace(json, at + 1, json.length);
@@ -139,7 +167,7 @@ export class EntryMaker {
       if (count === ELEMENTS_MAX) return undefined;
       this.elementsEncoded++;
       writer.clear();
-      writer.value(json, next, descending);
+      writer.value(json, next);
       const element = writer.view().slice();
       elements.set(keyText(element), element);
       next = nextItem(json, next);

@@ -106,3 +106,36 @@ it('reads a document inside of larger memory as if it were alone', () => {
     { numRuns: 2000 },
   );
 });
+
+it('finds what JSON.parse finds, with many paths and repeated members', () => {
+  const step = fc.constantFrom('a', 'b', 'ab', 'ba', 'c', 0, 1, 3);
+  const { text } = fc.letrec<{ text: string }>((tie) => {
+    const member = fc.tuple(fc.constantFrom('a', '\\u0061', 'b', 'ab', 'b\\u0061', 'c'), tie('text'));
+    return {
+      text: fc.oneof(
+        { maxDepth: 3 },
+        fc.nat(99).map(String),
+        fc.array(tie('text'), { maxLength: 5 }).map((items) => `[${items.join()}]`),
+        fc.array(member, { maxLength: 6 }).map((all) => `{${all.map(([name, value]) => `"${name}":${value}`).join()}}`),
+      ),
+    };
+  });
+  const paths = fc.uniqueArray(fc.array(step, { maxLength: 3 }), { maxLength: 40, size: 'max', selector: (path) => path.join() });
+  const follow = (value: unknown, next: string | number): unknown =>
+    typeof value === 'object' && Array.isArray(value) === (typeof next === 'number')
+      ? (value as Record<string, unknown>)[next]
+      : undefined;
+  fc.assert(
+    fc.property(paths, fc.array(text, { maxLength: 3 }), (sought, documents) => {
+      const reader = new FieldReader(sought);
+      for (const document of documents) {
+        reader.read(utf8(document));
+        const found = sought.map((_, i): unknown =>
+          reader.start(i) === -1 ? undefined : JSON.parse(document.slice(reader.start(i), reader.end(i))),
+        );
+        expect(found).toEqual(sought.map((path) => path.reduce(follow, JSON.parse(document))));
+      }
+    }),
+    { numRuns: 500 },
+  );
+});

@@ -1,4 +1,4 @@
-import { assert, EMPTY_BYTES, equalBytes, utf8 } from '@holdfast/io';
+import { assert, EMPTY_BYTES, utf8 } from '@holdfast/io';
 import {
   Char,
   JSON_DEPTH_MAX,
@@ -9,18 +9,26 @@ import {
   skipString,
   skipValue,
   toWords,
+  unescapeInto,
   unescapeString,
 } from '@holdfast/json';
 import type { JsonPath } from './json-path.ts';
 
 /** Like every failure of the scanner, it is negative. */
 const NOT_JSON = -1;
+/** The most bytes of JSON for one byte of a name, as in `\u0061`. */
+const ESCAPE_BYTES_MAX = 6;
 
 /** The next steps of all paths with a common beginning. */
 interface PathNode {
   /** Number of the path that ends here; -1 = none. */
   field: number;
+  /** The number of the last document that had this node, and the position of its last value there. */
+  document: number;
+  start: number;
+  /** Sorted by {@link compareName}. */
   readonly members: { readonly name: Uint8Array; readonly node: PathNode }[];
+  /** In ascending order. */
   readonly items: { readonly position: number; readonly node: PathNode }[];
   /** Numbers of all paths that end here or further down. */
   readonly fields: number[];
@@ -28,7 +36,8 @@ interface PathNode {
 
 /**
  * Finds the values of some paths in documents, in one pass and without creating objects. If a name is repeated, the
- * last member counts, as for `JSON.parse`. A field is missing when its parent is missing or has another type.
+ * last member counts, as for `JSON.parse`. A field is missing when its parent is missing or has another type. The time for a
+ * member or an element grows only with the logarithm of the number of paths.
  *
  * Positions are those of the last document.
  */
@@ -38,6 +47,10 @@ export class FieldReader {
   readonly #ends: Int32Array;
   #bytes: Uint8Array = EMPTY_BYTES;
   #end = 0;
+  #document = 0;
+  #hasRepeatedMember = false;
+  /** Memory for a name with escape sequences. */
+  #unescaped: Uint8Array = EMPTY_BYTES;
   /** A second view of the memory of `#bytes` if that contains many documents; else empty. */
   #words = toWords(EMPTY_BYTES);
 
@@ -59,11 +72,14 @@ export class FieldReader {
       this.#words = toWords(bytes);
     }
     this.#end = end;
+    this.#document++;
     this.#forget();
     const behind = this.#value(skipSpace(bytes, start, end), this.#root, 0 - envelope);
-    if (behind >= 0 && skipSpace(bytes, behind, end) === end) return true;
-    this.#forget();
-    return false;
+    const isJson = behind >= 0 && skipSpace(bytes, behind, end) === end;
+    if (!isJson) this.#forget();
+    else if (this.#hasRepeatedMember) this.#forgetReplaced(this.#root);
+    this.#hasRepeatedMember = false;
+    return isJson;
   }
 
   /** Position of the field's value; -1 when it is missing. */
@@ -88,6 +104,14 @@ export class FieldReader {
     for (let field = 0; field < starts.length; field++) starts[field] = -1;
   }
 
+  /** Forgets the fields that were found in an earlier value of a repeated member. */
+  #forgetReplaced(parent: PathNode): void {
+    for (const { node } of [...parent.members, ...parent.items]) {
+      if (node.document === this.#document && node.start > parent.start) this.#forgetReplaced(node);
+      else for (const field of node.fields) this.#starts[field] = -1;
+    }
+  }
+
   #add(path: JsonPath, field: number): void {
     let node = this.#root;
     node.fields.push(field);
@@ -101,6 +125,9 @@ export class FieldReader {
 
   #value(at: number, node: PathNode, depth: number): number {
     if (at >= this.#end) return NOT_JSON;
+    if (node.document === this.#document) this.#hasRepeatedMember = true;
+    node.document = this.#document;
+    node.start = at;
     const opening = this.#bytes[at];
     let end: number;
     if (opening === Char.openObject && node.members.length > 0) end = this.#members(at, node, depth);
@@ -136,15 +163,13 @@ export class FieldReader {
       } else {
         next = skipString(bytes, name - 1, end);
         if (next < 0) return NOT_JSON;
-        const text = unescapeString(bytes, name, next - 1);
-        wanted = memberAt(text, 0, text.length, members);
+        wanted = this.#escapedMember(name, next - 1, members);
       }
       next = skipColon(bytes, next, end);
       if (next < 0) return NOT_JSON;
       if (wanted === undefined) {
         next = bytes[next] === Char.quote ? this.#string(next) : skipValue(bytes, next, end, depth + 1);
       } else {
-        for (const field of wanted.fields) this.#starts[field] = -1;
         next = this.#value(next, wanted, depth + 1);
       }
       if (next < 0) return NOT_JSON;
@@ -156,14 +181,21 @@ export class FieldReader {
     }
   }
 
+  #escapedMember(start: number, end: number, members: PathNode['members']): PathNode | undefined {
+    if (end - start > ESCAPE_BYTES_MAX * members[members.length - 1].name.length) return undefined;
+    if (end - start > this.#unescaped.length) this.#unescaped = new Uint8Array(2 * (end - start));
+    return memberAt(this.#unescaped, 0, unescapeInto(this.#unescaped, 0, this.#bytes, start, end), members);
+  }
+
   #items(at: number, { items }: PathNode, depth: number): number {
     if (depth >= JSON_DEPTH_MAX) return NOT_JSON;
     const bytes = this.#bytes;
     const end = this.#end;
     let next = skipSpace(bytes, at + 1, end);
     if (next < end && bytes[next] === Char.closeArray) return next + 1;
-    for (let position = 0; ; position++) {
-      const wanted = items.find((item) => item.position === position)?.node;
+    for (let position = 0, item = 0; ; position++) {
+      const wanted =
+        item < items.length && items[item].position === position ? items[item++].node : undefined;
       next =
         wanted === undefined ? skipValue(bytes, next, end, depth + 1) : this.#value(next, wanted, depth + 1);
       if (next < 0) return NOT_JSON;
@@ -182,23 +214,19 @@ function nameBytes(name: string): Uint8Array {
 }
 
 function newNode(): PathNode {
-  return { field: -1, members: [], items: [], fields: [] };
+  return { field: -1, document: 0, start: 0, members: [], items: [], fields: [] };
 }
 
-function memberNode(node: PathNode, name: Uint8Array): PathNode {
-  const known = node.members.find((member) => equalBytes(member.name, name));
-  if (known !== undefined) return known.node;
-  const member = { name, node: newNode() };
-  node.members.push(member);
-  return member.node;
+function memberNode({ members }: PathNode, name: Uint8Array): PathNode {
+  const at = findMember(name, 0, name.length, members);
+  if (at < 0) members.splice(~at, 0, { name, node: newNode() });
+  return members[at < 0 ? ~at : at].node;
 }
 
-function itemNode(node: PathNode, position: number): PathNode {
-  const known = node.items.find((item) => item.position === position);
-  if (known !== undefined) return known.node;
-  const item = { position, node: newNode() };
-  node.items.push(item);
-  return item.node;
+function itemNode({ items }: PathNode, position: number): PathNode {
+  const at = items.findLastIndex((item) => item.position < position) + 1;
+  if (items.at(at)?.position !== position) items.splice(at, 0, { position, node: newNode() });
+  return items[at].node;
 }
 
 /** The member with the name `bytes[start .. end)`. */
@@ -208,13 +236,26 @@ function memberAt(
   end: number,
   members: PathNode['members'],
 ): PathNode | undefined {
-  for (const { name, node } of members) {
-    if (end - start === name.length && isAt(bytes, start, name)) return node;
-  }
-  return undefined;
+  const at = findMember(bytes, start, end, members);
+  return at < 0 ? undefined : members[at].node;
 }
 
-function isAt(bytes: Uint8Array, start: number, name: Uint8Array): boolean {
-  for (let i = 0; i < name.length; i++) if (bytes[start + i] !== name[i]) return false;
-  return true;
+/** A binary search. @returns the index of the member, or else the complement of the index at which it belongs */
+function findMember(bytes: Uint8Array, start: number, end: number, members: PathNode['members']): number {
+  let low = 0;
+  for (let high = members.length; low < high;) {
+    const middle = (low + high) >> 1;
+    const order = compareName(bytes, start, end, members[middle].name);
+    if (order === 0) return middle;
+    if (order < 0) high = middle;
+    else low = middle + 1;
+  }
+  return ~low;
+}
+
+/** Orders names by their length, and then by their bytes. */
+function compareName(bytes: Uint8Array, start: number, end: number, name: Uint8Array): number {
+  if (end - start !== name.length) return end - start - name.length;
+  for (let i = 0; i < name.length; i++) if (bytes[start + i] !== name[i]) return bytes[start + i] - name[i];
+  return 0;
 }

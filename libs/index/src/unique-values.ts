@@ -1,7 +1,7 @@
 import { concatBytes, keyText, pureKernels } from '@holdfast/io';
 import { Char, nextItem, skipSpace, skipValue } from '@holdfast/json';
 import type { IndexFields } from './definition.ts';
-import { FieldReader } from './field-reader.ts';
+import { type IndexedDocument, IndexedPaths } from './indexed-document.ts';
 import { OrderedWriter } from './ordered-writer.ts';
 
 /** Most values of one row in a unique index. */
@@ -29,34 +29,37 @@ const NONE: readonly Uint8Array[] = [];
  * elements.
  */
 export class UniqueValues {
-  readonly #fields: IndexFields;
-  readonly #reader: FieldReader;
+  readonly #paths: IndexedPaths;
+  readonly #fields: readonly number[];
   readonly #writer = new OrderedWriter(Number.POSITIVE_INFINITY);
 
-  constructor(fields: IndexFields) {
-    this.#fields = fields;
-    this.#reader = new FieldReader(fields.map(({ path }) => path));
+  /** @param paths those of all indexes that share documents with this one */
+  constructor(fields: IndexFields, paths: IndexedPaths = new IndexedPaths([fields])) {
+    this.#paths = paths;
+    this.#fields = paths.numberFields(fields);
   }
 
   /**
    * Returns the values of a document, each once; undefined beyond {@link UNIQUE_VALUES_MAX} or
    * {@link UNIQUE_COMPOUND_BYTES_MAX}. A value has at most 64 bytes per field.
-   * @param document JSON, else empty
+   * @param source JSON, else empty; or the same, opened by `paths`
    */
-  of(document: Uint8Array): readonly Uint8Array[] | undefined {
-    const reader = this.#reader;
-    reader.read(document);
+  of(source: Uint8Array | IndexedDocument): readonly Uint8Array[] | undefined {
+    const document = this.#paths.open(source);
+    const json = document.bytes;
     let compoundBytes = 0;
-    for (const field of this.#fields.keys()) {
-      const start = reader.start(field);
-      if (start === -1 || document[start] === Char.lowerN) return NONE;
-      if (document[start] === Char.openArray || document[start] === Char.openObject)
-        compoundBytes += reader.end(field) - start;
+    for (const field of this.#fields) {
+      const start = document.start(field);
+      if (start === -1 || json[start] === Char.lowerN) return NONE;
+      if (json[start] === Char.openArray || json[start] === Char.openObject)
+        compoundBytes += document.end(field) - start;
     }
     if (compoundBytes > UNIQUE_COMPOUND_BYTES_MAX) return undefined;
     let values: readonly Uint8Array[] | undefined;
-    for (const field of this.#fields.keys()) {
-      const own = this.#valuesOfField(document, reader.start(field), reader.end(field));
+    for (const field of this.#fields) {
+      const own = document.encodeOnce(field, 'unique', () =>
+        this.#valuesOfField(json, document.start(field), document.end(field)),
+      );
       if (own.length === 0) return NONE;
       values = values === undefined ? own : combinations(values, own);
     }

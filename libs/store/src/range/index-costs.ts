@@ -1,5 +1,5 @@
 import { EMPTY_BYTES } from '@holdfast/io';
-import { EntryMaker, ORDERED_BYTES_MAX } from '@holdfast/index';
+import { EntryMaker, IndexedPaths, ORDERED_BYTES_MAX } from '@holdfast/index';
 import { Char } from '@holdfast/json';
 import type { Tree } from '@holdfast/lsm';
 import type { Pacing } from '@holdfast/query';
@@ -38,17 +38,23 @@ export interface RowWrite {
 export class IndexCosts {
   readonly #tree: Pick<Tree, 'get'>;
   readonly #pacing: Pacing;
-  readonly #indexes = new Map<number, CostedIndex[]>();
+  readonly #indexes = new Map<
+    number,
+    { readonly paths: IndexedPaths; readonly indexes: readonly CostedIndex[] }
+  >();
 
   /** @param indexes those that are not maintained cost nothing */
   constructor(tree: Pick<Tree, 'get'>, pacing: Pacing, indexes: readonly RangeIndex[]) {
     this.#tree = tree;
     this.#pacing = pacing;
-    for (const { keyspace, fields, claims } of indexes.filter(isMaintained)) {
-      const own = this.#indexes.get(keyspace) ?? [];
-      this.#indexes.set(keyspace, own);
-      const passes = claims === undefined ? 1 : UNIQUE_PASSES;
-      own.push({ maker: new EntryMaker(fields), fields: fields.length, passes });
+    for (const [keyspace, own] of Map.groupBy(indexes.filter(isMaintained), (index) => index.keyspace)) {
+      const paths = new IndexedPaths(own.map(({ fields }) => fields));
+      const costed = own.map(({ fields, claims }) => ({
+        maker: new EntryMaker(fields, paths),
+        fields: fields.length,
+        passes: claims === undefined ? 1 : UNIQUE_PASSES,
+      }));
+      this.#indexes.set(keyspace, { paths, indexes: costed });
     }
   }
 
@@ -133,12 +139,15 @@ export class IndexCosts {
     // Without an array, a row has one entry in each index, and nothing has to be parsed.
     const mayHaveArray = document.includes(Char.openArray);
     this.#pacing.charge(rowSteps(EMPTY_BYTES) + (document.length >>> 2));
+    const maintained = this.#indexes.get(decodeKeyspaceId(key));
+    if (maintained === undefined) return 0;
+    const opened = maintained.paths.open(document);
     let steps = 0;
-    for (const { maker, fields, passes } of this.#indexes.get(decodeKeyspaceId(key)) ?? []) {
+    for (const { maker, fields, passes } of maintained.indexes) {
       if (this.#pacing.isOver) yield this.#pacing.wait();
       let own = rowSteps(document);
       if (mayHaveArray) {
-        for (const entry of maker.buildEntries(userKey, document, false)) own += entrySteps(entry.key.length);
+        for (const entry of maker.buildEntries(userKey, opened, false)) own += entrySteps(entry.key.length);
         this.#pacing.charge(own + ELEMENT_STEPS * maker.elementsEncoded);
       } else {
         own += entrySteps(userKey.length + Math.min(document.length, fields * ORDERED_BYTES_MAX));

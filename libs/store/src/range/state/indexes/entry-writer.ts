@@ -1,5 +1,5 @@
 import { compareBytes, keyText, type RangeId } from '@holdfast/io';
-import { diffEntries, type IndexEntry } from '@holdfast/index';
+import { diffEntries, IndexedPaths, type IndexEntry } from '@holdfast/index';
 import type { Tree, WriteBatch } from '@holdfast/lsm';
 import type { Pacing } from '@holdfast/query';
 import { encodeEntryKey, isDataKey, decodeKeyspaceId, decodeUserKey } from '../../../base/tree-keys.ts';
@@ -11,7 +11,7 @@ import type { UniqueRows } from '../unique/unique-rows.ts';
 import { EntryBatch } from './entry-batch.ts';
 import { finish, rowSteps, type Work } from './paced-work.ts';
 import { isMaintained, type RangeIndex } from './range-index.ts';
-import { RowEntries } from './row-entries.ts';
+import { readDocument, RowEntries } from './row-entries.ts';
 
 interface RowChange {
   readonly key: Uint8Array;
@@ -20,6 +20,11 @@ interface RowChange {
   readonly revision: number;
   /** The row has no other version. The tree is not read, because it may have this one already. */
   readonly isRestored?: boolean;
+}
+
+interface KeyspaceIndexes {
+  readonly paths: IndexedPaths;
+  readonly indexes: readonly RowEntries[];
 }
 
 /** Rows whose old versions are read together, and are in memory at the same time. */
@@ -39,7 +44,7 @@ export class EntryWriter {
   unique: UniqueRows | undefined;
   readonly leftValues: ReleasedValues;
   #origins: readonly Origin[] = [];
-  #maintained: ReadonlyMap<number, readonly RowEntries[]> = new Map();
+  #maintained: ReadonlyMap<number, KeyspaceIndexes> = new Map();
   #changes: RowChange[] = [];
 
   constructor(tree: Tree, range: RangeId, pacing: Pacing) {
@@ -59,7 +64,10 @@ export class EntryWriter {
     const maintained = indexes.filter(isMaintained);
     const byKeyspace = Map.groupBy(maintained, ({ keyspace }) => keyspace);
     this.#maintained = new Map(
-      [...byKeyspace].map(([keyspace, own]) => [keyspace, own.map((index) => new RowEntries(index))]),
+      [...byKeyspace].map(([keyspace, own]) => {
+        const paths = new IndexedPaths(own.map(({ fields }) => fields));
+        return [keyspace, { paths, indexes: own.map((index) => new RowEntries(index, paths)) }];
+      }),
     );
   }
 
@@ -121,20 +129,31 @@ export class EntryWriter {
         written?.set(text, value);
         if (this.unique !== undefined && old !== undefined)
           this.leftValues.add(batch, (yield* this.unique.changes(key, old, value)).left, revision);
-        const userKey = decodeUserKey(key);
-        for (const entries of this.#maintained.get(decodeKeyspaceId(key)) ?? []) {
-          if (this.#isAhead(entries, userKey)) continue;
-          const versions: (readonly IndexEntry[])[] = [];
-          for (const stored of [old, value]) {
-            const pause = this.batch.admit(rowSteps(stored) + entries.elementSteps);
-            if (pause !== undefined) yield pause;
-            versions.push(entries.of(userKey, stored));
-          }
-          this.#writeEntries(entries.index.id, change, versions[0], versions[1]);
-        }
+        yield* this.#writeRow(change, old);
       }
     }
     this.batch.finish(batch);
+  }
+
+  /** Adds the changes of one row in all indexes. It pauses between them. */
+  *#writeRow(change: RowChange, old: Uint8Array | undefined): Work {
+    const maintained = this.#maintained.get(decodeKeyspaceId(change.key));
+    if (maintained === undefined) return;
+    const userKey = decodeUserKey(change.key);
+    const rows = [old, change.value].map((stored) => ({
+      stored,
+      document: stored && maintained.paths.open(readDocument(stored)),
+    }));
+    for (const entries of maintained.indexes) {
+      if (this.#isAhead(entries, userKey)) continue;
+      const versions: (readonly IndexEntry[])[] = [];
+      for (const { stored, document } of rows) {
+        const pause = this.batch.admit(rowSteps(stored) + entries.elementSteps);
+        if (pause !== undefined) yield pause;
+        versions.push(entries.of(userKey, stored, document));
+      }
+      this.#writeEntries(entries.index.id, change, versions[0], versions[1]);
+    }
   }
 
   /** Adds the changes of one row in one index. */

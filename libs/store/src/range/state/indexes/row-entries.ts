@@ -1,5 +1,5 @@
 import { EMPTY_BYTES, equalBytes, utf8 } from '@holdfast/io';
-import { EntryMaker, type IndexEntry } from '@holdfast/index';
+import { EntryMaker, type IndexedDocument, type IndexedPaths, type IndexEntry } from '@holdfast/index';
 import { isJsonType } from '@holdfast/query';
 import { readExpiry, readStoredValue } from '../../../base/stored-value.ts';
 import { ELEMENT_STEPS } from './paced-work.ts';
@@ -15,16 +15,24 @@ export class RowEntries {
   elementSteps = 0;
   readonly #maker: EntryMaker;
 
-  constructor(index: RangeIndex) {
+  /** @param paths those of all indexes that share documents with this one */
+  constructor(index: RangeIndex, paths?: IndexedPaths) {
     this.index = index;
-    this.#maker = new EntryMaker(index.fields);
+    this.#maker = new EntryMaker(index.fields, paths);
   }
 
-  /** @param stored the stored value; undefined: there is no row */
-  of(userKey: Uint8Array, stored: Uint8Array | undefined): readonly IndexEntry[] {
+  /**
+   * @param stored the stored value; undefined: there is no row
+   * @param document its document, opened by `paths`
+   */
+  of(userKey: Uint8Array, stored: Uint8Array | undefined, document?: IndexedDocument): readonly IndexEntry[] {
     this.elementSteps = 0;
     if (stored === undefined) return NO_ENTRIES;
-    const entries = this.#maker.buildEntries(userKey, readDocument(stored), readExpiry(stored) !== 0);
+    const entries = this.#maker.buildEntries(
+      userKey,
+      document ?? readDocument(stored),
+      readExpiry(stored) !== 0,
+    );
     this.elementSteps = ELEMENT_STEPS * this.#maker.elementsEncoded;
     return entries;
   }

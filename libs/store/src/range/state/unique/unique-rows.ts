@@ -1,5 +1,7 @@
 import { equalBytes, keyText, pureKernels } from '@holdfast/io';
 import {
+  type IndexedDocument,
+  IndexedPaths,
   type IndexFields,
   UNIQUE_COMPOUND_BYTES_MAX,
   UNIQUE_VALUES_MAX,
@@ -21,6 +23,8 @@ interface UniqueIndex {
   /** The keyspace of its claims. */
   readonly claims: number;
   readonly fields: IndexFields;
+  /** Those of all unique indexes of the keyspace. */
+  readonly paths: IndexedPaths;
   readonly values: UniqueValues;
 }
 
@@ -46,12 +50,18 @@ export class UniqueRows {
 
   /** Undefined when no index of the range is unique: its writes cost nothing more then. */
   static of(indexes: readonly RangeIndex[], pacing: Pacing = UNPACED): UniqueRows | undefined {
-    const byKeyspace = new Map<number, UniqueIndex[]>();
-    for (const { keyspace, name, fields, claims, state } of indexes) {
-      if (claims === undefined || state === 'dropping' || state === 'failed') continue;
-      const own = byKeyspace.get(keyspace) ?? [];
-      byKeyspace.set(keyspace, own);
-      own.push({ name, claims, fields, values: new UniqueValues(fields) });
+    const inForce = indexes.flatMap(({ keyspace, name, fields, claims, state }) =>
+      claims === undefined || state === 'dropping' || state === 'failed'
+        ? []
+        : [{ keyspace, name, fields, claims }],
+    );
+    const byKeyspace = new Map<number, readonly UniqueIndex[]>();
+    for (const [keyspace, own] of Map.groupBy(inForce, (index) => index.keyspace)) {
+      const paths = new IndexedPaths(own.map(({ fields }) => fields));
+      byKeyspace.set(
+        keyspace,
+        own.map((index) => ({ ...index, paths, values: new UniqueValues(index.fields, paths) })),
+      );
     }
     return byKeyspace.size === 0 ? undefined : new UniqueRows(byKeyspace, pacing);
   }
@@ -83,10 +93,14 @@ export class UniqueRows {
     const claimed: Claim[] = [];
     const left: Claim[] = [];
     const row = key.slice();
-    for (const index of this.#indexes.get(decodeKeyspaceId(key)) ?? []) {
+    const indexes = this.#indexes.get(decodeKeyspaceId(key)) ?? [];
+    const [replaced, written] = [before, after].map(
+      (stored) => stored && indexes.at(0)?.paths.open(readDocument(stored)),
+    );
+    for (const index of indexes) {
       const { claims, values } = index;
-      const old = (yield* this.#pacedValues(values, before)) ?? NO_VALUES;
-      const now = yield* this.#pacedValues(values, after);
+      const old = (yield* this.#pacedValues(values, before, replaced)) ?? NO_VALUES;
+      const now = yield* this.#pacedValues(values, after, written);
       if (after !== undefined) claimed.push(...claimsFor(index, row, after, now, old));
       for (const value of old)
         if (!includes(now ?? NO_VALUES, value)) left.push({ key: claimKey(claims, value), row });
@@ -97,15 +111,20 @@ export class UniqueRows {
   *#pacedValues(
     values: UniqueValues,
     stored: Uint8Array | undefined,
+    document: IndexedDocument | undefined,
   ): Work<readonly Uint8Array[] | undefined> {
     if (stored === undefined) return NO_VALUES;
     if (this.pacing.isOver) yield this.pacing.wait();
-    return this.#chargedValues(values, stored);
+    return this.#chargedValues(values, stored, document);
   }
 
   /** Undefined: the row is beyond the limits of the index. */
-  #chargedValues(values: UniqueValues, stored: Uint8Array): readonly Uint8Array[] | undefined {
-    const found = values.of(readDocument(stored));
+  #chargedValues(
+    values: UniqueValues,
+    stored: Uint8Array,
+    document?: IndexedDocument,
+  ): readonly Uint8Array[] | undefined {
+    const found = values.of(document ?? readDocument(stored));
     const compoundSteps = COMPOUND_STEPS * Math.min(stored.length, UNIQUE_COMPOUND_BYTES_MAX);
     this.pacing.charge(rowSteps(stored) + compoundSteps + ENTRY_STEPS * (found?.length ?? UNIQUE_VALUES_MAX));
     return found;

@@ -116,11 +116,17 @@ it('finds what JSON.parse finds, with many paths and repeated members', () => {
         { maxDepth: 3 },
         fc.nat(99).map(String),
         fc.array(tie('text'), { maxLength: 5 }).map((items) => `[${items.join()}]`),
-        fc.array(member, { maxLength: 6 }).map((all) => `{${all.map(([name, value]) => `"${name}":${value}`).join()}}`),
+        fc
+          .array(member, { maxLength: 6 })
+          .map((all) => `{${all.map(([name, value]) => `"${name}":${value}`).join()}}`),
       ),
     };
   });
-  const paths = fc.uniqueArray(fc.array(step, { maxLength: 3 }), { maxLength: 40, size: 'max', selector: (path) => path.join() });
+  const paths = fc.uniqueArray(fc.array(step, { maxLength: 3 }), {
+    maxLength: 40,
+    size: 'max',
+    selector: (path) => path.join(),
+  });
   const follow = (value: unknown, next: string | number): unknown =>
     typeof value === 'object' && Array.isArray(value) === (typeof next === 'number')
       ? (value as Record<string, unknown>)[next]

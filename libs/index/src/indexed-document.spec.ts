@@ -21,9 +21,16 @@ function encode(indexes: readonly IndexFields[], bytes: Uint8Array, paths?: Inde
 
 it('gives indexes that share a document what each would compute alone', () => {
   const long = fc.string().map((text) => text.padEnd(1100, 'x'));
-  const value = fc.oneof(fc.jsonValue({ maxDepth: 2 }), long, fc.array(fc.oneof(long, fc.nat()), { maxLength: 3 }));
+  const value = fc.oneof(
+    fc.jsonValue({ maxDepth: 2 }),
+    long,
+    fc.array(fc.oneof(long, fc.nat()), { maxLength: 3 }),
+  );
   const document = fc.record({ a: value, b: fc.record({ a: value }), c: value }, { requiredKeys: [] });
-  const field = fc.record({ path: fc.constantFrom(['a'], ['a', 0], ['b'], ['b', 'a'], ['c']), descending: fc.boolean() });
+  const field = fc.record({
+    path: fc.constantFrom(['a'], ['a', 0], ['b'], ['b', 'a'], ['c']),
+    descending: fc.boolean(),
+  });
   const index = fc.uniqueArray(field, { minLength: 1, maxLength: 3, selector: ({ path }) => path.join() });
   fc.assert(
     fc.property(fc.array(index, { maxLength: 4 }), document, (indexes, json) => {

@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
+import { connect as connectClient } from '@holdfast/client/node';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { WAIT_MS_MAX, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
 import { keyPath } from '../../framework/http.ts';
@@ -361,4 +362,18 @@ describe('increments', () => {
     const word = await http.request('POST', `${keyPath('word')}:increment`);
     expect(word.problem).toMatchObject({ status: 422, code: 'HF_VALUE_NOT_INTEGER' });
   });
+});
+
+it('the list of ranges shows a split and a merge that another client has just made', async () => {
+  const starts = async (): Promise<readonly string[]> => {
+    const { body } = await cluster.http.request('GET', '/v1/cluster/ranges');
+    const { ranges } = JSON.parse(body.toString()) as { ranges: { start: { key: string } }[] };
+    return ranges.map(({ start }) => start.key);
+  };
+  await using db = await connectClient(cluster.nodesUrl, { deadlineMs: WAIT_MS_MAX });
+  await starts();
+  await db.cluster.split('default', 'bound');
+  expect(await starts()).toContain('bound');
+  await db.cluster.merge('default', 'bound');
+  expect(await starts()).not.toContain('bound');
 });

@@ -1,13 +1,15 @@
 import { RequireCluster } from '@holdfast/access';
-import type { Cluster } from '@holdfast/client';
+import type { Cluster, ClusterRange } from '@holdfast/client';
 import { Endpoint, Resource } from '@holdfast/http';
 import { type Json, problem, ref, REQUEST_ID, toJsonSchema, success } from '@holdfast/http/openapi';
 import { nodeId, rangeId } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
-import { Controller, Get, HttpCode, Inject, Param, Post, Query } from '@nestjs/common';
+import { Controller, Get, HttpCode, Inject, Param, Post, Query, Req } from '@nestjs/common';
+import type { FastifyRequest } from 'fastify';
 import type { z } from 'zod';
 import { JsonBody } from '../json-body.ts';
-import { PROBLEMS, WRITE_PROBLEMS } from '../openapi/parts.ts';
+import { DEADLINE, PROBLEMS, WRITE_PROBLEMS } from '../openapi/parts.ts';
+import { readDeadline } from '../request-options.ts';
 import { CLUSTER } from '../tokens.ts';
 import {
   boundSchema,
@@ -59,8 +61,8 @@ export class RangeController {
       }),
     },
   })
-  list(@Query({ schema: listSchema }) { after, limit }: z.output<typeof listSchema>): object {
-    const all = this.cluster.ranges();
+  async list(@Query({ schema: listSchema }) { after, limit }: z.output<typeof listSchema>): Promise<object> {
+    const all = after === undefined ? await this.#currentRanges() : this.cluster.ranges();
     const first = after === undefined ? 0 : all.findIndex(({ id }) => id === after) + 1;
     if (after !== undefined && first === 0) {
       throw new HoldfastError('HF_NOT_FOUND', {
@@ -88,7 +90,7 @@ export class RangeController {
     },
   })
   async explain(@Param({ schema: idSchema }) { id }: RangePath): Promise<object> {
-    const range = this.cluster.ranges().find((one) => one.id === id);
+    const range = (await this.#currentRanges()).find((one) => one.id === id);
     if (range === undefined) throw new HoldfastError('HF_NOT_FOUND', { detail: `there is no range ${id}` });
     const decision = (await this.cluster.getPlacement(range.id))?.decision;
     return {
@@ -104,11 +106,11 @@ export class RangeController {
     operationId: 'splitRange',
     summary: 'Let a range begin at a key',
     description: 'For administrators of the cluster. Ranges also split by themselves.',
-    parameters: [REQUEST_ID],
+    parameters: [DEADLINE, REQUEST_ID],
     responses: { ...CHANGE_PROBLEMS, 204: { description: 'The change is complete.' } },
   })
-  async split(@JsonBody(boundSchema, BODY) bound: Bound): Promise<void> {
-    await this.cluster.split(bound.keyspace, decodeBound(bound));
+  async split(@JsonBody(boundSchema, BODY) bound: Bound, @Req() request: FastifyRequest): Promise<void> {
+    await this.cluster.split(bound.keyspace, decodeBound(bound), { deadlineMs: readDeadline(request) });
   }
 
   @Post('merges')
@@ -119,11 +121,11 @@ export class RangeController {
     summary: 'Let no range begin at a key',
     description:
       'For administrators of the cluster. The range before it takes over the one that does. Both must be on the same nodes.',
-    parameters: [REQUEST_ID],
+    parameters: [DEADLINE, REQUEST_ID],
     responses: { ...CHANGE_PROBLEMS, 204: { description: 'The change is complete.' } },
   })
-  async merge(@JsonBody(boundSchema, BODY) bound: Bound): Promise<void> {
-    await this.cluster.merge(bound.keyspace, decodeBound(bound));
+  async merge(@JsonBody(boundSchema, BODY) bound: Bound, @Req() request: FastifyRequest): Promise<void> {
+    await this.cluster.merge(bound.keyspace, decodeBound(bound), { deadlineMs: readDeadline(request) });
   }
 
   @Post(':id/moves')
@@ -142,5 +144,11 @@ export class RangeController {
     @JsonBody(moveSchema, BODY) { nodes }: z.output<typeof moveSchema>,
   ): Promise<void> {
     await this.cluster.move(rangeId(id), nodes.map(nodeId));
+  }
+
+  /** The map of an idle gateway can be old. A status asks every range, which reveals splits and merges. */
+  async #currentRanges(): Promise<readonly ClusterRange[]> {
+    await this.cluster.status();
+    return this.cluster.ranges();
   }
 }

@@ -69,6 +69,7 @@ describe('an error has a position and the expected tokens', () => {
     ['SELECT * FROM k WHERE a = $4', 'there is no parameter $4: parameters given: 3'],
     ["SELECT * FROM k WHERE a = 'x", 'line 1, column 27: a string has no closing quote'],
     ['SELECT * FROM k OFFSET 5', 'OFFSET needs ORDER BY'],
+    ['SELECT * FROM k ORDER BY a OFFSET 9007199254740991', 'the limit is 1099511627776'],
     ['SELECT SQRT(a) FROM k', 'there is no function SQRT; there are ABS, AVG'],
     ['DELETE FROM k', 'expected WHERE (DELETE of all rows: WHERE TRUE), found the end'],
     ['SELECT a AS x, b AS x FROM k', 'two columns have the name x'],

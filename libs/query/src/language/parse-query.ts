@@ -17,6 +17,9 @@ import { TokenStream } from './token-stream.ts';
 /** The clauses of SELECT in their order. */
 const CLAUSES = ['WHERE', 'GROUP BY', 'HAVING', 'ORDER BY', 'LIMIT', 'OFFSET'] as const;
 
+/** Most rows that `OFFSET` skips. Sums with page sizes stay safe integers. */
+const OFFSET_MAX = 2 ** 40;
+
 const STAR_ALONE = '* stands alone: with other columns, name them, as in key, value, revision';
 
 /** Maximum number of columns of a result, fields of GROUP BY or ORDER BY, or assignments. */
@@ -101,6 +104,7 @@ class StatementParser {
       tokens.fail(offsetAt, 'LIMIT takes one number: LIMIT 10, 20 is LIMIT 20 OFFSET 10');
     }
     const offset = this.#took('OFFSET') ? this.#count('OFFSET') : 0;
+    if (offset > OFFSET_MAX) tokens.fail(offsetAt, `OFFSET is ${offset}, the limit is ${OFFSET_MAX}`);
     if (offset > 0 && orderBy.length === 0) {
       tokens.fail(offsetAt, 'OFFSET needs ORDER BY: without one, rows have no order to count in');
     }

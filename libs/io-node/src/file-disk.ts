@@ -74,15 +74,17 @@ export class FileDisk implements Disk {
     return this.#makeDirectory(path, PRIVATE_DIRECTORY_MODE);
   }
 
-  async #makeDirectory(path: string, mode: number): Promise<void> {
+  /** @param hasParent some file systems, such as `/proc`, report `ENOENT` for an existing parent */
+  async #makeDirectory(path: string, mode: number, hasParent = false): Promise<void> {
     try {
       await mkdir(path, mode);
     } catch (error) {
       if (getErrorCode(error) === 'EEXIST' && (await isDirectory(path))) return;
       const parent = parentDirectory(path);
-      if (getErrorCode(error) !== 'ENOENT' || parent === path) throw diskError(error, 'make-directory', path);
+      if (getErrorCode(error) !== 'ENOENT' || parent === path || hasParent)
+        throw diskError(error, 'make-directory', path);
       await this.#makeDirectory(parent, 0o777);
-      return this.#makeDirectory(path, mode);
+      return this.#makeDirectory(path, mode, true);
     }
     await this.syncDirectory(parentDirectory(path));
   }

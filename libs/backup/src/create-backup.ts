@@ -135,7 +135,7 @@ async function begin(
     throw new HoldfastError('HF_UNSUPPORTED', { detail });
   }
   const catalog = await readCatalog(world, signal);
-  const identity = await resolveOwnIdentity(world, catalog, { signal, onWarning });
+  const { identity, markerName } = await resolveOwnIdentity(world, catalog, { signal, onWarning });
   const found = incremental === true ? chooseBase(catalog, identity, deriveKeyId(world)) : undefined;
   const base = typeof found === 'string' ? undefined : found;
   const { hold, now: revision } = await RetentionHold.take(
@@ -150,7 +150,7 @@ async function begin(
   let pending: PendingBackup | undefined;
   try {
     await checkNotRestoring(world, revision, signal);
-    const marker = await writeMarker(world, signal);
+    const marker = await writeMarker(world, markerName, signal);
     pending = await PendingBackup.begin(world, { id, base: base?.id }, signal);
     let obstacle = typeof found === 'string' ? found : base && (await pending.checkBase(base.id, signal));
     if (base !== undefined && !(await canContinue(world, base, revision, signal))) {

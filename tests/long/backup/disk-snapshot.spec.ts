@@ -7,6 +7,7 @@ import { uncompressedCodec } from '../../../libs/sim/src/world/backup-codec.ts';
 import { BackupProcess, type Bucket } from '../../../libs/sim/testing/backup-processes.ts';
 import { type Files, SingleNode } from '../../framework/single-node.ts';
 
+const SETTINGS = { retentionMs: 5000 };
 const NEW_IDENTITY: unknown = expect.stringContaining('continues with the new identity');
 
 /** A single node that writes `kept`, has its disk copied, and can return to that copy. */
@@ -21,7 +22,7 @@ class RevertedNode {
   #names = 0;
 
   async start(): Promise<void> {
-    this.#node = await this.cluster.open();
+    this.#node = await this.cluster.open(SETTINGS);
     await this.write('kept');
   }
 
@@ -33,7 +34,7 @@ class RevertedNode {
   async revert(): Promise<void> {
     await this.#node?.stop();
     await this.cluster.revert(this.#snapshot);
-    this.#node = await this.cluster.open();
+    this.#node = await this.cluster.open(SETTINGS);
     await this.write('new');
   }
 
@@ -76,7 +77,11 @@ it.each([
     await node.write('lost');
     const before = await createBackup(node.world, { incremental: true });
     await node.revert();
-    if (usesOtherPlace) await createBackup(node.process(new Map()).world);
+    if (usesOtherPlace) {
+      await createBackup(node.process(new Map()).world);
+      // The node drops the versions from the time of the snapshot.
+      await node.cluster.sleep(3 * SETTINGS.retentionMs);
+    }
     const after = await createBackup(node.world, { incremental, onWarning });
 
     expect(await node.restoredKeys()).toEqual(['kept', 'new']);

@@ -8,6 +8,7 @@ const PROVEN = 'backup-state/proven';
 
 const madeSchema = z.object({
   backup: z.string(),
+  identity: z.string(),
   /** The time at which the backup began, whose state it contains. */
   createdAtMs: z.number(),
   rows: z.number(),
@@ -19,6 +20,7 @@ const watchedSchema = z.object({ sinceMs: z.number() });
 
 const provenSchema = z.object({
   backup: z.string(),
+  identity: z.string(),
   createdAtMs: z.number(),
   provenAtMs: z.number(),
   rows: z.number(),
@@ -31,19 +33,21 @@ export type ProvenBackup = z.output<typeof provenSchema>;
 /** Stores the last backup, and the last one that was restored successfully, as records of the cluster. */
 export class BackupLedger {
   readonly #records: SystemRecords;
+  readonly #readIdentity: () => Promise<string | undefined>;
 
-  constructor(records: SystemRecords) {
+  constructor(records: SystemRecords, readIdentity: () => Promise<string | undefined>) {
     this.#records = records;
+    this.#readIdentity = readIdentity;
   }
 
-  async made({ id, createdAtMs, rows, storedBytes }: BackupInfo): Promise<void> {
-    const made: MadeBackup = { backup: id, createdAtMs, rows, storedBytes };
+  async made({ id, identity, createdAtMs, rows, storedBytes }: BackupInfo): Promise<void> {
+    const made: MadeBackup = { backup: id, identity, createdAtMs, rows, storedBytes };
     await this.#records.put(MADE, made);
   }
 
   async proven({ backup, rows, bytes, restoreMs = 0 }: VerifiedBackup, provenAtMs: number): Promise<void> {
-    const { id, createdAtMs } = backup;
-    const proven: ProvenBackup = { backup: id, createdAtMs, provenAtMs, rows, bytes, restoreMs };
+    const { id, identity, createdAtMs } = backup;
+    const proven: ProvenBackup = { backup: id, identity, createdAtMs, provenAtMs, rows, bytes, restoreMs };
     await this.#records.put(PROVEN, proven);
   }
 
@@ -54,14 +58,18 @@ export class BackupLedger {
     return known?.sinceMs ?? nowMs;
   }
 
+  /** Backups under a former identity do not count, because they lack the history that the cluster has now. */
   async read(): Promise<{
     readonly made?: MadeBackup | undefined;
     readonly proven?: ProvenBackup | undefined;
   }> {
     const [made, proven] = await Promise.all([this.#records.get(MADE), this.#records.get(PROVEN)]);
+    const identity = await this.#readIdentity();
+    const own = <T extends { readonly identity: string }>(record: T | undefined): T | undefined =>
+      record?.identity === identity ? record : undefined;
     return {
-      made: madeSchema.safeParse(made?.json).data,
-      proven: provenSchema.safeParse(proven?.json).data,
+      made: own(madeSchema.safeParse(made?.json).data),
+      proven: own(provenSchema.safeParse(proven?.json).data),
     };
   }
 }

@@ -1,17 +1,31 @@
 import type { SystemRecords } from '@holdfast/access';
+import type { BackupInfo } from '@holdfast/backup';
 import { MetricsText } from '@holdfast/telemetry';
 import { expect, it, vi } from 'vitest';
 import { BackupLedger } from './backup-ledger.ts';
 import { BackupMetrics } from './backup-metrics.ts';
 
-it('reports a growing age for a cluster without a backup, also after a restart', async () => {
+function memoryRecords(): SystemRecords {
   const stored = new Map<string, { readonly json: unknown }>();
-  const records = {
+  return {
     get: async (key: string) => stored.get(key),
     put: async (key: string, json: unknown) => stored.set(key, { json }),
   } as unknown as SystemRecords;
+}
+
+it('forgets the last backup when the cluster has another identity', async () => {
+  let identity = 'a';
+  const ledger = new BackupLedger(memoryRecords(), () => Promise.resolve(identity));
+  await ledger.made({ id: '1', identity, createdAtMs: 5, rows: 0, storedBytes: 0 } as BackupInfo);
+  expect((await ledger.read()).made?.backup).toBe('1');
+  identity = 'b';
+  expect((await ledger.read()).made).toBeUndefined();
+});
+
+it('reports a growing age for a cluster without a backup, also after a restart', async () => {
+  const ledger = new BackupLedger(memoryRecords(), () => Promise.resolve(undefined));
   for (const seconds of [0, 200_000]) {
-    const source = new BackupMetrics(new BackupLedger(records), { wallMs: () => 1000 * (5 + seconds) });
+    const source = new BackupMetrics(ledger, { wallMs: () => 1000 * (5 + seconds) });
     await vi.waitFor(() => {
       const metrics = new MetricsText();
       source.addTo(metrics);

@@ -45,7 +45,7 @@ export const BACKUP_METRICS: readonly Metric<State & { readonly nowMs: number }>
   {
     kind: 'gauge',
     name: 'holdfast_backup_age_seconds',
-    help: 'Age of the state in the last backup. Before the first one: time since the admin app first ran.',
+    help: 'Age of the state in the last backup that a job has made. Without one: time since the admin app first ran.',
     read: ({ sinceMs, nowMs }) => (sinceMs === undefined ? undefined : Math.max(0, nowMs - sinceMs) / 1000),
   },
   {

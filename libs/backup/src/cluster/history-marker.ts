@@ -2,51 +2,52 @@
  * A history marker shows that the cluster still has the history that a backup was made from. Revisions cannot show that:
  * a node that returns to a snapshot of its disk soon has higher ones than those that it has lost.
  *
- * Each backup writes one system record after it has chosen its revision, and keeps the revision of that write in its
- * manifest. A history that contains this version of the record contains everything in the backup.
+ * Each backup writes a system record after it has chosen its revision, and keeps the revision of that write in its manifest. A
+ * history that contains this version of the record contains everything in the backup. Each repository has its own record, so
+ * the latest version proves a loss even when the nodes have dropped older ones.
  */
 import { SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
 import type { AbortSignalLike } from '@holdfast/client';
 import { concatBytes, EMPTY_BYTES, type KeyspaceId, utf8 } from '@holdfast/io';
 import { OpKind, StoredRowsReader } from '@holdfast/wire';
+import type { HistoryMarker } from '../format/manifest.ts';
 import type { BackupWorld } from '../task.ts';
 import { exported } from './exported.ts';
 import { execute, isCompacted } from './retry.ts';
 
-const RECORD = { keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId, key: utf8('history-marker') };
+const keyspace = SYSTEM_KEYSPACE_ID as KeyspaceId;
 
 type Cluster = Pick<BackupWorld, 'client' | 'clock'>;
 type Signal = AbortSignalLike | undefined;
 
-/** @returns the marker, which is the revision of the write */
-export async function writeMarker(cluster: Cluster, signal: Signal): Promise<number> {
-  return (await execute(cluster, { ...RECORD, kind: OpKind.put, value: EMPTY_BYTES }, signal)).revision;
+function recordKey(name: string): Uint8Array {
+  return utf8(`history-marker/${name}`);
 }
 
-/** `unknown` when the nodes have dropped the versions of that time, or the backup has no marker. */
+export async function writeMarker(cluster: Cluster, name: string, signal: Signal): Promise<HistoryMarker> {
+  const put = { kind: OpKind.put, keyspace, key: recordKey(name), value: EMPTY_BYTES };
+  return { name, revision: (await execute(cluster, put, signal)).revision };
+}
+
+/** `unknown` when the backup has no marker, or the record has a later version and the nodes have dropped this one. */
 export async function findMarker(
   cluster: Cluster,
-  marker: number | undefined,
+  marker: HistoryMarker | undefined,
   signal: Signal,
 ): Promise<'present' | 'lost' | 'unknown'> {
   if (marker === undefined) return 'unknown';
+  const key = recordKey(marker.name);
   // The latest version comes first, because a lost marker can lie in the future of the cluster.
-  const { found, revision } = await execute(cluster, { ...RECORD, kind: OpKind.get }, signal);
-  if (!found || revision < marker) return 'lost';
-  if (revision === marker) return 'present';
+  const { found, revision } = await execute(cluster, { kind: OpKind.get, keyspace, key }, signal);
+  if (!found || revision < marker.revision) return 'lost';
+  if (revision === marker.revision) return 'present';
   // Unlike a get, an export also reads the versions that are kept only for backups.
-  const { keyspace, key } = RECORD;
   const section = { keyspace, start: key, end: concatBytes([key, Uint8Array.of(0)]) };
+  const versions = { after: 0, revision: marker.revision };
   try {
-    for await (const { rows } of exported(
-      cluster,
-      section,
-      { after: 0, revision: marker },
-      undefined,
-      signal,
-    )) {
+    for await (const { rows } of exported(cluster, section, versions, undefined, signal)) {
       const row = new StoredRowsReader(rows);
-      if (row.next() && row.revision === marker) return 'present';
+      if (row.next() && row.revision === marker.revision) return 'present';
     }
     return 'lost';
   } catch (error) {

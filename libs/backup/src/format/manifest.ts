@@ -24,13 +24,19 @@ export interface PartRecord {
   readonly keyspace?: number | undefined;
 }
 
+/** A version of a system record, which identifies the history that a backup was made from: see `cluster/history-marker.ts`. */
+export interface HistoryMarker {
+  /** Random hexadecimal digits, which each backup takes over from the previous one in its repository. */
+  readonly name: string;
+  readonly revision: number;
+}
+
 /** The content of a backup. The parts of a keyspace are in key order. */
 export interface Manifest extends BackupInfo {
   readonly compression: BackupCodec['compression'];
   /** Tells the keys of encrypted backups apart: see {@link deriveKeyId}. */
   readonly keyId?: string | undefined;
-  /** Identifies the history that the backup was made from: see `cluster/history-marker.ts`. */
-  readonly marker?: number | undefined;
+  readonly marker?: HistoryMarker | undefined;
   readonly parts: readonly PartRecord[];
 }
 
@@ -116,9 +122,12 @@ function parseManifest(name: string, json: string): Manifest {
 }
 
 function findInconsistency(name: string, manifest: Manifest): string | undefined {
-  const { id, identity, createdAtMs, revision, after, base, marker = 0, parts } = manifest;
+  const { id, identity, createdAtMs, revision, after, base, marker, parts } = manifest;
   if (manifestName(id) !== name) return `it is the manifest of ${id}`;
-  if (typeof identity !== 'string' || ![createdAtMs, revision, after, marker].every(Number.isSafeInteger)) {
+  if (
+    typeof identity !== 'string' ||
+    ![createdAtMs, revision, after, marker?.revision ?? 0].every(Number.isSafeInteger)
+  ) {
     return 'it does not have the fields of a manifest';
   }
   if (base === id) return 'it is its own base';

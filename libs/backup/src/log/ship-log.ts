@@ -64,7 +64,7 @@ class LogRun {
     const world = this.#world;
     const { signal, onShipped } = this.#options;
     const catalog = await readCatalog(world, signal);
-    const identity = await resolveOwnIdentity(world, catalog, this.#options);
+    const { identity, markerName } = await resolveOwnIdentity(world, catalog, this.#options);
     const cluster = world.client.topology?.cluster ?? '';
     const starts = await this.#starts(catalog, identity);
     const { hold, now } = await RetentionHold.take(
@@ -81,7 +81,7 @@ class LogRun {
         // This write also makes the next revision higher than `after`.
         await hold.moveTo(after, signal);
         const revision = await hold.latest(signal);
-        const marker = await writeMarker(world, signal);
+        const marker = await writeMarker(world, previous.marker?.name ?? markerName, signal);
         // A restore of everything, or a return to a disk snapshot, has begun another history.
         if ((await readIdentity(world, signal)) !== identity) return;
         if ((await findMarker(world, previous.marker, signal)) === 'lost') return;

@@ -12,7 +12,7 @@ const READS_MAX = 3;
 
 export interface CatalogEntry extends BackupInfo {
   readonly keyId: string | undefined;
-  readonly marker?: number | undefined;
+  readonly marker?: Manifest['marker'];
   /** The id of the full backup at the start of its chain. */
   readonly root: string;
   /** Why it cannot be restored: a part or a base is missing. Undefined when all objects are there. */

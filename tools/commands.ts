@@ -42,6 +42,11 @@ const BENCH: Cases = {
     file: 'tools/bench/cold/main.ts',
     needsBuild: true,
   },
+  footprint: {
+    about: 'memory and idle processor time of everything that npm start starts, beside another commit',
+    file: 'tools/bench/footprint.ts',
+    needsBuild: true,
+  },
   memory: {
     about: 'resident memory of a data node after a load, beside another commit and etcd',
     file: 'tools/bench/memory.ts',

@@ -34,16 +34,21 @@ export class HttpRows implements Disposable {
     this.#probe = new HttpConnection(host, port);
   }
 
-  /** Writes the rows below `count` once, in a shuffled order, and repeats a put that the cluster has refused. */
-  async load(count: number): Promise<void> {
+  /**
+   * Writes the rows below `count` once, in a shuffled order, and repeats a request that the cluster has refused.
+   *
+   * @param batchRows rows per request; above 1, they are sent as batches
+   */
+  async load(count: number, batchRows = 1): Promise<void> {
     let next = 0;
-    const headers = { ...HEADERS, 'Content-Type': 'application/octet-stream' };
+    const takeRow = (): number => (next++ * (STRIDE % count)) % count;
     const write = async (connection: HttpConnection): Promise<void> => {
       while (next < count) {
-        const path = rowPath((next++ * (STRIDE % count)) % count);
-        const request = httpRequest('PUT', this.#address, path, headers, randomValue(this.#valueBytes));
-        for (let { status } = await send(connection, request); status >= 300 || status === 0;) {
-          if (status !== 429 && status < 503) throw new Error(`PUT ${path}: status ${status}`);
+        const rows = Array.from({ length: Math.min(batchRows, count - next) }, takeRow);
+        const request = batchRows === 1 ? this.#put(rows[0]) : this.#putAll(rows);
+        for (let { status } = await send(connection, request); status >= 207 || status === 0;) {
+          if (![207, 429].includes(status) && status < 503)
+            throw new Error(`row ${rows[0]}: status ${status}`);
           await delay(50);
           ({ status } = await send(connection, request));
         }
@@ -80,6 +85,27 @@ export class HttpRows implements Disposable {
 
   [Symbol.dispose](): void {
     for (const connection of [...this.#connections, this.#probe]) connection.close();
+  }
+
+  #put(row: number): Uint8Array {
+    const headers = { ...HEADERS, 'Content-Type': 'application/octet-stream' };
+    return httpRequest('PUT', this.#address, rowPath(row), headers, randomValue(this.#valueBytes));
+  }
+
+  #putAll(rows: readonly number[]): Uint8Array {
+    const operations = rows.map((row) => ({
+      op: 'put',
+      key: numberedKey(row),
+      base64: Buffer.from(randomValue(this.#valueBytes)).toString('base64'),
+    }));
+    const headers = { ...HEADERS, 'Content-Type': 'application/json' };
+    return httpRequest(
+      'POST',
+      this.#address,
+      '/v1/batch',
+      headers,
+      Buffer.from(JSON.stringify({ operations })),
+    );
   }
 
   async #get(connection: HttpConnection, row: number): Promise<void> {

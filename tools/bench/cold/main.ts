@@ -1,5 +1,5 @@
 /**
- * `npm run bench -- cold [--against <commit>] [--rows 1000000] [--bytes 4096] [--rounds 5] [--seconds 3]`: loads three data nodes
+ * `npm run bench -- cold [--against <commit>] [--rows 1000000] [--bytes 4096] [--rounds 5] [--seconds 3] [--batch 1]`: loads three data nodes
  * over HTTP, then reads random rows while their tables are evicted from the page cache. Needs Linux, and disk space for four times
  * the data of each build. Exits with 1 when a cold get of this build reads more than 16 KiB from the device.
  */
@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { ROOT } from '../../root.ts';
 import { trailingCpuSeconds } from '../against/trailing-work.ts';
-import { environment } from '../harness/environment.ts';
+import { type Figures, listSamples, printFigures } from '../harness/figures.ts';
 import { buildOther, findHarness } from '../harness/other-build.ts';
 import { deviceBytesRead, residentBytes } from '../harness/process-usage.ts';
 import { median } from '../harness/statistics.ts';
@@ -29,13 +29,11 @@ const { values } = parseArgs({
     bytes: { type: 'string', default: '4096' },
     rounds: { type: 'string', default: '5' },
     seconds: { type: 'string', default: '3' },
+    batch: { type: 'string', default: '1' },
   },
 });
 const [ROWS, BYTES, ROUNDS, SECONDS] = [values.rows, values.bytes, values.rounds, values.seconds].map(Number);
 const CACHED_ROWS = Math.min(ROWS, Math.ceil(CACHED_BYTES / BYTES));
-
-/** The figures of one build by their names. */
-type Figures = Readonly<Record<string, number>>;
 
 interface Loaded {
   readonly rows: HttpRows;
@@ -66,7 +64,7 @@ async function load(root: string, stack: AsyncDisposableStack): Promise<Loaded> 
   const nodePids = children.filter(({ name }) => name !== 'gateway').map(({ pid }) => pid);
   let anonymousBytes = 0;
   const sinceMs = performance.now();
-  await during(rows.load(ROWS), () => {
+  await during(rows.load(ROWS, Number(values.batch)), () => {
     for (const { total, files } of nodePids.map(residentBytes))
       anonymousBytes = Math.max(anonymousBytes, total - files);
   });
@@ -99,8 +97,6 @@ async function measure({ rows, directory, nodePids }: Loaded): Promise<Figures> 
   };
 }
 
-const samples = ({ figures }: Loaded, name: string): number[] => figures.flatMap((one) => one[name] ?? []);
-
 const other = values.against === undefined ? undefined : buildOther(values.against);
 await using stack = new AsyncDisposableStack();
 const ours = await load(ROOT, stack);
@@ -110,18 +106,9 @@ for (let round = 0; round < ROUNDS; round++) {
   for (const build of round % 2 === 0 ? builds : builds.toReversed())
     build.figures.push(await measure(build));
 }
-console.log(
-  `Ran on: ${JSON.stringify(environment())}\n${ROWS} rows of ${BYTES} bytes, medians of ${ROUNDS} rounds`,
+printFigures(
+  `${ROWS} rows of ${BYTES} bytes, medians of ${ROUNDS} rounds`,
+  ours.figures,
+  other && theirs && { revision: other.revision, rounds: theirs.figures },
 );
-const round = (value: number): number => Number(value.toPrecision(3));
-const table = [...new Set(ours.figures.flatMap(Object.keys))].map((name) => {
-  const [own, others] = [samples(ours, name), theirs && samples(theirs, name)];
-  const compared = other &&
-    others && {
-      [other.revision]: round(median(others)),
-      ratio: round(median(own.map((value, i) => value / others[i]))),
-    };
-  return [name, { 'this build': round(median(own)), ...compared }] as const;
-});
-console.table(Object.fromEntries(table));
-if (!(median(samples(ours, 'KiB read per cold get')) <= COLD_GET_KIB_MAX)) process.exitCode = 1;
+if (!(median(listSamples(ours.figures, 'KiB read per cold get')) <= COLD_GET_KIB_MAX)) process.exitCode = 1;

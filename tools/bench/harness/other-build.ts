@@ -19,17 +19,18 @@ export function buildOther(commit: string): { readonly root: string; readonly re
     git('worktree', 'prune');
     git('worktree', 'add', '--quiet', '--detach', root, revision);
   }
-  execFileSync(
-    process.execPath,
-    [findExisting(root, 'tools/bootstrap.mjs', 'scripts/bootstrap.mjs'), 'build'],
-    { cwd: root, stdio: 'inherit' },
-  );
+  execFileSync(process.execPath, [findBootstrap(root), 'build'], { cwd: root, stdio: 'inherit' });
   return { root, revision: revision.slice(0, 12) };
 }
 
 /** The directory of the harness that a tree itself has. */
 export function findHarness(root: string): string {
   return findExisting(root, 'tools/bench/harness', 'benchmarks/cluster');
+}
+
+/** The program behind `npm start` and `npm run build` of a tree. */
+export function findBootstrap(root: string): string {
+  return findExisting(root, 'tools/bootstrap.mjs', 'scripts/bootstrap.mjs');
 }
 
 /** Commits from before ADR 0092 have the same file at another path. */

@@ -21,6 +21,17 @@ export function residentBytes(pid: number): Readonly<Record<'total' | 'peak' | '
   return { total: field('VmRSS'), peak: field('VmHWM'), files: field('RssFile') };
 }
 
+/** Resident memory in which each shared page is divided among its processes (PSS). */
+export function proportionalBytes(pid: number): number {
+  return Number(/^Pss:\s+(\d+)/m.exec(readProc(pid, 'smaps_rollup'))?.[1] ?? 0) * 1024;
+}
+
+/** A process and its descendants. */
+export function listProcessTree(pid: number): number[] {
+  const children = readProc(pid, `task/${pid}/children`).split(' ').filter(Boolean).map(Number);
+  return [pid, ...children.flatMap(listProcessTree)];
+}
+
 /** Bytes that a process has caused to be read from devices since it began. */
 export function deviceBytesRead(pid: number): number {
   return Number(/^read_bytes: (\d+)/m.exec(readProc(pid, 'io'))?.[1]);

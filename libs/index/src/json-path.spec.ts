@@ -7,6 +7,8 @@ it.each([
   ['items[0].price', ['items', 0, 'price']],
   ['grid[1][2]', ['grid', 1, 2]],
   ['"first name"."a.b"', ['first name', 'a.b']],
+  ['"say ""hi"""', ['say "hi"']],
+  ['"CORP\\tom"', ['CORP\\tom']],
   ['first-name', ['first-name']],
   ['größe', ['größe']],
 ])('reads %s', (text, path) => {

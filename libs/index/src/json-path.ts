@@ -12,12 +12,12 @@ export class PathError extends Error {
 }
 
 const NAME = /[\p{L}_][\p{L}\p{M}\p{N}_-]*/uy;
-const QUOTED = /"(?:[^"\\]|\\.)*"/y;
+const QUOTED = /"((?:[^"]|"")*)"/y;
 const POSITION = /\[(0|[1-9]\d{0,8})\]/y;
 const PLAIN_NAME = /^[A-Za-z_][\w-]*$/;
 
 /**
- * Parses `address.zip`, `items[0].price` or `"first name"`. Names are case-sensitive, and quoted as in JSON unless
+ * Parses `address.zip`, `items[0].price` or `"first name"`. Names are case-sensitive, and quoted as in SQL, with `""` for a quote, unless
  * they consist of letters, digits, `_` and `-` and begin with a letter or `_`. So an expression such as `LOWER(email)`, or a
  * path of another dialect such as `$.email`, is never taken for a name.
  *
@@ -41,7 +41,7 @@ export function parsePath(text: string): JsonPath {
       steps.push(Number(position[1]));
     } else {
       if (steps.length > 0 && text[at - 1] !== '.') throw unexpected(text, at);
-      const name = take(NAME)?.[0] ?? unquoted(take(QUOTED)?.[0]);
+      const name = take(NAME)?.[0] ?? take(QUOTED)?.[1].replaceAll('""', '"');
       if (name === undefined) throw unexpected(text, at);
       steps.push(name);
     }
@@ -56,15 +56,6 @@ export function parsePath(text: string): JsonPath {
   return steps;
 }
 
-function unquoted(text: string | undefined): string | undefined {
-  if (text === undefined) return undefined;
-  try {
-    return JSON.parse(text) as string;
-  } catch {
-    return undefined;
-  }
-}
-
 function unexpected(text: string, at: number): PathError {
   const found = at < text.length ? JSON.stringify(text[at]) : 'the end';
   return new PathError(
@@ -77,9 +68,13 @@ export function formatPath(path: JsonPath): string {
   let text = '';
   for (const step of path) {
     if (typeof step === 'number') text += `[${step}]`;
-    else text += `${text === '' ? '' : '.'}${PLAIN_NAME.test(step) ? step : JSON.stringify(step)}`;
+    else text += `${text === '' ? '' : '.'}${PLAIN_NAME.test(step) ? step : quote(step)}`;
   }
   return text;
+}
+
+function quote(name: string): string {
+  return `"${name.replaceAll('"', '""')}"`;
 }
 
 export function equalPaths(a: JsonPath, b: JsonPath): boolean {

@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, statSync } from 'node:fs';
 import { type BackupWorld, DamagedObjectError, type ObjectStore } from '@holdfast/backup';
 import { backupWorld, openPlace, parsePlace, type PlaceAddress } from '@holdfast/backup/node';
 import { ClusterError } from '../cluster-error.ts';
@@ -11,6 +11,8 @@ export interface BackupOptions extends ConnectionOptions {
 }
 
 const KEY_BYTES = 32;
+/** Leaves room for white space around the key. */
+const KEY_FILE_BYTES_MAX = 4096;
 
 /**
  * Opens a cluster and the place of its backups. Rows are read from the nodes in their storage format. With the
@@ -84,7 +86,7 @@ function clientToken(): string | undefined {
 /** Reads 64 hexadecimal digits, as `openssl rand -hex 32` prints them. */
 function parseEncryptionKey(file: string | undefined): Uint8Array | undefined {
   if (file === undefined) return undefined;
-  const text = readFileSync(file, 'utf8').trim();
+  const text = statSync(file).size > KEY_FILE_BYTES_MAX ? '' : readFileSync(file, 'utf8').trim();
   if (!/^[0-9a-fA-F]+$/.test(text) || text.length !== 2 * KEY_BYTES) {
     throw new UsageError(
       `${file}: a key has ${2 * KEY_BYTES} hexadecimal digits: openssl rand -hex ${KEY_BYTES}`,

@@ -19,7 +19,7 @@ it.each([
   ['a NOT BETWEEN 1 AND $3', 'NOT ((a >= 1) AND (a <= 3))'],
   ["a IS NOT NULL OR 'x' IN tags", "(NOT (a IS NULL)) OR ('x' IN tags)"],
   ['items[0].price != 1e3 -- a comment', 'items[0].price <> 1000'],
-  ['value.key = key AND "odd name" = "a""b".c', '(key = key) AND ("odd name" = "a\\"b".c)'],
+  ['value.key = key AND "odd name" = "a""b".c', '(key = key) AND ("odd name" = "a""b".c)'],
   ["expires_at < '2027-01-01T01:00+01:00'", "expires_at < '2027-01-01T00:00:00.000Z'"],
   ["'2027-01-01' = expires_at", "'2027-01-01T00:00:00.000Z' = expires_at"],
   ["a IN (1, 'it''s')", "a IN (1, 'it''s')"],

@@ -66,10 +66,16 @@ export function rightHalf(
   isMergeable = false,
 ): RangeDescriptor {
   const bounds = { start: key.slice(), end: descriptor.end };
-  const indexes = indexesWithin(descriptor.indexes, bounds).map(
-    // Entries that were copied before the index was dropped are removed from the first one on.
-    (index) => (index.state === 'dropping' ? { ...index, next: EMPTY_BYTES } : index),
+  const left = new Set(
+    indexesWithin(descriptor.indexes, { start: descriptor.start, end: key }).map((one) => one.id),
   );
+  const indexes = indexesWithin(descriptor.indexes, bounds).map((index) => ({
+    ...index,
+    // The progress of a build is the sum over all ranges, so only one half keeps the count.
+    rows: left.has(index.id) ? 0 : index.rows,
+    // Entries that were copied before the index was dropped are removed from the first one on.
+    next: index.state === 'dropping' ? EMPTY_BYTES : index.next,
+  }));
   return {
     ...descriptor,
     ...bounds,

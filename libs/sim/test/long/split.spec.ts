@@ -143,7 +143,10 @@ it('indexes of both halves are complete at once', async () => {
   const verified = await calm.within(client.indexes.verify('default', 'by_n'));
   // Each row has one entry, also without the field.
   expect(verified).toMatchObject({ missing: [], foreign: [], entries: verified.rows });
-  expect(await calm.within(client.indexes.describe('default', 'by_n'))).toMatchObject({ state: 'ready' });
+  expect(await calm.within(client.indexes.describe('default', 'by_n'))).toMatchObject({
+    state: 'ready',
+    rows: verified.rows,
+  });
 });
 
 it('a node starts again and again while a snapshot replaces the damaged range that it had divided', async () => {

@@ -1,18 +1,21 @@
 /**
  * `npm run bench -- against <commit>`: this build and that of another commit in turns, each with its own servers,
  * client library and load generator, and the medians of their ratios. A pair takes seconds, so that a machine whose
- * speed drifts slows both alike.
+ * speed drifts slows both alike. Instead of a commit, the other side can be a system of this build, such as `etcd`.
  */
 import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { parseOptions } from '../cluster/arguments.ts';
 import { environment } from '../harness/environment.ts';
 import { ROOT } from '../../root.ts';
+import type { Measurement } from '../harness/measure.ts';
+import { median } from '../harness/statistics.ts';
+import { SYSTEMS } from '../harness/systems/all-systems.ts';
 import { buildOther } from '../harness/other-build.ts';
 import { listErrors, type Pair, pairedRatios, ratioLines, type RatioRow } from './paired-ratios.ts';
 import { measureInTurns } from './turns.ts';
 
-const USAGE = `npm run bench -- against <commit> [options]
+const USAGE = `npm run bench -- against <commit or system> [options]
 
   --quick             three pairs of short turns, about three minutes; default: five pairs, about eight
   --pairs N
@@ -21,6 +24,24 @@ const USAGE = `npm run bench -- against <commit> [options]
   --clients 1,64,256  logical clients, each with one operation under way
   --seconds N         of each turn
   --json FILE         an array with one row per workload: { workload, ratio, cpu, p50, p99, … }`;
+
+/** The medians of each side, with the processor time of each process in microseconds per operation. */
+function describeTurns(pairs: readonly Pair[]): string {
+  const sides = (['ours', 'theirs'] as const).flatMap((side) =>
+    pairs[0][side].map((_, point) => pairs.map((pair) => pair[side][point])),
+  );
+  const lines = sides.map((turns) => {
+    const [{ system, workload, clients, cpuPerThousand }] = turns;
+    const typical = (read: (turn: Measurement) => number): number => median(turns.map(read));
+    const cpu = Object.keys(cpuPerThousand).map(
+      (name) => `${name} ${typical((turn) => turn.cpuPerThousand[name] * 1000).toFixed(0)}`,
+    );
+    const rate = typical(({ opsPerSecond }) => opsPerSecond).toFixed(0);
+    const p50 = typical(({ p50Ms }) => p50Ms).toFixed(2);
+    return `${system} ${workload}-${clients}: ${rate} ops/s, p50 ${p50} ms, CPU ${cpu.join(', ')}`;
+  });
+  return lines.join('\n');
+}
 
 async function main(): Promise<number> {
   const { values, positionals } = parseArgs({
@@ -49,19 +70,21 @@ async function main(): Promise<number> {
   const points = options.workloads.flatMap((workload) =>
     options.clients.map((clients) => ({ workload, clients })),
   );
-  const other = buildOther(commit);
+  const otherSystem = SYSTEMS.find(({ name }) => name === commit)?.name;
+  const other = otherSystem === undefined ? buildOther(commit) : { root: ROOT, revision: otherSystem };
   const pairs: Pair[] = [];
   const rows: RatioRow[] = [];
   for (const system of options.systems) {
     const measured = await measureInTurns(ROOT, other.root, {
       system,
+      otherSystem,
       points,
       pairs: pairCount,
       seconds: options.seconds,
     });
     pairs.push(...measured);
     rows.push(...pairedRatios(measured));
-    console.error(`${ratioLines(pairedRatios(measured))}\n`);
+    console.error(`${describeTurns(measured)}\n`);
   }
   const { revision, ...machine } = environment();
   console.log(`Ran on: ${JSON.stringify(machine)}`);

@@ -28,7 +28,7 @@ export function pairedRatios(pairs: readonly Pair[]): readonly RatioRow[] {
   const rows: RatioRow[] = [];
   for (const { system, workload, clients } of pairs[0]?.ours ?? []) {
     const find = (side: readonly Measurement[]): Measurement | undefined =>
-      side.find((m) => m.system === system && m.workload === workload && m.clients === clients);
+      side.find((m) => m.workload === workload && m.clients === clients);
     const both = pairs
       .map(({ ours, theirs }) => [find(ours), find(theirs)] as const)
       .filter((sides): sides is [Measurement, Measurement] => !sides.includes(undefined));

@@ -14,6 +14,8 @@ const WARM_UP_SECONDS = 0.25;
 
 export interface Turns {
   readonly system: string;
+  /** The system of the other tree; default: the same one. */
+  readonly otherSystem?: string | undefined;
   readonly points: readonly Point[];
   readonly pairs: number;
   /** Of one turn. */
@@ -28,9 +30,12 @@ export interface Turns {
  */
 export async function measureInTurns(ours: string, theirs: string, turns: Turns): Promise<readonly Pair[]> {
   await using stack = new AsyncDisposableStack();
-  const start = async (root: string): Promise<Bench> =>
-    stack.adopt(await startIn(root, turns.system), (bench) => bench.stop());
-  const benches = { ours: await start(ours), theirs: await start(theirs) };
+  const start = async (root: string, system: string): Promise<Bench> =>
+    stack.adopt(await startIn(root, system), (bench) => bench.stop());
+  const benches = {
+    ours: await start(ours, turns.system),
+    theirs: await start(theirs, turns.otherSystem ?? turns.system),
+  };
   for (const bench of Object.values(benches))
     await takeTurn(bench, FIRST_LOAD.point, { warmUp: 0, measured: FIRST_LOAD.seconds });
   const pairs = Array.from({ length: turns.pairs }, () => ({

@@ -108,7 +108,8 @@ export class EntryMaker {
       for (const element of fits ? elements : [furtherElements(false)]) {
         const key = briefBytes(before.length + element.length + after.length);
         key.set(before);
-        key.set(descending ? element.map((byte) => 0xff - byte) : element, before.length);
+        if (descending) for (let i = 0; i < element.length; i++) key[before.length + i] = 0xff - element[i];
+        else key.set(element, before.length);
         key.set(after, before.length + element.length);
         key[0] = elementSpace(field);
         // Only entries for whole values are used without their row.

@@ -1,7 +1,8 @@
 import { utf8 } from '@holdfast/io';
 import { SimDisk } from '@holdfast/sim';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { WriteBatch } from '../memtable/write-batch.ts';
+import { TableIndex } from '../table/table-index.ts';
 import { Tree } from '../tree/tree.ts';
 
 const options = { memtableBytes: 65_536, blockBytes: 256, tableBytes: 16_384 };
@@ -42,5 +43,19 @@ it('estimates what spans take, in memory and in tables, without reading', async 
   const [left = 0, right = 0] = tree.spanBytes([span('a', 'a00150'), span('a00150', 'b')]);
   expect(left / right).toBeGreaterThan(0.6);
   expect(left / right).toBeLessThan(1.6);
+  await tree.close();
+});
+
+it('does not sample tables outside the spans', async () => {
+  const tree = await Tree.open({ disk: new SimDisk({ seed: 1 }), directory: '/t', options });
+  await put(tree, 'a', 300, 1);
+  await tree.flush();
+  await tree.get(utf8('a00000'));
+  const samples = vi.spyOn(TableIndex.prototype, 'separator');
+  onTestFinished(() => samples.mockRestore());
+  expect([...tree.spanBytes([span('b', 'c'), span('c', 'd')])]).toEqual([0, 0]);
+  expect(samples).not.toHaveBeenCalled();
+  tree.spanBytes([span('a00010', 'a00020')]);
+  expect(samples).toHaveBeenCalled();
   await tree.close();
 });

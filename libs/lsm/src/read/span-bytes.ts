@@ -17,9 +17,13 @@ export function spanBytes(view: View, spans: readonly KeyInterval[]): Float64Arr
     const span = findSpan(spans, key);
     if (span >= 0) bytes[span] += amount;
   };
+  if (spans.length === 0) return bytes;
+  const [{ start }, { end }] = [spans[0]!, spans.at(-1)!];
   for (const memtable of view.memtables) addMemtable(memtable, add);
   for (const table of view.version.tables()) {
     const { smallestKey, largestKey, fileBytes } = table.meta;
+    // A search calls this many times for ever smaller spans, so it must not sample all tables of a node.
+    if (compareBytes(largestKey, start) < 0 || compareBytes(smallestKey, end) >= 0) continue;
     const first = findSpan(spans, smallestKey);
     // Most tables lie in one span.
     if (first >= 0 && first === findSpan(spans, largestKey)) bytes[first] += fileBytes;
@@ -49,17 +53,18 @@ function addMemtable({ arena, tree, top }: Memtable, add: Add): void {
   const { bytes, words } = arena;
   const step = Math.ceil(tree.count / POINTS_MAX);
   let entries = 0;
-  let key: Uint8Array | undefined;
+  let address = 0;
+  const addSample = (): void => {
+    const keyAt = address + RECORD_HEAD_BYTES;
+    add(bytes.subarray(keyAt, keyAt + words[address >>> 2]!), (top * entries) / tree.count);
+    entries = 0;
+  };
   for (const leaf of tree.leaves()) {
     entries += leaf.length;
-    const address = leaf[0]!;
-    const keyAt = address + RECORD_HEAD_BYTES;
-    key = bytes.subarray(keyAt, keyAt + words[address >>> 2]!);
-    if (entries < step) continue;
-    add(key, (top * entries) / tree.count);
-    entries = 0;
+    address = leaf[0]!;
+    if (entries >= step) addSample();
   }
-  if (entries > 0 && key !== undefined) add(key, (top * entries) / tree.count);
+  if (entries > 0) addSample();
 }
 
 /** Where its keys lie is not known before it is opened: every span that it touches gets the same part. */

@@ -8,6 +8,8 @@ const DEPTH = 24;
 const PARTS = 16;
 /** Keys that are equal up to this depth are searched further when they have a larger share of the bytes. */
 const ALIKE_SHARE = 1 / 8;
+/** Limits the work, which does not pause. Keys that are still alike then get a less even split. */
+const ROUNDS_MAX = 4;
 
 type MeasuredTree = Pick<Tree, 'spanBytes' | 'iterator'>;
 
@@ -25,13 +27,14 @@ interface Place extends KeyInterval {
 export async function middleKey(tree: MeasuredTree, span: KeyInterval): Promise<Uint8Array | undefined> {
   const [bytes = 0] = tree.spanBytes([span]);
   let place: Place = { ...span, bytes, before: bytes / 2 };
+  let rounds = 0;
   do {
     // The bounds can be far from all keys, and the keys can begin alike.
     const first = await findEdge(tree, place, false);
     const last = await findEdge(tree, place, true);
     if (first === undefined || last === undefined) break;
     place = placeBetween(tree, first, last, place);
-  } while (place.bytes > bytes * ALIKE_SHARE);
+  } while (place.bytes > bytes * ALIKE_SHARE && ++rounds < ROUNDS_MAX);
   return findEdge(tree, { start: place.start, end: span.end }, false);
 }
 

@@ -83,7 +83,7 @@ async function main(): Promise<number> {
       seconds: options.seconds,
     });
     pairs.push(...measured);
-    rows.push(...pairedRatios(measured));
+    rows.push(...pairedRatios(measured, otherSystem));
     console.error(`${describeTurns(measured)}\n`);
   }
   const { revision, ...machine } = environment();

@@ -23,14 +23,18 @@ export interface RatioRow {
   readonly diskBytes: number | undefined;
 }
 
-/** A row per workload that both builds have measured in every pair, in the order of the first. */
-export function pairedRatios(pairs: readonly Pair[]): readonly RatioRow[] {
+/**
+ * A row per workload that both builds have measured in every pair, in the order of the first.
+ *
+ * @param otherSystem the system of the other side, if it is not the same
+ */
+export function pairedRatios(pairs: readonly Pair[], otherSystem?: string): readonly RatioRow[] {
   const rows: RatioRow[] = [];
   for (const { system, workload, clients } of pairs[0]?.ours ?? []) {
-    const find = (side: readonly Measurement[]): Measurement | undefined =>
-      side.find((m) => m.workload === workload && m.clients === clients);
+    const find = (side: readonly Measurement[], name = system): Measurement | undefined =>
+      side.find((m) => m.system === name && m.workload === workload && m.clients === clients);
     const both = pairs
-      .map(({ ours, theirs }) => [find(ours), find(theirs)] as const)
+      .map(({ ours, theirs }) => [find(ours), find(theirs, otherSystem)] as const)
       .filter((sides): sides is [Measurement, Measurement] => !sides.includes(undefined));
     if (both.length < pairs.length) continue;
     const ratios = (value: (measurement: Measurement) => number | undefined): readonly number[] =>

@@ -4625,6 +4625,10 @@ export type SplitRangeData = {
     };
     headers?: {
         /**
+         * Longest wait for an answer.
+         */
+        'Holdfast-Deadline-Ms'?: number;
+        /**
          * Id of the request in responses and logs.
          */
         'X-Request-Id'?: string;
@@ -4713,6 +4717,10 @@ export type MergeRangeData = {
         key_base64url?: string;
     };
     headers?: {
+        /**
+         * Longest wait for an answer.
+         */
+        'Holdfast-Deadline-Ms'?: number;
         /**
          * Id of the request in responses and logs.
          */

@@ -72,8 +72,8 @@ describe('answers that are larger than their questions', () => {
       await turn();
       largestBytes = Math.max(largestBytes, process.memoryUsage().arrayBuffers - beforeBytes);
     };
-    // The request has arrived: its first values wait for the peer.
-    while (largestBytes < MIB / 2) await poll();
+    // The first bytes of the response show that the request has arrived. Memory does not, because garbage may be collected.
+    while (peer.socket.readableLength === 0) await poll();
     for (let turns = 0; turns < 200; turns++) await poll();
     expect(largestBytes).toBeLessThan(32 * MIB);
     peer.socket.resume();

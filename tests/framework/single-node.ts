@@ -40,7 +40,7 @@ export class SingleNode {
     let hasEnded = false;
     const running = work().finally(() => (hasEnded = true));
     running.catch(() => undefined);
-    await this.#scheduler.runUntil(this.#scheduler.nowUs + 600_000_000, () => hasEnded);
+    await this.#scheduler.runUntil(this.#scheduler.nowUs + 60_000_000, () => hasEnded);
     expect(hasEnded).toBe(true);
     await running;
   }

@@ -3,10 +3,10 @@ import { readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { createAccess, openCluster, SystemRecords } from '@holdfast/access';
 import { type Running, viewCluster } from '@holdfast/service';
+import { readIdentity } from '@holdfast/backup';
 import type { Logger } from '@holdfast/telemetry';
 import { createAdminApp } from './admin-app.ts';
 import { backupKinds } from './backups/backup-kinds.ts';
-import { readIdentity } from '@holdfast/backup';
 import { BackupLedger } from './backups/backup-ledger.ts';
 import { BackupLog } from './backups/backup-log.ts';
 import { BackupMetrics } from './backups/backup-metrics.ts';
@@ -34,7 +34,7 @@ export async function startAdmin(settings: Settings, log: Logger): Promise<Runni
   const { client, clock, random } = cluster;
   const records = new SystemRecords(client);
   const access = createAccess(settings, client, clock, log);
-  const ledger = new BackupLedger(records, () => readIdentity({ client: cluster.client, clock }));
+  const ledger = new BackupLedger(records, () => readIdentity({ client, clock }));
   const backups = new Backups({
     place: settings.backupTo,
     key: settings.backupKey,

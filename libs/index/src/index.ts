@@ -10,7 +10,7 @@ export {
 } from './entries.ts';
 export { FieldReader } from './field-reader.ts';
 export { type IndexedDocument, IndexedPaths } from './indexed-document.ts';
-export { formatPath, type JsonPath, parsePath, PathError } from './json-path.ts';
+export { formatPath, type JsonPath, parsePath, PathError, quoteName } from './json-path.ts';
 export { decimalText, OrderedReader } from './ordered-reader.ts';
 export { ORDERED_BYTES_MAX, OrderedWriter, Tag } from './ordered-writer.ts';
 export {

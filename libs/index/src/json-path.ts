@@ -68,12 +68,13 @@ export function formatPath(path: JsonPath): string {
   let text = '';
   for (const step of path) {
     if (typeof step === 'number') text += `[${step}]`;
-    else text += `${text === '' ? '' : '.'}${PLAIN_NAME.test(step) ? step : quote(step)}`;
+    else text += `${text === '' ? '' : '.'}${PLAIN_NAME.test(step) ? step : quoteName(step)}`;
   }
   return text;
 }
 
-function quote(name: string): string {
+/** Quotes a name as SQL does, for paths and statements alike. */
+export function quoteName(name: string): string {
   return `"${name.replaceAll('"', '""')}"`;
 }
 

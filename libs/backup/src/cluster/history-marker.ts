@@ -8,7 +8,7 @@
  */
 import { SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
 import type { AbortSignalLike } from '@holdfast/client';
-import { concatBytes, EMPTY_BYTES, type KeyspaceId, utf8 } from '@holdfast/io';
+import { EMPTY_BYTES, type KeyspaceId, keySuccessor, utf8 } from '@holdfast/io';
 import { OpKind, StoredRowsReader } from '@holdfast/wire';
 import type { HistoryMarker } from '../format/manifest.ts';
 import type { BackupWorld } from '../task.ts';
@@ -42,7 +42,7 @@ export async function findMarker(
   if (!found || revision < marker.revision) return 'lost';
   if (revision === marker.revision) return 'present';
   // Unlike a get, an export also reads the versions that are kept only for backups.
-  const section = { keyspace, start: key, end: concatBytes([key, Uint8Array.of(0)]) };
+  const section = { keyspace, start: key, end: keySuccessor(key) };
   const versions = { after: 0, revision: marker.revision };
   try {
     for await (const { rows } of exported(cluster, section, versions, undefined, signal)) {

@@ -1,6 +1,6 @@
 import { encodeRetentionHold, retentionHoldKey, SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
 import type { AbortSignalLike } from '@holdfast/client';
-import { type Cancel, concatBytes, type KeyspaceId, utf8 } from '@holdfast/io';
+import { type Cancel, type KeyspaceId, keySuccessor, utf8 } from '@holdfast/io';
 import { OpKind } from '@holdfast/wire';
 import type { BackupWorld } from '../task.ts';
 import { execute } from './retry.ts';
@@ -73,7 +73,7 @@ export class RetentionHold {
    * other clocks.
    */
   async latest(signal: AbortSignalLike | undefined): Promise<number> {
-    const [key, endKey] = [this.#key, concatBytes([this.#key, Uint8Array.of(0)])];
+    const [key, endKey] = [this.#key, keySuccessor(this.#key)];
     const read = { kind: OpKind.scan, keyspace, key, endKey, keysOnly: true, pinned: true };
     return (await execute(this.#world, read, signal)).revision;
   }

@@ -1,4 +1,4 @@
-import { assert, concatBytes, joinPath } from '@holdfast/io';
+import { assert, joinPath, keySuccessor } from '@holdfast/io';
 import { BlockCache } from '../cache/block-cache.ts';
 import { LEVEL_COUNT } from '../limits.ts';
 import type { TableEntry } from '../read/source.ts';
@@ -81,7 +81,7 @@ export async function loadTable(
   { meta }: StagedTable,
   exclusively: (install: () => Promise<void>) => Promise<void>,
 ): Promise<void> {
-  const replaced = { start: meta.smallestKey, end: concatBytes([meta.largestKey, Uint8Array.of(0)]) };
+  const replaced = { start: meta.smallestKey, end: keySuccessor(meta.largestKey) };
   try {
     await withoutOrphans(world, (numbering) =>
       exclusively(() => installTables(numbering, [meta], { replace: [replaced] })),

@@ -1,13 +1,13 @@
 import {
+  base64Url,
   type Clock,
   compareBytes,
-  concatBytes,
   decodeUtf8,
   EMPTY_BYTES,
   type KeyInterval,
   type KeyspaceId,
+  keySuccessor,
   utf8,
-  base64Url,
 } from '@holdfast/io';
 import { execute, keepExpiry, type Operation, type Transport } from '@holdfast/transport';
 import { Condition, HoldfastError, OpKind } from '@holdfast/wire';
@@ -190,5 +190,5 @@ class RowChange {
 
 /** The interval that contains only this key. */
 export function spanOfKey(key: Uint8Array): KeyInterval {
-  return { start: key, end: concatBytes([key, Uint8Array.of(0)]) };
+  return { start: key, end: keySuccessor(key) };
 }

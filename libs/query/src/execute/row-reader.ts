@@ -1,4 +1,4 @@
-import { compareBytes, concatBytes, EMPTY_BYTES, type KeyInterval, keyText } from '@holdfast/io';
+import { compareBytes, EMPTY_BYTES, type KeyInterval, keySuccessor, keyText } from '@holdfast/io';
 import { EntryMaker, EntryValue, formatPath, OrderedReader } from '@holdfast/index';
 import type { Test } from '../evaluate/compiler.ts';
 import type { RawFilter } from '../evaluate/raw-filter.ts';
@@ -349,7 +349,7 @@ function spansAfter(
 ): readonly KeyInterval[] {
   const ordered = reverse ? spans.toReversed() : spans;
   if (key === undefined) return ordered;
-  const next = concatBytes([key, Uint8Array.of(0)]);
+  const next = keySuccessor(key);
   return ordered.flatMap(({ start, end }) => {
     const isBeforeEnd = compareBytes(key, end) < 0;
     if (reverse) return compareBytes(start, key) < 0 ? [{ start, end: isBeforeEnd ? key : end }] : [];

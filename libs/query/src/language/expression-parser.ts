@@ -1,4 +1,4 @@
-import { formatPath, type JsonPath } from '@holdfast/index';
+import { formatPath, type JsonPath, quoteName } from '@holdfast/index';
 import { createCalculator } from '../value/arithmetic.ts';
 import { negate } from '../value/decimal.ts';
 import { callFunction, FUNCTIONS, isNumeric, MOMENTS } from '../value/functions.ts';
@@ -456,7 +456,7 @@ export class ExpressionParser {
       const string = `'${text.replaceAll("'", "''")}'`;
       tokens.fail(
         at,
-        `a string has single quotes: ${string}; for the field of that name: value.${quoted(text)}`,
+        `a string has single quotes: ${string}; for the field of that name: value.${quoteName(text)}`,
       );
     }
     const other = this.#notNull(this.#sum());
@@ -492,10 +492,6 @@ function literal(at: number, value: Value): Expression {
 
 function negated(isNegated: boolean, operand: Expression): Expression {
   return isNegated ? { kind: 'not', at: operand.at, operand } : operand;
-}
-
-function quoted(name: string): string {
-  return `"${name.replaceAll('"', '""')}"`;
 }
 
 /** `x IN (tags)` would compare with the whole array, for which `=` is clearer. */

@@ -1,4 +1,12 @@
-import { compareBytes, concatBytes, encodeUtf8, type KeyInterval, prefixEnd, utf8 } from '@holdfast/io';
+import {
+  compareBytes,
+  concatBytes,
+  encodeUtf8,
+  type KeyInterval,
+  keySuccessor,
+  prefixEnd,
+  utf8,
+} from '@holdfast/io';
 import {
   ALL_KEYS,
   EVERYTHING,
@@ -117,7 +125,7 @@ function keySpans(operator: ComparisonOperator, value: Value): readonly KeyInter
   if (typeof value !== 'string') return operator === '<>' ? undefined : [];
   const key = encodeUtf8(value);
   if (key === undefined) return operator === '=' ? [] : undefined;
-  const next = concatBytes([key, Uint8Array.of(0)]);
+  const next = keySuccessor(key);
   const { start, end } = ALL_KEYS;
   const spans = {
     '=': [{ start: key, end: next }],

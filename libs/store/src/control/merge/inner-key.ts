@@ -1,4 +1,4 @@
-import { compareBytes, concatBytes, type KeyInterval } from '@holdfast/io';
+import { compareBytes, type KeyInterval, keySuccessor } from '@holdfast/io';
 import type { Tree } from '@holdfast/lsm';
 import { middleKey } from '../placement/middle-key.ts';
 import { hasNext } from '../../base/cursor.ts';
@@ -11,7 +11,7 @@ export async function innerKey(
   const middle = await middleKey(tree, { start, end });
   if (middle !== undefined && compareBytes(start, middle) < 0) return middle;
   // Nearly all bytes are in the first row.
-  const cursor = tree.iterator({ start: concatBytes([start, Uint8Array.of(0)]), end });
+  const cursor = tree.iterator({ start: keySuccessor(start), end });
   try {
     return (await hasNext(cursor)) ? cursor.key.slice() : undefined;
   } finally {

@@ -1,9 +1,9 @@
 import {
   BytesMap,
   compareBytes,
-  concatBytes,
   EMPTY_BYTES,
   type KeyInterval,
+  keySuccessor,
   type RangeId,
 } from '@holdfast/io';
 import { type CheckStep, Condition, OpKind, readSeenRows, type Transaction } from '@holdfast/wire';
@@ -106,7 +106,7 @@ export function collectUsedKeys({ keys, intervals }: Pick<TransactionPart, 'keys
 
 /** The keys and intervals that are read, each as an interval. */
 export function listSpans({ reads, intervals }: UsedKeys): readonly KeyInterval[] {
-  return [...intervals, ...reads.map((key) => ({ start: key, end: concatBytes([key, Uint8Array.of(0)]) }))];
+  return [...intervals, ...reads.map((key) => ({ start: key, end: keySuccessor(key) }))];
 }
 
 /** The interval whose rows a check compares; undefined for a check of one key. */

@@ -34,7 +34,7 @@ export async function openRangeAdmin(target: Target, { cluster }: Client): Promi
   if (isGateway(target))
     return overGateway(new (await import('./http-connection.ts')).HttpConnection(target));
   return {
-    list: () => cluster.status().then(() => cluster.ranges()),
+    list: () => cluster.fetchRanges(),
     fetchReason: async (range) => (await cluster.getPlacement(range))?.decision?.reason,
     split: (keyspace, key) => cluster.split(keyspace, key),
     merge: (keyspace, key) => cluster.merge(keyspace, key),

@@ -63,6 +63,12 @@ export interface Transport {
   whenReady(callback: ReadyCallback): Cancel;
 
   /**
+   * Opens a connection to each known node that has none. Otherwise, only an operation for a node does that. Resolves when
+   * all attempts have succeeded or failed, or after `timeoutMs`. Has no effect when a gateway stands between.
+   */
+  connectAll(timeoutMs: number): Promise<void>;
+
+  /**
    * Takes over an operation. Its sink is called exactly once, at the latest shortly after its deadline, and never
    * before this returns. Undefined when the operation was rejected at once; the sink gets the error all the same.
    */

@@ -1,5 +1,5 @@
 import { RequireCluster } from '@holdfast/access';
-import type { Cluster, ClusterRange } from '@holdfast/client';
+import type { Cluster } from '@holdfast/client';
 import { Endpoint, Resource } from '@holdfast/http';
 import { type Json, problem, ref, REQUEST_ID, toJsonSchema, success } from '@holdfast/http/openapi';
 import { nodeId, rangeId } from '@holdfast/io';
@@ -62,7 +62,7 @@ export class RangeController {
     },
   })
   async list(@Query({ schema: listSchema }) { after, limit }: z.output<typeof listSchema>): Promise<object> {
-    const all = after === undefined ? await this.#currentRanges() : this.cluster.ranges();
+    const all = after === undefined ? await this.cluster.fetchRanges() : this.cluster.ranges();
     const first = after === undefined ? 0 : all.findIndex(({ id }) => id === after) + 1;
     if (after !== undefined && first === 0) {
       throw new HoldfastError('HF_NOT_FOUND', {
@@ -90,7 +90,7 @@ export class RangeController {
     },
   })
   async explain(@Param({ schema: idSchema }) { id }: RangePath): Promise<object> {
-    const range = (await this.#currentRanges()).find((one) => one.id === id);
+    const range = (await this.cluster.fetchRanges()).find((one) => one.id === id);
     if (range === undefined) throw new HoldfastError('HF_NOT_FOUND', { detail: `there is no range ${id}` });
     const decision = (await this.cluster.getPlacement(range.id))?.decision;
     return {
@@ -144,11 +144,5 @@ export class RangeController {
     @JsonBody(moveSchema, BODY) { nodes }: z.output<typeof moveSchema>,
   ): Promise<void> {
     await this.cluster.move(rangeId(id), nodes.map(nodeId));
-  }
-
-  /** The map of an idle gateway can be old. A status asks every range, which reveals splits and merges. */
-  async #currentRanges(): Promise<readonly ClusterRange[]> {
-    await this.cluster.status();
-    return this.cluster.ranges();
   }
 }

@@ -2,7 +2,7 @@ import type { Cancel } from '@holdfast/io';
 import type { ReadyCallback } from '@holdfast/transport';
 import type { HoldfastError } from '@holdfast/wire';
 
-/** Callbacks that wait for the first map. */
+/** Callbacks that wait for an event of a transport, such as its first map. */
 export class Readiness {
   readonly #callbacks = new Set<ReadyCallback>();
 

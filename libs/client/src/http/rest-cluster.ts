@@ -27,6 +27,10 @@ export class RestCluster implements Cluster {
     throw notOverHttp('ranges');
   }
 
+  fetchRanges(): Promise<never> {
+    return Promise.reject(notOverHttp('fetchRanges'));
+  }
+
   addNode(id: NodeId, address: Address): Promise<void> {
     return this.change({ add: [{ id, address }] });
   }

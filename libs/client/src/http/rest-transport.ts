@@ -109,6 +109,10 @@ export class RestTransport implements Transport {
     return forget;
   }
 
+  connectAll(): Promise<void> {
+    return Promise.resolve();
+  }
+
   submit(operation: Operation, sink: OpSink, tag: number): Ticket | undefined {
     const call = this.#admit(operation, sink, tag);
     if (call !== undefined) this.#request([call]);

@@ -20,6 +20,7 @@ import {
   utf8,
 } from '@holdfast/io';
 import {
+  type ClusterTopology,
   type Operation,
   type OpResult,
   readRangeKey,
@@ -46,6 +47,8 @@ const TYPE = utf8('application/json');
 const TRIES_MAX = 20;
 /** Time for the parts of a status that need a majority. */
 const STATUS_MS = 2000;
+/** Time for a node to accept a connection before a status reports it as not connected. */
+const CONNECT_MS = 1000;
 
 /** Changes the record of members and the bounds of ranges, over connections to the nodes. */
 export class ClusterAdmin implements Cluster {
@@ -69,13 +72,9 @@ export class ClusterAdmin implements Cluster {
     const current = await this.#read(STATUS_MS).catch(() => undefined);
     const { membership } = current ?? (await this.#read(undefined, Consistency.eventual));
     const { members, formats } = toClusterRecord(membership);
-    // An operation on every range finds all leaders. It fails when a range has none, which is part of the result.
-    const request = { kind: OpKind.lookup, keyspace: KEYSPACE, key: utf8('status'), deadlineMs: STATUS_MS };
-    await this.#execute(request).catch(() => undefined);
-    const { topology } = this.#transport;
-    if (topology === undefined)
-      throw new HoldfastError('HF_UNSUPPORTED', { detail: 'not available through a gateway' });
-    const { connected, leaders } = topology;
+    // A node that leads no range gets no operations, so nothing else would reconnect to it.
+    await Promise.all([this.#askAllRanges(), this.#transport.connectAll(CONNECT_MS)]);
+    const { connected, leaders } = this.#topology;
     return {
       members: members.map((member) => ({ ...member, connected: connected.includes(member.id) })),
       ranges: leaders.map(({ range: id, leader }) => ({ id, leader })).sort((a, b) => a.id - b.id),
@@ -84,10 +83,25 @@ export class ClusterAdmin implements Cluster {
     };
   }
 
-  ranges(): readonly ClusterRange[] {
+  /** An operation on every range reveals leaders, splits and merges. It fails when a range has no leader, which the map shows. */
+  async #askAllRanges(): Promise<void> {
+    const request = { kind: OpKind.lookup, keyspace: KEYSPACE, key: utf8('status'), deadlineMs: STATUS_MS };
+    await this.#execute(request).catch(() => undefined);
+  }
+
+  get #topology(): ClusterTopology {
     const { topology } = this.#transport;
-    if (topology === undefined)
-      throw new HoldfastError('HF_UNSUPPORTED', { detail: 'not available through a gateway' });
+    if (topology !== undefined) return topology;
+    throw new HoldfastError('HF_UNSUPPORTED', { detail: 'not available through a gateway' });
+  }
+
+  async fetchRanges(): Promise<readonly ClusterRange[]> {
+    await this.#askAllRanges();
+    return this.ranges();
+  }
+
+  ranges(): readonly ClusterRange[] {
+    const topology = this.#topology;
     const leaders = new Map(topology.leaders.map(({ range, leader }) => [range, leader]));
     return topology.ranges.map(({ rangeId: id, start, end, replicas, leaderHint }) => ({
       id,

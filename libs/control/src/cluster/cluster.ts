@@ -50,7 +50,7 @@ export interface ClusterRecord {
 
 /** The current state of the cluster, as seen by a client. */
 export interface ClusterStatus {
-  /** By id. `connected`: this client, or its gateway, has a connection to the node. */
+  /** By id. `connected`: this client, or its gateway, has a connection to the node, or could open one within a second. */
   readonly members: readonly (ClusterMember & { readonly connected: boolean })[];
   /** By id. The leader of each range; 0 = none was found. */
   readonly ranges: readonly { readonly id: RangeId; readonly leader: NodeId | 0 }[];
@@ -85,6 +85,8 @@ export interface Cluster {
   status(): Promise<ClusterStatus>;
   /** All ranges in the order of their keys, by the current map of this client: a recent split may be missing. */
   ranges(): readonly ClusterRange[];
+  /** Like {@link ranges}, after asking every range, which updates the map. Takes some seconds while a range has no leader. */
+  fetchRanges(): Promise<readonly ClusterRange[]>;
   /** Where a range lives, and why. Undefined: on every node. */
   getPlacement(range: RangeId): Promise<RangePlacement | undefined>;
   /**

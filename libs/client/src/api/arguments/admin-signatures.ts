@@ -89,6 +89,7 @@ export const CLUSTER: Signatures<Cluster> = {
   record: rejects(),
   status: rejects(),
   ranges: throws(),
+  fetchRanges: rejects(),
   getPlacement: rejects({ range: id }),
   split: rejects({ keyspace: nameOrId, key: rangeBound, options: callOptions }),
   merge: rejects({ keyspace: nameOrId, key: rangeBound, options: callOptions }),

@@ -65,6 +65,10 @@ export class IdempotentWrites implements Transport {
     return this.#transport.whenReady(callback);
   }
 
+  connectAll(timeoutMs: number): Promise<void> {
+    return this.#transport.connectAll(timeoutMs);
+  }
+
   submit(operation: Operation, sink: OpSink, tag: number): Ticket | undefined {
     return this.#transport.submit(this.#isUnnamed(operation) ? this.#named(operation) : operation, sink, tag);
   }

@@ -71,6 +71,8 @@ export class Engine implements HedgeTarget, LinkOwner<NodeLink>, LookupHost, Wat
   #lastError: HoldfastError | undefined;
   /** Called when the first map has arrived, or the client has failed. */
   readonly #readiness = new Readiness();
+  /** Called when no link is connecting any more. */
+  readonly #attempts = new Readiness();
 
   constructor(options: EngineOptions) {
     this.network = options.network;
@@ -118,6 +120,24 @@ export class Engine implements HedgeTarget, LinkOwner<NodeLink>, LookupHost, Wat
     else if (this.#router.map !== undefined) this.#readiness.settle(undefined);
     else this.#dispatcher.refreshMap();
     return forget;
+  }
+
+  connectAll(timeoutMs: number): Promise<void> {
+    for (const { nodeId } of this.#router.map?.nodes ?? []) this.#links.of(nodeId)?.connect();
+    return new Promise((resolve) => {
+      const end = (): void => {
+        cancelTimer();
+        forget();
+        resolve();
+      };
+      const cancelTimer = this.clock.schedule(timeoutMs, end);
+      const forget = this.#attempts.add(end);
+      this.#settleAttempts();
+    });
+  }
+
+  #settleAttempts(): void {
+    if ([...this.#links.all()].every(({ state }) => state !== 'connecting')) this.#attempts.settle(undefined);
   }
 
   submit(operation: Operation, sink: OpSink, tag: number): Ticket | undefined {
@@ -188,12 +208,14 @@ export class Engine implements HedgeTarget, LinkOwner<NodeLink>, LookupHost, Wat
     if (this.#clusterId.length === 0) this.#clusterId = clusterId;
     if (link.nodeId !== 0) this.observer.connected?.(link.address, link.nodeId);
     this.#dispatcher.linkReady(link);
+    this.#settleAttempts();
   }
 
   linkDown(link: NodeLink, reason: HoldfastError): void {
     this.observer.disconnected?.(link.address, link.nodeId, reason);
     this.#watches.linkDown(link);
     this.#dispatcher.linkDown(link);
+    this.#settleAttempts();
     if (this.#closed) return;
     this.#lastError = reason;
     if (reason.code === 'HF_WRONG_NODE') {

@@ -72,6 +72,10 @@ export class HedgedReads implements Transport {
     return this.#engine.whenReady(callback);
   }
 
+  connectAll(timeoutMs: number): Promise<void> {
+    return this.#engine.connectAll(timeoutMs);
+  }
+
   submit(operation: Operation, sink: OpSink, tag: number): Ticket | undefined {
     const { consistency = Consistency.strong } = operation;
     // A replica of a leaderless keyspace contacts the others itself.

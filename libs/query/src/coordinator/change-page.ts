@@ -110,6 +110,9 @@ class RowChange {
           return new HoldfastError('HF_FORBIDDEN');
         const fate = await this.#write(row, tries);
         if (fate !== undefined) return fate;
+        // All rows of a page can conflict at once, and each of them then sends the whole statement again.
+        if (pacing.isOver) await pacing.wait();
+        pacing.charge(ROW_STEPS + planned.plan.steps);
         this.#text = await this.#statement.again(row.key);
         if (pacing.isOver) await pacing.wait();
       }

@@ -12,7 +12,7 @@ import { GroupMemory } from '../execute/group-memory.ts';
 import { type Pacing, Pacer } from '../execute/pacer.ts';
 import { type PlannedStatement, planParsed } from '../plan/plan-statement.ts';
 import type { PlanStep } from '../plan/explain.ts';
-import { QUERY_CHARS_MAX } from '../language/token-stream.ts';
+import { QUERY_CHARS_MAX, TEXT_STEPS } from '../language/token-stream.ts';
 import { QueryError } from '../language/query-error.ts';
 import { parseQuery } from '../language/parse-query.ts';
 import { STEPS_MAX } from '../value/work-budget.ts';
@@ -28,9 +28,6 @@ import {
 } from './statement.ts';
 import { decodeStatementCursor, encodeStatementCursor, type StatementCursor } from './statement-cursor.ts';
 import { StatementRecord } from './statement-record.ts';
-
-/** Steps to parse one character of a statement. */
-const TEXT_STEPS = 64;
 
 /** Executes statements on the nodes: each range processes its own rows, and the results are merged here. */
 export class QueryCoordinator implements StatementRunner {

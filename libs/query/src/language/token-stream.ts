@@ -4,6 +4,8 @@ import { type Token, tokenize } from './token.ts';
 
 /** Longest statement, in characters. */
 export const QUERY_CHARS_MAX = 16_384;
+/** Steps to parse one character of a statement. */
+export const TEXT_STEPS = 64;
 /** Greatest nesting of parentheses, NOT and minus signs. */
 const DEPTH_MAX = 64;
 

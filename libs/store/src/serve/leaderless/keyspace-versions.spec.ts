@@ -2,6 +2,7 @@ import { type KeyspaceValues, REPLICA_PLACES } from '@holdfast/catalog';
 import { EMPTY_BYTES, type KeyspaceId, utf8 } from '@holdfast/io';
 import { addToCounter, sumCounter, NO_VALUES } from '@holdfast/leaderless';
 import { CorruptionError, Tree, type WriteBatch } from '@holdfast/lsm';
+import { Pacer, TURN_STEPS } from '@holdfast/query';
 import { SimDisk } from '@holdfast/sim';
 import { StoredRowsBuilder, StoredRowsReader } from '@holdfast/wire';
 import { expect, it } from 'vitest';
@@ -22,7 +23,7 @@ async function getReplica(values: KeyspaceValues, observed: number[] = []) {
     tree,
     read: (key: Uint8Array) => Promise.resolve(tree.get(key)),
     write: (batch: WriteBatch) => tree.write(batch, { sync: true }),
-    turn: async () => void steps.push('turn'),
+    pacing: new Pacer(async () => void steps.push('turn')),
   };
   const versions = await KeyspaceVersions.open(leaderlessTree as never, 2 as KeyspaceId, opening);
   return { disk, tree, versions, steps };
@@ -94,6 +95,20 @@ it('other work gets turns while a large set is changed many times, which is writ
     written: () => steps.push('written'),
   });
   expect(steps).toEqual(['turn', 'turn', 'writing', 'written']);
+  await tree.close();
+});
+
+it('other work gets turns while large states are summed up and compared', async () => {
+  const { tree, versions, steps } = await getReplica('concurrent');
+  const state = {
+    dots: [{ revision: REPLICA_PLACES, value: new Uint8Array(TURN_STEPS) }],
+    seen: [REPLICA_PLACES],
+  };
+  await versions.change(Array.from({ length: 4 }, (_, i) => ({ key: utf8(`k${i}`), apply: () => state })));
+  await versions.refresh();
+  expect(steps.splice(0)).toEqual(['turn', 'turn', 'turn', 'turn']);
+  await versions.visit({ start: EMPTY_BYTES, end: EMPTY_BYTES }, () => steps.push('visit') > 0);
+  expect(steps.join()).toBe('visit,turn,visit,turn,visit,turn,visit,turn');
   await tree.close();
 });
 

@@ -18,7 +18,7 @@ import {
   SettlingWatch,
   withoutReplaced,
 } from '@holdfast/leaderless';
-import { CorruptionError, WriteBatch } from '@holdfast/lsm';
+import { CorruptionError, type Cursor, WriteBatch } from '@holdfast/lsm';
 import { StoredRowsBuilder, StoredRowsReader } from '@holdfast/wire';
 import { readExpiry } from '../../base/stored-value.ts';
 import { hasNext } from '../../base/cursor.ts';
@@ -40,8 +40,10 @@ import { type KeyVersion, NO_VERSION } from './key-version.ts';
 const ROWS_BYTES = 2048;
 /** States that are changed at once, in bytes, and one more. They fit into one message. */
 const CHANGED_BYTES_MAX = 4 * 1024 * 1024;
-/** Values in changed states after which other work gets a turn. A batch can change a set with thousands of elements as often. */
-const VALUES_PER_TURN = 32 * 1024;
+/** Steps of work for each value in a changed state. A batch can change a set with thousands of elements as often. */
+const VALUE_STEPS = 16;
+/** Steps of work to read a version, beside one for each byte that is hashed or copied. */
+const VERSION_STEPS = 100;
 /** Bytes of versions that are sent at once before they are removed here. */
 const RESCUED_BYTES = 1024 * 1024;
 /** Leaves that are read at once. */
@@ -248,7 +250,7 @@ export class KeyspaceVersions {
     const cursor = tree.iterator({ ...this.#bounds(start, end), isBulk: true });
     try {
       for (;;) {
-        const more = hasNext(cursor);
+        const more = this.#next(cursor);
         if (!(typeof more === 'boolean' ? more : await more)) return;
         const { entry, revision } = cursor;
         if (deadFrom(entry.value, entry.valueStart, revision) <= horizon) continue;
@@ -307,7 +309,7 @@ export class KeyspaceVersions {
     const version = { key: EMPTY_BYTES, keyStart: 0, keyEnd: 0, revision: 0, deadFrom: 0 };
     try {
       for (;;) {
-        const more = hasNext(cursor);
+        const more = this.#next(cursor);
         if (!(typeof more === 'boolean' ? more : await more)) break;
         const { entry, revision } = cursor;
         version.key = entry.key;
@@ -323,6 +325,19 @@ export class KeyspaceVersions {
     }
     this.digests.replace(part, scan);
     if (ended.count > 0) await this.#tree.write(ended);
+  }
+
+  /** Moves a cursor of a comparison. The cursor itself pauses only by the number of versions, however large they are. */
+  #next(cursor: Cursor): boolean | Promise<boolean> {
+    const { pacing } = this.#tree;
+    const charge = (isFound: boolean): boolean => {
+      if (!isFound) return false;
+      const { keyStart, keyEnd, valueStart, valueEnd } = cursor.entry;
+      pacing.charge(VERSION_STEPS + keyEnd - keyStart + (this.merges ? valueEnd - valueStart : 0));
+      return true;
+    };
+    const more = pacing.isOver ? pacing.wait().then(() => hasNext(cursor)) : hasNext(cursor);
+    return typeof more === 'boolean' ? charge(more) : more.then(charge);
   }
 
   #bounds(start: Uint8Array, end: Uint8Array): KeyInterval {
@@ -359,18 +374,16 @@ export class KeyspaceVersions {
 
   async #change(changes: readonly StateChange[], listener: ChangeListener | undefined): Promise<void> {
     const states = new Map<string, ChangedState>();
-    let [bytes, values] = [0, 0];
+    const { pacing } = this.#tree;
+    let bytes = 0;
     for (const { key, apply } of changes) {
       const name = keyText(key);
       const before = states.get(name)?.state ?? decodeState((await this.read(key)).stored);
       const state = carryRetries(before, apply(before), this.values, this.horizon);
       states.set(name, { key, state });
       bytes += state.dots.reduce((sum, { value }) => sum + value.length, key.length);
-      values += state.dots.length;
-      if (values >= VALUES_PER_TURN) {
-        values = 0;
-        await this.#tree.turn();
-      }
+      pacing.charge(VALUE_STEPS * state.dots.length);
+      if (pacing.isOver) await pacing.wait();
       if (bytes < CHANGED_BYTES_MAX) continue;
       await this.#writeStates(states, listener);
       states.clear();

@@ -1,5 +1,6 @@
 import { asError, copyBytes, isDiskFull, joinPath, type KeyInterval } from '@holdfast/io';
 import { REVISION_MAX, Tree, type TreeEvent, type WriteBatch } from '@holdfast/lsm';
+import { Pacer, type Pacing } from '@holdfast/query';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { NodeOptions } from '../../base/node-options.ts';
 import { level0Limits, treeOptions } from '../../base/settings.ts';
@@ -19,6 +20,8 @@ type TreeContext = Pick<
  * others. Opened when the first such keyspace exists.
  */
 export class LeaderlessTree {
+  /** Divides long work on the versions of all keyspaces into turns of the event loop. */
+  readonly pacing: Pacing;
   readonly #context: TreeContext;
   readonly #options: NodeOptions['tree'];
   readonly #recover: () => Promise<void>;
@@ -33,6 +36,7 @@ export class LeaderlessTree {
   /** @param recover called with the open tree before anything else uses it */
   constructor(context: TreeContext, options: NodeOptions['tree'], recover: () => Promise<void>) {
     this.#context = context;
+    this.pacing = Pacer.on(context.clock);
     this.#recover = recover;
     this.#options = options;
   }
@@ -75,11 +79,6 @@ export class LeaderlessTree {
     } finally {
       this.#writing.delete(written);
     }
-  }
-
-  /** Resolves in a later turn of the event loop. */
-  turn(): Promise<void> {
-    return new Promise((resolve) => this.#context.clock.defer(resolve));
   }
 
   /** Whether a damaged table can have keys between these. */

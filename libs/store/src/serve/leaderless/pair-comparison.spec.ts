@@ -1,6 +1,7 @@
 import { REPLICA_PLACES } from '@holdfast/catalog';
 import { copyBytes, EMPTY_BYTES, type KeyspaceId, utf8 } from '@holdfast/io';
 import { Tree, type WriteBatch } from '@holdfast/lsm';
+import { Pacer } from '@holdfast/query';
 import { SimDisk } from '@holdfast/sim';
 import { LeaderlessKind, StoredRowsBuilder } from '@holdfast/wire';
 import { expect, it } from 'vitest';
@@ -22,6 +23,7 @@ async function replica(seed: number): Promise<LeaderlessKeyspace> {
       return found && { revision: found.revision, value: copyBytes(found.value) };
     },
     write: (batch: WriteBatch) => tree.write(batch, { sync: true }),
+    pacing: new Pacer(() => Promise.resolve()),
   };
   const id = 2 as KeyspaceId;
   const opening = { isNew: true, values: 'concurrent', observe: () => undefined } as const;

@@ -22,6 +22,7 @@ import {
   QueryRequestError,
   type SelectPlan,
   SelectRunner,
+  TEXT_STEPS,
   type Pacer,
 } from '@holdfast/query';
 import type { DataRequestReader, ErrorCode } from '@holdfast/wire';
@@ -116,6 +117,11 @@ export class QueryExecutor {
     const keyspace = reader.keyspaceId(op);
     // The range contains all of these keys: see `holdsKeysOf`.
     const bounds = toTreeInterval(keyspace, reader.key(op), reader.endKey(op));
+    // One frame can have many different statements, such as the repetitions for the rows of a DELETE that have changed.
+    if (known.parsingSteps >= SHARED_STEPS_MIN) {
+      if (this.#turns.isOver) await this.#turns.wait();
+      this.#turns.charge(known.parsingSteps);
+    }
     switch (request.kind) {
       case 'probe':
         return EMPTY_BYTES;
@@ -204,6 +210,13 @@ class DecodedRequest {
   constructor(bytes: Uint8Array) {
     this.bytes = bytes.slice();
     this.request = decodeQueryRequest(bytes);
+  }
+
+  /** The work that {@link plan} still has to do. */
+  get parsingSteps(): number {
+    const { request } = this;
+    if (this.#plan !== undefined || !('text' in request)) return 0;
+    return request.parameters.reduce((sum, { length }) => sum + 2 * length, TEXT_STEPS * request.text.length);
   }
 
   /** @throws QueryError */

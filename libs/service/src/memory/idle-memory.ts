@@ -2,13 +2,15 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { returnFreePages } from './free-pages.ts';
 
-/** Interval between two looks at the processor time, in milliseconds. */
+/** Interval between two samples of the processor time, in milliseconds. */
 const POLL_INTERVAL_MS = 10_000;
+/** The same until the garbage of the start has been released, which is a quarter of the memory of an idle process. */
+const START_POLL_INTERVAL_MS = 1000;
 /** A process is idle below this share of a processor. */
 const IDLE_SHARE = 0.1;
-/** Looks without work after which memory is released: when a data node has flushed its memtable, and when its threads have ended. */
+/** Idle samples after which memory is released: when a data node has flushed its memtable, and when its threads have ended. */
 const IDLE_POLLS: readonly number[] = [4, 9];
-/** Looks until an idle process releases memory again: ten minutes. */
+/** Samples until an idle process releases memory again: ten minutes. */
 const REPEAT_POLLS = 60;
 /**
  * Largest heap, in bytes, that is collected several times over, which also shrinks the young generation: 13 MB after a
@@ -24,15 +26,21 @@ export function releaseMemoryWhenIdle(): void {
   let before = process.cpuUsage();
   let beforeMs = performance.now();
   let idlePolls = 0;
-  setInterval(() => {
+  let isStarting = true;
+  const poll = (): void => {
     const { user, system } = process.cpuUsage(before);
-    const nowMs = performance.now();
-    const share = (user + system) / 1000 / (nowMs - beforeMs);
+    const share = (user + system) / 1000 / (performance.now() - beforeMs);
     idlePolls = share < IDLE_SHARE ? idlePolls + 1 : 0;
-    if (IDLE_POLLS.includes(idlePolls % REPEAT_POLLS)) releaseMemory();
+    if (isStarting ? idlePolls > 0 : IDLE_POLLS.includes(idlePolls % REPEAT_POLLS)) {
+      releaseMemory();
+      if (isStarting) idlePolls = 0;
+      isStarting = false;
+    }
     before = process.cpuUsage();
     beforeMs = performance.now();
-  }, POLL_INTERVAL_MS).unref();
+    setTimeout(poll, isStarting ? START_POLL_INTERVAL_MS : POLL_INTERVAL_MS).unref();
+  };
+  setTimeout(poll, START_POLL_INTERVAL_MS).unref();
 }
 
 /** Collects all garbage, and returns free memory to the system. Takes some ten milliseconds, and at most about a hundred. */

@@ -334,6 +334,8 @@ export class Replica {
    */
   compactLog(durable: number, limits: LogLimits, pinning: number, isDiskFull: boolean): void {
     const now = this.#buggify('compact-log-now');
+    // Between two flushes there is nothing to drop, and finding the entries to keep takes a pass over them.
+    if (durable < this.log.firstIndex()) return;
     const isLong = this.log.bytes > limits.logKeepBytes;
     const spare = Math.max(
       now ? this.log.lastIndex() : isLong ? this.log.indexBefore(limits.logKeepBytes) : 0,

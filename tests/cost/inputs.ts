@@ -92,15 +92,39 @@ interface Vocabulary {
 
 const TEXTS: Vocabulary = {
   operands: ['key', 'key', 'a', '$1', '$1'],
-  functions: ['#', '#', '#', 'LOWER(#)', 'TRIM(#)', 'SUBSTRING(#, 2, 5)'],
-  operators: ['||', '||', '||', '<', 'LIKE'],
+  functions: [
+    '#',
+    '#',
+    '#',
+    'LOWER(#)',
+    'TRIM(#)',
+    'SUBSTRING(#, 2, 5)',
+    'CAST([#] AS TEXT)',
+    "DATE_TRUNC('day', n, 'Asia/Tehran')",
+  ],
+  operators: ['||', '||', '||', '<', 'LIKE', 'ILIKE'],
   parameter: 'string',
 };
 const NUMBERS: Vocabulary = {
   operands: ['n', 'n', 'a', '$1', '1e1999', '1e-1999', '0.1'],
-  functions: ['#', '#', '#', 'ROUND(#)'],
+  functions: ['#', '#', '#', 'ROUND(#)', 'CAST(CAST(# AS TEXT) AS INTEGER)', 'NULLIF(#, n)'],
   operators: ['+', '+', '*', '/', '%', '<'],
   parameter: 'number',
+};
+const ARRAYS: Vocabulary = {
+  operands: ['a', 'b', '$1', 'a[*]', 'a[*].a', 'b[-1]'],
+  functions: [
+    '#',
+    '{a: #}',
+    'ARRAY_APPEND(#, b)',
+    'ARRAY_REMOVE(#, 1)',
+    'ARRAY_SUM(#)',
+    'ARRAY_OVERLAP(#, b)',
+    'ANY x IN # SATISFIES x.a IS NOT NULL AND x = n END',
+    'EVERY x IN # SATISFIES EVERY y IN b SATISFIES x <> n END END',
+  ],
+  operators: ['=', '<', 'IN'],
+  parameter: 'array',
 };
 /** Most of these combinations are NULL at once, because their types do not fit. */
 const MIXED: Vocabulary = {
@@ -113,7 +137,7 @@ const STATEMENT_CHARS_MAX = 16_000;
 
 /** The body of a request for a statement, with a parameter of about `bytesMax` or less if the statement uses one. */
 export function statement(genes: Genes, keyspace: string, bytesMax: number): string {
-  const vocabulary = genes.pick('sql.types', [TEXTS, NUMBERS, MIXED]);
+  const vocabulary = genes.pick('sql.types', [TEXTS, NUMBERS, ARRAYS, MIXED]);
   const query = statementText(genes, keyspace, vocabulary);
   const parameter = (shape: Shape | undefined): string =>
     shape === undefined
@@ -144,7 +168,7 @@ function statementText(
       ['IS NULL', ' OR '],
       ['= 0', ' OR '],
     ]);
-    const isComparison = /[=<]| IN | LIKE /.test(text);
+    const isComparison = /[=<]| IN |LIKE /.test(text);
     return list(() => `${isComparison ? `(${text})` : text} ${test}`, separator, 490);
   };
   const columns = (text: string): string => list((i) => `${text} AS c${i}`, ', ', 63);
@@ -171,6 +195,12 @@ function statementText(
       const steps = '.d'.repeat(genes.size('sql.pathSteps', 8000));
       return `UPDATE ${keyspace} SET ${list((i) => `c${i}${steps} = 1`, ', ', 64)} WHERE n >= 0`;
     },
+    () => `SELECT ${columns('e')}, key ${from}, UNNEST(a) AS e${limit()}`,
+    () => `SELECT e, ${columns(aggregate())} ${from}, UNNEST(b) AS e GROUP BY e${limit()}`,
+    () =>
+      `SELECT DISTINCT ON (key) ${columns(operand('left'))} ${from} ORDER BY ${operand('right')}${limit()}`,
+    () => `SELECT DISTINCT ${columns(aggregate())} ${from} GROUP BY key${limit()}`,
+    () => `UPDATE ${keyspace} REMOVE ${list((i) => `a."${i}"`, ', ', 64)} WHERE n >= 0`,
     () => `DELETE ${from} ${where()}`,
   ])();
 }

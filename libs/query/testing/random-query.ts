@@ -20,6 +20,8 @@ const VALUES: readonly unknown[] = [
   [],
   [1],
   { x: 1 },
+  // An index has only their common beginning.
+  ...['1', '2', '3'].map((end) => 'z'.repeat(600) + end),
 ];
 
 /** Documents with few different values, so that conditions match some of them. */
@@ -53,7 +55,7 @@ export function randomCondition(random: Prng, depth = 0): string {
     return `(${sides.join(` ${operator} `)})`;
   }
   if (depth < 3 && randomChance(random, 0.15)) return `NOT ${randomCondition(random, depth + 1)}`;
-  switch (randomInteger(random, 0, 8)) {
+  switch (randomInteger(random, 0, 11)) {
     case 0:
       return `${field} IS ${randomPick(random, ['NULL', 'NOT NULL', 'MISSING', 'NOT MISSING'])}`;
     case 1:
@@ -68,6 +70,12 @@ export function randomCondition(random: Prng, depth = 0): string {
       return `key ${randomPick(random, ['<', '>=', '<>'])} 'k${randomInteger(random, 0, 40)}'`;
     case 6:
       return `${field} ${randomPick(random, ['=', '<', '>='])} ${randomPick(random, FIELDS)}`;
+    case 7:
+      return `${field} ${randomPick(random, ['IN', 'NOT IN'])} [${literal(random)}, ${literal(random)}]`;
+    case 8:
+      return `(${field}, b) ${randomPick(random, ['=', '<', '>='])} (${literal(random)}, ${literal(random)})`;
+    case 9:
+      return `${randomPick(random, ['ANY', 'EVERY'])} t IN tags SATISFIES t <> ${field} END`;
     default:
       return `${field} ${randomPick(random, ['=', '<>', '<', '<=', '>', '>='])} ${literal(random)}`;
   }

@@ -37,7 +37,8 @@ export async function runChange(
   sources: readonly MemorySource[],
   parameters: readonly unknown[] = [],
 ): Promise<ReadonlyMap<string, string | FieldError>> {
-  const { kind, assignments } = planQuery(text, parameters);
+  const planned = planQuery(text, parameters);
+  const { kind, assignments } = planned;
   const changes = new Map<string, string | FieldError>();
   for (const found of await runQuery(text, sources, parameters)) {
     const row = readFoundRow(found, assignments.length);
@@ -46,7 +47,7 @@ export async function runChange(
       const document =
         kind === 'delete'
           ? utf8('deleted')
-          : await buildNewDocument(row, assignments, new Pacer(() => Promise.resolve()));
+          : await buildNewDocument(row, planned, new Pacer(() => Promise.resolve()));
       changes.set(key, decodeUtf8(document) ?? '');
     } catch (error) {
       if (!(error instanceof FieldError)) throw error;

@@ -20,10 +20,19 @@ it.each([
   ['COALESCE(text + 1, 0)', '+ has no result for a string and a number'],
   ["TIME_MS('2026-02-30')", 'TIME_MS has no result for a string'],
   ['SUBSTRING(text, 1, -1)', 'SUBSTRING has no result for a string and a number and a number'],
-  ['n OR TRUE', 'a condition has no result for a number'],
+  ['n OR n > 1', 'a condition has no result for a number'],
   ["(n + 1 AND text = 'x')", 'a condition has no result for a number'],
   ['COALESCE(NOT text, 0)', 'a condition has no result for a string'],
-  ["n LIKE '1%' AND FALSE", 'LIKE has no result for a number'],
+  ["n LIKE '1%' AND n < 1", 'LIKE has no result for a number'],
+  ['CASE WHEN n > 10 THEN NULL END', 'the result of CASE is NULL, or no WHEN is true'],
+  ['CASE WHEN n > 10 THEN NULL ELSE absent END', 'the row has no field absent'],
+  ['[n, absent]', 'the row has no field absent'],
+  ['{a: [none + 1]}', 'none is null'],
+  ["ARRAY_APPEND(none, 'b')", 'none is null'],
+  ["ARRAY_REMOVE(text, 'b')", 'ARRAY_REMOVE has no result for a string and a string'],
+  ['CAST(tags AS INTEGER)', 'CAST has no result for an array'],
+  ['tags[-2]', 'the expression is NULL'],
+  ['ANY e IN text SATISFIES e = 1 END', 'ANY has no result for a string'],
   ['totl * 2', 'the row has no field totl'],
   ['"shipped"', 'the row has no field shipped'],
   ['COALESCE(absent, other)', 'the row has no field absent'],
@@ -69,4 +78,14 @@ it('deletes no row for NOT IN without an array', async () => {
   await expect(deletion('key NOT IN $1', [1, 2])).rejects.toThrow('key is a string');
   expect((await deletion("'5' NOT IN text")).size).toBe(0);
   expect((await deletion('n NOT IN $1', [1, 2])).size).toBe(1);
+});
+
+it.each([
+  ['CASE WHEN n = 10 THEN NULL ELSE absent END', 'null'],
+  ['NULLIF(n, 10)', 'null'],
+  ['CASE WHEN n = 10 AND text = text THEN long END', '0.10000000000000000001'],
+  ['{a: none, b: [$1, n]}', '{"a":null,"b":[null,10]}'],
+  ["ARRAY_APPEND(COALESCE(absent, []), 'b')", '["b"]'],
+])('writes the result of %s', async (expression, json) => {
+  expect(await assigned(expression)).toBe(json);
 });

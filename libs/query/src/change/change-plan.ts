@@ -1,16 +1,14 @@
-import type { JsonPath } from '@holdfast/index';
 import { type DeleteStatement, KEY_BYTES, type SelectItem, type UpdateStatement } from '../language/ast.ts';
 import { QueryError } from '../language/query-error.ts';
+import type { FieldChanges } from './row-change.ts';
 import { planSelect, type RowsPlan } from '../plan/select-plan.ts';
 
 /**
  * An UPDATE or DELETE as a query for its rows. Each result has the revision of the row, so that the write can require
  * it, and the new values, computed from the version that was read.
  */
-export interface ChangePlan {
-  readonly select: RowsPlan;
-  /** Undefined for DELETE. */
-  readonly assignments: readonly JsonPath[] | undefined;
+export interface ChangePlan extends FieldChanges {
+  readonly plan: RowsPlan;
 }
 
 const KEY: SelectItem = { name: 'key', expression: { kind: 'column', at: 0, name: KEY_BYTES } };
@@ -49,8 +47,6 @@ export function planChange(text: string, statement: UpdateStatement | DeleteStat
     offset: 0,
   });
   if (select.kind === 'groups') throw new QueryError(text, 0, 'rows are changed one by one: no aggregates');
-  return {
-    select,
-    assignments: statement.kind === 'update' ? assignments.map(({ path }) => path) : undefined,
-  };
+  const removals = statement.kind === 'update' ? statement.removals : [];
+  return { plan: select, assignments: assignments.map(({ path }) => path), removals };
 }

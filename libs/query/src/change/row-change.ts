@@ -2,7 +2,7 @@ import { decodeUtf8, EMPTY_BYTES, utf8 } from '@holdfast/io';
 import { FieldReader, formatPath, type JsonPath } from '@holdfast/index';
 import { parseBytes } from '../message/query-request.ts';
 import type { Pacing } from '../execute/pacer.ts';
-import { FieldError, setField } from './set-field.ts';
+import { FieldError, removeField, setField } from './set-field.ts';
 
 /** One row of a change, as the query returned it. */
 export interface FoundRow {
@@ -15,6 +15,12 @@ export interface FoundRow {
   readonly document: Uint8Array;
   /** The results of the assignments: see `compileAssignment`. */
   readonly values: readonly string[];
+}
+
+/** The fields that an UPDATE sets, in the order of {@link FoundRow.values}, and those that it removes. */
+export interface FieldChanges {
+  readonly assignments: readonly JsonPath[];
+  readonly removals: readonly JsonPath[];
 }
 
 /** The row is an object, and a new value is in an array. */
@@ -54,10 +60,10 @@ export function readFoundRow(text: string, assignments: number): FoundRow {
 
 const decodeText = (bytes: Uint8Array): string => decodeUtf8(bytes) ?? 'null';
 
-/** Applies the assignments to the document of a row, with pauses between them. @throws FieldError, and what `checkDeadline` throws */
+/** Applies the changes to the document of a row, with pauses between them. @throws FieldError, and what `checkDeadline` throws */
 export async function buildNewDocument(
   { document, values }: FoundRow,
-  assignments: readonly JsonPath[],
+  { assignments, removals }: FieldChanges,
   pacing: Pacing,
   checkDeadline?: () => void,
 ): Promise<Uint8Array> {
@@ -70,6 +76,11 @@ export async function buildNewDocument(
     if (pacing.isOver) await pacing.wait().then(checkDeadline);
     pacing.charge(SEARCH_STEPS * path.length ** 2 + BYTE_STEPS * changed.length);
     changed = utf8(setField(changed, path, texts[i]));
+  }
+  for (const path of removals) {
+    if (pacing.isOver) await pacing.wait().then(checkDeadline);
+    pacing.charge(SEARCH_STEPS * path.length + 2 * BYTE_STEPS * changed.length);
+    changed = removeField(changed, path);
   }
   return changed;
 }

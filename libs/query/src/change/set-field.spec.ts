@@ -1,7 +1,7 @@
-import { utf8 } from '@holdfast/io';
+import { decodeUtf8, utf8 } from '@holdfast/io';
 import { parsePath } from '@holdfast/index';
 import { expect, it } from 'vitest';
-import { FieldError, setField } from './set-field.ts';
+import { FieldError, removeField, setField } from './set-field.ts';
 
 const set = (json: string, path: string, value: string): string =>
   setField(utf8(json), parsePath(path), value);
@@ -22,4 +22,19 @@ it('names what is in the way', () => {
   expect(() => set('{"a":[1]}', 'a[3]', '1')).toThrow(new FieldError('a has no element 3'));
   expect(() => set('5', 'a', '1')).toThrow(new FieldError('the document is not an object'));
   expect(() => set('x', 'a', '1')).toThrow(new FieldError('the value is not JSON'));
+});
+
+it('removes every occurrence of a member, and leaves the others as they are written', () => {
+  const members = ['"a": 1.0', String.raw`"\u0061":[1]`, '"b" :1e0', '"ab":{"a":2}'];
+  const remove = (json: string, path: string): unknown =>
+    decodeUtf8(removeField(utf8(json), parsePath(path)));
+  // All lists of up to four of these members.
+  for (let number = 0; number < 5 ** 4; number++) {
+    const chosen = Array.from(number.toString(5)).flatMap((digit) => members[Number(digit) - 1] ?? []);
+    const kept = chosen.filter((member) => members.indexOf(member) >= 2).join(' , ');
+    expect(remove(`{"o":{${chosen.join(' , ')}},"a":0}`, 'o.a')).toBe(`{"o":{${kept}},"a":0}`);
+  }
+  expect(remove('{"a":[{"b":1}]}', 'a.b')).toBe('{"a":[{"b":1}]}');
+  expect(remove('{"a":[{"b":1}]}', 'a[0].b')).toBe('{"a":[{}]}');
+  expect(() => remove('x', 'a')).toThrow(FieldError);
 });

@@ -155,9 +155,7 @@ class RowChange {
     };
     // First, because it can take a part of the time until the deadline.
     const value =
-      planned.kind === 'delete'
-        ? undefined
-        : await buildNewDocument(row, planned.assignments, pacing, checkDeadline);
+      planned.kind === 'delete' ? undefined : await buildNewDocument(row, planned, pacing, checkDeadline);
     const common = {
       keyspace,
       keyspaceId,

@@ -1,7 +1,7 @@
 import type { Expression } from '../language/ast.ts';
 import { formatExpression } from '../language/format-expression.ts';
 import { listOperands } from '../language/operands.ts';
-import { Compiler, OperandError, type Write } from './compiler.ts';
+import { Compiler, OperandError, toWrite, type Write } from './compiler.ts';
 import type { FieldList, RowView } from './row-view.ts';
 
 /** Longest name of a field in the reason of a failure, in characters. */
@@ -13,8 +13,8 @@ const NAME_CHARS_MAX = 100;
  */
 export function compileAssignment(expression: Expression, fields: FieldList): Write {
   const compiler = new Compiler(fields, { isStrict: true });
-  const write = compiler.json(expression);
-  const sources = nullSources(expression).map((source) => compiler.value(source));
+  const write =
+    expression.kind === 'path' ? compiler.json(expression) : toWrite(compiler.assigned(expression));
   const operands = fieldsIn(expression).map((field) => ({ field, evaluate: compiler.value(field) }));
   const whyNull = (view: RowView): string => {
     for (const { field, evaluate } of operands) {
@@ -24,33 +24,19 @@ export function compileAssignment(expression: Expression, fields: FieldList): Wr
       if (value === null) return `${name} is null; COALESCE gives it a default`;
       return `the row has no field ${name}; COALESCE gives it a default, and a string has single quotes`;
     }
-    return 'the expression is NULL';
+    return expression.kind === 'case'
+      ? 'the result of CASE is NULL, or no WHEN is true and there is no ELSE'
+      : 'the expression is NULL';
   };
   return (view) => {
     try {
-      const json = write(view) ?? 'null';
-      const hasValue = json !== 'null' || sources.some((source) => source(view) === null);
-      return hasValue ? `[${json}]` : JSON.stringify(whyNull(view));
+      const json = write(view);
+      return json === undefined ? JSON.stringify(whyNull(view)) : `[${json}]`;
     } catch (error) {
       if (!(error instanceof OperandError)) throw error;
       return JSON.stringify(error.message);
     }
   };
-}
-
-/** The parts of an expression whose null it passes on unchanged. Any other null is the absence of a result. */
-function nullSources(expression: Expression): readonly Expression[] {
-  switch (expression.kind) {
-    case 'literal':
-    case 'path':
-      return [expression];
-    case 'column':
-      return expression.name === 'expires_at' ? [expression] : [];
-    case 'call':
-      return expression.name === 'COALESCE' ? expression.operands.flatMap(nullSources) : [];
-    default:
-      return [];
-  }
 }
 
 function fieldsIn(expression: Expression): readonly Expression[] {

@@ -3,23 +3,16 @@ import { OrderedWriter, Tag } from '@holdfast/index';
 import type { ArithmeticOperator, ComparisonOperator, Expression } from '../language/ast.ts';
 import { isLookedUp } from '../plan/statement-steps.ts';
 import { createCalculator, opposite } from '../value/arithmetic.ts';
-import { Decimal } from '../value/decimal.ts';
-import { callFunction, FUNCTIONS } from '../value/functions.ts';
+import { decodeValue, isArray, visitElements } from '../value/elements.ts';
+import { FUNCTIONS } from '../value/functions.ts';
+import { callFunction } from '../value/scalar-function.ts';
 import { LikePattern, PATTERN_CHAR_STEPS } from '../value/like.ts';
 import { valueSteps, stepsOfJson, stepsOfScan } from '../value/steps.ts';
-import {
-  isNull,
-  toJsonText,
-  JsonText,
-  toOrderedBytes,
-  readValue,
-  typeName,
-  type Value,
-  writeOrdered,
-} from '../value/value.ts';
+import { isNull, toJsonText, toOrderedBytes, typeName, type Value, writeOrdered } from '../value/value.ts';
 import { compareValues, MIRRORED, not, type Truth } from './compare.ts';
 import { fieldAgainstConstant, fieldIsNull } from './field-comparison.ts';
 import { hasElement } from './has-element.ts';
+import { compileMember } from './member.ts';
 import type { FieldList, RowView } from './row-view.ts';
 
 export type Evaluate = (view: RowView) => Value;
@@ -28,6 +21,11 @@ export type Test = (view: RowView) => Truth;
 export type Write = (view: RowView) => string | undefined;
 /** Appends the value in its ordered form. */
 export type Order = (view: RowView, writer: OrderedWriter) => void;
+
+/** Expressions that pass on a value as it is. */
+const COPIES: ReadonlySet<Expression['kind']> = new Set(['literal', 'path', 'member', 'variable']);
+/** Steps to evaluate an operator or an operand for one element. Unlike for a row, nothing else hides their constant cost. */
+const REPEATED_EXPRESSION_STEPS = 15;
 
 /** An operator or a function has no result for its operands, although none of them is NULL. */
 export class OperandError extends Error {
@@ -67,16 +65,19 @@ export class Compiler {
         const field = this.#fields.readNumber(expression.path);
         return (view) => {
           const start = view.start(field);
-          if (start === -1) return undefined;
-          const end = view.end(field);
-          view.budget.charge((end - start) >>> 1);
-          const value = readValue(view.json, start, end);
-          if (value instanceof Decimal) view.budget.charge(valueSteps(value));
-          // Escapes and characters of several bytes take longer to decode.
-          else if (typeof value === 'string') view.budget.charge(end - start - value.length);
-          return value;
+          return start === -1 ? undefined : decodeValue(view.json, start, view.end(field), view.budget);
         };
       }
+      case 'variable': {
+        const { variable } = expression;
+        return (view) => view.variables[variable];
+      }
+      case 'member': {
+        const [operand, follow] = [this.value(expression.operand), compileMember(expression.steps)];
+        return (view) => follow(operand(view), view.budget);
+      }
+      case 'case':
+        return this.#case(expression.operands, (result) => this.value(result), null);
       case 'negate': {
         const operand = this.value(expression.operand);
         return (view) => {
@@ -94,7 +95,7 @@ export class Compiler {
         const { name } = expression;
         const called = FUNCTIONS[name];
         const operands = expression.operands.map((operand) => this.value(operand));
-        if (name === 'COALESCE') return firstValue(operands);
+        if (name === 'COALESCE') return firstValue(operands, null);
         return (view) => {
           const values = operands.map((operand) => operand(view));
           return callFunction(called, values, view.budget) ?? this.#noResult(name, values);
@@ -106,6 +107,39 @@ export class Compiler {
       default:
         return this.test(expression);
     }
+  }
+
+  /**
+   * As {@link value}, but null only if a literal or a field is null and has become the result. Any other NULL is the absence of a
+   * result, and is returned as a missing value.
+   */
+  assigned(expression: Expression): Evaluate {
+    if (expression.kind === 'case')
+      return this.#case(expression.operands, (result) => this.assigned(result), undefined);
+    if (expression.kind === 'call' && (expression.name === 'COALESCE' || FUNCTIONS[expression.name].embeds)) {
+      this.#fields.expressions++;
+      const { name } = expression;
+      const operands = expression.operands.map((operand) => this.assigned(operand));
+      if (name === 'COALESCE') return firstValue(operands, undefined);
+      return (view) => {
+        const values = operands.map((operand) => operand(view));
+        if (values.includes(undefined)) return undefined;
+        return (
+          callFunction(FUNCTIONS[name], values, view.budget) ?? this.#noResult(name, values) ?? undefined
+        );
+      };
+    }
+    const evaluate = this.value(expression);
+    const isCopy =
+      COPIES.has(expression.kind) || (expression.kind === 'column' && expression.name === 'expires_at');
+    return isCopy ? evaluate : (view) => evaluate(view) ?? undefined;
+  }
+
+  /** Compiles what runs once for each element of an array. @returns also its steps for each element, besides those for values */
+  repeated<T>(compile: () => T): readonly [compiled: T, steps: number] {
+    const before = this.#fields.expressions;
+    const compiled = compile();
+    return [compiled, REPEATED_EXPRESSION_STEPS * (this.#fields.expressions - before)];
   }
 
   /** As {@link value}, for a caller that reads all of the value: to compare, sort or group it. */
@@ -152,6 +186,8 @@ export class Compiler {
         return this.#in(expression.operand, expression.items);
       case 'element':
         return this.#element(expression.operand, expression.array);
+      case 'quantifier':
+        return this.#quantifier(expression);
       case 'like':
         return this.#like(expression.operand, expression.pattern, expression.escape);
       default: {
@@ -167,14 +203,7 @@ export class Compiler {
 
   /** A field is returned as it was written, with all digits. */
   json(expression: Expression): Write {
-    if (expression.kind !== 'path') {
-      const evaluate = this.value(expression);
-      return (view) => {
-        const value = evaluate(view);
-        view.budget.charge(stepsOfScan(value));
-        return toJsonText(value);
-      };
-    }
+    if (expression.kind !== 'path') return toWrite(this.value(expression));
     const field = this.#fields.readNumber(expression.path);
     return (view) => {
       const start = view.start(field);
@@ -198,6 +227,44 @@ export class Compiler {
       }
       view.budget.charge(stepsOfJson(view.json, start, view.end(field)));
       writer.value(view.json, start, false, view.end(field));
+    };
+  }
+
+  /** @param otherwise the result when no condition is true, without ELSE */
+  #case(
+    operands: readonly Expression[],
+    compile: (result: Expression) => Evaluate,
+    otherwise: Value,
+  ): Evaluate {
+    const branches: (readonly [Test, Evaluate])[] = [];
+    for (let i = 0; i + 1 < operands.length; i += 2)
+      branches.push([this.test(operands[i]), compile(operands[i + 1])]);
+    const last = operands.length % 2 === 1 ? compile(operands[operands.length - 1]) : () => otherwise;
+    return (view) => {
+      for (const [test, result] of branches) if (test(view) === true) return result(view);
+      return last(view);
+    };
+  }
+
+  /** Like an OR, or an AND, of the condition for all elements. Without an array, the result is unknown. */
+  #quantifier({ isEvery, variable, array, condition }: Expression & { readonly kind: 'quantifier' }): Test {
+    const list = this.value(array);
+    const [test, steps] = this.repeated(() => this.test(condition));
+    return (view) => {
+      const elements = list(view);
+      if (!isArray(elements)) return this.#noResult(isEvery ? 'EVERY' : 'ANY', [elements]);
+      // `x > ALL(…)`, and the names of columns, put one quantifier into another that has the same number.
+      const outer = view.variables[variable];
+      let result: Truth = isEvery;
+      visitElements(elements, view.budget, (element) => {
+        view.budget.charge(steps);
+        view.variables[variable] = element;
+        const truth = test(view);
+        if (truth !== isEvery) result = truth;
+        return truth !== !isEvery;
+      });
+      view.variables[variable] = outer;
+      return result;
     };
   }
 
@@ -257,7 +324,7 @@ export class Compiler {
     return (view) => {
       const [value, elements] = [evaluate(view), list(view)];
       // Without an array the result is unknown, so NOT IN does not match either.
-      if (isNull(value) || !(elements instanceof JsonText) || typeName(elements) !== 'array') return null;
+      if (isNull(value) || !isArray(elements)) return null;
       view.budget.charge(stepsOfScan(elements));
       return hasElement(utf8(elements.text), value, item, view.budget);
     };
@@ -283,14 +350,24 @@ export class Compiler {
   }
 }
 
-/** COALESCE does not evaluate the operands after the first value. */
-function firstValue(operands: readonly Evaluate[]): Evaluate {
+export function toWrite(evaluate: Evaluate): Write {
   return (view) => {
+    const value = evaluate(view);
+    view.budget.charge(stepsOfScan(value));
+    return toJsonText(value);
+  };
+}
+
+/** COALESCE does not evaluate the operands after the first value. @param missing the result when all operands are missing */
+function firstValue(operands: readonly Evaluate[], missing: null | undefined): Evaluate {
+  return (view) => {
+    let result = missing;
     for (const operand of operands) {
       const value = operand(view);
       if (!isNull(value)) return value;
+      if (value === null) result = null;
     }
-    return null;
+    return result;
   };
 }
 

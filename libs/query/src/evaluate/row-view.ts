@@ -60,6 +60,8 @@ export class RowView {
   /** The buffer with the fields. */
   json: Uint8Array = EMPTY_BYTES;
   slots: readonly Value[] = [];
+  /** The current elements of `UNNEST` and of quantifiers, by the numbers of their variables. */
+  readonly variables: Value[] = [];
   /** Expressions charge it. Whoever moves the view to the next row takes the steps of the last one. */
   readonly budget = new WorkBudget('one row');
 

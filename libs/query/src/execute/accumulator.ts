@@ -1,20 +1,9 @@
-import { compareBytes, keyText } from '@holdfast/io';
+import { compareBytes } from '@holdfast/io';
 import type { Aggregate } from '../plan/select-plan.ts';
-import {
-  add,
-  countDigits,
-  divide,
-  isInteger,
-  type Numeric,
-  numericText,
-  parseNumeric,
-  toResult,
-} from '../value/decimal.ts';
-import { isNumeric } from '../value/functions.ts';
-import { stepsOfArithmetic } from '../value/steps.ts';
-import { isNull, toJsonText, toOrderedBytes, typeName, type Value, valueOfJson } from '../value/value.ts';
+import { ExactSum } from '../value/exact-sum.ts';
+import { GroupKeyMap, toGroupKey } from '../value/group-key.ts';
+import { isNull, toJsonText, toOrderedBytes, type Value, valueOfJson } from '../value/value.ts';
 import type { WorkBudget } from '../value/work-budget.ts';
-import { GroupKeyMap } from './group-key-map.ts';
 
 /** The partial result of an aggregate in one place, as JSON. Parts can be merged in any order. */
 export type PartialAggregate = readonly (string | number)[];
@@ -29,20 +18,6 @@ export interface Accumulator {
   readonly bytes: number;
 }
 
-/** Steps for each byte of a group key: it is hashed, sent to the coordinator and decoded there. */
-const KEY_BYTE_STEPS = 1.75;
-/** Further steps for a control character, which takes six characters in the JSON of the key, and seven in that of the value. */
-const ESCAPE_STEPS = 12;
-
-/** The ordered form of a value, one character per byte. It is equal for values that belong to one group. @throws CostError */
-export function toGroupKey(value: Exclude<Value, undefined>, budget: WorkBudget): string {
-  const bytes = toOrderedBytes(value);
-  let escapes = 0;
-  if (typeof value === 'string') for (let i = 0; i < bytes.length; i++) if (bytes[i] < 0x20) escapes++;
-  budget.charge(Math.ceil(KEY_BYTE_STEPS * bytes.length) + ESCAPE_STEPS * escapes);
-  return keyText(bytes);
-}
-
 /** @param budget for sums and results. The caller charges for the values that it adds */
 export function newAccumulator({ name, distinct, operand }: Aggregate, budget: WorkBudget): Accumulator {
   if (distinct && name !== 'MIN' && name !== 'MAX')
@@ -52,7 +27,7 @@ export function newAccumulator({ name, distinct, operand }: Aggregate, budget: W
       return new Count(operand === undefined);
     case 'SUM':
     case 'AVG':
-      return new Sum(name === 'AVG', budget);
+      return new ExactSum(name === 'AVG', budget);
     case 'MIN':
       return new Extreme(-1, budget);
     case 'MAX':
@@ -84,59 +59,6 @@ class Count implements Accumulator {
 
   result(): Value {
     return this.#count;
-  }
-}
-
-/** An exact sum that is rounded once, at the end: rounded intermediate results would depend on the number of places. */
-class Sum implements Accumulator {
-  readonly #isAverage: boolean;
-  readonly #budget: WorkBudget;
-  /** Undefined when it has too many digits. */
-  #sum: Numeric | undefined = 0;
-  #count = 0;
-  #ofIntegers = true;
-
-  constructor(isAverage: boolean, budget: WorkBudget) {
-    this.#isAverage = isAverage;
-    this.#budget = budget;
-  }
-
-  get bytes(): number {
-    return 44 + countDigits(this.#sum ?? 0);
-  }
-
-  #add(value: Numeric): void {
-    if (this.#sum === undefined) return;
-    this.#budget.charge(stepsOfArithmetic(this.#sum, value));
-    this.#sum = add(this.#sum, value);
-  }
-
-  add(value: Value): void {
-    if (typeName(value) !== 'number') return;
-    this.#count++;
-    if (isNumeric(value)) {
-      this.#ofIntegers &&= isInteger(value);
-      this.#add(value);
-    } else {
-      this.#sum = undefined;
-    }
-  }
-
-  merge([sum, count, ofIntegers]: PartialAggregate): void {
-    this.#ofIntegers &&= ofIntegers === 1;
-    this.#count += Number(count);
-    if (sum === '') this.#sum = undefined;
-    else this.#add(parseNumeric(String(sum)));
-  }
-
-  part(): PartialAggregate {
-    return [this.#sum === undefined ? '' : numericText(this.#sum), this.#count, this.#ofIntegers ? 1 : 0];
-  }
-
-  result(): Value {
-    if (this.#count === 0 || this.#sum === undefined) return null;
-    this.#budget.charge(stepsOfArithmetic(this.#sum, this.#count));
-    return toResult(this.#isAverage ? divide(this.#sum, this.#count) : this.#sum, this.#ofIntegers) ?? null;
   }
 }
 

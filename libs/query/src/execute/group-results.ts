@@ -1,7 +1,8 @@
 import { compareBytes, EMPTY_BYTES } from '@holdfast/io';
-import { Compiler, type Test, type Write } from '../evaluate/compiler.ts';
+import { Compiler, type Evaluate, type Test, type Write } from '../evaluate/compiler.ts';
 import { FieldList, RowView } from '../evaluate/row-view.ts';
 import type { GroupsPlan } from '../plan/select-plan.ts';
+import { GroupKeyMap, toGroupKey } from '../value/group-key.ts';
 import { valueOfJson } from '../value/value.ts';
 import { type Group, Groups, type PartialGroup } from './groups.ts';
 import { OrderKeys } from './order-keys.ts';
@@ -27,6 +28,9 @@ export class GroupResults {
   readonly #columns: readonly (readonly [name: string, write: Write])[];
   readonly #order: OrderKeys;
   readonly #having: Test | undefined;
+  /** With DISTINCT: the values of the columns, and the first group that has had them. */
+  readonly #distinct: readonly Evaluate[];
+  readonly #returned = new GroupKeyMap<Group>();
   /** A heap with the first group on top. Unlike a sort, it can pause, and orders no more groups than are needed. */
   readonly #heap: SortedGroup[] = [];
 
@@ -38,6 +42,7 @@ export class GroupResults {
     this.#columns = compileColumns(plan.items, fields);
     this.#order = new OrderKeys(compiler, plan.orderBy);
     this.#having = plan.having === undefined ? undefined : compiler.test(plan.having);
+    this.#distinct = plan.distinct ? plan.items.map(({ expression }) => compiler.operand(expression)) : [];
     this.#view = new RowView(fields);
     this.#groups = new Groups(plan.aggregates, this.#view.budget);
     // COUNT(*) of an empty keyspace is one row with 0.
@@ -69,19 +74,30 @@ export class GroupResults {
         if (this.#isTurnOver()) await this.#pacing.wait();
         this.#sink(at);
       }
-      for (let position = 0; heap.length > 0; position++) {
+      for (let position = 0; heap.length > 0;) {
         if (this.#isTurnOver()) await this.#pacing.wait();
         const [{ order, group }] = heap;
         heap[0] = heap[heap.length - 1];
         heap.pop();
         this.#sink(0);
-        if (position < this.#plan.offset) continue;
+        if (this.#isRepeated(group) || position++ < this.#plan.offset) continue;
         this.#load(group);
         yield { order, text: objectText(this.#columns, this.#view) };
       }
     } finally {
       this.#pacing.charge(this.#view.budget.take());
     }
+  }
+
+  /** Groups arrive here in their order, so every page keeps the same one of those with equal columns. */
+  #isRepeated(group: Group): boolean {
+    if (!this.#plan.distinct) return false;
+    const view = this.#view;
+    this.#load(group);
+    const key = this.#distinct.map((evaluate) => toGroupKey(evaluate(view) ?? null, view.budget)).join('');
+    if (this.#returned.getOrInsert(key, () => group) !== group) return true;
+    this.#groups.grow(key.length);
+    return false;
   }
 
   /** Ends a piece of work. */
@@ -104,7 +120,9 @@ export class GroupResults {
   }
 
   #load({ key, values, accumulators }: Group): void {
-    this.#view.budget.charge(SLOT_STEPS * (values.length + accumulators.length) + key.length);
+    const chars =
+      this.#plan.first === undefined ? 0 : values.reduce((sum, json) => sum + (json?.length ?? 0), 0);
+    this.#view.budget.charge(SLOT_STEPS * (values.length + accumulators.length) + key.length + chars);
     this.#view.loadSlots([
       ...values.map((json) => (json === null ? undefined : valueOfJson(json))),
       ...accumulators.map((accumulator) => accumulator.result()),

@@ -1,7 +1,7 @@
 import type { Aggregate } from '../plan/select-plan.ts';
 import type { Value } from '../value/value.ts';
 import { type Accumulator, newAccumulator, type PartialAggregate } from './accumulator.ts';
-import { GroupKeyMap } from './group-key-map.ts';
+import { GroupKeyMap } from '../value/group-key.ts';
 import { CostError } from '../value/cost-error.ts';
 import type { WorkBudget } from '../value/work-budget.ts';
 
@@ -12,11 +12,15 @@ export interface PartialGroup {
   /** The same values as JSON; null when missing. */
   readonly values: readonly (string | null)[];
   readonly parts: readonly PartialAggregate[];
+  /** See {@link Group.rank}. */
+  readonly rank?: string | undefined;
 }
 
 export interface Group {
   readonly key: string;
-  readonly values: readonly (string | null)[];
+  values: readonly (string | null)[];
+  /** If the values are those of the first row of the group: the position of that row in the order, one character per byte. */
+  rank?: string | undefined;
   readonly accumulators: readonly Accumulator[];
 }
 
@@ -59,9 +63,20 @@ export class Groups {
     }
   }
 
+  /** Gives a group the values of a row, unless it has those of an earlier one. @throws CostError */
+  keepFirst(key: string, rank: string, readValues: () => readonly (string | null)[]): void {
+    const group = this.#getGroup(key, () => []);
+    if (group.rank !== undefined && group.rank <= rank) return;
+    const before = countChars(group.values) + (group.rank?.length ?? 0);
+    group.values = readValues();
+    group.rank = rank;
+    this.grow(countChars(group.values) + rank.length - before);
+  }
+
   /** Merges a partial group. Yields after each piece of work, because it can have any number of distinct values. @throws CostError */
-  *merge({ key, values, parts }: PartialGroup): Generator<void, void, undefined> {
+  *merge({ key, values, parts, rank }: PartialGroup): Generator<void, void, undefined> {
     this.#budget.charge(ITEM_STEPS + (key.length >>> 2));
+    if (rank !== undefined) this.keepFirst(key, rank, () => values);
     const { accumulators } = this.#getGroup(key, () => values);
     yield;
     for (const [i, accumulator] of accumulators.entries()) {
@@ -76,9 +91,10 @@ export class Groups {
   }
 
   parts(): readonly PartialGroup[] {
-    return [...this.#groups.values()].map(({ key, values, accumulators }) => ({
+    return [...this.#groups.values()].map(({ key, values, rank, accumulators }) => ({
       key,
       values,
+      rank,
       parts: accumulators.map((accumulator) => accumulator.part()),
     }));
   }
@@ -92,7 +108,7 @@ export class Groups {
     return this.#groups.getOrInsert(key, () => {
       const accumulators = this.#aggregates.map((aggregate) => newAccumulator(aggregate, this.#budget));
       const group = { key, values: readValues(), accumulators };
-      const chars = group.values.reduce((sum, json) => sum + (json?.length ?? 0), key.length);
+      const chars = key.length + countChars(group.values);
       this.grow(chars + 128 + accumulators.reduce((sum, { bytes }) => sum + bytes, 0));
       return group;
     });
@@ -106,4 +122,9 @@ export class Groups {
       throw new CostError(`the groups need more than ${limit} MiB: group by fewer values, or narrow WHERE`);
     }
   }
+}
+
+/** Each value also takes memory for its string, and some characters in a response. */
+function countChars(values: readonly (string | null)[]): number {
+  return values.reduce((sum, json) => sum + (json?.length ?? 0) + 8, 0);
 }

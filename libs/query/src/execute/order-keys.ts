@@ -71,6 +71,13 @@ export class OrderKeys {
     return this.#writer.view();
   }
 
+  /** The items and the key of the row, whatever their length. A view that is valid until the next call. */
+  encodeWhole(view: RowView): Uint8Array {
+    this.#writeItems(view);
+    this.#writer.rowKey(view.row.key, this.#keyDescending);
+    return this.#writer.view();
+  }
+
   /** The order key of a row. A view that is valid until the next call. */
   of(view: RowView): Uint8Array {
     const writer = this.#writer;
@@ -108,7 +115,9 @@ export class OrderKeys {
     reader.begin(order, length);
     if (path.kind === 'keys') return reader.rowKey(this.#keyDescending);
     if (path.prefix === undefined) return undefined;
-    const values = order.subarray(0, length).map((byte) => (reverse ? 0xff - byte : byte));
+    const values = order
+      .subarray(this.#parts[0].nullsAside ? 1 : 0, length)
+      .map((byte) => (reverse ? 0xff - byte : byte));
     const start = concatBytes([path.prefix, values]);
     if (isWhole && !isTruncated) return toEntryKey(path, start, reader.rowKey(this.#keyDescending));
     return reverse ? prefixEnd(start) : start;
@@ -121,7 +130,8 @@ export class OrderKeys {
   indexedPart(order: Uint8Array, items: number): { readonly length: number; readonly isTruncated: boolean } {
     const reader = new OrderedReader();
     reader.begin(order, 0);
-    for (const { descending } of this.#parts.slice(0, items)) {
+    for (const { descending, nullsAside } of this.#parts.slice(0, items)) {
+      if (nullsAside) reader.begin(order, reader.position + 1);
       const start = reader.position;
       reader.skip(descending);
       if (reader.position - start >= ORDERED_BYTES_MAX) return { length: reader.position, isTruncated: true };

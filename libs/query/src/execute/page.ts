@@ -1,20 +1,25 @@
 import { ORDERED_BYTES_MAX } from '@holdfast/index';
 import { compareBytes, type Kernels, type KeyInterval, pureKernels } from '@holdfast/io';
 import { compileAssignment } from '../evaluate/assignment.ts';
-import { Compiler, type Evaluate, type Test, type Write } from '../evaluate/compiler.ts';
+import { Compiler, type Test, type Write } from '../evaluate/compiler.ts';
 import { RawFilter } from '../evaluate/raw-filter.ts';
 import { FieldList, RowView } from '../evaluate/row-view.ts';
-import type { Expression, SelectItem } from '../language/ast.ts';
-import { chooseAccess, keyAccess, nameOfAccess } from '../plan/access-path.ts';
+import type { Expression, OrderItem, SelectItem } from '../language/ast.ts';
+import { chooseAccess, keyAccess, listAlternatives, nameOfAccess } from '../plan/access-path.ts';
 import type { AccessPath, PlanningContext, Wanted } from '../plan/path-types.ts';
-import { fieldsUsed, type GroupsPlan, type RowsPlan, type SelectPlan } from '../plan/select-plan.ts';
+import {
+  fieldsUsed,
+  type GroupsPlan,
+  listRowExpressions,
+  type RowsPlan,
+  type SelectPlan,
+} from '../plan/select-plan.ts';
 import { PAGE_ROWS_MAX } from '../plan/single-paths.ts';
 import { CostError } from '../value/cost-error.ts';
-import { toJsonText } from '../value/value.ts';
-import { toGroupKey } from './accumulator.ts';
 import { Groups, type PartialGroup } from './groups.ts';
 import { compareOrders, OrderKeys } from './order-keys.ts';
 import { RESULT_CHARS_ENOUGH, ROW_CHARS_MAX } from './result-size.ts';
+import { RowGrouper } from './row-grouper.ts';
 import { type Position, ReadBudget, RowReader, type Visit } from './row-reader.ts';
 import type { Source } from './source.ts';
 import { type ResultRow, TopRows } from './top-rows.ts';
@@ -74,9 +79,9 @@ export class SelectRunner {
   readonly #where: Test;
   readonly #orderKeys: OrderKeys;
   readonly #columns: readonly (readonly [name: string, write: Write])[];
-  readonly #groupBy: readonly Evaluate[];
-  readonly #operands: readonly Evaluate[];
-  readonly #sides: readonly Test[];
+  readonly #grouper: RowGrouper | undefined;
+  /** The conditions that can be branches of a union. */
+  readonly #sides: ReadonlyMap<Expression, Test>;
   readonly #kernels: Pick<Kernels, 'indexOf'>;
 
   /** @param keys only rows with these keys exist for the statement; undefined = all */
@@ -91,15 +96,11 @@ export class SelectRunner {
     const compiler = new Compiler(this.#fields);
     const isRows = plan.kind === 'rows';
     this.#where = plan.where === undefined ? () => true : compiler.test(plan.where);
-    this.#sides = plan.where?.kind === 'or' ? plan.where.operands.map((side) => compiler.test(side)) : [];
+    const sides = listAlternatives(plan.where).flat();
+    this.#sides = new Map(sides.map((side) => [side, compiler.test(side)]));
     this.#orderKeys = new OrderKeys(compiler, isRows ? plan.orderBy : []);
     this.#columns = isRows ? compileColumns(plan.items, this.#fields) : [];
-    this.#groupBy = isRows ? [] : plan.groupBy.map((expression) => compiler.operand(expression));
-    this.#operands = isRows
-      ? []
-      : plan.aggregates.map(({ operand }) =>
-          operand === undefined ? () => true : compiler.operand(operand),
-        );
+    this.#grouper = isRows ? undefined : new RowGrouper(plan, compiler);
     // Created last, because compiling the expressions adds the fields.
     this.#view = new RowView(this.#fields);
   }
@@ -128,7 +129,7 @@ export class SelectRunner {
       this.#fields,
       this.#view,
       budget,
-      (side) => this.#sides[side],
+      (side) => this.#sides.get(side) as Test,
       rawFilter,
     );
     const isByKey = isInKeyOrder(this.#plan);
@@ -141,7 +142,7 @@ export class SelectRunner {
     };
     const found =
       this.#plan.kind === 'groups'
-        ? await this.#gather(this.#plan, read)
+        ? await this.#gather(this.#plan, access, read)
         : await this.#collect(this.#plan, access, request, read);
     const { position, ...results } = found;
     const name = isByKey ? undefined : nameOfAccess(access);
@@ -155,23 +156,22 @@ export class SelectRunner {
   /** Where a path that is sorted like the statement continues after an order key. */
   #seek(access: AccessPath, after: Uint8Array | undefined): Position | undefined {
     const key = after !== undefined && 'order' in access ? this.#orderKeys.keyIn(access, after) : undefined;
-    return key && { branch: 0, key };
+    return key && { branch: 'passes' in access && access.passes !== undefined ? (after?.[0] ?? 0) : 0, key };
   }
 
   async #gather(
     plan: GroupsPlan,
+    access: AccessPath,
     read: (visit: Visit) => Promise<Position | undefined>,
   ): Promise<Pick<Page, 'rows' | 'groups' | 'isSorted'> & { readonly position: Position | undefined }> {
-    const groups = new Groups(plan.aggregates, this.#view.budget);
     const view = this.#view;
+    const grouper = this.#grouper as RowGrouper;
+    const groups = new Groups(plan.aggregates, view.budget);
+    // Only the wanted order of MIN or MAX makes a path of groups sorted.
+    const findsExtremeFirst = access.kind === 'index' && access.order.sortedItems > 0;
     const position = await read(() => {
-      const values = this.#groupBy.map((evaluate) => evaluate(view) ?? null);
-      const key = values.map((value) => toGroupKey(value, view.budget)).join('');
-      groups.add(
-        key,
-        () => values.map((value) => toJsonText(value) ?? null),
-        this.#operands.map((evaluate) => evaluate(view)),
-      );
+      grouper.add(view, groups);
+      if (findsExtremeFirst && grouper.isOrderedByIndex(view)) return 'end';
       return groups.bytes < GROUPS_BYTES_ENOUGH ? 'next' : 'pause';
     });
     return { rows: [], groups: groups.parts(), isSorted: false, position };
@@ -273,11 +273,18 @@ function toWanted(plan: SelectPlan, keys: readonly KeyInterval[] | undefined): W
   const { where } = plan;
   const condition = where === undefined ? [] : [where];
   if (plan.kind === 'groups') {
-    const operands = plan.aggregates.flatMap(({ operand }): readonly Expression[] =>
-      operand === undefined ? [] : [operand],
-    );
-    const fields = fieldsUsed([...condition, ...plan.groupBy, ...operands]);
-    return { where, orderBy: [], isInKeyOrder: false, rowsMax: undefined, fields, keys };
+    const fields = fieldsUsed([...condition, ...listRowExpressions(plan)]);
+    const extreme = findExtreme(plan);
+    if (extreme === undefined)
+      return { where, orderBy: [], isInKeyOrder: false, rowsMax: undefined, fields, keys };
+    const { expression: operand } = extreme;
+    const hasValue: Expression = {
+      kind: 'not',
+      at: 0,
+      operand: { kind: 'isNull', at: 0, operand, missing: false },
+    };
+    const withValue: Expression = { kind: 'and', at: 0, operands: [...condition, hasValue] };
+    return { where: withValue, orderBy: [extreme], isInKeyOrder: false, rowsMax: 1, fields, keys };
   }
   const { items, orderBy, limit, offset } = plan;
   const expressions = [...condition, ...items, ...orderBy].map((one) =>
@@ -291,6 +298,14 @@ function toWanted(plan: SelectPlan, keys: readonly KeyInterval[] | undefined): W
     fields: fieldsUsed(expressions),
     keys,
   };
+}
+
+/** The order in which the first value is the result, if a statement asks only for the MIN or the MAX of a field. */
+function findExtreme({ groupBy, aggregates, unnest }: GroupsPlan): OrderItem | undefined {
+  if (groupBy.length > 0 || unnest !== undefined || aggregates.length !== 1) return undefined;
+  const [{ name, operand }] = aggregates;
+  if ((name !== 'MIN' && name !== 'MAX') || operand?.kind !== 'path') return undefined;
+  return { expression: operand, descending: name === 'MAX', nullsFirst: name === 'MIN' };
 }
 
 /** Suggests an index that would return the rows in order. */

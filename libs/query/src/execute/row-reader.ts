@@ -3,15 +3,16 @@ import { EntryMaker, EntryValue, formatPath, OrderedReader } from '@holdfast/ind
 import type { Test } from '../evaluate/compiler.ts';
 import type { RawFilter } from '../evaluate/raw-filter.ts';
 import type { FieldList, Row, RowView } from '../evaluate/row-view.ts';
+import type { Expression } from '../language/ast.ts';
 import { INTERSECTION_KEYS_MAX } from '../plan/access-path.ts';
-import type { AccessPath, IndexPath, KeyPath } from '../plan/path-types.ts';
+import type { AccessPath, IndexPath, KeyPath, UnionPath } from '../plan/path-types.ts';
 import { SORTED_ENTRIES_MAX } from '../plan/single-paths.ts';
 import { toEntryKey } from './order-keys.ts';
 import type { Source } from './source.ts';
 
 /** The end of a page. The next page continues after it. It has the same meaning in every place that uses the same path. */
 export interface Position {
-  /** Number of the branch of a union. */
+  /** Number of the branch of a union, or of the pass over an index. */
   readonly branch: number;
   /** Key of the last row or entry that was read. */
   readonly key: Uint8Array;
@@ -70,17 +71,17 @@ export class RowReader {
   readonly #fields: FieldList;
   readonly #view: RowView;
   readonly #budget: ReadBudget;
-  readonly #getTest: (branch: number) => Test;
+  readonly #getTest: (condition: Expression) => Test;
   readonly #rawFilter: RawFilter | undefined;
   #branch = 0;
 
-  /** @param testOf the condition of a branch of a union @param rawFilter for all rows */
+  /** @param getTest compiles the condition of a branch of a union @param rawFilter for all rows */
   constructor(
     source: Source,
     fields: FieldList,
     view: RowView,
     budget: ReadBudget,
-    getTest: (branch: number) => Test,
+    getTest: (condition: Expression) => Test,
     rawFilter?: RawFilter,
   ) {
     this.#source = source;
@@ -212,7 +213,12 @@ export class RowReader {
       case 'keys':
         return this.#readKeys(path, from, visit);
       case 'index':
-        return this.#readIndex(path, from, visit, () => true);
+        if (path.passes === undefined) return this.#readIndex(path, from, visit, () => true);
+        return this.#readInTurn(
+          path.passes.map((spans) => ({ ...path, spans, passes: undefined })),
+          from,
+          () => visit,
+        );
       case 'intersection': {
         const keys = await this.#rowKeys(path.parts[0]);
         const isWanted = (key: Uint8Array): boolean => keys === undefined || keys.has(keyText(key));
@@ -223,25 +229,39 @@ export class RowReader {
     }
   }
 
-  async #readUnion(
-    branches: readonly { readonly path: KeyPath | IndexPath }[],
+  #readUnion(
+    branches: UnionPath['branches'],
     from: Position | undefined,
     visit: Visit,
   ): Promise<Position | undefined> {
+    const tests = branches.map(({ condition }) => this.#getTest(condition));
+    // A row belongs to the first branch whose condition it satisfies. Other branches can read it too.
+    const visitOnce = (branch: number): Visit => {
+      const earlier = tests.slice(0, branch + 1);
+      return () => (earlier.findIndex((test) => test(this.#view) === true) === branch ? visit() : 'next');
+    };
+    return this.#readInTurn(
+      branches.map(({ path }) => path),
+      from,
+      visitOnce,
+    );
+  }
+
+  /** Reads one path after the other. The position has the number of its path. */
+  async #readInTurn(
+    paths: readonly (KeyPath | IndexPath)[],
+    from: Position | undefined,
+    getVisit: (branch: number) => Visit,
+  ): Promise<Position | undefined> {
     let hasEnded = false;
-    for (let branch = from?.branch ?? 0; branch < branches.length; branch++) {
+    for (let branch = from?.branch ?? 0; branch < paths.length && !hasEnded; branch++) {
       this.#branch = branch;
-      const tests = branches.slice(0, branch + 1).map((_, i) => this.#getTest(i));
-      const visitOnce: Visit = () => {
-        // A row belongs to the first branch whose condition it satisfies. Other branches can read it too.
-        if (tests.findIndex((test) => test(this.#view) === true) !== branch) return 'next';
+      const visit = getVisit(branch);
+      const position = await this.read(paths[branch], branch === from?.branch ? from : undefined, () => {
         const then = visit();
         hasEnded = then === 'end';
         return then;
-      };
-      const start = branch === from?.branch ? from : undefined;
-      const position = await this.read(branches[branch].path, start, visitOnce);
-      if (hasEnded) return undefined;
+      });
       if (position !== undefined) return position;
     }
     return undefined;

@@ -43,7 +43,7 @@ function randomCondition(random: Prng, depth = 0): string {
   if (depth < 3 && randomChance(random, 0.15)) return `NOT ${randomCondition(random, depth + 1)}`;
   const field = randomField(random);
   const value = (): string => quoted(randomPick<number | string>(random, [...FIELDS[field]]));
-  switch (randomInteger(random, 0, 5)) {
+  switch (randomInteger(random, 0, 9)) {
     case 0:
       return `@${field} IS ${randomPick(random, ['', 'NOT '])}NULL`;
     case 1:
@@ -54,6 +54,12 @@ function randomCondition(random: Prng, depth = 0): string {
       return `@s ${randomPick(random, ['', 'NOT '])}LIKE '${randomPick(random, ['a%', '%b', '_', '%'])}'`;
     case 4:
       return `@n ${randomPick(random, ['+', '-', '*'])} @m ${randomPick(random, ['<', '=', '>'])} ${randomInteger(random, 0, 12)}`;
+    case 5:
+      return `(@m, @${field}) ${randomPick(random, ['=', '<>', '<', '<=', '>', '>='])} (1, ${value()})`;
+    case 6:
+      return `CASE @${field} WHEN ${value()} THEN +@n WHEN ${value()} THEN NULLIF(@m, 1) ELSE 2 END > 1`;
+    case 7:
+      return `CAST(CAST(@n AS TEXT) || '.5' AS INTEGER) = ${randomInteger(random, 0, 3)}`;
     default:
       return `@${field} ${randomPick(random, ['=', '<>', '<', '<=', '>', '>='])} ${value()}`;
   }
@@ -61,6 +67,10 @@ function randomCondition(random: Prng, depth = 0): string {
 
 function randomStatement(random: Prng): string {
   const where = ` FROM k WHERE ${randomCondition(random)}`;
+  if (randomChance(random, 0.2)) {
+    const filter = `FILTER (WHERE ${randomCondition(random)})`;
+    return `SELECT DISTINCT @t t, COUNT(*) ${filter} many, SUM(@m) ${filter} total${where} GROUP BY 1, @s ORDER BY 2 DESC, 1, 3`;
+  }
   if (randomChance(random, 0.4)) {
     const field = randomField(random);
     const having = randomChance(random, 0.3) ? ' HAVING COUNT(*) > 2' : '';

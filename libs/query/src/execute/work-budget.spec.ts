@@ -156,9 +156,15 @@ it('pauses between the assignments of an UPDATE of a large document', async () =
     document,
     values: ['[1]', '[2]', '[3]'],
   };
-  const changed = await buildNewDocument(row, [['b', 'd'], ['b', 'c'], ['a']], pacer);
+  const changed = await buildNewDocument(
+    row,
+    { assignments: [['b', 'd'], ['b', 'c'], ['a']], removals: [] },
+    pacer,
+  );
   expect(decodeUtf8(changed)).toBe('{"a":3,"b":{"d":1,"c":2}}');
   expect(turns).toBe(2);
   const late = (): void => assert(false, 'the deadline has passed');
-  await expect(buildNewDocument(row, [['b'], ['c'], ['d']], pacer, late)).rejects.toThrow('deadline');
+  await expect(
+    buildNewDocument(row, { assignments: [['b'], ['c'], ['d']], removals: [] }, pacer, late),
+  ).rejects.toThrow('deadline');
 });

@@ -11,12 +11,42 @@ export type ComparisonOperator = '=' | '<>' | '<' | '<=' | '>' | '>=';
 export type ArithmeticOperator = '+' | '-' | '*' | '/' | '%' | '||';
 export type AggregateName = 'COUNT' | 'SUM' | 'AVG' | 'MIN' | 'MAX';
 
+/** The step `[*]`. */
+export const ALL_ELEMENTS = null;
+/** A step of a path in a statement: a name, a position (from the end if it is negative), or all elements. */
+export type Step = string | number | typeof ALL_ELEMENTS;
+
+/** The variables of `UNNEST`. Those of quantifiers follow, by their depth. */
+export const UnnestVariable = { element: 0, position: 1 } as const;
+export const UNNEST_VARIABLES = 2;
+
 /** `at` is the position in the statement. Parameters are already replaced by literals. */
 export type Expression =
   | { readonly kind: 'literal'; readonly at: number; readonly value: Value }
   | { readonly kind: 'column'; readonly at: number; readonly name: ColumnName | typeof KEY_BYTES }
   /** A field of the document; an empty path is the document itself. */
   | { readonly kind: 'path'; readonly at: number; readonly path: JsonPath }
+  /** The end of a path that a {@link JsonPath} cannot express, or a path in the value of a variable. */
+  | {
+      readonly kind: 'member';
+      readonly at: number;
+      readonly operand: Expression;
+      readonly steps: readonly Step[];
+    }
+  /** An element of an array, which a quantifier or `UNNEST` has named. */
+  | { readonly kind: 'variable'; readonly at: number; readonly variable: number; readonly name: string }
+  /** Whether a condition holds for any or for every element of an array. */
+  | {
+      readonly kind: 'quantifier';
+      readonly at: number;
+      readonly isEvery: boolean;
+      readonly variable: number;
+      readonly name: string;
+      readonly array: Expression;
+      readonly condition: Expression;
+    }
+  /** Pairs of a condition and its result, and after them the result of `ELSE`, if there is one. */
+  | { readonly kind: 'case'; readonly at: number; readonly operands: readonly Expression[] }
   | { readonly kind: 'negate'; readonly at: number; readonly operand: Expression }
   | {
       readonly kind: 'arithmetic';
@@ -81,6 +111,12 @@ export interface SelectItem {
   readonly isAssigned?: true;
 }
 
+/** `SELECT *`. */
+export const EVERYTHING: readonly SelectItem[] = [
+  { name: 'key', expression: { kind: 'column', at: 0, name: 'key' } },
+  { name: 'value', expression: { kind: 'path', at: 0, path: [] } },
+];
+
 export interface OrderItem {
   readonly expression: Expression;
   readonly descending: boolean;
@@ -91,7 +127,11 @@ export interface OrderItem {
 export interface SelectStatement {
   readonly kind: 'select';
   readonly keyspace: string;
+  /** Each row is joined with each element of this array. */
+  readonly unnest?: { readonly array: Expression; readonly name: string } | undefined;
   readonly distinct: boolean;
+  /** Of the rows that are equal in these, only the first one is returned. */
+  readonly distinctOn?: readonly Expression[] | undefined;
   /** Undefined: `*`, which is the key and the document. */
   readonly items: readonly SelectItem[] | undefined;
   readonly where: Expression | undefined;
@@ -111,6 +151,8 @@ export interface UpdateStatement {
   readonly kind: 'update';
   readonly keyspace: string;
   readonly assignments: readonly Assignment[];
+  /** The members that `REMOVE` names. */
+  readonly removals: readonly JsonPath[];
   readonly where: Expression;
 }
 

@@ -1,16 +1,19 @@
+import type { CastType } from '../value/functions.ts';
+
 /** Frequent words and functions of other SQL dialects, with the equivalent in Holdfast for the error message. */
-const PARTS_OF_TIME = 'parts of a time are parts of its text: SUBSTRING(time, 1, 7) is the month';
+const PARTS_OF_TIME =
+  "parts of a time are parts of its text: SUBSTRING(DATE(time, 'Europe/Zurich'), 1, 7) is the month";
 const ELEMENT = "an array has an element when 'dev' IN tags, a string a part when text LIKE '%dev%'";
 const FIELD = 'a field is written as address.city or items[0].price';
 const MISSING = 'a field is there when it IS NOT MISSING';
-const NO_JOIN = 'a statement reads one keyspace, there are no joins';
+export const NO_JOIN = 'a statement reads one keyspace, there are no joins other than with UNNEST(array)';
 const NO_SET = 'send one statement after the other';
 const OWN_REQUEST =
   'rows are written by their keys; keyspaces, indexes and transactions have requests of their own';
 const PATTERN = 'LIKE has % for any text and _ for one character';
 
 export const OTHER_FUNCTIONS: ReadonlyMap<string, string> = new Map([
-  ...words('YEAR MONTH DAY DATE DATE_TRUNC DATE_PART DATETIME STRFTIME EXTRACT TO_CHAR', PARTS_OF_TIME),
+  ...words('YEAR MONTH DAY DATE_PART DATETIME STRFTIME EXTRACT TO_CHAR', PARTS_OF_TIME),
   ...words('CONTAINS ARRAY_CONTAINS INSTR', ELEMENT),
   ...words('JSON_EXTRACT JSON_VALUE JSON_QUERY', FIELD),
   ...words('ATTRIBUTE_EXISTS ATTRIBUTE_NOT_EXISTS', MISSING),
@@ -22,7 +25,13 @@ export const OTHER_FUNCTIONS: ReadonlyMap<string, string> = new Map([
   ),
   ...words('CONCAT', "strings are joined as first || ' ' || last"),
   ...words('SUBSTR', 'SUBSTRING(text, first, characters)'),
-  ...words('ANY', 'x IN $1 takes an array'),
+  ...words('ANY SOME EVERY', 'write x = ANY(array), or ANY x IN array SATISFIES condition END'),
+  ...words(
+    'UNNEST JSON_EACH JSON_ARRAY_ELEMENTS',
+    'elements become rows by FROM orders, UNNEST(items) AS item',
+  ),
+  ...words('JSON_BUILD_OBJECT JSON_BUILD_ARRAY', "objects and arrays are written as {'a': x} and [x, y]"),
+  ...words('IIF IF', 'CASE WHEN condition THEN x ELSE y END'),
   ...words('TYPEOF JSON_TYPE', 'TYPE(x)'),
 ]);
 
@@ -32,17 +41,36 @@ export const OTHER_WORDS: ReadonlyMap<string, string> = new Map([
   ...words('INSERT CREATE DROP ALTER SHOW DESCRIBE BEGIN COMMIT', OWN_REQUEST),
   ...words('REGEXP RLIKE GLOB SIMILAR', PATTERN),
   ...words('CONTAINS', ELEMENT),
-  ...words('ILIKE', "LOWER(name) LIKE 'ada%' finds any case"),
+  ...words(':', 'parameters are $1, $2 and so on, and types are converted by CAST(x AS INTEGER)'),
   ...words('COLLATE', 'strings are compared by their bytes: ORDER BY LOWER(name) ignores case'),
-  ...words('CURRENT_DATE', 'today is SUBSTRING(NOW(), 1, 10)'),
+  ...words('CURRENT_DATE', 'today is DATE(NOW())'),
   ...words('CURRENT_TIME LOCALTIME LOCALTIMESTAMP', 'the current time is NOW()'),
-  ...words('ALL', 'a field with the name of a keyword needs double quotes'),
+  ...words('ALL CASE', 'a field with the name of a keyword needs double quotes'),
   ...words('FETCH', 'the first rows are LIMIT 10'),
-  ...words('WHEN', 'there is no CASE'),
   ...words('OVER', 'there are no window functions'),
   ...words('RETURNING', 'changed rows are read by a SELECT'),
 ]);
 
-function words(names: string, hint: string): readonly (readonly [string, string])[] {
-  return names.split(' ').map((name) => [name, hint]);
+/** Keywords that begin or join parts of a statement, or are values in standard SQL. A field with such a name needs double quotes. */
+const RESERVED = new Set(
+  (
+    'ALL AND AS ASC BETWEEN BY CASE CURRENT_DATE CURRENT_TIME CURRENT_TIMESTAMP DELETE DESC DISTINCT ESCAPE EXPLAIN FALSE FROM GROUP ' +
+    'HAVING IN IS LIKE LIMIT LOCALTIME LOCALTIMESTAMP MISSING NOT NULL OFFSET OR ORDER SELECT SET TRUE UPDATE WHERE'
+  ).split(' '),
+);
+
+export function isReserved(word: string): boolean {
+  return RESERVED.has(word.toUpperCase());
+}
+
+/** The names of types in `CAST`, as PostgreSQL, MySQL and SQLite spell them. */
+export const CAST_TYPES: ReadonlyMap<string, CastType> = new Map([
+  ...words('INTEGER INT BIGINT SMALLINT SIGNED', 'INTEGER' as const),
+  ...words('NUMERIC DECIMAL NUMBER REAL FLOAT DOUBLE', 'NUMERIC' as const),
+  ...words('TEXT VARCHAR STRING', 'TEXT' as const),
+  ...words('BOOLEAN BOOL', 'BOOLEAN' as const),
+]);
+
+function words<T>(names: string, meaning: T): readonly (readonly [string, T])[] {
+  return names.split(' ').map((name) => [name, meaning]);
 }

@@ -1,57 +1,24 @@
-import { formatPath, type JsonPath, quoteName } from '@holdfast/index';
-import { createCalculator } from '../value/arithmetic.ts';
+import { quoteName } from '@holdfast/index';
 import { negate } from '../value/decimal.ts';
-import { callFunction, FUNCTIONS, isNumeric, MOMENTS } from '../value/functions.ts';
-import { PATTERN_CHARS_MAX } from '../value/like.ts';
-import {
-  elementTypes,
-  isNull,
-  JsonText,
-  type TypeName,
-  typeName,
-  type Value,
-  valueOfJson,
-} from '../value/value.ts';
-import { stepsOfScan } from '../value/steps.ts';
-import { WorkBudget } from '../value/work-budget.ts';
-import {
-  type AggregateName,
-  type ArithmeticOperator,
-  COLUMNS,
-  type ColumnName,
-  type ComparisonOperator,
-  type Expression,
-  KEY_BYTES,
-} from './ast.ts';
-import { OTHER_FUNCTIONS } from './dialects.ts';
-import { listOperands } from './operands.ts';
+import { FUNCTIONS } from '../value/functions.ts';
+import { MOMENTS } from '../value/time-functions.ts';
+import { isNumeric, JsonText, type Value, valueOfJson } from '../value/value.ts';
+import type { AggregateName, ArithmeticOperator, ComparisonOperator, Expression } from './ast.ts';
+import { CAST_TYPES, OTHER_FUNCTIONS } from './dialects.ts';
+import { ExpressionBuilder, isConstant, literal } from './expression-builder.ts';
+import { Scope } from './scope.ts';
 import type { TokenStream } from './token-stream.ts';
 
-/** Keywords that begin or join parts of a statement, or are values in standard SQL. A field with such a name needs double quotes. */
-const RESERVED = new Set(
-  (
-    'ALL AND AS ASC BETWEEN BY CURRENT_DATE CURRENT_TIME CURRENT_TIMESTAMP DELETE DESC DISTINCT ESCAPE EXPLAIN FALSE FROM GROUP HAVING ' +
-    'IN IS LIKE LIMIT LOCALTIME LOCALTIMESTAMP MISSING NOT NULL OFFSET OR ORDER SELECT SET TRUE UPDATE WHERE'
-  ).split(' '),
-);
 const AGGREGATES: ReadonlySet<string> = new Set<AggregateName>(['COUNT', 'SUM', 'AVG', 'MIN', 'MAX']);
 const COMPARISONS: ReadonlySet<string> = new Set(['=', '<>', '!=', '<', '<=', '>', '>=']);
-const NULL_COMPARED = 'nothing compares with NULL: use IS NULL or IS NOT NULL';
 /** Most items in the list of `IN (…)`. */
 const ITEMS_MAX = 1000;
-const TIME = /^\d{4}-\d\d-\d\dT/;
+/** Most values of a row such as `(a, b)`: each one nests the comparison of those after it. */
+const ROW_VALUES_MAX = 16;
 /** Maximum number of arithmetic operators and `||` in a statement: each one nests the expressions before it. */
 const OPERATORS_MAX = 500;
-/** Maximum number of steps of a path in a statement. An assignment takes time quadratic in them. */
-const FIELD_STEPS_MAX = 64;
 /** Maximum length of all parameters, in characters. Each use in the statement counts, because it is compiled separately. */
 const INSERTED_CHARS_MAX = 4 * 1024 * 1024;
-const COLUMN_TYPES: Readonly<Record<ColumnName, TypeName>> = {
-  key: 'string',
-  revision: 'number',
-  content_type: 'string',
-  expires_at: 'string',
-};
 
 /** The values that a statement needs besides its text. */
 export interface Bindings {
@@ -63,24 +30,24 @@ export interface Bindings {
 
 /**
  * Parses expressions. Operators from the lowest to the highest precedence: OR, AND, NOT, comparisons, `+ - ||`,
- * `* / %`, minus.
+ * `* / %`, signs.
  */
 export class ExpressionParser {
+  readonly scope: Scope;
+  readonly build: ExpressionBuilder;
   readonly #tokens: TokenStream;
   readonly #givens: Bindings;
-  /** Paths with several steps, and their positions. */
-  readonly #paths: { readonly path: JsonPath; readonly at: number }[] = [];
-  /** For the computation of constants. */
-  readonly #budget = new WorkBudget('parsing the statement');
   readonly #usedParameters = new Set<number>();
-  /** Of the arrays after IN, because a parameter can be used many times. */
-  readonly #elementTypes = new Map<JsonText, ReadonlySet<TypeName>>();
+  /** The values of each `(a, b)` that no comparison has taken yet, by the expression that stands for it. */
+  readonly #rows = new Map<Expression, readonly Expression[]>();
   #insertedChars = 0;
   #operators = 0;
 
   constructor(tokens: TokenStream, givens: Bindings) {
     this.#tokens = tokens;
     this.#givens = givens;
+    this.scope = new Scope(tokens);
+    this.build = new ExpressionBuilder(tokens);
   }
 
   expression(): Expression {
@@ -89,58 +56,7 @@ export class ExpressionParser {
 
   /** A condition of WHERE or HAVING. */
   condition(): Expression {
-    return this.#truth(this.expression());
-  }
-
-  /** An item of ORDER BY or GROUP BY. Constants, such as column numbers and quoted names, are rejected. */
-  sortable(): Expression {
-    const expression = this.expression();
-    if (expression.kind === 'literal') {
-      this.#tokens.fail(expression.at, 'a constant is the same for every row: name a field or a column');
-    }
-    return expression;
-  }
-
-  /** `city`, `address.zip`, `items[0].price`, `"first name"`. */
-  path(): JsonPath {
-    const tokens = this.#tokens;
-    const { at, kind: written, text: first } = tokens.peek();
-    const column = first.toLowerCase();
-    // In standard SQL this is the column. As a missing field, it would make `KEY IS NULL` match every row.
-    if (written === 'word' && first !== column && (column === 'value' || isColumn(column))) {
-      tokens.fail(
-        at,
-        `names are case-sensitive: write ${column}, or value.${first} for the field of that name`,
-      );
-    }
-    const steps: (string | number)[] = [this.#name('the name of a field')];
-    for (;;) {
-      if (steps.length > FIELD_STEPS_MAX) tokens.fail(at, `a path has at most ${FIELD_STEPS_MAX} steps`);
-      if (tokens.tookSymbol('.')) {
-        steps.push(this.#name('the name of a member', true));
-      } else if (tokens.tookSymbol('[')) {
-        const { kind, text } = tokens.peek();
-        if (kind !== 'number' || !/^\d{1,9}$/.test(text)) tokens.unexpected('a position in an array, from 0');
-        tokens.take();
-        tokens.expectSymbol(']');
-        steps.push(Number(text));
-      } else {
-        if (steps.length > 1) this.#paths.push({ path: steps, at });
-        return steps;
-      }
-    }
-  }
-
-  /** @throws QueryError for `users.name`: a row has no member `users` */
-  refuseQualifiedFields(keyspace: string): void {
-    const qualified = this.#paths.find(({ path }) => path[0] === keyspace);
-    if (qualified === undefined) return;
-    const { path, at } = qualified;
-    const [field, member] = [formatPath(path.slice(1)), formatPath(['value', ...path])];
-    this.#tokens.fail(
-      at,
-      `fields stand without the keyspace: ${field}; for a member of that name: ${member}`,
-    );
+    return this.build.truth(this.expression());
   }
 
   /** A literal or parameter. */
@@ -152,19 +68,30 @@ export class ExpressionParser {
     return { value: expression.value, at };
   }
 
+  /** Called at the end of the statement. @returns the number of the first parameter that it does not use, if any */
+  finish(): number | undefined {
+    for (const { at } of this.#rows.keys())
+      this.#tokens.fail(at, 'a row such as (a, b) can only be compared with another row; an array is [a, b]');
+    this.build.finish();
+    const index = this.#givens.parameters.findIndex((_, i) => !this.#usedParameters.has(i + 1));
+    return index < 0 ? undefined : index + 1;
+  }
+
   #logical(kind: 'and' | 'or', part: () => Expression): Expression {
     const { at } = this.#tokens.peek();
+    const mark = this.build.mark();
     const operands = [part()];
-    while (this.#tokens.tookWords(kind.toUpperCase())) operands.push(part());
-    return operands.length === 1
-      ? operands[0]
-      : { kind, at, operands: operands.map((operand) => this.#truth(operand)) };
+    while (this.#tokens.tookWords(kind === 'and' ? 'AND' : 'OR')) operands.push(part());
+    return operands.length === 1 ? operands[0] : this.build.logical(kind, at, operands, mark);
   }
 
   #not(): Expression {
     const { at } = this.#tokens.peek();
     if (!this.#tokens.tookWords('NOT')) return this.#predicate();
-    return { kind: 'not', at, operand: this.#truth(this.#tokens.nested(() => this.#not())) };
+    return this.build.not(
+      at,
+      this.#tokens.nested(() => this.#not()),
+    );
   }
 
   #predicate(): Expression {
@@ -175,117 +102,103 @@ export class ExpressionParser {
       tokens.take();
       if (tokens.isSymbol('=')) tokens.fail(tokens.peek().at, 'equality is written with one =');
       const operator = (text === '!=' ? '<>' : text) as ComparisonOperator;
-      const right = this.#compared(left);
-      return {
-        kind: 'comparison',
-        at,
-        operator,
-        left: this.#asTime(this.#notNull(left), right),
-        right: this.#asTime(right, left),
-      };
+      const isQuantified =
+        tokens.isSymbol('(', 1) && ['ANY', 'SOME', 'ALL'].some((word) => tokens.isWord(word));
+      if (isQuantified) return this.#comparisonWithElements(operator, at, left);
+      return this.#comparison(operator, at, left, this.#compared(left));
     }
-    if (tokens.tookWords('IS')) {
-      const isNegated = tokens.tookWords('NOT');
-      const missing = tokens.tookWords('MISSING');
-      if (!missing && !tokens.tookWords('NULL')) tokens.unexpected('NULL or MISSING');
-      return negated(isNegated, { kind: 'isNull', at, operand: left, missing });
-    }
-    const isNegated = tokens.isWord('NOT') && !tokens.isWord('NULL', 1);
+    if (kind !== 'word') return left;
+    const isTest = tokens.tookWords('IS');
+    const isNegated = tokens.isWord('NOT') && (isTest || !tokens.isWord('NULL', 1));
     if (isNegated) tokens.take();
-    if (tokens.tookWords('IN')) return negated(isNegated, this.#in(left, at));
-    if (tokens.tookWords('BETWEEN')) return negated(isNegated, this.#between(left, at));
-    if (tokens.tookWords('LIKE')) return negated(isNegated, this.#like(left, at));
-    if (isNegated) tokens.unexpected('IN, BETWEEN or LIKE');
-    return left;
+    const predicate = isTest ? this.#isNull(left, at) : this.#search(left, at);
+    if (predicate === undefined) return isNegated ? tokens.unexpected('IN, BETWEEN, LIKE or ILIKE') : left;
+    return isNegated ? this.build.not(predicate.at, predicate) : predicate;
+  }
+
+  #isNull(operand: Expression, at: number): Expression {
+    const missing = this.#tokens.tookWords('MISSING');
+    if (!missing && !this.#tokens.tookWords('NULL')) this.#tokens.unexpected('NULL or MISSING');
+    return this.build.isNull(at, operand, missing);
+  }
+
+  #search(operand: Expression, at: number): Expression | undefined {
+    const tokens = this.#tokens;
+    if (tokens.tookWords('IN')) return this.#in(operand, at);
+    if (tokens.isWord('LIKE') || tokens.isWord('ILIKE')) return this.#like(operand, at);
+    if (!tokens.tookWords('BETWEEN')) return undefined;
+    const low = this.#compared(operand);
+    tokens.expectWord('AND');
+    return this.build.between(at, operand, low, this.#compared(operand));
+  }
+
+  #comparison(operator: ComparisonOperator, at: number, left: Expression, right: Expression): Expression {
+    const [leftRow, rightRow] = [this.#rows.get(left), this.#rows.get(right)];
+    if (leftRow === undefined || rightRow === undefined)
+      return this.build.comparison(operator, at, left, right);
+    this.#rows.delete(left);
+    this.#rows.delete(right);
+    return this.build.rowComparison(operator, at, leftRow, rightRow);
+  }
+
+  /** `x = ANY(array)` and `x > ALL(array)`, as in PostgreSQL. */
+  #comparisonWithElements(operator: ComparisonOperator, at: number, left: Expression): Expression {
+    const word = this.#tokens.take().text.toUpperCase();
+    const array = this.build.array(word, this.#unary());
+    const isEvery = word === 'ALL';
+    if (operator === '=' && !isEvery) return this.build.inArray(at, left, array);
+    if (operator === '<>' && isEvery) return this.build.not(at, this.build.inArray(at, left, array));
+    const element = { at, variable: this.scope.nextVariable, name: 'element' };
+    const condition = this.build.comparison(operator, at, left, { kind: 'variable', ...element });
+    return { kind: 'quantifier', ...element, isEvery, array, condition };
+  }
+
+  /** `ANY item IN items SATISFIES … END`, as in SQL++. */
+  #quantifier(at: number): Expression {
+    const tokens = this.#tokens;
+    const word = tokens.take().text.toUpperCase();
+    const name = this.scope.newName('a name for the element');
+    tokens.expectWord('IN');
+    const array = this.build.array(word, this.#unary());
+    tokens.expectWord('SATISFIES');
+    const variable = this.scope.nextVariable;
+    const condition = this.scope.withVariable(name, () => this.condition());
+    tokens.expectWord('END');
+    return { kind: 'quantifier', at, isEvery: word === 'EVERY', variable, name, array, condition };
   }
 
   #in(operand: Expression, at: number): Expression {
     const tokens = this.#tokens;
-    if (!tokens.tookSymbol('(')) return { kind: 'element', at, operand, array: this.#array(operand) };
-    const items = tokens.list(() => this.#asTime(this.#compared(operand), operand));
+    if (!tokens.tookSymbol('(')) return this.build.inArray(at, operand, this.#unary());
+    const items = tokens.nested(() => tokens.list(() => this.#compared(operand)));
     if (items.length > ITEMS_MAX) tokens.fail(at, `IN has ${items.length} items, the limit is ${ITEMS_MAX}`);
     tokens.expectSymbol(')');
-    if (items.length === 1 && isArrayOrField(items[0])) {
-      tokens.fail(items[0].at, 'an array is searched without parentheses: x IN tags, x IN $1');
-    }
-    return { kind: 'in', at, operand, items };
-  }
-
-  /** The right side of IN without parentheses. A constant must be an array, whose elements follow the rules of a list. */
-  #array(operand: Expression): Expression {
-    const array = this.#unary();
-    if (array.kind !== 'literal') return array;
-    const { value, at } = array;
-    if (!(value instanceof JsonText) || typeName(value) !== 'array') {
-      return this.#tokens.fail(
-        at,
-        `IN takes an array or a list in parentheses, and this is of type ${typeName(value)}`,
-      );
-    }
-    if (!this.#elementTypes.has(value)) this.#budget.charge(stepsOfScan(value));
-    const types = this.#elementTypes.get(value) ?? elementTypes(value);
-    this.#elementTypes.set(value, types);
-    for (const type of types) {
-      if (type === 'null') this.#tokens.fail(at, NULL_COMPARED);
-      this.#checkColumnType(operand, type, at);
-    }
-    return array;
-  }
-
-  /** `expires_at` is compared as text, so a constant on the other side gets the same format and zone. */
-  #asTime(constant: Expression, other: Expression): Expression {
-    if (constant.kind !== 'literal' || !isExpiry(other)) return constant;
-    const time = FUNCTIONS['TIME'].call([FUNCTIONS['TIME_MS'].call([constant.value])]);
-    // After the year 9999, the text begins with a sign.
-    if (typeof time !== 'string' || !TIME.test(time))
-      this.#tokens.fail(constant.at, 'expires_at is compared with a time such as 2026-12-18T09:30:00Z');
-    return literal(constant.at, time);
-  }
-
-  #checkColumnType(column: Expression, found: TypeName, at: number): void {
-    if (column.kind !== 'column' || column.name === KEY_BYTES) return;
-    const type = COLUMN_TYPES[column.name];
-    if (found !== type) this.#tokens.fail(at, `${column.name} is a ${type}, and never equal to a ${found}`);
-  }
-
-  #between(operand: Expression, at: number): Expression {
-    const low = this.#compared(operand);
-    this.#tokens.expectWord('AND');
-    const high = this.#compared(operand);
-    const [lowType, highType] = [literalType(low), literalType(high)];
-    if (lowType !== undefined && highType !== undefined && lowType !== highType) {
-      this.#tokens.fail(
-        low.at,
-        `BETWEEN has bounds of two types, ${lowType} and ${highType}: nothing lies between them`,
-      );
-    }
-    const compare = (operator: ComparisonOperator, right: Expression): Expression => ({
-      kind: 'comparison',
-      at,
-      operator,
-      left: this.#asTime(operand, right),
-      right: this.#asTime(right, operand),
+    const row = this.#rows.get(operand);
+    if (row === undefined) return this.build.inList(at, operand, items);
+    const operands = items.map((item) => {
+      this.#rows.set(operand, row);
+      if (!this.#rows.has(item)) tokens.fail(item.at, 'a row is searched in a list of rows');
+      return this.#comparison('=', at, operand, item);
     });
-    return { kind: 'and', at, operands: [compare('>=', low), compare('<=', high)] };
+    return { kind: 'or', at, operands };
   }
 
   #like(operand: Expression, at: number): Expression {
+    const tokens = this.#tokens;
+    const ignoresCase = tokens.take().text.toUpperCase() === 'ILIKE';
     const pattern = this.#compared(operand);
-    if (pattern.kind === 'literal' && typeof pattern.value !== 'string') {
-      this.#tokens.fail(pattern.at, 'LIKE takes a string: % stands for any text, _ for one character');
-    }
-    if (pattern.kind === 'literal' && (pattern.value as string).length > PATTERN_CHARS_MAX) {
-      this.#tokens.fail(pattern.at, `a pattern of LIKE has at most ${PATTERN_CHARS_MAX} characters`);
-    }
     let escape = '\\';
-    if (this.#tokens.tookWords('ESCAPE')) {
+    if (tokens.tookWords('ESCAPE')) {
       const { value, at: escapeAt } = this.constant('one character');
-      if (typeof value !== 'string' || Array.from(value).length !== 1) {
-        this.#tokens.fail(escapeAt, 'ESCAPE takes one character');
-      }
+      if (typeof value !== 'string' || value.length > 2 || Array.from(value).length !== 1)
+        return tokens.fail(escapeAt, 'ESCAPE takes one character');
+      if (ignoresCase && value.toLowerCase() !== value.toUpperCase())
+        tokens.fail(escapeAt, 'the ESCAPE of ILIKE cannot be a letter');
       escape = value;
     }
-    return { kind: 'like', at, operand, pattern, escape };
+    const like = this.build.like(at, operand, pattern, escape);
+    const fold = (text: Expression): Expression => this.build.call('CASEFOLD', text.at, [text]);
+    return ignoresCase ? this.build.like(at, fold(operand), fold(pattern), escape) : like;
   }
 
   #sum(): Expression {
@@ -302,32 +215,16 @@ export class ExpressionParser {
       if (++this.#operators > OPERATORS_MAX) {
         this.#tokens.fail(at, `a statement calculates with at most ${OPERATORS_MAX} operators`);
       }
-      left = this.#calculated(operator, at, left, part());
+      left = this.build.arithmetic(operator, at, left, part());
     }
-  }
-
-  /** Constants are computed immediately, so that indexes can be searched for them. */
-  #calculated(operator: ArithmeticOperator, at: number, left: Expression, right: Expression): Expression {
-    const type = operator === '||' ? 'string' : 'number';
-    for (const operand of [left, right]) {
-      const found = literalType(operand);
-      if (found === undefined || found === type || found === 'null') continue;
-      const isTime =
-        operand.kind === 'literal' && typeof operand.value === 'string' && TIME.test(operand.value);
-      const hint = isTime ? ': a day ago is TIME(NOW_MS() - 86400000)' : '';
-      this.#tokens.fail(operand.at, `${operator} takes a ${type}, and this is a ${found}${hint}`);
-    }
-    if (left.kind === 'literal' && right.kind === 'literal') {
-      const value = createCalculator(operator)(left.value, right.value, this.#budget);
-      if (value !== null) return literal(left.at, value);
-    }
-    return { kind: 'arithmetic', at, operator, left, right };
   }
 
   #unary(): Expression {
-    const { at } = this.#tokens.peek();
-    if (!this.#tokens.tookSymbol('-')) return this.#primary();
-    const operand = this.#tokens.nested(() => this.#unary());
+    const tokens = this.#tokens;
+    const { at } = tokens.peek();
+    if (tokens.tookSymbol('+')) return tokens.nested(() => this.#unary());
+    if (!tokens.tookSymbol('-')) return this.#primary();
+    const operand = tokens.nested(() => this.#unary());
     if (operand.kind === 'literal' && isNumeric(operand.value)) return literal(at, negate(operand.value));
     return { kind: 'negate', at, operand };
   }
@@ -337,41 +234,105 @@ export class ExpressionParser {
     const { kind, text, at } = tokens.peek();
     switch (kind) {
       case 'number':
-        tokens.take();
-        return literal(at, valueOfJson(text));
+        return literal(at, valueOfJson(tokens.take().text));
       case 'string':
-        tokens.take();
-        return literal(at, text);
+        return literal(at, tokens.take().text);
       case 'parameter':
         tokens.take();
         return literal(at, this.#parameter(Number(text), at));
       case 'symbol':
-        if (!tokens.tookSymbol('(')) return tokens.unexpected('a value');
-        return tokens.nested(() => {
-          const inner = this.expression();
-          tokens.expectSymbol(')');
-          return inner;
-        });
+        if (tokens.tookSymbol('(')) return this.#parenthesized(at);
+        if (tokens.tookSymbol('[')) return this.build.call('JSON_ARRAY', at, this.#expressionsUntil(']'));
+        if (!tokens.tookSymbol('{')) return tokens.unexpected('a value');
+        return this.build.call('JSON_OBJECT', at, tokens.listUntil('}', () => this.#member()).flat());
       case 'word':
-        if (tokens.isWord('SELECT'))
-          tokens.fail(at, 'there are no subqueries: send one statement after the other');
-        if (tokens.tookWords('TRUE')) return literal(at, true);
-        if (tokens.tookWords('FALSE')) return literal(at, false);
-        if (tokens.tookWords('NULL')) return literal(at, null);
-        if (tokens.tookWords('CURRENT_TIMESTAMP')) return literal(at, MOMENTS['NOW'](this.#givens.nowMs));
-        if (tokens.isSymbol('(', 1)) return this.#call();
-        return this.#field(at);
+        return this.#word(text.toUpperCase(), at);
       case 'name':
-        return this.#field(at);
+        return this.scope.field();
       default:
         return tokens.unexpected('a value');
     }
   }
 
-  /** The number of the first parameter that the statement has not used so far; undefined when it has used all. */
-  get unusedParameter(): number | undefined {
-    const index = this.#givens.parameters.findIndex((_, i) => !this.#usedParameters.has(i + 1));
-    return index < 0 ? undefined : index + 1;
+  #word(word: string, at: number): Expression {
+    const tokens = this.#tokens;
+    if (word === 'SELECT') tokens.fail(at, 'there are no subqueries: send one statement after the other');
+    if (word === 'TRUE' || word === 'FALSE' || word === 'NULL' || word === 'CURRENT_TIMESTAMP') {
+      tokens.take();
+      const now = (): Value => MOMENTS['NOW'](this.#givens.nowMs);
+      return literal(at, word === 'NULL' ? null : word === 'CURRENT_TIMESTAMP' ? now() : word === 'TRUE');
+    }
+    if (word === 'CASE' && this.#isCase()) return tokens.nested(() => this.#case(at));
+    if (tokens.isSymbol('(', 1)) return this.#call(word, at);
+    // A field can have these names, and `any NOT IN …` is a condition on it.
+    const isQuantifier = (word === 'ANY' || word === 'SOME' || word === 'EVERY') && tokens.isWord('IN', 2);
+    if (isQuantifier && tokens.peek(1).kind !== 'symbol' && !tokens.isWord('NOT', 1))
+      return tokens.nested(() => this.#quantifier(at));
+    // As a path, `ARRAY[1]` would silently be an element of a field.
+    if (tokens.peek().text === 'ARRAY' && tokens.isSymbol('[', 1)) {
+      tokens.take();
+      return this.#primary();
+    }
+    return this.scope.field();
+  }
+
+  /** False when the word is probably meant as a field, which gets a better message. */
+  #isCase(): boolean {
+    const { kind, text } = this.#tokens.peek(1);
+    return kind === 'symbol' ? '(+-[{'.includes(text) : kind !== 'end' && !this.#tokens.isWord('FROM', 1);
+  }
+
+  #expressionsUntil(close: string): readonly Expression[] {
+    return this.#tokens.listUntil(close, () => this.expression());
+  }
+
+  #parenthesized(at: number): Expression {
+    if (this.#tokens.isSymbol(')')) this.#tokens.unexpected('a value');
+    const values = this.#expressionsUntil(')');
+    if (values.length === 1) return values[0];
+    if (values.length > ROW_VALUES_MAX) this.#tokens.fail(at, `a row has at most ${ROW_VALUES_MAX} values`);
+    const row: Expression = { kind: 'call', at, name: 'JSON_ARRAY', operands: values };
+    this.#rows.set(row, values);
+    return row;
+  }
+
+  /** `'name': value`. As in JavaScript, a name without quotes is that name, and not a field. */
+  #member(): readonly Expression[] {
+    const tokens = this.#tokens;
+    const { kind, at } = tokens.peek();
+    const name = kind === 'string' ? tokens.take().text : tokens.name('the name of a member');
+    tokens.expectSymbol(':');
+    return [literal(at, name), this.expression()];
+  }
+
+  /** Branches that a constant condition rules out are left out, so that they can have a parameter that is null. */
+  #case(at: number): Expression {
+    const tokens = this.#tokens;
+    const { build } = this;
+    tokens.take();
+    const subject = tokens.isWord('WHEN') ? undefined : this.expression();
+    const operands: Expression[] = [];
+    let isDecided = false;
+    tokens.expectWord('WHEN');
+    do {
+      const mark = build.mark();
+      const condition =
+        subject === undefined
+          ? this.condition()
+          : build.comparison('=', at, subject, this.#compared(subject));
+      tokens.expectWord('THEN');
+      const result = this.expression();
+      if (!(isDecided || isConstant(condition, false)) || !build.discard(mark))
+        operands.push(condition, result);
+      isDecided ||= isConstant(condition, true);
+    } while (tokens.tookWords('WHEN'));
+    if (tokens.tookWords('ELSE')) {
+      const mark = build.mark();
+      const result = this.expression();
+      if (!isDecided || !build.discard(mark)) operands.push(result);
+    }
+    if (!tokens.tookWords('END')) tokens.unexpected('WHEN, ELSE or END');
+    return { kind: 'case', at, operands };
   }
 
   #parameter(number: number, at: number): Value {
@@ -390,64 +351,68 @@ export class ExpressionParser {
     return value;
   }
 
-  #field(at: number): Expression {
-    const path = this.path();
-    const [first, ...rest] = path;
-    if (first === 'value') return { kind: 'path', at, path: rest };
-    if (rest.length === 0 && isColumn(first)) return { kind: 'column', at, name: first };
-    return { kind: 'path', at, path };
-  }
-
-  #call(): Expression {
+  #call(name: string, at: number): Expression {
     const tokens = this.#tokens;
-    const { text, at } = tokens.take();
-    const name = text.toUpperCase();
-    tokens.expectSymbol('(');
-    if (AGGREGATES.has(name)) return this.#aggregate(name as AggregateName, at);
-    const operands = tokens.isSymbol(')') ? [] : tokens.nested(() => tokens.list(() => this.expression()));
-    tokens.expectSymbol(')');
+    tokens.position += 2;
+    if (AGGREGATES.has(name))
+      return tokens.nested(() => this.scope.inAggregate(() => this.#aggregate(name as AggregateName, at)));
+    if (name === 'CAST') return tokens.nested(() => this.#cast(at));
+    const operands = this.#expressionsUntil(')');
     if (Object.hasOwn(MOMENTS, name)) {
       if (operands.length > 0) tokens.fail(at, `${name} takes no value`);
       return literal(at, MOMENTS[name](this.#givens.nowMs));
     }
-    if (!Object.hasOwn(FUNCTIONS, name)) {
-      const hint = OTHER_FUNCTIONS.get(name);
-      if (hint !== undefined) tokens.fail(at, `there is no function ${name}: ${hint}`);
-      const known = [...AGGREGATES, ...Object.keys(MOMENTS), ...Object.keys(FUNCTIONS)].sort().join(', ');
-      return tokens.fail(at, `there is no function ${name}; there are ${known}`);
+    if (name === 'NULLIF') {
+      if (operands.length !== 2)
+        tokens.fail(at, `NULLIF has ${operands.length} operands: NULLIF(value, other)`);
+      const [left, right] = operands;
+      const mark = this.build.mark();
+      const isEqual = this.build.comparison('=', at, left, right);
+      // Here, a comparison with NULL is no mistake.
+      this.build.discard(mark);
+      return { kind: 'case', at, operands: [isEqual, literal(at, null), left] };
     }
-    const { operands: count, usage } = FUNCTIONS[name];
-    const [least, most] = count;
-    if (operands.length < least || operands.length > most) {
-      tokens.fail(at, `${name} has ${operands.length} operands: ${usage}`);
-    }
-    const constants = operands.flatMap((operand) => (operand.kind === 'literal' ? [operand.value] : []));
-    const value =
-      constants.length === operands.length ? callFunction(FUNCTIONS[name], constants, this.#budget) : null;
-    return isNull(value) ? { kind: 'call', at, name, operands } : literal(at, value);
+    if (Object.hasOwn(FUNCTIONS, name)) return this.build.call(name, at, operands);
+    const hint = OTHER_FUNCTIONS.get(name);
+    if (hint !== undefined) tokens.fail(at, `there is no function ${name}: ${hint}`);
+    const known = [...AGGREGATES, 'NULLIF', ...Object.keys(MOMENTS), ...Object.keys(FUNCTIONS)]
+      .sort()
+      .join(', ');
+    return tokens.fail(at, `there is no function ${name}; there are ${known}`);
+  }
+
+  #cast(at: number): Expression {
+    const tokens = this.#tokens;
+    const operand = this.expression();
+    tokens.expectWord('AS');
+    const { kind, text } = tokens.peek();
+    const type = kind === 'word' ? CAST_TYPES.get(text.toUpperCase()) : undefined;
+    if (type === undefined) return tokens.unexpected('INTEGER, NUMERIC, TEXT or BOOLEAN');
+    if (!tokens.tookWords('DOUBLE', 'PRECISION')) tokens.take();
+    if (tokens.isSymbol('('))
+      tokens.fail(tokens.peek().at, 'a type has no length or precision: use ROUND or SUBSTRING');
+    tokens.expectSymbol(')');
+    return this.build.call('CAST', at, [operand, literal(at, type)]);
   }
 
   #aggregate(name: AggregateName, at: number): Expression {
     const tokens = this.#tokens;
-    if (name === 'COUNT' && tokens.tookSymbol('*')) {
-      tokens.expectSymbol(')');
-      return { kind: 'aggregate', at, name, distinct: false, operand: undefined };
-    }
-    const distinct = !tokens.tookWords('ALL') && tokens.tookWords('DISTINCT');
-    const operand = tokens.nested(() => this.expression());
+    this.build.aggregates++;
+    const countsRows = name === 'COUNT' && tokens.tookSymbol('*');
+    const distinct = !countsRows && !tokens.tookWords('ALL') && tokens.tookWords('DISTINCT');
+    let operand = countsRows ? undefined : this.expression();
     tokens.expectSymbol(')');
+    if (tokens.isSymbol('(', 1) && tokens.tookWords('FILTER')) {
+      tokens.take();
+      tokens.expectWord('WHERE');
+      // Aggregates ignore NULL, which is the result for the other rows.
+      operand = { kind: 'case', at, operands: [this.condition(), operand ?? literal(at, true)] };
+      tokens.expectSymbol(')');
+    }
     return { kind: 'aggregate', at, name, distinct, operand };
   }
 
-  #name(expected: string, afterDot = false): string {
-    const { kind, text } = this.#tokens.peek();
-    const isName = kind === 'name' || (kind === 'word' && (afterDot || !RESERVED.has(text.toUpperCase())));
-    if (!isName) this.#tokens.unexpected(expected);
-    this.#tokens.take();
-    return text;
-  }
-
-  /** The right side of a comparison. @throws QueryError for probable mistakes */
+  /** The right side of a comparison. @throws QueryError for a quoted name, which is probably meant as a string */
   #compared(operand: Expression): Expression {
     const tokens = this.#tokens;
     const { kind, text, at } = tokens.peek();
@@ -459,58 +424,6 @@ export class ExpressionParser {
         `a string has single quotes: ${string}; for the field of that name: value.${quoteName(text)}`,
       );
     }
-    const other = this.#notNull(this.#sum());
-    for (const [column, constant] of [
-      [operand, other],
-      [other, operand],
-    ]) {
-      if (constant.kind === 'literal') this.#checkColumnType(column, typeName(constant.value), constant.at);
-    }
-    return other;
+    return this.#sum();
   }
-
-  /** Only booleans are conditions: `WHERE 1` and `WHERE 'x'` are rejected. */
-  #truth(expression: Expression): Expression {
-    if (expression.kind === 'literal' && !isNull(expression.value) && typeof expression.value !== 'boolean') {
-      this.#tokens.fail(expression.at, 'expected a condition, or TRUE or FALSE');
-    }
-    return expression;
-  }
-
-  /** In SQL, a comparison with NULL is never true, and NULL in the list of NOT IN excludes every row. */
-  #notNull(expression: Expression): Expression {
-    if (expression.kind === 'literal' && isNull(expression.value)) {
-      this.#tokens.fail(expression.at, NULL_COMPARED);
-    }
-    return expression;
-  }
-}
-
-function literal(at: number, value: Value): Expression {
-  return { kind: 'literal', at, value };
-}
-
-function negated(isNegated: boolean, operand: Expression): Expression {
-  return isNegated ? { kind: 'not', at: operand.at, operand } : operand;
-}
-
-/** `x IN (tags)` would compare with the whole array, for which `=` is clearer. */
-function isArrayOrField(expression: Expression): boolean {
-  return expression.kind === 'path' || literalType(expression) === 'array';
-}
-
-export function isColumn(name: string | number): name is ColumnName {
-  return (COLUMNS as readonly (string | number)[]).includes(name);
-}
-
-function isExpiry(expression: Expression): boolean {
-  if (expression.kind === 'column') return expression.name === 'expires_at';
-  const keepsType =
-    (expression.kind === 'call' || expression.kind === 'aggregate') &&
-    ['MIN', 'MAX', 'COALESCE'].includes(expression.name);
-  return keepsType && listOperands(expression).some(isExpiry);
-}
-
-function literalType(expression: Expression): TypeName | undefined {
-  return expression.kind === 'literal' ? typeName(expression.value) : undefined;
 }

@@ -1,6 +1,6 @@
 import { formatPath } from '@holdfast/index';
-import { toJsonText, type Value } from '../value/value.ts';
-import type { Expression } from './ast.ts';
+import { JsonText, toJsonText, type Value } from '../value/value.ts';
+import type { Expression, Step } from './ast.ts';
 
 /** Formats an expression as SQL, for plans. */
 export function formatExpression(expression: Expression): string {
@@ -13,6 +13,22 @@ export function formatExpression(expression: Expression): string {
       return `#${expression.slot + 1}`;
     case 'path':
       return expression.path.length === 0 ? 'value' : formatPath(expression.path);
+    case 'variable':
+      return expression.name;
+    case 'member':
+      return inner(expression.operand) + expression.steps.map(formatStep).join('');
+    case 'quantifier': {
+      const { isEvery, name, array, condition } = expression;
+      return `${isEvery ? 'EVERY' : 'ANY'} ${name} IN ${inner(array)} SATISFIES ${formatExpression(condition)} END`;
+    }
+    case 'case': {
+      const { operands } = expression;
+      const parts = operands.map((operand, i) => {
+        const word = i % 2 === 1 ? 'THEN' : i === operands.length - 1 ? 'ELSE' : 'WHEN';
+        return `${word} ${formatExpression(operand)}`;
+      });
+      return ['CASE', ...parts, 'END'].join(' ');
+    }
     case 'negate':
       return `-${inner(expression.operand)}`;
     case 'arithmetic':
@@ -31,8 +47,11 @@ export function formatExpression(expression: Expression): string {
       return `${inner(expression.operand)} IN ${inner(expression.array)}`;
     case 'like':
       return `${inner(expression.operand)} LIKE ${inner(expression.pattern)}`;
-    case 'call':
-      return `${expression.name}(${expression.operands.map(formatExpression).join(', ')})`;
+    case 'call': {
+      const operands = expression.operands.map(formatExpression);
+      if (expression.name === 'CAST') return `CAST(${operands[0]} AS ${operands[1].slice(1, -1)})`;
+      return `${expression.name}(${operands.join(', ')})`;
+    }
     case 'aggregate': {
       const operand = expression.operand === undefined ? '*' : formatExpression(expression.operand);
       return `${expression.name}(${expression.distinct ? 'DISTINCT ' : ''}${operand})`;
@@ -45,6 +64,9 @@ const ATOMS: ReadonlySet<Expression['kind']> = new Set([
   'column',
   'slot',
   'path',
+  'member',
+  'variable',
+  'case',
   'call',
   'aggregate',
 ]);
@@ -54,7 +76,11 @@ function inner(expression: Expression): string {
   return ATOMS.has(expression.kind) ? text : `(${text})`;
 }
 
+function formatStep(step: Step): string {
+  return typeof step === 'string' ? `.${formatPath([step])}` : `[${step ?? '*'}]`;
+}
+
 function formatLiteral(value: Value): string {
   if (typeof value === 'string') return `'${value.replaceAll("'", "''")}'`;
-  return toJsonText(value)?.toUpperCase() ?? 'NULL';
+  return value instanceof JsonText ? value.text : (toJsonText(value)?.toUpperCase() ?? 'NULL');
 }

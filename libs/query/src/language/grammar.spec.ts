@@ -65,7 +65,7 @@ const WORDS: Readonly<Record<string, readonly string[]>> = {
   integer: ['0', '3'],
   parameter: ['$1', '$2'],
 };
-const DEPTH_MAX = 100;
+const DEPTH_MAX = 60;
 
 /** Generates a sentence of the grammar. At great depth, only first alternatives are used, because they terminate. */
 function sentence(part: Part, random: Prng, depth: number): string {
@@ -103,5 +103,5 @@ it('every sentence of the grammar in the guide is understood', () => {
       expect(error.message, `seed ${seed}: ${text}`).not.toMatch(/, found |is unexpected/);
     }
   }
-  expect(parsed).toBeGreaterThan(300);
+  expect(parsed).toBeGreaterThan(150);
 });

@@ -1,4 +1,6 @@
+import { assert } from '@holdfast/io';
 import { formatPath, type JsonPath } from '@holdfast/index';
+import { EVERYTHING } from './ast.ts';
 import type {
   Assignment,
   DeleteStatement,
@@ -10,12 +12,19 @@ import type {
   Statement,
   UpdateStatement,
 } from './ast.ts';
-import { OTHER_WORDS } from './dialects.ts';
-import { ExpressionParser, type Bindings, isColumn } from './expression-parser.ts';
+import { isReserved, NO_JOIN, OTHER_WORDS } from './dialects.ts';
+import { ExpressionParser, type Bindings } from './expression-parser.ts';
+import type { Token } from './token.ts';
 import { TokenStream } from './token-stream.ts';
 
 /** The clauses of SELECT in their order. */
 const CLAUSES = ['WHERE', 'GROUP BY', 'HAVING', 'ORDER BY', 'LIMIT', 'OFFSET'] as const;
+
+const AFTER_ALIAS: ReadonlySet<string> = new Set([
+  ...CLAUSES.map((clause) => clause.split(' ')[0]),
+  'SET',
+  'REMOVE',
+]);
 
 /** Most rows that `OFFSET` skips. Sums with page sizes stay safe integers. */
 const OFFSET_MAX = 2 ** 40;
@@ -34,7 +43,7 @@ export function parseQuery(text: string, givens: Bindings): ParsedQuery {
   const tokens = new TokenStream(text);
   const expressions = new ExpressionParser(tokens, givens);
   const query = new StatementParser(tokens, expressions).query();
-  return { ...query, unusedParameter: expressions.unusedParameter };
+  return { ...query, unusedParameter: expressions.finish() };
 }
 
 /** Whether a statement begins with `EXPLAIN`. @throws QueryError for text that cannot be divided into tokens */
@@ -48,11 +57,20 @@ export function beginsWithWrite(text: string): boolean {
   return tokens.tookWords('UPDATE') || tokens.tookWords('DELETE');
 }
 
+/** An item of ORDER BY, GROUP BY or DISTINCT ON. */
+interface Sortable {
+  readonly expression: Expression;
+  /** Its only token, apart from parentheses. It may name a column of the result. */
+  readonly token: Token | undefined;
+}
+
 class StatementParser {
   readonly #tokens: TokenStream;
   readonly #expressions: ExpressionParser;
   /** The clauses that can still follow. */
   #clauses: readonly string[] = [];
+  /** The columns of the result that contain an aggregate. */
+  readonly #aggregated = new Set<SelectItem>();
 
   constructor(tokens: TokenStream, expressions: ExpressionParser) {
     this.#tokens = tokens;
@@ -73,7 +91,6 @@ class StatementParser {
       const clauses = this.#clauses.join(', ');
       tokens.unexpected(`${clauses === '' ? '' : `${clauses} or `}the end of the statement`);
     }
-    this.#expressions.refuseQualifiedFields(statement.keyspace);
     return { explain, statement };
   }
 
@@ -87,17 +104,25 @@ class StatementParser {
 
   #select(): SelectStatement {
     const tokens = this.#tokens;
-    const distinct = !tokens.tookWords('ALL') && tokens.tookWords('DISTINCT');
-    const items = tokens.tookSymbol('*') ? undefined : this.#items();
+    const { keyspace, unnest, end } = this.#lookAheadToFrom();
+    const hasDistinct = !tokens.tookWords('ALL') && tokens.tookWords('DISTINCT');
+    const hasOn = hasDistinct && tokens.isSymbol('(', 1) && tokens.tookWords('ON');
+    const writtenOn = hasOn ? this.#distinctOn() : undefined;
+    const items = this.#tookStar() ? undefined : this.#items();
     if (items === undefined && tokens.isSymbol(',')) tokens.fail(tokens.peek().at, STAR_ALONE);
-    if (!tokens.tookWords('FROM')) tokens.unexpected(items === undefined ? 'FROM' : 'a comma, AS or FROM');
-    const keyspace = this.#keyspace();
-    this.#refuseSecondName();
+    if (!tokens.isWord('FROM')) tokens.unexpected(items === undefined ? 'FROM' : 'a comma, AS or FROM');
+    // Only unbalanced brackets hide FROM, and the columns would have failed for them.
+    assert(end > tokens.position, 'FROM has been parsed');
+    tokens.position = end;
     this.#clauses = CLAUSES;
+    const columns = items ?? EVERYTHING;
+    const distinctOn = writtenOn?.map((written) => this.#resolve(written, columns, true));
     const where = this.#took('WHERE') ? this.#expressions.condition() : undefined;
-    const groupBy = this.#took('GROUP BY') ? this.#list(() => this.#expressions.sortable()) : [];
+    const groupBy = this.#took('GROUP BY')
+      ? this.#list(() => this.#resolve(this.#sortable(), columns, true))
+      : [];
     const having = this.#took('HAVING') ? this.#expressions.condition() : undefined;
-    const orderBy = this.#took('ORDER BY') ? this.#list(() => this.#orderItem(items)) : [];
+    const orderBy = this.#took('ORDER BY') ? this.#list(() => this.#orderItem(columns)) : [];
     const limit = this.#took('LIMIT') ? this.#count('LIMIT') : undefined;
     const offsetAt = tokens.peek().at;
     if (limit !== undefined && tokens.isSymbol(',')) {
@@ -108,7 +133,53 @@ class StatementParser {
     if (offset > 0 && orderBy.length === 0) {
       tokens.fail(offsetAt, 'OFFSET needs ORDER BY: without one, rows have no order to count in');
     }
-    return { kind: 'select', keyspace, distinct, items, where, groupBy, having, orderBy, limit, offset };
+    const source = { keyspace, unnest, distinct: hasDistinct && !hasOn, distinctOn };
+    return { kind: 'select', ...source, items, where, groupBy, having, orderBy, limit, offset };
+  }
+
+  /** Parses FROM without moving on, because the columns before it use its names. @returns also the position after it */
+  #lookAheadToFrom(): Pick<SelectStatement, 'keyspace' | 'unnest'> & { readonly end: number } {
+    const tokens = this.#tokens;
+    const start = tokens.position;
+    const ahead = findFrom(tokens);
+    // The columns are parsed then, and end with an error.
+    if (ahead === undefined) return { keyspace: '', end: start };
+    tokens.position += ahead + 1;
+    const keyspace = this.#keyspace();
+    const unnest = tokens.tookSymbol(',') || tokens.tookWords('CROSS', 'JOIN') ? this.#unnest() : undefined;
+    const end = tokens.position;
+    tokens.position = start;
+    return { keyspace, unnest, end };
+  }
+
+  #unnest(): SelectStatement['unnest'] {
+    const tokens = this.#tokens;
+    const { scope, build } = this.#expressions;
+    if (!tokens.isSymbol('(', 1) || !tokens.tookWords('UNNEST')) tokens.fail(tokens.peek().at, NO_JOIN);
+    tokens.take();
+    const array = build.array('UNNEST', this.#expressions.expression());
+    tokens.expectSymbol(')');
+    tokens.tookWords('AS');
+    const name = scope.newName('a name for the element');
+    scope.setElement(name);
+    if (tokens.isSymbol(','))
+      tokens.fail(tokens.peek().at, 'FROM has one UNNEST, which can take items[*].tags[*]');
+    return { array, name };
+  }
+
+  #distinctOn(): readonly Sortable[] {
+    this.#tokens.expectSymbol('(');
+    const written = this.#list(() => this.#sortable());
+    this.#tokens.expectSymbol(')');
+    return written;
+  }
+
+  /** `*`, or `u.*` with the name of the keyspace. */
+  #tookStar(): boolean {
+    const tokens = this.#tokens;
+    const isQualified = tokens.isSymbol('.', 1) && tokens.isSymbol('*', 2);
+    if (isQualified && tokens.peek().text === this.#expressions.scope.qualifier) tokens.position += 2;
+    return tokens.tookSymbol('*');
   }
 
   #took(clause: (typeof CLAUSES)[number]): boolean {
@@ -118,29 +189,66 @@ class StatementParser {
   }
 
   #items(): readonly SelectItem[] {
+    const tokens = this.#tokens;
+    const { build } = this.#expressions;
     const names = new Set<string>();
     return this.#list(() => {
-      if (this.#tokens.isSymbol('*')) this.#tokens.fail(this.#tokens.peek().at, STAR_ALONE);
+      const { at: start } = tokens.peek();
+      if (this.#tookStar()) tokens.fail(start, STAR_ALONE);
+      const before = build.aggregates;
       const expression = this.#expressions.expression();
-      const { at } = this.#tokens.peek();
-      const alias = this.#tokens.tookWords('AS') ? this.#name('a name for the column') : undefined;
-      const name = alias ?? freeName(columnName(expression), names);
-      if (names.has(name)) this.#tokens.fail(at, `two columns have the name ${name}`);
+      const { at } = tokens.peek();
+      const hasAlias =
+        tokens.tookWords('AS') ||
+        (this.#isBareName() && (tokens.isSymbol(',', 1) || tokens.isWord('FROM', 1)));
+      const name = hasAlias ? tokens.name('a name for the column') : freeName(columnName(expression), names);
+      if (names.has(name)) tokens.fail(at, `two columns have the name ${name}`);
       names.add(name);
-      return { expression, name };
+      const item = { expression, name };
+      if (build.aggregates > before) this.#aggregated.add(item);
+      return item;
     });
   }
 
-  #orderItem(items: readonly SelectItem[] | undefined): OrderItem {
+  /** Whether the next token can be an alias without AS. */
+  #isBareName(): boolean {
+    const { kind, text } = this.#tokens.peek();
+    return kind === 'name' || (kind === 'word' && !isReserved(text) && !OTHER_WORDS.has(text.toUpperCase()));
+  }
+
+  #sortable(): Sortable {
+    const start = this.#tokens.position;
+    const expression = this.#expressions.expression();
+    const written = this.#tokens
+      .since(start)
+      .filter(({ kind, text }) => kind !== 'symbol' || !'()'.includes(text));
+    return { expression, token: written.length === 1 ? written[0] : undefined };
+  }
+
+  /**
+   * A number is the position of a column of the result, from 1. The name of a column takes precedence over a field, and in ORDER BY
+   * also over `key` and `value`. Other constants, such as quoted names, are rejected.
+   */
+  #resolve({ expression, token }: Sortable, columns: readonly SelectItem[], isGrouping: boolean): Expression {
+    if (token?.kind === 'number') {
+      const column = /^\d+$/.test(token.text)
+        ? (columns[Number(token.text) - 1] as SelectItem | undefined)
+        : undefined;
+      return (
+        column?.expression ?? this.#tokens.fail(token.at, `the result has the columns 1 to ${columns.length}`)
+      );
+    }
+    if (expression.kind === 'literal')
+      this.#tokens.fail(expression.at, 'a constant is the same for every row: name a field or a column');
+    const column = columns.find(({ name }) => name === token?.text);
+    const isField = expression.kind === 'path' && expression.path.length > 0;
+    const isHidden = isGrouping && column !== undefined && (!isField || this.#aggregated.has(column));
+    return column === undefined || isHidden ? expression : column.expression;
+  }
+
+  #orderItem(columns: readonly SelectItem[]): OrderItem {
     const tokens = this.#tokens;
-    let ahead = 0;
-    while (tokens.isSymbol('(', ahead)) ahead++;
-    const { text } = tokens.peek(ahead);
-    const isPath = tokens.isSymbol('.', ahead + 1) || tokens.isSymbol('[', ahead + 1);
-    const written = this.#expressions.sortable();
-    // The name of a result column takes precedence over a field, and over `key` and `value`.
-    const named = !isPath && (written.kind === 'path' || written.kind === 'column') ? text : undefined;
-    const expression = items?.find(({ name }) => name === named)?.expression ?? written;
+    const expression = this.#resolve(this.#sortable(), columns, false);
     const descending = tokens.tookWords('DESC');
     if (!descending) tokens.tookWords('ASC');
     let nullsFirst = !descending;
@@ -154,34 +262,43 @@ class StatementParser {
   #update(): UpdateStatement {
     const tokens = this.#tokens;
     const keyspace = this.#keyspace();
-    tokens.expectWord('SET');
-    const assignments = this.#list((): Assignment => {
+    const { scope } = this.#expressions;
+    const changed: JsonPath[] = [];
+    const target = (clause: string): JsonPath => {
       const { at } = tokens.peek();
-      const path = this.#expressions.path();
-      const [first] = path;
-      if (path.length === 1 && isColumn(first)) {
-        tokens.fail(at, `${first} is no part of the document; a member of that name is value.${first}`);
-      }
-      const inner = first === 'value' ? path.slice(1) : path;
-      if (inner.length === 0) tokens.fail(at, 'SET changes fields of a document: name one');
-      tokens.expectSymbol('=');
-      // `SET a = 1 AND b = 2` is valid SQL, which assigns a truth value to `a`. Nearly always, a comma was meant.
-      if (joinsEqualityByAnd(tokens))
+      const path = scope.target(clause);
+      const earlier = changed.find((other) => overlap(other, path));
+      if (earlier !== undefined) {
+        const [first, second] = [formatPath(earlier), formatPath(path)];
+        const both = `both ${first} and ${second}, and one contains the other`;
         tokens.fail(
           at,
-          'assignments are separated by commas, not by AND; to assign a condition, put it in parentheses',
+          `${clause === 'SET' ? 'SET' : 'the statement'} has ${first === second ? `${first} twice` : both}`,
         );
-      return { path: inner, value: this.#expressions.expression() };
-    });
-    for (const [i, { path, value }] of assignments.entries()) {
-      const earlier = assignments.slice(0, i).find((other) => overlap(other.path, path));
-      if (earlier === undefined) continue;
-      const [first, second] = [formatPath(earlier.path), formatPath(path)];
+      }
+      if (changed.push(path) > LIST_MAX) tokens.fail(at, `a statement changes at most ${LIST_MAX} fields`);
+      if (clause === 'REMOVE' && typeof path.at(-1) === 'number')
+        tokens.fail(at, 'REMOVE takes members of objects; ARRAY_REMOVE(array, value) removes elements');
+      return path;
+    };
+    if (!tokens.isWord('SET') && !tokens.isWord('REMOVE')) tokens.unexpected('SET or REMOVE');
+    const assignments = tokens.tookWords('SET') ? tokens.list(() => this.#assignment(target('SET'))) : [];
+    const removals = tokens.tookWords('REMOVE') ? tokens.list(() => target('REMOVE')) : [];
+    return { kind: 'update', keyspace, assignments, removals, where: this.#requiredWhere('UPDATE') };
+  }
+
+  #assignment(path: JsonPath): Assignment {
+    const tokens = this.#tokens;
+    tokens.expectSymbol('=');
+    // `SET a = 1 AND b = 2` is valid SQL, which assigns a truth value to `a`. Nearly always, a comma was meant.
+    const start = tokens.position;
+    const value = this.#expressions.expression();
+    if (joinsEqualityByAnd(tokens.since(start))) {
       const reason =
-        first === second ? `${first} twice` : `both ${first} and ${second}, and one contains the other`;
-      tokens.fail(value.at, `SET has ${reason}`);
+        'assignments are separated by commas, not by AND; to assign a condition, put it in parentheses';
+      tokens.fail(tokens.since(start)[0].at, reason);
     }
-    return { kind: 'update', keyspace, assignments, where: this.#requiredWhere('UPDATE') };
+    return { path, value };
   }
 
   #delete(): DeleteStatement {
@@ -195,9 +312,10 @@ class StatementParser {
     return this.#expressions.condition();
   }
 
+  /** The name of the keyspace, and its alias. */
   #keyspace(): string {
     const quotes = 'double quotes, unless it is one word';
-    const name = this.#name(`the name of a keyspace, in ${quotes}`);
+    const name = this.#tokens.name(`the name of a keyspace, in ${quotes}`);
     const { at } = this.#tokens.peek();
     if (this.#tokens.isSymbol('-') || this.#tokens.isSymbol('.')) {
       this.#tokens.fail(
@@ -205,26 +323,20 @@ class StatementParser {
         `the name of a keyspace stands in ${quotes}: "${name}${this.#tokens.peek().text}…"`,
       );
     }
+    const { scope } = this.#expressions;
+    scope.setKeyspace(name, this.#tookAlias() ? scope.newName('a name for the keyspace') : undefined);
     return name;
   }
 
-  /** @throws QueryError for `FROM users u` and `FROM users, orders` */
-  #refuseSecondName(): void {
+  /** Whether an alias of the keyspace follows. After a misspelled clause, there is no other clause. */
+  #tookAlias(): boolean {
     const tokens = this.#tokens;
-    const { kind, text, at } = tokens.peek();
-    if (tokens.isSymbol(',')) tokens.fail(at, 'a statement reads one keyspace, there are no joins');
-    // After a misspelled clause there is no other clause.
-    const isEnd = tokens.peek(1).kind === 'end' || isClause(tokens.peek(1).text);
-    const isName = kind === 'word' && !isClause(text) && !OTHER_WORDS.has(text.toUpperCase());
-    if (!tokens.isWord('AS') && !(isName && isEnd)) return;
-    tokens.fail(at, 'a keyspace has no second name: fields stand alone, as in name or address.city');
-  }
-
-  #name(expected: string): string {
-    const { kind, text } = this.#tokens.peek();
-    if (kind !== 'word' && kind !== 'name') this.#tokens.unexpected(expected);
-    this.#tokens.take();
-    return text;
+    if (tokens.tookWords('AS')) return true;
+    const { kind, text } = tokens.peek(1);
+    const word = kind === 'word' ? text.toUpperCase() : '';
+    const isClauseNext = AFTER_ALIAS.has(word) || OTHER_WORDS.has(word);
+    const isEnd = kind === 'end' || tokens.isSymbol(';', 1) || tokens.isSymbol(',', 1);
+    return this.#isBareName() && !tokens.isWord('REMOVE') && (isClauseNext || isEnd);
   }
 
   #count(word: string): number {
@@ -246,10 +358,6 @@ function overlap(a: JsonPath, b: JsonPath): boolean {
   return a.every((step, i) => i >= b.length || step === b[i]);
 }
 
-function isClause(word: string): boolean {
-  return CLAUSES.some((clause) => clause.split(' ')[0] === word.toUpperCase());
-}
-
 /** The default name of a column: `city` for `address.city`, `count` for `COUNT(*)`. */
 function columnName(expression: Expression): string {
   switch (expression.kind) {
@@ -259,6 +367,10 @@ function columnName(expression: Expression): string {
       return expression.name.toLowerCase();
     case 'path':
       return String(expression.path.findLast((step) => typeof step === 'string') ?? 'value');
+    case 'member':
+      return expression.steps.findLast((step) => typeof step === 'string') ?? columnName(expression.operand);
+    case 'variable':
+      return expression.name;
     default:
       return 'column';
   }
@@ -270,18 +382,30 @@ function freeName(name: string, taken: ReadonlySet<string>): string {
   return free;
 }
 
-/** Whether the value of an assignment, which begins at the next token, has an `=` after an `AND` outside of parentheses. */
-function joinsEqualityByAnd(tokens: TokenStream): boolean {
+/** How many tokens ahead the clause FROM begins. A member or a column can have that name too. */
+function findFrom(tokens: TokenStream): number | undefined {
+  for (let ahead = 0, depth = 0; tokens.peek(ahead).kind !== 'end'; ahead++) {
+    const { kind, text } = tokens.peek(ahead);
+    const isName = tokens.peek(ahead + 1).kind === 'word';
+    if (isName && (tokens.isSymbol('.', ahead) || tokens.isWord('AS', ahead))) ahead++;
+    else if (kind === 'symbol') depth += Number('([{'.includes(text)) - Number(')]}'.includes(text));
+    else if (depth <= 0 && tokens.isWord('FROM', ahead)) return ahead;
+  }
+  return undefined;
+}
+
+/** Whether the tokens of a value have an `=` after an `AND`, outside of brackets and of what `END` closes. */
+function joinsEqualityByAnd(written: readonly Token[]): boolean {
   let [depth, hasAnd] = [0, false];
-  for (let ahead = 0; tokens.peek(ahead).kind !== 'end'; ahead++) {
-    if (tokens.isSymbol('(', ahead)) depth++;
-    else if (tokens.isSymbol(')', ahead)) depth--;
-    else if (depth > 0) continue;
+  for (const [i, { kind, text }] of written.entries()) {
     // A member can have the name of a keyword.
-    else if (tokens.isSymbol('.', ahead)) ahead++;
-    else if (tokens.isSymbol(',', ahead) || tokens.isWord('WHERE', ahead)) return false;
-    else if (tokens.isWord('AND', ahead)) hasAnd = true;
-    else if (hasAnd && tokens.isSymbol('=', ahead)) return true;
+    const isKeyword = kind === 'word' && (i === 0 || written[i - 1].text !== '.');
+    const token = kind === 'symbol' ? text : isKeyword ? text.toUpperCase() : '';
+    if (['(', '[', '{', 'CASE', 'SATISFIES'].includes(token)) depth++;
+    else if ([')', ']', '}', 'END'].includes(token)) depth = Math.max(0, depth - 1);
+    else if (depth > 0) continue;
+    else if (token === 'AND') hasAnd = true;
+    else if (hasAnd && token === '=') return true;
   }
   return false;
 }

@@ -42,6 +42,20 @@ export class TokenStream {
     this.#tokens = recentTokens(text);
   }
 
+  /** The number of the next token. A parser can set it to read a later clause first. */
+  get position(): number {
+    return this.#next;
+  }
+
+  set position(next: number) {
+    this.#next = next;
+  }
+
+  /** The tokens from a position up to the next one. */
+  since(position: number): readonly Token[] {
+    return this.#tokens.slice(position, this.#next);
+  }
+
   peek(ahead = 0): Token {
     return this.#tokens[Math.min(this.#next + ahead, this.#tokens.length - 1)];
   }
@@ -87,7 +101,7 @@ export class TokenStream {
   unexpected(expected: string): never {
     const { kind, text, at } = this.peek();
     const found = kind === 'end' ? 'the end' : kind === 'string' ? 'a string' : JSON.stringify(text);
-    const hint = kind === 'word' ? OTHER_WORDS.get(text.toUpperCase()) : undefined;
+    const hint = kind === 'word' || kind === 'symbol' ? OTHER_WORDS.get(text.toUpperCase()) : undefined;
     const reason = `expected ${expected}, found ${found}${hint === undefined ? '' : `: ${hint}`}`;
     throw new QueryError(this.#text, at, reason);
   }
@@ -101,6 +115,21 @@ export class TokenStream {
     const items = [item()];
     while (this.tookSymbol(',')) items.push(item());
     return items;
+  }
+
+  /** A comma-separated list that may be empty, and the symbol that closes it. */
+  listUntil<T>(close: string, item: () => T): readonly T[] {
+    const items = this.isSymbol(close) ? [] : this.nested(() => this.list(item));
+    this.expectSymbol(close);
+    return items;
+  }
+
+  /** A word or a quoted name. @param isKeyword words that need quotes at this position */
+  name(expected: string, isKeyword = (_word: string): boolean => false): string {
+    const { kind, text } = this.peek();
+    if (kind !== 'name' && (kind !== 'word' || isKeyword(text))) this.unexpected(expected);
+    this.#next++;
+    return text;
   }
 
   nested<T>(parse: () => T): T {

@@ -17,14 +17,14 @@ const PATTERNS: readonly (readonly [TokenKind, RegExp])[] = [
   ['string', /'(?:[^']|'')*'/y],
   ['name', /"(?:[^"]|"")+"/y],
   ['parameter', /\$[1-9]\d*/y],
-  ['symbol', /<>|!=|<=|>=|\|\||[-+*/%=<>(),.[\];]/y],
+  ['symbol', /<>|!=|<=|>=|\|\||[-+*/%=<>(),.[\]{}:;]/y],
 ];
 
 /** Probable intentions behind characters that begin no token. */
 const HINTS: readonly (readonly [characters: string, hint: string])[] = [
   ["'", 'a string has no closing quote; a quote inside of one is written twice'],
   ['"', 'a name has no closing quote, or no letter'],
-  ['$?:@', 'parameters are $1, $2 and so on'],
+  ['$?@', 'parameters are $1, $2 and so on'],
   ['0123456789', 'a number is written as in JSON: 42, 0.5, 1e3'],
   ['‘’“”´`', 'strings have straight single quotes, names double ones'],
   ['&!', 'conditions are joined by AND, OR and NOT'],

@@ -1,5 +1,7 @@
+import type { Expression } from '../language/ast.ts';
+import { listConjuncts } from '../language/operands.ts';
 import { deriveConstraints } from './constraints.ts';
-import { ENTRY_COST, keySortCost, ROW_LOOKUP_COST, singlePaths } from './single-paths.ts';
+import { ENTRY_COST, keySortCost, ROW_LOOKUP_COST, singlePaths, SORT_COST } from './single-paths.ts';
 import { UNKNOWN } from './statistics.ts';
 import type {
   PlanningContext,
@@ -60,7 +62,7 @@ export function nameOfAccess(path: AccessPath): string {
     case 'intersection':
       return path.parts.map(nameOfAccess).join('&');
     case 'union':
-      return path.branches.map((branch) => nameOfAccess(branch.path)).join('|');
+      return path.branches.map((branch) => nameOfAccess(branch.path)).join('|') + '+'.repeat(path.number);
   }
 }
 
@@ -80,24 +82,28 @@ function intersections(
   return [{ kind: 'intersection', parts: [first, second], rows: found, cost }];
 }
 
-function unions(wanted: Wanted, environment: PlanningContext): readonly UnionPath[] {
-  const { where } = wanted;
-  if (where?.kind !== 'or' || where.operands.length > UNION_BRANCHES_MAX || wanted.orderBy.length > 0)
-    return [];
-  const branches = where.operands.map((condition) => {
-    // Every page reads all entries of every branch, whatever the limit is.
-    const whole = wanted.isInKeyOrder ? { isInKeyOrder: false, rowsMax: undefined } : {};
-    const paths = singlePaths(
-      { ...wanted, ...whole, where: condition },
-      deriveConstraints(condition),
-      environment,
-    );
-    return { condition, path: paths.reduce((best, path) => (path.cost < best.cost ? path : best)) };
+/** The operands of each OR that a condition requires, as far as they get a path each. */
+export function listAlternatives(where: Expression | undefined): readonly (readonly Expression[])[] {
+  let branches = 0;
+  return listConjuncts(where).flatMap((conjunct) => {
+    if (conjunct.kind !== 'or' || branches + conjunct.operands.length > UNION_BRANCHES_MAX) return [];
+    branches += conjunct.operands.length;
+    return [conjunct.operands];
   });
-  const total = (of: (path: Estimated) => number): number =>
-    branches.reduce((sum, { path }) => sum + of(path), 0);
-  const rows = total((path) => path.rows);
-  return [
-    { kind: 'union', branches, rows, cost: total(({ cost }) => cost) + keySortCost(wanted, rows, rows) },
-  ];
+}
+
+function unions(wanted: Wanted, environment: PlanningContext): readonly UnionPath[] {
+  return listAlternatives(wanted.where).map((conditions, number) => {
+    const branches = conditions.map((condition) => {
+      // Every page reads all entries of every branch, whatever the limit is.
+      const whole = { ...wanted, where: condition, orderBy: [], isInKeyOrder: false, rowsMax: undefined };
+      const paths = singlePaths(whole, deriveConstraints(condition), environment);
+      return { condition, path: paths.reduce((best, path) => (path.cost < best.cost ? path : best)) };
+    });
+    const total = (of: (path: Estimated) => number): number =>
+      branches.reduce((sum, { path }) => sum + of(path), 0);
+    const rows = total((path) => path.rows);
+    const sortCost = wanted.orderBy.length > 0 ? rows * SORT_COST : keySortCost(wanted, rows, rows);
+    return { kind: 'union', number, branches, rows, cost: total(({ cost }) => cost) + sortCost };
+  });
 }

@@ -30,8 +30,12 @@ export function explainPlan(plan: SelectPlan, access: AccessPath, hasEstimates: 
   let step = explainAccess(access, hasEstimates);
   if (plan.where !== undefined) step = { step: 'filter', detail: formatExpression(plan.where), from: [step] };
   if (plan.kind === 'groups') {
-    const detail = plan.groupBy.length === 0 ? 'all rows' : plan.groupBy.map(formatExpression).join(', ');
-    return { step: 'group', detail, from: [step] };
+    const { unnest, first, groupBy } = plan;
+    if (unnest !== undefined) step = { step: 'unnest', detail: formatExpression(unnest.array), from: [step] };
+    if (unnest?.where !== undefined)
+      step = { step: 'filter', detail: formatExpression(unnest.where), from: [step] };
+    const detail = (first?.on ?? groupBy).map(formatExpression).join(', ') || 'all rows';
+    return { step: first === undefined ? 'group' : 'first row of each', detail, from: [step] };
   }
   const isSorted = plan.orderBy.length === 0 || ('order' in access && access.order.isWhole);
   if (!isSorted) step = { step: 'sort', detail: plan.orderBy.map(formatItem).join(', '), from: [step] };

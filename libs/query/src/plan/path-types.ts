@@ -44,6 +44,8 @@ export interface IndexPath extends Estimated {
   /** Intervals of entry keys. */
   readonly spans: readonly KeyInterval[];
   readonly order: ReadOrder;
+  /** With NULLS FIRST or NULLS LAST against the order of the index: the spans in two parts, which are read one after the other. */
+  readonly passes: readonly (readonly KeyInterval[])[] | undefined;
   /** Whether the entries contain all fields of the statement. */
   readonly covering: boolean;
   /** Whether a row can have several entries in the spans. */
@@ -66,6 +68,8 @@ export interface IntersectionPath extends Estimated {
 /** One path for each operand of an OR. A row that several operands match belongs to the first one. */
 export interface UnionPath extends Estimated {
   readonly kind: 'union';
+  /** Which of the conjuncts with an OR it is, from 0. */
+  readonly number: number;
   readonly branches: readonly { readonly path: KeyPath | IndexPath; readonly condition: Expression }[];
 }
 

@@ -1,5 +1,5 @@
 import { planChange } from '../change/change-plan.ts';
-import type { JsonPath } from '@holdfast/index';
+import type { FieldChanges } from '../change/row-change.ts';
 import type { ParsedQuery } from '../language/ast.ts';
 import type { Bindings } from '../language/expression-parser.ts';
 import { parseQuery } from '../language/parse-query.ts';
@@ -8,14 +8,12 @@ import { planSelect, type SelectPlan } from './select-plan.ts';
 export type StatementKind = 'select' | 'update' | 'delete';
 
 /** A parsed and planned statement. */
-export interface PlannedStatement {
+export interface PlannedStatement extends FieldChanges {
   readonly explain: ParsedQuery['explain'];
   readonly unusedParameter: ParsedQuery['unusedParameter'];
   readonly kind: StatementKind;
   /** For changes: the query for the affected rows, with the input of `buildNewDocument`. */
   readonly plan: SelectPlan;
-  /** For UPDATE: the paths of the new values. */
-  readonly assignments: readonly JsonPath[];
 }
 
 /**
@@ -34,7 +32,13 @@ export function planParsed(
 ): PlannedStatement {
   const { kind } = statement;
   if (kind === 'select')
-    return { explain, unusedParameter, kind, plan: planSelect(text, statement), assignments: [] };
-  const { select, assignments = [] } = planChange(text, statement);
-  return { explain, unusedParameter, kind, plan: select, assignments };
+    return {
+      explain,
+      unusedParameter,
+      kind,
+      plan: planSelect(text, statement),
+      assignments: [],
+      removals: [],
+    };
+  return { explain, unusedParameter, kind, ...planChange(text, statement) };
 }

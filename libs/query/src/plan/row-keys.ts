@@ -2,7 +2,7 @@ import { ALL_KEYS } from '@holdfast/index';
 import type { KeyInterval } from '@holdfast/io';
 import { deriveConstraints, inKeys } from './constraints.ts';
 import type { Expression } from '../language/ast.ts';
-import { listOperands } from '../language/operands.ts';
+import { findExpression } from '../language/operands.ts';
 import type { SelectPlan } from './select-plan.ts';
 
 /**
@@ -20,5 +20,5 @@ export function deriveRowKeys(
 }
 
 function hasKey(expression: Expression): boolean {
-  return expression.kind === 'column' ? expression.name === 'key' : listOperands(expression).some(hasKey);
+  return findExpression(expression, (part) => part.kind === 'column' && part.name === 'key') !== undefined;
 }

@@ -1,6 +1,16 @@
 import { formatPath, type JsonPath } from '@holdfast/index';
-import type { AggregateName, Expression, OrderItem, SelectItem, SelectStatement } from '../language/ast.ts';
-import { listOperands } from '../language/operands.ts';
+import {
+  type AggregateName,
+  EVERYTHING,
+  type Expression,
+  KEY_BYTES,
+  type OrderItem,
+  type SelectItem,
+  type SelectStatement,
+  UNNEST_VARIABLES,
+  UnnestVariable,
+} from '../language/ast.ts';
+import { findExpression, listConjuncts, listOperands, mapOperands } from '../language/operands.ts';
 import { QueryError } from '../language/query-error.ts';
 import { WorkBudget } from '../value/work-budget.ts';
 import { stepsOfExpressions } from './statement-steps.ts';
@@ -27,12 +37,6 @@ export interface RowsPlan extends SelectPlanParts {
   readonly items: readonly SelectItem[];
 }
 
-/** `SELECT *`. */
-const EVERYTHING: readonly SelectItem[] = [
-  { name: 'key', expression: { kind: 'column', at: 0, name: 'key' } },
-  { name: 'value', expression: { kind: 'path', at: 0, path: [] } },
-];
-
 /** Rows are grouped. `items`, `having` and `orderBy` are computed from the slots of a group. */
 export interface GroupsPlan extends SelectPlanParts {
   readonly kind: 'groups';
@@ -42,6 +46,12 @@ export interface GroupsPlan extends SelectPlanParts {
   readonly groupBy: readonly Expression[];
   /** The slots after them. */
   readonly aggregates: readonly Aggregate[];
+  /** Groups with equal columns are returned once. */
+  readonly distinct: boolean;
+  /** Each row counts once for each element of an array that satisfies the part of WHERE that is about elements. */
+  readonly unnest: { readonly array: Expression; readonly where: Expression | undefined } | undefined;
+  /** Rows form groups by `on` instead, and `groupBy` is computed for the first row of each, in this order. */
+  readonly first: { readonly on: readonly Expression[]; readonly orderBy: readonly OrderItem[] } | undefined;
 }
 
 export type SelectPlan = RowsPlan | GroupsPlan;
@@ -54,34 +64,58 @@ export type SelectPlan = RowsPlan | GroupsPlan;
  * @throws CostError
  */
 export function planSelect(text: string, statement: SelectStatement): SelectPlan {
-  const { keyspace, where, orderBy, limit, offset, distinct, items, having } = statement;
-  const outputs = [...(items ?? []), ...orderBy].map(({ expression }) => expression);
+  const { keyspace, orderBy, limit, offset, distinct, distinctOn, having, unnest } = statement;
+  const items = statement.items ?? listEverything(statement);
+  const outputs = [...items, ...orderBy].map(({ expression }) => expression);
+  const grouping = [...statement.groupBy, ...(distinctOn ?? [])];
   // This comes first, because it bounds every other walk through the expressions.
-  const steps = stepsOfExpressions([where, having, ...outputs, ...statement.groupBy]);
-  const parts = { keyspace, where, limit, offset, steps };
-  const misplaced = where === undefined ? undefined : findAggregate(where);
-  if (misplaced !== undefined)
-    throw new QueryError(text, misplaced.at, 'an aggregate cannot stand in WHERE: use HAVING');
+  const steps = stepsOfExpressions([statement.where, unnest?.array, having, ...outputs, ...grouping]);
+  const refuseAggregates = (expressions: readonly (Expression | undefined)[], reason: string): void => {
+    const found = expressions.map((expression) => expression && findAggregate(expression)).find(Boolean);
+    if (found !== undefined) throw new QueryError(text, found.at, reason);
+  };
+  refuseAggregates([statement.where], 'an aggregate cannot stand in WHERE: use HAVING');
+  refuseAggregates([unnest?.array], 'an aggregate cannot stand in FROM');
+  refuseAggregates(grouping, 'rows cannot be grouped by what is computed of their group');
   const isGrouped =
     statement.groupBy.length > 0 || having !== undefined || outputs.some((one) => findAggregate(one));
-  if (!isGrouped && !distinct) return { kind: 'rows', ...parts, orderBy, items: items ?? EVERYTHING };
-  if (items === undefined)
-    throw new QueryError(text, 0, 'SELECT * has the key, which is different in every row: name the columns');
-  if (isGrouped && distinct) throw new QueryError(text, 0, 'groups are distinct already: leave DISTINCT out');
-  const columns = new Map(items.map(({ name, expression }) => [name, expression]));
-  const groupBy = distinct
-    ? items.map(({ expression }) => expression)
-    : statement.groupBy.map((expression) => columnNamed(expression, columns) ?? expression);
-  // The names of columns have been replaced by their expressions.
-  stepsOfExpressions(groupBy);
-  const aggregate = groupBy.find(findAggregate);
-  if (aggregate !== undefined) {
-    throw new QueryError(text, aggregate.at, 'rows cannot be grouped by what is computed of their group');
+  if (!isGrouped && !distinct && distinctOn === undefined && unnest === undefined) {
+    const { where } = statement;
+    return {
+      kind: 'rows',
+      keyspace,
+      where,
+      limit,
+      offset,
+      steps,
+      orderBy: withoutImpliedKey(orderBy),
+      items,
+    };
   }
-  const slots = new SlotMaker(text, groupBy, distinct);
+  if (statement.items === undefined && (isGrouped || distinct))
+    throw new QueryError(text, 0, 'SELECT * has the key, which is different in every row: name the columns');
+  if (isGrouped && distinctOn !== undefined)
+    throw new QueryError(
+      text,
+      distinctOn[0].at,
+      'DISTINCT ON selects rows, and cannot be combined with groups',
+    );
+  const first =
+    isGrouped || distinct
+      ? undefined
+      : { on: distinctOn ?? ROW_AND_POSITION, orderBy: distinctOn ? orderBy : [] };
+  const groupBy = isGrouped ? statement.groupBy : first ? outputs : items.map(({ expression }) => expression);
+  const columns = new Map(items.map(({ name, expression }) => [name, expression]));
+  const slots = new SlotMaker(text, groupBy, !isGrouped);
   const plan: GroupsPlan = {
     kind: 'groups',
-    ...parts,
+    keyspace,
+    ...splitWhere(statement),
+    limit,
+    offset,
+    steps,
+    distinct: distinct && isGrouped,
+    first,
     groupBy,
     items: items.map(({ name, expression }) => ({ name, expression: slots.replace(expression) })),
     having: having === undefined ? undefined : slots.replace(having, columns),
@@ -89,27 +123,74 @@ export function planSelect(text: string, statement: SelectStatement): SelectPlan
     aggregates: slots.aggregates,
   };
   const results = [...plan.items, ...plan.orderBy].map(({ expression }) => expression);
-  const operands = plan.aggregates.map(({ operand }) => operand);
-  return { ...plan, steps: stepsOfExpressions([where, plan.having, ...results, ...groupBy, ...operands]) };
+  const total = stepsOfExpressions([plan.where, plan.having, ...results, ...listRowExpressions(plan)]);
+  if (plan.distinct) {
+    // Otherwise the order of a row would depend on which of the equal ones is kept.
+    const ofColumns = new SlotMaker(text, results.slice(0, items.length), true);
+    for (const expression of results.slice(items.length)) ofColumns.replace(expression);
+  }
+  return { ...plan, steps: total };
+}
+
+/** The rows of `UNNEST` without groups are all different. */
+const ROW_AND_POSITION: readonly Expression[] = [
+  { kind: 'column', at: 0, name: KEY_BYTES },
+  { kind: 'variable', at: 0, variable: UnnestVariable.position, name: 'position' },
+];
+
+function listEverything({ unnest }: SelectStatement): readonly SelectItem[] {
+  if (unnest === undefined) return EVERYTHING;
+  const { name } = unnest;
+  return [
+    ...EVERYTHING,
+    { name, expression: { kind: 'variable', at: 0, variable: UnnestVariable.element, name } },
+  ];
+}
+
+/** Rows with equal values are sorted by key in the direction of the last item anyway, and so are the entries of an index. */
+function withoutImpliedKey(orderBy: readonly OrderItem[]): readonly OrderItem[] {
+  const at = orderBy.findIndex(({ expression }) => expression.kind === 'column' && expression.name === 'key');
+  return at > 0 && orderBy[at].descending === orderBy[at - 1].descending ? orderBy.slice(0, at) : orderBy;
+}
+
+/** Conditions that are not about the element of `UNNEST` are tested once for each row, and can use indexes. */
+function splitWhere({ where, unnest }: SelectStatement): Pick<GroupsPlan, 'where' | 'unnest'> {
+  if (unnest === undefined) return { where, unnest };
+  const isElement = (part: Expression): boolean =>
+    part.kind === 'variable' && part.variable < UNNEST_VARIABLES;
+  const select = (hasElement: boolean): Expression | undefined => {
+    const operands = listConjuncts(where).filter(
+      (one) => (findExpression(one, isElement) !== undefined) === hasElement,
+    );
+    return operands.length > 1 ? { kind: 'and', at: operands[0].at, operands } : operands.at(0);
+  };
+  return { where: select(false), unnest: { array: unnest.array, where: select(true) } };
+}
+
+/** What is computed for the rows that satisfy `plan.where`. */
+export function listRowExpressions({
+  unnest,
+  first,
+  groupBy,
+  aggregates,
+}: GroupsPlan): readonly Expression[] {
+  const ranking =
+    first === undefined ? [] : [...first.on, ...first.orderBy.map(({ expression }) => expression)];
+  const all = [
+    unnest?.array,
+    unnest?.where,
+    ...ranking,
+    ...groupBy,
+    ...aggregates.map(({ operand }) => operand),
+  ];
+  return all.filter((expression) => expression !== undefined);
 }
 
 function findAggregate(expression: Expression): Expression | undefined {
-  if (expression.kind === 'aggregate') return expression;
-  for (const operand of listOperands(expression)) {
-    const found = findAggregate(operand);
-    if (found !== undefined) return found;
-  }
-  return undefined;
+  return findExpression(expression, ({ kind }) => kind === 'aggregate');
 }
 
 type Columns = ReadonlyMap<string, Expression>;
-
-/** The result column with this name, if rows can be grouped by it. */
-function columnNamed(expression: Expression, columns: Columns): Expression | undefined {
-  if (expression.kind !== 'path' || expression.path.length !== 1) return undefined;
-  const column = columns.get(String(expression.path[0]));
-  return column === undefined || findAggregate(column) !== undefined ? undefined : column;
-}
 
 /** Longest text that is copied into the shape of an expression, in characters. */
 const SHORT_CHARS_MAX = 64;
@@ -148,19 +229,27 @@ class SlotMaker {
         }
         return { kind: 'slot', at, slot: this.#groupBy.length + this.#known.indexOf(shape) };
       }
-      case 'path':
-      case 'column': {
-        const name = expression.kind === 'column' ? expression.name : formatPath(expression.path);
-        const column = expression.kind === 'path' ? columns?.get(name) : undefined;
-        if (column !== undefined) return this.replace(column);
-        const reason = this.#distinct
-          ? `ORDER BY takes columns of the result after DISTINCT: ${name} is none`
-          : `${name} differs inside of a group: put it into GROUP BY or into an aggregate`;
-        throw new QueryError(this.#text, at, reason);
+      case 'variable':
+        return expression.variable < UNNEST_VARIABLES ? this.#refuse(at, expression.name) : expression;
+      case 'slot':
+        return this.#refuse(at, 'this');
+      case 'column':
+        return this.#refuse(at, expression.name);
+      case 'path': {
+        const name = formatPath(expression.path);
+        const column = columns?.get(name);
+        return column === undefined ? this.#refuse(at, name || 'value') : this.replace(column);
       }
       default:
         return mapOperands(expression, (operand) => this.replace(operand, columns));
     }
+  }
+
+  #refuse(at: number, name: string): never {
+    const reason = this.#distinct
+      ? `ORDER BY takes columns of the result after DISTINCT: ${name} is none`
+      : `${name} differs inside of a group: put it into GROUP BY or into an aggregate`;
+    throw new QueryError(this.#text, at, reason);
   }
 
   /** Expressions with the same shape have the same value. A long text is replaced by its number, so that it is not copied. */
@@ -172,30 +261,6 @@ class SlotMaker {
       if (!this.#longTexts.has(value)) this.#longTexts.set(value, this.#longTexts.size);
       return { longText: this.#longTexts.get(value) };
     });
-  }
-}
-
-function mapOperands(expression: Expression, change: (operand: Expression) => Expression): Expression {
-  switch (expression.kind) {
-    case 'negate':
-    case 'not':
-    case 'isNull':
-      return { ...expression, operand: change(expression.operand) };
-    case 'arithmetic':
-    case 'comparison':
-      return { ...expression, left: change(expression.left), right: change(expression.right) };
-    case 'and':
-    case 'or':
-    case 'call':
-      return { ...expression, operands: expression.operands.map(change) };
-    case 'in':
-      return { ...expression, operand: change(expression.operand), items: expression.items.map(change) };
-    case 'element':
-      return { ...expression, operand: change(expression.operand), array: change(expression.array) };
-    case 'like':
-      return { ...expression, operand: change(expression.operand), pattern: change(expression.pattern) };
-    default:
-      return expression;
   }
 }
 

@@ -6,9 +6,12 @@ import {
   formatPath,
   furtherElements,
   type IndexFields,
+  intersectSpans,
   isOneValue,
   keysIn,
+  NOT_NULL,
   rowsIn,
+  spanOfType,
   VALUE_SPACE,
 } from '@holdfast/index';
 import type { OrderItem } from '../language/ast.ts';
@@ -22,7 +25,7 @@ import { estimateKeys, type KeyStatistics } from './statistics.ts';
  */
 export const ROW_LOOKUP_COST = 4;
 export const ENTRY_COST = 0.5;
-const SORT_COST = 0.3;
+export const SORT_COST = 0.3;
 /** Maximum number of spans of a path: the values of IN on several fields multiply, also with the intervals of keys. */
 const SPANS_MAX = 1000;
 
@@ -75,11 +78,14 @@ function estimateCost(wanted: Wanted, path: Unpriced<KeyPath | IndexPath>, resul
   // Values often grow with the keys, such as times. The matching rows are then the last ones of a scan.
   if (isInKeyOrder && path.kind === 'keys') return rows - resultRows + Math.min(rowsMax, resultRows);
   const each = path.kind === 'keys' ? 1 : ENTRY_COST + (path.covering ? 0 : ROW_LOOKUP_COST);
-  const endsEarly = order.isWhole || order.sortedItems === orderBy.length;
-  const read = endsEarly ? Math.min(rows, (rowsMax * rows) / Math.max(1, resultRows)) : rows;
+  // Rows that are equal to the last wanted one in the sorted items have to be read too.
+  const isPartly = path.kind === 'index' && order.sortedItems > 0 && order.sortedItems < orderBy.length;
+  const ties = isPartly ? (path.index.statistics.perValue[order.sortedItems - 1] ?? rows) : 0;
+  const endsEarly = order.isWhole || order.sortedItems > 0 || orderBy.length === 0;
+  const read = endsEarly ? Math.min(rows, ties + (rowsMax * rows) / Math.max(1, resultRows)) : rows;
   if (isInKeyOrder && path.kind === 'index' && !path.isSortedByKey)
     return read * each + (rows - read) * ENTRY_COST + keySortCost(wanted, rows, resultRows);
-  return read * each + (order.isWhole ? 0 : rows * SORT_COST);
+  return read * each + (order.isWhole ? 0 : read * SORT_COST);
 }
 
 /** The additional cost of returning the rows of index entries in key order: each further page reads all entries again. */
@@ -168,12 +174,31 @@ function indexPath(
     index,
     spans: found,
     order,
+    passes:
+      order.sortedItems > 0
+        ? splitAtNulls(found, wanted.orderBy[0], prefixes[0], index.fields[equalFields].descending)
+        : undefined,
     covering,
     repeats: element !== undefined,
     prefix: isOneStretch ? prefixes[0] : undefined,
     isSortedByKey: isOneStretch && equalFields === index.fields.length,
     rows: isAll ? Math.max(entries, rowCount) : entries,
   };
+}
+
+/** @param prefix the bytes of the entries before the field of the item @param descending of that field */
+function splitAtNulls(
+  spans: readonly KeyInterval[],
+  item: OrderItem,
+  prefix: Uint8Array,
+  descending: boolean,
+): IndexPath['passes'] {
+  if (item.nullsFirst !== item.descending) return undefined;
+  const passes = [NOT_NULL, spanOfType('null')].map((values) => {
+    const entries = keysIn(prefix, values, descending);
+    return spans.flatMap((span) => intersectSpans(span, entries) ?? []);
+  });
+  return item.nullsFirst ? passes.toReversed() : passes;
 }
 
 /** Restricts the ranges to rows with these keys. */
@@ -205,7 +230,7 @@ function deriveOrder(
   let reverse: boolean | undefined;
   let sortedItems = 0;
   for (const [i, { expression, descending, nullsFirst }] of orderBy.entries()) {
-    if (i === rest.length || expression.kind !== 'path' || nullsFirst === descending) break;
+    if (i === rest.length || expression.kind !== 'path' || (i > 0 && nullsFirst === descending)) break;
     if (formatPath(expression.path) !== formatPath(rest[i].path)) break;
     reverse ??= descending !== rest[i].descending;
     if (reverse !== (descending !== rest[i].descending)) break;

@@ -31,6 +31,7 @@ export function stepsOfExpressions(expressions: readonly (Expression | undefined
     budget.charge(
       times * (EXPRESSION_STEPS + (expression.kind === 'literal' ? stepsOfConstant(expression.value) : 0)),
     );
+    if (expression.kind === 'member') budget.charge(times * EXPRESSION_STEPS * expression.steps.length);
     if (expression.kind === 'like' && expression.pattern.kind === 'literal')
       budget.charge(times * PATTERN_CHAR_STEPS * stepsOfScan(expression.pattern.value));
     const repeats = expression.kind === 'in' && !isLookedUp(expression.items) ? expression.items.length : 1;

@@ -1,9 +1,8 @@
 import type { ArithmeticOperator } from '../language/ast.ts';
 import { CostError } from './cost-error.ts';
 import { add, divide, isInteger, multiply, negate, type Numeric, remainder, toResult } from './decimal.ts';
-import { isNumeric } from './functions.ts';
 import { valueSteps, stepsOfArithmetic } from './steps.ts';
-import type { Value } from './value.ts';
+import { isNumeric, type Value } from './value.ts';
 import type { WorkBudget } from './work-budget.ts';
 
 const OF_NUMBERS: Readonly<

@@ -1,45 +1,21 @@
-import { Decimal, isInteger, negate, type Numeric, roundTo, toInteger, toResult } from './decimal.ts';
+import { ARRAY_FUNCTIONS } from './array-functions.ts';
+import {
+  Decimal,
+  DIGITS_MAX,
+  isInteger,
+  negate,
+  type Numeric,
+  parseNumeric,
+  roundTo,
+  toInteger,
+  toResult,
+} from './decimal.ts';
 import { characterLength } from './like.ts';
-import { stepsOfArithmetic, stepsOfScan } from './steps.ts';
-import { countElements, isNull, JsonText, typeName, type Value } from './value.ts';
+import type { FunctionTable, ScalarFunction } from './scalar-function.ts';
+import { stepsOfArithmetic } from './steps.ts';
+import { TIME_FUNCTIONS } from './time-functions.ts';
+import { countElements, isNull, isNumeric, JsonText, toJsonText, typeName, type Value } from './value.ts';
 import type { WorkBudget } from './work-budget.ts';
-
-/** A function of the language. It returns null for operands without a meaning. */
-export interface ScalarFunction {
-  readonly operands: readonly [least: number, most: number];
-  /** For documentation and error messages. */
-  readonly usage: string;
-  readonly call: (operands: readonly Value[]) => Value;
-  /** True when the function does not read the content of its operands, so that their size costs nothing. */
-  readonly isShallow?: true;
-  /** Finds the characters that the function turns into several (SpecialCasing.txt of Unicode), which is many times slower. */
-  readonly expands?: RegExp;
-}
-
-/** Further steps for each character of a text in which a change of case turns one character into several. */
-const EXPANSION_STEPS = 10;
-
-/** Calls a function after charging for its operands. @throws CostError */
-export function callFunction(
-  { call, isShallow, expands }: ScalarFunction,
-  operands: readonly Value[],
-  budget: WorkBudget,
-): Value {
-  if (isShallow !== true) {
-    // Rounding aligns a number with an integer.
-    for (const value of operands)
-      budget.charge(value instanceof Decimal ? stepsOfArithmetic(value, 1) : stepsOfScan(value));
-  }
-  const [first] = operands;
-  // The test is a second pass over the text.
-  if (typeof first === 'string' && expands !== undefined)
-    budget.charge((expands.test(first) ? EXPANSION_STEPS : 1) * first.length);
-  return call(operands);
-}
-
-export function isNumeric(value: Value): value is Numeric {
-  return typeof value === 'number' || value instanceof Decimal;
-}
 
 function ofText(usage: string, call: (text: string) => Value): ScalarFunction {
   return {
@@ -59,12 +35,6 @@ function rounded(value: Numeric, direction: 'floor' | 'ceil' | 'round'): Numeric
   return toResult(toInteger(value, direction), !isLargeDouble);
 }
 
-/** `Date.parse` takes 30 February for a day of March. */
-function isCalendarDay(day: string): boolean {
-  const ms = Date.parse(day);
-  return !Number.isNaN(ms) && new Date(ms).toISOString().startsWith(day);
-}
-
 /** The position after `count` code points from `from`, or the end of the text. */
 function skipCharacters(text: string, from: number, count: number): number {
   let at = from;
@@ -82,12 +52,40 @@ const isNegative = (value: Numeric): boolean =>
   typeof value === 'number' ? value < 0 : value.coefficient < 0n;
 
 const ROUND_DIGITS_MAX = 100;
-/** The largest time of a JavaScript Date. */
-const TIME_MS_MAX = 8.64e15;
-/** A date, or a time with its zone. Without a zone, the result would depend on the settings of the node. */
-const ISO_TIME = /^\d{4}-\d\d-\d\d(?:T\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d))?$/;
+/** A number in a string, without white space. Its exponent is as short as in a document. */
+const NUMBER = /^-?\d+(?:\.\d+)?(?:[eE][+-]?\d{1,14})?$/;
 
-export const FUNCTIONS: Readonly<Record<string, ScalarFunction>> = {
+/** The types of `CAST`. */
+export type CastType = 'INTEGER' | 'NUMERIC' | 'TEXT' | 'BOOLEAN';
+
+function toNumber(value: Value, budget: WorkBudget): Numeric | undefined {
+  if (typeof value === 'boolean') return Number(value);
+  if (typeof value !== 'string') return isNumeric(value) ? value : undefined;
+  const text = value.trim().replace(/^\+(?=\d)/, '');
+  if (text.length > DIGITS_MAX || !NUMBER.test(text)) return undefined;
+  const number = parseNumeric(text);
+  budget.charge(2 * stepsOfArithmetic(number, 1));
+  return number;
+}
+
+function cast([value, type]: readonly Value[], budget: WorkBudget): Value {
+  if (isNull(value)) return null;
+  if (type === 'TEXT') return typeof value === 'string' ? value : toJsonText(value);
+  if (type === 'BOOLEAN') {
+    if (typeof value !== 'string')
+      return typeof value === 'boolean' ? value : isNumeric(value) ? value !== 0 : null;
+    const word = /^\s*(?:(true)|false)\s*$/i.exec(value);
+    return word === null ? null : word[1] !== undefined;
+  }
+  const number = toNumber(value, budget);
+  if (number === undefined || type === 'NUMERIC') return number ?? null;
+  return rounded(number, isNegative(number) ? 'ceil' : 'floor') ?? null;
+}
+
+export const FUNCTIONS: FunctionTable = {
+  ...ARRAY_FUNCTIONS,
+  ...TIME_FUNCTIONS,
+  CAST: { usage: 'CAST(value AS type)', operands: [2, 2], call: cast },
   ABS: ofNumber('ABS(number)', (value) =>
     toResult(isNegative(value) ? negate(value) : value, isInteger(value)),
   ),
@@ -106,6 +104,11 @@ export const FUNCTIONS: Readonly<Record<string, ScalarFunction>> = {
     },
   },
   LOWER: { ...ofText('LOWER(string)', (text) => text.toLowerCase()), expands: /İ/ },
+  // The lower case of a sigma depends on whether a letter follows it.
+  CASEFOLD: {
+    ...ofText('CASEFOLD(string)', (text) => text.toLowerCase().replaceAll('ς', 'σ')),
+    expands: /[İΣς]/,
+  },
   UPPER: {
     ...ofText('UPPER(string)', (text) => text.toUpperCase()),
     expands: /[ßŉǰΐΰև\u1e96-\u1e9a\u1f50-\u1ffc\ufb00-\ufb17]/,
@@ -138,21 +141,5 @@ export const FUNCTIONS: Readonly<Record<string, ScalarFunction>> = {
     isShallow: true,
     call: (values) => values.find((value) => !isNull(value)) ?? null,
   },
-  TIME: {
-    usage: 'TIME(milliseconds since 1970)',
-    operands: [1, 1],
-    call: ([ms]) =>
-      typeof ms === 'number' && Math.abs(ms) <= TIME_MS_MAX ? new Date(ms).toISOString() : null,
-  },
-  TIME_MS: ofText('TIME_MS(time such as 2026-12-18T09:30:00Z)', (text) => {
-    const ms = ISO_TIME.test(text) && isCalendarDay(text.slice(0, 10)) ? Date.parse(text) : Number.NaN;
-    return Number.isNaN(ms) ? null : ms;
-  }),
   TYPE: { usage: 'TYPE(value)', operands: [1, 1], isShallow: true, call: ([value]) => typeName(value) },
-};
-
-/** Functions of the current time, which is the same for the whole statement. */
-export const MOMENTS: Readonly<Record<string, (nowMs: number) => Value>> = {
-  NOW: (nowMs) => new Date(nowMs).toISOString(),
-  NOW_MS: (nowMs) => nowMs,
 };

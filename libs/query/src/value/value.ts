@@ -1,7 +1,7 @@
 import { decodeUtf8, encodeUtf8, utf8 } from '@holdfast/io';
 import { OrderedWriter } from '@holdfast/index';
 import { Char, nextItem, skipSpace, unescapeString } from '@holdfast/json';
-import { Decimal, DIGITS_MAX, numericText, parseNumeric } from './decimal.ts';
+import { Decimal, DIGITS_MAX, type Numeric, numericText, parseNumeric } from './decimal.ts';
 
 /** The JSON text of an array, an object, or a number with more than {@link DIGITS_MAX} characters. */
 export class JsonText {
@@ -18,6 +18,10 @@ export type Value = undefined | null | boolean | number | Decimal | string | Jso
 /** Whether a value is NULL in SQL: comparisons and aggregates treat null and missing alike. */
 export function isNull(value: Value): value is undefined | null {
   return value === undefined || value === null;
+}
+
+export function isNumeric(value: Value): value is Numeric {
+  return typeof value === 'number' || value instanceof Decimal;
 }
 
 /** Reads the valid JSON value in `[start, end)`. */

@@ -55,11 +55,18 @@ it.each(Array.from({ length: Number(process.env['HOLDFAST_TEST_PLAN_PARTS'] ?? 4
         const inOrder = (all: readonly string[]): readonly string[] => (order === '' ? all.toSorted() : all);
         expect(inOrder(found), `seed ${seed}: ${query}`).toEqual(inOrder(expected));
         // Aggregates read in the order of the path, and nothing hides a row that is read twice.
-        const counts = `SELECT b, COUNT(*) AS n, SUM(a) AS total FROM k WHERE ${where} GROUP BY b ORDER BY b`;
-        expect(
-          await runQuery(counts, places, [], randomInteger(random, 1, 50)),
-          `seed ${seed}: ${counts}`,
-        ).toEqual(await runQuery(counts, plain, [], 1000));
+        const grouped = [
+          `SELECT b, COUNT(*) AS n, SUM(a) AS total FROM k WHERE ${where} GROUP BY b ORDER BY b`,
+          `SELECT ${randomPick(random, ['MIN', 'MAX'])}(${randomPick(random, ['a', 'b', 'd.x'])}) FROM k WHERE ${where}`,
+          `SELECT DISTINCT ON (c) ${columns} FROM k WHERE ${where}${order}`,
+          `SELECT key, t FROM k, UNNEST(tags) AS t WHERE ${where} AND t <> 1`,
+        ];
+        for (const text of grouped) {
+          expect(
+            await runQuery(text, places, [], randomInteger(random, 1, 50)),
+            `seed ${seed}: ${text}`,
+          ).toEqual(await runQuery(text, plain, [], 1000));
+        }
       }
     }
   },

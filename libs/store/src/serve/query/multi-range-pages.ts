@@ -124,8 +124,8 @@ export class MultiRangePages {
       readsLeft -= entries + rows;
       bytesLeft -= bytes;
       for (const { text, order } of page?.rows ?? []) charsLeft -= text.length + order.length;
-      for (const { key, values, parts } of page?.groups ?? []) {
-        for (const item of [key, ...values, ...parts.flat()]) charsLeft -= String(item).length;
+      for (const { key, rank = '', values, parts } of page?.groups ?? []) {
+        for (const item of [key, rank, ...values, ...parts.flat()]) charsLeft -= String(item).length;
       }
       readsInTurn += entries + rows + 1;
       if (readsInTurn < READS_PER_TURN) continue;

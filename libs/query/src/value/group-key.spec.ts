@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { GroupKeyMap } from './group-key-map.ts';
+import { GroupKeyMap } from './group-key.ts';
 
 it('distinguishes long keys, and looks up only strings that V8 hashes by their content', () => {
   const piece = 'x'.repeat(16_383);

@@ -1,3 +1,25 @@
+import { keyText } from '@holdfast/io';
+import { toOrderedBytes, type Value } from './value.ts';
+import type { WorkBudget } from './work-budget.ts';
+
+/** Steps for each byte of a group key: it is hashed, sent to the coordinator and decoded there. */
+const KEY_BYTE_STEPS = 1.75;
+/** Further steps for a control character, which takes six characters in the JSON of the key, and seven in that of the value. */
+const ESCAPE_STEPS = 12;
+
+/** The ordered form of a value, one character per byte. It is equal for values that belong to one group. @throws CostError */
+export function toGroupKey(value: Exclude<Value, undefined>, budget: WorkBudget): string {
+  return bytesToGroupKey(toOrderedBytes(value), budget, typeof value === 'string');
+}
+
+/** @param hasText whether the bytes can have more than a few control characters @throws CostError */
+export function bytesToGroupKey(bytes: Uint8Array, budget: WorkBudget, hasText = true): string {
+  let escapes = 0;
+  if (hasText) for (let i = 0; i < bytes.length; i++) if (bytes[i] < 0x20) escapes++;
+  budget.charge(Math.ceil(KEY_BYTE_STEPS * bytes.length) + ESCAPE_STEPS * escapes);
+  return keyText(bytes);
+}
+
 /** V8 hashes a longer string by its length alone, so that a `Map` of such keys compares each with all others. */
 const HASHED_CHARS_MAX = 16_383;
 /** Does not occur in a group key, which has one character per byte. */

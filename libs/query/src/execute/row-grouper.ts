@@ -1,0 +1,101 @@
+import { ORDERED_BYTES_MAX } from '@holdfast/index';
+import type { Compiler, Evaluate } from '../evaluate/compiler.ts';
+import type { RowView } from '../evaluate/row-view.ts';
+import { UnnestVariable } from '../language/ast.ts';
+import type { GroupsPlan } from '../plan/select-plan.ts';
+import { isArray, visitElements } from '../value/elements.ts';
+import { bytesToGroupKey, toGroupKey } from '../value/group-key.ts';
+import { isNull, toJsonText, toOrderedBytes } from '../value/value.ts';
+import type { Groups } from './groups.ts';
+import { OrderKeys } from './order-keys.ts';
+
+/** Steps to find the group of an element, and for each of its values, besides those for their characters. */
+const ELEMENT_STEPS = 100;
+const VALUE_STEPS = 50;
+/** Steps for each character of a value that a group keeps: it is sent to the coordinator and decoded there. */
+const KEPT_CHAR_STEPS = 2;
+
+type Add = (view: RowView, groups: Groups) => void;
+
+/** Adds the rows of a place to their groups. */
+export class RowGrouper {
+  /** Adds the current row of the view. @throws CostError */
+  readonly add: Add;
+  readonly #compiler: Compiler;
+  #operands: readonly Evaluate[] = [];
+
+  constructor(plan: GroupsPlan, compiler: Compiler) {
+    this.#compiler = compiler;
+    const compileAdd = (): Add =>
+      plan.first === undefined ? this.#toGroup(plan) : this.#asFirst(plan, plan.first);
+    this.add = plan.unnest === undefined ? compileAdd() : this.#forElements(plan, plan.unnest, compileAdd);
+  }
+
+  /** Whether an index has the whole operand of the first aggregate. It does not order the values that it truncates. */
+  isOrderedByIndex(view: RowView): boolean {
+    const value = this.#operands[0](view);
+    return !isNull(value) && toOrderedBytes(value).length < ORDERED_BYTES_MAX;
+  }
+
+  #toGroup({ groupBy, aggregates }: GroupsPlan): Add {
+    const compiler = this.#compiler;
+    const keys = groupBy.map((expression) => compiler.operand(expression));
+    const operands = aggregates.map(({ operand }) =>
+      operand === undefined ? () => true : compiler.operand(operand),
+    );
+    this.#operands = operands;
+    return (view, groups) => {
+      const values = keys.map((evaluate) => evaluate(view) ?? null);
+      groups.add(
+        values.map((value) => toGroupKey(value, view.budget)).join(''),
+        () => values.map((value) => toJsonText(value) ?? null),
+        operands.map((evaluate) => evaluate(view)),
+      );
+    };
+  }
+
+  #asFirst({ groupBy }: GroupsPlan, { on, orderBy }: NonNullable<GroupsPlan['first']>): Add {
+    const compiler = this.#compiler;
+    const keys = on.map((expression) => compiler.operand(expression));
+    const order = new OrderKeys(compiler, orderBy);
+    const columns = groupBy.map((expression) => compiler.json(expression));
+    return (view, groups) => {
+      const key = keys.map((evaluate) => toGroupKey(evaluate(view) ?? null, view.budget)).join('');
+      groups.keepFirst(key, bytesToGroupKey(order.encodeWhole(view), view.budget), () =>
+        columns.map((write) => {
+          const json = write(view);
+          view.budget.charge(KEPT_CHAR_STEPS * (json?.length ?? 0));
+          return json ?? null;
+        }),
+      );
+    };
+  }
+
+  /** A row without an array has no elements, as in a CROSS JOIN. */
+  #forElements(
+    plan: GroupsPlan,
+    { array, where }: NonNullable<GroupsPlan['unnest']>,
+    compileAdd: () => Add,
+  ): Add {
+    const compiler = this.#compiler;
+    const list = compiler.value(array);
+    const [test, testSteps] = compiler.repeated(() => where && compiler.test(where));
+    const [add, expressionSteps] = compiler.repeated(compileAdd);
+    const values = plan.groupBy.length + plan.aggregates.length + (plan.first?.on.length ?? 0);
+    const addSteps = ELEMENT_STEPS + VALUE_STEPS * values + expressionSteps;
+    return (view, groups) => {
+      const elements = list(view);
+      if (!isArray(elements)) return;
+      let position = 0;
+      visitElements(elements, view.budget, (element) => {
+        view.variables[UnnestVariable.element] = element;
+        view.variables[UnnestVariable.position] = position++;
+        view.budget.charge(testSteps);
+        if (test !== undefined && test(view) !== true) return true;
+        view.budget.charge(addSteps);
+        add(view, groups);
+        return true;
+      });
+    };
+  }
+}

@@ -1,0 +1,107 @@
+import { decodeUtf8, utf8 } from '@holdfast/io';
+import { JSON_DEPTH_MAX, skipValue } from '@holdfast/json';
+import { CostError } from './cost-error.ts';
+import { ExactSum } from './exact-sum.ts';
+import { isArray, visitElements } from './elements.ts';
+import { GroupKeyMap, toGroupKey } from './group-key.ts';
+import type { FunctionTable } from './scalar-function.ts';
+import { valueSteps } from './steps.ts';
+import { isNull, JsonText, toJsonText, type Value } from './value.ts';
+import type { WorkBudget } from './work-budget.ts';
+
+/** Most operands of a constructor. */
+const OPERANDS_MAX = 1000;
+/** Steps to write one operand of a constructor, and to encode and hash one element, besides those for the characters. */
+const OPERAND_STEPS = 20;
+const KEY_STEPS = 100;
+
+/** @throws CostError when the value is deeper than a document can be */
+function toCompound(text: string, budget: WorkBudget): JsonText {
+  budget.charge(2 * text.length);
+  const json = text.length > 2 * JSON_DEPTH_MAX ? utf8(text) : undefined;
+  if (json !== undefined && skipValue(json, 0, json.length, 0) < 0)
+    throw new CostError(`an array or an object is nested at most ${JSON_DEPTH_MAX} levels deep`);
+  return new JsonText(text);
+}
+
+/** Equal for values that are equal. */
+function toKey(value: Value, budget: WorkBudget): string {
+  budget.charge(KEY_STEPS + valueSteps(value));
+  return toGroupKey(value ?? null, budget);
+}
+
+function makeObject(operands: readonly Value[], budget: WorkBudget): Value {
+  budget.charge(OPERAND_STEPS * operands.length);
+  const members: string[] = [];
+  for (let i = 0; i < operands.length; i += 2) {
+    const [name, json] = [operands[i], toJsonText(operands[i + 1])];
+    if (typeof name !== 'string') return null;
+    if (json !== undefined) members.push(`${JSON.stringify(name)}:${json}`);
+  }
+  return toCompound(`{${members.join()}}`, budget);
+}
+
+function append([array, value]: readonly Value[], budget: WorkBudget): Value {
+  if (!isArray(array)) return null;
+  const head = array.text.slice(0, -1).trimEnd();
+  return toCompound(`${head}${head === '[' ? '' : ','}${toJsonText(value) ?? 'null'}]`, budget);
+}
+
+/** The other elements stay as they are written. */
+function remove([array, value]: readonly Value[], budget: WorkBudget): Value {
+  if (!isArray(array)) return null;
+  const removed = toKey(value, budget);
+  const kept: string[] = [];
+  visitElements(array, budget, (element, written) => {
+    if (toKey(element, budget) !== removed) kept.push(decodeUtf8(written) ?? 'null');
+    return true;
+  });
+  return new JsonText(`[${kept.join()}]`);
+}
+
+function sum([array]: readonly Value[], budget: WorkBudget): Value {
+  if (!isArray(array)) return null;
+  const total = new ExactSum(false, budget);
+  total.add(0);
+  visitElements(array, budget, (element) => {
+    total.add(element);
+    return true;
+  });
+  return total.result();
+}
+
+function overlap([a, b]: readonly Value[], budget: WorkBudget): Value {
+  if (!isArray(a) || !isArray(b)) return null;
+  const [shorter, longer] = a.text.length <= b.text.length ? [a, b] : [b, a];
+  const isInShorter = new GroupKeyMap<boolean>();
+  visitElements(shorter, budget, (element) => isInShorter.getOrInsert(toKey(element, budget), () => true));
+  let isShared = false;
+  visitElements(longer, budget, (element) => {
+    isShared = !isNull(element) && isInShorter.getOrInsert(toKey(element, budget), () => false);
+    return !isShared;
+  });
+  return isShared;
+}
+
+/** Functions that make arrays and objects, or take arrays apart. */
+export const ARRAY_FUNCTIONS: FunctionTable = {
+  JSON_ARRAY: {
+    usage: 'JSON_ARRAY(value, …)',
+    operands: [0, OPERANDS_MAX],
+    embeds: true,
+    call: (values, budget) => {
+      budget.charge(OPERAND_STEPS * values.length);
+      return toCompound(`[${values.map((value) => toJsonText(value) ?? 'null').join()}]`, budget);
+    },
+  },
+  JSON_OBJECT: {
+    usage: 'JSON_OBJECT(name, value, …)',
+    operands: [0, OPERANDS_MAX],
+    embeds: true,
+    call: makeObject,
+  },
+  ARRAY_APPEND: { usage: 'ARRAY_APPEND(array, value)', operands: [2, 2], embeds: true, call: append },
+  ARRAY_REMOVE: { usage: 'ARRAY_REMOVE(array, value)', operands: [2, 2], embeds: true, call: remove },
+  ARRAY_SUM: { usage: 'ARRAY_SUM(array)', operands: [1, 1], call: sum },
+  ARRAY_OVERLAP: { usage: 'ARRAY_OVERLAP(array, array)', operands: [2, 2], call: overlap },
+};

@@ -8,9 +8,23 @@ import { iterateBlocks, findExamples } from '../../framework/page-examples.ts';
 import { WAIT_MS_MAX, ROOT, TestCluster } from '../../framework/cluster.ts';
 
 /** Pages whose examples need tokens: they are run as they stand, in their order, and print what the page says. */
-const PAGES = ['auth.md', 'browsers.md', 'cli.md', 'queries.md', 'jobs.md', 'backups.md'];
+const PAGES = [
+  'auth.md',
+  'browsers.md',
+  'cli.md',
+  'queries.md',
+  'query-cookbook.md',
+  'jobs.md',
+  'backups.md',
+];
 /** Whose examples name no token of their own. */
-const WITH_TOKEN: ReadonlySet<string> = new Set(['backups.md', 'cli.md', 'queries.md', 'jobs.md']);
+const WITH_TOKEN: ReadonlySet<string> = new Set([
+  'backups.md',
+  'cli.md',
+  'queries.md',
+  'query-cookbook.md',
+  'jobs.md',
+]);
 const run = promisify(execFile);
 
 let cluster: TestCluster;

@@ -326,6 +326,9 @@ export class Generator {
       ...(isPaged ? rows : (['count', 'count', 'totals'] as const)),
       'groups',
       'distinct',
+      'greatest',
+      'tags',
+      'firsts',
     ] as const);
     if ((projection !== 'documents' && projection !== 'covered') || this.#chance(0.4))
       return { keyspace, where, projection };

@@ -79,7 +79,8 @@ function predict(snapshot: Snapshot, read: Read): unknown {
 /** One line for each row of an answer; sorted where the order of the rows is not defined. */
 function toLines(read: Read, answer: unknown): readonly string[] {
   const lines = (Array.isArray(answer) ? answer : [answer]).map(canonical);
-  const isGrouped = read.kind === 'select' && ['groups', 'distinct'].includes(read.projection);
+  const isGrouped =
+    read.kind === 'select' && ['groups', 'distinct', 'tags', 'firsts'].includes(read.projection);
   return isGrouped ? lines.sort() : lines;
 }
 

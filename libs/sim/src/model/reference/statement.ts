@@ -10,7 +10,16 @@ export type Predicate =
   | { readonly test: 'b-equals' | 'has-tag' | 'key-from' | 'key-below'; readonly text: string }
   | { readonly test: 'and' | 'or'; readonly left: Predicate; readonly right: Predicate };
 
-type Projection = 'documents' | 'covered' | 'count' | 'totals' | 'groups' | 'distinct';
+type Projection =
+  | 'documents'
+  | 'covered'
+  | 'count'
+  | 'totals'
+  | 'greatest'
+  | 'groups'
+  | 'distinct'
+  | 'tags'
+  | 'firsts';
 
 export interface Select {
   readonly keyspace: KeyspaceName;
@@ -45,14 +54,20 @@ const COLUMNS: Readonly<Record<Projection, string>> = {
   totals: 'COUNT(*) AS n, SUM(a) AS total, MIN(a) AS least, MAX(updates) AS most',
   groups: 'b, COUNT(*) AS n, SUM(a) AS total',
   distinct: 'DISTINCT a',
+  greatest: 'MAX(a) AS most',
+  tags: 'tag, COUNT(*) AS n',
+  firsts: 'DISTINCT ON (b) key',
 };
 
 export function selectToSql({ keyspace, where, projection, order, limit, offset }: Select): Sql {
   const parameters: unknown[] = [];
   const clauses = [
     `SELECT ${COLUMNS[projection]} FROM ${keyspace}`,
+    projection === 'tags' && 'CROSS JOIN UNNEST(tags) AS tag',
     where && `WHERE ${predicateToSql(where, parameters)}`,
     projection === 'groups' && 'GROUP BY b',
+    projection === 'tags' && 'GROUP BY tag',
+    projection === 'firsts' && 'ORDER BY a DESC',
     order && `ORDER BY ${order.by}${order.descending ? ' DESC' : ''}`,
     limit !== undefined && `LIMIT ${limit}`,
     offset !== undefined && `OFFSET ${offset}`,
@@ -146,6 +161,18 @@ export function select(snapshot: Snapshot, statement: Select): readonly object[]
         Map.groupBy(rows, ({ value }) => fields(value).b ?? null),
         ([b, group]) => ({ b, n: group.length, total: aggregate(group, 'a', sum) }),
       );
+    case 'greatest':
+      return [{ most: aggregate(rows, 'a', Math.max) }];
+    case 'tags': {
+      const tags = rows.flatMap(({ value }) => fields(value).tags ?? []);
+      return Array.from(Map.groupBy(tags, String), ([tag, { length }]) => ({ tag, n: length }));
+    }
+    case 'firsts': {
+      const ordered = sorted(rows, { by: 'a', descending: true });
+      return Array.from(Map.groupBy(ordered, ({ value }) => fields(value).b).values(), ([{ key }]) => ({
+        key,
+      }));
+    }
     case 'distinct':
       return Array.from(new Set(rows.map(({ value }) => fields(value).a ?? null)), (a) => ({ a }));
   }

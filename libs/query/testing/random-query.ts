@@ -40,7 +40,23 @@ export function randomDocument(random: Prng): unknown {
 }
 
 function literal(random: Prng): string {
-  const value = randomPick(random, [0, 1, 2, 1.5, -1, 10, '', 'a', 'ab', 'b', '1', 'é', true, false]);
+  const value = randomPick(random, [
+    0,
+    1,
+    2,
+    1.5,
+    -1,
+    10,
+    '',
+    'a',
+    'ab',
+    'b',
+    '1',
+    'é',
+    true,
+    false,
+    `${'z'.repeat(600)}2`,
+  ]);
   return typeof value === 'string' ? `'${value}'` : String(value);
 }
 
@@ -65,7 +81,7 @@ export function randomCondition(random: Prng, depth = 0): string {
     case 3:
       return `${field} BETWEEN ${randomPick(random, ['0 AND 2', "'a' AND 'b'", '-1 AND 1.5'])}`;
     case 4:
-      return `${literal(random)} IN tags`;
+      return `${literal(random)} ${randomPick(random, ['IN tags', '= ANY(tags)', '<> ALL(tags)'])}`;
     case 5:
       return `key ${randomPick(random, ['<', '>=', '<>'])} 'k${randomInteger(random, 0, 40)}'`;
     case 6:

@@ -21,6 +21,13 @@ it.each([
   ['ANY i IN n SATISFIES TRUE END', 'null'],
   ['ANY i IN items SATISFIES i.q < ALL(i.t) OR ANY t IN i.t SATISFIES t > i.q END END', 'true'],
   ['(ANY i IN items SATISFIES i.q = 3 END) > ALL([FALSE, FALSE])', 'true'],
+  ['n <> ALL(tags)', 'null'],
+  ['n = ANY(tags)', 'null'],
+  ['n NOT IN [absent, 9]', 'null'],
+  ['absent <> ALL([])', 'true'],
+  ["CAST('-.5' AS REAL)", '-0.5'],
+  ["DATE_TRUNC('hour', '2026-10-03T15:40:00Z', 'Australia/Lord_Howe')", '"2026-10-03T15:30:00.000Z"'],
+  ["DATE_TRUNC('hour', '2026-09-26T14:05:00Z', 'Pacific/Chatham')", '"2026-09-26T14:00:00.000Z"'],
   ['ARRAY_APPEND(tags, [n])', '[ "a", 1.50, null, 1.5,[7]]'],
   ['ARRAY_REMOVE(tags, 1.5)', '["a",null]'],
   ['ARRAY_SUM(tags)', '3'],
@@ -88,4 +95,26 @@ it('GROUP BY takes a position or a qualified field as it is, whatever the column
     expect(await runQuery(`SELECT a AS b, 0 AS a FROM k GROUP BY ${item}`, [rows])).toEqual([
       '{"b":1,"a":0}',
     ]);
+});
+
+it.each([
+  ['n AS x FROM k ORDER BY -x', ['{"x":2}', '{"x":1}']],
+  ['[n] AS x FROM k ORDER BY x[0] DESC', ['{"x":[2]}', '{"x":[1]}']],
+  ['n AS x FROM k ORDER BY k.x + 0', ['{"x":1}', '{"x":2}']],
+  // The statement itself shows that the name is also that of a field.
+  ['-n AS n FROM k ORDER BY n + 0', ['{"n":-1}', '{"n":-2}']],
+])('an expression in ORDER BY can use an alias: %s', async (rest, expected) => {
+  const rows = new MemorySource([makeRow('a', { n: 1, x: 0 }), makeRow('b', { n: 2, x: 0 })]);
+  expect(await runQuery(`SELECT ${rest}`, [rows])).toEqual(expected);
+});
+
+it('an index returns a row once for <> with a value that it truncates', async () => {
+  const long = 'x'.repeat(520);
+  const rows = ['a', 'b'].map((end) => makeRow(end, { a: long + end }));
+  const indexed = new MemorySource(rows, [[{ path: parsePath('a'), descending: false }]]);
+  const { indexes } = indexed.environment;
+  // Makes the index the cheaper path.
+  Object.assign(indexed.environment, { indexes, rows: { count: 1000, sample: [], perValue: [] } });
+  const text = 'SELECT COUNT(*) FROM k WHERE a <> $1';
+  expect(await runQuery(text, [indexed], [`${long}a`])).toEqual(['{"count":1}']);
 });

@@ -46,6 +46,7 @@ export const OTHER_WORDS: ReadonlyMap<string, string> = new Map([
   ...words('CURRENT_DATE', 'today is DATE(NOW())'),
   ...words('CURRENT_TIME LOCALTIME LOCALTIMESTAMP', 'the current time is NOW()'),
   ...words('ALL CASE', 'a field with the name of a keyword needs double quotes'),
+  ...words('ISNULL NOTNULL', 'write IS NULL or IS NOT NULL'),
   ...words('FETCH', 'the first rows are LIMIT 10'),
   ...words('OVER', 'there are no window functions'),
   ...words('RETURNING', 'changed rows are read by a SELECT'),

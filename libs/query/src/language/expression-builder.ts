@@ -179,6 +179,9 @@ export class ExpressionBuilder {
 
   /** IN without parentheses. The elements of a constant array follow the rules of a list. */
   inArray(at: number, operand: Expression, array: Expression): Expression {
+    // A missing field would become a null element, which NOT IN ignores.
+    if (array.kind === 'call' && array.name === 'JSON_ARRAY')
+      return { kind: 'in', at, operand, items: array.operands.map((item) => this.#compared(item, operand)) };
     const element: Expression = { kind: 'element', at, operand, array: this.array('IN', array) };
     if (array.kind !== 'literal' || !isArray(array.value)) return element;
     const { value } = array;

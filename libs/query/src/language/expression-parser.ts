@@ -1,5 +1,6 @@
 import { quoteName } from '@holdfast/index';
 import { negate } from '../value/decimal.ts';
+import { isArray } from '../value/elements.ts';
 import { FUNCTIONS } from '../value/functions.ts';
 import { MOMENTS } from '../value/time-functions.ts';
 import { isNumeric, JsonText, type Value, valueOfJson } from '../value/value.ts';
@@ -146,8 +147,11 @@ export class ExpressionParser {
     const word = this.#tokens.take().text.toUpperCase();
     const array = this.build.array(word, this.#unary());
     const isEvery = word === 'ALL';
-    if (operator === '=' && !isEvery) return this.build.inArray(at, left, array);
-    if (operator === '<>' && isEvery) return this.build.not(at, this.build.inArray(at, left, array));
+    // IN ignores null elements, and is NULL for a NULL operand even without elements. Other constant arrays make no difference.
+    const isList = array.kind === 'literal' && isArray(array.value) && !/^\[\s*\]/.test(array.value.text);
+    if (isList && operator === '=' && !isEvery) return this.build.inArray(at, left, array);
+    if (isList && operator === '<>' && isEvery)
+      return this.build.not(at, this.build.inArray(at, left, array));
     const element = { at, variable: this.scope.nextVariable, name: 'element' };
     const condition = this.build.comparison(operator, at, left, { kind: 'variable', ...element });
     return { kind: 'quantifier', ...element, isEvery, array, condition };
@@ -244,7 +248,7 @@ export class ExpressionParser {
         if (tokens.tookSymbol('(')) return this.#parenthesized(at);
         if (tokens.tookSymbol('[')) return this.build.call('JSON_ARRAY', at, this.#expressionsUntil(']'));
         if (!tokens.tookSymbol('{')) return tokens.unexpected('a value');
-        return this.build.call('JSON_OBJECT', at, tokens.listUntil('}', () => this.#member()).flat());
+        return this.#object(at);
       case 'word':
         return this.#word(text.toUpperCase(), at);
       case 'name':
@@ -296,13 +300,19 @@ export class ExpressionParser {
     return row;
   }
 
-  /** `'name': value`. As in JavaScript, a name without quotes is that name, and not a field. */
-  #member(): readonly Expression[] {
+  /** `{'name': value, …}`. As in JavaScript, a name without quotes is that name, and not a field. */
+  #object(at: number): Expression {
     const tokens = this.#tokens;
-    const { kind, at } = tokens.peek();
-    const name = kind === 'string' ? tokens.take().text : tokens.name('the name of a member');
-    tokens.expectSymbol(':');
-    return [literal(at, name), this.expression()];
+    const names = new Set<string>();
+    const members = tokens.listUntil('}', () => {
+      const { kind, at: nameAt } = tokens.peek();
+      const name = kind === 'string' ? tokens.take().text : tokens.name('the name of a member');
+      if (names.has(name)) tokens.fail(nameAt, `two members have the name ${name}`);
+      names.add(name);
+      tokens.expectSymbol(':');
+      return [literal(nameAt, name), this.expression()];
+    });
+    return this.build.call('JSON_OBJECT', at, members.flat());
   }
 
   /** Branches that a constant condition rules out are left out, so that they can have a parameter that is null. */

@@ -71,6 +71,8 @@ class StatementParser {
   #clauses: readonly string[] = [];
   /** The columns of the result that contain an aggregate. */
   readonly #aggregated = new Set<SelectItem>();
+  /** Those that have an alias. */
+  readonly #named: SelectItem[] = [];
 
   constructor(tokens: TokenStream, expressions: ExpressionParser) {
     this.#tokens = tokens;
@@ -118,10 +120,15 @@ class StatementParser {
     const columns = items ?? EVERYTHING;
     const distinctOn = writtenOn?.map((written) => this.#resolve(written, columns, true));
     const where = this.#took('WHERE') ? this.#expressions.condition() : undefined;
+    const { scope } = this.#expressions;
+    scope.setColumns(this.#named.filter((column) => !this.#aggregated.has(column)));
     const groupBy = this.#took('GROUP BY')
       ? this.#list(() => this.#resolve(this.#sortable(), columns, true))
       : [];
+    // In HAVING, an aggregate can have the name of the field that it is computed of. The planner resolves such names.
+    scope.setColumns([]);
     const having = this.#took('HAVING') ? this.#expressions.condition() : undefined;
+    scope.setColumns(this.#named.filter((column) => !this.#aggregated.has(column)));
     const orderBy = this.#took('ORDER BY') ? this.#list(() => this.#orderItem(columns)) : [];
     const limit = this.#took('LIMIT') ? this.#count('LIMIT') : undefined;
     const offsetAt = tokens.peek().at;
@@ -205,6 +212,7 @@ class StatementParser {
       if (names.has(name)) tokens.fail(at, `two columns have the name ${name}`);
       names.add(name);
       const item = { expression, name };
+      if (hasAlias) this.#named.push(item);
       if (build.aggregates > before) this.#aggregated.add(item);
       return item;
     });
@@ -238,9 +246,10 @@ class StatementParser {
         column?.expression ?? this.#tokens.fail(token.at, `the result has the columns 1 to ${columns.length}`)
       );
     }
-    if (expression.kind === 'literal')
+    const isName = token?.kind === 'word' || token?.kind === 'name';
+    const column = isName ? columns.find(({ name }) => name === token.text) : undefined;
+    if (expression.kind === 'literal' && column?.expression !== expression)
       this.#tokens.fail(expression.at, 'a constant is the same for every row: name a field or a column');
-    const column = columns.find(({ name }) => name === token?.text);
     const isField = expression.kind === 'path' && expression.path.length > 0;
     const isHidden = isGrouping && column !== undefined && (!isField || this.#aggregated.has(column));
     return column === undefined || isHidden ? expression : column.expression;

@@ -4,6 +4,7 @@ import {
   COLUMNS,
   type ColumnName,
   type Expression,
+  type SelectItem,
   type Step,
   UNNEST_VARIABLES,
   UnnestVariable,
@@ -21,6 +22,9 @@ export class Scope {
   #alias: string | undefined;
   /** The names of the variables, by their numbers. */
   readonly #variables: (string | undefined)[] = Array.from({ length: UNNEST_VARIABLES }, () => undefined);
+  /** The first names of the fields that the statement has used so far. */
+  readonly #fields = new Set<string>();
+  #columns: ReadonlyMap<string, Expression> = new Map();
   /** Inside an aggregate: the number of variables around it. Those of quantifiers have no value for its rows. */
   #outerVariables = 0;
 
@@ -45,6 +49,12 @@ export class Scope {
 
   setElement(name: string): void {
     this.#variables[UnnestVariable.element] = name;
+  }
+
+  /** From here on, paths can begin with these names of columns, unless the statement has used them for fields. */
+  setColumns(columns: readonly SelectItem[]): void {
+    const free = columns.filter(({ name }) => !this.#fields.has(name) && name !== 'value' && !isColumn(name));
+    this.#columns = new Map(free.map(({ name, expression }) => [name, expression]));
   }
 
   /** Parses the name of an alias or a variable. */
@@ -81,9 +91,12 @@ export class Scope {
     if (variable >= UNNEST_VARIABLES && variable < this.#outerVariables)
       this.#tokens.fail(at, `an aggregate is computed over rows, and cannot use the element ${first}`);
     if (variable !== -1) return toMember({ kind: 'variable', at, variable, name: first }, rest);
+    const column = isQualified ? undefined : this.#columns.get(first);
+    if (column !== undefined) return toMember(column, rest);
     if (!isQualified) this.#refuseKeyspace(first, rest, at);
     if (rest.length === 0 && isColumn(first)) return { kind: 'column', at, name: first };
     const steps = first === 'value' ? rest : [first, ...rest];
+    if (typeof steps[0] === 'string') this.#fields.add(steps[0]);
     const found = steps.findIndex((step) => step === ALL_ELEMENTS || (typeof step === 'number' && step < 0));
     const plain = found === -1 ? steps.length : found;
     return toMember({ kind: 'path', at, path: steps.slice(0, plain) as JsonPath }, steps.slice(plain));

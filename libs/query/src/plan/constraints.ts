@@ -89,6 +89,17 @@ export function deriveConstraints(condition: Expression | undefined, holds = tru
       const spans = [spanOfPrefix(toOrderedBytes(operand.value))];
       return { ...ANY, elements: new Map([[formatPath(array.path), spans]]) };
     }
+    case 'quantifier': {
+      const { isEvery, variable, array, condition: test, at } = condition;
+      if (!holds || isEvery || test.kind !== 'comparison' || test.operator !== '=') return ANY;
+      const [element, operand] =
+        test.left.kind === 'variable' ? [test.left, test.right] : [test.right, test.left];
+      const isSearch =
+        element.kind === 'variable' && element.variable === variable && operand.kind === 'literal';
+      return isSearch && array.kind === 'path'
+        ? deriveConstraints({ kind: 'element', at, operand, array })
+        : ANY;
+    }
     case 'literal':
       return condition.value === holds ? ANY : NOTHING;
     default:
@@ -109,9 +120,9 @@ function comparison(operand: Expression, operator: ComparisonOperator, value: Va
 function valueSpans(operator: ComparisonOperator, value: Uint8Array): readonly KeyInterval[] {
   if (operator === '=') return [spanOfPrefix(value)];
   if (operator === '<>') {
-    return [intersectSpans(NOT_NULL, spanUpTo(value, false)), spanFrom(value, false)].filter(
-      (span) => span !== undefined,
-    );
+    // Both spans have the entries of a value that the index truncates, and those must be read only once.
+    const spans = [intersectSpans(NOT_NULL, spanUpTo(value, false)), spanFrom(value, false)];
+    return joinSpans(spans.filter((span) => span !== undefined));
   }
   const isUpper = operator === '<' || operator === '<=';
   const inclusive = operator === '<=' || operator === '>=';

@@ -61,7 +61,10 @@ export type CastType = 'INTEGER' | 'NUMERIC' | 'TEXT' | 'BOOLEAN';
 function toNumber(value: Value, budget: WorkBudget): Numeric | undefined {
   if (typeof value === 'boolean') return Number(value);
   if (typeof value !== 'string') return isNumeric(value) ? value : undefined;
-  const text = value.trim().replace(/^\+(?=\d)/, '');
+  const text = value
+    .trim()
+    .replace(/^\+(?=[\d.])/, '')
+    .replace(/^(-?)\.(?=\d)/, (_, sign: string) => `${sign}0.`);
   if (text.length > DIGITS_MAX || !NUMBER.test(text)) return undefined;
   const number = parseNumeric(text);
   budget.charge(2 * stepsOfArithmetic(number, 1));

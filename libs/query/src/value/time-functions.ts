@@ -98,6 +98,24 @@ const CLOCK_UNITS: ReadonlySet<string> = new Set(['second', 'minute', 'hour']);
 const toUnit = (unit: Value): string =>
   typeof unit === 'string' && unit.length < 10 ? unit.toLowerCase() : '';
 
+/** The first second from `startMs` on at which a zone has the offset that it has at `ms`. Some clocks change within an hour. */
+function findOffsetStart(
+  zone: Value,
+  startMs: number,
+  ms: number,
+  offset: number,
+  budget: WorkBudget,
+): number {
+  if (findOffset(zone, startMs, budget) === offset) return startMs;
+  let [before, after] = [startMs, floorTo(ms, 1000)];
+  while (after - before > 1000) {
+    const middle = floorTo((before + after) / 2, 1000);
+    if (findOffset(zone, middle, budget) === offset) after = middle;
+    else before = middle;
+  }
+  return after;
+}
+
 function truncate([name, time, zone]: readonly Value[], budget: WorkBudget): Value {
   const ms = readTime(time, budget);
   const unit = toUnit(name);
@@ -105,7 +123,7 @@ function truncate([name, time, zone]: readonly Value[], budget: WorkBudget): Val
   if (ms === undefined || findStart === undefined) return null;
   const offset = findOffset(zone, ms, budget);
   const local = findStart(ms + offset);
-  if (CLOCK_UNITS.has(unit)) return formatTime(local - offset);
+  if (CLOCK_UNITS.has(unit)) return formatTime(findOffsetStart(zone, local - offset, ms, offset, budget));
   // A day begins at its first midnight, which is in the earlier offset. If clocks skip midnight, it begins at that change.
   const before = findOffset(zone, local - DAY_MS, budget);
   const actual = findOffset(zone, local - before, budget);

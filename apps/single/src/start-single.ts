@@ -2,7 +2,7 @@ import { startAdmin } from '@holdfast/admin/start';
 import { startDataNode } from '@holdfast/data-node/start';
 import { startGateway } from '@holdfast/gateway/start';
 import { pause } from '@holdfast/launcher';
-import type { Fatal, Running } from '@holdfast/service';
+import { type Fatal, releaseMemoryAfterStart, type Running } from '@holdfast/service';
 import type { Logger } from '@holdfast/telemetry';
 import { localUrl, type SingleSettings } from './settings.ts';
 
@@ -14,6 +14,7 @@ export async function startSingle(settings: SingleSettings, log: Logger, fatal: 
   const dataNode = await startDataNode(settings.node, log.child({ part: 'data-node' }), fatal);
   const gateway = await startGateway(settings.gateway, log.child({ part: 'gateway' }));
   const admin = await startAdmin(settings.admin, log.child({ part: 'admin' }));
+  releaseMemoryAfterStart();
   let isStopping = false;
   // In a cluster that has grown, the node is ready only when a majority is back, which can take any time.
   void (async () => {

@@ -1,6 +1,6 @@
 export { type ClusterView, type NodeTarget, type NodeView, viewCluster } from './status/cluster-view.ts';
 export { returnFreePagesAbove } from './memory/free-pages.ts';
-export { releaseMemoryWhenIdle } from './memory/idle-memory.ts';
+export { releaseMemoryAfterStart, releaseMemoryWhenIdle } from './memory/idle-memory.ts';
 export { type LogSettings, logSettings } from './settings/log-settings.ts';
 export { nearestName } from './settings/nearest-name.ts';
 export { TLS_METRICS, TlsFiles } from './settings/tls-files.ts';

@@ -2,15 +2,13 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { returnFreePages } from './free-pages.ts';
 
-/** Interval between two samples of the processor time, in milliseconds. */
+/** Interval between two looks at the processor time, in milliseconds. */
 const POLL_INTERVAL_MS = 10_000;
-/** The same until the garbage of the start has been released, which is a quarter of the memory of an idle process. */
-const START_POLL_INTERVAL_MS = 1000;
 /** A process is idle below this share of a processor. */
 const IDLE_SHARE = 0.1;
-/** Idle samples after which memory is released: when a data node has flushed its memtable, and when its threads have ended. */
+/** Looks without work after which memory is released: when a data node has flushed its memtable, and when its threads have ended. */
 const IDLE_POLLS: readonly number[] = [4, 9];
-/** Samples until an idle process releases memory again: ten minutes. */
+/** Looks until an idle process releases memory again: ten minutes. */
 const REPEAT_POLLS = 60;
 /**
  * Largest heap, in bytes, that is collected several times over, which also shrinks the young generation: 13 MB after a
@@ -23,24 +21,33 @@ const REPEATED_BYTES_MAX = 48 * 1024 * 1024;
  * library keeps what was freed, so an idle process would otherwise keep its peak for ever.
  */
 export function releaseMemoryWhenIdle(): void {
-  let before = process.cpuUsage();
-  let beforeMs = performance.now();
   let idlePolls = 0;
-  let isStarting = true;
-  const poll = (): void => {
+  pollIdleness(POLL_INTERVAL_MS, (isIdle) => {
+    idlePolls = isIdle ? idlePolls + 1 : 0;
+    if (IDLE_POLLS.includes(idlePolls % REPEAT_POLLS)) releaseMemory();
+  });
+}
+
+/**
+ * Releases the garbage of the start, a fifth of the memory, in the first idle second. This is not for the processes of a cluster:
+ * they start together, and would all pause at the same time.
+ */
+export function releaseMemoryAfterStart(): void {
+  const timer = pollIdleness(1000, (isIdle) => {
+    if (!isIdle) return;
+    clearInterval(timer);
+    releaseMemory();
+  });
+}
+
+/** The work of `report` does not count towards the next interval. */
+function pollIdleness(intervalMs: number, report: (isIdle: boolean) => void): NodeJS.Timeout {
+  let [before, beforeMs] = [process.cpuUsage(), performance.now()];
+  return setInterval(() => {
     const { user, system } = process.cpuUsage(before);
-    const share = (user + system) / 1000 / (performance.now() - beforeMs);
-    idlePolls = share < IDLE_SHARE ? idlePolls + 1 : 0;
-    if (isStarting ? idlePolls > 0 : IDLE_POLLS.includes(idlePolls % REPEAT_POLLS)) {
-      releaseMemory();
-      if (isStarting) idlePolls = 0;
-      isStarting = false;
-    }
-    before = process.cpuUsage();
-    beforeMs = performance.now();
-    setTimeout(poll, isStarting ? START_POLL_INTERVAL_MS : POLL_INTERVAL_MS).unref();
-  };
-  setTimeout(poll, START_POLL_INTERVAL_MS).unref();
+    report((user + system) / 1000 / (performance.now() - beforeMs) < IDLE_SHARE);
+    [before, beforeMs] = [process.cpuUsage(), performance.now()];
+  }, intervalMs).unref();
 }
 
 /** Collects all garbage, and returns free memory to the system. Takes some ten milliseconds, and at most about a hundred. */

@@ -18,7 +18,7 @@ it('lists ranges in pages, moves one, and rejects a bound without a key', async 
   const moves: unknown[] = [];
   const cluster = {
     ranges: () => RANGES,
-    status: () => Promise.resolve(),
+    fetchRanges: () => Promise.resolve(RANGES),
     move: (...move: unknown[]) => moves.push(move),
   } as unknown as Cluster;
   const log = createLogger({ app: 'gateway', level: 'silent' });

@@ -351,6 +351,7 @@ const SURFACES: Readonly<Record<string, Surface>> = {
       record: [],
       status: [],
       ranges: [],
+      fetchRanges: [],
       getPlacement: [count],
       split: [nameOrId, key, call()],
       merge: [nameOrId, key, call()],

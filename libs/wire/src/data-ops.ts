@@ -64,6 +64,8 @@ export const StepKind = {
   max: 26,
   /** A put whose key ends in the revision of the transaction: see `revision-key.ts`. */
   putAtRevision: 27,
+  /** Changes a part of a JSON document, or replaces a value and keeps its expiry: see `patch-step.ts`. From version 3. */
+  patch: 28,
 } as const;
 export type StepKind = (typeof StepKind)[keyof typeof StepKind];
 
@@ -205,6 +207,8 @@ export const Condition = {
   valueEquals: 4,
   /** Checks of transactions: an interval has the same rows, see `seen-rows.ts`. */
   sameRows: 5,
+  /** Checks of transactions: the key has a document for which an expression is true, see `field-condition.ts`. From version 3. */
+  matches: 6,
 } as const;
 export type Condition = (typeof Condition)[keyof typeof Condition];
 

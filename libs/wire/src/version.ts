@@ -4,7 +4,7 @@
  */
 export const PROTOCOL_VERSION_MIN: number = 1;
 /** The newest version of the protocol that this build speaks. It also numbers the format of the commands in the log. */
-export const PROTOCOL_VERSION_MAX: number = 2;
+export const PROTOCOL_VERSION_MAX: number = 3;
 
 /** The highest version that both sides support, or undefined. */
 export function commonVersion(

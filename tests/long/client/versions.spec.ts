@@ -8,6 +8,7 @@ import {
   encodeHello,
   FRAME_HEADER_BYTES,
   FrameType,
+  PROTOCOL_VERSION_MAX,
   readHelloAck,
 } from '@holdfast/wire';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
@@ -199,7 +200,9 @@ describe('version 2 among version 1, in the simulator', () => {
     expect(await settled(client.cluster.status())).toMatchObject({ value: { formats: 1 } });
     expect(await settled(client.cluster.change({ finalize: true }))).toMatchObject({ status: 'fulfilled' });
     expect(await formats()).toEqual([2, 2, 2]);
-    expect(await settled(client.cluster.status())).toMatchObject({ value: { formats: 2 } });
+    expect(await settled(client.cluster.status())).toMatchObject({
+      value: { formats: PROTOCOL_VERSION_MAX },
+    });
     await client.close();
   });
 

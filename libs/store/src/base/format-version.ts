@@ -9,6 +9,8 @@ export type CommandVersion = number;
 export const COMMAND_VERSION_MAX: CommandVersion = PROTOCOL_VERSION_MAX;
 /** Once a range has applied a command of this version, it stores the outcomes of writes by their client session. */
 export const SESSIONS_VERSION: CommandVersion = 2;
+/** From this version, replicas evaluate patches and expressions on documents when they apply an entry. */
+export const DOCUMENTS_VERSION: CommandVersion = 3;
 
 /**
  * A newer release has written this, and its effect is unknown here. Other replicas have applied it, so the node ends instead

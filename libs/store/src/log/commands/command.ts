@@ -108,6 +108,8 @@ export const MutationKind = {
   max: 30,
   /** Step of a transaction: a put whose key ends in the revision of the transaction. */
   putAtRevision: 31,
+  /** Step of a transaction: a change of the value that the key has at this position of the log. From version 3. */
+  patch: 32,
 } as const;
 export type MutationKind = (typeof MutationKind)[keyof typeof MutationKind];
 
@@ -120,6 +122,8 @@ export const ConditionKind = {
   valueEquals: 4,
   /** Of an interval. Only in a command with one mutation. */
   sameRows: 5,
+  /** An expression is true for the document of the key. From version 3. */
+  matches: 6,
 } as const;
 export type ConditionKind = (typeof ConditionKind)[keyof typeof ConditionKind];
 

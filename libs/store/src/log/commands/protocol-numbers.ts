@@ -13,6 +13,7 @@ const CONDITIONS: Readonly<Record<Condition, ConditionKind>> = {
   [Condition.revisionEquals]: ConditionKind.revisionEquals,
   [Condition.valueEquals]: ConditionKind.valueEquals,
   [Condition.sameRows]: ConditionKind.sameRows,
+  [Condition.matches]: ConditionKind.matches,
 };
 
 /** The number of a protocol condition in the log. */
@@ -42,6 +43,7 @@ const STEP_KINDS: Readonly<Record<StepKind, MutationKind>> = {
   [StepKind.min]: MutationKind.min,
   [StepKind.max]: MutationKind.max,
   [StepKind.putAtRevision]: MutationKind.putAtRevision,
+  [StepKind.patch]: MutationKind.patch,
 };
 
 /** The number of such a step in the log. */

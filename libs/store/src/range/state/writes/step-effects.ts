@@ -20,6 +20,7 @@ export function holds(check: Step, live: LiveVersion): boolean {
       return live.revision === check.conditionRevision;
     case ConditionKind.valueEquals:
       return live.value !== undefined && equalBytes(readStoredValue(live.value).value, check.value);
+    case ConditionKind.matches:
     case ConditionKind.sameRows:
       throw new Error('the rows of an interval are compared before');
     default:

@@ -38,13 +38,16 @@ function createIndexes(genes: Genes): readonly Request[] {
     ['a', 'b'],
     ['b', 'a'],
     ['a.a', 'a[0]', 'b'],
+    ['LOWER(TRIM(a))', 'CASEFOLD(b)'],
+    ['a[*].a', 'a[*][*]', 'b[*]'],
   ]);
   const unique = genes.flag('indexes.unique');
+  const where = genes.flag('indexes.isPartial') ? "a <> 'x'" : undefined;
   // With `n`, different rows do not conflict.
   const paths = genes.flag('indexes.hasN') ? [...fields, 'n'] : fields;
   const definitions = Array.from({ length: count }, (_, i) => {
     const ordered = paths.map((path, field) => ({ path, order: (i >> field) % 2 === 0 ? 'asc' : 'desc' }));
-    return post(`${KEYSPACE_PATH}/indexes/i${i}`, JSON.stringify({ fields: ordered, unique }), 'PUT');
+    return post(`${KEYSPACE_PATH}/indexes/i${i}`, JSON.stringify({ fields: ordered, unique, where }), 'PUT');
   });
   return [...definitions, { method: 'GET', path: `${KEYSPACE_PATH}/indexes`, repeatWhile: /"building"/ }];
 }

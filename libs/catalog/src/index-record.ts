@@ -12,8 +12,10 @@ export interface IndexRecord {
   /** Id of its keyspace. */
   readonly keyspace: number;
   readonly name: string;
-  /** Paths into the documents, with `+` for ascending and `-` for descending order. */
+  /** Paths into the documents or expressions, with `+` for ascending and `-` for descending order. */
   readonly fields: readonly string[];
+  /** The condition of a partial index, in SQL. */
+  readonly where?: string | undefined;
   /**
    * `defining`: some ranges may not have it yet. `active`: all ranges have it and build it. `dropping`: some ranges may
    * still have it. `failed`: a range has rejected it.
@@ -57,7 +59,7 @@ export function isIndexName(name: string): boolean {
 }
 
 export function encodeIndexRecord(record: IndexRecord): Uint8Array {
-  return utf8(JSON.stringify(record));
+  return utf8(JSON.stringify(withConditionInFields(record)));
 }
 
 /** Undefined when the bytes are not a record. */
@@ -70,7 +72,7 @@ export function decodeIndexRecord(bytes: Uint8Array): IndexRecord | undefined {
     id,
     keyspace,
     name,
-    fields,
+    ...splitFields(fields),
     state,
     reason,
     ...(isId(claims) && { claims }),
@@ -86,13 +88,16 @@ export type IndexRequest =
       readonly id: number;
       readonly name: string;
       readonly fields: readonly string[];
+      readonly where?: string | undefined;
       /** See {@link IndexRecord.claims}. */
       readonly claims?: number | undefined;
     }
   | { readonly do: 'drop'; readonly id: number };
 
 export function encodeIndexRequest(request: IndexRequest): Uint8Array {
-  return encodeUtf8(JSON.stringify(request)) ?? utf8('');
+  return (
+    encodeUtf8(JSON.stringify(request.do === 'define' ? withConditionInFields(request) : request)) ?? utf8('')
+  );
 }
 
 /** Undefined when the bytes are not a request. */
@@ -103,7 +108,28 @@ export function decodeIndexRequest(bytes: Uint8Array): IndexRequest | undefined 
   if (kind === 'drop') return { do: kind, id };
   if (kind !== 'define' || typeof name !== 'string' || !isIndexName(name) || !isTexts(fields))
     return undefined;
-  return { do: kind, id, name, fields, ...(isId(claims) && { claims }) };
+  return { do: kind, id, name, ...splitFields(fields), ...(isId(claims) && { claims }) };
+}
+
+type Definition = Pick<IndexRecord, 'fields' | 'where'>;
+
+/**
+ * Precedes the condition, which is encoded as the last of the fields. Older releases would ignore a member of its own, and so
+ * create an index of all rows. They keep a field that is not a path, and refuse to create its index.
+ */
+const WHERE = '+WHERE ';
+
+function withConditionInFields(definition: Definition): Definition {
+  const { fields, where } = definition;
+  return where === undefined
+    ? definition
+    : { ...definition, fields: [...fields, WHERE + where], where: undefined };
+}
+
+function splitFields(fields: readonly string[]): Definition {
+  const last = fields.at(-1);
+  if (last?.startsWith(WHERE) !== true) return { fields };
+  return { fields: fields.slice(0, -1), where: last.slice(WHERE.length) };
 }
 
 function isId(value: unknown): value is number {

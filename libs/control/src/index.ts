@@ -9,6 +9,7 @@ export {
 } from './cluster/cluster.ts';
 export { IndexAdmin } from './indexes/index-admin.ts';
 export type { IndexFieldOption, IndexInfo, NewIndexOptions, VerifiedIndex } from './indexes/index-info.ts';
+export { IndexStatements } from './indexes/index-statements.ts';
 export type { Indexes } from './indexes/indexes.ts';
 export { KeyspaceAdmin } from './keyspaces/keyspace-admin.ts';
 export { KeyspacePurger, PURGE_INTERVAL_MS } from './keyspaces/keyspace-purger.ts';

@@ -27,7 +27,7 @@ function shown(fields: IndexFields, key: Uint8Array): string {
 }
 
 function entries(fields: IndexFields, document: string, expires = false): readonly string[] {
-  return new EntryMaker(fields)
+  return new EntryMaker({ fields })
     .buildEntries(utf8('row'), utf8(document), expires)
     .map(({ key, value }) => `${shown(fields, key)}${value === EntryValue.seeRow ? ' +' : ''}`);
 }
@@ -68,7 +68,7 @@ describe('the entries of a document', () => {
 
   it('are limited: an array with more elements is marked', () => {
     const list = Array.from({ length: ELEMENTS_MAX + 5 }, (_, i) => i);
-    const made = new EntryMaker(fieldsOf('a')).buildEntries(
+    const made = new EntryMaker({ fields: fieldsOf('a') }).buildEntries(
       utf8('row'),
       utf8(JSON.stringify({ a: list })),
       false,
@@ -94,7 +94,11 @@ describe('the entries of a document', () => {
     ['another array', 'k', { city: tags, tags }],
   ])('do not repeat %s for each element', (_, key, row) => {
     const document = utf8(JSON.stringify(row));
-    const made = new EntryMaker(fieldsOf('city', 'tags')).buildEntries(utf8(key), document, false);
+    const made = new EntryMaker({ fields: fieldsOf('city', 'tags') }).buildEntries(
+      utf8(key),
+      document,
+      false,
+    );
     const bytes = made.reduce((sum, entry) => sum + entry.key.length, 0);
     expect(bytes).toBeLessThan(ELEMENT_GROWTH_MAX * (key.length + document.length));
     expect(made.filter((entry) => entry.key[0] === elementSpace(1))).toHaveLength(1);
@@ -103,7 +107,7 @@ describe('the entries of a document', () => {
 
 it('puts rows in the order of their values, and then of their keys', () => {
   const [mixed, reversed] = [fieldsOf('-a', 'b'), fieldsOf('b', '-a')];
-  const [maker, reversing] = [new EntryMaker(mixed), new EntryMaker(reversed)];
+  const [maker, reversing] = [new EntryMaker({ fields: mixed }), new EntryMaker({ fields: reversed })];
   const value = fc.option(fc.oneof(fc.integer({ min: -3, max: 3 }), fc.constantFrom('', 'x', 'xy')), {
     nil: undefined,
   });
@@ -133,7 +137,7 @@ it('puts rows in the order of their values, and then of their keys', () => {
 });
 
 it('reads numbers and strings out of the index as JavaScript writes them', () => {
-  const maker = new EntryMaker(fieldsOf('a'));
+  const maker = new EntryMaker({ fields: fieldsOf('a') });
   const reader = new OrderedReader();
   fc.assert(
     fc.property(fc.oneof(fc.double({ noNaN: true, noDefaultInfinity: true }), fc.string()), (a) => {
@@ -151,7 +155,7 @@ it('reads numbers and strings out of the index as JavaScript writes them', () =>
 
 it('changes only what is not the same any more', () => {
   const fields = fieldsOf('tags');
-  const maker = new EntryMaker(fields);
+  const maker = new EntryMaker({ fields });
   const made = (document: string, expires = false): ReturnType<EntryMaker['buildEntries']> =>
     maker.buildEntries(utf8('row'), utf8(document), expires);
   const change = (before: string, after: string): readonly string[] => {
@@ -178,7 +182,7 @@ it('gives a large object the same entry as an element, however little of it fits
   const object = Object.fromEntries(
     Array.from({ length: 2000 }, (_, i) => [String.fromCodePoint(0x7ff - i), 0]),
   );
-  const maker = new EntryMaker([{ path: parsePath('a'), descending: false }]);
+  const maker = new EntryMaker({ fields: [{ path: parsePath('a'), descending: false }] });
   const findElement = (array: readonly unknown[]): Uint8Array | undefined =>
     maker.buildEntries(utf8('k'), utf8(JSON.stringify({ a: array })), false).at(-1)?.key;
   expect(findElement(['x'.repeat(490), object])).toEqual(findElement([object]));

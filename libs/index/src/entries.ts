@@ -1,9 +1,10 @@
 import { briefBytes, compareBytes, equalBytes, keyText } from '@holdfast/io';
 import { Char, nextItem, skipSpace } from '@holdfast/json';
-import type { IndexFields } from './definition.ts';
+import type { IndexDefinition, IndexFields } from './definition.ts';
 import { type IndexedDocument, IndexedPaths } from './indexed-document.ts';
 import { isCanonical } from './ordered-reader.ts';
 import { OrderedWriter } from './ordered-writer.ts';
+import { compileRowFilter } from './row-filter.ts';
 
 /**
  * The entries of a row in an index. The key of an entry:
@@ -15,7 +16,7 @@ import { OrderedWriter } from './ordered-writer.ts';
  * Space 0 has exactly one entry for every row, so it is the whole keyspace in the order of the index. A value that is not
  * JSON has no fields, and is sorted like a row in which they are missing. Space 1 + i has an entry for each element of an
  * array in field i, with the element in place of the array. So the numbers of entries for arrays in two fields are added
- * and not multiplied.
+ * and not multiplied. A row that does not satisfy the condition of a partial index has no entries.
  */
 export const VALUE_SPACE = 0;
 
@@ -53,7 +54,7 @@ export interface IndexEntry {
 }
 
 /**
- * Creates the entries of documents for one index. They depend on nothing but the row and the fields, because the entries to
+ * Creates the entries of documents for one index. They depend on nothing but the row and the definition, because the entries to
  * remove are computed again from the old version of a row.
  */
 export class EntryMaker {
@@ -62,12 +63,15 @@ export class EntryMaker {
   readonly #fields: IndexFields;
   readonly #paths: IndexedPaths;
   readonly #numbers: readonly number[];
+  readonly #includes: (document: IndexedDocument) => boolean;
   readonly #writer = new OrderedWriter();
   /** Where each field begins in the entry for whole values, and then where the key of the row begins. */
   readonly #offsets: number[] = [];
 
   /** @param paths those of all indexes that share documents with this one */
-  constructor(fields: IndexFields, paths: IndexedPaths = new IndexedPaths([fields])) {
+  constructor(index: IndexDefinition, paths: IndexedPaths = new IndexedPaths([index])) {
+    const { fields, where } = index;
+    this.#includes = compileRowFilter(where, paths);
     this.#fields = fields;
     this.#paths = paths;
     this.#numbers = paths.numberFields(fields);
@@ -85,16 +89,17 @@ export class EntryMaker {
     expires: boolean,
   ): readonly IndexEntry[] {
     const opened = this.#paths.open(document);
+    this.elementsEncoded = 0;
+    if (!this.#includes(opened)) return [];
     return this.#writer.inOneDocument(() => this.#buildEntries(userKey, opened, expires));
   }
 
   #buildEntries(userKey: Uint8Array, document: IndexedDocument, expires: boolean): readonly IndexEntry[] {
-    const json = document.bytes;
-    this.elementsEncoded = 0;
     const whole = this.#wholeEntry(userKey, document, expires);
     const entries = [whole];
-    let bytesLeft = elementBytesMax(userKey.length + json.length);
+    let bytesLeft = elementBytesMax(userKey.length + document.bytes.length);
     for (const [field, { descending }] of this.#fields.entries()) {
+      const json = document.json(this.#numbers[field]);
       const start = document.start(this.#numbers[field]);
       if (start === -1 || json[start] !== Char.openArray) continue;
       const before = whole.key.subarray(0, this.#offsets[field]);
@@ -155,8 +160,9 @@ export class EntryMaker {
       this.#writer.missing();
       return true;
     }
-    this.#writer.value(document.bytes, start);
-    return !this.#writer.isCut && isCanonical(document.bytes, start, document.end(field));
+    const json = document.json(field);
+    this.#writer.value(json, start);
+    return !this.#writer.isCut && isCanonical(json, start, document.end(field));
   }
 
   /** The distinct elements of an array in their ascending form; undefined when it has too many. */

@@ -1,4 +1,18 @@
-export { checkFields, DefinitionError, INDEX_FIELDS_MAX, type IndexFields } from './definition.ts';
+export { computingSteps } from './computed-value.ts';
+export {
+  checkFields,
+  DefinitionError,
+  formatIndexExpression,
+  INDEX_FIELDS_MAX,
+  type IndexCondition,
+  type IndexDefinition,
+  type IndexExpression,
+  type IndexFields,
+  isComputed,
+  isPlainIndex,
+  parseIndexExpression,
+  splitSteps,
+} from './definition.ts';
 export {
   diffEntries,
   elementSpace,
@@ -30,4 +44,5 @@ export {
   typeSpan,
   spanUpTo,
 } from './span.ts';
+export { isTextFunction, TEXT_FUNCTIONS } from './text-functions.ts';
 export { UNIQUE_COMPOUND_BYTES_MAX, UNIQUE_VALUES_MAX, UniqueValues } from './unique-values.ts';

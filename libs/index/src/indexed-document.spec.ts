@@ -14,8 +14,8 @@ const KEY = utf8('row');
 function encode(indexes: readonly IndexFields[], bytes: Uint8Array, paths?: IndexedPaths): unknown {
   const document = paths?.open(bytes) ?? bytes;
   return indexes.map((fields) => [
-    new EntryMaker(fields, paths).buildEntries(KEY, document, false),
-    new UniqueValues(fields, paths).of(document),
+    new EntryMaker({ fields }, paths).buildEntries(KEY, document, false),
+    new UniqueValues({ fields }, paths).of(document),
   ]);
 }
 
@@ -35,7 +35,9 @@ it('gives indexes that share a document what each would compute alone', () => {
   fc.assert(
     fc.property(fc.array(index, { maxLength: 4 }), document, (indexes, json) => {
       const bytes = utf8(JSON.stringify(json));
-      expect(encode(indexes, bytes, new IndexedPaths(indexes))).toEqual(encode(indexes, bytes));
+      expect(encode(indexes, bytes, new IndexedPaths(indexes.map((fields) => ({ fields }))))).toEqual(
+        encode(indexes, bytes),
+      );
     }),
   );
 });
@@ -48,7 +50,11 @@ it('scans a document once, and encodes a large field once in each form, for any 
   const scans = vi.spyOn(FieldReader.prototype, 'read');
   const encodings = vi.spyOn(OrderedWriter.prototype, 'value');
   onTestFinished(() => void vi.restoreAllMocks());
-  encode(indexes, utf8(JSON.stringify({ large: ['x'.repeat(5000)] })), new IndexedPaths(indexes));
+  encode(
+    indexes,
+    utf8(JSON.stringify({ large: ['x'.repeat(5000)] })),
+    new IndexedPaths(indexes.map((fields) => ({ fields }))),
+  );
   expect(scans).toHaveBeenCalledTimes(1);
   // As a whole, as an element, and as a unique value.
   expect(encodings).toHaveBeenCalledTimes(3);

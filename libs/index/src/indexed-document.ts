@@ -1,61 +1,98 @@
-import type { IndexFields } from './definition.ts';
+import { type Compute, compileExpression } from './computed-value.ts';
+import {
+  formatIndexExpression,
+  type IndexDefinition,
+  type IndexExpression,
+  isComputed,
+} from './definition.ts';
 import { FieldReader } from './field-reader.ts';
 import type { JsonPath } from './json-path.ts';
 
 /** A field with fewer bytes of JSON is encoded again for each index, which costs less than remembering the result. */
 const LARGE_FIELD_BYTES_MIN = 1024;
 
+interface ComputedField {
+  /** The number of its path. */
+  readonly source: number;
+  readonly compute: Compute;
+}
+
 /**
- * The distinct paths of the indexes of one keyspace. The indexes share the work that depends on the size of a document, so
- * that this size is not multiplied by their number.
+ * The distinct paths and expressions of the indexes of one keyspace. The indexes share the work that depends on the size of a
+ * document, so that this size is not multiplied by their number.
  */
 export class IndexedPaths {
+  /** Paths come first, and computed fields after them. */
   readonly #numbers = new Map<string, number>();
   readonly #reader: FieldReader;
+  readonly #pathCount: number;
+  readonly #computed: ComputedField[] = [];
 
-  constructor(indexes: readonly IndexFields[]) {
+  constructor(indexes: readonly IndexDefinition[]) {
+    const expressions = indexes.flatMap(({ fields, where = [] }): IndexExpression[] => [...fields, ...where]);
     const paths: JsonPath[] = [];
-    for (const { path } of indexes.flat()) {
-      const text = JSON.stringify(path);
+    for (const { path } of expressions) {
+      const text = formatIndexExpression({ path });
       if (!this.#numbers.has(text)) this.#numbers.set(text, paths.push(path) - 1);
     }
     this.#reader = new FieldReader(paths);
+    this.#pathCount = paths.length;
+    for (const expression of expressions.filter(isComputed)) {
+      const [text, compute] = [formatIndexExpression(expression), compileExpression(expression)];
+      if (compute === undefined || this.#numbers.has(text)) continue;
+      this.#numbers.set(text, this.#numbers.size);
+      this.#computed.push({ source: this.numberFields([{ path: expression.path }])[0], compute });
+    }
   }
 
   /** The numbers by which a document knows the fields of one of the indexes. */
-  numberFields(fields: IndexFields): readonly number[] {
-    return fields.map(({ path }) => this.#numbers.get(JSON.stringify(path))!);
+  numberFields(fields: readonly IndexExpression[]): readonly number[] {
+    return fields.map((field) => this.#numbers.get(formatIndexExpression(field))!);
   }
 
   /** @param document JSON or empty, which must not change while the result is in use; or an earlier result */
   open(document: Uint8Array | IndexedDocument): IndexedDocument {
     if (document instanceof IndexedDocument) return document;
-    return new IndexedDocument(document, this.#reader, this.#numbers.size);
+    return new IndexedDocument(document, this.#reader, this.#pathCount, this.#computed);
   }
 }
 
-/** One version of a row. It is scanned once, when the first index asks for a field. */
+/** One version of a row. It is scanned once, when the first index asks for a field, and each expression is computed once. */
 export class IndexedDocument {
   readonly bytes: Uint8Array;
   readonly #reader: FieldReader;
   readonly #count: number;
-  /** The start and the end of each field. */
+  readonly #computed: readonly ComputedField[];
+  /** The start and the end of each path. */
   #positions: number[] | undefined;
+  #results: (Uint8Array | undefined)[] | undefined;
   #encoded: Map<string, unknown> | undefined;
 
-  constructor(bytes: Uint8Array, reader: FieldReader, count: number) {
+  /** @param count of the paths of the reader */
+  constructor(bytes: Uint8Array, reader: FieldReader, count: number, computed: readonly ComputedField[]) {
     this.bytes = bytes;
     this.#reader = reader;
     this.#count = count;
+    this.#computed = computed;
   }
 
-  /** Position of the field's value; -1 when it is missing. */
+  /** The text that contains the field's value: the document, or the result of an expression. */
+  json(field: number): Uint8Array {
+    if (field < this.#count) return this.bytes;
+    const number = field - this.#count;
+    const { source, compute } = this.#computed[number];
+    return ((this.#results ??= [])[number] ??= compute(this.bytes, this.start(source), this.end(source)));
+  }
+
+  /** Position of the field's value in {@link json}; -1 when it is missing. */
   start(field: number): number {
+    if (field >= this.#count) return this.json(field).length === 0 ? -1 : 0;
     return (this.#positions ?? this.#scan())[2 * field];
   }
 
   /** Position after the field's value. */
   end(field: number): number {
+    if (field >= this.#count) return this.json(field).length;
     return (this.#positions ?? this.#scan())[2 * field + 1];
   }
 

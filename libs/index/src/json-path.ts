@@ -1,6 +1,9 @@
 /** The path from the root of a document: names of members, and positions in arrays from 0. Empty = the whole document. */
 export type JsonPath = readonly (string | number)[];
 
+/** A step of a path that can also be `[*]`, for all elements of an array, which is null. */
+export type PathStep = string | number | null;
+
 /** Maximum number of steps of a path in the definition of an index. */
 export const PATH_STEPS_MAX = 16;
 /** Longest text of a path, in characters. */
@@ -13,7 +16,7 @@ export class PathError extends Error {
 
 const NAME = /[\p{L}_][\p{L}\p{M}\p{N}_-]*/uy;
 const QUOTED = /"((?:[^"]|"")*)"/y;
-const POSITION = /\[(0|[1-9]\d{0,8})\]/y;
+const POSITION = /\[(0|[1-9]\d{0,8}|\*)\]/y;
 const PLAIN_NAME = /^[A-Za-z_][\w-]*$/;
 
 /**
@@ -24,10 +27,17 @@ const PLAIN_NAME = /^[A-Za-z_][\w-]*$/;
  * @throws PathError
  */
 export function parsePath(text: string): JsonPath {
+  const steps = parseSteps(text);
+  if (steps.includes(null)) throw unexpected(text, text.indexOf('[*]'));
+  return steps as JsonPath;
+}
+
+/** As {@link parsePath}, and also accepts `[*]`. @throws PathError */
+export function parseSteps(text: string): readonly PathStep[] {
   if (text.length > PATH_CHARS_MAX) {
     throw new PathError(`a path has ${text.length} characters, the limit is ${PATH_CHARS_MAX}`);
   }
-  const steps: (string | number)[] = [];
+  const steps: PathStep[] = [];
   let at = 0;
   const take = (pattern: RegExp): RegExpExecArray | null => {
     pattern.lastIndex = at;
@@ -38,7 +48,7 @@ export function parsePath(text: string): JsonPath {
   do {
     const position = steps.length > 0 && text[at - 1] !== '.' ? take(POSITION) : null;
     if (position !== null) {
-      steps.push(Number(position[1]));
+      steps.push(position[1] === '*' ? null : Number(position[1]));
     } else {
       if (steps.length > 0 && text[at - 1] !== '.') throw unexpected(text, at);
       const name = take(NAME)?.[0] ?? take(QUOTED)?.[1].replaceAll('""', '"');
@@ -59,15 +69,15 @@ export function parsePath(text: string): JsonPath {
 function unexpected(text: string, at: number): PathError {
   const found = at < text.length ? JSON.stringify(text[at]) : 'the end';
   return new PathError(
-    `${JSON.stringify(text)} is not a path: ${found} at character ${at + 1}, expected a name as in address.city or items[0].price. Names with other characters need double quotes, and expressions are not supported`,
+    `${JSON.stringify(text)} is not a path: ${found} at character ${at + 1}, expected a name as in address.city or items[0].price. Names with other characters need double quotes, and the only expressions are LOWER, CASEFOLD and TRIM of a path`,
   );
 }
 
-/** The canonical text of a path, which {@link parsePath} accepts. */
-export function formatPath(path: JsonPath): string {
+/** The canonical text of a path, which {@link parseSteps} accepts. */
+export function formatPath(path: readonly PathStep[]): string {
   let text = '';
   for (const step of path) {
-    if (typeof step === 'number') text += `[${step}]`;
+    if (typeof step !== 'string') text += `[${step ?? '*'}]`;
     else text += `${text === '' ? '' : '.'}${PLAIN_NAME.test(step) ? step : quoteName(step)}`;
   }
   return text;
@@ -76,8 +86,4 @@ export function formatPath(path: JsonPath): string {
 /** Quotes a name as SQL does, for paths and statements alike. */
 export function quoteName(name: string): string {
   return `"${name.replaceAll('"', '""')}"`;
-}
-
-export function equalPaths(a: JsonPath, b: JsonPath): boolean {
-  return a.length === b.length && a.every((step, i) => step === b[i]);
 }

@@ -84,6 +84,8 @@ export class OrderedWriter {
   /** During {@link inOneDocument}: the members of large objects, by position. */
   #objects: Map<number, Members> | undefined;
   #isInOneDocument = false;
+  /** The text that the remembered positions refer to. */
+  #remembered: Uint8Array | undefined;
 
   /** @param valueBytesMax values are truncated at this length; Infinity compares them completely */
   constructor(valueBytesMax: number = ORDERED_BYTES_MAX) {
@@ -157,6 +159,7 @@ export class OrderedWriter {
     this.#reserve(bytesMax);
     this.#end = this.#length + bytesMax;
     this.#textEnd = end;
+    if (this.#isInOneDocument && json !== this.#remembered) this.#forget(json);
     const start = this.#length;
     this.#value(json, at);
     if (!this.#isInOneDocument) this.#ends.clear();
@@ -164,8 +167,8 @@ export class OrderedWriter {
   }
 
   /**
-   * Runs `write`, whose values must all be parts of the same document. A large object is then sorted only once, although it is
-   * written both within an array and as its element.
+   * Runs `write`, during which no text may change. While consecutive values are parts of the same text, a large object is sorted only
+   * once, although it is written both within an array and as its element.
    */
   inOneDocument<T>(write: () => T): T {
     this.#isInOneDocument = true;
@@ -173,9 +176,14 @@ export class OrderedWriter {
       return write();
     } finally {
       this.#isInOneDocument = false;
-      this.#objects = undefined;
-      this.#ends.clear();
+      this.#forget(undefined);
     }
+  }
+
+  #forget(next: Uint8Array | undefined): void {
+    this.#remembered = next;
+    this.#objects = undefined;
+    this.#ends.clear();
   }
 
   /** Appends a string, given as UTF-8 without quotes and escapes. */

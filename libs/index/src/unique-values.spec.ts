@@ -7,7 +7,7 @@ const BEYOND_LIMITS: readonly string[] = ['beyond the limits'];
 const valuesOf = (document: unknown, ...paths: readonly string[]): readonly string[] => {
   const fields = paths.map((path) => ({ path: parsePath(path), descending: false }));
   const text = typeof document === 'string' ? document : JSON.stringify(document);
-  return new UniqueValues(fields).of(utf8(text))?.map(keyText) ?? BEYOND_LIMITS;
+  return new UniqueValues({ fields }).of(utf8(text))?.map(keyText) ?? BEYOND_LIMITS;
 };
 const isSame = (a: unknown, b: unknown, ...paths: readonly string[]): boolean =>
   valuesOf(a, ...paths).some((value) => valuesOf(b, ...paths).includes(value));

@@ -1,8 +1,9 @@
 import { concatBytes, keyText, pureKernels } from '@holdfast/io';
 import { Char, nextItem, skipSpace, skipValue } from '@holdfast/json';
-import type { IndexFields } from './definition.ts';
+import type { IndexDefinition } from './definition.ts';
 import { type IndexedDocument, IndexedPaths } from './indexed-document.ts';
 import { OrderedWriter } from './ordered-writer.ts';
+import { compileRowFilter } from './row-filter.ts';
 
 /** Most values of one row in a unique index. */
 export const UNIQUE_VALUES_MAX = 100;
@@ -26,17 +27,19 @@ const NONE: readonly Uint8Array[] = [];
  *
  * As in SQL, a row has none if one of the fields is null or missing. An array has one value for each element, as in
  * MongoDB: `["a", "b"]` and `"b"` can't be in two rows. With several arrays, a row has every combination of their
- * elements.
+ * elements. A row that is not in a partial index has none.
  */
 export class UniqueValues {
   readonly #paths: IndexedPaths;
   readonly #fields: readonly number[];
+  readonly #includes: (document: IndexedDocument) => boolean;
   readonly #writer = new OrderedWriter(Number.POSITIVE_INFINITY);
 
   /** @param paths those of all indexes that share documents with this one */
-  constructor(fields: IndexFields, paths: IndexedPaths = new IndexedPaths([fields])) {
+  constructor(index: IndexDefinition, paths: IndexedPaths = new IndexedPaths([index])) {
     this.#paths = paths;
-    this.#fields = paths.numberFields(fields);
+    this.#fields = paths.numberFields(index.fields);
+    this.#includes = compileRowFilter(index.where, paths);
   }
 
   /**
@@ -46,9 +49,10 @@ export class UniqueValues {
    */
   of(source: Uint8Array | IndexedDocument): readonly Uint8Array[] | undefined {
     const document = this.#paths.open(source);
-    const json = document.bytes;
+    if (!this.#includes(document)) return NONE;
     let compoundBytes = 0;
     for (const field of this.#fields) {
+      const json = document.json(field);
       const start = document.start(field);
       if (start === -1 || json[start] === Char.lowerN) return NONE;
       if (json[start] === Char.openArray || json[start] === Char.openObject)
@@ -58,7 +62,7 @@ export class UniqueValues {
     let values: readonly Uint8Array[] | undefined;
     for (const field of this.#fields) {
       const own = document.encodeOnce(field, 'unique', () =>
-        this.#valuesOfField(json, document.start(field), document.end(field)),
+        this.#valuesOfField(document.json(field), document.start(field), document.end(field)),
       );
       if (own.length === 0) return NONE;
       values = values === undefined ? own : combinations(values, own);

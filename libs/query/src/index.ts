@@ -6,9 +6,15 @@ export type { EntryCursor, RowCursor, Source } from './execute/source.ts';
 export { type Pacing, TURN_STEPS, Pacer } from './execute/pacer.ts';
 export { COLUMNS } from './language/ast.ts';
 export { beginsWithExplain, beginsWithWrite } from './language/parse-query.ts';
+export {
+  type CreateIndexStatement,
+  type IndexStatement,
+  parseIndexStatement,
+} from './language/index-statement.ts';
 export { QueryError } from './language/query-error.ts';
 export { QUERY_CHARS_MAX, TEXT_STEPS } from './language/token-stream.ts';
 export type { AccessPath, IndexPath, PlanningContext } from './plan/path-types.ts';
+export { parseIndexCondition } from './plan/index-condition.ts';
 export { explainPlan, type PlanStep } from './plan/explain.ts';
 export { encodeJointAnswer, type JointAnswer, NO_RESULTS } from './message/multi-range-response.ts';
 export { encodePageAnswer, type PageAnswer } from './message/page-response.ts';

@@ -1,5 +1,5 @@
 import { compareBytes } from '@holdfast/io';
-import { EntryMaker, type IndexFields } from '@holdfast/index';
+import { EntryMaker, type IndexDefinition, type IndexFields } from '@holdfast/index';
 import type { Row } from '../src/evaluate/row-view.ts';
 import type { EntryCursor, RowCursor, Source } from '../src/execute/source.ts';
 import type { PlanningContext, UsableIndex } from '../src/plan/path-types.ts';
@@ -15,10 +15,11 @@ export class MemorySource implements Source {
   readonly #rows: readonly Row[];
   readonly #entries = new Map<number, readonly { readonly key: Uint8Array; readonly value: Uint8Array }[]>();
 
-  constructor(rows: readonly Row[], indexes: readonly IndexFields[] = []) {
+  constructor(rows: readonly Row[], indexes: readonly (IndexFields | IndexDefinition)[] = []) {
     this.#rows = sorted(rows);
-    const usable = indexes.map((fields, id): UsableIndex => {
-      const maker = new EntryMaker(fields);
+    const usable = indexes.map((given, id): UsableIndex => {
+      const definition = 'fields' in given ? given : { fields: given };
+      const maker = new EntryMaker(definition);
       const entries = sorted(
         rows.flatMap((row) =>
           maker
@@ -27,7 +28,7 @@ export class MemorySource implements Source {
         ),
       );
       this.#entries.set(id, entries);
-      return { id, name: `index-${id}`, fields, statistics: computeStatistics(entries) };
+      return { id, name: `index-${id}`, ...definition, statistics: computeStatistics(entries) };
     });
     this.environment = { rows: computeStatistics(this.#rows), indexes: usable };
   }

@@ -1,6 +1,15 @@
 import { type Prng, randomChance, randomInteger, randomPick } from '@holdfast/io';
 
 const FIELDS = ['a', 'b', 'c', 'd.x', 'tags'];
+/** What an index can compute. */
+export const EXPRESSIONS = [
+  'LOWER(a)',
+  'CASEFOLD(b)',
+  'LOWER(TRIM(a))',
+  'items[*].x',
+  'items[*].tags[*]',
+  'tags[*]',
+];
 const VALUES: readonly unknown[] = [
   null,
   true,
@@ -17,6 +26,9 @@ const VALUES: readonly unknown[] = [
   'b',
   '1',
   'é',
+  'A',
+  ' Ab',
+  'É',
   [],
   [1],
   { x: 1 },
@@ -35,6 +47,18 @@ export function randomDocument(random: Prng): unknown {
     document['tags'] = Array.from({ length: randomInteger(random, 0, 3) }, () =>
       randomPick(random, ['a', 'b', 1, null]),
     );
+  }
+  if (randomChance(random, 0.7)) {
+    const item = (): unknown =>
+      randomChance(random, 0.1)
+        ? randomPick(random, VALUES)
+        : {
+            x: randomPick(random, [...VALUES, undefined]),
+            tags: randomPick(random, [['a', 1], ['b'], 'a', undefined]),
+          };
+    // An index has no entries for the elements of the longest one.
+    const length = randomChance(random, 0.02) ? 300 : randomInteger(random, 0, 3);
+    document['items'] = randomChance(random, 0.05) ? item() : Array.from({ length }, item);
   }
   return document;
 }
@@ -61,16 +85,16 @@ function literal(random: Prng): string {
 }
 
 /** A random condition, with NULL, all types, and both operand orders. */
-export function randomCondition(random: Prng, depth = 0): string {
-  const field = randomPick(random, FIELDS);
+export function randomCondition(random: Prng, depth = 0, fields: readonly string[] = FIELDS): string {
+  const field = randomPick(random, fields);
   if (depth < 3 && randomChance(random, 0.45)) {
     const operator = randomPick(random, ['AND', 'OR']);
     const sides = Array.from({ length: randomInteger(random, 2, 3) }, () =>
-      randomCondition(random, depth + 1),
+      randomCondition(random, depth + 1, fields),
     );
     return `(${sides.join(` ${operator} `)})`;
   }
-  if (depth < 3 && randomChance(random, 0.15)) return `NOT ${randomCondition(random, depth + 1)}`;
+  if (depth < 3 && randomChance(random, 0.15)) return `NOT ${randomCondition(random, depth + 1, fields)}`;
   switch (randomInteger(random, 0, 11)) {
     case 0:
       return `${field} IS ${randomPick(random, ['NULL', 'NOT NULL', 'MISSING', 'NOT MISSING'])}`;
@@ -94,6 +118,28 @@ export function randomCondition(random: Prng, depth = 0): string {
       return `${randomPick(random, ['ANY', 'EVERY'])} t IN tags SATISFIES t <> ${field} END`;
     default:
       return `${field} ${randomPick(random, ['=', '<>', '<', '<=', '>', '>='])} ${literal(random)}`;
+  }
+}
+
+/** A random condition on the values of {@link EXPRESSIONS}. */
+export function randomExpressionCondition(random: Prng): string {
+  const quantified = (name: string, array: string, condition: string): string =>
+    `${randomPick(random, ['ANY', 'ANY', 'ANY', 'NOT EVERY', 'NOT ANY', 'EVERY'])} ${name} IN ${array} SATISFIES ${condition} END`;
+  switch (randomInteger(random, 0, 5)) {
+    case 0:
+      return `${literal(random)} IN ${randomPick(random, ['items[*].x', 'items[*].tags[*]', 'items[*].tags'])}`;
+    case 1:
+      return quantified('i', 'items', randomCondition(random, 2, ['i.x', 'i.x', 'i.x', 'i', 'a']));
+    case 2:
+      return quantified('x', randomPick(random, ['items[*].x', 'tags']), randomCondition(random, 2, ['x']));
+    case 3:
+      return quantified(
+        'i',
+        'items',
+        quantified('u', 'i.tags', randomCondition(random, 2, ['u', 'u', 'i.x'])),
+      );
+    default:
+      return randomCondition(random, 2, EXPRESSIONS);
   }
 }
 

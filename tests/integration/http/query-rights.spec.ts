@@ -139,3 +139,23 @@ it('a token that may only read changes nothing', async () => {
     await reader.close();
   }
 });
+
+it('only administrators of a keyspace create and drop its indexes by statements', async () => {
+  const statements = ['CREATE INDEX by_sql ON default (LOWER(owner))', 'DROP INDEX by_sql ON default'];
+  for (const [role, results] of [
+    ['write', [{ code: 'HF_FORBIDDEN' }, { code: 'HF_FORBIDDEN' }]],
+    ['admin', [{ rows: [{ name: 'by_sql' }] }, { rows: [{ name: 'by_sql', state: 'dropping' }] }]],
+  ] as const) {
+    const body = JSON.stringify({ name: role, tenant: 'acme', grants: [{ role, keyspace: 'default' }] });
+    const made = await cluster.http.request('POST', '/v1/api-keys', { headers: HEADERS, body });
+    const http = new Http(cluster.gatewayUrl, (parseBody(made) as { readonly key: string }).key);
+    try {
+      for (const [i, text] of statements.entries()) expect(await query(http, text)).toMatchObject(results[i]);
+      expect(await query(http, 'DROP INDEX IF EXISTS x ON other')).toMatchObject({
+        code: 'HF_KEYSPACE_NOT_FOUND',
+      });
+    } finally {
+      await http.close();
+    }
+  }
+});

@@ -20,6 +20,7 @@ interface BuildOptions extends ConnectionOptions {
 
 interface CreateOptions extends BuildOptions {
   readonly unique: boolean;
+  readonly where?: string;
 }
 
 const WAIT_DEFAULT = '1h';
@@ -54,11 +55,16 @@ export function addIndexCommands(program: Command, output: Output): void {
 
   building(named(indexes.command('create')))
     .description('make an index, and wait until queries use it')
-    .argument('<fields...>', 'paths into the documents: city, address.zip, age:desc', parseFields)
+    .argument(
+      '<fields...>',
+      'paths into the documents: city, address.zip, age:desc, items[*].sku, LOWER(email)',
+      parseFields,
+    )
     .option('--unique', 'no two rows have the same values; fails when some do', false)
+    .option('--where <condition>', "only the rows that satisfy a condition: status = 'open'")
     .action((keyspace: string, name: string, fields: readonly IndexField[], options: CreateOptions) =>
       withClient(options, async ({ indexes: all }) => {
-        await all.create(keyspace, name, fields, { unique: options.unique });
+        await all.create(keyspace, name, fields, { unique: options.unique, where: options.where });
         show(options, await built(all, keyspace, name, options, output));
       }),
     );
@@ -155,12 +161,13 @@ function toJson({ rangesReady, ...info }: IndexInfo): object {
 function formatTable(rows: readonly IndexInfo[]): string {
   return columns(
     ['name', 'state', 'rows', 'ranges', 'fields'],
-    rows.map(({ name, state, rows: count, ranges, rangesReady: ready, fields, unique }) => [
+    rows.map(({ name, state, rows: count, ranges, rangesReady: ready, fields, unique, where }) => [
       name,
       unique ? `${state}, unique` : state,
       count,
       `${ready}/${ranges}`,
-      fields.map(({ path, order }) => (order === 'desc' ? `${path}:desc` : path)).join(' '),
+      fields.map(({ path, order }) => (order === 'desc' ? `${path}:desc` : path)).join(' ') +
+        (where === undefined ? '' : ` WHERE ${where}`),
     ]),
   );
 }

@@ -79,17 +79,17 @@ export class IndexController {
     operationId: 'createIndex',
     summary: 'Make an index',
     description:
-      'For administrators of the keyspace. Writes keep the index from now on; queries use it when it is `ready`. Sent again with the same fields, it gives the index as it is; with others, 409.',
+      'For administrators of the keyspace. Writes keep the index from now on; queries use it when it is `ready`. Sent again with the same definition, it gives the index as it is; with another, 409.',
     parameters: [KEYSPACE, NAME, DEADLINE, REQUEST_ID],
     responses: { ...WRITE_PROBLEMS, 200: success('The index.', ref('Index')) },
   })
   async create(
-    @JsonBody(newIndexSchema, BODY) { fields, unique }: z.output<typeof newIndexSchema>,
+    @JsonBody(newIndexSchema, BODY) { fields, unique, where }: z.output<typeof newIndexSchema>,
     @Req() request: FastifyRequest,
     @GrantedKeyspace() granted: string | KeyspaceId,
     @Param('name') name: string,
   ): Promise<Described> {
-    const options = { deadlineMs: readDeadline(request), unique };
+    const options = { deadlineMs: readDeadline(request), unique, where };
     return indexJson(await this.indexes.create(granted, name, fields, options));
   }
 

@@ -2,6 +2,7 @@ import type { IndexInfo, VerifiedIndex } from '@holdfast/client';
 import { z } from 'zod';
 
 const PATH_CHARS_MAX = 1024;
+const CONDITION_CHARS_MAX = 1024;
 const FIELDS_MAX = 8;
 const path = z.string().min(1).max(PATH_CHARS_MAX);
 
@@ -11,17 +12,26 @@ export const newIndexSchema = z.strictObject({
     .array(z.union([path, z.strictObject({ path, order: z.enum(['asc', 'desc']).optional() })]))
     .min(1)
     .max(FIELDS_MAX)
-    .describe('Paths into the documents, such as `address.city` or `tags`; ascending by default.'),
+    .describe(
+      'Paths into the documents, such as `address.city`, `tags` or `items[*].sku`, or `LOWER`, `CASEFOLD` or `TRIM` of a path; ascending by default.',
+    ),
   unique: z
     .boolean()
     .optional()
     .describe('No two rows have the same values. The build fails when some do. Default: false.'),
+  where: z
+    .string()
+    .min(1)
+    .max(CONDITION_CHARS_MAX)
+    .optional()
+    .describe("The condition of a partial index, such as `status = 'open'`. Default: all rows."),
 });
 
 /** An index in responses. */
 export const indexSchema = z.object({
   name: z.string(),
   fields: z.array(z.object({ path: z.string(), order: z.enum(['asc', 'desc']) })),
+  where: z.string().optional().describe('The condition of a partial index.'),
   unique: z.boolean().describe('No two rows have the same values.'),
   state: z
     .enum(['building', 'ready', 'dropping', 'failed'])

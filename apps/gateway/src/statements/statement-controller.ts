@@ -98,6 +98,7 @@ function toRequest(body: StatementBody, request: FastifyRequest): StatementReque
     briefRecord: isBrief(headers),
     repeatedSince: repeatedSince(headers),
     tenant: caller.tenant,
+    permitAdmin: (name) => caller.permitKeyspace('admin', { name }),
     permit: (keyspace, kind) => {
       const rows = caller.grantedRows(kind === 'select' ? 'read' : 'write', keyspace);
       caller.usage?.operation(OpKind.query);

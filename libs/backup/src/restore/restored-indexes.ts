@@ -14,7 +14,7 @@ type Cluster = Pick<BackupWorld, 'client' | 'clock'>;
 /** The keyspace that has the indexes. For a staging keyspace, `name` is that of the keyspace which the operator knows. */
 type Owner = Pick<KeyspaceInfo, 'id' | 'name'>;
 
-export interface IndexDefinition extends Pick<IndexInfo, 'name' | 'fields' | 'unique'> {
+export interface IndexDefinition extends Pick<IndexInfo, 'name' | 'fields' | 'where' | 'unique'> {
   /**
    * False for a failed index, and for a unique index of a backup. Its rows can have equal values, during a build or after a recovery, and must be
    * restorable all the same.
@@ -29,12 +29,13 @@ export function backedUpIndexes(
 ): readonly IndexDefinition[] {
   return records
     .filter((record) => record.keyspace === keyspace)
-    .map(({ name, fields, claims, state }) => ({
+    .map(({ name, fields, where, claims, state }) => ({
       name,
       fields: fields.map((field) => ({
         path: field.slice(1),
         order: field.startsWith('-') ? 'desc' : 'asc',
       })),
+      where,
       unique: claims !== undefined,
       mustSucceed: claims === undefined && state !== 'failed',
     }));
@@ -48,7 +49,13 @@ export async function currentIndexes(
 ): Promise<readonly IndexDefinition[]> {
   return (await client.indexes.list(keyspace, { signal }))
     .filter(({ state }) => state !== 'dropping')
-    .map(({ name, fields, unique, state }) => ({ name, fields, unique, mustSucceed: state !== 'failed' }));
+    .map(({ name, fields, where, unique, state }) => ({
+      name,
+      fields,
+      where,
+      unique,
+      mustSucceed: state !== 'failed',
+    }));
 }
 
 /** Creates indexes, and waits until they are complete. @throws as {@link awaitIndexes} */
@@ -58,9 +65,9 @@ export async function buildIndexes(
   indexes: readonly IndexDefinition[],
   { signal, onWarning }: Pick<TaskOptions, 'signal' | 'onWarning'>,
 ): Promise<void> {
-  for (const { name, fields, unique } of indexes) {
+  for (const { name, fields, where, unique } of indexes) {
     try {
-      await world.client.indexes.create(owner.id as KeyspaceId, name, fields, { unique, signal });
+      await world.client.indexes.create(owner.id as KeyspaceId, name, fields, { unique, where, signal });
     } catch (error) {
       // A gateway, which completes changes of indexes, has been faster.
       if (!(error instanceof HoldfastError) || error.code !== 'HF_CONFLICT') throw error;

@@ -2,6 +2,7 @@
 import {
   type Indexes,
   IndexAdmin,
+  IndexStatements,
   ClusterAdmin,
   type Cluster,
   KeyspaceAdmin,
@@ -191,7 +192,13 @@ export class Client {
     this.access = checked(given.access ?? new Access(undefined), ACCESS);
     this.replicas = checked(new Replicas(this.#transport), REPLICAS);
     this.statements = checked(
-      given.statements ?? new QueryCoordinator(this.#transport, options.clock),
+      given.statements ??
+        new IndexStatements(
+          new QueryCoordinator(this.#transport, options.clock),
+          this.indexes,
+          options.clock,
+          this.#deadlineMs,
+        ),
       STATEMENTS,
     );
   }

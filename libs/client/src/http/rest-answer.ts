@@ -104,7 +104,9 @@ export function readRestAnswer(operation: Operation, answer: HttpAnswer): OpResu
   if (status === 200) {
     if (isRange(operation)) return readRange(operation, answer);
     if (kind === OpKind.lookup) return readLookup(operation, answer);
-    if (readRevision(answer) === 0) return strangerError(answer, writes);
+    // A statement that reads no rows, such as CREATE INDEX, has no revision.
+    const readsNothing = kind === OpKind.query && answer.header('holdfast-revision') === '0';
+    if (readRevision(answer) === 0 && !readsNothing) return strangerError(answer, writes);
     if (kind === OpKind.transaction) return readCommit(operation, answer);
     return new RestResult(operation, answer, true);
   }

@@ -19,9 +19,13 @@ export class RestIndexes implements Indexes {
     keyspace: string | KeyspaceId,
     name: string,
     fields: readonly IndexFieldOption[],
-    { unique, ...options }: NewIndexOptions = {},
+    { unique, where, ...options }: NewIndexOptions = {},
   ): Promise<IndexInfo> {
-    const request = { method: 'PUT', target: buildPath(keyspace, name), body: { fields, unique } } as const;
+    const request = {
+      method: 'PUT',
+      target: buildPath(keyspace, name),
+      body: { fields, unique, where },
+    } as const;
     return toIndexInfo(await this.#routes.ask<Described>(request, options));
   }
 

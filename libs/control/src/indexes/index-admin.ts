@@ -1,10 +1,8 @@
 import {
   decodeIndexRecord,
   decodeMembership,
-  droppedKeyspaceRecordKey,
   encodeIndexRecord,
   encodeIndexRequest,
-  encodeKeyspaceRecord,
   INDEX_COUNTER_KEY,
   INDEX_NAME_BYTES_MAX,
   INDEX_RECORDS,
@@ -17,6 +15,7 @@ import {
   KEYSPACE_INDEXES_MAX,
   MEMBERSHIP_KEY,
 } from '@holdfast/catalog';
+import { isPlainIndex } from '@holdfast/index';
 import {
   copyBytes,
   decodeUtf8,
@@ -48,7 +47,15 @@ import {
   readIndexVerification,
 } from '@holdfast/wire';
 import type { Keyspaces } from '../keyspaces/keyspaces.ts';
-import { checkNotRestoring, ClusterRecords, type StoredRecord } from '../cluster-records.ts';
+import { checkNotRestoring, ClusterRecords } from '../cluster-records.ts';
+import {
+  checkExpressionsAllowed,
+  endOfClaims,
+  isUnfinished,
+  mayLackClaims,
+  type Stored,
+  succession,
+} from './index-records.ts';
 import type { Indexes } from './indexes.ts';
 import {
   type IndexFieldOption,
@@ -56,13 +63,13 @@ import {
   toIndexInfo,
   type NewIndexOptions,
   documentFields,
-  recordedFields,
+  isSameDefinition,
+  parseDefinition,
+  recordDefinition,
   type VerifiedIndex,
 } from './index-info.ts';
 
 const NAME_RULE = `an index name has at most ${INDEX_NAME_BYTES_MAX} letters, digits, "_" and "-", a letter or digit first`;
-
-type Stored = StoredRecord<IndexRecord>;
 
 /**
  * Manages indexes on the nodes directly. The list of indexes is a record of the cluster. Each range has its own part of
@@ -83,27 +90,27 @@ export class IndexAdmin implements Indexes {
     keyspace: string | KeyspaceId,
     name: string,
     fields: readonly IndexFieldOption[],
-    { unique = false, ...options }: NewIndexOptions = {},
+    { unique = false, where, ...options }: NewIndexOptions = {},
   ): Promise<IndexInfo> {
     await checkNotRestoring(this.#transport, options);
     if (!isIndexName(name)) throw new HoldfastError('HF_INDEX_INVALID', { detail: NAME_RULE });
     const { id, name: keyspaceName } = await this.#keyspace(keyspace, options, true);
-    const wanted = recordedFields(fields, keyspaceName);
+    const wanted = recordDefinition(fields, where, keyspaceName);
     const existing = await this.#records.read(indexRecordKey({ keyspace: id, name }), options);
     if (existing !== undefined && existing.record.state !== 'dropping') {
-      const { fields: known, claims } = existing.record;
-      if (known.join() !== wanted.join() || unique !== (claims !== undefined))
+      if (!isSameDefinition(existing.record, wanted) || unique !== (existing.record.claims !== undefined))
         throw new HoldfastError('HF_INDEX_EXISTS');
       if (existing.record.state === 'defining') await this.#define(existing, options);
       return this.describe(keyspace, name, options);
     }
+    if (!isPlainIndex(parseDefinition(wanted))) await checkExpressionsAllowed(this.#transport, options);
     if (existing !== undefined) await this.#drop(existing, options);
     const others = await this.#records.list(indexRecordInterval(id), options);
     if (others.length >= KEYSPACE_INDEXES_MAX) {
       const detail = `a keyspace has at most ${KEYSPACE_INDEXES_MAX} indexes`;
       throw new HoldfastError('HF_INDEX_INVALID', { detail });
     }
-    await this.#begin({ keyspace: id, name, fields: wanted }, unique, undefined, options);
+    await this.#begin({ keyspace: id, name, ...wanted }, unique, undefined, options);
     return this.describe(keyspace, name, options);
   }
 
@@ -249,7 +256,7 @@ export class IndexAdmin implements Indexes {
 
   /** @param before the index that it replaces */
   async #begin(
-    { keyspace, name, fields }: Pick<IndexRecord, 'keyspace' | 'name' | 'fields'>,
+    { keyspace, name, fields, where }: Pick<IndexRecord, 'keyspace' | 'name' | 'fields' | 'where'>,
     unique: boolean,
     before: Stored | undefined,
     options: CallOptions,
@@ -260,7 +267,7 @@ export class IndexAdmin implements Indexes {
     const { replaces: kept, givenUp } = succession(before?.record);
     const isSuspect = before !== undefined && mayLackClaims(before, await this.#readRecoveredAt(options));
     const replaces = kept && isSuspect ? { ...kept, mayLackClaims: true as const } : kept;
-    const record: IndexRecord = { id, keyspace, name, fields, state: 'defining', claims, replaces };
+    const record: IndexRecord = { id, keyspace, name, fields, where, state: 'defining', claims, replaces };
     const revision = before?.revision ?? (0 as Revision);
     const defined = await this.#change({ record, revision }, record, options, endOfClaims(givenUp));
     await this.#define(defined, options);
@@ -324,11 +331,11 @@ export class IndexAdmin implements Indexes {
 
   async #define(stored: Stored, options: CallOptions): Promise<void> {
     const { record } = stored;
-    const { id, name, fields, claims } = record;
+    const { id, name, fields, where, claims } = record;
     try {
       await this.#sendRequest(
         record,
-        { do: 'define', id, name, fields: documentFields(fields), claims },
+        { do: 'define', id, name, fields: documentFields(fields), where, claims },
         options,
       );
     } catch (error) {
@@ -448,52 +455,6 @@ export class IndexAdmin implements Indexes {
     if (stored === undefined) throw new HoldfastError('HF_INDEX_NOT_FOUND');
     return stored;
   }
-}
-
-/** The build of a unique index has not ended, or the ranges may still have the index that it has replaced. */
-function isUnfinished({ state, claims, isBuilt, replaces }: IndexRecord): boolean {
-  if (claims === undefined || (state !== 'active' && state !== 'failed')) return false;
-  return replaces !== undefined || (state === 'active' && isBuilt !== true);
-}
-
-/** In a recovery, the claims of a unique index can have lost other writes than its rows. */
-function mayLackClaims({ record, revision }: Stored, recoveredAt: number): boolean {
-  return record.claims !== undefined && record.state === 'active' && revision < recoveredAt;
-}
-
-type Replaced = IndexRecord['replaces'];
-
-/** Which index a rebuild replaces, and which one it gives up: of two, only a complete one has all rows. */
-function succession(before: IndexRecord | undefined): {
-  readonly replaces: Replaced;
-  readonly givenUp: Replaced;
-} {
-  if (before === undefined) return { replaces: undefined, givenUp: undefined };
-  const latest = { id: before.id, claims: before.claims };
-  return before.isBuilt === true || before.replaces === undefined
-    ? { replaces: latest, givenUp: before.replaces }
-    : { replaces: before.replaces, givenUp: latest };
-}
-
-/**
- * Gives the keyspace of a unique index to the purger, which closes and empties it. Ranges that still have the index no
- * longer require unique values then.
- */
-function endOfClaims(index: IndexRecord['replaces']): readonly RequestedStep[] {
-  const { id, claims } = index ?? {};
-  if (claims === undefined) return [];
-  const value = encodeKeyspaceRecord({
-    id: claims,
-    // Not a valid name, so no keyspace of a client has it.
-    name: `unique index ${id}`,
-    replication: 'raft',
-    state: 'deleting',
-    defaultTtlMs: 0,
-    keyBytesMax: 0,
-    valueBytesMax: 0,
-    retentionMs: 0,
-  });
-  return [{ kind: OpKind.put, key: droppedKeyspaceRecordKey(claims), value }];
 }
 
 /** Most rows without their claims that are named for one page. */

@@ -2,17 +2,21 @@ import type { IndexRecord } from '@holdfast/catalog';
 import {
   checkFields,
   DefinitionError,
+  formatIndexExpression,
   formatPath,
+  type IndexDefinition,
+  type IndexFields,
   type JsonPath,
-  parsePath,
+  parseIndexExpression,
   PathError,
 } from '@holdfast/index';
-import { COLUMNS } from '@holdfast/query';
+import { COLUMNS, parseIndexCondition } from '@holdfast/query';
 import type { CallOptions } from '@holdfast/transport';
 import { HoldfastError, type IndexProgress } from '@holdfast/wire';
 
 /**
- * A path into the documents as in statements, such as `address.city` or `tags[0]`, and the sort order of its values; default ascending.
+ * A path into the documents as in statements, such as `address.city`, `tags[0]` or `items[*].sku`, or up to two of `LOWER`,
+ * `CASEFOLD` and `TRIM` around a path without `[*]`; and the sort order of its values, by default ascending.
  */
 export type IndexFieldOption =
   | string
@@ -22,12 +26,19 @@ export type IndexFieldOption =
 export interface NewIndexOptions extends CallOptions {
   /** No two rows can have the same values. See the guide for null and arrays. Default: false. */
   readonly unique?: boolean | undefined;
+  /**
+   * Makes a partial index, of the rows that satisfy this condition in SQL: tests of single fields against constants, joined by
+   * `AND`, such as `status = 'open' AND deleted IS NULL`. At most 1,024 characters. Default: all rows.
+   */
+  readonly where?: string | undefined;
 }
 
 /** An index and its state. */
 export interface IndexInfo {
   readonly name: string;
   readonly fields: readonly { readonly path: string; readonly order: 'asc' | 'desc' }[];
+  /** The condition of a partial index, as it was given. */
+  readonly where?: string | undefined;
   /** No two rows have the same values. */
   readonly unique: boolean;
   /** `building`: writes maintain it, but queries do not use it yet. */
@@ -55,25 +66,48 @@ export interface VerifiedIndex {
   readonly foreign: readonly string[];
 }
 
-/** The fields as they are stored: the direction, and the path as the caller has written it. @throws HoldfastError HF_INDEX_INVALID */
-export function recordedFields(fields: readonly IndexFieldOption[], keyspace: string): readonly string[] {
+/** A definition as it is stored: the fields with their directions, and the condition, as the caller has written them. */
+export type RecordedDefinition = Pick<IndexRecord, 'fields' | 'where'>;
+
+/** @throws HoldfastError HF_INDEX_INVALID */
+export function recordDefinition(
+  fields: readonly IndexFieldOption[],
+  where: string | undefined,
+  keyspace: string,
+): RecordedDefinition {
   const texts = fields.map((field) =>
     typeof field === 'string' ? `+${field}` : `${field.order === 'desc' ? '-' : '+'}${field.path}`,
   );
   try {
-    for (const text of texts) checkMeaning(parsePath(text.slice(1)), keyspace);
-    checkFields(texts.map((text) => ({ path: documentPath(text), descending: text.startsWith('-') })));
+    for (const text of texts) checkMeaning(parseIndexExpression(text.slice(1)).path, keyspace);
+    checkFields(texts.map(documentField));
+    if (where !== undefined) parseIndexCondition(where, keyspace);
   } catch (error) {
     if (!(error instanceof PathError || error instanceof DefinitionError)) throw error;
     throw new HoldfastError('HF_INDEX_INVALID', { detail: error.message });
   }
-  return texts;
+  return { fields: texts, where };
+}
+
+/** The meaning of a valid definition, in which its spelling is lost. */
+export function parseDefinition({ fields, where }: RecordedDefinition): IndexDefinition {
+  return {
+    fields: fields.map(documentField),
+    where: where === undefined ? undefined : parseIndexCondition(where),
+  };
+}
+
+/** Whether two valid definitions differ at most in their spelling. */
+export function isSameDefinition(a: RecordedDefinition, b: RecordedDefinition): boolean {
+  return JSON.stringify(parseDefinition(a)) === JSON.stringify(parseDefinition(b));
 }
 
 /** The recorded fields as ranges need them, with paths from the root of the document. */
 export function documentFields(recorded: readonly string[]): readonly string[] {
   return recorded.map((text) =>
-    isFromValue(parsePath(text.slice(1))) ? text[0] + formatPath(documentPath(text)) : text,
+    isFromValue(parseIndexExpression(text.slice(1)).path)
+      ? text[0] + formatIndexExpression(documentField(text))
+      : text,
   );
 }
 
@@ -82,9 +116,13 @@ function isFromValue(path: JsonPath): boolean {
   return path[0] === 'value';
 }
 
-function documentPath(recorded: string): JsonPath {
-  const path = parsePath(recorded.slice(1));
-  return isFromValue(path) ? path.slice(1) : path;
+function documentField(recorded: string): IndexFields[number] {
+  const { path, ...computed } = parseIndexExpression(recorded.slice(1));
+  return {
+    path: isFromValue(path) ? path.slice(1) : path,
+    ...computed,
+    descending: recorded.startsWith('-'),
+  };
 }
 
 /** Rejects a path that is no field in statements: its index would serve no query, and enforce nothing. @throws DefinitionError */
@@ -106,7 +144,7 @@ function checkMeaning(path: JsonPath, keyspace: string): void {
 
 /** @param needsRebuild the index counts as incomplete, whatever its ranges say */
 export function toIndexInfo(
-  { id, name, fields, state, reason, claims }: IndexRecord,
+  { id, name, fields, where, state, reason, claims }: IndexRecord,
   ranges: readonly (readonly IndexProgress[])[],
   needsRebuild = false,
 ): IndexInfo {
@@ -117,6 +155,7 @@ export function toIndexInfo(
   return {
     name,
     fields: fields.map((field) => ({ path: field.slice(1), order: field.startsWith('-') ? 'desc' : 'asc' })),
+    ...(where !== undefined && { where }),
     unique: claims !== undefined,
     state:
       state === 'dropping' || state === 'failed'

@@ -11,12 +11,13 @@ import type { IndexFieldOption, IndexInfo, NewIndexOptions, VerifiedIndex } from
 export interface Indexes {
   /**
    * Creates an index. Writes maintain it from then on, and queries use it once it is `ready`. If an index with this
-   * name and these fields exists, it is returned unchanged.
+   * name and this definition exists, it is returned unchanged.
    *
    * The build of a unique index fails when rows have equal values. Writes that would add such a row fail with
    * `HF_NOT_UNIQUE` from then on.
    *
-   * @throws HoldfastError `HF_INDEX_INVALID`, `HF_INDEX_EXISTS`, `HF_CONFLICT`
+   * @throws HoldfastError `HF_INDEX_INVALID`, `HF_INDEX_EXISTS`, `HF_CONFLICT`; `HF_UNSUPPORTED` for functions, `[*]` or
+   * `where` until the cluster has version 3
    */
   create(
     keyspace: string | KeyspaceId,

@@ -39,6 +39,12 @@ export interface StatementRequest {
    * @throws HoldfastError when the caller has no such right in the keyspace
    */
   readonly permit?: (keyspace: string, kind: StatementKind) => GrantedRows;
+  /**
+   * For `CREATE INDEX` and `DROP INDEX`, which are forbidden if only `permit` is given. Returns {@link GrantedRows.keyspace}.
+   *
+   * @throws HoldfastError when the caller is no administrator of the keyspace
+   */
+  readonly permitAdmin?: (keyspace: string) => string | KeyspaceId;
 }
 
 /** The part of a keyspace that the caller can access. */

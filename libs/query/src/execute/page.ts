@@ -4,7 +4,7 @@ import { compileAssignment } from '../evaluate/assignment.ts';
 import { Compiler, type Test, type Write } from '../evaluate/compiler.ts';
 import { RawFilter } from '../evaluate/raw-filter.ts';
 import { FieldList, RowView } from '../evaluate/row-view.ts';
-import type { Expression, OrderItem, SelectItem } from '../language/ast.ts';
+import { type Expression, type OrderItem, type SelectItem, UnnestVariable } from '../language/ast.ts';
 import { chooseAccess, keyAccess, listAlternatives, nameOfAccess } from '../plan/access-path.ts';
 import type { AccessPath, PlanningContext, Wanted } from '../plan/path-types.ts';
 import {
@@ -276,7 +276,14 @@ function toWanted(plan: SelectPlan, keys: readonly KeyInterval[] | undefined): W
     const fields = fieldsUsed([...condition, ...listRowExpressions(plan)]);
     const extreme = findExtreme(plan);
     if (extreme === undefined)
-      return { where, orderBy: [], isInKeyOrder: false, rowsMax: undefined, fields, keys };
+      return {
+        where: withElementCondition(plan),
+        orderBy: [],
+        isInKeyOrder: false,
+        rowsMax: undefined,
+        fields,
+        keys,
+      };
     const { expression: operand } = extreme;
     const hasValue: Expression = {
       kind: 'not',
@@ -298,6 +305,20 @@ function toWanted(plan: SelectPlan, keys: readonly KeyInterval[] | undefined): W
     fields: fieldsUsed(expressions),
     keys,
   };
+}
+
+/** Only rows with an element that satisfies the condition of `UNNEST` count, and an index on the elements can find them. */
+function withElementCondition({ where, unnest }: GroupsPlan): Expression | undefined {
+  if (unnest?.where === undefined) return where;
+  const element = { at: 0, variable: UnnestVariable.element, name: 'element' };
+  const some: Expression = {
+    kind: 'quantifier',
+    ...element,
+    isEvery: false,
+    array: unnest.array,
+    condition: unnest.where,
+  };
+  return where === undefined ? some : { kind: 'and', at: 0, operands: [where, some] };
 }
 
 /** The order in which the first value is the result, if a statement asks only for the MIN or the MAX of a field. */

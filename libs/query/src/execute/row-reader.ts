@@ -1,5 +1,5 @@
 import { compareBytes, EMPTY_BYTES, type KeyInterval, keySuccessor, keyText } from '@holdfast/io';
-import { EntryMaker, EntryValue, formatPath, OrderedReader } from '@holdfast/index';
+import { EntryMaker, EntryValue, formatIndexExpression, formatPath, OrderedReader } from '@holdfast/index';
 import type { Test } from '../evaluate/compiler.ts';
 import type { RawFilter } from '../evaluate/raw-filter.ts';
 import type { FieldList, Row, RowView } from '../evaluate/row-view.ts';
@@ -389,9 +389,9 @@ class EntryReader {
 
   constructor(path: IndexPath, fields: FieldList) {
     this.#path = path;
-    this.#maker = new EntryMaker(path.index.fields);
+    this.#maker = new EntryMaker(path.index);
     const names = fields.paths.map(formatPath);
-    this.#fieldNumbers = path.index.fields.map((field) => names.indexOf(formatPath(field.path)));
+    this.#fieldNumbers = path.index.fields.map((field) => names.indexOf(formatIndexExpression(field)));
     this.#texts = names.map(() => undefined);
   }
 

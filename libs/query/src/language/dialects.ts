@@ -8,8 +8,7 @@ const FIELD = 'a field is written as address.city or items[0].price';
 const MISSING = 'a field is there when it IS NOT MISSING';
 export const NO_JOIN = 'a statement reads one keyspace, there are no joins other than with UNNEST(array)';
 const NO_SET = 'send one statement after the other';
-const OWN_REQUEST =
-  'rows are written by their keys; keyspaces, indexes and transactions have requests of their own';
+const OWN_REQUEST = 'rows are written by their keys; keyspaces and transactions have requests of their own';
 const PATTERN = 'LIKE has % for any text and _ for one character';
 
 export const OTHER_FUNCTIONS: ReadonlyMap<string, string> = new Map([
@@ -38,7 +37,11 @@ export const OTHER_FUNCTIONS: ReadonlyMap<string, string> = new Map([
 export const OTHER_WORDS: ReadonlyMap<string, string> = new Map([
   ...words('JOIN INNER LEFT RIGHT FULL CROSS NATURAL', NO_JOIN),
   ...words('UNION INTERSECT EXCEPT WITH', NO_SET),
-  ...words('INSERT CREATE DROP ALTER SHOW DESCRIBE BEGIN COMMIT', OWN_REQUEST),
+  ...words('INSERT ALTER SHOW DESCRIBE BEGIN COMMIT', OWN_REQUEST),
+  ...words(
+    'CREATE DROP',
+    'CREATE INDEX and DROP INDEX stand alone, without EXPLAIN and outside of transactions',
+  ),
   ...words('REGEXP RLIKE GLOB SIMILAR', PATTERN),
   ...words('CONTAINS', ELEMENT),
   ...words(':', 'parameters are $1, $2 and so on, and types are converted by CAST(x AS INTEGER)'),

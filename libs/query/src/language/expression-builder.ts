@@ -1,3 +1,4 @@
+import { isTextFunction } from '@holdfast/index';
 import { createCalculator } from '../value/arithmetic.ts';
 import { isArray, listElements } from '../value/elements.ts';
 import { FUNCTIONS } from '../value/functions.ts';
@@ -36,6 +37,8 @@ const COLUMN_TYPES: Readonly<Record<ColumnName, TypeName>> = {
   content_type: 'string',
   expires_at: 'string',
 };
+/** Expressions that an index, or the order of the keys, can find. */
+const SEARCHABLE: ReadonlySet<Expression['kind']> = new Set(['path', 'column', 'member', 'variable']);
 /** Expressions whose value is always true, false or NULL. */
 const PREDICATES: ReadonlySet<Expression['kind']> = new Set([
   'and',
@@ -192,7 +195,8 @@ export class ExpressionBuilder {
       if (type === 'null') this.#tokens.fail(array.at, NULL_COMPARED);
       this.#checkColumnType(operand, type, array.at);
     }
-    const isSearchable = operand.kind === 'path' || operand.kind === 'column';
+    const isSearchable =
+      SEARCHABLE.has(operand.kind) || (operand.kind === 'call' && isTextFunction(operand.name));
     if (!isSearchable || types.size === 0 || !this.#canList(value)) return element;
     const items = listElements(value, this.#budget).map((item) =>
       this.#compared(literal(array.at, item), operand),

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Prng, randomChance, randomPick } from '@holdfast/io';
 import { expect, it } from 'vitest';
+import { parseIndexStatement } from './index-statement.ts';
 import { parseQuery } from './parse-query.ts';
 import { QueryError } from './query-error.ts';
 
@@ -95,7 +96,7 @@ it('every sentence of the grammar in the guide is understood', () => {
   for (let seed = 0; seed < 5000; seed++) {
     const text = sentence(RULES.get('statement') as Part, new Prng(seed), 0);
     try {
-      parseQuery(text, givens);
+      if (parseIndexStatement(text) === undefined) parseQuery(text, givens);
       parsed++;
     } catch (error) {
       if (!(error instanceof QueryError)) throw error;

@@ -51,10 +51,10 @@ export function beginsWithExplain(text: string): boolean {
   return new TokenStream(text).tookWords('EXPLAIN');
 }
 
-/** Whether a statement begins with `UPDATE` or `DELETE`. @throws QueryError like {@link beginsWithExplain} */
+/** Whether a statement begins with `UPDATE`, `DELETE`, `CREATE` or `DROP`. @throws QueryError like {@link beginsWithExplain} */
 export function beginsWithWrite(text: string): boolean {
   const tokens = new TokenStream(text);
-  return tokens.tookWords('UPDATE') || tokens.tookWords('DELETE');
+  return ['UPDATE', 'DELETE', 'CREATE', 'DROP'].some((verb) => tokens.isWord(verb));
 }
 
 /** An item of ORDER BY, GROUP BY or DISTINCT ON. */

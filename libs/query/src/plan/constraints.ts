@@ -11,6 +11,8 @@ import {
   ALL_KEYS,
   EVERYTHING,
   formatPath,
+  type IndexCondition,
+  formatIndexExpression,
   intersectSpans,
   joinSpans,
   MISSING,
@@ -24,6 +26,7 @@ import {
 } from '@holdfast/index';
 import { MIRRORED } from '../evaluate/compare.ts';
 import type { ComparisonOperator, Expression } from '../language/ast.ts';
+import { toElementPath, toElements, toIndexExpression, type Variables } from './indexed-expression.ts';
 import { LikePattern } from '../value/like.ts';
 import { isNull, toOrderedBytes, type Value } from '../value/value.ts';
 
@@ -32,9 +35,9 @@ import { isNull, toOrderedBytes, type Value } from '../value/value.ts';
  * after they are read. An empty list of spans means that no row matches.
  */
 export interface Constraints {
-  /** Intervals of field values, by the text of the path. */
+  /** Intervals of the values of paths and of expressions that an index can have, by their text. */
   readonly fields: ReadonlyMap<string, readonly KeyInterval[]>;
-  /** For arrays, by the text of the path: at least one element is in these intervals. */
+  /** By the text of a path with `[*]`: at least one element is in these intervals. */
   readonly elements: ReadonlyMap<string, readonly KeyInterval[]>;
   /** Intervals of user keys; undefined = all. */
   readonly keys: readonly KeyInterval[] | undefined;
@@ -53,68 +56,115 @@ const INVERSE: Readonly<Record<ComparisonOperator, ComparisonOperator>> = {
   '>=': '<',
 };
 
-/** @param holds false: constraints of the rows for which the condition is false */
-export function deriveConstraints(condition: Expression | undefined, holds = true): Constraints {
+/** Inside a quantifier, it precedes the names of `fields` that are about its current element. No path begins with it. */
+const ELEMENT_MARK = '@';
+const NO_VARIABLES: Variables = new Map();
+
+/**
+ * @param holds false: constraints of the rows for which the condition is false
+ * @param variables those of the quantifiers around the condition
+ */
+export function deriveConstraints(
+  condition: Expression | undefined,
+  holds = true,
+  variables: Variables = NO_VARIABLES,
+): Constraints {
   if (condition === undefined) return ANY;
   switch (condition.kind) {
     case 'and':
     case 'or': {
-      const parts = condition.operands.map((operand) => deriveConstraints(operand, holds));
+      const parts = condition.operands.map((operand) => deriveConstraints(operand, holds, variables));
       return (condition.kind === 'and') === holds ? intersectConstraints(parts) : uniteConstraints(parts);
     }
     case 'not':
-      return deriveConstraints(condition.operand, !holds);
+      return deriveConstraints(condition.operand, !holds, variables);
     case 'comparison': {
       const { left, right } = condition;
       const operator = holds ? condition.operator : INVERSE[condition.operator];
-      if (right.kind === 'literal') return comparison(left, operator, right.value);
-      return left.kind === 'literal' ? comparison(right, MIRRORED[operator], left.value) : ANY;
+      if (right.kind === 'literal') return comparison(left, operator, right.value, variables);
+      return left.kind === 'literal' ? comparison(right, MIRRORED[operator], left.value, variables) : ANY;
     }
     case 'in': {
       if (!condition.items.every((item) => item.kind === 'literal')) return ANY;
       const parts = condition.items.map((item) =>
-        comparison(condition.operand, holds ? '=' : '<>', item.kind === 'literal' ? item.value : null),
+        comparison(
+          condition.operand,
+          holds ? '=' : '<>',
+          item.kind === 'literal' ? item.value : null,
+          variables,
+        ),
       );
       return holds ? uniteConstraints(parts) : intersectConstraints(parts);
     }
     case 'isNull': {
       const span = condition.missing ? MISSING : spanOfType('null');
-      return ofField(condition.operand, holds ? [span] : [{ start: span.end, end: EVERYTHING.end }]);
+      return ofField(
+        condition.operand,
+        holds ? [span] : [{ start: span.end, end: EVERYTHING.end }],
+        variables,
+      );
     }
     case 'like':
-      return like(condition.operand, condition.pattern, condition.escape, holds);
+      return like(condition, holds, variables);
     case 'element': {
       const { operand, array } = condition;
-      if (!holds || operand.kind !== 'literal' || array.kind !== 'path' || isNull(operand.value)) return ANY;
+      const elements = toElements(array, variables);
+      if (!holds || operand.kind !== 'literal' || elements === undefined || isNull(operand.value)) return ANY;
       const spans = [spanOfPrefix(toOrderedBytes(operand.value))];
-      return { ...ANY, elements: new Map([[formatPath(array.path), spans]]) };
+      return { ...ANY, elements: new Map([[formatPath(elements), spans]]) };
     }
-    case 'quantifier': {
-      const { isEvery, variable, array, condition: test, at } = condition;
-      if (!holds || isEvery || test.kind !== 'comparison' || test.operator !== '=') return ANY;
-      const [element, operand] =
-        test.left.kind === 'variable' ? [test.left, test.right] : [test.right, test.left];
-      const isSearch =
-        element.kind === 'variable' && element.variable === variable && operand.kind === 'literal';
-      return isSearch && array.kind === 'path'
-        ? deriveConstraints({ kind: 'element', at, operand, array })
-        : ANY;
-    }
+    case 'quantifier':
+      // EVERY is false if the condition is false for some element.
+      return condition.isEvery === holds ? ANY : ofSomeElement(condition, holds, variables);
     case 'literal':
       return condition.value === holds ? ANY : NOTHING;
     default:
-      return ANY;
+      // Any value other than a boolean is neither true nor false.
+      return ofField(condition, valueSpans('=', toOrderedBytes(holds)), variables);
   }
 }
 
-function ofField(operand: Expression, spans: readonly KeyInterval[]): Constraints {
-  if (operand.kind !== 'path' || operand.path.length === 0) return ANY;
-  return { ...ANY, fields: new Map([[formatPath(operand.path), spans]]) };
+/** The constraints of rows in which the condition of a quantifier is true, or false, for at least one element. */
+function ofSomeElement(
+  { variable, array, condition }: Expression & { readonly kind: 'quantifier' },
+  holds: boolean,
+  outer: Variables,
+): Constraints {
+  // The variables of outer quantifiers are hidden, so that all marked fields belong to this one.
+  const variables = new Map([[variable, toElements(array, outer)]]);
+  const inner = deriveConstraints(condition, holds, variables);
+  const fields = new Map<string, readonly KeyInterval[]>();
+  const elements = new Map(inner.elements);
+  for (const [name, spans] of inner.fields) {
+    if (!name.startsWith(ELEMENT_MARK)) fields.set(name, spans);
+    // An element that lacks the field has no entry.
+    else if (spans.every(({ start }) => compareBytes(start, MISSING.end) >= 0))
+      elements.set(name.slice(ELEMENT_MARK.length), spans);
+  }
+  return { keys: inner.keys, fields, elements };
 }
 
-function comparison(operand: Expression, operator: ComparisonOperator, value: Value): Constraints {
+function ofField(operand: Expression, spans: readonly KeyInterval[], variables: Variables): Constraints {
+  const inElement = toElementPath(operand, variables);
+  if (inElement !== undefined)
+    return { ...ANY, fields: new Map([[ELEMENT_MARK + formatPath(inElement), spans]]) };
+  const field = toIndexExpression(operand);
+  if (field === undefined) return ANY;
+  const fields = new Map([[formatIndexExpression(field), spans]]);
+  // Functions have a result for strings only. So `LOWER(email) = $1` implies `email IS NOT NULL`.
+  if (field.functions !== undefined && spans.every(({ start }) => compareBytes(start, NOT_NULL.start) >= 0))
+    fields.set(formatPath(field.path), [spanOfType('string')]);
+  return { ...ANY, fields };
+}
+
+function comparison(
+  operand: Expression,
+  operator: ComparisonOperator,
+  value: Value,
+  variables: Variables,
+): Constraints {
   if (operand.kind === 'column' && operand.name === 'key') return { ...ANY, keys: keySpans(operator, value) };
-  return ofField(operand, valueSpans(operator, toOrderedBytes(value)));
+  return ofField(operand, valueSpans(operator, toOrderedBytes(value)), variables);
 }
 
 function valueSpans(operator: ComparisonOperator, value: Uint8Array): readonly KeyInterval[] {
@@ -152,17 +202,21 @@ function keySpans(operator: ComparisonOperator, value: Value): readonly KeyInter
   return spans[operator];
 }
 
-function like(operand: Expression, pattern: Expression, escape: string, holds: boolean): Constraints {
+function like(
+  { operand, pattern, escape }: Expression & { readonly kind: 'like' },
+  holds: boolean,
+  variables: Variables,
+): Constraints {
   const isKey = operand.kind === 'column' && operand.name === 'key';
   if (!holds || pattern.kind !== 'literal' || typeof pattern.value !== 'string') {
-    return isKey ? ANY : ofField(operand, [spanOfType('string')]);
+    return isKey ? ANY : ofField(operand, [spanOfType('string')], variables);
   }
   const { prefix } = new LikePattern(pattern.value, escape);
   const bytes = encodeUtf8(prefix) ?? utf8('');
   if (isKey) return { ...ANY, keys: [{ start: bytes, end: prefixEnd(bytes) ?? ALL_KEYS.end }] };
   // The ordered form of a string is a tag and its bytes, up to the first zero byte.
   const plain = bytes.indexOf(0) === -1 ? bytes : bytes.subarray(0, bytes.indexOf(0));
-  return ofField(operand, [spanOfPrefix(concatBytes([Uint8Array.of(Tag.string), plain]))]);
+  return ofField(operand, [spanOfPrefix(concatBytes([Uint8Array.of(Tag.string), plain]))], variables);
 }
 
 /** Combines halves, so that no list of spans is copied once for each part. @param parts at least one */
@@ -224,6 +278,15 @@ function common(a: readonly KeyInterval[], b: readonly KeyInterval[]): readonly 
     else j++;
   }
   return shared;
+}
+
+/** Whether every row with these constraints satisfies the condition of a partial index. */
+export function implies({ fields }: Constraints, condition: IndexCondition = []): boolean {
+  return condition.every(({ path, spans }) => {
+    const isInside = ({ start, end }: KeyInterval): boolean =>
+      spans.some((span) => compareBytes(span.start, start) <= 0 && compareBytes(end, span.end) <= 0);
+    return fields.get(formatPath(path))?.every(isInside) === true;
+  });
 }
 
 /** Whether no row can match. */

@@ -1,4 +1,4 @@
-import { formatPath } from '@holdfast/index';
+import { formatIndexExpression } from '@holdfast/index';
 import type { OrderItem } from '../language/ast.ts';
 import { formatExpression } from '../language/format-expression.ts';
 import type { AccessPath } from './path-types.ts';
@@ -54,9 +54,10 @@ function explainAccess(access: AccessPath, hasEstimates: boolean): PlanStep {
     }
     case 'index': {
       const fields = access.index.fields
-        .map(({ path, descending }) => `${formatPath(path)}${descending ? ' DESC' : ''}`)
+        .map((field) => `${formatIndexExpression(field)}${field.descending ? ' DESC' : ''}`)
         .join(', ');
       const notes = [
+        ...(access.index.where === undefined ? [] : ['partial']),
         ...(access.spans.length > 1 ? [`${access.spans.length} ranges`] : []),
         ...(access.order.reverse ? ['backwards'] : []),
       ];

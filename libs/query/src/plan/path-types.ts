@@ -1,13 +1,12 @@
-import type { IndexFields } from '@holdfast/index';
+import type { IndexDefinition } from '@holdfast/index';
 import type { KeyInterval } from '@holdfast/io';
 import type { Expression, OrderItem } from '../language/ast.ts';
 import type { KeyStatistics } from './statistics.ts';
 
 /** An index that is complete at the revision of the query. */
-export interface UsableIndex {
+export interface UsableIndex extends IndexDefinition {
   readonly id: number;
   readonly name: string;
-  readonly fields: IndexFields;
   readonly statistics: KeyStatistics;
 }
 

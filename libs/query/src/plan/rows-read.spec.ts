@@ -1,16 +1,38 @@
-import { parsePath } from '@holdfast/index';
+import { parseIndexExpression } from '@holdfast/index';
 import { expect, it } from 'vitest';
 import { MemorySource } from '../../testing/memory-source.ts';
 import { makeRow } from '../../testing/run-query.ts';
 import { SelectRunner } from '../execute/page.ts';
 import { valueOfJson } from '../value/value.ts';
+import { parseIndexCondition } from './index-condition.ts';
 import { planStatement } from './plan-statement.ts';
 
 const source = new MemorySource(
   Array.from({ length: 3000 }, (_, i) =>
-    makeRow(`k${i}`, { id: i, age: i % 2 === 0 ? null : i % 1000, on: true }),
+    makeRow(`k${i}`, {
+      id: i,
+      age: i % 2 === 0 ? null : i % 1000,
+      on: true,
+      email: `U${i}@x`,
+      state: i % 100 === 0 ? 'open' : 'done',
+      items: [
+        { sku: `s${i}`, qty: 1 },
+        { sku: `s${i + 1}`, qty: 2, tags: [i] },
+      ],
+    }),
   ),
-  ['id', 'age'].map((field) => [{ path: parsePath(field), descending: false }]),
+  [
+    ['id'],
+    ['age'],
+    ['items[*].sku'],
+    ['items[*].tags[*]'],
+    ['LOWER(email)', 'email IS NOT NULL'],
+    ['CASEFOLD(email)'],
+    ['email', "state = 'open'"],
+  ].map(([field, ...where]) => ({
+    fields: [{ ...parseIndexExpression(field), descending: false }],
+    where: where.map((text) => parseIndexCondition(text)).at(0),
+  })),
 );
 
 /** The counts are those of EXPLAIN ANALYZE. */
@@ -28,6 +50,19 @@ it.each([
   ['SELECT * FROM u WHERE value.on AND (id = $1 OR age = 7)', 4, 4],
   ['SELECT * FROM u WHERE id = $1 OR age = 7 ORDER BY LOWER(key)', 4, 4],
   ['SELECT * FROM u WHERE (id, key) > ($1, key) ORDER BY id LIMIT 5', 2000, 6],
+  ['SELECT * FROM u WHERE $1 IN items[*].sku', 's7', 2],
+  ['SELECT * FROM u WHERE $1 = ANY(items[*].sku)', 's7', 2],
+  ['SELECT * FROM u WHERE ANY i IN items SATISFIES i.sku = $1 AND i.qty > 1 END', 's7', 2],
+  ['SELECT * FROM u WHERE ANY i IN items SATISFIES i.sku IN $1 END', ['s7', 's70'], 4],
+  ['SELECT * FROM u WHERE ANY i IN items SATISFIES $1 IN i.tags END', 7, 1],
+  ['SELECT * FROM u WHERE ANY t IN items[*].tags[*] SATISFIES t BETWEEN 5 AND $1 END', 7, 3],
+  ['SELECT SUM(i.qty) FROM u, UNNEST(items) AS i WHERE i.sku = $1', 's7', 2],
+  ['SELECT * FROM u WHERE LOWER(email) = LOWER($1)', 'U7@X', 1],
+  ['SELECT * FROM u WHERE LOWER(email) IN $1', ['u7@x', 'u8@x'], 2],
+  ['SELECT * FROM u WHERE email ILIKE $1', 'u77@%', 1],
+  ['SELECT * FROM u ORDER BY CASEFOLD(email) LIMIT $1', 5, 5],
+  ['SELECT * FROM u WHERE state = $1', 'open', 30],
+  ['SELECT * FROM u WHERE state = $1 ORDER BY email LIMIT 3', 'open', 3],
 ])('%s reads no more than it needs', async (text, parameter, reads) => {
   const { plan } = planStatement(text, { parameters: [valueOfJson(JSON.stringify(parameter))], nowMs: 0 });
   const limits = { rowsMax: plan.limit ?? Infinity, readsMax: Infinity, readBytesMax: Infinity };

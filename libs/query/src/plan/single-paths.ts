@@ -3,7 +3,7 @@ import {
   ALL_KEYS,
   elementSpace,
   entriesWithPrefix,
-  formatPath,
+  formatIndexExpression,
   furtherElements,
   type IndexFields,
   intersectSpans,
@@ -16,7 +16,8 @@ import {
 } from '@holdfast/index';
 import type { OrderItem } from '../language/ast.ts';
 import type { IndexPath, KeyPath, ReadOrder, PlanningContext, UsableIndex, Wanted } from './path-types.ts';
-import { type Constraints, inKeys, isEmpty } from './constraints.ts';
+import { type Constraints, implies, inKeys, isEmpty } from './constraints.ts';
+import { nameOfElements, nameOfField } from './indexed-expression.ts';
 import { estimateKeys, type KeyStatistics } from './statistics.ts';
 
 /**
@@ -106,10 +107,10 @@ function indexPaths(
   keys: Unpriced<KeyPath>,
   rowCount: number,
 ): readonly Unpriced<IndexPath>[] {
-  if (keys.spans.length === 0) return [];
+  if (keys.spans.length === 0 || !implies(constraints, index.where)) return [];
   const paths = [indexPath(wanted, constraints, index, undefined, rowCount)];
-  for (const [field, { path }] of index.fields.entries()) {
-    if (constraints.elements.has(formatPath(path)))
+  for (const [field, expression] of index.fields.entries()) {
+    if (constraints.elements.has(nameOfElements(expression)))
       paths.push(indexPath(wanted, constraints, index, field, rowCount));
   }
   return paths.filter((path) => path !== undefined);
@@ -132,11 +133,12 @@ function indexPath(
   let equalFields = 0;
   // Whether the entries of one interval differ only in the keys of their rows.
   let isExact = false;
-  for (const [field, { path, descending }] of index.fields.entries()) {
+  for (const [field, expression] of index.fields.entries()) {
+    const { descending } = expression;
     const constraint =
       field === element
-        ? constraints.elements.get(formatPath(path))
-        : constraints.fields.get(formatPath(path));
+        ? constraints.elements.get(nameOfElements(expression))
+        : constraints.fields.get(formatIndexExpression(expression));
     if (constraint === undefined || prefixes.length * constraint.length > SPANS_MAX) break;
     const ranges = prefixes.flatMap((prefix) => constraint.map((span) => keysIn(prefix, span, descending)));
     if (field === element) {
@@ -161,7 +163,7 @@ function indexPath(
   const entries = estimateKeys(index.statistics, found, isExact ? index.fields.length : equalFields);
   const isOneStretch = prefixes.length === 1 && element === undefined;
   // Each row has exactly one entry for whole values, even if the two statistics differ.
-  const isAll = isOneStretch && spans === undefined && equalFields === 0;
+  const isAll = isOneStretch && spans === undefined && equalFields === 0 && index.where === undefined;
   const order = deriveOrder(
     isOneStretch ? wanted.orderBy : [],
     index.fields,
@@ -230,8 +232,8 @@ function deriveOrder(
   let reverse: boolean | undefined;
   let sortedItems = 0;
   for (const [i, { expression, descending, nullsFirst }] of orderBy.entries()) {
-    if (i === rest.length || expression.kind !== 'path' || (i > 0 && nullsFirst === descending)) break;
-    if (formatPath(expression.path) !== formatPath(rest[i].path)) break;
+    if (i === rest.length || (i > 0 && nullsFirst === descending)) break;
+    if (nameOfField(expression) !== formatIndexExpression(rest[i])) break;
     reverse ??= descending !== rest[i].descending;
     if (reverse !== (descending !== rest[i].descending)) break;
     sortedItems++;
@@ -243,6 +245,6 @@ function deriveOrder(
 
 function isCovering(used: ReadonlySet<string> | undefined, fields: IndexFields): boolean {
   if (used === undefined) return false;
-  const known = new Set(fields.map(({ path }) => formatPath(path)));
+  const known = new Set(fields.map(formatIndexExpression));
   return [...used].every((path) => known.has(path));
 }

@@ -1,3 +1,4 @@
+import { TEXT_FUNCTIONS } from '@holdfast/index';
 import { ARRAY_FUNCTIONS } from './array-functions.ts';
 import {
   Decimal,
@@ -106,17 +107,16 @@ export const FUNCTIONS: FunctionTable = {
       );
     },
   },
-  LOWER: { ...ofText('LOWER(string)', (text) => text.toLowerCase()), expands: /İ/ },
-  // The lower case of a sigma depends on whether a letter follows it.
+  LOWER: { ...ofText('LOWER(string)', TEXT_FUNCTIONS.LOWER), expands: /İ/ },
   CASEFOLD: {
-    ...ofText('CASEFOLD(string)', (text) => text.toLowerCase().replaceAll('ς', 'σ')),
+    ...ofText('CASEFOLD(string)', TEXT_FUNCTIONS.CASEFOLD),
     expands: /[İΣς]/,
   },
   UPPER: {
     ...ofText('UPPER(string)', (text) => text.toUpperCase()),
     expands: /[ßŉǰΐΰև\u1e96-\u1e9a\u1f50-\u1ffc\ufb00-\ufb17]/,
   },
-  TRIM: ofText('TRIM(string)', (text) => text.trim()),
+  TRIM: ofText('TRIM(string)', TEXT_FUNCTIONS.TRIM),
   LENGTH: {
     usage: 'LENGTH(string or array)',
     operands: [1, 1],

@@ -23,6 +23,8 @@ type Field = 'a' | 'b' | 'tags' | 'roles' | 'mail';
 export interface IndexDefinition {
   readonly name: string;
   readonly fields: readonly Field[];
+  /** Only if it is not unique: the index has these expressions instead of its fields, and only rows with this condition. */
+  readonly computed?: { readonly expressions: readonly string[]; readonly where?: string };
   readonly unique: boolean;
   /** The last field is in descending order. */
   readonly descending?: boolean;
@@ -53,6 +55,13 @@ export const KEYSPACES: Readonly<Record<KeyspaceName, KeyspaceDefinition>> = {
       { name: 'by-a', fields: ['a'], unique: false, permanent: true },
       { name: 'by-b-a', fields: ['b', 'a'], unique: false, descending: true, permanent: false },
       { name: 'by-tag', fields: ['tags'], unique: false, permanent: false },
+      {
+        name: 'computed',
+        fields: [],
+        computed: { expressions: ['tags[*]', 'LOWER(b)'], where: 'a < 30' },
+        unique: false,
+        permanent: false,
+      },
     ],
   },
   users: {

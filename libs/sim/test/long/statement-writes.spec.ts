@@ -101,7 +101,11 @@ it('every write has the same depth limit, and the deepest documents are in queri
 });
 
 it.each([
-  'LOWER(email)',
+  'UPPER(email)',
+  'LOWER(key)',
+  'LOWER(tags[*])',
+  'LOWER(TRIM(LOWER(email)))',
+  'a[*][*][*]',
   '$.email',
   'email,name',
   'tags.*',

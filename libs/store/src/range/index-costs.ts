@@ -1,5 +1,11 @@
 import { EMPTY_BYTES } from '@holdfast/io';
-import { EntryMaker, IndexedPaths, ORDERED_BYTES_MAX } from '@holdfast/index';
+import {
+  computingSteps,
+  EntryMaker,
+  type IndexDefinition,
+  IndexedPaths,
+  ORDERED_BYTES_MAX,
+} from '@holdfast/index';
 import { Char } from '@holdfast/json';
 import type { Tree } from '@holdfast/lsm';
 import type { Pacing } from '@holdfast/query';
@@ -18,7 +24,7 @@ const UNIQUE_PASSES = 3;
 
 interface CostedIndex {
   readonly maker: EntryMaker;
-  readonly fields: number;
+  readonly index: IndexDefinition;
   readonly passes: number;
 }
 
@@ -48,11 +54,11 @@ export class IndexCosts {
     this.#tree = tree;
     this.#pacing = pacing;
     for (const [keyspace, own] of Map.groupBy(indexes.filter(isMaintained), (index) => index.keyspace)) {
-      const paths = new IndexedPaths(own.map(({ fields }) => fields));
-      const costed = own.map(({ fields, claims }) => ({
-        maker: new EntryMaker(fields, paths),
-        fields: fields.length,
-        passes: claims === undefined ? 1 : UNIQUE_PASSES,
+      const paths = new IndexedPaths(own);
+      const costed = own.map((index) => ({
+        maker: new EntryMaker(index, paths),
+        index,
+        passes: index.claims === undefined ? 1 : UNIQUE_PASSES,
       }));
       this.#indexes.set(keyspace, { paths, indexes: costed });
     }
@@ -136,21 +142,23 @@ export class IndexCosts {
 
   *#ofVersion(key: Uint8Array, document: Uint8Array): Work<number> {
     const userKey = decodeUserKey(key);
-    // Without an array, a row has one entry in each index, and nothing has to be parsed.
+    // Without an array, a row has at most one entry in each index, and nothing has to be parsed.
     const mayHaveArray = document.includes(Char.openArray);
     this.#pacing.charge(rowSteps(EMPTY_BYTES) + (document.length >>> 2));
     const maintained = this.#indexes.get(decodeKeyspaceId(key));
     if (maintained === undefined) return 0;
     const opened = maintained.paths.open(document);
     let steps = 0;
-    for (const { maker, fields, passes } of maintained.indexes) {
+    for (const { maker, index, passes } of maintained.indexes) {
       if (this.#pacing.isOver) yield this.#pacing.wait();
-      let own = rowSteps(document);
+      let own = rowSteps(document) + computingSteps(index, document.length);
       if (mayHaveArray) {
         for (const entry of maker.buildEntries(userKey, opened, false)) own += entrySteps(entry.key.length);
         this.#pacing.charge(own + ELEMENT_STEPS * maker.elementsEncoded);
       } else {
-        own += entrySteps(userKey.length + Math.min(document.length, fields * ORDERED_BYTES_MAX));
+        own += entrySteps(
+          userKey.length + Math.min(document.length, index.fields.length * ORDERED_BYTES_MAX),
+        );
       }
       steps += passes * own;
     }

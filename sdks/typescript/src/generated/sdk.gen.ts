@@ -294,7 +294,7 @@ export const getIndex = <ThrowOnError extends boolean = false>(options: Options<
 /**
  * Make an index
  *
- * For administrators of the keyspace. Writes keep the index from now on; queries use it when it is `ready`. Sent again with the same fields, it gives the index as it is; with others, 409.
+ * For administrators of the keyspace. Writes keep the index from now on; queries use it when it is `ready`. Sent again with the same definition, it gives the index as it is; with another, 409.
  */
 export const createIndex = <ThrowOnError extends boolean = false>(options: Options<CreateIndexData, ThrowOnError>): RequestResult<CreateIndexResponses, CreateIndexErrors, ThrowOnError> => (options.client ?? client).put<CreateIndexResponses, CreateIndexErrors, ThrowOnError>({
     security: [{ scheme: 'bearer', type: 'http' }],

@@ -252,6 +252,10 @@ export type Index = {
         order: 'asc' | 'desc';
     }>;
     /**
+     * The condition of a partial index.
+     */
+    where?: string;
+    /**
      * No two rows have the same values.
      */
     unique: boolean;
@@ -3390,7 +3394,7 @@ export type GetIndexResponse = GetIndexResponses[keyof GetIndexResponses];
 export type CreateIndexData = {
     body: {
         /**
-         * Paths into the documents, such as `address.city` or `tags`; ascending by default.
+         * Paths into the documents, such as `address.city`, `tags` or `items[*].sku`, or `LOWER`, `CASEFOLD` or `TRIM` of a path; ascending by default.
          */
         fields: Array<string | {
             path: string;
@@ -3400,6 +3404,10 @@ export type CreateIndexData = {
          * No two rows have the same values. The build fails when some do. Default: false.
          */
         unique?: boolean;
+        /**
+         * The condition of a partial index, such as `status = 'open'`. Default: all rows.
+         */
+        where?: string;
     };
     headers?: {
         /**

@@ -9,6 +9,7 @@ import type { JobContext, JobKind } from './job-kind.ts';
 
 const POLL_MS = 250;
 const PATH_CHARS_MAX = 1024;
+const CONDITION_CHARS_MAX = 1024;
 const FIELDS_MAX = 8;
 /** Timeout for one part of the comparison, in milliseconds. */
 const VERIFY_MS_MAX = 60_000;
@@ -27,6 +28,7 @@ const defined = named.extend({
     .max(FIELDS_MAX)
     .describe('Paths into the documents.'),
   unique: z.boolean().optional().describe('No two rows have the same values.'),
+  where: z.string().min(1).max(CONDITION_CHARS_MAX).optional().describe('The condition of a partial index.'),
 });
 
 /** The keyspace by its id, so that a job never reaches a later keyspace of the same name. */
@@ -57,8 +59,8 @@ export function indexKinds({
     description: 'Makes an index and waits until queries use it.',
     parameters: defined,
     async run(context) {
-      const { index, fields, unique } = context.parameters;
-      await indexes.create(keyspaceReference(context.parameters), index, fields, { unique });
+      const { index, fields, unique, where } = context.parameters;
+      await indexes.create(keyspaceReference(context.parameters), index, fields, { unique, where });
       return { rows: (await untilReady(indexes, context)).rows };
     },
   };

@@ -72,7 +72,7 @@ export const INDEXES: Signatures<Indexes> = {
     keyspace: nameOrId,
     name: unicode,
     fields: arrayOf(stringOr(unicode, object({ path: unicode, order: oneOf('asc', 'desc') }, 'path'))),
-    options: options<NewIndexOptions>({ ...CALL, unique: boolean }),
+    options: options<NewIndexOptions>({ ...CALL, unique: boolean, where: unicode }),
   }),
   list: rejects({ keyspace: nameOrId, options: callOptions }),
   describe: ofIndex,

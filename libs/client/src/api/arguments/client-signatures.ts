@@ -183,6 +183,7 @@ export const STATEMENTS: Signatures<StatementRunner> = {
         repeatedSince: number,
         tenant: number,
         permit: callable,
+        permitAdmin: callable,
       },
       'text',
       'parameters',

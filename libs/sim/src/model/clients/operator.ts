@@ -87,12 +87,15 @@ async function follow({ clock }: Session, holds: () => Promise<boolean>): Promis
 export function createIndex(
   client: Client,
   keyspace: KeyspaceName,
-  { name, fields, unique, descending }: IndexDefinition,
+  { name, fields, computed, unique, descending }: IndexDefinition,
 ): Promise<unknown> {
   const options = fields.map((path, i): IndexFieldOption =>
     descending === true && i === fields.length - 1 ? { path, order: 'desc' } : path,
   );
-  return client.indexes.create(keyspace, name, options, { unique });
+  return client.indexes.create(keyspace, name, computed?.expressions ?? options, {
+    unique,
+    where: computed?.where,
+  });
 }
 
 /** Creates, rebuilds, verifies or deletes an index. A permanent one must never fail or disappear. */

@@ -89,16 +89,16 @@ export class QueryStatistics {
   async #take(range: RangeId, bounds: KeyInterval, indexes: readonly RangeIndex[]): Promise<PlanningContext> {
     const rows = await this.#keys(bounds, decodeUserKey);
     const usable: PlanningContext['indexes'][number][] = [];
-    for (const { id, name, fields } of indexes) {
+    for (const { id, name, fields, where } of indexes) {
       const all = entryKeys(range, id);
-      // The space of whole values has one entry per row.
+      // The space of whole values has one entry per row of the index.
       const space = {
         start: encodeEntryKey(range, id, Uint8Array.of(VALUE_SPACE)),
         end: encodeEntryKey(range, id, Uint8Array.of(VALUE_SPACE + 1)),
       };
       const found = await this.#keys(all, (key) => key.subarray(ENTRY_PREFIX_BYTES));
       const perValue = await this.#perValue(range, id, fields, found, space);
-      usable.push({ id, name, fields, statistics: { ...found, perValue } });
+      usable.push({ id, name, fields, where, statistics: { ...found, perValue } });
     }
     return { rows, indexes: usable };
   }

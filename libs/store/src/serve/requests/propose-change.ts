@@ -1,4 +1,6 @@
 import { EMPTY_BYTES } from '@holdfast/io';
+import { isPlainIndex } from '@holdfast/index';
+import { DOCUMENTS_VERSION } from '../../base/format-version.ts';
 import { MutationKind } from '../../log/commands/command.ts';
 import type { WriteWaiter } from '../../range/proposals.ts';
 import type { Replica } from '../../range/replica.ts';
@@ -21,6 +23,14 @@ export function proposeIndexChange(
     call.refuse(op, 'HF_INDEX_INVALID', { detail: change });
   } else if (change.kind === 'define' && replica.descriptor.indexes.length >= RANGE_INDEXES_MAX) {
     call.refuse(op, 'HF_INDEX_INVALID', { detail: `a range has at most ${RANGE_INDEXES_MAX} indexes` });
+  } else if (
+    change.kind === 'define' &&
+    !isPlainIndex(change) &&
+    replica.proposals.version < DOCUMENTS_VERSION
+  ) {
+    // Not HF_INDEX_INVALID, which would fail the index for good: the range can be about to change its version.
+    const detail = `indexes with expressions or a condition need version ${DOCUMENTS_VERSION}, which a range does not have yet`;
+    call.refuse(op, 'HF_UNSUPPORTED', { detail });
   } else {
     const command = replica.mutation(waiter, op, 1, true);
     command.write(MutationKind.index, reader.keyspaceId(op), EMPTY_BYTES, encodeIndexChange(change));

@@ -65,7 +65,7 @@ export class EntryWriter {
     const byKeyspace = Map.groupBy(maintained, ({ keyspace }) => keyspace);
     this.#maintained = new Map(
       [...byKeyspace].map(([keyspace, own]) => {
-        const paths = new IndexedPaths(own.map(({ fields }) => fields));
+        const paths = new IndexedPaths(own);
         return [keyspace, { paths, indexes: own.map((index) => new RowEntries(index, paths)) }];
       }),
     );

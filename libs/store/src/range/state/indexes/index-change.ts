@@ -9,8 +9,22 @@ import {
   storeU32,
   utf8,
 } from '@holdfast/io';
-import { checkFields, DefinitionError, type IndexFields, PathError } from '@holdfast/index';
-import { decodeFields, encodeFields, newIndex, type RangeIndex } from './range-index.ts';
+import {
+  checkFields,
+  DefinitionError,
+  type IndexCondition,
+  type IndexFields,
+  PathError,
+} from '@holdfast/index';
+import { parseIndexCondition } from '@holdfast/query';
+import {
+  decodeDefinition,
+  decodeFields,
+  type DefinitionJson,
+  encodeDefinition,
+  newIndex,
+  type RangeIndex,
+} from './range-index.ts';
 
 /**
  * A change of an index by an entry in the log of a range. The value of its op:
@@ -18,7 +32,7 @@ import { decodeFields, encodeFields, newIndex, type RangeIndex } from './range-i
  * ```
  * u8 kind | u32 index id | u32 rows | by kind, little-endian
  *
- * define   JSON: name and fields; of a unique index also the keyspace of its claims
+ * define   JSON: name and fields; of a partial index its condition; of a unique index also the keyspace of its claims
  * drop
  * fill     user key after the rows that get entries; empty: all remaining ones, and the index is ready
  * clear    key of the first entry to keep; empty: none, and the range drops the index
@@ -32,6 +46,7 @@ export type IndexChange =
       readonly id: number;
       readonly name: string;
       readonly fields: IndexFields;
+      readonly where?: IndexCondition | undefined;
       readonly claims?: number | undefined;
     }
   | { readonly kind: 'drop'; readonly id: number }
@@ -50,9 +65,8 @@ export function isRequested({ kind }: IndexChange): boolean {
 const KINDS = ['define', 'drop', 'fill', 'clear', 'claimed', 'fail'] as const;
 const HEAD_BYTES = 9;
 
-interface DefinitionJson {
+interface DefineJson extends DefinitionJson {
   readonly name: string;
-  readonly fields: readonly string[];
   readonly claims?: number | undefined;
 }
 
@@ -67,8 +81,7 @@ export function encodeIndexChange(change: IndexChange): Uint8Array {
 function encodeBody(change: IndexChange): Uint8Array {
   switch (change.kind) {
     case 'define': {
-      const { name, fields, claims } = change;
-      const json: DefinitionJson = { name, fields: encodeFields(fields), claims };
+      const json: DefineJson = { name: change.name, ...encodeDefinition(change), claims: change.claims };
       return utf8(JSON.stringify(json));
     }
     case 'drop':
@@ -90,8 +103,8 @@ export function decodeIndexChange(bytes: Uint8Array): IndexChange {
   const body = bytes.slice(HEAD_BYTES);
   switch (kind) {
     case 'define': {
-      const { name, fields, claims } = JSON.parse(decodeUtf8(body) ?? '{}') as DefinitionJson;
-      return { kind, id, name, fields: decodeFields(fields), claims };
+      const json = JSON.parse(decodeUtf8(body) ?? '{}') as DefineJson;
+      return { kind, id, name: json.name, ...decodeDefinition(json), claims: json.claims };
     }
     case 'drop':
       return { kind, id };
@@ -116,7 +129,11 @@ export function requestedChange(
   try {
     const fields = decodeFields(request.fields);
     checkFields(fields);
-    return { kind: 'define', id, name: request.name, fields, claims: request.claims };
+    const where = request.where === undefined ? undefined : parseIndexCondition(request.where);
+    const change = { kind: 'define', id, name: request.name, fields, where, claims: request.claims } as const;
+    // The canonical text of a path can be longer than the given one, and every replica must be able to read it.
+    decodeDefinition(encodeDefinition(change));
+    return change;
   } catch (error) {
     if (error instanceof PathError || error instanceof DefinitionError) return error.message;
     throw error;

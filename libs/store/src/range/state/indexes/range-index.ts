@@ -1,5 +1,12 @@
 import { EMPTY_BYTES } from '@holdfast/io';
-import { formatPath, type IndexFields, parsePath } from '@holdfast/index';
+import {
+  formatIndexExpression,
+  formatPath,
+  type IndexDefinition,
+  type IndexFields,
+  parseIndexExpression,
+  parsePath,
+} from '@holdfast/index';
 import { fromHex, toHex } from '../../../base/hex.ts';
 
 /** Most indexes per range, for all its keyspaces. They are part of its descriptor. */
@@ -18,12 +25,11 @@ type IndexState = 'building' | 'claiming' | 'ready' | 'dropping' | 'failed';
  * The state of an index in one range. Replicated: it changes only by entries in the log of the range, so at each
  * position of the log all replicas agree which entries a write changes.
  */
-export interface RangeIndex {
+export interface RangeIndex extends IndexDefinition {
   /** Never reused for another index. */
   readonly id: number;
   readonly keyspace: number;
   readonly name: string;
-  readonly fields: IndexFields;
   readonly state: IndexState;
   /** Unique: the keyspace of its claims, see `unique/claim.ts`. */
   readonly claims?: number | undefined;
@@ -42,35 +48,60 @@ export function isMaintained({ state }: RangeIndex): boolean {
   return state !== 'dropping' && state !== 'failed';
 }
 
-export interface RangeIndexJson extends Omit<RangeIndex, 'fields' | 'next'> {
-  /** Paths, with a prefix `-` for descending order. */
+export interface DefinitionJson {
+  /** Paths or expressions, with a prefix `-` for descending order. */
   readonly fields: readonly string[];
+  /** Paths, each with the hexadecimal bounds of its spans. So replicas need not parse SQL. */
+  readonly where?: readonly { readonly path: string; readonly spans: readonly (readonly string[])[] }[];
+}
+
+export interface RangeIndexJson extends Omit<RangeIndex, keyof IndexDefinition | 'next'>, DefinitionJson {
   readonly next: string;
 }
 
-export function encodeRangeIndex({ fields, next, ...rest }: RangeIndex): RangeIndexJson {
-  return { ...rest, fields: encodeFields(fields), next: toHex(next) };
+export function encodeRangeIndex({ fields, where, next, ...rest }: RangeIndex): RangeIndexJson {
+  return { ...rest, ...encodeDefinition({ fields, where }), next: toHex(next) };
 }
 
-export function decodeRangeIndex({ fields, next, ...rest }: RangeIndexJson): RangeIndex {
-  return { ...rest, fields: decodeFields(fields), next: fromHex(next) };
+export function decodeRangeIndex(json: RangeIndexJson): RangeIndex {
+  const { fields: _, where: __, next, ...rest } = json;
+  return { ...rest, ...decodeDefinition(json), next: fromHex(next) };
 }
 
-export function encodeFields(fields: IndexFields): readonly string[] {
-  return fields.map(({ path, descending }) => `${descending ? '-' : '+'}${formatPath(path)}`);
+export function encodeDefinition({ fields, where }: IndexDefinition): DefinitionJson {
+  const tests = where?.map(({ path, spans }) => ({
+    path: formatPath(path),
+    spans: spans.map(({ start, end }) => [toHex(start), toHex(end)]),
+  }));
+  return {
+    fields: fields.map((field) => `${field.descending ? '-' : '+'}${formatIndexExpression(field)}`),
+    ...(tests !== undefined && { where: tests }),
+  };
 }
 
-/** @throws PathError */
+export function decodeDefinition({ fields, where }: DefinitionJson): IndexDefinition {
+  const tests = where?.map(({ path, spans }) => ({
+    path: parsePath(path),
+    spans: spans.map(([start, end]) => ({ start: fromHex(start), end: fromHex(end) })),
+  }));
+  return { fields: decodeFields(fields), ...(tests !== undefined && { where: tests }) };
+}
+
+/** @throws PathError, DefinitionError */
 export function decodeFields(fields: readonly string[]): IndexFields {
-  return fields.map((field) => ({ path: parsePath(field.slice(1)), descending: field.startsWith('-') }));
+  return fields.map((field) => ({
+    ...parseIndexExpression(field.slice(1)),
+    descending: field.startsWith('-'),
+  }));
 }
 
 /** The initial state of an index, before its build. */
 export function newIndex(
   keyspace: number,
-  definition: Pick<RangeIndex, 'id' | 'name' | 'fields' | 'claims'>,
+  definition: Pick<RangeIndex, 'id' | 'name' | 'fields' | 'where' | 'claims'>,
 ): RangeIndex {
-  const { id, name, fields, claims } = definition;
+  const { id, name, fields, where, claims } = definition;
   const start = { state: 'building', next: EMPTY_BYTES, rows: 0, completeAt: 0 } as const;
-  return { id, keyspace, name, fields, ...(claims !== undefined && { claims }), ...start };
+  const optional = { ...(where !== undefined && { where }), ...(claims !== undefined && { claims }) };
+  return { id, keyspace, name, fields, ...optional, ...start };
 }

@@ -1,5 +1,11 @@
 import { EMPTY_BYTES, equalBytes, utf8 } from '@holdfast/io';
-import { EntryMaker, type IndexedDocument, type IndexedPaths, type IndexEntry } from '@holdfast/index';
+import {
+  computingSteps,
+  EntryMaker,
+  type IndexedDocument,
+  type IndexedPaths,
+  type IndexEntry,
+} from '@holdfast/index';
 import { isJsonType } from '@holdfast/query';
 import { readExpiry, readStoredValue } from '../../../base/stored-value.ts';
 import { ELEMENT_STEPS } from './paced-work.ts';
@@ -11,14 +17,14 @@ const NO_ENTRIES: readonly IndexEntry[] = [];
 /** Creates the entries of rows in one index. */
 export class RowEntries {
   readonly index: RangeIndex;
-  /** The steps of the last call of {@link of} for elements of arrays, which the size of the row does not show. */
+  /** The steps of the last call of {@link of} for expressions and elements of arrays, which the size of the row does not show. */
   elementSteps = 0;
   readonly #maker: EntryMaker;
 
   /** @param paths those of all indexes that share documents with this one */
   constructor(index: RangeIndex, paths?: IndexedPaths) {
     this.index = index;
-    this.#maker = new EntryMaker(index.fields, paths);
+    this.#maker = new EntryMaker(index, paths);
   }
 
   /**
@@ -33,7 +39,8 @@ export class RowEntries {
       document ?? readDocument(stored),
       readExpiry(stored) !== 0,
     );
-    this.elementSteps = ELEMENT_STEPS * this.#maker.elementsEncoded;
+    this.elementSteps =
+      ELEMENT_STEPS * this.#maker.elementsEncoded + computingSteps(this.index, stored.length);
     return entries;
   }
 }

@@ -1,5 +1,6 @@
 import { equalBytes, keyText, pureKernels } from '@holdfast/io';
 import {
+  computingSteps,
   type IndexedDocument,
   IndexedPaths,
   type IndexFields,
@@ -50,17 +51,17 @@ export class UniqueRows {
 
   /** Undefined when no index of the range is unique: its writes cost nothing more then. */
   static of(indexes: readonly RangeIndex[], pacing: Pacing = UNPACED): UniqueRows | undefined {
-    const inForce = indexes.flatMap(({ keyspace, name, fields, claims, state }) =>
+    const inForce = indexes.flatMap(({ keyspace, name, fields, where, claims, state }) =>
       claims === undefined || state === 'dropping' || state === 'failed'
         ? []
-        : [{ keyspace, name, fields, claims }],
+        : [{ keyspace, name, fields, where, claims }],
     );
     const byKeyspace = new Map<number, readonly UniqueIndex[]>();
     for (const [keyspace, own] of Map.groupBy(inForce, (index) => index.keyspace)) {
-      const paths = new IndexedPaths(own.map(({ fields }) => fields));
+      const paths = new IndexedPaths(own);
       byKeyspace.set(
         keyspace,
-        own.map((index) => ({ ...index, paths, values: new UniqueValues(index.fields, paths) })),
+        own.map((index) => ({ ...index, paths, values: new UniqueValues(index, paths) })),
       );
     }
     return byKeyspace.size === 0 ? undefined : new UniqueRows(byKeyspace, pacing);
@@ -98,9 +99,9 @@ export class UniqueRows {
       (stored) => stored && indexes.at(0)?.paths.open(readDocument(stored)),
     );
     for (const index of indexes) {
-      const { claims, values } = index;
-      const old = (yield* this.#pacedValues(values, before, replaced)) ?? NO_VALUES;
-      const now = yield* this.#pacedValues(values, after, written);
+      const { claims } = index;
+      const old = (yield* this.#pacedValues(index, before, replaced)) ?? NO_VALUES;
+      const now = yield* this.#pacedValues(index, after, written);
       if (after !== undefined) claimed.push(...claimsFor(index, row, after, now, old));
       for (const value of old)
         if (!includes(now ?? NO_VALUES, value)) left.push({ key: claimKey(claims, value), row });
@@ -109,31 +110,32 @@ export class UniqueRows {
   }
 
   *#pacedValues(
-    values: UniqueValues,
+    index: UniqueIndex,
     stored: Uint8Array | undefined,
     document: IndexedDocument | undefined,
   ): Work<readonly Uint8Array[] | undefined> {
     if (stored === undefined) return NO_VALUES;
     if (this.pacing.isOver) yield this.pacing.wait();
-    return this.#chargedValues(values, stored, document);
+    return this.#chargedValues(index, stored, document);
   }
 
   /** Undefined: the row is beyond the limits of the index. */
   #chargedValues(
-    values: UniqueValues,
+    index: UniqueIndex,
     stored: Uint8Array,
     document?: IndexedDocument,
   ): readonly Uint8Array[] | undefined {
-    const found = values.of(document ?? readDocument(stored));
+    const found = index.values.of(document ?? readDocument(stored));
     const compoundSteps = COMPOUND_STEPS * Math.min(stored.length, UNIQUE_COMPOUND_BYTES_MAX);
-    this.pacing.charge(rowSteps(stored) + compoundSteps + ENTRY_STEPS * (found?.length ?? UNIQUE_VALUES_MAX));
+    const readSteps = rowSteps(stored) + computingSteps(index, stored.length);
+    this.pacing.charge(readSteps + compoundSteps + ENTRY_STEPS * (found?.length ?? UNIQUE_VALUES_MAX));
     return found;
   }
 
   /** The claims that a row needs, without a pause. */
   needed(key: Uint8Array, stored: Uint8Array): readonly Claim[] {
     return (this.#indexes.get(decodeKeyspaceId(key)) ?? []).flatMap((index) =>
-      claimsFor(index, key.slice(), stored, this.#chargedValues(index.values, stored), NO_VALUES),
+      claimsFor(index, key.slice(), stored, this.#chargedValues(index, stored), NO_VALUES),
     );
   }
 
@@ -141,7 +143,7 @@ export class UniqueRows {
   holds({ key, row }: Claim, stored: Uint8Array): boolean {
     const index = this.#indexOf(key, row);
     if (index === undefined) return false;
-    const values = this.#chargedValues(index.values, stored) ?? NO_VALUES;
+    const values = this.#chargedValues(index, stored) ?? NO_VALUES;
     return values.some((value) => equalBytes(claimKey(index.claims, value), key));
   }
 

@@ -1,0 +1,62 @@
+import {
+  formatIndexExpression,
+  formatPath,
+  type IndexExpression,
+  isTextFunction,
+  splitSteps,
+} from '@holdfast/index';
+import { ALL_ELEMENTS, type Expression, type Step } from '../language/ast.ts';
+
+/** By the number of a variable, the path with `[*]` that leads to all values which it takes, if there is one. */
+export type Variables = ReadonlyMap<number, readonly Step[] | undefined>;
+
+/** The form that an expression has as a field of an index; undefined when no index can have it. */
+export function toIndexExpression(expression: Expression): IndexExpression | undefined {
+  if (expression.kind === 'call') {
+    const { name, operands } = expression;
+    if (!isTextFunction(name)) return undefined;
+    const operand = toIndexExpression(operands[0]);
+    if (operand === undefined || operand.steps !== undefined) return undefined;
+    return { ...operand, functions: [...(operand.functions ?? []), name] };
+  }
+  const [root, steps] = splitMember(expression);
+  if (root.kind !== 'path' || root.path.length === 0 || steps.some(isFromEnd)) return undefined;
+  return splitSteps([...root.path, ...steps]);
+}
+
+/** The text by which constraints and indexes know an expression; undefined when no index can have it. */
+export function nameOfField(expression: Expression): string | undefined {
+  const field = toIndexExpression(expression);
+  return field && formatIndexExpression(field);
+}
+
+/** The text by which constraints know the elements of a field of an index: `tags[*]` or `items[*].sku`. */
+export function nameOfElements(field: IndexExpression): string {
+  return field.steps === undefined
+    ? formatIndexExpression(field) + formatPath([ALL_ELEMENTS])
+    : formatIndexExpression(field);
+}
+
+/** A path from the root of the document that leads to all elements of an array, and possibly to more values. */
+export function toElements(array: Expression, variables: Variables): readonly Step[] | undefined {
+  const [root, steps] = splitMember(array);
+  const start =
+    root.kind === 'path' ? root.path : root.kind === 'variable' ? variables.get(root.variable) : undefined;
+  if (start === undefined || start.length === 0) return undefined;
+  return steps.includes(ALL_ELEMENTS) ? [...start, ...steps] : [...start, ...steps, ALL_ELEMENTS];
+}
+
+/** For a variable, or a path without `[*]` in it: a path from the root of the document that leads to all its values. */
+export function toElementPath(expression: Expression, variables: Variables): readonly Step[] | undefined {
+  const [root, steps] = splitMember(expression);
+  const start = root.kind === 'variable' ? variables.get(root.variable) : undefined;
+  return start === undefined || steps.includes(ALL_ELEMENTS) ? undefined : [...start, ...steps];
+}
+
+function splitMember(expression: Expression): readonly [root: Expression, steps: readonly Step[]] {
+  return expression.kind === 'member' ? [expression.operand, expression.steps] : [expression, []];
+}
+
+function isFromEnd(step: Step): boolean {
+  return typeof step === 'number' && step < 0;
+}

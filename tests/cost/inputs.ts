@@ -202,5 +202,13 @@ function statementText(
     () => `SELECT DISTINCT ${columns(aggregate())} ${from} GROUP BY key${limit()}`,
     () => `UPDATE ${keyspace} REMOVE ${list((i) => `a."${i}"`, ', ', 64)} WHERE n >= 0`,
     () => `DELETE ${from} ${where()}`,
+    () =>
+      `UPDATE ${keyspace} SET c = 1 WHERE n >= 0 ORDER BY ${term} LIMIT 500 RETURNING revision, ${columns(term)}`,
+    () => `DELETE ${from} WHERE n >= 0 RETURNING ${columns(term)}`,
+    () => {
+      const rows = list((i) => `('${i}', $1)`, ', ', 500);
+      const assignments = list((i) => `c${i} = [${term}, excluded.a]`, ', ', 64);
+      return `INSERT INTO ${keyspace} (key, a) VALUES ${rows} ON CONFLICT DO UPDATE SET ${assignments}`;
+    },
   ])();
 }

@@ -26,7 +26,7 @@ interface QueryOptions extends ConnectionOptions, ReadOptions {
 export function addQueryCommand(program: Command, output: Output): void {
   reads(connectionOptions(program.command('query')))
     .description('run a statement in a subset of SQL; without one, read statements from a prompt or a pipe')
-    .argument('[statement]', 'SELECT, UPDATE, DELETE or EXPLAIN')
+    .argument('[statement]', 'SELECT, INSERT, UPDATE, DELETE or EXPLAIN')
     .argument('[parameters...]', 'values of $1, $2 and so on: JSON, and what is no JSON is text')
     .option('--idempotency-key <key>', 'change each row once, however often this is sent', nonEmpty)
     .action(async (text: string | undefined, parameters: readonly string[], options: QueryOptions) => {
@@ -98,11 +98,12 @@ class StatementPrinter {
         });
       if (page.plan !== undefined) return this.#plan(page.plan);
       rows += page.rows.length;
-      if (page.changes === undefined) this.#rows(page.rows, table);
-      else changes = sumOfChanges(changes, page.changes);
+      this.#rows(page.rows, table);
+      if (page.changes !== undefined) changes = sumOfChanges(changes, page.changes);
       ({ cursor } = page);
     } while (cursor !== undefined && signal?.aborted !== true);
-    if (changes !== undefined) this.#changes(changes);
+    // The rows of RETURNING are the whole output, as those of a SELECT are.
+    if (changes !== undefined && rows === 0) this.#changes(changes);
     else if (this.#output.interactive) this.#output.note(formatCount(rows));
     if (cursor !== undefined) this.#output.note('the statement was interrupted before its last row');
   }

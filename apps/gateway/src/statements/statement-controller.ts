@@ -53,7 +53,7 @@ export class StatementController {
     operationId: 'query',
     summary: 'Run a statement',
     description:
-      'A subset of SQL over JSON values. Rows are an object each; with `Accept: application/x-ndjson` they come as lines, all of them, and `{"end": …}` behind the last. With an `Idempotency-Key`, UPDATE and DELETE change each row once.',
+      'A subset of SQL over JSON values. Rows are an object each; with `Accept: application/x-ndjson` they come as lines, all of them, and `{"end": …}` behind the last. With an `Idempotency-Key`, INSERT, UPDATE and DELETE change each row once.',
     parameters: [DEADLINE, REQUEST_ID, ...IDEMPOTENCY, ...READ_LEVEL],
     responses: {
       ...WRITE_PROBLEMS,

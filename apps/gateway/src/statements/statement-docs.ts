@@ -19,17 +19,25 @@ export const STATEMENT_SCHEMAS: Readonly<Record<string, Json>> = {
     properties: {
       rows: { type: 'array', items: { type: 'object', additionalProperties: true } },
       count: { type: 'integer', description: 'Rows of this page.' },
-      revision: { type: 'integer', description: 'All pages show the keyspace as it was at this revision.' },
+      revision: {
+        type: 'integer',
+        description:
+          'All pages show the keyspace as it was at this revision. After an atomic change: the revision of its writes.',
+      },
       cursor: { type: 'string', description: 'For the next page; absent on the last one.' },
       plan: ref('PlanStep'),
       changes: {
         type: 'object',
-        description: 'For UPDATE and DELETE: the outcome for the rows that met the condition.',
-        required: ['changed', 'unknown', 'failed', 'failures'],
+        description: 'For INSERT, UPDATE and DELETE: the outcome for the rows that met the condition.',
+        required: ['changed', 'unknown', 'failed', 'failures', 'atomic'],
         properties: {
           changed: { type: 'integer' },
           unknown: { type: 'integer', description: 'No response arrived: they may have been changed.' },
           failed: { type: 'integer' },
+          atomic: {
+            type: 'boolean',
+            description: 'The statement was one transaction, and has changed all of its rows or none.',
+          },
           failures: {
             type: 'array',
             items: {

@@ -54,7 +54,11 @@ export class RestStatements implements StatementRunner {
     if (end?.revision === undefined) {
       throw new HoldfastError('HF_PROTOCOL', { outcome: 'unknown', detail: 'the response is incomplete' });
     }
-    return { ...end, rows: lines, revision: end.revision as Revision };
+    // Earlier gateways do not send `atomic`.
+    const changes = end.changes && {
+      changes: { ...end.changes, atomic: Object.is(end.changes.atomic, true) },
+    };
+    return { ...end, ...changes, rows: lines, revision: end.revision as Revision };
   }
 
   #newKey(): Uint8Array {

@@ -1,14 +1,20 @@
-import { type DeleteStatement, KEY_BYTES, type SelectItem, type UpdateStatement } from '../language/ast.ts';
+import { type ChangeStatement, type Expression, KEY_BYTES, type SelectItem } from '../language/ast.ts';
 import { QueryError } from '../language/query-error.ts';
-import type { FieldChanges } from './row-change.ts';
 import { planSelect, type RowsPlan } from '../plan/select-plan.ts';
+import { Insertion } from './insertion.ts';
+import { Returning } from './returning.ts';
+import type { FieldChanges } from './row-change.ts';
 
 /**
- * An UPDATE or DELETE as a query for its rows. Each result has the revision of the row, so that the write can require
- * it, and the new values, computed from the version that was read.
+ * A change as a query for its rows. Each result has the revision of the row, so that the write can require it, and for an
+ * UPDATE the new values, computed from the version that was read. An INSERT finds the rows that it conflicts with.
  */
 export interface ChangePlan extends FieldChanges {
   readonly plan: RowsPlan;
+  readonly insertion?: Insertion | undefined;
+  readonly returning?: Returning | undefined;
+  /** The statement has no meaning as separate writes, and is refused if its rows do not fit into one transaction. */
+  readonly mustBeAtomic?: boolean;
 }
 
 const KEY: SelectItem = { name: 'key', expression: { kind: 'column', at: 0, name: KEY_BYTES } };
@@ -18,21 +24,32 @@ const column = (name: 'revision' | 'content_type' | 'expires_at'): SelectItem =>
 });
 const DOCUMENT: SelectItem = { name: 'value', expression: { kind: 'path', at: 0, path: [] } };
 
-/** @throws QueryError for an aggregate */
-export function planChange(text: string, statement: UpdateStatement | DeleteStatement): ChangePlan {
-  const { keyspace, where } = statement;
-  const assignments = statement.kind === 'update' ? statement.assignments : [];
+/** @throws QueryError for an aggregate, and for the errors of {@link Insertion} and {@link Returning}; CostError */
+export function planChange(text: string, statement: ChangeStatement): ChangePlan {
+  const { kind, keyspace } = statement;
+  const { assignments = [], removals = [] } = kind === 'update' ? statement : {};
+  const insertion = kind === 'insert' ? new Insertion(text, statement) : undefined;
+  const returning = statement.returning && new Returning(text, statement.returning, kind);
+  const {
+    where,
+    orderBy = [],
+    limit,
+  } = kind === 'insert' ? { where: hasKeyAmong(insertion?.keys) } : statement;
   const values = assignments.map(({ value }, i): SelectItem => ({
     name: `$${i}`,
     expression: value,
     isAssigned: true,
   }));
+  const readsDocument =
+    kind === 'insert'
+      ? typeof statement.onConflict === 'object'
+      : kind === 'update' || returning?.readsDocument;
   const items = [
     KEY,
     column('revision'),
-    ...(statement.kind === 'update'
-      ? [column('content_type'), column('expires_at'), DOCUMENT, ...values]
-      : []),
+    ...(kind === 'delete' && returning === undefined ? [] : [column('content_type'), column('expires_at')]),
+    ...(readsDocument === true ? [DOCUMENT] : []),
+    ...values,
   ];
   const select = planSelect(text, {
     kind: 'select',
@@ -42,11 +59,22 @@ export function planChange(text: string, statement: UpdateStatement | DeleteStat
     where,
     groupBy: [],
     having: undefined,
-    orderBy: [],
-    limit: undefined,
+    orderBy,
+    limit,
     offset: 0,
   });
   if (select.kind === 'groups') throw new QueryError(text, 0, 'rows are changed one by one: no aggregates');
-  const removals = statement.kind === 'update' ? statement.removals : [];
-  return { plan: select, assignments: assignments.map(({ path }) => path), removals };
+  return {
+    plan: { ...select, steps: select.steps + (insertion?.steps ?? 0) + (returning?.steps ?? 0) },
+    assignments: assignments.map(({ path }) => path),
+    removals,
+    insertion,
+    returning,
+    mustBeAtomic: insertion !== undefined || returning !== undefined || limit !== undefined,
+  };
+}
+
+function hasKeyAmong(keys: readonly string[] = []): Expression {
+  const items = keys.map((value): Expression => ({ kind: 'literal', at: 0, value }));
+  return { kind: 'in', at: 0, operand: { kind: 'column', at: 0, name: 'key' }, items };
 }

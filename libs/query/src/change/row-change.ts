@@ -1,6 +1,7 @@
 import { decodeUtf8, EMPTY_BYTES, utf8 } from '@holdfast/io';
 import { FieldReader, formatPath, type JsonPath } from '@holdfast/index';
 import { parseBytes } from '../message/query-request.ts';
+import type { Row } from '../evaluate/row-view.ts';
 import type { Pacing } from '../execute/pacer.ts';
 import { FieldError, removeField, setField } from './set-field.ts';
 
@@ -62,14 +63,16 @@ const decodeText = (bytes: Uint8Array): string => decodeUtf8(bytes) ?? 'null';
 
 /** Applies the changes to the document of a row, with pauses between them. @throws FieldError, and what `checkDeadline` throws */
 export async function buildNewDocument(
-  { document, values }: FoundRow,
+  { document, values }: Pick<FoundRow, 'document' | 'values'>,
   { assignments, removals }: FieldChanges,
   pacing: Pacing,
   checkDeadline?: () => void,
 ): Promise<Uint8Array> {
   const texts = values.map((value, i) => {
     if (value.startsWith('[')) return value.slice(1, -1);
-    throw new FieldError(`${formatPath(assignments[i])} cannot be set: ${JSON.parse(value) as string}`);
+    throw new FieldError(
+      `${formatPath(assignments[i]) || 'value'} cannot be set: ${JSON.parse(value) as string}`,
+    );
   });
   let changed = document;
   for (const [i, path] of assignments.entries()) {
@@ -83,4 +86,9 @@ export async function buildNewDocument(
     changed = removeField(changed, path);
   }
   return changed;
+}
+
+/** A row as the input of expressions. */
+export function toRow({ document, ...columns }: Omit<FoundRow, 'values'>): Row {
+  return { ...columns, bytes: document, start: 0, end: document.length, epoch: 0 };
 }

@@ -1,7 +1,6 @@
 import {
   base64Url,
   type Clock,
-  compareBytes,
   decodeUtf8,
   EMPTY_BYTES,
   type KeyInterval,
@@ -11,8 +10,7 @@ import {
 } from '@holdfast/io';
 import { execute, keepExpiry, type Operation, type Transport } from '@holdfast/transport';
 import { Condition, HoldfastError, OpKind } from '@holdfast/wire';
-import { CostError } from '../value/cost-error.ts';
-import { FieldError } from '../change/set-field.ts';
+import { isAmong, ROW_STEPS, type RowFailure, toRowError } from '../change/row-writes.ts';
 import { type FoundRow, buildNewDocument, readFoundRow } from '../change/row-change.ts';
 import type { Pacing } from '../execute/pacer.ts';
 import type { PlannedStatement } from '../plan/plan-statement.ts';
@@ -21,9 +19,6 @@ import type { StatementRecord } from './statement-record.ts';
 
 /** Maximum number of attempts to change a row that other clients change at the same time. */
 const TRIES_MAX = 16;
-
-/** The steps of work to derive the idempotency key of a row and to submit its write. */
-const ROW_STEPS = 4000;
 
 type Fate = 'changed' | 'unknown' | 'gone' | HoldfastError;
 
@@ -65,9 +60,7 @@ export async function changePage(
   }
   const fates = await Promise.all(begun.map(({ fate }) => fate));
   const failures = fates.flatMap((fate, i) =>
-    fate instanceof HoldfastError
-      ? [{ key: begun[i].row.key, code: fate.code, detail: fate.detail ?? fate.message }]
-      : [],
+    fate instanceof HoldfastError ? [{ key: begun[i].row.key, error: fate }] : [],
   );
   const count = (of: Fate): number => fates.filter((fate) => fate === of).length;
   const isOpen = (fate: Fate): boolean =>
@@ -75,16 +68,22 @@ export async function changePage(
   const counts = {
     changed: count('changed'),
     unknown: count('unknown'),
-    failed: failures.length,
-    failures: failures
-      .slice(0, FAILED_ROWS_MAX)
-      .map(({ key, ...why }) => ({ key: decodeUtf8(key) ?? `base64url:${base64Url(key)}`, ...why })),
+    ...describeFailures(failures),
+    atomic: false,
   };
   return { changes: counts, isComplete: !fates.some(isOpen) };
 }
 
-function contains({ start, end }: KeyInterval, key: Uint8Array): boolean {
-  return compareBytes(start, key) <= 0 && (end.length === 0 || compareBytes(key, end) < 0);
+/** The members of a result that are about its failed rows. */
+export function describeFailures(failures: readonly RowFailure[]): Pick<ChangedRows, 'failed' | 'failures'> {
+  return {
+    failed: failures.length,
+    failures: failures.slice(0, FAILED_ROWS_MAX).map(({ key, error }) => ({
+      key: decodeUtf8(key) ?? `base64url:${base64Url(key)}`,
+      code: error.code,
+      detail: error.detail ?? error.message,
+    })),
+  };
 }
 
 class RowChange {
@@ -106,8 +105,7 @@ class RowChange {
         const row = readFoundRow(this.#text, planned.assignments.length);
         this.key = row.key;
         pacing.charge(ROW_STEPS + this.#text.length);
-        if (writable?.some((interval) => contains(interval, row.key)) === false)
-          return new HoldfastError('HF_FORBIDDEN');
+        if (!isAmong(row.key, writable)) return new HoldfastError('HF_FORBIDDEN');
         const fate = await this.#write(row, tries);
         if (fate !== undefined) return fate;
         // All rows of a page can conflict at once, and each of them then sends the whole statement again.
@@ -120,13 +118,7 @@ class RowChange {
         detail: `${TRIES_MAX} attempts conflicted with other writes`,
       });
     } catch (error) {
-      if (error instanceof FieldError) {
-        return new HoldfastError('HF_QUERY_INVALID', { detail: error.message });
-      }
-      if (error instanceof CostError)
-        return new HoldfastError('HF_QUERY_TOO_LARGE', { detail: error.message });
-      if (!(error instanceof HoldfastError)) throw error;
-      return error;
+      return toRowError(error);
     }
   }
 

@@ -16,7 +16,9 @@ import { QUERY_CHARS_MAX, TEXT_STEPS } from '../language/token-stream.ts';
 import { QueryError } from '../language/query-error.ts';
 import { parseQuery } from '../language/parse-query.ts';
 import { STEPS_MAX } from '../value/work-budget.ts';
-import { changePage, spanOfKey } from './change-page.ts';
+import { ATOMIC_ROWS_MAX } from '../language/change-parser.ts';
+import { AtomicChange, type BufferWrites, type SelectAgain, type Selection } from './atomic-change.ts';
+import { changePage, type ChangingStatement, spanOfKey } from './change-page.ts';
 import { type ReadAt, type SelectPage, SelectRun, spanOfResult } from './select-page.ts';
 import {
   type GrantedRows,
@@ -38,8 +40,11 @@ export class QueryCoordinator implements StatementRunner {
   /** Parsing and planning cannot pause, so concurrent statements take turns. They do not wait for running ones. */
   readonly #planning: Pacer;
   readonly #memory = new GroupMemory();
+  readonly #buffer: BufferWrites | undefined;
 
-  constructor(transport: Transport, clock: Clock) {
+  /** @param buffer takes the writes instead of the transport, for statements inside a transaction */
+  constructor(transport: Transport, clock: Clock, buffer?: BufferWrites) {
+    this.#buffer = buffer;
     this.#transport = transport;
     this.#clock = clock;
     this.#turns = Pacer.on(clock);
@@ -67,6 +72,7 @@ export class QueryCoordinator implements StatementRunner {
         planned,
         nowMs,
         rows,
+        this.#buffer,
       ).page(cursor);
     } catch (error) {
       throw toApiError(error);
@@ -86,7 +92,7 @@ const PARAMETER_STEPS = 2;
 function checkReadsLatest({ consistency = Consistency.strong, revision = 0 }: StatementRequest): void {
   if (consistency === Consistency.strong && revision === 0) return;
   const detail =
-    'UPDATE and DELETE work on the latest state: they take no revision, and no consistency but strong';
+    'INSERT, UPDATE and DELETE work on the latest state: they take no revision, and no consistency but strong';
   throw new HoldfastError('HF_BAD_REQUEST', { detail });
 }
 
@@ -110,12 +116,16 @@ class StatementRun {
   readonly #turns: Pacer;
   readonly #memory: GroupMemory;
   readonly #request: StatementRequest;
-  readonly #planned: PlannedStatement;
-  readonly #nowMs: number;
+  /** A repeated change takes the time of the first request, and is planned again with it. */
+  #planned: PlannedStatement;
+  #nowMs: number;
+  readonly #buffer: BufferWrites | undefined;
   readonly #rows: GrantedRows;
   readonly #endsAtMs: number;
   /** The id of the keyspace that the statement reads; 0 until the first response. */
   #keyspaceId = 0;
+  /** What a change has read after its first selection: see `StatementPage.reads`. */
+  #laterReads = 0;
 
   constructor(
     transport: Transport,
@@ -126,7 +136,9 @@ class StatementRun {
     planned: PlannedStatement,
     nowMs: number,
     rows: GrantedRows,
+    buffer: BufferWrites | undefined,
   ) {
+    this.#buffer = buffer;
     this.#transport = transport;
     this.#clock = clock;
     this.#turns = turns;
@@ -156,7 +168,13 @@ class StatementRun {
         ? STREAMED_ROWS_MAX
         : Math.min(rowsMax ?? STATEMENT_ROWS_MAX, STATEMENT_ROWS_MAX);
     this.#keyspaceId = cursor?.keyspaceId ?? 0;
-    const found = await this.#find(cursor, pageRows);
+    const mustBeAtomic =
+      kind !== 'select' && (this.#planned.mustBeAtomic === true || this.#buffer !== undefined);
+    if (mustBeAtomic && cursor !== undefined)
+      throw new HoldfastError('HF_BAD_REQUEST', {
+        detail: 'the statement is one transaction, and takes no cursor',
+      });
+    const found = await this.#find(cursor, mustBeAtomic ? ATOMIC_ROWS_MAX + 1 : pageRows);
     const { position, ...page } = found;
     const next =
       position === undefined
@@ -168,33 +186,59 @@ class StatementRun {
               keyspaceId: this.#keyspaceId,
             }),
           };
-    if (kind === 'select') return { ...page, ...next };
-    const chars = kind === 'update' ? page.rows.reduce((sum, { length }) => sum + length, 0) : 0;
-    this.#memory.resize(this, UPDATE_COPIES * chars, SMALL_UPDATE_BYTES);
+    return kind === 'select' ? { ...page, ...next } : this.#change({ ...page, ...next });
+  }
+
+  async #change(page: StatementPage): Promise<StatementPage> {
     const record = this.#record();
-    const completed = await record?.begin(this.#keyspaceId);
-    if (completed !== undefined) return { ...completed, rows: [], reads: page.reads };
-    const { changes, isComplete } = await changePage(
-      {
-        transport: this.#transport,
-        clock: this.#clock,
-        pacing: this.#turns,
-        request: this.#request,
-        record,
-        planned: this.#planned,
-        keyspace: this.#rows.keyspace,
-        keyspaceId: this.#keyspaceId,
-        writable: this.#rows.writable,
-        endsAtMs: this.#endsAtMs,
-        // A weak read could return the version that has just failed the condition of the write.
-        again: async (key) =>
-          (await this.#select([spanOfKey(key)], Consistency.strong).page(undefined, 1, 0)).rows[0],
-      },
-      page.rows,
-    );
-    const result = { revision: page.revision, changes, ...next };
-    if (isComplete) await record?.complete(this.#keyspaceId, result);
-    return { ...result, rows: [], reads: page.reads };
+    const statement: ChangingStatement = {
+      transport: this.#transport,
+      clock: this.#clock,
+      pacing: this.#turns,
+      request: this.#request,
+      record,
+      planned: this.#planned,
+      keyspace: this.#rows.keyspace,
+      keyspaceId: this.#keyspaceId,
+      writable: this.#rows.writable ?? this.#rows.keys,
+      endsAtMs: this.#endsAtMs,
+      // A weak read could return the version that has just failed the condition of the write.
+      again: async (key) =>
+        (await this.#select([spanOfKey(key)], Consistency.strong).page(undefined, 1, 0)).rows[0],
+    };
+    const atomic = new AtomicChange(statement, (...wanted) => this.#selectAgain(...wanted), this.#buffer);
+    const first = this.#toSelection(page, page.cursor === undefined && this.#request.cursor === undefined);
+    const earlier = await record?.begin(this.#keyspaceId, atomic.intentFor(first));
+    const reads = (): number => (page.reads ?? 0) + this.#laterReads;
+    const { rows = this.#planned.returning ? undefined : [] } = earlier?.result ?? {};
+    if (earlier?.result !== undefined && rows !== undefined)
+      return { ...earlier.result, rows, reads: reads() };
+    const { isComplete, ...result } = (await atomic.run(first, earlier?.intent)) ?? {
+      ...(await changePage(statement, page.rows)),
+      revision: page.revision,
+      ...(page.cursor === undefined ? {} : { cursor: page.cursor }),
+      rows: [],
+    };
+    if (isComplete && earlier?.result === undefined) await record?.complete(this.#keyspaceId, result);
+    return { ...result, reads: reads() };
+  }
+
+  /** See {@link SelectAgain}. */
+  async #selectAgain(...[keys, at]: Parameters<SelectAgain>): Promise<Selection> {
+    if (at !== undefined && at.nowMs !== this.#nowMs) {
+      this.#planned = await planRequest(this.#request, at.nowMs, this.#turns);
+      this.#nowMs = at.nowMs;
+    }
+    const run = this.#select(keys ?? this.#rows.keys, Consistency.strong);
+    const page = await run.page(undefined, ATOMIC_ROWS_MAX + 1, at?.revision ?? 0);
+    this.#laterReads += page.reads;
+    return this.#toSelection(page, page.position === undefined);
+  }
+
+  #toSelection({ rows, revision }: Pick<StatementPage, 'rows' | 'revision'>, isWhole: boolean): Selection {
+    const chars = rows.reduce((sum, { length }) => sum + length, 0);
+    this.#memory.resize(this, UPDATE_COPIES * chars, SMALL_UPDATE_BYTES);
+    return { planned: this.#planned, nowMs: this.#nowMs, revision, rows, isWhole };
   }
 
   #record(): StatementRecord | undefined {

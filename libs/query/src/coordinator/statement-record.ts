@@ -13,27 +13,43 @@ import { execute, type Operation, type Transport } from '@holdfast/transport';
 import { Condition, HoldfastError, KEY_BYTES_MAX, type OperationRecord, OpKind } from '@holdfast/wire';
 import type { ChangedRows, GrantedRows, StatementPage, StatementRequest } from './statement.ts';
 
-// An UPDATE or DELETE is many writes, each with an idempotency key that is derived from that of the statement. The statement
+// A change can be many writes, each with an idempotency key that is derived from that of the statement. The statement
 // itself is recorded by two transactions that write nothing: one before its first row, under its own key, and one after its
 // last row. Both check a key that consists of this prefix and the digest of the statement, so a range rejects another
 // request under the same idempotency key as it does for any write. Each page has two more such transactions: one marks its
 // beginning, and the other keeps its result in the keys that it checks, which are the only free-form part of a record.
+// An atomic statement also records the intent of each attempt, the first one as the beginning of its page: see ADR 0112.
 const PREFIX = utf8('\0\0statement/');
 
 /** Longest wait for the other ranges, in milliseconds. A statement does not fail because a range that it does not use is down. */
 const LOOKUP_MS_MAX = 500;
 
-/** The largest recorded result of a page, in bytes. A larger one is recorded without the descriptions of its failures. */
+/** The largest recorded result of a page, in bytes. A larger one is recorded without its rows and the descriptions of its failures. */
 const RESULT_BYTES_MAX = 16 * 1024;
 
 /** What a repetition of a completed page returns. */
-type PageResult = Pick<StatementPage, 'revision' | 'cursor'> & { readonly changes: ChangedRows };
+export type PageResult = Pick<StatementPage, 'revision' | 'cursor'> & {
+  readonly changes: ChangedRows;
+  /** Those of RETURNING; undefined when they were too large for the record. */
+  readonly rows?: readonly string[] | undefined;
+};
+
+/** How the rows of a page are changed. In an atomic attempt, the transaction follows from the statement and these values. */
+export type Intent =
+  | { readonly isAtomic: false }
+  | {
+      readonly isAtomic: true;
+      /** The rows are selected at this revision. */
+      readonly revision: number;
+      /** The value of the time functions. */
+      readonly nowMs: number;
+    };
 
 /** Returns the record of an idempotency key; undefined when there is none. */
 type FindRecord = (idempotencyKey: Uint8Array) => Promise<OperationRecord | undefined>;
 
 /**
- * Returns the outcome of the request with an idempotency key. For an UPDATE or DELETE, its `kind` is `OpKind.query`, and
+ * Returns the outcome of the request with an idempotency key. For a statement, its `kind` is `OpKind.query`, and
  * `succeeded` says whether its last page has been completed. Until then, any number of its rows can have been changed. Its
  * `keys` name only the keyspace.
  */
@@ -93,10 +109,14 @@ export class StatementRecord {
   /**
    * Call this before the rows of a page are changed.
    *
-   * @returns the result of an earlier request that has completed this page. In that case, no row must be changed.
+   * @returns what earlier requests have recorded: the intent of the first attempt, and the result if they have completed this
+   * page. In that case, no row must be changed.
    * @throws HoldfastError `HF_IDEMPOTENCY_MISMATCH` when the key belongs to another request
    */
-  async begin(keyspaceId: number): Promise<PageResult | undefined> {
+  async begin(
+    keyspaceId: number,
+    intent: Intent,
+  ): Promise<{ readonly intent?: Intent; readonly result?: PageResult }> {
     const { briefRecord = false } = this.#request;
     const lookupMs = Math.min(LOOKUP_MS_MAX, Math.ceil(this.#leftMs() / 4));
     const earlier = briefRecord
@@ -107,21 +127,47 @@ export class StatementRecord {
       throw new HoldfastError('HF_IDEMPOTENCY_MISMATCH');
     }
     if (this.#isPublic && earlier?.keys[0]?.keyspace !== keyspaceId) await this.#write(this.#idempotencyKey);
+    const earlierIntent = await this.propose(keyspaceId, 0, intent);
     // A lookup needs all ranges to prove that there is no result, so only a repeated page depends on one.
-    const isRepeated = await this.#write(this.#pageKey('page', keyspaceId));
-    const record = isRepeated
-      ? await this.#find(this.#pageKey('result', keyspaceId), this.#leftMs())
-      : undefined;
-    if (record === undefined) return undefined;
-    const result = this.#resultIn(record);
+    if (earlierIntent === undefined) return {};
+    const record = await this.#find(this.#pageKey('result', keyspaceId), this.#leftMs());
+    if (record === undefined) return { intent: earlierIntent };
+    const { changes, ...rest } = JSON.parse(this.#jsonIn(record)) as PageResult;
+    // Earlier releases have recorded no `atomic`.
+    const result = { ...rest, changes: { ...changes, atomic: Object.is(changes.atomic, true) } };
     await this.#endAfter(result);
-    return result;
+    return { intent: earlierIntent, result };
+  }
+
+  /** Records the intent of an attempt. @returns the one that an earlier request has recorded, which then holds instead */
+  async propose(keyspaceId: number, attempt: number, intent: Intent): Promise<Intent | undefined> {
+    const idempotencyKey = this.#pageKey('page', keyspaceId, attempt);
+    try {
+      const keys = intent.isAtomic ? this.#keysFor(utf8(JSON.stringify(intent))) : undefined;
+      return (await this.#write(idempotencyKey, keys)) ? intent : undefined;
+    } catch (error) {
+      if (!(error instanceof HoldfastError) || error.code !== 'HF_IDEMPOTENCY_MISMATCH') throw error;
+      const record = await this.#find(idempotencyKey, this.#leftMs());
+      if (record === undefined) throw error;
+      const json = this.#jsonIn(record);
+      return json === '' ? { isAtomic: false } : (JSON.parse(json) as Intent);
+    }
+  }
+
+  /** The idempotency key for the transaction of an atomic attempt. */
+  attemptKey(keyspaceId: number, attempt: number): Uint8Array {
+    return this.#pageKey('attempt', keyspaceId, attempt);
+  }
+
+  /** The outcome of that transaction; undefined when it has none so far. */
+  findAttempt(keyspaceId: number, attempt: number): Promise<OperationRecord | undefined> {
+    return this.#find(this.attemptKey(keyspaceId, attempt), this.#leftMs());
   }
 
   /** Call this after the last row of a page. A failure is not reported, because the caller needs the counts. */
   async complete(keyspaceId: number, result: PageResult): Promise<void> {
     try {
-      await this.#write(this.#pageKey('result', keyspaceId), this.#keysFor(result));
+      await this.#write(this.#pageKey('result', keyspaceId), this.#keysFor(encodeResult(result)));
       await this.#endAfter(result);
     } catch (error) {
       ignoreFailure(error);
@@ -138,26 +184,24 @@ export class StatementRecord {
       await this.#write(derivedKey('end', [this.#idempotencyKey])).catch(ignoreFailure);
   }
 
-  #pageKey(purpose: 'page' | 'result', keyspaceId: number): Uint8Array {
-    const page = utf8(JSON.stringify([keyspaceId, this.#request.cursor]));
+  #pageKey(purpose: 'page' | 'attempt' | 'result', keyspaceId: number, attempt = 0): Uint8Array {
+    const page = utf8(
+      JSON.stringify([keyspaceId, this.#request.cursor, ...(attempt === 0 ? [] : [attempt])]),
+    );
     return derivedKey(purpose, [this.#statementKey, page, this.#idempotencyKey]);
   }
 
-  /** Each key consists of the key of the statement, a sequence number and a part of the result as JSON. */
-  #keysFor(result: PageResult): Uint8Array[] {
-    let json = utf8(JSON.stringify(result));
-    if (json.length > RESULT_BYTES_MAX)
-      json = utf8(JSON.stringify({ ...result, changes: { ...result.changes, failures: [] } }));
+  /** Each key consists of the key of the statement, a sequence number and a part of the JSON. */
+  #keysFor(json: Uint8Array): Uint8Array[] {
     const size = KEY_BYTES_MAX - this.#statementKey.length - 1;
     return Array.from({ length: Math.ceil(json.length / size) }, (_, i) =>
       concatBytes([this.#statementKey, Uint8Array.of(i), json.subarray(i * size, (i + 1) * size)]),
     );
   }
 
-  #resultIn({ keys }: OperationRecord): PageResult {
+  #jsonIn({ keys }: OperationRecord): string {
     const ordered = keys.map(({ key }) => key).sort(compareBytes);
-    const json = concatBytes(ordered.map((key) => key.subarray(this.#statementKey.length + 1)));
-    return JSON.parse(decodeUtf8(json) ?? '') as PageResult;
+    return decodeUtf8(concatBytes(ordered.map((key) => key.subarray(this.#statementKey.length + 1)))) ?? '';
   }
 
   #find(idempotencyKey: Uint8Array, deadlineMs: number): Promise<OperationRecord | undefined> {
@@ -194,13 +238,26 @@ export class StatementRecord {
   }
 }
 
+function encodeResult(result: PageResult): Uint8Array {
+  const { rows = [], changes } = result;
+  const chars = rows.reduce((sum, { length }) => sum + length, 0);
+  const json = chars > RESULT_BYTES_MAX ? undefined : utf8(JSON.stringify(result));
+  if (json !== undefined && json.length <= RESULT_BYTES_MAX) return json;
+  return utf8(
+    JSON.stringify({ ...result, rows: chars === 0 ? [] : undefined, changes: { ...changes, failures: [] } }),
+  );
+}
+
 /** The key that identifies the statement of a record; undefined for the record of any other request. */
 function statementKeyIn({ kind, keys }: OperationRecord): Uint8Array | undefined {
   const key = kind === OpKind.transaction && keys.length === 1 ? keys[0]?.key : undefined;
   return key !== undefined && equalBytes(key.subarray(0, PREFIX.length), PREFIX) ? key : undefined;
 }
 
-function derivedKey(purpose: 'row' | 'page' | 'result' | 'end', parts: readonly Uint8Array[]): Uint8Array {
+function derivedKey(
+  purpose: 'row' | 'page' | 'attempt' | 'result' | 'end',
+  parts: readonly Uint8Array[],
+): Uint8Array {
   return utf8(`query-${purpose}-${base64Url(pureKernels.sha256(concatBytes(parts)))}`);
 }
 

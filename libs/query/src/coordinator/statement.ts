@@ -24,7 +24,7 @@ export interface StatementRequest {
   readonly revision?: number | undefined;
   readonly deadlineMs?: number | undefined;
   /**
-   * For UPDATE and DELETE: each row is changed once, even if the statement is repeated with this key. With the key of another
+   * For INSERT, UPDATE and DELETE: each row is changed once, even if the statement is repeated with this key. With the key of another
    * request, the statement fails with `HF_IDEMPOTENCY_MISMATCH`.
    */
   readonly idempotencyKey?: Uint8Array | undefined;
@@ -63,7 +63,7 @@ export const STATEMENT_ROWS_MAX = 1000;
 /** Maximum number of rows per streamed page. Large, because a sort without an index reads all rows for each page. */
 export const STREAMED_ROWS_MAX = 50_000;
 
-/** The result of UPDATE or DELETE for the rows of one page. */
+/** The result of INSERT, UPDATE or DELETE for the rows of one page. */
 export interface ChangedRows {
   readonly changed: number;
   /** Rows without a response. They may have been changed. */
@@ -72,6 +72,11 @@ export interface ChangedRows {
   readonly failed: number;
   /** The first 10 failures. */
   readonly failures: readonly { readonly key: string; readonly code: string; readonly detail: string }[];
+  /**
+   * The whole statement was one transaction, so it has changed all of its rows or none. After a failure, `changed` is 0, and
+   * `failed` counts the rows that have caused it. False: each row was changed by itself.
+   */
+  readonly atomic: boolean;
 }
 
 /** Most rows whose failure the result of an UPDATE or a DELETE explains. All are counted. */
@@ -85,19 +90,20 @@ export function sumOfChanges(before: ChangedRows | undefined, page: ChangedRows)
     unknown: before.unknown + page.unknown,
     failed: before.failed + page.failed,
     failures: [...before.failures, ...page.failures].slice(0, FAILED_ROWS_MAX),
+    atomic: false,
   };
 }
 
 export interface StatementPage {
-  /** JSON objects. */
+  /** JSON objects. For a change: those of RETURNING. */
   readonly rows: readonly string[];
-  /** The revision that all pages of a query show. */
+  /** The revision that all pages of a query show. For an atomic change of rows: that of its writes. */
   readonly revision: Revision;
   /** The cursor for the next page; undefined on the last one. */
   readonly cursor?: string | undefined;
   /** For EXPLAIN: the execution plan. */
   readonly plan?: PlanStep | undefined;
-  /** For UPDATE and DELETE. */
+  /** For INSERT, UPDATE and DELETE. */
   readonly changes?: ChangedRows | undefined;
   /** Rows and index entries that the nodes have read for this page. Undefined through a gateway. */
   readonly reads?: number | undefined;

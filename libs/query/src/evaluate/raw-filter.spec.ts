@@ -1,13 +1,14 @@
 import { pureKernels, utf8 } from '@holdfast/io';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import type { DeleteStatement } from '../language/ast.ts';
 import { parseQuery } from '../language/parse-query.ts';
 import { RawFilter } from './raw-filter.ts';
 import type { Row } from './row-view.ts';
 
 function filterOf(condition: string, ...parameters: readonly string[]): RawFilter | undefined {
   const { statement } = parseQuery(`DELETE FROM k WHERE ${condition}`, { parameters, nowMs: 0 });
-  return RawFilter.of(statement.where, pureKernels);
+  return RawFilter.of((statement as DeleteStatement).where, pureKernels);
 }
 
 /** All documents in one buffer, each after a key. */

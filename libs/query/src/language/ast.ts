@@ -147,22 +147,51 @@ export interface Assignment {
   readonly value: Expression;
 }
 
-export interface UpdateStatement {
+/** What selects the rows of an UPDATE or DELETE, and what it returns. */
+export interface ChangeClauses {
+  readonly where: Expression;
+  /** Empty without a limit. */
+  readonly orderBy: readonly OrderItem[];
+  readonly limit: number | undefined;
+  readonly returning: readonly SelectItem[] | undefined;
+}
+
+export interface UpdateStatement extends ChangeClauses {
   readonly kind: 'update';
   readonly keyspace: string;
   readonly assignments: readonly Assignment[];
   /** The members that `REMOVE` names. */
   readonly removals: readonly JsonPath[];
-  readonly where: Expression;
 }
 
-export interface DeleteStatement {
+export interface DeleteStatement extends ChangeClauses {
   readonly kind: 'delete';
   readonly keyspace: string;
-  readonly where: Expression;
 }
 
-export type Statement = SelectStatement | UpdateStatement | DeleteStatement;
+/** A row of `VALUES`. Its document is an empty object after these assignments. */
+export interface InsertedRow {
+  readonly key: Expression;
+  readonly assignments: readonly Assignment[];
+}
+
+/** `ON CONFLICT DO UPDATE`. The variable of `UNNEST` stands for the proposed row. */
+export interface ConflictUpdate extends Pick<UpdateStatement, 'assignments' | 'removals'> {
+  readonly where: Expression | undefined;
+}
+
+export interface InsertStatement {
+  readonly kind: 'insert';
+  readonly keyspace: string;
+  readonly rows: readonly InsertedRow[];
+  /** What happens to a row whose key has a value. */
+  readonly onConflict: 'fail' | 'skip' | ConflictUpdate;
+  readonly returning: readonly SelectItem[] | undefined;
+}
+
+export type ChangeStatement = InsertStatement | UpdateStatement | DeleteStatement;
+
+export type Statement = SelectStatement | ChangeStatement;
 
 export interface ParsedQuery {
   /** The number of the first given parameter that the statement does not use. */

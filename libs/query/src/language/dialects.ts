@@ -8,7 +8,7 @@ const FIELD = 'a field is written as address.city or items[0].price';
 const MISSING = 'a field is there when it IS NOT MISSING';
 export const NO_JOIN = 'a statement reads one keyspace, there are no joins other than with UNNEST(array)';
 const NO_SET = 'send one statement after the other';
-const OWN_REQUEST = 'rows are written by their keys; keyspaces and transactions have requests of their own';
+const OWN_REQUEST = 'keyspaces and transactions have requests of their own';
 const PATTERN = 'LIKE has % for any text and _ for one character';
 
 export const OTHER_FUNCTIONS: ReadonlyMap<string, string> = new Map([
@@ -37,7 +37,7 @@ export const OTHER_FUNCTIONS: ReadonlyMap<string, string> = new Map([
 export const OTHER_WORDS: ReadonlyMap<string, string> = new Map([
   ...words('JOIN INNER LEFT RIGHT FULL CROSS NATURAL', NO_JOIN),
   ...words('UNION INTERSECT EXCEPT WITH', NO_SET),
-  ...words('INSERT ALTER SHOW DESCRIBE BEGIN COMMIT', OWN_REQUEST),
+  ...words('ALTER SHOW DESCRIBE BEGIN COMMIT', OWN_REQUEST),
   ...words(
     'CREATE DROP',
     'CREATE INDEX and DROP INDEX stand alone, without EXPLAIN and outside of transactions',
@@ -52,7 +52,7 @@ export const OTHER_WORDS: ReadonlyMap<string, string> = new Map([
   ...words('ISNULL NOTNULL', 'write IS NULL or IS NOT NULL'),
   ...words('FETCH', 'the first rows are LIMIT 10'),
   ...words('OVER', 'there are no window functions'),
-  ...words('RETURNING', 'changed rows are read by a SELECT'),
+  ...words('RETURNING', 'it stands at the end of an INSERT, UPDATE or DELETE'),
 ]);
 
 /** Keywords that begin or join parts of a statement, or are values in standard SQL. A field with such a name needs double quotes. */

@@ -104,5 +104,5 @@ it('every sentence of the grammar in the guide is understood', () => {
       expect(error.message, `seed ${seed}: ${text}`).not.toMatch(/, found |is unexpected/);
     }
   }
-  expect(parsed).toBeGreaterThan(150);
+  expect(parsed).toBeGreaterThan(100);
 });

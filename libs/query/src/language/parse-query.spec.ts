@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { planSelect } from '../plan/select-plan.ts';
 import { valueOfJson } from '../value/value.ts';
-import type { Expression } from './ast.ts';
+import type { Expression, SelectStatement } from './ast.ts';
 import { formatExpression } from './format-expression.ts';
 import { parseQuery } from './parse-query.ts';
 
@@ -9,7 +9,7 @@ const GIVENS = { parameters: [valueOfJson('"Bern"'), valueOfJson('null'), valueO
 
 function whereOf(condition: string): string {
   const { statement } = parseQuery(`SELECT * FROM k WHERE ${condition}`, GIVENS);
-  return formatExpression(statement.where as Expression);
+  return formatExpression((statement as SelectStatement).where as Expression);
 }
 
 it.each([
@@ -52,7 +52,7 @@ it('names columns, and finds them again in ORDER BY', () => {
 
 describe('an error has a position and the expected tokens', () => {
   it.each([
-    ['SELEC * FROM k', 'line 1, column 1: expected SELECT, UPDATE, DELETE or EXPLAIN, found "SELEC"'],
+    ['SELEC * FROM k', 'line 1, column 1: expected SELECT, INSERT, UPDATE, DELETE or EXPLAIN, found "SELEC"'],
     ['SELECT a\nFROM k\nWHERE a = = 1', 'line 3, column 11: equality is written with one ='],
     [
       'SELECT * FROM k WHERE a = NULL',
@@ -139,7 +139,7 @@ describe('an error has a position and the expected tokens', () => {
     ['UPDATE k SET a = 3, value.a = 2 WHERE TRUE', 'SET has a twice'],
     ['DELETE FROM k WHERE day < CURRENT_DATE', 'today is DATE(NOW())'],
     ['SELECT a, all FROM k', 'needs double quotes'],
-    ['INSERT INTO k VALUES (1)', 'rows are written by their keys'],
+    ['INSERT INTO k VALUES (1)', 'expected the columns, such as (key, value)'],
     // Syntax of other dialects.
     ['SELECT * FROM k JOIN l ON k.a = l.a', 'there are no joins'],
     ['SELECT * FROM k, l', 'there are no joins'],

@@ -1,17 +1,7 @@
 import { assert } from '@holdfast/io';
-import { formatPath, type JsonPath } from '@holdfast/index';
 import { EVERYTHING } from './ast.ts';
-import type {
-  Assignment,
-  DeleteStatement,
-  Expression,
-  OrderItem,
-  ParsedQuery,
-  SelectItem,
-  SelectStatement,
-  Statement,
-  UpdateStatement,
-} from './ast.ts';
+import type { Expression, OrderItem, ParsedQuery, SelectItem, SelectStatement, Statement } from './ast.ts';
+import { ChangeParser } from './change-parser.ts';
 import { isReserved, NO_JOIN, OTHER_WORDS } from './dialects.ts';
 import { ExpressionParser, type Bindings } from './expression-parser.ts';
 import type { Token } from './token.ts';
@@ -31,7 +21,7 @@ const OFFSET_MAX = 2 ** 40;
 
 const STAR_ALONE = '* stands alone: with other columns, name them, as in key, value, revision';
 
-/** Maximum number of columns of a result, fields of GROUP BY or ORDER BY, or assignments. */
+/** Maximum number of columns of a result, or fields of GROUP BY or ORDER BY. */
 const LIST_MAX = 64;
 
 /**
@@ -51,10 +41,10 @@ export function beginsWithExplain(text: string): boolean {
   return new TokenStream(text).tookWords('EXPLAIN');
 }
 
-/** Whether a statement begins with `UPDATE`, `DELETE`, `CREATE` or `DROP`. @throws QueryError like {@link beginsWithExplain} */
+/** Whether a statement begins with `INSERT`, `UPDATE`, `DELETE`, `CREATE` or `DROP`. @throws QueryError like {@link beginsWithExplain} */
 export function beginsWithWrite(text: string): boolean {
   const tokens = new TokenStream(text);
-  return ['UPDATE', 'DELETE', 'CREATE', 'DROP'].some((verb) => tokens.isWord(verb));
+  return ['INSERT', 'UPDATE', 'DELETE', 'CREATE', 'DROP'].some((verb) => tokens.isWord(verb));
 }
 
 /** An item of ORDER BY, GROUP BY or DISTINCT ON. */
@@ -99,9 +89,13 @@ class StatementParser {
   #statement(): Statement {
     const tokens = this.#tokens;
     if (tokens.tookWords('SELECT')) return this.#select();
-    if (tokens.tookWords('UPDATE')) return this.#update();
-    if (tokens.tookWords('DELETE')) return this.#delete();
-    return tokens.unexpected('SELECT, UPDATE, DELETE or EXPLAIN');
+    const change = new ChangeParser(tokens, this.#expressions, {
+      keyspace: () => this.#keyspace(),
+      columns: () => (this.#tookStar() ? EVERYTHING : this.#items(true)),
+      orderBy: () => this.#list(() => this.#orderItem([])),
+      count: (word) => this.#count(word),
+    }).statement();
+    return change ?? tokens.unexpected('SELECT, INSERT, UPDATE, DELETE or EXPLAIN');
   }
 
   #select(): SelectStatement {
@@ -195,8 +189,10 @@ class StatementParser {
     return true;
   }
 
-  #items(): readonly SelectItem[] {
+  /** @param mayEnd whether the statement can end after them */
+  #items(mayEnd = false): readonly SelectItem[] {
     const tokens = this.#tokens;
+    const isLast = (): boolean => mayEnd && (tokens.peek(1).kind === 'end' || tokens.isSymbol(';', 1));
     const { build } = this.#expressions;
     const names = new Set<string>();
     return this.#list(() => {
@@ -207,7 +203,7 @@ class StatementParser {
       const { at } = tokens.peek();
       const hasAlias =
         tokens.tookWords('AS') ||
-        (this.#isBareName() && (tokens.isSymbol(',', 1) || tokens.isWord('FROM', 1)));
+        (this.#isBareName() && (tokens.isSymbol(',', 1) || tokens.isWord('FROM', 1) || isLast()));
       const name = hasAlias ? tokens.name('a name for the column') : freeName(columnName(expression), names);
       if (names.has(name)) tokens.fail(at, `two columns have the name ${name}`);
       names.add(name);
@@ -268,59 +264,6 @@ class StatementParser {
     return { expression, descending, nullsFirst };
   }
 
-  #update(): UpdateStatement {
-    const tokens = this.#tokens;
-    const keyspace = this.#keyspace();
-    const { scope } = this.#expressions;
-    const changed: JsonPath[] = [];
-    const target = (clause: string): JsonPath => {
-      const { at } = tokens.peek();
-      const path = scope.target(clause);
-      const earlier = changed.find((other) => overlap(other, path));
-      if (earlier !== undefined) {
-        const [first, second] = [formatPath(earlier), formatPath(path)];
-        const both = `both ${first} and ${second}, and one contains the other`;
-        tokens.fail(
-          at,
-          `${clause === 'SET' ? 'SET' : 'the statement'} has ${first === second ? `${first} twice` : both}`,
-        );
-      }
-      if (changed.push(path) > LIST_MAX) tokens.fail(at, `a statement changes at most ${LIST_MAX} fields`);
-      if (clause === 'REMOVE' && typeof path.at(-1) === 'number')
-        tokens.fail(at, 'REMOVE takes members of objects; ARRAY_REMOVE(array, value) removes elements');
-      return path;
-    };
-    if (!tokens.isWord('SET') && !tokens.isWord('REMOVE')) tokens.unexpected('SET or REMOVE');
-    const assignments = tokens.tookWords('SET') ? tokens.list(() => this.#assignment(target('SET'))) : [];
-    const removals = tokens.tookWords('REMOVE') ? tokens.list(() => target('REMOVE')) : [];
-    return { kind: 'update', keyspace, assignments, removals, where: this.#requiredWhere('UPDATE') };
-  }
-
-  #assignment(path: JsonPath): Assignment {
-    const tokens = this.#tokens;
-    tokens.expectSymbol('=');
-    // `SET a = 1 AND b = 2` is valid SQL, which assigns a truth value to `a`. Nearly always, a comma was meant.
-    const start = tokens.position;
-    const value = this.#expressions.expression();
-    if (joinsEqualityByAnd(tokens.since(start))) {
-      const reason =
-        'assignments are separated by commas, not by AND; to assign a condition, put it in parentheses';
-      tokens.fail(tokens.since(start)[0].at, reason);
-    }
-    return { path, value };
-  }
-
-  #delete(): DeleteStatement {
-    this.#tokens.expectWord('FROM');
-    return { kind: 'delete', keyspace: this.#keyspace(), where: this.#requiredWhere('DELETE') };
-  }
-
-  /** WHERE is required, so that a truncated statement does not change every row. */
-  #requiredWhere(verb: string): Expression {
-    if (!this.#tokens.tookWords('WHERE')) this.#tokens.unexpected(`WHERE (${verb} of all rows: WHERE TRUE)`);
-    return this.#expressions.condition();
-  }
-
   /** The name of the keyspace, and its alias. */
   #keyspace(): string {
     const quotes = 'double quotes, unless it is one word';
@@ -362,11 +305,6 @@ class StatementParser {
   }
 }
 
-/** Whether one path begins with the other. */
-function overlap(a: JsonPath, b: JsonPath): boolean {
-  return a.every((step, i) => i >= b.length || step === b[i]);
-}
-
 /** The default name of a column: `city` for `address.city`, `count` for `COUNT(*)`. */
 function columnName(expression: Expression): string {
   switch (expression.kind) {
@@ -401,20 +339,4 @@ function findFrom(tokens: TokenStream): number | undefined {
     else if (depth <= 0 && tokens.isWord('FROM', ahead)) return ahead;
   }
   return undefined;
-}
-
-/** Whether the tokens of a value have an `=` after an `AND`, outside of brackets and of what `END` closes. */
-function joinsEqualityByAnd(written: readonly Token[]): boolean {
-  let [depth, hasAnd] = [0, false];
-  for (const [i, { kind, text }] of written.entries()) {
-    // A member can have the name of a keyword.
-    const isKeyword = kind === 'word' && (i === 0 || written[i - 1].text !== '.');
-    const token = kind === 'symbol' ? text : isKeyword ? text.toUpperCase() : '';
-    if (['(', '[', '{', 'CASE', 'SATISFIES'].includes(token)) depth++;
-    else if ([')', ']', '}', 'END'].includes(token)) depth = Math.max(0, depth - 1);
-    else if (depth > 0) continue;
-    else if (token === 'AND') hasAnd = true;
-    else if (hasAnd && token === '=') return true;
-  }
-  return false;
 }

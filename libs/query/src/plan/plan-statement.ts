@@ -1,14 +1,13 @@
-import { planChange } from '../change/change-plan.ts';
-import type { FieldChanges } from '../change/row-change.ts';
+import { type ChangePlan, planChange } from '../change/change-plan.ts';
 import type { ParsedQuery } from '../language/ast.ts';
 import type { Bindings } from '../language/expression-parser.ts';
 import { parseQuery } from '../language/parse-query.ts';
 import { planSelect, type SelectPlan } from './select-plan.ts';
 
-export type StatementKind = 'select' | 'update' | 'delete';
+export type StatementKind = 'select' | 'insert' | 'update' | 'delete';
 
 /** A parsed and planned statement. */
-export interface PlannedStatement extends FieldChanges {
+export interface PlannedStatement extends Omit<ChangePlan, 'plan'> {
   readonly explain: ParsedQuery['explain'];
   readonly unusedParameter: ParsedQuery['unusedParameter'];
   readonly kind: StatementKind;

@@ -143,7 +143,12 @@ export class Generator {
           : undefined;
         return {
           operation,
-          mutation: { keyspace: this.#keyspace(), where, update },
+          mutation: {
+            keyspace: this.#keyspace(),
+            where,
+            update,
+            limit: this.#maybe(0.25, () => this.#integer(1, 3)),
+          },
           paging: this.#maybe(0.7, () => this.#paging(6)),
           idempotencyKey: this.#maybe(0.5, () => this.#idempotencyKey()),
         };

@@ -54,7 +54,7 @@ export interface WriteObservation {
   readonly outcome: WriteOutcome;
 }
 
-/** UPDATE, DELETE or a range deletion: each row is changed atomically, but not all of them together. */
+/** UPDATE, DELETE or a range deletion: each row is changed atomically, but not always all of them together. */
 export interface BulkObservation {
   readonly type: 'bulk';
   readonly mutation: Mutation;

@@ -303,7 +303,7 @@ describe('a change that is not what it seems', () => {
       client.statements.page({ text: 'DELETE FROM granted WHERE TRUE', parameters: [], permit }),
     );
     expect(page.changes).toMatchObject({
-      changed: 1,
+      changed: 0,
       failed: 1,
       failures: [{ key: 'a', code: 'HF_FORBIDDEN' }],
     });

@@ -156,7 +156,7 @@ export const getOperation = <ThrowOnError extends boolean = false>(options: Opti
 /**
  * Run a statement
  *
- * A subset of SQL over JSON values. Rows are an object each; with `Accept: application/x-ndjson` they come as lines, all of them, and `{"end": …}` behind the last. With an `Idempotency-Key`, UPDATE and DELETE change each row once.
+ * A subset of SQL over JSON values. Rows are an object each; with `Accept: application/x-ndjson` they come as lines, all of them, and `{"end": …}` behind the last. With an `Idempotency-Key`, INSERT, UPDATE and DELETE change each row once.
  */
 export const query = <ThrowOnError extends boolean = false>(options: Options<QueryData, ThrowOnError>): RequestResult<QueryResponses, QueryErrors, ThrowOnError> => (options.client ?? client).post<QueryResponses, QueryErrors, ThrowOnError>({
     security: [{ scheme: 'bearer', type: 'http' }],

@@ -184,7 +184,7 @@ export type QueryResult = {
      */
     count: number;
     /**
-     * All pages show the keyspace as it was at this revision.
+     * All pages show the keyspace as it was at this revision. After an atomic change: the revision of its writes.
      */
     revision: number;
     /**
@@ -193,7 +193,7 @@ export type QueryResult = {
     cursor?: string;
     plan?: PlanStep;
     /**
-     * For UPDATE and DELETE: the outcome for the rows that met the condition.
+     * For INSERT, UPDATE and DELETE: the outcome for the rows that met the condition.
      */
     changes?: {
         changed: number;
@@ -202,6 +202,10 @@ export type QueryResult = {
          */
         unknown: number;
         failed: number;
+        /**
+         * The statement was one transaction, and has changed all of its rows or none.
+         */
+        atomic: boolean;
         failures: Array<{
             key?: string;
             code?: string;

@@ -12,9 +12,9 @@ export function longestMs({ actual, from = [] }: PlanStep): number {
   return Math.max(actual?.ms ?? 0, ...from.map(longestMs));
 }
 
-/** Whether the statement is an UPDATE or DELETE, also after comments. */
+/** Whether the statement is an INSERT, UPDATE or DELETE, also after comments. */
 export function changesRows(statement: string): boolean {
-  return /^(?:\s|--[^\n]*(?:\n|$)|\/\*[\s\S]*?\*\/)*(?:update|delete)\b/i.test(statement);
+  return /^(?:\s|--[^\n]*(?:\n|$)|\/\*[\s\S]*?\*\/)*(?:insert|update|delete)\b/i.test(statement);
 }
 
 /** The statement with `EXPLAIN ANALYZE`, or with `EXPLAIN` if it changes rows. */

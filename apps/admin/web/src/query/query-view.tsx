@@ -52,7 +52,7 @@ export function QueryView() {
     if (changesRows(text)) {
       const isMeant = await ask({
         title: 'Change these rows?',
-        text: 'Each row that meets the condition is changed by itself, and this cannot be undone. “Plan” shows how they are found, and changes nothing.',
+        text: 'This cannot be undone. “Plan” shows how the rows are found, and changes nothing.',
         action: 'Run',
         lines: toShellLines(text),
       });
@@ -105,7 +105,9 @@ export function QueryView() {
             Plan
           </button>
           <span class="quiet-text" role="status">
-            {isRunning.value ? 'Running …' : 'Ctrl Enter runs. SELECT, UPDATE and DELETE over JSON values.'}
+            {isRunning.value
+              ? 'Running …'
+              : 'Ctrl Enter runs. SELECT, INSERT, UPDATE and DELETE over JSON values.'}
           </span>
         </div>
       </form>
@@ -123,7 +125,7 @@ export function QueryView() {
 function ResultPanel({ rows, cursor, plan, changes, ms }: Result) {
   if (plan !== undefined) return <PlanTree plan={plan} />;
   const took = `${Math.round(ms)} ms`;
-  if (changes !== undefined) {
+  if (changes !== undefined && rows.length === 0) {
     const { changed, failed, unknown, failures } = changes;
     return (
       <div role="status">

@@ -23,9 +23,9 @@ import { StatementError } from './statement-error.ts';
  * The rows of a statement. Pages are loaded on demand and all show the same revision.
  *
  * Awaiting it runs the statement once and returns all rows, like {@link all}. Each iteration and each call of a method runs a
- * `SELECT` again. An `UPDATE` or `DELETE` runs at most once per object, and later uses share its result or its error.
+ * `SELECT` again. An `INSERT`, `UPDATE` or `DELETE` runs at most once per object, and later uses share its result or its error.
  *
- * An `UPDATE` or `DELETE` that could not change all of its rows throws a {@link StatementError}, except in
+ * One that could not change all of its rows throws a {@link StatementError}, except in
  * {@link changes}, whose result has the failures.
  */
 export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
@@ -57,7 +57,7 @@ export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
       : this.#run();
   }
 
-  /** Runs a writing statement to its end. It returns no rows, so only its last page is kept. */
+  /** Runs a writing statement to its end. One that returns rows has a single page, so only its last page is kept. */
   async #write(): Promise<readonly StatementPage[]> {
     let last: readonly StatementPage[] = [];
     for await (const page of this.#run()) last = [page];
@@ -128,9 +128,9 @@ export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
     return undefined;
   }
 
-  /** For `UPDATE` and `DELETE`: executes the whole statement and returns the result for its rows. */
+  /** For `INSERT`, `UPDATE` and `DELETE`: executes the whole statement and returns the result for its rows. */
   async changes(): Promise<ChangedRows & { readonly revision: Revision }> {
-    let sum: ChangedRows = { changed: 0, unknown: 0, failed: 0, failures: [] };
+    let sum: ChangedRows = { changed: 0, unknown: 0, failed: 0, failures: [], atomic: false };
     let revision = 0 as Revision;
     for await (const { changes, ...page } of this.#pages()) {
       ({ revision } = page);

@@ -2,7 +2,7 @@ import type { ChangedRows } from '@holdfast/query';
 import { ERRORS, type ErrorCode, HoldfastError } from '@holdfast/wire';
 
 /**
- * An `UPDATE` or `DELETE` did not change all of its rows. The code is that of the first failure. The outcome is `not_applied`
+ * An `INSERT`, `UPDATE` or `DELETE` did not change all of its rows. The code is that of the first failure. The outcome is `not_applied`
  * only if certainly no row was changed.
  */
 export class StatementError extends HoldfastError {

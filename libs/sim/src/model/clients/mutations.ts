@@ -18,7 +18,10 @@ export async function changeRows(session: Session, request: RequestFor<'update s
   let cursor: string | undefined;
   let isFinished = false;
   while (!isFinished && lostPages < (idempotencyKey === undefined ? 1 : PAGE_ATTEMPTS_MAX)) {
-    const page = await session.attempt(session.client.statements.page({ ...statement, cursor }));
+    const page = await session.attempt(
+      session.client.statements.page({ ...statement, cursor }),
+      'HF_CONFLICT',
+    );
     if (page instanceof HoldfastError) {
       lostPages++;
       continue;
@@ -32,8 +35,8 @@ export async function changeRows(session: Session, request: RequestFor<'update s
     type: 'bulk',
     mutation,
     changedMin: total.changed,
-    changedMax: lostPages > 0 ? Number.MAX_SAFE_INTEGER : total.changed + total.unknown,
-    isComplete: isFinished && total.unknown + total.failed === 0,
+    changedMax: lostPages > 0 ? (mutation.limit ?? Number.MAX_SAFE_INTEGER) : total.changed + total.unknown,
+    isComplete: isFinished && total.unknown + total.failed === 0 && total.changed !== mutation.limit,
     isUnknown: lostPages + total.unknown > 0,
   });
 }

@@ -37,6 +37,8 @@ export interface Mutation extends Interval {
   readonly where?: Predicate | undefined;
   /** Absent for a deletion. `shift` is added to the indexed field `a`. */
   readonly update?: { readonly id: number; readonly shift: number } | undefined;
+  /** A statement changes at most so many rows, and returns them. */
+  readonly limit?: number | undefined;
 }
 
 export interface Sql {
@@ -75,12 +77,13 @@ export function selectToSql({ keyspace, where, projection, order, limit, offset 
   return { text: clauses.filter(Boolean).join(' '), parameters };
 }
 
-export function mutationToSql({ keyspace, where, update }: Mutation): Sql {
+export function mutationToSql({ keyspace, where, update, limit }: Mutation): Sql {
   const parameters: unknown[] = [];
   const condition = where === undefined ? 'TRUE' : predicateToSql(where, parameters);
-  if (update === undefined) return { text: `DELETE FROM ${keyspace} WHERE ${condition}`, parameters };
+  const rows = `WHERE ${condition}${limit === undefined ? '' : ` ORDER BY a LIMIT ${limit} RETURNING key`}`;
+  if (update === undefined) return { text: `DELETE FROM ${keyspace} ${rows}`, parameters };
   const assignments = `a = (a + ${update.shift}) % ${A_VALUES}, updates = updates + 1, updatedBy = ${update.id}`;
-  return { text: `UPDATE ${keyspace} SET ${assignments} WHERE ${condition}`, parameters };
+  return { text: `UPDATE ${keyspace} SET ${assignments} ${rows}`, parameters };
 }
 
 function predicateToSql(predicate: Predicate, parameters: unknown[]): string {

@@ -1,0 +1,60 @@
+import { FieldList, RowView } from '../evaluate/row-view.ts';
+import { compileColumns, objectText } from '../execute/page.ts';
+import type { Pacing } from '../execute/pacer.ts';
+import { type ChangeStatement, type Expression, type SelectItem, UNNEST_VARIABLES } from '../language/ast.ts';
+import { findExpression } from '../language/operands.ts';
+import { QueryError } from '../language/query-error.ts';
+import { stepsOfExpressions } from '../plan/statement-steps.ts';
+import { type FoundRow, toRow } from './row-change.ts';
+
+/** The columns of RETURNING. They are computed where the new documents are built, not in the ranges. */
+export class Returning {
+  /** The work of compiling them, in the steps of a `WorkBudget`. */
+  readonly steps: number;
+  readonly readsDocument: boolean;
+  readonly readsRevision: boolean;
+  readonly #items: readonly SelectItem[];
+  #compiled: readonly [columns: ReturnType<typeof compileColumns>, view: RowView] | undefined;
+
+  /** @throws QueryError, CostError */
+  constructor(text: string, items: readonly SelectItem[], kind: ChangeStatement['kind']) {
+    const expressions = items.map(({ expression }) => expression);
+    this.#items = items;
+    this.steps = stepsOfExpressions(expressions);
+    const find = (isWanted: (part: Expression) => boolean): Expression | undefined =>
+      expressions.map((expression) => findExpression(expression, isWanted)).find(Boolean);
+    const refuse = (found: Expression | undefined, reason: string): void => {
+      if (found !== undefined) throw new QueryError(text, found.at, reason);
+    };
+    refuse(
+      find((part) => part.kind === 'aggregate'),
+      'RETURNING is computed for each row: no aggregates',
+    );
+    refuse(
+      find((part) => part.kind === 'variable' && part.variable < UNNEST_VARIABLES),
+      'RETURNING shows the row that was written, and cannot use excluded',
+    );
+    if (kind === 'insert')
+      refuse(
+        find((part) => part.kind === 'column' && part.name === 'expires_at'),
+        'an INSERT cannot return expires_at: read it with a SELECT',
+      );
+    this.readsDocument = find((part) => part.kind === 'path') !== undefined;
+    this.readsRevision = find((part) => part.kind === 'column' && part.name === 'revision') !== undefined;
+  }
+
+  /** @returns a JSON object @throws CostError */
+  format(row: Omit<FoundRow, 'values'>, pacing: Pacing): string {
+    if (this.#compiled === undefined) {
+      const fields = new FieldList();
+      this.#compiled = [compileColumns(this.#items, fields), new RowView(fields)];
+    }
+    const [columns, view] = this.#compiled;
+    try {
+      view.load(toRow(row));
+      return objectText(columns, view);
+    } finally {
+      pacing.charge(view.budget.take());
+    }
+  }
+}

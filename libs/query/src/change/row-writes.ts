@@ -1,0 +1,127 @@
+import { compareBytes, type KeyInterval, keyText, utf8 } from '@holdfast/io';
+import { HoldfastError, VALUE_BYTES_MAX } from '@holdfast/wire';
+import type { Pacing } from '../execute/pacer.ts';
+import type { PlannedStatement } from '../plan/plan-statement.ts';
+import { CostError } from '../value/cost-error.ts';
+import type { Insertion } from './insertion.ts';
+import { buildNewDocument, type FoundRow, readFoundRow } from './row-change.ts';
+import { FieldError } from './set-field.ts';
+
+/** The steps of work to prepare the write of a row and to submit it. */
+export const ROW_STEPS = 4000;
+
+/** What a statement does to one row. */
+export interface RowWrite extends Omit<FoundRow, 'values'> {
+  /**
+   * An inserted row requires that its key has no value, and the others that it still has `revision`. `document` is the new one,
+   * or for a deletion the old one if RETURNING needs it.
+   */
+  readonly kind: 'insert' | 'update' | 'delete';
+}
+
+export interface RowFailure {
+  readonly key: Uint8Array;
+  readonly error: HoldfastError;
+}
+
+export interface RowContext {
+  readonly pacing: Pacing;
+  /** Undefined = all keys. */
+  readonly writable: readonly KeyInterval[] | undefined;
+  readonly checkDeadline: () => void;
+}
+
+/** A row, and how its write is computed. That is undefined for a row that ON CONFLICT leaves unchanged. */
+type Candidate = readonly [key: Uint8Array, build: () => Promise<RowWrite | undefined>];
+
+/**
+ * Computes the writes of a statement one by one, in the order of its rows, without sending them.
+ *
+ * @param found the results of the query of the statement
+ * @throws what `checkDeadline` throws
+ */
+export async function* buildWrites(
+  planned: PlannedStatement,
+  found: readonly string[],
+  context: RowContext,
+): AsyncGenerator<RowWrite | RowFailure, void, undefined> {
+  const { pacing, writable, checkDeadline } = context;
+  const rows: FoundRow[] = [];
+  for (const text of found) {
+    if (pacing.isOver) await pacing.wait().then(checkDeadline);
+    pacing.charge(text.length);
+    rows.push(readFoundRow(text, planned.assignments.length));
+  }
+  const candidates =
+    planned.insertion === undefined
+      ? rows.map((row): Candidate => [row.key, () => change(planned, row, context)])
+      : listInserted(planned.insertion, rows, context);
+  for (const [key, build] of candidates) {
+    if (pacing.isOver) await pacing.wait().then(checkDeadline);
+    pacing.charge(ROW_STEPS);
+    try {
+      if (!isAmong(key, writable)) throw new HoldfastError('HF_FORBIDDEN');
+      const write = await build();
+      if (write === undefined) continue;
+      if (write.document.length > VALUE_BYTES_MAX) throw new HoldfastError('HF_VALUE_TOO_LARGE');
+      yield write;
+    } catch (error) {
+      checkDeadline();
+      yield { key, error: toRowError(error) };
+    }
+  }
+}
+
+async function change(planned: PlannedStatement, row: FoundRow, context: RowContext): Promise<RowWrite> {
+  if (planned.kind === 'delete') return { ...row, kind: 'delete' };
+  const document = await buildNewDocument(row, planned, context.pacing, context.checkDeadline);
+  return { ...row, kind: 'update', document };
+}
+
+function listInserted(
+  insertion: Insertion,
+  rows: readonly FoundRow[],
+  { pacing, checkDeadline }: RowContext,
+): readonly Candidate[] {
+  const existing = new Map(rows.map((row) => [keyText(row.key), row]));
+  const { onConflict } = insertion;
+  const build = async (key: Uint8Array, position: number): Promise<RowWrite | undefined> => {
+    const proposed = await insertion.buildProposed(position, pacing, checkDeadline);
+    const row = existing.get(keyText(key));
+    if (row === undefined)
+      return {
+        kind: 'insert',
+        key,
+        revision: 0,
+        contentType: 'application/json',
+        expiresAtMs: 0,
+        document: proposed,
+      };
+    if (onConflict === 'skip') return undefined;
+    if (onConflict === 'fail') {
+      const detail = 'the key has a value; ON CONFLICT skips or updates such a row';
+      throw new HoldfastError('HF_PRECONDITION_FAILED', { detail });
+    }
+    const document = await insertion.buildUpdated(onConflict, row, proposed, pacing, checkDeadline);
+    return document && { ...row, kind: 'update', document };
+  };
+  return insertion.keys.map((text, position): Candidate => {
+    const key = utf8(text);
+    return [key, () => build(key, position)];
+  });
+}
+
+/** @param intervals undefined = all keys */
+export function isAmong(key: Uint8Array, intervals: readonly KeyInterval[] | undefined): boolean {
+  const contains = ({ start, end }: KeyInterval): boolean =>
+    compareBytes(start, key) <= 0 && (end.length === 0 || compareBytes(key, end) < 0);
+  return intervals?.some(contains) ?? true;
+}
+
+/** The failure of a row in the terms of the API. @throws errors that are not caused by the row */
+export function toRowError(error: unknown): HoldfastError {
+  if (error instanceof FieldError) return new HoldfastError('HF_QUERY_INVALID', { detail: error.message });
+  if (error instanceof CostError) return new HoldfastError('HF_QUERY_TOO_LARGE', { detail: error.message });
+  if (error instanceof HoldfastError) return error;
+  throw error;
+}

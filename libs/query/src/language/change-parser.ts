@@ -1,0 +1,216 @@
+import { formatPath, type JsonPath } from '@holdfast/index';
+import type {
+  Assignment,
+  ChangeClauses,
+  ChangeStatement,
+  DeleteStatement,
+  InsertedRow,
+  InsertStatement,
+  OrderItem,
+  SelectItem,
+  UpdateStatement,
+} from './ast.ts';
+import type { ExpressionParser } from './expression-parser.ts';
+import type { Token } from './token.ts';
+import type { TokenStream } from './token-stream.ts';
+
+/** Most rows that a statement changes in one transaction. Each of them takes a check and a step. */
+export const ATOMIC_ROWS_MAX = 500;
+
+/** Most fields that a statement sets or removes. */
+const FIELDS_MAX = 64;
+
+/** The name of the row that an INSERT has proposed, in `ON CONFLICT DO UPDATE`. */
+export const EXCLUDED = 'excluded';
+
+/** Parsers of the clauses that changes have in common with SELECT. */
+export interface SharedClauses {
+  /** The name of the keyspace, and its alias. */
+  keyspace(): string;
+  /** `*` or a list of columns. */
+  columns(): readonly SelectItem[];
+  orderBy(): readonly OrderItem[];
+  count(word: string): number;
+}
+
+/** Parses INSERT, UPDATE and DELETE. */
+export class ChangeParser {
+  readonly #tokens: TokenStream;
+  readonly #expressions: ExpressionParser;
+  readonly #shared: SharedClauses;
+
+  constructor(tokens: TokenStream, expressions: ExpressionParser, shared: SharedClauses) {
+    this.#tokens = tokens;
+    this.#expressions = expressions;
+    this.#shared = shared;
+  }
+
+  /** Undefined when another kind of statement follows. */
+  statement(): ChangeStatement | undefined {
+    if (this.#tokens.tookWords('INSERT')) return this.#insert();
+    if (this.#tokens.tookWords('UPDATE')) return this.#update();
+    return this.#tokens.tookWords('DELETE') ? this.#delete() : undefined;
+  }
+
+  #update(): UpdateStatement {
+    const keyspace = this.#shared.keyspace();
+    return { kind: 'update', keyspace, ...this.#fieldChanges(false), ...this.#clauses('UPDATE') };
+  }
+
+  #delete(): DeleteStatement {
+    this.#tokens.expectWord('FROM');
+    return { kind: 'delete', keyspace: this.#shared.keyspace(), ...this.#clauses('DELETE') };
+  }
+
+  #clauses(verb: string): ChangeClauses {
+    const tokens = this.#tokens;
+    // WHERE is required, so that a truncated statement does not change every row.
+    if (!tokens.tookWords('WHERE')) tokens.unexpected(`WHERE (${verb} of all rows: WHERE TRUE)`);
+    const where = this.#expressions.condition();
+    // SQLite has RETURNING before ORDER BY, and MariaDB after LIMIT.
+    const early = this.#returning();
+    const orderBy = tokens.tookWords('ORDER', 'BY') ? this.#shared.orderBy() : [];
+    if (orderBy.length > 0 && !tokens.isWord('LIMIT')) tokens.unexpected('LIMIT');
+    const { at } = tokens.peek();
+    const limit = tokens.tookWords('LIMIT') ? this.#shared.count('LIMIT') : undefined;
+    if (limit !== undefined && limit > ATOMIC_ROWS_MAX)
+      tokens.fail(at, `${verb} with LIMIT is one transaction, of at most ${ATOMIC_ROWS_MAX} rows`);
+    return { where, orderBy, limit, returning: early ?? this.#returning() };
+  }
+
+  #returning(): readonly SelectItem[] | undefined {
+    return this.#tokens.tookWords('RETURNING') ? this.#shared.columns() : undefined;
+  }
+
+  #insert(): InsertStatement {
+    const tokens = this.#tokens;
+    tokens.expectWord('INTO');
+    const keyspace = this.#shared.keyspace();
+    const columns = this.#insertedColumns();
+    tokens.expectWord('VALUES');
+    const { at } = tokens.peek();
+    const rows = tokens.list(() => this.#insertedRow(columns));
+    if (rows.length > ATOMIC_ROWS_MAX)
+      tokens.fail(at, `VALUES has ${rows.length} rows, the limit is ${ATOMIC_ROWS_MAX}`);
+    const onConflict = tokens.tookWords('ON') ? this.#onConflict() : 'fail';
+    return { kind: 'insert', keyspace, rows, onConflict, returning: this.#returning() };
+  }
+
+  #insertedColumns(): readonly (JsonPath | 'key')[] {
+    const tokens = this.#tokens;
+    const { at } = tokens.peek();
+    if (!tokens.tookSymbol('(')) tokens.unexpected('the columns, such as (key, value) or (key, name, age)');
+    const fields: JsonPath[] = [];
+    const columns = tokens.list(() => {
+      if (tokens.peek().text !== 'key' || !this.#endsColumn(1)) return this.#target('INSERT', fields, true);
+      tokens.take();
+      return 'key' as const;
+    });
+    tokens.expectSymbol(')');
+    if (columns.length - fields.length !== 1) tokens.fail(at, 'the columns of INSERT have key exactly once');
+    return columns;
+  }
+
+  #endsColumn(ahead: number): boolean {
+    return this.#tokens.isSymbol(',', ahead) || this.#tokens.isSymbol(')', ahead);
+  }
+
+  #insertedRow(columns: readonly (JsonPath | 'key')[]): InsertedRow {
+    const tokens = this.#tokens;
+    const { at } = tokens.peek();
+    tokens.expectSymbol('(');
+    const values = tokens.list(() => this.#expressions.expression());
+    tokens.expectSymbol(')');
+    if (values.length !== columns.length)
+      tokens.fail(at, `a row has ${values.length} values for ${columns.length} columns`);
+    return {
+      key: values[columns.indexOf('key')],
+      assignments: columns.flatMap((path, i) => (path === 'key' ? [] : [{ path, value: values[i] }])),
+    };
+  }
+
+  #onConflict(): InsertStatement['onConflict'] {
+    const tokens = this.#tokens;
+    tokens.expectWord('CONFLICT');
+    if (tokens.tookSymbol('(')) {
+      const { text, at } = tokens.take();
+      if (text !== 'key' || !tokens.tookSymbol(')'))
+        tokens.fail(at, 'ON CONFLICT handles conflicts of the key only: write ON CONFLICT (key)');
+    }
+    tokens.expectWord('DO');
+    if (tokens.tookWords('NOTHING')) return 'skip';
+    if (!tokens.tookWords('UPDATE')) tokens.unexpected('NOTHING or UPDATE');
+    this.#expressions.scope.setElement(EXCLUDED);
+    const changes = this.#fieldChanges(true);
+    return { ...changes, where: tokens.tookWords('WHERE') ? this.#expressions.condition() : undefined };
+  }
+
+  /** @param mayReplace whether `SET value = …` is allowed */
+  #fieldChanges(mayReplace: boolean): Pick<UpdateStatement, 'assignments' | 'removals'> {
+    const tokens = this.#tokens;
+    const changed: JsonPath[] = [];
+    if (!tokens.isWord('SET') && !tokens.isWord('REMOVE')) tokens.unexpected('SET or REMOVE');
+    const assignments = tokens.tookWords('SET')
+      ? tokens.list(() => this.#assignment(this.#target('SET', changed, mayReplace)))
+      : [];
+    const removals = tokens.tookWords('REMOVE')
+      ? tokens.list(() => this.#target('REMOVE', changed, false))
+      : [];
+    return { assignments, removals };
+  }
+
+  /** Parses a field that the statement writes, and adds it to `changed`. @param mayBeWhole whether it can be `value` */
+  #target(clause: 'INSERT' | 'SET' | 'REMOVE', changed: JsonPath[], mayBeWhole: boolean): JsonPath {
+    const tokens = this.#tokens;
+    const { at, text } = tokens.peek();
+    const isWhole = mayBeWhole && text === 'value' && (this.#endsColumn(1) || tokens.isSymbol('=', 1));
+    if (isWhole) tokens.take();
+    const path = isWhole ? [] : this.#expressions.scope.target(clause);
+    const earlier = changed.find((other) => overlap(other, path));
+    if (earlier !== undefined) {
+      const [first, second] = [formatPath(earlier) || 'value', formatPath(path) || 'value'];
+      const both = `both ${first} and ${second}, and one contains the other`;
+      const subject = clause === 'REMOVE' ? 'the statement' : clause;
+      tokens.fail(at, `${subject} has ${first === second ? `${first} twice` : both}`);
+    }
+    if (changed.push(path) > FIELDS_MAX) tokens.fail(at, `a statement changes at most ${FIELDS_MAX} fields`);
+    if (clause === 'REMOVE' && typeof path.at(-1) === 'number')
+      tokens.fail(at, 'REMOVE takes members of objects; ARRAY_REMOVE(array, value) removes elements');
+    return path;
+  }
+
+  #assignment(path: JsonPath): Assignment {
+    const tokens = this.#tokens;
+    tokens.expectSymbol('=');
+    // `SET a = 1 AND b = 2` is valid SQL, which assigns a truth value to `a`. Nearly always, a comma was meant.
+    const start = tokens.position;
+    const value = this.#expressions.expression();
+    if (joinsEqualityByAnd(tokens.since(start))) {
+      const reason =
+        'assignments are separated by commas, not by AND; to assign a condition, put it in parentheses';
+      tokens.fail(tokens.since(start)[0].at, reason);
+    }
+    return { path, value };
+  }
+}
+
+/** Whether one path begins with the other. */
+function overlap(a: JsonPath, b: JsonPath): boolean {
+  return a.every((step, i) => i >= b.length || step === b[i]);
+}
+
+/** Whether the tokens of a value have an `=` after an `AND`, outside of brackets and of what `END` closes. */
+function joinsEqualityByAnd(written: readonly Token[]): boolean {
+  let [depth, hasAnd] = [0, false];
+  for (const [i, { kind, text }] of written.entries()) {
+    // A member can have the name of a keyword.
+    const isKeyword = kind === 'word' && (i === 0 || written[i - 1].text !== '.');
+    const token = kind === 'symbol' ? text : isKeyword ? text.toUpperCase() : '';
+    if (['(', '[', '{', 'CASE', 'SATISFIES'].includes(token)) depth++;
+    else if ([')', ']', '}', 'END'].includes(token)) depth = Math.max(0, depth - 1);
+    else if (depth > 0) continue;
+    else if (token === 'AND') hasAnd = true;
+    else if (hasAnd && token === '=') return true;
+  }
+  return false;
+}

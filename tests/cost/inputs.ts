@@ -210,5 +210,10 @@ function statementText(
       const assignments = list((i) => `c${i} = [${term}, excluded.a]`, ', ', 64);
       return `INSERT INTO ${keyspace} (key, a) VALUES ${rows} ON CONFLICT DO UPDATE SET ${assignments}`;
     },
+    () => `SELECT key ${from} WHERE ${list(() => `n IN (SELECT ${term} ${from})`, ' OR ', 64)}`,
+    () => {
+      const joins = list((i) => `LEFT JOIN ${keyspace} t${i} ON t${i}.key = t.key`, ' ', 7);
+      return `SELECT ${columns('LENGTH(t0.a)')} ${from} t ${joins}, UNNEST(t.a) AS e${limit()}`;
+    },
   ])();
 }

@@ -21,7 +21,7 @@ export type {
   WatchCallOptions,
   WriteCallOptions,
 } from './api/options.ts';
-export type { Query } from './api/query/query.ts';
+export type { Query, QueryPage } from './api/query/query.ts';
 export { sql, type Statement } from './api/query/sql-template.ts';
 export { StatementError } from './api/query/statement-error.ts';
 export { RangeDeletionError } from './api/range-deletion-error.ts';

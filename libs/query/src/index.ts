@@ -28,6 +28,7 @@ export {
   QueryRequestError,
 } from './message/query-request.ts';
 export { planStatement } from './plan/plan-statement.ts';
+export { checkLookup } from './plan/table-plan.ts';
 export type { SelectPlan } from './plan/select-plan.ts';
 export type { KeyStatistics } from './plan/statistics.ts';
 export type { RowWrite } from './change/row-writes.ts';

@@ -66,6 +66,9 @@ const STATEMENTS = [
   'SELECT owner, COUNT(*) AS n, SUM(pay) AS pay FROM default GROUP BY owner HAVING COUNT(*) > 0',
   'SELECT DISTINCT owner FROM default',
   "SELECT key FROM default WHERE 'g1' IN tags ORDER BY key",
+  'SELECT key FROM default WHERE pay = (SELECT MAX(pay) FROM default)',
+  'SELECT a.key, b.owner FROM default a JOIN default b ON b.pay = a.pay',
+  "SELECT b.owner FROM default a LEFT JOIN default b ON b.key = 'a' || CAST(a.pay - 1000 AS TEXT)",
 ];
 const EXPLAINED = STATEMENTS.flatMap((text) => [`EXPLAIN ${text}`, `EXPLAIN ANALYZE ${text}`]);
 
@@ -135,6 +138,15 @@ it('a token that may only read changes nothing', async () => {
     expect(await query(reader, 'SELECT COUNT(*) AS n FROM default')).toMatchObject({ rows });
     expect(await query(reader, 'DELETE FROM default WHERE TRUE')).toMatchObject({ code: 'HF_FORBIDDEN' });
     expect(await query(reader, 'SELECT key FROM other')).toMatchObject({ code: 'HF_KEYSPACE_NOT_FOUND' });
+    await cluster.http.request('POST', '/v1/keyspaces', { headers: HEADERS, body: '{"name": "hidden"}' });
+    for (const text of [
+      'SELECT (SELECT COUNT(*) FROM hidden)',
+      'SELECT h.key FROM default d JOIN hidden h ON h.key = d.key',
+    ]) {
+      expect(await query(cluster.http, text)).toHaveProperty('rows');
+      expect(await query(reader, text)).toMatchObject({ code: 'HF_KEYSPACE_NOT_FOUND' });
+    }
+    expect(await query(reader, 'SELECT 1 AS n')).toMatchObject({ rows: [{ n: 1 }], revision: 0 });
   } finally {
     await reader.close();
   }

@@ -293,7 +293,7 @@ const SURFACES: Readonly<Record<string, Surface>> = {
   query: {
     visit: (db, work) => work(db.query('DELETE FROM "default" WHERE TRUE')),
     others: ['then', 'catch', 'finally'],
-    methods: () => ({ all: [], first: [], plan: [], changes: [] }),
+    methods: () => ({ all: [], first: [], page: [], plan: [], changes: [] }),
   },
   statements: {
     visit: (db, work) => work(db.statements),

@@ -22,7 +22,7 @@ export const STATEMENT_SCHEMAS: Readonly<Record<string, Json>> = {
       revision: {
         type: 'integer',
         description:
-          'All pages show the keyspace as it was at this revision. After an atomic change: the revision of its writes.',
+          'All pages show the keyspaces as they were at this revision; 0 if the statement reads none. After an atomic change: the revision of its writes.',
       },
       cursor: { type: 'string', description: 'For the next page; absent on the last one.' },
       plan: ref('PlanStep'),

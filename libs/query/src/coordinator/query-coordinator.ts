@@ -1,17 +1,16 @@
-import { type Clock, copyBytes, decodeUtf8, type KeyInterval, type Revision } from '@holdfast/io';
-import { asIs, execute, capture, type OpResult, revisionRefusal, type Transport } from '@holdfast/transport';
-import { Consistency, HoldfastError, OpKind } from '@holdfast/wire';
+import { assert, type Clock, type KeyInterval } from '@holdfast/io';
+import { capture, revisionRefusal, type Transport } from '@holdfast/transport';
+import { Consistency, HoldfastError } from '@holdfast/wire';
 import {
-  encodeQueryRequest,
   parseBindings,
   PARAMETERS_MAX,
   QueryRequestError,
+  type SentStatement,
 } from '../message/query-request.ts';
 import { CostError } from '../value/cost-error.ts';
 import { GroupMemory } from '../execute/group-memory.ts';
 import { type Pacing, Pacer } from '../execute/pacer.ts';
-import { type PlannedStatement, planParsed } from '../plan/plan-statement.ts';
-import type { PlanStep } from '../plan/explain.ts';
+import { isCompound, type PlannedStatement, planParsed } from '../plan/plan-statement.ts';
 import { QUERY_CHARS_MAX, TEXT_STEPS } from '../language/token-stream.ts';
 import { QueryError } from '../language/query-error.ts';
 import { parseQuery } from '../language/parse-query.ts';
@@ -19,14 +18,17 @@ import { STEPS_MAX } from '../value/work-budget.ts';
 import { ATOMIC_ROWS_MAX } from '../language/change-parser.ts';
 import { AtomicChange, type BufferWrites, type SelectAgain, type Selection } from './atomic-change.ts';
 import { changePage, type ChangingStatement, spanOfKey } from './change-page.ts';
-import { type ReadAt, type SelectPage, SelectRun, spanOfResult } from './select-page.ts';
+import { CompoundRun, type CompoundStatement } from './compound-run.ts';
+import type { Pause } from './group-checkpoint.ts';
+import { createPause, KeyspaceReader } from './keyspace-reader.ts';
+import type { SelectPage } from './result-page.ts';
+import type { SelectRun } from './select-page.ts';
 import {
   type GrantedRows,
-  STATEMENT_ROWS_MAX,
+  pageRowsOf,
   type StatementPage,
   type StatementRequest,
   type StatementRunner,
-  STREAMED_ROWS_MAX,
 } from './statement.ts';
 import { decodeStatementCursor, encodeStatementCursor, type StatementCursor } from './statement-cursor.ts';
 import { StatementRecord } from './statement-record.ts';
@@ -61,6 +63,18 @@ export class QueryCoordinator implements StatementRunner {
         request.parameters.reduce((sum, { length }) => sum + PARAMETER_STEPS * length, 0),
       );
       const planned = await planRequest(request, nowMs, this.#planning);
+      if ('parsed' in planned) {
+        const endsAtMs = this.#clock.monotonicMs() + (request.deadlineMs ?? this.#transport.deadlineMs);
+        const scope = {
+          transport: this.#transport,
+          clock: this.#clock,
+          pacing: this.#turns,
+          memory: this.#memory,
+          request,
+          endsAtMs,
+        };
+        return await new CompoundRun(scope, planned, cursor).page();
+      }
       const { keyspace } = planned.plan;
       const rows = request.permit?.(keyspace, planned.kind) ?? { keyspace, keys: undefined };
       return await new StatementRun(
@@ -122,8 +136,8 @@ class StatementRun {
   readonly #buffer: BufferWrites | undefined;
   readonly #rows: GrantedRows;
   readonly #endsAtMs: number;
-  /** The id of the keyspace that the statement reads; 0 until the first response. */
-  #keyspaceId = 0;
+  readonly #reader: KeyspaceReader;
+  readonly #pause: Pause;
   /** What a change has read after its first selection: see `StatementPage.reads`. */
   #laterReads = 0;
 
@@ -148,6 +162,9 @@ class StatementRun {
     this.#nowMs = nowMs;
     this.#rows = rows;
     this.#endsAtMs = clock.monotonicMs() + (request.deadlineMs ?? transport.deadlineMs);
+    const scope = { transport, clock, pacing: turns, memory, request, endsAtMs: this.#endsAtMs };
+    this.#reader = new KeyspaceReader(scope, rows);
+    this.#pause = createPause(scope, [rows]);
   }
 
   page(cursor: StatementCursor | undefined): Promise<StatementPage> {
@@ -162,12 +179,8 @@ class StatementRun {
       throw new HoldfastError('HF_QUERY_INVALID', { detail });
     }
     if (kind !== 'select') checkReadsLatest(this.#request);
-    const { rowsMax, isStreamed = false } = this.#request;
-    const pageRows =
-      rowsMax === undefined && isStreamed && kind === 'select'
-        ? STREAMED_ROWS_MAX
-        : Math.min(rowsMax ?? STATEMENT_ROWS_MAX, STATEMENT_ROWS_MAX);
-    this.#keyspaceId = cursor?.keyspaceId ?? 0;
+    const pageRows = pageRowsOf(kind === 'select' ? this.#request : { rowsMax: this.#request.rowsMax });
+    this.#reader.id = cursor?.keyspaceId ?? 0;
     const mustBeAtomic =
       kind !== 'select' && (this.#planned.mustBeAtomic === true || this.#buffer !== undefined);
     if (mustBeAtomic && cursor !== undefined)
@@ -175,7 +188,7 @@ class StatementRun {
         detail: 'the statement is one transaction, and takes no cursor',
       });
     const found = await this.#find(cursor, mustBeAtomic ? ATOMIC_ROWS_MAX + 1 : pageRows);
-    const { position, ...page } = found;
+    const { position, orders: _, ...page } = found;
     const next =
       position === undefined
         ? {}
@@ -226,7 +239,9 @@ class StatementRun {
   /** See {@link SelectAgain}. */
   async #selectAgain(...[keys, at]: Parameters<SelectAgain>): Promise<Selection> {
     if (at !== undefined && at.nowMs !== this.#nowMs) {
-      this.#planned = await planRequest(this.#request, at.nowMs, this.#turns);
+      const planned = await planRequest(this.#request, at.nowMs, this.#turns);
+      assert('plan' in planned, 'a change has neither joins nor subqueries');
+      this.#planned = planned;
       this.#nowMs = at.nowMs;
     }
     const run = this.#select(keys ?? this.#rows.keys, Consistency.strong);
@@ -269,64 +284,32 @@ class StatementRun {
   }
 
   #select(keys: readonly KeyInterval[] | undefined, consistency: Consistency | undefined): SelectRun {
-    const { plan, explain } = this.#planned;
-    const { text, parameters } = this.#request;
-    const asking = {
-      transport: this.#transport,
-      statement: { text, parameters, nowMs: this.#nowMs, keys },
-      keyspace: this.#rows.keyspace,
-      explain: explain === 'analyze',
-      firstPages: new Map<number, Uint8Array>(),
-      answered: ({ keyspaceId = 0 }: OpResult): void => {
-        this.#keyspaceId ||= keyspaceId;
-        if (keyspaceId !== this.#keyspaceId) throw new HoldfastError('HF_KEYSPACE_NOT_FOUND');
-      },
-    };
-    return new SelectRun(
-      asking,
-      (revision) => ({ ...this.#readAt(revision), consistency }),
-      plan,
-      this.#turns,
-      this.#memory,
-    );
-  }
-
-  /** The plan of each range that can have matching rows. */
-  async #explain(): Promise<StatementPage> {
-    const { text, parameters } = this.#request;
-    const { keyspace } = this.#rows;
-    const value = encodeQueryRequest({
-      kind: 'plan',
-      text,
-      parameters,
-      nowMs: this.#nowMs,
-      keys: this.#rows.keys,
-    });
-    const from: PlanStep[] = [];
-    let revision = (this.#request.revision ?? 0) as Revision;
-    const { start, end: endKey } = spanOfResult(this.#planned.plan, this.#rows.keys);
-    for (let key: Uint8Array | undefined = start; key !== undefined;) {
-      const question = { kind: OpKind.query, keyspace, key, endKey, value, ...this.#readAt(revision) };
-      const result: OpResult = await execute(this.#transport, question, asIs, undefined);
-      ({ revision } = result);
-      const plan = JSON.parse(decodeUtf8(result.value) ?? '{}') as PlanStep;
-      from.push({ step: `range ${from.length + 1}`, from: [plan] });
-      key = result.resumeKey === undefined ? undefined : copyBytes(result.resumeKey);
-    }
-    return { rows: [], revision, plan: { step: 'merge', from } };
-  }
-
-  readonly #readAt: ReadAt = (revision) => {
-    const { consistency, maxStalenessMs, minRevision, tenant, repeatedSince } = this.#request;
-    return {
-      repeatedSince,
-      keyspaceId: this.#keyspaceId,
+    const { plan, explain, kind } = this.#planned;
+    const pause = kind === 'select' && explain === 'no' ? this.#pause : undefined;
+    return this.#reader.select(this.#sent(keys), plan, {
       consistency,
-      ...(revision === 0 ? { maxStalenessMs, minRevision, pinned: true } : { revision }),
-      deadlineMs: Math.max(1, this.#endsAtMs - this.#clock.monotonicMs()),
-      tenant,
+      isAnalyzed: explain === 'analyze',
+      pause,
+    });
+  }
+
+  async #explain(): Promise<StatementPage> {
+    const { revision = 0 } = this.#request;
+    return {
+      rows: [],
+      ...(await this.#reader.explain(this.#sent(this.#rows.keys), this.#planned.plan, revision)),
     };
-  };
+  }
+
+  #sent(keys: readonly KeyInterval[] | undefined): SentStatement {
+    const { text, parameters } = this.#request;
+    return { text, parameters, nowMs: this.#nowMs, keys };
+  }
+
+  /** The id of the keyspace that the statement reads; 0 until the first response. */
+  get #keyspaceId(): number {
+    return this.#reader.id;
+  }
 }
 
 /** @throws HoldfastError HF_QUERY_INVALID, QueryError, CostError */
@@ -334,7 +317,7 @@ async function planRequest(
   { text, parameters }: StatementRequest,
   nowMs: number,
   pacing: Pacing,
-): Promise<PlannedStatement> {
+): Promise<PlannedStatement | CompoundStatement> {
   if (text.length > QUERY_CHARS_MAX || parameters.length > PARAMETERS_MAX) {
     const detail = `a statement has at most ${QUERY_CHARS_MAX} characters and ${PARAMETERS_MAX} parameters`;
     throw new HoldfastError('HF_QUERY_INVALID', { detail });
@@ -349,9 +332,9 @@ async function planRequest(
     pacing.charge(parameterSteps + TEXT_STEPS * text.length);
     const parsed = parseQuery(text, bindings);
     if (pacing.isOver) await pacing.wait();
-    const planned = planParsed(text, parsed);
-    pacing.charge(planned.plan.steps);
-    const { unusedParameter: unused } = planned;
+    const planned = isCompound(parsed) ? { parsed, bindings } : planParsed(text, parsed);
+    if ('plan' in planned) pacing.charge(planned.plan.steps);
+    const { unusedParameter: unused } = parsed;
     if (unused !== undefined) {
       const detail = `the statement does not use the parameter $${unused}; inside quotes or a comment, $${unused} is only text`;
       throw new HoldfastError('HF_QUERY_INVALID', { detail });

@@ -104,8 +104,8 @@ export class RangeSource implements Place {
     this.#sendCombined = sendCombined;
   }
 
-  get start(): Uint8Array {
-    return this.#span.start;
+  get span(): KeyInterval {
+    return this.#span;
   }
 
   prepare(request: PlaceRequest): void {

@@ -1,28 +1,16 @@
-import {
-  compareBytes,
-  EMPTY_BYTES,
-  type KeyInterval,
-  prefixEnd,
-  type RangeId,
-  type Revision,
-} from '@holdfast/io';
+import { compareBytes, EMPTY_BYTES, type KeyInterval, prefixEnd, type RangeId } from '@holdfast/io';
 import { execute, type RangePart } from '@holdfast/transport';
 import { HoldfastError, KEY_BYTES_MAX, OpKind } from '@holdfast/wire';
 import { encodeQueryRequest } from '../message/query-request.ts';
-import { gather, type PlaceRequest } from '../execute/gather.ts';
+import type { PlaceRequest } from '../execute/gather.ts';
 import { isInKeyOrder } from '../execute/page.ts';
 import { NO_RESULTS } from '../message/multi-range-response.ts';
-import type { GroupMemory } from '../execute/group-memory.ts';
-import type { Pacing } from '../execute/pacer.ts';
-import type { PageAnswer } from '../message/page-response.ts';
-import type { PlanStep } from '../plan/explain.ts';
-import { RESULT_CHARS_ENOUGH } from '../execute/result-size.ts';
 import { deriveRowKeys } from '../plan/row-keys.ts';
 import type { SelectPlan } from '../plan/select-plan.ts';
-import { sizeOfRow } from '../execute/top-rows.ts';
 import { MultiRangePages } from './multi-range-pages.ts';
 import { type Asking, requestPage, type PlaceAnswer, type PlaceLog, RangeSource } from './range-source.ts';
-import type { StatementCursor } from './statement-cursor.ts';
+import { type PageResources, ResultPage, type SelectPage } from './result-page.ts';
+import type { ResultPosition } from './statement-cursor.ts';
 
 /** Returns the options for a read at a revision; 0 = the latest one, which the response contains. */
 export type ReadAt = (revision: number) => ReturnType<Asking['options']>;
@@ -33,30 +21,10 @@ const FIRST_ROWS_MAX = 100;
 /** Maximum number of times that one page is read. Each repetition follows the loss of an index. */
 const TRIES_MAX = 32;
 
-/** A request to a range costs as much as reading so many rows. */
-const REQUEST_READS = 100;
-/** Rows of short statements that a range reads per millisecond. Those of long ones cost more. */
-const READS_PER_MS = 500;
-
-/** Steps of work of the client itself that cost as much as reading one row. */
-const STEPS_PER_READ = 200;
-
-const LATE: ReadonlySet<string> = new Set(['HF_TIMEOUT', 'HF_DEADLINE_EXCEEDED']);
-
 /** Places that cover all keys of a statement, and the revision at which they are read. */
 interface Places {
   readonly all: readonly RangeSource[];
   readonly revision: number;
-}
-
-export interface SelectPage {
-  readonly rows: readonly string[];
-  readonly revision: Revision;
-  /** Undefined after the last page. */
-  readonly position: Omit<StatementCursor, 'nowMs' | 'keyspaceId'> | undefined;
-  readonly plan: PlanStep | undefined;
-  /** See `StatementPage.reads`. */
-  readonly reads: number;
 }
 
 /**
@@ -69,21 +37,13 @@ export class SelectRun {
   readonly #asking: Omit<Asking, 'options'>;
   readonly #readAt: ReadAt;
   readonly #plan: SelectPlan;
-  readonly #pacing: Pacing;
-  readonly #memory: GroupMemory;
+  readonly #resources: PageResources;
 
-  constructor(
-    asking: Omit<Asking, 'options'>,
-    readAt: ReadAt,
-    plan: SelectPlan,
-    pacing: Pacing,
-    memory: GroupMemory,
-  ) {
-    this.#memory = memory;
-    this.#pacing = pacing;
+  constructor(asking: Omit<Asking, 'options'>, readAt: ReadAt, plan: SelectPlan, resources: PageResources) {
     this.#asking = asking;
     this.#readAt = readAt;
     this.#plan = plan;
+    this.#resources = resources;
   }
 
   /**
@@ -91,26 +51,23 @@ export class SelectRun {
    *
    * @param revision 0 = the latest one
    */
-  async page(
-    cursor: Omit<StatementCursor, 'nowMs' | 'keyspaceId'> | undefined,
-    pageRowsMax: number,
-    revision: number,
-  ): Promise<SelectPage> {
-    const { given = 0, after } = cursor ?? {};
-    const { limit = Number.POSITIVE_INFINITY, offset, kind } = this.#plan;
-    const plan = {
-      ...this.#plan,
-      limit: Math.max(0, Math.min(limit - given, pageRowsMax)),
-      // Groups are computed again for each page. Rows continue after the last page.
-      offset: kind === 'groups' ? offset + given : after === undefined ? offset : 0,
-    };
+  async page(cursor: ResultPosition | undefined, pageRowsMax: number, revision: number): Promise<SelectPage> {
     let at = cursor?.revision ?? revision;
     for (let tries = 1; ; tries++) {
-      const log = new PageLog();
+      // The positions of an unfinished aggregate can be in the lost index.
+      const from = tries === 1 || cursor === undefined ? cursor : { ...cursor, progress: undefined };
+      const page = new ResultPage(this.#plan, from, pageRowsMax, this.#resources);
+      const { limit = pageRowsMax, offset } = page.plan;
       try {
-        const places = await this.#places(after, at, plan.limit + plan.offset, log);
+        const unread = page.progress?.places.map((span) => new RangeSource(this.#at(at), span, page));
+        const places = unread
+          ? { all: unread, revision: at }
+          : await this.#places(cursor?.after, at, limit + offset, page);
         at = places.revision;
-        return await this.#page(plan, places, given, after, log);
+        return {
+          ...(await page.read(places.all, at)),
+          plan: this.#asking.explain ? page.explain() : undefined,
+        };
       } catch (error) {
         if (!(error instanceof HoldfastError) || error.code !== 'HF_CONFLICT') throw error;
         if (tries < TRIES_MAX) continue;
@@ -118,65 +75,6 @@ export class SelectRun {
         throw new HoldfastError('HF_UNAVAILABLE', { detail, cause: error });
       }
     }
-  }
-
-  /** @param plan with the limit and the offset of this page */
-  async #page(
-    plan: SelectPlan,
-    { all, revision }: Places,
-    given: number,
-    after: Uint8Array | undefined,
-    log: PageLog,
-  ): Promise<SelectPage> {
-    const { limit = Number.POSITIVE_INFINITY } = this.#plan;
-    const rows: string[] = [];
-    let chars = 0;
-    let last = after;
-    let isOver = true;
-    try {
-      for await (const row of gather(plan, all, after, this.#createPacing(log), this.#memory)) {
-        rows.push(row.text);
-        chars += sizeOfRow(row);
-        if (plan.kind === 'rows') last = row.order;
-        if (chars < RESULT_CHARS_ENOUGH && rows.length !== plan.limit) continue;
-        isOver = given + rows.length >= limit;
-        break;
-      }
-    } catch (error) {
-      if (!(error instanceof HoldfastError) || !LATE.has(error.code)) throw error;
-      // The next page continues after what has been read, also if none of it has matched.
-      const { resumedAfter } = log;
-      const hasRead = isInKeyOrder(plan) && resumedAfter !== undefined;
-      if (hasRead && compareBytes(resumedAfter, last ?? EMPTY_BYTES) > 0) last = resumedAfter;
-      else if (rows.length === 0) throw error;
-      isOver = false;
-    }
-    return {
-      rows,
-      revision: revision as Revision,
-      plan: this.#asking.explain ? log.explain() : undefined,
-      reads: log.reads + Math.floor(log.steps / STEPS_PER_READ),
-      position: isOver ? undefined : { revision, given: given + rows.length, after: last },
-    };
-  }
-
-  /** Adds the work of this client to the cost of the page, and ends it at the deadline. */
-  #createPacing(log: PageLog): Pacing {
-    const pacing = this.#pacing;
-    return {
-      charge(steps) {
-        pacing.charge(steps);
-        log.steps += steps;
-      },
-      get isOver() {
-        return pacing.isOver;
-      },
-      wait: async () => {
-        await pacing.wait();
-        // The remaining time of a read is at least a millisecond, also after the deadline.
-        if ((this.#readAt(0).deadlineMs ?? 0) <= 1) throw new HoldfastError('HF_DEADLINE_EXCEEDED');
-      },
-    };
   }
 
   async #places(
@@ -285,39 +183,4 @@ export function spanOfResult(plan: SelectPlan, keys: readonly KeyInterval[] | un
     start: first.start.subarray(0, KEY_BYTES_MAX),
     end: bound ?? EMPTY_BYTES,
   };
-}
-
-/** What the ranges have done for one page. */
-class PageLog implements PlaceLog {
-  /** See `StatementPage.reads`. */
-  reads = 0;
-  /** The work of this client, in the steps of a `WorkBudget`. */
-  steps = 0;
-  /** The position from which a place has continued last. In key order, all rows up to it have been returned. */
-  resumedAfter: Uint8Array | undefined;
-  readonly #steps = new Map<RangeSource, Required<Pick<PlanStep, 'actual' | 'from'>>>();
-
-  asks({ resume }: PlaceRequest): void {
-    this.resumedAfter = resume?.position.key ?? this.resumedAfter;
-  }
-
-  answered(place: RangeSource, { cost, rows, groups, plan }: PageAnswer): void {
-    this.reads += REQUEST_READS + Math.max(cost.entries + cost.rows, READS_PER_MS * cost.ms);
-    if (plan === undefined) return;
-    const { actual, from = [plan] } = this.#steps.get(place) ?? {};
-    const sum = {
-      entries: cost.entries + (actual?.entries ?? 0),
-      rows: cost.rows + (actual?.rows ?? 0),
-      bytes: cost.bytes + (actual?.bytes ?? 0),
-      ms: cost.ms + (actual?.ms ?? 0),
-      given: rows.length + groups.length + (actual?.given ?? 0),
-    };
-    this.#steps.set(place, { actual: sum, from });
-  }
-
-  /** Combines the plans and costs of all ranges, in key order. */
-  explain(): PlanStep {
-    const steps = [...this.#steps].toSorted(([a], [b]) => compareBytes(a.start, b.start));
-    return { step: 'merge', from: steps.map(([, step], i) => ({ step: `range ${i + 1}`, ...step })) };
-  }
 }

@@ -1,32 +1,51 @@
 import { crc32, decodeUtf8, keyText, utf8, base64Url, fromBase64 } from '@holdfast/io';
 import { Consistency, HoldfastError } from '@holdfast/wire';
-import { parseBytes, parseObject, QueryRequestError } from '../message/query-request.ts';
+import { QUERY_CHARS_MAX } from '../language/token-stream.ts';
+import {
+  parseBytes,
+  parseList,
+  parseNumber,
+  parseObject,
+  QueryRequestError,
+} from '../message/query-request.ts';
 import type { StatementRequest } from './statement.ts';
 
 /**
  * The position of a statement in its result, which is the same with any ranges and any indexes. Valid only for the same text and
  * parameters. It is neither signed nor encrypted: it contains only what the caller may read, and grants no rights.
  */
-export interface StatementCursor {
-  readonly revision: number;
+export interface StatementCursor extends ResultPosition {
   /** The id of the keyspace that the earlier pages have read. */
   readonly keyspaceId: number;
+  /** With joins or subqueries: the ids of all of them, in the order of `ParsedQuery.keyspaces`. */
+  readonly keyspaceIds?: readonly number[] | undefined;
   /** The value of the time functions on every page: milliseconds since 1970. */
   readonly nowMs: number;
+}
+
+export interface ResultPosition {
+  readonly revision: number;
   /** Rows returned on earlier pages. */
   readonly given: number;
   /** The order key up to which all rows were returned. Undefined for groups, which are counted by `given`. */
   readonly after: Uint8Array | undefined;
+  /** An unfinished aggregate. A decoded cursor has its JSON form, which only `parseProgress` can check. */
+  readonly progress?: unknown;
 }
 
 /** The largest time of a JavaScript Date, in milliseconds since 1970. */
 const TIME_MS_MAX = 8.64e15;
 
 export function encodeStatementCursor(request: StatementRequest, cursor: StatementCursor): string {
-  const json = JSON.stringify({ of: fingerprint(request), ...cursor }, (_, value: unknown) =>
-    value instanceof Uint8Array ? keyText(value) : value,
-  );
-  return base64Url(utf8(json));
+  return base64Url(utf8(stringifyWithBytes({ of: fingerprint(request), ...cursor })));
+}
+
+/** JSON in which byte strings have one character per byte. */
+export function stringifyWithBytes(value: object): string {
+  return JSON.stringify(value, function (this: Readonly<Record<string, unknown>>, name, member: unknown) {
+    // The member of a Buffer has been converted already.
+    return this[name] instanceof Uint8Array ? keyText(this[name]) : member;
+  });
 }
 
 /** @throws HoldfastError HF_BAD_REQUEST */
@@ -35,7 +54,7 @@ export function decodeStatementCursor(request: StatementRequest): StatementCurso
   if (cursor === undefined) return undefined;
   try {
     const json = parseObject(decodeUtf8(fromBase64(cursor)));
-    const { of, revision, keyspaceId = 0, nowMs, given, after } = json;
+    const { of, revision, keyspaceId = 0, nowMs, given, after, keyspaceIds, progress } = json;
     if (of !== fingerprint(request)) throw new QueryRequestError('it belongs to another statement');
     if (![revision, keyspaceId, nowMs, given].every(isCount)) throw new QueryRequestError('it is cut off');
     if ((nowMs as number) > TIME_MS_MAX) throw new QueryRequestError('its time is out of range');
@@ -46,6 +65,9 @@ export function decodeStatementCursor(request: StatementRequest): StatementCurso
       nowMs: nowMs as number,
       given: given as number,
       after: after === undefined ? undefined : parseBytes(after),
+      keyspaceIds:
+        keyspaceIds === undefined ? undefined : parseList(keyspaceIds, QUERY_CHARS_MAX).map(parseNumber),
+      progress,
     };
   } catch (error) {
     if (!(error instanceof QueryRequestError)) throw error;

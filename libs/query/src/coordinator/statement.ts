@@ -63,6 +63,15 @@ export const STATEMENT_ROWS_MAX = 1000;
 /** Maximum number of rows per streamed page. Large, because a sort without an index reads all rows for each page. */
 export const STREAMED_ROWS_MAX = 50_000;
 
+/** The number of rows of a page of a SELECT. */
+export function pageRowsOf({
+  rowsMax,
+  isStreamed = false,
+}: Pick<StatementRequest, 'rowsMax' | 'isStreamed'>): number {
+  if (rowsMax === undefined && isStreamed) return STREAMED_ROWS_MAX;
+  return Math.min(rowsMax ?? STATEMENT_ROWS_MAX, STATEMENT_ROWS_MAX);
+}
+
 /** The result of INSERT, UPDATE or DELETE for the rows of one page. */
 export interface ChangedRows {
   readonly changed: number;

@@ -1,3 +1,4 @@
+import type { KeyInterval } from '@holdfast/io';
 import type { GroupsPlan, RowsPlan, SelectPlan } from '../plan/select-plan.ts';
 import { GroupMemory } from './group-memory.ts';
 import { GroupResults } from './group-results.ts';
@@ -8,6 +9,8 @@ import { type Pacing, Pacer } from './pacer.ts';
 
 /** A part of the keyspace with its own results, such as a range. A page continues at the `resume` of the previous one. */
 export interface Place {
+  /** Its keys at present, if it is an interval of a keyspace. */
+  readonly span?: KeyInterval;
   page(request: PlaceRequest): Promise<PlacePage>;
   /** Requests the first page in advance. The next call of {@link page} returns it. */
   prepare?(request: PlaceRequest): void;

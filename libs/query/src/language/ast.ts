@@ -23,9 +23,15 @@ export const UNNEST_VARIABLES = 2;
 /** `at` is the position in the statement. Parameters are already replaced by literals. */
 export type Expression =
   | { readonly kind: 'literal'; readonly at: number; readonly value: Value }
-  | { readonly kind: 'column'; readonly at: number; readonly name: ColumnName | typeof KEY_BYTES }
+  /** In a join, `table` is the position in FROM of the keyspace that a column or a field names. */
+  | {
+      readonly kind: 'column';
+      readonly at: number;
+      readonly name: ColumnName | typeof KEY_BYTES;
+      readonly table?: number;
+    }
   /** A field of the document; an empty path is the document itself. */
-  | { readonly kind: 'path'; readonly at: number; readonly path: JsonPath }
+  | { readonly kind: 'path'; readonly at: number; readonly path: JsonPath; readonly table?: number }
   /** The end of a path that a {@link JsonPath} cannot express, or a path in the value of a variable. */
   | {
       readonly kind: 'member';
@@ -142,6 +148,44 @@ export interface SelectStatement {
   readonly offset: number;
 }
 
+export interface JoinedKeyspace {
+  readonly kind: 'keyspace';
+  readonly at: number;
+  /** The alias, or else the name of the keyspace. */
+  readonly name: string;
+  readonly keyspace: string;
+  /** `LEFT JOIN`. */
+  readonly isOptional: boolean;
+  readonly on: Expression | undefined;
+}
+
+export interface JoinedUnnest {
+  readonly kind: 'unnest';
+  readonly at: number;
+  /** The name of the element. */
+  readonly name: string;
+  readonly array: Expression;
+}
+
+/** An item of FROM. */
+export type JoinedTable = JoinedKeyspace | JoinedUnnest;
+
+/** A SELECT over several keyspaces, or over none. No range has its rows, so the coordinator computes them. */
+export interface JoinStatement extends Omit<SelectStatement, 'kind' | 'keyspace' | 'unnest' | 'items'> {
+  readonly kind: 'join';
+  readonly tables: readonly JoinedTable[];
+  readonly items: readonly SelectItem[];
+}
+
+/** A SELECT in parentheses. It cannot use the rows of the statement around it. */
+export interface Subquery {
+  /** What is needed of its rows: the only one, the distinct values of all, or whether there is one. */
+  readonly use: 'value' | 'values' | 'exists';
+  /** Its text is `[at, end)` of the statement. */
+  readonly at: number;
+  readonly end: number;
+}
+
 export interface Assignment {
   readonly path: JsonPath;
   readonly value: Expression;
@@ -198,5 +242,9 @@ export interface ParsedQuery {
   readonly unusedParameter?: number | undefined;
   /** `plan` for `EXPLAIN`; `analyze` also runs the statement. */
   readonly explain: 'no' | 'plan' | 'analyze';
-  readonly statement: Statement;
+  readonly statement: Statement | JoinStatement;
+  /** Those that have to run before the statement can be planned. */
+  readonly subqueries: readonly Subquery[];
+  /** The keyspaces in FROM of a SELECT and of those subqueries, each once. */
+  readonly keyspaces: readonly string[];
 }

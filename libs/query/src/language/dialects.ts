@@ -1,4 +1,5 @@
 import type { CastType } from '../value/functions.ts';
+import type { Token } from './token.ts';
 
 /** Frequent words and functions of other SQL dialects, with the equivalent in Holdfast for the error message. */
 const PARTS_OF_TIME =
@@ -6,7 +7,7 @@ const PARTS_OF_TIME =
 const ELEMENT = "an array has an element when 'dev' IN tags, a string a part when text LIKE '%dev%'";
 const FIELD = 'a field is written as address.city or items[0].price';
 const MISSING = 'a field is there when it IS NOT MISSING';
-export const NO_JOIN = 'a statement reads one keyspace, there are no joins other than with UNNEST(array)';
+const JOINS = 'a SELECT can have JOIN … ON and LEFT JOIN … ON, and there are no other joins';
 const NO_SET = 'send one statement after the other';
 const OWN_REQUEST = 'keyspaces and transactions have requests of their own';
 const PATTERN = 'LIKE has % for any text and _ for one character';
@@ -35,7 +36,7 @@ export const OTHER_FUNCTIONS: ReadonlyMap<string, string> = new Map([
 ]);
 
 export const OTHER_WORDS: ReadonlyMap<string, string> = new Map([
-  ...words('JOIN INNER LEFT RIGHT FULL CROSS NATURAL', NO_JOIN),
+  ...words('JOIN INNER LEFT RIGHT FULL CROSS NATURAL', JOINS),
   ...words('UNION INTERSECT EXCEPT WITH', NO_SET),
   ...words('ALTER SHOW DESCRIBE BEGIN COMMIT', OWN_REQUEST),
   ...words(
@@ -65,6 +66,11 @@ const RESERVED = new Set(
 
 export function isReserved(word: string): boolean {
   return RESERVED.has(word.toUpperCase());
+}
+
+/** Whether a token can be an alias without AS. */
+export function isBareName({ kind, text }: Token): boolean {
+  return kind === 'name' || (kind === 'word' && !isReserved(text) && !OTHER_WORDS.has(text.toUpperCase()));
 }
 
 /** The names of types in `CAST`, as PostgreSQL, MySQL and SQLite spell them. */

@@ -24,6 +24,7 @@ import {
   KEY_BYTES,
 } from './ast.ts';
 import { listOperands } from './operands.ts';
+import { computedNull } from './subqueries.ts';
 import type { TokenStream } from './token-stream.ts';
 
 const NULL_COMPARED = 'nothing compares with NULL: use IS NULL or IS NOT NULL';
@@ -202,6 +203,20 @@ export class ExpressionBuilder {
       this.#compared(literal(array.at, item), operand),
     );
     return { kind: 'in', at, operand, items };
+  }
+
+  /** `IN (SELECT …)`. Its values are data, so neither NULL nor another type is a mistake. @param values undefined: not known yet */
+  inSubquery(at: number, operand: Expression, values: JsonText | undefined): Expression {
+    const all = values === undefined ? [null] : listElements(values, this.#budget);
+    const items = all.filter((value) => !isNull(value)).map((value) => literal(at, value));
+    const search: Expression = { kind: 'in', at, operand, items };
+    return items.length === all.length ? search : { kind: 'or', at, operands: [search, literal(at, null)] };
+  }
+
+  /** A subquery that stands for its only value. @param values as for {@link inSubquery} */
+  subqueryValue(at: number, values: JsonText | undefined): Expression {
+    const value = values && listElements(values, this.#budget).at(0);
+    return isNull(value) ? computedNull(at) : literal(at, value);
   }
 
   /** @param word the keyword that takes the array */

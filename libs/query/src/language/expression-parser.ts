@@ -4,10 +4,11 @@ import { isArray } from '../value/elements.ts';
 import { FUNCTIONS } from '../value/functions.ts';
 import { MOMENTS } from '../value/time-functions.ts';
 import { isNumeric, JsonText, type Value, valueOfJson } from '../value/value.ts';
-import type { AggregateName, ArithmeticOperator, ComparisonOperator, Expression } from './ast.ts';
+import type { AggregateName, ArithmeticOperator, ComparisonOperator, Expression, Subquery } from './ast.ts';
 import { CAST_TYPES, OTHER_FUNCTIONS } from './dialects.ts';
 import { ExpressionBuilder, isConstant, literal } from './expression-builder.ts';
 import { Scope } from './scope.ts';
+import type { Subqueries } from './subqueries.ts';
 import type { TokenStream } from './token-stream.ts';
 
 const AGGREGATES: ReadonlySet<string> = new Set<AggregateName>(['COUNT', 'SUM', 'AVG', 'MIN', 'MAX']);
@@ -27,6 +28,8 @@ export interface Bindings {
   readonly parameters: readonly Value[];
   /** The time for all time functions of the statement, milliseconds since 1970. */
   readonly nowMs: number;
+  /** Once the subqueries have run: for each one, the array of its values, which for EXISTS is `[true]` or `[false]`. */
+  readonly subqueries?: readonly Value[] | undefined;
 }
 
 /**
@@ -34,7 +37,9 @@ export interface Bindings {
  * `* / %`, signs.
  */
 export class ExpressionParser {
-  readonly scope: Scope;
+  scope: Scope;
+  /** Set where the statement can have subqueries. */
+  subqueries: Subqueries | undefined;
   readonly build: ExpressionBuilder;
   readonly #tokens: TokenStream;
   readonly #givens: Bindings;
@@ -145,8 +150,14 @@ export class ExpressionParser {
   /** `x = ANY(array)` and `x > ALL(array)`, as in PostgreSQL. */
   #comparisonWithElements(operator: ComparisonOperator, at: number, left: Expression): Expression {
     const word = this.#tokens.take().text.toUpperCase();
-    const array = this.build.array(word, this.#unary());
     const isEvery = word === 'ALL';
+    const hasSubquery = this.#isSubquery();
+    if (hasSubquery && operator === (isEvery ? '<>' : '=')) {
+      const search = this.#in(left, at);
+      return isEvery ? this.build.not(at, search) : search;
+    }
+    const values = hasSubquery ? (this.#subquery('values') ?? new JsonText('[]')) : undefined;
+    const array = values === undefined ? this.build.array(word, this.#unary()) : literal(at, values);
     // IN ignores null elements, and is NULL for a NULL operand even without elements. Other constant arrays make no difference.
     const isList = array.kind === 'literal' && isArray(array.value) && !/^\[\s*\]/.test(array.value.text);
     if (isList && operator === '=' && !isEvery) return this.build.inArray(at, left, array);
@@ -173,6 +184,7 @@ export class ExpressionParser {
 
   #in(operand: Expression, at: number): Expression {
     const tokens = this.#tokens;
+    if (this.#isSubquery()) return this.build.inSubquery(at, operand, this.#subquery('values'));
     if (!tokens.tookSymbol('(')) return this.build.inArray(at, operand, this.#unary());
     const items = tokens.nested(() => tokens.list(() => this.#compared(operand)));
     if (items.length > ITEMS_MAX) tokens.fail(at, `IN has ${items.length} items, the limit is ${ITEMS_MAX}`);
@@ -245,6 +257,7 @@ export class ExpressionParser {
         tokens.take();
         return literal(at, this.#parameter(Number(text), at));
       case 'symbol':
+        if (this.#isSubquery()) return this.build.subqueryValue(at, this.#subquery('value'));
         if (tokens.tookSymbol('(')) return this.#parenthesized(at);
         if (tokens.tookSymbol('[')) return this.build.call('JSON_ARRAY', at, this.#expressionsUntil(']'));
         if (!tokens.tookSymbol('{')) return tokens.unexpected('a value');
@@ -260,7 +273,9 @@ export class ExpressionParser {
 
   #word(word: string, at: number): Expression {
     const tokens = this.#tokens;
-    if (word === 'SELECT') tokens.fail(at, 'there are no subqueries: send one statement after the other');
+    if (word === 'SELECT') tokens.fail(at, 'a subquery needs parentheses of its own');
+    if (word === 'EXISTS' && tokens.isSymbol('(', 1) && tokens.tookWords(word))
+      return this.build.subqueryValue(at, this.#subquery('exists'));
     if (word === 'TRUE' || word === 'FALSE' || word === 'NULL' || word === 'CURRENT_TIMESTAMP') {
       tokens.take();
       const now = (): Value => MOMENTS['NOW'](this.#givens.nowMs);
@@ -278,6 +293,15 @@ export class ExpressionParser {
       return this.#primary();
     }
     return this.scope.field();
+  }
+
+  #isSubquery(): boolean {
+    return this.#tokens.isSymbol('(') && this.#tokens.isWord('SELECT', 1);
+  }
+
+  #subquery(use: Subquery['use']): JsonText | undefined {
+    if (this.subqueries !== undefined) return this.subqueries.take(use);
+    return this.#tokens.fail(this.#tokens.peek().at, 'only a SELECT can have subqueries');
   }
 
   /** False when the word is probably meant as a field, which gets a better message. */

@@ -1,20 +1,26 @@
-import { assert } from '@holdfast/io';
-import { EVERYTHING } from './ast.ts';
-import type { Expression, OrderItem, ParsedQuery, SelectItem, SelectStatement, Statement } from './ast.ts';
+import { EVERYTHING, UnnestVariable } from './ast.ts';
+import type {
+  Expression,
+  JoinedTable,
+  JoinStatement,
+  OrderItem,
+  ParsedQuery,
+  SelectItem,
+  SelectStatement,
+  Statement,
+} from './ast.ts';
 import { ChangeParser } from './change-parser.ts';
-import { isReserved, NO_JOIN, OTHER_WORDS } from './dialects.ts';
+import { nameColumns, type WrittenColumn } from './column-names.ts';
+import { isBareName } from './dialects.ts';
 import { ExpressionParser, type Bindings } from './expression-parser.ts';
+import { findFrom, FromParser } from './from-parser.ts';
+import { Scope } from './scope.ts';
+import { Subqueries } from './subqueries.ts';
 import type { Token } from './token.ts';
 import { TokenStream } from './token-stream.ts';
 
 /** The clauses of SELECT in their order. */
 const CLAUSES = ['WHERE', 'GROUP BY', 'HAVING', 'ORDER BY', 'LIMIT', 'OFFSET'] as const;
-
-const AFTER_ALIAS: ReadonlySet<string> = new Set([
-  ...CLAUSES.map((clause) => clause.split(' ')[0]),
-  'SET',
-  'REMOVE',
-]);
 
 /** Most rows that `OFFSET` skips. Sums with page sizes stay safe integers. */
 const OFFSET_MAX = 2 ** 40;
@@ -32,7 +38,7 @@ const LIST_MAX = 64;
 export function parseQuery(text: string, givens: Bindings): ParsedQuery {
   const tokens = new TokenStream(text);
   const expressions = new ExpressionParser(tokens, givens);
-  const query = new StatementParser(tokens, expressions).query();
+  const query = new StatementParser(tokens, expressions).query(givens.subqueries);
   return { ...query, unusedParameter: expressions.finish() };
 }
 
@@ -63,13 +69,16 @@ class StatementParser {
   readonly #aggregated = new Set<SelectItem>();
   /** Those that have an alias. */
   readonly #named: SelectItem[] = [];
+  /** Shared with the parsers of subqueries. */
+  readonly #keyspaces: Set<string>;
 
-  constructor(tokens: TokenStream, expressions: ExpressionParser) {
+  constructor(tokens: TokenStream, expressions: ExpressionParser, keyspaces = new Set<string>()) {
+    this.#keyspaces = keyspaces;
     this.#tokens = tokens;
     this.#expressions = expressions;
   }
 
-  query(): ParsedQuery {
+  query(results: Bindings['subqueries']): ParsedQuery {
     const tokens = this.#tokens;
     const isExplained = tokens.tookWords('EXPLAIN');
     const explain = !isExplained
@@ -77,39 +86,42 @@ class StatementParser {
       : tokens.tookWords('ANALYZE') || tokens.tookWords('ANALYSE')
         ? 'analyze'
         : 'plan';
+    const subqueries = new Subqueries(tokens, results, () => this.#subquery());
+    if (tokens.isWord('SELECT')) this.#expressions.subqueries = subqueries;
     const statement = this.#statement();
     tokens.tookSymbol(';');
     if (tokens.peek().kind !== 'end') {
       const clauses = this.#clauses.join(', ');
       tokens.unexpected(`${clauses === '' ? '' : `${clauses} or `}the end of the statement`);
     }
-    return { explain, statement };
+    return { explain, statement, subqueries: subqueries.found, keyspaces: [...this.#keyspaces] };
   }
 
-  #statement(): Statement {
+  #statement(): Statement | JoinStatement {
     const tokens = this.#tokens;
     if (tokens.tookWords('SELECT')) return this.#select();
     const change = new ChangeParser(tokens, this.#expressions, {
       keyspace: () => this.#keyspace(),
-      columns: () => (this.#tookStar() ? EVERYTHING : this.#items(true)),
+      columns: () => (this.#tookStar() ? EVERYTHING : this.#items(undefined)),
       orderBy: () => this.#list(() => this.#orderItem([])),
       count: (word) => this.#count(word),
     }).statement();
     return change ?? tokens.unexpected('SELECT, INSERT, UPDATE, DELETE or EXPLAIN');
   }
 
-  #select(): SelectStatement {
+  #select(): SelectStatement | JoinStatement {
     const tokens = this.#tokens;
-    const { keyspace, unnest, end } = this.#lookAheadToFrom();
+    const { tables, end } = this.#lookAheadToFrom();
+    const keyspaces = tables.filter((table) => table.kind === 'keyspace');
+    const joined = keyspaces.length === 1 ? undefined : tables;
     const hasDistinct = !tokens.tookWords('ALL') && tokens.tookWords('DISTINCT');
     const hasOn = hasDistinct && tokens.isSymbol('(', 1) && tokens.tookWords('ON');
     const writtenOn = hasOn ? this.#distinctOn() : undefined;
-    const items = this.#tookStar() ? undefined : this.#items();
+    const items = joined === undefined && this.#tookStar() ? undefined : this.#items(joined);
     if (items === undefined && tokens.isSymbol(',')) tokens.fail(tokens.peek().at, STAR_ALONE);
-    if (!tokens.isWord('FROM')) tokens.unexpected(items === undefined ? 'FROM' : 'a comma, AS or FROM');
-    // Only unbalanced brackets hide FROM, and the columns would have failed for them.
-    assert(end > tokens.position, 'FROM has been parsed');
-    tokens.position = end;
+    if (end === undefined ? !endsColumn(tokens, 0) : !tokens.isWord('FROM'))
+      tokens.unexpected(items === undefined ? 'FROM' : 'a comma, AS or FROM');
+    tokens.position = end ?? tokens.position;
     this.#clauses = CLAUSES;
     const columns = items ?? EVERYTHING;
     const distinctOn = writtenOn?.map((written) => this.#resolve(written, columns, true));
@@ -134,38 +146,44 @@ class StatementParser {
     if (offset > 0 && orderBy.length === 0) {
       tokens.fail(offsetAt, 'OFFSET needs ORDER BY: without one, rows have no order to count in');
     }
-    const source = { keyspace, unnest, distinct: hasDistinct && !hasOn, distinctOn };
-    return { kind: 'select', ...source, items, where, groupBy, having, orderBy, limit, offset };
+    const clauses = {
+      distinct: hasDistinct && !hasOn,
+      distinctOn,
+      where,
+      groupBy,
+      having,
+      orderBy,
+      limit,
+      offset,
+    };
+    if (joined !== undefined) return { kind: 'join', tables, items: columns, ...clauses };
+    const unnest = tables.find((table) => table.kind === 'unnest');
+    return { kind: 'select', keyspace: keyspaces[0].keyspace, unnest, items, ...clauses };
   }
 
   /** Parses FROM without moving on, because the columns before it use its names. @returns also the position after it */
-  #lookAheadToFrom(): Pick<SelectStatement, 'keyspace' | 'unnest'> & { readonly end: number } {
+  #lookAheadToFrom(): { readonly tables: readonly JoinedTable[]; readonly end?: number } {
     const tokens = this.#tokens;
     const start = tokens.position;
     const ahead = findFrom(tokens);
-    // The columns are parsed then, and end with an error.
-    if (ahead === undefined) return { keyspace: '', end: start };
+    if (ahead === undefined) return { tables: [] };
     tokens.position += ahead + 1;
-    const keyspace = this.#keyspace();
-    const unnest = tokens.tookSymbol(',') || tokens.tookWords('CROSS', 'JOIN') ? this.#unnest() : undefined;
+    const tables = new FromParser(tokens, this.#expressions).tables();
+    for (const table of tables) if (table.kind === 'keyspace') this.#keyspaces.add(table.keyspace);
     const end = tokens.position;
     tokens.position = start;
-    return { keyspace, unnest, end };
+    return { tables, end };
   }
 
-  #unnest(): SelectStatement['unnest'] {
-    const tokens = this.#tokens;
-    const { scope, build } = this.#expressions;
-    if (!tokens.isSymbol('(', 1) || !tokens.tookWords('UNNEST')) tokens.fail(tokens.peek().at, NO_JOIN);
-    tokens.take();
-    const array = build.array('UNNEST', this.#expressions.expression());
-    tokens.expectSymbol(')');
-    tokens.tookWords('AS');
-    const name = scope.newName('a name for the element');
-    scope.setElement(name);
-    if (tokens.isSymbol(','))
-      tokens.fail(tokens.peek().at, 'FROM has one UNNEST, which can take items[*].tags[*]');
-    return { array, name };
+  /** Parses what follows SELECT in a subquery. @returns the number of its columns */
+  #subquery(): number {
+    const expressions = this.#expressions;
+    const [{ scope }, { aggregates }] = [expressions, expressions.build];
+    expressions.scope = new Scope(this.#tokens, scope);
+    const { items = EVERYTHING } = new StatementParser(this.#tokens, expressions, this.#keyspaces).#select();
+    expressions.scope = scope;
+    expressions.build.aggregates = aggregates;
+    return items.length;
   }
 
   #distinctOn(): readonly Sortable[] {
@@ -189,35 +207,47 @@ class StatementParser {
     return true;
   }
 
-  /** @param mayEnd whether the statement can end after them */
-  #items(mayEnd = false): readonly SelectItem[] {
+  /** @param joined the tables of a join, in which `*` and `o.*` can stand beside other columns */
+  #items(joined: readonly JoinedTable[] | undefined): readonly SelectItem[] {
     const tokens = this.#tokens;
-    const isLast = (): boolean => mayEnd && (tokens.peek(1).kind === 'end' || tokens.isSymbol(';', 1));
     const { build } = this.#expressions;
-    const names = new Set<string>();
-    return this.#list(() => {
+    const written = this.#list((): readonly (WrittenColumn & { readonly isAggregated?: boolean })[] => {
       const { at: start } = tokens.peek();
+      const starred = joined && this.#tookStarOf(joined);
+      if (starred !== undefined) return starred.map((expression) => ({ expression, alias: undefined }));
       if (this.#tookStar()) tokens.fail(start, STAR_ALONE);
       const before = build.aggregates;
       const expression = this.#expressions.expression();
-      const { at } = tokens.peek();
-      const hasAlias =
-        tokens.tookWords('AS') ||
-        (this.#isBareName() && (tokens.isSymbol(',', 1) || tokens.isWord('FROM', 1) || isLast()));
-      const name = hasAlias ? tokens.name('a name for the column') : freeName(columnName(expression), names);
-      if (names.has(name)) tokens.fail(at, `two columns have the name ${name}`);
-      names.add(name);
-      const item = { expression, name };
-      if (hasAlias) this.#named.push(item);
-      if (build.aggregates > before) this.#aggregated.add(item);
-      return item;
-    });
+      const hasAlias = tokens.tookWords('AS') || (isBareName(tokens.peek()) && endsColumn(tokens, 1));
+      const alias = hasAlias ? tokens.name('a name for the column') : undefined;
+      return [{ expression, alias, isAggregated: build.aggregates > before }];
+    }).flat();
+    if (written.length > LIST_MAX) tokens.fail(tokens.peek().at, `a result has at most ${LIST_MAX} columns`);
+    const items = nameColumns(written);
+    for (const [i, item] of items.entries()) {
+      if (written[i].alias === item.name) this.#named.push(item);
+      if (written[i].isAggregated === true) this.#aggregated.add(item);
+    }
+    return items;
   }
 
-  /** Whether the next token can be an alias without AS. */
-  #isBareName(): boolean {
-    const { kind, text } = this.#tokens.peek();
-    return kind === 'name' || (kind === 'word' && !isReserved(text) && !OTHER_WORDS.has(text.toUpperCase()));
+  /** The columns of `*` or `o.*` in a join: the key and the document of each keyspace, and the element of UNNEST. */
+  #tookStarOf(tables: readonly JoinedTable[]): readonly Expression[] | undefined {
+    const tokens = this.#tokens;
+    const { at, text } = tokens.peek();
+    const only =
+      tokens.isSymbol('.', 1) && tokens.isSymbol('*', 2) ? this.#expressions.scope.tableOf(text) : undefined;
+    if (only !== undefined) tokens.position += 2;
+    if (!tokens.tookSymbol('*')) return undefined;
+    if (tables.length === 0) tokens.unexpected('FROM');
+    return tables.flatMap(({ kind, name }, table): readonly Expression[] => {
+      if (only !== undefined && table !== only) return [];
+      if (kind === 'unnest') return [{ kind: 'variable', at, variable: UnnestVariable.element, name }];
+      return [
+        { kind: 'column', at, name: 'key', table },
+        { kind: 'path', at, path: [], table },
+      ];
+    });
   }
 
   #sortable(): Sortable {
@@ -264,31 +294,8 @@ class StatementParser {
     return { expression, descending, nullsFirst };
   }
 
-  /** The name of the keyspace, and its alias. */
   #keyspace(): string {
-    const quotes = 'double quotes, unless it is one word';
-    const name = this.#tokens.name(`the name of a keyspace, in ${quotes}`);
-    const { at } = this.#tokens.peek();
-    if (this.#tokens.isSymbol('-') || this.#tokens.isSymbol('.')) {
-      this.#tokens.fail(
-        at,
-        `the name of a keyspace stands in ${quotes}: "${name}${this.#tokens.peek().text}…"`,
-      );
-    }
-    const { scope } = this.#expressions;
-    scope.setKeyspace(name, this.#tookAlias() ? scope.newName('a name for the keyspace') : undefined);
-    return name;
-  }
-
-  /** Whether an alias of the keyspace follows. After a misspelled clause, there is no other clause. */
-  #tookAlias(): boolean {
-    const tokens = this.#tokens;
-    if (tokens.tookWords('AS')) return true;
-    const { kind, text } = tokens.peek(1);
-    const word = kind === 'word' ? text.toUpperCase() : '';
-    const isClauseNext = AFTER_ALIAS.has(word) || OTHER_WORDS.has(word);
-    const isEnd = kind === 'end' || tokens.isSymbol(';', 1) || tokens.isSymbol(',', 1);
-    return this.#isBareName() && !tokens.isWord('REMOVE') && (isClauseNext || isEnd);
+    return new FromParser(this.#tokens, this.#expressions).keyspace().keyspace;
   }
 
   #count(word: string): number {
@@ -305,38 +312,11 @@ class StatementParser {
   }
 }
 
-/** The default name of a column: `city` for `address.city`, `count` for `COUNT(*)`. */
-function columnName(expression: Expression): string {
-  switch (expression.kind) {
-    case 'column':
-    case 'call':
-    case 'aggregate':
-      return expression.name.toLowerCase();
-    case 'path':
-      return String(expression.path.findLast((step) => typeof step === 'string') ?? 'value');
-    case 'member':
-      return expression.steps.findLast((step) => typeof step === 'string') ?? columnName(expression.operand);
-    case 'variable':
-      return expression.name;
-    default:
-      return 'column';
-  }
-}
-
-function freeName(name: string, taken: ReadonlySet<string>): string {
-  let free = name;
-  for (let i = 2; taken.has(free); i++) free = `${name}_${i}`;
-  return free;
-}
-
-/** How many tokens ahead the clause FROM begins. A member or a column can have that name too. */
-function findFrom(tokens: TokenStream): number | undefined {
-  for (let ahead = 0, depth = 0; tokens.peek(ahead).kind !== 'end'; ahead++) {
-    const { kind, text } = tokens.peek(ahead);
-    const isName = tokens.peek(ahead + 1).kind === 'word';
-    if (isName && (tokens.isSymbol('.', ahead) || tokens.isWord('AS', ahead))) ahead++;
-    else if (kind === 'symbol') depth += Number('([{'.includes(text)) - Number(')]}'.includes(text));
-    else if (depth <= 0 && tokens.isWord('FROM', ahead)) return ahead;
-  }
-  return undefined;
+/** Whether a token can follow a column of a result. */
+function endsColumn(tokens: TokenStream, ahead: number): boolean {
+  return (
+    tokens.peek(ahead).kind === 'end' ||
+    [',', ')', ';'].some((symbol) => tokens.isSymbol(symbol, ahead)) ||
+    ['FROM', ...CLAUSES].some((clause) => tokens.isWord(clause.split(' ')[0], ahead))
+  );
 }

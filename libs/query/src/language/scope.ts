@@ -27,9 +27,14 @@ export class Scope {
   #columns: ReadonlyMap<string, Expression> = new Map();
   /** Inside an aggregate: the number of variables around it. Those of quantifiers have no value for its rows. */
   #outerVariables = 0;
+  /** In a join: the positions of the keyspaces in FROM, by their names. */
+  readonly #tables = new Map<string, number>();
+  readonly #outer: Scope | undefined;
 
-  constructor(tokens: TokenStream) {
+  /** @param outer for a subquery: the scope of the statement around it */
+  constructor(tokens: TokenStream, outer?: Scope) {
     this.#tokens = tokens;
+    this.#outer = outer;
   }
 
   /** The name that can stand before the fields of a row. */
@@ -47,6 +52,22 @@ export class Scope {
     this.#alias = alias;
   }
 
+  /** Adds a further keyspace. From here on, fields have the `table` that they name. */
+  join(name: string, table: number, at: number): void {
+    if (this.#isTable(name) || this.#variables.includes(name))
+      this.#tokens.fail(at, `FROM has the name ${name} twice: give this keyspace an alias`);
+    this.#tables.set(this.qualifier ?? '', 0).set(name, table);
+  }
+
+  /** The position in FROM of a keyspace of a join. */
+  tableOf(name: string): number | undefined {
+    return this.#tables.get(name);
+  }
+
+  #isTable(name: string): boolean {
+    return name === this.qualifier || this.#tables.has(name);
+  }
+
   setElement(name: string): void {
     this.#variables[UnnestVariable.element] = name;
   }
@@ -61,7 +82,7 @@ export class Scope {
   newName(expected: string): string {
     const { at } = this.#tokens.peek();
     const name = this.#tokens.name(expected, isReserved);
-    if (isColumn(name.toLowerCase()) || name.toLowerCase() === 'value' || name === this.qualifier)
+    if (isColumn(name.toLowerCase()) || name.toLowerCase() === 'value' || this.#isTable(name))
       this.#tokens.fail(at, `${name} has a meaning already: choose another name`);
     return name;
   }
@@ -83,8 +104,9 @@ export class Scope {
 
   /** `city`, `u.address.zip`, `items[-1].price`, `items[*].sku`, `"first name"`, `key`. */
   field(): Expression {
-    const { at } = this.#tokens.peek();
+    const { at, text } = this.#tokens.peek();
     const isQualified = this.#tookQualifier();
+    const table = isQualified && this.#tables.has(text) ? { table: this.#tables.get(text) } : {};
     const first = this.#firstName(isQualified);
     const rest = this.#steps(at);
     const variable = isQualified ? -1 : this.#variables.lastIndexOf(first);
@@ -93,13 +115,17 @@ export class Scope {
     if (variable !== -1) return toMember({ kind: 'variable', at, variable, name: first }, rest);
     const column = isQualified ? undefined : this.#columns.get(first);
     if (column !== undefined) return toMember(column, rest);
+    if (!isQualified) this.#refuseCorrelation(first, rest, at);
     if (!isQualified) this.#refuseKeyspace(first, rest, at);
-    if (rest.length === 0 && isColumn(first)) return { kind: 'column', at, name: first };
+    if (rest.length === 0 && isColumn(first)) return { kind: 'column', at, name: first, ...table };
     const steps = first === 'value' ? rest : [first, ...rest];
-    if (typeof steps[0] === 'string') this.#fields.add(steps[0]);
+    if (typeof steps[0] === 'string' && !('table' in table)) this.#fields.add(steps[0]);
     const found = steps.findIndex((step) => step === ALL_ELEMENTS || (typeof step === 'number' && step < 0));
     const plain = found === -1 ? steps.length : found;
-    return toMember({ kind: 'path', at, path: steps.slice(0, plain) as JsonPath }, steps.slice(plain));
+    return toMember(
+      { kind: 'path', at, path: steps.slice(0, plain) as JsonPath, ...table },
+      steps.slice(plain),
+    );
   }
 
   /** A field that a statement changes. @param clause SET or REMOVE */
@@ -119,7 +145,7 @@ export class Scope {
   #tookQualifier(): boolean {
     const tokens = this.#tokens;
     const { text } = tokens.peek();
-    const isQualifier = text === this.qualifier && text !== 'value' && !this.#variables.includes(text);
+    const isQualifier = this.#isTable(text) && text !== 'value' && !this.#variables.includes(text);
     if (!isQualifier || !tokens.isSymbol('.', 1)) return false;
     tokens.position += 2;
     return true;
@@ -148,6 +174,19 @@ export class Scope {
       at,
       `a field of the keyspace is written as ${example}; for a member named ${first}: ${member}`,
     );
+  }
+
+  /** In a subquery, a name of the statement around it would be taken for a field too. */
+  #refuseCorrelation(first: string, rest: readonly Step[], at: number): void {
+    const isMeant = (name: string | undefined): boolean => first.toLowerCase() === name?.toLowerCase();
+    for (let outer = this.#outer; outer !== undefined && first !== 'value'; outer = outer.#outer) {
+      const tables = [outer.#keyspace, outer.#alias, ...outer.#tables.keys()];
+      if (!outer.#variables.includes(first) && !(typeof rest[0] === 'string' && tables.some(isMeant)))
+        continue;
+      const member = formatPath(['value', first]);
+      const reason = `a subquery cannot use ${first} of the statement around it: write a JOIN or IN (SELECT …); for a member of that name: ${member}`;
+      this.#tokens.fail(at, reason);
+    }
   }
 
   #steps(at: number): readonly Step[] {

@@ -2,7 +2,9 @@ import { findJsonProblem } from '@holdfast/json';
 import { QUERY_CHARS_MAX } from '../language/token-stream.ts';
 import { decodeUtf8, encodeUtf8, type KeyInterval, keyText, utf8 } from '@holdfast/io';
 import type { ResumePoint } from '../execute/page.ts';
-import { valueOfJson } from '../value/value.ts';
+import { type Value, valueOfJson } from '../value/value.ts';
+import type { TableBindings } from '../plan/table-plan.ts';
+import { SUBQUERIES_MAX } from '../language/subqueries.ts';
 import type { Bindings } from '../language/expression-parser.ts';
 
 /** A statement as it is sent to the ranges. */
@@ -14,6 +16,10 @@ export interface SentStatement {
   readonly nowMs: number;
   /** Only rows with these keys exist for the statement; undefined = all. */
   readonly keys: readonly KeyInterval[] | undefined;
+  /** JSON texts: see `Bindings.subqueries`. */
+  readonly subqueries?: readonly string[] | undefined;
+  /** For a join: see `TableBindings`. The values are JSON texts. */
+  readonly join?: { readonly table: number; readonly values: readonly string[] } | undefined;
 }
 
 /** A range, and the keys that it has to evaluate. An empty end is that of the keyspace. */
@@ -144,20 +150,34 @@ export function decodeQueryRequest(bytes: Uint8Array): QueryRequest {
 }
 
 /** The values that the parser needs besides the text. @throws QueryRequestError for a parameter that could not be stored */
-export function parseBindings({ parameters, nowMs }: Pick<SentStatement, 'parameters' | 'nowMs'>): Bindings {
-  const values = parameters.map((json, i) => {
-    const bytes = encodeUtf8(json);
-    const problem = bytes === undefined ? 'it is not UTF-8' : findJsonProblem(bytes);
-    if (problem !== undefined)
-      throw new QueryRequestError(`the parameter $${i + 1} is not valid JSON: ${problem}`);
-    return valueOfJson(json);
-  });
-  return { parameters: values, nowMs };
+export function parseBindings({
+  parameters,
+  nowMs,
+  subqueries,
+  join,
+}: Omit<SentStatement, 'text' | 'keys'>): Bindings & { readonly join?: TableBindings | undefined } {
+  return {
+    parameters: parameters.map((json, i) => parseValue(json, `the parameter $${i + 1}`)),
+    nowMs,
+    subqueries: subqueries?.map((json) => parseValue(json, 'the result of a subquery')),
+    join: join && {
+      table: join.table,
+      values: join.values.map((json) => parseValue(json, 'a value of a join')),
+    },
+  };
+}
+
+/** @param subject names the value in the error @throws QueryRequestError */
+export function parseValue(json: string, subject: string): Value {
+  const bytes = encodeUtf8(json);
+  const problem = bytes === undefined ? 'it is not UTF-8' : findJsonProblem(bytes);
+  if (problem !== undefined) throw new QueryRequestError(`${subject} is not valid JSON: ${problem}`);
+  return valueOfJson(json);
 }
 
 type Json = Readonly<Record<string, unknown>>;
 
-function parseStatement({ text, parameters, nowMs, keys }: Json): SentStatement {
+function parseStatement({ text, parameters, nowMs, keys, subqueries, join }: Json): SentStatement {
   if (typeof text !== 'string' || text.length > QUERY_CHARS_MAX)
     throw new QueryRequestError('the statement is too long');
   return {
@@ -165,10 +185,17 @@ function parseStatement({ text, parameters, nowMs, keys }: Json): SentStatement 
     parameters: parseList(parameters, PARAMETERS_MAX).map(parseText),
     nowMs: parseNumber(nowMs),
     keys: keys === undefined ? undefined : parseList(keys, SPANS_MAX).map(parseSpan),
+    ...(subqueries !== undefined && { subqueries: parseList(subqueries, SUBQUERIES_MAX).map(parseText) }),
+    ...(join !== undefined && { join: parseJoin(join) }),
   };
 }
 
-function parseSpan(json: unknown): KeyInterval {
+function parseJoin(json: unknown): SentStatement['join'] {
+  const { table, values } = expectObject(json);
+  return { table: parseNumber(table), values: parseList(values, QUERY_CHARS_MAX).map(parseText) };
+}
+
+export function parseSpan(json: unknown): KeyInterval {
   const { start, end } = expectObject(json);
   return { start: parseBytes(start), end: parseBytes(end) };
 }
@@ -191,23 +218,23 @@ export function parseObject(text: string | undefined): Json {
   }
 }
 
-function expectObject(value: unknown): Json {
+export function expectObject(value: unknown): Json {
   if (typeof value !== 'object' || value === null) throw new QueryRequestError('an object was expected');
   return value as Json;
 }
 
-function parseList(value: unknown, itemsMax: number): readonly unknown[] {
+export function parseList(value: unknown, itemsMax: number): readonly unknown[] {
   if (!Array.isArray(value) || value.length > itemsMax) throw new QueryRequestError('a list was expected');
   return value;
 }
 
-function parseNumber(value: unknown): number {
+export function parseNumber(value: unknown): number {
   if (!Number.isSafeInteger(value) || (value as number) < 0)
     throw new QueryRequestError('a number was expected');
   return value as number;
 }
 
-function parseText(value: unknown): string {
+export function parseText(value: unknown): string {
   if (typeof value !== 'string') throw new QueryRequestError('a text was expected');
   return value;
 }

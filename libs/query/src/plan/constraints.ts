@@ -85,6 +85,7 @@ export function deriveConstraints(
       return left.kind === 'literal' ? comparison(right, MIRRORED[operator], left.value, variables) : ANY;
     }
     case 'in': {
+      if (condition.items.length === 0) return holds ? NOTHING : ANY;
       if (!condition.items.every((item) => item.kind === 'literal')) return ANY;
       const parts = condition.items.map((item) =>
         comparison(

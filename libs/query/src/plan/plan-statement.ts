@@ -2,7 +2,10 @@ import { type ChangePlan, planChange } from '../change/change-plan.ts';
 import type { ParsedQuery } from '../language/ast.ts';
 import type { Bindings } from '../language/expression-parser.ts';
 import { parseQuery } from '../language/parse-query.ts';
+import { QueryError } from '../language/query-error.ts';
+import { planJoin } from './join-plan.ts';
 import { planSelect, type SelectPlan } from './select-plan.ts';
+import { planTable, type TableBindings } from './table-plan.ts';
 
 export type StatementKind = 'select' | 'insert' | 'update' | 'delete';
 
@@ -20,15 +23,30 @@ export interface PlannedStatement extends Omit<ChangePlan, 'plan'> {
  *
  * @throws QueryError
  */
-export function planStatement(text: string, givens: Bindings): PlannedStatement {
-  return planParsed(text, parseQuery(text, givens));
+export function planStatement(
+  text: string,
+  givens: Bindings & { readonly join?: TableBindings | undefined },
+): PlannedStatement {
+  const parsed = parseQuery(text, givens);
+  const { explain, unusedParameter, statement, subqueries } = parsed;
+  if (statement.kind !== 'join' || givens.join === undefined || subqueries.length > 0)
+    return planParsed(text, parsed);
+  const plan = planTable(text, planJoin(text, statement), givens.join);
+  return { explain, unusedParameter, kind: 'select', plan, assignments: [], removals: [] };
+}
+
+/** Whether a SELECT is more, or less, than one query to the ranges of one keyspace. */
+export function isCompound({ statement, subqueries }: ParsedQuery): boolean {
+  return statement.kind === 'join' || subqueries.length > 0;
 }
 
 /** The second half of {@link planStatement}. @throws QueryError */
 export function planParsed(
   text: string,
-  { explain, unusedParameter, statement }: ParsedQuery,
+  { explain, unusedParameter, statement, subqueries }: ParsedQuery,
 ): PlannedStatement {
+  if (statement.kind === 'join' || subqueries.length > 0)
+    throw new QueryError(text, 0, 'here, a SELECT reads exactly one keyspace, without joins and subqueries');
   const { kind } = statement;
   if (kind === 'select')
     return {

@@ -21,6 +21,15 @@ export interface Aggregate {
   readonly operand: Expression | undefined;
 }
 
+/** What `checkLookup` needs to know about the query for a joined keyspace. */
+interface Lookup {
+  /** The expressions whose values are looked up. */
+  readonly searched: readonly Expression[];
+  /** The rest of the condition. */
+  readonly where: Expression | undefined;
+  readonly refusal: () => QueryError;
+}
+
 interface SelectPlanParts {
   readonly keyspace: string;
   readonly where: Expression | undefined;
@@ -29,6 +38,8 @@ interface SelectPlanParts {
   readonly offset: number;
   /** The work of compiling the statement, in the steps of a `WorkBudget`. */
   readonly steps: number;
+  /** Set for the query that finds the rows of a joined keyspace by an index. */
+  readonly lookup?: Lookup;
 }
 
 /** Each matching row is one row of the result. */

@@ -27,8 +27,8 @@ import { estimateKeys, type KeyStatistics } from './statistics.ts';
 export const ROW_LOOKUP_COST = 4;
 export const ENTRY_COST = 0.5;
 export const SORT_COST = 0.3;
-/** Maximum number of spans of a path: the values of IN on several fields multiply, also with the intervals of keys. */
-const SPANS_MAX = 1000;
+/** Most intervals in which one query searches an index: the values of IN on several fields multiply, also with the intervals of keys. */
+export const SPANS_MAX = 1000;
 
 /** Maximum number of rows in a page of a place that returns them in order. */
 export const PAGE_ROWS_MAX = 1000;

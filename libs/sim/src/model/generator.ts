@@ -334,6 +334,7 @@ export class Generator {
       'greatest',
       'tags',
       'firsts',
+      'joined',
     ] as const);
     if ((projection !== 'documents' && projection !== 'covered') || this.#chance(0.4))
       return { keyspace, where, projection };

@@ -184,7 +184,7 @@ export type QueryResult = {
      */
     count: number;
     /**
-     * All pages show the keyspace as it was at this revision. After an atomic change: the revision of its writes.
+     * All pages show the keyspaces as they were at this revision; 0 if the statement reads none. After an atomic change: the revision of its writes.
      */
     revision: number;
     /**

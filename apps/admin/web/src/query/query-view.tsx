@@ -62,12 +62,21 @@ export function QueryView() {
     problem.value = '';
     const startedMs = performance.now();
     try {
-      const response = await request('v1/gateway/query', {
-        method: 'POST',
-        headers: { 'content-type': 'application/json', ...(changesRows(text) ? once() : {}) },
-        body: JSON.stringify(changesRows(text) ? { query: text } : { query: text, limit: ROWS_MAX }),
-      });
-      const answer = parseExact(await response.text()) as Omit<Result, 'ms'>;
+      let answer: Omit<Result, 'ms'> | undefined;
+      // A long aggregate begins with pages that have no rows.
+      do {
+        const page = { limit: ROWS_MAX, cursor: answer?.cursor };
+        const response = await request('v1/gateway/query', {
+          method: 'POST',
+          headers: { 'content-type': 'application/json', ...(changesRows(text) ? once() : {}) },
+          body: JSON.stringify(changesRows(text) ? { query: text } : { query: text, ...page }),
+        });
+        answer = parseExact(await response.text()) as Omit<Result, 'ms'>;
+      } while (
+        answer.cursor !== undefined &&
+        answer.rows.length === 0 &&
+        (answer.changes ?? answer.plan) === undefined
+      );
       result.value = { ...answer, ms: performance.now() - startedMs };
     } catch (error) {
       result.value = undefined;

@@ -131,6 +131,7 @@ export const CLIENT = {
       ...GET,
       idempotencyKey: string,
       pageSize: integer(1),
+      cursor: string,
       bigint: boolean,
     }),
   }),
@@ -160,6 +161,7 @@ export const IN_ORDER = {
 export const QUERY = {
   all: rejects(),
   first: rejects(),
+  page: rejects(),
   plan: rejects(),
   changes: rejects(),
 };

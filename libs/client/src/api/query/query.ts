@@ -1,4 +1,4 @@
-import { asError, type Revision } from '@holdfast/io';
+import { asError, assert, type Revision } from '@holdfast/io';
 import { parseExactJson, stringifyExactJson } from '@holdfast/json';
 import {
   beginsWithExplain,
@@ -18,6 +18,15 @@ import { badRequest } from '../arguments/rules.ts';
 import { checkMethods } from '../arguments/signature.ts';
 import { containsStatement, type Statement } from './sql-template.ts';
 import { StatementError } from './statement-error.ts';
+
+/** See {@link Query.page}. */
+export interface QueryPage<T> {
+  readonly rows: T[];
+  /** Undefined on the last page, which can be empty. */
+  readonly cursor: string | undefined;
+  /** The revision that all pages show. */
+  readonly revision: Revision;
+}
 
 /**
  * The rows of a statement. Pages are loaded on demand and all show the same revision.
@@ -120,6 +129,22 @@ export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
     return undefined;
   }
 
+  /**
+   * One page of a `SELECT`, with up to `pageSize` rows. Unless it is the last one, it has at least one row and a `cursor`: pass
+   * that as the option `cursor` to read the next page, also in another process.
+   *
+   * @throws HoldfastError `HF_BAD_REQUEST` for a statement that writes, which is not run, and for the cursor of another
+   * statement; `HF_COMPACTED` when the revision of the cursor has left the retention window
+   */
+  async page(): Promise<QueryPage<T>> {
+    if (holds(beginsWithWrite, this.#text) === true) throw badRequest('page() needs a SELECT');
+    let last: StatementPage | undefined;
+    for await (last of this.#run()) if (last.rows.length > 0) break;
+    assert(last !== undefined, 'a statement has at least one page');
+    const { rows, cursor, revision } = last;
+    return { rows: rows.map((row) => parseRow(row, this.#bigint) as T), cursor, revision };
+  }
+
   /** For `EXPLAIN`: the execution plan. @throws HoldfastError `HF_BAD_REQUEST` for any other statement, which is not run. */
   async plan(): Promise<StatementPage['plan']> {
     if (holds(beginsWithExplain, this.#text) === false)
@@ -148,7 +173,17 @@ export function queryOver<T>(
   { text, parameters }: Statement,
   options: QueryOptions,
 ): Query<T> {
-  const { consistency = 'strong', idempotencyKey, pageSize, signal, bigint = false, ...rest } = options;
+  const {
+    consistency = 'strong',
+    idempotencyKey,
+    pageSize,
+    signal,
+    bigint = false,
+    cursor: start,
+    ...rest
+  } = options;
+  if (start !== undefined && holds(beginsWithWrite, text) === true)
+    throw badRequest('the option cursor needs a SELECT');
   const request = {
     ...rest,
     text,
@@ -160,11 +195,11 @@ export function queryOver<T>(
   return new Query(
     text,
     async function* () {
-      let cursor: string | undefined;
+      let cursor = start;
       do {
         if (signal?.aborted === true) throw new HoldfastError('HF_CANCELLED', { cause: signal.reason });
         // The first page is small, for a short delay. Further pages are large, for fewer requests.
-        const page = await runner.page({ ...request, cursor, isStreamed: cursor !== undefined });
+        const page = await runner.page({ ...request, cursor, isStreamed: cursor !== start });
         yield page;
         ({ cursor } = page);
       } while (cursor !== undefined);

@@ -19,7 +19,8 @@ type Projection =
   | 'groups'
   | 'distinct'
   | 'tags'
-  | 'firsts';
+  | 'firsts'
+  | 'joined';
 
 export interface Select {
   readonly keyspace: KeyspaceName;
@@ -59,6 +60,7 @@ const COLUMNS: Readonly<Record<Projection, string>> = {
   greatest: 'MAX(a) AS most',
   tags: 'tag, COUNT(*) AS n',
   firsts: 'DISTINCT ON (b) key',
+  joined: 'l.key, l.revision, r.value',
 };
 
 export function selectToSql({ keyspace, where, projection, order, limit, offset }: Select): Sql {
@@ -66,7 +68,11 @@ export function selectToSql({ keyspace, where, projection, order, limit, offset 
   const clauses = [
     `SELECT ${COLUMNS[projection]} FROM ${keyspace}`,
     projection === 'tags' && 'CROSS JOIN UNNEST(tags) AS tag',
+    // The subquery and both sides of the join have to show the same state.
+    projection === 'joined' &&
+      `l JOIN ${keyspace} r ON r.key = l.key WHERE l.key IN (SELECT key FROM ${keyspace}`,
     where && `WHERE ${predicateToSql(where, parameters)}`,
+    projection === 'joined' && ')',
     projection === 'groups' && 'GROUP BY b',
     projection === 'tags' && 'GROUP BY tag',
     projection === 'firsts' && 'ORDER BY a DESC',
@@ -153,6 +159,8 @@ export function select(snapshot: Snapshot, statement: Select): readonly object[]
         .map(({ key, revision, value }) =>
           projection === 'covered' ? { key, a: fields(value).a } : { key, revision, value },
         );
+    case 'joined':
+      return rows.map(({ key, revision, value }) => ({ key, revision, value }));
     case 'count':
       return [{ n: rows.length }];
     case 'totals': {

@@ -10,6 +10,7 @@ import {
 import type { Reads, Tree } from '@holdfast/lsm';
 import {
   AccessGoneError,
+  checkLookup,
   decodeQueryRequest,
   encodeJointAnswer,
   encodePageAnswer,
@@ -167,6 +168,7 @@ export class QueryExecutor {
     const runner = new SelectRunner(plan, request.keys, this.#host.kernels);
     const hasEstimates = request.keys === undefined;
     if (request.kind === 'plan') {
+      checkLookup(plan, request.keys, known);
       return utf8(JSON.stringify(explainPlan(plan, runner.access(environment), hasEstimates)));
     }
     const source = new TreeSource(
@@ -216,7 +218,11 @@ class DecodedRequest {
   get parsingSteps(): number {
     const { request } = this;
     if (this.#plan !== undefined || !('text' in request)) return 0;
-    return request.parameters.reduce((sum, { length }) => sum + 2 * length, TEXT_STEPS * request.text.length);
+    const { parameters, subqueries = [], join } = request;
+    return [...parameters, ...subqueries, ...(join?.values ?? [])].reduce(
+      (sum, { length }) => sum + 2 * length,
+      TEXT_STEPS * request.text.length,
+    );
   }
 
   /** @throws QueryError */

@@ -1,0 +1,244 @@
+import { assert, type Revision } from '@holdfast/io';
+import { revisionRefusal } from '@holdfast/transport';
+import { HoldfastError } from '@holdfast/wire';
+import type { ParsedQuery, Subquery } from '../language/ast.ts';
+import type { Bindings } from '../language/expression-parser.ts';
+import { parseQuery } from '../language/parse-query.ts';
+import { QueryError } from '../language/query-error.ts';
+import { TEXT_STEPS } from '../language/token-stream.ts';
+import type { PlanStep } from '../plan/explain.ts';
+import { planJoin } from '../plan/join-plan.ts';
+import { planParsed } from '../plan/plan-statement.ts';
+import type { SelectPlan } from '../plan/select-plan.ts';
+import { CostError } from '../value/cost-error.ts';
+import { valueOfJson } from '../value/value.ts';
+import type { Pause } from './group-checkpoint.ts';
+import { JoinRun } from './join-run.ts';
+import { createPause, KeyspaceReader, type RequestScope, resourcesOf } from './keyspace-reader.ts';
+import type { SelectPage } from './result-page.ts';
+import { encodeStatementCursor, type ResultPosition, type StatementCursor } from './statement-cursor.ts';
+import { pageRowsOf, type StatementPage, STREAMED_ROWS_MAX } from './statement.ts';
+
+/** Most distinct values of a subquery. They are searched like the list of `IN (…)`. */
+export const SUBQUERY_VALUES_MAX = 4096;
+/** Most characters of the values of all subqueries of one SELECT. Each request to a range contains them. */
+export const SUBQUERY_CHARS_MAX = 192 * 1024;
+/** Steps to take the value out of a row of a subquery, besides one for each character. */
+const VALUE_STEPS = 30;
+
+/** A statement that cannot be planned before its subqueries have run, or that the ranges of one keyspace cannot execute. */
+export interface CompoundStatement {
+  readonly parsed: ParsedQuery;
+  readonly bindings: Bindings;
+}
+
+/** A SELECT whose subqueries have run. */
+interface Prepared {
+  readonly plan: SelectPlan;
+  page(cursor: ResultPosition | undefined, rowsMax: number, pause?: Pause): Promise<SelectPage>;
+  explain(): Promise<PlanStep>;
+  /** With EXPLAIN: the plans of the subqueries. */
+  readonly subqueries: readonly PlanStep[];
+}
+
+/**
+ * One page of a SELECT with subqueries, with joins, or without FROM. All its keyspaces are read at one revision. The subqueries
+ * run again for each page, and so have the same results.
+ */
+export class CompoundRun {
+  readonly #scope: RequestScope;
+  readonly #statement: CompoundStatement;
+  readonly #cursor: StatementCursor | undefined;
+  readonly #readers = new Map<string, KeyspaceReader>();
+  /** 0 for a statement that reads no keyspace. */
+  #revision = 0;
+  /** Those of the subqueries: see `StatementPage.reads`. */
+  #reads = 0;
+
+  /** @throws HoldfastError unless the caller can read in every keyspace that the statement names */
+  constructor(scope: RequestScope, statement: CompoundStatement, cursor: StatementCursor | undefined) {
+    this.#scope = scope;
+    this.#statement = statement;
+    this.#cursor = cursor;
+    for (const [i, keyspace] of statement.parsed.keyspaces.entries()) {
+      const rows = scope.request.permit?.(keyspace, 'select') ?? { keyspace, keys: undefined };
+      const reader = new KeyspaceReader(scope, rows);
+      reader.id = cursor?.keyspaceIds?.at(i) ?? 0;
+      this.#readers.set(keyspace, reader);
+    }
+  }
+
+  async page(): Promise<StatementPage> {
+    const { request } = this.#scope;
+    const { parsed, bindings } = this.#statement;
+    const refusal = revisionRefusal(request);
+    if (refusal !== undefined) throw refusal;
+    const readers = [...this.#readers.values()];
+    this.#revision = this.#cursor?.revision ?? request.revision ?? 0;
+    // The clocks of the leaders differ. Only the latest of their revisions includes all acknowledged writes.
+    this.#revision ||= Math.max(0, ...(await Promise.all(readers.map((reader) => reader.latestRevision()))));
+    const revision = this.#revision as Revision;
+    const select = await this.#prepare(request.text, parsed);
+    if (parsed.explain === 'plan')
+      return { rows: [], revision, plan: withSubqueries(await select.explain(), select) };
+    const pause =
+      parsed.explain === 'no'
+        ? createPause(
+            this.#scope,
+            readers.map(({ rows }) => rows),
+          )
+        : undefined;
+    const { rows, position, plan, reads } = await select.page(this.#cursor, pageRowsOf(request), pause);
+    const keyspaceIds = readers.map(({ id }) => id);
+    const cursor =
+      position &&
+      encodeStatementCursor(request, {
+        ...position,
+        nowMs: bindings.nowMs,
+        keyspaceId: keyspaceIds.at(0) ?? 0,
+        keyspaceIds,
+      });
+    return {
+      rows,
+      revision,
+      plan: plan && withSubqueries(plan, select),
+      reads: reads + this.#reads,
+      ...(cursor !== undefined && { cursor }),
+    };
+  }
+
+  async #prepare(text: string, unbound: ParsedQuery): Promise<Prepared> {
+    const results: string[] = [];
+    const subqueries: PlanStep[] = [];
+    let charsLeft = SUBQUERY_CHARS_MAX;
+    for (const subquery of unbound.subqueries) {
+      const { values, plan } = await this.#run(text, subquery, charsLeft);
+      charsLeft -= values.length;
+      results.push(values);
+      if (plan !== undefined) subqueries.push({ step: `subquery ${results.length}`, from: [plan] });
+    }
+    const parsed = results.length === 0 ? unbound : await this.#parse(text, results);
+    const { pacing, request } = this.#scope;
+    const revision = this.#revision;
+    const isAnalyzed = this.#statement.parsed.explain === 'analyze';
+    const sent = {
+      text,
+      parameters: request.parameters,
+      nowMs: this.#statement.bindings.nowMs,
+      subqueries: results,
+    };
+    if (parsed.statement.kind === 'join') {
+      const plan = planJoin(text, parsed.statement);
+      pacing.charge(plan.result.steps);
+      const run = new JoinRun(
+        { ...this.#scope, revision, isAnalyzed, reader: (name) => this.#reader(name) },
+        sent,
+        plan,
+      );
+      // Like any other cursor, that of a join outlives the indexes.
+      if (this.#cursor === undefined) await run.checkIndexes();
+      return {
+        plan: plan.result,
+        subqueries,
+        page: (...wanted) => run.page(...wanted),
+        explain: () => run.explain(),
+      };
+    }
+    const { plan } = planParsed(text, parsed);
+    pacing.charge(plan.steps);
+    const reader = this.#reader(plan.keyspace);
+    const statement = { ...sent, keys: reader.rows.keys };
+    return {
+      plan,
+      subqueries,
+      page: (cursor, rowsMax, pause) =>
+        reader.select(statement, plan, { isAnalyzed, pause }).page(cursor, rowsMax, revision),
+      explain: async () => (await reader.explain(statement, plan, revision)).plan,
+    };
+  }
+
+  /** Runs a subquery. @returns its values as a JSON array, and with EXPLAIN its plan */
+  async #run(
+    outer: string,
+    { use, at, end }: Subquery,
+    charsMax: number,
+  ): Promise<{ readonly values: string; readonly plan: PlanStep | undefined }> {
+    // The spaces keep the positions of errors.
+    const text = outer.slice(0, at).replaceAll(/[^\n]/gu, ' ') + outer.slice(at, end);
+    const select = await this.#prepare(text, await this.#parse(text));
+    const prefix = `{${JSON.stringify(select.plan.items[0].name)}:`;
+    const rowsEnough = { exists: 1, value: 2, values: Number.POSITIVE_INFINITY }[use];
+    const values = new Set<string>();
+    let measured: PlanStep | undefined;
+    let position: ResultPosition | undefined;
+    let [rows, chars] = [0, 0];
+    do {
+      await this.#yieldTurn();
+      const page: SelectPage = await select.page(position, Math.min(rowsEnough - rows, STREAMED_ROWS_MAX));
+      ({ position } = page);
+      measured ??= page.plan;
+      rows += page.rows.length;
+      this.#reads += page.reads;
+      if (use === 'value' && rows > 1)
+        throw new QueryError(
+          outer,
+          at,
+          'this subquery stands for one value, and has several rows: add LIMIT 1, or use IN',
+        );
+      for (const row of use === 'exists' ? [] : page.rows) {
+        // A missing value is omitted from its row.
+        const value = row.slice(prefix.length, -1) || 'null';
+        this.#scope.pacing.charge(VALUE_STEPS + value.length);
+        if (!values.has(value)) chars += value.length;
+        checkSize(values.add(value).size, chars > charsMax);
+      }
+    } while (position !== undefined && rows < rowsEnough);
+    const plan = this.#statement.parsed.explain === 'plan' ? await select.explain() : measured;
+    return {
+      values: `[${use === 'exists' ? rows > 0 : [...values].join()}]`,
+      plan: plan && withSubqueries(plan, select),
+    };
+  }
+
+  /** @param results those of the subqueries, if they have run */
+  async #parse(text: string, results?: readonly string[]): Promise<ParsedQuery> {
+    const { pacing, request } = this.#scope;
+    const valueChars = [...request.parameters, ...(results ?? [])].reduce(
+      (sum, { length }) => sum + length,
+      0,
+    );
+    await this.#yieldTurn();
+    pacing.charge(TEXT_STEPS * text.length + valueChars);
+    const parsed = parseQuery(text, { ...this.#statement.bindings, subqueries: results?.map(valueOfJson) });
+    await this.#yieldTurn();
+    return parsed;
+  }
+
+  async #yieldTurn(): Promise<void> {
+    const resources = resourcesOf(this.#scope, undefined);
+    if (!resources.pacing.isOver) return;
+    await resources.pacing.wait();
+    if (resources.isLate()) throw new HoldfastError('HF_DEADLINE_EXCEEDED');
+  }
+
+  #reader(keyspace: string): KeyspaceReader {
+    const reader = this.#readers.get(keyspace);
+    assert(reader !== undefined, 'the rights of every keyspace have been checked');
+    return reader;
+  }
+}
+
+function checkSize(values: number, isTooLong: boolean): void {
+  if (values > SUBQUERY_VALUES_MAX)
+    throw new CostError(
+      `a subquery has more than ${SUBQUERY_VALUES_MAX} distinct values: narrow it, or use a JOIN`,
+    );
+  if (isTooLong)
+    throw new CostError(
+      `the values of the subqueries have more than ${SUBQUERY_CHARS_MAX} characters: narrow them, or use a JOIN`,
+    );
+}
+
+function withSubqueries(plan: PlanStep, { subqueries }: Prepared): PlanStep {
+  return subqueries.length === 0 ? plan : { step: 'result', from: [...subqueries, plan] };
+}

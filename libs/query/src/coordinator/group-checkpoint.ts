@@ -1,0 +1,191 @@
+import { EMPTY_BYTES, type KeyInterval, utf8 } from '@holdfast/io';
+import type { Place } from '../execute/gather.ts';
+import { Groups, type PartialGroup } from '../execute/groups.ts';
+import type { Pacing } from '../execute/pacer.ts';
+import type { ResumePoint } from '../execute/page.ts';
+import {
+  expectObject,
+  parseList,
+  parseNumber,
+  parseResume,
+  parseSpan,
+  parseText,
+  parseValue,
+  QueryRequestError,
+} from '../message/query-request.ts';
+import type { Aggregate } from '../plan/select-plan.ts';
+import { DIGITS_APART_MAX, DIGITS_MAX } from '../value/decimal.ts';
+import { WorkBudget } from '../value/work-budget.ts';
+import { stringifyWithBytes } from './statement-cursor.ts';
+
+/** Largest unfinished aggregate that a cursor holds, in bytes. */
+export const PROGRESS_BYTES_MAX = 256 * 1024;
+
+/** An unfinished aggregate: the groups of the rows that have been read, and where the other rows are. */
+export interface GroupProgress {
+  /** See {@link Pause.rights}. */
+  readonly rights: string;
+  readonly groups: readonly PartialGroup[];
+  readonly places: readonly (KeyInterval & { readonly resume: ResumePoint | undefined })[];
+}
+
+/** Lets an aggregate continue in the next request. */
+export interface Pause {
+  /** Whether the response should be sent now, to arrive before the deadline. */
+  isDue(): boolean;
+  /** A digest of the rows that exist for the caller. The groups of a caller with other rights are not continued. */
+  rights(): string;
+}
+
+/** Ends the reading of places when a pause is due. */
+export class PausedError extends Error {
+  override readonly name = 'PausedError';
+  readonly progress: GroupProgress;
+
+  constructor(progress: GroupProgress) {
+    super('the aggregate continues in the next request');
+    this.progress = progress;
+  }
+}
+
+/** The digits of a sum, and the zeros between those of its largest and its smallest term. */
+const SUM_CHARS_MAX = 2 * (DIGITS_MAX + DIGITS_APART_MAX);
+
+const ALL_KEYS: KeyInterval = { start: EMPTY_BYTES, end: EMPTY_BYTES };
+
+/**
+ * Follows the pages of an aggregate, so that it can be interrupted at any time. It merges them by itself, and each one at once: the
+ * merge for the result pauses in the middle of pages.
+ */
+export class GroupCheckpoint {
+  readonly #pause: Pause;
+  readonly #pacing: Pacing;
+  readonly #budget = new WorkBudget('one group');
+  /** Undefined once they are too large for a cursor. */
+  #groups: Groups | undefined;
+  readonly #unread = new Map<Place, GroupProgress['places'][number]>();
+  #hasAdvanced = false;
+
+  constructor(aggregates: readonly Aggregate[], pause: Pause, pacing: Pacing) {
+    this.#groups = new Groups(aggregates, this.#budget);
+    this.#pause = pause;
+    this.#pacing = pacing;
+  }
+
+  /**
+   * The places to read instead of these. Their pages throw {@link PausedError}.
+   *
+   * @param earlier the progress to continue. The places are then its own
+   */
+  track(places: readonly Place[], earlier: GroupProgress | undefined): readonly Place[] {
+    const tracked = places.map((place, i) => this.#track(place, earlier?.places.at(i)?.resume));
+    if (earlier === undefined) return tracked;
+    this.#add(earlier.groups);
+    const page = { rows: [], groups: earlier.groups, resume: undefined, isSorted: false };
+    return [{ page: () => Promise.resolve(page) }, ...tracked];
+  }
+
+  /** Undefined when nothing or everything has been read, or the groups are too large. */
+  progress(): GroupProgress | undefined {
+    if (this.#groups === undefined || !this.#hasAdvanced || this.#unread.size === 0) return undefined;
+    const progress = {
+      rights: this.#pause.rights(),
+      groups: this.#groups.parts(),
+      places: [...this.#unread.values()],
+    };
+    const { length } = utf8(stringifyWithBytes(progress));
+    this.#pacing.charge(length);
+    if (length <= PROGRESS_BYTES_MAX) return progress;
+    this.#groups = undefined;
+    return undefined;
+  }
+
+  #track(place: Place, begin: ResumePoint | undefined): Place {
+    const continueAt = (resume: ResumePoint | undefined): void => {
+      const { start, end } = place.span ?? ALL_KEYS;
+      this.#unread.set(place, { start, end, resume });
+    };
+    continueAt(begin);
+    return {
+      page: async (request) => {
+        const resume = request.resume ?? begin;
+        const page = await place.page({ ...request, resume });
+        this.#add(page.groups);
+        this.#hasAdvanced = true;
+        if (page.resume === undefined) this.#unread.delete(place);
+        else continueAt(page.resume);
+        const remainder = page.remainder && this.#track(page.remainder, resume);
+        const progress = this.#pause.isDue() ? this.progress() : undefined;
+        if (progress !== undefined) throw new PausedError(progress);
+        return { ...page, remainder };
+      },
+    };
+  }
+
+  #add(groups: readonly PartialGroup[]): void {
+    const all = this.#groups;
+    if (all === undefined) return;
+    this.#groups = undefined;
+    for (const group of groups) {
+      for (const _ of all.merge(group)) {
+        this.#pacing.charge(this.#budget.take());
+        if (all.bytes > PROGRESS_BYTES_MAX) return;
+      }
+    }
+    this.#groups = all;
+  }
+}
+
+/** Checks the progress in a cursor, which can come from anywhere. @throws QueryRequestError */
+export function parseProgress(
+  json: unknown,
+  aggregates: readonly Aggregate[],
+  values: number,
+): GroupProgress {
+  if (JSON.stringify(json).length > PROGRESS_BYTES_MAX)
+    throw new QueryRequestError('its groups are too large');
+  const { rights, groups, places } = expectObject(json);
+  const parseGroup = (group: unknown): PartialGroup => {
+    const { key, rank, ...lists } = expectObject(group);
+    const parts = exactly(aggregates.length, lists['parts']);
+    return {
+      key: parseText(key),
+      rank: rank === undefined ? undefined : parseText(rank),
+      values: exactly(values, lists['values']).map((value) => (value === null ? null : parseJson(value))),
+      parts: aggregates.map((aggregate, i) => parsePart(parts[i], aggregate)),
+    };
+  };
+  return {
+    rights: parseText(rights),
+    groups: parseList(groups, PROGRESS_BYTES_MAX).map(parseGroup),
+    places: parseList(places, PROGRESS_BYTES_MAX).map((place) => {
+      const { resume } = expectObject(place);
+      return { ...parseSpan(place), resume: resume === undefined ? undefined : parseResume(resume) };
+    }),
+  };
+}
+
+/** See `Accumulator.part`. */
+function parsePart(json: unknown, { name, distinct }: Aggregate): PartialGroup['parts'][number] {
+  if (name === 'MIN' || name === 'MAX') return parseList(json, 1).map(parseJson);
+  if (distinct) return parseList(json, PROGRESS_BYTES_MAX).map(parseJson);
+  if (name === 'COUNT') return exactly(1, json).map(parseNumber);
+  const [sum, ...counts] = exactly(3, json);
+  if (
+    sum !== '' &&
+    (parseText(sum).length > SUM_CHARS_MAX || !/^-?\d+(\.\d+)?(e[+-]?\d+)?$/.test(parseText(sum)))
+  )
+    throw new QueryRequestError('a sum was expected');
+  return [parseText(sum), ...counts.map(parseNumber)];
+}
+
+function exactly(length: number, json: unknown): readonly unknown[] {
+  const items = parseList(json, length);
+  if (items.length < length) throw new QueryRequestError('a list is cut off');
+  return items;
+}
+
+function parseJson(json: unknown): string {
+  parseValue(parseText(json), 'a value of a group');
+  return parseText(json);
+}

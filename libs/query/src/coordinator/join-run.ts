@@ -1,0 +1,187 @@
+import { assert } from '@holdfast/io';
+import { isInKeyOrder } from '../execute/page.ts';
+import { type FirstRows, JoinSource } from '../join/join-source.ts';
+import { formatExpression } from '../language/format-expression.ts';
+import type { SentStatement } from '../message/query-request.ts';
+import type { PlanStep } from '../plan/explain.ts';
+import type { JoinPlan } from '../plan/join-plan.ts';
+import type { SelectPlan } from '../plan/select-plan.ts';
+import { SPANS_MAX } from '../plan/single-paths.ts';
+import { needsIndex, planTable } from '../plan/table-plan.ts';
+import { valueOfJson } from '../value/value.ts';
+import type { Pause } from './group-checkpoint.ts';
+import { type KeyspaceReader, remainingMs, type RequestScope, resourcesOf } from './keyspace-reader.ts';
+import { addCosts, isLateError, ResultPage, type SelectPage } from './result-page.ts';
+import type { ResultPosition } from './statement-cursor.ts';
+import { STREAMED_ROWS_MAX } from './statement.ts';
+
+/** The values of a lookup in a plan. */
+const UNKNOWN_VALUES = '["?"]';
+/** Each page of the first table has this many times the rows of the one before, because not all of them may have matches. */
+const PAGE_GROWTH = 4;
+
+export interface JoinScope extends RequestScope {
+  readonly revision: number;
+  readonly isAnalyzed: boolean;
+  reader(keyspace: string): KeyspaceReader;
+}
+
+/** The query for one keyspace of a join. */
+interface TableQuery {
+  readonly reader: KeyspaceReader;
+  readonly statement: SentStatement;
+  readonly plan: SelectPlan;
+}
+
+/** Reads the pages of a join, or of a SELECT without FROM. */
+export class JoinRun {
+  readonly #scope: JoinScope;
+  readonly #statement: Omit<SentStatement, 'keys'>;
+  readonly #plan: JoinPlan;
+  /** With EXPLAIN ANALYZE: the plan of the first query of each table, and the cost of all of them. */
+  readonly #measured = new Map<number, Pick<PlanStep, 'actual' | 'from'>>();
+  #reads = 0;
+
+  constructor(scope: JoinScope, statement: Omit<SentStatement, 'keys'>, plan: JoinPlan) {
+    this.#scope = scope;
+    this.#statement = statement;
+    this.#plan = plan;
+  }
+
+  /** @throws HoldfastError `HF_QUERY_INVALID` when a keyspace lacks the index for its join */
+  async checkIndexes(): Promise<void> {
+    for (const [table, step] of this.#plan.steps.entries())
+      if (step.kind === 'keyspace' && needsIndex(step)) await this.#explainTable(table, 1);
+  }
+
+  async page(cursor: ResultPosition | undefined, rowsMax: number, pause?: Pause): Promise<SelectPage> {
+    const scope = this.#scope;
+    const page = new ResultPage(this.#plan.result, cursor, rowsMax, resourcesOf(scope, pause));
+    const { limit = rowsMax, offset } = page.plan;
+    const source = new JoinSource(this.#plan, {
+      pacing: page.pacing,
+      memory: scope.memory,
+      asks: (request) => page.asks(request),
+      scan: (after) => this.#scan(after, isInKeyOrder(page.plan) ? limit + offset : STREAMED_ROWS_MAX),
+      lookUp: (table, values) => this.#lookUp(table, values),
+      // For a caller with access to some keys only, each value is searched in each of their intervals.
+      valuesMax: (table) => Math.max(1, Math.floor(SPANS_MAX / (this.#reader(table).rows.keys?.length ?? 1))),
+    });
+    this.#reads = 0;
+    try {
+      const result = await page.read([source], scope.revision);
+      const plan = scope.isAnalyzed ? this.#describe(this.#measured) : undefined;
+      return { ...result, plan, reads: result.reads + this.#reads };
+    } finally {
+      source.close();
+    }
+  }
+
+  async explain(): Promise<PlanStep> {
+    const tables = new Map<number, Pick<PlanStep, 'from'>>();
+    for (const [table, { kind }] of this.#plan.steps.entries())
+      if (kind === 'keyspace') tables.set(table, { from: [await this.#explainTable(table)] });
+    return this.#describe(tables);
+  }
+
+  async *#scan(after: Uint8Array | undefined, firstRows: number): AsyncGenerator<FirstRows> {
+    const query = await this.#query(0, []);
+    let position: ResultPosition | undefined = { revision: this.#scope.revision, given: 0, after };
+    for (let rows = firstRows; position !== undefined; rows *= PAGE_GROWTH) {
+      const from: ResultPosition = position;
+      const read = (endsAtMs?: number): Promise<SelectPage> =>
+        this.#read(0, query, from, Math.min(rows, STREAMED_ROWS_MAX), endsAtMs);
+      // A scan returns what it has found at its deadline. That must leave time to join these rows.
+      const page: SelectPage = isInKeyOrder(query.plan)
+        ? await read(this.#scope.endsAtMs - remainingMs(this.#scope) / 2).catch((error: unknown) => {
+            if (!isLateError(error)) throw error;
+            return read();
+          })
+        : await read();
+      ({ position } = page);
+      yield { ...page, readTo: position?.after };
+    }
+  }
+
+  async *#lookUp(table: number, values: readonly string[]): AsyncGenerator<readonly string[]> {
+    const query = await this.#query(table, values);
+    let position: ResultPosition | undefined;
+    do {
+      const page: SelectPage = await this.#read(table, query, position, STREAMED_ROWS_MAX);
+      yield page.rows;
+      ({ position } = page);
+    } while (position !== undefined);
+  }
+
+  async #read(
+    table: number,
+    { reader, statement, plan }: TableQuery,
+    position: ResultPosition | undefined,
+    rowsMax: number,
+    endsAtMs: number = this.#scope.endsAtMs,
+  ): Promise<SelectPage> {
+    const { isAnalyzed, revision } = this.#scope;
+    const page = await reader
+      .select(statement, plan, { isAnalyzed, endsAtMs })
+      .page(position, rowsMax, revision);
+    this.#reads += page.reads;
+    for (const { actual } of page.plan?.from ?? []) {
+      const { actual: before, from = page.plan && [page.plan] } = this.#measured.get(table) ?? {};
+      if (actual !== undefined && from !== undefined)
+        this.#measured.set(table, { actual: addCosts(before, actual), from });
+    }
+    return page;
+  }
+
+  async #query(table: number, values: readonly string[]): Promise<TableQuery> {
+    const { pacing } = this.#scope;
+    if (pacing.isOver) await pacing.wait();
+    const reader = this.#reader(table);
+    const plan = planTable(this.#statement.text, this.#plan, { table, values: values.map(valueOfJson) });
+    pacing.charge(plan.steps);
+    return {
+      reader,
+      plan,
+      statement: { ...this.#statement, keys: reader.rows.keys, join: { table, values } },
+    };
+  }
+
+  #reader(table: number): KeyspaceReader {
+    const step = this.#plan.steps[table];
+    assert(step.kind === 'keyspace', 'only keyspaces are read');
+    return this.#scope.reader(step.keyspace);
+  }
+
+  async #explainTable(table: number, rangesMax?: number): Promise<PlanStep> {
+    const step = this.#plan.steps[table];
+    const values = step.kind === 'keyspace' ? step.equalities.map(() => UNKNOWN_VALUES) : [];
+    const { reader, statement, plan } = await this.#query(table, values);
+    return (await reader.explain(statement, plan, this.#scope.revision, rangesMax)).plan;
+  }
+
+  /** @param tables what the ranges do for each keyspace */
+  #describe(tables: ReadonlyMap<number, Pick<PlanStep, 'actual' | 'from'>>): PlanStep {
+    const { steps, result } = this.#plan;
+    let plan: PlanStep = { step: 'one row' };
+    for (const [table, step] of steps.entries()) {
+      if (step.kind === 'unnest') {
+        plan = { step: 'unnest', detail: formatExpression(step.array), from: [plan] };
+        if (step.on !== undefined) plan = { step: 'filter', detail: formatExpression(step.on), from: [plan] };
+        continue;
+      }
+      const rows = { step: table === 0 ? 'read' : 'lookup', detail: step.keyspace, ...tables.get(table) };
+      const equalities = step.equalities.map(
+        ({ inner, outer }) => `${formatExpression(inner)} = ${formatExpression(outer)}`,
+      );
+      const detail = [
+        ...equalities,
+        ...(step.on === undefined ? [] : [`(${formatExpression(step.on)})`]),
+      ].join(' AND ');
+      plan =
+        table === 0 ? rows : { step: step.isOptional ? 'left join' : 'join', detail, from: [plan, rows] };
+    }
+    if (result.where !== undefined)
+      plan = { step: 'filter', detail: formatExpression(result.where), from: [plan] };
+    return isInKeyOrder(result) ? plan : { step: result.kind === 'groups' ? 'group' : 'sort', from: [plan] };
+  }
+}

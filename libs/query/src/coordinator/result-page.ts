@@ -1,0 +1,208 @@
+import { compareBytes, EMPTY_BYTES, type Revision } from '@holdfast/io';
+import { HoldfastError } from '@holdfast/wire';
+import { gather, type Place, type PlaceRequest } from '../execute/gather.ts';
+import type { GroupMemory } from '../execute/group-memory.ts';
+import type { Pacing } from '../execute/pacer.ts';
+import { isInKeyOrder } from '../execute/page.ts';
+import { RESULT_CHARS_ENOUGH } from '../execute/result-size.ts';
+import { sizeOfRow } from '../execute/top-rows.ts';
+import type { PageAnswer } from '../message/page-response.ts';
+import { QueryRequestError } from '../message/query-request.ts';
+import type { PlanStep } from '../plan/explain.ts';
+import type { SelectPlan } from '../plan/select-plan.ts';
+import {
+  GroupCheckpoint,
+  type GroupProgress,
+  parseProgress,
+  type Pause,
+  PausedError,
+} from './group-checkpoint.ts';
+import type { PlaceLog, RangeSource } from './range-source.ts';
+import type { ResultPosition } from './statement-cursor.ts';
+
+/** A request to a range costs as much as reading so many rows. */
+const REQUEST_READS = 100;
+/** Rows of short statements that a range reads per millisecond. Those of long ones cost more. */
+const READS_PER_MS = 500;
+/** Steps of work of the client itself that cost as much as reading one row. */
+const STEPS_PER_READ = 200;
+
+export interface SelectPage {
+  readonly rows: readonly string[];
+  /** The order key of each row. */
+  readonly orders: readonly Uint8Array[];
+  readonly revision: Revision;
+  /** Undefined after the last page. */
+  readonly position: ResultPosition | undefined;
+  readonly plan: PlanStep | undefined;
+  /** See `StatementPage.reads`. */
+  readonly reads: number;
+}
+
+/** What the reading of a page shares with the rest of its request, and with other requests. */
+export interface PageResources {
+  readonly pacing: Pacing;
+  readonly memory: GroupMemory;
+  /** Whether the deadline has passed. */
+  isLate(): boolean;
+  /** Undefined: an aggregate is computed in one request. */
+  readonly pause?: Pause | undefined;
+}
+
+export function isLateError(error: unknown): boolean {
+  return (
+    error instanceof HoldfastError && (error.code === 'HF_TIMEOUT' || error.code === 'HF_DEADLINE_EXCEEDED')
+  );
+}
+
+/** One attempt to read a page of a result from its places, and what that has cost. */
+export class ResultPage implements PlaceLog {
+  /** The statement with the limit and the offset of this page. */
+  readonly plan: SelectPlan;
+  /** The unfinished aggregate that this page continues. */
+  readonly progress: GroupProgress | undefined;
+  /** Adds the work of this client to the cost of the page, and ends it at the deadline. */
+  readonly pacing: Pacing;
+  readonly #limit: number;
+  readonly #given: number;
+  readonly #after: Uint8Array | undefined;
+  readonly #resources: PageResources;
+  #reads = 0;
+  /** The position from which a place has continued last. In key order, all rows up to it have been returned. */
+  #resumedAfter: Uint8Array | undefined;
+  readonly #steps = new Map<RangeSource, Required<Pick<PlanStep, 'actual' | 'from'>>>();
+
+  /** @throws QueryRequestError for an invalid cursor */
+  constructor(
+    whole: SelectPlan,
+    cursor: ResultPosition | undefined,
+    rowsMax: number,
+    resources: PageResources,
+  ) {
+    const { given = 0, after, progress } = cursor ?? {};
+    const { limit = Number.POSITIVE_INFINITY, offset, kind } = whole;
+    this.plan = {
+      ...whole,
+      limit: Math.max(0, Math.min(limit - given, rowsMax)),
+      // Groups are computed again for each page. Rows continue after the last page.
+      offset: kind === 'groups' ? offset + given : after === undefined ? offset : 0,
+    };
+    this.progress = acceptProgress(progress, whole, resources.pause);
+    this.#limit = limit;
+    this.#given = given;
+    this.#after = after;
+    this.#resources = resources;
+    const { pacing } = resources;
+    this.pacing = {
+      charge: (steps) => {
+        pacing.charge(steps);
+        this.#reads += steps / STEPS_PER_READ;
+      },
+      get isOver() {
+        return pacing.isOver;
+      },
+      async wait() {
+        await pacing.wait();
+        if (resources.isLate()) throw new HoldfastError('HF_DEADLINE_EXCEEDED');
+      },
+    };
+  }
+
+  /** @param places those of {@link progress}, if there is one */
+  async read(places: readonly Place[], revision: number): Promise<Omit<SelectPage, 'plan'>> {
+    const { plan, pacing } = this;
+    const { memory, pause } = this.#resources;
+    const checkpoint =
+      plan.kind === 'groups' && pause ? new GroupCheckpoint(plan.aggregates, pause, pacing) : undefined;
+    const rows: string[] = [];
+    const orders: Uint8Array[] = [];
+    let chars = 0;
+    let after = this.#after;
+    let progress: GroupProgress | undefined;
+    let isOver = true;
+    try {
+      for await (const row of gather(
+        plan,
+        checkpoint?.track(places, this.progress) ?? places,
+        after,
+        pacing,
+        memory,
+      )) {
+        rows.push(row.text);
+        orders.push(row.order);
+        chars += sizeOfRow(row);
+        if (plan.kind === 'rows') after = row.order;
+        if (chars < RESULT_CHARS_ENOUGH && rows.length !== plan.limit) continue;
+        isOver = this.#given + rows.length >= this.#limit;
+        break;
+      }
+    } catch (error) {
+      if (!isLateError(error) && !(error instanceof PausedError)) throw error;
+      // The next page continues after what has been read, also if none of it has matched.
+      progress = error instanceof PausedError ? error.progress : checkpoint?.progress();
+      const read = this.#resumedAfter;
+      const hasRead = isInKeyOrder(plan) && read !== undefined && (plan.offset === 0 || rows.length > 0);
+      if (hasRead && compareBytes(read, after ?? EMPTY_BYTES) > 0) after = read;
+      else if (rows.length === 0 && progress === undefined) throw error;
+      isOver = false;
+    }
+    const position = { revision, given: this.#given + rows.length, after, ...(progress && { progress }) };
+    return {
+      rows,
+      orders,
+      revision: revision as Revision,
+      reads: Math.floor(this.#reads),
+      position: isOver ? undefined : position,
+    };
+  }
+
+  asks({ resume }: PlaceRequest): void {
+    this.#resumedAfter = resume?.position.key ?? this.#resumedAfter;
+  }
+
+  answered(place: RangeSource, { cost, rows, groups, plan }: PageAnswer): void {
+    this.#reads += REQUEST_READS + Math.max(cost.entries + cost.rows, READS_PER_MS * cost.ms);
+    if (plan === undefined) return;
+    const { actual, from = [plan] } = this.#steps.get(place) ?? {};
+    this.#steps.set(place, {
+      actual: addCosts(actual, { ...cost, given: rows.length + groups.length }),
+      from,
+    });
+  }
+
+  /** Combines the plans and costs of all ranges, in key order. */
+  explain(): PlanStep {
+    const steps = [...this.#steps].toSorted(([a], [b]) => compareBytes(a.span.start, b.span.start));
+    return { step: 'merge', from: steps.map(([, step], i) => ({ step: `range ${i + 1}`, ...step })) };
+  }
+}
+
+type Cost = NonNullable<PlanStep['actual']>;
+
+export function addCosts(before: Cost | undefined, cost: Cost): Cost {
+  const sum = (name: keyof Cost): number => cost[name] + (before?.[name] ?? 0);
+  return {
+    entries: sum('entries'),
+    rows: sum('rows'),
+    bytes: sum('bytes'),
+    ms: sum('ms'),
+    given: sum('given'),
+  };
+}
+
+/** Undefined when the aggregate begins anew. @throws QueryRequestError */
+function acceptProgress(
+  json: unknown,
+  plan: SelectPlan,
+  pause: Pause | undefined,
+): GroupProgress | undefined {
+  if (json === undefined || pause === undefined || plan.kind !== 'groups') return undefined;
+  try {
+    const progress = parseProgress(json, plan.aggregates, plan.groupBy.length);
+    return progress.rights === pause.rights() ? progress : undefined;
+  } catch (error) {
+    throw error instanceof QueryRequestError
+      ? new QueryRequestError(`invalid cursor: ${error.message}`)
+      : error;
+  }
+}

@@ -1,0 +1,42 @@
+import type { Expression, SelectItem } from './ast.ts';
+
+/** A column of a result as it is written. */
+export interface WrittenColumn {
+  readonly expression: Expression;
+  readonly alias: string | undefined;
+}
+
+/**
+ * A row is a JSON object, so its columns need different names. The first column with an alias keeps it. Any other column whose
+ * name is taken gets the first free one of `name_2`, `name_3` and so on.
+ */
+export function nameColumns(columns: readonly WrittenColumn[]): readonly SelectItem[] {
+  const aliases = columns.map(({ alias }) => alias);
+  const taken = new Set(aliases);
+  return columns.map(({ expression, alias }, i) => {
+    if (alias !== undefined && aliases.indexOf(alias) === i) return { expression, name: alias };
+    const wanted = alias ?? defaultName(expression);
+    let name = wanted;
+    for (let n = 2; taken.has(name); n++) name = `${wanted}_${n}`;
+    taken.add(name);
+    return { expression, name };
+  });
+}
+
+/** `city` for `address.city`, `count` for `COUNT(*)`. */
+function defaultName(expression: Expression): string {
+  switch (expression.kind) {
+    case 'column':
+    case 'call':
+    case 'aggregate':
+      return expression.name.toLowerCase();
+    case 'path':
+      return String(expression.path.findLast((step) => typeof step === 'string') ?? 'value');
+    case 'member':
+      return expression.steps.findLast((step) => typeof step === 'string') ?? defaultName(expression.operand);
+    case 'variable':
+      return expression.name;
+    default:
+      return 'column';
+  }
+}

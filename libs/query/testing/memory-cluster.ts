@@ -1,0 +1,142 @@
+import type { IndexFields } from '@holdfast/index';
+import { type Clock, compareBytes, EMPTY_BYTES, type RangeId, revision, utf8 } from '@holdfast/io';
+import type { Operation, OpResult, RangePart, Transport } from '@holdfast/transport';
+import { HoldfastError } from '@holdfast/wire';
+import { QueryCoordinator } from '../src/coordinator/query-coordinator.ts';
+import type { StatementPage, StatementRequest } from '../src/coordinator/statement.ts';
+import type { Row } from '../src/evaluate/row-view.ts';
+import { AccessGoneError, SelectRunner } from '../src/execute/page.ts';
+import { encodePageAnswer } from '../src/message/page-response.ts';
+import { decodeQueryRequest, parseBindings } from '../src/message/query-request.ts';
+import { explainPlan } from '../src/plan/explain.ts';
+import { planStatement } from '../src/plan/plan-statement.ts';
+import { checkLookup } from '../src/plan/table-plan.ts';
+import { MemorySource } from './memory-source.ts';
+import { NOW_MS } from './run-query.ts';
+
+export interface MemoryKeyspace {
+  readonly rows: readonly Row[];
+  readonly indexes?: readonly IndexFields[];
+  /** The keys at which further ranges begin, in order. */
+  readonly splits?: readonly string[];
+}
+
+/** The real coordinator over ranges in memory, which have one revision. Time passes only while they answer. */
+export class MemoryCluster {
+  readonly keyspaces = new Map<string, MemoryKeyspace>();
+  /** Rows and entries that a range reads for one page. */
+  readsMax = 100_000;
+  /** The duration of each page of a range, in milliseconds. They are read one after the other. */
+  pageMs = 0;
+  /** Rows and entries that have been read so far. */
+  reads = 0;
+  #nowMs = 0;
+  #last: Promise<unknown> = Promise.resolve();
+  readonly #sources = new WeakMap<MemoryKeyspace, Map<string, MemorySource>>();
+  readonly #coordinator: QueryCoordinator;
+
+  constructor() {
+    const transport: Pick<Transport, 'deadlineMs' | 'parts' | 'submit'> = {
+      deadlineMs: 1000,
+      parts: (keyspace, start, end) => this.#parts(String(keyspace), start, end),
+      submit: (operation, sink, tag) => {
+        const endsAtMs = this.#nowMs + (operation.deadlineMs ?? 0);
+        this.#last = this.#last
+          .then(() => this.#answer(operation, endsAtMs))
+          .then(
+            (result) => sink.done(result, tag),
+            (error: unknown) =>
+              sink.failed(
+                error instanceof AccessGoneError
+                  ? new HoldfastError('HF_CONFLICT')
+                  : (error as HoldfastError),
+                tag,
+              ),
+          );
+        return undefined;
+      },
+    };
+    const clock = {
+      wallMs: () => NOW_MS,
+      monotonicMs: () => this.#nowMs,
+      defer: (task: () => void) => void Promise.resolve().then(task),
+    };
+    this.#coordinator = new QueryCoordinator(transport as Transport, clock as unknown as Clock);
+  }
+
+  page(text: string, options: Partial<StatementRequest> = {}): Promise<StatementPage> {
+    return this.#coordinator.page({ text, parameters: [], ...options });
+  }
+
+  /** The rows of all pages. */
+  async all(text: string, options: Partial<StatementRequest> = {}): Promise<Record<string, unknown>[]> {
+    const rows: Record<string, unknown>[] = [];
+    let { cursor } = options;
+    do {
+      const page = await this.page(text, { ...options, cursor });
+      for (const row of page.rows) rows.push(JSON.parse(row) as Record<string, unknown>);
+      ({ cursor } = page);
+    } while (cursor !== undefined);
+    return rows;
+  }
+
+  #parts(keyspace: string, start: Uint8Array, end: Uint8Array): readonly RangePart[] {
+    const splits = (this.keyspaces.get(keyspace)?.splits ?? []).map((key) => utf8(key));
+    const starts = [start, ...splits.filter((key) => compareBytes(start, key) < 0 && isBefore(key, end))];
+    return starts.map((key, i) => ({
+      start: key,
+      end: starts.at(i + 1) ?? end,
+      range: 1 as RangeId,
+      generation: 1,
+      leader: 0,
+    }));
+  }
+
+  async #answer(
+    { keyspace, key, endKey = EMPTY_BYTES, value = EMPTY_BYTES }: Operation,
+    endsAtMs: number,
+  ): Promise<OpResult> {
+    const name = String(keyspace);
+    const held = this.keyspaces.get(name);
+    if (held === undefined) throw new HoldfastError('HF_KEYSPACE_NOT_FOUND');
+    const parts = this.#parts(name, key, endKey);
+    const answer = (bytes: Uint8Array): OpResult =>
+      ({
+        value: bytes,
+        revision: revision(7),
+        resumeKey: parts.at(1)?.start,
+        keyspaceId: [...this.keyspaces.keys()].indexOf(name) + 1,
+      }) as OpResult;
+    const request = decodeQueryRequest(value);
+    if (request.kind !== 'page' && request.kind !== 'plan') return answer(EMPTY_BYTES);
+    const { plan } = planStatement(request.text, parseBindings(request));
+    const source = this.#source(held, parts[0]);
+    const runner = new SelectRunner(plan, request.keys);
+    if (request.kind === 'plan') {
+      checkLookup(plan, request.keys, source.environment);
+      return answer(utf8(JSON.stringify(explainPlan(plan, runner.access(source.environment), false))));
+    }
+    const isLate = this.#nowMs + this.pageMs > endsAtMs;
+    this.#nowMs = Math.max(this.#nowMs, Math.min(this.#nowMs + this.pageMs, endsAtMs));
+    if (isLate) throw new HoldfastError('HF_TIMEOUT');
+    const limits = { readsMax: this.readsMax, readBytesMax: Number.POSITIVE_INFINITY };
+    const { work, ...page } = await runner.run(source, source.environment, { ...request, ...limits });
+    const { access, ...cost } = work;
+    this.reads += cost.entries + cost.rows;
+    const explained = request.explain ? explainPlan(plan, access, false) : undefined;
+    return answer(encodePageAnswer({ ...page, cost: { ...cost, ms: 0 }, plan: explained }));
+  }
+
+  #source(held: MemoryKeyspace, { start, end }: RangePart): MemorySource {
+    const sources = this.#sources.get(held) ?? new Map<string, MemorySource>();
+    const name = `${start.join()}/${end.join()}`;
+    const isInside = ({ key }: Row): boolean => compareBytes(start, key) <= 0 && isBefore(key, end);
+    const source = sources.get(name) ?? new MemorySource(held.rows.filter(isInside), held.indexes);
+    this.#sources.set(held, sources.set(name, source));
+    return source;
+  }
+}
+
+function isBefore(key: Uint8Array, end: Uint8Array): boolean {
+  return end.length === 0 || compareBytes(key, end) < 0;
+}

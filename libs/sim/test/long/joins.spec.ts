@@ -1,0 +1,103 @@
+import { type Client, json } from '@holdfast/client';
+import { utf8 } from '@holdfast/io';
+import { dataKey } from '@holdfast/store';
+import { beforeAll, expect, it, onTestFinished } from 'vitest';
+import { CalmCluster } from '../../testing/calm-cluster.ts';
+import { leaderFrom, separate } from '../../testing/range-leader.ts';
+
+const calm = new CalmCluster({ settings: { leaders: 'spread' }, skewMsMax: 50 });
+let client: Client;
+
+const keyOf = (i: number): string => `k${String(i).padStart(4, '0')}`;
+const all = (text: string): Promise<Record<string, unknown>[]> => calm.within(client.query(text).all());
+const set = (keyspace: string, key: string, value: object): Promise<unknown> =>
+  calm.within(client.keyspace(keyspace, json<object>()).set(key, value));
+
+async function fill(name: string, length: number, document: (i: number) => object): Promise<void> {
+  await calm.within(client.keyspaces.create(name));
+  const rows = Array.from({ length }, (_, i) => [keyOf(i), document(i)] as const);
+  await calm.within(client.keyspace(name, json<object>()).setMany(rows));
+}
+
+beforeAll(async () => {
+  calm.start();
+  client = calm.connect(0);
+  await fill('users', 10, (i) => ({ name: `user ${i}` }));
+  await fill('orders', 1000, (i) => ({ user: keyOf(i % 200), n: i }));
+  for (const i of [300, 600]) await calm.within(client.cluster.split('orders', keyOf(i)));
+  await calm.pass(3_000);
+});
+
+it('a join is refused until its index exists, and then reads about as many rows as it returns', async () => {
+  const text = 'SELECT o.n FROM users u JOIN orders o ON o.user = u.key';
+  await expect(all(text)).rejects.toThrow('it needs a ready index on orders (user)');
+  await calm.within(client.indexes.create('orders', 'by_user', ['user']));
+  await calm.pass(3_000);
+  expect(await all(text)).toHaveLength(50);
+  const plan = await calm.within(client.query(`EXPLAIN ANALYZE ${text}`).plan());
+  expect(plan?.from?.[1]).toMatchObject({ step: 'lookup', actual: { given: 50, rows: 50 } });
+});
+
+it('an index on an expression serves a join', async () => {
+  const text = 'SELECT COUNT(*) FROM users a JOIN users b ON LOWER(b.name) = LOWER(UPPER(a.name))';
+  await expect(all(text)).rejects.toThrow('it needs a ready index on users (LOWER(name))');
+  await calm.within(client.indexes.create('users', 'by_name', ['LOWER(name)']));
+  await calm.pass(3_000);
+  expect(await all(text)).toEqual([{ count: 10 }]);
+});
+
+it.each([
+  'SELECT o.n, u.name FROM orders o JOIN users u ON u.key = o.user',
+  'SELECT o.n, u.name FROM orders o JOIN users u ON u.key = o.user ORDER BY u.name, o.n',
+  "SELECT n FROM orders WHERE user IN (SELECT key FROM users WHERE name LIKE 'user%')",
+])('another client continues after a page, at the same revision: %s', async (text) => {
+  const expected = await all(text);
+  const first = await calm.within(client.query(text, [], { pageSize: 7 }).page());
+  expect(first.rows).toEqual(expected.slice(0, 7));
+  await set('users', keyOf(9), { name: 'renamed' });
+  onTestFinished(async () => void (await set('users', keyOf(9), { name: 'user 9' })));
+  const rest = calm.connect(1).query(text, [], { cursor: first.cursor, pageSize: 20 });
+  expect(await calm.within(rest.all())).toEqual(expected.slice(7));
+  expect(rest.revision).toBe(first.revision);
+});
+
+it('a cursor ends with any keyspace of its statement', async () => {
+  await fill('brief', 1, () => ({}));
+  const text = 'SELECT n FROM orders WHERE EXISTS (SELECT 1 FROM brief)';
+  const { cursor } = await calm.within(client.query(text, [], { pageSize: 1 }).page());
+  await calm.within(client.keyspaces.delete('brief'));
+  await fill('brief', 1, () => ({}));
+  await expect(calm.within(client.query(text, [], { cursor }).page())).rejects.toMatchObject({
+    code: 'HF_KEYSPACE_NOT_FOUND',
+  });
+});
+
+it('pages and cursors are refused for statements that write', async () => {
+  const text = 'DELETE FROM users WHERE TRUE';
+  await expect(client.query(text).page()).rejects.toMatchObject({ code: 'HF_BAD_REQUEST' });
+  expect(() => client.query(text, [], { cursor: 'x' })).toThrow('the option cursor needs a SELECT');
+  expect(await all('SELECT COUNT(*) FROM users')).toEqual([{ count: 10 }]);
+});
+
+it('shows a write that the leader of another keyspace has acknowledged with a later clock', async () => {
+  const { cluster } = calm;
+  const ahead = leaderFrom(cluster, '');
+  const leaderOf = (id: number) =>
+    cluster.servers.find(({ node }) => node?.ranges.at(dataKey(id, utf8('')))?.isLeader === true);
+  // A keyspace whose only range has another leader.
+  let [name, other] = ['', ahead.server];
+  for (let i = 0; other === ahead.server; i++) {
+    name = `side${i}`;
+    await fill(name, 1, () => ({ to: 'late' }));
+    await calm.pass(3_000);
+    other = leaderOf((await calm.within(client.keyspaces.describe(name)))?.id ?? 0) ?? other;
+  }
+  separate(cluster, ahead.server, other);
+  onTestFinished(() => cluster.network.healAll());
+  for (let n = 0; n < 10; n++) {
+    const { time } = ahead.node;
+    time.observe(time.nowMs() + 10);
+    await set('default', 'late', { n });
+    expect(await all(`SELECT d.n FROM ${name} s JOIN "default" d ON d.key = s.to`)).toEqual([{ n }]);
+  }
+});

@@ -9,6 +9,8 @@ export type { Bounds } from './api/interval.ts';
 export type { Keyspace } from './api/keyspace.ts';
 export type {
   CompareOptions,
+  FieldCondition,
+  PatchOptions,
   ConsistencyName,
   DeleteOptions,
   DeleteRangeCallOptions,
@@ -32,6 +34,9 @@ export { UnreadableValueError } from './api/unreadable-value.ts';
 export type { Watch, WatchEvent } from './api/watch-stream.ts';
 export type { Traceparent } from './base/caller-trace.ts';
 export type { ClientObserver } from './base/observer.ts';
+export type { MergePatch, PatchOperation, PatchStepOptions, Pointer } from './api/patch.ts';
+export type { Patched } from './api/results.ts';
+export { checkPatch, encodeFieldCondition } from '@holdfast/query';
 export { checkedStep } from './base/refusal.ts';
 export { GatewayError } from './http/gateway-error.ts';
 export type { VersionRange } from './tcp/link/hello.ts';

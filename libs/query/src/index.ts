@@ -45,3 +45,12 @@ export {
   type StatementRunner,
   sumOfChanges,
 } from './coordinator/statement.ts';
+export {
+  decodeFieldCondition,
+  encodeFieldCondition,
+  type FieldCondition,
+  matchesCondition,
+} from './patch/field-condition.ts';
+export { applyPatch, checkPatch, createDocumentBudget } from './patch/patch.ts';
+export { PatchError, type PatchFailure } from './patch/patch-error.ts';
+export type { WorkBudget } from './value/work-budget.ts';

@@ -49,6 +49,13 @@ export interface Operation extends WriteWindow {
   readonly value?: Uint8Array | undefined;
   /** Put: ASCII bytes, at most CONTENT_TYPE_BYTES_MAX. */
   readonly contentType?: Uint8Array | undefined;
+  /**
+   * Put: `PatchFlag`s, with which `value` is a patch. The result has the returned document, if any, and always says whether the key had
+   * a value. Not in leaderless keyspaces.
+   */
+  readonly patchFlags?: number | undefined;
+  /** Put, deletion: a condition on fields, from `encodeFieldCondition`, which must hold besides `condition`. Likewise. */
+  readonly where?: Uint8Array | undefined;
   /** Write: its condition. */
   readonly condition?: Condition | undefined;
   /** Write: the revision that `Condition.revisionEquals` compares with. Read: read at this revision. */
@@ -132,8 +139,10 @@ export interface RequestedCheck {
   readonly condition: Condition;
   /** For `Condition.revisionEquals`. */
   readonly revision?: number | undefined;
-  /** For `Condition.valueEquals`. */
+  /** For `Condition.valueEquals`. For `Condition.matches`: from `encodeFieldCondition`. */
   readonly value?: Uint8Array | undefined;
+  /** See `CheckStep.isRequired`. Not over HTTP. */
+  readonly isRequired?: boolean | undefined;
 }
 
 export interface RequestedStep {
@@ -147,6 +156,8 @@ export interface RequestedStep {
   readonly contentType?: Uint8Array | undefined;
   /** Put, and increment of a new counter. Default: that of the keyspace. */
   readonly ttlMs?: Ttl | undefined;
+  /** Put: `PatchFlag`s, with which `value` is a patch. */
+  readonly patchFlags?: number | undefined;
 }
 
 /** The role of the replica that responded. */

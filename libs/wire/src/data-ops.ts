@@ -64,23 +64,69 @@ export const StepKind = {
   max: 26,
   /** A put whose key ends in the revision of the transaction: see `revision-key.ts`. */
   putAtRevision: 27,
-  /** Changes a part of a JSON document, or replaces a value and keeps its expiry: see `patch-step.ts`. From version 3. */
+  /** Changes a part of a JSON document, or replaces a value and keeps its expiry: see {@link PatchFlag}. From version 3. */
   patch: 28,
 } as const;
 export type StepKind = (typeof StepKind)[keyof typeof StepKind];
 
+/** How a step of the kind `patch` works. Without any flag, its value is a merge patch (RFC 7396) for a document that must exist. */
+export const PatchFlag = {
+  /** The value is a JSON Patch (RFC 6902). */
+  jsonPatch: 1,
+  /** The value is the new one, of any type. Unlike a put, the step can keep the expiry of the key. */
+  replaces: 2,
+  /** A key without a value is patched as if it had an empty object, and gets the content type of the step. */
+  creates: 4,
+  /** The result of the step has the value after it, or the one before it. */
+  returnsNew: 8,
+  returnsOld: 16,
+  /** A key with a value keeps its expiry, so the time to live of the step applies only to a new one. */
+  keepsExpiry: 32,
+} as const;
+
+/** The {@link PatchFlag}s of a put that keeps the expiry of its key. */
+export const KEEP_TTL: number = PatchFlag.replaces | PatchFlag.creates | PatchFlag.keepsExpiry;
+
+/** What the caller of a patch has asked for. */
+export interface PatchSettings {
+  readonly isJsonPatch: boolean;
+  readonly create?: boolean | undefined;
+  readonly returning?: 'new' | 'old' | undefined;
+  /** Without one, the key keeps its expiry. */
+  readonly hasTtl: boolean;
+}
+
+export function toPatchFlags({ isJsonPatch, create, returning, hasTtl }: PatchSettings): number {
+  return (
+    (isJsonPatch ? PatchFlag.jsonPatch : 0) |
+    (create === true ? PatchFlag.creates : 0) |
+    (returning === 'new' ? PatchFlag.returnsNew : returning === 'old' ? PatchFlag.returnsOld : 0) |
+    (hasTtl ? 0 : PatchFlag.keepsExpiry)
+  );
+}
+
+/** Which version of the document the result of a write has, if any. */
+export function findReturned({
+  patchFlags = 0,
+}: {
+  readonly patchFlags?: number | undefined;
+}): PatchSettings['returning'] {
+  if ((patchFlags & PatchFlag.returnsNew) !== 0) return 'new';
+  return (patchFlags & PatchFlag.returnsOld) === 0 ? undefined : 'old';
+}
+
 export function isStepKind(kind: number): kind is StepKind {
-  return kind >= StepKind.sum && kind <= StepKind.putAtRevision;
+  return kind >= StepKind.sum && kind <= StepKind.patch;
 }
 
 /** True for steps that write a value of their own, which can expire. */
 export function writesValue(kind: number): boolean {
-  return kind === OpKind.put || isStepKind(kind);
+  return kind === OpKind.put || (isStepKind(kind) && kind !== StepKind.patch);
 }
 
 /** True for writes that can give a key its first value. The limits and the time to live of the keyspace apply to them. */
 export function mayCreateKey(kind: number): boolean {
-  return writesValue(kind) || kind === OpKind.increment;
+  return writesValue(kind) || kind === OpKind.increment || kind === StepKind.patch;
 }
 
 /** True for writes that can have an idempotency key. */
@@ -207,7 +253,7 @@ export const Condition = {
   valueEquals: 4,
   /** Checks of transactions: an interval has the same rows, see `seen-rows.ts`. */
   sameRows: 5,
-  /** Checks of transactions: the key has a document for which an expression is true, see `field-condition.ts`. From version 3. */
+  /** Checks of transactions: the key has a document for which an expression is true, see `field-condition.ts` of `libs/query`. From version 3. */
   matches: 6,
 } as const;
 export type Condition = (typeof Condition)[keyof typeof Condition];

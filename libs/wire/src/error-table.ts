@@ -143,7 +143,7 @@ export const ERRORS = {
     false,
     'not_applied',
     'Query is not valid',
-    'The statement is malformed; `detail` has the line, the column and what was expected.',
+    'The statement or condition is malformed; `detail` has the line, the column and what was expected.',
   ),
   HF_QUERY_TOO_LARGE: define(
     117,
@@ -151,7 +151,7 @@ export const ERRORS = {
     false,
     'not_applied',
     'Query exceeds a limit',
-    'The statement needs too much memory or work; `detail` names the limit and suggests a change.',
+    'The statement, patch or condition needs too much memory or work; `detail` names the limit and suggests a change.',
   ),
   HF_INDEX_INVALID: define(
     118,
@@ -277,6 +277,22 @@ export const ERRORS = {
     'not_applied',
     'Value cannot be indexed',
     'A unique index cannot check the row: it has more than 100 values for the index or more than 64 KiB of arrays and objects in its fields, or it is a Deno KV value that JSON cannot represent, such as one with a Date, a Map or undefined.',
+  ),
+  HF_PATCH_FAILED: define(
+    215,
+    422,
+    false,
+    'not_applied',
+    'Patch does not fit the document',
+    'The value is not JSON, a path of the patch does not exist, or it has a value of another type; `detail` names the operation.',
+  ),
+  HF_PATCH_TEST_FAILED: define(
+    216,
+    409,
+    false,
+    'not_applied',
+    'Test of a patch failed',
+    'A `test` operation of a JSON Patch has found another value, or none; `detail` names the operation.',
   ),
 
   // 3xx: routing; the client library handles these.

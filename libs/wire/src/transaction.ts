@@ -13,7 +13,7 @@ import {
   storeU53,
   toDataView,
 } from '@holdfast/io';
-import { Condition, OpKind, StepKind } from './data-ops.ts';
+import { Condition, OpKind, PatchFlag, StepKind } from './data-ops.ts';
 import {
   STEP_RESULT as RESULT,
   TRANSACTION_ANSWER as ANSWER,
@@ -42,6 +42,8 @@ import { assertU53, putU53 } from './u53.ts';
  *  | u64      | u64       | u32      | u32          | u16  | condition | length u8    | 0 x 3    |
  *  +----------+-----------+----------+--------------+------+-----------+--------------+----------+
  * ```
+ *
+ * A patch has its flags in the field `condition`, and the limit of its result in the field `revision`.
  */
 export interface Transaction {
   readonly checks: readonly CheckStep[];
@@ -59,6 +61,16 @@ export function allSteps<Step>({
   return failure.length === 0 ? success : success.concat(failure);
 }
 
+/** Whether a transaction needs version 3 of the protocol and of the commands. */
+export function usesDocuments({ checks, success, failure }: Transaction): boolean {
+  const isPatch = ({ kind }: TransactionStep): boolean => kind === StepKind.patch;
+  return (
+    success.some(isPatch) ||
+    failure.some(isPatch) ||
+    checks.some(({ condition, isRequired }) => condition === Condition.matches || isRequired === true)
+  );
+}
+
 /** A condition on one key before the transaction. */
 export interface CheckStep {
   readonly keyspace: KeyspaceId;
@@ -67,8 +79,13 @@ export interface CheckStep {
   readonly condition: Condition;
   /** For `revisionEquals`. */
   readonly revision: number;
-  /** For `valueEquals`. For `sameRows`: `SeenRows`. */
+  /** For `valueEquals`. For `sameRows`: `SeenRows`. For `matches`: the encoded expression. */
   readonly value: Uint8Array;
+  /**
+   * If it fails, the transaction ends with `HF_PRECONDITION_FAILED` and the revision of the key, as a conditional put does. Only in
+   * transactions of one key. From version 3.
+   */
+  readonly isRequired?: boolean | undefined;
 }
 
 /** A step. It sees the writes of earlier steps. */
@@ -88,6 +105,10 @@ export interface TransactionStep {
   readonly ttlMs: number;
   /** The caller has given no time to live, so `ttlMs` is the default of the keyspace. */
   readonly ttlByDefault?: boolean | undefined;
+  /** Patch: its `PatchFlag`s. */
+  readonly patchFlags?: number | undefined;
+  /** Patch: the limit of its keyspace for values, as the sender knows it; 0 = none. */
+  readonly valueBytesMax?: number | undefined;
 }
 
 /** The result of one step. */
@@ -96,10 +117,10 @@ export interface StepResult {
   readonly revision: number;
   /** The key has a value; for a write: it had one before. */
   readonly found: boolean;
-  /** Get: the value. Increment: the new number, 8 bytes, two's complement, little-endian. */
+  /** Get: the value. Increment: the new number, 8 bytes, two's complement, little-endian. Patch: the requested value. */
   readonly value: Uint8Array;
   readonly contentType: Uint8Array;
-  /** Get: milliseconds since 1970; 0 = never. */
+  /** Of that value: milliseconds since 1970; 0 = never. */
   readonly expiresAtMs: number;
 }
 
@@ -112,6 +133,8 @@ export interface TransactionAnswer {
 
 const NO_FAILED_CHECK = 0xffff;
 const KIND_CHECK = 0;
+/** The kind of a check with {@link CheckStep.isRequired}. */
+const KIND_REQUIRED_CHECK = 0x40;
 const FLAG_FOUND = 1;
 /** Flag in the kind of a step: {@link TransactionStep.ttlByDefault}. */
 const TTL_BY_DEFAULT = 0x80;
@@ -150,6 +173,7 @@ function writeCheck(bytes: Uint8Array, at: number, check: CheckStep): number {
   assertU53(check.revision);
   storeU53(bytes, at + STEP.revision, check.revision);
   bytes[at + STEP.condition] = check.condition;
+  if (check.isRequired === true) bytes[at + STEP.kind] = KIND_REQUIRED_CHECK;
   return writeContent(bytes, at, check, EMPTY_BYTES);
 }
 
@@ -157,6 +181,10 @@ function writeStep(bytes: Uint8Array, at: number, step: TransactionStep): number
   assertU53(step.ttlMs);
   storeU53(bytes, at + STEP.ttlMs, step.ttlMs);
   bytes[at + STEP.kind] = step.ttlByDefault === true ? step.kind | TTL_BY_DEFAULT : step.kind;
+  if (step.kind === StepKind.patch) {
+    bytes[at + STEP.condition] = step.patchFlags ?? 0;
+    storeU53(bytes, at + STEP.revision, step.valueBytesMax ?? 0);
+  }
   return writeContent(bytes, at, step, step.contentType);
 }
 
@@ -180,7 +208,7 @@ function writeContent(
 }
 
 type AnyStep = Omit<TransactionStep, 'kind'> &
-  Pick<CheckStep, 'condition' | 'revision'> & { readonly kind: number };
+  Pick<CheckStep, 'condition' | 'revision' | 'isRequired'> & { readonly kind: number };
 
 /**
  * Decodes a transaction from the value of an operation. Its byte fields are views.
@@ -204,12 +232,13 @@ export function readTransaction(bytes: Uint8Array): Transaction {
   return lists as Transaction;
 }
 
-/** Clears, in place, each time to live that is the default of its keyspace. Only what the caller has requested remains. */
+/** Clears, in place, each default and each limit of a keyspace. Only what the caller has requested remains. */
 export function clearDefaults(steps: Uint8Array): void {
   const view = toDataView(steps);
   for (let at: number = HEAD.bytes; at + STEP.bytes <= steps.length;) {
     const kind = steps[at + STEP.kind];
     if ((kind & TTL_BY_DEFAULT) !== 0) putU53(view, at + STEP.ttlMs, 0);
+    if ((kind & ~TTL_BY_DEFAULT) === StepKind.patch) putU53(view, at + STEP.revision, 0);
     const { keyLength, contentTypeLength, valueLength } = STEP;
     const bytes = view.getUint16(at + keyLength, true) + view.getUint32(at + valueLength, true);
     at += STEP.bytes + bytes + steps[at + contentTypeLength];
@@ -227,7 +256,7 @@ function readStep(bytes: Uint8Array, at: number): AnyStep {
   const end = value + loadU32(bytes, at + STEP.valueLength);
   if (end > bytes.length) throw new ProtocolError('malformed', 'step longer than its transaction');
   const kind = bytes[at + STEP.kind];
-  return {
+  const step = {
     kind: kind & ~TTL_BY_DEFAULT,
     ttlByDefault: (kind & TTL_BY_DEFAULT) === 0 ? undefined : true,
     condition: bytes[at + STEP.condition] as Condition,
@@ -237,7 +266,15 @@ function readStep(bytes: Uint8Array, at: number): AnyStep {
     key: bytes.subarray(key, contentType),
     contentType: slicePart(bytes, contentType, value),
     value: slicePart(bytes, value, end),
+    isRequired: kind === KIND_REQUIRED_CHECK || undefined,
+    patchFlags: undefined as number | undefined,
+    valueBytesMax: undefined as number | undefined,
   };
+  if (step.kind === StepKind.patch) {
+    step.patchFlags = step.condition;
+    step.valueBytesMax = revision;
+  }
+  return step;
 }
 
 /** Most fields are empty, and a view costs more than reading a step. */
@@ -249,10 +286,12 @@ function isPossible(step: AnyStep, check: boolean): boolean {
   const { kind, condition, key, value } = step;
   if (key.length === 0 || key.length > KEY_BYTES_MAX || value.length > VALUE_BYTES_MAX) return false;
   if (check) {
-    if (kind !== KIND_CHECK || condition <= Condition.none || condition > Condition.sameRows) return false;
+    if (kind !== KIND_CHECK && step.isRequired !== true) return false;
+    if (condition <= Condition.none || condition > Condition.matches) return false;
     if (condition === Condition.sameRows) return readSeenRows(value).count <= SEEN_ROWS_MAX;
-    return condition === Condition.valueEquals || value.length === 0;
+    return condition === Condition.valueEquals || condition === Condition.matches || value.length === 0;
   }
+  if (kind === StepKind.patch) return (step.patchFlags ?? 0) < 2 * PatchFlag.keepsExpiry;
   if (condition !== Condition.none) return false;
   switch (kind) {
     case OpKind.put:

@@ -162,7 +162,7 @@ describe('what is refused', () => {
   it('is a problem document for every address', async () => {
     const { http } = cluster;
     const post = await http.request('POST', `${KEYS}/k`, { body: 'x' });
-    expect(post.headers['allow']).toBe('GET, HEAD, PUT, DELETE, POST');
+    expect(post.headers['allow']).toBe('GET, HEAD, PUT, PATCH, DELETE, POST');
     expect(post.problem).toMatchObject({ status: 405, code: 'HF_METHOD_NOT_ALLOWED' });
     const patch = await cluster.http.request('PATCH', '/v1/usage');
     expect(patch.problem).toMatchObject({ status: 405, code: 'HF_METHOD_NOT_ALLOWED' });

@@ -200,6 +200,10 @@ describe('version 2 among version 1, in the simulator', () => {
     expect(await settled(client.cluster.status())).toMatchObject({ value: { formats: 1 } });
     expect(await settled(client.cluster.change({ finalize: true }))).toMatchObject({ status: 'fulfilled' });
     expect(await formats()).toEqual([2, 2, 2]);
+    // A member that reads only version 2 could not apply a patch.
+    expect(await settled(client.keyspace('default').update('a', {}, { create: true }))).toMatchObject({
+      reason: { code: 'HF_UNSUPPORTED', outcome: 'not_applied' },
+    });
     expect(await settled(client.cluster.status())).toMatchObject({
       value: { formats: PROTOCOL_VERSION_MAX },
     });

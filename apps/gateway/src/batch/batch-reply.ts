@@ -2,7 +2,7 @@ import { getCaller } from '@holdfast/access';
 import type { Operation, OpResult, OpSink, ReplicaRole } from '@holdfast/client';
 import { freeMemory } from '@holdfast/io-node';
 import { toProblem, retryAfterSeconds } from '@holdfast/http';
-import { Consistency, HoldfastError, OpKind, type Outcome } from '@holdfast/wire';
+import { Consistency, findReturned, HoldfastError, OpKind, type Outcome } from '@holdfast/wire';
 import type { FastifyReply } from 'fastify';
 import { servedText } from '../keys/key-reply.ts';
 import { readableBy, ReplySink } from '../reply-sink.ts';
@@ -88,7 +88,7 @@ export class BatchReply extends ReplySink implements BatchSink {
       this.refuse(new HoldfastError('HF_CONCURRENT_VALUES', { detail }), tag);
       return;
     }
-    if (kind === OpKind.get) this.#makeRoom(result.value.length);
+    if (kind === OpKind.get || findReturned(operation) !== undefined) this.#makeRoom(result.value.length);
     const text = this.#hasDetails ? detailedText(operation, result) : resultText(operation, result);
     if (this.#chars + text.length > ANSWER_CHARS_MAX) {
       const detail = 'the responses together are too large: request fewer values';

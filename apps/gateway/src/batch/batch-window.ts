@@ -1,5 +1,5 @@
 import type { Operation, OpResult, OpSink, Ticket } from '@holdfast/client';
-import { HoldfastError, isWrite, VALUE_BYTES_MAX } from '@holdfast/wire';
+import { findReturned, HoldfastError, isWrite, VALUE_BYTES_MAX } from '@holdfast/wire';
 import type { StoreClient } from '../store-client.ts';
 import { ANSWER_CHARS_MAX, type BatchSink } from './batch-reply.ts';
 
@@ -10,7 +10,7 @@ const FIRST_WAVE = Math.floor(ANSWER_CHARS_MAX / VALUE_BYTES_MAX);
  * Sends the operations of one batch in order. A small request can read large values a thousand times. So after the
  * first reads, only as many are in progress as will fit into the rest of the response, estimated by the average size so
  * far. When the response accepts no further value, the reads in progress are given up and no others are sent. For small
- * values, this costs one more round trip.
+ * values, this costs one more round trip. A patch that returns its document counts as a read.
  */
 export class BatchWindow implements OpSink {
   readonly #way: ReturnType<StoreClient['inOrder']>;
@@ -66,7 +66,7 @@ export class BatchWindow implements OpSink {
       this.#sink.failed(new HoldfastError('HF_CANCELLED', { outcome: 'not_applied' }), tag);
       return true;
     }
-    if (isWrite(operation.kind)) {
+    if (isWrite(operation.kind) && findReturned(operation) === undefined) {
       this.#next++;
       this.#writes.set(tag, this.#way.submit(operation, this, tag));
       return true;
@@ -86,7 +86,8 @@ export class BatchWindow implements OpSink {
   }
 
   failed(error: HoldfastError, tag: number): void {
-    this.#sink.failed(error.code === 'HF_CANCELLED' ? (this.#sink.refusal ?? error) : error, tag);
+    const isGivenUp = error.code === 'HF_CANCELLED' && error.outcome === 'not_applied';
+    this.#sink.failed(isGivenUp ? (this.#sink.refusal ?? error) : error, tag);
     this.#ended(tag);
   }
 

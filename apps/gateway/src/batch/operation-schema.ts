@@ -1,9 +1,10 @@
-import type { Operation } from '@holdfast/client';
+import { type Operation, type RequestedStep, STATEMENT_CHARS_MAX } from '@holdfast/client';
 import { encodeInt64, encodeUtf8 } from '@holdfast/io';
 import {
   Condition,
   HoldfastError,
   IDEMPOTENCY_KEY_BYTES_MAX,
+  KEEP_TTL,
   KEY_BYTES_MAX,
   KEYSPACE_NAME_BYTES_MAX,
   OpKind,
@@ -11,6 +12,8 @@ import {
 } from '@holdfast/wire';
 import { z } from 'zod';
 import { readBase64Key } from '../keys/key-target.ts';
+import { statementSchema } from '../statements/statement-schema.ts';
+import { toFieldCondition, toPatch } from '../values/patch.ts';
 import { jsonValueSchema, toStored } from '../values/json-value.ts';
 
 const revision = z.int().min(1);
@@ -38,9 +41,22 @@ const writeSchema = {
     .describe('As `Idempotency-Key` of a single request, in place of the key that the batch gives it.'),
 };
 
+/** A condition on the fields of a document. */
+export const whereSchema = {
+  where: z
+    .string()
+    .min(1)
+    .max(STATEMENT_CHARS_MAX)
+    .optional()
+    .describe('The key has a value for which this condition, in the language of `WHERE`, is true.'),
+  parameters: statementSchema.shape.parameters,
+};
+
 const existedSchema = {
   return_existed: z.literal(true).optional().describe('The result has `existed`. Costs a read.'),
 };
+
+const rowWriteSchema = { ...writeSchema, ...whereSchema, ...existedSchema };
 
 const ttlSchema = z.int().min(0).max(TTL_MS_MAX).optional();
 
@@ -51,8 +67,28 @@ export const putSchema = z
     ...placeSchema,
     ...jsonValueSchema,
     ttl_ms: ttlSchema.describe('Time to live, in milliseconds; 0: no expiry. Default: that of the keyspace.'),
+    keep_ttl: z.boolean().optional().describe('In place of `ttl_ms`: the key keeps its expiry.'),
   })
   .meta({ title: 'PutStep' });
+const patchMembers = {
+  ...placeSchema,
+  value: jsonValueSchema.value.describe('The patch.'),
+  base64: jsonValueSchema.base64.describe('In place of `value`: the bytes of its text.'),
+  create: z.boolean().optional().describe('Patch a key without a value as if it had an empty object.'),
+  return: z
+    .enum(['new', 'old'])
+    .optional()
+    .describe('The result has the document after the patch, or the one before it.'),
+  ttl_ms: ttlSchema.describe(
+    'A new time to live, in milliseconds; 0: no expiry. Default: the key keeps its expiry.',
+  ),
+};
+export const patchSchema = z
+  .strictObject({ op: z.literal('patch').describe('A JSON Patch (RFC 6902).'), ...patchMembers })
+  .meta({ title: 'PatchStep' });
+export const mergeSchema = z
+  .strictObject({ op: z.literal('merge').describe('A merge patch (RFC 7396).'), ...patchMembers })
+  .meta({ title: 'MergeStep' });
 export const deleteSchema = z
   .strictObject({ op: z.literal('delete'), ...placeSchema })
   .meta({ title: 'DeleteStep' });
@@ -69,9 +105,11 @@ export const getSchema = z.strictObject({ op: z.literal('get'), ...placeSchema }
 /** An operation of a batch. */
 export const operationSchema = z.discriminatedUnion('op', [
   getSchema.extend({ revision: revision.optional().describe('Read as it was at this revision.') }),
-  putSchema.extend({ ...writeSchema, ...existedSchema }),
-  deleteSchema.extend({ ...writeSchema, ...existedSchema }),
+  putSchema.extend(rowWriteSchema),
+  deleteSchema.extend(rowWriteSchema),
   incrementOpSchema.extend(writeSchema),
+  patchSchema.extend(rowWriteSchema),
+  mergeSchema.extend(rowWriteSchema),
 ]);
 
 type Place = Readonly<Pick<z.output<typeof getSchema>, 'keyspace' | 'key' | 'key_base64url'>>;
@@ -91,12 +129,14 @@ export function toOperation(
     case 'get':
       return { kind: OpKind.get, keyspace, key, revision: request.revision };
     case 'put':
+    case 'patch':
+    case 'merge':
       return {
         kind: OpKind.put,
         keyspace,
         key,
-        ...toStored(request),
-        ttlMs: request.ttl_ms,
+        ...toWritten(request),
+        where: toFieldCondition(request.where, request.parameters),
         returnExisted: request.return_existed,
         ...toCondition(request),
       };
@@ -105,6 +145,7 @@ export function toOperation(
         kind: OpKind.delete,
         keyspace,
         key,
+        where: toFieldCondition(request.where, request.parameters),
         returnExisted: request.return_existed,
         ...toCondition(request),
       };
@@ -118,6 +159,22 @@ export function toOperation(
         ...toCondition(request),
       };
   }
+}
+
+/** The fields of an operation or of a step that say what it writes. @throws HoldfastError HF_BAD_REQUEST, HF_VALUE_TOO_LARGE. */
+export function toWritten(
+  request: z.output<typeof putSchema | typeof patchSchema | typeof mergeSchema>,
+): Pick<RequestedStep, 'value' | 'contentType' | 'ttlMs' | 'patchFlags'> {
+  const ttlMs = request.ttl_ms;
+  const hasTtl = ttlMs !== undefined;
+  const stored = toStored(request);
+  if (request.op !== 'put') {
+    const { op, create, return: returning } = request;
+    return { ...toPatch(stored.value, { isJsonPatch: op === 'patch', create, returning, hasTtl }), ttlMs };
+  }
+  if (request.keep_ttl !== true) return { ...stored, ttlMs };
+  if (hasTtl) throw new HoldfastError('HF_BAD_REQUEST', { detail: 'keep_ttl and ttl_ms exclude each other' });
+  return { ...stored, patchFlags: KEEP_TTL };
 }
 
 /** @throws HoldfastError HF_BAD_REQUEST unless exactly one of the two is given; HF_KEY_INVALID, HF_KEY_TOO_LARGE. */

@@ -1,7 +1,8 @@
 import type { Operation, OpResult } from '@holdfast/client';
 import type { Problem } from '@holdfast/http';
-import { OpKind } from '@holdfast/wire';
+import { findReturned, OpKind } from '@holdfast/wire';
 import { readCounter, servedText } from '../keys/key-reply.ts';
+import { returnedMembers } from '../values/patch.ts';
 import { valueMembers } from '../values/json-value.ts';
 
 /** The result of a successful operation of a batch as a JSON object. */
@@ -9,13 +10,13 @@ export function resultText(operation: Operation, result: OpResult): string {
   const head = formatHead(operation, result);
   return operation.kind === OpKind.get
     ? `${head},${valueMembers(result.value, result.contentType)}}`
-    : `${head}}`;
+    : `${head}${formatReturned(operation, result, false)}}`;
 }
 
 /** {@link resultText} for a batch with `details`. */
 export function detailedText(operation: Operation, result: OpResult): string {
   const head = formatHead(operation, result) + detailMembers(operation, result);
-  if (operation.kind !== OpKind.get) return `${head}}`;
+  if (operation.kind !== OpKind.get) return `${head}${formatReturned(operation, result, true)}}`;
   const { value, contentType, expiresAtMs } = result;
   const expiry = expiresAtMs === 0 ? '' : `,"expires_at":"${new Date(expiresAtMs).toISOString()}"`;
   const type = JSON.stringify(encoded(contentType, 'latin1'));
@@ -32,6 +33,10 @@ export function detailMembers({ consistency }: Operation, result: OpResult): str
 /** @param details further members, each after a comma */
 export function failureText(problem: Problem, details: string): string {
   return `{"status":${problem.status},"problem":${JSON.stringify(problem)}${details}}`;
+}
+
+function formatReturned(operation: Operation, result: OpResult, asBase64: boolean): string {
+  return findReturned(operation) === undefined ? '' : returnedMembers(result, asBase64);
 }
 
 /** Everything but a value that was read and the closing brace. */

@@ -144,7 +144,8 @@ export class FastExchange extends ResultSink implements AnsweredRequest, Respons
     this.#send(300, VALUE_CACHING, fields, json);
   }
 
-  sendWritten(fields: readonly string[], json: string): void {
+  sendWritten(fields: readonly string[], json: Uint8Array | string): void {
+    if (typeof json !== 'string') this.#exchange.holdLarge(json.length);
     this.#send(200, 'no-store', fields, json);
   }
 
@@ -162,7 +163,7 @@ export class FastExchange extends ResultSink implements AnsweredRequest, Respons
     if (kind === OpKind.get) {
       respondToRead(this, result, consistency, this.#request.headers);
     } else {
-      respondToWrite(this, result, this.#operation);
+      respondToWrite(this, result, this.#operation, this.#request.headers);
     }
   }
 

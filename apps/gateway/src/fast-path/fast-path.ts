@@ -11,6 +11,7 @@ import {
   type KeyOperation,
   type KeyQuery,
   type KeyRequest,
+  patchOperation,
   putOperation,
   readOperation,
 } from '../keys/key-operations.ts';
@@ -30,6 +31,7 @@ interface Method {
 const METHODS: Readonly<Partial<Record<string, Method>>> = {
   GET: { toOperation: readOperation, input: ROUTE_INPUTS.of('GET', KEY_ROUTE) },
   PUT: { toOperation: putOperation, input: ROUTE_INPUTS.of('PUT', KEY_ROUTE) },
+  PATCH: { toOperation: patchOperation, input: ROUTE_INPUTS.of('PATCH', KEY_ROUTE) },
   DELETE: { toOperation: deleteOperation, input: ROUTE_INPUTS.of('DELETE', KEY_ROUTE) },
 };
 const KEY_PATH = /^\/v1\/keyspaces\/[\w.~-]+\/keys\/[^?]/;
@@ -98,7 +100,12 @@ export class FastPath implements FastRequestHandler, FastPathContext {
   }
 
   waitsFor({ method, url, bodyBytes }: PlainRequest): boolean {
-    return method === 'PUT' && bodyBytes <= SMALL_BODY_BYTES && KEY_PATH.test(url) && this.#isOpen;
+    return (
+      (method === 'PUT' || method === 'PATCH') &&
+      bodyBytes <= SMALL_BODY_BYTES &&
+      KEY_PATH.test(url) &&
+      this.#isOpen
+    );
   }
 
   get #isOpen(): boolean {

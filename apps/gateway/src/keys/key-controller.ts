@@ -2,7 +2,7 @@ import { getCaller, RequireGrants } from '@holdfast/access';
 import { Endpoint, Resource, RouteOptions } from '@holdfast/http';
 import { json, toJsonSchema, success } from '@holdfast/http/openapi';
 import { encodeSetChange, OpKind } from '@holdfast/wire';
-import { Controller, Delete, Get, Head, HttpCode, Inject, Post, Put, Req, Res } from '@nestjs/common';
+import { Controller, Delete, Get, Head, HttpCode, Inject, Patch, Post, Put, Req, Res } from '@nestjs/common';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { encodeInt64 } from '@holdfast/io';
 import { once } from '../idempotency.ts';
@@ -30,7 +30,12 @@ import {
   CONTEXT,
   CONTEXT_HEADER,
   EXPIRY_HEADER,
+  FIELD_CONDITION,
   IF_NONE_MATCH,
+  PATCH_OPTIONS,
+  PATCHED,
+  PATCHES,
+  timeToLiveOrKeep,
   NOT_MODIFIED,
   REPEATED,
   SEVERAL_VALUES,
@@ -40,7 +45,10 @@ import {
 } from './key-docs.ts';
 import {
   deleteOperation,
+  type KeyOperation,
   type KeyQuery,
+  PATCH_TYPES,
+  patchOperation,
   putOperation,
   readOperation,
   parseTarget,
@@ -63,7 +71,7 @@ const CHANGE = ':change';
 const CHANGE_BYTES_MAX = 2 * 1024 * 1024;
 
 /**
- * Translates requests for one key into operations. The sink of the operation sends the response. Most `GET`, `PUT` and
+ * Translates requests for one key into operations. The sink of the operation sends the response. Most `GET`, `PUT`, `PATCH` and
  * `DELETE` requests take the fast path instead, which calls the same functions.
  */
 @Controller(KEY_ROUTE)
@@ -124,7 +132,8 @@ export class KeyController {
     parameters: [
       ...ADDRESS,
       ...CONDITIONS,
-      ...TIME_TO_LIVE,
+      ...FIELD_CONDITION,
+      ...timeToLiveOrKeep('that of the keyspace'),
       RETURN_EXISTED,
       ...WRITE_LEVEL,
       CONTEXT,
@@ -139,12 +148,51 @@ export class KeyController {
     this.client.submit(getCaller(request).permit(operation), new WriteReply(reply, operation));
   }
 
+  @Patch()
+  @RequireGrants()
+  @Endpoint({
+    operationId: 'patchKey',
+    summary: 'Change a part of a JSON document',
+    description:
+      'The body is a JSON Patch (RFC 6902), which can also use `increment`, `add_to_set` and `remove_from_set`, or a merge patch ' +
+      '(RFC 7396). It is applied to the current document, completely or not at all, so concurrent patches never conflict.',
+    parameters: [
+      ...ADDRESS,
+      ...CONDITIONS,
+      ...FIELD_CONDITION,
+      ...PATCH_OPTIONS,
+      ...timeToLiveOrKeep('`keep`'),
+      VALUE_ENCODING,
+      ...IDEMPOTENCY,
+    ],
+    requestBody: { required: true, description: 'Up to 1 MiB.', content: PATCHES },
+    responses: PATCHED,
+  })
+  patch(@Req() request: KeyHttpRequest, @Res() reply: FastifyReply): void {
+    let operation: KeyOperation;
+    try {
+      operation = patchOperation(request);
+    } catch (error) {
+      reply.header('accept-patch', PATCH_TYPES);
+      throw error;
+    }
+    this.client.submit(getCaller(request).permit(operation), new WriteReply(reply, operation));
+  }
+
   @Delete()
   @RequireGrants()
   @Endpoint({
     operationId: 'deleteKey',
     summary: 'Remove a key',
-    parameters: [...ADDRESS, ...CONDITIONS, RETURN_EXISTED, ...WRITE_LEVEL, CONTEXT, ...IDEMPOTENCY],
+    parameters: [
+      ...ADDRESS,
+      ...CONDITIONS,
+      ...FIELD_CONDITION,
+      RETURN_EXISTED,
+      ...WRITE_LEVEL,
+      CONTEXT,
+      ...IDEMPOTENCY,
+    ],
     responses: WRITTEN,
   })
   delete(@Req() request: KeyHttpRequest, @Res() reply: FastifyReply): void {

@@ -56,6 +56,64 @@ export const TIME_TO_LIVE = [
   parameter('query', 'ttl', `Time to live. ${TTL_FORMS}`, TTL_TEXT),
   parameter('header', 'Holdfast-TTL', `Time to live; in place of \`ttl\`. ${TTL_FORMS}`, TTL_TEXT),
 ];
+const KEEP_FORMS =
+  'Whole seconds, a number with a unit (ms, s, m, h, d), `never`, or `keep` for the expiry that the key has.';
+const KEEP_TEXT = { ...text, pattern: '^(keep|never|[1-9][0-9]{0,12}(ms|s|m|h|d)?)$' };
+/** @param byDefault what a request without it means */
+export const timeToLiveOrKeep = (byDefault: string): readonly Json[] => [
+  parameter('query', 'ttl', `Time to live. ${KEEP_FORMS} Default: ${byDefault}.`, KEEP_TEXT),
+  parameter(
+    'header',
+    'Holdfast-TTL',
+    `Time to live; in place of \`ttl\`. ${KEEP_FORMS} Default: ${byDefault}.`,
+    KEEP_TEXT,
+  ),
+];
+export const FIELD_CONDITION = [
+  parameter(
+    'query',
+    'where',
+    'Only when the key has a value for which this condition, in the language of `WHERE`, is true: `stock >= 1`.',
+    { ...text, minLength: 1 },
+  ),
+  parameter('query', 'parameters', 'A JSON array with the values of `$1`, `$2` … in `where`.', text),
+];
+export const PATCH_OPTIONS = [
+  parameter('query', 'create', 'Patch a key without a value as if it had an empty object.', {
+    type: 'boolean',
+  }),
+  parameter(
+    'query',
+    'return',
+    'Return the document after the patch, or the one before it.',
+    oneOf('new', 'old'),
+  ),
+];
+const PATCH_OPERATION: Json = {
+  type: 'object',
+  title: 'PatchOperation',
+  required: ['op', 'path'],
+  properties: {
+    op: oneOf(
+      'add',
+      'remove',
+      'replace',
+      'move',
+      'copy',
+      'test',
+      'increment',
+      'add_to_set',
+      'remove_from_set',
+    ),
+    path: { ...text, description: 'A JSON Pointer (RFC 6901).' },
+    from: { ...text, description: 'For `move` and `copy`.' },
+    value: { description: 'For all other operations except `remove`.' },
+  },
+};
+export const PATCHES: Json = {
+  'application/json-patch+json': { schema: { type: 'array', items: PATCH_OPERATION, maxItems: 1000 } },
+  'application/merge-patch+json': { schema: {} },
+};
 export const CONTEXT = parameter(
   'header',
   'Holdfast-Context',
@@ -77,6 +135,35 @@ export const WRITTEN = {
     ...CONTEXT_HEADER,
     'Holdfast-Existed': header('`true` or `false`, where it was asked for: the key had a value before.'),
   }),
+};
+export const PATCHED = {
+  ...WRITE_PROBLEMS,
+  ...CONDITION_PROBLEM,
+  200: success(
+    'Durable on a majority.',
+    {
+      type: 'object',
+      required: ['revision'],
+      properties: {
+        revision: { type: 'integer', description: 'Of the new version.' },
+        expires_at: {
+          type: 'string',
+          format: 'date-time',
+          description: 'Expiry of the returned document, if any.',
+        },
+        content_type: text,
+        value: { description: 'With `return`: the document, unless it is the old one of a new key.' },
+        base64: { ...text, description: 'In place of `value`, with `Holdfast-Value-Encoding`.' },
+      },
+      additionalProperties: false,
+    },
+    {
+      ...REVISION_HEADERS,
+      ...LEVEL_HEADER,
+      ...REPLAYED_HEADER,
+      'Holdfast-Existed': header('`true` or `false`: the key had a value before.'),
+    },
+  ),
 };
 export const BINARY: Json = { 'application/octet-stream': { schema: { type: 'string', format: 'binary' } } };
 export const BYTES: Json = {

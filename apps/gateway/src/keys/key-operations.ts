@@ -1,8 +1,10 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Caller } from '@holdfast/access';
 import type { Operation, OperationTrace } from '@holdfast/client';
-import { EMPTY_BYTES } from '@holdfast/io';
-import { CONTENT_TYPE_BYTES_MAX, HoldfastError, OpKind } from '@holdfast/wire';
+import { EMPTY_BYTES, utf8 } from '@holdfast/io';
+import { findJsonProblem, RawJson } from '@holdfast/json';
+import { CONTENT_TYPE_BYTES_MAX, HoldfastError, KEEP_TTL, OpKind } from '@holdfast/wire';
+import { toFieldCondition, toPatch } from '../values/patch.ts';
 import { parseContext } from './concurrent-values.ts';
 import { writeCondition } from './entity-tag.ts';
 import { once } from '../idempotency.ts';
@@ -21,6 +23,10 @@ import {
 export interface KeyQuery extends ReadQuery {
   readonly key_encoding?: string | readonly string[];
   readonly ttl?: string | readonly string[];
+  readonly where?: string | readonly string[];
+  readonly parameters?: string | readonly string[];
+  readonly create?: string | readonly string[];
+  readonly return?: string | readonly string[];
 }
 
 /** A request for one key whose token is valid. */
@@ -75,13 +81,19 @@ export function putOperation(request: KeyRequest): KeyOperation {
   const returnExisted = returnsExisted(headers['holdfast-return-existed']);
   const { idempotencyKey, briefRecord, repeatedSince } = once(request);
   const { consistency, minRevision, beforeRevision, afterRevision } = writeLevel(request.query, headers);
+  // With both, `ttlMs` reports that.
+  const keepsTtl =
+    (query.ttl ?? headers['holdfast-ttl']) === 'keep' &&
+    (query.ttl === undefined || headers['holdfast-ttl'] === undefined);
   return {
     kind: OpKind.put,
     keyspace,
     key,
     value,
     contentType: parseContentType(headers['content-type']),
-    ttlMs: ttlMs(query.ttl, headers['holdfast-ttl']),
+    ttlMs: keepsTtl ? undefined : ttlMs(query.ttl, headers['holdfast-ttl']),
+    patchFlags: keepsTtl ? KEEP_TTL : undefined,
+    where: parseCondition(query),
     condition,
     revision,
     returnExisted,
@@ -98,6 +110,52 @@ export function putOperation(request: KeyRequest): KeyOperation {
   };
 }
 
+const PATCH_TYPE = /^application\/(merge|json)-patch\+json\s*(?:;\s*charset=(?:"utf-8"|utf-8)\s*)?$/i;
+/** The media types of `PATCH`, as `Accept-Patch` lists them (RFC 5789, section 3.1). */
+export const PATCH_TYPES = 'application/merge-patch+json, application/json-patch+json';
+
+/** `PATCH`. @throws HoldfastError when the request is invalid. */
+export function patchOperation(request: KeyRequest): KeyOperation {
+  const { headers, query } = request;
+  const format = PATCH_TYPE.exec(headers['content-type'] ?? '')?.[1].toLowerCase();
+  if (format === undefined)
+    throw new HoldfastError('HF_UNSUPPORTED_MEDIA_TYPE', {
+      detail: `a patch has one of the types ${PATCH_TYPES}`,
+    });
+  // Validated here, because only the response uses it.
+  wantsBase64(headers);
+  const put = putOperation(request);
+  const settings = {
+    isJsonPatch: format === 'json',
+    create: parseChoice(query.create, 'create', ['true', 'false']) === 'true',
+    returning: parseChoice(query.return, 'return', ['new', 'old']),
+    hasTtl: put.ttlMs !== undefined,
+  };
+  return Object.assign(put, toPatch(put.value ?? EMPTY_BYTES, settings), { returnExisted: true });
+}
+
+function parseChoice<const T extends string>(
+  given: KeyQuery['create'],
+  name: string,
+  choices: readonly T[],
+): T | undefined {
+  const text = single(given, name);
+  const choice = choices.find((one) => one === text);
+  if (choice === text) return choice;
+  throw new HoldfastError('HF_BAD_REQUEST', { detail: `${name} must be ${choices.join(' or ')}` });
+}
+
+function parseCondition(query: KeyQuery): Uint8Array | undefined {
+  const parameters = single(query.parameters, 'parameters')?.trim();
+  const problem = parameters === undefined ? undefined : findJsonProblem(utf8(parameters));
+  if (problem !== undefined)
+    throw new HoldfastError('HF_BAD_REQUEST', { detail: `parameters is not a JSON array: ${problem}` });
+  return toFieldCondition(
+    single(query.where, 'where'),
+    parameters === undefined ? undefined : new RawJson(parameters),
+  );
+}
+
 /** `DELETE`. @throws HoldfastError when the request is invalid. */
 export function deleteOperation(request: KeyRequest): KeyOperation {
   const { headers } = request;
@@ -110,6 +168,7 @@ export function deleteOperation(request: KeyRequest): KeyOperation {
     kind: OpKind.delete,
     keyspace,
     key,
+    where: parseCondition(request.query),
     condition,
     revision,
     returnExisted,

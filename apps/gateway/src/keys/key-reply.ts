@@ -3,12 +3,13 @@ import type { Operation, OpResult } from '@holdfast/client';
 import { copyBytes, decodeInt64, EMPTY_BYTES, equalBytes } from '@holdfast/io';
 import { freeMemory } from '@holdfast/io-node';
 import { replyProblem } from '@holdfast/http';
-import { Consistency, HoldfastError, isLeaderlessLevel } from '@holdfast/wire';
+import { Consistency, findReturned, HoldfastError, isLeaderlessLevel } from '@holdfast/wire';
 import type { FastifyReply } from 'fastify';
 import { concurrentJson, contextFields } from './concurrent-values.ts';
 import { entityTag, matchesEntityTag } from './entity-tag.ts';
 import { ReplySink } from '../reply-sink.ts';
 import { CONSISTENCY_NAMES, wantsBase64 } from '../request-options.ts';
+import { returnedMembers } from '../values/patch.ts';
 import { replyWhole } from '../whole-reply.ts';
 
 const DEFAULT_CONTENT_TYPE = 'application/octet-stream';
@@ -36,13 +37,13 @@ export interface KeyResponder {
   sendValue(fields: string[], value: Uint8Array | undefined): void;
   /** @param json several values of the key: the response is 300 */
   sendConcurrent(fields: readonly string[], json: Uint8Array): void;
-  /** @param json ASCII */
-  sendWritten(fields: readonly string[], json: string): void;
+  /** @param json bytes, or ASCII */
+  sendWritten(fields: readonly string[], json: Uint8Array | string): void;
   sendProblem(error: HoldfastError, fields: readonly string[]): void;
 }
 
 /** What a response to a write depends on. */
-type WriteRequest = Pick<Operation, 'returnExisted' | 'consistency'>;
+type WriteRequest = Pick<Operation, 'returnExisted' | 'consistency' | 'patchFlags'>;
 
 /** Responds to a read. */
 export function respondToRead(
@@ -87,16 +88,21 @@ export function respondToRead(
   responder.sendValue(fields, value);
 }
 
-/** Responds to a put or a deletion. */
+/** Responds to a put, a patch or a deletion. */
 export function respondToWrite(
   responder: KeyResponder,
   result: OpResult,
-  { returnExisted, consistency }: WriteRequest,
+  request: WriteRequest,
+  headers: IncomingHttpHeaders,
 ): void {
+  const { returnExisted, consistency } = request;
+  const head = `{"revision":${result.revision}`;
   const seen = returnExisted === true ? ['Holdfast-Existed', String(result.found)] : [];
   responder.sendWritten(
     writtenFields(result, [...seen, ...contextFields(result)], consistency),
-    `{"revision":${result.revision}}`,
+    findReturned(request) === undefined
+      ? `${head}}`
+      : Buffer.from(`${head}${returnedMembers(result, wantsBase64(headers))}}`),
   );
 }
 
@@ -153,7 +159,8 @@ abstract class KeyReply extends ReplySink implements KeyResponder {
     replyWhole(reply, fields, json, 300);
   }
 
-  sendWritten(fields: readonly string[], json: string): void {
+  sendWritten(fields: readonly string[], json: Uint8Array | string): void {
+    this.reply.request.exchange?.holdLarge(json.length);
     replyWhole(this.reply, fields, json);
   }
 
@@ -191,7 +198,7 @@ export class WriteReply extends KeyReply {
   }
 
   protected answer(result: OpResult): void {
-    respondToWrite(this, result, this.#request);
+    respondToWrite(this, result, this.#request, this.reply.request.headers);
     const { body } = this.reply.request;
     if (body instanceof Uint8Array) freeMemory(body);
   }

@@ -44,7 +44,7 @@ export function toStatementRequest({
 }
 
 /** The original texts of the elements of an array. */
-function parameterTexts(array: RawJson | undefined): readonly string[] {
+export function parameterTexts(array: RawJson | undefined): readonly string[] {
   if (array === undefined) return [];
   const bytes = utf8(array.text);
   if (bytes[0] !== Char.openArray) {

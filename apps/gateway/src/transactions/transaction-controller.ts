@@ -34,12 +34,12 @@ const TRANSACTION_SCHEMAS: Readonly<Record<string, Json>> = {
     description: 'The result of one step.',
     properties: {
       found: { type: 'boolean', description: 'Get: the key has a value.' },
-      existed: { type: 'boolean', description: 'Put, delete: the key had a value before.' },
+      existed: { type: 'boolean', description: 'Put, patch, merge, delete: the key had a value before.' },
       revision: { type: 'integer' },
       expires_at: {
         type: 'string',
         format: 'date-time',
-        description: 'Get: expiry of the value, if any.',
+        description: 'Expiry of the returned value, if any.',
       },
       content_type: { type: 'string' },
       value: { description: 'JSON, as it was written; after an increment, the counter.' },

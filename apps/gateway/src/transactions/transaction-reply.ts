@@ -4,6 +4,7 @@ import type { FastifyReply } from 'fastify';
 import { readCounter, replyWritten } from '../keys/key-reply.ts';
 import { ReplySink } from '../reply-sink.ts';
 import { wantsBase64 } from '../request-options.ts';
+import { returnedMembers } from '../values/patch.ts';
 import { valueMembers } from '../values/json-value.ts';
 import type { Transaction } from './transaction-schema.ts';
 
@@ -49,6 +50,6 @@ function stepText({ kind }: RequestedStep, result: StepResult, asBase64: boolean
     case OpKind.increment:
       return `{"revision":${revision},"value":${readCounter(result)}}`;
     default:
-      return `{"revision":${revision},"existed":${found}}`;
+      return `{"revision":${revision},"existed":${found}${returnedMembers(result, asBase64)}}`;
   }
 }

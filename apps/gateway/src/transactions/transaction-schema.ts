@@ -14,8 +14,13 @@ import {
   decodeKey,
   placeSchema,
   putSchema,
+  mergeSchema,
+  patchSchema,
+  toWritten,
+  whereSchema,
 } from '../batch/operation-schema.ts';
 import { readMember } from '../json-body.ts';
+import { toFieldCondition } from '../values/patch.ts';
 import { jsonValueSchema, toStored } from '../values/json-value.ts';
 
 const checkSchema = z.strictObject({
@@ -25,8 +30,16 @@ const checkSchema = z.strictObject({
   value: jsonValueSchema.value.describe('The value is this JSON, byte for byte.'),
   text: z.string().optional().describe('The value is this text.'),
   base64: jsonValueSchema.base64.describe('The value has these bytes.'),
+  ...whereSchema,
 });
-const stepSchema = z.discriminatedUnion('op', [putSchema, deleteSchema, incrementOpSchema, getSchema]);
+const stepSchema = z.discriminatedUnion('op', [
+  putSchema,
+  deleteSchema,
+  incrementOpSchema,
+  getSchema,
+  patchSchema,
+  mergeSchema,
+]);
 
 /** The body of `POST /v1/transactions`. */
 export const transactionSchema = z.strictObject({
@@ -110,14 +123,18 @@ function* readEach<S extends z.ZodType, T>(
 function toCheck(check: Check): RequestedCheck & Placed {
   const { keyspace, revision, exists, value, text, base64 } = check;
   const comparesValue = value !== undefined || text !== undefined || base64 !== undefined;
-  const given = [revision !== undefined, exists !== undefined, comparesValue].filter(Boolean).length;
+  const where = toFieldCondition(check.where, check.parameters);
+  const given = [revision !== undefined, exists !== undefined, where !== undefined, comparesValue].filter(
+    Boolean,
+  ).length;
   if (given !== 1) {
     throw new HoldfastError('HF_BAD_REQUEST', {
-      detail: 'a check needs exactly one of revision, exists and a value',
+      detail: 'a check needs exactly one of revision, exists, where and a value',
     });
   }
   const place = { keyspace, key: decodeKey(check) };
   if (revision !== undefined) return { ...place, condition: Condition.revisionEquals, revision };
+  if (where !== undefined) return { ...place, condition: Condition.matches, value: where };
   if (exists !== undefined) return { ...place, condition: exists ? Condition.exists : Condition.absent };
   return { ...place, condition: Condition.valueEquals, value: toStored({ value, text, base64 }).value };
 }
@@ -127,10 +144,10 @@ function toStep(step: Step): RequestedStep & Placed {
   switch (step.op) {
     case 'get':
       return { kind: OpKind.get, ...place };
-    case 'put': {
-      const stored = toStored(step);
-      return { kind: OpKind.put, ...place, ...stored, ttlMs: step.ttl_ms };
-    }
+    case 'put':
+    case 'patch':
+    case 'merge':
+      return { kind: OpKind.put, ...place, ...toWritten(step) };
     case 'delete':
       return { kind: OpKind.delete, ...place };
     case 'increment':

@@ -20,7 +20,7 @@ export const jsonValueSchema = {
 };
 
 /** The members of a JSON document that keep their original text. */
-export const RAW_MEMBERS: ReadonlySet<string> = new Set(['value']);
+export const RAW_MEMBERS: ReadonlySet<string> = new Set(['value', 'parameters']);
 
 interface JsonValue {
   readonly value?: RawJson | undefined;

@@ -17,7 +17,8 @@ import { checkMethods, rejectAwait } from './arguments/signature.ts';
 import { idempotencyKeyBytes } from './idempotency-key.ts';
 import type { KeyOperationMapper, KeyspaceHandle } from './key-operation-mapper.ts';
 import type { Counted, StoredItem, Written } from './results.ts';
-import type { IncrementOptions, SetOptions, WriteCallOptions } from './options.ts';
+import { encodeCondition, type MergePatch, type PatchOperation, type PatchStepOptions } from './patch.ts';
+import type { FieldCondition, IncrementOptions, SetOptions, WriteCallOptions } from './options.ts';
 
 /** A condition for a key: exactly one of these. */
 export type Check<T> =
@@ -29,7 +30,9 @@ export type Check<T> =
    * The stored bytes equal the encoding of this value. JSON that was stored with other white space, member order or spelling
    * of numbers does not match, even if the value comes from a `get`. Check the revision to detect a change since a read.
    */
-  | { readonly value: T };
+  | { readonly value: T }
+  /** The key has a value for which this condition on its fields is true. */
+  | { readonly where: FieldCondition };
 
 /** The result of a transaction. */
 export interface AtomicResult {
@@ -120,7 +123,7 @@ export class Atomic<T> {
   }
 
   /**
-   * Adds a condition on the state before the transaction: `{ revision }`, `{ exists }` or `{ value }`. If any condition
+   * Adds a condition on the state before the transaction: `{ revision }`, `{ exists }`, `{ value }` or `{ where }`. If any condition
    * fails, only the steps of {@link otherwise} are executed, and the result has `committed: false`.
    */
   check(key: Key, wanted: Check<T>): this {
@@ -134,6 +137,7 @@ export class Atomic<T> {
   }
 
   #toCondition(wanted: Check<T>): Pick<RequestedCheck, 'condition' | 'revision' | 'value'> {
+    if ('where' in wanted) return { condition: Condition.matches, value: encodeCondition(wanted.where) };
     const { value, exists, revision } = wanted as { value?: T; exists?: boolean; revision?: number };
     if (value !== undefined)
       return { condition: Condition.valueEquals, value: this.#requests.encoded(value) };
@@ -154,8 +158,23 @@ export class Atomic<T> {
    *   defaults to that of the codec.
    * @throws HoldfastError `HF_BAD_REQUEST` if the transaction has already been committed.
    */
-  set(key: Key, value: T, options: Pick<SetOptions, 'ttlMs' | 'contentType'> = {}): this {
+  set(key: Key, value: T, options: Pick<SetOptions, 'ttlMs' | 'keepTtl' | 'contentType'> = {}): this {
     this.#success.set(key, value, options);
+    return this;
+  }
+
+  /**
+   * Adds a merge patch, like {@link Keyspace.update}. Its result is a {@link Patched}. A patch that cannot be applied fails the whole
+   * transaction.
+   */
+  update(key: Key, changes: MergePatch<T>, options: PatchStepOptions = {}): this {
+    this.#success.update(key, changes, options);
+    return this;
+  }
+
+  /** Adds a JSON Patch, like {@link Keyspace.patch} and {@link update}. */
+  patch(key: Key, operations: readonly PatchOperation<T>[], options: PatchStepOptions = {}): this {
+    this.#success.patch(key, operations, options);
     return this;
   }
 
@@ -258,12 +277,25 @@ export class AtomicSteps<T> {
   }
 
   /** Its result is a {@link Written}. */
-  set(key: Key, value: T, options: Pick<SetOptions, 'ttlMs' | 'contentType'> = {}): this {
+  set(key: Key, value: T, options: Pick<SetOptions, 'ttlMs' | 'keepTtl' | 'contentType'> = {}): this {
     const request = this.#requests.set(keyBytes(key), value, options);
-    const { contentType, ttlMs } = request;
-    return this.#add(
-      { kind: OpKind.put, key: request.key, value: request.value, contentType, ttlMs },
-      written,
+    return this.#add({ ...request, kind: OpKind.put }, written);
+  }
+
+  /** Its result is a {@link Patched}. */
+  update(key: Key, changes: MergePatch<T>, options: PatchStepOptions = {}): this {
+    return this.#patch(keyBytes(key), changes, false, options);
+  }
+
+  /** Its result is a {@link Patched}. */
+  patch(key: Key, operations: readonly PatchOperation<T>[], options: PatchStepOptions = {}): this {
+    return this.#patch(keyBytes(key), operations, true, options);
+  }
+
+  #patch(key: Uint8Array, given: unknown, isJsonPatch: boolean, options: PatchStepOptions): this {
+    const { patch, patched } = this.#requests;
+    return this.#add({ ...patch(key, given, isJsonPatch, options), kind: OpKind.put }, (result) =>
+      patched(result, { key }),
     );
   }
 
@@ -286,8 +318,11 @@ export class AtomicSteps<T> {
     return this.#add({ kind: OpKind.get, key: bytes }, map);
   }
 
-  #add({ kind, key, value, contentType, ttlMs }: RequestedStep, map: MapResult): this {
-    this.#list.add({ kind, keyspace: this.#requests.keyspace, key, value, contentType, ttlMs }, map);
+  #add({ kind, key, value, contentType, ttlMs, patchFlags }: RequestedStep, map: MapResult): this {
+    this.#list.add(
+      { kind, keyspace: this.#requests.keyspace, key, value, contentType, ttlMs, patchFlags },
+      map,
+    );
     return this;
   }
 }

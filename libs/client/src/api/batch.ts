@@ -16,9 +16,17 @@ import { checkMethods, rejectAwait } from './arguments/signature.ts';
 import { BATCH_ENTRIES_MAX } from '../base/limits.ts';
 import { BatchError } from './batch-error.ts';
 import type { Keyspace } from './keyspace.ts';
-import type { Counted, Item, SwapResult, Written } from './results.ts';
+import type { Counted, Item, Patched, SwapResult, Written } from './results.ts';
+import type { MergePatch, PatchOperation } from './patch.ts';
 import { executeMany } from './many.ts';
-import type { CompareOptions, DeleteOptions, GetOptions, SetOptions, IncrementOptions } from './options.ts';
+import type {
+  CompareOptions,
+  DeleteOptions,
+  GetOptions,
+  PatchOptions,
+  SetOptions,
+  IncrementOptions,
+} from './options.ts';
 
 interface Entry {
   readonly operation: Operation;
@@ -82,6 +90,28 @@ export class Batch<R extends readonly unknown[] = []> {
     const { set, written, writtenUnseen } = keyspace.requestsFor(this.#transport);
     const map = options.returnExisted === true ? written : writtenUnseen;
     return this.#add({ operation: set(keyBytes(key), value, options), map });
+  }
+
+  /** Adds a merge patch, like {@link Keyspace.update}. Its result is a {@link Patched}. */
+  update<T>(
+    keyspace: Keyspace<T>,
+    key: Key,
+    changes: NoInfer<MergePatch<T>>,
+    options: PerCall<PatchOptions> = {},
+  ): Batch<[...R, Patched<T>]> {
+    const { patch, patched } = keyspace.requestsFor(this.#transport);
+    return this.#add({ operation: patch(keyBytes(key), changes, false, options), map: patched });
+  }
+
+  /** Adds a JSON Patch, like {@link Keyspace.patch}. Its result is a {@link Patched}. */
+  patch<T>(
+    keyspace: Keyspace<T>,
+    key: Key,
+    operations: readonly NoInfer<PatchOperation<T>>[],
+    options: PerCall<PatchOptions> = {},
+  ): Batch<[...R, Patched<T>]> {
+    const { patch, patched } = keyspace.requestsFor(this.#transport);
+    return this.#add({ operation: patch(keyBytes(key), operations, true, options), map: patched });
   }
 
   /** Adds a deletion, like {@link Keyspace.delete}. Its result is a {@link Written}. */

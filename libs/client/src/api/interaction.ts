@@ -178,10 +178,20 @@ export class TransactionKeys<T> {
     return execute(attempt.transport, read, record, attempt.signal).catch(attempt.abort);
   }
 
-  set(key: Key, value: T, options: Pick<SetOptions, 'ttlMs' | 'contentType'> = {}): void {
+  set(key: Key, value: T, options: Pick<SetOptions, 'ttlMs' | 'keepTtl' | 'contentType'> = {}): void {
     const bytes = keyBytes(key);
-    const { value: encoded, contentType, ttlMs } = this.#requests.set(bytes, value, options);
-    this.#write({ kind: OpKind.put, key: bytes, value: encoded, contentType, ttlMs });
+    const request = this.#requests.set(bytes, value, options);
+    // Only the last write of a key is sent, so it takes over the expiry that an earlier one would have left.
+    const earlier = options.keepTtl === true ? this.#attempt.writes.get(this.#formatName(bytes)) : undefined;
+    const { ttlMs, patchFlags } = earlier ?? request;
+    this.#write({
+      kind: OpKind.put,
+      key: bytes,
+      value: request.value,
+      contentType: request.contentType,
+      ttlMs,
+      patchFlags,
+    });
   }
 
   delete(key: Key): void {

@@ -6,25 +6,28 @@ import {
   type ElementChange,
   encodeSetChange,
   HoldfastError,
+  KEEP_TTL,
   OpKind,
   type ScanRowsReader,
   type StepResult,
 } from '@holdfast/wire';
-import { arrayOf, check, string } from './arguments/rules.ts';
+import { arrayOf, badRequest, check, string } from './arguments/rules.ts';
 import { bytes, type Codec, encodeValue } from './codec.ts';
 import type { ContentTypes } from './content-type.ts';
 import { idempotencyKeyBytes } from './idempotency-key.ts';
-import type { ConcurrentValues, Counted, Item, StoredItem, SwapResult, Written } from './results.ts';
+import type { ConcurrentValues, Counted, Item, Patched, StoredItem, SwapResult, Written } from './results.ts';
 import type {
   CompareOptions,
   ConsistencyName,
   DeleteOptions,
+  PatchOptions,
   ReadOptions,
   SetOptions,
   IncrementOptions,
   WriteCallOptions,
 } from './options.ts';
 import { type Watch, watchStream, type WatchStreamOptions } from './watch-stream.ts';
+import { encodeCondition, encodePatch } from './patch.ts';
 import type { Row } from './scan.ts';
 import { fillValue, readValue } from './unreadable-value.ts';
 
@@ -35,6 +38,11 @@ const LEVELS: readonly ConsistencyName[] = ['strong', 'bounded', 'eventual', 'on
 
 export function toConsistency({ consistency }: Pick<ReadOptions, 'consistency'>): Consistency | undefined {
   return consistency === undefined ? undefined : Consistency[consistency];
+}
+
+function keepTtl({ ttlMs }: SetOptions): number {
+  if (ttlMs !== undefined) throw badRequest('keepTtl and ttlMs exclude each other');
+  return KEEP_TTL;
 }
 
 const strings = arrayOf(string);
@@ -102,6 +110,8 @@ export class KeyOperationMapper<T> {
     value: this.encoded(value),
     contentType: this.#contentTypes.encode(options.contentType ?? this.#codec.contentType),
     ttlMs: options.ttlMs,
+    patchFlags: options.keepTtl === true ? keepTtl(options) : undefined,
+    where: options.where === undefined ? undefined : encodeCondition(options.where),
     returnExisted: options.returnExisted,
     idempotencyKey: idempotencyKeyBytes(options.idempotencyKey),
     consistency: toConsistency(options),
@@ -110,12 +120,48 @@ export class KeyOperationMapper<T> {
     deadlineMs: options.deadlineMs,
   });
 
+  /** @throws HoldfastError `HF_BAD_REQUEST` for an invalid patch. */
+  readonly patch = (
+    key: Uint8Array,
+    patch: unknown,
+    isJsonPatch: boolean,
+    options: PatchOptions,
+  ): KeyWrite => {
+    const { value, patchFlags, ttlMs } = encodePatch(patch, isJsonPatch, options);
+    return {
+      kind: OpKind.put,
+      keyspace: this.keyspace,
+      key,
+      value,
+      patchFlags,
+      ttlMs,
+      contentType: this.#contentTypes.encode('application/json'),
+      condition: options.ifRevision === undefined ? Condition.none : Condition.revisionEquals,
+      revision: options.ifRevision,
+      where: options.where === undefined ? undefined : encodeCondition(options.where),
+      returnExisted: true,
+      idempotencyKey: idempotencyKeyBytes(options.idempotencyKey),
+      deadlineMs: options.deadlineMs,
+    };
+  };
+
+  /** The result of a patch, alone or as a step. */
+  readonly patched = (
+    { revision, found, value, replayed = false }: StepResult & { readonly replayed?: boolean },
+    { key }: Pick<Operation, 'key'>,
+  ): Patched<T> => {
+    const result = { revision: revision as Revision, existed: found, replayed, value: undefined };
+    // No JSON text is empty.
+    return value.length === 0 ? result : fillValue(result, this.#codec, key, value);
+  };
+
   readonly delete = (key: Uint8Array, options: DeleteOptions): Operation => ({
     kind: OpKind.delete,
     keyspace: this.keyspace,
     key,
     condition: options.ifRevision === undefined ? Condition.none : Condition.revisionEquals,
     revision: options.ifRevision,
+    where: options.where === undefined ? undefined : encodeCondition(options.where),
     returnExisted: true,
     idempotencyKey: idempotencyKeyBytes(options.idempotencyKey),
     consistency: toConsistency(options),

@@ -15,6 +15,7 @@ import type {
   DeleteOptions,
   DeleteRangeCallOptions,
   GetOptions,
+  PatchOptions,
   ReadOptions,
   ScanCallOptions,
   SetOptions,
@@ -24,7 +25,8 @@ import type {
 } from './options.ts';
 import { countPages, deletePages, type Scan, scanPages } from './scan.ts';
 import type { Watch } from './watch-stream.ts';
-import type { Item, Written, ConcurrentValues, Counted, SwapResult } from './results.ts';
+import type { Item, Written, ConcurrentValues, Counted, Patched, SwapResult } from './results.ts';
+import type { MergePatch, PatchOperation } from './patch.ts';
 
 const NO_OPTIONS = {};
 const pair = rule('a pair [key, value]', (entry) => Array.isArray(entry) && entry.length === 2);
@@ -126,7 +128,7 @@ export class Keyspace<T> {
    * await sessions.set(id, session, { ttlMs: 30 * 60_000 });
    * ```
    *
-   * For a conditional write, use {@link compareAndSet}.
+   * For a write that depends on the revision, use {@link compareAndSet}. `options.where` makes it depend on fields.
    *
    * @param value Encoded by the codec of the keyspace, to at most 1 MiB.
    * @returns The revision of the write. `existed` is only reported with `options.returnExisted`.
@@ -168,6 +170,41 @@ export class Keyspace<T> {
       if (result instanceof HoldfastError) throw new BatchWriteError(results);
       return result;
     });
+  }
+
+  /**
+   * Changes members of a JSON document with a merge patch (RFC 7396): objects are merged, `null` removes a member, and any other
+   * value replaces it. Everything else about it is as in {@link patch}.
+   *
+   * ```ts
+   * await users.update('42', { address: { city: 'Bern' }, nickname: null });
+   * ```
+   */
+  async update(key: Key, changes: MergePatch<T>, options: PatchOptions = NO_OPTIONS): Promise<Patched<T>> {
+    const { patch, patched } = this.#requests;
+    return execute(this.#transport, patch(keyBytes(key), changes, false, options), patched, options.signal);
+  }
+
+  /**
+   * Changes a JSON document with a JSON Patch (RFC 6902), completely or not at all. The cluster applies it to the current document,
+   * so concurrent patches never conflict. Other members keep their digits and order, and the key keeps its expiry.
+   *
+   * ```ts
+   * await items.patch('42', [{ op: 'increment', path: '/stock', value: -1 }], { where: 'stock >= 1' });
+   * ```
+   *
+   * @param operations At most 1,000. Their values are written as JSON, without the codec of the keyspace.
+   * @throws HoldfastError `HF_KEY_NOT_FOUND` without `options.create`, `HF_PRECONDITION_FAILED`, `HF_PATCH_TEST_FAILED`,
+   *   `HF_PATCH_FAILED` if an operation does not fit the document, `HF_VALUE_TOO_LARGE`, `HF_QUERY_TOO_LARGE` for too much work,
+   *   `HF_NOT_UNIQUE`, and `HF_UNSUPPORTED` in a leaderless keyspace.
+   */
+  async patch(
+    key: Key,
+    operations: readonly PatchOperation<T>[],
+    options: PatchOptions = NO_OPTIONS,
+  ): Promise<Patched<T>> {
+    const { patch, patched } = this.#requests;
+    return execute(this.#transport, patch(keyBytes(key), operations, true, options), patched, options.signal);
   }
 
   /**

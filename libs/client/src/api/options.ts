@@ -1,5 +1,14 @@
 import type { Ttl, AbortSignalLike, CallOptions, Key } from '@holdfast/transport';
 import type { Bounds } from './interval.ts';
+import type { Statement } from './query/sql-template.ts';
+
+/** A condition in the language of `WHERE`: a text, or with values ``sql`stock >= ${count}` ``. */
+export type FieldCondition = string | Statement;
+
+interface Conditional {
+  /** Only if the key has a value for which this is true; otherwise `HF_PRECONDITION_FAILED`. Not in leaderless keyspaces. */
+  readonly where?: FieldCondition;
+}
 
 /** Level of a leaderless keyspace: how many of its replicas must have the write, or answer the read. */
 type LeaderlessLevel = 'one' | 'quorum' | 'all';
@@ -45,18 +54,31 @@ export interface DeleteRangeCallOptions
   readonly limit?: number | undefined;
 }
 
-export interface DeleteOptions extends WriteCallOptions {
+export interface DeleteOptions extends WriteCallOptions, Conditional {
   /** Only if the key has exactly this revision; otherwise `HF_PRECONDITION_FAILED`. */
   readonly ifRevision?: number;
 }
 
-export interface SetOptions extends WriteCallOptions {
+export interface SetOptions extends WriteCallOptions, Conditional {
   /** Time to live in milliseconds; `'never'` or 0 for no expiry. Default: that of the keyspace. */
   readonly ttlMs?: Ttl | undefined;
+  /** The key keeps its expiry, and a new key gets the default of the keyspace. Not with `ttlMs`, and not in leaderless keyspaces. */
+  readonly keepTtl?: boolean | undefined;
   /** Default: that of the codec. */
   readonly contentType?: string | undefined;
   /** Return whether the key had a value before. Costs a read when the write is applied. */
   readonly returnExisted?: boolean | undefined;
+}
+
+export interface PatchOptions extends CallOptions, Pick<WriteCallOptions, 'idempotencyKey'>, Conditional {
+  /** Patch a key without a value as if it had an empty object. Default: that is `HF_KEY_NOT_FOUND`. */
+  readonly create?: boolean | undefined;
+  /** Return the document after the patch, or the one before it. */
+  readonly returning?: 'new' | 'old' | undefined;
+  /** A new time to live in milliseconds; `'never'` or 0 for no expiry. Default: the key keeps its expiry. */
+  readonly ttlMs?: Ttl | undefined;
+  /** Only if the key has exactly this revision; otherwise `HF_PRECONDITION_FAILED`. */
+  readonly ifRevision?: number;
 }
 
 export interface IncrementOptions extends Omit<WriteCallOptions, 'context'> {

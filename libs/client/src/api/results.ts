@@ -38,6 +38,20 @@ export interface ConcurrentValues<T> {
   readonly context: Uint8Array;
 }
 
+/** The result of a patch. */
+export interface Patched<T> {
+  readonly revision: Revision;
+  /** The key had a value before. */
+  readonly existed: boolean;
+  /** This is the stored result of an earlier request with the same idempotency key. */
+  readonly replayed: boolean;
+  /**
+   * The document that `returning` has asked for; undefined without that option, and for the old document of a new key. If the
+   * codec rejects it, the access throws, but the patch has been applied.
+   */
+  readonly value: T | undefined;
+}
+
 /** The result of an increment. */
 export interface Counted {
   /** The new value. */

@@ -26,6 +26,8 @@ export const LEADER_ERRORS: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['HF_UNA
 const VERDICTS: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'HF_PRECONDITION_FAILED',
   'HF_VALUE_NOT_INTEGER',
+  'HF_PATCH_FAILED',
+  'HF_PATCH_TEST_FAILED',
 ]);
 
 /**

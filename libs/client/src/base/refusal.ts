@@ -67,6 +67,13 @@ export function validateOperation(operation: Operation): HoldfastError | undefin
     const refusal = transactionRefusal(operation.transaction);
     if (refusal !== undefined) return refusal;
   }
+  if (operation.patchFlags !== undefined || operation.where !== undefined) {
+    const isPossible = kind === OpKind.put || (kind === OpKind.delete && operation.patchFlags === undefined);
+    if (!isPossible || typeof operation.ttlMs === 'object')
+      return new HoldfastError('HF_BAD_REQUEST', {
+        detail: 'this operation takes no patch and no condition on fields',
+      });
+  }
   if (kind === OpKind.increment && value?.length !== 8) {
     return new HoldfastError('HF_BAD_REQUEST', { detail: 'the value of an increment must have 8 bytes' });
   }

@@ -3,6 +3,7 @@ import { JsonReader } from '@holdfast/json';
 import type { Operation, OpResult, ReplicaRole } from '@holdfast/transport';
 import {
   Consistency,
+  findReturned,
   HoldfastError,
   isWrite,
   type OperationRecord,
@@ -18,7 +19,7 @@ import { readOperationRecord } from './rest-lookup.ts';
 import { errorOfAnswer, parseJson, strangerError } from './rest-problem.ts';
 import { type RangeAnswer, readRangeAnswer } from './rest-range.ts';
 import { isRange } from './rest-request.ts';
-import { readShownValue } from './rest-value.ts';
+import { readShownValue, type ShownValue } from './rest-value.ts';
 import { counterBytes, readTransaction, type TransactionResult } from './rest-transaction.ts';
 
 /** The staleness that nodes return when it was not measured. */
@@ -29,6 +30,8 @@ interface Told {
   readonly range?: RangeAnswer;
   readonly transaction?: TransactionResult;
   readonly record?: OperationRecord;
+  /** The document that a patch has returned. */
+  readonly returned?: ShownValue;
 }
 
 /** A successful response of a gateway as the result of an operation. */
@@ -55,7 +58,7 @@ class RestResult implements OpResult {
 
   constructor(operation: Operation, answer: HttpAnswer, found: boolean, told: Told = {}) {
     const { kind } = operation;
-    const { range, transaction, record } = told;
+    const { range, transaction, record, returned } = told;
     this.context = fromBase64(answer.header('holdfast-context') ?? '');
     this.count = range?.count ?? 0;
     this.rowCount = range?.rows.count ?? 0;
@@ -70,10 +73,14 @@ class RestResult implements OpResult {
     this.outcome = write ? 'applied' : 'not_applied';
     this.found = found && (!write || answer.header('holdfast-existed') === 'true');
     this.revision = (found ? readRevision(answer) : 0) as Revision;
-    this.contentType = hasValue ? keyBytes(answer.header('content-type') ?? '') : EMPTY_BYTES;
-    this.value = hasValue ? answer.body : EMPTY_BYTES;
+    this.contentType = hasValue
+      ? keyBytes(answer.header('content-type') ?? '')
+      : (returned?.contentType ?? EMPTY_BYTES);
+    this.value = hasValue ? answer.body : (returned?.value ?? EMPTY_BYTES);
     if (kind === OpKind.increment) this.value = counterBytes(Number(parseJson(answer.body)?.['value']));
-    this.expiresAtMs = hasValue ? Date.parse(answer.header('holdfast-expires-at') ?? '') || 0 : 0;
+    this.expiresAtMs = hasValue
+      ? Date.parse(answer.header('holdfast-expires-at') ?? '') || 0
+      : (returned?.expiresAtMs ?? 0);
     this.replayed = answer.header('idempotent-replayed') === 'true';
     const served = servedAt(answer.header('holdfast-consistency') ?? '');
     this.servedLevel = served.level;
@@ -108,6 +115,7 @@ export function readRestAnswer(operation: Operation, answer: HttpAnswer): OpResu
     const readsNothing = kind === OpKind.query && answer.header('holdfast-revision') === '0';
     if (readRevision(answer) === 0 && !readsNothing) return strangerError(answer, writes);
     if (kind === OpKind.transaction) return readCommit(operation, answer);
+    if (findReturned(operation) !== undefined) return readPatched(operation, answer);
     return new RestResult(operation, answer, true);
   }
   if (status === 300 && kind === OpKind.get) return readConcurrent(operation, answer);
@@ -156,6 +164,15 @@ function readCommit(operation: Operation, answer: HttpAnswer): OpResult | Holdfa
     outcome: 'unknown',
     detail: 'the response is not the result of a transaction',
   });
+}
+
+function readPatched(operation: Operation, answer: HttpAnswer): OpResult | HoldfastError {
+  try {
+    return new RestResult(operation, answer, true, { returned: readShownValue(new JsonReader(answer.body)) });
+  } catch (cause) {
+    const detail = 'the response is not the result of a patch';
+    return new HoldfastError('HF_PROTOCOL', { outcome: 'unknown', detail, cause });
+  }
 }
 
 function readRange(operation: Operation, answer: HttpAnswer): OpResult | HoldfastError {

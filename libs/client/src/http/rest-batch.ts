@@ -1,13 +1,13 @@
 import { EMPTY_BYTES, utf8, base64Url, fromBase64 } from '@holdfast/io';
 import type { Operation, OpResult } from '@holdfast/transport';
-import { Condition, type ErrorCode, HoldfastError, isWrite, OpKind } from '@holdfast/wire';
+import { Condition, type ErrorCode, findReturned, HoldfastError, isWrite, OpKind } from '@holdfast/wire';
 import { REST_BATCH_BYTES_MAX, REST_BATCH_OPS_MAX, REST_BATCH_VALUE_BYTES_MAX } from '../base/limits.ts';
 import type { HttpAnswer, HttpRequest } from './http-exchange.ts';
 import { readRestAnswer } from './rest-answer.ts';
 import type { RestCall } from './rest-call.ts';
 import { errorOfAnswer, type JsonObject, parseJson, strangerError } from './rest-problem.ts';
 import { addLevel, addWindow, commonHeaders, PAGE_BYTES_MAX } from './rest-request.ts';
-import { stepJson } from './rest-transaction.ts';
+import { stepJson, withCondition } from './rest-transaction.ts';
 
 type Attempt = Pick<RestCall, 'operation' | 'maybeApplied'>;
 
@@ -81,6 +81,8 @@ function fitsBatch({ operation, maybeApplied }: Attempt): boolean {
   } = operation;
   if (!KINDS.has(kind)) return false;
   if (!isWrite(kind)) return true;
+  // A document could displace the results of other writes.
+  if (findReturned(operation) !== undefined) return false;
   // The route has no `Holdfast-Repeated`.
   if (kind === OpKind.increment && maybeApplied) return false;
   return (
@@ -105,9 +107,9 @@ function sharedBy({
   return `${isWrite(kind)} ${consistency} ${maxStalenessMs} ${minRevision} ${briefRecord} ${deadlineBucket}`;
 }
 
-function bytesAtMost({ keyspace, key, value, contentType, idempotencyKey }: Operation): number {
+function bytesAtMost({ keyspace, key, value, contentType, idempotencyKey, where }: Operation): number {
   const encoded = key.length + (value?.length ?? 0);
-  const escaped = (contentType?.length ?? 0) + (idempotencyKey?.length ?? 0);
+  const escaped = (contentType?.length ?? 0) + (idempotencyKey?.length ?? 0) + (where?.length ?? 0);
   return MEMBERS_BYTES + String(keyspace).length + Math.ceil((encoded * 4) / 3) + 2 * escaped;
 }
 
@@ -128,11 +130,12 @@ export function batchRequest(
   addWindow(headers, first);
   const query: string[] = [];
   addLevel(query, headers, { ...first, revision: 0 });
+  const texts = operations.map((operation) => withCondition(operationJson(operation), operation.where));
   return {
     method: 'POST',
     target: query.length === 0 ? '/v1/batch' : `/v1/batch?${query.join('&')}`,
     headers,
-    body: utf8(JSON.stringify({ details: true, operations: operations.map(operationJson) })),
+    body: utf8(`{"details":true,"operations":[${texts.join(',')}]}`),
     answerBytesMax: PAGE_BYTES_MAX,
   };
 }

@@ -1,13 +1,17 @@
 import { decodeUtf8, EMPTY_BYTES, encodeUtf8, utf8, base64Url } from '@holdfast/io';
+import { decodeFieldCondition } from '@holdfast/query';
 import type { Operation } from '@holdfast/transport';
 import {
   Condition,
   Consistency,
   decodeSetChange,
+  findReturned,
   HoldfastError,
   isLeaderlessLevel,
   isWrite,
+  KEEP_TTL,
   OpKind,
+  PatchFlag,
 } from '@holdfast/wire';
 import { REST_RETURN } from '../base/limits.ts';
 import { rangeQuery } from './rest-range.ts';
@@ -157,6 +161,7 @@ export function restRequest(
     headers['content-type'] = String.fromCharCode(...contentType);
   }
   const query: string[] = [];
+  const isPatch = addPatch(query, headers, operation);
   const text = decodeUtf8(key) ?? '';
   const plain = PLAIN_KEY.test(text);
   if (!plain) query.push('key_encoding=base64url');
@@ -170,11 +175,36 @@ export function restRequest(
   if (increment && maybeApplied) headers['holdfast-repeated'] = 'true';
   const path = `${keyspacePath(String(keyspace))}/keys/${plain ? text : base64Url(key)}${action?.name ?? ''}`;
   return {
-    method: METHODS[kind] ?? 'GET',
+    method: isPatch ? 'PATCH' : (METHODS[kind] ?? 'GET'),
+    ...(findReturned(operation) !== undefined && { answerBytesMax: PAGE_BYTES_MAX }),
     target: query.length === 0 ? path : `${path}?${query.join('&')}`,
     headers,
     body: action?.encodeBody(value) ?? (put ? (value ?? new Uint8Array(0)) : undefined),
   };
+}
+
+/** Adds the options of a patch and a condition on fields. Returns whether the operation is a `PATCH`. */
+function addPatch(
+  query: string[],
+  headers: Record<string, string>,
+  { patchFlags, where }: Operation,
+): boolean {
+  if (where !== undefined) {
+    const { text, parameters } = decodeFieldCondition(where);
+    query.push(`where=${percentEncoded(utf8(text))}`);
+    if (parameters.length > 0) query.push(`parameters=${percentEncoded(utf8(`[${parameters.join(',')}]`))}`);
+  }
+  if (patchFlags === KEEP_TTL) headers['holdfast-ttl'] = 'keep';
+  if (patchFlags === undefined || patchFlags === KEEP_TTL) return false;
+  headers['content-type'] =
+    `application/${(patchFlags & PatchFlag.jsonPatch) === 0 ? 'merge' : 'json'}-patch+json`;
+  if ((patchFlags & PatchFlag.creates) !== 0) query.push('create=true');
+  const returned = findReturned({ patchFlags });
+  if (returned !== undefined) {
+    query.push(`return=${returned}`);
+    Object.assign(headers, EXACT_VALUES);
+  }
+  return true;
 }
 
 /** The part of the remaining time that the gateway gets, in milliseconds. */

@@ -1,10 +1,14 @@
 import { base64, base64Url, decodeInt64, EMPTY_BYTES, encodeInt64, utf8 } from '@holdfast/io';
 import { JsonReader } from '@holdfast/json';
+import { decodeFieldCondition } from '@holdfast/query';
 import type { Operation, RequestedCheck, RequestedStep, TransactionRequest } from '@holdfast/transport';
 import {
   Condition,
+  findReturned,
   isStepKind,
+  KEEP_TTL,
   OpKind,
+  PatchFlag,
   type StepResult,
   allSteps,
   type TransactionAnswer,
@@ -21,19 +25,28 @@ export function missingInTransaction({ transaction, keyspace }: Operation): stri
   if (steps.some(({ kind, value }) => kind === OpKind.increment && !Number.isSafeInteger(readDelta(value))))
     return 'increments beyond 2^53';
   if (steps.some(({ kind }) => isStepKind(kind))) return 'steps of Deno KV';
+  if (transaction.checks.some(({ isRequired }) => isRequired === true)) return 'required checks';
   return undefined;
 }
 
 /** The body of `POST /v1/transactions`. Always has `else`, so that a failed check is not an error. */
 export function transactionBody({ transaction, keyspace }: Operation): string {
   const { checks, success, failure } = transaction as TransactionRequest;
-  const steps = (list: readonly RequestedStep[]): readonly JsonObject[] =>
-    list.map((step) => ({ ...toPlaceJson(step, keyspace), ...stepJson(step) }));
-  return JSON.stringify({
-    checks: checks.map((check) => ({ ...toPlaceJson(check, keyspace), ...checkJson(check) })),
-    then: steps(success),
-    else: steps(failure),
-  });
+  const steps = (list: readonly RequestedStep[]): string =>
+    JSON.stringify(list.map((step) => ({ ...toPlaceJson(step, keyspace), ...stepJson(step) })));
+  const checked = checks.map((check) =>
+    check.condition === Condition.matches
+      ? withCondition(toPlaceJson(check, keyspace), check.value)
+      : JSON.stringify({ ...toPlaceJson(check, keyspace), ...checkJson(check) }),
+  );
+  return `{"checks":[${checked.join(',')}],"then":${steps(success)},"else":${steps(failure)}}`;
+}
+
+/** The text of an object that is not empty, with a condition on fields if there is one. Its parameters keep their digits. */
+export function withCondition(json: JsonObject, where: Uint8Array | undefined): string {
+  if (where === undefined) return JSON.stringify(json);
+  const { text, parameters } = decodeFieldCondition(where);
+  return `${JSON.stringify({ ...json, where: text }).slice(0, -1)},"parameters":[${parameters.join(',')}]}`;
 }
 
 function toPlaceJson(part: RequestedCheck | RequestedStep, byDefault: Operation['keyspace']): JsonObject {
@@ -53,13 +66,24 @@ export function stepJson({
   value = EMPTY_BYTES,
   contentType = EMPTY_BYTES,
   ttlMs,
+  patchFlags,
 }: RequestedStep | Operation): JsonObject {
   if (kind === OpKind.delete) return { op: 'delete' };
   const ttl = ttlMs === undefined ? {} : { ttl_ms: ttlMs === 'never' ? 0 : ttlMs };
   if (kind === OpKind.increment) return { op: 'increment', delta: readDelta(value), ...ttl };
   if (kind === OpKind.get) return { op: 'get' };
+  if (patchFlags !== undefined && patchFlags !== KEEP_TTL) {
+    return {
+      op: (patchFlags & PatchFlag.jsonPatch) === 0 ? 'merge' : 'patch',
+      base64: base64(value),
+      create: (patchFlags & PatchFlag.creates) !== 0,
+      return: findReturned({ patchFlags }),
+      ...ttl,
+    };
+  }
   return {
     op: 'put',
+    keep_ttl: patchFlags === undefined ? undefined : true,
     base64: base64(value),
     content_type: String.fromCharCode(...contentType),
     ...ttl,
@@ -99,7 +123,8 @@ export function readTransaction({ transaction }: Operation, body: Uint8Array): T
 }
 
 /** @throws SyntaxError for an invalid result of the step. */
-function readStep({ kind }: RequestedStep, source: string): StepResult {
+function readStep(step: RequestedStep, source: string): StepResult {
+  const { kind } = step;
   const result = jsonIn(source) ?? {};
   if (kind === OpKind.get) {
     if (result['found'] === false) return NOTHING;
@@ -109,6 +134,8 @@ function readStep({ kind }: RequestedStep, source: string): StepResult {
   }
   const { revision, existed, value } = result;
   if (!Number.isSafeInteger(revision)) throw new SyntaxError('a write without revision');
+  if (findReturned(step) !== undefined)
+    return { ...readShownValue(new JsonReader(utf8(source))), found: existed === true };
   const isIncrement = kind === OpKind.increment;
   if (isIncrement && !Number.isFinite(value)) throw new SyntaxError('a counter without value');
   return {

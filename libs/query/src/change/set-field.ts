@@ -1,6 +1,7 @@
-import { concatBytes, decodeUtf8, equalBytes, utf8 } from '@holdfast/io';
+import { decodeUtf8, utf8 } from '@holdfast/io';
 import { FieldReader, formatPath, type JsonPath } from '@holdfast/index';
-import { Char, skipColon, skipComma, skipSpace, skipString, skipValue, unescapeString } from '@holdfast/json';
+import { Char, skipSpace } from '@holdfast/json';
+import { removeMember } from '../patch/json-text.ts';
 
 /** A field that cannot be set. The message names the obstacle. */
 export class FieldError extends Error {
@@ -52,29 +53,5 @@ export function removeField(json: Uint8Array, path: JsonPath): Uint8Array {
   if (!reader.read(json)) throw new FieldError('the value is not JSON');
   const parent = reader.start(0);
   if (parent === -1 || json[parent] !== Char.openObject) return json;
-  const name = utf8(String(path.at(-1)));
-  const kept: Uint8Array[] = [];
-  /** Where the bytes begin that are not in `kept` yet. */
-  let from = 0;
-  /** The end of the last member that stays; that of the brace if there is none. */
-  let keptEnd = parent + 1;
-  for (let at = skipSpace(json, parent + 1, json.length); json[at] !== Char.closeObject;) {
-    const nameEnd = skipString(json, at, json.length);
-    const end = skipValue(json, skipColon(json, nameEnd, json.length), json.length, 0);
-    const next = skipComma(json, end);
-    const isRemoved =
-      nameEnd - at - 2 >= name.length && equalBytes(unescapeString(json.subarray(at + 1, nameEnd - 1)), name);
-    if (!isRemoved) {
-      keptEnd = end;
-    } else if (keptEnd === parent + 1) {
-      // Before the first member that stays, the comma after a member goes with it. Later, the one before it does.
-      if (from < at) kept.push(json.subarray(from, at));
-      from = json[next] === Char.closeObject ? end : next;
-    } else {
-      if (from < keptEnd) kept.push(json.subarray(from, keptEnd));
-      from = end;
-    }
-    at = next;
-  }
-  return concatBytes([...kept, json.subarray(from)]);
+  return removeMember(json, parent, utf8(String(path.at(-1))));
 }

@@ -22,6 +22,7 @@ export const WEIGHTS: Readonly<Record<OperationName, number>> = {
   put: 14,
   delete: 3,
   increment: 3,
+  patch: 5,
   batch: 4,
   transaction: 18,
   'read-only transaction': 4,
@@ -79,6 +80,7 @@ export class Generator {
       case 'put':
       case 'delete':
       case 'increment':
+      case 'patch':
         return { operation, write: this.#keyWrite(operation, this.#key()), idempotency: this.#idempotency() };
       case 'batch': {
         const keys = this.#some(2, 3, () => this.#key());
@@ -243,6 +245,8 @@ export class Generator {
     const ttlMs = this.#maybe(op === 'increment' ? 0.2 : 0.06, () => this.#integer(50, 3_000));
     if (op === 'delete') return { ...key, op };
     if (op === 'increment') return { ...key, op, delta: this.#knowledge.nextId(), ttlMs };
+    if (op === 'patch')
+      return { ...key, op, id: this.#knowledge.nextId(), delta: this.#integer(-1, 1), ttlMs };
     const contentType = this.#maybe(0.1, () => 'application/vnd.model+json');
     return { ...key, op, value: this.#value(key.keyspace), ttlMs, contentType };
   }
@@ -250,13 +254,24 @@ export class Generator {
   #keyWrite(op: KeyWrite['op'], key: RowKey): KeyWrite {
     const { revision } = this.#knowledge.row(key);
     const condition = this.#maybe(0.4, () =>
-      this.#pick([{ revision }, { revision }, { exists: true }, { exists: false }]),
+      this.#pick([
+        { revision },
+        { revision },
+        { exists: true },
+        op === 'increment' || this.#chance(0.5) ? { exists: false } : { aMin: this.#a() },
+      ]),
     );
-    return { ...this.#write(op, key), condition, returnExisted: op !== 'increment' && this.#chance(0.3) };
+    const mail = op === 'patch' ? this.#maybe(0.5, () => this.document(key.keyspace).mail) : undefined;
+    return {
+      ...this.#write(op, key),
+      ...(mail !== undefined && { mail }),
+      condition,
+      returnExisted: op !== 'increment' && this.#chance(0.3),
+    };
   }
 
   #batchItem(key: RowKey): GetRequest | KeyWrite {
-    const op = this.#pick(['get', 'get', 'put', 'put', 'delete', 'increment'] as const);
+    const op = this.#pick(['get', 'get', 'put', 'put', 'delete', 'increment', 'patch'] as const);
     return op === 'get' ? this.#get(key) : this.#keyWrite(op, key);
   }
 
@@ -264,6 +279,7 @@ export class Generator {
     if (this.#chance(0.4)) return { ...key, op: 'get' };
     // An increment of a document fails the whole transaction, so it should be rare.
     const isCounter = typeof this.#knowledge.row(key).value !== 'object';
+    if (this.#chance(isCounter ? 0.02 : 0.2)) return this.#write('patch', key);
     return this.#write(
       this.#chance(isCounter ? 0.5 : 0.04) ? 'increment' : this.#pick(['put', 'put', 'put', 'put', 'delete']),
       key,
@@ -287,7 +303,10 @@ export class Generator {
 
   #check(key: RowKey): KeyCheck {
     const { revision, value = 0 } = this.#knowledge.row(key);
-    return { ...key, ...this.#pick([{ revision }, { value }, { exists: true }, { exists: false }]) };
+    return {
+      ...key,
+      ...this.#pick([{ revision }, { value }, { exists: true }, { exists: false }, { aMin: this.#a() }]),
+    };
   }
 
   #a(): number {

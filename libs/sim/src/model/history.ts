@@ -43,6 +43,7 @@ export type WriteOutcome =
       /** Only the members that a response contains are compared. */
       readonly results: readonly Partial<StepResult>[];
     }
+  /** An increment or a patch does not fit the value. */
   | { readonly status: 'not-integer' }
   | { readonly status: 'not-unique'; readonly index: string; readonly key: string | undefined }
   | { readonly status: 'unknown' };

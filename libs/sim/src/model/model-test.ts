@@ -251,6 +251,7 @@ export class ModelTest {
       case 'put':
       case 'delete':
       case 'increment':
+      case 'patch':
         return writeKey(session, request);
       case 'batch':
         return batch(session, request);

@@ -2,7 +2,7 @@
 import type { Freshness } from './history.ts';
 import type { Listing } from './reference/listing.ts';
 import type { Mutation, Select } from './reference/statement.ts';
-import type { KeyCheck, Step, Transaction } from './reference/transaction.ts';
+import type { FieldCheck, KeyCheck, Step, Transaction } from './reference/transaction.ts';
 import type { Document, Interval, RowKey } from './schema.ts';
 
 export interface GetRequest extends RowKey {
@@ -11,7 +11,7 @@ export interface GetRequest extends RowKey {
 }
 
 export type KeyWrite = Exclude<Step, { readonly op: 'get' }> & {
-  readonly condition?: { readonly revision: number } | { readonly exists: boolean } | undefined;
+  readonly condition?: { readonly revision: number } | { readonly exists: boolean } | FieldCheck | undefined;
   readonly returnExisted?: boolean | undefined;
 };
 
@@ -33,7 +33,7 @@ export type Request =
   | ({ readonly operation: 'get' | 'head' } & GetRequest)
   | { readonly operation: 'getMany'; readonly keys: readonly RowKey[]; readonly freshness: Freshness }
   | {
-      readonly operation: 'put' | 'delete' | 'increment';
+      readonly operation: 'put' | 'delete' | 'increment' | 'patch';
       readonly write: KeyWrite;
       readonly idempotency: Idempotency | undefined;
     }

@@ -1,5 +1,6 @@
 import type { Buggify, Disk, Kernels, MachineClock, Network, Random } from '@holdfast/io';
 import type { Tree } from '@holdfast/lsm';
+import type { Pacing } from '@holdfast/query';
 import type { NodeSelf } from './peers/handshake-self.ts';
 import type { HybridClock } from './time/hybrid-clock.ts';
 import type { NodeTime } from './time/node-time.ts';
@@ -18,6 +19,8 @@ export interface NodeContext {
   /** The data directory. */
   readonly directory: string;
   readonly tree: Tree;
+  /** Divides the long work of writes, on indexes and documents, into turns. */
+  readonly pacing: Pacing;
   readonly time: NodeTime;
   readonly hybridClock: HybridClock;
   readonly self: NodeSelf;

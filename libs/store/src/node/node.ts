@@ -138,6 +138,7 @@ export class Node {
       const time = new NodeTime(clock);
       const context: NodeContext = {
         disk,
+        pacing: Pacer.on(clock),
         network: options.network,
         clock,
         random,
@@ -163,7 +164,7 @@ export class Node {
         ...context,
         builders: new CommandBuilders(),
         layout: new RangeLayout(),
-        pacing: Pacer.on(context.clock),
+        pacing: context.pacing,
       };
       const founders = options.join === true ? undefined : options.members;
       const { replicas, unborn } = await openReplicas(replicaParts, log, groups, founders);

@@ -1,4 +1,4 @@
-import { EMPTY_BYTES } from '@holdfast/io';
+import { BytesMap, EMPTY_BYTES } from '@holdfast/io';
 import {
   computingSteps,
   EntryMaker,
@@ -8,8 +8,9 @@ import {
 } from '@holdfast/index';
 import { Char } from '@holdfast/json';
 import type { Tree } from '@holdfast/lsm';
-import type { Pacing } from '@holdfast/query';
-import { OpKind, type Transaction, type TransactionStep } from '@holdfast/wire';
+import { createDocumentBudget, type Pacing } from '@holdfast/query';
+import { OpKind, type Transaction, type TransactionStep, VALUE_BYTES_MAX } from '@holdfast/wire';
+import { patchDocument } from './state/writes/document-work.ts';
 import type { PlannedWrite } from './state/writes/planned-write.ts';
 import { dataKey, isDataKey, decodeKeyspaceId, decodeUserKey } from '../base/tree-keys.ts';
 import { ELEMENT_STEPS, entrySteps, finish, rowSteps, type Work } from './state/indexes/paced-work.ts';
@@ -33,6 +34,8 @@ export interface RowWrite {
   /** Tree key. */
   readonly key: Uint8Array;
   readonly value: Uint8Array | undefined;
+  /** With these `PatchFlag`s, `value` is a patch. */
+  readonly patchFlags?: number | undefined;
 }
 
 /**
@@ -124,7 +127,10 @@ export class IndexCosts {
 
   *#ofWrites(writes: readonly RowWrite[], stepsMax: number): Work<number> {
     let steps = 0;
-    for (const { key, value } of writes) {
+    /** The documents of earlier writes, which later patches change. */
+    const written = writes.length > 1 ? new BytesMap<Pick<RowWrite, 'value'>>() : undefined;
+    const budget = createDocumentBudget('patching');
+    for (const { key, value: given, patchFlags } of writes) {
       if (!this.concerns(key)) continue;
       let old: Uint8Array | undefined;
       // What the tree returns can be a view that is not valid after a turn.
@@ -133,6 +139,21 @@ export class IndexCosts {
       const found = this.#tree.get(key);
       if (found instanceof Promise) yield found.then(keep);
       else keep(found);
+      let value = given;
+      if (given !== undefined && patchFlags !== undefined) {
+        const before = (written?.get(key) ?? { value: old }).value;
+        const patched = yield* patchDocument(
+          before,
+          given,
+          patchFlags,
+          VALUE_BYTES_MAX,
+          budget,
+          this.#pacing,
+        );
+        // The document can change until the patch is applied.
+        value = 'verdict' in patched ? before : patched;
+      }
+      written?.set(key, { value });
       for (const document of [old, value])
         if (document !== undefined) steps += yield* this.#ofVersion(key, document);
       if (steps > stepsMax) break;
@@ -172,8 +193,9 @@ export function toRowWrite({
   keyspace,
   key,
   value,
-}: Pick<TransactionStep, 'keyspace' | 'key' | 'value'> & { readonly kind: number }): RowWrite {
-  return { key: dataKey(keyspace, key), value: kind === OpKind.delete ? undefined : value };
+  patchFlags,
+}: Pick<TransactionStep, 'keyspace' | 'key' | 'value' | 'patchFlags'> & { readonly kind: number }): RowWrite {
+  return { key: dataKey(keyspace, key), value: kind === OpKind.delete ? undefined : value, patchFlags };
 }
 
 /** The message for a transaction beyond {@link TRANSACTION_INDEX_STEPS_MAX}. */

@@ -50,7 +50,7 @@ const kind = integer(0, 0xff);
 
 const checks = arrayOf(
   object<RequestedCheck>(
-    { keyspace, key: byteArray, condition, revision, value: byteArray },
+    { isRequired: boolean, keyspace, key: byteArray, condition, revision, value: byteArray },
     'key',
     'condition',
   ),
@@ -58,7 +58,15 @@ const checks = arrayOf(
 const expiryTime = object<ExpiryTime>({ atMs: number }, 'atMs');
 const steps = arrayOf(
   object<RequestedStep>(
-    { kind, keyspace, key: byteArray, value: byteArray, contentType: byteArray, ttlMs },
+    {
+      patchFlags: integer(0, 255),
+      kind,
+      keyspace,
+      key: byteArray,
+      value: byteArray,
+      contentType: byteArray,
+      ttlMs,
+    },
     'kind',
     'key',
   ),
@@ -66,6 +74,8 @@ const steps = arrayOf(
 
 const operation = object<Operation>(
   {
+    patchFlags: integer(0, 255),
+    where: byteArray,
     kind,
     keyspace,
     keyspaceId: number,

@@ -6,14 +6,19 @@ import type {
   DeleteOptions,
   GetOptions,
   IncrementOptions,
+  PatchOptions,
   ReadOptions,
   ScanCallOptions,
   SetOptions,
   WriteCallOptions,
 } from '../options.ts';
 import type { Bounds } from '../interval.ts';
+import type { PatchStepOptions } from '../patch.ts';
+import type { Statement } from '../query/sql-template.ts';
 import {
   anything,
+  arrayOf,
+  object,
   boolean,
   byteArray,
   explicit,
@@ -86,13 +91,32 @@ export const LEVEL: Fields<Pick<WriteCallOptions, 'consistency' | 'minRevision'>
   minRevision: revision,
 };
 const WRITE: Fields<PerCall<WriteCallOptions>> = { ...LEVEL, idempotencyKey: string, context: byteArray };
+export const where = explicit(
+  stringOr(
+    unicode,
+    object<Statement>({ text: unicode, parameters: arrayOf(anything) }, 'text', 'parameters'),
+  ),
+);
+export const PATCH_STEP: Fields<PatchStepOptions> = {
+  create: boolean,
+  returning: oneOf('new', 'old'),
+  ttlMs,
+};
+export const PATCH: Fields<PerCall<PatchOptions>> = {
+  ...PATCH_STEP,
+  idempotencyKey: string,
+  ifRevision: explicit(revision),
+  where,
+};
 export const SET: Fields<PerCall<SetOptions>> = {
   ...WRITE,
   ttlMs,
+  keepTtl: boolean,
+  where,
   contentType: string,
   returnExisted: boolean,
 };
-export const DELETE: Fields<PerCall<DeleteOptions>> = { ...WRITE, ifRevision: explicit(revision) };
+export const DELETE: Fields<PerCall<DeleteOptions>> = { ...WRITE, ifRevision: explicit(revision), where };
 export const COMPARE: Fields<PerCall<CompareOptions>> = {
   ...SET,
   ifRevision: explicit(revision),

@@ -15,6 +15,8 @@ import {
   key,
   LEVEL,
   limit,
+  PATCH,
+  PATCH_STEP,
   READ,
   revision,
   SCAN,
@@ -22,9 +24,11 @@ import {
   signal,
   ttlMs,
   value,
+  where,
   without,
 } from './common-rules.ts';
 import {
+  arrayOf,
   boolean,
   callable,
   explicit,
@@ -40,6 +44,8 @@ import {
 import { rejects, throws } from './signature.ts';
 
 const keyspace = implementing('a keyspace, as db.keyspace(name) returns it', 'requestsFor');
+/** Each one is checked when the patch is encoded. */
+const operations = arrayOf(value);
 const readOptions = options({ ...CALL, ...READ });
 
 export const KEYSPACE = {
@@ -49,6 +55,8 @@ export const KEYSPACE = {
   getMany: rejects({ keys: iterable, options: readOptions }),
   set: rejects({ key, value, options: options({ ...CALL, ...SET }) }),
   setMany: rejects({ entries: iterable, options: options({ ...CALL, ...without(SET, 'idempotencyKey') }) }),
+  update: rejects({ key, changes: value, options: options({ ...CALL, ...PATCH }) }),
+  patch: rejects({ key, operations, options: options({ ...CALL, ...PATCH }) }),
   delete: rejects({ key, options: options({ ...CALL, ...DELETE }) }),
   compareAndSet: rejects({ key, value, options: object({ ...CALL, ...COMPARE }) }),
   increment: rejects({ key, delta: optional(delta), options: options({ ...CALL, ...INCREMENT }) }),
@@ -84,6 +92,8 @@ export const KEYSPACE = {
 export const BATCH = {
   get: throws({ keyspace, key, options: options(GET) }),
   set: throws({ keyspace, key, value, options: options(SET) }),
+  update: throws({ keyspace, key, changes: value, options: options(PATCH) }),
+  patch: throws({ keyspace, key, operations, options: options(PATCH) }),
   delete: throws({ keyspace, key, options: options(DELETE) }),
   increment: throws({ keyspace, key, delta: optional(delta), options: options(INCREMENT) }),
   compareAndSet: throws({ keyspace, key, value, options: object(COMPARE) }),
@@ -92,19 +102,21 @@ export const BATCH = {
 
 export const ATOMIC_STEPS = {
   get: throws({ key }),
-  set: throws({ key, value, options: options({ ttlMs, contentType: string }) }),
+  set: throws({ key, value, options: options({ ttlMs, keepTtl: boolean, contentType: string }) }),
+  update: throws({ key, changes: value, options: options(PATCH_STEP) }),
+  patch: throws({ key, operations, options: options(PATCH_STEP) }),
   delete: throws({ key }),
   increment: throws({ key, delta: optional(delta), options: options({ ttlMs }) }),
 };
 
-const conditions = object({ revision, exists: boolean, value });
+const conditions = object({ revision, exists: boolean, value, where });
 const condition: Rule = (given) => {
   const problem = conditions(given);
   if (problem !== undefined) return problem;
   const parts = Object.values(given as object);
   return parts.length === 1 && parts[0] !== undefined
     ? undefined
-    : ' must have exactly one of revision, exists and value, which must not be undefined';
+    : ' must have exactly one of revision, exists, value and where, which must not be undefined';
 };
 
 export const ATOMIC = {

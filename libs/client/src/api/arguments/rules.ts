@@ -86,7 +86,7 @@ export function implementing(expected: string, ...methods: readonly string[]): R
 
 const EXPLICIT = new WeakSet<Rule>();
 /** The caller expects a condition, so these are errors even where they are undefined and not supported. */
-const CONDITIONS: ReadonlySet<string> = new Set(['ifRevision', 'ifAbsent']);
+const CONDITIONS: ReadonlySet<string> = new Set(['ifRevision', 'ifAbsent', 'where']);
 
 /**
  * A property that can be omitted, but must not be undefined, because its absence widens the operation:

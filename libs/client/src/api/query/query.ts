@@ -231,7 +231,7 @@ function parseRow(text: string, bigint: boolean): unknown {
 }
 
 /** @throws HoldfastError `HF_BAD_REQUEST` for a value without a JSON form */
-function encodeParameter(value: unknown): string {
+export function encodeParameter(value: unknown): string {
   try {
     const text = stringifyExactJson(value, true);
     if (text === undefined) throw new TypeError(`it is ${describe(value)}`);

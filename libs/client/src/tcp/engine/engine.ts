@@ -29,7 +29,7 @@ import type { NodeLink } from '../link/node-link.ts';
 import type { ClientObserver } from '../../base/observer.ts';
 import type { Router } from '../routing/router.ts';
 import { Watches, type WatchesHost } from '../watch/watches.ts';
-import { OpResponse } from './op-response.ts';
+import { OpResponse, StepResponse } from './op-response.ts';
 import { Dispatcher } from './dispatcher.ts';
 import type { EngineOptions } from './engine-options.ts';
 import type { HedgeTarget } from './hedged-reads.ts';
@@ -276,8 +276,9 @@ export class Engine implements HedgeTarget, LinkOwner<NodeLink>, LookupHost, Wat
     }
     const resumeKey = isOfInterval(op.kind) ? this.#router.resumeKey(op, reader.resumeKey(i)) : undefined;
     const { sink, tag, isWrite, keyspace } = op;
+    const Response = op.isKeyTransaction ? StepResponse : OpResponse;
     this.#pending.end(op);
-    sink?.done(new OpResponse(reader, i, isWrite, resumeKey, keyspace), tag);
+    sink?.done(new Response(reader, i, isWrite, resumeKey, keyspace), tag);
   }
 
   refused(op: PendingOp, link: NodeLink, error: HoldfastError): void {

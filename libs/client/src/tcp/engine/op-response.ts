@@ -9,6 +9,7 @@ import {
   readTransactionAnswer,
   SCAN_READS_MAX,
   type ScanRowsReader,
+  type StepResult,
   type TransactionAnswer,
 } from '@holdfast/wire';
 
@@ -102,5 +103,30 @@ export class OpResponse implements OpResult {
 
   rows(): ScanRowsReader {
     return this.#reader.rows(this.#index);
+  }
+}
+
+/** The response to a transaction of one step, as that to a write of its key. */
+export class StepResponse extends OpResponse {
+  #result: StepResult | undefined;
+
+  get #step(): StepResult {
+    return (this.#result ??= readTransactionAnswer(super.value).results[0]);
+  }
+
+  override get found(): boolean {
+    return this.#step.found;
+  }
+
+  override get value(): Uint8Array {
+    return this.#step.value;
+  }
+
+  override get contentType(): Uint8Array {
+    return this.#step.contentType;
+  }
+
+  override get expiresAtMs(): number {
+    return this.#step.expiresAtMs;
   }
 }

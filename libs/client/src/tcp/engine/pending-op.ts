@@ -21,6 +21,7 @@ import type { CircuitBreaker } from '../../base/retry/circuit-breaker.ts';
 import type { TenantLoad } from '../link/tenant-load.ts';
 import type { WindowedWrite } from '../../base/retry/write-windows.ts';
 import type { Route } from '../routing/route.ts';
+import { toKeyTransaction } from './key-transaction.ts';
 import type { Listed, OpList } from './op-list.ts';
 import type { WriteSession } from './write-session.ts';
 import type { Timed } from './timer-wheel.ts';
@@ -86,6 +87,8 @@ export class PendingOp
   pinned = false;
   returnExisted = false;
   transaction: TransactionRequest | undefined = undefined;
+  /** The caller has asked for a write of one key, and gets the result of the only step. */
+  isKeyTransaction = false;
   /** The transaction of the latest attempt, with the ids of its keyspaces. */
   resolved: Transaction | undefined = undefined;
   /** Lookup: the range to ask; 0 = any. */
@@ -175,7 +178,9 @@ export class PendingOp
     return this.anyReplica || this.isLeaderless;
   }
 
-  begin(operation: Operation, sink: OpSink, tag: number, deadlineAtMs: number, avoid: NodeId | 0): void {
+  begin(requested: Operation, sink: OpSink, tag: number, deadlineAtMs: number, avoid: NodeId | 0): void {
+    const operation = toKeyTransaction(requested) ?? requested;
+    this.isKeyTransaction = operation !== requested;
     const { kind, keyspace } = operation;
     this.kind = kind;
     this.isWrite = isWrite(kind);

@@ -24,6 +24,7 @@ import {
   allSteps,
   type Transaction,
   type TransactionStep,
+  StepKind,
   writesValue,
 } from '@holdfast/wire';
 import { KEYSPACE_UNRESOLVED, type PendingOp } from '../engine/pending-op.ts';
@@ -304,11 +305,16 @@ function applySettings(map: RangeMap, entry: KeyspaceEntry, op: PendingOp): Rout
  */
 function findExcess(
   { keyBytesMax, valueBytesMax }: KeyspaceEntry,
-  { kind, key, value }: Pick<Operation | RequestedStep, 'kind' | 'key' | 'value'>,
+  { kind, key, value, patchFlags }: Pick<Operation | RequestedStep, 'kind' | 'key' | 'value' | 'patchFlags'>,
 ): RoutingMiss | undefined {
   if (!mayCreateKey(kind) && kind !== OpKind.changeSet) return undefined;
   if (keyBytesMax > 0 && key.length > keyBytesMax) return 'HF_KEY_TOO_LARGE';
-  const isTooLong = writesValue(kind) && valueBytesMax > 0 && (value?.length ?? 0) > valueBytesMax;
+  // Only the range knows the result of a patch.
+  const isTooLong =
+    writesValue(kind) &&
+    patchFlags === undefined &&
+    valueBytesMax > 0 &&
+    (value?.length ?? 0) > valueBytesMax;
   return isTooLong ? 'HF_VALUE_TOO_LARGE' : undefined;
 }
 
@@ -342,10 +348,20 @@ function resolveTransaction(
   };
   const defaultTtl = (name: string | KeyspaceId | undefined): number =>
     map.keyspace(name ?? keyspace)?.defaultTtlMs ?? 0;
-  const step = ({ kind, keyspace: name, key, value, contentType, ttlMs }: RequestedStep): TransactionStep => {
+  const step = ({
+    kind,
+    keyspace: name,
+    key,
+    value,
+    contentType,
+    ttlMs,
+    patchFlags,
+  }: RequestedStep): TransactionStep => {
     const mayExpire = mayCreateKey(kind);
     return {
-      kind,
+      kind: patchFlags === undefined ? kind : StepKind.patch,
+      patchFlags,
+      valueBytesMax: patchFlags === undefined ? undefined : map.keyspace(name ?? keyspace)?.valueBytesMax,
       keyspace: resolveId(name),
       key,
       value: value ?? EMPTY_BYTES,
@@ -355,7 +371,8 @@ function resolveTransaction(
     };
   };
   const transaction: Transaction = {
-    checks: checks.map(({ keyspace: name, key, condition, revision, value }) => ({
+    checks: checks.map(({ keyspace: name, key, condition, revision, value, isRequired }) => ({
+      isRequired,
       keyspace: resolveId(name),
       key,
       condition,

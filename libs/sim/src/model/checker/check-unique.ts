@@ -1,8 +1,10 @@
 import type { Entry, WriteObservation } from '../history.ts';
 import { conflict } from '../reference/unique.ts';
-import { KEYSPACES, keysIn } from '../schema.ts';
+import { type Document, KEYSPACES, keysIn, type Value } from '../schema.ts';
 import { brief, violation } from './compare.ts';
 import { mayHaveExpired, type Timeline } from './timeline.ts';
+
+const NO_FIELDS: Document = { id: 0, a: 0, b: '', tags: [], updates: 0, updatedBy: 0 };
 
 /** Checks that no two rows conflict in a permanent unique index, at any revision. @throws Violation */
 export function checkUniqueness(timeline: Timeline): void {
@@ -39,7 +41,12 @@ export function checkNotUnique(timeline: Timeline, write: Entry<WriteObservation
     transaction.checks.length === 0 ? [transaction.success] : [transaction.success, transaction.failure];
   for (const steps of branches) {
     const writes = steps.filter((step) => step.keyspace === keyspace && step.op !== 'get');
-    const final = new Map(writes.map((step) => [step.key, step.op === 'put' ? step.value : undefined]));
+    const final = new Map<string, Value | undefined>();
+    for (const step of writes) {
+      if (step.op !== 'patch') final.set(step.key, step.op === 'put' ? step.value : undefined);
+      // Of the unique fields, a patch changes only `mail`, and only where it is the whole request.
+      else if (step.mail !== undefined) final.set(step.key, { ...NO_FIELDS, mail: step.mail });
+    }
     for (const other of keysIn({ keyspace })) {
       if (index === undefined || (outcome.key ?? other.key) !== other.key) continue;
       const values = final.has(other.key)

@@ -4,25 +4,38 @@ import {
   BatchError,
   Condition,
   type Counted,
+  encodeFieldCondition,
   HoldfastError,
   type Item,
   type Operation,
   OpKind,
+  type Patched,
+  type PatchOperation,
+  sql,
   type StoredItem,
   type SwapResult,
   type Written,
 } from '@holdfast/client';
 import { decodeInt64, decodeUtf8, utf8 } from '@holdfast/io';
+import { toPatchFlags } from '@holdfast/wire';
 import { canonical, violation } from '../checker/compare.ts';
 import type { WriteOutcome } from '../history.ts';
-import type { KeyCheck, ScanCheck, Step, StepResult, Transaction } from '../reference/transaction.ts';
+import type {
+  FieldCheck,
+  KeyCheck,
+  ScanCheck,
+  Step,
+  StepResult,
+  Transaction,
+} from '../reference/transaction.ts';
 import type { Idempotency, KeyWrite, RequestFor } from '../request.ts';
 import { JSON_TYPE, type Value } from '../schema.ts';
 import { recordGet } from './reads.ts';
 import { type Session, toRow } from './session.ts';
 
 /** The errors with which the data, and not a fault, can refuse a write. */
-const REFUSALS = ['HF_PRECONDITION_FAILED', 'HF_VALUE_NOT_INTEGER', 'HF_NOT_UNIQUE', 'HF_CONFLICT'];
+const MISFITS = ['HF_VALUE_NOT_INTEGER', 'HF_PATCH_FAILED', 'HF_KEY_NOT_FOUND'];
+const REFUSALS = ['HF_PRECONDITION_FAILED', ...MISFITS, 'HF_NOT_UNIQUE', 'HF_CONFLICT'];
 
 /** Sends a write once, with this idempotency key. */
 type Send = (idempotencyKey: string | undefined) => Promise<WriteOutcome>;
@@ -33,7 +46,7 @@ function toOutcome(session: Session, failure: unknown): WriteOutcome | undefined
   if (outcome !== 'not_applied') return { status: 'unknown' };
   if (code === 'HF_PRECONDITION_FAILED')
     return { status: 'decided', failedCheck: 0, results: [{ revision }] };
-  if (code === 'HF_VALUE_NOT_INTEGER') return { status: 'not-integer' };
+  if (MISFITS.includes(code)) return { status: 'not-integer' };
   if (code !== 'HF_NOT_UNIQUE') return undefined;
   return {
     status: 'not-unique',
@@ -131,10 +144,26 @@ function decided(result: Partial<StepResult>): WriteOutcome {
 }
 
 /** The members of a response that the model predicts. */
-function toStepResult(result: Written | Counted): Partial<StepResult> {
+function toStepResult(result: Written | Counted | Patched<Value>): Partial<StepResult> {
   const { revision } = result;
-  if ('value' in result) return { revision, value: result.value };
+  if ('value' in result) return result.value === undefined ? { revision } : { revision, value: result.value };
   return result.existed === undefined ? { revision } : { revision, existed: result.existed };
+}
+
+function toOperations({
+  id,
+  delta,
+  mail,
+}: Step & { readonly op: 'patch' }): readonly PatchOperation<Value>[] {
+  const members = { id, updates: 0, updatedBy: 0, ...(mail !== undefined && { mail }) };
+  return [
+    { op: 'increment', path: '/a', value: delta },
+    ...Object.entries(members).map(([name, value]) => ({ op: 'add', path: `/${name}`, value })),
+  ] as readonly PatchOperation<Value>[];
+}
+
+function toWhere({ aMin }: FieldCheck): { readonly where: ReturnType<typeof sql> } {
+  return { where: sql`a >= ${aMin}` };
 }
 
 /** Uses the operations on bytes, because only they offer every condition with every write. */
@@ -142,17 +171,24 @@ export function writeKey(session: Session, request: RequestFor<'put'>): Promise<
   const { write } = request;
   const { keyspace, condition, returnExisted } = write;
   const operation: Operation = {
-    kind: OpKind[write.op],
+    kind: OpKind[write.op === 'patch' ? 'put' : write.op],
     keyspace,
     key: utf8(write.key),
     returnExisted,
     ...(condition !== undefined &&
       ('revision' in condition
         ? { condition: Condition.revisionEquals, revision: condition.revision }
-        : { condition: condition.exists ? Condition.exists : Condition.absent })),
+        : 'aMin' in condition
+          ? { where: encodeFieldCondition({ text: 'a >= $1', parameters: [String(condition.aMin)] }) }
+          : { condition: condition.exists ? Condition.exists : Condition.absent })),
     ...(write.op === 'put' && {
       value: utf8(JSON.stringify(write.value)),
       contentType: utf8(write.contentType ?? JSON_TYPE),
+    }),
+    ...(write.op === 'patch' && {
+      value: utf8(JSON.stringify(toOperations(write))),
+      contentType: utf8(JSON_TYPE),
+      patchFlags: toPatchFlags({ isJsonPatch: true, returning: 'new', hasTtl: write.ttlMs !== undefined }),
     }),
     ...(write.op === 'increment' && { value: new Uint8Array(BigInt64Array.of(BigInt(write.delta)).buffer) }),
     ...(write.op !== 'delete' && { ttlMs: write.ttlMs }),
@@ -164,6 +200,8 @@ export function writeKey(session: Session, request: RequestFor<'put'>): Promise<
       idempotencyKey: key === undefined ? undefined : utf8(key),
     });
     if (write.op === 'increment') return decided({ revision, value: decodeInt64(value) });
+    if (write.op === 'patch')
+      return decided({ revision, value: JSON.parse(decodeUtf8(value) ?? '') as Value });
     return decided(returnExisted === true ? { revision, existed: found } : { revision });
   });
 }
@@ -190,6 +228,11 @@ export async function batch(
     if (item.op === 'increment') {
       calls.increment(keyspace, key, item.delta, { ...named, ttlMs: item.ttlMs });
       return { ...item, condition: undefined };
+    }
+    if (item.op === 'patch') {
+      const where = condition !== undefined && 'aMin' in condition ? toWhere(condition) : undefined;
+      calls.patch(keyspace, key, toOperations(item), { ...named, ...where, ttlMs: item.ttlMs });
+      return { ...item, condition: where && condition };
     }
     if (item.op === 'delete')
       calls.delete(keyspace, key, { ...named, ...(ifRevision !== undefined && { ifRevision }) });
@@ -250,7 +293,7 @@ export function transaction(session: Session, request: RequestFor<'transaction'>
     const atomic = session.keyspace('docs').atomic();
     const within = ({ keyspace }: Step | KeyCheck): Atomic<Value> => atomic.in(session.keyspace(keyspace));
     for (const { keyspace, key, ...condition } of checks)
-      atomic.in(session.keyspace(keyspace)).check(key, condition);
+      atomic.in(session.keyspace(keyspace)).check(key, 'aMin' in condition ? toWhere(condition) : condition);
     for (const step of success) addStep(within(step), step);
     for (const step of failure) within(step).otherwise((steps) => addStep(steps, step));
     const { revision, failedCheck, results } = await atomic.commit({ idempotencyKey, ...session.call });
@@ -279,6 +322,8 @@ function addStep(steps: Atomic<Value> | StepBuilder, step: Step): void {
   else if (step.op === 'delete') steps.delete(step.key);
   else if (step.op === 'put')
     steps.set(step.key, step.value, { ttlMs: step.ttlMs, contentType: step.contentType });
+  else if (step.op === 'patch')
+    steps.patch(step.key, toOperations(step), { ttlMs: step.ttlMs, returning: 'new' });
   else steps.increment(step.key, step.delta, { ttlMs: step.ttlMs });
 }
 

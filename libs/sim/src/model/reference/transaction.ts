@@ -12,7 +12,16 @@ import { list } from './listing.ts';
 import type { Row, Snapshot } from './versioned-map.ts';
 
 /** Revision 0 stands for a key without a value. */
-type Condition = { readonly revision: number } | { readonly exists: boolean } | { readonly value: Value };
+type Condition =
+  | { readonly revision: number }
+  | { readonly exists: boolean }
+  | { readonly value: Value }
+  | FieldCheck;
+
+/** The condition `a >= aMin`. */
+export interface FieldCheck {
+  readonly aMin: number;
+}
 
 export type KeyCheck = RowKey & Condition;
 
@@ -30,6 +39,14 @@ export type Step = RowKey &
         readonly value: Value;
         readonly ttlMs?: number | undefined;
         readonly contentType?: string | undefined;
+      }
+    | {
+        /** Gives a document a new `id`, as a put does, adds `delta` to `a`, and may set `mail`. */
+        readonly op: 'patch';
+        readonly id: number;
+        readonly delta: number;
+        readonly mail?: string | undefined;
+        readonly ttlMs?: number | undefined;
       }
     | { readonly op: 'increment'; readonly delta: number; readonly ttlMs?: number | undefined }
   );
@@ -60,7 +77,7 @@ export interface Execution {
   readonly effects: readonly Effect[];
 }
 
-/** Executes a transaction at `revision`. Returns undefined when an increment meets a document: nothing is applied then. */
+/** Executes a transaction at `revision`. Returns undefined when an increment meets a document, or a patch none: nothing is applied then. */
 export function execute(before: Snapshot, transaction: Transaction, revision: number): Execution | undefined {
   const failed = transaction.checks.findIndex((check) => !holds(before, check));
   const effects = new Map<string, Effect>();
@@ -85,6 +102,20 @@ export function execute(before: Snapshot, transaction: Transaction, revision: nu
       const ttlMs = step.ttlMs ?? KEYSPACES[keyspace].defaultTtlMs;
       write(step.value, step.contentType ?? JSON_TYPE, ttlMs !== undefined, ttlMs);
       results.push({ revision, existed: current !== undefined });
+    } else if (step.op === 'patch') {
+      if (typeof current?.value !== 'object') return undefined;
+      const { id, delta, mail, ttlMs } = step;
+      const a = current.value.a + delta;
+      const value = {
+        ...current.value,
+        id,
+        a,
+        updates: 0,
+        updatedBy: 0,
+        ...(mail !== undefined && { mail }),
+      };
+      write(value, current.contentType, current.expires || ttlMs !== undefined, ttlMs ?? earlier?.ttlMs);
+      results.push({ revision, existed: true, value });
     } else {
       const counter = current?.value ?? 0;
       if (typeof counter !== 'number') return undefined;
@@ -106,6 +137,7 @@ function holds(snapshot: Snapshot, check: KeyCheck | ScanCheck): boolean {
   }
   const row = snapshot(check);
   if ('revision' in check) return (row?.revision ?? 0) === check.revision;
+  if ('aMin' in check) return typeof row?.value === 'object' && row.value.a >= check.aMin;
   if ('exists' in check) return (row !== undefined) === check.exists;
   return JSON.stringify(row?.value) === JSON.stringify(check.value);
 }

@@ -1,5 +1,12 @@
 import { decodeInt64 } from '@holdfast/io';
-import { isStepKind, OpKind, type Transaction, type TransactionStep } from '@holdfast/wire';
+import {
+  isStepKind,
+  OpKind,
+  StepKind,
+  type Transaction,
+  type TransactionStep,
+  VALUE_BYTES_MAX,
+} from '@holdfast/wire';
 import type { CommandBuilder } from '../../log/commands/command-builder.ts';
 import { conditionInLog, stepInLog } from '../../log/commands/protocol-numbers.ts';
 import { encodeStoredValue } from '../../base/stored-value.ts';
@@ -16,8 +23,8 @@ export function addTransaction(
   const parts = [...checks, ...success, ...failure];
   command.expect(parts.reduce((sum, { key, value }) => sum + PART_BYTES + key.length + value.length, 0));
   command.transaction(checks.length, success.length, failure.length);
-  for (const { keyspace, key, condition, revision, value } of checks) {
-    command.check(keyspace, key, conditionInLog(condition), revision, value);
+  for (const { keyspace, key, condition, revision, value, isRequired } of checks) {
+    command.check(keyspace, key, conditionInLog(condition), revision, value, isRequired);
   }
   for (const step of success) addStep(command, step, computeExpiry);
   for (const step of failure) addStep(command, step, computeExpiry);
@@ -25,11 +32,20 @@ export function addTransaction(
 
 function addStep(
   command: CommandBuilder,
-  { kind, keyspace, key, value, contentType, ttlMs }: TransactionStep,
+  { kind, keyspace, key, value, contentType, ttlMs, patchFlags = 0, valueBytesMax = 0 }: TransactionStep,
   computeExpiry: (ttlMs: number) => number,
 ): void {
   if (kind === OpKind.put) {
     command.put(keyspace, key, contentType, value, computeExpiry(ttlMs));
+  } else if (kind === StepKind.patch) {
+    const bytesMax = Math.min(valueBytesMax || VALUE_BYTES_MAX, VALUE_BYTES_MAX);
+    command.patch(
+      keyspace,
+      key,
+      { contentType, value, expiresAtMs: computeExpiry(ttlMs) },
+      patchFlags,
+      bytesMax,
+    );
   } else if (isStepKind(kind)) {
     command.write(
       stepInLog(kind),

@@ -2,6 +2,7 @@ import { briefBytes, concatBytes, EMPTY_BYTES, keyText } from '@holdfast/io';
 import {
   readTransaction,
   allSteps,
+  usesDocuments,
   type Transaction,
   type TransactionMessage,
   TransactionMessageKind,
@@ -10,6 +11,7 @@ import { MutationKind, Resolution } from '../../log/commands/command.ts';
 import { type MutationOutcome, VERDICT_CODE } from '../../range/state/writes/outcome.ts';
 import { TRANSACTION_INDEX_STEPS_MAX } from '../../range/index-costs.ts';
 import type { DiskSpaceMonitor } from '../space/disk-space-monitor.ts';
+import { DOCUMENTS_VERSION } from '../../base/format-version.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import { type WriteWaiter, WRITE_FAILURE } from '../../range/proposals.ts';
 import type { Ranges } from '../../range/ranges.ts';
@@ -180,6 +182,8 @@ export class Participant {
     if (replica?.isLeader !== true) return reply(refusal('HF_NOT_LEADER'));
     if (!this.#diskSpace.hasSpaceFor(replica, false)) return reply(refusal('HF_DISK_FULL'));
     if (this.#context.tree.writable() !== undefined) return reply(refusal('HF_OVERLOADED'));
+    if (replica.proposals.version < DOCUMENTS_VERSION && usesDocuments(transaction))
+      return reply(refusal('HF_UNSUPPORTED'));
     const { unique } = replica;
     if (unique !== undefined && allSteps(transaction).some((step) => unique.forbids(step)))
       return reply(refusal('HF_UNSUPPORTED'));

@@ -11,6 +11,7 @@ import { CommandBuilder } from '../../log/commands/command-builder.ts';
 import { ABSENT, type LiveVersion } from '../../range/state/writes/command-overlay.ts';
 import { CommandReader } from '../../log/commands/command-reader.ts';
 import { withRowsCompared } from '../../range/state/writes/row-checks.ts';
+import { DocumentWork } from '../../range/state/writes/document-work.ts';
 import { readExpiry } from '../../base/stored-value.ts';
 import { readUnit } from '../../range/state/writes/atomic-mutation.ts';
 import type { NodeContext } from '../../base/node-context.ts';
@@ -42,13 +43,13 @@ const OVERTAKEN: ErrorCode = 'HF_CONFLICT';
 
 /** The part of this node's ranges in read-only transactions. See `read-only.ts` for the protocol. Nothing is locked. */
 export class ReadOnlyParts {
-  readonly #context: Pick<NodeContext, 'time' | 'tree' | 'hybridClock'>;
+  readonly #context: Pick<NodeContext, 'time' | 'tree' | 'hybridClock' | 'pacing'>;
   readonly #ranges: Pick<Ranges, 'wake'>;
   readonly #locator: RangeLocator;
   readonly #calls: () => RangeRpc;
 
   constructor(
-    context: Pick<NodeContext, 'time' | 'tree' | 'hybridClock'>,
+    context: Pick<NodeContext, 'time' | 'tree' | 'hybridClock' | 'pacing'>,
     ranges: Pick<Ranges, 'wake'>,
     locator: RangeLocator,
     calls: () => RangeRpc,
@@ -128,7 +129,7 @@ export class ReadOnlyParts {
       completeTo = replica.applied.revision;
 
     const nowMs = Math.min(time.nowMs(), wallMsOfRevision(revision));
-    const { vote, expiries } = await voteAt(tree, part.transaction, revision, nowMs);
+    const { vote, expiries } = await voteAt(this.#context, part.transaction, revision, nowMs);
     if (completeTo > revision && (await isWrittenIn(tree, listSpans(used), revision, completeTo)))
       return OVERTAKEN;
     const current = this.#getPart(request);
@@ -208,7 +209,7 @@ function listWriters({ replica, used: { reads, intervals } }: Part): readonly Pr
  * @returns the encoded `Vote`, and the times of expiry of the values of single keys
  */
 async function voteAt(
-  tree: Pick<Tree, 'get' | 'iterator'>,
+  { tree, pacing }: Pick<NodeContext, 'tree' | 'pacing'>,
   transaction: Transaction,
   revision: number,
   nowMs: number,
@@ -231,6 +232,13 @@ async function voteAt(
     const found = tree.get(key, revision);
     return found instanceof Promise ? found.then(live) : live(found);
   };
-  const { vote } = await prepare(unit, EMPTY_BYTES, EMPTY_BYTES, readLive, true);
+  const { vote } = await prepare(
+    unit,
+    EMPTY_BYTES,
+    EMPTY_BYTES,
+    readLive,
+    true,
+    new DocumentWork(pacing).begin(nowMs),
+  );
   return { vote, expiries };
 }

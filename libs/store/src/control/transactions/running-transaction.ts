@@ -71,7 +71,7 @@ export interface TransactionRequest {
 
 export type CoordinatorContext = Pick<
   NodeContext,
-  'clock' | 'time' | 'hybridClock' | 'settings' | 'tree' | 'random'
+  'clock' | 'time' | 'hybridClock' | 'settings' | 'tree' | 'random' | 'pacing'
 >;
 
 /** What a running transaction needs of its node. */
@@ -331,7 +331,7 @@ export class RunningTransaction {
     const { context, locator, calls } = this.#node;
     const { clock, time, tree, hybridClock } = context;
     const since = replica.applied.revision;
-    const foreseen = await foreseeClaims(tree, replica.unique, time.nowMs(), (command) => {
+    const foreseen = await foreseeClaims(context, replica.unique, time.nowMs(), (command) => {
       command.note(MutationKind.decide, encodeVotes(this.#collected(id)));
       this.#addOwn(command);
     });
@@ -395,7 +395,7 @@ export class RunningTransaction {
   #decided(id: Uint8Array, outcome: MutationOutcome, isOver: boolean): void {
     const { replica } = this.#request;
     const { verdict, replayed } = outcome;
-    if (verdict === 'locked') {
+    if (verdict === 'locked' || verdict === 'postponed') {
       this.#decide(id, isOver);
       return;
     }

@@ -1,6 +1,6 @@
 import type { StepResult } from '@holdfast/wire';
 import type { TransactionPart } from './partition.ts';
-import type { OtherKey, OtherSteps, StepProblem, Vote, Votes } from '../../range/state/transactions/votes.ts';
+import type { OtherKey, OtherSteps, Vote, Votes } from '../../range/state/transactions/votes.ts';
 
 /**
  * Joins the votes of the other ranges, with the places that their checks and steps have in the whole transaction.
@@ -29,14 +29,24 @@ function tallySteps(
   parts: readonly TransactionPart[],
   votes: readonly (Vote | undefined)[],
 ): OtherSteps {
-  let problem: StepProblem | undefined;
   const steps: { readonly place: number; readonly result: StepResult }[] = [];
   for (let i = 0; i < parts.length; i++) {
     const voted = votes[i]?.[list];
-    problem ??= voted?.problem;
+    if (voted?.problem !== undefined) {
+      const { problem, results } = voted;
+      return {
+        problem,
+        results,
+        places: results.map(({ revision }) => parts[i].places[list][revision] ?? 0),
+      };
+    }
     voted?.results.forEach((result, at) => steps.push({ place: parts[i].places[list][at], result }));
   }
   // The steps of one part are in order.
   if (parts.length > 1) steps.sort((a, b) => a.place - b.place);
-  return { problem, places: steps.map(({ place }) => place), results: steps.map(({ result }) => result) };
+  return {
+    problem: undefined,
+    places: steps.map(({ place }) => place),
+    results: steps.map(({ result }) => result),
+  };
 }

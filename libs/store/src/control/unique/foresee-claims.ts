@@ -4,6 +4,8 @@ import { CommandBuilder } from '../../log/commands/command-builder.ts';
 import { CommandOverlay } from '../../range/state/writes/command-overlay.ts';
 import { CommandReader } from '../../log/commands/command-reader.ts';
 import { decide } from '../../range/state/writes/decide.ts';
+import { DocumentWork } from '../../range/state/writes/document-work.ts';
+import type { NodeContext } from '../../base/node-context.ts';
 import { VERDICT_CODE } from '../../range/state/writes/outcome.ts';
 import { comparesRows, withRowsCompared } from '../../range/state/writes/row-checks.ts';
 import { hasSucceeded, readUnit } from '../../range/state/writes/atomic-mutation.ts';
@@ -31,7 +33,7 @@ export interface ForeseenClaims {
  * @param addUnit adds the write to a command
  */
 export async function foreseeClaims(
-  tree: Tree,
+  { tree, pacing }: Pick<NodeContext, 'tree' | 'pacing'>,
   unique: UniqueRows | undefined,
   nowMs: number,
   addUnit: (command: CommandBuilder) => void,
@@ -43,7 +45,8 @@ export async function foreseeClaims(
   const read = readUnit(command);
   const unit = comparesRows(read) ? await withRowsCompared(tree, read, nowMs) : read;
   const overlay = new CommandOverlay(tree);
-  const { outcome, writes } = await decide(unit, (key) => overlay.live(key, nowMs), false);
+  const documents = new DocumentWork(pacing).begin(nowMs);
+  const { outcome, writes } = await decide(unit, (key) => overlay.live(key, nowMs), false, documents);
   const succeeded = hasSucceeded(unit, outcome);
   const refusal = outcome.verdict === 'applied' ? undefined : VERDICT_CODE[outcome.verdict];
   const changes =

@@ -11,12 +11,13 @@ import {
   MOMENT_BYTES,
   MutationKind,
   OP_HEAD_BYTES,
+  PATCH_HEAD_BYTES,
   RETURN_EXISTED_BIT,
   STEP_COUNTS_BYTES,
   writeHead,
 } from './command.ts';
 import { COMMAND_VERSION_MAX, type CommandVersion } from '../../base/format-version.ts';
-import { storedValueBytes, writeStoredValue } from '../../base/stored-value.ts';
+import { type StoredValue, storedValueBytes, writeStoredValue } from '../../base/stored-value.ts';
 
 /** Initial size of a command in bytes. Most have one op or a few. */
 const COMMAND_BYTES_FIRST = 512;
@@ -155,8 +156,24 @@ export class CommandBuilder {
     condition: ConditionKind,
     conditionRevision: number,
     value: Uint8Array,
+    isRequired = false,
   ): void {
-    this.write(MutationKind.check, keyspace, userKey, value, condition, conditionRevision);
+    this.write(MutationKind.check, keyspace, userKey, value, condition, conditionRevision, isRequired);
+  }
+
+  /** @param flags `PatchFlag`s @param bytesMax the limit of the patched value */
+  patch(
+    keyspace: number,
+    userKey: Uint8Array,
+    { contentType, value, expiresAtMs }: StoredValue,
+    flags: number,
+    bytesMax: number,
+  ): void {
+    const length = PATCH_HEAD_BYTES + storedValueBytes(contentType.length, value.length, expiresAtMs);
+    const at = this.#open(MutationKind.patch, keyspace, userKey, length, ConditionKind.none, 0, false);
+    this.#bytes[at] = flags;
+    this.#view.setUint32(at + 1, bytesMax, true);
+    this.#length = writeStoredValue(this.#bytes, at + PATCH_HEAD_BYTES, contentType, value, expiresAtMs);
   }
 
   get(keyspace: number, userKey: Uint8Array): void {

@@ -14,7 +14,7 @@ import type { CommandVersion } from '../../base/format-version.ts';
  * put            tree key            stored value
  * delete, get    tree key
  * increment      tree key            i64 delta | u64 expiry of a counter that begins, ms since 1970, 0 = never
- * check          tree key            value to compare with (`valueEquals`), or `SeenRows` (`sameRows`)
+ * check          tree key            value to compare with (`valueEquals`), `SeenRows` (`sameRows`), or an expression (`matches`)
  * transaction                        u16 checks | u16 success | u16 failure: numbers of its steps, which follow
  * once           idempotency key     fingerprint | u64 expiry, ms since 1970: applies to the next op
  * expire         expiry key          condition revision: the version to remove
@@ -34,6 +34,7 @@ import type { CommandVersion } from '../../base/format-version.ts';
  * merge                              a `MergeStep`; only op
  * sum, min, max  tree key            stored value, a number: see `arithmetic.ts`; steps of transactions
  * putAtRevision  tree key            stored value; its key ends in `keyOfNextRevision`; likewise
+ * patch          tree key            u8 `PatchFlag`s | u32 limit of the result | stored value, whose bytes are the patch; likewise
  * ```
  *
  * `generation` is that of the descriptor with which the leader has checked the keys, modulo 2^32. If
@@ -45,7 +46,8 @@ import type { CommandVersion } from '../../base/format-version.ts';
  * versions; the highest bit of the limit then means that the request continues after that end.
  *
  * Op `i` gets revision `base + i`, so two writes of one batch never have the same ETag. All steps of a transaction get
- * the revision of the transaction. Bit 0x80 of the kind: report whether the key had a value.
+ * the revision of the transaction. Bit 0x80 of the kind: report whether the key had a value; for a check: its failure refuses the
+ * transaction.
  */
 
 export const HEAD_BYTES = 24;
@@ -57,6 +59,7 @@ export const LIMIT_BYTES = 4;
 /** Bit of the limit of a deletion. */
 export const GOES_ON_BIT = 2 ** 31;
 export const MOMENT_BYTES = 8;
+export const PATCH_HEAD_BYTES = 5;
 
 /** Most mutations in one command. */
 export const COMMAND_OPS_MAX = 4096;

@@ -6,6 +6,7 @@ import { RangeTransactions, type TransactionState } from './transactions/range-t
 import { type AppliedMark, appliedMarkId, descriptorMarkId, encodeAppliedMark } from './applied-mark.ts';
 import { encodeDescriptor, type RangeDescriptor } from './descriptor.ts';
 import type { CommandOverlay } from './writes/command-overlay.ts';
+import { DocumentWork } from './writes/document-work.ts';
 import { RecordedOutcomes } from './writes/recorded-outcomes.ts';
 import { RowWriter } from './writes/row-writer.ts';
 import { WriteRules } from './writes/write-rules.ts';
@@ -45,6 +46,8 @@ export class RangeState {
   given: TransactionState | undefined;
   /** What the current command has emptied. */
   emptied: EmptiedInterval | undefined;
+  /** Evaluates the patches and conditions of the current command. */
+  readonly documents: DocumentWork;
   #descriptor: RangeDescriptor | undefined;
   #mark: AppliedMark | undefined;
   #outcomes: RecordedOutcomes | undefined;
@@ -57,6 +60,7 @@ export class RangeState {
     this.transactions = new RangeTransactions(range);
     this.rules = new WriteRules(this.transactions.locks);
     this.rows = new RowWriter(tree, range, this.batch, pacing);
+    this.documents = new DocumentWork(pacing);
   }
 
   /** Undefined only before the first {@link follow}. */
@@ -75,6 +79,7 @@ export class RangeState {
   /** A command begins. */
   begin(mark: AppliedMark): void {
     this.timeMs = mark.timeMs;
+    this.documents.begin(mark.timeMs);
     this.term = mark.term;
     this.#mark = mark;
   }

@@ -4,7 +4,9 @@ import {
   type Keyspace,
   mayCreateKey,
   OpKind,
-  type StepKind,
+  StepKind,
+  type Transaction,
+  type TransactionStep,
   allSteps,
   writesValue,
 } from '@holdfast/wire';
@@ -49,6 +51,29 @@ export function findExcess(
   }
   const [key, value] = [reader.key(op), reader.value(op)];
   return excessOfStep({ kind, keyspace: reader.keyspaceId(op), key, value }, getLimits);
+}
+
+/** Whether each patch of a transaction has the limit of its keyspace, which replicas check when they know its result. */
+export function hasLimits(
+  transaction: Transaction,
+  getLimits: (keyspace: number) => Limits | undefined,
+): boolean {
+  return allSteps(transaction).every(
+    ({ kind, keyspace, valueBytesMax }) =>
+      kind !== StepKind.patch || valueBytesMax === (getLimits(keyspace)?.valueBytesMax ?? 0),
+  );
+}
+
+/** Gives each patch the limit of its keyspace. */
+export function withLimits(
+  { checks, success, failure }: Transaction,
+  getLimits: (keyspace: number) => Limits | undefined,
+): Transaction {
+  const limited = (step: TransactionStep): TransactionStep => ({
+    ...step,
+    valueBytesMax: getLimits(step.keyspace)?.valueBytesMax,
+  });
+  return { checks, success: success.map(limited), failure: failure.map(limited) };
 }
 
 function excessOfStep(

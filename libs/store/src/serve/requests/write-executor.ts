@@ -51,7 +51,7 @@ export class WriteExecutor implements WriteProposer {
   readonly #context: Pick<NodeContext, 'kernels' | 'clock' | 'time' | 'tree' | 'hybridClock' | 'buggify'>;
   readonly #ranges: Pick<Ranges, 'wake'>;
   readonly #diskSpace: Pick<DiskSpaceMonitor, 'hasSpaceFor'>;
-  readonly #keyspaces: Pick<Catalog, 'hasLimits' | 'getLimits' | 'current' | 'keyspaceName'>;
+  readonly keyspaces: Pick<Catalog, 'hasLimits' | 'getLimits' | 'current' | 'keyspaceName'>;
   readonly #transactions: Pick<Transactions, 'begin'>;
   readonly splits: Pick<Splits, 'request'>;
   readonly merges: Pick<Merges, 'request'>;
@@ -69,7 +69,7 @@ export class WriteExecutor implements WriteProposer {
     this.#context = context;
     this.buggify = context.buggify;
     this.#transactions = transactions;
-    this.#keyspaces = keyspaces;
+    this.keyspaces = keyspaces;
     this.#ranges = ranges;
     this.#diskSpace = diskSpace;
     this.splits = splits;
@@ -82,7 +82,7 @@ export class WriteExecutor implements WriteProposer {
     if (!this.#takesWrites(call, op, replica)) return;
     const { reader } = call;
     if (refusesTtl(call, op, reader.ttlMs(op))) return;
-    const keyspaces = this.#keyspaces;
+    const keyspaces = this.keyspaces;
     const exceeds = keyspaces.hasLimits && findExcess(reader, op, keyspaces.getLimits) !== undefined;
     if (exceeds || reader.exceedsLimits(op)) {
       this.#refuseExcess(call, op, replica, waiter);
@@ -157,9 +157,9 @@ export class WriteExecutor implements WriteProposer {
   }
 
   async isInUse(keyspace: KeyspaceId): Promise<boolean | undefined> {
-    const isKnown = (): boolean => this.#keyspaces.keyspaceName(keyspace) !== undefined;
+    const isKnown = (): boolean => this.keyspaces.keyspaceName(keyspace) !== undefined;
     if (!isKnown()) return false;
-    return (await this.#keyspaces.current()) ? isKnown() : undefined;
+    return (await this.keyspaces.current()) ? isKnown() : undefined;
   }
 
   /** Executes an operation that had to wait for a transaction. Never throws. */
@@ -235,7 +235,7 @@ export class WriteExecutor implements WriteProposer {
   }
 
   #toConflict({ index, owner }: UniqueConflict): UniqueValueConflict {
-    const keyspace = this.#keyspaces.keyspaceName(decodeKeyspaceId(owner)) ?? '';
+    const keyspace = this.keyspaces.keyspaceName(decodeKeyspaceId(owner)) ?? '';
     return { index, keyspace, key: decodeUserKey(owner) };
   }
 
@@ -245,8 +245,8 @@ export class WriteExecutor implements WriteProposer {
    */
   #refuseExcess(call: DataCall, op: number, replica: Replica, waiter: WriteWaiter): void {
     const { reader } = call;
-    this.proposeAfter(this.#keyspaces.current(), call, op, replica, waiter, (isCurrent) => {
-      const excess = findExcess(reader, op, this.#keyspaces.getLimits);
+    this.proposeAfter(this.keyspaces.current(), call, op, replica, waiter, (isCurrent) => {
+      const excess = findExcess(reader, op, this.keyspaces.getLimits);
       if (!isCurrent) call.refuse(op, 'HF_UNAVAILABLE', { retryAfterMs: RETRY_AFTER_MS });
       else if (excess === undefined) this.#propose(call, op, replica, waiter);
       else this.refuseByLimit(call, op, replica, waiter, excess);

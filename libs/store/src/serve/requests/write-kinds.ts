@@ -6,8 +6,12 @@ import {
   DELETE_RANGE_KEYS_MAX,
   OpKind,
   allSteps,
+  type Transaction,
   TTL_MS_MAX,
+  usesDocuments,
 } from '@holdfast/wire';
+import { DOCUMENTS_VERSION } from '../../base/format-version.ts';
+import { hasLimits, withLimits } from './keyspace-limits.ts';
 import type { CommandBuilder } from '../../log/commands/command-builder.ts';
 import type { MutationOutcome } from '../../range/state/writes/outcome.ts';
 import { conditionInLog } from '../../log/commands/protocol-numbers.ts';
@@ -163,12 +167,32 @@ function proposeTransaction(
   replica: Replica,
   waiter: WriteWaiter,
 ): void {
-  const { reader } = call;
-  const transaction = toTransaction(reader, op);
-  if (transaction === undefined) {
-    call.refuse(op, 'HF_BAD_REQUEST', { detail: 'not a transaction' });
-    return;
+  const transaction = toTransaction(call.reader, op);
+  if (transaction === undefined) return call.refuse(op, 'HF_BAD_REQUEST', { detail: 'not a transaction' });
+  const propose = (valid: Transaction): void => proposeSteps(writes, call, op, replica, waiter, valid);
+  if (!usesDocuments(transaction)) return propose(transaction);
+  if (replica.proposals.version < DOCUMENTS_VERSION) {
+    const detail = 'patches and conditions on fields need an upgrade of all nodes, which has to be finalized';
+    return call.refuse(op, 'HF_UNSUPPORTED', { detail });
   }
+  const { keyspaces } = writes;
+  if (hasLimits(transaction, keyspaces.getLimits)) return propose(transaction);
+  // Either the client or this node has outdated limits.
+  writes.proposeAfter(keyspaces.current(), call, op, replica, waiter, (isCurrent) => {
+    if (isCurrent) propose(withLimits(transaction, keyspaces.getLimits));
+    else call.refuse(op, 'HF_UNAVAILABLE', { detail: 'the records of the keyspaces cannot be read' });
+  });
+}
+
+function proposeSteps(
+  writes: WriteProposer,
+  call: DataCall,
+  op: number,
+  replica: Replica,
+  waiter: WriteWaiter,
+  transaction: Transaction,
+): void {
+  const { reader } = call;
   const { checks } = transaction;
   const steps = allSteps(transaction);
   if (steps.some(({ ttlMs }) => refusesTtl(call, op, ttlMs))) return;

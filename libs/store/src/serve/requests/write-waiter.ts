@@ -1,6 +1,9 @@
-import type { Buggify, NodeId } from '@holdfast/io';
+import { type Buggify, decodeUtf8, type NodeId } from '@holdfast/io';
+import { allSteps } from '@holdfast/wire';
+import { toTransaction } from '../../control/transactions/to-transaction.ts';
+import { OF_CONDITION } from '../../range/state/writes/document-work.ts';
 import { RECORD_PAYLOAD_BYTES_MAX } from '../../range/state/writes/idempotency-record.ts';
-import { type MutationOutcome, VERDICT_CODE } from '../../range/state/writes/outcome.ts';
+import { isDocumentVerdict, type MutationOutcome, VERDICT_CODE } from '../../range/state/writes/outcome.ts';
 import { mayBreak, type NodeBuggifyPoint } from '../../base/buggify.ts';
 import { type WriteFailure, type WriteWaiter, WRITE_FAILURE } from '../../range/proposals.ts';
 import type { DataCall } from '../../base/peers/data-call.ts';
@@ -18,8 +21,8 @@ export class CallWriteWaiter implements WriteWaiter {
   readonly #again: (op: number) => void;
 
   /**
-   * @param again called for an op without effect, because a transaction has locked its keys, or because its row needs a claim:
-   * executes it again
+   * @param again called for an op without effect, because a transaction has locked its keys, or because its row needs a claim,
+   * or because it was postponed: executes it again
    */
   constructor(call: DataCall, buggify: Buggify<NodeBuggifyPoint>, again: (op: number) => void) {
     this.#call = call;
@@ -41,7 +44,7 @@ export class CallWriteWaiter implements WriteWaiter {
   }
 
   settled(op: number, outcome: MutationOutcome): void {
-    if (outcome.verdict === 'locked' || outcome.verdict === 'unclaimed') {
+    if (outcome.verdict === 'locked' || outcome.verdict === 'unclaimed' || outcome.verdict === 'postponed') {
       this.#again(op);
       return;
     }
@@ -76,6 +79,13 @@ export class CallWriteWaiter implements WriteWaiter {
       call.refuse(op, VERDICT_CODE[verdict], { revision, flags, outcome: 'applied', detail });
     } else if (verdict === 'applied') {
       findWriteKind(call.reader, op).answer(call, op, outcome, flags);
+    } else if (isDocumentVerdict(verdict)) {
+      const transaction = toTransaction(call.reader, op);
+      const reason = decodeUtf8(outcome.payload) ?? '';
+      const isOfStep =
+        !reason.startsWith(OF_CONDITION) && transaction !== undefined && allSteps(transaction).length > 1;
+      const detail = isOfStep ? `step ${outcome.counter}: ${reason}` : reason;
+      call.refuse(op, VERDICT_CODE[verdict], { flags, detail });
     } else {
       const detail = verdict === 'restoring' ? { detail: 'a backup is being restored into this range' } : {};
       call.refuse(op, VERDICT_CODE[verdict], { revision, flags, ...detail });

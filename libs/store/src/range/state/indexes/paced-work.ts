@@ -28,3 +28,8 @@ export function finish<T>(work: Work<T>): T | Promise<T> {
   const step = work.next();
   return step.done === true ? step.value : step.value.then(() => finish(work));
 }
+
+/** Continues at once if the value is there already. */
+export function after<T, U>(value: T | Promise<T>, next: (value: T) => U | Promise<U>): U | Promise<U> {
+  return value instanceof Promise ? value.then(next) : next(value);
+}

@@ -45,9 +45,11 @@ export class PartApplier {
     overlay: CommandOverlay,
     sink: MutationSink | undefined,
   ): Promise<void> | undefined {
-    const { rules, rows, transactions, batch } = this.#state;
+    const { rules, rows, transactions, batch, documents } = this.#state;
     // The end of the command would drop the new locks from memory together with the old ones, but not from the tree.
-    const refusal = transactions.isReleased(id) ? 'locked' : rules.refusalOfUnit(unit);
+    const refusal = transactions.isReleased(id)
+      ? 'locked'
+      : (rules.refusalOfUnit(unit) ?? documents.findRefusal(unit));
     if (refusal !== undefined) {
       sink?.settled(unit.op, refused(refusal, 0));
       return undefined;
@@ -58,7 +60,7 @@ export class PartApplier {
       sink?.settled(unit.op, { ...APPLIED, revision: unit.revision, payload: vote });
     };
     const readLive = (key: Uint8Array): ReturnType<CommandOverlay['live']> => overlay.live(key, nowMs);
-    const prepared = prepare(unit, id, anchor, readLive, sink !== undefined, rows.unique);
+    const prepared = prepare(unit, id, anchor, readLive, sink !== undefined, documents, rows.unique);
     if (prepared instanceof Promise) return prepared.then(hold);
     hold(prepared);
     return undefined;

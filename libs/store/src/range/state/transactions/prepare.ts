@@ -3,7 +3,9 @@ import { readTransactionAnswer, allSteps } from '@holdfast/wire';
 import { MutationKind } from '../../../log/commands/command.ts';
 import { TransactionEvaluator } from '../writes/decide-transaction.ts';
 import type { Decision, ReadLive } from '../writes/decision.ts';
-import { APPLIED } from '../writes/outcome.ts';
+import type { DocumentWork } from '../writes/document-work.ts';
+import { after } from '../indexes/paced-work.ts';
+import { APPLIED, isDocumentVerdict } from '../writes/outcome.ts';
 import type { Step, AtomicMutation } from '../writes/atomic-mutation.ts';
 import type { ClaimChanges } from '../unique/claim.ts';
 import { computeClaims, type UniqueRows } from '../unique/unique-rows.ts';
@@ -33,17 +35,18 @@ export function prepare(
   anchor: Uint8Array,
   readLive: ReadLive,
   isAnswered: boolean,
+  documents: DocumentWork,
   unique?: UniqueRows,
 ): Prepared | Promise<Prepared> {
   const perform = (steps: readonly Step[]): Decision | Promise<Decision> => {
     if (steps.length === 0) return NOTHING;
     const alone = { ...unit, revision: OPEN_REVISION, checks: [], success: steps, failure: [] };
-    return new TransactionEvaluator(alone, readLive, isAnswered).decide();
+    return new TransactionEvaluator(alone, readLive, isAnswered, documents).decide();
   };
-  return after(findFailedCheck(unit, readLive), (failedCheck) =>
+  return after(check(unit, readLive, documents), ({ failedCheck, refusal }) =>
     // After a failed check, the other list is certain.
-    after(failedCheck === undefined ? perform(unit.success) : NOTHING, (success) =>
-      after(perform(unit.failure), (failure) => {
+    after(refusal ?? (failedCheck === undefined ? perform(unit.success) : NOTHING), (success) =>
+      after(refusal ?? perform(unit.failure), (failure) => {
         const { reads, intervals, writes } = lockedKeys(unit, [...success.writes, ...failure.writes]);
         const part: PreparedPart = {
           id,
@@ -73,13 +76,25 @@ export function prepare(
   );
 }
 
-function findFailedCheck(
+interface Checked {
+  readonly failedCheck?: number | undefined;
+  /** A condition cannot be evaluated, so neither list of steps may be performed. */
+  readonly refusal?: Decision;
+}
+
+function check(
   unit: AtomicMutation,
   readLive: ReadLive,
-): number | undefined | Promise<number | undefined> {
-  if (unit.checks.length === 0) return undefined;
-  const checked = new TransactionEvaluator({ ...unit, success: [], failure: [] }, readLive, true).decide();
-  return after(checked, ({ outcome }) => readTransactionAnswer(outcome.payload).failedCheck);
+  documents: DocumentWork,
+): Checked | Promise<Checked> {
+  if (unit.checks.length === 0) return {};
+  const checks = { ...unit, success: [], failure: [] };
+  return after(new TransactionEvaluator(checks, readLive, true, documents).decide(), (decision): Checked => {
+    const { verdict, payload } = decision.outcome;
+    return verdict === 'applied'
+      ? { failedCheck: readTransactionAnswer(payload).failedCheck }
+      : { refusal: decision };
+  });
 }
 
 /**
@@ -113,13 +128,18 @@ export function usedKeys(unit: Pick<AtomicMutation, 'checks' | 'success' | 'fail
   return { reads: read.values(), intervals, writes: written.values() };
 }
 
-function votedSteps({ outcome: { verdict, payload } }: Decision, claims?: ClaimChanges): VotedSteps {
+function votedSteps({ outcome: { verdict, payload, counter } }: Decision, claims?: ClaimChanges): VotedSteps {
+  if (isDocumentVerdict(verdict)) {
+    const reason = {
+      revision: counter,
+      found: false,
+      value: payload,
+      contentType: EMPTY_BYTES,
+      expiresAtMs: 0,
+    };
+    return { problem: verdict, results: [reason], claims };
+  }
   if (verdict !== 'applied') return { problem: verdict as StepProblem, results: [], claims };
   const results = payload.length === 0 ? [] : readTransactionAnswer(payload).results;
   return { problem: undefined, results, claims };
-}
-
-/** Continues at once if the value is there already. */
-function after<T, U>(value: T | Promise<T>, next: (value: T) => U | Promise<U>): U | Promise<U> {
-  return value instanceof Promise ? value.then(next) : next(value);
 }

@@ -18,14 +18,29 @@ const NO_CHECK = 0xffff;
 const NO_RESULTS = encodeTransactionAnswer({ failedCheck: undefined, results: [] }).slice();
 
 /** Numbers are part of the log format. Why a list of steps is not possible. */
-const PROBLEMS = [undefined, 'not-integer', 'answer-too-large'] as const;
+const PROBLEMS = [
+  undefined,
+  'not-integer',
+  'answer-too-large',
+  'condition-failed',
+  'no-document',
+  'malformed',
+  'inapplicable',
+  'test-failed',
+  'too-large',
+  'too-costly',
+  'invalid-condition',
+] as const;
 export type StepProblem = NonNullable<(typeof PROBLEMS)[number]>;
 
 /** One of the two lists of steps, as a range would perform it. */
 export interface VotedSteps {
   /** The steps are not possible, so nothing may be applied if this list is chosen. */
   readonly problem: StepProblem | undefined;
-  /** One for each step, in their order. */
+  /**
+   * One for each step, in their order. With a `DocumentVerdict` as the problem, there is only one: its value is the reason, and its
+   * revision is the position of the step in this range.
+   */
   readonly results: readonly StepResult[];
   /** What the steps change about the values of unique indexes. Absent: nothing. */
   readonly claims?: ClaimChanges | undefined;

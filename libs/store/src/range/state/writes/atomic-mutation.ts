@@ -17,7 +17,7 @@ export interface Step {
   readonly counterExpiresAtMs: number;
   readonly condition: ConditionKind;
   readonly conditionRevision: number;
-  /** Whether to report if the key had a value. */
+  /** Whether to report if the key had a value. Check of a transaction: whether its failure refuses the transaction. */
   readonly returnsExisted: boolean;
   /** Check of an interval whose rows were compared: see `row-checks.ts`. */
   readonly interval?: KeyInterval | undefined;

@@ -6,6 +6,8 @@ import { step } from '../../../../testing/step.ts';
 import { ABSENT, type LiveVersion } from './command-overlay.ts';
 import { ConditionKind, MutationKind } from '../../../log/commands/command.ts';
 import { encodeCounter } from './counter.ts';
+import { DocumentWork } from './document-work.ts';
+import { UNPACED } from '../indexes/paced-work.ts';
 import { decide } from './decide.ts';
 import type { Decision } from './decision.ts';
 import { encodeStoredValue } from '../../../base/stored-value.ts';
@@ -29,7 +31,7 @@ class State {
 
   decide(unit: AtomicMutation, isAnswered: boolean): Decision {
     this.looked = 0;
-    const decision = decide(unit, (key) => this.#live(key), isAnswered);
+    const decision = decide(unit, (key) => this.#live(key), isAnswered, new DocumentWork(UNPACED));
     if (decision instanceof Promise) throw new Error('nothing comes from a disk here');
     return decision;
   }

@@ -1,4 +1,5 @@
 import { BytesMap, EMPTY_BYTES, encodeInt64 } from '@holdfast/io';
+import { createDocumentBudget, type WorkBudget } from '@holdfast/query';
 import {
   encodeTransactionAnswer,
   STEP_RESULT_HEAD_BYTES,
@@ -6,12 +7,20 @@ import {
   TRANSACTION_ANSWER_HEAD_BYTES,
   TRANSACTION_BYTES_MAX,
 } from '@holdfast/wire';
-import { firstFailedCheck, mergeResults, type Votes } from '../transactions/votes.ts';
+import {
+  firstFailedCheck,
+  mergeResults,
+  type OtherSteps,
+  type StepProblem,
+  type Votes,
+} from '../transactions/votes.ts';
 import { combined, isArithmetic } from './arithmetic.ts';
 import { ABSENT, type LiveVersion } from './command-overlay.ts';
-import { MutationKind } from '../../../log/commands/command.ts';
+import { ConditionKind, MutationKind } from '../../../log/commands/command.ts';
 import type { Decision, ReadLive } from './decision.ts';
-import { APPLIED, type MutationOutcome, refused } from './outcome.ts';
+import type { DocumentWork } from './document-work.ts';
+import { after } from '../indexes/paced-work.ts';
+import { APPLIED, isDocumentVerdict, type MutationOutcome, refused } from './outcome.ts';
 import { type PlannedWrite, putAtRevision } from './planned-write.ts';
 import { holds, incremented } from './step-effects.ts';
 import { readStoredValue } from '../../../base/stored-value.ts';
@@ -29,6 +38,11 @@ export class TransactionEvaluator {
   readonly #unit: AtomicMutation;
   readonly #readLive: ReadLive;
   readonly #isAnswered: boolean;
+  readonly #documents: DocumentWork;
+  /** Of the checks, and then of the steps. Created by the first one that needs it. */
+  #budget: WorkBudget | undefined;
+  /** Why a check or a step has refused the transaction. */
+  #refusal: MutationOutcome | undefined;
   /** Versions written or read (as copies) by earlier steps. */
   readonly #known = new BytesMap<LiveVersion>();
   /** The last write of each key. Earlier ones never become visible, so watches and indexes must not see them. */
@@ -39,7 +53,8 @@ export class TransactionEvaluator {
   /** Equal on all replicas, whether or not they build the response. */
   #answerBytes: number = TRANSACTION_ANSWER_HEAD_BYTES;
 
-  constructor(unit: AtomicMutation, readLive: ReadLive, isAnswered: boolean) {
+  constructor(unit: AtomicMutation, readLive: ReadLive, isAnswered: boolean, documents: DocumentWork) {
+    this.#documents = documents;
     this.#unit = unit;
     this.#readLive = readLive;
     this.#isAnswered = isAnswered;
@@ -48,7 +63,7 @@ export class TransactionEvaluator {
   decide(): Decision | Promise<Decision> {
     const { votes } = this.#unit;
     if (votes?.readAt !== undefined) return { outcome: outcomeOfRead(votes, votes.readAt), writes: [] };
-    const failed = this.#walk(this.#unit.checks, holds);
+    const failed = this.#walk(this.#unit.checks, (check, live) => this.#check(check, live));
     return failed instanceof Promise ? failed.then((late) => this.#perform(late)) : this.#perform(failed);
   }
 
@@ -56,14 +71,28 @@ export class TransactionEvaluator {
     return this.#answerBytes > TRANSACTION_BYTES_MAX;
   }
 
+  #check(check: Step, live: LiveVersion): boolean | Promise<boolean> {
+    const conclude = (result: boolean | MutationOutcome): boolean => {
+      if (typeof result !== 'boolean') this.#refusal = result;
+      else if (!result && check.returnsExisted) this.#refusal = refused('condition-failed', revision);
+      return result === true;
+    };
+    const { revision } = live;
+    if (check.condition !== ConditionKind.matches) return conclude(holds(check, live));
+    this.#budget ??= createDocumentBudget('checking the conditions');
+    return after(this.#documents.matches(check, live, this.#budget), conclude);
+  }
+
   #perform(ownFailedCheck: number | undefined): Decision | Promise<Decision> {
+    if (this.#refusal !== undefined) return { outcome: this.#refusal, writes: [] };
+    this.#budget = undefined;
     const { success, failure, votes } = this.#unit;
     const failedCheck = votes === undefined ? ownFailedCheck : firstFailedCheck(votes, ownFailedCheck);
     const steps = failedCheck === undefined ? success : failure;
     if (votes !== undefined) {
-      const { problem, results } = failedCheck === undefined ? votes.success : votes.failure;
-      if (problem !== undefined) return { outcome: refused(problem, 0), writes: [] };
-      for (const result of results) this.#answerBytes += resultBytes(result);
+      const others = failedCheck === undefined ? votes.success : votes.failure;
+      if (others.problem !== undefined) return { outcome: refusedBy(others.problem, others), writes: [] };
+      for (const result of others.results) this.#answerBytes += resultBytes(result);
     } else if (!this.#isAnswered && steps.every(({ kind }) => kind === MutationKind.get)) {
       // Without a waiting client, a transaction that only reads has no effect.
       return { outcome: APPLIED, writes: [] };
@@ -77,10 +106,17 @@ export class TransactionEvaluator {
   }
 
   #conclude(failedCheck: number | undefined, stopped: number | undefined): Decision {
-    if (stopped !== undefined) return { outcome: refused('not-integer', 0), writes: [] };
-    if (this.#isTooLarge) return { outcome: refused('answer-too-large', 0), writes: [] };
     const { revision, votes } = this.#unit;
     const others = failedCheck === undefined ? votes?.success : votes?.failure;
+    if (stopped !== undefined) {
+      // The places of the other ranges are in order.
+      const counter = (others?.places ?? []).reduce((own, place) => own + Number(place <= own), stopped);
+      return {
+        outcome: this.#refusal ? { ...this.#refusal, counter } : refused('not-integer', 0),
+        writes: [],
+      };
+    }
+    if (this.#isTooLarge) return { outcome: refused('answer-too-large', 0), writes: [] };
     const isMerged = others !== undefined && this.#isAnswered;
     const results = isMerged ? mergeResults(others, this.#results, revision) : this.#results;
     const answer = { failedCheck, results };
@@ -97,16 +133,17 @@ export class TransactionEvaluator {
    */
   #walk(
     steps: readonly Step[],
-    visit: (step: Step, live: LiveVersion) => boolean,
+    visit: (step: Step, live: LiveVersion) => boolean | Promise<boolean>,
     from = 0,
   ): number | undefined | Promise<number | undefined> {
     for (let at = from; at < steps.length; at++) {
       const live = this.#live(steps[at]);
-      if (live instanceof Promise) {
-        this.#readAhead(steps, at + 1);
-        return live.then((late) => (visit(steps[at], late) ? this.#walk(steps, visit, at + 1) : at));
-      }
-      if (!visit(steps[at], live)) return at;
+      if (live instanceof Promise) this.#readAhead(steps, at + 1);
+      const goesOn =
+        live instanceof Promise ? live.then((late) => visit(steps[at], late)) : visit(steps[at], live);
+      if (goesOn instanceof Promise)
+        return goesOn.then((late) => (late ? this.#walk(steps, visit, at + 1) : at));
+      if (!goesOn) return at;
     }
     return undefined;
   }
@@ -129,9 +166,10 @@ export class TransactionEvaluator {
     }
   }
 
-  /** False when a step is not possible: an increment, a sum, a minimum or a maximum. */
-  #do(step: Step, live: LiveVersion): boolean {
+  /** False when a step is not possible: a patch, an increment, a sum, a minimum or a maximum. */
+  #do(step: Step, live: LiveVersion): boolean | Promise<boolean> {
     const { key, kind, value } = step;
+    if (kind === MutationKind.patch) return this.#patch(step, live);
     if (kind === MutationKind.get) {
       this.#read(key, live);
       return true;
@@ -156,6 +194,16 @@ export class TransactionEvaluator {
     return true;
   }
 
+  #patch(step: Step, live: LiveVersion): boolean | Promise<boolean> {
+    const before = { revision: live.revision, value: undefined };
+    this.#budget ??= createDocumentBudget('patching');
+    return after(this.#documents.patch(step, live, this.#budget), (result) => {
+      if ('verdict' in result) this.#refusal = result;
+      else this.#write(step.key, result.stored, before, EMPTY_BYTES, result.returned);
+      return this.#refusal === undefined;
+    });
+  }
+
   #read(key: Uint8Array, live: LiveVersion): void {
     if (live.value === undefined) {
       this.#answer({
@@ -177,14 +225,22 @@ export class TransactionEvaluator {
     this.#answer({ revision: kept.revision, found: true, ...readStoredValue(kept.value ?? EMPTY_BYTES) });
   }
 
-  #write(key: Uint8Array, value: Uint8Array | undefined, before: LiveVersion, answer: Uint8Array): void {
+  /** @param returned a stored value for the result, in place of `answer` */
+  #write(
+    key: Uint8Array,
+    value: Uint8Array | undefined,
+    before: LiveVersion,
+    answer: Uint8Array,
+    returned?: Uint8Array,
+  ): void {
     const { revision } = this.#unit;
     this.#known.set(key, value === undefined ? ABSENT : { revision, value });
     this.#writes.set(key, { key, value });
     const found = before.revision !== 0;
     const deleted = this.#deleted.get(key);
     if (deleted !== undefined) deleted.hadValue ??= found;
-    this.#answer({ revision, found, value: answer, contentType: EMPTY_BYTES, expiresAtMs: 0 });
+    if (returned !== undefined) this.#answer({ revision, found, ...readStoredValue(returned) });
+    else this.#answer({ revision, found, value: answer, contentType: EMPTY_BYTES, expiresAtMs: 0 });
   }
 
   #answer(result: StepResult): void {
@@ -199,8 +255,9 @@ export function outcomeOfRead(
   { failedCheck, success, failure }: Pick<Votes, 'failedCheck' | 'success' | 'failure'>,
   revision: number,
 ): MutationOutcome {
-  const { problem, results } = failedCheck === undefined ? success : failure;
-  if (problem !== undefined) return refused(problem, 0);
+  const steps = failedCheck === undefined ? success : failure;
+  const { problem, results } = steps;
+  if (problem !== undefined) return refusedBy(problem, steps);
   const bytes = results.reduce(
     (sum: number, result) => sum + resultBytes(result),
     TRANSACTION_ANSWER_HEAD_BYTES,
@@ -208,6 +265,12 @@ export function outcomeOfRead(
   if (bytes > TRANSACTION_BYTES_MAX) return refused('answer-too-large', 0);
   const payload = encodeTransactionAnswer({ failedCheck, results });
   return { ...APPLIED, revision, succeeded: failedCheck === undefined, payload };
+}
+
+/** The outcome for a problem that another range has found. */
+function refusedBy(problem: StepProblem, { places, results }: OtherSteps): MutationOutcome {
+  if (!isDocumentVerdict(problem)) return refused(problem, 0);
+  return { ...refused(problem, 0), counter: places[0], payload: results[0].value };
 }
 
 function resultBytes({ contentType, value }: StepResult): number {

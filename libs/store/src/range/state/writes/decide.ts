@@ -1,6 +1,7 @@
 import { ABSENT, type LiveVersion } from './command-overlay.ts';
 import { MutationKind } from '../../../log/commands/command.ts';
 import { TransactionEvaluator } from './decide-transaction.ts';
+import type { DocumentWork } from './document-work.ts';
 import { APPLIED, refused } from './outcome.ts';
 import { holds, incremented } from './step-effects.ts';
 import type { AtomicMutation } from './atomic-mutation.ts';
@@ -17,9 +18,10 @@ export function decide(
   unit: AtomicMutation,
   readLive: ReadLive,
   isAnswered: boolean,
+  documents: DocumentWork,
 ): Decision | Promise<Decision> {
   if (unit.kind === MutationKind.transaction) {
-    return new TransactionEvaluator(unit, readLive, isAnswered).decide();
+    return new TransactionEvaluator(unit, readLive, isAnswered, documents).decide();
   }
   const [step] = unit.success;
   const isSeen = unit.checks.length > 0 || step.returnsExisted || step.kind !== MutationKind.put;

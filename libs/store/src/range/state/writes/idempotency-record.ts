@@ -13,7 +13,13 @@ import {
   writeOperationRecord,
 } from '@holdfast/wire';
 import type { ClosedKeyspaces } from '../closed-keyspaces.ts';
-import { type MutationOutcome, type MutationVerdict, VERDICT_CODE } from './outcome.ts';
+import {
+  DOCUMENT_VERDICTS,
+  type DocumentVerdict,
+  type MutationOutcome,
+  type MutationVerdict,
+  VERDICT_CODE,
+} from './outcome.ts';
 import { toOpKind } from '../../../log/commands/protocol-numbers.ts';
 import {
   encodeStoredValue,
@@ -201,7 +207,9 @@ function toVerdict({ refusal }: OperationRecord): MutationVerdict {
       return 'condition-failed';
     case 'HF_VALUE_NOT_INTEGER':
       return 'not-integer';
-    default:
-      return 'answer-too-large';
+    default: {
+      const verdicts = Object.keys(DOCUMENT_VERDICTS) as readonly DocumentVerdict[];
+      return verdicts.find((verdict) => DOCUMENT_VERDICTS[verdict] === refusal) ?? 'answer-too-large';
+    }
   }
 }

@@ -82,7 +82,7 @@ export class MutationApplier {
     overlay: CommandOverlay,
     sink: MutationSink | undefined,
   ): Promise<void> | undefined {
-    const refusal = this.#state.rules.refusalOfUnit(unit);
+    const refusal = this.#state.rules.refusalOfUnit(unit) ?? this.#state.documents.findRefusal(unit);
     if (refusal !== undefined) {
       // No record is stored, so that the same request can succeed in the next keyspace of that name.
       sink?.settled(unit.op, refused(refusal, 0));
@@ -151,7 +151,7 @@ export class MutationApplier {
   ): Decision | Promise<Decision> {
     const nowMs = this.#state.timeMs;
     const isAnswered = sink !== undefined || unit.once !== undefined;
-    return decide(unit, (key) => overlay.live(key, nowMs), isAnswered);
+    return decide(unit, (key) => overlay.live(key, nowMs), isAnswered, this.#state.documents);
   }
 
   #conclude(

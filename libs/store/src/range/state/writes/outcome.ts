@@ -8,11 +8,14 @@ import type { ErrorCode } from '@holdfast/wire';
  * deleted. `restoring`: the range or the keyspace is being restored, or for rows of a backup: it is not. `locked`: a key belongs to a
  * transaction that is not decided yet. `undecidable`: the range has a new leader since the transaction began. `moved`: a
  * split has given a key to another range. `unclaimed`: a row would get a value of a unique index without the claim of this
- * value. `abandoned`: a delayed copy of a write for which its client has stopped waiting. Only `applied` writes anything.
+ * value. `abandoned`: a delayed copy of a write for which its client has stopped waiting. `postponed`: earlier patches of
+ * the command have used its share of work, so the leader has to propose this one again. Only `applied` writes anything.
  *
  * `answer-not-kept`: the repetition of an applied transaction whose answer was too large to be stored.
  */
 export type MutationVerdict =
+  | DocumentVerdict
+  | 'postponed'
   | 'applied'
   | 'condition-failed'
   | 'not-integer'
@@ -27,11 +30,27 @@ export type MutationVerdict =
   | 'moved'
   | 'unclaimed';
 
+/** Why a patch or a condition on fields has refused its transaction. */
+export const DOCUMENT_VERDICTS = {
+  'no-document': 'HF_KEY_NOT_FOUND',
+  malformed: 'HF_BAD_REQUEST',
+  inapplicable: 'HF_PATCH_FAILED',
+  'test-failed': 'HF_PATCH_TEST_FAILED',
+  'too-large': 'HF_VALUE_TOO_LARGE',
+  'too-costly': 'HF_QUERY_TOO_LARGE',
+  'invalid-condition': 'HF_QUERY_INVALID',
+} as const satisfies Record<string, ErrorCode>;
+export type DocumentVerdict = keyof typeof DOCUMENT_VERDICTS;
+
+export function isDocumentVerdict(verdict: string): verdict is DocumentVerdict {
+  return Object.hasOwn(DOCUMENT_VERDICTS, verdict);
+}
+
 export interface MutationOutcome {
   readonly verdict: MutationVerdict;
   /** Of the new version if applied; otherwise of the newest existing one, 0 if absent. */
   readonly revision: number;
-  /** Increment: the new number. Deletion of a range: the number of keys. Otherwise 0. */
+  /** Increment: the new number. Deletion of a range: the number of keys. Failed patch: its position among the steps. Otherwise 0. */
   readonly counter: number;
   /** The key had a value; also false when this was not read. */
   readonly existed: boolean;
@@ -39,7 +58,7 @@ export interface MutationOutcome {
   readonly succeeded: boolean;
   /** The stored outcome of an earlier request with the same idempotency key. */
   readonly replayed: boolean;
-  /** Transaction: its response. Deletion of a range: the user key at which it continues. Otherwise empty. */
+  /** Transaction: its response. Deletion of a range: the user key at which it continues. {@link DocumentVerdict}: the reason, in UTF-8. Otherwise empty. */
   readonly payload: Uint8Array;
 }
 
@@ -59,6 +78,8 @@ export function refused(verdict: Exclude<MutationVerdict, 'applied'>, revision: 
 
 /** The error code of each verdict. */
 export const VERDICT_CODE: Readonly<Record<Exclude<MutationVerdict, 'applied'>, ErrorCode>> = {
+  ...DOCUMENT_VERDICTS,
+  postponed: 'HF_CONFLICT',
   'condition-failed': 'HF_PRECONDITION_FAILED',
   'not-integer': 'HF_VALUE_NOT_INTEGER',
   'answer-too-large': 'HF_BATCH_TOO_LARGE',

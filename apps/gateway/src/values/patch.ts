@@ -1,0 +1,46 @@
+import { checkPatch, encodeFieldCondition, type OpResult } from '@holdfast/client';
+import { utf8 } from '@holdfast/io';
+import type { RawJson } from '@holdfast/json';
+import { HoldfastError, type PatchSettings, toPatchFlags } from '@holdfast/wire';
+import { parameterTexts } from '../statements/statement-schema.ts';
+import { valueMembers } from './json-value.ts';
+
+/** The content type of a document that a patch creates. */
+const JSON_TYPE = utf8('application/json');
+
+/** The fields of an operation or of a step for a patch. @throws HoldfastError HF_BAD_REQUEST. */
+export function toPatch(
+  text: Uint8Array,
+  settings: PatchSettings,
+): { readonly value: Uint8Array; readonly contentType: Uint8Array; readonly patchFlags: number } {
+  const patchFlags = toPatchFlags(settings);
+  checkPatch(text, patchFlags);
+  return { value: text, contentType: JSON_TYPE, patchFlags };
+}
+
+/** The document that a patch was asked to return, as members of a JSON object, each after a comma. Empty if there is none. */
+export function returnedMembers(
+  { value, contentType, expiresAtMs }: Pick<OpResult, 'value' | 'contentType' | 'expiresAtMs'>,
+  asBase64: boolean,
+): string {
+  if (value.length === 0) return '';
+  const expiry = expiresAtMs === 0 ? '' : `,"expires_at":"${new Date(expiresAtMs).toISOString()}"`;
+  return `${expiry},${valueMembers(value, contentType, asBase64)}`;
+}
+
+/**
+ * Encodes a condition on fields; undefined when there is none.
+ *
+ * @throws HoldfastError HF_BAD_REQUEST, HF_QUERY_INVALID, HF_QUERY_TOO_LARGE.
+ */
+export function toFieldCondition(
+  where: string | undefined,
+  parameters: RawJson | undefined,
+): Uint8Array | undefined {
+  if (where !== undefined)
+    return encodeFieldCondition({ text: where, parameters: parameterTexts(parameters) });
+  if (parameters === undefined) return undefined;
+  throw new HoldfastError('HF_BAD_REQUEST', {
+    detail: 'parameters belong to a condition, but where is missing',
+  });
+}

@@ -1,0 +1,97 @@
+import { skipSpace, skipValue } from '@holdfast/json';
+import { HoldfastError, PatchFlag } from '@holdfast/wire';
+import { WorkBudget } from '../value/work-budget.ts';
+import { applyOperation } from './json-patch.ts';
+import { parseJsonPatch } from './json-patch-parser.ts';
+import { EMPTY_OBJECT } from './json-text.ts';
+import { applyMergePatch, parseMergePatch } from './merge-patch.ts';
+import { PatchError } from './patch-error.ts';
+
+// Replicas apply patches when they apply a log entry. So the results of this folder, the failures and the charged steps included,
+// are part of the format of commands, and must be the same in every release: see ADR 0103.
+
+/**
+ * Most steps for the patches of one transaction in one range, and as many for its conditions on fields. An operation of a JSON
+ * Patch needs one to three steps for each byte of the document, and storing the result needs 12.
+ */
+export const DOCUMENT_STEPS_MAX = 2 ** 26;
+/** Steps for each byte that a patch stores. They also limit the patched documents of a transaction to about 5 MiB. */
+const STORED_BYTE_STEPS = 12;
+/** Steps to check and parse one byte of a patch. */
+const PATCH_BYTE_STEPS = 4;
+
+/** The budget for the patches of a transaction, or for its conditions on fields. */
+export function createDocumentBudget(subject: string): WorkBudget {
+  return new WorkBudget(subject, DOCUMENT_STEPS_MAX);
+}
+
+/**
+ * Applies a patch completely or not at all. It yields where its caller can pause.
+ *
+ * @param json the document; undefined: there is none, and the patch begins with an empty object
+ * @param flags {@link PatchFlag}s, of which `jsonPatch` and `replaces` matter here
+ * @param bytesMax the limit of the document, which holds after every operation that makes it longer
+ * @returns the new document, which can be a view of an argument
+ * @throws PatchError, CostError. Nothing else is thrown for any bytes
+ */
+export function* applyPatch(
+  json: Uint8Array | undefined,
+  patch: Uint8Array,
+  flags: number,
+  bytesMax: number,
+  budget: WorkBudget,
+): Generator<undefined, Uint8Array, undefined> {
+  const checkSize = ({ length }: Uint8Array): void => {
+    if (length > bytesMax)
+      throw new PatchError('too-large', `the value would have ${length} bytes, the limit is ${bytesMax}`);
+  };
+  if ((flags & PatchFlag.replaces) !== 0) {
+    checkSize(patch);
+    return patch;
+  }
+  let document = json ?? EMPTY_OBJECT;
+  budget.charge(PATCH_BYTE_STEPS * patch.length + document.length);
+  if (!isWellFormed(patch)) throw new PatchError('malformed', 'the patch is not JSON');
+  if (!isWellFormed(document)) throw new PatchError('inapplicable', 'the value is not JSON');
+  if ((flags & PatchFlag.jsonPatch) === 0) {
+    document = yield* applyMergePatch(document, parseMergePatch(patch), patch.length, budget);
+  } else {
+    for (const [position, operation] of parseJsonPatch(patch).entries()) {
+      yield;
+      try {
+        const before = document.length;
+        document = applyOperation(document, operation, budget);
+        if (document.length > before) checkSize(document);
+      } catch (error) {
+        if (!(error instanceof PatchError)) throw error;
+        throw new PatchError(error.failure, `operation ${position} (${operation.op}): ${error.message}`);
+      }
+    }
+  }
+  checkSize(document);
+  budget.charge(STORED_BYTE_STEPS * document.length);
+  return document;
+}
+
+/**
+ * Rejects a patch that no document would accept, before it is sent.
+ *
+ * @param flags {@link PatchFlag}s
+ * @throws HoldfastError `HF_BAD_REQUEST`
+ */
+export function checkPatch(patch: Uint8Array, flags: number): void {
+  try {
+    if (!isWellFormed(patch)) throw new PatchError('malformed', 'the patch is not JSON');
+    if ((flags & PatchFlag.jsonPatch) === 0) parseMergePatch(patch);
+    else parseJsonPatch(patch);
+  } catch (error) {
+    throw error instanceof PatchError
+      ? new HoldfastError('HF_BAD_REQUEST', { detail: error.message })
+      : error;
+  }
+}
+
+function isWellFormed(json: Uint8Array): boolean {
+  const end = skipValue(json, skipSpace(json, 0, json.length), json.length, 0);
+  return end > 0 && skipSpace(json, end, json.length) === json.length;
+}

@@ -1,0 +1,72 @@
+import { EMPTY_BYTES, utf8 } from '@holdfast/io';
+import { encodeFieldCondition } from '@holdfast/query';
+import { Tree } from '@holdfast/lsm';
+import { SimDisk } from '@holdfast/sim';
+import { PatchFlag, VALUE_BYTES_MAX } from '@holdfast/wire';
+import { expect, it } from 'vitest';
+import { AppliedRange } from '../../../../testing/applied-range.ts';
+import type { CommandBuilder } from '../../../log/commands/command-builder.ts';
+import { ConditionKind } from '../../../log/commands/command.ts';
+
+const openTree = (): Promise<Tree> => Tree.open({ disk: new SimDisk({ seed: 1 }), directory: '/tree' });
+const KEYSPACE = 2;
+const JSON_TYPE = utf8('application/json');
+
+function patch(command: CommandBuilder, key: string, text: string): void {
+  command.transaction(0, 1, 0);
+  const given = { contentType: JSON_TYPE, value: utf8(text), expiresAtMs: 0 };
+  command.patch(KEYSPACE, utf8(key), given, PatchFlag.creates, VALUE_BYTES_MAX);
+}
+
+async function verdicts(
+  range: AppliedRange,
+  add: (command: CommandBuilder) => void,
+): Promise<readonly string[]> {
+  return [...(await range.apply(add)).values()].map((outcome) =>
+    outcome === 'applied' ? outcome : outcome.verdict,
+  );
+}
+
+it('a command postpones patches after its share of work, and lets other work run meanwhile', async () => {
+  const range = new AppliedRange(await openTree());
+  await range.apply((command) =>
+    command.put(KEYSPACE, utf8('large'), JSON_TYPE, utf8(`{"a":"${'x'.repeat(700_000)}"}`), 0),
+  );
+  const applied = await verdicts(range, (command) => {
+    for (const key of ['large', 'large', 'large', 'small']) patch(command, key, '{"b":1}');
+    command.put(KEYSPACE, utf8('put'), EMPTY_BYTES, EMPTY_BYTES, 0);
+  });
+  expect(applied).toEqual(['applied', 'applied', 'postponed', 'postponed', 'applied']);
+  expect(range.turns).toBeGreaterThan(0);
+  expect(await range.keys(KEYSPACE)).toEqual(['large', 'put']);
+  expect(await verdicts(range, (command) => patch(command, 'small', '{}'))).toEqual(['applied']);
+});
+
+it('invalid patches, documents and conditions in the log refuse only their own transaction', async () => {
+  const range = new AppliedRange(await openTree());
+  const conditions = [
+    Uint8Array.of(0xff),
+    utf8('["a ="]'),
+    utf8('["a = $1","{"]'),
+    encodeFieldCondition({ text: 'a = 1', parameters: [] }),
+  ];
+  const applied = await verdicts(range, (command) => {
+    command.put(KEYSPACE, utf8('broken'), JSON_TYPE, utf8('{"a":['), 0);
+    patch(command, 'broken', '{}');
+    patch(command, 'other', '{"a"');
+    for (const condition of conditions) {
+      command.transaction(1, 0, 0);
+      command.check(KEYSPACE, utf8('broken'), ConditionKind.matches, 0, condition, true);
+    }
+  });
+  const invalid = 'invalid-condition';
+  expect(applied).toEqual([
+    'applied',
+    'inapplicable',
+    'malformed',
+    invalid,
+    invalid,
+    invalid,
+    'condition-failed',
+  ]);
+});

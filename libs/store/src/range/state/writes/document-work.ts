@@ -1,0 +1,176 @@
+import { briefBytes, keyText, loadU32, utf8 } from '@holdfast/io';
+import {
+  applyPatch,
+  CostError,
+  isJsonType,
+  matchesCondition,
+  type Pacing,
+  PatchError,
+  QueryError,
+  type WorkBudget,
+} from '@holdfast/query';
+import { PatchFlag } from '@holdfast/wire';
+import { readStoredValue, storedValueBytes, writeStoredValue } from '../../../base/stored-value.ts';
+import { decodeUserKey } from '../../../base/tree-keys.ts';
+import { ConditionKind, MutationKind, PATCH_HEAD_BYTES } from '../../../log/commands/command.ts';
+import { finish, type Work } from '../indexes/paced-work.ts';
+import type { AtomicMutation, Step } from './atomic-mutation.ts';
+import type { LiveVersion } from './command-overlay.ts';
+import { type DocumentVerdict, type MutationOutcome, refused } from './outcome.ts';
+
+/**
+ * Steps for patches and conditions on fields after which a command postpones further ones. A patch of a few bytes can read and write
+ * a whole document, and the leader cannot know its size at that position of the log. So this limits the time and the memory of a
+ * command, which its own size does not.
+ */
+export const COMMAND_DOCUMENT_STEPS = 2 ** 24;
+
+/** The beginning of a reason that is about a check, and not about a step. */
+export const OF_CONDITION = 'a condition: ';
+
+/** The effect of a patch. Both are stored values. */
+export interface Patched {
+  readonly stored: Uint8Array;
+  /** The version that the caller has asked for, if there is one. */
+  readonly returned: Uint8Array | undefined;
+}
+
+/** Evaluates the patches and the conditions on fields of one command after the other, with pauses. */
+export class DocumentWork {
+  readonly #pacing: Pacing;
+  #nowMs = 0;
+  /** Of the current command. Equal on all replicas. */
+  #steps = 0;
+
+  constructor(pacing: Pacing) {
+    this.#pacing = pacing;
+  }
+
+  /** A command begins. @param nowMs its time */
+  begin(nowMs: number): this {
+    this.#nowMs = nowMs;
+    this.#steps = 0;
+    return this;
+  }
+
+  /** The first mutation of a command is never postponed, so that every one is applied eventually. */
+  findRefusal({ checks, success, failure }: AtomicMutation): 'postponed' | undefined {
+    if (this.#steps < COMMAND_DOCUMENT_STEPS) return undefined;
+    const isConcerned = ({ kind, condition }: Step): boolean =>
+      kind === MutationKind.patch || condition === ConditionKind.matches;
+    return [checks, success, failure].some((steps) => steps.some(isConcerned)) ? 'postponed' : undefined;
+  }
+
+  /** Whether the expression of a check is true, or the refusal of its transaction. */
+  matches(
+    { key, value }: Step,
+    { revision, value: stored }: LiveVersion,
+    budget: WorkBudget,
+  ): boolean | MutationOutcome | Promise<boolean | MutationOutcome> {
+    const { contentType, expiresAtMs, value: bytes } = readStoredValue(stored ?? NO_VALUE);
+    const place = { bytes, start: 0, end: bytes.length, epoch: 0 };
+    const row = stored && {
+      key: decodeUserKey(key),
+      revision,
+      contentType: keyText(contentType),
+      expiresAtMs,
+      ...place,
+    };
+    const before = budget.steps;
+    let result: boolean | MutationOutcome;
+    try {
+      result = matchesCondition(value, row, this.#nowMs, budget);
+    } catch (error) {
+      if (!(error instanceof QueryError || error instanceof CostError)) throw error;
+      // Work that ends at a limit has not been charged.
+      this.#steps += COMMAND_DOCUMENT_STEPS / 4;
+      result = refusal(
+        error instanceof CostError ? 'too-costly' : 'invalid-condition',
+        OF_CONDITION + error.message,
+      );
+    }
+    this.#steps += budget.steps - before;
+    this.#pacing.charge(typeof result === 'boolean' ? budget.steps - before : COMMAND_DOCUMENT_STEPS);
+    return this.#pacing.isOver ? this.#pacing.wait().then(() => result) : result;
+  }
+
+  /** Applies a step of the kind `patch`, or refuses its transaction. */
+  patch(
+    step: Step,
+    live: LiveVersion,
+    budget: WorkBudget,
+  ): Patched | MutationOutcome | Promise<Patched | MutationOutcome> {
+    return finish(this.#patch(step, live, budget));
+  }
+
+  *#patch({ value }: Step, live: LiveVersion, budget: WorkBudget): Work<Patched | MutationOutcome> {
+    const has = (flag: number): boolean => (value[0] & flag) !== 0;
+    const given = readStoredValue(value, PATCH_HEAD_BYTES);
+    // The version can be a view that is not valid after a pause.
+    const old = live.value && copy(live.value);
+    const current = old && readStoredValue(old);
+    const isPartial = current !== undefined && !has(PatchFlag.replaces);
+    if (current === undefined && !has(PatchFlag.creates))
+      return refusal('no-document', 'the key has no value to patch');
+    if (isPartial && !isJsonType(keyText(current.contentType)))
+      return refusal('inapplicable', 'the content type of the value is not JSON');
+    const before = budget.steps;
+    const document = yield* patchDocument(
+      current?.value,
+      given.value,
+      value[0],
+      loadU32(value, 1),
+      budget,
+      this.#pacing,
+    );
+    this.#steps += budget.steps - before;
+    if ('verdict' in document) return document;
+    const { contentType } = isPartial ? current : given;
+    const { expiresAtMs } = current !== undefined && has(PatchFlag.keepsExpiry) ? current : given;
+    const stored = briefBytes(storedValueBytes(contentType.length, document.length, expiresAtMs));
+    writeStoredValue(stored, 0, contentType, document, expiresAtMs);
+    return {
+      stored,
+      returned: has(PatchFlag.returnsNew) ? stored : has(PatchFlag.returnsOld) ? old : undefined,
+    };
+  }
+}
+
+/** `applyPatch` with pauses. Returns the new document, or the refusal of its transaction. */
+export function* patchDocument(
+  json: Uint8Array | undefined,
+  patch: Uint8Array,
+  flags: number,
+  bytesMax: number,
+  budget: WorkBudget,
+  pacing: Pacing,
+): Work<Uint8Array | MutationOutcome> {
+  const work = applyPatch(json, patch, flags, bytesMax, budget);
+  let result: Uint8Array | MutationOutcome | undefined;
+  while (result === undefined) {
+    const before = budget.steps;
+    try {
+      result = work.next().value;
+    } catch (error) {
+      if (!(error instanceof PatchError || error instanceof CostError)) throw error;
+      result = refusal(error instanceof PatchError ? error.failure : 'too-costly', error.message);
+    }
+    pacing.charge(budget.steps - before);
+    if (pacing.isOver) yield pacing.wait();
+  }
+  return result;
+}
+
+const NO_VALUE = new Uint8Array(2);
+/** Longest reason, in characters. It is stored with the idempotency key. */
+const REASON_CHARS_MAX = 300;
+
+function refusal(verdict: DocumentVerdict, reason: string): MutationOutcome {
+  return { ...refused(verdict, 0), payload: utf8(reason.slice(0, REASON_CHARS_MAX).toWellFormed()) };
+}
+
+function copy(bytes: Uint8Array): Uint8Array {
+  const copied = briefBytes(bytes.length);
+  copied.set(bytes);
+  return copied;
+}

@@ -1,0 +1,205 @@
+import { bytes, type Client, type Keyspace, sql, text } from '@holdfast/client';
+import { utf8 } from '@holdfast/io';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { sharedCluster, type TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
+import { connect } from '../../framework/patient-client.ts';
+
+interface Item {
+  readonly stock: number;
+  readonly name?: string;
+  readonly tags?: readonly string[];
+}
+
+let cluster: TestCluster;
+beforeAll(async () => {
+  cluster = await sharedCluster();
+}, 2 * WAIT_MS_MAX);
+
+const DECREMENT = [{ op: 'increment', path: '/stock', value: -1 }] as const;
+const refused = (code: string): object => ({ code, outcome: 'not_applied' });
+
+describe.each(['nodesUrl', 'gatewayUrl'] as const)('patches through %s', (way) => {
+  const name = `patches-${way.toLowerCase()}`;
+  let db: Client;
+  let items: Keyspace<Item>;
+  beforeAll(async () => {
+    db = await connect(cluster[way], { token: cluster.rootKey });
+    await db.keyspaces.create(name);
+    items = db.keyspace<Item>(name);
+  });
+  afterAll(() => db.close());
+
+  it('sell each item once, however many buyers there are', async () => {
+    await items.set('sold', { stock: 7 });
+    const buy = (): Promise<unknown> => items.patch('sold', DECREMENT, { where: sql`stock >= ${1}` });
+    const results = await Promise.allSettled(Array.from({ length: 20 }, buy));
+    const { value, revision } = (await items.get('sold'))!;
+    expect(value).toEqual({ stock: 0 });
+    const errors = results.flatMap((result) =>
+      result.status === 'rejected' ? [result.reason as unknown] : [],
+    );
+    expect(errors).toMatchObject(
+      Array.from({ length: 13 }, () => ({ ...refused('HF_PRECONDITION_FAILED'), revision })),
+    );
+  });
+
+  it('create a document only on request, and return the one that was asked for', async () => {
+    await expect(items.update('new', { stock: 1 })).rejects.toMatchObject(refused('HF_KEY_NOT_FOUND'));
+    const created = await items.update('new', { stock: 1, name: 'x' }, { create: true, returning: 'old' });
+    expect(created).toMatchObject({ existed: false, value: undefined });
+    expect(await items.update('new', { name: null }, { returning: 'new' })).toMatchObject({
+      existed: true,
+      value: { stock: 1 },
+    });
+    await expect(items.patch('new', DECREMENT, { ifRevision: created.revision })).rejects.toMatchObject(
+      refused('HF_PRECONDITION_FAILED'),
+    );
+    expect((await items.patch('new', DECREMENT, { returning: 'old' })).value).toEqual({ stock: 1 });
+    expect(await items.get('new')).toMatchObject({ value: { stock: 0 }, contentType: 'application/json' });
+  });
+
+  it('keep the expiry unless they name one, and so does a set with keepTtl', async () => {
+    const expiry = async (): Promise<number | undefined> => (await items.get('expiring'))?.expiresAtMs;
+    await items.set('expiring', { stock: 1 }, { ttlMs: 600_000 });
+    const first = await expiry();
+    await items.patch('expiring', DECREMENT);
+    await items.set('expiring', { stock: 5 }, { keepTtl: true });
+    await items.atomic().set('expiring', { stock: 6 }, { keepTtl: true }).commit();
+    await db.transaction((tx) => tx.in(items).set('expiring', { stock: 7 }, { keepTtl: true }));
+    expect(await items.get('expiring')).toMatchObject({ value: { stock: 7 }, expiresAtMs: first });
+    await items.update('expiring', {}, { ttlMs: 'never' });
+    expect(await expiry()).toBeUndefined();
+  });
+
+  it('are applied once under an idempotency key, and a refusal is remembered too', async () => {
+    await items.set('once', { stock: 3 });
+    const options = { idempotencyKey: `${name}-1`, returning: 'new' } as const;
+    const first = await items.patch('once', DECREMENT, options);
+    expect(await items.patch('once', DECREMENT, options)).toEqual({ ...first, replayed: true });
+    await expect(items.update('once', { stock: 0 }, options)).rejects.toMatchObject({
+      code: 'HF_IDEMPOTENCY_MISMATCH',
+    });
+    const test = (): Promise<unknown> =>
+      items.patch('once', [{ op: 'test', path: '/stock', value: 1 }], { idempotencyKey: `${name}-2` });
+    const failure = {
+      ...refused('HF_PATCH_TEST_FAILED'),
+      detail: 'operation 0 (test): the path has another value',
+    };
+    await expect(test()).rejects.toMatchObject(failure);
+    await items.patch('once', DECREMENT);
+    await expect(test()).rejects.toMatchObject(failure);
+  });
+
+  it('and conditions work in batches', async () => {
+    const results = await db
+      .batch()
+      .update(items, 'batched', { stock: 2 }, { create: true })
+      .patch(items, 'batched', DECREMENT, { where: sql`stock = ${2}` })
+      .patch(items, 'batched', DECREMENT, { returning: 'new' })
+      .delete(items, 'batched', { where: 'stock = 0' })
+      .send();
+    expect(results).toMatchObject([
+      { existed: false },
+      { existed: true },
+      { value: { stock: 0 } },
+      { existed: true },
+    ]);
+    await expect(items.set('batched', { stock: 1 }, { where: 'stock IS NULL' })).rejects.toMatchObject({
+      ...refused('HF_PRECONDITION_FAILED'),
+      revision: 0,
+    });
+  });
+
+  it('fail a whole transaction, whichever range has their key', async () => {
+    await items.setMany([
+      ['a', { stock: 1 }],
+      ['z', { stock: 1 }],
+    ]);
+    await using nodes = await connect(cluster.nodesUrl, { token: cluster.rootKey });
+    await nodes.cluster.split(name, 'm');
+    for (const [first, second] of ['az', 'za']) {
+      const failing = items
+        .atomic()
+        .patch(first, DECREMENT)
+        .patch(second, [{ op: 'remove', path: '/name' }]);
+      const detail = 'step 1: operation 0 (remove): token 1 of path names a member that does not exist';
+      await expect(failing.commit()).rejects.toMatchObject({ ...refused('HF_PATCH_FAILED'), detail });
+    }
+    const move = () =>
+      items
+        .atomic()
+        .check('a', { where: 'stock >= 1' })
+        .patch('a', DECREMENT, { returning: 'new' })
+        .update('z', { name: 'z' }, { returning: 'old' })
+        .commit();
+    expect(await move()).toMatchObject({
+      committed: true,
+      results: [{ value: { stock: 0 } }, { value: { stock: 1 } }],
+    });
+    expect(await move()).toMatchObject({ committed: false, failedCheck: 0 });
+    const read = items.atomic().check('a', { where: 'stock = 0' }).check('z', { where: 'name IS NULL' });
+    expect(await read.commit()).toMatchObject({ committed: false, failedCheck: 1 });
+  });
+
+  it('reject other values than JSON, and invalid conditions', async () => {
+    await items.with(text).set('text', '{}');
+    await expect(items.update('text', { stock: 1 })).rejects.toMatchObject(refused('HF_PATCH_FAILED'));
+    for (const where of [
+      'stock >',
+      'COUNT(*) > 0',
+      'stock = $1',
+      "DATE(t, 'Europe/Zurich') = 'x'",
+      'a = 1 b',
+    ])
+      await expect(items.delete('text', { where })).rejects.toMatchObject(refused('HF_QUERY_INVALID'));
+    await expect(items.delete('text', { where: undefined as never })).rejects.toMatchObject(
+      refused('HF_BAD_REQUEST'),
+    );
+    expect((await items.with(bytes).get('text'))?.value).toEqual(utf8('{}'));
+  });
+
+  it('respect unique indexes and the limit of the keyspace', async () => {
+    const small = `${name}-small`;
+    await db.keyspaces.create(small, { valueBytesMax: 30 });
+    await db.indexes.create(small, 'by-name', ['name'], { unique: true });
+    const rows = db.keyspace<Item>(small);
+    await rows.setMany([
+      ['1', { stock: 1, name: 'a' }],
+      ['2', { stock: 1, name: 'b' }],
+    ]);
+    await expect(rows.update('2', { name: 'a' })).rejects.toMatchObject(refused('HF_NOT_UNIQUE'));
+    await rows.update('1', { name: 'c' });
+    // The patch is longer than the limit, but its result is not.
+    await rows.patch('2', [{ op: 'replace', path: '/name', value: 'a' }]);
+    await expect(rows.update('2', { tags: ['x'] })).rejects.toMatchObject(refused('HF_VALUE_TOO_LARGE'));
+  });
+
+  it('of large documents are all applied, although one command takes only a few', async () => {
+    await items.set('large', { stock: 0, name: 'x'.repeat(500_000) });
+    await Promise.all(Array.from({ length: 16 }, () => items.patch('large', DECREMENT)));
+    expect((await items.get('large'))?.value.stock).toBe(-16);
+  });
+});
+
+it('PATCH takes both media types, and keeps the text of the document', async () => {
+  const { http } = cluster;
+  const send = async (type: string, body: string, query = '') => {
+    const path = `/v1/keyspaces/default/keys/patched${query}`;
+    const answer = await http.request('PATCH', path, { body, headers: { 'content-type': type } });
+    return { ...answer, text: answer.body.toString() };
+  };
+  await http.put('patched', '{"n":9007199254740993,"p":1.10}', { 'content-type': 'application/json' });
+  expect((await send('application/merge-patch+json', '{"q":-0}', '?return=new')).text).toMatch(
+    /^\{"revision":\d+,"content_type":"application\/json","value":\{"n":9007199254740993,"p":1.10,"q":-0\}\}$/,
+  );
+  const increment = '[{"op":"increment","path":"/n","value":1}]';
+  const query = `?where=${encodeURIComponent('n = $1')}&parameters=[9007199254740993]`;
+  expect((await send('application/json-patch+json', increment, query)).status).toBe(200);
+  expect((await send('application/json-patch+json', increment, query)).status).toBe(412);
+  expect((await send('application/json-patch+json', '{}')).status).toBe(400);
+  expect(await send('application/json', '{}')).toMatchObject({
+    status: 415,
+    headers: { 'accept-patch': 'application/merge-patch+json, application/json-patch+json' },
+  });
+  expect((await http.get('patched')).body.toString()).toBe('{"n":9007199254740994,"p":1.10,"q":-0}');
+});

@@ -134,6 +134,8 @@ it('a slow request is traced although nothing has sampled it, and an ordinary on
   for (const name of others) cluster.signal(name, 'SIGSTOP');
   const written = cluster.http.put('slow', 'value', {
     traceparent: slow.header,
+    // The leader can lose its role meanwhile. Without a key, the gateway would not repeat the write, and report `unknown`.
+    'idempotency-key': 'slow',
     'holdfast-deadline-ms': String(WAIT_MS_MAX),
   });
   // The end of a request that came later and has this deadline shows that the first one has exceeded the limit.

@@ -62,6 +62,11 @@ const BENCH: Cases = {
     file: 'tools/bench/splits.ts',
     needsBuild: true,
   },
+  patches: {
+    about: 'patches beside puts, and beside a get with a conditional put',
+    file: 'tools/bench/patches.ts',
+    needsBuild: true,
+  },
   'deno-kv': {
     about: 'the clients of Deno KV against the gateway, beside denokv',
     file: 'tools/bench/deno-kv.ts',

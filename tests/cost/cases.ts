@@ -99,6 +99,47 @@ function writes(genes: Genes): readonly Request[] {
   return [createKeyspace(), ...(isBuiltLater ? [write, ...indexes] : [...indexes, write]), last];
 }
 
+/** Small requests that read, copy and rewrite large documents. */
+function patches(genes: Genes): readonly Request[] {
+  const rows = drawRows(genes, 4 * MIB, genes.pick('documents', [documents, documentsWithArray]));
+  const count = Math.min(500, rows.length * genes.size('repetitions', 500));
+  const share = Math.min(MIB, (4 * MIB) / count) - 5000;
+  const operations = genes.size('operations', 1000);
+  const value = jsonValue(genes, 'operand', Math.max(16, share / operations - 100));
+  const operation = genes.pick('operation', [
+    ...['add', 'test', 'add_to_set', 'remove_from_set'].map(
+      (op) => (path: string) => `{"op":"${op}","path":"${path}","value":${value}}`,
+    ),
+    (path: string) => `{"op":"copy","from":"","path":"${path}"}`,
+    (path: string) => `{"op":"move","from":"${path}","path":"/c"},{"op":"move","from":"/c","path":"${path}"}`,
+    () => '{"op":"increment","path":"/n","value":1e900}',
+  ])(genes.pick('path', ['/a', '/b', '/a/a', '/b/0', '/b/-']));
+  const isMerge = genes.flag('isMerge');
+  const patch = isMerge
+    ? documents(genes, 'patch', Math.max(256, share))(0)
+    : `[${fill(operations, share, () => operation).join()}]`;
+  const rest = `,"value":${patch}${genes.pick('return', ['', ',"return":"new"'])}}`;
+  const targets = rows.all(isMerge ? 'merge' : 'patch').map((step) => step.slice(0, -1));
+  const steps = Array.from({ length: count }, (_, i) => targets[i % targets.length] + rest);
+  const term = genes.pick('condition', [
+    'a <> b',
+    'n + 1e900 > 0',
+    "a NOT LIKE '%a_b%'",
+    'LENGTH(LOWER(a)) > 0',
+  ]);
+  const where = fill(genes.size('terms', 200), 3000, () => term).join(' OR ');
+  const checks = targets
+    .slice(0, 500)
+    .map((target) => `${target.replace(/"op":"\w+",/, '')},"where":"${where}"}`);
+  return [
+    createKeyspace(),
+    ...createIndexes(genes),
+    batch(rows.puts()),
+    post('/v1/transactions', `{"checks":[${checks.join()}],"else":[]}`),
+    genes.pick('way', [batch, transaction])(steps),
+  ];
+}
+
 function statements(genes: Genes): readonly Request[] {
   const isLarge = genes.pick('isLarge', [false, false, true]);
   const rows = drawRows(genes, isLarge ? 2 * MIB : MIB / 8);
@@ -265,5 +306,5 @@ function routes(genes: Genes): readonly Request[] {
   return [createKeyspace(), request];
 }
 
-export const CASES = { writes, statements, leaderless, denoKv, routes } as const;
+export const CASES = { writes, patches, statements, leaderless, denoKv, routes } as const;
 export type CaseKind = keyof typeof CASES;

@@ -22,6 +22,7 @@ const SCHEDULE: readonly CaseKind[] = [
   'statements',
   'routes',
   'denoKv',
+  'patches',
   'statements',
   'routes',
   'leaderless',

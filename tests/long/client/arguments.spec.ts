@@ -103,7 +103,10 @@ const LEVEL = { consistency: instance('strong'), minRevision: count };
 const BOUNDS = { prefix: key, start: key, end: key };
 const READ = { ...LEVEL, maxStalenessMs: count };
 const WRITE = { ...LEVEL, idempotencyKey: name };
-const SET = { ...WRITE, ttlMs: count, contentType: name, returnExisted: flag };
+const where = parameter('TRUE', (given) => typeof given === 'string', { text: 'TRUE' });
+const operations = list([], [{ op: 'add' }], [{ op: 'add', path: '/a', value: Number.NaN }]);
+const PATCH = { create: flag, returning: instance('new'), ttlMs: count };
+const SET = { ...WRITE, where, keepTtl: flag, ttlMs: count, contentType: name, returnExisted: flag };
 const SCAN = {
   ...READ,
   ...BOUNDS,
@@ -127,6 +130,8 @@ const sink = instance({ done: () => undefined, failed: () => undefined });
 const steps = {
   get: [key],
   set: [key, value, options({ ttlMs: count, contentType: name, ifAbsent: unsupported })],
+  update: [key, value, options({ ...PATCH, where: unsupported })],
+  patch: [key, operations, options(PATCH)],
   delete: [key],
   increment: [key, delta, options({ ttlMs: count })],
 };
@@ -202,7 +207,9 @@ const SURFACES: Readonly<Record<string, Surface>> = {
         ),
         call({ ...SET, idempotencyKey: unsupported }),
       ],
-      delete: [key, call({ ...WRITE, ifRevision: count })],
+      update: [key, value, call({ ...PATCH, where, ifRevision: count })],
+      patch: [key, operations, call({ ...PATCH, where, ifRevision: count })],
+      delete: [key, call({ ...WRITE, where, ifRevision: count })],
       compareAndSet: [key, value, compare],
       increment: [key, delta, call({ ...WRITE, ttlMs: count })],
       change: [
@@ -244,6 +251,8 @@ const SURFACES: Readonly<Record<string, Surface>> = {
     methods: (db) => ({
       get: [space(db), key, options({ ...READ, deadlineMs: unsupported })],
       set: [space(db), key, value, options(SET)],
+      update: [space(db), key, value, options(PATCH)],
+      patch: [space(db), key, operations, options(PATCH)],
       delete: [space(db), key, options({ ...WRITE, ifRevision: count })],
       increment: [space(db), key, delta, options(WRITE)],
       compareAndSet: [space(db), key, value, compare],

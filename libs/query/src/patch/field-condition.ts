@@ -28,7 +28,7 @@ export interface FieldCondition {
  * Their results depend on the time zone database or on the version of Unicode, which are those of the runtime. Replicas with
  * different versions of Node.js could disagree about them.
  */
-const RUNTIME_FUNCTIONS = ['DATE', 'DATE_TRUNC', 'LOWER', 'UPPER', 'CASEFOLD'];
+const RUNTIME_FUNCTIONS = ['DATE', 'DATE_TRUNC', 'UPPER'];
 
 /**
  * Validates a condition, and returns it as the value of a check: a JSON array of its text and the texts of its parameters.
@@ -98,11 +98,17 @@ function parse(encoded: Uint8Array, nowMs: number, budget?: WorkBudget): Express
   const tokens = new TokenStream(text);
   // Before the parser calls functions of constants.
   for (let ahead = 0; tokens.peek(ahead).kind !== 'end'; ahead++) {
-    const isCall = tokens.isSymbol('(', ahead + 1);
-    const words = isCall ? [...RUNTIME_FUNCTIONS, 'ILIKE'] : ['ILIKE'];
-    const refused = words.find((word) => tokens.isWord(word, ahead));
-    if (refused !== undefined)
-      tokens.fail(tokens.peek(ahead).at, `the condition of a write cannot use ${refused}`);
+    const { kind, text: word, at } = tokens.peek(ahead);
+    if (kind !== 'word') continue;
+    // Which characters are letters depends on the version of Unicode, too.
+    if (!/^\w+$/.test(word))
+      tokens.fail(at, 'in the condition of a write, a name beyond ASCII needs double quotes');
+    const name = word.toUpperCase();
+    if (
+      (name === 'SELECT' && ahead > 0 && tokens.isSymbol('(', ahead - 1)) ||
+      (RUNTIME_FUNCTIONS.includes(name) && tokens.isSymbol('(', ahead + 1))
+    )
+      tokens.fail(at, `the condition of a write cannot use ${name}`);
   }
   const parser = new ExpressionParser(tokens, bind(parameters, nowMs));
   const condition = parser.condition();

@@ -15,7 +15,7 @@ export type Problem = {
     /**
      * A code of the table of errors.
      */
-    code: 'HF_BAD_REQUEST' | 'HF_KEY_INVALID' | 'HF_KEY_TOO_LARGE' | 'HF_VALUE_TOO_LARGE' | 'HF_BATCH_TOO_LARGE' | 'HF_KEYSPACE_INVALID' | 'HF_IDEMPOTENCY_KEY_INVALID' | 'HF_UNSUPPORTED' | 'HF_NOT_FOUND' | 'HF_METHOD_NOT_ALLOWED' | 'HF_HEADERS_TOO_LARGE' | 'HF_UNSUPPORTED_MEDIA_TYPE' | 'HF_VALUE_NOT_INTEGER' | 'HF_REQUEST_TIMEOUT' | 'HF_QUERY_INVALID' | 'HF_QUERY_TOO_LARGE' | 'HF_INDEX_INVALID' | 'HF_KEY_NOT_FOUND' | 'HF_KEYSPACE_NOT_FOUND' | 'HF_KEYSPACE_EXISTS' | 'HF_PRECONDITION_FAILED' | 'HF_COMPACTED' | 'HF_IDEMPOTENCY_MISMATCH' | 'HF_IN_FLIGHT' | 'HF_CONFLICT' | 'HF_WATCH_OVERRUN' | 'HF_INDEX_NOT_FOUND' | 'HF_INDEX_EXISTS' | 'HF_NOT_UNIQUE' | 'HF_CONCURRENT_VALUES' | 'HF_VALUE_NOT_INDEXABLE' | 'HF_NOT_LEADER' | 'HF_WRONG_RANGE' | 'HF_REPLICA_BEHIND' | 'HF_NO_QUORUM' | 'HF_TIMEOUT' | 'HF_DEADLINE_EXCEEDED' | 'HF_OVERLOADED' | 'HF_UNAVAILABLE' | 'HF_DISK_FULL' | 'HF_CONNECTION_LOST' | 'HF_CANCELLED' | 'HF_QUOTA_EXCEEDED' | 'HF_WRITE_EXPIRED' | 'HF_UNAUTHENTICATED' | 'HF_FORBIDDEN' | 'HF_PROTOCOL' | 'HF_VERSION_MISMATCH' | 'HF_WRONG_CLUSTER' | 'HF_WRONG_NODE' | 'HF_NODE_REMOVED' | 'HF_NODE_DISK_LOST' | 'HF_NODE_DISK_STALE' | 'HF_INTERNAL' | 'HF_CORRUPTION';
+    code: 'HF_BAD_REQUEST' | 'HF_KEY_INVALID' | 'HF_KEY_TOO_LARGE' | 'HF_VALUE_TOO_LARGE' | 'HF_BATCH_TOO_LARGE' | 'HF_KEYSPACE_INVALID' | 'HF_IDEMPOTENCY_KEY_INVALID' | 'HF_UNSUPPORTED' | 'HF_NOT_FOUND' | 'HF_METHOD_NOT_ALLOWED' | 'HF_HEADERS_TOO_LARGE' | 'HF_UNSUPPORTED_MEDIA_TYPE' | 'HF_VALUE_NOT_INTEGER' | 'HF_REQUEST_TIMEOUT' | 'HF_QUERY_INVALID' | 'HF_QUERY_TOO_LARGE' | 'HF_INDEX_INVALID' | 'HF_KEY_NOT_FOUND' | 'HF_KEYSPACE_NOT_FOUND' | 'HF_KEYSPACE_EXISTS' | 'HF_PRECONDITION_FAILED' | 'HF_COMPACTED' | 'HF_IDEMPOTENCY_MISMATCH' | 'HF_IN_FLIGHT' | 'HF_CONFLICT' | 'HF_WATCH_OVERRUN' | 'HF_INDEX_NOT_FOUND' | 'HF_INDEX_EXISTS' | 'HF_NOT_UNIQUE' | 'HF_CONCURRENT_VALUES' | 'HF_VALUE_NOT_INDEXABLE' | 'HF_PATCH_FAILED' | 'HF_PATCH_TEST_FAILED' | 'HF_NOT_LEADER' | 'HF_WRONG_RANGE' | 'HF_REPLICA_BEHIND' | 'HF_NO_QUORUM' | 'HF_TIMEOUT' | 'HF_DEADLINE_EXCEEDED' | 'HF_OVERLOADED' | 'HF_UNAVAILABLE' | 'HF_DISK_FULL' | 'HF_CONNECTION_LOST' | 'HF_CANCELLED' | 'HF_QUOTA_EXCEEDED' | 'HF_WRITE_EXPIRED' | 'HF_UNAUTHENTICATED' | 'HF_FORBIDDEN' | 'HF_PROTOCOL' | 'HF_VERSION_MISMATCH' | 'HF_WRONG_CLUSTER' | 'HF_WRONG_NODE' | 'HF_NODE_REMOVED' | 'HF_NODE_DISK_LOST' | 'HF_NODE_DISK_STALE' | 'HF_INTERNAL' | 'HF_CORRUPTION';
     /**
      * The same request may succeed when it is sent again.
      */
@@ -145,12 +145,12 @@ export type StepResult = {
      */
     found?: boolean;
     /**
-     * Put, delete: the key had a value before.
+     * Put, patch, merge, delete: the key had a value before.
      */
     existed?: boolean;
     revision?: number;
     /**
-     * Get: expiry of the value, if any.
+     * Expiry of the returned value, if any.
      */
     expires_at?: string;
     content_type?: string;
@@ -506,6 +506,14 @@ export type DeleteKeyData = {
          */
         key_encoding?: 'base64url' | 'form';
         /**
+         * Only when the key has a value for which this condition, in the language of `WHERE`, is true: `stock >= 1`.
+         */
+        where?: string;
+        /**
+         * A JSON array with the values of `$1`, `$2` … in `where`.
+         */
+        parameters?: string;
+        /**
          * In a leaderless keyspace: how many replicas must have the write on disk. Default: the level of the keyspace.
          */
         consistency?: 'one' | 'quorum' | 'all';
@@ -798,6 +806,190 @@ export type HeadKeyResponses = {
     200: unknown;
 };
 
+export type PatchKeyData = {
+    /**
+     * Up to 1 MiB.
+     */
+    body: Array<{
+        op: 'add' | 'remove' | 'replace' | 'move' | 'copy' | 'test' | 'increment' | 'add_to_set' | 'remove_from_set';
+        /**
+         * A JSON Pointer (RFC 6901).
+         */
+        path: string;
+        /**
+         * For `move` and `copy`.
+         */
+        from?: string;
+        /**
+         * For all other operations except `remove`.
+         */
+        value?: unknown;
+    }>;
+    headers?: {
+        /**
+         * Longest wait for an answer.
+         */
+        'Holdfast-Deadline-Ms'?: number;
+        /**
+         * Id of the request in responses and logs.
+         */
+        'X-Request-Id'?: string;
+        /**
+         * Only when this is the current revision (`"<revision>"`, as `ETag` has it; `"0"`: no value), or any is (`*`). What a compressing proxy makes of a tag is taken as well: `W/"7"`, `"7-gzip"`.
+         */
+        'If-Match'?: string;
+        /**
+         * Only when the key has no value.
+         */
+        'If-None-Match'?: '*';
+        /**
+         * Time to live; in place of `ttl`. Whole seconds, a number with a unit (ms, s, m, h, d), `never`, or `keep` for the expiry that the key has. Default: `keep`.
+         */
+        'Holdfast-TTL'?: string;
+        /**
+         * Return every value inside a JSON document as `base64`, byte for byte. Otherwise, line breaks in JSON values are replaced by spaces.
+         */
+        'Holdfast-Value-Encoding'?: 'base64';
+        /**
+         * Names this write, 1 to 255 bytes: sent again, it is not applied again, and the first answer is given once more.
+         */
+        'Idempotency-Key'?: string;
+        /**
+         * How long the key must be remembered, a day by default. `5m` is right for a key that a client makes for the tries of one call, and takes less room. Whole seconds, or with a unit: ms, s, m, h, d.
+         */
+        'Holdfast-Idempotency-Window'?: string;
+        /**
+         * For a retry after an unknown outcome: a revision from before the first attempt, or 0. If the keyspace has been replaced since then, by a restore or by a new one of its name, the retry fails with `HF_KEYSPACE_NOT_FOUND` instead of being applied a second time.
+         */
+        'Holdfast-Repeated-Since'?: number;
+    };
+    path: {
+        /**
+         * Name of the keyspace; `default` exists.
+         */
+        keyspace: string;
+        /**
+         * The key: 1 to 4,096 bytes of UTF-8, percent-encoded. Slashes may stand as they are. Clients generated for Ruby and Rust write a space as `+`: give `key_encoding=form` with every key there.
+         */
+        key: string;
+    };
+    query?: {
+        /**
+         * `base64url`: the key is base64url without padding, and can be any bytes. `form`: a space is `+`, as generated clients for Ruby and Rust write it.
+         */
+        key_encoding?: 'base64url' | 'form';
+        /**
+         * Only when the key has a value for which this condition, in the language of `WHERE`, is true: `stock >= 1`.
+         */
+        where?: string;
+        /**
+         * A JSON array with the values of `$1`, `$2` … in `where`.
+         */
+        parameters?: string;
+        /**
+         * Patch a key without a value as if it had an empty object.
+         */
+        create?: boolean;
+        /**
+         * Return the document after the patch, or the one before it.
+         */
+        return?: 'new' | 'old';
+        /**
+         * Time to live. Whole seconds, a number with a unit (ms, s, m, h, d), `never`, or `keep` for the expiry that the key has. Default: `keep`.
+         */
+        ttl?: string;
+    };
+    url: '/v1/keyspaces/{keyspace}/keys/{key}';
+};
+
+export type PatchKeyErrors = {
+    /**
+     * The request is malformed.
+     */
+    400: Problem;
+    /**
+     * The token is missing or invalid.
+     */
+    401: Problem;
+    /**
+     * The token does not grant this.
+     */
+    403: Problem;
+    /**
+     * No such keyspace, or no value under the key.
+     */
+    404: Problem;
+    /**
+     * Conflict with a concurrent change.
+     */
+    409: Problem;
+    /**
+     * The condition was not met; `revision` is the current revision, 0 when the key is absent.
+     */
+    412: Problem;
+    /**
+     * The key, the value or the body is too large.
+     */
+    413: Problem;
+    /**
+     * The media type of the body is not supported.
+     */
+    415: Problem;
+    /**
+     * The idempotency key was used for another request, or the value is not an integer.
+     */
+    422: Problem;
+    /**
+     * Overloaded, or a limit is exceeded; retry after `Retry-After`.
+     */
+    429: Problem;
+    /**
+     * An internal error, or damaged data; the server log has the details.
+     */
+    500: Problem;
+    /**
+     * The cluster does not support this.
+     */
+    501: Problem;
+    /**
+     * No quorum, no response in time, or unavailable; see `outcome`.
+     */
+    503: Problem;
+    /**
+     * The disk is full; reads still work.
+     */
+    507: Problem;
+};
+
+export type PatchKeyError = PatchKeyErrors[keyof PatchKeyErrors];
+
+export type PatchKeyResponses = {
+    /**
+     * Durable on a majority.
+     */
+    200: {
+        /**
+         * Of the new version.
+         */
+        revision: number;
+        /**
+         * Expiry of the returned document, if any.
+         */
+        expires_at?: string;
+        content_type?: string;
+        /**
+         * With `return`: the document, unless it is the old one of a new key.
+         */
+        value?: unknown;
+        /**
+         * In place of `value`, with `Holdfast-Value-Encoding`.
+         */
+        base64?: string;
+    };
+};
+
+export type PatchKeyResponse = PatchKeyResponses[keyof PatchKeyResponses];
+
 export type PutKeyData = {
     /**
      * Up to 1 MiB, of any media type.
@@ -821,7 +1013,7 @@ export type PutKeyData = {
          */
         'If-None-Match'?: '*';
         /**
-         * Time to live; in place of `ttl`. Whole seconds, a number with a unit (ms, s, m, h, d), or `never`. Default: that of the keyspace.
+         * Time to live; in place of `ttl`. Whole seconds, a number with a unit (ms, s, m, h, d), `never`, or `keep` for the expiry that the key has. Default: that of the keyspace.
          */
         'Holdfast-TTL'?: string;
         /**
@@ -873,7 +1065,15 @@ export type PutKeyData = {
          */
         key_encoding?: 'base64url' | 'form';
         /**
-         * Time to live. Whole seconds, a number with a unit (ms, s, m, h, d), or `never`. Default: that of the keyspace.
+         * Only when the key has a value for which this condition, in the language of `WHERE`, is true: `stock >= 1`.
+         */
+        where?: string;
+        /**
+         * A JSON array with the values of `$1`, `$2` … in `where`.
+         */
+        parameters?: string;
+        /**
+         * Time to live. Whole seconds, a number with a unit (ms, s, m, h, d), `never`, or `keep` for the expiry that the key has. Default: that of the keyspace.
          */
         ttl?: string;
         /**
@@ -1596,6 +1796,10 @@ export type ExecuteBatchData = {
              */
             ttl_ms?: number;
             /**
+             * In place of `ttl_ms`: the key keeps its expiry.
+             */
+            keep_ttl?: boolean;
+            /**
              * Only when this is the current revision; 0: no value.
              */
             if_revision?: number;
@@ -1611,6 +1815,14 @@ export type ExecuteBatchData = {
              * As `Idempotency-Key` of a single request, in place of the key that the batch gives it.
              */
             idempotency_key?: string;
+            /**
+             * The key has a value for which this condition, in the language of `WHERE`, is true.
+             */
+            where?: string;
+            /**
+             * An array with the values of `$1`, `$2` …: any JSON.
+             */
+            parameters?: Array<unknown>;
             /**
              * The result has `existed`. Costs a read.
              */
@@ -1642,6 +1854,14 @@ export type ExecuteBatchData = {
              * As `Idempotency-Key` of a single request, in place of the key that the batch gives it.
              */
             idempotency_key?: string;
+            /**
+             * The key has a value for which this condition, in the language of `WHERE`, is true.
+             */
+            where?: string;
+            /**
+             * An array with the values of `$1`, `$2` …: any JSON.
+             */
+            parameters?: Array<unknown>;
             /**
              * The result has `existed`. Costs a read.
              */
@@ -1678,6 +1898,130 @@ export type ExecuteBatchData = {
              * As `Idempotency-Key` of a single request, in place of the key that the batch gives it.
              */
             idempotency_key?: string;
+        } | {
+            /**
+             * A JSON Patch (RFC 6902).
+             */
+            op: 'patch';
+            keyspace?: string;
+            /**
+             * 1 to 4,096 bytes of UTF-8.
+             */
+            key?: string;
+            /**
+             * In place of `key`: any bytes, without padding.
+             */
+            key_base64url?: string;
+            /**
+             * The patch.
+             */
+            value?: unknown;
+            /**
+             * In place of `value`: the bytes of its text.
+             */
+            base64?: string;
+            /**
+             * Patch a key without a value as if it had an empty object.
+             */
+            create?: boolean;
+            /**
+             * The result has the document after the patch, or the one before it.
+             */
+            return?: 'new' | 'old';
+            /**
+             * A new time to live, in milliseconds; 0: no expiry. Default: the key keeps its expiry.
+             */
+            ttl_ms?: number;
+            /**
+             * Only when this is the current revision; 0: no value.
+             */
+            if_revision?: number;
+            /**
+             * Only when the key has no value.
+             */
+            if_absent?: true;
+            /**
+             * Only when the key has a value.
+             */
+            if_exists?: true;
+            /**
+             * As `Idempotency-Key` of a single request, in place of the key that the batch gives it.
+             */
+            idempotency_key?: string;
+            /**
+             * The key has a value for which this condition, in the language of `WHERE`, is true.
+             */
+            where?: string;
+            /**
+             * An array with the values of `$1`, `$2` …: any JSON.
+             */
+            parameters?: Array<unknown>;
+            /**
+             * The result has `existed`. Costs a read.
+             */
+            return_existed?: true;
+        } | {
+            /**
+             * A merge patch (RFC 7396).
+             */
+            op: 'merge';
+            keyspace?: string;
+            /**
+             * 1 to 4,096 bytes of UTF-8.
+             */
+            key?: string;
+            /**
+             * In place of `key`: any bytes, without padding.
+             */
+            key_base64url?: string;
+            /**
+             * The patch.
+             */
+            value?: unknown;
+            /**
+             * In place of `value`: the bytes of its text.
+             */
+            base64?: string;
+            /**
+             * Patch a key without a value as if it had an empty object.
+             */
+            create?: boolean;
+            /**
+             * The result has the document after the patch, or the one before it.
+             */
+            return?: 'new' | 'old';
+            /**
+             * A new time to live, in milliseconds; 0: no expiry. Default: the key keeps its expiry.
+             */
+            ttl_ms?: number;
+            /**
+             * Only when this is the current revision; 0: no value.
+             */
+            if_revision?: number;
+            /**
+             * Only when the key has no value.
+             */
+            if_absent?: true;
+            /**
+             * Only when the key has a value.
+             */
+            if_exists?: true;
+            /**
+             * As `Idempotency-Key` of a single request, in place of the key that the batch gives it.
+             */
+            idempotency_key?: string;
+            /**
+             * The key has a value for which this condition, in the language of `WHERE`, is true.
+             */
+            where?: string;
+            /**
+             * An array with the values of `$1`, `$2` …: any JSON.
+             */
+            parameters?: Array<unknown>;
+            /**
+             * The result has `existed`. Costs a read.
+             */
+            return_existed?: true;
         }>;
         /**
          * Each result also has what the header fields of a single response contain, and values are `base64`, byte for byte.
@@ -1845,6 +2189,14 @@ export type ExecuteTransactionData = {
              * The value has these bytes.
              */
             base64?: string;
+            /**
+             * The key has a value for which this condition, in the language of `WHERE`, is true.
+             */
+            where?: string;
+            /**
+             * An array with the values of `$1`, `$2` …: any JSON.
+             */
+            parameters?: Array<unknown>;
         }>;
         /**
          * Applied when every check holds.
@@ -1880,6 +2232,10 @@ export type ExecuteTransactionData = {
              * Time to live, in milliseconds; 0: no expiry. Default: that of the keyspace.
              */
             ttl_ms?: number;
+            /**
+             * In place of `ttl_ms`: the key keeps its expiry.
+             */
+            keep_ttl?: boolean;
         } | {
             op: 'delete';
             keyspace?: string;
@@ -1918,6 +2274,74 @@ export type ExecuteTransactionData = {
              * In place of `key`: any bytes, without padding.
              */
             key_base64url?: string;
+        } | {
+            /**
+             * A JSON Patch (RFC 6902).
+             */
+            op: 'patch';
+            keyspace?: string;
+            /**
+             * 1 to 4,096 bytes of UTF-8.
+             */
+            key?: string;
+            /**
+             * In place of `key`: any bytes, without padding.
+             */
+            key_base64url?: string;
+            /**
+             * The patch.
+             */
+            value?: unknown;
+            /**
+             * In place of `value`: the bytes of its text.
+             */
+            base64?: string;
+            /**
+             * Patch a key without a value as if it had an empty object.
+             */
+            create?: boolean;
+            /**
+             * The result has the document after the patch, or the one before it.
+             */
+            return?: 'new' | 'old';
+            /**
+             * A new time to live, in milliseconds; 0: no expiry. Default: the key keeps its expiry.
+             */
+            ttl_ms?: number;
+        } | {
+            /**
+             * A merge patch (RFC 7396).
+             */
+            op: 'merge';
+            keyspace?: string;
+            /**
+             * 1 to 4,096 bytes of UTF-8.
+             */
+            key?: string;
+            /**
+             * In place of `key`: any bytes, without padding.
+             */
+            key_base64url?: string;
+            /**
+             * The patch.
+             */
+            value?: unknown;
+            /**
+             * In place of `value`: the bytes of its text.
+             */
+            base64?: string;
+            /**
+             * Patch a key without a value as if it had an empty object.
+             */
+            create?: boolean;
+            /**
+             * The result has the document after the patch, or the one before it.
+             */
+            return?: 'new' | 'old';
+            /**
+             * A new time to live, in milliseconds; 0: no expiry. Default: the key keeps its expiry.
+             */
+            ttl_ms?: number;
         }>;
         /**
          * Applied otherwise. Without it, a failed check is an error (412).
@@ -1953,6 +2377,10 @@ export type ExecuteTransactionData = {
              * Time to live, in milliseconds; 0: no expiry. Default: that of the keyspace.
              */
             ttl_ms?: number;
+            /**
+             * In place of `ttl_ms`: the key keeps its expiry.
+             */
+            keep_ttl?: boolean;
         } | {
             op: 'delete';
             keyspace?: string;
@@ -1991,6 +2419,74 @@ export type ExecuteTransactionData = {
              * In place of `key`: any bytes, without padding.
              */
             key_base64url?: string;
+        } | {
+            /**
+             * A JSON Patch (RFC 6902).
+             */
+            op: 'patch';
+            keyspace?: string;
+            /**
+             * 1 to 4,096 bytes of UTF-8.
+             */
+            key?: string;
+            /**
+             * In place of `key`: any bytes, without padding.
+             */
+            key_base64url?: string;
+            /**
+             * The patch.
+             */
+            value?: unknown;
+            /**
+             * In place of `value`: the bytes of its text.
+             */
+            base64?: string;
+            /**
+             * Patch a key without a value as if it had an empty object.
+             */
+            create?: boolean;
+            /**
+             * The result has the document after the patch, or the one before it.
+             */
+            return?: 'new' | 'old';
+            /**
+             * A new time to live, in milliseconds; 0: no expiry. Default: the key keeps its expiry.
+             */
+            ttl_ms?: number;
+        } | {
+            /**
+             * A merge patch (RFC 7396).
+             */
+            op: 'merge';
+            keyspace?: string;
+            /**
+             * 1 to 4,096 bytes of UTF-8.
+             */
+            key?: string;
+            /**
+             * In place of `key`: any bytes, without padding.
+             */
+            key_base64url?: string;
+            /**
+             * The patch.
+             */
+            value?: unknown;
+            /**
+             * In place of `value`: the bytes of its text.
+             */
+            base64?: string;
+            /**
+             * Patch a key without a value as if it had an empty object.
+             */
+            create?: boolean;
+            /**
+             * The result has the document after the patch, or the one before it.
+             */
+            return?: 'new' | 'old';
+            /**
+             * A new time to live, in milliseconds; 0: no expiry. Default: the key keeps its expiry.
+             */
+            ttl_ms?: number;
         }>;
     };
     headers?: {

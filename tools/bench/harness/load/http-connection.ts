@@ -15,6 +15,7 @@ export class HttpConnection {
   readonly #port: number;
   #socket: Socket | undefined;
   #input: Buffer = Buffer.alloc(0);
+  #head = '';
   #done: ResponseDone | undefined;
 
   constructor(host: string, port: number) {
@@ -27,6 +28,11 @@ export class HttpConnection {
     this.#done = done;
     this.#socket ??= this.#connect();
     this.#socket.write(request);
+  }
+
+  /** A header field of the last response, in lower case. */
+  getHeader(name: string): string | undefined {
+    return findHeader(this.#head, name);
   }
 
   close(): void {
@@ -51,6 +57,7 @@ export class HttpConnection {
     const headEnd = input.indexOf(HEAD_END);
     if (headEnd < 0) return;
     const head = input.toString('latin1', 0, headEnd + CRLF.length).toLowerCase();
+    this.#head = head;
     const status = Number(head.slice(9, 12));
     const bodyStart = headEnd + HEAD_END.length;
     const length = findHeader(head, 'content-length');

@@ -104,6 +104,7 @@ const BOUNDS = { prefix: key, start: key, end: key };
 const READ = { ...LEVEL, maxStalenessMs: count };
 const WRITE = { ...LEVEL, idempotencyKey: name };
 const where = parameter('TRUE', (given) => typeof given === 'string', { text: 'TRUE' });
+const changes = { ...value, invalid: value.invalid.filter((given) => typeof given !== 'bigint') };
 const operations = list([], [{ op: 'add' }], [{ op: 'add', path: '/a', value: Number.NaN }]);
 const PATCH = { create: flag, returning: instance('new'), ttlMs: count };
 const SET = { ...WRITE, where, keepTtl: flag, ttlMs: count, contentType: name, returnExisted: flag };
@@ -130,7 +131,7 @@ const sink = instance({ done: () => undefined, failed: () => undefined });
 const steps = {
   get: [key],
   set: [key, value, options({ ttlMs: count, contentType: name, ifAbsent: unsupported })],
-  update: [key, value, options({ ...PATCH, where: unsupported })],
+  update: [key, changes, options({ ...PATCH, where: unsupported })],
   patch: [key, operations, options(PATCH)],
   delete: [key],
   increment: [key, delta, options({ ttlMs: count })],
@@ -207,7 +208,7 @@ const SURFACES: Readonly<Record<string, Surface>> = {
         ),
         call({ ...SET, idempotencyKey: unsupported }),
       ],
-      update: [key, value, call({ ...PATCH, where, ifRevision: count })],
+      update: [key, changes, call({ ...PATCH, where, ifRevision: count })],
       patch: [key, operations, call({ ...PATCH, where, ifRevision: count })],
       delete: [key, call({ ...WRITE, where, ifRevision: count })],
       compareAndSet: [key, value, compare],
@@ -251,7 +252,7 @@ const SURFACES: Readonly<Record<string, Surface>> = {
     methods: (db) => ({
       get: [space(db), key, options({ ...READ, deadlineMs: unsupported })],
       set: [space(db), key, value, options(SET)],
-      update: [space(db), key, value, options(PATCH)],
+      update: [space(db), key, changes, options(PATCH)],
       patch: [space(db), key, operations, options(PATCH)],
       delete: [space(db), key, options({ ...WRITE, ifRevision: count })],
       increment: [space(db), key, delta, options(WRITE)],

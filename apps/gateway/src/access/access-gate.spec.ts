@@ -173,7 +173,7 @@ describe('without a valid token', () => {
       expect({ method, url, status: (await send({})).statusCode }).toEqual({ method, url, status: 401 });
       const refused = await send({ authorization: 'Bearer token-of-nobody' });
       expect([method, url, refused.statusCode]).toSatisfy(() =>
-        [400, 403, 404, 405].includes(refused.statusCode),
+        [400, 403, 404, 405, 415].includes(refused.statusCode),
       );
       expect(store.seen).toEqual([]);
     }

@@ -188,7 +188,7 @@ describe('a JSON Patch', () => {
       '[{"op":"increment","path":"/a","value":0.5},{"op":"add_to_set","path":"/t","value":{"x":1}},{"op":"move","from":"/a","path":"/t/0"}]';
     run('{"a":1,"t":[{"x":2}]}', operations, PatchFlag.jsonPatch, budget);
     run('{"a":{"b":1}}', '{"a":{"c":2}}', 0, budget);
-    expect(budget.steps).toMatchInlineSnapshot();
+    expect(budget.steps).toMatchInlineSnapshot(`3065`);
   });
 
   it('gives valid JSON or an expected error for any operations', () => {

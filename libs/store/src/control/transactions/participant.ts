@@ -182,7 +182,7 @@ export class Participant {
     if (replica?.isLeader !== true) return reply(refusal('HF_NOT_LEADER'));
     if (!this.#diskSpace.hasSpaceFor(replica, false)) return reply(refusal('HF_DISK_FULL'));
     if (this.#context.tree.writable() !== undefined) return reply(refusal('HF_OVERLOADED'));
-    if (replica.proposals.version < DOCUMENTS_VERSION && usesDocuments(transaction))
+    if (usesDocuments(transaction) && replica.proposals.version < DOCUMENTS_VERSION)
       return reply(refusal('HF_UNSUPPORTED'));
     const { unique } = replica;
     if (unique !== undefined && allSteps(transaction).some((step) => unique.forbids(step)))
